@@ -7,6 +7,7 @@
 #include "protocol/admin/readable.h"
 #include "protocol/csv/apply_input.h"
 #include "ctl/connection.h"
+#include "ctl/preview.h"
 #include "ctl/prompt.h"
 #include "ctl/run.h"
 #include "ctl/text_file.h"
@@ -285,9 +286,11 @@ static enum ctl_exit run(struct talk *t)
                : answer_show(t, "made", number(t, "made"));
 }
 
-static bool agreed(struct talk *t, const char *question)
+static bool agreed(struct talk *t, const char *question, const json_t *preview)
 {
     struct err_detail detail = {{0}};
+    if (preview_is_wanted(t->o) && preview_print(preview) && !question)
+        question = "Continue?";
     int rv = question && !t->o->yes ? confirm(question, &detail) : 0;
 
     if (rv != 0)
@@ -319,15 +322,17 @@ static enum ctl_exit planned(struct talk *t)
         return wrong(t, ERR_INVALID, "invalid: nothing was changed");
     kept_passwords_note(t);
     char *question = asked ? mem_strdup(asked) : NULL;
+    json_t *preview = json_incref(json_object_get(t->answer.data, "preview"));
     bool good = lines_take(t, t->o->json ? NULL : stdout);
     fflush(stdout);
     if (good && (flag(t->o, "dry_run") || changes == 0))
         t->code = answer_show(t, "to_make", changes);
     else if (good && passwords && t->o->json && !json_object_get(t->o->args, "passwords"))
         t->code = ctl_fail(t->o, ERR_INVALID, "with --json, generated passwords require --passwords FILE", NULL);
-    else if (good && agreed(t, question) && (!passwords || passwords_take(t)))
+    else if (good && agreed(t, question, preview) && (!passwords || passwords_take(t)))
         t->code = run(t);
     mem_free(question);
+    json_decref(preview);
     return t->code;
 }
 

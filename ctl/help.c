@@ -100,6 +100,8 @@ static void options_write(struct buf *out)
                   "  --json              print JSON instead of a table, and errors as JSON on standard error\n"
                   "  --timeout SECONDS   how long to wait for a response; with --wait, for the whole operation "
                   "(default 300)\n"
+                  "  --preview           show what the command would destroy and whom it would lock out, and change "
+                  "nothing\n"
                   "  --yes, -y           do not ask for confirmation\n"
                   "  --help, -h          show help for the command, with examples\n"
                   "  --version           print mailctl's version\n"),

@@ -84,9 +84,10 @@ static bool *switch_find(struct options *o, const char *name)
     const struct {
         const char *name;
         bool *value;
-    } switches[] = {{"--json", &o->json}, {"--yes", &o->yes},     {"-y", &o->yes},
-                    {"--wait", &o->wait}, {"--watch", &o->watch}, {"--password-stdin", &o->password_stdin},
-                    {"--help", &o->help}, {"-h", &o->help},       {"--version", &o->version}};
+    } switches[] = {{"--json", &o->json},      {"--yes", &o->yes},     {"-y", &o->yes},
+                    {"--wait", &o->wait},      {"--watch", &o->watch}, {"--password-stdin", &o->password_stdin},
+                    {"--help", &o->help},      {"-h", &o->help},       {"--version", &o->version},
+                    {"--preview", &o->preview}};
 
     for (size_t i = 0; i < sizeof(switches) / sizeof(switches[0]); i++)
         if (strcmp(name, switches[i].name) == 0)
@@ -149,6 +150,8 @@ static int arg_set(struct options *o, const struct admin_arg *a, const char *tex
         if (size_parse(text, &size) != 0)
             return err_set(detail, ERR_INVALID, "%s: %s is not a size; use bytes, or a unit as in 500M or 10G", name,
                            text);
+        if (size_is_tiny(size) && !text[strspn(text, "0123456789")])
+            o->warning = "a size without a unit is in bytes; for gigabytes, write it as in 5G";
         value = json_integer((json_int_t)size);
     } else {
         value = json_string(text);
@@ -380,6 +383,8 @@ int options_check(const struct options *o, struct err_detail *detail)
 
     if (o->watch && strcmp(v->name, "status") != 0)
         return err_set(detail, ERR_INVALID, "--watch is only valid with status");
+    if (o->preview && !v->preview)
+        return err_set(detail, ERR_INVALID, "%s does not support --preview", v->name);
     if (o->wait && !v->wait)
         return err_set(detail, ERR_INVALID, "%s does not support --wait", v->name);
     for (const struct admin_arg *a = v->args; a < v->args + ADMIN_ARGS_MAX && a->name; a++) {

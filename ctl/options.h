@@ -23,12 +23,12 @@ struct options {
     const char *socket;
     const char *server, *ca_file, *token_file; /* server NULL: the socket is used */
     struct buf token;                          /* for the server, with a NUL */
-    bool json, yes, password_stdin, wait, watch, help, version;
+    bool json, yes, password_stdin, wait, watch, preview, help, version;
     unsigned timeout_s;
     char verb_text[64];            /* the words given, when verb is NULL */
     const struct admin_verb *verb; /* NULL: none, or only the first word of one */
     json_t *args;                  /* without passwords */
-    const char *warning;           /* about a deprecated form that was used, or NULL */
+    const char *warning;           /* about a deprecated or doubtful form that was used, or NULL */
 };
 
 /* 0, or ERR_INVALID with detail. o points into argv; options_close in either case. */

@@ -148,17 +148,25 @@ int token_read(struct buf *out, struct err_detail *detail)
     return n > 0 ? 0 : err_set(detail, ERR_INVALID, "no join token was entered: mailctl member add prints one");
 }
 
+bool prompt_is_interactive(void)
+{
+    return isatty(STDIN_FILENO) && isatty(STDOUT_FILENO);
+}
+
 int confirm(const char *question, struct err_detail *detail)
 {
     char line[ANSWER_MAX];
-    int tty = open("/dev/tty", O_RDWR | O_CLOEXEC);
+    bool interactive = prompt_is_interactive();
+    int in = interactive ? STDIN_FILENO : open("/dev/tty", O_RDWR | O_CLOEXEC);
+    int out = interactive ? STDOUT_FILENO : in;
 
-    if (tty < 0)
+    if (in < 0)
         return err_set(detail, ERR_INVALID, "%s No terminal for confirmation: use --yes", question);
-    say(tty, question);
-    say(tty, " [y/N] ");
-    int n = line_read(tty, line, sizeof(line));
-    close(tty);
+    say(out, question);
+    say(out, " [y/N] ");
+    int n = line_read(in, line, sizeof(line));
+    if (!interactive)
+        close(in);
     bool yes =
         n > 0 && (slice_ieq(slice_str(line), SLICE_LITERAL("y")) || slice_ieq(slice_str(line), SLICE_LITERAL("yes")));
     return yes ? 0 : err_set(detail, ERR_DENIED, "canceled: nothing was changed");

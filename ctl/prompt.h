@@ -16,7 +16,10 @@ int secret_read(bool from_stdin, const char *prompt, struct buf *out, struct err
 /* One line from standard input, asked for when that is a terminal. As above. */
 int token_read(struct buf *out, struct err_detail *detail);
 
-/* Asks on the terminal; 0 for yes, ERR_DENIED for no, ERR_INVALID (detail) when there is no terminal to ask on. */
+/* Whether standard input and output are a terminal. */
+bool prompt_is_interactive(void);
+
+/* Asks on that terminal, or else on the controlling one; 0 for yes, ERR_DENIED for no, ERR_INVALID (detail) when there is no terminal to ask on. */
 int confirm(const char *question, struct err_detail *detail);
 
 #endif

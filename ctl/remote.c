@@ -1,6 +1,7 @@
 #include "ctl/remote.h"
 
 #include "base/mem.h"
+#include "base/percent.h"
 #include "base/task.h"
 #include "ctl/http_client.h"
 #include "ctl/remote_options.h"
@@ -222,6 +223,21 @@ int remote_request(struct connection *c, const char *method, struct slice target
     return rc;
 }
 
+static int preview_request(struct connection *c, const struct admin_verb *verb, json_t *args,
+                           struct admin_answer *answer_r, struct err_detail *e)
+{
+    const struct admin_route route = {.method = "POST", .path = "/previews/"};
+    struct buf target = {0};
+    json_t *body = NULL;
+    int rc = admin_route_request(verb, &route, args, &target, &body, e);
+    percent_encode(slice_str(verb->name), PERCENT_UNRESERVED, &target);
+    if (rc == 0)
+        rc = remote_request(c, route.method, buf_slice(&target), body, answer_r, e);
+    json_decref(body);
+    buf_close(&target);
+    return rc;
+}
+
 int remote_ask(struct connection *c, const char *verb, json_t *args, struct admin_answer *answer_r,
                struct err_detail *e)
 {
@@ -230,6 +246,8 @@ int remote_ask(struct connection *c, const char *verb, json_t *args, struct admi
     struct buf target = {0};
     json_t *body = NULL;
     *answer_r = (struct admin_answer){0};
+    if (admin_preview_find(verb))
+        return preview_request(c, admin_preview_find(verb), args, answer_r, e);
     if (step)
         return step(c, verb, args, answer_r, e);
     ENSURE(route); /* remote_options_prepare */

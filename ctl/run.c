@@ -11,6 +11,7 @@
 #include "ctl/directory.h"
 #include "ctl/help.h"
 #include "ctl/import.h"
+#include "ctl/preview.h"
 #include "ctl/prompt.h"
 #include "ctl/purge.h"
 #include "ctl/remote_options.h"
@@ -211,11 +212,11 @@ static int confirmed(const struct options *o, struct err_detail *detail)
 
     if (strcmp(o->verb->name, "mail purge") == 0) /* it counts first: purge_confirm */
         return 0;
-    if (!text || o->yes || (o->verb->unasked && json_object_get(o->args, o->verb->unasked)))
-        return 0;
+    if (!text || (o->verb->unasked && json_object_get(o->args, o->verb->unasked)))
+        return preview_confirm(o, NULL, detail);
     fill_in(text, value, &question);
     buf_append_byte(&question, '\0');
-    int rv = confirm((const char *)buf_slice(&question).p, detail);
+    int rv = preview_confirm(o, (const char *)buf_slice(&question).p, detail);
     buf_close(&question);
     return rv;
 }
@@ -557,9 +558,7 @@ static enum ctl_exit verb_run(struct options *o)
         return apply_export(o);
     if (strcmp(o->verb->name, "user vacation") == 0 && (rv = vacation_file_take(o, &detail)) != 0)
         return ctl_file_fail(o, rv, detail.text);
-    rv = confirmed(o, &detail);
-    if (rv == 0)
-        rv = file_arguments_read(o->verb, o->args, &detail);
+    rv = file_arguments_read(o->verb, o->args, &detail);
     if (rv == 0)
         rv = directory_takes_password(o->verb) ? directory_password_take(o, &detail)
              : bucket_secret_is_taken(o->verb) ? bucket_secret_take(o, &detail)
@@ -571,6 +570,11 @@ static enum ctl_exit verb_run(struct options *o)
     rv = admin_args_check(o->verb, o->args, &detail);
     if (rv != 0)
         return usage(o, detail.text);
+    if (o->preview)
+        return preview_show(o);
+    rv = confirmed(o, &detail);
+    if (rv != 0)
+        return fail(o, rv, detail.text, NULL);
     for (size_t i = 0; i < sizeof own_work / sizeof own_work[0]; i++)
         if (strcmp(o->verb->name, own_work[i].verb) == 0)
             return own_work[i].run(o);

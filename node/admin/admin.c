@@ -205,6 +205,8 @@ static bool call_authorize(struct admin_call *c)
     if (c->principal.role != ROLE_ADMINISTRATOR && !admin_needs_member(c))
         return false;
     int rc = access_check(c->host->services->store, &c->principal, &c->request, &why);
+    if (rc == ERR_STALE && c->request.preview) /* it changes nothing */
+        rc = 0;
     c->client->needs_login = rc == ERR_STALE;
     if (rc == ERR_STALE)
         rc = ERR_DENIED;
@@ -243,7 +245,11 @@ void admin_run(const struct admin_host *host, struct admin_client *client, const
     call->audit.self_service = client->self_service;
     (void)snprintf(call->address, sizeof call->address, "%s", client->address ? client->address : "local");
     client->call = call;
-    if (call_authorize(call))
+    if (!call_authorize(call))
+        return;
+    if (call->request.preview)
+        admin_synced(call, admin_preview_of(call->request.verb));
+    else
         audit_call_run(call, run);
 }
 

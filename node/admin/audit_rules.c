@@ -44,7 +44,7 @@ static bool step_is(const struct admin_request *r, const char *name)
 /* apply asks in steps, and one of them changes something. */
 bool audit_is_wanted(const struct admin_request *r)
 {
-    return audit_is_transfer(r) || (!admin_request_only_looks(r) && step_is(r, "run"));
+    return audit_is_transfer(r) || (!r->preview && !admin_request_only_looks(r) && step_is(r, "run"));
 }
 
 bool audit_comes_first(const struct admin_request *r)

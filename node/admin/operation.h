@@ -22,5 +22,7 @@ typedef void admin_handler(struct admin_call *c);
 
 /* `verb` is an element of admin_verbs. */
 admin_handler *admin_handler_of(const struct admin_verb *verb);
+/* The handler of verb->preview, which is not NULL. */
+admin_handler *admin_preview_of(const struct admin_verb *verb);
 
 #endif

@@ -2,6 +2,7 @@
 #
 #   generated/operations.def     the declaration sections as they are, with #line directives
 #   generated/operation_ids.def  OPERATION(id) for each, in the order of `mailctl --help`
+#   generated/previews.def       PREVIEW(name) for each preview that they name
 #
 # When included, this file adds the build step. The step runs it again as a script. A file is rewritten only if it changes.
 if(NOT CMAKE_SCRIPT_MODE_FILE)
@@ -11,7 +12,7 @@ if(NOT CMAKE_SCRIPT_MODE_FILE)
   file(CONFIGURE OUTPUT ${operations_out}/operations.sources CONTENT "${operation_sources}" @ONLY)
   add_custom_command(
     OUTPUT ${operations_out}/operations.stamp
-    BYPRODUCTS ${operations_out}/operations.def ${operations_out}/operation_ids.def
+    BYPRODUCTS ${operations_out}/operations.def ${operations_out}/operation_ids.def ${operations_out}/previews.def
     COMMAND ${CMAKE_COMMAND} -DOUT=${operations_out} -P ${CMAKE_CURRENT_LIST_FILE}
     DEPENDS ${operation_sources} ${operations_out}/operations.sources ${CMAKE_CURRENT_LIST_FILE}
     COMMENT "Collecting the declarations of administrative operations")
@@ -59,4 +60,8 @@ list(TRANSFORM ids REPLACE "[0-9]+ (.+)" "OPERATION(\\1)\n")
 list(JOIN ids "" ids)
 write_if_changed(operations.def "${sections}")
 write_if_changed(operation_ids.def "${ids}")
+string(REGEX MATCHALL "PREVIEW\\([a-z0-9_]+\\)" previews "${sections}")
+list(REMOVE_DUPLICATES previews)
+list(JOIN previews "\n" previews)
+write_if_changed(previews.def "${previews}\n")
 file(TOUCH ${OUT}/operations.stamp)

@@ -138,6 +138,14 @@ int admin_args_check(const struct admin_verb *verb, json_t *args, struct err_det
 
 /* ---- requests ---- */
 
+const struct admin_verb *admin_preview_find(const char *name)
+{
+    const size_t n = strlen(ADMIN_PREVIEW_PREFIX);
+    const struct admin_verb *verb = strncmp(name, ADMIN_PREVIEW_PREFIX, n) == 0 ? admin_verb_find(name + n) : NULL;
+
+    return verb && verb->preview ? verb : NULL;
+}
+
 static int request_take(json_t *root, struct admin_request *r_r, struct err_detail *detail)
 {
     const char *name = json_string_value(json_object_get(root, "verb"));
@@ -145,7 +153,8 @@ static int request_take(json_t *root, struct admin_request *r_r, struct err_deta
 
     if (!name || (args && !json_is_object(args)))
         return err_set(detail, ERR_PROTOCOL, "a request must have the form {\"verb\":\"…\",\"args\":{…}}");
-    const struct admin_verb *verb = admin_verb_find(name);
+    const struct admin_verb *previewed = admin_preview_find(name);
+    const struct admin_verb *verb = previewed ? previewed : admin_verb_find(name);
     if (!verb)
         return err_set(detail, ERR_NOTFOUND, "no such verb: %.64s", name);
     args = args ? json_incref(args) : json_object();
@@ -156,7 +165,7 @@ static int request_take(json_t *root, struct admin_request *r_r, struct err_deta
     }
     const char *by = json_string_value(json_object_get(root, "by"));
     const char *path_id = json_string_value(json_object_get(root, "path_identity"));
-    *r_r = (struct admin_request){.verb = verb, .args = args};
+    *r_r = (struct admin_request){.verb = verb, .args = args, .preview = previewed != NULL};
     snprintf(r_r->by, sizeof(r_r->by), "%s", by ? by : "");
     snprintf(r_r->path_identity, sizeof(r_r->path_identity), "%s", path_id ? path_id : "");
     return 0;

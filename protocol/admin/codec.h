@@ -30,6 +30,11 @@ int64_t admin_line_find(struct slice in);
 /* A line's JSON object, NULL when it is none, or nested too deep. The caller's to let go of. */
 json_t *admin_object_parse(struct slice line);
 
+/* Before the name of a verb, it asks for the verb's preview. Releases without previews know no such verb, and so run nothing. */
+#define ADMIN_PREVIEW_PREFIX "preview "
+/* The verb after that prefix; NULL if the name has no such prefix, or the verb no preview. */
+const struct admin_verb *admin_preview_find(const char *name);
+
 struct admin_request {
     const struct admin_verb *verb;
     json_t *args; /* object; checked against verb->args */
@@ -37,6 +42,7 @@ struct admin_request {
     /* How mailctl sees the ADMIN_PATH argument; "": not sent. It is not among the args, because a maild of an earlier release
      * rejects unknown arguments but ignores unknown members of the request. */
     char path_identity[PATH_IDENTITY_MAX];
+    bool preview; /* the verb's preview is wanted, and the verb must not run */
 };
 
 /* line: with or without its LF. 0; ERR_PROTOCOL (no JSON, no request), ERR_NOTFOUND (verb), ERR_INVALID (arguments:

@@ -11,4 +11,10 @@ int size_parse(const char *text, uint64_t *n_r);
 /* The shortest text that size_parse reads as exactly n. */
 void size_write(uint64_t n, struct buf *out);
 
+/* Too small for a quota or a limit: most likely the unit was forgotten. */
+static inline bool size_is_tiny(uint64_t bytes)
+{
+    return bytes > 0 && bytes < 1 << 20;
+}
+
 #endif

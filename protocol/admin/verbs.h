@@ -90,6 +90,7 @@ struct admin_verb {
     bool looks_without_options; /* the same if only the first argument is given */
     const char *confirm; /* what is asked before it is done unless --yes; %s is the first argument; NULL: nothing is */
     const char *unasked; /* an argument with which it is done without asking */
+    const char *preview; /* PREVIEW(name) if it can destroy mail or lock users out (node/admin/common/preview.h) */
     const char *done;    /* said after success; %s is the first argument */
     const char *wait;    /* what --wait waits for; NULL: the verb is done when it answers */
     struct admin_route route;

@@ -9,6 +9,7 @@
 
 /* ---- arguments, columns and help ---- */
 
+#define PREVIEW(name) #name
 #define REQUIRED .required = true, .positional = true
 /* Of long lists mailctl asks for one piece after the other. */
 #define AFTER {"after", ADMIN_STRING, .inner = true, .help = "the last row of the previous page"}

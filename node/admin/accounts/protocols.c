@@ -113,6 +113,7 @@ static void protocols(struct admin_call *c)
 
 ADMIN_OPERATION(domain_protocols, 180, protocols,
     .name = "domain protocols",
+    .preview = PREVIEW(protocols),
     .looks_without_options = true,
     .summary = "Turn IMAP, POP3, submission or ManageSieve off or on for a domain",
     .about = "Applies to the domain's users who have no setting of their own (`mailctl user protocols`). All protocols "
@@ -127,6 +128,7 @@ ADMIN_OPERATION(domain_protocols, 180, protocols,
 
 ADMIN_OPERATION(user_protocols, 390, protocols,
     .name = "user protocols",
+    .preview = PREVIEW(protocols),
     .looks_without_options = true,
     .summary = "Turn IMAP, POP3, submission or ManageSieve off or on for a user",
     .about = "A user's own setting overrides that of the domain (`mailctl domain protocols`); `default` removes it. "

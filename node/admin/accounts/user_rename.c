@@ -230,6 +230,7 @@ static void user_rename(struct admin_call *c)
 
 ADMIN_OPERATION(user_rename, 360, user_rename,
     .name = "user rename",
+    .preview = PREVIEW(rename),
     .summary = "Change a user's address",
     .about = "Takes effect at once, also into another local domain. Mail, UIDs, password, shares, rules and a legal hold "
              "stay. The user's sessions are closed, and the login name is the new address.\n\n"

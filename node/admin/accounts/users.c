@@ -414,6 +414,7 @@ ADMIN_OPERATION(user_remove, 430, user_remove_begin,
 
 ADMIN_OPERATION(user_lock, 470, user_lock,
     .name = "user lock",
+    .preview = PREVIEW(lock),
     .summary = "Lock a user: disable logins, or only sending",
     .about = "Immediately closes the user's sessions on all nodes; a message that is being submitted is not accepted. "
              "The account keeps receiving mail. With --refuse-mail, inbound mail is rejected and bounces to its "
@@ -450,6 +451,7 @@ ADMIN_OPERATION(user_unlock, 480, user_unlock,
 
 ADMIN_OPERATION(user_quota, 490, user_quota,
     .name = "user quota",
+    .preview = PREVIEW(user_quota),
     .summary = "Set a user's storage quota and message limit",
     .about = "Lowering a quota below the current usage deletes nothing, but new mail is rejected. Mail that is "
              "already deleted keeps its retention period.\n\n"

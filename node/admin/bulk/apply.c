@@ -121,6 +121,7 @@ static void plan_work(struct compute_job *job)
     if ((f->status = view_open(f, &v)) != 0)
         return;
     f->a->view = v;
+    f->a->preview.now_ms = replication_clock_ms(f->call->host->services->replication);
     apply_read(f->a);
     if (f->a->error_n == 0 && f->a->importer)
         apply_import_reach_check(f->a, v);
@@ -182,6 +183,7 @@ static void plan_done(struct task *t)
     buf_clear(&a->shown);
     json_t *data = json_pack("{s:I, s:I, s:b, s:o}", "changes", (json_int_t)apply_count(a), "wrong",
                              (json_int_t)a->error_n, "passwords", apply_makes_passwords(a), "question", question(a));
+    json_object_set_new(data, "preview", preview_finish(&a->preview));
     if (a->error_n > 0) {
         buf_close(&a->headings);
         json_object_set(data, "error_details", a->error_details);
@@ -344,7 +346,7 @@ ADMIN_OPERATION(user_import, 550, apply,
     .access = {.roles = DOMAIN_ADMIN, .flags = RULE_FILTERED, .free = "file dry_run step text"})
 
 /* The steps come in this order, over one connection. `text`: no result. `plan`: {changes, wrong, passwords,
- * question}, and where they apply, passwords_kept and error_details. `passwords`. `run`: {made, changes, wrong}.
+ * question, preview}, and where they apply, passwords_kept and error_details. `passwords`. `run`: {made, changes, wrong}.
  * After each of the last three, `lines` returns a piece of what it has to say, as {text, more}; of a plan, its changes
  * or its errors. */
 ADMIN_OPERATION(apply, 1630, apply,

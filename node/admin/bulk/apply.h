@@ -16,6 +16,7 @@
 #define NODE_ADMIN_APPLY_H
 
 #include "node/admin/admin.h"
+#include "node/admin/preview/effects.h"
 #include "store/command.pb-c.h"
 
 enum apply_kind { APPLY_DOMAIN, APPLY_USER, APPLY_ALIAS, APPLY_SHARE, APPLY_SETTING, APPLY_KINDS };
@@ -108,6 +109,7 @@ struct apply {
     struct buf headings;      /* of lines in `shown`: an array of apply_record.c */
     json_t *error_details;    /* {line, code, name} for each line in `errors` */
     unsigned error_n;
+    struct preview preview;  /* of the planned changes, apart from removals */
     uint64_t gone_messages;  /* of users that are removed */
     size_t released;         /* users whose deleted mail is not kept for ever any more */
     size_t passwords_kept;   /* existing users for whom the file has a password or hash that is not used */

@@ -241,6 +241,9 @@ static void user_set_plan(struct planning *p, struct apply_item *i, const struct
     }
     if (!i->set_quota && !i->set_messages && !i->set_state && !i->set_kept)
         return;
+    preview_retention(&p->a->preview, is, days, held);
+    preview_state(&p->a->preview, is, i->set_state ? (enum account_state)i->state : is->state);
+    preview_quota(&p->a->preview, is, i->set_quota ? i->quota : is->quota_bytes, i->set_messages ? i->messages : 0);
     change_add(p, APPLY_USER_SET, i);
     apply_heading_add(p->a, false, APPLY_USER, i->name);
 #define CHANGE(is_one, what, from, to)                                                                                 \
@@ -567,6 +570,7 @@ static void setting_plan(struct planning *p, struct apply_item *i)
     buf_wipe(&value);
     if (setting_same(p->r, known, is, slice_str(i->value)) || !setting_checked(p, known, i))
         return;
+    preview_setting(&p->a->preview, slice_str(i->name), slice_str(i->value));
     change_add(p, APPLY_SETTING_SET, i);
     bool plain = !strstr(i->value, "password=") && !strchr(i->value, '\n');
     buf_printf(&p->a->shown, "~ setting %s%s%.200s\n", i->name, plain ? ": " : "",
@@ -666,6 +670,7 @@ static unsigned length_wanted(struct planning *p)
 
 void apply_plan(struct apply *a, struct store_view *v, struct replication *r)
 {
+    a->preview.view = v;
     static void (*const plans[])(struct planning * p, struct apply_item * i) = {domain_plan, user_plan, alias_plan,
                                                                                 share_plan, setting_plan};
     struct planning p = {.a = a, .v = v, .r = r, .declared = a->items.n};

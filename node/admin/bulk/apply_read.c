@@ -412,6 +412,7 @@ void apply_free(struct apply *a)
     json_decref(a->line_objects);
     json_decref(a->declared);
     json_decref(a->pruned);
+    json_decref(a->preview.effects);
     buf_wipe(&a->text);
     buf_close(&a->errors);
     buf_close(&a->shown);

@@ -512,6 +512,7 @@ ADMIN_OPERATION(directory_test, 810, directory_test,
 
 ADMIN_OPERATION(directory_remove, 820, directory_remove,
     .name = "directory remove",
+    .preview = PREVIEW(directory_removal),
     .summary = "Disconnect a domain from its directory",
     .about = "The sync stops, and directory passwords are no longer accepted. Accounts, aliases and mail stay. Give the "
              "users local passwords with `mailctl user passwd`.",

@@ -326,6 +326,7 @@ ADMIN_OPERATION(oidc_test, 1000, oidc_test,
 
 ADMIN_OPERATION(oidc_remove, 1010, oidc_remove,
     .name = "oidc remove",
+    .preview = PREVIEW(oidc_removal),
     .summary = "Stop accepting tokens for a domain",
     .about = "Removes the provider's configuration and its client secret. Users and their mail stay.",
     .manual = "guide/single-sign-on.md",

@@ -196,6 +196,7 @@ ADMIN_OPERATION(domain_alias_list, 340, domain_alias_list,
 
 ADMIN_OPERATION(domain_alias_remove, 350, domain_alias_remove,
     .name = "domain alias remove",
+    .preview = PREVIEW(domain_alias_removal),
     .summary = "Remove a domain alias and its DKIM keys",
     .about = "Users and their mail are not affected. The output names what still refers to the alias: from now on its "
              "addresses are remote ones.",

@@ -117,6 +117,7 @@ ADMIN_OPERATION(domain_list, 160, domain_list,
 
 ADMIN_OPERATION(domain_remove, 170, domain_remove_begin,
     .name = "domain remove",
+    .preview = PREVIEW(domain_removal),
     .summary = "Stop accepting mail for a domain",
     .about = "Refused while the domain has users, aliases or domain aliases.",
     .examples = "mailctl domain remove example.org\n",

@@ -248,6 +248,7 @@ static void domain_resume(struct admin_call *c)
 
 ADMIN_OPERATION(domain_limit, 250, domain_limit,
     .name = "domain limit",
+    .preview = PREVIEW(domain_limits),
     .looks_without_options = true,
     .summary = "Limit a domain's storage, users and outbound mail",
     .about = "Changes only the limits that are given; 0 removes one. Without options, the command shows the limits. A limit "
@@ -286,6 +287,7 @@ ADMIN_OPERATION(domain_postmaster, 260, domain_postmaster,
 
 ADMIN_OPERATION(domain_suspend, 270, domain_suspend,
     .name = "domain suspend",
+    .preview = PREVIEW(suspension),
     .summary = "Stop all logins and sending for a domain",
     .about = "Closes the sessions of the domain's users on all nodes. Inbound mail is still delivered. With --defer-mail it "
              "is temporarily rejected instead, and senders give up after some days. The users' own states do not change.",

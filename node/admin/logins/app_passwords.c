@@ -324,6 +324,7 @@ ADMIN_OPERATION(user_app_password_list, 510, list_begin,
 
 ADMIN_OPERATION(user_app_password_remove, 520, remove_begin,
     .name = "user app-password remove",
+    .preview = PREVIEW(app_passwords),
     .summary = "Revoke an app password",
     .about = "Closes the sessions that logged in with it, on all nodes. The user's other sessions stay open.\n\n"
              "The command waits about two seconds for all nodes to apply the change, and names those that have not "
@@ -340,6 +341,7 @@ ADMIN_OPERATION(user_app_password_remove, 520, remove_begin,
 
 ADMIN_OPERATION(user_app_password_policy, 530, policy_begin,
     .name = "user app-password policy",
+    .preview = PREVIEW(app_password_policy),
     .looks_without_options = true,
     .summary = "Make mail protocols accept only app passwords and tokens",
     .about = "With `required`, IMAP, POP3, submission and ManageSieve reject the user's own password, local or in a "

@@ -112,6 +112,7 @@ static void policy_begin(struct admin_call *c)
 
 ADMIN_OPERATION(user_totp_policy, 625, policy_begin,
     .name = "user totp policy",
+    .preview = PREVIEW(second_factor_policy),
     .looks_without_options = true,
     .summary = "Require a second factor of some roles, or of all users",
     .about = "The roles replace those that the scope required before; without any, the command shows them. A user needs a "

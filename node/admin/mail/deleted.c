@@ -502,6 +502,7 @@ ADMIN_OPERATION(user_hold, 440, user_hold,
 
 ADMIN_OPERATION(user_release, 450, user_release,
     .name = "user release",
+    .preview = PREVIEW(hold_release),
     .summary = "Release a user from legal hold",
     .about = "Deleted mail that is past its retention period is purged now.",
     .manual = "runbooks/undelete-and-legal-hold.md",
@@ -514,11 +515,12 @@ ADMIN_OPERATION(user_release, 450, user_release,
 
 ADMIN_OPERATION(user_retention, 460, user_retention,
     .name = "user retention",
+    .preview = PREVIEW(retention),
     .summary = "Set the retention period for a user's deleted mail",
     .about = "During this period, `mailctl undelete` can restore the mail. Users without their own period follow the "
              "setting `deleted.days`.\n\n"
              "The period also applies to mail that is already deleted: shortening it permanently purges older deleted "
-             "mail at once, without confirmation, unless the user is under legal hold.",
+             "mail at once, unless the user is under legal hold.",
     .manual = "runbooks/undelete-and-legal-hold.md",
     .examples = "mailctl user retention ann@example.org 90\nmailctl user retention ann@example.org default\n",
     .args = {ADDRESS_ARG,

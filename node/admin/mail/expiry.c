@@ -152,6 +152,7 @@ static void list(struct admin_call *c)
 
 ADMIN_OPERATION(expire_set, 1540, change,
     .name = "expire set",
+    .preview = PREVIEW(expiry_rule),
     .summary = "Delete mail after a number of days in a mailbox",
     .about = "The days count from when a message was delivered, copied or moved to the mailbox. A rule for Trash, Junk, "
              "Sent, Drafts or Archive also covers a mailbox of another name with that special use. It does not cover "
@@ -169,6 +170,7 @@ ADMIN_OPERATION(expire_set, 1540, change,
 
 ADMIN_OPERATION(expire_remove, 1550, change,
     .name = "expire remove",
+    .preview = PREVIEW(expiry_rule),
     .summary = "Remove an expiry rule",
     .about = "The rule of the domain or the cluster applies again, if there is one.",
     .manual = "guide/users-and-quotas.md",

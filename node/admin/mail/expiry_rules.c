@@ -41,16 +41,27 @@ json_t *expiry_days_write(struct slice stored)
     return days_of(stored) ? json_integer(days_of(stored)) : json_string("never");
 }
 
-static bool rule_find(struct store_view *v, struct attribute_owner owner, struct slice mailbox, struct slice *value_r)
+static bool rule_find(struct store_view *v, struct attribute_owner owner, struct slice mailbox,
+                      const struct expiry_change *change, struct slice *value_r)
 {
     uint8_t name[ATTRIBUTE_NAME_MAX] = EXPIRY_PREFIX;
     if (mailbox.n == 0 || mailbox.n > MAILBOX_NAME_MAX)
         return false;
+    if (change && change->owner == owner.kind && slice_eq(change->mailbox, mailbox)) {
+        *value_r = change->value;
+        return value_r->n > 0;
+    }
     memcpy(name + strlen(EXPIRY_PREFIX), mailbox.p, mailbox.n);
     return store_attribute_get(v, owner, slice_make(name, strlen(EXPIRY_PREFIX) + mailbox.n), value_r) == 0;
 }
 
 unsigned expiry_days(struct store_view *v, const struct store_account *a, const struct store_mailbox *m)
+{
+    return expiry_days_after(v, a, m, NULL);
+}
+
+unsigned expiry_days_after(struct store_view *v, const struct store_account *a, const struct store_mailbox *m,
+                           const struct expiry_change *change)
 {
     static const char *const by_use[] = {[USE_ARCHIVE] = "Archive",
                                          [USE_DRAFTS] = "Drafts",
@@ -61,7 +72,7 @@ unsigned expiry_days(struct store_view *v, const struct store_account *a, const 
         owner_account(a->id), owner_domain(slice_from(a->address, slice_find(a->address, '@') + 1)), owner_cluster()};
     struct slice use = slice_str(m->use <= USE_TRASH ? by_use[m->use] : NULL), value;
     for (size_t i = 0; i < sizeof owners / sizeof owners[0] && !a->held; i++)
-        if (rule_find(v, owners[i], m->name, &value) || rule_find(v, owners[i], use, &value))
+        if (rule_find(v, owners[i], m->name, change, &value) || rule_find(v, owners[i], use, change, &value))
             return days_of(value);
     return 0;
 }

@@ -20,4 +20,13 @@ json_t *expiry_days_write(struct slice stored);
  * one for its name. Nothing expires during a legal hold. */
 unsigned expiry_days(struct store_view *v, const struct store_account *a, const struct store_mailbox *m);
 
+/* One rule of the account, its domain or the cluster gets this stored value; an empty one removes it. */
+struct expiry_change {
+    enum attribute_owner_kind owner;
+    struct slice mailbox, value;
+};
+/* The same once the change is made. change may be NULL. */
+unsigned expiry_days_after(struct store_view *v, const struct store_account *a, const struct store_mailbox *m,
+                           const struct expiry_change *change);
+
 #endif

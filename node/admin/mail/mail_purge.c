@@ -529,6 +529,7 @@ ADMIN_OPERATION(mail_purge, 1530, purge,
 
 ADMIN_OPERATION(expire_run, 1570, expire,
     .name = "expire run",
+    .preview = PREVIEW(expiry_run),
     .summary = "Apply the expiry rules now",
     .about = "The leader does this once an hour.",
     .manual = "guide/users-and-quotas.md",

@@ -538,6 +538,7 @@ ADMIN_OPERATION(queue_retry, 1230, queue_control,
 
 ADMIN_OPERATION(queue_cancel, 1240, queue_control,
     .name = "queue cancel",
+    .preview = PREVIEW(queue_cancel),
     .summary = "Delete messages from the queue, without a bounce",
     .about = "The messages are permanently deleted, and their senders are not notified. A message whose delivery is "
              "in progress may still arrive. Copies that wait for a user on legal hold are skipped. "

@@ -277,6 +277,7 @@ static void planned(struct sequence *s, json_t *data)
     }
     json_object_set(u->result, "to_make", json_object_get(data, "changes"));
     json_object_set(u->result, "question", json_object_get(data, "question"));
+    json_object_set(u->result, "preview", json_object_get(data, "preview"));
     json_object_set(u->result, "generates_passwords", json_object_get(data, "passwords"));
     json_object_set_new(u->result, "passwords_kept", json_integer(kept));
     if (kept > 0) /* older versions of mailctl read the number from this sentence */

@@ -36,7 +36,8 @@ struct api_endpoint {
 };
 
 /* Each ends with name NULL. */
-extern const struct api_endpoint api_session_endpoints[], api_link_endpoints[], api_bulk_endpoints[];
+extern const struct api_endpoint api_session_endpoints[], api_link_endpoints[], api_bulk_endpoints[],
+    api_preview_endpoints[];
 
 /* Ends the request and its call. Takes the reference to data; NULL: no body. */
 void api_respond(struct api_request *r, int status, json_t *data);
@@ -56,7 +57,7 @@ void api_progress(struct api_request *r, const json_t *progress);
 
 /* A string member of args; NULL if it is missing or of another type. */
 const char *api_string(const struct api_request *r, const char *name);
-/* {NAME: {"method", "path"}} for the operations and endpoints that the principal may use. A new reference. */
+/* {NAME: {"method", "path", "preview"?}} for the operations and endpoints that the principal may use. A new reference. */
 json_t *api_operations_of(const struct principal *p);
 
 /* Checks the request's bearer token, or its cookie and CSRF token, against the cluster's current state, and fills in

@@ -70,7 +70,8 @@ void api_operation_run(struct api_request *r)
     static const struct admin_transport transport = {
         .ok = operation_ok, .error = operation_error, .progress = operation_progress};
     struct operation *o = mem_zalloc(sizeof *o);
-    struct admin_request request = {.verb = api_exchange_of(r)->target.verb, .args = r->args};
+    const struct api_target *t = &api_exchange_of(r)->target;
+    struct admin_request request = {.verb = t->verb, .args = r->args, .preview = t->endpoint == api_preview_endpoints};
     struct principal actor = r->principal; /* the request may end before admin_run returns */
     r->args = NULL;
     o->client.transport = &transport;

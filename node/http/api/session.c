@@ -84,7 +84,7 @@ static const char session_schema[] =
     "'totp_required':{'type':'boolean'},'must_enroll':{'type':'boolean'},"
     "'password':{'enum':['local','directory']},'login':{'enum':['password','oidc','token']},"
     "'operations':{'type':'object','additionalProperties':{'type':'object','required':['method','path'],"
-    "'properties':{'method':" STRING ",'path':" STRING "}}}}}";
+    "'properties':{'method':" STRING ",'path':" STRING ",'preview':{'type':'boolean'}}}}}}";
 
 const struct api_endpoint api_session_endpoints[] = {
     {.name = "session show",

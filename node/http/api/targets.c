@@ -26,8 +26,8 @@ static void route_visit(const struct admin_verb *verb, void (*each)(void *arg, c
 
 void api_targets_each(const struct slice *path, void (*each)(void *arg, const struct api_target *t), void *arg)
 {
-    const struct api_endpoint *tables[] = {api_session_endpoints, api_link_endpoints, api_bulk_endpoints,
-                                           api_health_endpoints, api_openapi_endpoints};
+    const struct api_endpoint *tables[] = {api_session_endpoints, api_link_endpoints,    api_bulk_endpoints,
+                                           api_health_endpoints,  api_preview_endpoints, api_openapi_endpoints};
     for (int pass = 0; pass < 2; pass++) /* GET first, which is the order of an Allow header */
         for (const struct admin_verb *v = admin_verbs; v < admin_verbs + admin_verb_n; v++)
             if (v->route.method && (strcmp(v->route.method, "GET") == 0) == (pass == 0) && matches(v->route.path, path))
@@ -95,7 +95,8 @@ static void list_if_allowed(void *arg, const struct api_target *t)
     const struct listing *l = arg;
     if (api_target_allowed(t, l->principal))
         json_object_set_new(l->operations, t->name,
-                            json_pack("{s:s, s:s+}", "method", t->method, "path", API_PREFIX, t->path));
+                            json_pack("{s:s, s:s+, s:o*}", "method", t->method, "path", API_PREFIX, t->path, "preview",
+                                      t->verb && t->verb->preview && !t->show_only ? json_true() : NULL));
 }
 
 json_t *api_operations_of(const struct principal *p)

@@ -105,7 +105,8 @@ EXPECTED = {
     "expire remove": ("", {"scope": "$user", "mailbox": "Junk"}), "expire run": ("", {"dry_run": True}),
 }
 # They act on the caller's own login, or need none. The scenarios of web logins and links cover them.
-OWN_LOGIN = {"session show", "session end", "session reauthenticate", "session password"}
+OWN_LOGIN = {"session show", "session end", "session reauthenticate", "session password",
+             "preview"}  # it has the access rule of the operation that it names: see previews.py
 ANONYMOUS = {"session create", "session oidc", "session oidc callback", "password change", "link show", "link redeem", "branding show",
              "branding logo", "openapi"}
 DISRUPTIVE = ("node drain", "cluster renew")

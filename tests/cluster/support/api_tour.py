@@ -39,6 +39,7 @@ def domains(api):
     api.call("domain old-server", server="none", **hosted)
     check(api.call("domain branding", company="Hosted", logo=PNG, **hosted)["has_logo"], "the logo is not set")
     check(not api.call("domain branding", logo="", **hosted)["has_logo"], "an empty logo does not remove it")
+    check(api.call("preview", operation="domain suspend", **hosted)["effects"][0]["names"] == ["cy@hosted.example"], "the preview is wrong")
     for verb in ("suspend", "resume", "sign", "dns", "check", "unsign", "show", "protocols show", "branding show"):
         api.call(f"domain {verb}", **hosted)
     api.call("domain alias add", name="second.example", domain="hosted.example")

@@ -73,6 +73,7 @@ function configCard(domain, config, reload) {
     title: `Disconnect ${domain} from its directory?`,
     description: "The sync stops, and users can no longer log in with their directory passwords. Accounts, aliases and mail stay.",
     submit: "Disconnect",
+    preview: ["directory remove", { domain }],
     action: () => call("directory remove", { domain }),
     done: "Disconnected the directory.",
   }, reload);

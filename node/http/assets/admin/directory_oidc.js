@@ -48,6 +48,7 @@ export function oidcCard(domain) {
       title: `Remove the OpenID provider of ${domain}?`,
       description: "Users can no longer log in by single sign-on. Their passwords and mail stay.",
       submit: "Remove provider",
+      preview: ["oidc remove", { domain }],
       action: () => call("oidc remove", { domain }),
       done: "Removed the OpenID provider.",
     }, reload);

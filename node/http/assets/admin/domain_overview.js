@@ -99,6 +99,7 @@ function domainAliasesCard(domain, reload) {
     title: `Stop accepting mail for ${name}?`,
     description: "Its DKIM keys are deleted. Users and their mail are not affected.",
     submit: "Remove domain alias",
+    preview: ["domain alias remove", { name }],
     action: () => call("domain alias remove", { name }),
     done: `Removed ${name}.`,
   }, reload);
@@ -155,10 +156,11 @@ function spoofingCard(scope) {
 function suspendOrRemoveCard({ name, state }, reload) {
   const suspend = () => edit({
     title: `Suspend ${name}?`,
-    description: "Its users can no longer log in or send, and their sessions are closed. Nothing is deleted.",
+    description: "Its users can no longer log in or send. Nothing is deleted.",
     fields: [{ name: "defer_mail", label: "Also reject incoming mail temporarily", type: "checkbox", help: "Senders give up after some days." }],
     submit: "Suspend",
     kind: "danger",
+    preview: ["domain suspend", { name }],
     onSubmit: values => call("domain suspend", { name, ...values }),
     done: `Suspended ${name}.`,
   }, reload);

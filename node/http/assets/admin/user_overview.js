@@ -122,6 +122,7 @@ function retentionCard(user, reload) {
     title: `Release the legal hold on ${address}?`,
     description: "Deleted mail that is past its retention period is purged permanently.",
     submit: "Release hold",
+    preview: ["user release", { address }],
     action: () => call("user release", { address }),
     done: "Released the legal hold.",
   }, reload);

@@ -4,7 +4,7 @@ const PREFIX = "/api/v1";
 const UNREAD_BODY_BYTES = 64 * 1024;
 const RETRY_DELAYS_MS = [250, 500, 1000, 2000, 3000]; // a load balancer needs a moment to notice that a node is gone
 
-/** @typedef {{method: string, path: string, readOnly?: boolean}} Route readOnly: the request changes nothing, whatever its method */
+/** @typedef {{method: string, path: string, readOnly?: boolean, preview?: boolean}} Route readOnly: the request changes nothing, whatever its method */
 /** @typedef {Record<string, any>} Data an operation's arguments or result, as the OpenAPI document describes them */
 /**
  * @typedef {object} Session
@@ -25,6 +25,7 @@ const RETRY_DELAYS_MS = [250, 500, 1000, 2000, 3000]; // a load balancer needs a
  * @property {(progress: Data) => void} [onProgress] asks for progress events
  * @property {AbortSignal} [signal]
  * @property {boolean} [readOnly] of `call`: with these arguments the operation only shows a setting, so it may be repeated
+ * @property {boolean} [confirmed] of `call`: the user has seen what the operation affects, and is not asked again
  * @property {() => Promise<void>} [precondition] of `call`: throws to prevent it, and runs again after re-authentication
  */
 
@@ -55,8 +56,13 @@ export function reword(texts) {
   };
 }
 
-/** What the shell does when the server wants a credential. `reauthenticate` resolves to false if the user declines. */
-export const hooks = { sessionEnded: () => {}, enrollmentRequired: () => {}, reauthenticate: () => Promise.resolve(false) };
+/** What the shell does when the user must be asked. `reauthenticate` and `approve` resolve to false if the user declines. */
+export const hooks = {
+  sessionEnded: () => {},
+  enrollmentRequired: () => {},
+  reauthenticate: () => Promise.resolve(false),
+  approve: (/** @type {() => Promise<Data>} */ _preview) => Promise.resolve(true),
+};
 
 /** @type {Session | null} */
 let current = null;
@@ -218,8 +224,18 @@ async function checkSession() {
 }
 
 /**
- * Runs an operation, and asks the user to authenticate again if the server requires it. Arguments that are undefined or null are
- * left out.
+ * What an operation would destroy, and whom it would lock out.
+ * @param {string} operation
+ * @param {Data} args
+ * @returns {Promise<Data>}
+ */
+export function preview(operation, args) {
+  return call("preview", { ...args, operation }, { readOnly: true });
+}
+
+/**
+ * Runs an operation. Before that, it asks the user to approve its preview, if it has one, and to authenticate again if the server
+ * requires it. Arguments that are undefined or null are left out.
  * @param {string} operation such as "user add"
  * @param {Data} [args]
  * @param {CallOptions} [options]
@@ -229,6 +245,9 @@ export async function call(operation, args = {}, options = {}) {
   const route = session().operations[operation];
   if (!route)
     throw new Problem(403, "denied", "Your role does not allow this.");
+  const onlyShows = options.readOnly || args.dry_run || (can(`${operation} show`) && Object.keys(args).length === 1);
+  if (route.preview && !onlyShows && !options.confirmed && !await hooks.approve(() => preview(operation, args)))
+    throw new Problem(403, "canceled", "Nothing was changed.");
   await options.precondition?.();
   try {
     return await request({ ...route, readOnly: options.readOnly }, args, options);

@@ -4,6 +4,7 @@ import { button, row } from "./components.js";
 import { h, uniqueId } from "./dom.js";
 import { form } from "./forms.js";
 import { comparable } from "./idn.js";
+import { effectNotices, previewArea } from "./preview.js";
 
 /** @typedef {import("./dom.js").Content} Content */
 /** @typedef {import("./api.js").Data} Data */
@@ -40,13 +41,15 @@ export function inform(title, ...content) {
 
 /**
  * A form in a dialog, which stays open and shows the error if onSubmit throws one.
- * @param {import("./forms.js").FormOptions & {title: string, description?: Content}} options
+ * @param {import("./forms.js").FormOptions & {title: string, description?: Content, preview?: [string, Data]}} options
+ *   preview: an operation and its arguments. The dialog shows what they affect
  * @returns {Promise<any>} what onSubmit returned, or true if it returned nothing; undefined if the user canceled
  */
-export async function formDialog({ title, description, ...options }) {
+export async function formDialog({ title, description, preview, ...options }) {
   let result;
   await dialog(title, close => [
     description ? h("div", { class: "stack" }, description) : null,
+    preview && previewArea(...preview),
     form({
       ...options,
       actions: button("Cancel", close),
@@ -61,14 +64,14 @@ export async function formDialog({ title, description, ...options }) {
 
 /**
  * Asks before a destructive action, then runs it. Cancel has the focus, so that a stray Enter destroys nothing.
- * @param {{title: string, description: Content, submit: string, action: () => unknown, typeToConfirm?: string}} options
+ * @param {{title: string, description: Content, submit: string, action: () => unknown, typeToConfirm?: string, preview?: [string, Data]}} options
  *   typeToConfirm: a name that the user must type, for what cannot be undone
  * @returns {Promise<any>} as formDialog
  */
-export function confirmAction({ title, description, submit, action, typeToConfirm }) {
+export function confirmAction({ title, description, submit, action, typeToConfirm, preview }) {
   /** @type {import("./forms.js").Field[]} */
   const fields = typeToConfirm ? [{ name: "typed", label: `Type ${typeToConfirm} to confirm`, type: "email", required: true }] : [];
-  const done = formDialog({ title, description, submit, kind: "danger", fields, onSubmit: action });
+  const done = formDialog({ title, description, preview, submit, kind: "danger", fields, onSubmit: action });
   const element = /** @type {HTMLElement} */ (document.body.lastElementChild);
   const input = element.querySelector("input");
   if (input)
@@ -76,4 +79,17 @@ export function confirmAction({ title, description, submit, action, typeToConfir
   else
     /** @type {HTMLElement} */ (element.querySelector("form button[type=button]")).focus();
   return done;
+}
+
+/**
+ * Asks whether to go on with an operation whose preview warns of something, unless it is run by a dialog of the kind "danger",
+ * which has already asked.
+ * @param {() => Promise<Data>} preview
+ * @returns {Promise<boolean>}
+ */
+export async function approve(preview) {
+  if (document.querySelector("dialog[open] button[type=submit].danger"))
+    return true;
+  const description = effectNotices(await preview());
+  return description.length === 0 || Boolean(await confirmAction({ title: "Make this change?", description, submit: "Make the change", action() {} }));
 }

@@ -2,6 +2,7 @@
 
 import { Problem, can, hooks, request, session, setSession } from "./api.js";
 import { button, empty, errorNotice, page } from "./components.js";
+import { approve } from "./dialogs.js";
 import { fill, h } from "./dom.js";
 import { enrollmentPage } from "./enrollment.js";
 import { brand, fetchBranding, linkPage, loginPage, reauthenticate } from "./login.js";
@@ -183,6 +184,7 @@ export function start(application) {
   hooks.sessionEnded = () => (shell.frame || shell.enrolling) && shell.showLogin("Your session has ended, and unsaved changes were not made. Sign in again.");
   hooks.enrollmentRequired = () => void shell.start();
   hooks.reauthenticate = reauthenticate;
+  hooks.approve = approve;
   window.addEventListener("hashchange", () => shell.showScreen());
   shell.start();
 }

@@ -1,0 +1,144 @@
+#include "ctl/preview.h"
+
+#include "ctl/connection.h"
+#include "ctl/prompt.h"
+#include "ctl/run.h"
+#include "ctl/show.h"
+
+static long long number(const json_t *effect, const char *key)
+{
+    return json_integer_value(json_object_get(effect, key));
+}
+
+static struct slice text(const json_t *effect, const char *key)
+{
+    return slice_str(json_string_value(json_object_get(effect, key)));
+}
+
+/* "7 users (a, b, c, d, e and 2 more)" */
+static void names_write(const json_t *effect, struct buf *out)
+{
+    const json_t *names = json_object_get(effect, "names");
+    long long more = number(effect, "count") - (long long)json_array_size(names);
+
+    buf_printf(out, "%lld ", number(effect, "count"));
+    buf_append_slice(out, text(effect, "unit"));
+    for (size_t i = 0; i < json_array_size(names); i++) {
+        buf_append_str(out, i ? ", " : " (");
+        show_text(NULL, slice_str(json_string_value(json_array_get(names, i))), out);
+    }
+    if (more > 0)
+        buf_printf(out, " and %lld more", more);
+    buf_append_byte(out, ')');
+}
+
+static void effect_write(const json_t *effect, bool complete, struct buf *out)
+{
+    long long messages = number(effect, "messages");
+
+    buf_append_slice(out, text(effect, "title"));
+    if (messages || number(effect, "count"))
+        buf_append_str(out, complete ? ": " : ": at least ");
+    if (messages) {
+        buf_printf(out, "%lld message%s (", messages, messages == 1 ? "" : "s");
+        show_bytes((uint64_t)number(effect, "bytes"), out);
+        buf_append_str(out, number(effect, "count") ? ") of " : ")");
+    }
+    if (number(effect, "count"))
+        names_write(effect, out);
+    buf_append_str(out, ".\n");
+}
+
+bool preview_write(const json_t *preview, struct buf *out)
+{
+    const json_t *effects = json_object_get(preview, "effects");
+    bool complete = !json_is_false(json_object_get(preview, "complete"));
+
+    for (size_t i = 0; i < json_array_size(effects); i++)
+        effect_write(json_array_get(effects, i), complete, out);
+    if (!complete)
+        buf_append_str(out, "There is too much to count: more mail and more users may be affected.\n");
+    return !complete || json_array_size(effects) > 0;
+}
+
+bool preview_print(const json_t *preview)
+{
+    struct buf out = {0};
+    bool warns = preview_write(preview, &out);
+
+    ctl_print_escaped(stdout, buf_slice(&out));
+    buf_close(&out);
+    return warns;
+}
+
+bool preview_is_wanted(const struct options *o)
+{
+    return !o->yes && !o->json && prompt_is_interactive();
+}
+
+static int preview_ask(const struct options *o, struct admin_answer *answer_r, struct err_detail *e)
+{
+    struct connection c;
+    char verb[96];
+    int rc = connection_open(&c, o, o->timeout_s, e);
+
+    if (rc)
+        return rc;
+    (void)snprintf(verb, sizeof verb, ADMIN_PREVIEW_PREFIX "%s", o->verb->name);
+    rc = connection_ask(&c, verb, o->args, answer_r, e);
+    connection_close(&c);
+    return rc;
+}
+
+static bool has_preview(const struct options *o)
+{
+    const struct admin_request request = {.verb = o->verb, .args = o->args};
+
+    return o->verb->preview && !admin_request_only_looks(&request) && !admin_arg_bool(&request, "dry_run");
+}
+
+/* A failed preview must not let the command through unasked, nor keep the operator from running it. */
+static bool warning_print(const struct options *o)
+{
+    struct admin_answer answer = {0};
+    struct err_detail why;
+    bool warns = true;
+    int rc = preview_ask(o, &answer, &why);
+
+    if (rc == 0 && answer.kind == ADMIN_OK) {
+        warns = preview_print(answer.data);
+    } else {
+        ctl_print_escaped(stdout, SLICE_LITERAL("Cannot tell what this command affects: "));
+        ctl_print_lines(stdout, slice_str(rc                            ? why.text
+                                          : answer.code == ERR_NOTFOUND ? "the node runs an earlier release"
+                                                                        : answer.text));
+    }
+    admin_answer_close(&answer);
+    return warns;
+}
+
+int preview_confirm(const struct options *o, const char *question, struct err_detail *e)
+{
+    if (preview_is_wanted(o) && has_preview(o) && warning_print(o) && !question)
+        question = "Continue?";
+    return question && !o->yes ? confirm(question, e) : 0;
+}
+
+enum ctl_exit preview_show(const struct options *o)
+{
+    struct admin_answer answer;
+    struct err_detail why;
+    enum ctl_exit code = CTL_OK;
+    int rc = preview_ask(o, &answer, &why);
+
+    if (rc)
+        return ctl_fail(o, rc, why.text, NULL);
+    if (answer.kind == ADMIN_ERROR)
+        code = ctl_fail(o, answer.code, answer.text, answer.hint ? answer.hint : "");
+    else if (o->json)
+        ctl_data_print(o, answer.data);
+    else if (!preview_print(answer.data))
+        puts("This would destroy no mail and lock out no user.");
+    admin_answer_close(&answer);
+    return code;
+}

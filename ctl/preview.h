@@ -1,0 +1,20 @@
+/* Previews: what a command would destroy, and whom it would lock out. */
+#ifndef CTL_PREVIEW_H
+#define CTL_PREVIEW_H
+
+#include "ctl/options.h"
+
+/* Appends a line for each effect. Returns false if the preview has nothing to warn of. */
+bool preview_write(const json_t *preview, struct buf *out);
+/* Whether questions that scripts do not expect may be asked: input and output are a terminal, without --json and --yes. */
+bool preview_is_wanted(const struct options *o);
+/* Prints a preview. Returns false if it has nothing to warn of. */
+bool preview_print(const json_t *preview);
+
+/* Shows the command's preview if that is wanted, then asks `question`. With question NULL, it asks only if the preview warns of
+ * something. Returns 0 to go ahead, or an error with the reason in e. */
+int preview_confirm(const struct options *o, const char *question, struct err_detail *e);
+/* --preview */
+enum ctl_exit preview_show(const struct options *o);
+
+#endif

@@ -1,0 +1,145 @@
+/* Runs previews, and collects their effects. */
+#include "node/admin/common/preview.h"
+
+#include "node/admin/common/attributes.h"
+
+/* ---- effects ---- */
+
+static json_int_t member_add(json_t *row, const char *key, uint64_t n)
+{
+    json_t *value = json_object_get(row, key);
+    json_integer_set(value, json_integer_value(value) + (json_int_t)n);
+    return json_integer_value(value);
+}
+
+static json_t *effect_row(struct preview *p, const struct effect *e)
+{
+    if (!p->effects)
+        p->effects = json_array();
+    for (size_t i = 0; i < json_array_size(p->effects); i++) {
+        json_t *row = json_array_get(p->effects, i);
+        if (strcmp(json_string_value(json_object_get(row, "code")), e->code) == 0)
+            return row;
+    }
+    json_t *row = json_pack("{s:s, s:s, s:s, s:i, s:[], s:i, s:i}", "code", e->code, "title", e->title, "unit", "",
+                            "count", 0, "names", "messages", 0, "bytes", 0);
+    json_array_append_new(p->effects, row);
+    return row;
+}
+
+void preview_add(struct preview *p, const struct effect *e, struct slice name, uint64_t messages, uint64_t bytes)
+{
+    json_t *row = effect_row(p, e);
+    member_add(row, "messages", messages);
+    member_add(row, "bytes", bytes);
+    if (name.n == 0)
+        return;
+    json_int_t count = member_add(row, "count", 1);
+    if (count > PREVIEW_NAMES_MAX)
+        return;
+    json_string_set(json_object_get(row, "unit"), count == 1 ? e->one : e->many);
+    json_array_append_new(json_object_get(row, "names"), admin_text(name));
+}
+
+bool preview_step(struct preview *p)
+{
+    return ++p->rows <= PREVIEW_ROWS_MAX;
+}
+
+json_t *preview_finish(struct preview *p)
+{
+    json_t *effects = p->effects ? p->effects : json_array();
+    p->effects = NULL;
+    return json_pack("{s:o, s:b}", "effects", effects, "complete", p->rows <= PREVIEW_ROWS_MAX);
+}
+
+/* ---- arguments and users ---- */
+
+struct slice preview_argument(const struct preview *p, const char *name)
+{
+    return slice_str(admin_arg_string(p->request, name));
+}
+
+bool preview_scope(const struct preview *p, const char *argument, struct admin_scope *scope_r)
+{
+    struct err_detail ignored;
+    return admin_scope_parse(p->view, admin_arg_string(p->request, argument), SCOPE_ANY, scope_r, &ignored) == 0;
+}
+
+bool preview_account(const struct preview *p, const char *argument, struct store_account *a_r)
+{
+    struct admin_scope scope;
+    return preview_scope(p, argument, &scope) && scope.owner.kind == OWNER_ACCOUNT &&
+           store_account_get(p->view, scope.owner.account, a_r) == 0;
+}
+
+struct walk {
+    struct preview *preview;
+    preview_visitor *visit;
+    const void *arg;
+};
+
+static bool user_visit(void *arg, const struct store_account *a)
+{
+    const struct walk *w = arg;
+    if (!preview_step(w->preview))
+        return false;
+    w->visit(w->preview, a, w->arg);
+    return true;
+}
+
+void preview_users(struct preview *p, struct attribute_owner owner, preview_visitor *visit, const void *arg)
+{
+    const struct slice none = SLICE_LITERAL("");
+    struct walk w = {p, visit, arg};
+    struct store_account a;
+    if (owner.kind == OWNER_CLUSTER || owner.kind == OWNER_DOMAIN)
+        store_account_each(p->view, owner.kind == OWNER_DOMAIN ? owner.name : none, none, user_visit, &w);
+    else if (owner.kind == OWNER_ACCOUNT && store_account_get(p->view, owner.account, &a) == 0)
+        user_visit(&w, &a);
+}
+
+/* ---- the call ---- */
+
+struct counting {
+    struct compute_job job;
+    struct admin_call *call;
+    preview_counter *counter;
+    void *arg;
+    struct preview preview;
+    int status;
+};
+
+static void counting_work(struct compute_job *job)
+{
+    struct counting *k = container_of(job, struct counting, job);
+    k->status = store_view_open(k->call->host->services->store, &k->preview.view);
+    if (k->status)
+        return;
+    if (!admin_request_only_looks(&k->call->request) && !admin_arg_bool(&k->call->request, "dry_run"))
+        k->counter(&k->preview);
+    store_view_close(&k->preview.view);
+}
+
+static void counting_done(struct task *t)
+{
+    struct counting *k = container_of(t, struct counting, job.task);
+    if (k->status)
+        admin_fail(k->call, k->status, NULL, "cannot read the metadata store: %s", err_text(k->status));
+    else
+        admin_ok(k->call, preview_finish(&k->preview));
+    mem_free(k->arg);
+    mem_free(k);
+}
+
+void preview_start(struct admin_call *c, preview_counter *counter, void *arg)
+{
+    struct counting *k = mem_zalloc(sizeof *k);
+    *k = (struct counting){.call = c, .counter = counter, .arg = arg};
+    k->job = (struct compute_job){.task.run = counting_done, .home = &c->host->loop->queue, .work = counting_work};
+    k->preview = (struct preview){.request = &c->request,
+                                  .principal = &c->principal,
+                                  .now_ms = replication_clock_ms(c->host->services->replication),
+                                  .arg = arg};
+    compute_submit(c->host->services->compute, &k->job);
+}

@@ -1,0 +1,38 @@
+/* The effects of changes that both an operation and `mailctl apply` can make. Each function adds to the preview what the change
+ * would do to the state in its view. Any thread. */
+#ifndef NODE_ADMIN_PREVIEW_EFFECTS_H
+#define NODE_ADMIN_PREVIEW_EFFECTS_H
+
+#include "node/admin/common/preview.h"
+
+/* An attribute gets this value; an empty one removes it. */
+struct attribute_edit {
+    struct attribute_owner owner;
+    struct slice name, value;
+};
+
+/* ---- mail_loss.c ---- */
+
+/* days: a number, or STORE_KEEP_AS_ALL. held: the user is on legal hold afterwards. */
+void preview_retention(struct preview *p, const struct store_account *a, int days, bool held);
+/* The setting deleted.days. */
+void preview_default_retention(struct preview *p, unsigned days);
+void preview_expiry_rule(struct preview *p, const struct attribute_edit *edit);
+
+/* ---- lockout.c ---- */
+
+void preview_state(struct preview *p, const struct store_account *a, enum account_state state);
+/* Any attribute. Most have no effects. */
+void preview_attribute(struct preview *p, const struct attribute_edit *edit);
+
+/* ---- quotas.c: 0 is no limit ---- */
+
+void preview_quota(struct preview *p, const struct store_account *a, uint64_t bytes, uint64_t messages);
+void preview_domain_quota(struct preview *p, struct slice domain, uint64_t bytes);
+
+/* ---- settings.c ---- */
+
+/* An empty value restores the default. */
+void preview_setting(struct preview *p, struct slice name, struct slice value);
+
+#endif

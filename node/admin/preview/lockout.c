@@ -1,0 +1,172 @@
+/* Previews of locks, suspensions and login policies. Compute threads. */
+#include "node/admin/common/attributes.h"
+#include "node/admin/mail/expiry_rules.h"
+#include "node/admin/preview/effects.h"
+#include "node/auth/account_role.h"
+#include "node/auth/app_password.h"
+#include "node/auth/protocols.h"
+#include "node/auth/second_factor.h"
+#include "store/domain_limits.h"
+
+#define USERS "user", "users"
+static const struct effect locked = {"locked", "Logins are refused, and open sessions are closed", USERS};
+static const struct effect not_sending = {"sending-stopped", "Sending is refused", USERS};
+static const struct effect rejected = {"mail-rejected", "Inbound mail is rejected", USERS};
+static const struct effect deferred = {"mail-deferred", "Inbound mail is deferred, and bounces after some days", USERS};
+static const struct effect unenrolled = {"second-factor-missing",
+                                         "Web logins can only set up the missing second factor", USERS};
+static const struct effect password_refused = {
+    "password-refused", "Mail clients that use the account's password stop working until they get an app password",
+    USERS};
+
+/* ---- states ---- */
+
+void preview_state(struct preview *p, const struct store_account *a, enum account_state state)
+{
+    if (account_logs_in(a->state) && !account_logs_in(state))
+        preview_add(p, &locked, a->address, 0, 0);
+    if (a->state == ACCOUNT_ACTIVE && state == ACCOUNT_NO_SENDING)
+        preview_add(p, &not_sending, a->address, 0, 0);
+    if (a->state != ACCOUNT_LOCKED && state == ACCOUNT_LOCKED)
+        preview_add(p, &rejected, a->address, 0, 0);
+}
+
+static void lock_count(struct preview *p)
+{
+    struct store_account a;
+    if (preview_account(p, "address", &a))
+        preview_state(p, &a,
+                      admin_arg_bool(p->request, "refuse_mail")    ? ACCOUNT_LOCKED
+                      : admin_arg_bool(p->request, "only_sending") ? ACCOUNT_NO_SENDING
+                                                                   : ACCOUNT_NO_LOGIN);
+}
+ADMIN_PREVIEW(lock, lock_count)
+
+/* ---- attributes, for each user below their owner ---- */
+
+static struct slice domain_of(const struct store_account *a)
+{
+    return slice_from(a->address, slice_find(a->address, '@') + 1);
+}
+
+/* The value of the user, or else of the domain, or else of the cluster, once the edit is made. */
+static struct slice value_after(struct store_view *v, const struct store_account *a, const struct attribute_edit *edit)
+{
+    const struct attribute_owner owners[] = {owner_account(a->id), owner_domain(domain_of(a)), owner_cluster()};
+    struct slice value = {0};
+    for (size_t i = 0; i < sizeof owners / sizeof owners[0] && value.n == 0; i++)
+        if (owners[i].kind == edit->owner.kind)
+            value = edit->value;
+        else
+            (void)store_attribute_get(v, owners[i], edit->name, &value);
+    return value;
+}
+
+static void suspension_visit(struct preview *p, const struct store_account *a, const void *arg)
+{
+    const struct attribute_edit *edit = arg;
+    enum domain_suspension before = store_domain_suspension(p->view, domain_of(a));
+    if (before == DOMAIN_ACTIVE && account_logs_in(a->state))
+        preview_add(p, &locked, a->address, 0, 0);
+    if (before != DOMAIN_SUSPENDED_DEFER && slice_eq(edit->value, SLICE_LITERAL(SUSPENDED_DEFER)))
+        preview_add(p, &deferred, a->address, 0, 0);
+}
+
+static void protocol_visit(struct preview *p, const struct store_account *a, const void *arg)
+{
+    const struct attribute_edit *edit = arg;
+    char code[32];
+    char title[96];
+    const struct login_protocol *protocol = login_protocols;
+    while (protocol->name && !slice_eq(edit->name, slice_str(protocol->attribute)))
+        protocol++;
+    if (!protocol->name || protocol_state_of_user(p->view, a, protocol).off ||
+        !slice_eq(value_after(p->view, a, edit), SLICE_LITERAL("off")))
+        return;
+    (void)snprintf(code, sizeof code, "%s-off", protocol->name);
+    (void)snprintf(title, sizeof title, "Logins with %s are refused, and its open sessions are closed", protocol->name);
+    preview_add(p, &(struct effect){code, title, USERS}, a->address, 0, 0);
+}
+
+static void app_password_policy_visit(struct preview *p, const struct store_account *a, const void *edit)
+{
+    if (slice_eq(value_after(p->view, a, edit), SLICE_LITERAL("required")) &&
+        !app_password_policy_of_user(p->view, a).required)
+        preview_add(p, &password_refused, a->address, 0, 0);
+}
+
+static void second_factor_visit(struct preview *p, const struct store_account *a, const void *arg)
+{
+    const struct attribute_edit *edit = arg;
+    if (!(second_factor_roles_parse(edit->value) & 1U << account_role(p->view, a->id)) ||
+        second_factor_required(p->view, a))
+        return;
+    if (!app_password_policy_of_user(p->view, a).required)
+        preview_add(p, &password_refused, a->address, 0, 0);
+    if (!second_factor_enrolled(p->view, a->id))
+        preview_add(p, &unenrolled, a->address, 0, 0);
+}
+
+void preview_attribute(struct preview *p, const struct attribute_edit *edit)
+{
+    if (slice_istarts(edit->name, SLICE_LITERAL(EXPIRY_PREFIX)))
+        preview_expiry_rule(p, edit);
+    else if (slice_eq(edit->name, SLICE_LITERAL(DOMAIN_QUOTA)))
+        preview_domain_quota(p, edit->owner.name, domain_number_parse(edit->value));
+    else if (slice_eq(edit->name, SLICE_LITERAL(DOMAIN_SUSPENDED)) && edit->value.n)
+        preview_users(p, edit->owner, suspension_visit, edit);
+    else if (slice_istarts(edit->name, SLICE_LITERAL(PROTOCOL_ATTRIBUTE_PREFIX)))
+        preview_users(p, edit->owner, protocol_visit, edit);
+    else if (slice_eq(edit->name, SLICE_LITERAL(APP_PASSWORD_POLICY_ATTRIBUTE)))
+        preview_users(p, edit->owner, app_password_policy_visit, edit);
+    else if (slice_eq(edit->name, SLICE_LITERAL(SECOND_FACTOR_ATTRIBUTE)) && edit->value.n)
+        preview_users(p, edit->owner, second_factor_visit, edit);
+}
+
+/* ---- their operations ---- */
+
+static void edit_count(struct preview *p, const char *owner_argument, const char *name, struct slice value)
+{
+    struct admin_scope scope;
+    if (slice_eq(value, SLICE_LITERAL("default")))
+        value.n = 0;
+    if (preview_scope(p, owner_argument, &scope))
+        preview_attribute(p, &(struct attribute_edit){scope.owner, slice_str(name), value});
+}
+
+static void suspension_count(struct preview *p)
+{
+    edit_count(p, "name", DOMAIN_SUSPENDED,
+               slice_str(admin_arg_bool(p->request, "defer_mail") ? SUSPENDED_DEFER : SUSPENDED_ACCEPT));
+}
+ADMIN_PREVIEW(suspension, suspension_count)
+
+static void protocols_count(struct preview *p)
+{
+    const char *owner = admin_arg_given(p->request, "name") ? "name" : "address";
+    for (const struct login_protocol *protocol = login_protocols; protocol->name; protocol++) {
+        struct slice value = preview_argument(p, protocol->name);
+        if (value.n && !slice_eq(value, SLICE_LITERAL("on")))
+            edit_count(p, owner, protocol->attribute, value);
+    }
+}
+ADMIN_PREVIEW(protocols, protocols_count)
+
+static void app_password_policy_count(struct preview *p)
+{
+    edit_count(p, "scope", APP_PASSWORD_POLICY_ATTRIBUTE, preview_argument(p, "policy"));
+}
+ADMIN_PREVIEW(app_password_policy, app_password_policy_count)
+
+static void second_factor_count(struct preview *p)
+{
+    const json_t *names = json_object_get(p->request->args, "roles");
+    struct buf words = {0};
+    unsigned roles = 0;
+    for (size_t i = 0; i < json_array_size(names); i++)
+        roles |= second_factor_word_parse(slice_str(json_string_value(json_array_get(names, i))));
+    second_factor_roles_format(roles, &words);
+    edit_count(p, "scope", SECOND_FACTOR_ATTRIBUTE, buf_slice(&words));
+    buf_close(&words);
+}
+ADMIN_PREVIEW(second_factor_policy, second_factor_count)

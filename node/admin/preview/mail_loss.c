@@ -1,0 +1,179 @@
+/* Previews of retention periods, legal holds and expiry rules. Compute threads. */
+#include "node/admin/common/attributes.h"
+#include "node/admin/mail/expiry_rules.h"
+#include "node/admin/preview/effects.h"
+
+static const int64_t DAY_MS = 24 * 3600 * INT64_C(1000);
+
+static const struct effect released = {"hold-released", "The legal hold ends", "user", "users"};
+static const struct effect shortened = {"retention-shortened", "Deleted mail can be restored for a shorter time",
+                                        "user", "users"};
+static const struct effect purged = {"purged", "Deleted mail is purged now, and cannot be restored", "user", "users"};
+static const struct effect expiring = {"expiry-shortened", "Mail is deleted automatically, and sooner than before",
+                                       "mailbox", "mailboxes"};
+static const struct effect expired = {"expired", "Mail that is already too old is deleted", "mailbox", "mailboxes"};
+
+/* Mail from before a time. Walks go from the oldest message on, and stop at the first that stays. */
+struct tally {
+    struct preview *preview;
+    int64_t until_ms;
+    uint64_t messages, bytes;
+};
+
+static bool tally_add(struct tally *t, int64_t time_ms, uint64_t size)
+{
+    if (time_ms > t->until_ms || !preview_step(t->preview))
+        return false;
+    t->messages++;
+    t->bytes += size;
+    return true;
+}
+
+/* ---- retention ---- */
+
+static bool kept_count(void *arg, const struct store_kept *k)
+{
+    return tally_add(arg, k->deleted_ms, k->size);
+}
+
+static void purge_count(struct preview *p, const struct store_account *a, unsigned days)
+{
+    struct tally t = {p, p->now_ms - days * DAY_MS, 0, 0};
+    if (days == 0) {
+        t.messages = a->kept_messages;
+        t.bytes = a->kept_bytes;
+    } else if (a->kept_messages) {
+        store_kept_each(p->view, a, &(struct store_kept){0}, false, kept_count, &t);
+    }
+    if (t.messages)
+        preview_add(p, &purged, a->address, t.messages, t.bytes);
+}
+
+static unsigned days_in_effect(const struct preview *p, int days)
+{
+    return days == STORE_KEEP_AS_ALL ? store_keep_days(p->view) : (unsigned)days;
+}
+
+void preview_retention(struct preview *p, const struct store_account *a, int days, bool held)
+{
+    bool is_shorter = days_in_effect(p, days) < days_in_effect(p, a->keep_days);
+    if (a->held && !held)
+        preview_add(p, &released, a->address, 0, 0);
+    if (is_shorter)
+        preview_add(p, &shortened, a->address, 0, 0);
+    if (!held && (is_shorter || a->held))
+        purge_count(p, a, days_in_effect(p, days));
+}
+
+static void default_retention_visit(struct preview *p, const struct store_account *a, const void *days)
+{
+    if (a->keep_days == STORE_KEEP_AS_ALL)
+        preview_retention(p, a, *(const int *)days, a->held);
+}
+
+void preview_default_retention(struct preview *p, unsigned days)
+{
+    if (days < store_keep_days(p->view))
+        preview_users(p, owner_cluster(), default_retention_visit, &(int){(int)days});
+}
+
+static void retention_count(struct preview *p)
+{
+    struct store_account a;
+    struct slice days = preview_argument(p, "days");
+    uint64_t n;
+    if (!preview_account(p, "address", &a))
+        return;
+    if (slice_eq(days, SLICE_LITERAL("default")))
+        preview_retention(p, &a, STORE_KEEP_AS_ALL, a.held);
+    else if (slice_u64(days, STORE_KEEP_MAX, &n) == 0)
+        preview_retention(p, &a, (int)n, a.held);
+}
+ADMIN_PREVIEW(retention, retention_count)
+
+/* ---- expiry ---- */
+
+struct expiry_walk {
+    struct preview *preview;
+    const struct store_account *account;
+    const struct expiry_change *change; /* NULL: the present rules are applied */
+};
+
+static bool message_count(void *arg, const struct store_message *m)
+{
+    return tally_add(arg, m->save_ms, m->size);
+}
+
+static bool mailbox_count(void *arg, const struct store_mailbox *m)
+{
+    const struct expiry_walk *w = arg;
+    struct preview *p = w->preview;
+    unsigned before = w->change ? expiry_days(p->view, w->account, m) : 0;
+    unsigned days = expiry_days_after(p->view, w->account, m, w->change);
+    if (days == 0 || (before != 0 && before <= days))
+        return preview_step(p);
+    struct tally t = {p, p->now_ms - days * DAY_MS, 0, 0};
+    struct buf name = {0};
+    buf_append_slice(&name, m->name);
+    buf_append_str(&name, " of ");
+    buf_append_slice(&name, w->account->address);
+    if (w->change)
+        preview_add(p, &expiring, buf_slice(&name), m->exists, m->bytes);
+    store_message_each(p->view, m->id, 1, UINT32_MAX, message_count, &t);
+    if (t.messages)
+        preview_add(p, &expired, buf_slice(&name), t.messages, t.bytes);
+    buf_close(&name);
+    return preview_step(p);
+}
+
+static void expiry_visit(struct preview *p, const struct store_account *a, const void *change)
+{
+    store_mailbox_each(p->view, a->id, mailbox_count, &(struct expiry_walk){p, a, change});
+}
+
+void preview_expiry_rule(struct preview *p, const struct attribute_edit *edit)
+{
+    const struct expiry_change change = {edit->owner.kind, slice_from(edit->name, strlen(EXPIRY_PREFIX)), edit->value};
+    if (!slice_eq(edit->value, SLICE_LITERAL("never")))
+        preview_users(p, edit->owner, expiry_visit, &change);
+}
+
+static void rule_count(struct preview *p)
+{
+    struct admin_scope scope;
+    struct buf name = {0};
+    struct buf value = {0};
+    const json_t *days = json_object_get(p->request->args, "days");
+    buf_append_str(&name, EXPIRY_PREFIX);
+    if (preview_scope(p, "scope", &scope) && !expiry_mailbox_read(admin_arg_string(p->request, "mailbox"), &name) &&
+        (!days || !expiry_days_read(days, &value)))
+        preview_expiry_rule(p, &(struct attribute_edit){scope.owner, buf_slice(&name), buf_slice(&value)});
+    buf_close(&name);
+    buf_close(&value);
+}
+ADMIN_PREVIEW(expiry_rule, rule_count)
+
+static void run_count(struct preview *p)
+{
+    struct admin_scope scope;
+    struct err_detail ignored;
+    const json_t *users = json_object_get(p->request->args, "user");
+    for (size_t i = 0; i < json_array_size(users); i++)
+        if (admin_scope_parse(p->view, json_string_value(json_array_get(users, i)), SCOPE_USER, &scope, &ignored) == 0)
+            preview_users(p, scope.owner, expiry_visit, NULL);
+    if (!users && preview_scope(p, "domain", &scope))
+        preview_users(p, scope.owner, expiry_visit, NULL);
+}
+ADMIN_PREVIEW(expiry_run, run_count)
+
+/* The hold has also kept mail from expiring. */
+static void release_count(struct preview *p)
+{
+    struct store_account a;
+    if (!preview_account(p, "address", &a) || !a.held)
+        return;
+    preview_retention(p, &a, a.keep_days, false);
+    a.held = false;
+    expiry_visit(p, &a, NULL);
+}
+ADMIN_PREVIEW(hold_release, release_count)

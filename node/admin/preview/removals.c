@@ -1,0 +1,112 @@
+/* Previews of operations that remove a way to log in, or a name at which mail arrives. Compute threads. */
+#include "node/admin/common/attributes.h"
+#include "node/admin/common/preview.h"
+#include "node/auth/account_role.h"
+#include "node/auth/app_password.h"
+#include "store/domains.h"
+
+#define USERS "user", "users"
+
+static void user_add(struct preview *p, const struct store_account *a, const void *effect)
+{
+    preview_add(p, effect, a->address, 0, 0);
+}
+
+/* For the user, or all users of the domain, that an argument names. */
+static void users_add(struct preview *p, const char *argument, const struct effect *e)
+{
+    struct admin_scope scope;
+    if (!preview_scope(p, argument, &scope) || scope.owner.kind == OWNER_CLUSTER)
+        return;
+    if (scope.owner.kind == OWNER_DOMAIN)
+        scope.owner.name = store_domain_primary(p->view, scope.owner.name);
+    preview_users(p, scope.owner, user_add, e);
+}
+
+/* ---- names ---- */
+
+static const struct effect name_removed = {"address-removed", "Mail and logins with the old name are refused", USERS};
+
+static void domain_alias_count(struct preview *p)
+{
+    struct admin_scope scope;
+    if (preview_scope(p, "name", &scope) && store_domain_is_alias(p->view, slice_str(scope.name)))
+        users_add(p, "name", &name_removed);
+}
+ADMIN_PREVIEW(domain_alias_removal, domain_alias_count)
+
+static void rename_count(struct preview *p)
+{
+    if (admin_arg_bool(p->request, "no_alias"))
+        users_add(p, "old", &name_removed);
+}
+ADMIN_PREVIEW(rename, rename_count)
+
+static void domain_count(struct preview *p)
+{
+    static const struct effect e = {"domain-removed", "Inbound mail is rejected", "domain", "domains"};
+    struct admin_scope scope;
+    if (preview_scope(p, "name", &scope) && scope.owner.kind == OWNER_DOMAIN)
+        preview_add(p, &e, scope.owner.name, 0, 0);
+}
+ADMIN_PREVIEW(domain_removal, domain_count)
+
+/* ---- identity services ---- */
+
+static void directory_count(struct preview *p)
+{
+    static const struct effect e = {"directory-removed", "Passwords of the directory no longer work", USERS};
+    users_add(p, "domain", &e);
+}
+ADMIN_PREVIEW(directory_removal, directory_count)
+
+static void sync_count(struct preview *p)
+{
+    static const struct effect e = {.code = "directory-removals",
+                                    "All users who have left the directory are locked; --dry-run lists them"};
+    if (admin_arg_bool(p->request, "allow_removals"))
+        preview_add(p, &e, SLICE_LITERAL(""), 0, 0);
+}
+ADMIN_PREVIEW(directory_sync, sync_count)
+
+static void oidc_count(struct preview *p)
+{
+    static const struct effect e = {"oidc-removed", "Single sign-on and OAuth tokens no longer work", USERS};
+    users_add(p, "domain", &e);
+}
+ADMIN_PREVIEW(oidc_removal, oidc_count)
+
+/* ---- credentials and roles ---- */
+
+static void app_passwords_count(struct preview *p)
+{
+    static const struct effect e = {"app-password-revoked", "Mail clients can no longer log in", "app password",
+                                    "app passwords"};
+    struct store_account a;
+    struct app_passwords list;
+    if (!preview_account(p, "address", &a))
+        return;
+    app_passwords_get(p->view, a.id, &list);
+    struct slice name = preview_argument(p, "name");
+    for (unsigned i = 0; i < list.n; i++)
+        if (name.n == 0 || slice_ieq(name, slice_str(list.all[i].name)))
+            preview_add(p, &e, slice_str(list.all[i].name), 0, 0);
+}
+ADMIN_PREVIEW(app_passwords, app_passwords_count)
+
+static void role_count(struct preview *p)
+{
+    static const struct effect e = {"role-revoked", "Access to the admin console ends", USERS};
+    struct store_account a;
+    if (preview_account(p, "address", &a) && account_role(p->view, a.id) > ROLE_USER)
+        preview_add(p, &e, a.address, 0, 0);
+}
+ADMIN_PREVIEW(role_removal, role_count)
+
+/* It does not look the token up: a confined role must not learn the names of other tokens. */
+static void token_count(struct preview *p)
+{
+    static const struct effect e = {"token-revoked", "Programs can no longer use the HTTP API", "token", "tokens"};
+    preview_add(p, &e, preview_argument(p, "name"), 0, 0);
+}
+ADMIN_PREVIEW(token_removal, token_count)

@@ -1,0 +1,34 @@
+/* The endpoint "preview": what an operation would destroy, and whom it would lock out (node/admin/common/preview.h). Main thread. */
+#include "node/http/api/request.h"
+#include "protocol/admin/route_args.h"
+
+static void preview_run(struct api_request *r)
+{
+    struct err_detail why;
+    const struct admin_verb *verb = admin_verb_find(api_string(r, "operation"));
+    json_object_del(r->args, "operation");
+    if (!verb || !verb->preview || !verb->route.method) {
+        api_operation_failed(r, ERR_NOTFOUND, "no such operation, or it has no preview", NULL);
+    } else if (route_args_convert(verb, false, r->args, &why)) {
+        api_operation_failed(r, ERR_INVALID, why.text, API_USAGE_HINT);
+    } else {
+        api_exchange_of(r)->target.verb = verb;
+        api_operation_run(r);
+    }
+}
+
+const struct api_endpoint api_preview_endpoints[] = {
+    {.name = "preview",
+     .method = "POST",
+     .path = "/previews/{operation}",
+     .summary = "Show what an operation would destroy and whom it would lock out, without running it",
+     .request_schema = "{'type':'object','description':'All parameters of the operation, including those of its path'}",
+     .response_schema =
+         "{'type':'object','required':['effects','complete'],'properties':{'complete':{'type':'boolean'},"
+         "'effects':{'type':'array','items':{'type':'object','properties':{'code':{'type':'string'},"
+         "'title':{'type':'string'},'unit':{'type':'string'},'count':{'type':'integer'},"
+         "'names':{'type':'array','items':{'type':'string'}},'messages':{'type':'integer'},"
+         "'bytes':{'type':'integer'}}}}}}",
+     .run = preview_run},
+    {0},
+};

@@ -1,0 +1,38 @@
+// Previews: what an operation would destroy, and whom it would lock out.
+
+import { preview } from "./api.js";
+import { loaded, notice } from "./components.js";
+import { h } from "./dom.js";
+import { bytes, count, number } from "./format.js";
+
+/** @typedef {import("./api.js").Data} Data */
+
+/**
+ * @param {Data} effect
+ * @param {boolean} complete
+ * @returns {HTMLElement}
+ */
+function effectNotice({ title, unit, count: affected, names, messages, bytes: size }, complete) {
+  const more = affected > names.length ? ` and ${number(affected - names.length)} more` : "";
+  const amounts = [messages && `${count(messages, "message")} (${bytes(size)})`, affected && `${number(affected)} ${unit}: ${names.join(", ")}${more}`];
+  const text = amounts.filter(Boolean).join(" of ");
+  return notice("warning", h("p", {}, h("strong", {}, `${title}.`)), text && h("p", {}, complete ? text : `At least ${text}`));
+}
+
+/**
+ * @param {Data} result of `preview`
+ * @returns {HTMLElement[]} empty if there is nothing to warn of
+ */
+export function effectNotices({ effects, complete }) {
+  const notices = effects.map((/** @type {Data} */ effect) => effectNotice(effect, complete));
+  return complete ? notices : [...notices, notice("warning", "There is too much to count: more mail and more users may be affected.")];
+}
+
+/**
+ * @param {string} operation
+ * @param {Data} args
+ * @returns {HTMLElement} an area that loads the preview
+ */
+export function previewArea(operation, args) {
+  return loaded(async () => effectNotices(await preview(operation, args)));
+}

@@ -1,0 +1,107 @@
+/* Every operation that changes something has a preview (node/admin/common/preview.h), or is listed here with the reason why it needs
+ * none. The lists are independent of the declarations, so that the author of a new operation has to decide. */
+#include "protocol/admin/codec.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+// clang-format off
+
+/* They destroy no mail, and lock out no user. */
+static const char *const harmless[] = {
+    "alias add", "alias set",
+    "backup", "restore", "storage backup restore", "storage backup run", "storage backup set",
+    "certificate renew", "cluster init", "cluster join", "cluster renew",
+    "console link", "role grant", "token add",
+    "directory set", "directory test", "oidc set", "oidc test",
+    "domain add", "domain alias add", "domain branding", "domain old-server", "domain postmaster", "domain reports",
+    "domain resume", "domain sign", "domain spoofing",
+    "import", "user export",
+    "leader transfer", "member add", "member readdress", "member role", "node drain", "node undrain",
+    "mail search", "trace",
+    "queue flush", "queue hold", "queue release", "queue retry",
+    "sender allow", "sender block", "sender remove", "sender trust",
+    "session kick", "user web-login remove", /* the user can log in again */
+    "share add",
+    "sieve activate", "sieve deactivate", "sieve delete", "sieve put", "user forward", "user vacation",
+    "storage compact", "storage off", "storage on", "storage remove", "storage set", "storage test",
+    "storage key export", "storage key import", "storage key rotate",
+    "undelete", "undelete list", "undelete matching",
+    "user add", "user app-password add", "user hold", "user invite", "user name", "user unlock",
+    "user passwd", "user reset-link", /* they give the user a way in */
+    "user totp confirm", "user totp enroll", "user totp verify",
+    NULL};
+
+/* Their question (admin_verb.confirm) says all that there is to say. */
+static const char *const always_ask[] = {
+    "alias remove", "share remove", "user remove",
+    "domain unsign",
+    "mail purge", /* mailctl counts with a dry run first */
+    "member remove", "member replace", "upgrade finalize",
+    "storage backup remove", "storage backup resume", "storage claim",
+    "user totp recovery-codes", "user totp remove",
+    NULL};
+
+/* Their plan contains a preview. */
+static const char *const planned[] = {"apply", "user import", NULL};
+
+// clang-format on
+
+static bool is_among(const char *name, const char *const *names)
+{
+    while (*names && strcmp(*names, name) != 0)
+        names++;
+    return *names != NULL;
+}
+
+static void every_operation_is_classified(void **state)
+{
+    (void)state;
+    for (const struct admin_verb *v = admin_verbs; v < admin_verbs + admin_verb_n; v++) {
+        bool is_harmless = v->looks || is_among(v->name, harmless);
+        if (is_harmless && v->preview)
+            fail_msg("%s has a preview, but counts as harmless", v->name);
+        if (!is_harmless && !v->preview && !(v->confirm && is_among(v->name, always_ask)) &&
+            !is_among(v->name, planned))
+            fail_msg("%s: declare .preview if it can destroy mail or lock users out, or else list it here", v->name);
+    }
+    for (const char *const *name = harmless; *name; name++)
+        if (!admin_verb_find(*name))
+            fail_msg("no such operation: %s", *name);
+}
+
+static int parse(const char *line, bool *preview_r)
+{
+    struct admin_request r = {0};
+    struct err_detail e;
+    int rc = admin_request_parse(slice_str(line), &r, &e);
+    *preview_r = r.preview;
+    admin_request_close(&r);
+    return rc;
+}
+
+static void a_preview_is_never_taken_for_its_operation(void **state)
+{
+    bool preview;
+    (void)state;
+    assert_int_equal(parse("{\"verb\":\"preview domain suspend\",\"args\":{\"name\":\"a.example\"}}", &preview), 0);
+    assert_true(preview);
+    assert_int_equal(parse("{\"verb\":\"domain suspend\",\"args\":{\"name\":\"a.example\"}}", &preview), 0);
+    assert_false(preview);
+    assert_int_equal(parse("{\"verb\":\"preview domain resume\",\"args\":{\"name\":\"a.example\"}}", &preview),
+                     ERR_NOTFOUND);
+    assert_int_equal(parse("{\"verb\":\"preview domain suspend\"}", &preview), ERR_INVALID);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(every_operation_is_classified),
+        cmocka_unit_test(a_preview_is_never_taken_for_its_operation),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
