@@ -7,6 +7,7 @@
 #include "store/domains.h"
 #include "store/lists.h"
 #include "store/old_server.h"
+#include "store/removal.h"
 
 /* Domains are numbered from 1: first the r*.test, then these two. */
 enum { SIM = RENAME_DOMAINS + 1, SIM2, NAMES, TEXT = 32 };
@@ -19,6 +20,7 @@ struct entry {
     uint64_t account;    /* of a user */
     struct place target; /* of an alias */
     bool has_send_as;    /* which names the target */
+    bool emptied;        /* an alias whose target has been removed */
 };
 static struct domain {
     unsigned primary; /* 0: not local; its own number: not an alias */
@@ -75,7 +77,7 @@ static struct entry *entry_at(struct place p)
 
 static bool is_used(const struct entry *e)
 {
-    return e->account || e->target.domain;
+    return e->account || e->target.domain || e->emptied;
 }
 
 static bool is_running(unsigned d)
@@ -185,6 +187,7 @@ static bool alias_add(const Merlion__AliasAdd *c)
     if (!is_primary(p.domain) || entry_at(p)->account)
         return false;
     entry_at(p)->target = reference(c->targets[0]);
+    entry_at(p)->emptied = false;
     entry_at(p)->has_send_as = check_format() >= STORE_FORMAT_ATTRIBUTES;
     return true;
 }
@@ -201,6 +204,22 @@ static void user_follow(struct place *p, struct place from, struct place to)
 {
     if (domains[p->domain].primary == from.domain && p->local == from.local)
         *p = to;
+}
+
+/* The sweep ends within the command, because the directory is small. */
+static bool user_remove(struct place p)
+{
+    if (!entry_remove(p, true))
+        return false;
+    for (unsigned d = 1; d < NAMES && check_format() >= STORE_FORMAT_REMOVAL; d++) {
+        user_follow(&domains[d].catch_all, p, (struct place){0});
+        for (struct entry *e = domains[d].entries; e < domains[d].entries + RENAME_LOCALS; e++) {
+            bool had_target = e->target.domain != 0;
+            user_follow(&e->target, p, (struct place){0});
+            e->emptied |= had_target && !e->target.domain;
+        }
+    }
+    return true;
 }
 
 static bool user_rename(const Merlion__UserRename *c)
@@ -266,7 +285,7 @@ static int is_accepted(const struct run *run)
     case MERLION__COMMAND__OP_USER_ADD:
         return place_of(c->user_add->address).domain ? user_add(place_of(c->user_add->address), run->r->id) : -1;
     case MERLION__COMMAND__OP_USER_REMOVE:
-        return place_of(c->user_remove->address).domain ? entry_remove(place_of(c->user_remove->address), true) : -1;
+        return place_of(c->user_remove->address).domain ? user_remove(place_of(c->user_remove->address)) : -1;
     case MERLION__COMMAND__OP_ALIAS_ADD:
         return place_of(c->alias_add->address).domain ? alias_add(c->alias_add) : -1;
     case MERLION__COMMAND__OP_ALIAS_REMOVE:
@@ -290,10 +309,11 @@ static void releases_note(const struct run *run)
         for (unsigned l = 0; l < RENAME_LOCALS; l++) {
             struct holder *h = &holders[d][l];
             const struct entry *e = entry_at((struct place){d, l});
-            if ((h->account && h->account != e->account) || (h->is_alias && !e->target.domain))
+            bool is_alias = is_used(e) && !e->account;
+            if ((h->account && h->account != e->account) || (h->is_alias && !is_alias))
                 h->released = run->c->time_ms / 1000;
             h->account = e->account;
-            h->is_alias = e->target.domain != 0;
+            h->is_alias = is_alias;
         }
 }
 
@@ -344,7 +364,9 @@ static void entry_same(struct store_view *v, struct place p)
     expect(store_address_released(v, slice_str(text)) >= released ||
                store_address_released(v, text_of(stored, primary)) >= released,
            v, "time of release", text);
-    (void)store_alias_find(v, slice_str(text), &targets);
+    expect((store_alias_find(v, slice_str(text), &targets) == 0) == (is_used(e) && !e->account), v, "kind", text);
+    if (is_primary(p.domain) && e->emptied && e->has_send_as)
+        expect(slice_eq(store_list_send_as(v, slice_str(text)), SLICE_LITERAL(NOBODY)), v, "emptied senders", text);
     expect(is_spelled(targets, e->target), v, "target", text);
     if (is_primary(p.domain) && e->target.domain) {
         struct slice send_as;

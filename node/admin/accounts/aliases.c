@@ -240,7 +240,8 @@ static json_t *member_row(struct store_view *v, const struct principal *p, struc
     const char *kind = "local";
     if (store_target_is_everyone(v, alias, target)) {
         kind = "everyone";
-    } else if (!access_reaches(v, p, target) || !store_domain_is_ours(v, slice_from(target, slice_find(target, '@') + 1))) {
+    } else if (!access_reaches(v, p, target) ||
+               !store_domain_is_ours(v, slice_from(target, slice_find(target, '@') + 1))) {
         kind = "remote";
     } else if (store_account_find(v, target, &account) == 0) {
         kind = "user";

@@ -178,7 +178,8 @@ static bool option_edit(struct admin_call *c, const struct list_option *option, 
     json_t *words = slice_eq(present, SLICE_LITERAL(NOBODY)) ? json_array() : admin_texts(present);
     store_view_close(&v);
     if (is_open)
-        admin_fail(c, ERR_CONFLICT, "to restrict it, use: mailctl alias set --senders", "anyone may send to this alias");
+        admin_fail(c, ERR_CONFLICT, "to restrict it, use: mailctl alias set --senders",
+                   "anyone may send to this alias");
     bool valid = !is_open && list_edit(c, words, given, add, "the permitted senders");
     if (valid && json_array_size(words) == 0)
         json_array_append_new(words, json_string(NOBODY));

@@ -3,7 +3,7 @@
 
 #include "base/clock.h"
 #include "node/admin/common/mail.h"
-#include "node/admin/common/references.h"
+#include "node/admin/accounts/references.h"
 #include "node/admin/common/referrers.h"
 #include "node/admin/common/rename.h"
 #include "node/admin/logins/session.h"

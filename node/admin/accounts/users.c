@@ -395,6 +395,7 @@ ADMIN_OPERATION(user_passwd, 400, user_passwd,
 
 ADMIN_OPERATION(user_remove, 430, user_remove_begin,
     .name = "user remove",
+    .preview = PREVIEW(user_removal),
     .summary = "Remove a user and all their mail",
     .about =
         "Permanently deletes the user's mailboxes and closes their sessions. Disk space is freed in the background, "

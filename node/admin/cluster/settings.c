@@ -330,8 +330,9 @@ static json_t *setting_json(struct store_view *v, const struct setting *known)
     struct slice value;
     if (store_setting_get(v, slice_str(known->name), &value))
         value = slice_make(NULL, 0);
-    json_t *row = json_pack("{s:s, s:o, s:s}", "name", known->name, "value",
-                     json_stringn_nocheck(value.n ? (const char *)value.p : "", value.n), "default", known->otherwise);
+    json_t *row =
+        json_pack("{s:s, s:o, s:s}", "name", known->name, "value",
+                  json_stringn_nocheck(value.n ? (const char *)value.p : "", value.n), "default", known->otherwise);
     setting_entries_show(v, known, row);
     return row;
 }

@@ -160,7 +160,8 @@ static void spoofing_now(struct admin_call *c)
         state_show(c, data);
         admin_ok(c, data);
     } else if (admin_arg_given(&c->request, "except") && edits_exceptions(c)) {
-        admin_fail(c, ERR_INVALID, NULL, "--except replaces the exceptions: do not combine it with --add-except or --remove-except");
+        admin_fail(c, ERR_INVALID, NULL,
+                   "--except replaces the exceptions: do not combine it with --add-except or --remove-except");
     } else if (admin_format(c) < STORE_FORMAT_SPOOFING) {
         admin_fail(c, ERR_VERSION, "upgrade all nodes, then run: mailctl upgrade finalize",
                    "spoofing protection needs a finalized upgrade to data format %d", STORE_FORMAT_SPOOFING);

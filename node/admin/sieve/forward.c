@@ -157,7 +157,8 @@ static void targets_edit(struct admin_call *c, struct store_view *v, const struc
     struct store_forward forward;
     struct err_detail e;
     struct arena arena = {0};
-    bool exists = store_sieve_get(v, &owner->id, &s) == 0 && s.forward && store_forward_get(v, s.forward, &present) == 0;
+    bool exists =
+        store_sieve_get(v, &owner->id, &s) == 0 && s.forward && store_forward_get(v, s.forward, &present) == 0;
     json_t *list = admin_texts(present.targets);
     bool valid = list_edit(c, list, json_object_get(c->request.args, "remove"), false, "the targets") &&
                  list_edit(c, list, json_object_get(c->request.args, "add"), true, "the targets");
@@ -219,7 +220,8 @@ static void forward_now(struct admin_call *c)
 static void user_forward(struct admin_call *c)
 {
     if (edits_targets(c) && (admin_arg_given(&c->request, "targets") || admin_arg_bool(&c->request, "off")))
-        admin_fail(c, ERR_INVALID, "see: mailctl user forward --help", "--add and --remove take no other targets and no --off");
+        admin_fail(c, ERR_INVALID, "see: mailctl user forward --help",
+                   "--add and --remove take no other targets and no --off");
     else
         admin_synced(c, forward_now);
 }

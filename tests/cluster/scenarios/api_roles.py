@@ -31,6 +31,7 @@ EXPECTED = {
     "status": ("A", {}), "cluster health": ("A", {}), "health events": ("A", {}), "verify": ("A", {}), "upgrade": ("A", {}),
     "member list": ("A", {}), "backup status": ("A", {}), "certificate list": ("A", {}), "token list": ("A", {}),
     "settings list": ("A", {}), "settings get": ("A", {"name": "postmaster"}),
+    "settings add": ("", {"name": "unknown", "entries": ["1"]}), "settings remove": ("", {"name": "unknown", "entries": ["1"]}),
     "settings set": ("", {"name": "unknown", "value": "1"}), "certificate renew": ("", {}), "upgrade finalize": ("", {}),
     "member add": ("", {**NO_NODE, "address": "?"}), "member remove": ("", NO_NODE), "leader transfer": ("", {"to": "n9"}),
     "member replace": ("", {**NO_NODE, "old": "n8", "address": "?"}), "member readdress": ("", {**NO_NODE, "address": "?"}),
@@ -63,6 +64,7 @@ EXPECTED = {
     "mailbox list": ("DHAU=", {"user": "$user"}), "mailbox status": ("DHAU=", {"user": "$user", "mailbox": "INBOX"}),
     "user add": ("D", {**USER, "password": "a long enough password"}), "user invite": ("D", USER),
     "user import": ("D*", {"csv": "address,name\n", "dry_run": True}),
+    "user references": ("DHA", USER),
     "user remove": ("D", GONE), "user rename": ("D", {"old": "$gone", "new": "new@$domain"}), "user name": ("DU", {**USER, "name": "N"}),
     "user quota": ("D", {**USER, "quota": 1 << 30}), "user protocols": ("D", {**USER, "pop3": "default"}),
     "user protocols show": ("DHA=", USER), "user app-password policy show": ("DHAU=", {"scope": "$user"}),
@@ -90,6 +92,8 @@ EXPECTED = {
     "sender allow": ("DU", {"for": "$user", "senders": ["b.example"]}), "sender remove": ("DU", {"for": "$user", "senders": ["c.example"]}),
 
     "alias list": ("DHA*", {}), "alias add": ("D", {**USER, "targets": ["x@far.example"]}),
+    "alias show": ("DHA", USER), "alias permit": ("D", {**USER, "send_as": ["members"]}),
+    "alias revoke": ("D", {**USER, "send_as": ["members"]}),
     "alias set": ("D", {**USER, "targets": ["x@far.example"]}), "alias remove": ("D", USER),
     "share list": ("DHA*", {}), "share add": ("D", {**USER, "members": ["none@$domain"]}),
     "share remove": ("D", {**USER, "members": ["none@$domain"]}),
@@ -291,7 +295,8 @@ def identifiers(w):
 
 
 def references(w):
-    for operation, args in (("user remove", {"address": VICTIM}), ("user add", {"address": VICTIM, "password": PASSWORD}),
+    for operation, args in (("user references", {"address": VICTIM}), ("user remove", {"address": VICTIM}),
+                            ("user add", {"address": VICTIM, "password": PASSWORD}),
                             ("alias remove", {"address": f"list@{OWN}"}), ("user rename", {"old": VICTIM, "new": f"moved@{OWN}"}),
                             ("user rename", {"old": f"moved@{OWN}", "new": VICTIM})):
         check(MARKER not in json.dumps(w.boss.call(operation, **args)), f"{operation} names the other domain's alias")
@@ -299,11 +304,11 @@ def references(w):
 
 def inheritance(w):
     heir = f"heir@{OWN}"
-    w.boss.call("user add", address=heir, password=PASSWORD)
+    w.boss.call("alias add", address=heir, targets=[ANN])
     for address, target in (f"near@{OWN}", heir), (f"hop@{OTHER}", heir), (f"far@{OWN}", f"hop@{OTHER}"):
         w.admin.call("alias add", address=address, targets=[target])
     w.admin.call("user forward", address=VICTIM, targets=[heir])
-    w.boss.call("user remove", address=heir)
+    w.boss.call("alias remove", address=heir)
     found = {row["name"] for row in w.boss.call("user add", address=heir, password=PASSWORD)["inherits"]}
     check(found == {f"near@{OWN}", VICTIM}, f"the search leaves the domain, or misses a part of it: {found}")
 

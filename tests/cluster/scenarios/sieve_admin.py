@@ -137,7 +137,7 @@ def vacation_and_forward(w):
     equal(len(w.sent("copy@far.example")), 1)
     shown = w.json("user", "show", ann)
     equal((shown["script"], shown["vacation"], shown["forward"]), ("rules", "on", [bob]))
-    check(f"The forward of {ann} still points" in w.ctl("user", "remove", bob, "--yes").stdout, "no warning about the forward")
+    check(f"The mail of {ann} is no longer forwarded" in w.ctl("user", "remove", bob, "--yes").stdout, "no warning about the forward")
     w.raw("user", "forward", ann, "copy@far.example", "--keep")
     wait_for(lambda: f"user vacation {ann}" in w.ctl("audit").stdout, 20, "the vacation is not audited")
     check("Holiday" not in w.ctl("audit").stdout and "soon" not in w.ctl("audit").stdout, "the audit log has the reply")

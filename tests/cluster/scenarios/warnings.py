@@ -20,21 +20,27 @@ def invite(member, new):
     return json.loads(member.ctl("member", "add", new.name, f"{new.host}:{new.port['peer']}", "--json").stdout)["token"] + "\n"
 
 
-def inherited(node, user):
+def inherited(node, other):
+    """The references to an alias outlive it, unlike those to a user."""
     def add(*words):
         return node.ctl("user", "add", *words, "--password-stdin", text=PASSWORD + "\n").stdout
+    user = "former@example.sg"
+    node.ctl("alias", "add", user, other)
     node.ctl("alias", "add", "sales@example.sg", user)
     node.ctl("alias", "add", "all@example.sg", "sales@example.sg")
     node.ctl("alias", "add", "tagged@example.sg", user.replace("@", "+tag@"))
     node.ctl("alias", "add", "unrelated@example.sg", "user2@example.sg")
     node.ctl("domain", "add", "other.example", "--catch-all", user)
     node.ctl("settings", "set", "postmaster", "all@example.sg")
-    check("The alias sales@example.sg still points to this address." in node.ctl("user", "remove", user, "--yes").stdout,
-          "user remove names no alias")
+    check("The alias sales@example.sg still points to this address." in node.ctl("alias", "remove", user, "--yes").stdout,
+          "alias remove names no alias")
     found = sorted((r["kind"], r["name"]) for r in json.loads(add(user.upper(), "--json"))["inherits"])
     check(found == [("alias", "all@example.sg"), ("alias", "sales@example.sg"), ("alias", "tagged@example.sg"),
                     ("catch-all", "other.example"), ("setting", "postmaster")], f"inherits: {found}")
-    node.ctl("user", "remove", user, "--yes")
+    check("The alias sales@example.sg now has no target" in node.ctl("user", "remove", user, "--yes").stdout, "user remove names no alias")
+    node.ctl("alias", "add", user, other)
+    node.ctl("alias", "add", "sales@example.sg", user)
+    node.ctl("alias", "remove", user, "--yes")
     check("The alias sales@example.sg already points to this address" in add(user), "user add names no alias")
     check(json.loads(add("new@example.sg", "--json"))["inherits"] == [], "an unused address inherits something")
 

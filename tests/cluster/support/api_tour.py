@@ -105,7 +105,11 @@ def addressing(api):
     info = {"address": "info@example.org"}
     api.call("alias add", targets=[ANN], **info)
     api.call("alias set", targets=[ANN, BOB, "far+x@remote.example"], senders=["members"], **info)
+    api.call("alias permit", senders=[BOB], **info)
+    api.call("alias revoke", senders=[BOB], **info)
+    check(len(api.call("alias show", **info)["members"]) == 3, "alias show")
     api.call("share add", address=ANN, members=[BOB], send_as=True)
+    check(api.call("user references", address=ANN)["references"], "user references")
     api.call("sender block", senders=["spam.example"], comment="ticket")
     api.call("sender allow", senders=["192.0.2.0/24"], **{"for": ANN})
     api.call("sender trust", senders=["lists.example"], **{"for": ANN})
@@ -151,6 +155,8 @@ def mail(api):
 def queue(api):
     api.call("settings set", name="queue.hosts", value=f"remote.example 127.0.0.1:{closed_port(api)}")
     api.call("settings get", name="queue.hosts")
+    api.call("settings add", name="check.except", entries=["a.example"])
+    api.call("settings remove", name="check.except", entries=["a.example"])
     api.call("settings list")
     smtp = Submit(api.node, ANN)
     smtp.send(ANN, ["far@remote.example"], message("queued", ANN, "far@remote.example"))

@@ -13,7 +13,7 @@
 
 /* They destroy no mail, and lock out no user. */
 static const char *const harmless[] = {
-    "alias add", "alias set",
+    "alias add", "alias permit", "alias revoke", "alias set",
     "backup", "restore", "storage backup restore", "storage backup run", "storage backup set",
     "certificate renew", "cluster init", "cluster join", "cluster renew",
     "console link", "role grant", "token add",
@@ -26,6 +26,7 @@ static const char *const harmless[] = {
     "queue flush", "queue hold", "queue release", "queue retry",
     "sender allow", "sender block", "sender remove", "sender trust",
     "session kick", "user web-login remove", /* the user can log in again */
+    "settings add", "settings remove",
     "share add",
     "sieve activate", "sieve deactivate", "sieve delete", "sieve put", "user forward", "user vacation",
     "storage compact", "storage off", "storage on", "storage remove", "storage set", "storage test",
@@ -38,7 +39,7 @@ static const char *const harmless[] = {
 
 /* Their question (admin_verb.confirm) says all that there is to say. */
 static const char *const always_ask[] = {
-    "alias remove", "share remove", "user remove",
+    "alias remove", "share remove",
     "domain unsign",
     "mail purge", /* mailctl counts with a dry run first */
     "member remove", "member replace", "upgrade finalize",

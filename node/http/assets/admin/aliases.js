@@ -1,110 +1,54 @@
 // Aliases and distribution lists: an alias with several members is a list.
 
 import { Problem, call, can } from "../lib/api.js";
-import { button, card, empty, loaded, page, pagedTable, row, searchBox } from "../lib/components.js";
+import { badge, button, card, empty, loaded, page, pagedTable, row, searchBox } from "../lib/components.js";
 import { h } from "../lib/dom.js";
 import { count } from "../lib/format.js";
 import { comparable } from "../lib/idn.js";
-import { allRows, destroy, domainFilter, edit, muted } from "./shared.js";
+import { href, navigate } from "../lib/shell.js";
+import { KEYWORDS, aliasPage, domainOf } from "./alias_page.js";
+import { addressesOf, completeAddresses } from "./entries.js";
+import { destroy, domainFilter, edit, orMissing } from "./shared.js";
 
-/** @typedef {{address: string, targets: string[], senders: string[], send_as: string[]}} Alias */
+/** @typedef {{address: string, targets: string[], senders: string[], dead: string[]}} Alias */
 /** @typedef {import("../lib/api.js").Data} Data */
 /** @typedef {import("./shared.js").Reload} Reload */
 
 const MEMBERS_SHOWN = 3;
 
-/** @type {Alias} */
-const NEW_ALIAS = { address: "", targets: [], senders: ["anyone"], send_as: ["members"] };
-
-/** @type {Record<string, string>} by the keywords of `senders`, sorted */
-const SENDERS = {
-  "anyone": "Anyone",
-  "members": "Members",
-  "domain": "Users of the domain",
-  "domain members": "Members and users of the domain",
-  "listed": "Only the permitted senders",
-};
-
 /**
- * @param {string[]} words
- * @returns {string[]}
- */
-function addressesIn(words) {
-  return words.filter(word => word.includes("@"));
-}
-
-/**
- * @param {string[]} senders
- * @returns {string} a key of SENDERS
- */
-function senderRule(senders) {
-  return senders.filter(word => !word.includes("@")).sort().join(" ") || "listed";
-}
-
-/**
- * @param {string[]} a
- * @param {string[]} b
- * @returns {boolean}
- */
-function sameSet(a, b) {
-  return a.length === b.length && a.every(word => b.includes(word));
-}
-
-/**
- * Only what differs from the alias as it was loaded, so that another administrator's change to the rest is kept.
- * @param {Alias} alias
  * @param {Data} values of the form
- * @returns {Data}
+ * @returns {Promise<Data>}
  */
-function changedArguments(alias, { targets, rule, permitted = [], membersSendAs, othersSendAs = [] }) {
-  if (rule === "anyone" && permitted.length > 0)
-    throw new Problem(400, "invalid", "Permitted senders have no effect while anyone may send. Choose who may send, or clear the list.");
-  if (rule === "listed" && permitted.length === 0)
-    throw new Problem(400, "invalid", "Enter at least one permitted sender.");
-  const senders = [...rule === "listed" ? [] : rule.split(" "), ...permitted];
-  const allowed = [...membersSendAs ? ["members"] : [], ...othersSendAs];
-  const sendAs = allowed.length > 0 ? allowed : ["none"];
-  const sameRules = sameSet(senders, alias.senders) && sameSet(sendAs, alias.send_as);
-  return { ...!sameSet(targets, alias.targets) && { targets }, ...!sameRules && { senders, send_as: sendAs } };
+async function create({ address, members = "", everyone }) {
+  const targets = [...everyone ? [`*@${domainOf(address)}`] : [], ...addressesOf(members)];
+  if (targets.length === 0)
+    throw new Problem(400, "invalid", "Enter a member, or choose everyone in the domain.");
+  if (await orMissing(call("alias show", { address }))) // `alias add` would add the members to it
+    throw new Problem(409, "exists", `${address} already exists. To change it, open it in the list.`);
+  return call("alias add", { address, targets, senders: everyone ? ["domain"] : undefined });
 }
 
-/**
- * `alias add` would add the members to an existing alias.
- * @param {string} address
- * @returns {Promise<boolean>}
- */
-async function exists(address) {
-  const domain = address.slice(address.lastIndexOf("@") + 1);
-  const local = (/** @type {string} */ text) => text.slice(0, text.lastIndexOf("@")).toLowerCase();
-  const aliases = await allRows("alias list", "aliases", { domain }).catch(() => []); // `alias add` explains a bad domain
-  return aliases.some(alias => local(alias.address) === local(address));
-}
-
-/**
- * @param {Alias} alias NEW_ALIAS to add one
- * @param {Reload} reload
- */
-function editAlias(alias, reload) {
-  const adding = alias === NEW_ALIAS;
-  return edit({
-    title: adding ? "Add an alias or list" : `Edit ${alias.address}`,
+function addAlias() {
+  let added = "";
+  const done = edit({
+    title: "Add an alias or list",
     fields: [
-      adding && { name: "address", label: "Address", type: "email", required: true },
-      { name: "targets", label: "Members", type: "list", required: true, value: alias.targets, help: "Who gets the mail: one local or remote address per line." },
-      { name: "rule", label: "Who may send to it", type: "select", options: Object.entries(SENDERS), value: senderRule(alias.senders) },
-      { name: "permitted", label: "Permitted senders", type: "list", value: addressesIn(alias.senders), help: "In addition to the choice above." },
-      { name: "membersSendAs", label: "Members may send from this address", type: "checkbox", value: alias.send_as.includes("members") },
-      { name: "othersSendAs", label: "Others who may send from it", type: "list", value: addressesIn(alias.send_as) },
+      { name: "address", label: "Address", type: "email", required: true },
+      { name: "members", label: "Members", type: "email", help: "Who gets the mail: local or remote addresses. You can add more afterwards." },
+      { name: "everyone", label: "Everyone in the domain", type: "checkbox", help: "Present and future users. At first, only they may send to it." },
     ],
-    submit: adding ? "Add alias" : "Save",
+    submit: "Add alias",
     async onSubmit(values) {
-      if (adding && await exists(values.address))
-        throw new Problem(409, "exists", `${values.address} already exists. To change it, choose Edit in the list.`);
-      const changes = changedArguments(alias, values);
-      return Object.keys(changes).length > 0 ? call(adding ? "alias add" : "alias set", { address: values.address ?? alias.address, ...changes }) : {};
+      const result = await create(values);
+      added = result.address;
+      return result;
     },
     done: "Saved the alias.",
-  }, reload);
+  }, () => navigate("aliases", added));
+  const [address, members] = /** @type {HTMLElement} */ (document.body.lastElementChild).querySelectorAll("input");
+  completeAddresses(members, () => domainOf(address.value.trim()));
+  return done;
 }
 
 /**
@@ -122,12 +66,20 @@ function removeAlias({ address, targets }, reload) {
 }
 
 /**
- * @param {string[]} addresses
+ * @param {string[]} words addresses and keywords
  * @returns {import("../lib/dom.js").Content}
  */
-function addressList(addresses) {
-  const lines = addresses.map(address => h("div", {}, address));
-  return lines.length > MEMBERS_SHOWN ? h("details", {}, h("summary", {}, count(lines.length, "address", "addresses")), lines) : lines;
+function wordList(words) {
+  return words.length > MEMBERS_SHOWN ? count(words.length, "address", "addresses")
+    : words.map(word => h("div", {}, word.startsWith("*@") ? `Everyone in ${domainOf(word)}` : KEYWORDS[word] ?? word));
+}
+
+/**
+ * @param {Data} alias
+ * @returns {HTMLElement | false}
+ */
+function deadBadge({ targets, dead }) {
+  return dead.length === targets.length ? badge("Leads nowhere", "danger") : dead.length > 0 && badge(`${dead.length} without a recipient`, "warning");
 }
 
 /**
@@ -136,16 +88,11 @@ function addressList(addresses) {
  */
 function aliasColumns(reload) {
   return [
-    { title: "Address", cell: alias => h("span", { class: "strong" }, alias.address) },
-    { title: "Members", cell: alias => addressList(alias.targets) },
-    { title: "Who may send", cell: ({ senders }) => [senderRule(senders) !== "listed" && muted(SENDERS[senderRule(senders)]), h("div", {}, addressList(addressesIn(senders)))] },
-    { title: "Actions", kind: "actions", cell: item => {
-      const alias = /** @type {Alias} */ (item);
-      return can("alias set") && [
-        button("Edit", () => editAlias(alias, reload), { small: true, label: `Edit ${alias.address}` }),
-        button("Remove", () => removeAlias(alias, reload), { small: true, label: `Remove ${alias.address}` }),
-      ];
-    } },
+    { title: "Address", cell: ({ address }) => h("a", { class: "strong", href: href("aliases", address) }, address) },
+    { title: "Members", cell: alias => [h("div", {}, wordList(alias.targets)), deadBadge(alias)] },
+    { title: "Who may send", cell: alias => wordList(alias.senders) },
+    { title: "Actions", kind: "actions", cell: alias =>
+      can("alias remove") && button("Remove", () => removeAlias(/** @type {Alias} */ (alias), reload), { small: true, label: `Remove ${alias.address}` }) },
   ];
 }
 
@@ -174,9 +121,10 @@ function aliasesPage(domain) {
     domain = name;
     list.reload();
   });
-  return page({ title: "Aliases and lists", actions: can("alias add") && button("Add alias", () => editAlias(NEW_ALIAS, list.reload), { kind: "primary" }) },
+  return page({ title: "Aliases and lists", actions: can("alias add") && button("Add alias", addAlias, { kind: "primary" }) },
     card({}, row(box, filter), list));
 }
 
-/** @type {import("../lib/shell.js").Screen} #/aliases and #/aliases/DOMAIN */
-export const aliasesScreen = { id: "aliases", title: "Aliases and lists", needs: "alias list", render: ([domain]) => aliasesPage(domain) };
+/** @type {import("../lib/shell.js").Screen} #/aliases, #/aliases/DOMAIN and #/aliases/ADDRESS */
+export const aliasesScreen = { id: "aliases", title: "Aliases and lists", needs: "alias list",
+  render: ([name]) => name?.includes("@") ? aliasPage(name) : aliasesPage(name) };

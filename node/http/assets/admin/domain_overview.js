@@ -6,6 +6,7 @@ import { h } from "../lib/dom.js";
 import { bytes, number } from "../lib/format.js";
 import { href, navigate } from "../lib/shell.js";
 import { secondFactorCard } from "./second_factor.js";
+import { difference } from "./entries.js";
 import { actionsCard, canAs, destroy, edit, muted, protocolsCard, report, twoLines } from "./shared.js";
 
 /** @typedef {import("../lib/api.js").Data} Data */
@@ -139,7 +140,10 @@ function spoofingCard(scope) {
           help: "Services that send in this domain's name: their own domains or envelope senders, which must pass SPF or DKIM, or their networks." },
       ],
       submit: "Save",
-      onSubmit: values => call("domain spoofing", { scope, action: values.action, except: values.except?.length ? values.except : ["none"] }),
+      onSubmit(values) {
+        const [added, removed] = difference(except, values.except ?? []);
+        return call("domain spoofing", { scope, action: values.action, add_except: added, remove_except: removed });
+      },
       done: "Saved the action for forged mail.",
     }, area.reload);
   }

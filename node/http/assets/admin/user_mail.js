@@ -4,6 +4,7 @@ import { call, can } from "../lib/api.js";
 import { badge, button, card, columns, empty, facts, loaded, pagedTable, row } from "../lib/components.js";
 import { h } from "../lib/dom.js";
 import { href } from "../lib/shell.js";
+import { difference } from "./entries.js";
 import { canAs, destroy, edit, stateBadge } from "./shared.js";
 
 /** @typedef {import("../lib/api.js").Data} Data */
@@ -30,7 +31,10 @@ function forwardingCard(address) {
         { name: "keep", label: "Also keep the mail in this mailbox", type: "checkbox", value: keep },
       ],
       submit: "Save",
-      onSubmit: values => call("user forward", { address, ...values }),
+      onSubmit(values) {
+        const [add, remove] = difference(targets, values.targets);
+        return call("user forward", on && values.keep === keep ? { address, add, remove } : { address, ...values });
+      },
       done: "Saved the forwarding.",
     }, reload);
     const stop = () => destroy({

@@ -1,5 +1,5 @@
 /* Collects what refers to one account. It names the places that store/apply/unlink.c changes when the account is removed. */
-#include "node/admin/common/references.h"
+#include "node/admin/accounts/references.h"
 
 #include "node/admin/access/access_walk.h"
 #include "node/admin/access/credentials.h"
@@ -25,8 +25,8 @@ struct search {
     const struct principal *p;
     struct store_account account;
     json_t *found;
-    json_t *lists; /* as a set: the aliases that lead to the account */
-    bool nested;   /* the aliases that name it have been found */
+    json_t *lists;      /* as a set: the aliases that lead to the account */
+    bool nested;        /* the aliases that name it have been found */
     struct slice owner; /* of the attributes that are being read; empty: the cluster */
 };
 

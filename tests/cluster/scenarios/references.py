@@ -1,0 +1,155 @@
+"""What refers to a user is shown, and goes with the user; a list of everyone in a domain; single entries of lists are added and
+removed at the same time through all nodes."""
+import json
+import os
+from concurrent.futures import ThreadPoolExecutor
+
+from support.cluster import PASSWORD, check, wait_for
+from support.mail import Refused, Smtp
+
+ANN, BOB, CY = (f"user{i}@example.sg" for i in (1, 2, 3))
+PAYROLL, OWN, ALL = "payroll@example.sg", "ann@example.sg", "all@example.sg"
+MESSAGE = b"From: sam@far.example\r\nSubject: hello\r\n\r\nHello\r\n"
+
+
+def ask(node, *words, text=None):
+    return json.loads(node.ctl("--json", *words, text=text).stdout)
+
+
+def equal(have, want):
+    check(have == want, f"{have}, not {want}")
+
+
+def add_user(node, address):
+    return ask(node, "user", "add", address, "--password-stdin", text=PASSWORD + "\n")
+
+
+def aliases(node):
+    return {row["address"]: row for row in ask(node, "alias", "list")["aliases"]}
+
+
+def apply(node, lines, *options):
+    return node.ctl("apply", "-", "--yes", *options, text="".join(json.dumps(line) + "\n" for line in lines))
+
+
+def wait_for_notice(node, code, names):
+    def named():
+        return sorted(name for n in node.cluster.status(node).get("notices", []) if n["code"] == code for name in n["aliases"])
+    wait_for(lambda: named() == names, 30, lambda: f"{code} names {named()}, not {names}")
+
+
+def removal(t, node):
+    for words in [("alias", "add", PAYROLL, ANN, BOB, "--senders", ANN, "--send-as", ANN), ("alias", "add", OWN, ANN),
+                  ("alias", "add", "staff@example.sg", PAYROLL), ("domain", "add", "other.example", "--catch-all", ANN),
+                  ("user", "forward", BOB, ANN, "far@far.example"), ("share", "add", ANN, BOB, "--send-as"), ("share", "add", CY, ANN),
+                  ("role", "grant", ANN, "helpdesk"), ("sender", "allow", ANN, "--for", CY), ("settings", "set", "postmaster", ANN),
+                  ("settings", "set", "journal.of", ANN)]:
+        node.ctl(*words)
+    node.ctl("sieve", "put", CY, "rules", "-", text=f'redirect "{ANN}";')
+    found = ask(node, "user", "references", ANN)["references"]
+    equal({(r["kind"], r["name"], r["on_removal"]) for r in found}, {
+        ("list", PAYROLL, "removed"), ("alias", OWN, "emptied"), ("indirect-list", "staff@example.sg", "removed"),
+        ("list-sender", PAYROLL, "emptied"), ("list-send-as", PAYROLL, "emptied"), ("catch-all", "other.example", "emptied"),
+        ("forward", BOB, "removed"), ("share-given", BOB, "removed"), ("send-as-given", BOB, "removed"),
+        ("share-received", CY, "removed"), ("role", "helpdesk", "removed"), ("allowed-sender", CY, "removed"),
+        ("setting", "postmaster", "emptied"), ("setting", "journal.of", "emptied"), ("script", CY, "stays")})
+    effects = {e["code"]: e["names"] for e in ask(node, "user", "remove", ANN, "--preview")["effects"]}
+    equal((effects["alias-emptied"], effects["list-closed"]), ([OWN], [PAYROLL]))
+    folder = os.path.join(t.dir, "backup")
+    node.ctl("backup", folder)
+
+    equal(ask(node, "user", "remove", ANN, "--yes")["references"], found)
+    equal([aliases(node)[PAYROLL][key] for key in ("targets", "senders", "send_as")], [[BOB], ["none"], ["none"]])
+    equal(ask(node, "settings", "get", "journal.of")["value"], "none")
+    wait_for_notice(node, "alias-leads-nowhere", [OWN])
+    exported = [json.loads(line) for line in node.ctl("export").stdout.splitlines() if line.startswith("{")]
+    node.ctl("alias", "remove", OWN, "--yes")
+    apply(node, exported)
+    equal(aliases(node)[OWN]["targets"], [])
+
+    equal(add_user(node, ANN)["inherits"], [])
+    equal([r["kind"] for r in ask(node, "user", "references", ANN)["references"]], ["script"])
+    node.ctl("user", "remove", ANN, "--yes")
+    notes = ask(node, "restore", folder, "--user", ANN)["notes"]
+    check(any(PAYROLL in note for note in notes), f"the restore names no list: {notes}")
+    equal([aliases(node)[name]["targets"] for name in (OWN, PAYROLL)], [[ANN], [BOB]])
+    wait_for_notice(node, "alias-leads-nowhere", [])
+    node.ctl("user", "forward", BOB, "--off")
+
+
+def dead_target(node):
+    """As earlier releases left them."""
+    gone = "gone@example.sg"
+    node.ctl("alias", "add", gone, BOB)
+    node.ctl("alias", "add", PAYROLL, gone)
+    node.ctl("alias", "remove", gone, "--yes")
+    wait_for_notice(node, "alias-target-unknown", [PAYROLL])
+    node.ctl("alias", "set", PAYROLL, BOB, gone, CY)
+    equal(aliases(node)[PAYROLL]["dead"], [gone])
+    node.ctl("alias", "remove", PAYROLL, gone)
+
+
+def everyone(node):
+    def counts():
+        return {row["address"]: row["messages"] for row in ask(node, "user", "list")["users"]}
+
+    def send():
+        smtp = Smtp(node, "lmtp")
+        try:
+            smtp.send("sam@far.example", [ALL], MESSAGE)
+        finally:
+            smtp.close()
+    check(node.ctl("alias", "add", ALL, "*@other.example", ok=False).returncode != 0, "a list of another domain's users")
+    node.ctl("alias", "add", ALL, "*@example.sg")
+    add_user(node, "late@example.sg")
+    add_user(node, "eve@other.example")
+    send()
+    equal(counts(), {ANN: 1, BOB: 1, CY: 1, "late@example.sg": 1, "eve@other.example": 0})
+    apply(node, [{"alias": ALL, "targets": ["*@example.sg", "eve@other.example"], "senders": ["domain"]}])
+    try:
+        send()
+        check(False, "an outsider reaches the restricted list")
+    except Refused as refusal:
+        check("550" in str(refusal), str(refusal))
+
+
+def entries(nodes):
+    def at_once(make):
+        with ThreadPoolExecutor(6) as pool:
+            list(pool.map(lambda i: nodes[i % len(nodes)].ctl(*make(i)), range(6)))
+    node = nodes[0]
+    printers, senders = [f"192.168.5.{i + 1}" for i in range(6)], [f"s{i}@far.example" for i in range(6)]
+    at_once(lambda i: ("settings", "add", "relay.networks", printers[i], f"rate={i + 1}"))
+    equal(sorted(ask(node, "settings", "get", "relay.networks")["entries"]), [f"{p} rate={i + 1}" for i, p in enumerate(printers)])
+    at_once(lambda i: ("settings", "remove", "relay.networks", printers[i]))
+    equal(ask(node, "settings", "get", "relay.networks")["value"], "")
+    at_once(lambda i: ("alias", "permit", PAYROLL, "--senders", senders[i]))
+    equal(sorted(aliases(node)[PAYROLL]["senders"]), senders)
+    at_once(lambda i: ("alias", "revoke", PAYROLL, "--senders", senders[i]))
+    equal(aliases(node)[PAYROLL]["senders"], ["none"])
+    at_once(lambda i: ("user", "forward", CY, "--add", senders[i]))
+    equal(sorted(ask(node, "user", "forward", CY)["targets"]), senders)
+    equal(ask(node, "user", "forward", CY, "--remove", *senders)["state"], "off")
+    at_once(lambda i: ("domain", "spoofing", "example.sg", "--add-except", senders[i]))
+    equal(sorted(ask(node, "domain", "spoofing", "example.sg", "--remove-except", senders[0])["except"]), senders[1:])
+
+    equal(ask(node, "settings", "add", "relay.senders", "far.example")["entries"], ["local", "far.example"])
+    node.ctl("settings", "remove", "check.trusted", "private")
+    equal(ask(node, "settings", "get", "check.trusted")["value"], "none")
+    node.ctl("settings", "add", "queue.routes", "a.example", "host=relay.example:587", "user=me", "password=first-secret")
+    routes = ask(node, "settings", "add", "queue.routes", "b.example", "host=relay.example:25")["entries"]
+    check(len(routes) == 2 and "password=" in routes[0] and "first-secret" not in routes[0], f"routes: {routes}")
+    for words in [("settings", "remove", "relay.senders", "local", "far.example"), ("settings", "add", "relay.networks", "0.0.0.0/0"),
+                  ("settings", "remove", "relay.networks", printers[0]), ("settings", "add", "postmaster", BOB),
+                  ("alias", "permit", OWN, "--senders", BOB)]:
+        check(node.ctl(*words, ok=False).returncode != 0, f"{words} is accepted")
+
+
+def run(t):
+    cluster = t.cluster()
+    cluster.add_users(3)
+    node = cluster.nodes[0]
+    removal(t, node)
+    dead_target(node)
+    everyone(node)
+    entries(cluster.nodes)

@@ -1,0 +1,340 @@
+/* The references to a removed user, dead alias targets, and the target that stands for everyone. fx_close also scrubs the store. */
+#include "store/dead_targets.h"
+#include "store/everyone.h"
+#include "store/lists.h"
+#include "store/removal.h"
+#include "store/sieve.h"
+#include "tests/unit/store/support_attributes.h"
+
+enum { ANN = 1, BOB, EVE };
+
+static void setup(struct fx *f, uint32_t format)
+{
+    fx_open(f);
+    fx_format(f, format);
+    fx_domain(f, "x.org", NULL);
+    fx_domain(f, "y.org", NULL);
+    assert_int_equal(fx_user(f, "ann@x.org", 0), ANN);
+    assert_int_equal(fx_user(f, "bob@x.org", 0), BOB);
+    assert_int_equal(fx_user(f, "eve@y.org", 0), EVE);
+}
+
+static int user_remove(struct fx *f, const char *address)
+{
+    Merlion__UserRemove m = MERLION__USER_REMOVE__INIT;
+    COMMAND(c, user_remove, USER_REMOVE, m);
+    m.address = text(address);
+    return fx_run(f, &c);
+}
+
+static int user_rename(struct fx *f, const char *from, const char *to)
+{
+    Merlion__UserRename m = MERLION__USER_RENAME__INIT;
+    COMMAND(c, user_rename, USER_RENAME, m);
+    m.from = text(from);
+    m.to = text(to);
+    return fx_run(f, &c);
+}
+
+static int domain_rename(struct fx *f, const char *from, const char *to)
+{
+    Merlion__DomainRename m = MERLION__DOMAIN_RENAME__INIT;
+    COMMAND(c, domain_rename, DOMAIN_RENAME, m);
+    m.from = text(from);
+    m.to = text(to);
+    return fx_run(f, &c);
+}
+
+static int forward_set(struct fx *f, uint64_t account, const char *target, const char *other, uint64_t if_version)
+{
+    Merlion__ForwardSet m = MERLION__FORWARD_SET__INIT;
+    COMMAND(c, forward_set, FORWARD_SET, m);
+    m.account = account;
+    m.targets = (char *[]){text(target), text(other)};
+    m.n_targets = other ? 2 : 1;
+    m.if_version = if_version;
+    return fx_run(f, &c);
+}
+
+/* More targets than one step of the sweep reads, between the aliases a@ and z@. */
+static void directory_enlarge(struct fx *f)
+{
+    static char names[1000][24];
+    char *targets[1000];
+    char alias[24];
+    for (unsigned i = 0; i < 1000; i++)
+        (void)snprintf(targets[i] = names[i], sizeof names[i], "r%u@away.org", i);
+    for (unsigned i = 0; i < 12; i++) {
+        Merlion__AliasAdd m = MERLION__ALIAS_ADD__INIT;
+        COMMAND(c, alias_add, ALIAS_ADD, m);
+        (void)snprintf(m.address = alias, sizeof alias, "m%u@x.org", i);
+        m.targets = targets;
+        m.n_targets = 1000;
+        assert_int_equal(fx_run(f, &c), 0);
+    }
+}
+
+static struct store_view *view(struct fx *f)
+{
+    struct store_view *v;
+    assert_int_equal(store_view_open(f->s, &v), 0);
+    return v;
+}
+
+/* Closes the view. NUL bytes become commas. */
+static const char *shown(struct fx *f, struct store_view *v, struct slice value)
+{
+    for (size_t i = 0; i < value.n; i++)
+        f->text[i] = (char)(value.p[i] ? value.p[i] : ',');
+    f->text[value.n] = 0;
+    store_view_close(&v);
+    return f->text;
+}
+
+static const char *targets(struct fx *f, const char *alias)
+{
+    struct store_view *v = view(f);
+    struct slice value;
+    assert_int_equal(store_alias_find(v, slice_str(alias), &value), 0);
+    return shown(f, v, value);
+}
+
+static const char *setting(struct fx *f, const char *name)
+{
+    struct store_view *v = view(f);
+    struct slice value;
+    return shown(f, v, store_setting_get(v, slice_str(name), &value) == 0 ? value : SLICE_LITERAL("(unset)"));
+}
+
+static const char *forward(struct fx *f, uint64_t account)
+{
+    struct store_view *v = view(f);
+    struct store_sieve s;
+    struct store_forward found = {0};
+    if (store_sieve_get(v, &(struct script_owner){.kind = SCRIPT_OWNER_ACCOUNT, .account = account}, &s) == 0 && s.forward)
+        assert_int_equal(store_forward_get(v, s.forward, &found), 0);
+    return shown(f, v, found.targets);
+}
+
+/* The number of accounts that a message from this user (0: anonymous) reaches. */
+static unsigned reached(struct fx *f, const char *address, uint64_t sender)
+{
+    struct store_view *v = view(f);
+    struct list_gate gate = {.sender = sender ? LIST_SENDER_USER : LIST_SENDER_PENDING, .account = sender, .lookups = 100};
+    struct store_list *l = store_list_begin(v, slice_str(address), 100000, NULL);
+    uint64_t *accounts;
+    unsigned n;
+    store_list_gate_set(l, &gate);
+    while (store_list_go_on(l, v))
+        continue;
+    (void)store_list_end(&l, &accounts, &n);
+    mem_free(accounts);
+    store_view_close(&v);
+    return n;
+}
+
+static void references_make(struct fx *f)
+{
+    fx_alias(f, "team@x.org", "ann+team@x.org", "bob@x.org");
+    fx_alias(f, "own@y.org", "ann@x.org", NULL);
+    fx_alias(f, "ann+own@x.org", "bob@x.org", NULL);
+    fx_alias(f, "other@x.org", "ann+own@x.org", "anna@x.org");
+    fx_attribute_set(f, "team@x.org", ATTRIBUTE_LIST_SENDERS, "ann@x.org");
+    fx_attribute_set(f, "team@x.org", ATTRIBUTE_LIST_SEND_AS, "ann@x.org");
+    fx_attribute_set(f, "2", "sender.ann@x.org", "allow");
+    fx_attribute_set(f, "", "sender.ann@x.org", "trust list");
+    fx_attribute_set(f, "y.org", "sender.ann@x.org", "block");
+    fx_domain(f, "y.org", "ann@x.org");
+    forward_set(f, BOB, "Ann@X.org", "far@away.org", 0);
+    forward_set(f, EVE, "ann@x.org", NULL, 0);
+    fx_setting(f, "postmaster", "ann@x.org", false);
+    fx_setting(f, "journal.to", "ann@x.org", false);
+    fx_setting(f, "journal.of", "ann@x.org", false);
+    fx_setting(f, "queue.sources", "ann@x.org 192.0.2.1; @x.org 192.0.2.2\nbob@x.org 192.0.2.3", false);
+}
+
+static void test_references_go(void **state)
+{
+    struct fx f;
+    (void)state;
+    setup(&f, STORE_FORMAT_REMOVAL);
+    references_make(&f);
+    assert_int_equal(user_remove(&f, "ann@x.org"), 0);
+    fx_upkeep(&f);
+    assert_true(fx_user(&f, "ann@x.org", 0));
+    assert_string_equal(targets(&f, "team@x.org"), "bob@x.org");
+    assert_string_equal(targets(&f, "own@y.org"), "");
+    assert_string_equal(targets(&f, "other@x.org"), "ann+own@x.org,anna@x.org");
+    assert_string_equal(fx_attributes(&f, "team@x.org", "", ""), "list.send_as=none list.senders=none");
+    assert_string_equal(fx_attributes(&f, "2", "", ""), "");
+    assert_string_equal(fx_attributes(&f, "", "", ""), "");
+    assert_string_equal(fx_attributes(&f, "y.org", "", ""), "sender.ann@x.org=block");
+    assert_string_equal(forward(&f, BOB), "far@away.org,");
+    assert_string_equal(forward(&f, EVE), "");
+    assert_string_equal(setting(&f, "postmaster"), "(unset)");
+    assert_string_equal(setting(&f, "journal.to"), "none");
+    assert_string_equal(setting(&f, "journal.of"), "none");
+    assert_string_equal(setting(&f, "queue.sources"), "@x.org 192.0.2.2\nbob@x.org 192.0.2.3");
+    assert_int_equal(reached(&f, "unknown@y.org", 0) + reached(&f, "team@x.org", 0) + reached(&f, "team@x.org", BOB), 0);
+    fx_close(&f);
+}
+
+static void test_older_format_is_unchanged(void **state)
+{
+    struct fx f;
+    (void)state;
+    setup(&f, STORE_FORMAT_REMOVAL - 1);
+    references_make(&f);
+    fx_alias(&f, "all@x.org", "*@x.org", NULL);
+    assert_int_equal(user_remove(&f, "ann@x.org"), 0);
+    fx_upkeep(&f);
+    assert_string_equal(targets(&f, "own@y.org"), "ann@x.org");
+    assert_string_equal(setting(&f, "journal.of"), "ann@x.org");
+    assert_int_equal(reached(&f, "all@x.org", 0), 0);
+    assert_int_equal(forward_set(&f, BOB, "eve@y.org", NULL, 1), 0);
+    fx_close(&f);
+}
+
+static void test_address_waits_for_the_sweep(void **state)
+{
+    struct fx f;
+    (void)state;
+    setup(&f, STORE_FORMAT_REMOVAL);
+    directory_enlarge(&f);
+    fx_alias(&f, "a@x.org", "ann@x.org", "bob@x.org");
+    fx_alias(&f, "z@x.org", "ann@x.org", "eve@y.org");
+    assert_int_equal(user_remove(&f, "ann@x.org"), 0);
+    assert_string_equal(targets(&f, "z@x.org"), "ann@x.org,eve@y.org");
+    assert_int_equal(user_remove(&f, "bob@x.org"), 0); /* the sweep has passed a@ */
+    fx_reopen(&f);
+    assert_int_equal(fx_user(&f, "ann@x.org", 0), 0);
+    assert_int_equal(fx_alias(&f, "bob@x.org", "eve@y.org", NULL), ERR_BUSY);
+    assert_int_equal(user_rename(&f, "eve@y.org", "ann@x.org"), ERR_BUSY);
+    assert_int_equal(domain_rename(&f, "x.org", "z.org"), ERR_BUSY);
+    assert_true(fx_user(&f, "new@x.org", 0));
+    fx_upkeep(&f);
+    assert_string_equal(targets(&f, "a@x.org"), "");
+    assert_string_equal(targets(&f, "z@x.org"), "eve@y.org");
+    assert_true(fx_user(&f, "ann@x.org", 0) && fx_user(&f, "bob@x.org", 0));
+    fx_close(&f);
+}
+
+static void test_removal_during_a_domain_rename(void **state)
+{
+    struct fx f;
+    (void)state;
+    setup(&f, STORE_FORMAT_REMOVAL);
+    directory_enlarge(&f);
+    fx_alias(&f, "z@x.org", "ann@x.org", "bob@x.org");
+    assert_int_equal(domain_rename(&f, "x.org", "a.org"), 0);
+    assert_int_equal(user_remove(&f, "ann@a.org"), 0);
+    fx_upkeep(&f);
+    assert_string_equal(targets(&f, "z@a.org"), "bob@a.org");
+    assert_true(fx_user(&f, "ann@a.org", 0));
+    fx_close(&f);
+}
+
+static void test_conditions(void **state)
+{
+    struct fx f;
+    Merlion__Setting one = MERLION__SETTING__INIT;
+    Merlion__Settings m = MERLION__SETTINGS__INIT;
+    COMMAND(c, settings, SETTINGS, m);
+    (void)state;
+    setup(&f, STORE_FORMAT_REMOVAL);
+    one.name = "check.except";
+    one.value = (ProtobufCBinaryData){1, (uint8_t *)text("a")};
+    one.has_expected = true;
+    m.set = (Merlion__Setting *[]){&one};
+    m.n_set = 1;
+    assert_int_equal(fx_run(&f, &c), 0);
+    assert_int_equal(fx_run(&f, &c), ERR_CONFLICT);
+    one.expected = one.value;
+    assert_int_equal(fx_run(&f, &c), 0);
+    assert_int_equal(forward_set(&f, BOB, "eve@y.org", NULL, 0), 0);
+    uint64_t version = f.result->id;
+    assert_int_equal(forward_set(&f, BOB, "ann@x.org", NULL, version), 0);
+    assert_int_equal(forward_set(&f, BOB, "far@away.org", NULL, version), ERR_CONFLICT);
+    fx_close(&f);
+}
+
+static void test_everyone(void **state)
+{
+    enum { MORE = 2500 }; /* more than one call of store_list_go_on takes */
+    struct fx f;
+    char address[24];
+    (void)state;
+    setup(&f, STORE_FORMAT_EVERYONE);
+    fx_alias(&f, "all@x.org", "*@x.org", NULL);
+    fx_alias(&f, "spy@y.org", "*@x.org", NULL);
+    assert_int_equal(reached(&f, "all@x.org", 0), 2);
+    assert_int_equal(reached(&f, "spy@y.org", 0) + reached(&f, "*@x.org", 0), 0);
+    for (unsigned i = 0; i < MORE; i++) {
+        (void)snprintf(address, sizeof address, "u%u@x.org", i);
+        fx_user(&f, address, 0);
+    }
+    fx_attribute_set(&f, "all@x.org", ATTRIBUTE_LIST_SENDERS, "members");
+    fx_attribute_set(&f, "2", "leaver", "{}");
+    fx_attribute_set(&f, "4", "shared-mailbox", "1");
+    assert_int_equal(reached(&f, "all@x.org", ANN), MORE);
+    assert_int_equal(reached(&f, "all@x.org", BOB) + reached(&f, "all@x.org", EVE) + reached(&f, "all@x.org", 0), 0);
+    assert_int_equal(domain_rename(&f, "x.org", "a.org"), 0);
+    for (unsigned i = 0; i < 3; i++) { /* some users have the new name */
+        Merlion__Upkeep m = MERLION__UPKEEP__INIT;
+        COMMAND(c, upkeep, UPKEEP, m);
+        assert_int_equal(fx_run(&f, &c), 0);
+        assert_int_equal(reached(&f, "all@a.org", ANN), MORE);
+    }
+    fx_upkeep(&f);
+    assert_string_equal(targets(&f, "all@a.org"), "*@a.org");
+    assert_int_equal(reached(&f, "all@x.org", ANN), MORE);
+    fx_close(&f);
+}
+
+static bool dead_note(void *arg, struct slice alias, unsigned live, unsigned dead)
+{
+    if (dead > 0)
+        buf_printf(arg, "%.*s %u/%u ", (int)alias.n, (const char *)alias.p, live, dead);
+    return dead > 0;
+}
+
+static const char *dead_found(struct fx *f, struct store_forward_search *search, unsigned steps)
+{
+    struct store_view *v = view(f);
+    struct buf found = {0};
+    store_dead_targets_search(v, search, steps, dead_note, &found);
+    shown(f, v, buf_slice(&found));
+    buf_close(&found);
+    return f->text;
+}
+
+static void test_dead_targets(void **state)
+{
+    struct fx f;
+    struct store_forward_search search = {0};
+    (void)state;
+    setup(&f, STORE_FORMAT_EVERYONE);
+    directory_enlarge(&f);
+    fx_domain(&f, "y.org", "eve@y.org");
+    fx_alias(&f, "fine@x.org", "*@x.org", "caught@y.org");
+    fx_alias(&f, "z@x.org", "gone@x.org", "ann+a@x.org");
+    assert_string_equal(dead_found(&f, &search, 8000), "");
+    assert_string_equal(dead_found(&f, &search, 8000), "z@x.org 1/1 ");
+    fx_alias(&f, "a@x.org", "gone@x.org", NULL);
+    assert_string_equal(dead_found(&f, &search, 20000), "z@x.org 1/1 a@x.org 0/1 ");
+    fx_close(&f);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_references_go),
+        cmocka_unit_test(test_older_format_is_unchanged),
+        cmocka_unit_test(test_address_waits_for_the_sweep),
+        cmocka_unit_test(test_removal_during_a_domain_rename),
+        cmocka_unit_test(test_conditions),
+        cmocka_unit_test(test_everyone),
+        cmocka_unit_test(test_dead_targets),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
