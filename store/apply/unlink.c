@@ -47,7 +47,7 @@ static bool list_filter(struct store *s, struct slice list, uint8_t separator, s
         } else if (entry.n > 0) {
             if (buf_len(&left) > 0)
                 buf_append_byte(&left, separator);
-            buf_append_slice(&left, entry);
+            buf_append_slice(&left, slice_trim(entry));
         }
     }
     if (changed) {

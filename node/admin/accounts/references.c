@@ -32,9 +32,12 @@ struct search {
 
 #define NO_DETAIL SLICE_LITERAL("")
 
+/* By its role, not merely on its own account. */
 static bool may_run(const struct search *s, const char *operation)
 {
-    return access_may_run(s->p, admin_verb_find(operation));
+    struct principal role = *s->p;
+    role.account = 0;
+    return access_may_run(&role, admin_verb_find(operation));
 }
 
 /* An empty name is the cluster's. */
@@ -183,7 +186,8 @@ static bool script_visit(void *arg, const struct store_sieve *sieve)
     struct slice text;
     struct slice owner = sieve->owner.kind == SCRIPT_OWNER_DOMAIN ? sieve->owner.domain : slice_make(NULL, 0);
     if (sieve->owner.kind == SCRIPT_OWNER_ACCOUNT) {
-        if (sieve->owner.account == s->account.id || store_account_get(s->v, sieve->owner.account, &a) != 0)
+        if (sieve->owner.account == s->account.id || store_account_get(s->v, sieve->owner.account, &a) != 0 ||
+            !access_manages(s->v, s->p, &a))
             return true;
         owner = a.address;
     }
@@ -253,7 +257,7 @@ json_t *references_find(struct store_view *v, const struct principal *p, const s
     store_sieve_each(v, NULL, forward_visit, &s);
     for (enum attribute_owner_kind kind = OWNER_CLUSTER; kind < OWNER_ALIAS && may_run(&s, "sender list"); kind++)
         store_attribute_owner_each(v, kind, NULL, sender_entries_visit, &s);
-    if (may_run(&s, "sieve read"))
+    if (may_run(&s, "sieve get"))
         store_sieve_each(v, NULL, script_visit, &s);
     json_decref(s.lists);
     return s.found;
