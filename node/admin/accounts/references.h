@@ -1,0 +1,15 @@
+/* Everything that refers to one account, for `user references` and `user remove`. Any thread but a loop's: it reads all aliases,
+ * scripts and attributes. */
+#ifndef NODE_ADMIN_REFERENCES_H
+#define NODE_ADMIN_REFERENCES_H
+
+#include "node/admin/access/principal.h"
+#include "store/store.h"
+
+#include <jansson.h>
+
+/* A new array of {"kind", "name", "detail", "on_removal"}, REFERRERS_MAX at most. docs/guide/aliases.md has the kinds. on_removal is
+ * "removed", "emptied" (removed, and it is the last entry) or "stays". The principal gets only what its role could list. */
+json_t *references_find(struct store_view *v, const struct principal *p, const struct store_account *account);
+
+#endif
