@@ -1,12 +1,11 @@
 #include "node/admin/accounts/leaver_record.h"
 
+#include "base/utc.h"
 #include "node/admin/access/access.h"
 #include "node/admin/common/rename.h"
 #include "node/auth/admission.h"
 #include "node/auth/session_credential.h"
 #include "node/directory/sync/attributes.h"
-
-#include <time.h>
 
 enum { RESTORE_MS = 60 * 1000 }; /* within which a restored account has its forward back */
 
@@ -143,11 +142,8 @@ static json_t *colleagues_show(struct store_view *v, const struct principal *p, 
 
 static void time_note(json_t *answer, const char *what, int64_t ms)
 {
-    char when[32];
-    struct tm tm = {0};
-    gmtime_r(&(time_t){ms / 1000}, &tm);
-    strftime(when, sizeof when, "%Y-%m-%d %H:%M UTC", &tm);
-    rename_note(answer, json_sprintf("%s %s.", what, when));
+    char when[UTC_TEXT_SIZE];
+    rename_note(answer, json_sprintf("%s %s.", what, utc_text(ms, UTC_MINUTE, when)));
 }
 
 static void deletion_note(json_t *answer, const json_t *leaver)

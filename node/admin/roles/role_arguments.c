@@ -2,9 +2,9 @@
 #include "base/hash.h"
 #include "node/admin/common/attributes.h"
 #include "node/admin/common/mail.h"
-#include "node/admin/common/moment.h"
 #include "node/admin/roles/roles.h"
 #include "node/outbound/queue/plan/policy.h"
+#include "protocol/admin/date.h"
 #include "store/domains.h"
 
 static int domains_read(struct store_view *v, const struct admin_call *c, struct grant *g, struct err_detail *e)
@@ -90,12 +90,13 @@ static int duration_parse(struct slice text, int64_t *ms_r)
     return 0;
 }
 
-/* day_ms: added to a day without a time. */
-static bool future_from_call(struct admin_call *c, const char *name, int64_t now_ms, int64_t day_ms, int64_t *ms_r)
+/* is_end: a day without a time stands for its end. */
+static bool future_from_call(struct admin_call *c, const char *name, int64_t now_ms, bool is_end, int64_t *ms_r)
 {
     const char *text = admin_arg_string(&c->request, name);
     char option[32];
     int64_t duration_ms;
+    struct date date;
     if (!text)
         return true;
     *ms_r = 0;
@@ -103,10 +104,8 @@ static bool future_from_call(struct admin_call *c, const char *name, int64_t now
         return true;
     if (duration_parse(slice_str(text), &duration_ms) == 0)
         *ms_r = now_ms + duration_ms;
-    else if (strchr(text, '-') && moment_parse(text, now_ms, ms_r) == 0)
-        *ms_r += strchr(text, ':') ? 0 : day_ms;
-    else
-        *ms_r = 0;
+    else if (date_read(text, &date))
+        *ms_r = date_ms(&date, is_end);
     if (*ms_r > now_ms)
         return true;
     snprintf(option, sizeof option, "%s", name);
@@ -120,10 +119,10 @@ static bool future_from_call(struct admin_call *c, const char *name, int64_t now
 
 bool admin_expires_from_call(struct admin_call *c, int64_t now_ms, int64_t *ms_r)
 {
-    return future_from_call(c, "expires", now_ms, 0, ms_r);
+    return future_from_call(c, "expires", now_ms, false, ms_r);
 }
 
 bool admin_end_from_call(struct admin_call *c, const char *name, int64_t now_ms, int64_t *ms_r)
 {
-    return future_from_call(c, name, now_ms, DAY_MS, ms_r);
+    return future_from_call(c, name, now_ms, true, ms_r);
 }

@@ -206,6 +206,9 @@ def joiner_and_leaver(c):
     c.look("shared")
 
     c.go("Users", lee)
+    for text in "Member of", f"payroll@{DOMAIN}", "May send as", desk:
+        c.see(text)
+    c.look("user-references")
     c.button("Rename user")
     c.fill_all({"New address": renamed, "Last day on which the old address logs in": soon})
     c.look("user-rename")

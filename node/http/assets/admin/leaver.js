@@ -5,6 +5,7 @@ import { badge, button, card, facts, notice, row } from "../lib/components.js";
 import { h } from "../lib/dom.js";
 import { time } from "../lib/format.js";
 import { href } from "../lib/shell.js";
+import { referencesSummary } from "./references.js";
 import { edit, muted } from "./shared.js";
 
 /** @typedef {import("../lib/api.js").Data} Data */
@@ -44,7 +45,10 @@ export function leave({ address, leaver }, reload) {
   const days = { until: dayOf(leaver?.until_ms), delete_after: dayOf(leaver?.delete_ms) };
   return edit({
     title: leaver ? `Change the offboarding of ${address}` : `Offboard ${address}`,
-    description: !leaver && "All access ends at once, and the user leaves their lists. Their own forward, reply and filters stop. You can undo this until the account is deleted.",
+    description: !leaver && [
+      "All access ends at once, and the user leaves their lists. Their own forward, reply and filters stop. You can undo this until the account is deleted.",
+      can("user references") && h("details", {}, h("summary", {}, "Lists, shares and rights"), referencesSummary(address)),
+    ],
     fields: [
       { name: "hand_to", label: "Hand the mailbox to", type: "email", help: unchanged || "A colleague, who sees it next to their own until the deletion." },
       { name: "forward", label: "Forward new mail to", type: "email", help: unchanged || "The mailbox keeps a copy." },

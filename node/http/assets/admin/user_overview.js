@@ -7,6 +7,7 @@ import { h } from "../lib/dom.js";
 import { bytes, count, number, time } from "../lib/format.js";
 import { href, navigate } from "../lib/shell.js";
 import { endOfDay, leave, leaverCard } from "./leaver.js";
+import { referencesCard, referencesSummary } from "./references.js";
 import { actionsCard, canAs, destroy, edit, muted, report, stateBadge, storage } from "./shared.js";
 import { convertToShared } from "./shared_mailbox.js";
 
@@ -171,7 +172,7 @@ async function rename(old) {
 function remove({ address, messages }) {
   return destroy({
     title: `Remove ${address}?`,
-    description: `This permanently deletes the user, their ${count(messages, "message")} and their retained deleted mail.`,
+    description: [`This permanently deletes the user, their ${count(messages, "message")} and their retained deleted mail.`, referencesSummary(address)],
     typeToConfirm: address,
     submit: "Remove user",
     action: () => call("user remove", { address }),
@@ -197,5 +198,6 @@ export function overviewTab(user, reload) {
         ["End logins, and give a team the mail.", button("Make shared", () => convertToShared(user.address, reload), { small: true })],
       can("user remove") && ["Delete the user and all mail.", button("Remove user", () => remove(user), { kind: "danger", small: true })],
     ])),
+    referencesCard(user.address),
   ];
 }
