@@ -234,6 +234,8 @@ def joiner_and_leaver(c):
     c.button("Reinstate user")
     c.submit("Reinstate", "Offboard user")
     Imap(c.node, renamed).close()
+    for kind, address in [("alias", f"payroll@{DOMAIN}"), ("alias", f"lt@{DOMAIN}"), ("alias", lee), ("user", renamed), ("user", desk)]:
+        c.node.ctl(kind, "remove", address, "--yes")
 
 
 def survive_node_failure(c):
