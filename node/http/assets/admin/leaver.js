@@ -93,7 +93,7 @@ function reinstate(address, reload) {
  */
 export function leaverCard(user, reload) {
   const { address, leaver } = user;
-  const until = leaver.until_ms ? muted(` until ${time(leaver.until_ms)}`) : "";
+  const until = () => leaver.until_ms ? muted(` until ${time(leaver.until_ms)}`) : "";
   const exported = leaver.exported_ms ? [badge("Complete", "good"), " ", time(leaver.exported_ms)]
     : [badge("Not yet", "warning"), " ", h("a", { href: href("users", address, "mail") }, "Download the mail")];
   const actions = [
@@ -106,8 +106,8 @@ export function leaverCard(user, reload) {
     facts([
       ["Left", time(leaver.since_ms)],
       ["Mailbox handed to", leaver.handed_to.join(", ") || muted("Nobody")],
-      ["Forward", leaver.forwards && user.forward ? [user.forward.join(", "), until] : muted("None")],
-      ["Automatic reply", leaver.replies ? ["On", until] : muted("None")],
+      ["Forward", leaver.forwards && user.forward ? [user.forward.join(", "), until()] : muted("None")],
+      ["Automatic reply", leaver.replies ? ["On", until()] : muted("None")],
       ["Taken off lists", leaver.lists.join(", ") || muted("None")],
       (leaver.export || leaver.exported_ms) && ["Export", exported],
       ["Deleted after", time(leaver.delete_ms) || muted("Not scheduled")],
