@@ -193,7 +193,7 @@ static void test_defaults(void **state)
 static void test_apply_input(void **state)
 {
     static const struct table_case cases[] = {
-        {"", "", NULL},
+        {"", "!the file is empty", NULL},
         {"# a,b\n {\"user\": \"a@x\"}\r\n", "# a,b\n {\"user\": \"a@x\"}\r\n", NULL},
         {"{}\r{}\r", "{}\n{}\n", NULL},
         {"{}\n{}\n# J\xfcrgen\n{}\n", "!line 3 is not valid UTF-8 (byte 0xFC)", NULL},
