@@ -103,7 +103,7 @@ static void lease_write(struct admin_call *c, struct leaver *l, Merlion__Command
     json_object_update_new(c->request.args, json_pack("{s:I, s:I}", CALL_ACCOUNT, (json_int_t)l->account.id, CALL_LEASE,
                                                       (json_int_t)random + 1));
     json_object_update_new(l->record, json_pack("{s:I, s:I}", "lease", (json_int_t)random + 1, "lease_ms",
-                                                (json_int_t)(now_ms(c) + lease_ms)));
+                                                (json_int_t)now_ms(c) + lease_ms));
     record_write(l, command);
 }
 
