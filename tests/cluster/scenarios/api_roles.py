@@ -353,6 +353,7 @@ def document(w):
     nobody = Client("nobody", Api(w.node), None, True)
     for operation in described - ANONYMOUS:
         args = json.loads(re.sub(r"\$[a-z-]+", OWN, json.dumps(EXPECTED.get(operation, ("", {}))[1])))
+        args = {"operation": "user lock"} if operation == "preview" else args
         status, body = nobody.attempt(operation, args)
         check(status == 401, f"{operation} without a credential: {status} {body}")
     nobody.close()

@@ -309,6 +309,7 @@ def domain_administrator(c):
     c.fill("New address", BOB)
     c.tick("Keep the old address as an alias", False)
     c.button("Rename")
+    c.button("Make the change")
     c.see(f"The login name is now {BOB}")
     c.button("Close")
     c.find("heading", BOB)
