@@ -55,7 +55,7 @@ void apply_command(enum apply_step step, const struct apply_item *i, const char 
     case APPLY_ALIAS_SET:
         KIND(AliasAdd, alias_add, ALIAS_ADD);
         c->alias_add.address = name;
-        c->alias_add.may_be_empty = true;
+        c->alias_add.may_be_empty = i->target_n == 0;
         c->alias_add.n_targets = i->target_n;
         c->alias_add.targets = (char **)(uintptr_t)i->targets;
         break;

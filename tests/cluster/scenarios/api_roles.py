@@ -64,7 +64,7 @@ EXPECTED = {
     "mailbox list": ("DHAU=", {"user": "$user"}), "mailbox status": ("DHAU=", {"user": "$user", "mailbox": "INBOX"}),
     "user add": ("D", {**USER, "password": "a long enough password"}), "user invite": ("D", USER),
     "user import": ("D*", {"csv": "address,name\n", "dry_run": True}),
-    "user references": ("DHA", USER),
+    "user references": ("DHA=", USER),
     "user remove": ("D", GONE), "user rename": ("D", {"old": "$gone", "new": "new@$domain"}), "user name": ("DU", {**USER, "name": "N"}),
     "user quota": ("D", {**USER, "quota": 1 << 30}), "user protocols": ("D", {**USER, "pop3": "default"}),
     "user protocols show": ("DHA=", USER), "user app-password policy show": ("DHAU=", {"scope": "$user"}),
@@ -92,7 +92,7 @@ EXPECTED = {
     "sender allow": ("DU", {"for": "$user", "senders": ["b.example"]}), "sender remove": ("DU", {"for": "$user", "senders": ["c.example"]}),
 
     "alias list": ("DHA*", {}), "alias add": ("D", {**USER, "targets": ["x@far.example"]}),
-    "alias show": ("DHA", USER), "alias permit": ("D", {**USER, "send_as": ["members"]}),
+    "alias show": ("DHA=", USER), "alias permit": ("D", {**USER, "send_as": ["members"]}),
     "alias revoke": ("D", {**USER, "send_as": ["members"]}),
     "alias set": ("D", {**USER, "targets": ["x@far.example"]}), "alias remove": ("D", USER),
     "share list": ("DHA*", {}), "share add": ("D", {**USER, "members": ["none@$domain"]}),

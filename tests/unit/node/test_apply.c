@@ -184,7 +184,7 @@ static void test_wrong(void **state)
          "file:1: a@x.org: quota: expected a size such as \"10G\" or \"500M\", or 0 for no limit\n"},
         {"{\"alias\": \"a@x.org\"}", "file:1: a@x.org: \"targets\" is missing\n"},
         {"{\"alias\": \"i@x.org\", \"targets\": []}",
-         "file:1: i@x.org: targets: expected a list of up to 1000 addresses\n"},
+         "file:1: i@x.org: an alias must have 1 to 1000 targets\n"},
         {"{\"user\": \"a@x.org\"}\n{\"alias\": \"A@x.org\", \"targets\": \"b@x.org\"}",
          "file:2: a@x.org is already declared on line 1\n"},
         {"{\"user\": \"a@y.org\"}",

@@ -66,10 +66,10 @@ export function entryList({ label, load, columns, whenEmpty, add, remove }) {
   let entries = [];
   let search = "";
   const rows = stack();
-  const box = searchBox(`Search ${label.toLowerCase()}`, text => {
+  const box = row(searchBox(`Search ${label.toLowerCase()}`, text => {
     search = text;
     show();
-  });
+  }));
   const area = loaded(async () => {
     entries = await load();
     show();

@@ -36,7 +36,7 @@ const KINDS = {
 /** @type {Record<string, string>} what becomes of a place that loses its last entry */
 const EMPTIED = {
   "alias": "will reject mail",
-  "list-sender": "nobody may send afterwards",
+  "list-sender": "no sender left",
   "catch-all": "will have none",
   "forward": "forwarding ends",
   "setting": "needs a new value",
