@@ -71,7 +71,8 @@ struct place {
     struct place *next;
     const char *address;
     struct user *user;
-    struct slice targets; /* of an alias; empty: it is none */
+    bool is_alias;
+    struct slice targets; /* of an alias, which may have none */
     const char *kind;     /* DIRECTORY_ALIAS_*; NULL: not a managed alias */
     const char *owner;    /* with kind: the id of its entry */
     struct referrer *referrers;

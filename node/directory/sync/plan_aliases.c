@@ -98,7 +98,7 @@ static void alias_plan(struct planner *p, struct place *place, const char *kind,
     c->addresses = copy;
     c->address_n = n;
     c->detail = n == 1 ? targets[0] : planner_format(p, "%zu targets", n);
-    c->adopts = place->targets.n && !place->kind;
+    c->adopts = place->is_alias && !place->kind;
     planner_attribute(p, c, ATTRIBUTE_DIRECTORY_ALIAS, slice_str(planner_format(p, "%s %s", kind, id)));
     if (!c->adopts && (!same_owner || list != place_is(place, DIRECTORY_ALIAS_LIST)))
         restrictions_plan(p, c, sync_map_get(&p->subjects, slice_str(id)));

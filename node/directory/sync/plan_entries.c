@@ -100,7 +100,7 @@ const char *planner_obstacle(struct planner *p, const struct place *place, const
         return "is also an address of another entry";
     if (place->user)
         return user_obstacle(p, place->user, s);
-    return place->targets.n ? alias_obstacle(p, place, s) : NULL;
+    return place->is_alias ? alias_obstacle(p, place, s) : NULL;
 }
 
 /* ---- entries ---- */

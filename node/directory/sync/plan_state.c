@@ -69,6 +69,7 @@ static bool alias_load(void *arg, struct slice address, struct slice targets)
     struct place *place = planner_place(p, address);
     struct slice mark = sync_attribute(p->view, owner_alias(address), ATTRIBUTE_DIRECTORY_ALIAS);
     size_t space = slice_find(mark, ' ');
+    place->is_alias = true;
     place->targets = targets;
     if (space < mark.n) {
         place->kind = arena_str(p->arena, slice_first(mark, space));

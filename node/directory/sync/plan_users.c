@@ -331,7 +331,7 @@ static void addresses_decide(struct planner *p)
 
 static void add_plan(struct planner *p, const struct subject *s)
 {
-    bool in_use = s->wanted->user || s->wanted->targets.n;
+    bool in_use = s->wanted->user || s->wanted->is_alias;
     struct sync_change *c = planner_change(p, SYNC_ADD, in_use ? temporary_address(p, s->id) : s->final, s->id);
     c->detail = planner_format(p, "%s", s->entry->dn);
     planner_attribute(p, c, ATTRIBUTE_DIRECTORY_ID, slice_str(s->id));
@@ -352,7 +352,7 @@ static void move_plan(struct planner *p, const struct subject *s)
         state_plan(&(struct update){.planner = p, .user = s->user}, "", LDAP_ENABLED);
     if (successor && is_moving(successor) && successor->wanted == s->user->place)
         user_move(p, SYNC_VACATE, s->user, temporary_address(p, s->id));
-    user_move(p, SYNC_RENAME, s->user, s->final)->adopts = s->wanted->targets.n && !s->wanted->kind;
+    user_move(p, SYNC_RENAME, s->user, s->final)->adopts = s->wanted->is_alias && !s->wanted->kind;
 }
 
 void planner_users(struct planner *p)

@@ -111,7 +111,8 @@ static const char *forward(struct fx *f, uint64_t account)
     struct store_view *v = view(f);
     struct store_sieve s;
     struct store_forward found = {0};
-    if (store_sieve_get(v, &(struct script_owner){.kind = SCRIPT_OWNER_ACCOUNT, .account = account}, &s) == 0 && s.forward)
+    if (store_sieve_get(v, &(struct script_owner){.kind = SCRIPT_OWNER_ACCOUNT, .account = account}, &s) == 0 &&
+        s.forward)
         assert_int_equal(store_forward_get(v, s.forward, &found), 0);
     return shown(f, v, found.targets);
 }
@@ -120,7 +121,8 @@ static const char *forward(struct fx *f, uint64_t account)
 static unsigned reached(struct fx *f, const char *address, uint64_t sender)
 {
     struct store_view *v = view(f);
-    struct list_gate gate = {.sender = sender ? LIST_SENDER_USER : LIST_SENDER_PENDING, .account = sender, .lookups = 100};
+    struct list_gate gate = {
+        .sender = sender ? LIST_SENDER_USER : LIST_SENDER_PENDING, .account = sender, .lookups = 100};
     struct store_list *l = store_list_begin(v, slice_str(address), 100000, NULL);
     uint64_t *accounts;
     unsigned n;
@@ -175,7 +177,8 @@ static void test_references_go(void **state)
     assert_string_equal(setting(&f, "journal.to"), "none");
     assert_string_equal(setting(&f, "journal.of"), "none");
     assert_string_equal(setting(&f, "queue.sources"), "@x.org 192.0.2.2\nbob@x.org 192.0.2.3");
-    assert_int_equal(reached(&f, "unknown@y.org", 0) + reached(&f, "team@x.org", 0) + reached(&f, "team@x.org", BOB), 0);
+    assert_int_equal(reached(&f, "unknown@y.org", 0) + reached(&f, "team@x.org", 0) + reached(&f, "team@x.org", BOB),
+                     0);
     fx_close(&f);
 }
 
