@@ -1,6 +1,7 @@
 /* The mailctl user commands that add, change and remove a user. Main loop. */
 #include "base/hash.h"
 #include "node/admin/accounts/user_credentials.h"
+#include "node/admin/accounts/user_references.h"
 #include "node/admin/cluster/settings.h"
 #include "node/admin/common/account_fields.h"
 #include "node/admin/common/attributes.h"
@@ -11,12 +12,14 @@
 #include "node/admin/domains/hosted.h"
 #include "node/admin/logins/session.h"
 #include "node/admin/logins/web_logins.h"
+#include "node/auth/account_kind.h"
 #include "node/auth/foreign.h"
 #include "node/auth/password.h"
 #include "node/auth/policy.h"
 #include "node/auth/session_credential.h"
 #include "protocol/admin/display_name.h"
 #include "protocol/admin/invisible.h"
+#include "store/removal.h"
 
 #include <stdio.h>
 
@@ -221,6 +224,26 @@ static void user_lock_set(struct admin_call *c, bool locked)
     admin_propose(c, &command, "address", "see: mailctl user list");
 }
 
+/* False: the call has failed. The command itself reports a user who does not exist. */
+static bool logins_are_possible(struct admin_call *c)
+{
+    char address[ADMIN_ADDRESS_MAX];
+    struct store_account a;
+    struct store_view *v = admin_view_open(c);
+    if (!v)
+        return false;
+    bool found = store_account_find(v, admin_lower(arg(c, "address"), address), &a) == 0;
+    enum account_kind kind = found ? account_kind_get(v, a.id) : KIND_USER;
+    store_view_close(&v);
+    if (kind == KIND_LEAVER)
+        admin_fail(c, ERR_CONFLICT, "see: mailctl user reinstate --help", "%s is a leaver: reinstate the user",
+                   address);
+    else if (kind == KIND_SHARED)
+        admin_fail(c, ERR_CONFLICT, "to let it receive mail again, use mailctl user lock without options",
+                   "%s is a shared mailbox, which nobody can log in to", address);
+    return kind == KIND_USER;
+}
+
 static void user_lock_now(struct admin_call *c)
 {
     user_lock_set(c, true);
@@ -228,7 +251,8 @@ static void user_lock_now(struct admin_call *c)
 
 static void user_lock_relax(struct admin_call *c)
 {
-    admin_web_logins_end_if_locked(c, user_lock_now);
+    if (logins_are_possible(c))
+        admin_web_logins_end_if_locked(c, user_lock_now);
 }
 
 static void user_lock_begin(struct admin_call *c)
@@ -255,7 +279,8 @@ static void user_unlock_now(struct admin_call *c)
 
 static void user_unlock_synced(struct admin_call *c)
 {
-    admin_web_logins_end_if_locked(c, user_unlock_now);
+    if (logins_are_possible(c))
+        admin_web_logins_end_if_locked(c, user_unlock_now);
 }
 
 static void user_unlock_begin(struct admin_call *c)
@@ -304,17 +329,28 @@ static void user_quota(struct admin_call *c)
 
 static void user_removed(struct admin_call *c, json_t *data)
 {
-    admin_orphans_find(c, data);
+    if (admin_format(c) < STORE_FORMAT_REMOVAL)
+        admin_orphans_find(c, data);
     user_orphaned_tokens_report(c, data);
+}
+
+static void user_remove_now(struct admin_call *c)
+{
+    c->after = user_removed;
+    c->finish = user_references_report;
+    COMMAND(UserRemove, user_remove, USER_REMOVE);
+    op.address = arg(c, "address");
+    admin_propose(c, &command, "address", "see: mailctl user list; to release a legal hold: mailctl user release");
+}
+
+static void user_remove_scan(struct admin_call *c)
+{
+    user_references_keep(c, user_remove_now);
 }
 
 static void user_remove_begin(struct admin_call *c)
 {
-    c->after = user_removed;
-    c->finish = admin_confirm_on_all;
-    COMMAND(UserRemove, user_remove, USER_REMOVE);
-    op.address = arg(c, "address");
-    admin_propose(c, &command, "address", "see: mailctl user list; to release a legal hold: mailctl user release");
+    admin_synced(c, user_remove_scan);
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */
@@ -382,17 +418,22 @@ ADMIN_OPERATION(user_passwd, 400, user_passwd,
 
 ADMIN_OPERATION(user_remove, 430, user_remove_begin,
     .name = "user remove",
+    .preview = PREVIEW(user_removal),
     .summary = "Remove a user and all their mail",
     .about =
         "Permanently deletes the user's mailboxes and closes their sessions. Disk space is freed in the background, "
         "at about a million messages a minute; the metric `merlion_upkeep_pending` is 1 meanwhile.\n\n"
+        "The user is also removed from aliases, lists, forwards, catch-alls, allow lists and settings, so that the next "
+        "owner of the address inherits nothing. `mailctl user references` shows them beforehand, and the result has the "
+        "same list (JSON: `references`).\n\n"
         "The command waits about two seconds for all nodes to apply the change, and names those that have not (JSON: "
         "`unreached`). The exit status is still 0.",
     .examples = "mailctl user remove ann@example.org\nmailctl user remove ann@example.org --yes\n",
     .args = {ADDRESS_ARG},
     .confirm = "Remove %s and all their mail?",
     .done = "Removed user %s.\n",
-    .route = {"DELETE", "/users/{address}", "{" USER_FIELDS ", " UNREACHED "}"},
+    .route = {"DELETE", "/users/{address}",
+              "{" USER_FIELDS ", references:[{kind, name, detail, on_removal}], " UNREACHED "}"},
     .access = {.roles = DOMAIN_ADMIN, .flags = RULE_SENSITIVE, BY_ADDRESS})
 
 ADMIN_OPERATION(user_lock, 470, user_lock,
@@ -401,7 +442,7 @@ ADMIN_OPERATION(user_lock, 470, user_lock,
     .summary = "Lock a user: disable logins, or only sending",
     .about = "Immediately closes the user's sessions on all nodes; a message that is being submitted is not accepted. "
              "The account keeps receiving mail. With --refuse-mail, inbound mail is rejected and bounces to its "
-             "senders, as for a user who has left.\n\n"
+             "senders. For a user who has left, see `mailctl user leave`.\n\n"
              "Except with --refuse-mail, the user's messages in the outbound queue are put on hold when their next "
              "attempt is due: see `mailctl queue list --sender`.\n\n"
              "With --only-sending, the user can log in and receive mail, but cannot send. Users who send spam are "

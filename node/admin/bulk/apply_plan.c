@@ -6,11 +6,14 @@
 #include "node/admin/bulk/apply_type.h"
 #include "node/admin/common/account_fields.h"
 #include "node/admin/directory/directory_sync.h"
+#include "node/auth/account_kind.h"
 #include "node/auth/policy.h"
 #include "node/admin/cluster/settings.h"
 #include "node/admin/common/text_check.h"
 #include "protocol/admin/size.h"
 #include "store/domains.h"
+#include "store/everyone.h"
+#include "store/removal.h"
 
 #include <stdio.h>
 
@@ -237,6 +240,11 @@ static void user_set_plan(struct planning *p, struct apply_item *i, const struct
         buf_printf(&p->a->shown, "  user %s: \"state\" is ignored: the directory sync has locked the user\n", i->name);
         i->set_state = false;
     }
+    if (i->set_state && account_logs_in((enum account_state)i->state) &&
+        account_kind_get(p->v, is->id) == KIND_LEAVER) {
+        buf_printf(&p->a->shown, "  user %s: \"state\" is ignored: the user is a leaver\n", i->name);
+        i->set_state = false;
+    }
     if (!i->set_quota && !i->set_messages && !i->set_state && !i->set_kept)
         return;
     preview_retention(&p->a->preview, is, days, held);
@@ -324,10 +332,21 @@ static unsigned targets_differ(struct planning *p, const struct apply_item *i, s
     return n;
 }
 
+static bool is_everyone(struct planning *p, const struct apply_item *i, struct slice target)
+{
+    return store_view_format(p->v) >= STORE_FORMAT_EVERYONE && target_is_wildcard(target) &&
+           slice_ieq(domain_of(target), domain_of(slice_str(i->name)));
+}
+
 static bool targets_checked(struct planning *p, const struct apply_item *i)
 {
+    if (i->target_n == 0 && (p->a->importer || store_view_format(p->v) < STORE_FORMAT_REMOVAL)) {
+        apply_wrong(p->a, i->line, "%s: an alias must have 1 to 1000 targets", i->name);
+        return false;
+    }
     for (unsigned t = 0; t < i->target_n; t++)
-        if (!is_delivered(p, i->targets[t], true) && !is_elsewhere(p, i->targets[t])) {
+        if (!is_delivered(p, i->targets[t], true) && !is_elsewhere(p, i->targets[t]) &&
+            !is_everyone(p, i, slice_str(i->targets[t]))) {
             apply_wrong(p->a, i->line, "%s: the target %s is not an existing user or alias", i->name, i->targets[t]);
             return false;
         }
@@ -344,14 +363,19 @@ static void alias_plan(struct planning *p, struct apply_item *i)
         apply_wrong(p->a, i->line, "%s is a user, not an alias", i->name);
         return;
     }
-    (void)store_alias_find(p->v, slice_str(i->name), &is);
+    bool is_new = store_alias_find(p->v, slice_str(i->name), &is) != 0;
     unsigned n = targets_differ(p, i, is, false);
-    if (is_checked(p, n > 0) && !targets_checked(p, i))
+    if (i->of_user && is.n && n > 0) {
+        apply_wrong(p->a, i->line, "%s is already an alias with other targets, and cannot become an address of %s",
+                    i->name, i->targets[0]);
         return;
-    i->changed = n > 0;
-    if (n == 0)
+    }
+    if (is_checked(p, n > 0 || is_new) && !targets_checked(p, i))
         return;
-    apply_heading_add(p->a, is.n == 0, APPLY_ALIAS, i->name);
+    i->changed = n > 0 || is_new;
+    if (!i->changed)
+        return;
+    apply_heading_add(p->a, is_new, APPLY_ALIAS, i->name);
     targets_differ(p, i, is, true);
     if (n > TARGETS_SHOWN)
         buf_printf(&p->a->shown, " and %u more", n - TARGETS_SHOWN);
@@ -480,6 +504,8 @@ static bool somebody_without_quota(struct planning *p, const char *address)
 {
     struct store_account is = {0};
     struct slice full;
+    if (strcmp(address, NOBODY) == 0)
+        return true;
     if (!somebody(p, address) || !primary_form(p, address, &full))
         return false;
     const struct apply_item *user = apply_find(p->a, APPLY_USER, full);
@@ -490,6 +516,8 @@ static bool somebody_without_quota(struct planning *p, const char *address)
 
 static bool users_and_domains(struct planning *p, const char *words)
 {
+    if (strcmp(words, NOBODY) == 0)
+        return true;
     for (struct slice rest = slice_trim(slice_str(words)); rest.n;) {
         struct slice word = slice_first(rest, slice_find(rest, ' '));
         bool is_user = slice_find(word, '@') < word.n;

@@ -1,5 +1,6 @@
 """The admin console in Chromium: the main tasks of each role on users, aliases, domains, directories, access and settings,
 behind a load balancer whose node is killed midway."""
+import datetime
 import json
 import os
 import re
@@ -188,6 +189,54 @@ def add_users(c):
     c.submit(re.compile(r"Make \d+ changes"), "Import complete")
     c.look("import-done")
     Imap(c.node, ODD, c.run("document.querySelector('td code').textContent")).close()
+
+
+def joiner_and_leaver(c):
+    lee, renamed, desk = (f"{name}@{DOMAIN}" for name in ("lee", "lee.tan", "desk"))
+    soon, later = (str(datetime.date.today() + datetime.timedelta(days)) for days in (30, 90))
+    c.go("Users", "Import users")
+    c.fill("Or paste the table", f"user,password,aliases\n{lee},{PASSWORD},lt@{DOMAIN}\n")
+    c.submit("Preview", f"lt@{DOMAIN}")
+    c.submit("Make 2 changes", "Import complete")
+    c.node.ctl("alias", "add", f"payroll@{DOMAIN}", lee, DORA)
+    c.go("Users")
+    c.button("Add shared mailbox")
+    c.fill_all({"Email address": desk, "Members": f"{lee}\n{DORA}"})
+    c.look("shared-add")
+    c.submit("Add shared mailbox", "Manage its members")
+    c.look("shared")
+
+    c.go("Users", lee)
+    for text in "Member of", f"payroll@{DOMAIN}", "May send as", desk:
+        c.see(text)
+    c.look("user-references")
+    c.button("Rename user")
+    c.fill_all({"New address": renamed, "Last day on which the old address logs in": soon})
+    c.look("user-rename")
+    c.submit("Rename", "logs in for the chosen time")
+    c.button("Close")
+    c.find("heading", renamed)
+    Imap(c.node, lee).close()
+
+    c.button("Offboard user")
+    c.fill_all({"Hand the mailbox to": DORA, "Forward new mail to": DORA, "Automatic reply": "Lee has left.",
+                "Last day of forward and reply": soon, "Delete the account after": later})
+    c.tick("Do not delete before the mail is exported")
+    c.look("leaver-dialog")
+    c.submit("Offboard", "The colleague must copy")
+    c.submit("Close", "The deletion waits for a complete export")
+    c.look("leaver")
+    leaver = c.user(renamed)["leaver"]
+    check((leaver["handed_to"], leaver["lists"], leaver["replies"]) == ([DORA], [f"payroll@{DOMAIN}"], True), leaver)
+    c.go("Users")
+    c.see("Leaver")
+    c.look("users-kinds")
+    c.go(renamed)
+    c.button("Reinstate user")
+    c.submit("Reinstate", "Offboard user")
+    Imap(c.node, renamed).close()
+    for kind, address in [("alias", f"payroll@{DOMAIN}"), ("alias", f"lt@{DOMAIN}"), ("alias", lee), ("user", renamed), ("user", desk)]:
+        c.node.ctl(kind, "remove", address, "--yes")
 
 
 def survive_node_failure(c):
@@ -414,17 +463,28 @@ def domain_administrator(c):
     c.go("Aliases and lists")
     c.see("No aliases yet")
     c.button("Add alias")
-    c.fill_all({"Address": TEAM, "Members": f"Ann Tan <{ANN}>\n{BOB}"})
-    c.submit("Add alias", TEAM)
+    c.fill_all({"Address": TEAM, "Members": f"Ann Tan <{ANN}>, {HAL}"})
+    c.look("alias-add")
+    c.submit("Add alias", "Who may send as it")
+    c.fill("New member", "e")  # also in the other customer's Eve
+    suggested = c.until("[...document.querySelectorAll('datalist option')].map(o => o.value).join(' ')", "no address is suggested")
+    check(all(address.endswith(f"@{DOMAIN}") for address in suggested.split()), f"suggested: {suggested}")
+    c.fill("New member", BOB)
+    c.button("Add member")
+    c.find("button", f"Remove {BOB} from members")
+    c.button(f"Remove {HAL} from members")
+    c.see_no(HAL)
+    c.button("Restrict senders")
+    c.submit("Restrict", "Open to anyone")
+    c.fill("Address, members or domain", DORA)
+    c.button("Add sender")
+    c.find("button", f"Remove {DORA} from senders")
+    c.look("alias-page")
+    c.go("Aliases and lists")
     c.button("Add alias")
     c.fill_all({"Address": TEAM.upper(), "Members": DORA})
     c.submit("Add alias", "already exists")
     c.button("Cancel")
-    c.button(f"Edit {TEAM}")
-    c.select("Who may send to it", "Members")
-    c.fill("Permitted senders", DORA)
-    c.look("alias-edit")
-    c.submit("Save", re.compile(r"Members\s+" + DORA))
     c.look("aliases")
     alias = c.ask_ctl("alias", "list", DOMAIN)["aliases"][0]
     check([set(alias[key]) for key in ("targets", "senders", "send_as")] == [{ANN, BOB}, {"members", DORA}, {"members"}], f"{alias}")
@@ -510,8 +570,8 @@ def run(t):
     t.cleanups.append(dns.end)
     c = Console(t, t.cluster(settings=[f"queue.resolvers={dns.address}"]))
     with Slapd(t.folder("ldap")) as slapd:
-        for step, *arguments in [(first_administrator,), (add_domain, dns), (add_users,), (survive_node_failure,), (grant_access,),
-                                 (change_settings,), (act_on_selection,), (advice,), (internationalized,),
+        for step, *arguments in [(first_administrator,), (add_domain, dns), (add_users,), (joiner_and_leaver,), (survive_node_failure,),
+                                 (grant_access,), (change_settings,), (act_on_selection,), (advice,), (internationalized,),
                                  (connect_directory, slapd), (domain_administrator,), (helpdesk,), (auditor,), (without_role,)]:
             step(c, *arguments)
             t.say(step.__name__.replace("_", " "))

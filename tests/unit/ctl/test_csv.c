@@ -193,7 +193,7 @@ static void test_defaults(void **state)
 static void test_apply_input(void **state)
 {
     static const struct table_case cases[] = {
-        {"", "", NULL},
+        {"", "!the file is empty", NULL},
         {"# a,b\n {\"user\": \"a@x\"}\r\n", "# a,b\n {\"user\": \"a@x\"}\r\n", NULL},
         {"{}\r{}\r", "{}\n{}\n", NULL},
         {"{}\n{}\n# J\xfcrgen\n{}\n", "!line 3 is not valid UTF-8 (byte 0xFC)", NULL},
@@ -208,6 +208,10 @@ static void test_apply_input(void **state)
         {"address,goto,name\ni@x,a@x,Info\n", "\n{\"alias\":\"i@x\",\"targets\":[\"a@x\"]}\n", NULL},
         {"address,goto\ni@x,a@x\n", "\n{\"alias\":\"i@x\",\"targets\":[\"a@x\"]}\n", NULL},
         {"user,alias\na@x,annie\n", "\n{\"user\":\"a@x\"}\n", "\"alias\""},
+        {"Email,Aliases\na@x,\"b@x, c@x;b@x\"\nd@x,;\n",
+         "\n{\"user\":\"a@x\",\"aliases\":[\"b@x\",\"c@x\"]}\n{\"user\":\"d@x\"}\n", NULL},
+        {"user,targets,aliases\ni@x,a@x,j@x\n", "!line 2: a row with targets is an alias", NULL},
+        {" \r\n\n", "!the file is empty", NULL},
         {"alias,targets\ni@x,\n", "!line 2: the alias has no targets", NULL},
         {"alias,targets\ni@x,;\n", "!line 2: the alias has no targets", NULL},
         {"user,quota,targets\na@x,1G,b@x\n", "!line 2: a row with targets is an alias", NULL},

@@ -7,6 +7,7 @@ import { href } from "../lib/shell.js";
 import { downloadMail } from "./mail_download.js";
 import { restoreMail } from "./mail_restore.js";
 import { actionsCard, canAs, destroy, edit, stateBadge } from "./shared.js";
+import { difference } from "./entries.js";
 
 /** @typedef {import("../lib/api.js").Data} Data */
 /** @typedef {import("./shared.js").Reload} Reload */
@@ -32,7 +33,10 @@ function forwardingCard(address) {
         { name: "keep", label: "Also keep the mail in this mailbox", type: "checkbox", value: keep },
       ],
       submit: "Save",
-      onSubmit: values => call("user forward", { address, ...values }),
+      onSubmit(values) {
+        const [add, remove] = difference(targets, values.targets);
+        return call("user forward", on && values.keep === keep ? { address, add, remove } : { address, ...values });
+      },
       done: "Saved the forwarding.",
     }, reload);
     const stop = () => destroy({
