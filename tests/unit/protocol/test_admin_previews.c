@@ -14,7 +14,7 @@
 /* They destroy no mail, and lock out no user. */
 static const char *const harmless[] = {
     "alias add", "alias permit", "alias revoke", "alias set",
-    "backup", "restore", "storage backup restore", "storage backup run", "storage backup set",
+    "backup", "restore", "user restore", "storage backup restore", "storage backup run", "storage backup set",
     "certificate renew", "cluster init", "cluster join", "cluster renew",
     "console link", "role grant", "token add",
     "directory set", "directory test", "oidc set", "oidc test",
@@ -22,7 +22,7 @@ static const char *const harmless[] = {
     "domain resume", "domain sign", "domain spoofing",
     "import", "user export",
     "leader transfer", "member add", "member readdress", "member role", "node undrain",
-    "mail search", "trace",
+    "junk list", "junk release", "mail search", "trace",
     "queue flush", "queue hold", "queue release", "queue retry",
     "sender allow", "sender block", "sender remove", "sender trust",
     "session kick", "user web-login remove", /* the user can log in again */
