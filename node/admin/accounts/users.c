@@ -331,6 +331,8 @@ static void user_removed(struct admin_call *c, json_t *data)
 {
     if (admin_format(c) < STORE_FORMAT_REMOVAL)
         admin_orphans_find(c, data);
+    else
+        json_object_set_new(data, "notes", json_array());
     user_orphaned_tokens_report(c, data);
 }
 
