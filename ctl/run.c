@@ -11,12 +11,14 @@
 #include "ctl/directory.h"
 #include "ctl/help.h"
 #include "ctl/import.h"
+#include "ctl/preview.h"
 #include "ctl/prompt.h"
 #include "ctl/purge.h"
 #include "ctl/remote_options.h"
 #include "ctl/show.h"
 #include "ctl/sieve.h"
 #include "ctl/text_file.h"
+#include "ctl/time_zone.h"
 #include "ctl/user_export.h"
 #include "ctl/wait.h"
 
@@ -71,11 +73,11 @@ static enum ctl_exit fail(const struct options *o, int code, const char *error, 
         admin_error_write(code, error, hint, &line);
     } else {
         buf_printf(&line, "mailctl: %s%s", o->verb ? o->verb->name : "", o->verb ? ": " : "");
-        show_text(o->verb, slice_str(error), &line);
+        show_message(o->verb, slice_str(error), &line);
         buf_append_byte(&line, '\n');
         if (hint && hint[0]) {
             buf_append_byte(&line, (uint8_t)toupper((unsigned char)hint[0]));
-            show_text(o->verb, slice_str(hint + 1), &line);
+            show_message(o->verb, slice_str(hint + 1), &line);
             buf_append_byte(&line, '\n');
         }
     }
@@ -211,11 +213,11 @@ static int confirmed(const struct options *o, struct err_detail *detail)
 
     if (strcmp(o->verb->name, "mail purge") == 0) /* it counts first: purge_confirm */
         return 0;
-    if (!text || o->yes || (o->verb->unasked && json_object_get(o->args, o->verb->unasked)))
-        return 0;
+    if (!text || (o->verb->unasked && json_object_get(o->args, o->verb->unasked)))
+        return preview_confirm(o, NULL, detail);
     fill_in(text, value, &question);
     buf_append_byte(&question, '\0');
-    int rv = confirm((const char *)buf_slice(&question).p, detail);
+    int rv = preview_confirm(o, (const char *)buf_slice(&question).p, detail);
     buf_close(&question);
     return rv;
 }
@@ -302,7 +304,7 @@ void ctl_data_print(const struct options *o, const json_t *data)
                     first_arg(o), &out);
         struct buf notes = {0};
         show_notes(data, &notes);
-        show_text(o->verb, buf_slice(&notes), &out);
+        show_message(o->verb, buf_slice(&notes), &out);
         buf_close(&notes);
     }
     ctl_print_escaped(stdout, buf_slice(&out));
@@ -551,15 +553,15 @@ static enum ctl_exit verb_run(struct options *o)
     rv = remote_options_prepare(o, &detail);
     if (rv != 0)
         return fail(o, rv, detail.text, NULL);
+    if (time_zone_begin(o, &detail) != 0)
+        return fail(o, ERR_INVALID, detail.text, NULL);
     if (strcmp(o->verb->name, "apply") == 0 || strcmp(o->verb->name, "user import") == 0)
         return apply_file(o);
     if (strcmp(o->verb->name, "export") == 0)
         return apply_export(o);
     if (strcmp(o->verb->name, "user vacation") == 0 && (rv = vacation_file_take(o, &detail)) != 0)
         return ctl_file_fail(o, rv, detail.text);
-    rv = confirmed(o, &detail);
-    if (rv == 0)
-        rv = file_arguments_read(o->verb, o->args, &detail);
+    rv = file_arguments_read(o->verb, o->args, &detail);
     if (rv == 0)
         rv = directory_takes_password(o->verb) ? directory_password_take(o, &detail)
              : bucket_secret_is_taken(o->verb) ? bucket_secret_take(o, &detail)
@@ -571,6 +573,11 @@ static enum ctl_exit verb_run(struct options *o)
     rv = admin_args_check(o->verb, o->args, &detail);
     if (rv != 0)
         return usage(o, detail.text);
+    if (o->preview)
+        return preview_show(o);
+    rv = confirmed(o, &detail);
+    if (rv != 0)
+        return fail(o, rv, detail.text, NULL);
     for (size_t i = 0; i < sizeof own_work / sizeof own_work[0]; i++)
         if (strcmp(o->verb->name, own_work[i].verb) == 0)
             return own_work[i].run(o);
@@ -617,6 +624,7 @@ enum ctl_exit ctl_run(int argc, char **argv)
         code = o.verb ? verb_run(&o) : no_verb(&o);
     if (o.warning && (!o.json || code == CTL_OK)) /* with --json, an error is all there is on standard error */
         fprintf(stderr, "mailctl: warning: %s\n", o.warning);
+    time_zone_end();
     options_close(&o);
     return code;
 }

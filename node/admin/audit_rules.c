@@ -14,7 +14,8 @@ static const char *const recorded_first[] = {"backup",         "certificate rene
                                              "oidc set",       "queue",
                                              "restore",        "session",
                                              "storage",        "undelete",
-                                             "user export",    "user totp",
+                                             "user export",    "user restore",
+                                             "junk list",      "user totp",
                                              "user web-login", NULL};
 static const char *const emergencies[] = {"user lock", "user secure", "session kick", NULL};
 static const char *const imports[] = {"user import", "apply", NULL};
@@ -44,7 +45,7 @@ static bool step_is(const struct admin_request *r, const char *name)
 /* apply asks in steps, and one of them changes something. */
 bool audit_is_wanted(const struct admin_request *r)
 {
-    return audit_is_transfer(r) || (!admin_request_only_looks(r) && step_is(r, "run"));
+    return audit_is_transfer(r) || (!r->preview && !admin_request_only_looks(r) && step_is(r, "run"));
 }
 
 bool audit_comes_first(const struct admin_request *r)

@@ -4,6 +4,7 @@
 #ifndef NODE_BACKUP_IN_H
 #define NODE_BACKUP_IN_H
 
+#include "node/backup/aliases.h"
 #include "node/backup/losses.h"
 #include "node/backup/scratch.h"
 #include "node/runtime/services.h"
@@ -19,6 +20,7 @@ struct restore_order {
     int64_t since_ms, until_ms; /* when it was saved to its mailbox (RFC 8514), not its INTERNALDATE */
     const char *to; /* the mailbox that it goes into, or for a whole account one above all; NULL: as they were */
     struct scratch_order scratch;
+    bool mail_only;        /* `account` must exist, and be the same as in the backup. Its scripts are not restored */
     bool into_new_account; /* also restore into a different account that now has the same address */
     /* Called, when all accounts are restored, for each address that now belongs to a different account or to an alias. */
     void (*skipped)(void *arg, struct slice address);
@@ -31,6 +33,7 @@ struct restore_result {
     uint64_t repaired;                /* bodies that were missing or corrupt in the cluster */
     uint64_t subfolders_left;         /* mailboxes below o->mailbox that were not asked for */
     struct losses losses;
+    struct lists_left lists_left;
     bool account_made;
     bool salvaged;       /* something was not at its place in the backup, but elsewhere */
     bool refers_to_cold; /* the restore point leaves cold mail in its bucket */

@@ -201,9 +201,12 @@ MUTANTS = {
     "full-account-gets-its-copy": [("store/apply/waiting.c", "return allowed ? COPY_STORED : COPY_WAITS;", "return allowed ? COPY_WAITS : COPY_STORED;")],
     "waiting-copy-has-no-body": [("store/apply/op_mail.c", "delivered += given.uid != 0 || given.waits;", "delivered += given.uid != 0;")],
     "waiting-copy-delivered-without-room": [("store/apply/waiting.c", "a && has_room(s, a) ?", "a ?")],
+    "restore-meets-user-quota": [("store/apply/op_mail.c", "if (p->command->ignores_quota && ", "if (false && ")],
     "trash-is-unbounded": [("store/apply/op_copy.c", "is_deletion(c) && quota_trash_fits(s, a, bytes, n)", "is_deletion(c)")],
     "alias-name-keeps-tenure": [("store/apply/op_domain_alias.c", "    domain_tenure_begin(s, alias);\n", "")],
     "other-customer-follows-rename": [("store/apply/op_user_rename.c", "s->st.format < STORE_FORMAT_TENURE", "s->st.format > 0")],
+    "removed-user-stays-a-target": [("store/apply/unlink.c", "r.kind == ADDRESS_ALIAS && list_filter(", "false && list_filter(")],
+    "emptied-senders-become-the-default": [("store/apply/unlink.c", "words.n > 0 ? words : SLICE_LITERAL(NOBODY)", "words")],
     # Format 3: renames and domain aliases (plan.rename).
     "unmoved-address-not-found": [("store/tables/domain_record.c", "if (exact_get(t, unmoved, &value))",
                                    "if (false && exact_get(t, unmoved, &value))")],
@@ -297,6 +300,7 @@ MUTANTS = {
 """, """if (noted > UINT64_MAX / 2)
         return RAFT_BUSY;
 """)],
+    "torn-log-votes": [("replication/core/torn_log.c", "    return may_support(r, candidate);", "    return may_support(r, candidate) || p;")],
     "mark-ignored": [("replication/core/raft.c", """    if (last < r->mark.index)
 """, """    if (last + 1000000 < r->mark.index)
 """), ("replication/core/raft.c", """    if (p.index > last)

@@ -16,6 +16,7 @@
 #define NODE_ADMIN_APPLY_H
 
 #include "node/admin/admin.h"
+#include "node/admin/preview/effects.h"
 #include "store/command.pb-c.h"
 
 enum apply_kind { APPLY_DOMAIN, APPLY_USER, APPLY_ALIAS, APPLY_SHARE, APPLY_SETTING, APPLY_KINDS };
@@ -39,6 +40,7 @@ struct apply_item {
     char *value;
     const char **targets; /* as written: only their own host knows what case means */
     unsigned target_n;
+    bool of_user;                 /* an alias from the field "aliases" of its only target */
     struct apply_member *members; /* of a change: the one that it is about */
     unsigned member_n;
     int state; /* enum account_state; -1: it does not say */
@@ -108,6 +110,7 @@ struct apply {
     struct buf headings;      /* of lines in `shown`: an array of apply_record.c */
     json_t *error_details;    /* {line, code, name} for each line in `errors` */
     unsigned error_n;
+    struct preview preview;  /* of the planned changes, apart from removals */
     uint64_t gone_messages;  /* of users that are removed */
     size_t released;         /* users whose deleted mail is not kept for ever any more */
     size_t passwords_kept;   /* existing users for whom the file has a password or hash that is not used */

@@ -1,7 +1,11 @@
 #include "node/cluster/setting.h"
 #include "node/admin/cluster/settings.h"
 
+#include "node/admin/access/quota_bound.h"
 #include "node/admin/admin.h"
+#include "node/admin/cluster/leader.h"
+#include "node/admin/cluster/setting_entries.h"
+#include "node/admin/cluster/time_zone.h"
 #include "node/admin/common/text_check.h"
 #include "node/auth/lockout.h"
 #include "node/auth/policy.h"
@@ -24,6 +28,9 @@
 #include "protocol/smtp/sts.h"
 #include "store/command.pb-c.h"
 #include "store/domains.h"
+#include "store/removal.h"
+
+#include <ctype.h>
 
 static const char *arg(struct admin_call *c, const char *name)
 {
@@ -170,6 +177,8 @@ static int journal_to_check(struct store_view *v, const char *name, struct slice
 {
     struct arena a = {0};
     struct slice address;
+    if (slice_eq(value, SLICE_LITERAL(NOBODY))) /* as the removal of the user leaves it */
+        return 0;
     struct journal *j = mem_alloc(sizeof *j);
     bool fits = store_address_form(&a, value, &address);
     enum resolve found = fits ? journal_resolve(v, value, j) : RESOLVE_UNKNOWN;
@@ -199,6 +208,8 @@ static bool is_user_or_domain(struct store_view *v, struct slice word)
 
 static int journal_of_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
 {
+    if (slice_eq(value, SLICE_LITERAL(NOBODY)))
+        return 0;
     for (struct slice rest = slice_trim(value); rest.n;) {
         struct slice word = slice_first(rest, slice_find(rest, ' '));
         if (!is_user_or_domain(v, word))
@@ -324,8 +335,11 @@ static json_t *setting_json(struct store_view *v, const struct setting *known)
     struct slice value;
     if (store_setting_get(v, slice_str(known->name), &value))
         value = slice_make(NULL, 0);
-    return json_pack("{s:s, s:o, s:s}", "name", known->name, "value",
-                     json_stringn_nocheck(value.n ? (const char *)value.p : "", value.n), "default", known->otherwise);
+    json_t *row =
+        json_pack("{s:s, s:o, s:s}", "name", known->name, "value",
+                  json_stringn_nocheck(value.n ? (const char *)value.p : "", value.n), "default", known->otherwise);
+    setting_entries_show(v, known, row);
+    return row;
 }
 
 #define SECTION(section, title, introduction) static const char section##_title[] = title;
@@ -342,6 +356,35 @@ static const struct {
 #undef SETTING
 };
 
+static const struct {
+    const char *label, *unit;
+} labels[SETTING_COUNT] = {
+#define LABEL(id, ...) [SETTING_##id] = {.label = __VA_ARGS__},
+#include "protocol/admin/settings_labels.def"
+#undef LABEL
+};
+
+/* Without a label of its own, "quota.helpdesk_max" is "Quota helpdesk max". */
+static json_t *label_json(size_t i)
+{
+    if (labels[i].label)
+        return json_string(labels[i].label);
+    char *text = mem_strdup(settings[i].name);
+    for (char *c = text; (c = strpbrk(c, "._")) != NULL;)
+        *c = ' ';
+    text[0] = (char)toupper((unsigned char)text[0]);
+    json_t *label = json_string(text);
+    mem_free(text);
+    return label;
+}
+
+/* The hint of a number begins with its unit. */
+static json_t *unit_json(size_t i)
+{
+    const char *hint = settings[i].hint ? settings[i].hint : "";
+    return labels[i].unit ? json_string(labels[i].unit) : json_stringn(hint, strcspn(hint, ",;"));
+}
+
 /* With what the admin console needs to offer the setting. */
 static json_t *described_json(struct store_view *v, size_t i)
 {
@@ -351,6 +394,10 @@ static json_t *described_json(struct store_view *v, size_t i)
     json_object_update_new(row,
                            json_pack("{s:s, s:s, s:o, s:b}", "section", descriptions[i].section, "help",
                                      descriptions[i].help, "choices", choices, "multiline", settings[i].multiline));
+    json_object_update_new(row, json_pack("{s:o, s:o}", "label", label_json(i), "unit", unit_json(i)));
+    if (settings[i].check == number_check)
+        json_object_update_new(
+            row, json_pack("{s:I, s:I}", "min", (json_int_t)settings[i].min, "max", (json_int_t)settings[i].max));
     return row;
 }
 
@@ -393,6 +440,8 @@ static void setting_propose(struct admin_call *c, const struct setting *known)
     setting_keep(c->host->services->replication, known, slice_str(arg(c, "value")), &kept);
     struct setting_command set;
     setting_command(&set, known->name, buf_slice(&kept));
+    if (known == &settings[SETTING_LEADER_PREFER])
+        c->finish = admin_preferred_leaders_check;
     admin_propose(c, &set.command, "name", "see: mailctl settings list");
     buf_wipe(&kept);
 }
@@ -447,7 +496,7 @@ static void settings_set(struct admin_call *c)
 /* ---- declarations (node/admin/operation.h) ---- */
 // clang-format off
 
-#define SETTING_RESULT "{name, value, default}"
+#define SETTING_RESULT "{name, value, default, entries?:[string]}"
 
 /* `value` is "" where the setting is not set. */
 ADMIN_OPERATION(settings_list, 1120, settings_list,
@@ -459,7 +508,8 @@ ADMIN_OPERATION(settings_list, 1120, settings_list,
     .examples = "mailctl settings list\n",
     .rows = "settings",
     .columns = {{"name", "NAME", ADMIN_TEXT}, {"value", "VALUE", ADMIN_TEXT}, {"default", "DEFAULT", ADMIN_TEXT}},
-    .route = {"GET", "/settings", "{settings:[{name, value, default, section, help, choices:[string], multiline:bool}]}"},
+    .route = {"GET", "/settings",
+              "{settings:[{name, value, default, entries?:[string], section, help, choices:[string], multiline:bool, label, unit, min?:int, max?:int}]}"},
     .access = {.roles = AUDITOR})
 
 ADMIN_OPERATION(settings_get, 1130, settings_get,
@@ -476,6 +526,7 @@ ADMIN_OPERATION(settings_get, 1130, settings_get,
 
 ADMIN_OPERATION(settings_set, 1140, settings_set,
     .name = "settings set",
+    .preview = PREVIEW(setting),
     .summary = "Change a setting on all nodes",
     .about = "Several words are joined with spaces. An empty value restores the default. The value `-` is read from standard input, which keeps passwords "
              "off the command line. `mailctl settings list --help` describes all settings.",

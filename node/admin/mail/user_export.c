@@ -1,5 +1,6 @@
-/* The node's side of mailctl user export: bounded reads, which mailctl (ctl/user_export.c) turns into files. The node keeps no state
- * between them. Each runs on the low-priority pool with one view.
+/* The node's side of mailctl user export: bounded reads, which mailctl (ctl/user_export.c) turns into files, and the API
+ * (node/http/api/bulk_download.c) into an archive. The node keeps no state between them, and never opens `dir`.
+ * Each runs on the low-priority pool with one view.
  *
  *   step       arguments                     result
  *   run        address                       {"address","account","created_ms","ticket","messages","size",
@@ -17,8 +18,10 @@
  * The audit log records the start before `run`, and the outcome at `end` or at the first step that fails. The other steps need the
  * account and ticket of `run`, so that no mail is read without a record. */
 #include "base/base64.h"
+#include "node/admin/common/attributes.h"
 #include "node/admin/mail/body_range.h"
 #include "node/admin/mail/mail_tools.h"
+#include "node/auth/account_kind.h"
 #include "store/sieve.h"
 
 #include <stdlib.h>
@@ -351,13 +354,31 @@ static void step_begin(struct admin_call *c)
     compute_submit(c->host->services->behind, &x->job);
 }
 
+/* The deletion of a leaver may wait for this. */
+static void export_ended(struct admin_call *c)
+{
+    char now[24];
+    uint64_t account = admin_arg_size(&c->request, "account");
+    struct store_view *v = admin_view_open(c);
+    if (!v)
+        return;
+    bool is_leaver = account_kind_get(v, account) == KIND_LEAVER;
+    store_view_close(&v);
+    snprintf(now, sizeof now, "%lld", (long long)replication_clock_ms(c->host->services->replication));
+    if (is_leaver)
+        admin_attribute_set(c, owner_account(account), SLICE_LITERAL(LEAVER_EXPORTED_ATTRIBUTE), slice_str(now),
+                            "address");
+    else
+        admin_ok(c, NULL);
+}
+
 static void user_export(struct admin_call *c)
 {
     const char *error = admin_arg_string(&c->request, "error");
     if (step_is(c, "end") && error)
         admin_fail(c, ERR_CANCELED, NULL, "%s", error);
     else if (step_is(c, "end"))
-        admin_ok(c, NULL);
+        export_ended(c);
     else if (!step_is(c, "messages"))
         admin_synced(c, step_begin);
     else if (admin_needs_member(c))
@@ -399,4 +420,5 @@ ADMIN_OPERATION(user_export, 540, user_export,
                 {"size", "SIZE", ADMIN_BYTES},
                 {"added", "ADDED BY THIS RUN", ADMIN_NUMBER},
                 {"scripts", "SIEVE SCRIPTS", ADMIN_NUMBER}},
-    .access = {.flags = RULE_LOCAL})
+    .access = {.roles = DOMAIN_ADMIN, .flags = RULE_SENSITIVE | RULE_CONTENT, BY_ADDRESS,
+               .free = "dir step error account ticket id uid end offset after"})

@@ -6,6 +6,7 @@ import os
 import re
 import shlex
 
+from scenarios.api_tokens import Laptop
 from scenarios.sieve_delivery import HASH
 from support.api import COOKIE, Api
 from support.cluster import PASSWORD, TOP, check, free_base, wait_for
@@ -29,8 +30,10 @@ USER, DOMAIN, NAME, OWNER = {"address": "$user"}, {"domain": "$domain"}, {"name"
 GONE, NO_DOMAIN, NO_NODE = {"address": "$gone"}, {"name": "none.example"}, {"name": "n9"}
 EXPECTED = {
     "status": ("A", {}), "cluster health": ("A", {}), "health events": ("A", {}), "verify": ("A", {}), "upgrade": ("A", {}),
+    "cluster time": ("DHA*", {}),
     "member list": ("A", {}), "backup status": ("A", {}), "certificate list": ("A", {}), "token list": ("A", {}),
     "settings list": ("A", {}), "settings get": ("A", {"name": "postmaster"}),
+    "settings add": ("", {"name": "unknown", "entries": ["1"]}), "settings remove": ("", {"name": "unknown", "entries": ["1"]}),
     "settings set": ("", {"name": "unknown", "value": "1"}), "certificate renew": ("", {}), "upgrade finalize": ("", {}),
     "member add": ("", {**NO_NODE, "address": "?"}), "member remove": ("", NO_NODE), "leader transfer": ("", {"to": "n9"}),
     "member replace": ("", {**NO_NODE, "old": "n8", "address": "?"}), "member readdress": ("", {**NO_NODE, "address": "?"}),
@@ -63,9 +66,11 @@ EXPECTED = {
     "mailbox list": ("DHAU=", {"user": "$user"}), "mailbox status": ("DHAU=", {"user": "$user", "mailbox": "INBOX"}),
     "user add": ("D", {**USER, "password": "a long enough password"}), "user invite": ("D", USER),
     "user import": ("D*", {"csv": "address,name\n", "dry_run": True}),
+    "user references": ("DHA=", USER),
     "user remove": ("D", GONE), "user rename": ("D", {"old": "$gone", "new": "new@$domain"}), "user name": ("DU", {**USER, "name": "N"}),
-    "user quota": ("D", {**USER, "quota": 1 << 30}), "user protocols": ("D", {**USER, "pop3": "default"}),
+    "user quota": ("DH", {**USER, "quota": 1 << 30}), "user protocols": ("D", {**USER, "pop3": "default"}),
     "user protocols show": ("DHA=", USER), "user app-password policy show": ("DHAU=", {"scope": "$user"}),
+    "user leave": ("D", GONE), "user reinstate": ("D", USER), "user old-login": ("D", {**USER, "off": True}),
     "user lock": ("DH", GONE), "user unlock": ("DH", USER),
     "user hold": ("", GONE), "user release": ("", USER), "user retention": ("", {**USER, "days": "default"}),
     "user passwd": ("DH", {**GONE, "password": "a long enough password"}), "user reset-link": ("DH", USER),
@@ -90,7 +95,10 @@ EXPECTED = {
     "sender allow": ("DU", {"for": "$user", "senders": ["b.example"]}), "sender remove": ("DU", {"for": "$user", "senders": ["c.example"]}),
 
     "alias list": ("DHA*", {}), "alias add": ("D", {**USER, "targets": ["x@far.example"]}),
+    "alias show": ("DHA=", USER), "alias permit": ("D", {**USER, "send_as": ["members"]}),
+    "alias revoke": ("D", {**USER, "send_as": ["members"]}),
     "alias set": ("D", {**USER, "targets": ["x@far.example"]}), "alias remove": ("D", USER),
+    "share create": ("D", {**USER, "members": ["none@$domain"]}),
     "share list": ("DHA*", {}), "share add": ("D", {**USER, "members": ["none@$domain"]}),
     "share remove": ("D", {**USER, "members": ["none@$domain"]}),
 
@@ -99,13 +107,16 @@ EXPECTED = {
     "queue retry": ("D*", {"ids": ["0"]}), "queue cancel": ("D*", {"ids": ["0"]}),
     "trace": ("DHA*", {"what": ["far.example"]}), "audit": ("DA*", {}), "audit dump": ("A", {}), "audit verify": ("A", {}),
     "mail search": ("D", {"user": ["$user"]}), "mail purge": ("D", {"user": ["$user"], "subject": "none"}),
+    "junk list": ("D", {"user": ["$user"]}), "junk release": ("DH", {"user": "$user", "uid": 99}), "user download": ("D", GONE),
+    "backup sources": ("", {}), "backup points": ("", {"source": "/none"}), "user restore": ("", {"user": "$user", "source": "/none"}),
     "undelete matching": ("D", {"user": ["$user"], "subject": "none", "deleted_since": "1d"}),
     "undelete": ("DHU", {"user": "$user"}), "undelete list": ("DU", {"user": "$user"}),
     "expire list": ("A=", {"scope": "$user"}), "expire set": ("", {"scope": "$gone", "mailbox": "Junk", "days": "9"}),
     "expire remove": ("", {"scope": "$user", "mailbox": "Junk"}), "expire run": ("", {"dry_run": True}),
 }
 # They act on the caller's own login, or need none. The scenarios of web logins and links cover them.
-OWN_LOGIN = {"session show", "session end", "session reauthenticate", "session password"}
+OWN_LOGIN = {"session show", "session end", "session reauthenticate", "session password",
+             "preview"}  # it has the access rule of the operation that it names: see previews.py
 ANONYMOUS = {"session create", "session oidc", "session oidc callback", "password change", "link show", "link redeem", "branding show",
              "branding logo", "openapi"}
 DISRUPTIVE = ("node drain", "cluster renew")
@@ -183,6 +194,9 @@ class World:
         lines = [{"domain": d} for d in (OWN, OTHER, f"ldap.{OTHER}")]
         lines += [{"user": u, "hash": HASH} for u in (ANN, BOB, ROOT, VICTIM, EVE, OPERATOR, f"victim@{OTHER}", *staff)]
         self.ctl("apply", "-", text="".join(json.dumps(line) + "\n" for line in lines))
+        self.ctl("settings", "set", "quota.helpdesk_max", "2G")
+        self.ctl("user", "quota", f"victim@{OTHER}", "1G")
+        self.laptop = Laptop(self.node, t.folder("laptop"))
         self.clients = []
         for address, (letter, role, confined) in zip(staff, STAFF):
             domain = ["--domain", OWN] * confined
@@ -290,7 +304,8 @@ def identifiers(w):
 
 
 def references(w):
-    for operation, args in (("user remove", {"address": VICTIM}), ("user add", {"address": VICTIM, "password": PASSWORD}),
+    for operation, args in (("user references", {"address": VICTIM}), ("user remove", {"address": VICTIM}),
+                            ("user add", {"address": VICTIM, "password": PASSWORD}),
                             ("alias remove", {"address": f"list@{OWN}"}), ("user rename", {"old": VICTIM, "new": f"moved@{OWN}"}),
                             ("user rename", {"old": f"moved@{OWN}", "new": VICTIM})):
         check(MARKER not in json.dumps(w.boss.call(operation, **args)), f"{operation} names the other domain's alias")
@@ -298,11 +313,11 @@ def references(w):
 
 def inheritance(w):
     heir = f"heir@{OWN}"
-    w.boss.call("user add", address=heir, password=PASSWORD)
+    w.boss.call("alias add", address=heir, targets=[ANN])
     for address, target in (f"near@{OWN}", heir), (f"hop@{OTHER}", heir), (f"far@{OWN}", f"hop@{OTHER}"):
         w.admin.call("alias add", address=address, targets=[target])
     w.admin.call("user forward", address=VICTIM, targets=[heir])
-    w.boss.call("user remove", address=heir)
+    w.boss.call("alias remove", address=heir)
     found = {row["name"] for row in w.boss.call("user add", address=heir, password=PASSWORD)["inherits"]}
     check(found == {f"near@{OWN}", VICTIM}, f"the search leaves the domain, or misses a part of it: {found}")
 
@@ -340,6 +355,19 @@ def policies(w):
     check([api.call("user show", address=BOB)["held"] for api in (w.bob, w.admin)] == [False, True], "a user sees the legal hold")
 
 
+def helpdesk_quota(w):
+    token, login = w.clients[6], w.clients[7]
+    check(token.letter == login.letter == "H" and token.confined, token.name)
+    for address in VICTIM, login.name:
+        w.ctl("user", "quota", address, "1G")
+    w.laptop.write("token", token.api.token)
+    for size, allowed, then in (("1536M", True, 1536), ("1G", False, 1536), ("0", False, 1536), ("2049M", False, 1536), ("2G", True, 2048)):
+        said = w.laptop.remote("user", "quota", VICTIM, size)
+        quota = w.admin.call("user show", address=VICTIM)["quota"]
+        check((said.returncode == 0, quota >> 20) == (allowed, then), f"{size}: {said}, and the quota is {quota}")
+    check(login.api.refused("user quota", address=login.name, quota=2 << 30).status == 403, "the helpdesk raises its own quota")
+
+
 def document(w):
     known, described = set(EXPECTED) | OWN_LOGIN | ANONYMOUS, set(w.admin.operations())
     check(described <= known, f"no expectation for {described - known}")
@@ -347,6 +375,7 @@ def document(w):
     nobody = Client("nobody", Api(w.node), None, True)
     for operation in described - ANONYMOUS:
         args = json.loads(re.sub(r"\$[a-z-]+", OWN, json.dumps(EXPECTED.get(operation, ("", {}))[1])))
+        args = {"operation": "user lock"} if operation == "preview" else args
         status, body = nobody.attempt(operation, args)
         check(status == 401, f"{operation} without a credential: {status} {body}")
     nobody.close()
@@ -364,6 +393,8 @@ def matrix(w, users):
 
 
 def inside(w):
+    w.ctl("user", "quota", VICTIM, "1G")  # the user has been removed and added again
+
     def users(client, operation, wrong):
         attempt(client, operation, VICTIM, wrong)
         if client.letter == "U":
@@ -445,7 +476,7 @@ def run(t):
     w = World(t)
     t.say("principals")
     # The order matters: from `targets` on, the domain's own requests put the other domain's name into its records.
-    for part in (document, plant, lists, identifiers, references, inside, targets, outside, inheritance, policies, audit, audit_shares,
-                 recipes, disruptive):
+    for part in (document, plant, lists, identifiers, references, inside, targets, outside, inheritance, policies, helpdesk_quota, audit,
+                 audit_shares, recipes, disruptive):
         part(w)
         t.say(part.__name__)

@@ -1,5 +1,6 @@
 """The admin console in Chromium: the main tasks of each role on users, aliases, domains, directories, access and settings,
 behind a load balancer whose node is killed midway."""
+import datetime
 import json
 import os
 import re
@@ -7,10 +8,11 @@ import struct
 import zlib
 
 from scenarios import idn
+from scenarios.sieve_delivery import HASH
 from support.cluster import PASSWORD, check, wait_for
 from support.dns import Dns, zone_line
 from support.ldap import BASE, SERVICE, SERVICE_PASSWORD, Slapd
-from support.mail import Imap
+from support.mail import Imap, Smtp
 from support.web import Balancer, Page, origin
 
 DOMAIN, OTHER, STAFF = "example.org", "neighbour.example", "staff.example"
@@ -154,6 +156,19 @@ def add_users(c):
     c.see(MARKUP)
     c.look("user")
     c.see(re.compile(r"Retention\s+\d+ days \(default\)"))
+    c.button("Change retention")
+    c.fill("Days", "1")
+    c.button("Save")
+    c.see("Deleted mail can be restored for a shorter time")
+    c.look("preview")
+    c.press("Escape")
+    c.see("Nothing was changed")
+    check(not c.user(ANN)["retention_own"], "the retention is changed although the question was canceled")
+    c.button("Save")
+    c.button("Make the change")
+    c.see("Saved the retention period")
+    c.settle()
+    check(c.user(ANN)["retention_days"] == 1, f"the retention is not changed: {c.user(ANN)}")
     c.button("Place on hold")
     c.submit("Place on hold", "Release hold")
     check(c.user(ANN)["held"], "the user is not on legal hold")
@@ -174,6 +189,54 @@ def add_users(c):
     c.submit(re.compile(r"Make \d+ changes"), "Import complete")
     c.look("import-done")
     Imap(c.node, ODD, c.run("document.querySelector('td code').textContent")).close()
+
+
+def joiner_and_leaver(c):
+    lee, renamed, desk = (f"{name}@{DOMAIN}" for name in ("lee", "lee.tan", "desk"))
+    soon, later = (str(datetime.date.today() + datetime.timedelta(days)) for days in (30, 90))
+    c.go("Users", "Import users")
+    c.fill("Or paste the table", f"user,password,aliases\n{lee},{PASSWORD},lt@{DOMAIN}\n")
+    c.submit("Preview", f"lt@{DOMAIN}")
+    c.submit("Make 2 changes", "Import complete")
+    c.node.ctl("alias", "add", f"payroll@{DOMAIN}", lee, DORA)
+    c.go("Users")
+    c.button("Add shared mailbox")
+    c.fill_all({"Email address": desk, "Members": f"{lee}\n{DORA}"})
+    c.look("shared-add")
+    c.submit("Add shared mailbox", "Manage its members")
+    c.look("shared")
+
+    c.go("Users", lee)
+    for text in "Member of", f"payroll@{DOMAIN}", "May send as", desk:
+        c.see(text)
+    c.look("user-references")
+    c.button("Rename user")
+    c.fill_all({"New address": renamed, "Last day on which the old address logs in": soon})
+    c.look("user-rename")
+    c.submit("Rename", "logs in for the chosen time")
+    c.button("Close")
+    c.find("heading", renamed)
+    Imap(c.node, lee).close()
+
+    c.button("Offboard user")
+    c.fill_all({"Hand the mailbox to": DORA, "Forward new mail to": DORA, "Automatic reply": "Lee has left.",
+                "Last day of forward and reply": soon, "Delete the account after": later})
+    c.tick("Do not delete before the mail is exported")
+    c.look("leaver-dialog")
+    c.submit("Offboard", "The colleague must copy")
+    c.submit("Close", "The deletion waits for a complete export")
+    c.look("leaver")
+    leaver = c.user(renamed)["leaver"]
+    check((leaver["handed_to"], leaver["lists"], leaver["replies"]) == ([DORA], [f"payroll@{DOMAIN}"], True), leaver)
+    c.go("Users")
+    c.see("Leaver")
+    c.look("users-kinds")
+    c.go(renamed)
+    c.button("Reinstate user")
+    c.submit("Reinstate", "Offboard user")
+    Imap(c.node, renamed).close()
+    for kind, address in [("alias", f"payroll@{DOMAIN}"), ("alias", f"lt@{DOMAIN}"), ("alias", lee), ("user", renamed), ("user", desk)]:
+        c.node.ctl(kind, "remove", address, "--yes")
 
 
 def survive_node_failure(c):
@@ -212,23 +275,91 @@ def grant_access(c):
 
 
 def change_settings(c):
+    c.go("Domains", DOMAIN)
+    c.button("Suspend domain")
+    c.see(re.compile(r"Logins are refused.*\s+\d+ users: "))
+    c.look("domain-suspend")
+    c.button("Cancel")
     c.go("Settings")
     c.fill("Search settings", "greylisting")
     c.see_no("audit.days")
-    c.button("Change check.greylist")
-    c.fill("Value", "soon")
-    c.button("Save")
+    c.see(re.compile(r"seconds\s+Default: 0"))
+    c.fill("Greylisting delay", "soon")
+    c.fill("Search settings", "DMARC")
+    c.select("Send DMARC reports", "Yes")
+    c.submit("Save Inbound checks", "Saved 1 of 2 settings")
     c.see("expected a number from 0 to 3600")
-    c.fill("Value", "300")
-    c.submit("Save", "Default: 0")
-    check(c.ask_ctl("settings", "get", "check.greylist")["value"] == "300", "the setting is not stored")
-    c.fill("Search settings", "queue.routes")
-    c.button("Change queue.routes")
-    c.until("Boolean(document.querySelector('dialog textarea'))", "a setting of several lines has a field of one")
-    c.button("Cancel")
-    c.fill("Search settings", "check.")
-    c.see("check.dmarc")
+    c.look("settings-refused")
+    c.fill("Greylisting delay", "300")
+    c.submit("Save Inbound checks", "Saved 1 setting.")
+    stored = [c.ask_ctl("settings", "get", name)["value"] for name in ("check.greylist", "check.dmarc_reports")]
+    check(stored == ["300", "yes"], f"the settings are {stored}")
+    c.fill("Search settings", "")
+    c.select("Group", "Retention and journaling")
+    c.see_no("check.dmarc")
+    c.fill("Keep deleted mail for", "0")
+    c.button("Save Retention and journaling")
+    c.see("Make this change?")
+    c.submit("Cancel", "Nothing was changed")
+    c.button("Discard the changes to Retention and journaling")
+    check(c.value("Keep deleted mail for") == c.ask_ctl("settings", "get", "deleted.days")["value"] == "", "a canceled change was made")
+    c.select("Group", "Users and mailboxes")
+    c.fill("Highest quota that the helpdesk can give", "5 GB")
+    c.submit("Save Users and mailboxes", "Saved 1 setting.")
     c.look("settings")
+    fields = c.run("Object.fromEntries([...document.querySelectorAll('.setting [name]')].map(e => [e.name, e.localName]))")
+    missing = {row["name"] for row in c.ask_ctl("settings", "list")["settings"]} - set(fields)
+    check(not missing and fields["queue.routes"] == "textarea", f"no field for {missing}: {fields}")
+
+
+def act_on_selection(c):
+    temps = [f"temp{i:02}@{OTHER}" for i in range(53)]  # more than a page
+    c.node.ctl("apply", "-", text="".join(json.dumps({"user": user, "hash": HASH}) + "\n" for user in temps))
+    smtp = Smtp(c.node, "lmtp")
+    smtp.send("sender@example.net", [temps[52]], b"Subject: large\r\n\r\n" + b"0123456789\r\n" * 9000)
+    smtp.quit()
+    c.go("Users")
+    c.select("Sort", "Largest first")
+    c.until(f"document.querySelector('tbody a')?.textContent === '{temps[52]}'", "the largest account is not the first")
+    c.fill("Search users", "temp")
+    c.see("The first 50 of 53 accounts")
+    c.button("Show more")
+    c.until("document.querySelectorAll('tbody tr').length === 53", "the second page is missing")
+    c.button("Select all")
+    c.see("53 selected")
+    c.button("Set quota")
+    c.fill("Storage quota", "3 GB")
+    c.button("Continue")
+    c.submit("Set the quota of 53 users", "Set the quota of 53 users.")
+    quotas = [row["quota"] for row in c.ask_ctl("user", "list", "--search", "temp")["users"]]
+    check(quotas == [3 << 30] * 53, f"quotas: {quotas}")
+
+    c.node.ctl("user", "lock", temps[0], "--refuse-mail")
+    c.fill("Search users", OTHER)
+    for user in ROOT, *temps[:3]:
+        c.tick(f"Select {user}")
+    c.look("users-selection")
+    c.button("Lock")
+    c.button("Continue")
+    c.see(re.compile(r"Lock 2 users\?.*2 users: temp01.*own account.*stricter lock", re.S))
+    c.look("users-confirm")
+    c.submit("Lock 2 users", "Locked 2 users.")
+    states = [c.user(user)["state"] for user in (ROOT, *temps[:3])]
+    check(states == ["active", "locked", "no-login", "no-login"], f"states: {states}")
+
+    c.button("Clear the selection")
+    c.select("Show", "Locked")
+    c.see_no(temps[3])
+    c.node.ctl("user", "hold", temps[1])
+    c.button("Select all")
+    c.button("Remove")
+    c.fill("Type 2 to confirm", "2")
+    c.button("Remove 2 users")
+    c.see(re.compile(rf"Removed 1 of 2 users\.\s+Failed: 1\s+{temps[1]}\s+.*hold"))
+    c.look("users-report")
+    c.button("Close")
+    c.see_no(temps[2])
+    c.see("1 selected")
 
 
 def advice(c):
@@ -309,6 +440,7 @@ def domain_administrator(c):
     c.fill("New address", BOB)
     c.tick("Keep the old address as an alias", False)
     c.button("Rename")
+    c.button("Make the change")
     c.see(f"The login name is now {BOB}")
     c.button("Close")
     c.find("heading", BOB)
@@ -331,17 +463,28 @@ def domain_administrator(c):
     c.go("Aliases and lists")
     c.see("No aliases yet")
     c.button("Add alias")
-    c.fill_all({"Address": TEAM, "Members": f"Ann Tan <{ANN}>\n{BOB}"})
-    c.submit("Add alias", TEAM)
+    c.fill_all({"Address": TEAM, "Members": f"Ann Tan <{ANN}>, {HAL}"})
+    c.look("alias-add")
+    c.submit("Add alias", "Who may send as it")
+    c.fill("New member", "e")  # also in the other customer's Eve
+    suggested = c.until("[...document.querySelectorAll('datalist option')].map(o => o.value).join(' ')", "no address is suggested")
+    check(all(address.endswith(f"@{DOMAIN}") for address in suggested.split()), f"suggested: {suggested}")
+    c.fill("New member", BOB)
+    c.button("Add member")
+    c.find("button", f"Remove {BOB} from members")
+    c.button(f"Remove {HAL} from members")
+    c.see_no(HAL)
+    c.button("Restrict senders")
+    c.submit("Restrict", "Open to anyone")
+    c.fill("Address, members or domain", DORA)
+    c.button("Add sender")
+    c.find("button", f"Remove {DORA} from senders")
+    c.look("alias-page")
+    c.go("Aliases and lists")
     c.button("Add alias")
     c.fill_all({"Address": TEAM.upper(), "Members": DORA})
     c.submit("Add alias", "already exists")
     c.button("Cancel")
-    c.button(f"Edit {TEAM}")
-    c.select("Who may send to it", "Members")
-    c.fill("Permitted senders", DORA)
-    c.look("alias-edit")
-    c.submit("Save", re.compile(r"Members\s+" + DORA))
     c.look("aliases")
     alias = c.ask_ctl("alias", "list", DOMAIN)["aliases"][0]
     check([set(alias[key]) for key in ("targets", "senders", "send_as")] == [{ANN, BOB}, {"members", DORA}, {"members"}], f"{alias}")
@@ -378,7 +521,13 @@ def helpdesk(c):
     c.submit("Revoke them", "No app passwords")
     Imap(c.node, ANN, NEW_PASSWORD).close()
     c.go("Overview")
-    check(c.offered("button") == {"Lock"}, f"buttons: {c.offered('button')}")
+    check(c.offered("button") == {"Lock", "Raise quota"}, f"buttons: {c.offered('button')}")
+    c.button("Raise quota")
+    c.fill("Storage quota", "6 GB")
+    c.submit("Save", "to at most 5G")
+    c.look("user-raise-quota")
+    c.fill("Storage quota", "5 GB")
+    c.submit("Save", "of 5.0 GiB")
     c.button("Lock")
     c.submit("Lock", "Unlock")
     check(c.user(ANN)["state"] == "no-login", "the user is not locked")
@@ -421,9 +570,9 @@ def run(t):
     t.cleanups.append(dns.end)
     c = Console(t, t.cluster(settings=[f"queue.resolvers={dns.address}"]))
     with Slapd(t.folder("ldap")) as slapd:
-        for step, *arguments in [(first_administrator,), (add_domain, dns), (add_users,), (survive_node_failure,), (grant_access,),
-                                 (change_settings,), (advice,), (internationalized,), (connect_directory, slapd),
-                                 (domain_administrator,), (helpdesk,), (auditor,), (without_role,)]:
+        for step, *arguments in [(first_administrator,), (add_domain, dns), (add_users,), (joiner_and_leaver,), (survive_node_failure,),
+                                 (grant_access,), (change_settings,), (act_on_selection,), (advice,), (internationalized,),
+                                 (connect_directory, slapd), (domain_administrator,), (helpdesk,), (auditor,), (without_role,)]:
             step(c, *arguments)
             t.say(step.__name__.replace("_", " "))
     c.check_clean()

@@ -2,9 +2,11 @@
 import json
 import math
 import os
+import shutil
 import subprocess
 import time
 
+from support.api import Api
 from support.cluster import PASSWORD, check, wait_for
 from support.mail import Imap
 
@@ -41,13 +43,13 @@ def add_again(node, user):
 
 def backup_age(cluster, folder):
     first, other = cluster.nodes[:2]
-    check("Last backup: none recorded" in first.ctl("status").stdout, "status does not say that there is no backup")
+    check("Last backup: none recorded" in first.ctl("status", ok=False).stdout, "status does not say that there is no backup")
     check(first.metric("merlion_backup_age_seconds") == math.inf, "there is a backup age without a backup")
     check(other.ctl("backup", cluster.dir, ok=False).returncode == REFUSED, "a backup is written among other files")
     check(cluster.status(other)["backup_age_ms"] is None, "a failed backup is recorded")
     other.ctl("backup", folder)
     wait_for(lambda: cluster.status(first)["backup_age_ms"] is not None, 30, "another node does not report the backup")
-    check(" ago" in first.ctl("status").stdout, "status does not show the age")
+    check(" ago" in first.ctl("status", ok=False).stdout, "status does not show the age")
     check(first.metric("merlion_backup_age_seconds") < math.inf, "the metric does not show the age")
 
 
@@ -196,6 +198,40 @@ def full_users(node, folder):
     check(quotas() == before and 1024 in before.values(), f"{quotas()}, and before: {before}")
 
 
+def by_source(cluster, folder):
+    """`user restore`, which the API offers, reads only recorded backups and fills only the account that had the mail."""
+    node, other = cluster.nodes[:2]
+    ann, renamed = "ann@source.example", "ann@customer.example"
+    for domain in ("source.example", "customer.example"):
+        node.ctl("domain", "add", domain)
+    node.ctl("user", "add", ann, "--password-stdin", text=PASSWORD + "\n")
+    c = Imap(node, ann)
+    for name in ("Projects", "Projects/2026"):
+        c.do(f'CREATE "{name}"')
+        c.append(name, message(name))
+    node.ctl("backup", folder)
+    for name in ("Projects/2026", "Projects"):
+        c.do(f'DELETE "{name}"')
+    c.logout()
+    api = Api.with_token(node, "--role", "administrator")
+    check({"source": folder, "node": node.name, "readable": False} in api.on(other).call("backup sources")["sources"], "not listed")
+    copy = shutil.copytree(folder, folder + "-copy")
+    for client, source in ((api, copy), (api, folder + "/../" + os.path.basename(copy)), (api.on(other), folder)):
+        for problem in (client.refused("user restore", user=ann, source=source), client.refused("backup points", source=source)):
+            check(problem.status == 404 and "has written no backup" in problem.detail, problem)
+    result = api.call("user restore", user=ann, source=folder, mailbox="Projects", subfolders=True)
+    check(result["restored"] == 2, result)
+    expect(node, ann, {"Projects": 1, "Projects/2026": 1}, "a restore through the API")
+
+    node.ctl("user", "rename", ann, renamed)
+    node.ctl("alias", "remove", ann, "--yes")
+    check(api.refused("user restore", user=ann, source=folder).status == 404, "a user is re-created")
+    node.ctl("user", "add", ann, "--password-stdin", text=PASSWORD + "\n")
+    problem = api.refused("user restore", user=ann, source=folder, to="Old")
+    check("different account" in problem.detail and renamed not in problem.detail, problem)
+    check(api.call("user restore", user=renamed, source=folder)["present"] == 2, "a renamed user's mail is not found")
+
+
 def other_cluster(t, folder, user):
     """The first account of each cluster has the same id."""
     cluster = t.cluster(nodes=1)
@@ -213,5 +249,6 @@ def run(t):
     with_undelete(node, folder, users[1])
     reused_address(node, folder, *users[2:])
     full_users(node, folder + "-full")
+    by_source(cluster, folder + "-source")
     cluster.verify()
     other_cluster(t, folder, users[0])

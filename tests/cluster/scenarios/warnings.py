@@ -7,7 +7,7 @@ from support.cluster import PASSWORD, check, wait_for
 
 
 def warns(cluster, text):
-    return any(text in p for p in cluster.status().get("problems", []))
+    return any(text in p for p in cluster.status()["problems"])
 
 
 def restart(node, section, **values):
@@ -20,21 +20,27 @@ def invite(member, new):
     return json.loads(member.ctl("member", "add", new.name, f"{new.host}:{new.port['peer']}", "--json").stdout)["token"] + "\n"
 
 
-def inherited(node, user):
+def inherited(node, other):
+    """The references to an alias outlive it, unlike those to a user."""
     def add(*words):
         return node.ctl("user", "add", *words, "--password-stdin", text=PASSWORD + "\n").stdout
+    user = "former@example.sg"
+    node.ctl("alias", "add", user, other)
     node.ctl("alias", "add", "sales@example.sg", user)
     node.ctl("alias", "add", "all@example.sg", "sales@example.sg")
     node.ctl("alias", "add", "tagged@example.sg", user.replace("@", "+tag@"))
     node.ctl("alias", "add", "unrelated@example.sg", "user2@example.sg")
     node.ctl("domain", "add", "other.example", "--catch-all", user)
     node.ctl("settings", "set", "postmaster", "all@example.sg")
-    check("The alias sales@example.sg still points to this address." in node.ctl("user", "remove", user, "--yes").stdout,
-          "user remove names no alias")
+    check("The alias sales@example.sg still points to this address." in node.ctl("alias", "remove", user, "--yes").stdout,
+          "alias remove names no alias")
     found = sorted((r["kind"], r["name"]) for r in json.loads(add(user.upper(), "--json"))["inherits"])
     check(found == [("alias", "all@example.sg"), ("alias", "sales@example.sg"), ("alias", "tagged@example.sg"),
                     ("catch-all", "other.example"), ("setting", "postmaster")], f"inherits: {found}")
-    node.ctl("user", "remove", user, "--yes")
+    check("The alias sales@example.sg now has no target" in node.ctl("user", "remove", user, "--yes").stdout, "user remove names no alias")
+    node.ctl("alias", "add", user, other)
+    node.ctl("alias", "add", "sales@example.sg", user)
+    node.ctl("alias", "remove", user, "--yes")
     check("The alias sales@example.sg already points to this address" in add(user), "user add names no alias")
     check(json.loads(add("new@example.sg", "--json"))["inherits"] == [], "an unused address inherits something")
 
@@ -63,8 +69,11 @@ def single_copy(cluster, node, lost):
 
 
 def unfiltered(node):
-    """The nodes that the notice names."""
-    return [sorted(n["nodes"]) for n in node.cluster.status(node)["notices"] if n["code"] == "no-spam-filter"]
+    """The nodes that the notice names. None while a node does not answer, as the notice then leaves it out."""
+    status = node.cluster.status(node)
+    if not all(m["duties"] for m in status["members"]):
+        return None
+    return [sorted(n["nodes"]) for n in status["notices"] if n["code"] == "no-spam-filter"]
 
 
 def filter_notice(node):
@@ -73,7 +82,7 @@ def filter_notice(node):
     check("Notice: no spam filter on node1." in said and not status["problems"] + status["codes"], f"{said}{status}")
     node.ctl("settings", "set", "filter.expected", "no")
     said = node.ctl("status").stdout
-    check("Notice" not in said and not unfiltered(node), f"a notice despite filter.expected no: {said}")
+    check("Notice" not in said and unfiltered(node) == [], f"a notice despite filter.expected no: {said}")
     node.ctl("settings", "set", "filter.expected", "yes")
 
 

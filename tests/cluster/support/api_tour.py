@@ -39,10 +39,12 @@ def domains(api):
     api.call("domain old-server", server="none", **hosted)
     check(api.call("domain branding", company="Hosted", logo=PNG, **hosted)["has_logo"], "the logo is not set")
     check(not api.call("domain branding", logo="", **hosted)["has_logo"], "an empty logo does not remove it")
+    check(api.call("preview", operation="domain suspend", **hosted)["effects"][0]["names"] == ["cy@hosted.example"], "the preview is wrong")
     for verb in ("suspend", "resume", "sign", "dns", "check", "unsign", "show", "protocols show", "branding show"):
         api.call(f"domain {verb}", **hosted)
     api.call("domain alias add", name="second.example", domain="hosted.example")
     api.call("user rename", old="cy@hosted.example", new="di@hosted.example")
+    api.call("user old-login", address="cy@hosted.example", until="30d")
     api.call("domain rename", old="hosted.example", new="new.example")
     for operation, key in (("domain list", "domains"), ("domain usage", "domains"), ("domain alias list", "aliases")):
         rows(api, operation, key)
@@ -69,6 +71,9 @@ def users(api):
     api.call("user invite", address="eve@example.org", name="Eve", quota="1G")
     for verb in ("credentials list", "credentials revoke", "secure"):
         api.call(f"user {verb}", address="eve@example.org")
+    api.call("user leave", address="eve@example.org", hand_to=ANN, forward=[ANN], reply="Gone", until="30d", delete_after="90d")
+    api.call("user show", address="eve@example.org")
+    api.call("user reinstate", address="eve@example.org")
     rows(api, "user list", "users", sort="size", limit=2)
     api.call("user app-password add", name="Phone", protocols=["imap"], expires="90d", **ann)
     rows(api, "user app-password list", "app_passwords", **ann)
@@ -104,7 +109,12 @@ def addressing(api):
     info = {"address": "info@example.org"}
     api.call("alias add", targets=[ANN], **info)
     api.call("alias set", targets=[ANN, BOB, "far+x@remote.example"], senders=["members"], **info)
+    api.call("alias permit", senders=[BOB], **info)
+    api.call("alias revoke", senders=[BOB], **info)
+    check(len(api.call("alias show", **info)["members"]) == 3, "alias show")
     api.call("share add", address=ANN, members=[BOB], send_as=True)
+    api.call("share create", address="desk@example.org", members=[BOB], send_as=True)
+    check(api.call("user references", address=ANN)["references"], "user references")
     api.call("sender block", senders=["spam.example"], comment="ticket")
     api.call("sender allow", senders=["192.0.2.0/24"], **{"for": ANN})
     api.call("sender trust", senders=["lists.example"], **{"for": ANN})
@@ -142,6 +152,10 @@ def mail(api):
     check(api.call("undelete matching", purge=purge, subject="invoice")["restored"] == 1, "the purge is not undone")
     rows(api, "trace", "steps", what=[ANN])
     imap = Imap(api.node, ANN)
+    imap.append("Junk", message("offer", "pat@far.example", ANN))
+    uid = rows(api, "junk list", "mail", domain=DOMAIN)[0]["uid"]
+    api.call("junk release", user=ANN, uid=uid)
+    api.call("user download", address=ANN)
     rows(api, "session list", "sessions")
     api.call("session kick", who=ANN)
     imap.close()
@@ -150,6 +164,8 @@ def mail(api):
 def queue(api):
     api.call("settings set", name="queue.hosts", value=f"remote.example 127.0.0.1:{closed_port(api)}")
     api.call("settings get", name="queue.hosts")
+    api.call("settings add", name="check.except", entries=["a.example"])
+    api.call("settings remove", name="check.except", entries=["a.example"])
     api.call("settings list")
     smtp = Submit(api.node, ANN)
     smtp.send(ANN, ["far@remote.example"], message("queued", ANN, "far@remote.example"))
@@ -200,6 +216,8 @@ def storage(api):
         api.call("storage backup set", endpoint=url, region="here", bucket="mail", access_key="key", password="secret")
         api.node.ctl("storage", "backup", "run")
         check(api.call("storage backup status")["point"], "the backup is not shown")
+        point = rows(api, "backup points", "points", source="bucket")[0]["point"]
+        check(api.call("user restore", user=ANN, source="bucket", point=point)["present"], "the bucket lacks the user's mail")
         for verb in ("resume", "remove", "status"):
             api.call(f"storage backup {verb}")
 
@@ -208,6 +226,8 @@ def members(t, api, cluster):
     unused = f"127.0.0.1:{closed_port(api)}"
     api.node.ctl("backup", t.folder("backup"))
     rows(api, "backup status", "backups")
+    source = rows(api, "backup sources", "sources")[0]["source"]
+    api.call("user restore", user=ANN, source=source, point=rows(api, "backup points", "points", source=source)[0]["point"])
     api.call("settings set", name="certificates", value=f"imap.example.org terms=agreed directory=https://{unused}/")
     for operation in ("certificate list", "certificate renew", "status", "upgrade", "upgrade finalize", "verify"):
         api.call(operation)
@@ -216,6 +236,7 @@ def members(t, api, cluster):
     api.call("member readdress", name=last["name"], address=last["address"])
     api.call("member add", name="node4", address=unused)
     api.call("member replace", old="node4", name="node5", address=unused)
+    check(api.call("cluster time")["time_zone"] == "UTC", "the default time zone is not UTC")
     for operation in ("status", "cluster health"):
         api.call(operation)
     api.call("member remove", name="node5")

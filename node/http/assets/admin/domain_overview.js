@@ -6,6 +6,7 @@ import { h } from "../lib/dom.js";
 import { bytes, number } from "../lib/format.js";
 import { href, navigate } from "../lib/shell.js";
 import { secondFactorCard } from "./second_factor.js";
+import { difference } from "./entries.js";
 import { actionsCard, canAs, destroy, edit, muted, protocolsCard, report, twoLines } from "./shared.js";
 
 /** @typedef {import("../lib/api.js").Data} Data */
@@ -99,6 +100,7 @@ function domainAliasesCard(domain, reload) {
     title: `Stop accepting mail for ${name}?`,
     description: "Its DKIM keys are deleted. Users and their mail are not affected.",
     submit: "Remove domain alias",
+    preview: ["domain alias remove", { name }],
     action: () => call("domain alias remove", { name }),
     done: `Removed ${name}.`,
   }, reload);
@@ -138,7 +140,10 @@ function spoofingCard(scope) {
           help: "Services that send in this domain's name: their own domains or envelope senders, which must pass SPF or DKIM, or their networks." },
       ],
       submit: "Save",
-      onSubmit: values => call("domain spoofing", { scope, action: values.action, except: values.except?.length ? values.except : ["none"] }),
+      onSubmit(values) {
+        const [added, removed] = difference(except, values.except ?? []);
+        return call("domain spoofing", { scope, action: values.action, add_except: added, remove_except: removed });
+      },
       done: "Saved the action for forged mail.",
     }, area.reload);
   }
@@ -155,10 +160,11 @@ function spoofingCard(scope) {
 function suspendOrRemoveCard({ name, state }, reload) {
   const suspend = () => edit({
     title: `Suspend ${name}?`,
-    description: "Its users can no longer log in or send, and their sessions are closed. Nothing is deleted.",
+    description: "Its users can no longer log in or send. Nothing is deleted.",
     fields: [{ name: "defer_mail", label: "Also reject incoming mail temporarily", type: "checkbox", help: "Senders give up after some days." }],
     submit: "Suspend",
     kind: "danger",
+    preview: ["domain suspend", { name }],
     onSubmit: values => call("domain suspend", { name, ...values }),
     done: `Suspended ${name}.`,
   }, reload);

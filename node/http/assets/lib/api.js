@@ -4,7 +4,7 @@ const PREFIX = "/api/v1";
 const UNREAD_BODY_BYTES = 64 * 1024;
 const RETRY_DELAYS_MS = [250, 500, 1000, 2000, 3000]; // a load balancer needs a moment to notice that a node is gone
 
-/** @typedef {{method: string, path: string, readOnly?: boolean}} Route readOnly: the request changes nothing, whatever its method */
+/** @typedef {{method: string, path: string, readOnly?: boolean, preview?: boolean}} Route readOnly: the request changes nothing, whatever its method */
 /** @typedef {Record<string, any>} Data an operation's arguments or result, as the OpenAPI document describes them */
 /**
  * @typedef {object} Session
@@ -24,7 +24,9 @@ const RETRY_DELAYS_MS = [250, 500, 1000, 2000, 3000]; // a load balancer needs a
  * @typedef {object} CallOptions
  * @property {(progress: Data) => void} [onProgress] asks for progress events
  * @property {AbortSignal} [signal]
+ * @property {(response: Response) => Promise<Data>} [read] makes the result of a successful response that is not JSON
  * @property {boolean} [readOnly] of `call`: with these arguments the operation only shows a setting, so it may be repeated
+ * @property {boolean} [confirmed] of `call`: the user has seen what the operation affects, and is not asked again
  * @property {() => Promise<void>} [precondition] of `call`: throws to prevent it, and runs again after re-authentication
  */
 
@@ -55,8 +57,13 @@ export function reword(texts) {
   };
 }
 
-/** What the shell does when the server wants a credential. `reauthenticate` resolves to false if the user declines. */
-export const hooks = { sessionEnded: () => {}, enrollmentRequired: () => {}, reauthenticate: () => Promise.resolve(false) };
+/** What the shell does when the user must be asked. `reauthenticate` and `approve` resolve to false if the user declines. */
+export const hooks = {
+  sessionEnded: () => {},
+  enrollmentRequired: () => {},
+  reauthenticate: () => Promise.resolve(false),
+  approve: (/** @type {() => Promise<Data>} */ _preview) => Promise.resolve(true),
+};
 
 /** @type {Session | null} */
 let current = null;
@@ -152,9 +159,10 @@ async function readEvents(stream, onEvent) {
  * @param {Data} args
  * @param {AbortSignal | undefined} signal
  * @param {(event: string, data: Data) => void} [onEvent]
+ * @param {CallOptions["read"]} [read]
  * @returns {Promise<Data>}
  */
-async function send(route, args, signal, onEvent) {
+async function send(route, args, signal, onEvent, read) {
   const { url, body } = encode(route, args);
   const headers = new Headers({ Accept: onEvent ? "text/event-stream" : "application/json" });
   if (body !== undefined)
@@ -165,6 +173,8 @@ async function send(route, args, signal, onEvent) {
     const response = await fetch(url, { method: route.method, headers, body, signal });
     if (!response.ok)
       throw problemOf(response.status, await response.json().catch(() => ({})));
+    if (read)
+      return await read(response);
     if (onEvent && response.body && response.headers.get("Content-Type")?.startsWith("text/event-stream"))
       return await readEvents(response.body, onEvent);
     return response.status === 204 ? {} : await response.json() ?? {};
@@ -191,13 +201,13 @@ function sleep(ms) {
  * @param {CallOptions} [options]
  * @returns {Promise<Data>}
  */
-export async function request(route, args = {}, { onProgress, signal } = {}) {
+export async function request(route, args = {}, { onProgress, signal, read } = {}) {
   // A node refuses a large body of an expired login without reading it, and a browser then reports only a broken connection.
   if (new Blob([encode(route, args).body ?? ""]).size > UNREAD_BODY_BYTES)
     await request({ method: "GET", path: "/session" }, {}, { signal });
   for (let attempt = 0; ; attempt++) {
     try {
-      return await send(route, args, signal, onProgress && ((_, data) => onProgress(data)));
+      return await send(route, args, signal, onProgress && ((_, data) => onProgress(data)), read);
     } catch (error) {
       const unreachable = error instanceof Problem && [0, 502, 504].includes(error.status);
       if (!unreachable || !isRead(route) || attempt === RETRY_DELAYS_MS.length)
@@ -218,8 +228,18 @@ async function checkSession() {
 }
 
 /**
- * Runs an operation, and asks the user to authenticate again if the server requires it. Arguments that are undefined or null are
- * left out.
+ * What an operation would destroy, and whom it would lock out.
+ * @param {string} operation
+ * @param {Data} args
+ * @returns {Promise<Data>}
+ */
+export function preview(operation, args) {
+  return call("preview", { ...args, operation }, { readOnly: true });
+}
+
+/**
+ * Runs an operation. Before that, it asks the user to approve its preview, if it has one, and to authenticate again if the server
+ * requires it. Arguments that are undefined or null are left out.
  * @param {string} operation such as "user add"
  * @param {Data} [args]
  * @param {CallOptions} [options]
@@ -229,6 +249,9 @@ export async function call(operation, args = {}, options = {}) {
   const route = session().operations[operation];
   if (!route)
     throw new Problem(403, "denied", "Your role does not allow this.");
+  const onlyShows = options.readOnly || args.dry_run || (can(`${operation} show`) && Object.keys(args).length === 1);
+  if (route.preview && !onlyShows && !options.confirmed && !await hooks.approve(() => preview(operation, args)))
+    throw new Problem(403, "canceled", "Nothing was changed.");
   await options.precondition?.();
   try {
     return await request({ ...route, readOnly: options.readOnly }, args, options);
