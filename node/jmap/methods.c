@@ -14,5 +14,7 @@ const struct jmap_method jmap_methods[] = {
     {"Mailbox/get", JMAP_MAIL, JMAP_NEEDS_INDEX, jmap_get, &jmap_mailbox_type},
     {"Mailbox/changes", JMAP_MAIL, JMAP_NEEDS_INDEX, jmap_changes, &jmap_mailbox_type},
 
+    {"Email/get", JMAP_MAIL, JMAP_NEEDS_INDEX, jmap_get, &jmap_email_type},
+
     {0},
 };

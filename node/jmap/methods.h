@@ -26,4 +26,6 @@ void jmap_blob_copy(struct jmap_call *c); /* upload.c */
 
 extern const struct jmap_type jmap_mailbox_type; /* mailbox.c */
 
+extern const struct jmap_type jmap_email_type; /* email.c */
+
 #endif

@@ -1,0 +1,22 @@
+/* The callbacks of the Email data type (RFC 8621 section 4), which email.c puts together. On the request's coroutine. */
+#ifndef NODE_JMAP_EMAIL_H
+#define NODE_JMAP_EMAIL_H
+
+#include "node/jmap/method.h"
+
+/* ---- email.c ---- */
+
+extern const struct jmap_field jmap_email_properties[];
+/* The Email with that id in an account; its arrays are in the arena. False: there is none that the user may see. */
+bool jmap_email_find(struct jmap_call *c, struct arena *a, uint64_t account, const char *id, struct store_email *e_r);
+
+/* ---- email_get.c ---- */
+
+/* Also for /set and /copy, which have none of the arguments of /get. It does not use c->data unless Email/get runs. */
+json_t *jmap_email_get(struct jmap_call *c, const char *id, const json_t *wanted);
+
+/* ---- /query, /queryChanges and /changes ---- */
+
+/* ---- /set ---- */
+
+#endif
