@@ -55,6 +55,8 @@ enum {
     QUEUE_RELAYED = 512,      /* submitted by a client in relay.networks, without an account. From format 3 on */
     QUEUE_LOCAL = 1024,       /* a copy for a full account (store/waiting.h). Only apply sets it */
     QUEUE_QUARANTINED = 2048, /* it entered on hold (store/quarantine.h). Only apply sets it */
+    QUEUE_TRACKED = 4096,     /* of a JMAP submission (store/submission.h). Only apply sets it */
+    QUEUE_DELAYED = 8192,     /* and it has yet to be sent. Only apply sets it */
 };
 enum { STORE_FORMAT_VIA = 4 }; /* store_queue_recipient.via and .crossed */
 enum { QUEUE_NOTIFY_NEVER = 1, QUEUE_NOTIFY_SUCCESS = 2, QUEUE_NOTIFY_FAILURE = 4, QUEUE_NOTIFY_DELAY = 8 };
@@ -78,6 +80,8 @@ struct store_queue_item {
     int64_t received_ms, expires_ms;
     bool held, canceled; /* canceled: goes with the outcome of the leases that are out */
     struct queue_place place;
+    uint64_t submission; /* with QUEUE_TRACKED: its object */
+    int64_t release_ms;  /* with QUEUE_DELAYED */
 };
 struct store_queue_recipient {
     struct slice address, orcpt;
@@ -125,7 +129,7 @@ struct store_queue_destination {
     uint64_t waiting, held;
     uint32_t leased;
     int64_t first_due_ms; /* INT64_MAX: nothing waits */
-    uint64_t local_bytes; /* of its QUEUE_LOCAL items */
+    uint64_t local_bytes; /* of its QUEUE_LOCAL and QUEUE_DELAYED items */
 };
 struct store_queue_totals {
     uint64_t items, recipients, bytes, waiting, leased, held;

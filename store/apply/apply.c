@@ -4,6 +4,7 @@
 #include "store/apply/audit_state.h"
 #include "store/apply/rename_state.h"
 #include "store/apply/sieve_state.h"
+#include "store/apply/submission_state.h"
 #include "store/apply/tiering_state.h"
 #include "store/queue.h"
 
@@ -53,6 +54,8 @@ static const struct {
     OP_SINCE(EMAIL_SET, op_email_set, STORE_FORMAT_EMAIL),
     OP_SINCE(MAILBOX_ORDER, op_mailbox_order, STORE_FORMAT_EMAIL),
     OP_SINCE(OBJECT_ONLY, op_object_only, STORE_FORMAT_EMAIL),
+    OP_SINCE(SUBMISSION_DELAY, op_submission_delay, STORE_FORMAT_EMAIL),
+    OP_SINCE(SUBMISSION_CANCEL, op_submission_cancel, STORE_FORMAT_EMAIL),
     OP_SINCE(SCRIPT_PUT, op_script_put, STORE_FORMAT_SIEVE),
     OP_SINCE(SCRIPT_RENAME, op_script_rename, STORE_FORMAT_SIEVE),
     OP_SINCE(SCRIPT_DELETE, op_script_delete, STORE_FORMAT_SIEVE),

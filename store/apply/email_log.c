@@ -1,5 +1,5 @@
 /* The head of an account's JMAP index, its change log, and the guard of a command (ifInState). Applier thread. */
-#include "store/apply/email_state.h"
+#include "store/apply/submission_state.h"
 
 enum { PRUNES = 2 }; /* old log rows that go with a new one, at most */
 
@@ -226,6 +226,8 @@ void email_command_end(struct store *s, const Merlion__Command *c, Merlion__Resu
         email_work_step(s, x);
     if (c->object && r->status == 0)
         object_set(s, c->object, r);
+    if (r->status == 0 && s->st.format >= STORE_FORMAT_EMAIL)
+        submission_command_end(s, c, r);
     if (c->guard)
         r->guard_after = guard_read(s, c->guard);
 }

@@ -64,6 +64,8 @@ void email_account_gone(struct store *s, uint64_t account);
 bool email_upkeep(struct store *s);
 
 /* ---- op_object.c ---- */
+/* The value lies in the map. */
+bool object_get(struct store *s, uint64_t account, enum email_type type, uint64_t id, struct object_record *r);
 /* 0, or the refusal. */
 int object_check(struct store *s, const Merlion__ObjectSet *o, const char **why_r);
 void object_set(struct store *s, const Merlion__ObjectSet *o, Merlion__Result *r);

@@ -146,6 +146,8 @@ void op_user_set(struct store *s, const Merlion__Command *c, Merlion__Result *r)
         a->r.quota_messages = u->quota_messages_as_all ? MESSAGES_AS_ALL : u->quota_messages;
     quota_weigh(s, a);
     a->dirty = true;
+    if ((u->has_quota || u->has_quota_messages) && email_index_of(s, a->id))
+        email_wake(s, a->id);
     if (u->has_held || u->has_keep_days)
         kept_account_set(s, a, u->has_held ? u->held : a->r.held, u->has_keep_days ? keep_days_of(u) : a->r.keep_days);
     kept_trim(s, a);

@@ -1,6 +1,6 @@
 #include "store/apply/domain_limits.h"
-#include "store/apply/domain_limits.h"
 #include "store/apply/sieve_state.h"
+#include "store/apply/submission_state.h"
 
 /* Mail that comes in: Deliver (SMTP, LMTP) and Append (IMAP). */
 
@@ -96,7 +96,9 @@ int deliver_check(struct store *s, const Merlion__Deliver *d, bool metered, cons
         return rc;
     *why_r = "who sends it may not log in any more";
     const struct account *submitter = d->submitter ? batch_account(s, d->submitter) : NULL;
-    if (d->submitter && (!submitter || submitter->r.state != ACCOUNT_ACTIVE))
+    /* The queue does not hold the mail of a removed user, or of one who refuses mail (op_queue_lease.c). */
+    bool is_exempt = deliver_is_release(s, d) && (!submitter || submitter->r.state == ACCOUNT_LOCKED);
+    if (d->submitter && !is_exempt && (!submitter || submitter->r.state != ACCOUNT_ACTIVE))
         return ERR_DENIED;
     *why_r = "the domain is suspended";
     if (is_from_suspended_domain(s, d, submitter))
@@ -204,7 +206,9 @@ void op_deliver(struct store *s, const Merlion__Command *c, Merlion__Result *r)
 {
     Merlion__Deliver *d = c->deliver;
     const char *why;
-    int rc = deliver_check(s, d, true, &why);
+    int rc = deliver_is_release(s, d) ? release_check(s, d, &why) : 0;
+    if (rc == 0)
+        rc = deliver_check(s, d, true, &why);
     if (rc == 0 && d->n_sieve)
         rc = sieve_check(s, c, &why);
     if (rc == 0 && d->journal)

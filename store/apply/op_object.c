@@ -1,13 +1,14 @@
-/* Command.object: an account's identities, submissions, push subscriptions and uploads. Their values are opaque here. An upload
+/* Command.object: an account's identities, submissions, push subscriptions and uploads. Only the value of a submission is read. An upload
  * holds a reference to its body, and has that content's id as its own. Applier thread. */
 #include "store/apply/email_state.h"
+#include "store/submission.h"
 
 #include <stdlib.h>
 
 static const uint32_t objects_max[OBJECT_TYPES] = {OBJECT_IDENTITIES_MAX, OBJECT_SUBMISSIONS_MAX, OBJECT_PUSHES_MAX,
                                                    OBJECT_UPLOADS_MAX};
 
-static bool object_get(struct store *s, uint64_t account, enum email_type type, uint64_t id, struct object_record *r)
+bool object_get(struct store *s, uint64_t account, enum email_type type, uint64_t id, struct object_record *r)
 {
     struct key k;
     struct slice v;
@@ -123,6 +124,35 @@ static uint64_t upload_reference(struct store *s, const Merlion__ObjectSet *o, u
     return id;
 }
 
+/* ---- submissions ---- */
+
+static bool submission_is_pending(struct slice value)
+{
+    struct arena arena = {0};
+    struct submission r;
+    bool is_pending = submission_read(value, &arena, &r) && r.undo == SUBMISSION_PENDING;
+    arena_close(&arena);
+    return is_pending;
+}
+
+/* RFC 8621 7: the oldest records make room, so that they never keep a user from sending. Pending ones have DELAYED_MAX. */
+static void submissions_trim(struct store *s, struct email_index *x)
+{
+    enum { AT = EMAIL_TYPE_SUBMISSION - EMAIL_TYPE_IDENTITY };
+    struct key k, from;
+    struct slice key, v, prefix = KEY_EMAIL(&k, x->account, ROW_OBJECT, EMAIL_TYPE_SUBMISSION);
+    struct object_record r;
+    uint64_t id = 0;
+    while (
+        (x->r.objects[AT] > OBJECT_SUBMISSIONS_MAX || x->r.object_bytes[AT] > OBJECT_BYTES_MAX) &&
+        batch_seek(s, TABLE_EMAIL, KEY_EMAIL(&from, x->account, ROW_OBJECT, EMAIL_TYPE_SUBMISSION, id + 1), &key, &v) &&
+        key_starts(key, prefix) && email_whole(s, record_object_read(v, &r))) {
+        id = key_email_number(key, 1);
+        if (!submission_is_pending(r.value))
+            object_destroy(s, x, x->account, EMAIL_TYPE_SUBMISSION, id);
+    }
+}
+
 /* ---- the command ---- */
 
 static bool object_fits(struct store *s, const Merlion__ObjectSet *o, const struct object_record *old)
@@ -155,7 +185,7 @@ int object_check(struct store *s, const Merlion__ObjectSet *o, const char **why_
     if (o->value.len > OBJECT_VALUE_MAX)
         return ERR_TOOBIG;
     *why_r = "the account has too many objects of this type";
-    return object_fits(s, o, &old) ? 0 : ERR_QUOTA;
+    return o->type == EMAIL_TYPE_SUBMISSION || object_fits(s, o, &old) ? 0 : ERR_QUOTA;
 }
 
 void object_set(struct store *s, const Merlion__ObjectSet *o, Merlion__Result *result)
@@ -191,6 +221,8 @@ void object_set(struct store *s, const Merlion__ObjectSet *o, Merlion__Result *r
     object_log(s, x, o->type, id, LOG_IS | (exists ? LOG_WAS : 0));
     if (upload)
         uploads_trim(s, x, id, o->upload_bytes_max);
+    if (o->type == EMAIL_TYPE_SUBMISSION && !exists)
+        submissions_trim(s, x);
 }
 
 void op_object_only(struct store *s, const Merlion__Command *c, Merlion__Result *r)

@@ -24,8 +24,8 @@ static bool leg_release(struct store *s, struct store_queue_item *i, struct queu
 
 static bool leg_retry(struct store *s, struct store_queue_item *i, struct queue_leg_record *l)
 {
-    (void)i;
-    if (l->l.state != QUEUE_WAITING || l->l.due_ms <= s->st.time_ms)
+    if (l->l.state != QUEUE_WAITING || l->l.due_ms <= s->st.time_ms ||
+        ((i->flags & QUEUE_DELAYED) && i->release_ms > s->st.time_ms))
         return false;
     queue_leg_wait(s, l, s->st.time_ms);
     return true;
@@ -75,6 +75,12 @@ static bool item_control(struct store *s, struct store_queue_item *i, Merlion__Q
 void queue_item_hold(struct store *s, struct store_queue_item *i)
 {
     if (item_control(s, i, MERLION__QUEUE_CONTROL__ACTION__HOLD))
+        queue_item_settle(s, i);
+}
+
+void queue_item_cancel(struct store *s, struct store_queue_item *i)
+{
+    if (item_control(s, i, MERLION__QUEUE_CONTROL__ACTION__CANCEL))
         queue_item_settle(s, i);
 }
 

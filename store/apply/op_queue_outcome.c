@@ -1,4 +1,4 @@
-#include "store/apply/queue_state.h"
+#include "store/apply/submission_state.h"
 #include "store/waiting.h"
 
 /* What became of leases: QueueOutcome. */
@@ -210,12 +210,27 @@ static int64_t due_next(const struct store *s, const Merlion__QueueLegOutcome *o
     return now >= 0 && o->next_ms > now && o->next_ms - now > wait ? now + wait : o->next_ms;
 }
 
+static void statuses_record(struct store *s, const struct recipients *r, const struct store_queue_item *item)
+{
+    static const enum submission_delivery of_kind[] = {[MERLION__QUEUE_REPLY__KIND__DELIVERED] = DELIVERY_PASSED_ON,
+                                                       [MERLION__QUEUE_REPLY__KIND__FAILED] = DELIVERY_FAILED};
+    struct submission_recipient *to = arena_alloc(&s->command_arena, (r->n + 1) * sizeof *to);
+    for (unsigned i = 0; i < r->n; i++)
+        to[i] =
+            (struct submission_recipient){r->at[i].address, r->stays[i] ? DELIVERY_QUEUED : of_kind[r->reply[i]->kind],
+                                          text_cut(r->reply[i]->text, SUBMISSION_REPLY_MAX)};
+    submission_attempted(s, item, to, r->n);
+}
+
 /* A leg that ends leaves no history: its attempt is not written first, and a leg that ends at once costs little. */
 static void leg_tried(struct store *s, const Merlion__QueueLegOutcome *o, struct recipients *r, bool may_fail,
                       struct store_queue_item *i, struct queue_leg_record *l)
 {
     bool unreported;
-    if (recipients_decide(r, i, may_fail, &unreported) == 0 || i->canceled) {
+    unsigned staying = recipients_decide(r, i, may_fail, &unreported);
+    if (i->flags & QUEUE_TRACKED)
+        statuses_record(s, r, i);
+    if (staying == 0 || i->canceled) {
         queue_leg_remove(s, i, l);
         return;
     }

@@ -1,4 +1,5 @@
 /* The commands that manage Sieve scripts (RFC 5804), and the vacation and forward settings. Applier thread. */
+#include "store/apply/email_state.h"
 #include "store/apply/removal_state.h"
 #include "store/apply/sieve_state.h"
 #include "store/conditions.h"
@@ -314,6 +315,8 @@ void op_vacation_set(struct store *s, const Merlion__Command *c, Merlion__Result
         version_replace(s, &d.sieve.vacation, v.text.n ? b : NULL);
         r->id = d.sieve.vacation;
         directory_save(s, &d);
+        if (email_index_of(s, p->account))
+            email_wake(s, p->account);
     }
 }
 

@@ -1,5 +1,5 @@
 #include "store/apply/domain_limits.h"
-#include "store/apply/queue_state.h"
+#include "store/apply/submission_state.h"
 #include "store/quarantine.h"
 
 #include <stdlib.h>
@@ -87,7 +87,7 @@ static bool destinations_differ(struct store *s, const Merlion__Enqueue *q)
     return true;
 }
 
-static int legs_check(struct store *s, const Merlion__Enqueue *q, size_t *recipients_r, const char **why_r)
+int queue_legs_check(struct store *s, const Merlion__Enqueue *q, size_t *recipients_r, const char **why_r)
 {
     *recipients_r = 0;
     *why_r = "1 to 1000 destinations";
@@ -163,7 +163,7 @@ int enqueue_check(struct store *s, const Merlion__Deliver *d, bool metered, cons
 {
     const Merlion__Enqueue *q = d->enqueue;
     size_t recipients;
-    int rc = legs_check(s, q, &recipients, why_r);
+    int rc = queue_legs_check(s, q, &recipients, why_r);
     if (rc == 0)
         rc = envelope_check(s, d, q, why_r);
     if (rc)
@@ -173,7 +173,7 @@ int enqueue_check(struct store *s, const Merlion__Deliver *d, bool metered, cons
         return ERR_INVALID;
     *why_r = "no such account";
     if (q->account && !batch_account(s, q->account))
-        return ERR_NOTFOUND;
+        return deliver_is_release(s, d) ? 0 : ERR_NOTFOUND;
     *why_r = "too many recipients in an hour";
     if (!q->account)
         return 0;
@@ -221,13 +221,11 @@ struct store_queue_item queue_item_of(struct store *s, const char *sender, const
     return i;
 }
 
-static void leg_add(struct store *s, struct queue_leg_record *l, const Merlion__QueueLeg *in)
+void queue_leg_enter(struct store *s, struct queue_leg_record *l, const Merlion__QueueLeg *in)
 {
     struct buf packed = {0};
     for (size_t k = 0; k < in->n_recipients; k++)
         queue_recipient_pack(s, in->recipients[k], &packed);
-    l->l.destination = slice_str(destination_of(s, in));
-    l->l.due_ms = s->st.time_ms > 0 ? s->st.time_ms : 0;
     l->l.recipient_n = (unsigned)in->n_recipients;
     l->recipients = buf_slice(&packed);
     queue_leg_add(s, l);
@@ -271,7 +269,9 @@ static uint64_t item_enter(struct store *s, const Merlion__Deliver *d, bool quar
             l.l.boot = h.boot;
             l.l.until_ms = h.until_ms;
         }
-        leg_add(s, &l, q->legs[n]);
+        l.l.destination = slice_str(destination_of(s, q->legs[n]));
+        l.l.due_ms = s->st.time_ms > 0 ? s->st.time_ms : 0;
+        queue_leg_enter(s, &l, q->legs[n]);
         if (leased)
             queue_grant_add(s, r, &l);
     }
@@ -286,7 +286,7 @@ uint64_t enqueue_run(struct store *s, const Merlion__Deliver *d, Merlion__Result
     size_t recipients = 0;
     for (size_t n = 0; n < q->n_legs; n++)
         recipients += q->legs[n]->n_recipients;
-    if (q->account) {
+    if (q->account && batch_account(s, q->account)) {
         rate_count(s, q->account, recipients);
         domain_rate_count(s, batch_account(s, q->account)->r.address, recipients);
     }

@@ -1,4 +1,4 @@
-#include "store/apply/queue_state.h"
+#include "store/apply/submission_state.h"
 
 /* The moves of a leg, each with its index and counts (store/queue.h draws them). */
 
@@ -140,6 +140,14 @@ static void history_drop(struct store *s, const struct queue_leg_record *l)
     }
 }
 
+void queue_leg_reduce(struct store *s, struct queue_leg_record *l, struct slice recipients, unsigned n)
+{
+    batch_queue(s)->recipients -= l->l.recipient_n - n;
+    l->l.recipient_n = n;
+    l->recipients = recipients;
+    leg_put(s, l);
+}
+
 void queue_leg_warned(struct store *s, const struct store_queue_item *i, struct queue_leg_record *l)
 {
     batch_queue(s)->late += !l->l.warned && (i->flags & QUEUE_JOURNAL);
@@ -158,7 +166,9 @@ void queue_leg_remove(struct store *s, struct store_queue_item *i, struct queue_
     struct key k;
     batch_queue(s)->late -= l->l.warned && (i->flags & QUEUE_JOURNAL);
     batch_queue(s)->unreported -= l->l.unreported;
-    if (i->flags & QUEUE_LOCAL)
+    if (i->flags & QUEUE_TRACKED)
+        submission_leg_gone(s, i, l);
+    if (i->flags & (QUEUE_LOCAL | QUEUE_DELAYED))
         batch_destination(s, l->l.destination)->r.local_bytes -= i->size;
     history_drop(s, l);
     leave(s, &l->l);

@@ -40,6 +40,8 @@ void queue_leg_add(struct store *s, const struct queue_leg_record *l);
 void queue_leg_wait(struct store *s, struct queue_leg_record *l, int64_t due_ms);
 void queue_leg_hold(struct store *s, struct queue_leg_record *l, int64_t due_ms);
 void queue_leg_lease(struct store *s, struct queue_leg_record *l, const struct queue_holder *h);
+/* It keeps only these n > 0 packed recipients. */
+void queue_leg_reduce(struct store *s, struct queue_leg_record *l, struct slice recipients, unsigned n);
 /* Somebody is told that it is late; what is moved next writes it. */
 void queue_leg_warned(struct store *s, const struct store_queue_item *i, struct queue_leg_record *l);
 /* Sets or clears the mark; the leg's next move writes it. */
@@ -55,6 +57,7 @@ void queue_grant_add(struct store *s, Merlion__Result *r, const struct queue_leg
 
 /* ---- op_queue_control.c ---- */
 void queue_item_hold(struct store *s, struct store_queue_item *i);
+void queue_item_cancel(struct store *s, struct store_queue_item *i);
 
 /* ---- queue_enqueue.c ---- */
 /* 0, or why not; nothing is changed. metered: the account's rate limit holds. */
@@ -70,6 +73,10 @@ int envelope_check(const struct store *s, const Merlion__Deliver *d, const Merli
 void queue_recipient_pack(const struct store *s, const Merlion__QueueRecipient *in, struct buf *b);
 struct store_queue_item queue_item_of(struct store *s, const char *sender, const Merlion__Body *body,
                                       const Merlion__Enqueue *q);
+
+/* Adds the leg l, which has its item, number, state, destination and due time, with the recipients of `in`. */
+void queue_leg_enter(struct store *s, struct queue_leg_record *l, const Merlion__QueueLeg *in);
+int queue_legs_check(struct store *s, const Merlion__Enqueue *q, size_t *recipients_r, const char **why_r);
 
 /* ---- waiting.c: `at` is an index into d->accounts ---- */
 int waiting_check(struct store *s, const Merlion__Deliver *d, const char **why_r);

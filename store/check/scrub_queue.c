@@ -46,7 +46,7 @@ static bool leg_check(struct walk *w, const struct queue_leg_record *r)
     w->t->q.late += l->warned && (w->item->flags & QUEUE_JOURNAL);
     w->t->q.unreported += l->unreported;
     w->t->sums[l->state] += name_sum(l->destination);
-    if (w->item->flags & QUEUE_LOCAL)
+    if (w->item->flags & (QUEUE_LOCAL | QUEUE_DELAYED))
         w->t->local_sum += w->item->size * name_sum(l->destination);
     w->t->history += r->history;
     w->t->legs++;

@@ -90,6 +90,10 @@ static const struct field item_fields[] = {U32(I, flags),
 void record_queue_item_write(struct buf *b, const struct store_queue_item *r)
 {
     fields_write(b, item_fields, r);
+    if (r->flags & QUEUE_TRACKED) {
+        buf_put_u64(b, r->submission);
+        buf_put_u64(b, (uint64_t)r->release_ms);
+    }
     if (!(r->flags & QUEUE_LOCAL))
         return;
     buf_put_u64(b, r->place.mailbox);
@@ -104,6 +108,9 @@ bool record_queue_item_read(struct slice v, struct store_queue_item *r)
     r->id = 0;
     r->place = (struct queue_place){0};
     fields_read(&in, item_fields, r);
+    bool is_tracked = !in.failed && (r->flags & QUEUE_TRACKED);
+    r->submission = is_tracked ? read_u64(&in) : 0;
+    r->release_ms = is_tracked ? (int64_t)read_u64(&in) : 0;
     if (!in.failed && (r->flags & QUEUE_LOCAL)) {
         r->place.mailbox = read_u64(&in);
         r->place.internal_ms = (int64_t)read_u64(&in);

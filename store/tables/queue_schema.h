@@ -17,7 +17,8 @@
  * Format 3 adds three fields that are written only when set, so other records keep their bytes: a recipient's alias
  * (announced by the top bit of its notify byte), a leg's `unreported` (a last byte of 1) and the total of those (a last
  * u64). Format 4 adds, in the same way, a recipient's `via` and `crossed` (two more bits of its notify byte), the `place` of an
- * item with QUEUE_LOCAL, and a destination's `local_bytes` (a last u64). */
+ * item with QUEUE_LOCAL, the `submission` and `release_ms` of one with QUEUE_TRACKED, and a
+ * destination's `local_bytes` (a last u64). */
 #ifndef STORE_TABLES_QUEUE_SCHEMA_H
 #define STORE_TABLES_QUEUE_SCHEMA_H
 

@@ -281,12 +281,24 @@ void store_queue_lease_each(struct store_view *v, uint64_t node,
 }
 
 /* Items enter in the order of their times. */
+enum { OLDEST_DELAYED_MAX = 20000 };
+struct oldest {
+    int64_t now_ms, ms;
+    unsigned delayed; /* items that were looked at. They count from their release on */
+};
+
 static bool oldest_take(void *arg, const struct store_queue_item *i)
 {
+    struct oldest *o = arg;
     if (i->held && (i->flags & QUEUE_QUARANTINED)) /* it is not late */
         return true;
-    *(int64_t *)arg = i->received_ms;
-    return false;
+    if (!(i->flags & QUEUE_DELAYED)) {
+        o->ms = o->ms && o->ms < i->received_ms ? o->ms : i->received_ms;
+        return false;
+    }
+    if (i->release_ms <= o->now_ms && (!o->ms || i->release_ms < o->ms))
+        o->ms = i->release_ms;
+    return ++o->delayed < OLDEST_DELAYED_MAX;
 }
 
 void store_queue_totals(struct store_view *v, struct store_queue_totals *t_r)
@@ -305,5 +317,10 @@ void store_queue_totals(struct store_view *v, struct store_queue_totals *t_r)
                                        .held = q.held,
                                        .late = q.late,
                                        .unreported = q.unreported};
-    store_queue_item_each(v, 0, oldest_take, &t_r->oldest_ms);
+    struct state_record state = {0};
+    if (q.items > 0 && view_get(v, TABLE_STATE, key_state(), &value))
+        view_whole(v, TABLE_STATE, record_state_read(value, &state));
+    struct oldest oldest = {.now_ms = state.time_ms};
+    store_queue_item_each(v, 0, oldest_take, &oldest);
+    t_r->oldest_ms = oldest.ms;
 }
