@@ -165,6 +165,7 @@ static void changed(void *arg, const struct store_change *c)
 {
     struct node *n = arg;
     services_changed(&n->services, c);
+    jmap_server_changed(n->jmap, c);
 }
 
 static void account_barred(void *arg, uint64_t account)
@@ -280,7 +281,9 @@ static int queue_begin(struct node *n, struct err_detail *e)
                                     .resolvers = n->config->queue_resolvers,
                                     .dnssec = n->config->queue_dnssec,
                                     .ca_file = n->config->queue_ca_file,
-                                    .deliveries = n->config->queue_deliveries};
+                                    .deliveries = n->config->queue_deliveries,
+                                    .submit = jmap_server_release,
+                                    .submit_arg = n->jmap};
     int r = queue_new(&qc, &n->services.queue, e);
     atomic_store(&n->queue, n->services.queue);
     return r;
@@ -355,6 +358,8 @@ static int become_member(void *node, struct err_detail *e)
     }
     if (r == 0)
         n->activity = activity_writer_start(&n->services, c->hostname, n->metrics);
+    if (r == 0 && (r = jmap_server_start(n->jmap, &n->services, c->queue_resolvers, c->queue_ca_file)))
+        return err_set(e, r, "cannot start the thread for JMAP push: %s", err_text(r));
     return r ? r : queue_begin(n, e);
 }
 
@@ -374,6 +379,7 @@ static void replication_end(struct node *n)
 {
     if (n->services.queue)
         queue_stop(n->services.queue);
+    jmap_server_stop(n->jmap);
     activity_writer_stop(&n->activity);
     audit_upload_stop(&n->audit_upload);
     refresher_stop(&n->refresher);

@@ -82,26 +82,42 @@ static void on_gone(struct http_call *http)
     x->client.gone = true;
 }
 
-void jmap_context_start(struct jmap_server *server, struct http_call *http, void (*serve)(struct jmap_context *x))
+static struct jmap_context *context_new(struct jmap_server *server, const struct session *session,
+                                        void (*serve)(struct jmap_context *x))
 {
     static const struct jmap_host host = {.next_record = jmap_next_record, .reserve = jmap_reserve};
-    struct session *session = http_call_session(http);
-    if (!session) {
-        http_call_abort(http);
-        return;
-    }
     struct jmap_context *x = mem_alloc(sizeof *x);
     *x = (struct jmap_context){.call.host = &host,
                                .server = server,
-                               .http = http,
                                .worker = worker_of(session->backend),
                                .client = {.account = session->client.account},
                                .coroutine = coroutine_new(context_run, x),
                                .serve = serve};
     memcpy(x->session_id, session->peer.id, sizeof x->session_id);
+    return x;
+}
+
+void jmap_context_start(struct jmap_server *server, struct http_call *http, void (*serve)(struct jmap_context *x))
+{
+    const struct session *session = http_call_session(http);
+    if (!session) {
+        http_call_abort(http);
+        return;
+    }
+    struct jmap_context *x = context_new(server, session, serve);
+    x->http = http;
     session_hold(x);
     http->owner = x;
     http->on_gone = on_gone;
+    jmap_wake(&x->call);
+}
+
+void jmap_context_start_unattended(struct jmap_server *server, struct session *session,
+                                   void (*serve)(struct jmap_context *x))
+{
+    struct jmap_context *x = context_new(server, session, serve);
+    x->client.session = x->session = session;
+    session->pending++;
     jmap_wake(&x->call);
 }
 
@@ -315,4 +331,16 @@ const struct session_limits *jmap_limits(const struct jmap_call *c)
 struct backend_client *jmap_client(struct jmap_call *c)
 {
     return &jmap_context_of(c)->client;
+}
+
+bool jmap_is_using(const struct jmap_call *c, enum jmap_capability capability)
+{
+    return jmap_context_of(c)->capabilities & 1U << capability;
+}
+
+void jmap_events_count(struct jmap_call *c, const struct session *of)
+{
+    for (unsigned event = 0; event < SESSION_EVENTS; event++)
+        for (unsigned n = 0; n < of->events[event]; n++)
+            session_count(jmap_context_of(c)->session, event);
 }

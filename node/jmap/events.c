@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "node/auth/session_credential.h"
 #include "node/jmap/internal.h"
+#include "node/jmap/states.h"
 
 #include <stdio.h>
 
@@ -15,21 +16,10 @@ enum {
     EVENT_ID_SIZE = 17,
 };
 
-static const struct pushed_type {
-    const char *name;
-    enum email_type type;
-    bool is_shared; /* other users' accounts have it, too */
-} pushed_types[] = {
-    {"Email", EMAIL_TYPE_EMAIL, true},        {"EmailDelivery", EMAIL_TYPE_DELIVERY, true},
-    {"Thread", EMAIL_TYPE_THREAD, true},      {"Mailbox", EMAIL_TYPE_MAILBOX, true},
-    {"Identity", EMAIL_TYPE_IDENTITY, false}, {"EmailSubmission", EMAIL_TYPE_SUBMISSION, false},
-};
-enum { PUSHED_TYPES = sizeof pushed_types / sizeof *pushed_types };
-
 struct watch {
     struct backend_listener listener; /* of one account */
     struct list link;
-    uint64_t states[PUSHED_TYPES]; /* checksums of those that the client has */
+    uint64_t states[JMAP_PUSHED_TYPES]; /* checksums of those that the client has */
     bool has_changed;
 };
 
@@ -40,7 +30,7 @@ struct stream {
     struct credential credential;
     struct list watches;
     uv_timer_t timer;
-    unsigned types; /* bit i: pushed_types[i] */
+    unsigned types; /* by jmap_pushed_bit */
     unsigned ping_s;
     int64_t sent_ms;
     bool closes_after_state, has_changed, names_changed;
@@ -114,14 +104,13 @@ static void watch_compare(struct stream *s, struct store_view *v, struct watch *
     if (store_email_ready(v, account) != 0)
         return;
     json_t *states = json_object();
-    for (unsigned i = 0; i < PUSHED_TYPES; i++) {
-        struct email_state state;
-        if (!(s->types & 1U << i) || (!pushed_types[i].is_shared && account != s->credential.account))
+    for (unsigned i = 0; i < JMAP_PUSHED_TYPES; i++) {
+        char state[JMAP_STATE_SIZE];
+        if (!(s->types & 1U << i) || !jmap_pushed_state(v, s->credential.account, account, i, state))
             continue;
-        store_email_state(v, account, pushed_types[i].type, &state);
-        uint64_t sum = checksum64(slice_str(state.text));
+        uint64_t sum = checksum64(slice_str(state));
         if (sum != w->states[i])
-            json_object_set_new(states, pushed_types[i].name, json_string(state.text));
+            json_object_set_new(states, jmap_pushed_name(i), json_string(state));
         w->states[i] = sum;
     }
     if (json_object_size(states))
@@ -260,7 +249,7 @@ static void stream_begin(struct stream *s)
     http_call_uncount(s->http);
     if (last.n && !slice_eq(last, slice_str(event_id(s, id)))) {
         LIST_EACH(it, next, &s->watches)
-            memset(container_of(it, struct watch, link)->states, 0, PUSHED_TYPES * sizeof(uint64_t));
+            memset(container_of(it, struct watch, link)->states, 0, JMAP_PUSHED_TYPES * sizeof(uint64_t));
     } else {
         buf_printf(&text, "id: %s\n\n", event_id(s, id));
         text_send(s, &text);
@@ -275,11 +264,9 @@ static unsigned types_parse(const char *text)
 {
     unsigned types = 0;
     if (!text || strcmp(text, "*") == 0)
-        return (1U << PUSHED_TYPES) - 1;
+        return (1U << JMAP_PUSHED_TYPES) - 1;
     for (struct slice rest = slice_str(text); rest.n; rest = slice_from(rest, slice_find(rest, ',') + 1))
-        for (unsigned i = 0; i < PUSHED_TYPES; i++)
-            if (slice_eq(slice_first(rest, slice_find(rest, ',')), slice_str(pushed_types[i].name)))
-                types |= 1U << i;
+        types |= jmap_pushed_bit(slice_first(rest, slice_find(rest, ',')));
     return types;
 }
 

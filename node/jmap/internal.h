@@ -20,6 +20,7 @@ struct jmap_server {
     const struct session_limits *limits;
     struct conn_counts *requests, *uploads; /* in progress, by user */
     struct lanes *views;                    /* one lane, which bounds the views that requests keep open */
+    struct push_sender *push;
     struct metrics *metrics;
     struct counter **calls; /* for each row of jmap_methods, the last included: those that succeeded, and failed */
     struct counter *refused, *uploaded, *downloaded, *events;
@@ -66,6 +67,9 @@ static inline struct jmap_context *jmap_context_of(const struct jmap_call *c)
 
 /* Runs `serve` as a coroutine. It must end the HTTP call, or take it over, and set x->http to NULL. */
 void jmap_context_start(struct jmap_server *server, struct http_call *http, void (*serve)(struct jmap_context *x));
+/* The same without a client. The session stands in for a connection: if `serve` sets its `closed`, its host's `released` follows. */
+void jmap_context_start_unattended(struct jmap_server *server, struct session *session,
+                                   void (*serve)(struct jmap_context *x));
 bool jmap_is_abandoned(const struct jmap_context *x);
 void jmap_sleep(struct jmap_context *x, uint64_t ms);
 /* A read barrier. False: the cluster is unavailable. */

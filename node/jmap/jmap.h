@@ -8,11 +8,23 @@
 
 enum { JMAP_MOUNT_N = 2 };
 
+struct delayed_job;
 struct jmap_server;
+struct services;
+struct store_change;
 
 /* Fills in the mounts, whose handlers run on the workers. The limits must outlive the server. Main thread. */
 struct jmap_server *jmap_server_new(const struct session_limits *limits, struct metrics *m,
                                     struct http_mount mounts_r[JMAP_MOUNT_N]);
+/* Starts and stops the thread that serves push subscriptions, while replication runs. The strings are as in queue_config, and must
+ * outlive the server. */
+int jmap_server_start(struct jmap_server *server, struct services *services, const char *resolvers,
+                      const char *ca_file);
+void jmap_server_stop(struct jmap_server *server);
+/* For store_events.changed. Any thread. */
+void jmap_server_changed(struct jmap_server *server, const struct store_change *change);
+/* For queue_config.submit. */
+void jmap_server_release(void *server, struct delayed_job *job);
 /* After the workers have ended. */
 void jmap_server_free(struct jmap_server **server);
 

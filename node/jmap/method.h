@@ -6,6 +6,7 @@
 #ifndef NODE_JMAP_METHOD_H
 #define NODE_JMAP_METHOD_H
 
+#include "node/jmap/methods.h"
 #include "node/mailstore/email.h"
 #include "protocol/jmap/id.h"
 #include "protocol/jmap/set.h"
@@ -19,6 +20,7 @@ const char *jmap_user_address(const struct jmap_call *c);
 /* May this login send mail? That follows the user's submission switch and the scope of an app password. The rules for senders,
  * recipients and rates are those of backend_delivery.h. */
 bool jmap_may_send(const struct jmap_call *c);
+bool jmap_is_using(const struct jmap_call *c, enum jmap_capability capability);
 /* The account that the argument fromAccountId names, with its index ready. Waits, and renews the view. 0: the call has failed. */
 uint64_t jmap_from_account(struct jmap_call *c);
 
@@ -27,6 +29,9 @@ struct backend *jmap_backend(const struct jmap_call *c);
 const struct session_limits *jmap_limits(const struct jmap_call *c);
 /* The request's client. Its `session` has the peer's address, for logs and Received fields; it is never NULL in a method. */
 struct backend_client *jmap_client(struct jmap_call *c);
+
+/* Adds the events of an embedded session to those of the request's connection, for the metrics. */
+void jmap_events_count(struct jmap_call *c, const struct session *of);
 
 /* ---- reading ---- */
 
@@ -67,6 +72,22 @@ int jmap_write(struct jmap_call *c, struct mailstore_write *w);
 int jmap_propose(struct jmap_call *c, const Merlion__Command *command);
 /* Refuses a change with the SetError that fits a status, and returns false. True, and nothing else, if the status is 0. */
 bool jmap_refuse_status(struct jmap_call *c, struct jmap_change *change, int status);
+
+/* ---- the user's objects whose values are JSON ---- */
+
+struct jmap_object {
+    enum email_type type;
+    uint64_t id;      /* 0: a new one, whose id is stored here */
+    uint64_t version; /* with an id: ERR_CONFLICT unless it has this version; 0: unless it does not exist */
+    int64_t expires_ms;
+    json_t *value; /* stays the caller's */
+};
+/* Both return a new value, or NULL. version_r may be NULL. The first works on any thread. */
+json_t *jmap_object_parse(const struct store_object *o);
+json_t *jmap_object_get(struct jmap_call *c, enum email_type type, uint64_t id, uint64_t *version_r);
+/* Both return as jmap_write does. */
+int jmap_object_put(struct jmap_call *c, struct jmap_object *o);
+int jmap_object_destroy(struct jmap_call *c, enum email_type type, uint64_t id);
 
 /* ---- any other operation ---- */
 

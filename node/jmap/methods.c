@@ -10,6 +10,25 @@ static void echo(struct jmap_call *c)
 const struct jmap_method jmap_methods[] = {
     {"Core/echo", JMAP_CORE, JMAP_NO_ACCOUNT, echo, NULL},
     {"Blob/copy", JMAP_CORE, 0, jmap_blob_copy, NULL},
+    {"PushSubscription/get", JMAP_CORE, JMAP_NO_ACCOUNT, jmap_push_get, &jmap_push_type},
+    {"PushSubscription/set", JMAP_CORE, JMAP_NO_ACCOUNT, jmap_push_set, &jmap_push_type},
+
+    {"Identity/get", JMAP_SUBMISSION, JMAP_NEEDS_INDEX, jmap_identity_get, &jmap_identity_type},
+    {"Identity/changes", JMAP_SUBMISSION, JMAP_NEEDS_INDEX, jmap_identity_changes, &jmap_identity_type},
+    {"Identity/set", JMAP_SUBMISSION, JMAP_NEEDS_INDEX, jmap_identity_set, &jmap_identity_type},
+    {"EmailSubmission/get", JMAP_SUBMISSION, JMAP_NEEDS_INDEX, jmap_get, &jmap_submission_type},
+    {"EmailSubmission/changes", JMAP_SUBMISSION, JMAP_NEEDS_INDEX, jmap_changes, &jmap_submission_type},
+    {"EmailSubmission/query", JMAP_SUBMISSION, JMAP_NEEDS_INDEX, jmap_query, &jmap_submission_type},
+    {"EmailSubmission/queryChanges", JMAP_SUBMISSION, JMAP_NEEDS_INDEX, jmap_query_changes, &jmap_submission_type},
+    {"EmailSubmission/set", JMAP_SUBMISSION, JMAP_NEEDS_INDEX, jmap_submission_set, &jmap_submission_type},
+
+    {"VacationResponse/get", JMAP_VACATION, 0, jmap_get, &jmap_vacation_type},
+    {"VacationResponse/set", JMAP_VACATION, 0, jmap_set, &jmap_vacation_type},
+
+    {"Quota/get", JMAP_QUOTA, 0, jmap_get, &jmap_quota_type},
+    {"Quota/changes", JMAP_QUOTA, 0, jmap_changes, &jmap_quota_type},
+    {"Quota/query", JMAP_QUOTA, 0, jmap_query, &jmap_quota_type},
+    {"Quota/queryChanges", JMAP_QUOTA, 0, jmap_query_changes, &jmap_quota_type},
 
     {"Mailbox/get", JMAP_MAIL, JMAP_NEEDS_INDEX, jmap_get, &jmap_mailbox_type},
     {"Mailbox/changes", JMAP_MAIL, JMAP_NEEDS_INDEX, jmap_changes, &jmap_mailbox_type},

@@ -24,6 +24,23 @@ extern const struct jmap_method jmap_methods[];
 /* What the table refers to, by source file. */
 void jmap_blob_copy(struct jmap_call *c); /* upload.c */
 
+extern const struct jmap_type jmap_push_type; /* push_subscription.c */
+void jmap_push_get(struct jmap_call *c);
+void jmap_push_set(struct jmap_call *c);
+
+extern const struct jmap_type jmap_identity_type; /* identity.c */
+void jmap_identity_get(struct jmap_call *c);
+void jmap_identity_changes(struct jmap_call *c);
+void jmap_identity_set(struct jmap_call *c);
+
+struct session_limits;
+extern const struct jmap_type jmap_submission_type; /* submission.c */
+void jmap_submission_set(struct jmap_call *c);
+json_t *jmap_submission_describe(const struct session_limits *limits, int64_t now_ms); /* its capability */
+
+extern const struct jmap_type jmap_vacation_type; /* vacation.c */
+extern const struct jmap_type jmap_quota_type;    /* quota.c */
+
 extern const struct jmap_type jmap_mailbox_type; /* mailbox.c */
 
 extern const struct jmap_type jmap_email_type; /* email.c */

@@ -2,6 +2,7 @@
 #include "base/mem.h"
 #include "base/percent.h"
 #include "node/jmap/internal.h"
+#include "node/jmap/push.h"
 #include "node/listener/limit.h"
 
 #include <stdio.h>
@@ -129,6 +130,7 @@ struct jmap_server *jmap_server_new(const struct session_limits *limits, struct 
     s->requests = conn_counts_new();
     s->uploads = conn_counts_new();
     s->views = lanes_new(VIEWS_MAX);
+    s->push = push_sender_new(m);
     metrics_register(s, m);
     for (unsigned i = 0; i < JMAP_MOUNT_N; i++) /* the endpoints limit bodies themselves, with the errors of the RFC */
         mounts_r[i] = (struct http_mount){.path = paths[i],
@@ -140,6 +142,21 @@ struct jmap_server *jmap_server_new(const struct session_limits *limits, struct 
     return s;
 }
 
+int jmap_server_start(struct jmap_server *server, struct services *services, const char *resolvers, const char *ca_file)
+{
+    return push_sender_start(server->push, services, resolvers, ca_file);
+}
+
+void jmap_server_stop(struct jmap_server *server)
+{
+    push_sender_stop(server->push);
+}
+
+void jmap_server_changed(struct jmap_server *server, const struct store_change *change)
+{
+    push_sender_changed(server->push, change->account);
+}
+
 void jmap_server_free(struct jmap_server **server)
 {
     struct jmap_server *s = *server;
@@ -149,6 +166,7 @@ void jmap_server_free(struct jmap_server **server)
     conn_counts_free(&s->requests);
     conn_counts_free(&s->uploads);
     lanes_free(&s->views);
+    push_sender_free(&s->push);
     mem_free(s->calls);
     mem_free(s);
 }

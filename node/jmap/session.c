@@ -35,6 +35,12 @@ static json_t *mail_describe(struct jmap_context *x, uint64_t account)
                      "mayCreateTopLevelMailbox", account == x->credential.account);
 }
 
+static json_t *submission_describe(struct jmap_context *x, uint64_t account)
+{
+    (void)account;
+    return jmap_submission_describe(x->server->limits, replication_clock_ms(x->worker->services->replication));
+}
+
 static const struct capability {
     const char *urn;
     bool is_shared;
@@ -44,7 +50,7 @@ static const struct capability {
 } capabilities[JMAP_CAPABILITIES] = {
     [JMAP_CORE] = {"urn:ietf:params:jmap:core", true, core_describe, NULL},
     [JMAP_MAIL] = {"urn:ietf:params:jmap:mail", true, NULL, mail_describe},
-    [JMAP_SUBMISSION] = {"urn:ietf:params:jmap:submission", false, NULL, NULL},
+    [JMAP_SUBMISSION] = {"urn:ietf:params:jmap:submission", false, NULL, submission_describe},
     [JMAP_VACATION] = {"urn:ietf:params:jmap:vacationresponse", false, NULL, NULL},
     [JMAP_QUOTA] = {"urn:ietf:params:jmap:quota", false, NULL, NULL},
 };

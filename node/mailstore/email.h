@@ -14,11 +14,14 @@ struct mailstore_write {
      * emails->changes[0], which is then created, or of an upload. */
     struct write w;
 
-    /* WRITE_COMMAND: one of these three, or only `object` */
+    /* WRITE_COMMAND: one of these four, or only `object` */
     uint64_t index; /* builds this account's index, or catches up: ends when store_email_ready would return 0, */
     int64_t index_until_ms; /* or with ERR_BUSY at this steady time. The build then continues in the background */
     const Merlion__EmailSet *emails; /* sent in as many steps as it takes */
     const Merlion__MailboxOrder *order;
+    const Merlion__Command *command; /* its operation, if that takes one command. w.mailbox_r gets Result.id */
+
+    const Merlion__Submitted *submitted; /* WRITE_DELIVER */
 
     /* With any kind; both go with the first command of the write */
     const Merlion__Guard *guard;

@@ -45,6 +45,12 @@ static void op_pack(const struct mailstore_write *w, struct arena *a, Merlion__B
     } else if (w->emails) {
         c->op_case = MERLION__COMMAND__OP_EMAIL_SET;
         c->email_set = emails_pack(w, a, body);
+    } else if (w->command) {
+        Merlion__Command frame = *c;
+        *c = *w->command;
+        c->actor = frame.actor;
+        c->guard = frame.guard;
+        c->object = frame.object;
     } else if (w->order) {
         c->op_case = MERLION__COMMAND__OP_MAILBOX_ORDER;
         c->mailbox_order = duplicate(a, w->order, sizeof *w->order);
@@ -54,6 +60,13 @@ static void op_pack(const struct mailstore_write *w, struct arena *a, Merlion__B
         if (c->object)
             c->object->body = body;
     }
+}
+
+/* A delayed message stays in the queue until the last part of a long list. */
+static void submitted_pack(const struct mailstore_write *w, struct arena *a, Merlion__Deliver *d)
+{
+    d->submitted = duplicate(a, w->submitted, sizeof *w->submitted);
+    d->submitted->more = d->n_accounts > 0 && d->accounts[d->n_accounts - 1] != w->w.accounts[w->w.account_n - 1];
 }
 
 void email_write_pack(struct mailstore_write *w, struct arena *a, const struct command_body *bodies,
@@ -68,6 +81,8 @@ void email_write_pack(struct mailstore_write *w, struct arena *a, const struct c
     }
     if (w->object && first)
         c->object = duplicate(a, w->object, sizeof *w->object);
+    if (w->submitted && (first || w->submitted->item))
+        submitted_pack(w, a, c->deliver);
     if (w->w.kind == WRITE_COMMAND)
         op_pack(w, a, first && w->w.message_n ? command_body_pack(a, &bodies[0]) : NULL, c);
 }

@@ -41,6 +41,7 @@ enum {
     LIMIT_NETWORK = 16,
     LIMIT_SENDING = 32,
     LIMIT_INTAKE = 48,
+    LIMIT_PUSH = 52,
     LIMIT_RELAY = 56,
     LIMITS_MS = 24 * 3600 * 1000 /* the longest time that one is for */
 };

@@ -9,7 +9,10 @@
 /* A numeric id is its prefix and lower-case hexadecimal digits, as in IMAP's MAILBOXID and THREADID (RFC 8474). */
 enum jmap_id_prefix {
     JMAP_ID_ACCOUNT = 'A',
+    JMAP_ID_IDENTITY = 'I',
     JMAP_ID_MAILBOX = 'M',
+    JMAP_ID_PUSH = 'P',
+    JMAP_ID_SUBMISSION = 'S',
     JMAP_ID_THREAD = 'T',
 };
 enum { JMAP_ID_SIZE = 18 };

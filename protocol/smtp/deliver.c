@@ -2,6 +2,7 @@
 #include "protocol/smtp/internal.h"
 
 #include "base/log.h"
+#include "protocol/smtp/submit.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -439,7 +440,10 @@ static void deliver_start(struct smtp *m, enum special_use use)
     if (m->mode != SMTP_MODE_WAIT)
         smtp_mode_set(m, SMTP_MODE_WAIT);
     session_op_begin(&m->session, &m->write.op);
-    m->session.backend->ops->write(m->session.backend, &m->write);
+    if (m->submit)
+        m->submit->due = &m->write;
+    else
+        m->session.backend->ops->write(m->session.backend, &m->write);
 }
 
 /* Other servers would hold junk against us, so aliases do not forward it. If that leaves nobody who gets the message, it is refused,
@@ -485,15 +489,25 @@ void smtp_screened(struct smtp *m, int status)
 
 static void author_rechecked(struct backend_op *op);
 
+static void trial_end(struct smtp *m)
+{
+    smtp_reply(m, 250, "2.0.0", "Ok");
+    smtp_transaction_reset(m);
+    smtp_resume(m);
+}
+
 /* status: how the recheck ended, when it was one. */
 static void author_decide(struct smtp *m, bool rechecked, int status)
 {
     char address[SMTP_ADDRESS_MAX + 1];
 
-    switch (smtp_author_check(m, smtp_passage_header(m), address)) {
+    m->author = smtp_author_check(m, smtp_passage_header(m), address);
+    switch (m->author) {
     case SMTP_AUTHOR_OK:
         if (smtp_is_on_behalf(m) && !rechecked) /* From may have become the user's a moment ago */
             smtp_sync(m, author_rechecked);
+        else if (m->submit && m->submit->is_trial)
+            trial_end(m);
         else if (smtp_passage_is_stale(m))
             message_refuse(m, 451, "4.3.0", "Cannot store mail now, try again later");
         else if (m->passage.checked)

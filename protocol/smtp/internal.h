@@ -132,13 +132,17 @@ struct smtp_passage {
     size_t journal_header_at, journal_header_n; /* the message's header in the report */
 };
 
+/* The result of smtp_author_check. */
+enum smtp_author { SMTP_AUTHOR_OK, SMTP_AUTHOR_MANY, SMTP_AUTHOR_FOREIGN, SMTP_AUTHOR_UNCLEAR };
+
 struct smtp {
     struct session session; /* first */
     const struct session_limits *limits;
     enum smtp_kind kind;
     enum smtp_mode mode;
-    bool shutdown; /* say 421 between transactions, after the first one */
-    bool extended; /* EHLO or LHLO, not HELO */
+    struct smtp_submit *submit; /* drives the session in place of a client (submit.h), or NULL */
+    bool shutdown;              /* say 421 between transactions, after the first one */
+    bool extended;              /* EHLO or LHLO, not HELO */
     bool authenticated;
     uint64_t account;               /* authenticated: whose it is */
     char helo[SMTP_DOMAIN_MAX + 1]; /* "": none yet */
@@ -169,10 +173,11 @@ struct smtp {
     struct delivery_envelope envelope;
     struct smtp_header_facts facts;
     struct smtp_behalf behalf;
-    bool complete_from; /* no From names an address */
-    unsigned skip;      /* octets of our Return-Path */
-    unsigned ours;      /* and of all that we put before the message */
-    bool eight;         /* octets above 127 are among ours */
+    enum smtp_author author; /* of the last message */
+    bool complete_from;      /* no From names an address */
+    unsigned skip;           /* octets of our Return-Path */
+    unsigned ours;           /* and of all that we put before the message */
+    bool eight;              /* octets above 127 are among ours */
 };
 
 static inline struct smtp *smtp_of(struct session *s)
@@ -263,7 +268,6 @@ bool smtp_may_send(struct smtp *m);                               /* anything at
 /* What From and Sender of a message say, or Resent-From and Resent-Sender of one that is sent on. FOREIGN: address_r is not
  * one of the account's; UNCLEAR: other readers may find others. Sets complete_from, behalf, and the transaction's lent and
  * journaled. */
-enum smtp_author { SMTP_AUTHOR_OK, SMTP_AUTHOR_MANY, SMTP_AUTHOR_FOREIGN, SMTP_AUTHOR_UNCLEAR };
 enum smtp_author smtp_author_check(struct smtp *m, struct slice message, char address_r[SMTP_ADDRESS_MAX + 1]);
 bool smtp_is_on_behalf(const struct smtp *m); /* after smtp_author_check */
 /* A header address as MAIL would have it, so that both are compared in one form. False: MAIL could not have said it, and it stays as it

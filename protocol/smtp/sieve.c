@@ -3,12 +3,12 @@
 #include "protocol/smtp/internal.h"
 
 /* A reply can refuse an account only if no other account or remote address depends on that reply. SMTP has one reply for the
- * message, LMTP one for each recipient. */
+ * message, LMTP one for each recipient. JMAP has none: its submission exists by then. */
 static bool is_sole_subject(const struct smtp *m, const struct smtp_recipient *r)
 {
     if (m->kind == SMTP_LMTP)
         return r->n == 1 && !r->foreign;
-    return m->target_n == 1 && m->tx.foreign_n == 0;
+    return !m->submit && m->target_n == 1 && m->tx.foreign_n == 0;
 }
 
 static struct delivery_address *address_find(const struct delivery_target *t, const char *text)

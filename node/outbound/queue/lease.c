@@ -4,6 +4,7 @@
 #include "base/hash.h"
 #include "base/log.h"
 #include "node/outbound/queue/deliver/caps.h"
+#include "store/submission.h"
 
 enum {
     WANTS_MAX = 256,       /* destinations of one command */
@@ -95,7 +96,8 @@ static unsigned wanted_of(const struct look *l, const struct store_queue_destina
                           unsigned place)
 {
     unsigned want = least(d->waiting, queue_room_left_at(&l->leases->ground->plan.room, place));
-    want = least(want, uncapped(l, d, r));
+    if (!destination_is_delayed(d->name))
+        want = least(want, uncapped(l, d, r));
     return l->cap ? least(want, d->leased < l->cap ? l->cap - d->leased : 0) : want;
 }
 
@@ -108,7 +110,7 @@ static bool look_at(void *arg, const struct store_queue_destination *d)
         return false;
     }
     const struct route *route = route_find(x->ground->plan.settings.routes, d->name);
-    if (route->hold)
+    if (route->hold && !destination_is_delayed(d->name))
         return looked(l, d);
     unsigned place = queue_room_place(d->name), want = wanted_of(l, d, route, place);
     if (want > 0) {

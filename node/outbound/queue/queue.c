@@ -252,6 +252,7 @@ int queue_new(const struct queue_config *c, struct queue **q_r, struct err_detai
         mem_free(q);
         return r;
     }
+    q->ground.submitter = (struct delayed_submitter){c->submit, c->submit_arg};
     r = parts_open(q, c, e);
     if (r == 0) {
         uv_timer_start(&q->tick, tick, 0, 0);

@@ -37,6 +37,7 @@
 #include "node/runtime/services.h"
 
 struct queue;
+struct delayed_job;
 
 struct queue_config {
     struct services *services; /* outlives the queue; services->replication is there */
@@ -46,6 +47,9 @@ struct queue_config {
     bool dnssec;               /* they validate, and can be trusted: DANE is used */
     const char *ca_file;       /* PEM to verify mail hosts with; NULL: the system's store */
     unsigned deliveries;       /* 0: this node sends no mail */
+    /* Submits a delayed message that is due (deliver/delayed.h). Called on the queue's thread. */
+    void (*submit)(void *arg, struct delayed_job *job);
+    void *submit_arg;
 };
 
 /* Starts the thread. Strings are copied. When replication runs. 0, or an error with detail and *q_r NULL. */

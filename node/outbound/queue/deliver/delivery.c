@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "node/outbound/queue/deliver/caps.h"
+#include "node/outbound/queue/deliver/delayed.h"
 #include "node/outbound/queue/deliver/notice.h"
 #include "node/outbound/queue/deliver/rcpt_batch.h"
 #include "node/outbound/queue/deliver/refusal.h"
@@ -13,6 +14,7 @@
 enum {
     TOUCH_WAIT_MS = 3000, /* a delivery waits that long for touch */
     CAPPED_MS = 60000,    /* and so long at least when no more may go out */
+    DELAYED_AGAIN_MS = 1000,
     /* A crash repeats uncommitted deliveries, so no transaction begins later than this after the first one. */
     UNCOMMITTED_MS = 10000,
 };
@@ -48,6 +50,7 @@ struct delivery {
     struct verdict verdict;
     struct notice *notice;
     struct caps caps;
+    struct delayed_job *delayed;
 };
 
 /* ---- the end ---- */
@@ -532,6 +535,30 @@ static void quarantine_settle(struct delivery *d)
     settle_all(d, &o);
 }
 
+static void delayed_done(struct attempt *a, bool has_outcomes)
+{
+    struct delivery *d = container_of(a, struct delivery, attempt);
+    d->delayed = NULL;
+    if (has_outcomes) {
+        rcpt_batch_init(&d->batch, a);
+        settle(d);
+    } else if (attempt_is_ours(a)) {
+        give_back_for(d, DELAYED_AGAIN_MS);
+    } else {
+        d->all->events->lost(d->owner);
+    }
+}
+
+/* Routes and outbound rate limits apply to the item that it becomes. */
+static void delayed_submit(struct delivery *d)
+{
+    d->state = DELIVERY_BODY; /* which is not cut short */
+    if (d->attempt.i.canceled || d->attempt.i.held)
+        give_back(d);
+    else
+        d->delayed = delayed_begin(&d->attempt, delayed_done);
+}
+
 void delivery_begin(struct delivery *d)
 {
     struct queue_plan *p = &d->all->ground->plan;
@@ -542,6 +569,10 @@ void delivery_begin(struct delivery *d)
     }
     if (d->attempt.i.flags & QUEUE_LOCAL) {
         local_settle(d);
+        return;
+    }
+    if (d->attempt.i.flags & QUEUE_DELAYED) {
+        delayed_submit(d);
         return;
     }
     if (quarantine_has_expired(d)) {
@@ -584,6 +615,7 @@ void delivery_free(struct delivery **dp)
         return;
     if (!d->batch.sent)
         caps_back(&d->caps, d->all->ground);
+    delayed_abandon(&d->delayed);
     target_cancel(&d->target);
     pool_unpark(&d->user);
     list_remove(&d->confirming);

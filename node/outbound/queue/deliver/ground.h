@@ -14,11 +14,19 @@ enum {
     QUEUE_ATTEMPT_MS = 25 * 60 * 1000, /* the longest one: well within its lease */
 };
 
+/* Submits a delayed message on a worker (delayed.h). Called on the queue's thread. */
+struct delayed_job;
+struct delayed_submitter {
+    void (*run)(void *arg, struct delayed_job *job);
+    void *arg;
+};
+
 struct ground {
     struct loop loop;
     struct services *services; /* outlives the runner */
     char *hostname;            /* HELO, and who reports in notices */
     struct queue_plan plan;
+    struct delayed_submitter submitter;
     bool draining, stopped; /* nothing new begins; all is over, and the loop about to end */
     unsigned jobs;          /* on their way to other threads: they come home before the end */
 
