@@ -2,6 +2,9 @@
 
 #include "protocol/mime/quote.h"
 
+#include <stdlib.h>
+#include <time.h>
+
 /* date-time = [ day-of-week "," ] day month year hour ":" minute [ ":" second ] zone, with comments and blanks between.
  * The value is cut into words first, and each is recognized by its form, so that commas and order matter little. */
 enum { WORDS_MAX = 10 };
@@ -279,4 +282,18 @@ bool mime_date_parse(struct slice value, struct mime_date *date_r)
     date_r->zone = f.zone;
     date_r->ms = ((int64_t)date_r->local_day * 86400 + seconds - f.zone) * 1000;
     return true;
+}
+
+void mime_date_write(int64_t ms, int32_t zone, struct buf *out)
+{
+    static const char days[7][4] = {"Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"};
+    static const char months[12][4] = {"Jan", "Feb", "Mar", "Apr", "May", "Jun",
+                                       "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"};
+    time_t t = (time_t)(ms / 1000 - (ms % 1000 < 0) + zone);
+    struct tm tm = {0};
+
+    gmtime_r(&t, &tm);
+    buf_printf(out, "%s, %d %s %04d %02d:%02d:%02d %c%02d%02d", days[tm.tm_wday], tm.tm_mday, months[tm.tm_mon],
+               tm.tm_year + 1900, tm.tm_hour, tm.tm_min, tm.tm_sec, zone < 0 ? '-' : '+', abs(zone) / 3600,
+               abs(zone) / 60 % 60);
 }

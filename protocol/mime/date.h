@@ -2,7 +2,7 @@
 #ifndef MIME_DATE_H
 #define MIME_DATE_H
 
-#include "base/slice.h"
+#include "base/buf.h"
 
 struct mime_date {
     int64_t ms;        /* since the epoch, UTC */
@@ -13,6 +13,8 @@ struct mime_date {
  * ISO 8601, "5-Mar-2024", "05.03.2024", AM and PM, and a date without a time. false: no date, or an ambiguous one such as
  * "03/05/2024". */
 bool mime_date_parse(struct slice value, struct mime_date *date_r);
+/* Appends a date-time. zone: in seconds east of UTC. */
+void mime_date_write(int64_t ms, int32_t zone, struct buf *out);
 /* Days since 1970-01-01 of a proleptic Gregorian date. */
 int32_t mime_day_of(int32_t year, unsigned month, unsigned day);
 

@@ -4,7 +4,7 @@
 #include "base/hash.h"
 #include "protocol/mime/quote.h"
 #include "protocol/mime/text.h"
-#include "protocol/sieve/compose_field.h"
+#include "protocol/mime/compose.h"
 #include "protocol/sieve/message.h"
 #include "protocol/smtp/trace.h"
 
@@ -71,8 +71,8 @@ static void thread_fields_write(const struct sieve_compose *c, struct buf *out)
         buf_append_byte(&references, ' ');
     }
     buf_append_slice(&references, id);
-    sieve_raw_field_write(SLICE_LITERAL("In-Reply-To"), id, out);
-    sieve_raw_field_write(SLICE_LITERAL("References"), buf_slice(&references), out);
+    mime_raw_field_write(SLICE_LITERAL("In-Reply-To"), id, out);
+    mime_raw_field_write(SLICE_LITERAL("References"), buf_slice(&references), out);
     buf_close(&references);
 }
 
@@ -87,8 +87,8 @@ static void subject_write(const struct sieve_compose *c, struct slice given, con
 
     if (given.n == 0)
         buf_append_str(&subject, original.n > 0 ? prefix : fallback);
-    sieve_line_write(given.n > 0 ? given : original, SUBJECT_MAX, &subject);
-    sieve_text_field_write(SLICE_LITERAL("Subject"), buf_slice(&subject), out);
+    mime_line_write(given.n > 0 ? given : original, SUBJECT_MAX, &subject);
+    mime_text_field_write(SLICE_LITERAL("Subject"), buf_slice(&subject), out);
     buf_close(&subject);
 }
 
@@ -115,7 +115,7 @@ static void mail_begin(const struct sieve_compose *c, struct slice wanted, struc
     text_decode_words(from.name, &name);
     smtp_date_field_write(c->now_ms, &mail->text);
     smtp_message_id_write(c->now_ms, c->host, &mail->text);
-    sieve_mailbox_field_write(SLICE_LITERAL("From"), buf_slice(&name), from.address, &mail->text);
+    mime_mailbox_field_write(SLICE_LITERAL("From"), buf_slice(&name), from.address, &mail->text);
     buf_close(&name);
     arena_close(&arena);
 }
@@ -125,7 +125,7 @@ static void mail_end(struct sieve_mail *mail, bool null_sender)
     struct slice text = buf_slice(&mail->text);
 
     mail->null_sender = null_sender;
-    mail->utf8 = !sieve_text_is_ascii(slice_first(text, header_length(text)));
+    mail->utf8 = !mime_text_is_ascii(slice_first(text, header_length(text)));
 }
 
 /* Fields for responders that do not know Auto-Submitted. */
@@ -140,24 +140,24 @@ static void entity_write(struct slice reason, struct buf *out)
     struct header_field f;
     bool has_type = false, has_encoding = false;
 
-    sieve_lines_write(reason, &lines);
+    mime_lines_write(reason, &lines);
     struct slice entity = buf_slice(&lines), body = slice_from(entity, header_length(entity));
     for (size_t at = 0; header_next(entity, &at, &f);) {
         if (!slice_istarts(f.name, SLICE_LITERAL("Content-")) || f.name.n > SIEVE_FIELD_NAME_MAX)
             continue;
         has_type |= slice_ieq(f.name, SLICE_LITERAL("Content-Type"));
         has_encoding |= slice_ieq(f.name, SLICE_LITERAL("Content-Transfer-Encoding"));
-        sieve_raw_field_write(f.name, f.value, out);
+        mime_raw_field_write(f.name, f.value, out);
     }
     if (has_type || has_encoding) {
-        buf_append_str(out, has_encoding || sieve_text_is_ascii(body) ? "" : "Content-Transfer-Encoding: 8bit\r\n");
+        buf_append_str(out, has_encoding || mime_text_is_ascii(body) ? "" : "Content-Transfer-Encoding: 8bit\r\n");
         buf_append_str(out, "\r\n");
         buf_append_slice(out, body);
     } else {
         size_t at = 0;
         bool has_header = slice_istarts(entity, SLICE_LITERAL("\r\n")) ||
                           (body.n > 0 && header_next(entity, &at, &f) && f.line.p == entity.p);
-        sieve_text_part_write(has_header ? body : entity, out);
+        mime_text_part_write(has_header ? body : entity, out);
     }
     buf_close(&lines);
 }
@@ -167,14 +167,14 @@ void sieve_vacation_write(const struct sieve_compose *c, const struct sieve_vaca
     struct buf *out = &mail_r->text;
 
     mail_begin(c, v->from, sieve_addressed_as(c, v), mail_r);
-    sieve_mailbox_field_write(SLICE_LITERAL("To"), slice_make(NULL, 0), c->from, out);
+    mime_mailbox_field_write(SLICE_LITERAL("To"), slice_make(NULL, 0), c->from, out);
     subject_write(c, v->subject, "Auto: ", "Automated reply", out);
     thread_fields_write(c, out);
     buf_printf(out, "Auto-Submitted: auto-replied (vacation)\r\n%sMIME-Version: 1.0\r\n", no_reply_fields);
     if (v->mime)
         entity_write(v->reason, out);
     else
-        sieve_text_part_write(v->reason, out);
+        mime_text_part_write(v->reason, out);
     mail_end(mail_r, true);
 }
 
@@ -187,7 +187,7 @@ static void recipients_write(const char *name, struct sieve_strings list, struct
     for (size_t i = 0; i < list.count; i++)
         buf_printf(&value, "%s<%.*s>", i ? ", " : "", (int)list.items[i].n, (const char *)list.items[i].p);
     if (list.count > 0)
-        sieve_raw_field_write(slice_str(name), buf_slice(&value), out);
+        mime_raw_field_write(slice_str(name), buf_slice(&value), out);
     buf_close(&value);
 }
 
@@ -201,16 +201,16 @@ void sieve_notify_write(const struct sieve_compose *c, const struct sieve_notify
     subject_write(c, n->subject, "Notification: ", "Notification: (no subject)", out);
     buf_append_str(&submitted, "auto-notified; owner-email=");
     quote_write(&submitted, c->user);
-    sieve_raw_field_write(SLICE_LITERAL("Auto-Submitted"), buf_slice(&submitted), out);
+    mime_raw_field_write(SLICE_LITERAL("Auto-Submitted"), buf_slice(&submitted), out);
     buf_close(&submitted);
     buf_append_str(out, no_reply_fields);
     buf_append_str(out, n->importance == 1   ? "X-Priority: 1 (Highest)\r\nImportance: High\r\n"
                         : n->importance == 3 ? "X-Priority: 5 (Lowest)\r\nImportance: Low\r\n"
                                              : "X-Priority: 3 (Normal)\r\nImportance: Normal\r\n");
     for (size_t i = 0; i + 1 < n->fields.count; i += 2)
-        sieve_text_field_write(n->fields.items[i], n->fields.items[i + 1], out);
+        mime_text_field_write(n->fields.items[i], n->fields.items[i + 1], out);
     buf_append_str(out, "MIME-Version: 1.0\r\n");
-    sieve_text_part_write(n->body.n > 0 ? n->body : SLICE_LITERAL("Notification of new message."), out);
+    mime_text_part_write(n->body.n > 0 ? n->body : SLICE_LITERAL("Notification of new message."), out);
     mail_end(mail_r, c->from.n == 0); /* RFC 5436 2.7 */
 }
 
@@ -230,7 +230,7 @@ static void explanation_write(const struct sieve_compose *c, struct slice reason
     buf_append_slice(&text, rejecting_address(c));
     buf_append_str(&text, "> was rejected by the recipient's mail filter:\r\n\r\n");
     buf_append_slice(&text, reason);
-    sieve_text_part_write(buf_slice(&text), out);
+    mime_text_part_write(buf_slice(&text), out);
     buf_close(&text);
 }
 
@@ -238,7 +238,7 @@ static void explanation_write(const struct sieve_compose *c, struct slice reason
 static void disposition_write(const struct sieve_compose *c, struct buf *out)
 {
     struct slice id = original_id(c), address = rejecting_address(c);
-    bool ascii = sieve_text_is_ascii(address);
+    bool ascii = mime_text_is_ascii(address);
     struct buf recipient = {0};
 
     buf_append_str(out, ascii ? "Content-Type: message/disposition-notification\r\n"
@@ -247,9 +247,9 @@ static void disposition_write(const struct sieve_compose *c, struct buf *out)
     buf_printf(out, "\r\nReporting-UA: %s; Merlion\r\n", c->host);
     buf_append_str(&recipient, ascii ? "rfc822; " : "utf-8; ");
     buf_append_slice(&recipient, address);
-    sieve_raw_field_write(SLICE_LITERAL("Final-Recipient"), buf_slice(&recipient), out);
+    mime_raw_field_write(SLICE_LITERAL("Final-Recipient"), buf_slice(&recipient), out);
     if (id.n > 0)
-        sieve_raw_field_write(SLICE_LITERAL("Original-Message-ID"), id, out);
+        mime_raw_field_write(SLICE_LITERAL("Original-Message-ID"), id, out);
     buf_append_str(out, "Disposition: automatic-action/MDN-sent-automatically; deleted\r\n");
     buf_close(&recipient);
 }
@@ -263,8 +263,8 @@ static void returned_header_write(const struct sieve_compose *c, struct buf *out
 
     for (size_t at = 0; header_next(header, &at, &f) && at <= RETURNED_HEADER_MAX;)
         if (f.name.n <= SIEVE_FIELD_NAME_MAX && f.name.p[0] != '-')
-            sieve_raw_field_write(f.name, f.value, &fields);
-    buf_append_str(out, sieve_text_is_ascii(buf_slice(&fields))
+            mime_raw_field_write(f.name, f.value, &fields);
+    buf_append_str(out, mime_text_is_ascii(buf_slice(&fields))
                             ? "Content-Type: text/rfc822-headers\r\n\r\n"
                             : "Content-Type: message/global-headers\r\nContent-Transfer-Encoding: 8bit\r\n\r\n");
     buf_append_slice(out, buf_slice(&fields));
@@ -280,7 +280,7 @@ void sieve_reject_write(const struct sieve_compose *c, struct slice reason, stru
     random_bytes(&random, sizeof(random));
     snprintf(boundary, sizeof(boundary), "=_%016" PRIx64, random);
     mail_begin(c, c->to, slice_make(NULL, 0), mail_r);
-    sieve_mailbox_field_write(SLICE_LITERAL("To"), slice_make(NULL, 0), c->from, out);
+    mime_mailbox_field_write(SLICE_LITERAL("To"), slice_make(NULL, 0), c->from, out);
     subject_write(c, slice_make(NULL, 0), "Rejected: ", "Your message was rejected", out);
     thread_fields_write(c, out);
     buf_printf(
@@ -301,9 +301,9 @@ void sieve_reject_reply_write(struct slice reason, size_t max, struct buf *out)
 {
     struct buf line = {0};
 
-    sieve_line_write(reason, max, &line);
+    mime_line_write(reason, max, &line);
     struct slice text = buf_slice(&line);
-    if (!text.p || text.n == 0 || !sieve_text_is_ascii(text))
+    if (!text.p || text.n == 0 || !mime_text_is_ascii(text))
         text = SLICE_LITERAL("Message rejected by the recipient's mail filter");
     for (size_t i = 0; i < text.n; i++)
         buf_append_byte(out, text.p[i] == '\t' ? ' ' : text.p[i]);
@@ -314,5 +314,5 @@ void sieve_reject_reply_write(struct slice reason, size_t max, struct buf *out)
 
 void sieve_redirect_field_write(struct slice user, struct buf *out)
 {
-    sieve_text_field_write(SLICE_LITERAL(SIEVE_REDIRECTED_FIELD), user, out);
+    mime_text_field_write(SLICE_LITERAL(SIEVE_REDIRECTED_FIELD), user, out);
 }

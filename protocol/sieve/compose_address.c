@@ -4,7 +4,7 @@
 #include "base/utf8.h"
 #include "protocol/mime/address.h"
 #include "protocol/mime/param.h"
-#include "protocol/sieve/compose_field.h"
+#include "protocol/mime/compose.h"
 #include "protocol/sieve/message.h"
 #include "protocol/sieve/sieve.h"
 #include "protocol/smtp/path.h"
@@ -33,7 +33,7 @@ static bool mailbox_take(void *arg, const struct mime_address *a)
     if (!p->valid)
         return false;
     buf_append_byte(&text, '<');
-    sieve_addr_spec_write(a->mailbox, mime_lower(p->arena, a->host), &text);
+    mime_addr_spec_write(a->mailbox, mime_lower(p->arena, a->host), &text);
     buf_append_byte(&text, '>');
     p->valid =
         smtp_path_parse(buf_slice(&text), SMTP_PATH_FORWARD, &path, &used) == SMTP_PATH_OK && used == buf_len(&text);

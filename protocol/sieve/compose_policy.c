@@ -2,7 +2,7 @@
 #include "protocol/sieve/compose_policy.h"
 
 #include "protocol/mime/summary.h"
-#include "protocol/sieve/compose_field.h"
+#include "protocol/mime/compose.h"
 #include "protocol/sieve/message.h"
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))

@@ -1,6 +1,6 @@
 /* The commands addheader and deleteheader (RFC 5293). The view holds the edits and knows the protected fields. */
 #include "protocol/sieve/compiler.h"
-#include "protocol/sieve/compose_field.h"
+#include "protocol/mime/compose.h"
 #include "protocol/sieve/run.h"
 
 enum { SLOT_VALUE = SLOT_OWN };
@@ -47,7 +47,7 @@ static bool addheader_compile(struct sieve_compiler *c, struct sieve_op *op)
 static struct slice value_repair(struct sieve_run *run, struct slice value)
 {
     buf_clear(&run->unfolded);
-    sieve_line_write(value, TAINTED_VALUE_MAX, &run->unfolded);
+    mime_line_write(value, TAINTED_VALUE_MAX, &run->unfolded);
     return buf_slice(&run->unfolded);
 }
 

@@ -21,6 +21,7 @@ enum {
     SIEVE_BODY_PIECE = 16 * 1024, /* bytes of the message that one sieve_body_next decodes at most */
 };
 
+#define SIEVE_REDIRECTED_FIELD "X-Sieve-Redirected-From"
 #define SIEVE_HEADER_CUT "the header is larger than 1 MiB"
 
 struct sieve_script;

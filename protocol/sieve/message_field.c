@@ -4,7 +4,7 @@
 #include "base/utf8.h"
 #include "protocol/mime/address.h"
 #include "protocol/mime/date.h"
-#include "protocol/sieve/compose_field.h"
+#include "protocol/mime/compose.h"
 
 enum form { FORM_RAW = 1, FORM_TEXT = 2, FORM_ADDRESSES = 4, FORM_MIME = 8, FORM_DATE = 16 };
 
@@ -77,7 +77,7 @@ static bool address_add(void *arg, const struct mime_address *a)
     if (a->kind != MIME_ADDRESS_MAILBOX || a->mailbox.n == 0 || a->host.n == 0)
         return true;
     buf_clear(&l->scratch);
-    sieve_addr_spec_write(a->mailbox, a->host, &l->scratch);
+    mime_addr_spec_write(a->mailbox, a->host, &l->scratch);
     struct sieve_address entry = {.all = arena_copy(l->arena, buf_slice(&l->scratch))};
     entry.domain = slice_from(entry.all, entry.all.n - a->host.n);
     bool quoted = entry.all.n > a->mailbox.n + 1 + a->host.n;

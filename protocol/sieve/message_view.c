@@ -3,7 +3,7 @@
 #include "protocol/sieve/message_internal.h"
 
 #include "base/err.h"
-#include "protocol/sieve/compose_field.h"
+#include "protocol/mime/compose.h"
 
 /* Loop detection and the trace of a message depend on these (RFC 5293 6). */
 static const struct {
@@ -206,7 +206,7 @@ int sieve_view_field_add(struct sieve_view *v, struct slice name, struct slice v
     struct buf line = {0};
     size_t at = 0;
     *a = (struct sieve_added){.field.cache = &v->cache, .last = last, .added_at = ++v->edits};
-    sieve_text_field_write(name, value, &line);
+    mime_text_field_write(name, value, &line);
     ENSURE(header_next(arena_copy(&v->cache.arena, buf_slice(&line)), &at, &a->field.source));
     v->size += buf_len(&line);
     buf_close(&line);

@@ -2,7 +2,7 @@
 #include "base/percent.h"
 #include "protocol/sieve/compiler.h"
 #include "protocol/sieve/compose_address.h"
-#include "protocol/sieve/compose_field.h"
+#include "protocol/mime/compose.h"
 #include "protocol/sieve/run.h"
 
 enum { SLOT_METHOD = SLOT_OWN, SLOT_FROM, SLOT_IMPORTANCE, SLOT_OPTIONS, SLOT_MESSAGE };
@@ -115,7 +115,7 @@ static struct slice uri_repair(struct sieve_run *run, struct slice uri)
         buf_clear(&decoded);
         buf_clear(&line);
         (void)percent_decode_append(slice_from(field, name.n + 1), &decoded); /* a stray "%" stands for itself */
-        sieve_line_write(buf_slice(&decoded), REPAIRED_VALUE_MAX, &line);
+        mime_line_write(buf_slice(&decoded), REPAIRED_VALUE_MAX, &line);
         buf_append_byte(&out, separator);
         percent_encode(name, PERCENT_UNRESERVED, &out);
         buf_append_byte(&out, '=');

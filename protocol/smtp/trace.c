@@ -1,23 +1,15 @@
 #include "protocol/smtp/trace.h"
 
 #include "base/hash.h"
+#include "protocol/mime/date.h"
 #include "protocol/mime/text.h"
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <time.h>
 
 void smtp_date_write(int64_t ms, struct buf *out)
 {
-    static const char days[7][4] = {"Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"};
-    static const char months[12][4] = {"Jan", "Feb", "Mar", "Apr", "May", "Jun",
-                                       "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"};
-    time_t t = (time_t)(ms / 1000);
-    struct tm tm = {0};
-
-    gmtime_r(&t, &tm);
-    buf_printf(out, "%s, %d %s %d %02d:%02d:%02d +0000", days[tm.tm_wday], tm.tm_mday, months[tm.tm_mon],
-               tm.tm_year + 1900, tm.tm_hour, tm.tm_min, tm.tm_sec);
+    mime_date_write(ms, 0, out);
 }
 
 void smtp_with_name(const struct smtp_with *w, char name_r[16])

@@ -6,7 +6,7 @@
 #include "base/hash.h"
 #include "node/outbound/from_domain.h"
 #include "protocol/backend_delivery.h"
-#include "protocol/sieve/compose_field.h"
+#include "protocol/mime/compose.h"
 #include "protocol/smtp/trace.h"
 
 #include <stdio.h>
@@ -86,9 +86,9 @@ static void mail_write(const struct sieve_delivery *d, enum owner owner, struct 
                mail->from, (int)to.n, (const char *)to.p, owner == OWNER_CLUSTER ? "@" : "",
                owner == OWNER_CLUSTER ? host : "");
     mail->null_sender = true;
-    mail->utf8 = !sieve_text_is_ascii(buf_slice(&mail->text));
+    mail->utf8 = !mime_text_is_ascii(buf_slice(&mail->text));
     text_write(owner, fault, &text);
-    sieve_text_part_write(buf_slice(&text), &mail->text);
+    mime_text_part_write(buf_slice(&text), &mail->text);
     buf_close(&text);
 }
 

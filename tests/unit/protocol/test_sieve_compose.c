@@ -3,7 +3,7 @@
 #include "protocol/mime/summary.h"
 #include "protocol/mime/text.h"
 #include "protocol/sieve/compose.h"
-#include "protocol/sieve/compose_field.h"
+#include "protocol/mime/compose.h"
 #include "protocol/sieve/message.h"
 
 #include <setjmp.h>
@@ -190,19 +190,19 @@ static void test_any_text_is_one_field(void **state)
         struct header_field field;
         for (unsigned k = i + 10000; k > 1; k /= 10)
             buf_append_str(&text, fragments[k % 10]);
-        sieve_raw_field_write(S("A"), buf_slice(&text), &out);
+        mime_raw_field_write(S("A"), buf_slice(&text), &out);
         assert_one_field(buf_slice(&out), &field);
         buf_clear(&out);
-        sieve_mailbox_field_write(S("A"), buf_slice(&text), S("a@b"), &out);
+        mime_mailbox_field_write(S("A"), buf_slice(&text), S("a@b"), &out);
         assert_one_field(buf_slice(&out), &field);
         buf_clear(&out);
-        sieve_text_field_write(S("A"), buf_slice(&text), &out);
+        mime_text_field_write(S("A"), buf_slice(&text), &out);
         assert_one_field(buf_slice(&out), &field);
-        assert_true(sieve_text_is_ascii(buf_slice(&out)));
+        assert_true(mime_text_is_ascii(buf_slice(&out)));
         header_unfold(field.value, &line);
         text_decode_words(buf_slice(&line), &decoded);
         buf_clear(&line);
-        sieve_line_write(buf_slice(&text), SIZE_MAX, &line);
+        mime_line_write(buf_slice(&text), SIZE_MAX, &line);
         assert_true(slice_eq(buf_slice(&decoded), buf_slice(&line)));
         buf_close(&text);
         buf_close(&out);

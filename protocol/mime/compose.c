@@ -1,6 +1,7 @@
-#include "protocol/sieve/compose_field.h"
+#include "protocol/mime/compose.h"
 
 #include "base/base64.h"
+#include "base/percent.h"
 #include "base/utf8.h"
 #include "protocol/mime/fold.h"
 #include "protocol/mime/idn.h"
@@ -12,6 +13,8 @@ enum {
     TOKEN_MAX = 900,    /* bytes that stay on one line */
     ENCODED_BYTES = 39, /* in one encoded word, which then has 64 characters */
     DISPLAY_NAME_MAX = 256,
+    QUOTED_MAX = 256,   /* bytes of text in a quoted string, which then is no longer than TOKEN_MAX */
+    SECTION_BYTES = 18, /* in one section of a parameter, which then has at most 54 characters */
 };
 
 static bool is_blank(uint8_t c)
@@ -19,7 +22,7 @@ static bool is_blank(uint8_t c)
     return c == ' ' || c == '\t';
 }
 
-bool sieve_text_is_ascii(struct slice text)
+bool mime_text_is_ascii(struct slice text)
 {
     for (size_t i = 0; i < text.n; i++)
         if (text.p[i] >= 0x80)
@@ -36,7 +39,7 @@ static size_t whole_characters(struct slice text, size_t max)
     return n;
 }
 
-void sieve_line_write(struct slice text, size_t max, struct buf *out)
+void mime_line_write(struct slice text, size_t max, struct buf *out)
 {
     size_t from = buf_len(out), gap = 0; /* gap: bytes of white space before i */
     bool broken = false;
@@ -62,8 +65,7 @@ void sieve_line_write(struct slice text, size_t max, struct buf *out)
     }
 }
 
-/* RFC 5322 3.2.3 and RFC 6532. */
-static bool is_dot_atom(struct slice s)
+bool mime_is_dot_atom(struct slice s)
 {
     for (size_t i = 0; i < s.n; i++) {
         uint8_t c = s.p[i];
@@ -75,9 +77,9 @@ static bool is_dot_atom(struct slice s)
     return s.n > 0;
 }
 
-void sieve_addr_spec_write(struct slice local, struct slice domain, struct buf *out)
+void mime_addr_spec_write(struct slice local, struct slice domain, struct buf *out)
 {
-    if (is_dot_atom(local))
+    if (mime_is_dot_atom(local))
         buf_append_slice(out, local);
     else
         quote_write(out, local);
@@ -98,7 +100,7 @@ static struct slice token_first(struct slice line)
     return slice_first(line, n);
 }
 
-/* line: from sieve_line_write. Folds only before a blank, unless a token is too long for any line. */
+/* line: from mime_line_write. Folds only before a blank, unless a token is too long for any line. */
 static void folded_write(struct slice name, struct slice line, struct buf *out)
 {
     size_t column = name.n + 2;
@@ -137,7 +139,7 @@ static void encoded_words_write(struct slice text, struct buf *out)
 /* Text that looks like an encoded word is encoded too, so that it reads back as it was written. */
 static bool needs_encoding(struct slice s)
 {
-    return s.n >= TOKEN_MAX || !sieve_text_is_ascii(s) || (s.n > 0 && memmem(s.p, s.n, "=?", 2));
+    return s.n >= TOKEN_MAX || !mime_text_is_ascii(s) || (s.n > 0 && memmem(s.p, s.n, "=?", 2));
 }
 
 /* Encodes from the first token that needs it to the last, which leaves the address of `Jö <a@b>` readable. */
@@ -158,46 +160,90 @@ static void text_encode(struct slice line, struct buf *out)
     buf_append_slice(out, slice_from(line, end));
 }
 
-void sieve_text_field_write(struct slice name, struct slice text, struct buf *out)
+void mime_text_field_write(struct slice name, struct slice text, struct buf *out)
 {
     struct buf line = {0}, encoded = {0};
 
-    sieve_line_write(text, SIZE_MAX, &line);
+    mime_line_write(text, SIZE_MAX, &line);
     text_encode(buf_slice(&line), &encoded);
     folded_write(name, buf_slice(&encoded), out);
     buf_close(&line);
     buf_close(&encoded);
 }
 
-void sieve_raw_field_write(struct slice name, struct slice value, struct buf *out)
+void mime_raw_field_write(struct slice name, struct slice value, struct buf *out)
 {
     struct buf line = {0};
 
-    sieve_line_write(value, SIZE_MAX, &line);
+    mime_line_write(value, SIZE_MAX, &line);
     folded_write(name, buf_slice(&line), out);
     buf_close(&line);
 }
 
-void sieve_mailbox_field_write(struct slice name, struct slice display_name, struct slice address, struct buf *out)
+void mime_phrase_write(struct slice text, struct buf *out)
+{
+    struct buf line = {0};
+
+    mime_line_write(text, SIZE_MAX, &line);
+    if (buf_len(&line) > QUOTED_MAX || needs_encoding(buf_slice(&line)))
+        encoded_words_write(buf_slice(&line), out);
+    else if (buf_len(&line) > 0)
+        quote_write(out, buf_slice(&line));
+    buf_close(&line);
+}
+
+static void param_name_write(struct slice name, struct buf *out)
+{
+    buf_append_str(out, ";\r\n ");
+    buf_append_slice(out, name);
+}
+
+/* RFC 2231 3 and 4. Some readers decode each section by itself, so none ends inside a character. */
+static void sections_write(struct slice name, struct slice text, struct buf *out)
+{
+    for (unsigned i = 0; text.n > 0; i++) {
+        size_t n = whole_characters(text, SECTION_BYTES);
+        param_name_write(name, out);
+        if (i > 0 || n < text.n)
+            buf_printf(out, "*%u", i);
+        buf_append_str(out, i == 0 ? "*=utf-8''" : "*=");
+        percent_encode(slice_first(text, n), PERCENT_UNRESERVED, out);
+        text = slice_from(text, n);
+    }
+}
+
+void mime_param_write(struct slice name, struct slice text, struct buf *out)
+{
+    struct buf line = {0};
+
+    mime_line_write(text, SIZE_MAX, &line);
+    if (buf_len(&line) > QUOTED_MAX || needs_encoding(buf_slice(&line))) {
+        sections_write(name, buf_slice(&line), out);
+    } else {
+        param_name_write(name, out);
+        buf_append_byte(out, '=');
+        quote_write(out, buf_slice(&line));
+    }
+    buf_close(&line);
+}
+
+void mime_mailbox_field_write(struct slice name, struct slice display_name, struct slice address, struct buf *out)
 {
     struct buf line = {0}, value = {0};
 
-    sieve_line_write(display_name, DISPLAY_NAME_MAX, &line);
-    if (needs_encoding(buf_slice(&line)))
-        encoded_words_write(buf_slice(&line), &value);
-    else if (buf_len(&line) > 0)
-        quote_write(&value, buf_slice(&line));
+    mime_line_write(display_name, DISPLAY_NAME_MAX, &line);
+    mime_phrase_write(buf_slice(&line), &value);
     buf_append_str(&value, " <");
     idn_ascii_write(address, &value); /* U-labels would make the message need SMTPUTF8 */
     buf_append_byte(&value, '>');
-    sieve_raw_field_write(name, buf_slice(&value), out);
+    mime_raw_field_write(name, buf_slice(&value), out);
     buf_close(&line);
     buf_close(&value);
 }
 
 /* ---- bodies ---- */
 
-void sieve_lines_write(struct slice text, struct buf *out)
+void mime_lines_write(struct slice text, struct buf *out)
 {
     for (size_t i = 0; i < text.n; i++) {
         uint8_t c = text.p[i];
@@ -214,19 +260,19 @@ static bool is_plain(struct slice lines)
 {
     for (size_t n; lines.n > 0; lines = slice_from(lines, n + 1)) {
         n = slice_find(lines, '\n');
-        if (n > MIME_LINE_MAX || !sieve_text_is_ascii(slice_first(lines, n)) ||
+        if (n > MIME_LINE_MAX || !mime_text_is_ascii(slice_first(lines, n)) ||
             slice_istarts(lines, SLICE_LITERAL("--")))
             return false;
     }
     return true;
 }
 
-void sieve_text_part_write(struct slice text, struct buf *out)
+void mime_text_part_write(struct slice text, struct buf *out)
 {
     struct buf lines = {0};
     struct qp_encoder encoder = {0};
 
-    sieve_lines_write(text, &lines);
+    mime_lines_write(text, &lines);
     bool plain = is_plain(buf_slice(&lines));
     buf_printf(out, "Content-Type: text/plain; charset=utf-8\r\nContent-Transfer-Encoding: %s\r\n\r\n",
                plain ? "7bit" : "quoted-printable");
