@@ -237,10 +237,8 @@ static bool is_only_writer(struct set *s, const char *old_state)
     return is_only;
 }
 
-static void changes_run(struct set *s)
+static void changes_run(struct set *s, json_t *updates, const json_t *destroys)
 {
-    json_t *updates = jmap_arg(s->call, "update"), *destroys = jmap_arg(s->call, "destroy");
-    creates_run(s, jmap_arg(s->call, "create"));
     for (void *at = json_object_iter(updates); at && goes_on(s); at = json_object_iter_next(updates, at))
         record_update(s, json_object_iter_key(at), json_object_iter_value(at));
     batch_commit(s);
@@ -264,13 +262,9 @@ static json_t *result_take(struct set *s, const char *old_state)
     return result;
 }
 
-void jmap_set(struct jmap_call *c)
+static void set_run(struct jmap_call *c, json_t *creates, json_t *updates, const json_t *destroys)
 {
-    if (!jmap_args_check(c, set_args, c->type->set_args))
-        return;
-    size_t n = json_object_size(jmap_arg(c, "create")) + json_object_size(jmap_arg(c, "update")) +
-               json_array_size(jmap_arg(c, "destroy"));
-    if (n > JMAP_SET_MAX)
+    if (json_object_size(creates) + json_object_size(updates) + json_array_size(destroys) > JMAP_SET_MAX)
         jmap_fail(c, "requestTooLarge", "the call exceeds maxObjectsInSet, which is %d", JMAP_SET_MAX);
     const char *old_state = c->type->state(c);
     if (!jmap_state_check(c, "ifInState", old_state))
@@ -279,6 +273,21 @@ void jmap_set(struct jmap_call *c)
                     .done = {json_object(), json_object(), json_array()},
                     .refused = {json_object(), json_object(), json_object()},
                     .seen = json_object()};
-    changes_run(&s);
+    creates_run(&s, creates);
+    changes_run(&s, updates, destroys);
     jmap_respond(c, result_take(&s, old_state));
+}
+
+void jmap_set(struct jmap_call *c)
+{
+    if (jmap_args_check(c, set_args, c->type->set_args))
+        set_run(c, jmap_arg(c, "create"), jmap_arg(c, "update"), jmap_arg(c, "destroy"));
+}
+
+void jmap_create(struct jmap_call *c, json_t *records)
+{
+    static const char *const unused[] = {"updated", "notUpdated", "destroyed", "notDestroyed"};
+    set_run(c, records, NULL, NULL);
+    for (size_t i = 0; i < sizeof unused / sizeof *unused; i++)
+        json_object_del(c->result, unused[i]);
 }

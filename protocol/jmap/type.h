@@ -60,6 +60,8 @@ json_t *jmap_wanted_parse(struct jmap_call *c, const char *name, const struct jm
 void jmap_get(struct jmap_call *c);
 void jmap_changes(struct jmap_call *c);
 void jmap_set(struct jmap_call *c);
+/* The creates of /set alone, for methods such as /copy, which check their arguments themselves. records: by creation id. */
+void jmap_create(struct jmap_call *c, json_t *records);
 void jmap_query(struct jmap_call *c);
 void jmap_query_changes(struct jmap_call *c);
 
