@@ -38,7 +38,7 @@ static void windows_1252_append(uint8_t byte, struct buf *out)
 }
 
 /* Copies valid runs, replaces the rest; returns how much of in was used (all but an incomplete end). */
-static size_t utf8_clean(const struct charset *c, struct slice in, struct buf *out)
+static size_t utf8_clean(struct charset *c, struct slice in, struct buf *out)
 {
     size_t run = 0, at = 0;
     while (at < in.n) {
@@ -55,6 +55,7 @@ static size_t utf8_clean(const struct charset *c, struct slice in, struct buf *o
         if (step == UTF8_INCOMPLETE)
             break;
         buf_append(out, in.p + run, at - run);
+        c->had_errors = true;
         if (c->is_ascii)
             windows_1252_append(in.p[at], out);
         else
@@ -79,6 +80,7 @@ static size_t iconv_clean(struct charset *c, struct slice in, struct buf *out)
             continue;
         if (error == EINVAL && left < 16)
             break;
+        c->had_errors = true;
         utf8_append_replacement(out);
         from++;
         left--;
@@ -113,6 +115,7 @@ void charset_end(struct charset *c, struct buf *out)
         windows_1252_append(rest.p[i], out);
     if ((rest.n > 0 && !c->is_ascii) || c->jis.first)
         utf8_append_replacement(out);
+    c->had_errors |= rest.n > 0 || c->jis.first;
     c->jis = (struct jis){0};
     buf_clear(&c->in);
     if (c->is_utf8)

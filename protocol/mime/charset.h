@@ -9,7 +9,8 @@
 
 struct charset {
     bool is_utf8, is_jis;
-    bool is_ascii; /* is_utf8, and bytes that are not UTF-8 are windows-1252 */
+    bool is_ascii;   /* is_utf8, and bytes that are not UTF-8 are windows-1252 */
+    bool had_errors; /* some bytes were not of this charset */
     struct jis jis;
     iconv_t iconv; /* unless is_utf8 */
     struct buf in; /* not converted yet: the beginning of a character */

@@ -16,8 +16,10 @@ static bool param_is(const struct mime_record *part, struct slice wanted, struct
 /* Unknown ones are read as UTF-8: at least their ASCII is found. */
 static void charset_choose(struct readable *r, struct slice name)
 {
-    if (charset_open(&r->charset, name))
+    if (charset_open(&r->charset, name)) {
         charset_open(&r->charset, SLICE_LITERAL("utf-8"));
+        r->charset.had_errors = true;
+    }
     r->unnamed = false;
 }
 
@@ -30,6 +32,12 @@ void readable_init(struct readable *r, const struct mime_record *part)
     r->unnamed = r->is_html && (part->charset.n == 0 || slice_ieq(part->charset, SLICE_LITERAL("us-ascii")));
     if (!r->unnamed)
         charset_choose(r, part->charset);
+}
+
+void readable_init_source(struct readable *r, const struct mime_record *part)
+{
+    readable_init(r, part);
+    r->is_html = r->is_flowed = false;
 }
 
 void readable_close(struct readable *r)

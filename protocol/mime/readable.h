@@ -34,6 +34,8 @@ enum readable_end {
 };
 
 void readable_init(struct readable *r, const struct mime_record *part);
+/* The same without the last step: tags and flowed lines stay. */
+void readable_init_source(struct readable *r, const struct mime_record *part);
 /* Valid until the next call. */
 struct slice readable_feed(struct readable *r, struct slice octets, enum readable_end end);
 void readable_close(struct readable *r); /* all zero is fine */

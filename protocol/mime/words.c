@@ -1,5 +1,7 @@
 /* Encoded words (RFC 2047, language tags of RFC 2231 5). Looser than the grammar, as senders are: words count wherever
  * they stand, Q text may hold blanks, and a character may be split over adjacent words of one charset. */
+#include "protocol/mime/words.h"
+
 #include "base/hash.h"
 #include "protocol/mime/charset.h"
 #include "protocol/mime/text.h"
@@ -22,6 +24,7 @@ struct decoder {
     struct charset *open; /* of the word before, when nothing but blanks came since */
     struct buf raw;
     struct buf *out;
+    bool is_strict;
 };
 
 /* encoded-word = "=?" charset ["*" language] "?" encoding "?" encoded-text "?=". Stops at the third '?', so that all
@@ -85,6 +88,20 @@ static void run_end(struct decoder *d)
     d->open = NULL;
 }
 
+/* Removes C0 and C1 controls from the UTF-8 that follows the first `from` bytes. */
+static void controls_drop(struct buf *text, size_t from)
+{
+    size_t n = from;
+    for (size_t i = from; i < buf_len(text); i++) {
+        uint8_t *p = text->base + text->start;
+        if (p[i] == 0xc2 && i + 1 < buf_len(text) && p[i + 1] < 0xa0)
+            i++;
+        else if (p[i] >= ' ' && p[i] != 0x7f)
+            p[n++] = p[i];
+    }
+    buf_truncate(text, n);
+}
+
 static bool word_decode(struct decoder *d, const struct word *w)
 {
     struct charset *c = charset_of(d, w->charset);
@@ -97,7 +114,10 @@ static bool word_decode(struct decoder *d, const struct word *w)
         text_decode_base64(w->text, &d->raw);
     else
         q_decode(w->text, &d->raw);
+    size_t before = buf_len(d->out);
     charset_feed(c, buf_slice(&d->raw), d->out);
+    if (d->is_strict)
+        controls_drop(d->out, before);
     d->open = c;
     return true;
 }
@@ -144,14 +164,22 @@ static size_t word_find(struct slice in, size_t at)
     return in.n;
 }
 
-void text_decode_words(struct slice in, struct buf *out)
+/* RFC 2047 section 5, for the n bytes at `at`. */
+static bool is_set_off(struct slice in, size_t at, size_t n)
 {
-    struct decoder d = {.out = out};
+    struct slice word = slice_make(in.p + at, n), after = slice_first(slice_from(in, at + n), 1);
+    return (at == 0 || is_gap(slice_make(word.p - 1, 1)) || word.p[-1] == '(') &&
+           (is_gap(after) || after.p[0] == ')') && slice_find(word, ' ') == n && slice_find(word, '\t') == n;
+}
+
+static void words_decode(struct slice in, bool is_strict, struct buf *out)
+{
+    struct decoder d = {.out = out, .is_strict = is_strict};
     size_t done = 0; /* written up to here */
     for (size_t at = word_find(in, 0); at < in.n;) {
         struct word w;
         struct slice before = slice_make(in.p + done, at - done);
-        if (!word_parse(slice_from(in, at), &w)) {
+        if (!word_parse(slice_from(in, at), &w) || (is_strict && !is_set_off(in, at, w.n))) {
             at = word_find(in, at + 1);
             continue;
         }
@@ -170,4 +198,14 @@ void text_decode_words(struct slice in, struct buf *out)
         if (d.known[i])
             charset_close(&d.charsets[i]);
     buf_close(&d.raw);
+}
+
+void text_decode_words(struct slice in, struct buf *out)
+{
+    words_decode(in, false, out);
+}
+
+void words_decode_strict(struct slice in, struct buf *out)
+{
+    words_decode(in, true, out);
 }
