@@ -99,6 +99,35 @@ int jmap_blob_load(struct jmap_call *c, const struct jmap_blob *blob, size_t max
     return max ? pieces_read(c, blob, max, piece_load, &(struct loading){out, max}) : 0;
 }
 
+struct range {
+    bool (*take)(void *arg, struct slice piece);
+    void *arg;
+    uint64_t left;
+};
+
+/* Within an encoded message, reading would otherwise continue to that message's end. */
+static bool range_take(void *arg, struct slice piece)
+{
+    struct range *r = arg;
+    r->left -= piece.n;
+    return r->take(r->arg, piece) && r->left > 0;
+}
+
+static bool range_read(const struct jmap_message *m, uint64_t at, uint64_t n,
+                       bool (*take)(void *arg, struct slice piece), void *arg)
+{
+    struct jmap_blob blob = {.id = m->id};
+    if (!jmap_blob_id_narrow(&blob.id, at, n, slice_make(NULL, 0)))
+        return jmap_fail(m->call, "serverFail", "a part of the message has no blob id");
+    return jmap_blob_read(m->call, &blob, range_take, &(struct range){take, arg, n}) == 0;
+}
+
+struct jmap_message jmap_blob_message(struct jmap_call *c, const struct jmap_blob_id *id,
+                                      const struct jmap_message_options *options)
+{
+    return (struct jmap_message){.call = c, .options = options, .id = *id, .read = range_read, .yield = jmap_yield};
+}
+
 /* ---- writing ---- */
 
 static void room_came(struct task *t)

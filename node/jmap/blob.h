@@ -3,6 +3,7 @@
 #define NODE_JMAP_BLOB_H
 
 #include "node/jmap/method.h"
+#include "protocol/jmap/message.h"
 
 struct jmap_blob {
     struct jmap_blob_id id;
@@ -22,6 +23,9 @@ int jmap_blob_read(struct jmap_call *c, const struct jmap_blob *blob, bool (*tak
                    void *arg);
 /* Appends the first `max` bytes, or all if there are fewer. The caller reserves memory that it keeps for long. */
 int jmap_blob_load(struct jmap_call *c, const struct jmap_blob *blob, size_t max, struct buf *out);
+/* A blob that the user may read, as the source of an Email's properties. The caller sets its summary. */
+struct jmap_message jmap_blob_message(struct jmap_call *c, const struct jmap_blob_id *id,
+                                      const struct jmap_message_options *options);
 
 /* A new body. It must stay in place from jmap_body_begin to jmap_body_close. */
 struct jmap_body {

@@ -3,6 +3,7 @@
 
 #include "node/jmap/methods.h"
 #include "protocol/jmap/limits.h"
+#include "protocol/jmap/message.h"
 
 enum { FIXED = JMAP_IMMUTABLE, FIXED_OR_NULL = JMAP_IMMUTABLE | JMAP_NULLABLE };
 
@@ -74,6 +75,8 @@ const struct jmap_type jmap_email_type = {
     .state = email_state,
 
     /* /get */
+    .get_args = jmap_message_args,
+    .get_check = jmap_email_get_check,
     .all = email_all,
     .get = jmap_email_get,
 

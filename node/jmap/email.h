@@ -12,7 +12,8 @@ bool jmap_email_find(struct jmap_call *c, struct arena *a, uint64_t account, con
 
 /* ---- email_get.c ---- */
 
-/* Also for /set and /copy, which have none of the arguments of /get. It does not use c->data unless Email/get runs. */
+bool jmap_email_get_check(struct jmap_call *c, const json_t *wanted);
+/* Also for other methods, in which it ignores the arguments and c->data. */
 json_t *jmap_email_get(struct jmap_call *c, const char *id, const json_t *wanted);
 
 /* ---- /query, /queryChanges and /changes ---- */

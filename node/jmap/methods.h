@@ -27,5 +27,6 @@ void jmap_blob_copy(struct jmap_call *c); /* upload.c */
 extern const struct jmap_type jmap_mailbox_type; /* mailbox.c */
 
 extern const struct jmap_type jmap_email_type; /* email.c */
+void jmap_email_parse(struct jmap_call *c);    /* email_parse.c */
 
 #endif

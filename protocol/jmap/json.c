@@ -27,6 +27,13 @@ json_t *jmap_text(struct slice text)
     return value;
 }
 
+struct slice jmap_text_cut(struct slice text, size_t max)
+{
+    while (max > 0 && max < text.n && (text.p[max] & 0xc0) == 0x80)
+        max--;
+    return slice_first(text, max);
+}
+
 struct slice jmap_slice(const json_t *value)
 {
     return slice_make(json_string_value(value), json_string_length(value));
