@@ -83,4 +83,8 @@ const struct jmap_type jmap_email_type = {
     /* /changes, /query and /queryChanges */
 
     /* /set */
+    .create = jmap_email_create,
+    .update = jmap_email_update,
+    .destroy = jmap_email_destroy,
+    .commit = jmap_email_commit,
 };

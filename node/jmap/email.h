@@ -20,4 +20,9 @@ json_t *jmap_email_get(struct jmap_call *c, const char *id, const json_t *wanted
 
 /* ---- /set ---- */
 
+void jmap_email_create(struct jmap_call *c, struct jmap_change *change);
+void jmap_email_update(struct jmap_call *c, struct jmap_change *change);
+void jmap_email_destroy(struct jmap_call *c, struct jmap_change *change);
+void jmap_email_commit(struct jmap_call *c, struct jmap_change **changes, size_t n);
+
 #endif

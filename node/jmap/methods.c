@@ -15,6 +15,9 @@ const struct jmap_method jmap_methods[] = {
     {"Mailbox/changes", JMAP_MAIL, JMAP_NEEDS_INDEX, jmap_changes, &jmap_mailbox_type},
 
     {"Email/get", JMAP_MAIL, JMAP_NEEDS_INDEX, jmap_get, &jmap_email_type},
+    {"Email/set", JMAP_MAIL, JMAP_NEEDS_INDEX, jmap_set, &jmap_email_type},
+    {"Email/copy", JMAP_MAIL, JMAP_NEEDS_INDEX, jmap_email_copy, &jmap_email_type},
+    {"Email/import", JMAP_MAIL, JMAP_NEEDS_INDEX, jmap_email_import, &jmap_email_type},
     {"Email/parse", JMAP_MAIL, JMAP_NEEDS_INDEX, jmap_email_parse, NULL},
 
     {0},

@@ -28,5 +28,7 @@ extern const struct jmap_type jmap_mailbox_type; /* mailbox.c */
 
 extern const struct jmap_type jmap_email_type; /* email.c */
 void jmap_email_parse(struct jmap_call *c);    /* email_parse.c */
+void jmap_email_import(struct jmap_call *c);   /* email_import.c */
+void jmap_email_copy(struct jmap_call *c);
 
 #endif

@@ -1,6 +1,7 @@
 /* The Session resource (RFC 8620 section 2), and the capabilities that it lists. On the request's coroutine. */
 #include "base/percent.h"
 #include "node/jmap/internal.h"
+#include "protocol/jmap/compose.h"
 #include "protocol/jmap/query.h"
 
 /* ---- capabilities ---- */
@@ -26,13 +27,13 @@ static json_t *email_sorts(void)
     return names;
 }
 
-/* RFC 8621 section 1.3.1. Base64 turns 57 bytes of an attachment into a line of 78. */
+/* RFC 8621 section 1.3.1. */
 static json_t *mail_describe(struct jmap_context *x, uint64_t account)
 {
     return json_pack("{s:i, s:i, s:i, s:I, s:o, s:b}", "maxMailboxesPerEmail", EMAIL_MAILBOXES_MAX, "maxMailboxDepth",
                      NAME_LEVELS_MAX, "maxSizeMailboxName", NARROW_NAME_OCTETS_MAX, "maxSizeAttachmentsPerEmail",
-                     (json_int_t)x->server->limits->message_max / 80 * 57, "emailQuerySortOptions", email_sorts(),
-                     "mayCreateTopLevelMailbox", account == x->credential.account);
+                     (json_int_t)jmap_attachments_max(x->server->limits->message_max), "emailQuerySortOptions",
+                     email_sorts(), "mayCreateTopLevelMailbox", account == x->credential.account);
 }
 
 static const struct capability {
