@@ -337,10 +337,3 @@ bool jmap_is_using(const struct jmap_call *c, enum jmap_capability capability)
 {
     return jmap_context_of(c)->capabilities & 1U << capability;
 }
-
-void jmap_events_count(struct jmap_call *c, const struct session *of)
-{
-    for (unsigned event = 0; event < SESSION_EVENTS; event++)
-        for (unsigned n = 0; n < of->events[event]; n++)
-            session_count(jmap_context_of(c)->session, event);
-}

@@ -23,7 +23,7 @@ struct jmap_server {
     struct push_sender *push;
     struct metrics *metrics;
     struct counter **calls; /* for each row of jmap_methods, the last included: those that succeeded, and failed */
-    struct counter *refused, *uploaded, *downloaded, *events;
+    struct counter *refused, *uploaded, *downloaded, *events, *sent;
     struct histogram *seconds;
     _Atomic uint64_t streams;
 };

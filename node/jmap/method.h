@@ -30,9 +30,6 @@ const struct session_limits *jmap_limits(const struct jmap_call *c);
 /* The request's client. Its `session` has the peer's address, for logs and Received fields; it is never NULL in a method. */
 struct backend_client *jmap_client(struct jmap_call *c);
 
-/* Adds the events of an embedded session to those of the request's connection, for the metrics. */
-void jmap_events_count(struct jmap_call *c, const struct session *of);
-
 /* ---- reading ---- */
 
 /* The store as the user sees it; never NULL. It is at least as new as the request, and has the request's own writes. With

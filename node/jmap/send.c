@@ -1,6 +1,8 @@
 /* The host of a submission session without a connection. On the request's coroutine. */
 #include "node/jmap/send.h"
 
+#include "node/jmap/internal.h"
+
 #include <stdio.h>
 
 /* ---- the host ---- */
@@ -122,7 +124,8 @@ bool jmap_send(struct jmap_call *c, struct jmap_sending *s)
     s->smtp.write = host_write;
     smtp_submit_open(&s->smtp, jmap_backend(c), &peer, jmap_limits(c), jmap_user(c), jmap_user_address(c));
     bool is_accepted = envelope_send(s) && content_send(s);
-    jmap_events_count(c, s->smtp.session);
+    if (is_accepted && !s->smtp.is_trial)
+        counter_add(jmap_context_of(c)->server->sent, 1);
     smtp_submit_close(&s->smtp);
     return is_accepted;
 }

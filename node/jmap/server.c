@@ -116,6 +116,8 @@ static void metrics_register(struct jmap_server *s, struct metrics *m)
     s->uploaded = metrics_counter(m, "merlion_jmap_uploaded_bytes_total", "Bytes of JMAP uploads", NULL);
     s->downloaded = metrics_counter(m, "merlion_jmap_downloaded_bytes_total", "Bytes of JMAP downloads", NULL);
     s->events = metrics_counter(m, "merlion_jmap_events_total", "State changes pushed to JMAP event streams", NULL);
+    s->sent =
+        metrics_counter(m, "merlion_jmap_sent_total", "Messages sent by JMAP, delayed ones when they were due", NULL);
     s->seconds = metrics_histogram(m, "merlion_jmap_request_seconds",
                                    "Time to read and run an authenticated JMAP API request", NULL, NULL, 0);
     metrics_gauge(m, "merlion_jmap_event_streams", "Open JMAP event streams", NULL, streams_read, s);
