@@ -227,6 +227,10 @@ void model_deliver_accounts(const Merlion__Deliver *d, uint64_t modseq)
 static void deliver(const struct run *run)
 {
     const Merlion__Deliver *d = run->c->deliver;
+    if (d->submitted) {
+        model_submission_release(run);
+        return;
+    }
     if (d->n_sieve && check_format() >= STORE_FORMAT_SIEVE && !is_unsure(d)) {
         if (model_sieve_deliver(run))
             recent_note(d);
@@ -569,6 +573,8 @@ static model_fn *const runs[] = {
     [MERLION__COMMAND__OP_SET_RIGHTS] = model_set_rights,
     [MERLION__COMMAND__OP_SET_NOTES] = model_set_notes,
     [MERLION__COMMAND__OP_EMAIL_SET] = model_email_set,
+    [MERLION__COMMAND__OP_SUBMISSION_DELAY] = model_submission_delay,
+    [MERLION__COMMAND__OP_SUBMISSION_CANCEL] = model_submission_cancel,
     [MERLION__COMMAND__OP_UPKEEP] = upkeep,
     [MERLION__COMMAND__OP_UNDELETE] = model_undelete,
     [MERLION__COMMAND__OP_SCRIPT_PUT] = model_script_put,

@@ -1,8 +1,9 @@
 /* The queue as the log says it is: who holds what, what became of each recipient. Only quarantined items are held
- * here, and none is released or canceled. */
+ * here, and none is released. Only delayed messages are canceled. */
 #include "store/quarantine.h"
+#include "store/submission.h"
 #include "store/waiting.h"
-#include "tests/sim/check_model.h"
+#include "tests/sim/email.h"
 
 #include "base/err.h"
 
@@ -30,6 +31,9 @@ struct leg {
     int64_t internal_ms;
     bool is_report;  /* a TLS report: it may fail silently */
     bool unreported; /* it has failed recipients that must stay, as no notice was stored */
+
+    uint64_t submitter, submission; /* of a delayed message; otherwise 0 */
+    enum submission_undo undo;
 };
 static struct leg *legs; /* all there ever were */
 static unsigned leg_n, leg_cap;
@@ -212,6 +216,8 @@ static void leg_wait(struct leg *l, int64_t due_ms)
 {
     l->state = QUEUE_WAITING;
     l->due_ms = due_ms;
+    if (l->undo == SUBMISSION_CANCELED)
+        l->left = 0;
 }
 
 /* Every accepted message ends in a mailbox, at a remote host or in a bounce: a failure counts only with notices, each of
@@ -275,6 +281,8 @@ static void leg_outcome(const struct run *run, const Merlion__QueueLegOutcome *o
         replies_take(l, o);
     if (l->left > 0)
         leg_wait(l, due_next(o));
+    else if (l->undo == SUBMISSION_PENDING)
+        l->undo = SUBMISSION_FINAL;
     for (size_t i = 0; i < o->n_notices; i++) {
         model_deliver_accounts(o->notices[i], run->modseq);
         if (o->notices[i]->enqueue)
@@ -305,6 +313,105 @@ void model_queue_void(const struct run *run)
     }
     if (run->r->status != 0 || run->r->id != n)
         wrong("leases were not voided as they had to be", run->r->id, n);
+}
+
+/* ---- delayed messages ---- */
+
+bool model_submission_find(uint64_t item, uint64_t *account_r, uint64_t *id_r)
+{
+    for (unsigned i = leg_n; i-- > 0;)
+        if (legs[i].submission && (item ? legs[i].item == item : sim_chance(600000))) {
+            *account_r = legs[i].submitter;
+            *id_r = legs[i].submission;
+            return true;
+        }
+    return false;
+}
+
+void model_submission_delay(const struct run *run)
+{
+    const Merlion__SubmissionDelay *p = run->c->submission_delay;
+    if (check_format() < STORE_FORMAT_EMAIL)
+        model_expect(run, ERR_VERSION, "delay");
+    else if (run->r->status != ERR_NOTFOUND) /* the body or the account is gone */
+        model_expect(run, 0, "delay");
+    if (run->r->status)
+        return;
+    struct leg *l = leg_add(++item_last, 1, p->enqueue->legs[0]);
+    if (run->r->id != l->item)
+        wrong("a delayed message has another id than the next", run->r->id, 1);
+    (void)delayed_destination(p->enqueue->account, l->destination);
+    memcpy(l->hash.b, p->blob.data, BODY_HASH_SIZE);
+    l->size = p->enqueue->skip;
+    l->due_ms = p->release_ms;
+    l->submitter = p->enqueue->account;
+    l->submission = run->r->object;
+    for (unsigned k = 0; k < l->n; k++)
+        l->at[k].silent = p->enqueue->legs[0]->recipients[k]->notify == QUEUE_NOTIFY_NEVER;
+}
+
+void model_submission_cancel(const struct run *run)
+{
+    const Merlion__SubmissionCancel *p = run->c->submission_cancel;
+    struct leg *l = NULL;
+    for (unsigned i = 0; i < leg_n; i++)
+        l = legs[i].submission == p->id ? &legs[i] : l;
+    model_expect(run,
+                 !l || !model_account(p->account) ? ERR_NOTFOUND
+                 : l->undo == SUBMISSION_FINAL    ? ERR_EXISTS
+                                                  : 0,
+                 "cancel");
+    if (run->r->status || !l)
+        return;
+    l->undo = SUBMISSION_CANCELED;
+    if (l->state != QUEUE_LEASED)
+        l->left = 0;
+}
+
+static struct recipient *recipient_left(struct leg *l, struct slice address)
+{
+    for (unsigned k = 0; l->left > 0 && k < l->n; k++)
+        if (!l->at[k].gone && slice_eq(slice_str(l->at[k].address), address))
+            return &l->at[k];
+    return NULL;
+}
+
+/* Once for each recipient, and never after a cancel. */
+void model_submission_release(const struct run *run)
+{
+    const Merlion__Deliver *d = run->c->deliver;
+    const Merlion__Submitted *p = d->submitted;
+    struct leg *l = leg_of(p->item, 1);
+    bool may = l && l->undo != SUBMISSION_CANCELED && l->state == QUEUE_LEASED && l->attempts == p->attempt;
+    for (size_t k = 0; may && k < p->n_recipients; k++)
+        may = recipient_left(l, slice_str(p->recipients[k]->address));
+    model_expect(run, may ? 0 : ERR_STALE, "sending a delayed message");
+    if (!may)
+        return;
+    for (size_t k = 0; k < p->n_recipients; k++, l->left--)
+        recipient_left(l, slice_str(p->recipients[k]->address))->gone = true;
+    l->undo = SUBMISSION_FINAL;
+    model_enqueue(d, run->r);
+}
+
+/* A recipient is reported as queued exactly as long as a leg has it. */
+static void submission_same(struct store_view *v, const struct leg *l)
+{
+    struct store_object o;
+    struct submission s;
+    struct arena arena = {0};
+    if (store_object_get(v, l->submitter, EMAIL_TYPE_SUBMISSION, l->submission, &o) != 0 ||
+        !submission_read(o.value, &arena, &s) || s.undo != l->undo)
+        wrong("a submission is gone, or has another undoStatus than the log says", l->item, 1);
+    for (size_t k = 0; k < s.recipient_n; k++) {
+        bool is_queued = false;
+        for (unsigned i = 0; i < leg_n && l->undo != SUBMISSION_CANCELED; i++)
+            is_queued |= recipient_left(&legs[i], s.recipients[k].address) != NULL;
+        if (is_queued != (s.recipients[k].delivery <= DELIVERY_QUEUED) ||
+            (s.recipients[k].delivery == DELIVERY_CANCELED) != (l->undo == SUBMISSION_CANCELED))
+            wrong("a deliveryStatus differs from the queue", l->item, k);
+    }
+    arena_close(&arena);
 }
 
 /* ---- the other end ---- */
@@ -378,6 +485,8 @@ void check_queue_same(struct store_view *v)
     struct store_queue_totals t;
     uint64_t waiting = 0, leased = 0, held = 0, recipients = 0;
     for (unsigned i = 0; i < leg_n; i++) {
+        if (legs[i].submission && model_account(legs[i].submitter))
+            submission_same(v, &legs[i]);
         if (legs[i].left == 0)
             continue;
         unreported_check(v, &legs[i]);

@@ -132,11 +132,16 @@ static void upload(struct client *c, uint64_t account)
 
 void client_email(struct client *c)
 {
-    uint64_t account = model.accounts[sim_below(model.account_n)].id, what = sim_below(10);
+    uint64_t account = model.accounts[sim_below(model.account_n)].id, what = sim_below(13);
+    const struct model_mailbox *m = what >= 11 ? mailbox_any(account, true) : NULL;
     if (what < 2)
         index_step(c, account);
     else if (what < 3)
         upload(c, account);
+    else if (what == 10)
+        client_submission_cancel(c, 0);
+    else if (m)
+        client_submission_delay(c, account, &m->at[sim_below(m->n)]);
     else
         emails_set(c, account);
 }

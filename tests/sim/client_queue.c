@@ -1,7 +1,7 @@
 /* Mail to elsewhere: what node/outbound/queue does with leases, without DNS and SMTP. A coroutine a node, one leg after the
  * other; foreign hosts take, defer or refuse as is drawn. */
 #include "store/quarantine.h"
-#include "tests/sim/client.h"
+#include "tests/sim/email.h"
 
 #include "base/clock.h"
 
@@ -381,8 +381,12 @@ static void leg_deliver(struct client *c, struct runner *r, const struct held *h
     struct tries t = {.n = 0};
     if (!in_touch(c, r) || !leg_read(c, h, i, &t) || was_tried(r, &t.leg))
         return;
+    if ((t.item.flags & QUEUE_DELAYED) && !t.item.canceled && sim_chance(750000)) {
+        client_submission_release(c, &t.item, t.leg.attempts, t.addresses, t.n);
+        return;
+    }
     struct outcome *o = outcome_new(c, &t.leg);
-    o->is_local = t.item.flags & QUEUE_LOCAL;
+    o->is_local = t.item.flags & (QUEUE_LOCAL | QUEUE_DELAYED);
     unsigned at = (unsigned)(tried_add(r, &t.leg) - r->tried);
     if (!touch_is_recent(r) || t.leg.until_ms <= time_ms(c)) /* its machine stood still, or it came to this too late */
         o->leg.untried = true;

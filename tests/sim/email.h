@@ -13,6 +13,18 @@ void client_email(struct client *c); /* needs an account */
 /* A summary by which neighbouring bodies form threads. */
 void client_email_summary(uint64_t serial, uint8_t summary_r[EMAIL_SUMMARY_SIZE]);
 
+/* ---- client_submission.c ---- */
+void client_submission_delay(struct client *c, uint64_t account, const struct model_message *message);
+void client_submission_cancel(struct client *c, uint64_t item); /* 0: one of the latest */
+void client_submission_release(struct client *c, const struct store_queue_item *item, uint32_t attempt,
+                               char addresses[][40], unsigned n);
+
+/* ---- check_queue.c: the model of delayed messages ---- */
+bool model_submission_find(uint64_t item, uint64_t *account_r, uint64_t *id_r);
+void model_submission_delay(const struct run *run);
+void model_submission_cancel(const struct run *run);
+void model_submission_release(const struct run *run);
+
 /* ---- check_email_set.c: the model ---- */
 void model_email_set(const struct run *run);
 void model_email_id(const struct body_hash *hash, char id_r[EMAIL_ID_SIZE]);

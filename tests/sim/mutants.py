@@ -258,6 +258,12 @@ MUTANTS = {
     "email-changes-leak-to-sharee": [("store/views/email_changes.c", "return m && m->rights & rights;", "return m || rights;")],
     "email-state-survives-restore": [("store/views/email_changes.c", "        buf_put_bytes(&b, renewed);", "        (void)renewed;")],
     "email-upload-keeps-reference": [("store/apply/op_object.c", "        chore_release(s, id);", "        (void)id;")],
+    "submission-delayed-too-early": [("store/apply/apply.c", "op_submission_delay, STORE_FORMAT_EMAIL",
+                                      "op_submission_delay, STORE_FORMAT_FIRST")],
+    "submission-sent-after-cancel": [("store/apply/op_submission.c", "if (i.canceled || l.l.state", "if (l.l.state")],
+    "submission-sent-twice": [("store/apply/op_submission.c", "found > 0 && found == p->n_recipients ?", "found <= p->n_recipients ?")],
+    "submission-canceled-after-sending": [("store/apply/op_submission.c", "    e.r.undo = SUBMISSION_FINAL;\n", "")],
+    "submission-misses-outcome": [("store/apply/op_queue_outcome.c", "if (i->flags & QUEUE_TRACKED)", "if (i->flags & QUEUE_DELAYED)")],
     # Format 4: the audit log (plan.audit).
     "audit-record-too-early": [("store/apply/op_audit.c", "s->st.format >= STORE_FORMAT_AUDIT &&", "s->st.format >= STORE_FORMAT_FIRST &&")],
     "audit-refusal-recorded-as-done": [("store/apply/op_audit.c", "        if (r->status)\n", "        if (false)\n")],
