@@ -1,0 +1,305 @@
+"""Sending by JMAP: identities, the rules of submission, delivery status, delayed sending, retries, vacation replies and quotas."""
+import concurrent.futures
+import contextlib
+import itertools
+import json
+
+from support.cluster import PASSWORD, Failure, check, wait_for
+from support.dns import Dns, zone_line
+from support.jmap import CORE, Jmap, MethodError, ref
+from support.mail import Imap, Smtp
+from support.sink import Behaviour, Sink
+
+ANN, BOB, EVE, DEE, TEAM, ARCHIVE = (f"{name}@example.org" for name in ("ann", "bob", "eve", "dee", "team", "archive"))
+SALES, FAR = "sales@example.net", "far@sink.example"
+SUBMISSION, QUOTA = "urn:ietf:params:jmap:submission", "urn:ietf:params:jmap:quota"
+numbers = itertools.count()
+
+
+def same(actual, expected, what):
+    check(actual == expected, f"{what}: {str(actual)[:700]} instead of {str(expected)[:700]}")
+
+
+def ask(node, *words):
+    return json.loads(node.ctl("--json", *words).stdout)
+
+
+def one(client, method, record, **args):
+    """The created object, or the SetError."""
+    result = client.call(method, create={"k": record}, **args)
+    return (result["created"] or result["notCreated"])["k"]
+
+
+def refusal(client, method, key, patch):
+    """The type of the SetError of an update; None if it succeeds."""
+    return (client.call(method, update={key: patch})["notUpdated"] or {key: {}})[key].get("type")
+
+
+def envelope(sender, *to, **parameters):
+    return {"mailFrom": {"email": sender, "parameters": parameters or None}, "rcptTo": [{"email": a, "parameters": None} for a in to]}
+
+
+class User:
+    def __init__(self, node, address, password=PASSWORD):
+        self.address, self.jmap = address, Jmap(node, address, password)
+        self.boxes = {m["role"]: m["id"] for m in self.jmap.call("Mailbox/get")["list"]}
+        self.identity = self.jmap.call("Identity/get")["list"][0]["id"]
+
+    def draft(self, head, author=None, text="text"):
+        """Its emailId. self.name is its Message-ID."""
+        self.name = f"m{next(numbers)}@send"
+        data = f"From: {author or self.address}\r\n{head}\r\nMessage-ID: <{self.name}>\r\nSubject: s\r\n\r\n{text}\r\n".encode()
+        record = {"blobId": self.jmap.upload(data)["blobId"], "mailboxIds": {self.boxes["drafts"]: True}, "keywords": {"$draft": True}}
+        return self.jmap.call("Email/import", emails={"k": record})["created"]["k"]["id"]
+
+    def send(self, head, author=None, text="text", **more):
+        return one(self.jmap, "EmailSubmission/set", {"identityId": self.identity, "emailId": self.draft(head, author, text), **more})
+
+    def get(self, submission):
+        return self.jmap.call("EmailSubmission/get", ids=[submission["id"]])["list"][0]
+
+    def wait(self, submission, expected):
+        """expected: the `delivered` of each recipient."""
+        seen = []
+
+        def is_there():
+            with contextlib.suppress(Failure, OSError):
+                seen[:] = [self.get(submission)]
+                return {a: s["delivered"] for a, s in seen[0]["deliveryStatus"].items()} == expected
+        wait_for(is_there, 90, lambda: f"{seen} instead of {expected}", every=0.2)
+        return seen[0]
+
+
+class World:
+    def __init__(self, t):
+        self.dns = Dns()
+        replies = {"never@sink.example": "550 5.1.1 nobody", "later@sink.example": "451 4.2.0 not now"}
+        self.sink = Sink("sink.example", keep=True, behaviour=Behaviour(rcpt=replies.get))
+        t.cleanups += [self.dns.end, self.sink.end]
+        self.cluster = t.cluster(settings=["limits.password_cost=1", "limits.recipients=5", f"queue.resolvers={self.dns.address}"])
+        self.node = self.cluster.nodes[0]
+        self.ctl("settings", "set", "queue.hosts", f"sink.example 127.0.0.1:{self.sink.port}")
+        for domain in "example.org", "example.net":
+            self.ctl("domain", "add", domain)
+        for address in ANN, BOB, EVE, DEE, TEAM, ARCHIVE:
+            self.ctl("user", "add", address, "--password-stdin", text=PASSWORD + "\n")
+        self.ctl("domain", "sign", "example.org")
+        for line in self.ctl("domain", "dns", "example.org").stdout.splitlines():
+            self.dns.records.update({name: [record] for name, record in zone_line(line).items() if "_domainkey" in name})
+
+    def ctl(self, *words, **options):
+        return self.node.ctl(*words, **options)
+
+    def mail(self, address, name, mailbox="INBOX"):
+        with contextlib.closing(Imap(self.node, address)) as imap:
+            return [data for _, data in imap.fetch_all(mailbox)[1] if f"<{name}>".encode() in data]
+
+    def arrived(self, name):
+        wait_for(lambda: name in self.sink.names(), 90, lambda: f"{name} is not among {self.sink.names()}")
+        return self.sink.by_name[name]
+
+    def delayed(self):
+        return [row for row in ask(self.node, "queue", "list")["queue"] if row["destination"].startswith("delayed:")]
+
+    def held(self, user, *to):
+        """A delayed submission that is on hold, and its item. If it is sent before the hold, another is made with a longer delay."""
+        for seconds in 2, 10, 50:
+            submission = user.send("To: " + ", ".join(to), envelope=envelope(user.address, *to, HOLDFOR=str(seconds)))
+            for row in self.delayed():
+                self.ctl("queue", "hold", str(row["id"]), ok=False)
+            rows = self.delayed()
+            if [row["state"] for row in rows] == ["held"] and user.get(submission)["undoStatus"] == "pending":
+                return submission, str(rows[0]["id"])
+            for row in rows:
+                self.ctl("queue", "cancel", str(row["id"]), "--yes", ok=False)
+        raise Failure("no delayed message could be put on hold in time")
+
+
+def identities(w, ann):
+    state = ann.jmap.call("Identity/get", ids=[])["state"]
+    w.ctl("alias", "add", SALES, ANN, BOB)
+    w.ctl("share", "add", TEAM, ANN, "--send-as")
+    listed = ann.jmap.on(w.cluster.nodes[1]).call("Identity/get")["list"]
+    same((listed[0]["email"], sorted((i["email"], i["mayDelete"]) for i in listed)), (ANN, [(ANN, False), (SALES, False), (TEAM, False)]),
+         "the identities")
+    same(len(ann.jmap.call("Identity/changes", sinceState=state)["created"]), 2, "new identities")
+    same(one(ann.jmap, "Identity/set", {"email": BOB})["type"], "forbiddenFrom", "another's address")
+    own = one(ann.jmap, "Identity/set", {"email": "ann+x@example.org", "bcc": [{"email": BOB}]})["id"]
+    same(refusal(ann.jmap, "Identity/set", own, {"name": "Änn"}), None, "a new name")
+    same(refusal(ann.jmap, "Identity/set", own, {"replyTo": [{"mail": BOB}]}), "invalidProperties", "a malformed address")
+    same([(i["name"], i["bcc"]) for i in ann.jmap.call("Identity/get", ids=[own])["list"]], [("Änn", [{"email": BOB, "name": None}])],
+         "the changed identity")
+    result = ann.jmap.call("Identity/set", destroy=[own, ann.identity])
+    same((result["destroyed"], result["notDestroyed"][ann.identity]["type"]), ([own], "forbidden"), "destroying")
+    w.ctl("alias", "remove", SALES, ANN, "--yes")
+    same(sorted(i["email"] for i in ann.jmap.call("Identity/get")["list"]), [ANN, TEAM], "after the alias has lost the user")
+
+
+def sending(w, ann):
+    w.ctl("settings", "set", "journal.to", ARCHIVE)
+    state = ann.jmap.call("EmailSubmission/get", ids=[])["state"]
+    email = ann.draft(f"To: {FAR}, {BOB}\r\nCc: never@sink.example, later@sink.example, {BOB}\r\nBcc: {EVE}", text="a line\r\n" * 40000)
+    patch = {"mailboxIds": {ann.boxes["sent"]: True}, "keywords/$draft": None}
+    sent, filed = ann.jmap.calls(("EmailSubmission/set", {"create": {"k": {"identityId": ann.identity, "emailId": email}},
+                                                          "onSuccessUpdateEmail": {"#k": patch}}))
+    submission = sent["created"]["k"]
+    same((submission["undoStatus"], list(filed["updated"])), ("final", [email]), "the submission")
+    seen = ann.wait(submission, {FAR: "unknown", BOB: "yes", EVE: "yes", "never@sink.example": "no", "later@sink.example": "queued"})
+    same(seen["deliveryStatus"]["never@sink.example"]["smtpReply"], "550 5.1.1 nobody", "the reply")
+    data = w.arrived(ann.name)[0].data
+    check(b"DKIM-Signature:" in data and b"Bcc:" not in data and data.count(b"a line\r\n") == 40000, f"what was sent: {data[:2000]}")
+    same(([b"Bcc:" in m for m in w.mail(EVE, ann.name)], [b"Bcc:" in m for m in w.mail(ANN, ann.name, "Sent")]), ([False], [True]), "Bcc")
+    check(w.mail(ARCHIVE, ann.name), "there is no journal copy")
+    w.ctl("settings", "set", "journal.of", "none")
+    wait_for(lambda: FAR in w.ctl("trace", ann.name, ok=False).stdout, 30, "the trace lacks the message", every=0.5)
+    same(refusal(ann.jmap, "EmailSubmission/set", submission["id"], {"undoStatus": "canceled"}), "cannotUnsend", "a late cancel")
+    same(ann.jmap.call("EmailSubmission/changes", sinceState=state)["created"], [submission["id"]], "the changes")
+    w.ctl("queue", "cancel", "--recipient", "later@sink.example", "--yes")
+    ann.wait(submission, {FAR: "unknown", BOB: "yes", EVE: "yes", "never@sink.example": "no", "later@sink.example": "no"})
+
+    to = {"email": FAR, "parameters": {"NOTIFY": "FAILURE", "ORCPT": "rfc822;a+b@c.example"}}
+    receipt = {"email": BOB, "parameters": {"NOTIFY": "SUCCESS"}}
+    ann.send(f"To: {FAR}", TEAM, envelope={**envelope(TEAM, ENVID="a=b", RET="HDRS"), "rcptTo": [to, receipt]})
+    parameters = " ".join(w.arrived(ann.name)[0].parameters).split()
+    check({"ENVID=a+3Db", "RET=HDRS", "NOTIFY=FAILURE", "ORCPT=rfc822;a+2Bb@c.example"} <= set(parameters), f"parameters: {parameters}")
+    same((len(w.mail(TEAM, ann.name, "Sent")), len(w.mail(ANN, ann.name))), (1, 1), "the shared address's copy, and the receipt")
+
+
+def refusals(w, ann):
+    to, state = f"To: {FAR}", ann.jmap.call("EmailSubmission/get", ids=[])["state"]
+    for expected, result in (
+            ("forbiddenFrom", ann.send(to, BOB)),
+            ("forbiddenFrom", ann.send(to, BOB, envelope=envelope(ANN, FAR, HOLDFOR="60"))),
+            ("forbiddenMailFrom", ann.send(to, envelope=envelope(BOB, FAR))),
+            ("noRecipients", ann.send("X: y")),
+            ("tooManyRecipients", ann.send("To: " + ", ".join(f"{n}{FAR}" for n in range(6)))),
+            ("invalidEmail", ann.send(to, f"{ANN}, {TEAM}")),
+            ("invalidRecipients", ann.send(to, envelope=envelope(ANN, f"{FAR}>\r\nRCPT TO:<{BOB}"))),
+            ("invalidProperties", ann.send(to, envelope=envelope(ANN, FAR, HOLDFOR="99999999"))),
+            ("invalidProperties", ann.send(to, envelope=envelope(ANN, FAR, OTHER="1"))),
+            ("invalidProperties", ann.send(to, identityId="I1")),
+            ("invalidProperties", ann.send(to, emailId="E1"))):
+        same(result.get("type"), expected, f"the refusal {result}")
+    same(ann.send(f"{to}, nobody@example.org").get("invalidRecipients"), ["nobody@example.org"], "an unknown user")
+    for command, undo, expected in (
+            (("user", "lock", ANN, "--only-sending"), ("user", "unlock", ANN), "forbiddenToSend"),
+            (("user", "protocols", ANN, "--submission", "off"), ("user", "protocols", ANN, "--submission", "on"), "forbiddenToSend"),
+            (("settings", "set", "queue.rate", "1"), ("settings", "set", "queue.rate", "0"), "rateLimit")):
+        w.ctl(*command)
+        same(ann.send(f"{to}, other{FAR}").get("type"), expected, f"after {command}")
+        w.ctl(*undo)
+    reader = User(w.node, ANN, ask(w.node, "user", "app-password", "add", ANN, "reader", "--protocols", "imap")["password"])
+    same(reader.send(to).get("type"), "forbiddenToSend", "an app password for reading")
+    same(refusal(reader.jmap, "VacationResponse/set", "singleton", {"isEnabled": True}), "forbidden", "its vacation reply")
+    same(ann.jmap.call("EmailSubmission/changes", sinceState=state)["created"], [], "what the refusals have created")
+
+
+def retries(w, dee):
+    """The same request reaches all nodes at once."""
+    email = dee.draft(f"To: {BOB}")
+    state = dee.jmap.call("EmailSubmission/query", filter={"emailIds": [email]})["queryState"]
+
+    def attempt(node):
+        try:
+            return one(dee.jmap.on(node), "EmailSubmission/set", {"identityId": dee.identity, "emailId": email}, ifInState=state)["undoStatus"]
+        except MethodError as error:
+            return error.type
+    with concurrent.futures.ThreadPoolExecutor(6) as pool:
+        same(sorted(pool.map(attempt, w.cluster.nodes * 2)), ["final"] + ["stateMismatch"] * 5, "equal requests")
+    same((len(w.mail(BOB, dee.name)), len(dee.jmap.call("EmailSubmission/query", filter={"emailIds": [email]})["ids"])), (1, 1), "copies")
+
+
+def canceling(w, dee):
+    before = dee.jmap.call("EmailSubmission/query", filter={"undoStatus": "pending"})["queryState"]
+    late, soon = (dee.send(f"To: {BOB}", envelope=envelope(DEE, BOB, FAR, **hold))["id"]
+                  for hold in ({"HOLDFOR": "7200"}, {"HOLDFOR": "3600"}))
+    query = {"filter": {"undoStatus": "pending"}, "sort": [{"property": "sentAt"}]}
+    same(dee.jmap.call("EmailSubmission/query", **query)["ids"], [soon, late], "pending submissions")
+    same([a["id"] for a in dee.jmap.call("EmailSubmission/queryChanges", sinceQueryState=before, **query)["added"]], [soon, late], "added")
+    same(dee.jmap.call("EmailSubmission/set", destroy=[soon])["notDestroyed"][soon]["type"], "forbidden", "destroying a pending one")
+    same(refusal(Jmap(w.node, BOB), "EmailSubmission/set", soon, {"undoStatus": "canceled"}), "notFound", "another user's cancel")
+    done, emails = dee.jmap.on(w.cluster.nodes[2]).calls(("EmailSubmission/set", {
+        "update": {key: {"undoStatus": "canceled"} for key in (soon, late)}, "onSuccessDestroyEmail": [soon]}))
+    same((len(done["updated"]), len(emails["destroyed"]), w.delayed(), w.mail(BOB, dee.name)), (2, 1, [], []), "after the cancel")
+    same(dee.wait({"id": soon}, {BOB: "no", FAR: "no"})["undoStatus"], "canceled", "undoStatus")
+
+
+def locks_and_removals(w, dee):
+    submission, item = w.held(dee, BOB, TEAM, FAR)
+    w.ctl("user", "lock", DEE, "--only-sending")
+    w.ctl("queue", "release", item)
+    wait_for(lambda: [row["state"] for row in w.delayed()] == ["held"], 90, lambda: f"it is not held again: {w.delayed()}", every=0.3)
+    same((w.mail(BOB, dee.name), dee.get(submission)["undoStatus"]), ([], "pending"), "a suspended user's message")
+    w.ctl("user", "unlock", DEE)
+    w.ctl("user", "remove", TEAM, "--yes")
+    w.ctl("queue", "release", item)
+    same(dee.wait(submission, {BOB: "yes", TEAM: "no", FAR: "unknown"})["undoStatus"], "final", "after the release")
+    same([TEAM.encode() in bounce for bounce in w.mail(DEE, dee.name)], [True], "the bounce for the removed recipient")
+    _, item = w.held(dee, FAR)
+    w.ctl("user", "remove", DEE, "--yes")
+    w.ctl("queue", "release", item)
+    same(w.arrived(dee.name)[0].sender, DEE, "a removed user's message")
+
+
+def failover(w, ann):
+    submission, item = w.held(ann, BOB, FAR)
+    ann.jmap.call("Email/set", destroy=[ann.get(submission)["emailId"]])
+    leader = w.cluster.leader()
+    leader.kill()
+    w.node = next(node for node in w.cluster.nodes if node is not leader)
+    ann.jmap = ann.jmap.on(w.node)
+    wait_for(lambda: w.ctl("queue", "release", item, ok=False).returncode == 0 or ann.name in w.sink.names(), 90, "no release", every=0.5)
+    ann.wait(submission, {BOB: "yes", FAR: "unknown"})
+    same((len(w.mail(BOB, ann.name)), w.delayed()), (1, []), "after the failover")
+    leader.start()
+    w.cluster.wait_well()
+
+
+def vacation(w, bob):
+    def shown():
+        return bob.call("VacationResponse/get")["list"][0]
+    wanted = {"isEnabled": False, "subject": "Away", "textBody": None, "htmlBody": "<p>Back in <b>May</b></p>", "fromDate": None,
+              "toDate": "2100-01-01T00:00:00Z"}
+    bob.call("VacationResponse/set", update={"singleton": wanted})
+    same((shown(), ask(w.node, "user", "vacation", BOB)["state"]), ({"id": "singleton", **wanted}, "off"), "a reply that is off")
+    bob.call("VacationResponse/set", update={"singleton": {"isEnabled": True}})
+    reply = ask(w.node, "user", "vacation", BOB)
+    same((reply["state"], reply["text"], reply["set_by"], shown()["htmlBody"]), ("on", "Back in May", "user", wanted["htmlBody"]), "when on")
+    same(refusal(bob, "VacationResponse/set", "singleton", {"fromDate": "2101-01-01T00:00:00Z"}), "invalidProperties", "a wrong period")
+    same(refusal(bob, "VacationResponse/set", "singleton", {"subject": "a\r\nB: c"}), "invalidProperties", "a subject of two lines")
+    with bob.events("VacationResponse") as stream:
+        w.ctl("user", "vacation", BOB, "--text", "Left")
+        same(stream.state(), {bob.account: {"VacationResponse": bob.call("VacationResponse/get")["state"]}}, "the push")
+    same([shown()[name] for name in ("textBody", "htmlBody", "toDate")], ["Left", None, None], "the operator's reply")
+    bob.call("VacationResponse/set", update={"singleton": {"isEnabled": False}})
+    same((ask(w.node, "user", "vacation", BOB)["state"], shown()["textBody"]), ("off", "Left"), "after turning it off")
+
+
+def quotas(w, eve):
+    state = eve.call("Quota/get")["state"]
+    with eve.events("Quota") as stream:
+        w.ctl("user", "quota", EVE, "5M")
+        same(list(stream.state()[eve.account]), ["Quota"], "the push")
+    check("Qoctets" in eve.call("Quota/changes", sinceState=state)["created"], "the quota is not reported as created")
+    before = eve.call("Quota/get", ids=["Qoctets"])
+    same(before["list"][0]["hardLimit"], 5 << 20, "the limit")
+    with contextlib.closing(Smtp(w.node, "lmtp")) as lmtp:
+        lmtp.send(BOB, [EVE], b"Subject: more\r\n\r\nx\r\n")
+    changes, now = eve.calls(("Quota/changes", {"sinceState": before["state"]}),
+                             ("Quota/get", {"ids": ["Qoctets"], "#properties": ref(0, "Quota/changes", "/updatedProperties")}))
+    check(changes["updatedProperties"] == ["used"] and now["list"][0]["used"] > before["list"][0]["used"], f"{changes}, {now}")
+    octets = {"resourceType": "octets", "name": "stor"}
+    same(eve.call("Quota/query", filter=octets, sort=[{"property": "used"}])["ids"], ["Qoctets"], "the query")
+    same(eve.call("Quota/queryChanges", filter=octets, sinceQueryState=state)["added"], [{"id": "Qoctets", "index": 0}], "its changes")
+    same(eve.request(("Quota/get", {}), using=[CORE, QUOTA])["methodResponses"][0][1]["list"], [], "without the mail capability")
+
+
+def run(t):
+    w = World(t)
+    ann, dee = User(w.node, ANN), User(w.node, DEE)
+    check(ann.jmap.session()["accounts"][ann.jmap.account]["accountCapabilities"][SUBMISSION]["maxDelayedSend"] > 0, "maxDelayedSend")
+    for part, user in ((identities, ann), (sending, ann), (refusals, ann), (retries, dee), (canceling, dee), (locks_and_removals, dee),
+                       (vacation, Jmap(w.node, BOB)), (quotas, Jmap(w.node, EVE)), (failover, ann)):
+        part(w, user)
+        t.say(part.__name__)
+    w.cluster.verify()
