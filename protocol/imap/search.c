@@ -111,6 +111,7 @@ static bool batch_add(struct search_run *r, struct slice summary)
         return false;
     if (b != r->filling) {
         b->im = r->im;
+        b->backend = r->im->s.backend;
         b->s = r->answer.s;
         b->done = batch_done;
         r->filling = b;

@@ -101,6 +101,7 @@ struct search {
     const void *program;           /* and what it is to do with them */
     int64_t now_ms;                /* when it began */
     bool attached;                 /* texts of attachments are searched, too */
+    bool shown_fields;             /* for SEARCH_TEXT, as in text_wanted */
     struct search_among *among;    /* ESEARCH: many mailboxes; NULL: the selected one */
     struct search_update *update;  /* it looks at update->asked alone (update.h); NULL: at all */
     struct search_run *run;        /* under way, or the last one */
@@ -131,6 +132,7 @@ struct search_look {
     uint32_t seq;
     uint64_t lacks; /* hints: texts that it does not have, as is known without reading it */
     bool has_summary, has_octets;
+    bool lacks_info; /* may be set after search_look_begin: keys about `info` are undecided */
     struct slice summary;
     uint64_t at; /* where the octets begin */
     struct slice octets;
@@ -164,7 +166,8 @@ struct search_candidate {
     bool found; /* result: it matches */
 };
 struct search_batch {
-    struct imap *im;
+    struct imap *im; /* only for search_batch_start */
+    struct backend *backend;
     const struct search *s;
     void (*done)(struct search_batch *b, int status); /* on the loop; not after the session is closed */
     struct search_candidate candidates[SEARCH_BATCH];
@@ -184,6 +187,9 @@ struct search_batch {
 /* What is known of it is copied. False: there is no room for another one. */
 bool search_batch_add(struct search_batch *b, const struct search_look *l, struct slice summary);
 void search_batch_start(struct search_batch *b);
+/* The part of it that runs on the pool, as backend_compute.work. If it ends with at < n, `look` wants octets that are not on this
+ * node. */
+bool search_batch_work(void *batch);
 void search_batch_close(struct search_batch *b); /* while nothing of it is under way; empty again */
 
 /* What the backend's index of texts tells of messages, of many in a row at a time. All zero is an unused one. */

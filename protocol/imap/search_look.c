@@ -150,7 +150,7 @@ static struct text_match *header_field(void *arg, struct slice name)
 
 static void scan_begin(struct search_look *l)
 {
-    struct text_wanted wanted = {.arg = l};
+    struct text_wanted wanted = {.arg = l, .shown_fields = l->s->shown_fields};
     for (unsigned i = 0; i < l->s->group_n; i++) {
         const struct search_group *g = &l->s->groups[i];
         if (g->kind == SEARCH_HEADER)
@@ -325,7 +325,7 @@ static enum search_verdict match(const struct search_key *k, struct search_look 
     case SEARCH_TEXT:
         return match_body(k, l);
     default:
-        return verdict(match_info(k, l));
+        return l->lacks_info ? SEARCH_UNKNOWN : verdict(match_info(k, l));
     }
 }
 

@@ -29,7 +29,7 @@ bool search_batch_add(struct search_batch *b, const struct search_look *l, struc
 
 static void attached_begin(struct search_batch *b)
 {
-    struct backend *backend = b->im->s.backend;
+    struct backend *backend = b->backend;
     struct slice bits;
     bytes_unref(&b->attached);
     if (b->look.attached_read || b->look.lacks & SEARCH_NOTHING_ATTACHED)
@@ -55,7 +55,7 @@ static uint64_t attached_read(struct search_batch *b)
 /* The mailbox's index lacks a cold message that was moved there, or that is in a small mailbox. */
 static uint64_t cold_lacks(const struct search_batch *b, const struct body_hash *hash)
 {
-    struct backend *backend = b->im->s.backend;
+    struct backend *backend = b->backend;
     struct grams_entry e;
     if (b->s->hint_n == 0 || backend->mailbox->cold_grams == NULL)
         return 0;
@@ -78,7 +78,7 @@ static void candidate_begin(struct search_batch *b, const struct search_candidat
 /* Most bodies are on this node. False: octets have to be asked for. */
 static bool octets_read(struct search_batch *b)
 {
-    struct backend *backend = b->im->s.backend;
+    struct backend *backend = b->backend;
     struct slice octets;
     uint64_t at, end;
     if (!search_look_wants(&b->look, &at, &end))
@@ -119,9 +119,9 @@ static enum search_verdict candidate_read(struct search_batch *b, uint64_t *spen
     return v;
 }
 
-static bool work(void *arg)
+bool search_batch_work(void *batch)
 {
-    struct search_batch *b = arg;
+    struct search_batch *b = batch;
     uint64_t spent = 0;
     while (b->at < b->n && spent < PIECE) {
         struct search_candidate *c = &b->candidates[b->at];
@@ -156,7 +156,7 @@ static void worked(struct backend_op *op)
 void search_batch_start(struct search_batch *b)
 {
     struct imap *im = b->im;
-    b->compute = (struct backend_compute){.op = {.done = worked, .owner = b}, .work = work, .arg = b};
+    b->compute = (struct backend_compute){.op = {.done = worked, .owner = b}, .work = search_batch_work, .arg = b};
     session_op_begin(&im->s, &b->compute.op);
     im->s.backend->mailbox->compute(im->s.backend, &b->compute);
 }

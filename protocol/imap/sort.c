@@ -8,9 +8,9 @@
 #include "protocol/imap/merge.h"
 #include "protocol/imap/sort_pick.h"
 #include "protocol/mime/order.h"
+#include "protocol/mime/sort_key.h"
 
 enum {
-    TEXT_MAX = 512, /* octets of a text that are looked at */
     KEYS_MAX = INT32_MAX,
     PIECE = 50000,   /* messages */
     FEW = 32,        /* fewer than one of so many are sorted sooner than picked out of all */
@@ -48,43 +48,26 @@ int64_t sort_sent_ms(const struct message_info *m, struct slice summary)
 
 /* ---- keys ---- */
 
-static void number_add(struct buf *key, uint64_t n)
-{
-    put_be64(buf_reserve(key, sizeof n), n);
-    buf_commit(key, sizeof n);
-}
-
-static void date_add(struct buf *key, int64_t ms)
-{
-    number_add(key, (uint64_t)ms + ((uint64_t)1 << 63));
-}
-
-/* Ends with an octet that is less than all in it. */
 static void text_add(struct buf *key, struct slice summary, enum mime_order by)
 {
     size_t from = buf_len(key);
     mime_order_text(summary, by, key);
-    if (buf_len(key) > from + TEXT_MAX)
-        buf_truncate(key, from + TEXT_MAX);
-    buf_append_byte(key, 0);
-    uint8_t *text = key->base + key->start;
-    for (size_t i = from, end = buf_len(key) - 1; i < end; i++)
-        text[i] = text[i] ? text[i] : 1;
+    sort_key_text_end(key, from);
 }
 
 static void term_add(struct buf *key, enum sort_by by, bool reverse, const struct message_info *m, struct slice summary)
 {
     size_t from = buf_len(key);
     if (by == SORT_ARRIVAL)
-        date_add(key, m->internal_ms);
+        sort_key_time(key, m->internal_ms);
     else if (by == SORT_SIZE)
-        number_add(key, m->size);
+        sort_key_number(key, m->size);
     else if (by == SORT_DATE)
-        date_add(key, sort_sent_ms(m, summary));
+        sort_key_time(key, sort_sent_ms(m, summary));
     else
         text_add(key, summary, (enum mime_order)(by - SORT_SUBJECT));
-    for (size_t i = key->start + from; reverse && i < key->end; i++)
-        key->base[i] ^= 0xff;
+    if (reverse)
+        sort_key_reverse(key, from);
 }
 
 /* No two are equal: the order of the mailbox decides at last (RFC 5256 3). */

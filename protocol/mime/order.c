@@ -1,48 +1,8 @@
 #include "protocol/mime/order.h"
 
-#include "base/utf8.h"
 #include "protocol/mime/record.h"
+#include "protocol/mime/sort_key.h"
 #include "protocol/mime/text.h"
-
-#include <utf8proc.h>
-
-enum { COLLATED_MAX = 32 }; /* code points of one character; 18 is the most (U+FDFA) */
-
-static void character_collate(int32_t code, struct buf *out)
-{
-    utf8proc_int32_t parts[COLLATED_MAX];
-    int boundary = 0;
-    utf8proc_ssize_t n = utf8proc_decompose_char(utf8proc_totitle(code), parts, COLLATED_MAX,
-                                                 UTF8PROC_DECOMPOSE | UTF8PROC_COMPAT, &boundary);
-    for (utf8proc_ssize_t i = 0; i < n && i < COLLATED_MAX; i++)
-        buf_commit(out, (size_t)utf8proc_encode_char(parts[i], buf_reserve(out, 4)));
-}
-
-static size_t ascii_collate(struct slice text, struct buf *out)
-{
-    uint8_t *to = buf_reserve(out, text.n);
-    size_t n = 0;
-    for (; n < text.n && text.p[n] < 0x80; n++)
-        to[n] = text.p[n] >= 'a' && text.p[n] <= 'z' ? text.p[n] & 0xdf : text.p[n];
-    buf_commit(out, n);
-    return n;
-}
-
-/* i;unicode-casemap (RFC 5051). What is no UTF-8 stays as it is. */
-static void collate(struct slice text, struct buf *out)
-{
-    for (text = slice_from(text, ascii_collate(text, out)); text.n > 0;) {
-        int32_t code;
-        int n = utf8_step(text.p, text.n, &code);
-        if (n > 0)
-            character_collate(code, out);
-        else
-            buf_append_byte(out, text.p[0]);
-        text = slice_from(text, n > 0 ? (size_t)n : 1);
-        if (text.n > 0 && text.p[0] < 0x80)
-            text = slice_from(text, ascii_collate(text, out));
-    }
-}
 
 /* The first address of a list, as ENVELOPE has it: a group's name stands for the mailbox. */
 struct first_address {
@@ -107,11 +67,11 @@ static bool is_plain(struct slice text)
     return plain;
 }
 
-bool mime_order_text(struct slice summary, enum mime_order by, struct buf *out)
+bool mime_order_value(struct slice summary, enum mime_order by, struct buf *out)
 {
     struct reader root;
     struct reader envelope = {.in = mime_summary_open(summary, &root)};
-    struct buf text = {0}, base = {0};
+    struct buf text = {0};
     bool reply = false;
     mime_read_optional(&envelope);
     struct slice subject = mime_read_optional(&envelope);
@@ -120,12 +80,19 @@ bool mime_order_text(struct slice summary, enum mime_order by, struct buf *out)
             text_decode_words(subject, &text);
             subject = buf_slice(&text);
         }
-        reply = mime_base_subject(subject, &base);
+        reply = mime_base_subject(subject, out);
     } else {
-        address_text(&envelope, by, &base);
+        address_text(&envelope, by, out);
     }
-    collate(buf_slice(&base), out);
     buf_close(&text);
-    buf_close(&base);
+    return reply;
+}
+
+bool mime_order_text(struct slice summary, enum mime_order by, struct buf *out)
+{
+    struct buf value = {0};
+    bool reply = mime_order_value(summary, by, &value);
+    sort_key_casemap(buf_slice(&value), out);
+    buf_close(&value);
     return reply;
 }

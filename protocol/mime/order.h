@@ -18,6 +18,8 @@ enum mime_order {
 /* A text as it is compared, octet by octet (i;unicode-casemap, RFC 5051). Appended to out. Returns as
  * mime_base_subject; false for addresses. */
 bool mime_order_text(struct slice summary, enum mime_order by, struct buf *out);
+/* The same text before it is collated. `out` must be empty. */
+bool mime_order_value(struct slice summary, enum mime_order by, struct buf *out);
 
 /* Message IDs are known by hashes of 64 bits: of the text without quotes, never 0. */
 enum { MIME_REFERENCES_MAX = 32 }; /* of a message: the first, which holds a long thread together, and the last ones */

@@ -38,6 +38,7 @@ struct text_scan {
     size_t header_at;
     struct slice value;                /* what is left of a field's */
     struct text_match *field, *within; /* who looks at it, besides those who look in everything */
+    struct text_match *all;            /* those, unless shown_fields excludes the field */
     struct scan_range body;            /* what is left of it */
     bool is_text;
     struct readable readable;
@@ -217,8 +218,17 @@ static size_t gather(struct text_scan *s)
 
 static void field_feed(struct text_scan *s, struct slice text)
 {
-    feed(s->wanted.all, text);
+    feed(s->all, text);
     feed(s->within, text);
+}
+
+static bool is_shown(struct slice field)
+{
+    static const char *const names[] = {"From", "To", "Cc", "Bcc", "Subject"};
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+        if (slice_ieq(field, slice_str(names[i])))
+            return true;
+    return false;
 }
 
 static size_t header_next_field(struct text_scan *s)
@@ -235,6 +245,11 @@ static size_t header_next_field(struct text_scan *s)
     s->field = own && s->wanted.field ? s->wanted.field(s->wanted.arg, f.name) : NULL;
     s->value = f.value;
     s->state = SCAN_VALUE;
+    s->all = s->wanted.all;
+    if (own && s->wanted.shown_fields) {
+        s->all = is_shown(f.name) ? s->all : NULL;
+        return f.name.n;
+    }
     field_feed(s, f.name);
     field_feed(s, SLICE_LITERAL(": "));
     return f.name.n;
@@ -252,7 +267,7 @@ static size_t value_next(struct text_scan *s)
 {
     struct slice portion = value_portion(s->value);
     s->value = slice_from(s->value, portion.n);
-    if (s->wanted.all || s->within || s->field) {
+    if (s->all || s->within || s->field) {
         buf_clear(&s->octets);
         buf_clear(&s->text);
         header_unfold(portion, &s->octets);

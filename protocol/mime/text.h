@@ -43,6 +43,7 @@ struct text_wanted {
     /* In the value of a field of the message's own header: who looks there, NULL: nobody. Itself NULL: in none. */
     struct text_match *(*field)(void *arg, struct slice name);
     void *arg;
+    bool shown_fields; /* of the message's own header, `all` gets only the values of From, To, Cc, Bcc and Subject */
 };
 struct text_scan;
 /* summary is that message's, size its octets. summary and what is in wanted stay the caller's, and valid until the end. */
