@@ -55,6 +55,7 @@ struct email_change {
     enum email_change_kind kind;
     uint64_t id;                  /* the mailbox, thread or object; of an Email, its handle */
     uint64_t thread;              /* of an Email, also of a destroyed one */
+    uint64_t old_thread;          /* the one at the old state, which differs if it was destroyed and created again */
     char email_id[EMAIL_ID_SIZE]; /* of an Email */
 };
 struct email_changes {
@@ -117,6 +118,11 @@ struct store_email {
     struct slice *keywords; /* lower case, sorted, with $seen, $draft, $flagged and $answered */
     unsigned keyword_n;
 };
+/* store_email.content, without a lookup. */
+static inline uint64_t store_email_content(uint64_t handle)
+{
+    return handle >> 1;
+}
 /* The handle of an EMAILID, or 0. Says nothing about who may see it. */
 uint64_t store_email_handle(struct store_view *v, struct slice id);
 /* 0 or ERR_NOTFOUND. $seen is set if all copies have it, any other keyword if one has. */

@@ -103,7 +103,7 @@ int store_email_get(struct store_view *v, struct arena *a, uint64_t account, uin
                               .hash = r.hash,
                               .size = r.size,
                               .received_ms = r.received_ms,
-                              .content = handle >> 1,
+                              .content = store_email_content(handle),
                               .copies = arena_alloc(a, (copies.n + 1) * sizeof *e->copies)};
     email_id_format(handle, r.hash.b, e->id);
     for (const struct email_copy *copy = copies.at; copy < copies.at + copies.n; copy++) {

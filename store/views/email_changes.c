@@ -186,11 +186,13 @@ static struct item *item_note(struct items *all, const struct email_change *c, b
     if (!at) {
         if (all->n == all->capacity)
             all->at = mem_realloc(all->at, (all->capacity *= 2) * sizeof *all->at);
-        all->at[all->n++] = (struct item){.was = was, .next = *bucket};
+        all->at[all->n++] = (struct item){.change.old_thread = c->thread, .was = was, .next = *bucket};
         at = *bucket = all->n;
     }
     all->noted = true;
+    uint64_t old_thread = all->at[at - 1].change.old_thread;
     all->at[at - 1].change = *c;
+    all->at[at - 1].change.old_thread = old_thread;
     all->at[at - 1].is = is;
     return &all->at[at - 1];
 }
