@@ -1,5 +1,6 @@
 /* Filters and comparators (RFC 8620 section 5.5). Pure. */
 #include "protocol/jmap/query.h"
+#include "protocol/mime/sort_key.h"
 
 const char *const jmap_collation_names[JMAP_COLLATIONS] = {"i;unicode-casemap", "i;ascii-casemap", "i;octet"};
 
@@ -75,6 +76,19 @@ bool jmap_filter_matches(const json_t *filter, bool (*test)(void *arg, const cha
 }
 
 /* ---- comparators ---- */
+
+void jmap_collate(enum jmap_collation collation, struct slice text, struct buf *key)
+{
+    size_t from = buf_len(key);
+    if (collation == JMAP_UNICODE_CASEMAP)
+        sort_key_casemap(text, key);
+    else
+        buf_append_slice(key, text);
+    for (size_t i = key->start + from; collation == JMAP_ASCII_CASEMAP && i < key->end; i++)
+        if (key->base[i] >= 'a' && key->base[i] <= 'z')
+            key->base[i] &= 0xdf;
+    sort_key_text_end(key, from);
+}
 
 static bool comparator_parse(struct jmap_call *c, const json_t *json, struct jmap_comparator *comparator_r)
 {

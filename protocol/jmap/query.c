@@ -6,9 +6,10 @@
 
 bool jmap_query_add(struct jmap_query *q, const char *id)
 {
-    q->is_satisfied = q->is_satisfied || !q->take(q, id);
+    if (jmap_query_reads_id(q))
+        q->is_satisfied = !q->take(q, id);
     q->index++;
-    return !q->is_satisfied || (q->wants_total && !q->has_total);
+    return !q->is_satisfied || !jmap_query_may_stop(q);
 }
 
 /* Afterwards q->total is valid if it was wanted, or if `take` was never satisfied. */
@@ -77,6 +78,7 @@ static bool nothing_take(struct jmap_query *q, const char *id)
 static bool window_fill(struct jmap_call *c, struct window *w)
 {
     struct jmap_query *q = &w->query;
+    q->skipped = !w->anchor && w->position > 0 ? (uint64_t)w->position : 0;
     if (!w->anchor && w->position < 0) {
         q->wants_total = true;
         if (!query_run(c, q, nothing_take))
@@ -89,6 +91,7 @@ static bool window_fill(struct jmap_call *c, struct window *w)
     }
     if (w->position < 0)
         w->position = 0;
+    q->skipped = (uint64_t)w->position;
     return query_run(c, q, window_take);
 }
 

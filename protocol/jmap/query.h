@@ -33,11 +33,24 @@ struct jmap_query {
     /* The frame's. */
     bool (*take)(struct jmap_query *q, const char *id); /* false: it needs no more */
     uint64_t index;                                     /* of the id that is being added */
+    uint64_t skipped;                                   /* so many ids at the start are only counted */
     bool wants_total, is_satisfied;
 };
 
 /* False: the frame needs no more ids. Does not use the call, so it may run on the compute pool. */
 bool jmap_query_add(struct jmap_query *q, const char *id);
+/* False: the next id is only counted, and may be NULL. */
+static inline bool jmap_query_reads_id(const struct jmap_query *q)
+{
+    return !q->is_satisfied && q->index >= q->skipped;
+}
+/* May the type stop after the last record that `query_affected` has found to be changed? */
+static inline bool jmap_query_may_stop(const struct jmap_query *q)
+{
+    return !q->wants_total || q->has_total;
+}
+/* Appends a text to a sort key (protocol/mime/sort_key.h), as an ascending term. */
+void jmap_collate(enum jmap_collation collation, struct slice text, struct buf *key);
 
 /* Evaluates the operators of a checked filter, which may be NULL. `test` gets each property of each condition. */
 bool jmap_filter_matches(const json_t *filter, bool (*test)(void *arg, const char *name, const json_t *value),

@@ -19,6 +19,8 @@ struct set {
     json_t *seen;                              /* the ids of all changes that have begun, with their last kind */
     struct jmap_change *batch[JMAP_BATCH_MAX]; /* waiting for the type's commit */
     size_t batch_n;
+    struct jmap_change *blocked[JMAP_SET_MAX];
+    size_t blocked_n;
 };
 
 bool jmap_refuse(struct jmap_change *change, const char *type, const char *description)
@@ -92,6 +94,10 @@ static void change_run(struct set *s, struct jmap_change *change, void (*run)(st
         jmap_refuse(change, "forbidden", "records of this type cannot be changed in this way");
     else if (!change->error && !jmap_failed(s->call))
         run(s->call, change);
+    if (change->is_blocked) {
+        s->blocked[s->blocked_n++] = change;
+        return;
+    }
     if (change->error || !s->call->type->commit) {
         change_end(s, change);
         return;
@@ -237,6 +243,28 @@ static bool is_only_writer(struct set *s, const char *old_state)
     return is_only;
 }
 
+/* In rounds, for as long as one of them gets through. */
+static void blocked_run(struct set *s)
+{
+    const struct jmap_type *type = s->call->type;
+    void (*const runs[])(struct jmap_call *, struct jmap_change *) = {type->create, type->update, type->destroy};
+    for (size_t n = SIZE_MAX; s->blocked_n < n;) {
+        n = s->blocked_n;
+        s->blocked_n = 0;
+        for (size_t i = 0; i < n; i++) {
+            struct jmap_change *change = s->blocked[i];
+            if (goes_on(s)) {
+                json_decref(change->error);
+                change->error = NULL;
+            }
+            change->is_blocked = false;
+            change_run(s, change, runs[change->kind]);
+        }
+    }
+    for (size_t i = 0; i < s->blocked_n; i++)
+        change_end(s, s->blocked[i]);
+}
+
 static void changes_run(struct set *s)
 {
     json_t *updates = jmap_arg(s->call, "update"), *destroys = jmap_arg(s->call, "destroy");
@@ -247,6 +275,7 @@ static void changes_run(struct set *s)
     for (size_t i = 0; i < json_array_size(destroys) && goes_on(s); i++)
         record_destroy(s, json_string_value(json_array_get(destroys, i)));
     batch_commit(s);
+    blocked_run(s);
 }
 
 static json_t *result_take(struct set *s, const char *old_state)

@@ -20,6 +20,9 @@ struct jmap_change {
     /* The type adds what the client cannot know: for a create, "id" and the other server-set properties. */
     json_t *result;
     json_t *error; /* a SetError; the type may add members to it */
+    /* A type without `commit` may set this when it refuses: another change of the call may remove the obstacle, so the frame tries
+     * again after the others. */
+    bool is_blocked;
     void *data;    /* the type's, from its callback to `commit`; in c->arena */
 };
 
