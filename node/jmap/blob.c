@@ -28,7 +28,7 @@ bool jmap_blob_size(const struct jmap_blob *blob, uint64_t *size_r)
 
 /* ---- reading ---- */
 
-static int piece_get(struct jmap_call *c, struct backend_body *get)
+int jmap_piece_get(struct jmap_call *c, struct backend_body *get)
 {
     if (!jmap_yield(c))
         return ERR_CANCELED;
@@ -56,7 +56,7 @@ static int pieces_read(struct jmap_call *c, const struct jmap_blob *blob, uint64
     jmap_blob_decoder_init(&decoder, &blob->id);
     for (uint64_t max = first_max; left > 0 && wants_more; max = UINT64_MAX) {
         struct backend_body get = {.hash = blob->id.hash, .from = at, .count = left < max ? left : max};
-        if ((rc = piece_get(c, &get)) != 0)
+        if ((rc = jmap_piece_get(c, &get)) != 0)
             break;
         struct slice piece = slice_first(get.octets, get.count);
         at += piece.n;

@@ -27,6 +27,10 @@ int jmap_blob_load(struct jmap_call *c, const struct jmap_blob *blob, size_t max
 struct jmap_message jmap_blob_message(struct jmap_call *c, const struct jmap_blob_id *id,
                                       const struct jmap_message_options *options);
 
+/* One read of a body, for a reader that chooses its own ranges. Sets get->op, and returns as jmap_blob_read does. With 0 there is at
+ * least one byte, and the caller unrefs get->body. */
+int jmap_piece_get(struct jmap_call *c, struct backend_body *get);
+
 /* A new body. It must stay in place from jmap_body_begin to jmap_body_close. */
 struct jmap_body {
     struct body_in *in; /* NULL once a write has it */

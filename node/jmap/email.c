@@ -51,6 +51,11 @@ static const char *email_state(struct jmap_call *c)
     return jmap_store_state(c, EMAIL_TYPE_EMAIL);
 }
 
+static bool email_changes(struct jmap_call *c, struct jmap_changes *changes)
+{
+    return jmap_store_changes(c, EMAIL_TYPE_EMAIL, JMAP_ID_THREAD, changes, NULL);
+}
+
 struct listing {
     struct jmap_call *call;
     json_t *ids;
@@ -81,6 +86,12 @@ const struct jmap_type jmap_email_type = {
     .get = jmap_email_get,
 
     /* /changes, /query and /queryChanges */
+    .changes = email_changes,
+    .query_args = jmap_email_query_args,
+    .conditions = jmap_email_conditions,
+    .sorts = jmap_email_sorts,
+    .query = jmap_email_query,
+    .query_affected = jmap_email_query_affected,
 
     /* /set */
 };

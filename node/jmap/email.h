@@ -16,7 +16,12 @@ bool jmap_email_get_check(struct jmap_call *c, const json_t *wanted);
 /* Also for other methods, in which it ignores the arguments and c->data. */
 json_t *jmap_email_get(struct jmap_call *c, const char *id, const json_t *wanted);
 
-/* ---- /query, /queryChanges and /changes ---- */
+/* ---- email_query.c; email_filter.c has the conditions ---- */
+
+extern const struct jmap_field jmap_email_query_args[], jmap_email_conditions[];
+extern const char *const jmap_email_sorts[];
+void jmap_email_query(struct jmap_call *c, struct jmap_query *frame);
+bool jmap_email_query_affected(struct jmap_call *c, const struct jmap_query *frame, struct jmap_changes *changes);
 
 /* ---- /set ---- */
 

@@ -1,5 +1,6 @@
 /* The Mailbox data type (RFC 8621 section 2). On the request's coroutine. */
-#include "node/jmap/method.h"
+#include "node/jmap/mailbox.h"
+
 #include "node/jmap/methods.h"
 
 static const struct jmap_field properties[] = {
@@ -19,6 +20,21 @@ static const struct jmap_field properties[] = {
 
 static const char *const roles[] = {[USE_ARCHIVE] = "archive", [USE_DRAFTS] = "drafts", [USE_FLAGGED] = "flagged",
                                     [USE_JUNK] = "junk",       [USE_SENT] = "sent",     [USE_TRASH] = "trash"};
+
+enum { USES = sizeof roles / sizeof *roles };
+
+const char *jmap_mailbox_role(const struct email_mailbox *m)
+{
+    return m->inbox ? "inbox" : m->use < USES ? roles[m->use] : NULL;
+}
+
+enum special_use jmap_mailbox_use(struct slice role)
+{
+    for (unsigned use = USE_NONE + 1; use < USES; use++)
+        if (slice_eq(role, slice_str(roles[use])))
+            return use;
+    return USE_NONE;
+}
 
 static const char *mailbox_state(struct jmap_call *c)
 {
@@ -56,9 +72,8 @@ static json_t *mailbox_get(struct jmap_call *c, const char *id, const json_t *wa
     struct email_mailbox m;
     if (store_email_mailbox_get(jmap_view(c), jmap_account(c), jmap_id_parse(JMAP_ID_MAILBOX, id), &m) != 0)
         return NULL;
-    const char *role = m.use < sizeof roles / sizeof *roles ? roles[m.use] : NULL;
     return json_pack("{s:o, s:o, s:s?, s:I, s:I, s:I, s:I, s:I, s:o*, s:b}", "name", jmap_text(m.name), "parentId",
-                     m.parent ? jmap_id_json(JMAP_ID_MAILBOX, m.parent) : json_null(), "role", m.inbox ? "inbox" : role,
+                     m.parent ? jmap_id_json(JMAP_ID_MAILBOX, m.parent) : json_null(), "role", jmap_mailbox_role(&m),
                      "sortOrder", (json_int_t)m.sort_order, "totalEmails", (json_int_t)m.counts.emails, "unreadEmails",
                      (json_int_t)m.counts.unread_emails, "totalThreads", (json_int_t)m.counts.threads, "unreadThreads",
                      (json_int_t)m.counts.unread_threads, "myRights",
@@ -83,4 +98,15 @@ const struct jmap_type jmap_mailbox_type = {
     .all = mailbox_all,
     .get = mailbox_get,
     .changes = mailbox_changes,
+
+    .set_args = jmap_mailbox_set_args,
+    .create = jmap_mailbox_create,
+    .update = jmap_mailbox_update,
+    .destroy = jmap_mailbox_destroy,
+
+    .query_args = jmap_mailbox_query_args,
+    .conditions = jmap_mailbox_conditions,
+    .sorts = jmap_mailbox_sorts,
+    .query = jmap_mailbox_query,
+    .query_affected = jmap_mailbox_query_affected,
 };

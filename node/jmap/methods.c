@@ -13,6 +13,17 @@ const struct jmap_method jmap_methods[] = {
 
     {"Mailbox/get", JMAP_MAIL, JMAP_NEEDS_INDEX, jmap_get, &jmap_mailbox_type},
     {"Mailbox/changes", JMAP_MAIL, JMAP_NEEDS_INDEX, jmap_changes, &jmap_mailbox_type},
+    {"Mailbox/query", JMAP_MAIL, JMAP_NEEDS_INDEX, jmap_query, &jmap_mailbox_type},
+    {"Mailbox/queryChanges", JMAP_MAIL, JMAP_NEEDS_INDEX, jmap_query_changes, &jmap_mailbox_type},
+    {"Mailbox/set", JMAP_MAIL, JMAP_NEEDS_INDEX, jmap_set, &jmap_mailbox_type},
+
+    {"Thread/get", JMAP_MAIL, JMAP_NEEDS_INDEX, jmap_get, &jmap_thread_type},
+    {"Thread/changes", JMAP_MAIL, JMAP_NEEDS_INDEX, jmap_changes, &jmap_thread_type},
+
+    {"Email/changes", JMAP_MAIL, JMAP_NEEDS_INDEX, jmap_changes, &jmap_email_type},
+    {"Email/query", JMAP_MAIL, JMAP_NEEDS_INDEX, jmap_query, &jmap_email_type},
+    {"Email/queryChanges", JMAP_MAIL, JMAP_NEEDS_INDEX, jmap_query_changes, &jmap_email_type},
+    {"SearchSnippet/get", JMAP_MAIL, JMAP_NEEDS_INDEX, jmap_snippet_get, NULL},
 
     {"Email/get", JMAP_MAIL, JMAP_NEEDS_INDEX, jmap_get, &jmap_email_type},
     {"Email/parse", JMAP_MAIL, JMAP_NEEDS_INDEX, jmap_email_parse, NULL},

@@ -25,6 +25,8 @@ extern const struct jmap_method jmap_methods[];
 void jmap_blob_copy(struct jmap_call *c); /* upload.c */
 
 extern const struct jmap_type jmap_mailbox_type; /* mailbox.c */
+extern const struct jmap_type jmap_thread_type;  /* thread.c */
+void jmap_snippet_get(struct jmap_call *c);      /* snippet.c */
 
 extern const struct jmap_type jmap_email_type; /* email.c */
 void jmap_email_parse(struct jmap_call *c);    /* email_parse.c */

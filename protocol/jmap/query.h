@@ -44,7 +44,7 @@ static inline bool jmap_query_reads_id(const struct jmap_query *q)
 {
     return !q->is_satisfied && q->index >= q->skipped;
 }
-/* May the type stop after the last record that `query_affected` has found to be changed? */
+/* False: the frame has to count all results, so the type must not leave any out. */
 static inline bool jmap_query_may_stop(const struct jmap_query *q)
 {
     return !q->wants_total || q->has_total;

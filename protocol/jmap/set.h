@@ -23,7 +23,7 @@ struct jmap_change {
     /* A type without `commit` may set this when it refuses: another change of the call may remove the obstacle, so the frame tries
      * again after the others. */
     bool is_blocked;
-    void *data;    /* the type's, from its callback to `commit`; in c->arena */
+    void *data; /* the type's, from its callback to `commit`; in c->arena */
 };
 
 /* Both return false. The first refusal sticks. */

@@ -1,0 +1,182 @@
+#include "protocol/jmap/snippet.h"
+
+#include "base/mem.h"
+#include "base/utf8.h"
+#include "protocol/jmap/terms.h"
+#include "protocol/mime/keys.h"
+
+#define MARK "<mark>"
+#define MARK_END "</mark>"
+
+enum {
+    WINDOW = 8192,
+    OVERLAP = 1024, /* of two windows. A longer match may be missed */
+    CONTEXT = 36,   /* bytes before the first match; escaped, they leave room for it */
+};
+
+void jmap_snippet_terms_add(struct buf *terms, struct slice text)
+{
+    struct buf term = {0}, folded = {0};
+    while (jmap_term_next(&text, &term)) {
+        buf_truncate(&folded, 0);
+        text_fold(buf_slice(&term), &folded);
+        if (buf_len(&folded) > 0)
+            buf_put_bytes(terms, buf_slice(&folded));
+    }
+    buf_close(&term);
+    buf_close(&folded);
+}
+
+static struct slice character_at(struct slice text, size_t at)
+{
+    int32_t code;
+    int n = utf8_step(text.p + at, text.n - at, &code);
+    return slice_make(text.p + at, n > 0 ? (size_t)n : 1);
+}
+
+/* ---- matching ---- */
+
+/* origins gets a u32 for each folded byte: where its character begins in the text. */
+static void fold(struct slice text, struct buf *folded, struct buf *origins)
+{
+    for (size_t at = 0; at < text.n;) {
+        struct slice c = character_at(text, at);
+        if (c.p[0] < 0x80)
+            buf_append_byte(folded, c.p[0] >= 'A' && c.p[0] <= 'Z' ? c.p[0] | 0x20 : c.p[0]);
+        else
+            text_fold(c, folded);
+        while (buf_len(origins) / 4 < buf_len(folded))
+            buf_put_u32(origins, (uint32_t)at);
+        at += c.n;
+    }
+    buf_put_u32(origins, (uint32_t)text.n);
+}
+
+static size_t origin_of(const struct buf *origins, size_t i)
+{
+    struct reader r = {.in = slice_from(buf_slice(origins), 4 * i)};
+    return read_u32(&r);
+}
+
+static void term_mark(struct slice term, struct slice folded, const struct buf *origins, uint8_t *marks)
+{
+    const uint8_t *hit;
+    for (size_t at = 0; at < folded.n && (hit = memmem(folded.p + at, folded.n - at, term.p, term.n));) {
+        size_t first = (size_t)(hit - folded.p), from = origin_of(origins, first);
+        at = first + term.n;
+        while (origin_of(origins, at) == origin_of(origins, at - 1)) /* the match ends within a character */
+            at++;
+        memset(marks + from, 1, origin_of(origins, at) - from);
+    }
+}
+
+/* A new array with a byte for each of the text: 1 within a match, otherwise 0. */
+static uint8_t *marks_new(struct slice terms, struct slice text)
+{
+    struct buf folded = {0}, origins = {0};
+    struct reader list = {.in = terms};
+    uint8_t *marks = mem_zalloc(text.n + 1);
+    fold(text, &folded, &origins);
+    for (struct slice term = read_bytes(&list, terms.n); !list.failed; term = read_bytes(&list, terms.n))
+        term_mark(term, buf_slice(&folded), &origins, marks);
+    buf_close(&folded);
+    buf_close(&origins);
+    return marks;
+}
+
+/* ---- HTML ---- */
+
+static struct slice escape(struct slice c)
+{
+    const char *entity = c.p[0] == '&' ? "&amp;" : c.p[0] == '<' ? "&lt;" : c.p[0] == '>' ? "&gt;" : NULL;
+    if (c.n == 1 && c.p[0] >= 0x80)
+        entity = "\ufffd";
+    return entity ? slice_str(entity) : c;
+}
+
+static void html_write(struct slice text, const uint8_t *marks, size_t max, struct buf *html)
+{
+    size_t start = buf_len(html);
+    bool is_open = false;
+    for (size_t at = 0; at < text.n; at += character_at(text, at).n) {
+        struct slice c = escape(character_at(text, at));
+        const char *tag = marks[at] == is_open ? "" : is_open ? MARK_END : MARK;
+        if (buf_len(html) - start + strlen(tag) + c.n + (marks[at] ? strlen(MARK_END) : 0) > max)
+            break;
+        buf_append_str(html, tag);
+        buf_append_slice(html, c);
+        is_open = marks[at];
+    }
+    if (is_open)
+        buf_append_str(html, MARK_END);
+}
+
+bool jmap_snippet_subject(struct slice terms, struct slice text, struct buf *html)
+{
+    uint8_t *marks = marks_new(terms, text);
+    bool has_match = memchr(marks, 1, text.n) != NULL;
+    if (has_match)
+        html_write(text, marks, SIZE_MAX, html);
+    mem_free(marks);
+    return has_match;
+}
+
+/* ---- previews ---- */
+
+static size_t character_start(struct slice text, size_t at)
+{
+    while (at < text.n && (text.p[at] & 0xc0) == 0x80)
+        at++;
+    return at;
+}
+
+/* At a word if the language has spaces. */
+static size_t context_start(struct slice text, size_t match)
+{
+    if (match <= CONTEXT)
+        return 0;
+    size_t at = match - CONTEXT, blank = at + slice_find(slice_from(text, at), ' ');
+    return blank < match && blank < at + CONTEXT / 2 ? blank + 1 : character_start(text, at);
+}
+
+/* A match near the end is left to the next window, which has what follows it. */
+static void window_search(struct jmap_snippet *s, bool is_last)
+{
+    struct slice text = buf_slice(&s->window);
+    text.n -= text.n > 0 && text.p[text.n - 1] == ' ';
+    uint8_t *marks = marks_new(s->terms, text);
+    size_t match = slice_find(slice_make(marks, text.n), 1);
+    if (match + (is_last ? 0 : JMAP_SNIPPET_PREVIEW_MAX) < text.n) {
+        size_t from = context_start(text, match);
+        html_write(slice_from(text, from), marks + from, JMAP_SNIPPET_PREVIEW_MAX, &s->html);
+    }
+    buf_consume(&s->window, is_last ? buf_len(&s->window) : character_start(text, text.n - OVERLAP));
+    mem_free(marks);
+}
+
+bool jmap_snippet_feed(struct jmap_snippet *s, struct slice text)
+{
+    while (text.n > 0 && buf_len(&s->html) == 0) {
+        struct slice line = buf_slice(&s->window), c = character_at(text, 0);
+        if (jmap_blank_length(c) == 0)
+            buf_append_slice(&s->window, c);
+        else if (line.n > 0 && line.p[line.n - 1] != ' ')
+            buf_append_byte(&s->window, ' ');
+        text = slice_from(text, c.n);
+        if (buf_len(&s->window) >= WINDOW)
+            window_search(s, false);
+    }
+    return buf_len(&s->html) == 0;
+}
+
+void jmap_snippet_end(struct jmap_snippet *s)
+{
+    if (buf_len(&s->html) == 0)
+        window_search(s, true);
+}
+
+void jmap_snippet_close(struct jmap_snippet *s)
+{
+    buf_close(&s->window);
+    buf_close(&s->html);
+}
