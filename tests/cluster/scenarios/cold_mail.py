@@ -10,6 +10,7 @@ import shutil
 from scenarios.backup import join, restore
 from support import s3
 from support.cluster import Failure, check, wait_for
+from support.jmap import Jmap
 from support.mail import Imap, ImapNo, Pop3
 
 SMALL, LARGE = 80, 5
@@ -52,6 +53,21 @@ def lists(node, user):
         return refusal
     finally:
         c.logout()
+
+
+def jmap_list(node, user):
+    """The account's first JMAP request, so the index and the previews are made without the bucket. Returns the ids by subject."""
+    emails = Jmap(node, user).call("Email/get", ids=None, properties=[
+        "threadId", "mailboxIds", "keywords", "from", "to", "subject", "receivedAt", "size", "preview", "hasAttachment", "references"])["list"]
+    found = {(e["subject"], e["preview"], e["hasAttachment"], *e["references"]) for e in emails}
+    expected = {(f"Old mail {n}", f"This has needle{n}needle in it.", True, f"{n // 2}@example.org") for n in range(SMALL + LARGE)}
+    check(found == expected, f"the JMAP list differs in {found ^ expected}")
+    return {e["subject"]: e["id"] for e in emails}
+
+
+def jmap_opens(node, user, email_id):
+    email = Jmap(node, user).call("Email/get", ids=[email_id], fetchTextBodyValues=True)["list"][0]
+    check((email["bodyValues"]["1"]["value"], email["attachments"][0]["size"]) == ("This has needle0needle in it.", 4 << 20), email)
 
 
 def unavailable(c, command):
@@ -136,11 +152,14 @@ def run(t):
     new = cluster.nodes[-1]
     with bucket.proxy.fault("down"):
         check(lists(old, user) == expected, f"{old.name}: lists without the bucket")
+        email_id = jmap_list(old, user)["Old mail 0"]
         join(cluster, old, new)
         wait_for(new.ready, 120, f"{new.name} does not serve")
         wait_for(lambda: lists(new, user) == expected, 120, lambda: f"{new.name}: lists without the bucket: {lists(new, user)}", every=0.5)
         t.say(f"{len(LISTS)} lists and searches work without the bucket, also on a new node")
         failures_are_temporary(t, new, user)
+        error = Jmap(new, user).error("Email/get", ids=[email_id], properties=["bodyValues"], fetchTextBodyValues=True)
+        check(error == "serverUnavailable", f"Email/get of a text without the bucket: {error}")
         t.say("FETCH, SEARCH, RETR, export and mail search fail with temporary errors")
 
     def is_back():
@@ -152,6 +171,7 @@ def run(t):
     wait_for(is_back, 120, "cold mail stays unavailable")
     reader.logout()
     all_is_readable(t, new, user, messages)
+    jmap_opens(new, user, email_id)
     t.say("all mail is read back from the bucket")
     backup_needs_no_bucket_afterwards(t, cluster, bucket, user, messages)
 
