@@ -1,5 +1,6 @@
-"""What bench/run measures: a Merlion cluster and a private Dovecot, both with the same users and the same certificate."""
+"""What the benchmarks measure: a Merlion cluster, and a private Dovecot or Cyrus with the same users and the same certificate."""
 import glob
+import imaplib
 import json
 import os
 import re
@@ -164,6 +165,65 @@ class Merlion(Server):
         self.cluster("down")
 
 
+class Daemon(Server):
+    """A private instance of a server with a master process. A subclass sets name, dir, conf and port."""
+
+    def start(self, command, env=None):
+        with open(os.path.join(self.dir, "stderr"), "wb") as err:
+            self.process = subprocess.Popen(command, env=env, stdin=subprocess.DEVNULL,
+                                            stdout=err, stderr=err, start_new_session=True)
+        self.master = self.process.pid
+        for port in self.port.values():
+            self.wait_open(port)
+
+    def wait_open(self, port):
+        deadline = time.monotonic() + 20
+        while True:
+            try:
+                socket.create_connection(("127.0.0.1", port), 1).close()
+                return
+            except OSError:
+                if self.process.poll() is not None or time.monotonic() > deadline:
+                    with open(os.path.join(self.dir, "stderr")) as f:
+                        raise SystemExit(f"bench: {self.name} does not start with {self.conf}: {f.read()}")
+                time.sleep(0.05)
+
+    def target(self, port, nodes=None):
+        return f"127.0.0.1:{self.port[port]}"
+
+    def pids(self):
+        """The master and all that it started."""
+        found, parents = [self.master], {}
+        for name in os.listdir("/proc"):
+            if name.isdigit():
+                try:
+                    with open(f"/proc/{name}/stat") as f:
+                        parents[int(name)] = int(f.read().rsplit(")", 1)[1].split()[1])
+                except OSError:
+                    pass
+        return found + [pid for pid, parent in parents.items() if parent == self.master]
+
+    def cpu(self):
+        """Seconds of CPU time so far of all its processes, running or exited, as a list of one."""
+        while True:
+            reaped = reaped_cpu(self.master)
+            try:
+                running = sum(map(process_cpu, self.pids()))
+            except OSError:
+                continue  # one has just exited
+            if reaped_cpu(self.master) == reaped:
+                return [running + reaped]
+
+    def close(self):
+        """The master ends its children before itself."""
+        self.process.terminate()
+        try:
+            self.process.wait(20)
+        except subprocess.TimeoutExpired:
+            self.process.kill()
+            self.process.wait()
+
+
 # Limits are far above what is measured, so that none of them throttles. Workers for 64 LMTP sessions wait ready, and
 # logins run in the high-performance mode of Dovecot's documentation (many connections a login process).
 DOVECOT = """
@@ -250,7 +310,7 @@ service anvil {{
 PIGEONHOLE = "lda_mailbox_autocreate = yes\nprotocol lmtp {\n  mail_plugins = sieve\n}\n"
 
 
-class Dovecot(Server):
+class Dovecot(Daemon):
     name = "dovecot"
 
     def __init__(self, directory, base_port, tls, extra=""):
@@ -267,24 +327,7 @@ class Dovecot(Server):
         with open(self.conf, "w") as f:
             f.write(DOVECOT.format(dir=self.dir, tls=tls, domain=DOMAIN, extra=extra, **self.port))
         open(os.path.join(self.dir, "users"), "w").close()
-        with open(os.path.join(self.dir, "stderr"), "wb") as err:
-            self.process = subprocess.Popen(["dovecot", "-F", "-c", self.conf], stdin=subprocess.DEVNULL,
-                                            stdout=err, stderr=err, start_new_session=True)
-        self.master = self.process.pid
-        for port in self.port.values():
-            self.wait_open(port)
-
-    def wait_open(self, port):
-        deadline = time.monotonic() + 20
-        while True:
-            try:
-                socket.create_connection(("127.0.0.1", port), 1).close()
-                return
-            except OSError:
-                if self.process.poll() is not None or time.monotonic() > deadline:
-                    with open(os.path.join(self.dir, "stderr")) as f:
-                        raise SystemExit(f"bench: Dovecot does not start with {self.conf}: {f.read()}")
-                time.sleep(0.05)
+        self.start(["dovecot", "-F", "-c", self.conf])
 
     def users(self, prefix, count):
         with open(os.path.join(self.dir, "users"), "a") as f:
@@ -298,41 +341,74 @@ class Dovecot(Server):
                 f.write(text)
         run(["chown", "-R", "mail:mail", *homes])
 
-    def target(self, port, nodes=None):
-        return f"127.0.0.1:{self.port[port]}"
-
-    def pids(self):
-        """The master and all that it started."""
-        found, parents = [self.master], {}
-        for name in os.listdir("/proc"):
-            if name.isdigit():
-                try:
-                    with open(f"/proc/{name}/stat") as f:
-                        parents[int(name)] = int(f.read().rsplit(")", 1)[1].split()[1])
-                except OSError:
-                    pass
-        return found + [pid for pid, parent in parents.items() if parent == self.master]
-
-    def cpu(self):
-        """Seconds of CPU time so far of all its processes, running or exited, as a list of one."""
-        while True:
-            reaped = reaped_cpu(self.master)
-            try:
-                running = sum(map(process_cpu, self.pids()))
-            except OSError:
-                continue  # one has just exited
-            if reaped_cpu(self.master) == reaped:
-                return [running + reaped]
-
     @staticmethod
     def version():
         return "dovecot " + run(["dovecot", "--version"]).strip()
 
-    def close(self):
-        """The master ends its children before itself."""
-        self.process.terminate()
-        try:
-            self.process.wait(20)
-        except subprocess.TimeoutExpired:
-            self.process.kill()
-            self.process.wait()
+
+# Any password is accepted, so that logins cost Cyrus nothing. It listens on loopback only.
+CYRUS = """
+configdirectory: {dir}/config
+defaultpartition: default
+partition-default: {dir}/mail
+sievedir: {dir}/sieve
+cyrus_user: mail
+cyrus_group: mail
+admins: admin
+virtdomains: userid
+sasl_pwcheck_method: alwaystrue
+sasl_mech_list: PLAIN
+tls_server_cert: {dir}/cert.pem
+tls_server_key: {dir}/key.pem
+httpmodules: jmap
+httpallowcompress: no
+conversations: 1
+conversations_counted_flags: \\Draft \\Flagged $IsMailingList $IsNotification $HasAttachment
+search_engine: xapian
+search_index_headers: no
+search_batchsize: 8192
+defaultsearchtier: t1
+t1searchpartition-default: {dir}/search
+"""
+CYRUS_SERVICES = """
+START {{
+  recover cmd="{bin}/ctl_cyrusdb -C {conf} -r"
+}}
+SERVICES {{
+  imaps cmd="{bin}/imapd -C {conf} -s" listen="127.0.0.1:{imaps}"
+  https cmd="{bin}/httpd -C {conf} -s" listen="127.0.0.1:{web}"
+}}
+"""
+
+
+class Cyrus(Daemon):
+    """root: where Debian's packages are installed or unpacked."""
+    name = "cyrus"
+
+    def __init__(self, directory, base_port, tls, root):
+        super().__init__()
+        self.dir, self.bin = os.path.join(directory, "cyrus"), os.path.join(root, "usr", "lib", "cyrus", "bin")
+        if not all(os.path.exists(os.path.join(self.bin, name)) for name in ("imapd", "httpd")):
+            raise SystemExit(f"bench: {self.bin} lacks imapd or httpd: install cyrus-imapd and cyrus-caldav, or see --cyrus")
+        self.port, self.conf = {"imaps": base_port, "web": base_port + 1}, os.path.join(self.dir, "imapd.conf")
+        self.env = {**os.environ, "CYRUS_USER": "mail", "LD_LIBRARY_PATH": ":".join(glob.glob(f"{root}/usr/lib/*-linux-gnu"))}
+        for part in ("config/db", "config/socket", "mail", "sieve", "search"):
+            os.makedirs(os.path.join(self.dir, part))
+        services = os.path.join(self.dir, "cyrus.conf")
+        for path, text in (self.conf, CYRUS), (services, CYRUS_SERVICES):
+            with open(path, "w") as f:
+                f.write(text.format(dir=self.dir, bin=self.bin, conf=self.conf, **self.port))
+        run(["cp", os.path.join(tls, "cert.pem"), os.path.join(tls, "key.pem"), self.dir])
+        run(["chown", "-R", "mail:mail", self.dir])
+        self.start([os.path.join(self.bin, "master"), "-C", self.conf, "-M", services, "-p", os.path.join(self.dir, "pid")], self.env)
+
+    def users(self, prefix, count):
+        with imaplib.IMAP4_SSL("127.0.0.1", self.port["imaps"]) as imap:
+            imap.login("admin", PASSWORD)
+            for i in range(1, count + 1):
+                status, text = imap.create(f"user/{prefix}{i}@{DOMAIN}")
+                if status != "OK":
+                    raise SystemExit(f"bench: Cyrus does not create a user: {text}")
+
+    def index_text(self):
+        subprocess.run([os.path.join(self.bin, "squatter"), "-C", self.conf, "-i"], env=self.env, check=True)
