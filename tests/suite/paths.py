@@ -89,6 +89,7 @@ STEPS_OF = {
     "protocol/jwt/": "oidc",
     "protocol/managesieve/": "roundcube-sieve",
     "protocol/mime/": "+cost binary-mime conversion differential sieve-errors",
+    "protocol/mime/compose": "jmap-set sieve-*",
     "protocol/mime/idn": "+cost idn",
     "protocol/pop3/": "differential",
     "protocol/report/": "dmarc-reports",

@@ -174,7 +174,8 @@ def imports(ann):
 
 
 def updates(ann):
-    ann.imap.do("APPEND INBOX" + " {}" * 100, *(message(f"many{i}") for i in range(100)))
+    for start in 0, 50:
+        ann.imap.do("APPEND INBOX" + " {}" * 50, *(message(f"many{start + i}") for i in range(50)))
     ids = list(ann.listed("INBOX"))
     state = ann.jmap.call("Email/get", ids=[])["state"]
     result = ann.jmap.call("Email/set", ifInState=state, update={i: {"keywords/$Seen": True, "mailboxIds": ann.boxes("Sent")} for i in ids})
@@ -215,7 +216,8 @@ def rights(ann, bob):
          "with the right to read")
     copied, destroyed = copy(shared, bob, ann, ann.boxes("INBOX"), onSuccessDestroyOriginal=True)
     same((copied["created"]["k"]["id"], destroyed["notDestroyed"][shared]["type"]), (shared, "forbidden"), "a move without the right")
-    same((ann.listed("INBOX"), ann.get(shared, "receivedAt")), ({shared: {"\\flagged"}}, {"receivedAt": "2021-01-01T00:00:00Z"}), "the copy")
+    same(ann.listed("INBOX"), {shared: {"\\flagged", "\\seen"}}, "the copy")  # mail from before the share counts as read
+    same(ann.get(shared, "receivedAt"), {"receivedAt": "2021-01-01T00:00:00Z"}, "its date")
     copied, destroyed = copy(shared, bob, ann, ann.boxes("Sent"), onSuccessDestroyOriginal=True)
     same((copied["notCreated"]["k"]["existingId"], destroyed["destroyed"]), (shared, None), "a second copy")
     same(ann.jmap.error("Email/copy", fromAccountId=bob.jmap.account, ifFromInState="0", create={}), "stateMismatch", "ifFromInState")
