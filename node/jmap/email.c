@@ -94,4 +94,8 @@ const struct jmap_type jmap_email_type = {
     .query_affected = jmap_email_query_affected,
 
     /* /set */
+    .create = jmap_email_create,
+    .update = jmap_email_update,
+    .destroy = jmap_email_destroy,
+    .commit = jmap_email_commit,
 };

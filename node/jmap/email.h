@@ -25,4 +25,9 @@ bool jmap_email_query_affected(struct jmap_call *c, const struct jmap_query *fra
 
 /* ---- /set ---- */
 
+void jmap_email_create(struct jmap_call *c, struct jmap_change *change);
+void jmap_email_update(struct jmap_call *c, struct jmap_change *change);
+void jmap_email_destroy(struct jmap_call *c, struct jmap_change *change);
+void jmap_email_commit(struct jmap_call *c, struct jmap_change **changes, size_t n);
+
 #endif
