@@ -63,7 +63,7 @@ static void key_append(const struct jmap_query *q, const struct email_mailbox *m
             sort_key_reverse(key, from);
     }
     sort_key_number(key, m->sort_order);
-    jmap_collate(JMAP_UNICODE_CASEMAP, m->name, key);
+    jmap_collate(JMAP_DEFAULT_COLLATION, m->name, key);
     sort_key_number(key, m->id);
 }
 

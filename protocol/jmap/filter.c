@@ -1,5 +1,8 @@
 /* Filters and comparators (RFC 8620 section 5.5). Pure. */
 #include "protocol/jmap/query.h"
+
+#include "protocol/mime/idn.h"
+#include "protocol/mime/keys.h"
 #include "protocol/mime/sort_key.h"
 
 const char *const jmap_collation_names[JMAP_COLLATIONS] = {"i;unicode-casemap", "i;ascii-casemap", "i;octet"};
@@ -77,16 +80,33 @@ bool jmap_filter_matches(const json_t *filter, bool (*test)(void *arg, const cha
 
 /* ---- comparators ---- */
 
+/* Punctuation is in the order of the Unicode Collation Algorithm. */
+static uint8_t default_weight(uint8_t c)
+{
+    static const char others[] = "_-,;:!?.'\"()[]{}@*/\\&#%`^+<=>|~$0123456789";
+    if (c <= ' ' || c >= 0x7f)
+        return c;
+    if ((c | 0x20) >= 'a' && (c | 0x20) <= 'z')
+        return c | 0x20;
+    return (uint8_t)('!' + slice_find(slice_str(others), c));
+}
+
 void jmap_collate(enum jmap_collation collation, struct slice text, struct buf *key)
 {
     size_t from = buf_len(key);
+    text = slice_first(text, SORT_KEY_TEXT_MAX);
     if (collation == JMAP_UNICODE_CASEMAP)
         sort_key_casemap(text, key);
+    else if (collation == JMAP_DEFAULT_COLLATION && !idn_is_ascii(text))
+        text_fold(text, key);
     else
         buf_append_slice(key, text);
-    for (size_t i = key->start + from; collation == JMAP_ASCII_CASEMAP && i < key->end; i++)
-        if (key->base[i] >= 'a' && key->base[i] <= 'z')
+    for (size_t i = key->start + from; i < key->end; i++) {
+        if (collation == JMAP_DEFAULT_COLLATION)
+            key->base[i] = default_weight(key->base[i]);
+        else if (collation == JMAP_ASCII_CASEMAP && key->base[i] >= 'a' && key->base[i] <= 'z')
             key->base[i] &= 0xdf;
+    }
     sort_key_text_end(key, from);
 }
 
@@ -96,14 +116,15 @@ static bool comparator_parse(struct jmap_call *c, const json_t *json, struct jma
     const json_t *collation = json_object_get(json, "collation");
     if (!json_is_string(property) || (ascending && !json_is_boolean(ascending) && !json_is_null(ascending)))
         return jmap_fail(c, "invalidArguments", "a comparator needs a property, and isAscending is true or false");
-    *comparator_r = (struct jmap_comparator){.is_ascending = !json_is_false(ascending), .json = json};
+    *comparator_r = (struct jmap_comparator){
+        .is_ascending = !json_is_false(ascending), .collation = JMAP_DEFAULT_COLLATION, .json = json};
     if (c->type->sorts)
         comparator_r->property = name_index(c->type->sorts, UINT32_MAX, property);
     if (!c->type->sorts || !c->type->sorts[comparator_r->property])
         return jmap_fail(c, "unsupportedSort", "cannot sort by %s", json_string_value(property));
     if (collation && !json_is_null(collation))
         comparator_r->collation = name_index(jmap_collation_names, JMAP_COLLATIONS, collation);
-    return comparator_r->collation < JMAP_COLLATIONS ||
+    return comparator_r->collation != JMAP_COLLATIONS ||
            jmap_fail(c, "unsupportedSort", "the collation is not among the session's collationAlgorithms");
 }
 

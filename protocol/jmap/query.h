@@ -9,8 +9,9 @@
 #include "protocol/jmap/limits.h"
 #include "protocol/jmap/type.h"
 
-/* The collationAlgorithms of the session (RFC 4790). The first is the default. */
-enum jmap_collation { JMAP_UNICODE_CASEMAP, JMAP_ASCII_CASEMAP, JMAP_OCTET, JMAP_COLLATIONS };
+/* The collationAlgorithms of the session (RFC 4790). The default has no name: as in a dictionary, it ignores case and accents, and
+ * puts punctuation before digits before letters. */
+enum jmap_collation { JMAP_UNICODE_CASEMAP, JMAP_ASCII_CASEMAP, JMAP_OCTET, JMAP_COLLATIONS, JMAP_DEFAULT_COLLATION };
 extern const char *const jmap_collation_names[JMAP_COLLATIONS];
 
 struct jmap_comparator {
