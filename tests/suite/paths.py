@@ -88,7 +88,7 @@ STEPS_OF = {
     "protocol/jmap/": "jmap-*",
     "protocol/jwt/": "oidc",
     "protocol/managesieve/": "roundcube-sieve",
-    "protocol/mime/": "+cost binary-mime conversion differential sieve-errors jmap-get",
+    "protocol/mime/": "+cost binary-mime conversion differential sieve-errors jmap-get jmap-query",
     "protocol/mime/compose": "jmap-set sieve-*",
     "protocol/mime/idn": "+cost idn",
     "protocol/pop3/": "differential",

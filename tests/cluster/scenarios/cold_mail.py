@@ -65,6 +65,10 @@ def jmap_list(node, user):
     return {e["subject"]: e["id"] for e in emails}
 
 
+def jmap_finds(node, user, **condition):
+    return Jmap(node, user).call("Email/query", filter=condition)["ids"]
+
+
 def jmap_opens(node, user, email_id):
     email = Jmap(node, user).call("Email/get", ids=[email_id], fetchTextBodyValues=True)["list"][0]
     check((email["bodyValues"]["1"]["value"], email["attachments"][0]["size"]) == ("This has needle0needle in it.", 4 << 20), email)
@@ -153,6 +157,8 @@ def run(t):
     with bucket.proxy.fault("down"):
         check(lists(old, user) == expected, f"{old.name}: lists without the bucket")
         email_id = jmap_list(old, user)["Old mail 0"]
+        found = [jmap_finds(old, user, text="refrigerator"), len(jmap_finds(old, user, header=["List-Id", "list3"]))]
+        check(found == [[], (SMALL + LARGE) // 5], f"JMAP searches without the bucket: {found}")
         join(cluster, old, new)
         wait_for(new.ready, 120, f"{new.name} does not serve")
         wait_for(lambda: lists(new, user) == expected, 120, lambda: f"{new.name}: lists without the bucket: {lists(new, user)}", every=0.5)
@@ -160,6 +166,8 @@ def run(t):
         failures_are_temporary(t, new, user)
         error = Jmap(new, user).error("Email/get", ids=[email_id], properties=["bodyValues"], fetchTextBodyValues=True)
         check(error == "serverUnavailable", f"Email/get of a text without the bucket: {error}")
+        error = Jmap(new, user).error("Email/query", filter={"body": "needle0needle"})
+        check(error == "serverUnavailable", f"Email/query for a text without the bucket: {error}")
         t.say("FETCH, SEARCH, RETR, export and mail search fail with temporary errors")
 
     def is_back():
@@ -170,6 +178,8 @@ def run(t):
     reader = session(new, user)
     wait_for(is_back, 120, "cold mail stays unavailable")
     reader.logout()
+    found = jmap_finds(new, user, body="needle0needle")
+    check(found == [email_id], f"Email/query for a text in the bucket: {found}")
     all_is_readable(t, new, user, messages)
     jmap_opens(new, user, email_id)
     t.say("all mail is read back from the bucket")
