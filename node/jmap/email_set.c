@@ -162,7 +162,7 @@ static int emails_write(struct jmap_call *c, Merlion__EmailChange **changes, siz
 static size_t step_write(struct jmap_call *c, struct jmap_change **changes, size_t n, int *status_r)
 {
     Merlion__EmailChange *list[JMAP_BATCH_MAX];
-    int statuses[JMAP_BATCH_MAX];
+    int statuses[JMAP_BATCH_MAX] = {0};
     struct mailstore_write w = {.statuses = statuses};
     size_t taken = 0;
     for (size_t keywords = 0; taken < n && keywords < KEYWORDS_MAX; taken++) {

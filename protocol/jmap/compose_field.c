@@ -140,7 +140,8 @@ static bool groups_write(const json_t *groups, struct buf *out)
         buf_append_str(out, from > 0 ? ", " : "");
         bool has_name = name_write(group, out);
         if (has_name) /* white space must follow an encoded word (RFC 2047 section 5) */
-            buf_append_str(out, buf_slice(out).p[buf_len(out) - 1] == '=' ? " : " : ": ");
+            buf_append_str(out,
+                           slice_eq(slice_from(buf_slice(out), buf_len(out) - 1), SLICE_LITERAL("=")) ? " : " : ": ");
         if (!addresses_write(addresses, out))
             return false;
         if (has_name)

@@ -90,19 +90,22 @@ def texts(ann):
         created = ann.create(textBody=[{"partId": "1"}], bodyValues={"1": {"value": text}})
         parsed = ann.read(created)
         same((parsed.get_content_type(), text_of(parsed)), ("text/plain", text), "a text")
-        same([v["value"] for v in ann.get(created["id"], "bodyValues", fetchTextBodyValues=True)["bodyValues"].values()], [text], "its value")
-    check(parsed["Message-ID"].endswith("@example.org>") and parsed["Date"].datetime and parsed["MIME-Version"], f"defaults: {parsed.items()}")
+        values = ann.get(created["id"], "bodyValues", fetchTextBodyValues=True)["bodyValues"]
+        same([v["value"] for v in values.values()], [text], "its value")
+    check(parsed["Message-ID"].endswith("@example.org>") and parsed["Date"].datetime and parsed["MIME-Version"],
+          f"defaults: {parsed.items()}")
 
 
 def headers(ann):
     fields = {
         "from": [{"name": 'Doe, "Ann" \\ <x@y>', "email": ANN}],
-        "to": [{"name": "陈美玲", "email": "chen@example.sg"}, {"name": None, "email": '"a b"@example.org'}] +
-              [{"name": f"Reader {i}", "email": f"r{i}@example.org"} for i in range(60)],
+        "to": [{"name": "陈美玲", "email": "chen@example.sg"}, {"name": None, "email": '"a b"@example.org'},
+               *({"name": f"Reader {i}", "email": f"r{i}@example.org"} for i in range(60))],
         "subject": "Re: 会议记录 =?utf-8?q?x?= " + "长" * 80 + " end",
         "sentAt": "2024-02-29T23:30:00+05:30",
         "messageId": ["own@set"], "references": [f"{i}-{'r' * 40}@set" for i in range(40)],
-        "header:Cc:asGroupedAddresses": [{"name": "Équipe", "addresses": [{"name": None, "email": BOB}]}, {"name": "Nobody", "addresses": []},
+        "header:Cc:asGroupedAddresses": [{"name": "Équipe", "addresses": [{"name": None, "email": BOB}]},
+                                         {"name": "Nobody", "addresses": []},
                                          {"name": None, "addresses": [{"name": None, "email": EVE}]}],
         "header:List-Post:asURLs": ["mailto:list@example.org", "https://example.org/a,b"],
         "header:X-Raw:all": [" one\r\n\ttwo", "three"], "header:X-Text:asText": "ü",
@@ -136,10 +139,11 @@ def bodies(ann, bob):
                                       {"partId": "c", "header:Content-Type": " text/calendar; method=REPLY"}])
     parts = list(ann.read(created).walk())
     same([p.get_content_type() for p in parts],
-         ["multipart/mixed", "multipart/alternative", "text/plain", "multipart/related", "text/html", "image/png", "application/octet-stream",
-          "message/rfc822", "text/plain", "text/calendar"], "the structure")
+         ["multipart/mixed", "multipart/alternative", "text/plain", "multipart/related", "text/html", "image/png",
+          "application/octet-stream", "message/rfc822", "text/plain", "text/calendar"], "the structure")
     same((text_of(parts[2]), parts[4]["Content-Language"], parts[5]["Content-ID"], parts[5].get_content(), parts[6].get_filename(),
-          parts[8]["Subject"], parts[9].get_param("method")), ("text", "en, zh-SG", "<i@set>", b"\x89PNG\0", name, "inner", "REPLY"), "parts")
+          parts[8]["Subject"], parts[9].get_param("method")),
+         ("text", "en, zh-SG", "<i@set>", b"\x89PNG\0", name, "inner", "REPLY"), "parts")
     same(parts[6].get_content(), data, "the attachment")
 
     attached = next(a for a in ann.get(created["id"], "attachments")["attachments"] if a["name"] == name)
@@ -148,7 +152,7 @@ def bodies(ann, bob):
     refused = ann.create(attachments=[{"blobId": b} for b in (private, image, "none", "none")])
     same((refused["type"], refused["notFound"]), ("blobNotFound", [private, "none"]), "missing blobs")
     same(ann.create(attachments=[{"blobId": file}] * 2)["type"], "tooLarge", "attachments above the limit")
-    same(ann.create(textBody=[{"partId": "1"}], bodyValues={"1": {"value": "x\n" * (MESSAGE_MAX // 2)}})["type"], "tooLarge", "a large text")
+    same(ann.create(textBody=[{"partId": "1"}], bodyValues={"1": {"value": "x\n" * (MESSAGE_MAX // 2)}})["type"], "tooLarge", "text")
 
 
 def imports(ann):
@@ -163,7 +167,7 @@ def imports(ann):
     for broken in b"From a@b Mon Jan  1 00:00:00 2024\nSubject: mbox\n\na\rb\n", b"Subject: stray\r\nno empty line\r\n":
         created = ann.take(broken)
         ann.imap.append("Archive", broken)
-        check(created["id"] in ann.listed("Archive") and ann.jmap.download(created["blobId"]) != broken, f"the repair of {broken}: {created}")
+        check(created["id"] in ann.listed("Archive") and ann.jmap.download(created["blobId"]) != broken, f"{broken} became {created}")
     binary = b"Content-Type: application/x\r\nContent-Transfer-Encoding: binary\r\n\r\n\0\n\r"
     same(ann.read(ann.take(binary)).get_content(), b"\0\n\r", "a binary part")
     same([ann.take(data)["type"] for data in (b"", b"no message")], ["invalidEmail"] * 2, "what is no message")
@@ -191,7 +195,8 @@ def updates(ann):
     same([ann.update(first, patch) for patch in
           ({"mailboxIds": {}}, {"subject": "other"}, {"keywords": {f"k{i}": True for i in range(101)}}, {"keywords/a(": True},
            {"mailboxIds": {f"M{i + 1:x}": True for i in range(65)}}, {"keywords/x": True, "mailboxIds/none": True})],
-         ["invalidProperties", "invalidProperties", "tooManyKeywords", "invalidProperties", "tooManyMailboxes", "invalidProperties"], "refusals")
+         ["invalidProperties", "invalidProperties", "tooManyKeywords", "invalidProperties", "tooManyMailboxes", "invalidProperties"],
+         "refusals")
     same(ann.listed("INBOX"), {first: {"todo"}}, "after the refusals")
     result = ann.jmap.call("Email/set", destroy=[*ids, "none"])
     same((result["destroyed"], list(result["notDestroyed"]), ann.listed("INBOX"), ann.listed("Sent")), (ids, ["none"], {}, {}), "destroy")
@@ -202,7 +207,8 @@ def rights(ann, bob):
         return ann.jmap.calls(("Email/copy", {"fromAccountId": source.jmap.account, "accountId": target.jmap.account,
                                               "create": {"k": {"id": email_id, "mailboxIds": boxes}}, **args}))
 
-    shared = bob.take(message("shared"), mailboxIds=bob.boxes("Archive"), keywords={"$flagged": True}, receivedAt="2021-01-01T00:00:00Z")["id"]
+    shared = bob.take(message("shared"), mailboxIds=bob.boxes("Archive"), keywords={"$flagged": True},
+                      receivedAt="2021-01-01T00:00:00Z")["id"]
     private, own, of_bob = bob.take(message("private")), ann.take(message("own"))["id"], {"accountId": bob.jmap.account}
     bob.imap.do(f"SETACL Archive {ANN} lr")
     same([ann.update(shared, {"keywords/$draft": True}, **of_bob), ann.update(private["id"], {"keywords/$draft": True}, **of_bob),
