@@ -66,6 +66,11 @@ def message(user: str, n: int) -> bytes:
     return "\r\n".join([*head, "", *parts, "--b--", ""]).encode()
 
 
+def append_item(user: str, n: int) -> bytes:
+    body = message(user, n)
+    return b" %s {%d+}\r\n%s" % (imaplib.Time2Internaldate(FIRST_S + 60 * n).encode(), len(body), body)
+
+
 def address_of(server: Any, service: str, node: int) -> tuple[str, int]:
     host, port = server.target(service, [node]).split(":")
     return host, int(port)
@@ -94,9 +99,8 @@ class Account:
         with imaplib.IMAP4_SSL(*address_of(self.server, "imaps", self.node), ssl_context=self.tls) as imap:
             imap.login(self.user, servers.PASSWORD)
             for first in range(self.messages, self.messages + count, APPEND_STEP):
-                bodies = {n: message(self.user, n) for n in range(first, min(first + APPEND_STEP, self.messages + count))}
-                imap.send(b"a APPEND INBOX" + b"".join(b" %s {%d+}\r\n%s" % (imaplib.Time2Internaldate(FIRST_S + 60 * n).encode(), len(body), body)
-                                                       for n, body in bodies.items()) + b"\r\n")
+                numbers = range(first, min(first + APPEND_STEP, self.messages + count))
+                imap.send(b"a APPEND INBOX" + b"".join(append_item(self.user, n) for n in numbers) + b"\r\n")
                 while (line := imap.readline()).startswith(b"* "):
                     pass
                 require(line.startswith(b"a OK"), f"{self.server.name}: APPEND: {line!r}")
@@ -142,7 +146,7 @@ class Account:
 
     def open(self, n: int) -> None:
         opened = self.calls(("Email/get", {"ids": [self.emails[n % len(self.emails)]], "fetchHTMLBodyValues": True}))[0]["list"][0]
-        require("</html>" in opened["bodyValues"][opened["htmlBody"][0]["partId"]]["value"], f"{self.server.name}: a message lacks its HTML")
+        require("</html>" in opened["bodyValues"][opened["htmlBody"][0]["partId"]]["value"], f"{self.server.name}: the HTML is missing")
 
     def flag(self, n: int) -> None:
         email_id = self.emails[n % len(self.emails)]
@@ -151,7 +155,8 @@ class Account:
         require(result.get("updated"), f"{self.server.name}: {result}")
 
     def search(self, n: int) -> None:
-        _, emails = self.calls(self.query({"text": rare_word(n)}), ("Email/get", {"#ids": ref(0, "Email/query", "/ids"), "properties": LIST}))
+        _, emails = self.calls(self.query({"text": rare_word(n)}),
+                               ("Email/get", {"#ids": ref(0, "Email/query", "/ids"), "properties": LIST}))
         expected = min(SCREEN, len(range(n % RARE, self.messages, RARE)))
         require(len(emails["list"]) == expected, f"{self.server.name}: a search finds {len(emails['list'])} messages, not {expected}")
 
@@ -165,7 +170,7 @@ class Account:
 
 
 Operation = Callable[[Account, int], None]
-OPERATIONS: dict[str, Operation] = {"first_screen": Account.first_screen, "open": Account.open, "flag": Account.flag, "search": Account.search}
+OPERATIONS: dict[str, Operation] = {f.__name__: f for f in (Account.first_screen, Account.open, Account.flag, Account.search)}
 
 
 class Stream(contextlib.AbstractContextManager["Stream"]):
@@ -224,7 +229,7 @@ class Bench:
                 account.connect()
                 self.cluster.wait_quiet()
                 figures.append(measure(account, range(first, first + self.a.requests)))
-        report(name, "ms", *map(statistics.median, results))
+        report(name, "ms", *(statistics.median(figures) for figures in results))
 
     def latency(self) -> None:
         def screen_ms(account: Account, n: int) -> float:
@@ -251,7 +256,8 @@ class Bench:
     def announcement_ms(self, user: str) -> list[float]:
         took = []
         with contextlib.ExitStack() as stack:
-            streams = [stack.enter_context(Stream(address_of(self.cluster, "web", i), user, self.tls)) for i in range(len(self.cluster.nodes))]
+            streams = [stack.enter_context(Stream(address_of(self.cluster, "web", i), user, self.tls))
+                       for i in range(len(self.cluster.nodes))]
             lmtp = stack.enter_context(smtplib.LMTP(*address_of(self.cluster, "lmtp", self.node), local_hostname="bench"))
             for n in range(self.a.requests):
                 body = message(user, n)
@@ -300,7 +306,8 @@ def main() -> None:
         os.chmod(directory, 0o755)  # Cyrus runs as another user
         cluster, cyrus = stack.enter_context(contextlib.closing(servers.Merlion(directory, a.base_port, []))), None
         if a.cyrus != "none":
-            cyrus = stack.enter_context(contextlib.closing(servers.Cyrus(directory, a.base_port + 100, cluster.ca, os.path.abspath(a.cyrus))))
+            cyrus = servers.Cyrus(directory, a.base_port + 100, cluster.ca, os.path.abspath(a.cyrus))
+            stack.callback(cyrus.close)
         bench = Bench(a, cluster, cyrus)
         bench.fill()
         print(f"{'':32} {'Merlion':>10} {'Cyrus':>10}")

@@ -15,8 +15,8 @@ DOMAIN, PASSWORD = "example.sg", "a-bench-secret"
 INDEXER_PAUSE_S, INDEX_LEAST = 5, 64  # REST_S and INDEX_LEAST of node/search/indexer.c
 
 
-def run(command, text=None):
-    r = subprocess.run(command, input=text, text=True, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+def run(command, text=None, env=None):
+    r = subprocess.run(command, input=text, env=env, text=True, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
     if r.returncode:
         raise SystemExit(f"bench: {' '.join(command)}\n{r.stdout}{r.stderr}")
     return r.stdout
@@ -411,4 +411,4 @@ class Cyrus(Daemon):
                     raise SystemExit(f"bench: Cyrus does not create a user: {text}")
 
     def index_text(self):
-        subprocess.run([os.path.join(self.bin, "squatter"), "-C", self.conf, "-i"], env=self.env, check=True)
+        run([os.path.join(self.bin, "squatter"), "-C", self.conf, "-i"], env=self.env)

@@ -33,8 +33,8 @@ enum { FORMS = sizeof form_names / sizeof *form_names };
 static const char *const defined_fields[FORMS] = {
     [JMAP_FORM_RAW] = "Return-Path Received",
     [JMAP_FORM_TEXT] = "Subject Comments Keywords",
-    [JMAP_FORM_ADDRESSES] = "From Sender Reply-To To Cc Bcc Resent-From Resent-Sender Resent-Reply-To Resent-To "
-                            "Resent-Cc Resent-Bcc",
+    [JMAP_FORM_ADDRESSES] = ("From Sender Reply-To To Cc Bcc Resent-From Resent-Sender Resent-Reply-To Resent-To "
+                             "Resent-Cc Resent-Bcc"),
     [JMAP_FORM_MESSAGE_IDS] = "Message-ID In-Reply-To References Resent-Message-ID",
     [JMAP_FORM_DATE] = "Date Resent-Date",
     [JMAP_FORM_URLS] = "List-Help List-Unsubscribe List-Subscribe List-Post List-Owner List-Archive",

@@ -52,10 +52,10 @@ static bool layout_measure(struct jmap_reader *r, const struct mime_record *p, s
     struct buf tail = {0};
     jmap_reader_load(r, p->body_at + p->body_n - TAIL_BYTES, TAIL_BYTES, &tail);
     struct slice rest = slice_from(buf_slice(&tail), slice_find(buf_slice(&tail), '\n') + 1);
-    size_t width = slice_find(rest, '\n') + 1,
-           line_size = width <= rest.n ? full_line_size(slice_first(rest, width)) : 0;
-    uint64_t before = p->body_n - rest.n, lines = before / width;
-    bool is_regular = line_size > 0 && before % width == 0 && lines + lines_count(rest) == p->lines;
+    struct slice line = slice_first(rest, slice_find(rest, '\n') + 1);
+    size_t line_size = line.n > 0 && line.n < rest.n ? full_line_size(line) : 0;
+    uint64_t before = p->body_n - rest.n, lines = line_size > 0 ? before / line.n : 0;
+    bool is_regular = line_size > 0 && lines * line.n == before && lines + lines_count(rest) == p->lines;
     if (is_regular) {
         m->size = lines * line_size;
         piece_measure(m, rest);

@@ -57,8 +57,8 @@ def lists(node, user):
 
 def jmap_list(node, user):
     """The account's first JMAP request, so the index and the previews are made without the bucket. Returns the ids by subject."""
-    emails = Jmap(node, user).call("Email/get", ids=None, properties=[
-        "threadId", "mailboxIds", "keywords", "from", "to", "subject", "receivedAt", "size", "preview", "hasAttachment", "references"])["list"]
+    properties = "threadId mailboxIds keywords from to subject receivedAt size preview hasAttachment references".split()
+    emails = Jmap(node, user).call("Email/get", ids=None, properties=properties)["list"]
     found = {(e["subject"], e["preview"], e["hasAttachment"], *e["references"]) for e in emails}
     expected = {(f"Old mail {n}", f"This has needle{n}needle in it.", True, f"{n // 2}@example.org") for n in range(SMALL + LARGE)}
     check(found == expected, f"the JMAP list differs in {found ^ expected}")

@@ -27,7 +27,8 @@ def parse(raw):
 def compose(n, charset, text):
     m = EmailMessage(email.policy.SMTPUTF8 if n % 3 == 0 else email.policy.SMTP)
     m["From"] = Address(text.replace(",", ""), f"s{n}", "example.net")
-    m["To"] = [Address('Doe, "Jo"', "jo doe", "example.org"), Group("Team", [Address("", "a", "example.org"), Address("É", "b", "example.org")])]
+    m["To"] = [Address('Doe, "Jo"', "jo doe", "example.org"),
+               Group("Team", [Address("", "a", "example.org"), Address("É", "b", "example.org")])]
     m["Subject"] = " ".join([text] * (n + 1))
     m["Date"] = f"Mon, 01 Jan 2024 10:0{n}:00 {n - 4:+03}30"
     m["Message-ID"] = f"<{n}@example.net>"
@@ -63,7 +64,8 @@ def part_compare(client, part, expected, values):
     content = expected.get_payload(decode=True)
     same((part["size"], client.download(part["blobId"])), (len(content), content), f"the blob of {part}")
     if expected.get_content_maintype() == "text":
-        same(values[part["partId"]], {"value": expected.get_content().replace("\r\n", "\n"), "isEncodingProblem": False, "isTruncated": False},
+        same(values[part["partId"]],
+             {"value": expected.get_content().replace("\r\n", "\n"), "isEncodingProblem": False, "isTruncated": False},
              f"the value of {part}")
 
 
@@ -74,7 +76,8 @@ def compare(client, got, raw):
     for key, field in IDS.items():
         same(got[key], [i.strip("<>") for i in m[field].split()] if field in m else None, key)
     same((got["subject"], got["sentAt"], got["size"]), (m["Subject"], m["Date"].datetime.isoformat(), len(raw)), "subject, date and size")
-    same(got["header:TO:asGroupedAddresses"], [{"name": g.display_name, "addresses": addresses(g.addresses)} for g in m["To"].groups], "groups")
+    same(got["header:TO:asGroupedAddresses"],
+         [{"name": g.display_name, "addresses": addresses(g.addresses)} for g in m["To"].groups], "groups")
     same("".join(f"{h['name']}:{h['value']}\r\n" for h in got["headers"]).encode(), raw[:raw.index(b"\r\n\r\n") + 2], "headers")
     part_compare(client, got["bodyStructure"], m, got["bodyValues"])
     for key, preference in ("textBody", ("plain", "html")), ("htmlBody", ("html", "plain")):
@@ -114,7 +117,7 @@ def many_previews(client, imap):
 
 
 def wrap(raw, encoded):
-    head = b"Subject: Fwd\r\nContent-Type: multipart/mixed; boundary=w%d\r\n\r\n--w%d\r\nContent-Type: message/global\r\n" % (len(raw), len(raw))
+    head = b"Content-Type: multipart/mixed; boundary=w%d\r\n\r\n--w%d\r\nContent-Type: message/global\r\n" % (len(raw), len(raw))
     body = b"Content-Transfer-Encoding: base64\r\n\r\n" + base64.encodebytes(raw).replace(b"\n", b"\r\n") if encoded else b"\r\n" + raw
     return head + body + b"\r\n--w%d--\r\n" % len(raw)
 
