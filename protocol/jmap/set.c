@@ -19,6 +19,8 @@ struct set {
     json_t *seen;                              /* the ids of all changes that have begun, with their last kind */
     struct jmap_change *batch[JMAP_BATCH_MAX]; /* waiting for the type's commit */
     size_t batch_n;
+    struct jmap_change *blocked[JMAP_SET_MAX];
+    size_t blocked_n;
 };
 
 bool jmap_refuse(struct jmap_change *change, const char *type, const char *description)
@@ -92,6 +94,10 @@ static void change_run(struct set *s, struct jmap_change *change, void (*run)(st
         jmap_refuse(change, "forbidden", "records of this type cannot be changed in this way");
     else if (!change->error && !jmap_failed(s->call))
         run(s->call, change);
+    if (change->is_blocked) {
+        s->blocked[s->blocked_n++] = change;
+        return;
+    }
     if (change->error || !s->call->type->commit) {
         change_end(s, change);
         return;
@@ -237,16 +243,37 @@ static bool is_only_writer(struct set *s, const char *old_state)
     return is_only;
 }
 
-static void changes_run(struct set *s)
+/* In rounds, for as long as one of them gets through. */
+static void blocked_run(struct set *s)
 {
-    json_t *updates = jmap_arg(s->call, "update"), *destroys = jmap_arg(s->call, "destroy");
-    creates_run(s, jmap_arg(s->call, "create"));
+    const struct jmap_type *type = s->call->type;
+    void (*const runs[])(struct jmap_call *, struct jmap_change *) = {type->create, type->update, type->destroy};
+    for (size_t n = SIZE_MAX; s->blocked_n < n;) {
+        n = s->blocked_n;
+        s->blocked_n = 0;
+        for (size_t i = 0; i < n; i++) {
+            struct jmap_change *change = s->blocked[i];
+            if (goes_on(s)) {
+                json_decref(change->error);
+                change->error = NULL;
+            }
+            change->is_blocked = false;
+            change_run(s, change, runs[change->kind]);
+        }
+    }
+    for (size_t i = 0; i < s->blocked_n; i++)
+        change_end(s, s->blocked[i]);
+}
+
+static void changes_run(struct set *s, json_t *updates, const json_t *destroys)
+{
     for (void *at = json_object_iter(updates); at && goes_on(s); at = json_object_iter_next(updates, at))
         record_update(s, json_object_iter_key(at), json_object_iter_value(at));
     batch_commit(s);
     for (size_t i = 0; i < json_array_size(destroys) && goes_on(s); i++)
         record_destroy(s, json_string_value(json_array_get(destroys, i)));
     batch_commit(s);
+    blocked_run(s);
 }
 
 static json_t *result_take(struct set *s, const char *old_state)
@@ -264,13 +291,9 @@ static json_t *result_take(struct set *s, const char *old_state)
     return result;
 }
 
-void jmap_set(struct jmap_call *c)
+static void set_run(struct jmap_call *c, json_t *creates, json_t *updates, const json_t *destroys)
 {
-    if (!jmap_args_check(c, set_args, c->type->set_args))
-        return;
-    size_t n = json_object_size(jmap_arg(c, "create")) + json_object_size(jmap_arg(c, "update")) +
-               json_array_size(jmap_arg(c, "destroy"));
-    if (n > JMAP_SET_MAX)
+    if (json_object_size(creates) + json_object_size(updates) + json_array_size(destroys) > JMAP_SET_MAX)
         jmap_fail(c, "requestTooLarge", "the call exceeds maxObjectsInSet, which is %d", JMAP_SET_MAX);
     const char *old_state = c->type->state(c);
     if (!jmap_state_check(c, "ifInState", old_state))
@@ -279,6 +302,21 @@ void jmap_set(struct jmap_call *c)
                     .done = {json_object(), json_object(), json_array()},
                     .refused = {json_object(), json_object(), json_object()},
                     .seen = json_object()};
-    changes_run(&s);
+    creates_run(&s, creates);
+    changes_run(&s, updates, destroys);
     jmap_respond(c, result_take(&s, old_state));
+}
+
+void jmap_set(struct jmap_call *c)
+{
+    if (jmap_args_check(c, set_args, c->type->set_args))
+        set_run(c, jmap_arg(c, "create"), jmap_arg(c, "update"), jmap_arg(c, "destroy"));
+}
+
+void jmap_create(struct jmap_call *c, json_t *records)
+{
+    static const char *const unused[] = {"updated", "notUpdated", "destroyed", "notDestroyed"};
+    set_run(c, records, NULL, NULL);
+    for (size_t i = 0; i < sizeof unused / sizeof *unused; i++)
+        json_object_del(c->result, unused[i]);
 }
