@@ -83,7 +83,7 @@ struct email_mailbox {
     struct slice name; /* the last level */
     struct slice path; /* the owner's IMAP name. A sharee's commands need store_shared_name of it */
     bool inbox;
-    uint32_t use; /* enum special_use; with `inbox`, the role */
+    uint32_t use; /* enum special_use, unless an older mailbox has it too; with `inbox`, the role */
     uint32_t sort_order;
     uint32_t rights; /* STORE_RIGHT_* */
     bool subscribed;

@@ -90,6 +90,7 @@ static bool add_step(struct store *s, struct email_index *x, uint64_t mailbox, u
     struct message_list list = {0};
     if (!m)
         return true;
+    email_role_set(s, x, m->id, m->r.use);
     batch_messages(s, m, &(struct uid_set){.ranges = &(struct uid_range){from, UINT32_MAX}, .n = 1}, false, &list);
     uint32_t next = list.next;
     for (size_t i = 0; i < list.n; i++) {

@@ -149,9 +149,46 @@ void email_counts_put(struct store *s, const struct email_index *x, uint64_t mai
     batch_put(s, TABLE_EMAIL, KEY_EMAIL(&k, x->account, ROW_MAILBOX, mailbox), buf_slice(b));
 }
 
+static uint64_t role_holder(struct store *s, const struct email_index *x, uint32_t use)
+{
+    struct key k;
+    struct slice key, v;
+    return email_first(s, KEY_EMAIL(&k, x->account, ROW_ROLE, use), &key, &v) ? key_email_number(key, 1) : 0;
+}
+
+/* The role may pass from or to another mailbox with that use. */
+static void role_row_set(struct store *s, struct email_index *x, uint64_t mailbox, uint32_t use, bool on)
+{
+    struct key k;
+    struct slice v, key = KEY_EMAIL(&k, x->account, ROW_ROLE, use, mailbox);
+    if (batch_get(s, TABLE_EMAIL, key, &v) == on)
+        return;
+    if (!on)
+        batch_del(s, TABLE_EMAIL, key);
+    uint64_t other = role_holder(s, x, use);
+    if (on) {
+        struct buf *b = batch_value(s);
+        record_empty_write(b);
+        batch_put(s, TABLE_EMAIL, key, buf_slice(b));
+    }
+    if (other > mailbox && x->r.built) {
+        email_mailbox_changed(s, x->account, other, LOG_WAS | LOG_IS, 0);
+        email_wake(s, x->account);
+    }
+}
+
+void email_role_set(struct store *s, struct email_index *x, uint64_t mailbox, uint32_t use)
+{
+    for (uint32_t u = 1; u <= USE_LAST; u++)
+        role_row_set(s, x, mailbox, u, u == use);
+}
+
 void email_mailbox_changed(struct store *s, uint64_t account, uint64_t mailbox, unsigned bits, uint64_t member)
 {
     struct email_index *x = email_index_of(s, account);
+    const struct mailbox *m = x && bits & LOG_IS ? batch_mailbox(s, mailbox) : NULL;
+    if (x)
+        email_role_set(s, x, mailbox, m ? m->r.use : 0);
     if (x && !x->r.built && bits & LOG_IS) /* its new name may lie where the build has been */
         email_work_add(s, x, WORK_ADD, mailbox, 1);
     if (!x || !x->r.built)

@@ -36,6 +36,8 @@ void email_counts_put(struct store *s, const struct email_index *x, uint64_t mai
 void email_log(struct store *s, struct email_index *x, struct log_record r);
 /* Wakes the account's listeners after a change that touches no mailbox. */
 void email_wake(struct store *s, uint64_t account);
+/* Indexes a mailbox's special use; 0: it has none, or is gone. */
+void email_role_set(struct store *s, struct email_index *x, uint64_t mailbox, uint32_t use);
 /* Hook: a mailbox's properties have changed. bits: LOG_*; member: as in log_record. */
 void email_mailbox_changed(struct store *s, uint64_t account, uint64_t mailbox, unsigned bits, uint64_t member);
 /* Around every command, for Command.guard and Command.object. False: it is refused. */

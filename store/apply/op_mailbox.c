@@ -2,8 +2,6 @@
 
 /* CREATE, DELETE (RFC 9051 6.3.4, 6.3.5), SUBSCRIBE and UNSUBSCRIBE (6.3.7, 6.3.8). */
 
-enum { USE_LAST = 6 }; /* protocol/backend.h enum special_use */
-
 /* How many names of the way to name are not there yet, itself included. */
 unsigned names_missing(struct store *s, uint64_t account, struct slice name)
 {

@@ -5,7 +5,6 @@
 /* Annotations (SETMETADATA, RFC 5464 4.3). A kind of a mailbox's is one record, which is short: changing one writes all. */
 
 enum { NOTES_N_MAX = 100, NOTES_AT_ONCE = 100 };
-enum { USE_LAST = 6 }; /* protocol/backend.h enum special_use */
 
 struct note {
     struct slice name, value;

@@ -121,6 +121,17 @@ static void counts_check(struct index_check *x, uint64_t mailbox, struct slice v
            "JMAP counts without mailbox");
 }
 
+static void role_check(struct index_check *x, uint64_t use, uint64_t mailbox)
+{
+    struct key k;
+    struct slice value;
+    struct mailbox_record r;
+    expect(x,
+           view_get(x->c->v, TABLE_MAILBOX, key_u64(&k, mailbox), &value) && record_mailbox_read(value, &r) &&
+               r.use == use,
+           "JMAP role without its mailbox");
+}
+
 static void object_check(struct index_check *x, enum email_type type, uint64_t id, struct slice value)
 {
     struct key k;
@@ -151,6 +162,8 @@ static void row_check(struct index_check *x, struct slice key, struct slice valu
     x->found.log += kind == ROW_LOG;
     if (kind == ROW_MAILBOX)
         counts_check(x, key_email_number(key, 0), value);
+    if (kind == ROW_ROLE)
+        role_check(x, key_email_number(key, 0), key_email_number(key, 1));
     if (kind == ROW_MESSAGE)
         message_check(x, key_email_number(key, 0), key_email_number(key, 1), value);
     if (kind == ROW_EMAIL)

@@ -218,6 +218,8 @@ bool record_email_valid(enum table t, struct slice key, struct slice value)
         return numbers == 1 && record_pair_read(value, &r.pair) && r.pair.value > 0;
     case ROW_LOG:
         return numbers == 2 && log_valid(value);
+    case ROW_ROLE:
+        return numbers == 2 && record_opaque_read(value, &r.slice) && r.slice.n == 0;
     case ROW_OBJECT:
         return numbers == 2 && key_email_number(key, 0) >= EMAIL_TYPE_IDENTITY &&
                key_email_number(key, 0) < EMAIL_TYPES && record_object_read(value, &r.object);

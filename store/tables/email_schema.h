@@ -15,6 +15,7 @@
  *   LINK     hash of a Message-ID             the thread that it leads to, and how many Emails name it
  *   LOG      MODSEQ, number from 1            a change
  *   OBJECT   type, id                         an object
+ *   ROLE     special use, mailbox             empty. Of the mailboxes with one use, the first has the role
  *
  * Table `email_due` has empty rows under time, account, type, id: objects by expiry and, at time 0, accounts with work. */
 #ifndef STORE_TABLES_EMAIL_SCHEMA_H
@@ -33,12 +34,14 @@ enum email_row {
     ROW_THREAD,
     ROW_LINK,
     ROW_LOG,
-    ROW_OBJECT
+    ROW_OBJECT,
+    ROW_ROLE
 };
 enum email_part { PART_RECORD, PART_COPY, PART_DELETED, PART_PREVIEW };
 enum email_work { WORK_LIST, WORK_ADD, WORK_DROP };
 /* enum message_flag of protocol/backend.h */
 enum { COPY_SEEN = 1, COPY_ANSWERED = 2, COPY_FLAGGED = 4, COPY_DELETED = 8, COPY_DRAFT = 16 };
+enum { USE_LAST = 6 }; /* enum special_use of protocol/backend.h */
 enum {
     COPY_INDEXED = COPY_SEEN | COPY_DELETED | COPY_DRAFT, /* the flags that counts depend on */
     EMAIL_DUPLICATES_MAX = 8,                             /* copies in one mailbox whose keywords count */

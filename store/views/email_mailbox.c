@@ -37,6 +37,17 @@ static void parent_find(struct store_view *v, uint64_t account, struct email_mai
     }
 }
 
+/* IMAP lets mailboxes share a special use, but a role is unique (RFC 8621 2). */
+static bool has_role(struct store_view *v, uint64_t account, uint64_t mailbox, uint32_t use)
+{
+    struct key k;
+    struct slice key, value, prefix = KEY_EMAIL(&k, account, ROW_ROLE, use);
+    struct table_cursor *c = view_cursor(v, TABLE_EMAIL);
+    bool has = cursor_seek(c, prefix, &key, &value) && key_starts(key, prefix) && key_email_number(key, 1) == mailbox;
+    view_cursor_close(c);
+    return has;
+}
+
 static bool unseen_discount(void *arg, const struct store_message *m)
 {
     uint32_t *unseen = arg;
@@ -74,7 +85,7 @@ int store_email_mailbox_get(struct store_view *v, uint64_t account, uint64_t id,
     *m = (struct email_mailbox){.id = id,
                                 .path = r.name,
                                 .inbox = slice_eq(r.name, SLICE_LITERAL("INBOX")),
-                                .use = r.use,
+                                .use = r.use && has_role(v, account, id, r.use) ? r.use : 0,
                                 .sort_order = counts.sort_order,
                                 .rights = access.rights,
                                 .subscribed =

@@ -199,6 +199,24 @@ static struct email_counts order_same(struct look *l, uint64_t mailbox)
     return counts;
 }
 
+static bool elder_find(void *arg, const struct store_mailbox *other)
+{
+    struct store_mailbox *own = arg;
+    if (other->id < own->id && other->use == own->use)
+        own->use = 0;
+    return own->use != 0;
+}
+
+/* Of the mailboxes with one special use, the oldest has it as its role. */
+static uint32_t role_expected(const struct look *l, uint64_t mailbox)
+{
+    struct store_mailbox own;
+    if (store_mailbox_get(l->v, mailbox, &own) != 0 || own.use == 0)
+        return 0;
+    store_mailbox_each(l->v, own.account, elder_find, &own);
+    return own.use;
+}
+
 static bool mailbox_same(void *arg, const struct email_mailbox *m)
 {
     struct look *l = arg;
@@ -208,6 +226,7 @@ static bool mailbox_same(void *arg, const struct email_mailbox *m)
         want.unread_threads = m->counts.unread_threads;
     }
     expect(l, memcmp(&want, &m->counts, sizeof want) == 0, "a mailbox has wrong counts");
+    expect(l, m->use == role_expected(l, m->id), "a mailbox has the wrong role");
     uint64_t properties[] = {checksum64(m->name), m->parent,     m->use,
                              m->rights,           m->subscribed, checksum64(slice_make(&want, sizeof want))};
     held_add(&l->now[EMAIL_TYPE_MAILBOX], m->id, properties, sizeof properties);

@@ -254,6 +254,7 @@ MUTANTS = {
     "email-keyword-not-logged": [("store/apply/email_index.c", "known && change == COPY_FOUND",
                                   "known && was.value == (msg->flags & COPY_INDEXED)")],
     "email-unread-in-one-mailbox": [("store/apply/email_index.c", "u->was.unread != u->is.unread ? LOG_UNREAD", "false ? LOG_UNREAD")],
+    "email-role-passes-unlogged": [("store/apply/email_log.c", "other > mailbox && x->r.built", "other > mailbox && false")],
     "email-set-skips-quota": [("store/apply/op_email_set.c", "quota_check(s, a, further * p->size, further, &why)", "0")],
     "email-changes-leak-to-sharee": [("store/views/email_changes.c", "return m && m->rights & rights;", "return m || rights;")],
     "email-state-survives-restore": [("store/views/email_changes.c", "        buf_put_bytes(&b, renewed);", "        (void)renewed;")],

@@ -195,7 +195,8 @@ class Writer:
 
     def imap_mailbox(self):
         path, parent = self.paths[self.mailbox(TEAM)], self.rng.choice(["", self.paths[self.mailbox(TEAM)] + "/"])
-        return self.imap(self.rng.choice([f'CREATE "{parent}m{self.serial}"', f'CREATE "{path}"', f'RENAME "{path}" "{parent}m{self.serial}"',
+        return self.imap(self.rng.choice([f'CREATE "{parent}m{self.serial}"', f'CREATE "{path}"',
+                                          f"CREATE s{self.serial} (USE (\\Sent))", f'RENAME "{path}" "{parent}m{self.serial}"',
                                           f'DELETE "{path}"', f'SUBSCRIBE "{path}"', f'UNSUBSCRIBE "{path}"']))
 
     def sharee_reads(self):

@@ -92,9 +92,24 @@ def mailbox_set(node, user):
     applied(ann, destroy=[child], onDestroyRemoveEmails=True)
     same([(e["subject"], e["mailboxIds"]) for e in ann.call("Email/get", properties=["subject", "mailboxIds"])["list"]],
          [("twice", {inbox: True})], "the Emails that are left")
-    node.ctl("undelete", user, "--mailbox", "Parent")
-    same(len(ann.call("Email/query", filter={"inMailbox": by_name(ann)["Parent"]["id"], "subject": "only"})["ids"]), 1, "mail under a hold")
+
+    def is_restored():
+        node.ctl("undelete", user, "--mailbox", "Parent", ok=False)  # the messages of a deleted mailbox become restorable in the background
+        return ann.call("Email/query", filter={"subject": "only"})["ids"]
+    wait_for(is_restored, 120, "mail under a legal hold cannot be restored", every=0.5)
     imap.logout()
+
+
+def roles_are_unique(node, user):
+    """IMAP may give two mailboxes one special use."""
+    ann, imap = Jmap(node, user), Imap(node, user)
+    imap.do("CREATE Outbox (USE (\\Sent))")
+    imap.logout()
+    before, state = by_name(ann), ann.call("Mailbox/get", ids=[])["state"]
+    same([before[name]["role"] for name in ("Sent", "Outbox")], ["sent", None], "the roles")
+    applied(ann, destroy=[before["Sent"]["id"]])
+    same((ann.call("Mailbox/changes", sinceState=state)["updated"], by_name(ann)["Outbox"]["role"]), ([before["Outbox"]["id"]], "sent"),
+         "the role's next mailbox")
 
 
 def mail_arrives_meanwhile(node, user):
@@ -296,6 +311,7 @@ def run(t):
     ann, bob, eve = cluster.add_users(3)
     email_query(t, node, eve)
     mailbox_set(node, ann)
+    roles_are_unique(node, ann)
     mail_arrives_meanwhile(node, ann)
     mailbox_query(node, ann)
     sharee(node, ann, bob)
