@@ -10,6 +10,8 @@
 #include "node/runtime/services.h"
 #include "protocol/jmap/json.h"
 
+#include <uv.h>
+
 enum { JMAP_PUSH_URL_MAX = 2048 };
 
 /* ---- push_url.c. Pure ---- */
