@@ -42,6 +42,8 @@ extern const struct jmap_type jmap_vacation_type; /* vacation.c */
 extern const struct jmap_type jmap_quota_type;    /* quota.c */
 
 extern const struct jmap_type jmap_mailbox_type; /* mailbox.c */
+extern const struct jmap_type jmap_thread_type;  /* thread.c */
+void jmap_snippet_get(struct jmap_call *c);      /* snippet.c */
 
 extern const struct jmap_type jmap_email_type; /* email.c */
 void jmap_email_parse(struct jmap_call *c);    /* email_parse.c */
