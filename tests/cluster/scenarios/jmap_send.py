@@ -46,9 +46,9 @@ class User:
         self.identity = self.jmap.call("Identity/get")["list"][0]["id"]
 
     def draft(self, head, author=None, text="text"):
-        """Its emailId. self.name is its Message-ID."""
-        self.name = f"m{next(numbers)}@send"
-        data = f"From: {author or self.address}\r\n{head}\r\nMessage-ID: <{self.name}>\r\nSubject: s\r\n\r\n{text}\r\n".encode()
+        """Its emailId. self.name is the left side of its Message-ID."""
+        self.name = f"m{next(numbers)}"
+        data = f"From: {author or self.address}\r\n{head}\r\nMessage-ID: <{self.name}@send>\r\nSubject: s\r\n\r\n{text}\r\n".encode()
         record = {"blobId": self.jmap.upload(data)["blobId"], "mailboxIds": {self.boxes["drafts"]: True}, "keywords": {"$draft": True}}
         return self.jmap.call("Email/import", emails={"k": record})["created"]["k"]["id"]
 
@@ -92,7 +92,7 @@ class World:
 
     def mail(self, address, name, mailbox="INBOX"):
         with contextlib.closing(Imap(self.node, address)) as imap:
-            return [data for _, data in imap.fetch_all(mailbox)[1] if f"<{name}>".encode() in data]
+            return [data for _, data in imap.fetch_all(mailbox)[1] if f"<{name}@send>".encode() in data]
 
     def arrived(self, name):
         wait_for(lambda: name in self.sink.names(), 90, lambda: f"{name} is not among {self.sink.names()}")
@@ -151,7 +151,7 @@ def sending(w, ann):
     same(([b"Bcc:" in m for m in w.mail(EVE, ann.name)], [b"Bcc:" in m for m in w.mail(ANN, ann.name, "Sent")]), ([False], [True]), "Bcc")
     check(w.mail(ARCHIVE, ann.name), "there is no journal copy")
     w.ctl("settings", "set", "journal.of", "none")
-    wait_for(lambda: FAR in w.ctl("trace", ann.name, ok=False).stdout, 30, "the trace lacks the message", every=0.5)
+    wait_for(lambda: FAR in w.ctl("trace", f"{ann.name}@send", ok=False).stdout, 30, "the trace lacks the message", every=0.5)
     same(refusal(ann.jmap, "EmailSubmission/set", submission["id"], {"undoStatus": "canceled"}), "cannotUnsend", "a late cancel")
     same(ann.jmap.call("EmailSubmission/changes", sinceState=state)["created"], [submission["id"]], "the changes")
     w.ctl("queue", "cancel", "--recipient", "later@sink.example", "--yes")
