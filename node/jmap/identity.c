@@ -5,7 +5,9 @@
 #include "node/jmap/envelope.h"
 #include "node/jmap/methods.h"
 #include "node/jmap/submission.h"
+#include "protocol/admin/display_name.h"
 #include "protocol/backend_delivery.h"
+#include "store/attributes.h"
 #include "store/send_as.h"
 
 enum { DEFAULTS_MAX = 100, SEARCH_STEPS = 50000 };
@@ -69,11 +71,21 @@ static bool survey_run(void *arg)
     return false;
 }
 
+/* That of the address's account; for an alias, the user's. */
+static json_t *default_name(struct jmap_call *c, struct slice address)
+{
+    struct store_account a;
+    struct slice name;
+    uint64_t account = store_account_find(jmap_view(c), address, &a) == 0 ? a.id : jmap_user(c);
+    (void)store_attribute_get(jmap_view(c), owner_account(account), SLICE_LITERAL(DISPLAY_NAME_ATTRIBUTE), &name);
+    return jmap_text(name);
+}
+
 static void default_create(struct jmap_call *c, json_t *address)
 {
     struct jmap_object o = {.type = EMAIL_TYPE_IDENTITY, .id = default_id(jmap_slice(address))};
-    o.value = json_pack("{s:s, s:O, s:n, s:n, s:s, s:s}", "name", "", "email", address, "replyTo", "bcc",
-                        "textSignature", "", "htmlSignature", "");
+    o.value = json_pack("{s:o, s:O, s:n, s:n, s:s, s:s}", "name", default_name(c, jmap_slice(address)), "email",
+                        address, "replyTo", "bcc", "textSignature", "", "htmlSignature", "");
     (void)jmap_object_put(c, &o); /* another request may have been faster; a full store must not fail a /get */
     json_decref(o.value);
 }

@@ -41,8 +41,7 @@ static bool host_turn_over(struct session_host *h)
 
 /* ---- the write ---- */
 
-/* A long list takes several commands, of which the first cannot tell what the others will do. */
-static void recipients_pack(struct jmap_sending *s, bool is_long, Merlion__Submitted *out)
+static void recipients_pack(struct jmap_sending *s, Merlion__Submitted *out)
 {
     const struct smtp_client_mail *mail = s->smtp.mail;
     struct arena *a = &s->call->arena;
@@ -54,27 +53,25 @@ static void recipients_pack(struct jmap_sending *s, bool is_long, Merlion__Submi
         Merlion__SubmittedRecipient *r = out->recipients[out->n_recipients++] = arena_alloc(a, sizeof *r);
         merlion__submitted_recipient__init(r);
         r->address = arena_str(a, mail->recipients[i].address);
-        r->account = is_long ? 0 : target.account;
+        r->account = target.account;
         r->queued = target.is_remote;
     }
 }
 
-/* A submission is not taken for the retry of an equal one: ifInState is for that. The parts of a long list are the exception, as a
- * node may die between them. */
+/* A submission is not taken for the retry of an equal one: ifInState is for that. The exception is a delayed message that may take
+ * several commands, as it is repeated if its node dies between them. */
 static int host_write(struct smtp_submit *smtp, struct write *w)
 {
     struct jmap_sending *s = container_of(smtp, struct jmap_sending, smtp);
     Merlion__Submitted submitted = MERLION__SUBMITTED__INIT;
     struct mailstore_write write = {.w = *w, .object = s->object, .submitted = &submitted};
-    bool is_long = w->account_n > RECIPIENTS_MAX;
     submitted.item = s->item;
     submitted.attempt = s->attempt;
-    recipients_pack(s, is_long, &submitted);
-    write.w.identified &= is_long;
+    recipients_pack(s, &submitted);
+    write.w.identified = s->item && w->account_n > 1;
     s->status = jmap_write(s->call, &write);
     s->object_id = write.commands ? write.object_id : 0;
-    if (s->status && write.commands)
-        jmap_fail(s->call, "serverPartialFail", "only a part of a long list has got the message");
+    s->needs_parts = write.needs_parts;
     memcpy(w->receipt, write.w.receipt, sizeof w->receipt);
     w->identified = write.w.identified;
     return s->status;

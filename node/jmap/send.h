@@ -16,6 +16,7 @@ struct jmap_sending {
     /* Results. */
     int status;         /* of the write; 0 if there was none */
     uint64_t object_id; /* 0: it was not created */
+    bool needs_parts;   /* as in struct mailstore_write */
 
     /* Private. */
     struct jmap_call *call;

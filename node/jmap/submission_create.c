@@ -145,24 +145,6 @@ static bool object_make(struct creation *k)
            jmap_refuse_property(k->change, "envelope", "the recipients and their parameters exceed 64 KiB");
 }
 
-/* ---- now ---- */
-
-static uint64_t send_now(struct creation *k)
-{
-    struct jmap_sending s = {
-        .smtp.mail = &k->envelope.mail, .blob = jmap_blob_of_email(&k->email), .object = &k->object};
-    if (jmap_send(k->call, &s))
-        return s.object_id;
-    if (s.object_id && !jmap_failed(k->call)) { /* no mailbox has taken it */
-        k->object.id = s.object_id;
-        k->object.destroy = true;
-        (void)jmap_write(k->call, &(struct mailstore_write){.w.kind = WRITE_COMMAND, .object = &k->object});
-    }
-    if (!jmap_failed(k->call))
-        sending_refuse(k, &s);
-    return 0;
-}
-
 /* ---- later ---- */
 
 static Merlion__Enqueue *enqueue_pack(struct creation *k)
@@ -200,17 +182,11 @@ static int64_t release_ms(const struct creation *k)
     return send_ms > state_ms ? send_ms : state_ms + (send_ms - k->now_ms);
 }
 
-/* The trial tells the client at once of an envelope or a From that would be refused. */
-static uint64_t send_later(struct creation *k)
+static uint64_t enqueue(struct creation *k)
 {
-    struct jmap_sending s = {.smtp = {.mail = &k->envelope.mail, .is_trial = true}, .header = buf_slice(&k->header)};
     Merlion__Command command = MERLION__COMMAND__INIT;
     Merlion__SubmissionDelay delay = MERLION__SUBMISSION_DELAY__INIT;
     struct mailstore_write w = {.w.kind = WRITE_COMMAND, .command = &command, .object = &k->object};
-    if (!jmap_send(k->call, &s)) {
-        sending_refuse(k, &s);
-        return 0;
-    }
     delay.blob = (ProtobufCBinaryData){BODY_HASH_SIZE, k->email.hash.b};
     delay.sender = arena_str(&k->call->arena, k->envelope.mail.sender);
     delay.enqueue = enqueue_pack(k);
@@ -226,6 +202,36 @@ static uint64_t send_later(struct creation *k)
               LOG_S("user", jmap_user_address(k->call)), LOG_U("item", w.w.mailbox_r),
               LOG_U("recipients", k->envelope.mail.n), LOG_I("delay_s", (k->envelope.send_ms - k->now_ms) / 1000));
     return w.object_id;
+}
+
+/* The trial tells the client at once of an envelope or a From that would be refused. */
+static uint64_t send_later(struct creation *k)
+{
+    struct jmap_sending s = {.smtp = {.mail = &k->envelope.mail, .is_trial = true}, .header = buf_slice(&k->header)};
+    if (jmap_send(k->call, &s))
+        return enqueue(k);
+    sending_refuse(k, &s);
+    return 0;
+}
+
+/* ---- now ---- */
+
+static uint64_t send_now(struct creation *k)
+{
+    struct jmap_sending s = {
+        .smtp.mail = &k->envelope.mail, .blob = jmap_blob_of_email(&k->email), .object = &k->object};
+    if (jmap_send(k->call, &s))
+        return s.object_id;
+    if (s.needs_parts)
+        return enqueue(k);
+    if (s.object_id && !jmap_failed(k->call)) { /* no mailbox has taken it */
+        k->object.id = s.object_id;
+        k->object.destroy = true;
+        (void)jmap_write(k->call, &(struct mailstore_write){.w.kind = WRITE_COMMAND, .object = &k->object});
+    }
+    if (!jmap_failed(k->call))
+        sending_refuse(k, &s);
+    return 0;
 }
 
 uint64_t jmap_submission_create(struct jmap_call *c, struct jmap_change *change)

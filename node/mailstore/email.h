@@ -33,6 +33,7 @@ struct mailstore_write {
     uint64_t object_id;    /* of `object` */
     struct body_hash hash; /* of the first of w.messages */
     bool mismatch;         /* ERR_CONFLICT came from the guard, or from object->if_version */
+    bool needs_parts;      /* ERR_TOOBIG: `submitted` has no item, and the delivery would take several commands */
     unsigned commands;     /* that took effect */
     /* With a guard: email_state.guard before the first command and after the last. */
     uint64_t before, after;

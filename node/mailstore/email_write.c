@@ -62,6 +62,12 @@ static void op_pack(const struct mailstore_write *w, struct arena *a, Merlion__B
     }
 }
 
+int email_write_check(struct mailstore_write *w, bool is_last_part)
+{
+    w->needs_parts = w->submitted && !w->submitted->item && !is_last_part;
+    return w->needs_parts ? ERR_TOOBIG : 0;
+}
+
 /* A delayed message stays in the queue until the last part of a long list. */
 static void submitted_pack(const struct mailstore_write *w, struct arena *a, Merlion__Deliver *d)
 {
@@ -81,7 +87,7 @@ void email_write_pack(struct mailstore_write *w, struct arena *a, const struct c
     }
     if (w->object && first)
         c->object = duplicate(a, w->object, sizeof *w->object);
-    if (w->submitted && (first || w->submitted->item))
+    if (w->submitted)
         submitted_pack(w, a, c->deliver);
     if (w->w.kind == WRITE_COMMAND)
         op_pack(w, a, first && w->w.message_n ? command_body_pack(a, &bodies[0]) : NULL, c);

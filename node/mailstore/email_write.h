@@ -8,6 +8,8 @@
 
 /* Clears the results, and sets the pace of a WRITE_COMMAND. */
 void email_write_begin(struct mailstore_write *w, struct pace *pace);
+/* Before a part of a delivery. Only the queue can complete a submission whose node dies between two parts. */
+int email_write_check(struct mailstore_write *w, bool is_last_part);
 /* Adds to what command_make has made. bodies: of w->w.messages. */
 void email_write_pack(struct mailstore_write *w, struct arena *a, const struct command_body *bodies,
                       Merlion__Command *c);

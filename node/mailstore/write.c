@@ -446,6 +446,8 @@ static void flow_propose(struct write_flow *f)
     struct write *w = f->w;
     struct arena a = {0};
     int status = quarantine_check(f);
+    if (status == 0 && f->jmap && f->delivery)
+        status = email_write_check(f->jmap, f->delivery->next == w->account_n);
     struct command_body *bodies = mem_zalloc((w->message_n + 1) * sizeof *bodies);
     for (unsigned i = 0; i < w->message_n; i++) {
         const struct prepared *p = &f->prepared[i];

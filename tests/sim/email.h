@@ -3,6 +3,7 @@
 #define SIM_EMAIL_H
 
 #include "store/email.h"
+#include "store/queue.h"
 #include "tests/sim/check_model.h"
 #include "tests/sim/client.h"
 

@@ -5,7 +5,7 @@ import itertools
 import json
 
 from support.cluster import PASSWORD, Failure, check, wait_for
-from support.dns import Dns, zone_line
+from support.dns import Dns
 from support.jmap import CORE, Jmap, MethodError, ref
 from support.mail import Imap, Smtp
 from support.sink import Behaviour, Sink
@@ -70,9 +70,15 @@ class User:
         return seen[0]
 
 
+class AllNames:
+    def __contains__(self, _):
+        return True
+
+
 class World:
     def __init__(self, t):
         self.dns = Dns()
+        self.dns.failing = AllNames()  # mail is then signed with every key that might be published
         replies = {"never@sink.example": "550 5.1.1 nobody", "later@sink.example": "451 4.2.0 not now"}
         self.sink = Sink("sink.example", keep=True, behaviour=Behaviour(rcpt=replies.get))
         t.cleanups += [self.dns.end, self.sink.end]
@@ -84,8 +90,6 @@ class World:
         for address in ANN, BOB, EVE, DEE, TEAM, ARCHIVE:
             self.ctl("user", "add", address, "--password-stdin", text=PASSWORD + "\n")
         self.ctl("domain", "sign", "example.org")
-        for line in self.ctl("domain", "dns", "example.org").stdout.splitlines():
-            self.dns.records.update({name: [record] for name, record in zone_line(line).items() if "_domainkey" in name})
 
     def ctl(self, *words, **options):
         return self.node.ctl(*words, **options)
@@ -118,10 +122,11 @@ class World:
 def identities(w, ann):
     state = ann.jmap.call("Identity/get", ids=[])["state"]
     w.ctl("alias", "add", SALES, ANN, BOB)
+    w.ctl("user", "name", TEAM, "The Team")
     w.ctl("share", "add", TEAM, ANN, "--send-as")
     listed = ann.jmap.on(w.cluster.nodes[1]).call("Identity/get")["list"]
-    same((listed[0]["email"], sorted((i["email"], i["mayDelete"]) for i in listed)), (ANN, [(ANN, False), (SALES, False), (TEAM, False)]),
-         "the identities")
+    same((listed[0]["email"], sorted((i["email"], i["name"], i["mayDelete"]) for i in listed)),
+         (ANN, [(ANN, "", False), (SALES, "", False), (TEAM, "The Team", False)]), "the identities")
     same(len(ann.jmap.call("Identity/changes", sinceState=state)["created"]), 2, "new identities")
     same(one(ann.jmap, "Identity/set", {"email": BOB})["type"], "forbiddenFrom", "another's address")
     own = one(ann.jmap, "Identity/set", {"email": "ann+x@example.org", "bcc": [{"email": BOB}]})["id"]
@@ -241,6 +246,20 @@ def locks_and_removals(w, dee):
     same(w.arrived(dee.name)[0].sender, DEE, "a removed user's message")
 
 
+def long_list(w, ann):
+    """It takes several commands, and so goes through the queue."""
+    members = [f"u{n}@example.sg" for n in range(1, 1002)]
+    w.cluster.add_many_users(len(members), PASSWORD)
+    halves = {"a@example.sg": members[:500], "b@example.sg": members[500:]}
+    for alias, targets in {**halves, "all@example.sg": halves}.items():
+        w.ctl("alias", "add", alias, *targets)
+    submission = ann.send(f"To: all@example.sg, {FAR}")
+    ann.wait(submission, {"all@example.sg": "unknown", FAR: "unknown"})
+    wait_for(lambda: not w.delayed(), 90, w.delayed, every=0.2)
+    rows = ask(w.node, "user", "list", "example.sg", "--limit", "2000")["users"]
+    same([row["messages"] for row in rows], [1] * len(members), "the members' messages")
+
+
 def failover(w, ann):
     submission, item = w.held(ann, BOB, FAR)
     ann.jmap.call("Email/set", destroy=[ann.get(submission)["emailId"]])
@@ -299,7 +318,7 @@ def run(t):
     ann, dee = User(w.node, ANN), User(w.node, DEE)
     check(ann.jmap.session()["accounts"][ann.jmap.account]["accountCapabilities"][SUBMISSION]["maxDelayedSend"] > 0, "maxDelayedSend")
     for part, user in ((identities, ann), (sending, ann), (refusals, ann), (retries, dee), (canceling, dee), (locks_and_removals, dee),
-                       (vacation, Jmap(w.node, BOB)), (quotas, Jmap(w.node, EVE)), (failover, ann)):
+                       (vacation, Jmap(w.node, BOB)), (quotas, Jmap(w.node, EVE)), (long_list, ann), (failover, ann)):
         part(w, user)
         t.say(part.__name__)
     w.cluster.verify()

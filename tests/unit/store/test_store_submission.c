@@ -98,10 +98,10 @@ static void it_is_not_late_and_cannot_be_hurried(void **state)
     assert_string_equal(qx_due(&u.q, u.q.f.time_ms), "");
     assert_int_equal(qx_totals(&u.q).oldest_ms, 0);
     u.q.f.time_ms += 2 * (int64_t)DELAY_MS;
-    assert_int_equal(qx_control(&u.q, HOLD, &u.item, 1), 0);
+    assert_int_equal(qx_control(&u.q, HOLD, &u.item, 1), 1);
     assert_in_range(u.q.f.time_ms - qx_totals(&u.q).oldest_ms, DELAY_MS, DELAY_MS + 1000);
     assert_int_equal(undo_status(&u), SUBMISSION_PENDING);
-    assert_int_equal(qx_control(&u.q, CANCEL, &u.item, 1), 0);
+    assert_int_equal(qx_control(&u.q, CANCEL, &u.item, 1), 1);
     assert_int_equal(undo_status(&u), SUBMISSION_CANCELED);
     fx_close(&u.q.f);
 }
