@@ -36,21 +36,12 @@ const char *jmap_address_parse(struct arena *a, struct slice text)
 
 /* ---- recipients ---- */
 
-/* RFC 5321 2.4. */
-static bool address_is_same(struct slice a, struct slice b)
-{
-    size_t at = a.n;
-    while (at > 0 && a.p[at - 1] != '@')
-        at--;
-    return slice_ieq(a, b) && slice_eq(slice_first(a, at), slice_first(b, at));
-}
-
 /* NULL: it is there already, or is one too many. */
 static struct smtp_client_recipient *recipient_add(struct reading *r, const char *address)
 {
     struct smtp_client_mail *mail = &r->envelope->mail;
     for (size_t i = 0; i < mail->n && !r->has_too_many; i++)
-        if (address_is_same(mail->recipients[i].address, slice_str(address)))
+        if (smtp_address_same(mail->recipients[i].address, slice_str(address)))
             return NULL;
     r->has_too_many = mail->n == jmap_limits(r->call)->recipients_max;
     if (r->has_too_many)

@@ -154,22 +154,11 @@ void smtp_mail_run(struct smtp *m, struct slice arg)
 
 /* ---- recipients ---- */
 
-/* The domain's case says nothing, the local part's may (RFC 5321 2.4). */
-static bool address_same(struct slice a, struct slice b)
-{
-    size_t at = a.n;
-
-    while (at > 0 && a.p[at - 1] != '@')
-        at--;
-    return a.n == b.n && slice_eq(slice_first(a, at), slice_first(b, at)) &&
-           slice_ieq(slice_from(a, at), slice_from(b, at));
-}
-
 /* One address twice is one recipient: the first one's parameters hold. Returns its index. */
 static uint16_t foreign_add(struct smtp_transaction *t, struct slice address, struct slice orcpt, uint32_t notify)
 {
     for (size_t i = 0; i < t->foreign_n; i++)
-        if (address_same(t->foreign[i].address, address))
+        if (smtp_address_same(t->foreign[i].address, address))
             return (uint16_t)i;
     if (t->foreign_n == t->foreign_cap) {
         t->foreign_cap = t->foreign_cap ? t->foreign_cap * 2 : 8;
@@ -269,7 +258,7 @@ void smtp_forwards_quarantine_all(struct smtp_transaction *t, bool submitted)
         const struct smtp_recipient *r = &t->recipients[i];
         const char *named = r->remote ? r->address : r->at_old_server;
         for (size_t k = 0; named && k < t->foreign_n; k++)
-            spared[k] |= address_same(t->foreign[k].address, slice_str(named));
+            spared[k] |= smtp_address_same(t->foreign[k].address, slice_str(named));
         if (r->at_old_server && !submitted)
             forwards_mark(t, r);
     }

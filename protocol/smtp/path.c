@@ -258,3 +258,13 @@ int smtp_params_parse(struct slice in, struct smtp_param *params, size_t max, si
     *n_r = n;
     return 0;
 }
+
+bool smtp_address_same(struct slice a, struct slice b)
+{
+    size_t at = a.n;
+
+    while (at > 0 && a.p[at - 1] != '@')
+        at--;
+    return a.n == b.n && slice_eq(slice_first(a, at), slice_first(b, at)) &&
+           slice_ieq(slice_from(a, at), slice_from(b, at));
+}

@@ -25,6 +25,8 @@ struct smtp_path {
 enum smtp_path_status smtp_path_parse(struct slice in, enum smtp_path_kind kind, struct smtp_path *p_r, size_t *used_r);
 /* Whether s may follow the "@" of a path: a domain or an address literal. */
 bool smtp_domain_valid(struct slice s);
+/* The case of the domain does not matter, that of the local part may (RFC 5321 2.4). */
+bool smtp_address_same(struct slice a, struct slice b);
 
 struct smtp_param {
     struct slice name, value; /* value.p NULL: there was no "=" */

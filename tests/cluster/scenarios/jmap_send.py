@@ -256,7 +256,7 @@ def long_list(w, ann):
     submission = ann.send(f"To: all@example.sg, {FAR}")
     ann.wait(submission, {"all@example.sg": "unknown", FAR: "unknown"})
     wait_for(lambda: not w.delayed(), 90, w.delayed, every=0.2)
-    rows = ask(w.node, "user", "list", "example.sg", "--limit", "2000")["users"]
+    rows = ask(w.node, "user", "list", "example.sg")["users"]
     same([row["messages"] for row in rows], [1] * len(members), "the members' messages")
 
 
