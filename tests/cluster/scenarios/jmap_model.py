@@ -261,6 +261,28 @@ def imap_compare(seen, mailboxes, threads, emails):
         same(dates, sorted(dates), f"the order of {thread}")
 
 
+def rare_cases(follower, client, imap):
+    """Records that move although they have not changed. Random changes seldom cause that between two requests."""
+    def append(name, parent, second):
+        imap.do(f'APPEND INBOX "01-Feb-2024 00:00:{second:02} +0000" {{}}', f"Message-ID: <{name}@x>\r\nReferences: <{parent}@x>\r\n\r\n".encode())
+
+    def expunge(uid):
+        imap.do(f"UID STORE {uid} +FLAGS (\\Deleted)")
+        imap.do("EXPUNGE")
+    imap.select("INBOX")
+    for second, (name, parent) in enumerate((("old", "root"), ("link", "root"), ("new", "link"))):
+        append(name, parent, second)
+    expunge(2)
+    created = client.call("Mailbox/set", create={"p": {"name": "Parent"}, "c": {"name": "Child", "parentId": "#p"}})["created"]
+    follower.compare()
+    same(len(follower.data[1]), 1, "the number of threads")
+    expunge(3)
+    append("new", "link", 3)
+    client.call("Mailbox/set", update={created["p"]["id"]: {"sortOrder": 1, "isSubscribed": False}})
+    follower.compare()
+    same(len(follower.data[1]), 2, "the number of threads after an Email has come back")
+
+
 def run(t):
     seed = int(os.environ.get("SEED", 52))
     rounds, changes = (2, 100) if t.quick else (8, 150)
@@ -273,6 +295,8 @@ def run(t):
     queries = queries_of(client.call("Mailbox/query", filter={"role": "inbox"})["ids"][0], team)
     owner, sharee, sleeper = (Follower(who, client.account, queries, random.Random(f"{seed} {i}"))
                               for i, who in enumerate((client, Jmap(cluster.nodes[0], bob), client)))
+    with contextlib.closing(Imap(cluster.nodes[2], ann)) as imap:
+        rare_cases(owner, client, imap)
     writer = Writer(client, ann, bob, random.Random(seed))
     for number in range(rounds):
         leader, killed = cluster.leader(), False
