@@ -270,6 +270,7 @@ class Bench:
         return took
 
     def push(self) -> None:
+        """On the new cluster, because streams would reuse memory that other work has freed."""
         users = -(-self.a.streams // STREAMS_PER_USER)
         self.cluster.users("s", users + 1)
         address, pid = address_of(self.cluster, "web", self.node), self.cluster.nodes[self.node]["pid"]
@@ -283,6 +284,7 @@ class Bench:
             self.cluster.wait_quiet()
             report("jmap_stream_memory", "KiB", (anonymous_bytes(pid) - before) / self.a.streams / 1024)
             took = self.announcement_ms(f"s{users + 1}@{servers.DOMAIN}")
+        self.cluster.count("s", [len(took)])
         report("jmap_announcement", "ms", statistics.median(took))
         report("jmap_announcement_max", "ms", max(took))
 
@@ -309,13 +311,13 @@ def main() -> None:
             cyrus = servers.Cyrus(directory, a.base_port + 100, cluster.ca, os.path.abspath(a.cyrus))
             stack.callback(cyrus.close)
         bench = Bench(a, cluster, cyrus)
-        bench.fill()
         print(f"{'':32} {'Merlion':>10} {'Cyrus':>10}")
+        bench.push()
+        bench.fill()
         bench.latency()
         for name in OPERATIONS:
             bench.cpu(name)
         bench.changes()
-        bench.push()
 
 
 if __name__ == "__main__":
