@@ -166,7 +166,63 @@ static int text_append(const char *text, size_t n, void *out)
     return 0;
 }
 
+static void string_write(struct slice text, struct buf *out)
+{
+    size_t done = 0;
+    buf_append_byte(out, '"');
+    for (size_t i = 0; i < text.n; i++) {
+        uint8_t c = text.p[i];
+        if (c >= ' ' && c != '"' && c != '\\')
+            continue;
+        buf_append(out, text.p + done, i - done);
+        done = i + 1;
+        uint8_t letter = c == '\n' ? 'n' : c == '\r' ? 'r' : c == '\t' ? 't' : c;
+        if (letter >= ' ')
+            buf_append(out, (uint8_t[]){'\\', letter}, 2);
+        else
+            buf_printf(out, "\\u%04X", c);
+    }
+    buf_append_slice(out, slice_from(text, done));
+    buf_append_byte(out, '"');
+}
+
+static void array_write(const json_t *array, struct buf *out)
+{
+    buf_append_byte(out, '[');
+    for (size_t i = 0, n = json_array_size(array); i < n; i++) {
+        if (i > 0)
+            buf_append_byte(out, ',');
+        jmap_json_write(json_array_get(array, i), out);
+    }
+    buf_append_byte(out, ']');
+}
+
+static void object_write(json_t *object, struct buf *out)
+{
+    buf_append_byte(out, '{');
+    for (void *at = json_object_iter(object); at;) {
+        string_write(slice_make(json_object_iter_key(at), json_object_iter_key_len(at)), out);
+        buf_append_byte(out, ':');
+        jmap_json_write(json_object_iter_value(at), out);
+        if ((at = json_object_iter_next(object, at)))
+            buf_append_byte(out, ',');
+    }
+    buf_append_byte(out, '}');
+}
+
+/* jansson's encoder decodes every character again and hashes every container to find cycles, which is slow. */
 void jmap_json_write(const json_t *value, struct buf *out)
 {
-    ENSURE(json_dump_callback(value, text_append, out, JSON_COMPACT | JSON_ENCODE_ANY) == 0);
+    if (json_is_string(value))
+        string_write(jmap_slice(value), out);
+    else if (json_is_object(value))
+        object_write((json_t *)(uintptr_t)value, out);
+    else if (json_is_array(value))
+        array_write(value, out);
+    else if (json_is_boolean(value) || json_is_null(value))
+        buf_append_str(out, json_is_null(value) ? "null" : json_is_true(value) ? "true" : "false");
+    else if (json_is_integer(value) && json_integer_value(value) >= 0)
+        buf_append_u64(out, (uint64_t)json_integer_value(value));
+    else
+        ENSURE(json_dump_callback(value, text_append, out, JSON_ENCODE_ANY) == 0);
 }

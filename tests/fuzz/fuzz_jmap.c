@@ -49,6 +49,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
     for (size_t i = 0; i < json_array_size(responses); i++)
         ENSURE(json_is_object(json_array_get(json_array_get(responses, i), 1)));
     jmap_json_write(response, &text);
+    json_t *again = json_loadb((const char *)buf_slice(&text).p, buf_len(&text), 0, NULL);
+    ENSURE(json_equal(again, response));
+    json_decref(again);
     buf_close(&text);
     json_decref(response);
     todos_free();

@@ -57,7 +57,10 @@ static void truncation_check(json_t *whole_values, const json_t *cut_values, siz
 static void text_check(const json_t *email)
 {
     struct buf text = {0};
-    jmap_json_write(email, &text); /* it aborts on invalid UTF-8 */
+    jmap_json_write(email, &text);
+    json_t *again = json_loadb((const char *)buf_slice(&text).p, buf_len(&text), 0, NULL);
+    ENSURE(json_equal(again, email));
+    json_decref(again);
     buf_close(&text);
 }
 

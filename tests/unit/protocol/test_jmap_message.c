@@ -390,6 +390,21 @@ static void test_what_is_a_message(void **state)
     assert_false(jmap_is_message(SLICE_LITERAL("{\"a\": 1}")));
 }
 
+static void test_text_equals_janssons(void **state)
+{
+    json_t *value =
+        json_of("{'a\\n':[[],{},'',null,true,false,0,-1,9007199254740991,1.5],'':'\\'\\\\/\\r\\t\\u001f\\u007f中'}");
+    char *expected = json_dumps(value, JSON_COMPACT);
+    struct buf text = {0};
+    (void)state;
+    jmap_json_write(value, &text);
+    buf_append_byte(&text, 0);
+    assert_string_equal((const char *)buf_slice(&text).p, expected);
+    buf_close(&text);
+    free(expected);
+    json_decref(value);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -405,6 +420,7 @@ int main(void)
         cmocka_unit_test(test_choice_of_values),
         cmocka_unit_test(test_large_messages),
         cmocka_unit_test(test_what_is_a_message),
+        cmocka_unit_test(test_text_equals_janssons),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
