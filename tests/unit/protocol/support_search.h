@@ -57,7 +57,8 @@ static inline bool search_message(struct slice message, struct slice summary, st
     struct text_keys *k = search_key(key);
     struct text_match m = {0};
     text_match_begin(&m, k);
-    search_scan(message, summary, &(struct text_wanted){with_header ? &m : NULL, with_header ? NULL : &m, NULL, NULL});
+    search_scan(message, summary,
+                &(struct text_wanted){.all = with_header ? &m : NULL, .body = with_header ? NULL : &m});
     bool found = text_match_has(&m, 0);
     text_match_close(&m);
     text_keys_free(&k);
@@ -70,7 +71,7 @@ static inline bool search_field(struct slice message, struct slice summary, stru
     struct text_keys *k = search_key(key);
     struct search_wanted w = {.name = name};
     text_match_begin(&w.match, k);
-    search_scan(message, summary, &(struct text_wanted){NULL, NULL, search_wanted_field, &w});
+    search_scan(message, summary, &(struct text_wanted){.field = search_wanted_field, .arg = &w});
     bool found = w.present && text_match_has(&w.match, 0);
     text_match_close(&w.match);
     text_keys_free(&k);
