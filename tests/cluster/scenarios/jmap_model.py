@@ -44,7 +44,8 @@ def queries_of(inbox, team):
     return [("Mailbox", {"sort": [by("name")]}), ("Mailbox", {"sort": [by("sortOrder"), by("name", False)], "sortAsTree": True}),
             ("Mailbox", {"filter": {"isSubscribed": True}, "filterAsTree": True}),
             *(("Email", args) for args in (
-                {}, collapsed, {"filter": {"inMailbox": inbox}, "sort": newest}, {"filter": {"inMailbox": inbox}, "sort": newest, **collapsed},
+                {}, collapsed, {"filter": {"inMailbox": inbox}, "sort": newest},
+                {"filter": {"inMailbox": inbox}, "sort": newest, **collapsed},
                 {"filter": {"inMailbox": team, "after": "2024-02-01T00:00:03Z"}, "sort": [by("receivedAt")], **collapsed},
                 {"filter": {"notKeyword": "$seen"}, "sort": newest, **collapsed},
                 {"filter": {"someInThreadHaveKeyword": "$flagged", "inMailboxOtherThan": [team]}},
@@ -89,10 +90,12 @@ class Follower:
             self.states[i], more = changes["newState"], changes["hasMoreChanges"]
 
     def query_follow(self, i, name, args):
-        changes, = self.calls((f"{name}/queryChanges", {**args, "sinceQueryState": self.states[i], "calculateTotal": self.rng.random() < 0.5}))
+        changes, = self.calls((f"{name}/queryChanges",
+                               {**args, "sinceQueryState": self.states[i], "calculateTotal": self.rng.random() < 0.5}))
         ids = [kept for kept in self.data[i] if kept not in changes["removed"]]
         for added in changes["added"]:
-            check(added["index"] <= len(ids) and added["id"] not in ids, f"{name}/queryChanges {args}: {changes} does not fit {self.data[i]}")
+            check(added["index"] <= len(ids) and added["id"] not in ids,
+                  f"{name}/queryChanges {args}: {changes} does not fit {self.data[i]}")
             ids.insert(added["index"], added["id"])
         same(changes.get("total", len(ids)), len(ids), f"the total of {name}/queryChanges {args}")
         self.states[i], self.data[i] = changes["newQueryState"], ids
@@ -200,7 +203,8 @@ class Writer:
                                           f'DELETE "{path}"', f'SUBSCRIBE "{path}"', f'UNSUBSCRIBE "{path}"']))
 
     def sharee_reads(self):
-        return self.imap(f'SELECT "Shared/{self.user}/{TEAM}"', f"UID STORE {self.uids()} {self.rng.choice('+-')}FLAGS (\\Seen)", user=self.sharee)
+        return self.imap(f'SELECT "Shared/{self.user}/{TEAM}"',
+                         f"UID STORE {self.uids()} {self.rng.choice('+-')}FLAGS (\\Seen)", user=self.sharee)
 
     # ---- JMAP ----
 
@@ -221,7 +225,8 @@ class Writer:
 
     def jmap_mailbox(self):
         values = {"name": f"{self.rng.choice('amz')}{self.serial}", "parentId": self.rng.choice([None, self.mailbox(TEAM)]),
-                  "sortOrder": self.rng.randrange(3), "isSubscribed": self.rng.random() < 0.7, "role": self.rng.choice([None, None, "flagged"])}
+                  "sortOrder": self.rng.randrange(3), "isSubscribed": self.rng.random() < 0.7,
+                  "role": self.rng.choice([None, None, "flagged"])}
         return self.set("Mailbox/set", onDestroyRemoveEmails=self.rng.random() < 0.7, **self.rng.choice([
             {"create": {"k": values}}, {"update": {self.mailbox(TEAM): dict(self.rng.sample(list(values.items()), 2))}},
             {"destroy": [self.mailbox(TEAM)]}]))
@@ -241,7 +246,8 @@ def imap_look(node, user):
                     for r in imap.do("UID FETCH 1:* (UID EMAILID THREADID FLAGS)") if b"EMAILID" in r[0]]
             rows = [(uid[0], email[0], thread[0], flags) for uid, email, thread, flags in rows if "\\Deleted" not in flags]
             thread = rows[0][2] if rows else "T1"
-            searched = [r[0].decode().split()[2:] for r in imap.do(f"UID SEARCH UNDELETED THREADID {thread}") if r[0].startswith(b"* SEARCH")]
+            searched = [r[0].decode().split()[2:] for r in imap.do(f"UID SEARCH UNDELETED THREADID {thread}")
+                        if r[0].startswith(b"* SEARCH")]
             found[path] = [row[1:] for row in rows], searched == [[row[0] for row in rows if row[2] == thread]]
     return found
 
@@ -254,8 +260,10 @@ def imap_compare(seen, mailboxes, threads, emails):
         same({row[:2] for row in rows}, {(e["id"], e["threadId"]) for e in inside}, f"EMAILID and THREADID in {path}")
         check(search_agrees, f"SEARCH THREADID differs from FETCH in {path}: {rows}")
         same([mailboxes[mailbox][count] for count in ("totalEmails", "unreadEmails", "totalThreads", "unreadThreads")],
-             [len(inside), len(unread), len({e["threadId"] for e in inside}), len({e["threadId"] for e in unread})], f"the counts of {path}")
-    same({(t["id"], email) for t in threads.values() for email in t["emailIds"]}, {(e["threadId"], e["id"]) for e in emails.values()}, "threads")
+             [len(inside), len(unread), len({e["threadId"] for e in inside}), len({e["threadId"] for e in unread})],
+             f"the counts of {path}")
+    same({(t["id"], email) for t in threads.values() for email in t["emailIds"]},
+         {(e["threadId"], e["id"]) for e in emails.values()}, "threads")
     for thread in threads.values():
         dates = [emails[email]["receivedAt"] for email in thread["emailIds"]]
         same(dates, sorted(dates), f"the order of {thread}")
@@ -264,7 +272,8 @@ def imap_compare(seen, mailboxes, threads, emails):
 def rare_cases(follower, client, imap):
     """Records that move although they have not changed. Random changes seldom cause that between two requests."""
     def append(name, parent, second):
-        imap.do(f'APPEND INBOX "01-Feb-2024 00:00:{second:02} +0000" {{}}', f"Message-ID: <{name}@x>\r\nReferences: <{parent}@x>\r\n\r\n".encode())
+        imap.do(f'APPEND INBOX "01-Feb-2024 00:00:{second:02} +0000" {{}}',
+                f"Message-ID: <{name}@x>\r\nReferences: <{parent}@x>\r\n\r\n".encode())
 
     def expunge(uid):
         imap.do(f"UID STORE {uid} +FLAGS (\\Deleted)")

@@ -8,7 +8,7 @@ import time
 
 from scenarios.jmap_core import same
 from support.cluster import check, wait_for
-from support.jmap import Jmap
+from support.jmap import MAIL, Jmap
 from support.mail import Imap, ImapNo
 
 EMAILS = 90  # enough for a mailbox to get a full-text index
@@ -36,6 +36,10 @@ def applied(client, **args):
     result = client.call("Mailbox/set", **args)
     check(not (result["notCreated"] or result["notUpdated"] or result["notDestroyed"]), f"{args}: {result}")
     return result
+
+
+def capability(client):
+    return client.session()["accounts"][client.account]["accountCapabilities"][MAIL]
 
 
 def by_name(client, **args):
@@ -79,7 +83,7 @@ def mailbox_set(node, user):
     same([(by_name(ann)[name]["id"], by_name(ann)[name]["sortOrder"]) for name in ("Parent", "Parent2")], [(child, 3), (parent, 7)], "ids")
 
     chain = [shared]
-    while len(chain) < ann.known["accounts"][ann.account]["accountCapabilities"]["urn:ietf:params:jmap:mail"]["maxMailboxDepth"]:
+    while len(chain) < capability(ann)["maxMailboxDepth"]:
         chain.append(create(ann, "level", chain[-1]))
     same(refusal(ann, create={"k": {"name": "a", "parentId": chain[-1]}}), "invalidProperties parentId", "maxMailboxDepth")
     same(applied(ann, destroy=chain)["destroyed"], chain[::-1], "children go first")
@@ -155,7 +159,8 @@ def sharee(node, owner, user):
     imap.do(f"SETACL Team {user} lr")
     for client, emails, flagged in (ann, {shown, hidden}, {shown, hidden}), (bob, {shown}, set()):
         same(set(client.call("Thread/get", **there, ids=[thread])["list"][0]["emailIds"]), emails, "the thread")
-        for condition, expected in ({"text": "plan"}, emails), ({"subject": "plan"}, emails), ({"someInThreadHaveKeyword": "$flagged"}, flagged):
+        for condition, expected in (({"text": "plan"}, emails), ({"subject": "plan"}, emails),
+                                    ({"someInThreadHaveKeyword": "$flagged"}, flagged)):
             same(set(client.call("Email/query", **there, filter=condition, sort=[{"property": "size"}])["ids"]), expected, condition)
     same(bob.call("Email/query", **there, filter={"inMailbox": secret}, calculateTotal=True)["total"], 0, "a hidden mailbox")
     same(bob.call("SearchSnippet/get", **there, filter={"text": "plan"}, emailIds=[hidden])["notFound"], [hidden], "a hidden snippet")
@@ -182,13 +187,15 @@ def emails_make(node, user, rng):
     boxes = {"INBOX": by_name(ann)["INBOX"]["id"], "Other": create(ann, "Other")}
     for n in range(EMAILS):
         root = rng.choice(emails)["root"] if n and rng.random() < 0.5 else n
-        e = {"root": root, "name": rng.choice(NAMES), "address": f"s{rng.randrange(4)}@example.org", "to": f"t{rng.randrange(4)}@example.org",
+        e = {"root": root, "name": rng.choice(NAMES), "address": f"s{rng.randrange(4)}@example.org",
+             "to": f"t{rng.randrange(4)}@example.org",
              "cc": rng.choice(WORDS[:3]) + "@cc.example", "bcc": f"b{n % 3}@example.org", "subject": " ".join(rng.sample(WORDS, 2)),
              "body": " ".join(rng.sample(WORDS, 2)), "keywords": rng.sample(KEYWORDS, rng.randrange(3)), "sent": rng.randrange(60),
              "received": rng.randrange(40), "file": n % 7 == 0, "list": n % 4 == 0, "in": ["INBOX", "Other"][n % 9 == 0:1 + (n % 3 == 0)]}
         charset = rng.choice(["utf-8", "gb2312"])
         subject = base64.b64encode((("" if root == n else "Re: ") + e["subject"]).encode(charset)).decode()
-        text = (f"From: {e['name']} <{e['address']}>\r\nTo: {e['to']}\r\nCc: {e['cc']}\r\nBcc: {e['bcc']}\r\nSubject: =?{charset}?B?{subject}?=\r\n"
+        text = (f"From: {e['name']} <{e['address']}>\r\nTo: {e['to']}\r\nCc: {e['cc']}\r\nBcc: {e['bcc']}\r\n"
+                f"Subject: =?{charset}?B?{subject}?=\r\n"
                 f"Date: Mon, 01 Jan 2024 10:00:{e['sent']:02} +0000\r\nMessage-ID: <{n}@x>\r\nX-Route: cherry\r\n" +
                 f"References: <{root}@x>\r\n" * (root != n) + "List-Id: <news.example>\r\n" * e["list"] +
                 f"Content-Type: multipart/mixed; boundary=b\r\n\r\n--b\r\nContent-Type: text/html; charset={charset}\r\n\r\n"
@@ -229,7 +236,8 @@ CONDITIONS = {
 }
 SORTS = {"receivedAt": lambda e: e["received"], "sentAt": lambda e: e["sent"], "size": lambda e: e["size"], "to": lambda e: e["to"],
          "from": lambda e: (e["name"] or e["address"]).lower(), "subject": lambda e: e["subject"].lower(),
-         **{name: lambda e, name=name: CONDITIONS[name](e, "work") for name in ("hasKeyword", "allInThreadHaveKeyword", "someInThreadHaveKeyword")}}
+         **{name: lambda e, name=name: CONDITIONS[name](e, "work")
+            for name in ("hasKeyword", "allInThreadHaveKeyword", "someInThreadHaveKeyword")}}
 
 
 def matches(e, node):
@@ -244,14 +252,16 @@ def value_draw(rng, name, emails, boxes):
         return rng.choice(KEYWORDS + ["WORK"])
     texts = WORDS + ["BANANA apple", '"apple cherry"', "报告", "票", "contract", "nowhere", ""]
     return rng.choice({"inMailbox": boxes + ["none"], "inMailboxOtherThan": [[], boxes[:1], boxes], "hasAttachment": [True, False],
-                       "before": [second(20), second(39)], "after": [second(5), second(20)], "from": ["zoe", "s1@", "adam s2"], "to": ["t1"],
+                       "before": [second(20), second(39)], "after": [second(5), second(20)],
+                       "from": ["zoe", "s1@", "adam s2"], "to": ["t1"],
                        "bcc": ["b2"], "minSize": [rng.choice(emails)["size"]], "maxSize": [rng.choice(emails)["size"]],
                        "header": [["list-id"], ["List-Id", "NEWS"], ["List-Id", "apple"]]}.get(name, texts))
 
 
 def filter_draw(rng, emails, boxes, depth=0):
     if depth < 2 and rng.random() < 0.5:
-        return {"operator": rng.choice(["AND", "OR", "NOT"]), "conditions": [filter_draw(rng, emails, boxes, depth + 1) for _ in range(rng.randrange(3))]}
+        return {"operator": rng.choice(["AND", "OR", "NOT"]),
+                "conditions": [filter_draw(rng, emails, boxes, depth + 1) for _ in range(rng.randrange(3))]}
     return {name: value_draw(rng, name, emails, boxes) for name in rng.sample(list(CONDITIONS), rng.randrange(3))}
 
 
@@ -280,7 +290,7 @@ def email_query(t, node, user):
     wait_for(lambda: node.metric("merlion_texts_indexed_total") >= 64, 120, "no full-text index is made")
     same({frozenset(thread["emailIds"]) for thread in ann.call("Thread/get")["list"]},
          {frozenset(other["id"] for other in e["thread"]) for e in emails}, "the threads")
-    same(set(ann.known["accounts"][ann.account]["accountCapabilities"]["urn:ietf:params:jmap:mail"]["emailQuerySortOptions"]), set(SORTS), "sorts")
+    same(set(capability(ann)["emailQuerySortOptions"]), set(SORTS), "sorts")
     for name in [*CONDITIONS] * 2:
         query_check(ann, rng, emails, {name: value_draw(rng, name, emails, boxes)})
     for _ in range(60 if t.quick else 1000):
@@ -294,12 +304,15 @@ def email_query(t, node, user):
 def snippets(node, user):
     ann, imap = Jmap(node, user), Imap(node, user)
     html = "<style>发票</style><p>" + "filler " * 3000 + "请查收<b>发票</b> &lt;script&gt; &amp; more</p>"
-    imap.append("INBOX", "Subject: <img> 发票 & more\r\nContent-Type: text/html; charset=gb2312\r\nContent-Transfer-Encoding: base64\r\n\r\n".encode() +
+    imap.append("INBOX", "Subject: <img> 发票 & more\r\nContent-Type: text/html; charset=gb2312\r\n"
+                "Content-Transfer-Encoding: base64\r\n\r\n".encode() +
                 base64.encodebytes(html.encode("gb2312")).replace(b"\n", b"\r\n"))
     imap.logout()
     email, = ann.call("Email/query", filter={"body": "查收发票"})["ids"]
-    subject, preview = "&lt;img&gt; <mark>发票</mark> &amp; more", "filler filler filler 请查收<mark>发票</mark> &lt;script&gt; &amp; more"
-    for condition, expected in (({"text": "发票"}, (subject, preview)), ({"subject": "发票"}, (subject, None)), ({"body": "发票"}, (None, preview)),
+    subject = "&lt;img&gt; <mark>发票</mark> &amp; more"
+    preview = "filler filler filler 请查收<mark>发票</mark> &lt;script&gt; &amp; more"
+    for condition, expected in (({"text": "发票"}, (subject, preview)), ({"subject": "发票"}, (subject, None)),
+                                ({"body": "发票"}, (None, preview)),
                                 ({"operator": "NOT", "conditions": [{"text": "发票"}]}, (None, None)), (None, (None, None))):
         result = ann.call("SearchSnippet/get", filter=condition, emailIds=[email, "none"])
         same(([(s["subject"], s["preview"]) for s in result["list"]], result["notFound"]), ([expected], ["none"]), json.dumps(condition))
