@@ -29,7 +29,7 @@ static bool name_has(struct slice name, struct slice text)
 {
     struct buf have = {0}, want = {0};
     text_fold(name, &have);
-    text_fold(slice_first(text, 4 * NAME_OCTETS_MAX), &want);
+    text_fold(slice_first(text, (size_t)4 * NAME_OCTETS_MAX), &want);
     struct slice a = buf_slice(&have), b = buf_slice(&want);
     bool has = b.n == 0 || (b.n <= a.n && memmem(a.p, a.n, b.p, b.n));
     buf_close(&have);
@@ -87,7 +87,7 @@ struct tree {
 static struct node *node_at(const struct tree *t, uint64_t number)
 {
     struct node *n;
-    memcpy(&n, buf_slice(&t->nodes).p + number * sizeof(struct node *), sizeof(struct node *));
+    memcpy(&n, t->nodes.base + number * sizeof(struct node *), sizeof(struct node *));
     return n;
 }
 

@@ -4,7 +4,7 @@ enum { STEP = 4096 }; /* records that are merged between two yields */
 
 static struct slice key_of(const struct jmap_sorter *s, uint32_t i)
 {
-    const uint8_t *ends = buf_slice(&s->ends).p;
+    const uint8_t *ends = s->ends.base;
     size_t from = i > 0 ? get_be64(ends + 8 * (size_t)(i - 1)) : 0;
     return slice_from(slice_first(buf_slice(&s->keys), get_be64(ends + 8 * (size_t)i)), from);
 }

@@ -117,7 +117,7 @@ static void previews_show_a_match_anywhere(void **state)
             jmap_snippet_end(&s);
             struct slice html = buf_slice(&s.html);
             assert_in_range(html.n, JMAP_SNIPPET_PREVIEW_MAX - 4, JMAP_SNIPPET_PREVIEW_MAX);
-            assert_non_null(memmem(html.p, html.n, marked, strlen(marked)));
+            assert_true(html.p && memmem(html.p, html.n, marked, strlen(marked)));
             assert_true(utf8_valid(html) && slice_find(html, '\n') == html.n);
             jmap_snippet_close(&s);
         }
