@@ -1,5 +1,8 @@
 #include "tests/unit/store/support_email.h"
 
+#include "store/submission.h"
+#include "tests/unit/store/support_queue.h"
+
 #include <stdlib.h>
 
 unsigned fx_email_build(struct fx *f, uint64_t account)
@@ -111,4 +114,28 @@ int fx_upload(struct fx *f, uint64_t account, unsigned body, uint64_t bytes_max)
     o.expires_ms = f->time_ms + FX_UPLOAD_MS;
     o.upload_bytes_max = bytes_max;
     return fx_object(f, &o);
+}
+
+int qx_delay(struct qx *q, uint64_t account, unsigned body, int64_t delay_ms)
+{
+    Merlion__SubmissionDelay m = MERLION__SUBMISSION_DELAY__INIT;
+    Merlion__ObjectSet object = MERLION__OBJECT_SET__INIT;
+    Merlion__Deliver d;
+    struct arena a = {0};
+    struct buf value = {0};
+    qx_deliver_make(q, &a, &(struct qx_enqueue){.legs = "a.org:u1", .body = body, .account = account}, &d);
+    struct submission_recipient to = {.address = slice_str(d.enqueue->legs[0]->recipients[0]->address)};
+    submission_write(&value, &(struct submission){.recipients = &to, .recipient_n = 1});
+    object.account = account;
+    object.type = EMAIL_TYPE_SUBMISSION;
+    object.value = (ProtobufCBinaryData){buf_len(&value), value.base};
+    m.blob = d.body->hash;
+    m.enqueue = d.enqueue;
+    m.release_ms = q->f.time_ms + delay_ms;
+    COMMAND(c, submission_delay, SUBMISSION_DELAY, m);
+    c.object = &object;
+    int status = fx_run(&q->f, &c);
+    buf_close(&value);
+    arena_close(&a);
+    return status;
 }

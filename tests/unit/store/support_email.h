@@ -22,5 +22,8 @@ int fx_email(struct fx *f, uint64_t account, unsigned body, struct fx_change cha
 int fx_object(struct fx *f, Merlion__ObjectSet *o);
 enum { FX_UPLOAD_MS = 3600 * 1000 };
 int fx_upload(struct fx *f, uint64_t account, unsigned body, uint64_t bytes_max);
+/* Delays a stored body for one recipient at a.org. */
+struct qx;
+int qx_delay(struct qx *q, uint64_t account, unsigned body, int64_t delay_ms);
 
 #endif

@@ -4,6 +4,7 @@
  * format brings comes into a file of its own; this one never changes again.
  *
  * `test_store_release --write` makes the file of the newest format, while that is not released yet. */
+#include "store/submission.h"
 #include "store/tiering.h"
 #include "tests/unit/store/support_attributes.h"
 #include "tests/unit/store/support_email.h"
@@ -561,6 +562,46 @@ static void jmap(struct fx *f)
     fx_delete(f, id, "Sent");
 }
 
+static void submissions(struct qx *q)
+{
+    struct fx *f = &q->f;
+    uint64_t id = fx_user(f, "sends@x.org", 0);
+    Merlion__SubmissionCancel stop = MERLION__SUBMISSION_CANCEL__INIT;
+    Merlion__Submitted submitted = MERLION__SUBMITTED__INIT;
+    Merlion__SubmittedRecipient to = MERLION__SUBMITTED_RECIPIENT__INIT, *list = &to;
+    Merlion__ObjectSet object = MERLION__OBJECT_SET__INIT;
+    Merlion__Deliver d;
+    struct arena a = {0};
+    struct buf value = {0};
+    assert_int_equal(fx_deliver(f, 910, &id, 1), 0);
+    assert_int_equal(qx_delay(q, id, 910, 1000), 0);
+    stop.account = id;
+    stop.id = f->result->object;
+    COMMAND(cancel, submission_cancel, SUBMISSION_CANCEL, stop);
+    assert_int_equal(fx_run(f, &cancel), 0);
+
+    qx_deliver_make(q, &a, &(struct qx_enqueue){.legs = "a.org:u1", .body = 911, .account = id}, &d);
+    to.address = d.enqueue->legs[0]->recipients[0]->address;
+    to.queued = true;
+    submitted.recipients = &list;
+    submitted.n_recipients = 1;
+    d.submitted = &submitted;
+    d.submitter = object.account = id;
+    submission_write(
+        &value, &(struct submission){.recipients = &(struct submission_recipient){.address = slice_str(to.address)},
+                                     .recipient_n = 1});
+    object.type = EMAIL_TYPE_SUBMISSION;
+    object.value = (ProtobufCBinaryData){buf_len(&value), value.base};
+    COMMAND(send, deliver, DELIVER, d);
+    send.object = &object;
+    assert_int_equal(fx_run(f, &send), 0);
+    stop.id = f->result->object;
+    COMMAND(late, submission_cancel, SUBMISSION_CANCEL, stop);
+    assert_int_equal(fx_run(f, &late), ERR_EXISTS);
+    buf_close(&value);
+    arena_close(&a);
+}
+
 static void audit(struct fx *f)
 {
     Merlion__AuditEvent event = MERLION__AUDIT_EVENT__INIT;
@@ -610,6 +651,7 @@ static void log_make(struct buf *log)
     tiering(&q.f);
     waiting(&q);
     jmap(&q.f);
+    submissions(&q);
     audit(&q.f);
     qx_close(&q);
 }

@@ -22,27 +22,9 @@ static void start(struct user *u, uint32_t format)
 
 static int delay(struct user *u, unsigned body)
 {
-    Merlion__SubmissionDelay m = MERLION__SUBMISSION_DELAY__INIT;
-    Merlion__ObjectSet object = MERLION__OBJECT_SET__INIT;
-    Merlion__Deliver d;
-    struct arena a = {0};
-    struct buf value = {0};
-    qx_deliver_make(&u->q, &a, &(struct qx_enqueue){.legs = "a.org:u1", .body = body, .account = u->id}, &d);
-    struct submission_recipient to = {.address = slice_str(d.enqueue->legs[0]->recipients[0]->address)};
-    submission_write(&value, &(struct submission){.recipients = &to, .recipient_n = 1});
-    object.account = u->id;
-    object.type = EMAIL_TYPE_SUBMISSION;
-    object.value = (ProtobufCBinaryData){buf_len(&value), value.base};
-    m.blob = d.body->hash;
-    m.enqueue = d.enqueue;
-    m.release_ms = u->q.f.time_ms + DELAY_MS;
-    COMMAND(c, submission_delay, SUBMISSION_DELAY, m);
-    c.object = &object;
-    int status = fx_run(&u->q.f, &c);
+    int status = qx_delay(&u->q, u->id, body, DELAY_MS);
     u->item = u->q.f.result->id;
     u->submission = u->q.f.result->object;
-    buf_close(&value);
-    arena_close(&a);
     return status;
 }
 
