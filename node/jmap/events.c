@@ -63,6 +63,7 @@ static struct watch *watch_take(struct stream *s, uint64_t account)
 {
     LIST_EACH(it, next, &s->watches) {
         struct watch *w = container_of(it, struct watch, link);
+        // NOLINTNEXTLINE(clang-analyzer-core.UndefinedBinaryOperatorResult): it misses that list_remove changes the list
         if (w->listener.account == account) {
             list_remove(it);
             return w;

@@ -40,7 +40,7 @@ static bool bytes_parse(struct slice text, uint8_t *out, size_t n)
         text.n--;
     bool is_valid = base64url_decode(text, n, &decoded) == 0 && buf_len(&decoded) == n;
     if (is_valid)
-        memcpy(out, buf_slice(&decoded).p, n);
+        memcpy(out, decoded.base, n);
     buf_wipe(&decoded);
     return is_valid;
 }

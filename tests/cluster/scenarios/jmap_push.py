@@ -21,7 +21,8 @@ ANN, HOST = "ann@example.org", "push.example"
 NEAR, FAR = "203.0.113.1", "203.0.113.2"  # RFC 5737
 CLONE_NEWNET = 0x40000000
 # The receiver of RFC 8291, appendix A.
-KEYS = {"p256dh": "BCVxsr7N_eNgVRqvHtD0zTZsEc6-VV-JvLexhqUzORcxaOzi6-AYWXvTBHm4bjyPjs7Vd8pZGH6SRpkNtoIAiw4", "auth": "BTBZMqHH6r4Tts7J_aSIgg"}
+KEYS = {"p256dh": "BCVxsr7N_eNgVRqvHtD0zTZsEc6-VV-JvLexhqUzORcxaOzi6-AYWXvTBHm4bjyPjs7Vd8pZGH6SRpkNtoIAiw4",
+        "auth": "BTBZMqHH6r4Tts7J_aSIgg"}
 DECRYPT = r"""
 const crypto = require("crypto"), body = require("fs").readFileSync(0), own = crypto.createECDH("prime256v1");
 own.setPrivateKey(Buffer.from("q1dXpw3UpT5VOmu_cf_v6ih07Aems3njxI-JWgLcM94", "base64url"));

@@ -203,10 +203,11 @@ def retries(w, dee):
     """The same request reaches all nodes at once."""
     email = dee.draft(f"To: {BOB}")
     state = dee.jmap.call("EmailSubmission/query", filter={"emailIds": [email]})["queryState"]
+    record = {"identityId": dee.identity, "emailId": email}
 
     def attempt(node):
         try:
-            return one(dee.jmap.on(node), "EmailSubmission/set", {"identityId": dee.identity, "emailId": email}, ifInState=state)["undoStatus"]
+            return one(dee.jmap.on(node), "EmailSubmission/set", record, ifInState=state)["undoStatus"]
         except MethodError as error:
             return error.type
     with concurrent.futures.ThreadPoolExecutor(6) as pool:
@@ -283,7 +284,8 @@ def vacation(w, bob):
     same((shown(), ask(w.node, "user", "vacation", BOB)["state"]), ({"id": "singleton", **wanted}, "off"), "a reply that is off")
     bob.call("VacationResponse/set", update={"singleton": {"isEnabled": True}})
     reply = ask(w.node, "user", "vacation", BOB)
-    same((reply["state"], reply["text"], reply["set_by"], shown()["htmlBody"]), ("on", "Back in May", "user", wanted["htmlBody"]), "when on")
+    same((reply["state"], reply["text"], reply["set_by"], shown()["htmlBody"]), ("on", "Back in May", "user", wanted["htmlBody"]),
+         "a reply that is on")
     same(refusal(bob, "VacationResponse/set", "singleton", {"fromDate": "2101-01-01T00:00:00Z"}), "invalidProperties", "a wrong period")
     same(refusal(bob, "VacationResponse/set", "singleton", {"subject": "a\r\nB: c"}), "invalidProperties", "a subject of two lines")
     with bob.events("VacationResponse") as stream:
