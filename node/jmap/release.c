@@ -64,7 +64,7 @@ void jmap_server_release(void *server, struct delayed_job *job)
 {
     static const struct session_ops ops = {.protocol = JMAP_PROTOCOL};
     struct worker_backend *worker = job->services->workers[job->item % job->services->worker_n];
-    struct session_peer peer = {0};
+    struct session_peer peer = {.address = "127.0.0.1"}; /* filters and the trace expect a client */
     struct release *r = mem_zalloc(sizeof *r);
     snprintf(peer.local_name, sizeof peer.local_name, "%s", job->hostname);
     session_init(&r->session, &ops, &r->host, &worker->backend, &peer);
