@@ -170,6 +170,7 @@ static size_t step_write(struct jmap_call *c, struct jmap_change **changes, size
         keywords += list[taken]->n_add_keywords + list[taken]->n_remove_keywords;
     }
     *status_r = emails_write(c, list, taken, &w);
+    ENSURE(w.done <= taken);
     for (size_t i = 0; i < w.done && !jmap_failed(c); i++)
         change_end(c, changes[i], statuses[i]);
     return w.done;
