@@ -201,7 +201,7 @@ ADMIN_OPERATION(restore, 1290, restore,
     .columns = {RESTORE_COLUMNS},
     .access = {.flags = RULE_LOCAL})
 
-ADMIN_OPERATION(user_restore, 1292, restore,
+ADMIN_OPERATION(user_restore, 545, restore,
     .name = "user restore",
     .summary = "Restore an existing user's mail from one of the backup sources",
     .about = "This is the form of `mailctl restore` that the console and the API have. It reads only a backup that the "

@@ -474,7 +474,8 @@ static void prompts(void **state)
         {"Password: ", "pass word\n"}, {"Retype password: ", "pass wort\n"}, {NULL, NULL}};
     static const char *const yes[][2] = {{"Remove a@b and all their mail? [y/N] ", "y\n"}, {NULL, NULL}};
     static const char *const no[][2] = {{"Remove a@b and all their mail? [y/N] ", "\n"}, {NULL, NULL}};
-    struct server s = {.answers = {"{\"ok\":true,\"data\":{}}\n", "{\"ok\":true,\"data\":{}}\n"}, .connections = 2};
+    static const char ok[] = "{\"ok\":true,\"data\":{}}\n";
+    struct server s = {.answers = {ok, ok, ok, ok}, .connections = 4};
     char said[5000];
 
     (void)state;
@@ -483,10 +484,13 @@ static void prompts(void **state)
     assert_int_equal(on_terminal(s.path, removal, no, said, sizeof(said)), 5);
     assert_int_equal(on_terminal(s.path, add, same, said, sizeof(said)), 0);
     assert_null(strstr(said, "pass word")); /* no echo */
-    assert_string_equal(s.request[0],
-                        "{\"verb\":\"user add\",\"args\":{\"address\":\"a@b\",\"password\":\"pass word\"}}\n");
     assert_int_equal(on_terminal(s.path, removal, yes, said, sizeof(said)), 0);
     server_stop(&s);
+    assert_string_equal(s.request[0], "{\"verb\":\"preview user remove\",\"args\":{\"address\":\"a@b\"}}\n");
+    assert_string_equal(s.request[1],
+                        "{\"verb\":\"user add\",\"args\":{\"address\":\"a@b\",\"password\":\"pass word\"}}\n");
+    assert_string_equal(s.request[2], s.request[0]);
+    assert_string_equal(s.request[3], "{\"verb\":\"user remove\",\"args\":{\"address\":\"a@b\"}}\n");
 }
 
 static void waits(void **state)
