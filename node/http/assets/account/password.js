@@ -12,7 +12,7 @@ async function otherCredentials() {
   const names = credentialNames(await call("user credentials list", { address: me() }));
   const area = h("div", { class: "stack" });
   const revoke = async () => {
-    const result = await call("user credentials revoke", { address: me() });
+    const result = await call("user credentials revoke", { address: me() }, { confirmed: true });
     fill(area, result.other_api_tokens ? notice("warning", "Your API tokens still work: ask an administrator to revoke them. The rest no longer works.")
       : notice("good", "They no longer work."));
   };
