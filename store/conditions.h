@@ -1,5 +1,5 @@
-/* Compare-and-set for settings (Setting.expected) and forwards (ForwardSet.if_version). Below this format the conditions are
- * ignored, as older builds ignore them. */
+/* Compare-and-set for settings (Setting.expected), forwards (ForwardSet.if_version) and the removal of a user (UserRemove.if_*).
+ * Below this format the conditions are ignored, as older builds ignore them. */
 #ifndef STORE_CONDITIONS_H
 #define STORE_CONDITIONS_H
 

@@ -3,6 +3,8 @@
 #include "store/apply/removal_state.h"
 #include "store/apply/sieve_state.h"
 #include "store/apply/address_release.h"
+#include "store/conditions.h"
+#include "store/tables/attribute_schema.h"
 
 #include <stdio.h>
 
@@ -151,6 +153,23 @@ void op_user_set(struct store *s, const Merlion__Command *c, Merlion__Result *r)
     r->id = a->id;
 }
 
+static bool removal_conditions_hold(struct store *s, const Merlion__UserRemove *m, const struct account *a)
+{
+    struct slice value;
+    const Merlion__Attribute *expected = m->if_attribute;
+    if (m->if_account && m->if_account != a->id)
+        return false;
+    if (m->has_if_usage && (m->if_messages != a->usage.messages || m->if_bytes != a->usage.bytes))
+        return false;
+    if (!expected)
+        return true;
+    struct slice name = slice_make(expected->name.data, expected->name.len);
+    if (!attribute_name_valid(name))
+        return false;
+    batch_attribute_get(s, owner_account(a->id), name, &value);
+    return slice_eq(value, slice_make(expected->value.data, expected->value.len));
+}
+
 /* Address, record, scripts, attributes and others' rights go at once; mailboxes and mail follow (chore.c), and so do
  * the references to the address (removal_sweep.c). */
 void op_user_remove(struct store *s, const Merlion__Command *c, Merlion__Result *r)
@@ -163,6 +182,10 @@ void op_user_remove(struct store *s, const Merlion__Command *c, Merlion__Result 
         return;
     if (address_primary_check(s, ascii_lower(&s->command_arena, slice_str(c->user_remove->address)), &why)) {
         op_refuse(r, ERR_CONFLICT, why);
+        return;
+    }
+    if (s->st.format >= STORE_FORMAT_CONDITIONS && !removal_conditions_hold(s, c->user_remove, a)) {
+        op_refuse(r, ERR_CONFLICT, "the account was changed concurrently");
         return;
     }
     if (a->r.held) {

@@ -4,6 +4,7 @@
 
 #include "store/address_release.h"
 #include "store/attributes.h"
+#include "store/conditions.h"
 #include "store/domains.h"
 #include "store/lists.h"
 #include "store/old_server.h"
@@ -206,10 +207,23 @@ static void user_follow(struct place *p, struct place from, struct place to)
         *p = to;
 }
 
-/* The sweep ends within the command, because the directory is small. */
-static bool user_remove(struct place p)
+uint64_t model_rename_account(const char *address)
 {
-    if (!entry_remove(p, true))
+    return entry_at(place_of(address))->account;
+}
+
+/* These users have neither attributes nor mail. */
+static bool conditions_hold(const Merlion__UserRemove *c)
+{
+    return (!c->if_account || c->if_account == model_rename_account(c->address)) &&
+           (!c->if_attribute || c->if_attribute->value.len == 0) && (!c->has_if_usage || c->if_messages == 0);
+}
+
+/* The sweep ends within the command, because the directory is small. */
+static bool user_remove(const Merlion__UserRemove *c)
+{
+    struct place p = place_of(c->address);
+    if ((check_format() >= STORE_FORMAT_CONDITIONS && !conditions_hold(c)) || !entry_remove(p, true))
         return false;
     for (unsigned d = 1; d < NAMES && check_format() >= STORE_FORMAT_REMOVAL; d++) {
         user_follow(&domains[d].catch_all, p, (struct place){0});
@@ -285,7 +299,7 @@ static int is_accepted(const struct run *run)
     case MERLION__COMMAND__OP_USER_ADD:
         return place_of(c->user_add->address).domain ? user_add(place_of(c->user_add->address), run->r->id) : -1;
     case MERLION__COMMAND__OP_USER_REMOVE:
-        return place_of(c->user_remove->address).domain ? user_remove(place_of(c->user_remove->address)) : -1;
+        return place_of(c->user_remove->address).domain ? user_remove(c->user_remove) : -1;
     case MERLION__COMMAND__OP_ALIAS_ADD:
         return place_of(c->alias_add->address).domain ? alias_add(c->alias_add) : -1;
     case MERLION__COMMAND__OP_ALIAS_REMOVE:

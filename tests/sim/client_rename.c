@@ -64,10 +64,16 @@ static void user_add(struct client *c)
     client_propose(c, &command, NULL);
 }
 
+/* Some have a condition, which may be false, or become false before the command is applied. */
 static void user_remove(struct client *c)
 {
     COMMAND(UserRemove, user_remove, USER_REMOVE);
     op.address = address_any();
+    Merlion__Attribute expected = attribute_make("leaver", sim_chance(300000) ? "left" : "");
+    op.if_account = sim_chance(500000) ? model_rename_account(op.address) + sim_chance(300000) : 0;
+    op.if_attribute = sim_chance(500000) ? &expected : NULL;
+    op.has_if_usage = sim_chance(500000);
+    op.if_messages = sim_chance(300000);
     client_propose(c, &command, NULL);
 }
 

@@ -11,6 +11,8 @@ enum { RENAME_DOMAINS = 3, RENAME_LOCALS = 3, RENAME_PPM = 700000 };
 
 struct client;
 void client_rename(struct client *c);
+/* The user who has this address at present, or 0. */
+uint64_t model_rename_account(const char *address);
 /* False: the command is for the other parts of the model. */
 bool model_rename_run(const struct run *run);
 void check_rename_same(struct store_view *v);
