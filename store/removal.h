@@ -10,6 +10,7 @@
  *   allow and trust entries      none; block entries stay
  *   postmaster, queue.sources    unset
  *   journal.to, journal.of       NOBODY
+ *   the senders of relay.*       NOBODY
  *
  * The store has no index from an address to its references. The command itself does the first step, which is all of it in a small
  * directory; Upkeep does the others. One sweep serves all users who were removed before it began. Until it has ended, no user or

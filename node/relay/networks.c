@@ -2,6 +2,7 @@
 
 #include "node/runtime/address.h"
 #include "protocol/mime/idn.h"
+#include "store/removal.h"
 
 enum {
     IPV4_PREFIX = 96, /* of IPv4 networks, which are kept as IPv4-mapped ones */
@@ -37,7 +38,7 @@ static struct slice domain_of(struct slice address)
 static bool is_keyword(struct slice word)
 {
     return slice_eq(word, SLICE_LITERAL("local")) || slice_eq(word, SLICE_LITERAL("any")) ||
-           slice_eq(word, SLICE_LITERAL("<>"));
+           slice_eq(word, SLICE_LITERAL("<>")) || slice_eq(word, SLICE_LITERAL(NOBODY));
 }
 
 static bool names_address(struct slice word)
@@ -62,7 +63,8 @@ int relay_senders_validate(struct slice senders, struct err_detail *e)
     struct slice word = word_next(&senders, true);
     do {
         if (!is_keyword(word) && (word.n == 0 || !sender_is_valid(word)))
-            return err_set(e, ERR_INVALID, "expected senders (addresses, domains, local, any or <>), but got \"%.*s\"",
+            return err_set(e, ERR_INVALID,
+                           "expected senders (addresses, domains, local, any, none or <>), but got \"%.*s\"",
                            QUOTED(word));
     } while ((word = word_next(&senders, true)).n > 0);
     return 0;
@@ -72,7 +74,7 @@ static bool sender_matches(struct slice word, struct slice sender, bool is_local
 {
     char text[ADDRESS_TEXT_MAX];
     if (is_keyword(word))
-        return word.p[0] == 'a' || (word.p[0] == 'l' ? is_local : sender.n == 0);
+        return word.p[0] == 'a' || (word.p[0] == 'l' ? is_local : word.p[0] == '<' && sender.n == 0);
     word = slice_str(address_ascii(word, text));
     if (names_address(word))
         return idn_is_same(word, sender);

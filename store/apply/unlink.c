@@ -136,6 +136,67 @@ size_t unlink_forward(struct store *s, struct slice key, struct slice value)
     return left.n > 0 ? SIZE_MAX : work;
 }
 
+/* The length of the word at the start, as node/relay/networks.c reads it. */
+static size_t relay_word_length(struct slice text, bool ends_at_comma)
+{
+    size_t n = 0;
+    while (n < text.n && text.p[n] > ' ' && !(ends_at_comma && text.p[n] == ','))
+        n++;
+    return n;
+}
+
+/* Appends the senders that stay, or NOBODY: an empty list would admit more. False: all stay. */
+static bool relay_senders_filter(struct store *s, struct slice list, uint8_t separator, struct buf *out)
+{
+    size_t start = buf_len(out);
+    bool changed = false;
+    for (struct slice word; list.n > 0; list = slice_from(list, word.n + 1)) {
+        word = slice_first(list, relay_word_length(list, true));
+        if (names_removed(s, word)) {
+            changed = true;
+        } else if (word.n > 0) {
+            if (buf_len(out) > start)
+                buf_append_byte(out, separator);
+            buf_append_slice(out, word);
+        }
+    }
+    if (buf_len(out) == start)
+        buf_append_str(out, NOBODY);
+    return changed;
+}
+
+static bool relay_networks_filter(struct store *s, struct slice text, struct buf *out)
+{
+    const struct slice option = SLICE_LITERAL("senders=");
+    bool changed = false;
+    while (text.n > 0) {
+        bool is_list = slice_istarts(text, option);
+        struct slice taken = slice_first(text, is_list ? relay_word_length(text, false) : 1);
+        buf_append_slice(out, is_list ? option : taken);
+        if (is_list && relay_senders_filter(s, slice_from(taken, option.n), ',', out))
+            changed = true;
+        text = slice_from(text, taken.n);
+    }
+    return changed;
+}
+
+static void relay_settings_unlink(struct store *s)
+{
+    const struct slice senders = SLICE_LITERAL("relay.senders");
+    const struct slice networks = SLICE_LITERAL("relay.networks");
+    struct buf left = {0};
+    if (relay_senders_filter(s, batch_string(s, TABLE_SETTING, senders), ' ', &left)) {
+        batch_setting_put(s, senders, buf_slice(&left));
+        s->cluster_changed = true;
+    }
+    buf_clear(&left);
+    if (relay_networks_filter(s, batch_string(s, TABLE_SETTING, networks), &left)) {
+        batch_setting_put(s, networks, buf_slice(&left));
+        s->cluster_changed = true;
+    }
+    buf_close(&left);
+}
+
 void unlink_settings(struct store *s)
 {
     /* Unset, journal.of would mean everyone, and journal.to would end the journal without a problem in the status. */
@@ -149,6 +210,7 @@ void unlink_settings(struct store *s)
         {"journal.of", NOBODY, ' '},
     };
     size_t work = 0;
+    relay_settings_unlink(s);
     for (size_t i = 0; i < sizeof settings / sizeof *settings; i++) {
         struct slice name = slice_str(settings[i].name);
         struct slice left;

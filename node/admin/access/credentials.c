@@ -3,6 +3,7 @@
 #include "node/admin/access/role_grant.h"
 #include "node/admin/access/token_record.h"
 #include "node/auth/admission.h"
+#include "node/directory/address_tenure.h"
 
 #define TOKEN_ACTOR "token:" /* followed by the token's name */
 
@@ -44,7 +45,7 @@ uint64_t token_maker(struct store_view *v, const struct token_record *t)
     if (t->maker)
         return t->maker;
     bool named = slice_find(t->created_by, '@') < t->created_by.n && store_account_find(v, t->created_by, &a) == 0;
-    return named && a.created_ms <= t->created_ms ? a.id : 0;
+    return named && a.created_ms <= t->created_ms && address_tenure_start(v, &a) <= t->created_ms / 1000 ? a.id : 0;
 }
 
 struct slice principal_token(const struct principal *p)

@@ -207,7 +207,8 @@ static void settings_search(struct search *s)
         else if (id == SETTING_JOURNAL_OF)
             (void)list_check(s, "setting", name, value, ' ');
         else if (mentions_in(value, s->account.address))
-            (void)add(s, "setting", name, s->account.address, "stays");
+            (void)add(s, "setting", name, s->account.address,
+                      id == SETTING_RELAY_SENDERS || id == SETTING_RELAY_NETWORKS ? fate(s, false) : "stays");
     }
 }
 

@@ -4,6 +4,7 @@
 #include "node/admin/access/link_record.h"
 #include "node/admin/access/role_grant.h"
 #include "node/admin/access/token_record.h"
+#include "node/directory/address_tenure.h"
 #include "tests/unit/store/support_state.h"
 
 #define GRANT_BYTES "\1\10\0\0\0helpdesk\1\1\7\0\0\0\0\0\0\0\11\0\0\0a.example"
@@ -138,6 +139,10 @@ static void a_token_names_its_maker(void **state)
     assert_int_equal(token_maker(v, &t), ann);
     t.created_ms = 1; /* by an earlier owner of the address */
     assert_int_equal(token_maker(v, &t), 0);
+    t.created_ms = 4000000000000; /* the same, and ann got it by a rename */
+    attribute_put(owner_account(ann), SLICE_LITERAL(RENAMED_ATTRIBUTE), SLICE_LITERAL("4000000001"));
+    assert_int_equal(token_maker(v, &t), 0);
+    t.created_ms = 1;
     t.maker = 9;
     token_record_encode(&t, &stored);
     assert_memory_equal(buf_slice(&stored).p, "\2\11\0\0\0\0\0\0\0", 9);

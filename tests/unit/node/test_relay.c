@@ -103,6 +103,8 @@ static void senders_are_matched(void **state)
         {"<>", "", false, true},
         {"<>", "a@example.org", true, false},
         {"any", "@", false, true},
+        {"none", "", false, false},
+        {"none", "a@none", true, false},
         {"example.com", "a@EXAMPLE.com", false, true},
         {"@example.com", "a@example.com", false, true},
         {"example.com", "a@sub.example.com", false, false},

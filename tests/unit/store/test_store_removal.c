@@ -152,6 +152,8 @@ static void references_make(struct fx *f)
     fx_setting(f, "postmaster", "ann@x.org", false);
     fx_setting(f, "journal.to", "ann@x.org", false);
     fx_setting(f, "journal.of", "ann@x.org", false);
+    fx_setting(f, "relay.senders", "Ann@x.org", false);
+    fx_setting(f, "relay.networks", "10.0.0.1 senders=ann@x.org rate=5\n10.0.0.2 senders=<>,ann+a@x.org,x.org", false);
     fx_setting(f, "queue.sources", "ann@x.org 192.0.2.1; @x.org 192.0.2.2\nbob@x.org 192.0.2.3", false);
 }
 
@@ -176,10 +178,46 @@ static void test_references_go(void **state)
     assert_string_equal(setting(&f, "postmaster"), "(unset)");
     assert_string_equal(setting(&f, "journal.to"), "none");
     assert_string_equal(setting(&f, "journal.of"), "none");
+    assert_string_equal(setting(&f, "relay.senders"), "none");
+    assert_string_equal(setting(&f, "relay.networks"), "10.0.0.1 senders=none rate=5\n10.0.0.2 senders=<>,x.org");
     assert_string_equal(setting(&f, "queue.sources"), "@x.org 192.0.2.2\nbob@x.org 192.0.2.3");
     assert_int_equal(reached(&f, "unknown@y.org", 0) + reached(&f, "team@x.org", 0) + reached(&f, "team@x.org", BOB),
                      0);
     fx_close(&f);
+}
+
+/* Each condition alone refuses the removal, but only from format 4. */
+static void test_conditional_removal(void **state)
+{
+    static const struct {
+        uint64_t account;
+        const char *record;
+        uint64_t messages, bytes;
+        bool holds;
+    } cases[] = {{BOB, "left", 0, 0, false}, {ANN, "leaving", 0, 0, false}, {ANN, "", 0, 0, false},
+                 {ANN, "left", 1, 0, false}, {ANN, "left", 0, 1, false},    {ANN, "left", 0, 0, true}};
+    (void)state;
+    for (uint32_t format = STORE_FORMAT_REMOVAL - 1; format <= STORE_FORMAT_REMOVAL; format++)
+        for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+            struct fx f;
+            Merlion__Attribute record = MERLION__ATTRIBUTE__INIT;
+            Merlion__UserRemove m = MERLION__USER_REMOVE__INIT;
+            COMMAND(c, user_remove, USER_REMOVE, m);
+            setup(&f, format);
+            fx_attribute_set(&f, "1", "leaver", "left");
+            record.name = (ProtobufCBinaryData){strlen("leaver"), (uint8_t *)text("leaver")};
+            record.value = (ProtobufCBinaryData){strlen(cases[i].record), (uint8_t *)text(cases[i].record)};
+            m.address = text("ann@x.org");
+            m.if_account = cases[i].account;
+            m.if_attribute = &record;
+            m.has_if_usage = true;
+            m.if_messages = cases[i].messages;
+            m.if_bytes = cases[i].bytes;
+            bool removes = cases[i].holds || format < STORE_FORMAT_REMOVAL;
+            assert_int_equal(fx_run(&f, &c), removes ? 0 : ERR_CONFLICT);
+            assert_int_equal(user_remove(&f, "ann@x.org"), removes ? ERR_NOTFOUND : 0);
+            fx_close(&f);
+        }
 }
 
 static void test_older_format_is_unchanged(void **state)
@@ -336,6 +374,7 @@ int main(void)
         cmocka_unit_test(test_address_waits_for_the_sweep),
         cmocka_unit_test(test_removal_during_a_domain_rename),
         cmocka_unit_test(test_conditions),
+        cmocka_unit_test(test_conditional_removal),
         cmocka_unit_test(test_everyone),
         cmocka_unit_test(test_dead_targets),
     };
