@@ -71,6 +71,12 @@ static void notes_print(const struct talk *t)
         fprintf(stderr, "Note: %s\n", json_string_value(json_array_get(t->notes, i)));
 }
 
+static bool is_table_name(const char *path)
+{
+    struct slice extension = slice_str(strrchr(path, '.'));
+    return slice_ieq(extension, SLICE_LITERAL(".csv")) || slice_ieq(extension, SLICE_LITERAL(".tsv"));
+}
+
 static bool file_read(struct talk *t, struct buf *text)
 {
     const char *path = json_string_value(json_object_get(t->o->args, "file"));
@@ -78,7 +84,7 @@ static bool file_read(struct talk *t, struct buf *text)
     int rv = text_file_read(path, FILE_MAX, text, &why);
 
     if (rv == 0)
-        rv = apply_input_convert(text, t->notes, &why);
+        rv = apply_input_convert(text, is_table_name(path), t->notes, &why);
     notes_print(t);
     if (rv != 0) {
         err_set(&error, rv, "%s: %s", path, why.text);

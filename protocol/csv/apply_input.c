@@ -188,9 +188,9 @@ static void rows_write(const struct csv_table *t, json_t *aliases, struct buf *o
     buf_append_byte(out, '\n');
 }
 
-int apply_input_convert(struct buf *text, json_t *notes, struct err_detail *e)
+int apply_input_convert(struct buf *text, bool is_table, json_t *notes, struct err_detail *e)
 {
-    if (is_empty(buf_slice(text)))
+    if (is_table && is_empty(buf_slice(text)))
         return err_set(e, ERR_INVALID, "the file is empty");
     if (is_json(buf_slice(text))) {
         cr_lines_convert(text);

@@ -329,7 +329,8 @@ static void decode_work(struct sequence *s)
     if (u->status == 0)
         u->status = text_decode(&u->text, &u->why);
     if (u->status == 0)
-        u->status = apply_input_convert(&u->text, json_object_get(u->result, "notes"), &u->why);
+        u->status = apply_input_convert(&u->text, strcmp(u->kind->arguments[0], "csv") == 0,
+                                        json_object_get(u->result, "notes"), &u->why);
 }
 
 static void decoded(struct sequence *s, json_t *data)

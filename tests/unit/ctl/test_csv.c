@@ -240,7 +240,7 @@ static void test_apply_input(void **state)
         struct buf text = {0}, notes = {0};
         json_t *list = json_array();
         buf_append_str(&text, c->text);
-        int rc = apply_input_convert(&text, list, &e);
+        int rc = apply_input_convert(&text, true, list, &e);
         for (size_t i = 0; i < json_array_size(list); i++)
             buf_append_str(&notes, json_string_value(json_array_get(list, i)));
         result_check(c, rc, e.text, &text, &notes);
