@@ -7,6 +7,7 @@
 #include "node/admin/common/attributes.h"
 #include "node/admin/common/mail.h"
 #include "node/admin/common/referrers.h"
+#include "node/admin/common/rename.h"
 #include "node/admin/common/text_check.h"
 #include "node/admin/directory/directory_sync.h"
 #include "node/admin/domains/hosted.h"
@@ -211,6 +212,35 @@ static void user_passwd(struct admin_call *c)
         password_then(c, user_passwd_now);
 }
 
+/* Kept with the arguments: the state that a weaker lock replaces. */
+#define STRICTER_LOCK "stricter_lock"
+
+static void stricter_lock_find(struct admin_call *c, const Merlion__UserSet *op)
+{
+    struct store_view *v;
+    struct store_account a;
+    char address[ADMIN_ADDRESS_MAX];
+    if (store_view_open(c->host->services->store, &v))
+        return;
+    if (store_account_find(v, admin_lower(op->address, address), &a) == 0 &&
+        ((a.state == ACCOUNT_LOCKED && op->keep_mail) || (a.state == ACCOUNT_NO_LOGIN && op->keep_login)))
+        json_object_set_new(c->request.args, STRICTER_LOCK, json_string(admin_state_names[a.state]));
+    store_view_close(&v);
+}
+
+static void user_locked(struct admin_call *c, json_t *data)
+{
+    json_t *stricter = json_object_get(c->request.args, STRICTER_LOCK);
+    bool logs_in = admin_arg_bool(&c->request, "only_sending");
+    if (!logs_in)
+        user_api_tokens_report(c, data);
+    if (!stricter)
+        return;
+    json_object_set(data, "replaced_state", stricter);
+    rename_note(data, json_sprintf("This has replaced a stricter lock (%s): the user can now %s.",
+                                   json_string_value(stricter), logs_in ? "log in and receive mail" : "receive mail"));
+}
+
 static void user_lock_set(struct admin_call *c, bool locked)
 {
     COMMAND(UserSet, user_set, USER_SET);
@@ -219,7 +249,9 @@ static void user_lock_set(struct admin_call *c, bool locked)
     op.locked = locked;
     op.keep_mail = locked && !admin_arg_bool(&c->request, "refuse_mail");
     op.keep_login = locked && admin_arg_bool(&c->request, "only_sending");
-    c->after = locked && !op.keep_login ? user_api_tokens_report : NULL;
+    if (locked)
+        stricter_lock_find(c, &op);
+    c->after = locked ? user_locked : NULL;
     c->finish = locked ? admin_confirm_on_all : NULL;
     admin_propose(c, &command, "address", "see: mailctl user list");
 }
@@ -447,7 +479,8 @@ ADMIN_OPERATION(user_lock, 470, user_lock,
              "attempt is due: see `mailctl queue list --sender`.\n\n"
              "With --only-sending, the user can log in and receive mail, but cannot send. Users who send spam are "
              "suspended in the same way automatically (see the setting `filter.stop_after`). `mailctl user unlock` "
-             "undoes any lock.\n\n"
+             "undoes any lock. A new lock replaces the old one; the output says if that was stricter (JSON: "
+             "`replaced_state`).\n\n"
              "API tokens that the user has made keep working; the output names them (JSON: `still_valid`).\n\n"
              "The command waits about two seconds for all nodes to apply the change, and names those that have not "
              "(JSON: `unreached`). The exit status is still 0.",
@@ -458,7 +491,7 @@ ADMIN_OPERATION(user_lock, 470, user_lock,
              {"refuse_mail", ADMIN_BOOL, .help = "also reject inbound mail"},
              {"only_sending", ADMIN_BOOL, .help = "only suspend sending; the user can still log in and receive mail"}},
     .done = "Locked user %s.\n",
-    .route = {"POST", "/users/{address}/lock", "{" USER_FIELDS ", " STILL_VALID ", unreached?:[string]}"},
+    .route = {"POST", "/users/{address}/lock", "{" USER_FIELDS ", " STILL_VALID ", replaced_state?:string, unreached?:[string]}"},
     .access = {.roles = DOMAIN_ADMIN | HELPDESK, BY_ADDRESS, .free = "refuse_mail only_sending"})
 
 ADMIN_OPERATION(user_unlock, 480, user_unlock,

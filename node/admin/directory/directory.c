@@ -410,6 +410,7 @@ static void directory_test(struct admin_call *c)
 
 ADMIN_OPERATION(directory_set, 790, directory_set,
     .name = "directory set",
+    .preview = PREVIEW(directory_change),
     .summary = "Connect a domain to LDAP or Active Directory",
     .about = "The domain's users, aliases and groups are then synchronized from the directory, and the directory checks "
              "their passwords. The first call needs `--preset`, `--server` and `--base`. Later calls change only the "

@@ -255,6 +255,7 @@ static void oidc_remove(struct admin_call *c)
 
 ADMIN_OPERATION(oidc_set, 980, oidc_set,
     .name = "oidc set",
+    .preview = PREVIEW(oidc_change),
     .summary = "Let a domain's users log in with tokens of an OpenID provider",
     .about = "Offers OAUTHBEARER and XOAUTH2 on IMAP, POP3, submission and ManageSieve. A token opens the existing "
              "account that its user claim names. Passwords keep working.\n\n"

@@ -1,8 +1,10 @@
-/* Previews of operations that remove a way to log in, or a name at which mail arrives. Compute threads. */
+/* Previews of operations that remove or change a way to log in, or a name at which mail arrives. Compute threads. */
 #include "node/admin/common/attributes.h"
 #include "node/admin/common/preview.h"
 #include "node/auth/account_role.h"
+#include "node/auth/admission.h"
 #include "node/auth/app_password.h"
+#include "node/auth/session_credential.h"
 #include "store/domains.h"
 
 #define USERS "user", "users"
@@ -70,6 +72,54 @@ static void oidc_count(struct preview *p)
     users_add(p, "domain", &e);
 }
 ADMIN_PREVIEW(oidc_removal, oidc_count)
+
+struct login_service {
+    bool (*is_used_by)(struct store_view *v, const struct store_account *a);
+    struct effect changed;
+};
+
+static void service_user_add(struct preview *p, const struct store_account *a, const void *arg)
+{
+    const struct login_service *service = arg;
+    if (account_logs_in(a->state) && service->is_used_by(p->view, a))
+        preview_add(p, &service->changed, a->address, 0, 0);
+}
+
+/* The first configuration has no users yet. */
+static void service_users_add(struct preview *p, const struct login_service *service)
+{
+    struct admin_scope scope;
+    if (preview_scope(p, "domain", &scope) && scope.owner.kind == OWNER_DOMAIN)
+        preview_users(p, scope.owner, service_user_add, service);
+}
+
+static bool uses_directory(struct store_view *v, const struct store_account *a)
+{
+    return account_uses_directory(v, a, NULL);
+}
+
+static void directory_change_count(struct preview *p)
+{
+    static const struct login_service directory = {
+        uses_directory,
+        {"directory-changed", "Logins through the directory fail if the new settings are wrong", USERS}};
+    static const char *const harmless[] = {"domain", "sync_interval", "cache_time", "group_filter", "group_base"};
+    size_t others = json_object_size(p->request->args);
+    for (size_t i = 0; i < sizeof harmless / sizeof *harmless; i++)
+        others -= json_object_get(p->request->args, harmless[i]) != NULL;
+    if (others > 0)
+        service_users_add(p, &directory);
+}
+ADMIN_PREVIEW(directory_change, directory_change_count)
+
+static void oidc_change_count(struct preview *p)
+{
+    static const struct login_service provider = {
+        account_has_provider,
+        {"oidc-changed", "Single sign-on and OAuth tokens fail if the new settings are wrong", USERS}};
+    service_users_add(p, &provider);
+}
+ADMIN_PREVIEW(oidc_change, oidc_change_count)
 
 /* ---- credentials and roles ---- */
 

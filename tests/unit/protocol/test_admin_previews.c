@@ -17,7 +17,7 @@ static const char *const harmless[] = {
     "backup", "restore", "user restore", "storage backup restore", "storage backup run", "storage backup set",
     "certificate renew", "cluster init", "cluster join", "cluster renew",
     "console link", "role grant", "token add",
-    "directory set", "directory test", "oidc set", "oidc test",
+    "directory test", "oidc test",
     "domain add", "domain alias add", "domain branding", "domain old-server", "domain postmaster", "domain reports",
     "domain resume", "domain sign", "domain spoofing",
     "import", "user export",

@@ -81,6 +81,7 @@ function configCard(domain, config, reload) {
     title: "Remove the client certificate?",
     description: "Its key is removed too. Servers that require a certificate will refuse logins and the sync.",
     submit: "Remove",
+    preview: ["directory set", { domain, client_cert: "" }],
     action: () => call("directory set", { domain, client_cert: "" }),
     done: "Removed the client certificate.",
   }, reload);

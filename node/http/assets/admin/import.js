@@ -5,6 +5,7 @@ import { badge, button, card, errorNotice, notice, page, pagedTable, row, spinne
 import { fill, h } from "../lib/dom.js";
 import { count, number } from "../lib/format.js";
 import { fileAsBase64, form } from "../lib/forms.js";
+import { effectNotices } from "../lib/preview.js";
 import { href } from "../lib/shell.js";
 import { consoleNotes } from "./shared.js";
 
@@ -128,7 +129,8 @@ async function previewCard(plan, file, start) {
   if (plan.to_make === 0)
     return card({ title }, notice("good", "There is nothing to change: the cluster already matches the file."), consoleNotes(plan));
   const description = ["Nothing has been changed yet.", plan.generates_passwords && " New users without a password get a generated one, which you can download."];
-  return card({ title, description }, row(button(`Make ${count(plan.to_make, "change")}`, start, { kind: "primary" })),
+  return card({ title, description }, plan.preview && effectNotices(plan.preview),
+    row(button(`Make ${count(plan.to_make, "change")}`, start, { kind: "primary" })),
     consoleNotes(plan), await longTable("Changes", CHANGE_COLUMNS, plan.change_records));
 }
 
