@@ -71,7 +71,8 @@
 #define SHARES_FIELDS "shares:[{address, member, may, send_as:bool, seen}]"
 #define LEAVER_FIELDS \
     "leaver?:{state, since_ms:int, forwards:bool, replies:bool, until_ms:int|null, delete_ms:int|null, " \
-    "deletion_waits_for:string|null, export:bool, exported_ms:int|null, handed_to:[string], lists:[string]}"
+    "deletion_waits_for:string|null, export:bool, exported_ms:int|null, downloaded_ms:int|null, " \
+    "delete_handed:bool, handed_to:[string], lists:[string]}"
 #define MESSAGE_FIELDS "mailbox, received_ms:int, size:int, from, subject, message_id"
 #define GRANT_FIELDS "role, domains:[string]|null"
 

@@ -2,6 +2,7 @@
 
 #include "base/utc.h"
 #include "node/admin/access/access.h"
+#include "node/admin/accounts/leaver_export.h"
 #include "node/admin/common/rename.h"
 #include "node/auth/admission.h"
 #include "node/auth/session_credential.h"
@@ -64,11 +65,13 @@ static int64_t stored_number(struct slice stored)
     return slice_u64(stored, INT64_MAX / 1000, &n) == 0 ? (int64_t)n : 0;
 }
 
-/* 0: not since the user left. */
-static int64_t exported_ms(struct store_view *v, uint64_t account, const json_t *record)
+static const char *export_obstacle(struct leaver_exports e)
 {
-    int64_t ms = stored_number(sync_attribute(v, owner_account(account), LEAVER_EXPORTED_ATTRIBUTE));
-    return ms >= leaver_number(record, "since_ms") ? ms : 0;
+    if (e.exported_ms)
+        return NULL;
+    if (e.downloaded_ms)
+        return "confirmation";
+    return e.outdated ? "new-mail" : "export";
 }
 
 /* Mail that is restored after its deletion was due is wanted again. */
@@ -83,8 +86,9 @@ const char *leaver_deletion_obstacle(struct store_view *v, const struct store_ac
 {
     if (a->held)
         return "hold";
-    if (leaver_flag(record, "export") && !exported_ms(v, a->id, record))
-        return "export";
+    const char *export = leaver_flag(record, "export") ? export_obstacle(leaver_exports_get(v, a->id)) : NULL;
+    if (export)
+        return export;
     /* The sync would add the user again, and let them log in. */
     if (account_uses_directory(v, a, NULL) && sync_attribute(v, owner_account(a->id), ATTRIBUTE_DIRECTORY_STATE).n == 0)
         return "directory";
@@ -151,6 +155,10 @@ static void deletion_note(json_t *answer, const json_t *leaver)
     static const char *const texts[][2] = {
         {"hold", "The deletion waits until the legal hold is released."},
         {"export", "The deletion waits for a complete export: mailctl user export ADDRESS DIR"},
+        {"confirmation", "The deletion waits until you confirm that the downloaded archive is saved: "
+                         "mailctl user leave ADDRESS --export-saved"},
+        {"new-mail", "The deletion waits for another export, because mail has arrived or moved since the last one "
+                     "began. To stop new mail first: mailctl user lock ADDRESS --refuse-mail"},
         {"directory", "The deletion waits until the user's directory entry is disabled or removed."},
         {"restore", "The account was restored after its deletion was due. To delete it, give a new --delete-after."},
     };
@@ -172,16 +180,22 @@ void leaver_show(struct store_view *v, const struct principal *p, const struct s
     int64_t delete_ms = leaver_number(record, "delete_ms");
     bool forwards = leaver_flag(record, "forwards");
     bool replies = leaver_flag(record, "replies");
-    json_t *leaver =
-        json_pack("{s:s, s:I, s:b, s:b, s:o, s:o, s:s?, s:b, s:o, s:o, s:o}", "state", leaver_text(record, "state"),
-                  "since_ms", (json_int_t)leaver_number(record, "since_ms"), "forwards", forwards, "replies", replies,
-                  "until_ms", time_or_null(until_ms), "delete_ms", time_or_null(delete_ms), "deletion_waits_for",
-                  delete_ms ? leaver_deletion_obstacle(v, a, record) : NULL, "export", leaver_flag(record, "export"),
-                  "exported_ms", time_or_null(exported_ms(v, a->id, record)), "handed_to",
-                  colleagues_show(v, p, record), "lists", lists_show(v, p, record));
+    struct leaver_exports exports = leaver_exports_get(v, a->id);
+    json_t *leaver = json_pack(
+        "{s:s, s:I, s:b, s:b, s:o, s:o, s:s?, s:b, s:o, s:o, s:b, s:o, s:o}", "state", leaver_text(record, "state"),
+        "since_ms", (json_int_t)leaver_number(record, "since_ms"), "forwards", forwards, "replies", replies, "until_ms",
+        time_or_null(until_ms), "delete_ms", time_or_null(delete_ms), "deletion_waits_for",
+        delete_ms ? leaver_deletion_obstacle(v, a, record) : NULL, "export", leaver_flag(record, "export"),
+        "exported_ms", time_or_null(exports.exported_ms), "downloaded_ms", time_or_null(exports.downloaded_ms),
+        "delete_handed", leaver_flag(record, "delete_handed"), "handed_to", colleagues_show(v, p, record), "lists",
+        lists_show(v, p, record));
     json_object_set_new(answer, "leaver", leaver);
     if (until_ms && (forwards || replies))
         time_note(answer, forwards ? "Mail is forwarded until" : "Senders get the automatic reply until", until_ms);
+    const json_t *colleagues = json_object_get(leaver, "handed_to");
+    for (size_t i = 0; i < json_array_size(colleagues); i++)
+        rename_note(answer,
+                    json_sprintf("The mail was handed to %s.", json_string_value(json_array_get(colleagues, i))));
     deletion_note(answer, leaver);
     json_decref(record);
 }

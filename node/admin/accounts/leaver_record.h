@@ -12,7 +12,8 @@
  *   retry_ms               when the leader tries a refused step again
  *   until_ms, delete_ms    the end of forward and reply; the deletion. 0: never
  *   forwards, replies      the account's forward or vacation reply was set by the order, and has yet to end
- *   export                 the deletion waits for an export
+ *   export                 the deletion waits for an export (leaver_export.h)
+ *   delete_handed          the deletion may destroy mail that was handed over, without an export
  *   todo                   while leaving: forward {as in "was"}, reply {text, subject}, hand_to USER, tokens, script, lists
  *   lists                  [{alias, target}], as memberships_find returned them
  *   handed                 [USER with the earlier share: rights, send_as, common_seen, acl [[mailbox, rights]]]
@@ -30,6 +31,10 @@
 /* Further attributes of a leaver. */
 #define LEAVER_VACATION_ATTRIBUTE "leaver.vacation" /* the text of the earlier vacation reply, which may fill one */
 #define LEAVER_TOKEN_PREFIX "leaver."               /* followed by the key of an API token that the user has made */
+
+/* Of an alias that a leaver was taken off: a time at which it existed, in decimal milliseconds. It tells the alias from a later one
+ * of the same name. */
+#define LEAVER_LIST_ATTRIBUTE "leaver.list"
 
 #define LEAVER_LEAVING "leaving"
 #define LEAVER_LEFT "left"
@@ -49,7 +54,8 @@ json_t *leaver_user_make(struct store_view *v, struct slice address);
 /* The same account at its present address. False: it has been removed, or the address was no user's. */
 bool leaver_user_find(struct store_view *v, const json_t *user, struct store_account *account_r);
 
-/* Why the deletion must not happen even when its time has come: "hold", "export", "directory" or "restore". NULL: nothing. */
+/* Why the deletion must not happen even when its time has come: "hold", "export", "confirmation", "new-mail", "directory" or
+ * "restore". NULL: nothing. */
 const char *leaver_deletion_obstacle(struct store_view *v, const struct store_account *a, const json_t *record);
 
 enum leaver_duty { LEAVER_NOTHING, LEAVER_RESUME, LEAVER_END_FORWARD, LEAVER_DELETE };

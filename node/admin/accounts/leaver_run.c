@@ -1,6 +1,7 @@
 #include "node/admin/accounts/leaver_run.h"
 
 #include "base/hash.h"
+#include "node/admin/accounts/leaver_export.h"
 #include "node/admin/common/attributes.h"
 #include "node/admin/common/mail.h"
 #include "node/admin/logins/session.h"
@@ -140,6 +141,7 @@ static void finish(struct admin_call *c, struct leaver *l)
     if (leaver_state_is(l->record, LEAVER_RETURNING)) {
         attribute_remove(l, command, LEAVER_VACATION_ATTRIBUTE);
         attribute_remove(l, command, LEAVER_EXPORTED_ATTRIBUTE);
+        attribute_remove(l, command, LEAVER_DOWNLOADED_ATTRIBUTE);
         json_decref(l->record);
         l->record = NULL;
     } else {
@@ -239,17 +241,34 @@ void leaver_run(struct admin_call *c, struct leaver *l, Merlion__Command *comman
 
 /* ---- the leader's duties ---- */
 
+/* The store refuses the removal if the address, the record or, with an export, the amount of mail is no longer as in the view. */
+static void removal_conditions_set(struct leaver *l, Merlion__UserRemove *op)
+{
+    struct slice record;
+    (void)store_attribute_get(l->view, owner_account(l->account.id), SLICE_LITERAL(LEAVER_ATTRIBUTE), &record);
+    op->if_account = l->account.id;
+    op->if_attribute = arena_alloc(&l->arena, sizeof *op->if_attribute);
+    merlion__attribute__init(op->if_attribute);
+    op->if_attribute->name = (ProtobufCBinaryData){strlen(LEAVER_ATTRIBUTE), (uint8_t *)LEAVER_ATTRIBUTE};
+    op->if_attribute->value = (ProtobufCBinaryData){record.n, (uint8_t *)arena_str(&l->arena, record)};
+    op->has_if_usage = leaver_flag(l->record, "export");
+    op->if_messages = l->account.messages;
+    op->if_bytes = l->account.used_bytes;
+}
+
 /* From here on the call is a `user remove`, and is audited as one. The store itself refuses it for a user on legal hold. */
 static void account_remove(struct admin_call *c)
 {
     struct leaver l;
     if (!leaver_reopen(c, &l))
         return;
-    if (leaver_number(l.record, "lease_ms") - now_ms(c) < c->host->services->write_wait_ms) {
-        admin_fail(c, ERR_TIMEOUT, NULL, "the deletion is postponed, because the cluster is slow");
+    const char *obstacle = leaver_deletion_obstacle(l.view, &l.account, l.record);
+    if (obstacle) {
+        admin_fail(c, ERR_CONFLICT, NULL, "the deletion is postponed: %s", obstacle);
     } else {
         COMMAND(UserRemove, user_remove, USER_REMOVE);
         op.address = arena_str(&l.arena, l.account.address);
+        removal_conditions_set(&l, &op);
         c->request.verb = admin_verb_find("user remove");
         c->audit.more_follows = false;
         json_object_set_new(c->request.args, "address", admin_text(l.account.address));
@@ -259,11 +278,11 @@ static void account_remove(struct admin_call *c)
     leaver_close(&l);
 }
 
-/* The lease outlasts the proposal of the removal, so no undo can succeed and then be overtaken by it. */
+/* The lease spaces the attempts at a removal that is refused. */
 static void deletion_begin(struct admin_call *c, struct leaver *l)
 {
     Merlion__Command *command = attributes_new(l);
-    lease_write(c, l, command, c->host->services->write_wait_ms + LEASE_MS);
+    lease_write(c, l, command, LEASE_MS);
     admin_propose_first(c, command, "address", account_remove);
     leaver_close(l);
 }

@@ -68,9 +68,12 @@ static enum account_state state_before(const struct leaver *l)
     return slice_eq(mark, SLICE_LITERAL(DIRECTORY_LOCK_NO_SENDING)) ? ACCOUNT_NO_SENDING : ACCOUNT_ACTIVE;
 }
 
+/* Only an order that sets a forward or a reply lifts the refusal of mail. */
 static Merlion__Command *lock_next(struct leaver *l)
 {
-    bool needs_mail = leaver_flag(l->record, "forwards") || leaver_flag(l->record, "replies");
+    const json_t *todo = json_object_get(l->record, "todo");
+    bool needs_mail =
+        json_object_size(json_object_get(todo, "forward")) > 0 || json_object_size(json_object_get(todo, "reply")) > 0;
     return l->account.state == ACCOUNT_LOCKED && !needs_mail ? NULL : state_next(l, ACCOUNT_NO_LOGIN);
 }
 
@@ -387,6 +390,24 @@ static size_t targets_count(struct slice targets)
     return n;
 }
 
+/* False: the alias was added after the user had left, or has yet to be marked. */
+static bool list_is_older(const struct leaver *l, struct slice alias)
+{
+    uint64_t ms;
+    return slice_u64(sync_attribute(l->view, owner_alias(alias), LEAVER_LIST_ATTRIBUTE), INT64_MAX, &ms) == 0 &&
+           (int64_t)ms <= leaver_number(l->record, "since_ms");
+}
+
+static Merlion__Command *list_mark(struct leaver *l, struct slice alias)
+{
+    char since[24];
+    Merlion__Command *command = arena_alloc(&l->arena, sizeof *command);
+    snprintf(since, sizeof since, "%lld", (long long)leaver_number(l->record, "since_ms"));
+    attributes_command_add(&l->arena, attributes_command(&l->arena, command), owner_alias(alias),
+                           SLICE_LITERAL(LEAVER_LIST_ATTRIBUTE), slice_str(since));
+    return command;
+}
+
 /* An alias needs a target, so its last one stays. */
 static Merlion__Command *list_leave_next(struct leaver *l, const json_t *membership)
 {
@@ -396,6 +417,8 @@ static Merlion__Command *list_leave_next(struct leaver *l, const json_t *members
     if (!list_find(l, membership, &alias, &targets) || !admin_targets_have(targets, target) ||
         targets_count(targets) == 1)
         return NULL;
+    if (!list_is_older(l, alias))
+        return list_mark(l, alias);
     Merlion__Command *command = command_new(&l->arena, MERLION__COMMAND__OP_ALIAS_REMOVE);
     Merlion__AliasRemove *op = command->alias_remove = arena_alloc(&l->arena, sizeof *op);
     merlion__alias_remove__init(op);
@@ -411,8 +434,8 @@ static Merlion__Command *list_rejoin_next(struct leaver *l, const json_t *member
     struct slice alias;
     struct slice targets;
     struct slice target = list_target(l, membership);
-    if (!list_find(l, membership, &alias, &targets) || admin_targets_have(targets, target) ||
-        targets_count(targets) >= LIST_TARGETS_MAX ||
+    if (!list_find(l, membership, &alias, &targets) || !list_is_older(l, alias) ||
+        admin_targets_have(targets, target) || targets_count(targets) >= LIST_TARGETS_MAX ||
         (sync_attribute(l->view, owner_alias(alias), ATTRIBUTE_DIRECTORY_ALIAS).n > 0 &&
          sync_attribute(l->view, owner_domain(domain_of(alias)), ATTRIBUTE_LDAP).n > 0))
         return NULL;

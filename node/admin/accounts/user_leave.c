@@ -1,6 +1,7 @@
 /* mailctl user leave and user reinstate: they check the order and write it into the record, which leaver_run.c carries out.
  * Main loop. */
 #include "node/admin/access/access.h"
+#include "node/admin/accounts/leaver_export.h"
 #include "node/admin/accounts/leaver_run.h"
 #include "node/admin/accounts/user_credentials.h"
 #include "node/admin/common/attributes.h"
@@ -111,6 +112,35 @@ static int export_take(struct admin_call *c, struct leaver *l, struct err_detail
     return 0;
 }
 
+/* A handover is a share, which ends with the account. */
+static int handover_check(struct admin_call *c, struct leaver *l, struct err_detail *e)
+{
+    if (json_object_get(c->request.args, "delete_handed"))
+        json_object_set_new(l->record, "delete_handed", json_boolean(admin_arg_bool(&c->request, "delete_handed")));
+    if (!leaver_number(l->record, "delete_ms") || json_array_size(json_object_get(l->record, "handed")) == 0 ||
+        leaver_flag(l->record, "export") || leaver_flag(l->record, "delete_handed"))
+        return 0;
+    return err_set(e, ERR_INVALID,
+                   "the deletion would also destroy the mail that is handed over: require an export (--export), "
+                   "accept the loss (--delete-handed), or keep it as a shared mailbox (share create --convert)");
+}
+
+/* A node knows only that it has sent the archive. */
+static int download_confirm(struct admin_call *c, struct leaver *l, Merlion__AttributesSet *set, struct err_detail *e)
+{
+    struct slice download;
+    struct attribute_owner owner = owner_account(l->account.id);
+    if (!admin_arg_bool(&c->request, "export_saved"))
+        return 0;
+    if (store_attribute_get(l->view, owner, SLICE_LITERAL(LEAVER_DOWNLOADED_ATTRIBUTE), &download) != 0)
+        return err_set(e, ERR_CONFLICT, "there is no download of this leaver's mail to confirm");
+    if (!leaver_exports_get(l->view, l->account.id).downloaded_ms)
+        return err_set(e, ERR_CONFLICT, "mail has arrived or moved since the download began: download it again");
+    attributes_command_add(&l->arena, set, owner, SLICE_LITERAL(LEAVER_EXPORTED_ATTRIBUTE), download);
+    attributes_command_add(&l->arena, set, owner, SLICE_LITERAL(LEAVER_DOWNLOADED_ATTRIBUTE), SLICE_LITERAL(""));
+    return 0;
+}
+
 static int until_check(struct admin_call *c, const struct leaver *l, struct err_detail *e)
 {
     int64_t until_ms = leaver_number(l->record, "until_ms");
@@ -123,8 +153,8 @@ static int until_check(struct admin_call *c, const struct leaver *l, struct err_
 
 static int order_take(struct admin_call *c, struct leaver *l, struct err_detail *e)
 {
-    static int (*const parts[])(struct admin_call *, struct leaver *,
-                                struct err_detail *) = {forward_take, reply_take, colleague_take, export_take};
+    static int (*const parts[])(struct admin_call *, struct leaver *, struct err_detail *) = {
+        forward_take, reply_take, colleague_take, export_take, handover_check};
     int rc = 0;
     for (size_t i = 0; rc == 0 && i < sizeof parts / sizeof *parts; i++)
         rc = parts[i](c, l, e);
@@ -151,7 +181,7 @@ static void warnings_prepare(struct admin_call *c, const struct leaver *l)
     if (leaver_number(valid, "other_api_tokens"))
         json_array_append_new(notes, json_string("API tokens that the user has made still work. Ask an administrator "
                                                  "to revoke them."));
-    if (delete_ms && json_array_size(json_object_get(l->record, "handed")))
+    if (delete_ms && json_array_size(json_object_get(l->record, "handed")) && !is_given(c, "export_saved"))
         json_array_append_new(notes,
                               json_string("The colleague must copy what they want to keep before the deletion."));
     if (delete_ms && leaver_number(l->record, "until_ms") > delete_ms)
@@ -189,6 +219,7 @@ static void order_begin(struct admin_call *c, json_t *lists)
         return;
     }
     rc = rc ? rc : order_take(c, &l, &e);
+    rc = rc ? rc : download_confirm(c, &l, command.attributes_set, &e);
     if (rc) {
         leaver_close(&l);
         admin_fail(c, rc, "see: mailctl user leave --help", "%s", e.text);
@@ -283,17 +314,22 @@ ADMIN_OPERATION(user_leave, 425, user_leave,
              "reply and Sieve script stop. The account keeps receiving mail, also a copy of what it forwards. Until the "
              "deletion, `mailctl user reinstate` undoes everything.\n\n"
              "The deletion waits for the release of a legal hold, for a complete `mailctl user export` if --export is "
-             "given, and for the user's directory entry to be disabled. It is recorded in the audit log.\n\n"
+             "given, and for the user's directory entry to be disabled. It is recorded in the audit log. An export "
+             "counts only until more mail arrives, and a download in the console only after --export-saved.\n\n"
+             "A handover is a share, which the deletion ends. Both together need --export or --delete-handed. To keep "
+             "the mail for a colleague, use `mailctl share create --convert` instead.\n\n"
              "To change the order, run the command again with the options that change. If it is interrupted, the "
              "cluster completes it. `mailctl user show` has its state (JSON: `leaver`).",
     .manual = "guide/leavers.md",
-    .examples = "mailctl user leave ann@example.org --hand-to bob@example.org --delete-after 90d\n"
+    .examples = "mailctl user leave ann@example.org --hand-to bob@example.org --export --delete-after 90d\n"
                 "mailctl user leave ann@example.org --forward bob@example.org --reply 'Ann has left.' --until 30d\n"
                 "mailctl user leave ann@example.org --export --delete-after 2027-06-30\n",
     .args = {ADDRESS_ARG,
              {"hand_to", ADMIN_STRING, .idn = true, .help = "share all mailboxes with this colleague"},
              {"export", ADMIN_BOOL, .help = "do not delete the account before its mail has been exported"},
              {"no_export", ADMIN_BOOL, .help = "withdraw an earlier --export"},
+             {"export_saved", ADMIN_BOOL, .help = "confirm that the archive of the last download is saved"},
+             {"delete_handed", ADMIN_BOOL, .help = "accept that the deletion destroys the mail that is handed over"},
              {"forward", ADMIN_LIST, .idn = true, .help = "forward new mail to this address; may be repeated"},
              {"reply", ADMIN_STRING, .unaudited = true, .help = "the text of an automatic reply"},
              {"subject", ADMIN_STRING, .unaudited = true, .help = "the subject of that reply"},
@@ -306,7 +342,7 @@ ADMIN_OPERATION(user_leave, 425, user_leave,
     .done = "%s is a leaver, and has no access. To undo this, use mailctl user reinstate.\n",
     .route = {"POST", "/users/{address}/leave", "{" USER_FIELDS ", " LEAVER_FIELDS ", warnings?:[string], " UNREACHED "}"},
     .access = {.roles = DOMAIN_ADMIN, .flags = RULE_SENSITIVE, ARGS(ARG("address", ADDRESS), ARG("hand_to", MEMBER)),
-               .free = "export no_export forward reply subject until delete_after"})
+               .free = "export no_export export_saved delete_handed forward reply subject until delete_after"})
 
 ADMIN_OPERATION(user_reinstate, 426, user_reinstate,
     .name = "user reinstate",

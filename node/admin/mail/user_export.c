@@ -10,27 +10,31 @@
  *   messages   id, uid, end, offset          {"uidvalidity","keywords":[names],"messages":[{"uid","flags","keywords":[positions],
  *                                             "received_ms","size","sha256","uidl","offset","data"}],"more"}
  *   script     id (its version), offset      {"data"}
- *   end        error, if it failed           none
+ *   end        error, if it failed; sent     none
  *
  * `messages` starts at `offset` of the message `uid`, or at the next message if that one is gone, and stops before the UID `end`.
  * "data" is base64, and null if the body is lost. Only the last message can be incomplete.
  *
  * The audit log records the start before `run`, and the outcome at `end` or at the first step that fails. The other steps need the
- * account and ticket of `run`, so that no mail is read without a record. */
+ * account and ticket of `run`, so that no mail is read without a record. The ticket ends with the mark of the account's mail
+ * (leaver_export.h), which `end` stores for a leaver. */
 #include "base/base64.h"
+#include "node/admin/accounts/leaver_export.h"
 #include "node/admin/common/attributes.h"
 #include "node/admin/mail/body_range.h"
 #include "node/admin/mail/mail_tools.h"
 #include "node/auth/account_kind.h"
 #include "store/sieve.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 
 enum {
     DATA_MAX = 192 * 1024 /* bytes in one result */,
     MESSAGES_MAX = 128,
     MAILBOXES_MAX = 256,
-    KEYWORDS_IN_PAGE = 16384
+    KEYWORDS_IN_PAGE = 16384,
+    TICKET_DIGEST_LENGTH = 2 * BODY_HASH_SIZE
 };
 
 struct export_step {
@@ -41,7 +45,7 @@ struct export_step {
     struct err_detail error;
     json_t *data;
     struct store_account account;
-    char ticket[2 * BODY_HASH_SIZE + 1];
+    char ticket[TICKET_DIGEST_LENGTH + 1]; /* without the mark */
 
     /* messages */
     struct body_hash hash[MESSAGES_MAX];
@@ -96,8 +100,9 @@ static int account_read(struct export_step *x, struct store_view *v)
         json_array_append_new(scripts, json_pack("{s:o, s:I, s:I, s:b}", "name", admin_text(s.name), "version",
                                                  (json_int_t)s.version, "size", (json_int_t)s.size, "active",
                                                  s.role == SCRIPT_ACTIVE));
-    x->data = json_pack("{s:o, s:I, s:I, s:s, s:I, s:I, s:o}", "address", admin_text(a->address), "account",
-                        (json_int_t)a->id, "created_ms", (json_int_t)a->created_ms, "ticket", x->ticket, "messages",
+    x->data = json_pack("{s:o, s:I, s:I, s:o, s:I, s:I, s:o}", "address", admin_text(a->address), "account",
+                        (json_int_t)a->id, "created_ms", (json_int_t)a->created_ms, "ticket",
+                        json_sprintf("%s%" PRIu64, x->ticket, leaver_mail_mark(v, a->id)), "messages",
                         (json_int_t)a->messages, "size", (json_int_t)a->used_bytes, "scripts", scripts);
     return 0;
 }
@@ -284,7 +289,8 @@ static int account_find(struct export_step *x, struct store_view *v)
     if (is_first ? store_account_find(v, lower, &x->account) : store_account_get(v, number(x, "account"), &x->account))
         return err_set(&x->error, ERR_NOTFOUND, "no such user: %s", address);
     ticket_make(x);
-    if (!is_first && !slice_eq(slice_str(x->ticket), slice_str(admin_arg_string(r, "ticket"))))
+    if (!is_first &&
+        !slice_eq(slice_str(x->ticket), slice_first(slice_str(admin_arg_string(r, "ticket")), TICKET_DIGEST_LENGTH)))
         return err_set(&x->error, ERR_DENIED, "the export was not started on this node");
     return 0;
 }
@@ -357,16 +363,19 @@ static void step_begin(struct admin_call *c)
 /* The deletion of a leaver may wait for this. */
 static void export_ended(struct admin_call *c)
 {
-    char now[24];
+    char text[LEAVER_EXPORT_TEXT_SIZE];
+    uint64_t mark;
+    struct slice ticket = slice_str(admin_arg_string(&c->request, "ticket"));
+    const char *name = admin_arg_bool(&c->request, "sent") ? LEAVER_DOWNLOADED_ATTRIBUTE : LEAVER_EXPORTED_ATTRIBUTE;
     uint64_t account = admin_arg_size(&c->request, "account");
     struct store_view *v = admin_view_open(c);
     if (!v)
         return;
     bool is_leaver = account_kind_get(v, account) == KIND_LEAVER;
     store_view_close(&v);
-    snprintf(now, sizeof now, "%lld", (long long)replication_clock_ms(c->host->services->replication));
-    if (is_leaver)
-        admin_attribute_set(c, owner_account(account), SLICE_LITERAL(LEAVER_EXPORTED_ATTRIBUTE), slice_str(now),
+    int64_t now_ms = replication_clock_ms(c->host->services->replication);
+    if (is_leaver && slice_u64(slice_from(ticket, TICKET_DIGEST_LENGTH), UINT64_MAX, &mark) == 0)
+        admin_attribute_set(c, owner_account(account), slice_str(name), leaver_export_text(now_ms, mark, text),
                             "address");
     else
         admin_ok(c, NULL);
@@ -406,6 +415,7 @@ ADMIN_OPERATION(user_export, 540, user_export,
              {"format", ADMIN_STRING, .choices = "maildir mbox", .help = "`maildir` (default) or `mbox`"},
              {"step", ADMIN_STRING, .inner = true, .choices = "run mailboxes messages script end", .help = "what to read"},
              {"error", ADMIN_STRING, .inner = true, .help = "why the export failed"},
+             {"sent", ADMIN_BOOL, .inner = true, .help = "the mail was sent, but may not have been saved"},
              {"account", ADMIN_SIZE, .inner = true, .help = "from the first step"},
              {"ticket", ADMIN_STRING, .inner = true, .help = "from the first step"},
              {"id", ADMIN_SIZE, .inner = true, .help = "the mailbox or script"},
@@ -421,4 +431,4 @@ ADMIN_OPERATION(user_export, 540, user_export,
                 {"added", "ADDED BY THIS RUN", ADMIN_NUMBER},
                 {"scripts", "SIEVE SCRIPTS", ADMIN_NUMBER}},
     .access = {.roles = DOMAIN_ADMIN, .flags = RULE_SENSITIVE | RULE_CONTENT, BY_ADDRESS,
-               .free = "dir step error account ticket id uid end offset after"})
+               .free = "dir step error sent account ticket id uid end offset after"})

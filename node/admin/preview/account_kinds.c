@@ -1,7 +1,21 @@
 /* Previews of the operations that make a user a leaver or a shared mailbox. Compute threads. */
+#include "node/admin/accounts/leaver_record.h"
 #include "node/admin/preview/effects.h"
 
 static const struct effect deleted = {"deletion-scheduled", "Mail is deleted at the chosen time", "user", "users"};
+
+void preview_overdue_leaver(struct preview *p, const struct store_account *a, bool export_is_settled)
+{
+    static const struct effect e = {"leaver-deleted", "The leaver's deletion is due: account and mail are deleted now",
+                                    "user", "users"};
+    json_t *record = leaver_record_get(p->view, a->id);
+    int64_t delete_ms = leaver_number(record, "delete_ms");
+    if (export_is_settled)
+        json_object_del(record, "export");
+    if (delete_ms && delete_ms <= p->now_ms && !leaver_deletion_obstacle(p->view, a, record))
+        preview_add(p, &e, a->address, a->messages, a->used_bytes);
+    json_decref(record);
+}
 
 static void leave_count(struct preview *p)
 {
@@ -12,6 +26,8 @@ static void leave_count(struct preview *p)
     preview_state(p, &a, ACCOUNT_NO_LOGIN);
     if (when.n && !slice_eq(when, SLICE_LITERAL("never")))
         preview_add(p, &deleted, a.address, a.messages, a.used_bytes);
+    if (!when.n && (admin_arg_bool(p->request, "no_export") || admin_arg_bool(p->request, "export_saved")))
+        preview_overdue_leaver(p, &a, true);
 }
 ADMIN_PREVIEW(leave, leave_count)
 

@@ -11,6 +11,11 @@ struct attribute_edit {
     struct slice name, value;
 };
 
+/* ---- account_kinds.c ---- */
+
+/* If the account is a leaver whose deletion is due, and nothing delays it. */
+void preview_overdue_leaver(struct preview *p, const struct store_account *a, bool export_is_settled);
+
 /* ---- mail_loss.c ---- */
 
 /* days: a number, or STORE_KEEP_AS_ALL. held: the user is on legal hold afterwards. */

@@ -175,5 +175,6 @@ static void release_count(struct preview *p)
     preview_retention(p, &a, a.keep_days, false);
     a.held = false;
     expiry_visit(p, &a, NULL);
+    preview_overdue_leaver(p, &a, false);
 }
 ADMIN_PREVIEW(hold_release, release_count)

@@ -212,7 +212,7 @@ static void mailbox_next(struct download *d);
 static void end_record(struct download *d)
 {
     d->is_ending = true;
-    step_call(d, "end", json_object(), response_end);
+    step_call(d, "end", json_pack("{s:b}", "sent", true), response_end);
 }
 
 static void directory_send(struct download *d)

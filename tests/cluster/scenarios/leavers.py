@@ -6,6 +6,7 @@ import shutil
 import subprocess
 
 from scenarios.app_passwords import PROTOCOLS, login, refused, wait_closed
+from scenarios.previews import effects
 from scenarios.stolen_account import user_add
 from scenarios.web_logins import data, logged_in
 from support.api import Api
@@ -96,12 +97,13 @@ def leave_and_undo(cluster):
     before, session = exported(node), login(other, "imap", secret, ANN)
 
     for text, *words in [("no such user", "--hand-to", f"none@{OWN}"), ("no such user", "--forward", f"none@{OWN}"),
-                         ("future time", "--delete-after", "2020-01-01"), ("needs a forward", "--until", "3d")]:
+                         ("future time", "--delete-after", "2020-01-01"), ("needs a forward", "--until", "3d"),
+                         ("handed over", "--hand-to", BOB, "--delete-after", "3d"), ("no download", "--export-saved")]:
         fails(node, text, "user", "leave", ANN, *words)
     check(exported(node) == before, "a refused order has changed something")
 
     leaver = data(node, "user", "leave", ANN, "--hand-to", BOB, "--forward", BOB, "--reply", "Ann has left", "--until", "30d",
-                  "--delete-after", "400d")["leaver"]
+                  "--delete-after", "400d", "--delete-handed")["leaver"]
     check((leaver["state"], leaver["lists"], leaver["handed_to"]) == ("left", [f"payroll@{OWN}", TEAM], [BOB]), leaver)
     wait_closed([session])
     for password in PASSWORD, secret:
@@ -138,13 +140,18 @@ def changes_meanwhile(node):
         user_add(node, user)
     node.ctl("alias", "add", TEAM, di)
     node.ctl("user", "forward", di, gone, BOB)
+    node.ctl("alias", "add", f"reused@{OWN}", di, BOB)
     node.ctl("user", "leave", di)
+    node.ctl("alias", "remove", f"reused@{OWN}", "--yes")
+    node.ctl("alias", "add", f"reused@{OWN}", CY)
+    node.ctl("alias", "set", TEAM, CY, ANN)
     node.ctl("user", "rename", di, moved, "--no-alias")
     node.ctl("user", "remove", gone, "--yes")
     for user in di, gone:
         user_add(node, user)
     node.ctl("user", "reinstate", moved)
     check(targets(node, TEAM) == [ANN, CY, moved] and shown(node, moved)["forward"] == [BOB], exported(node))
+    check(targets(node, f"reused@{OWN}") == [CY], "the undo joins a new list with the name of a removed one")
 
 
 def refused_step(node):
@@ -176,6 +183,8 @@ def deletion(t, node):
     check(waits == ["hold", "export"], waits)
     node.ctl("user", "rename", unsaved, renamed, "--no-alias")
     user_add(node, unsaved)
+    check(effects(node, f"user leave {renamed} --no-export") == {"leaver-deleted": (1, 0)}, "--no-export does not ask")
+    check("leaver-deleted" in effects(node, f"user release {held}"), "the release does not ask")
     node.ctl("user", "export", renamed, t.folder("export"))
     node.ctl("user", "release", held, "--yes")
     for user in held, renamed:
@@ -183,6 +192,46 @@ def deletion(t, node):
     check(shown(node, unsaved)["kind"] == "user", "the successor at the address is affected")
     records = [(r["who"], r["command"]) for r in data(node, "audit", "--who", "the leaver schedule")["commands"]]
     check({f"user remove {held}", f"user remove {renamed}"} <= {command for _, command in records}, records)
+
+
+def export_conditions(t, node):
+    """An export counts while it has all mail, and a download once it is confirmed."""
+    max_, folder = f"max@{OWN}", t.folder("max")
+    api = Api.with_token(node, "--role", "administrator", strict=True)
+
+    def waits():
+        return shown(node, max_)["leaver"]["deletion_waits_for"]
+
+    def deliver():
+        with contextlib.closing(Smtp(node)) as client:
+            client.send(BOB, [max_], message("late", BOB, max_))
+    user_add(node, max_)
+    node.ctl("user", "leave", max_, "--hand-to", BOB, "--export", "--delete-after", "1d")
+    fails(node, "handed over", "user", "leave", max_, "--no-export")
+    said = node.ctl("user", "leave", max_, "--hand-to", CY).stdout
+    check(BOB in said and CY in said, said)
+    node.ctl("user", "export", max_, folder)
+    check(waits() is None, waits())
+    deliver()
+    check(waits() == "new-mail" and "--refuse-mail" in node.ctl("user", "show", max_).stdout, waits())
+    api.call("user download", address=max_)
+    check(waits() == "confirmation", waits())
+    deliver()
+    fails(node, "download it again", "user", "leave", max_, "--export-saved")
+    api.call("user download", address=max_)
+    node.ctl("user", "leave", max_, "--delete-after", "1s")
+    timer_passes(node, "unconfirmed")
+    check(waits() == "confirmation", waits())
+    node.ctl("user", "leave", max_, "--export-saved")
+    wait_deleted(node, max_)
+
+
+def weaker_lock(node):
+    ned = f"ned@{OWN}"
+    user_add(node, ned)
+    replaced = [data(node, "user", "lock", ned, *options).get("replaced_state")
+                for options in ([], ["--refuse-mail"], [], [], ["--only-sending"])]
+    check(replaced == [None, None, "locked", None, "no-login"], replaced)
 
 
 def customers(node):
@@ -230,6 +279,8 @@ def old_logins(t, node):
     node.ctl("oidc", "set", "sso.example", "--issuer", provider.issuer, "--audience", "mail")
     for user in old, rival:
         user_add(node, user)
+    asked = [effects(node, f"oidc set {domain} --audience other") for domain in ("sso.example", OWN)]
+    check(asked == [{"oidc-changed": (2, 0)}, {}], asked)
     secret = data(node, "user", "app-password", "add", old, "Phone")["password"]
     created = shown(node, old)["created_ms"] // 1000
     token = provider.token(old, created)
@@ -255,7 +306,7 @@ def old_logins(t, node):
     refused(node, "imap", PASSWORD, user=old)
 
 
-def csv_aliases(node):
+def csv_aliases(t, node):
     hal = f"hal@{OWN}"
     table = f'Email;Aliases\n{hal};"H.Singh@{OWN}, {hal}\nhs@{OWN}"\n{BOB};\n'
     node.ctl("apply", "-", text=table)
@@ -263,9 +314,14 @@ def csv_aliases(node):
     check("Nothing to change" in node.ctl("apply", "-", text=table).stdout, "the file is not applied once")
     for text, table in [("other targets", f"user,aliases\n{hal},{TEAM}\n"), ("is a user", f"user,aliases\n{hal},{BOB}\n"),
                         ("already declared", f"user,aliases\n{hal},x@{OWN}\n{BOB},x@{OWN}\n"),
-                        ("not a mail address", f"user,aliases\n{hal},Hal\n"), ("the file is empty", "\ufeff\r\n")]:
+                        ("not a mail address", f"user,aliases\n{hal},Hal\n")]:
         r = node.ctl("apply", "-", text=table, ok=False)
         check(r.returncode and text in r.stdout + r.stderr, f"{table!r}: {r.stdout}{r.stderr}")
+    check("Nothing to change" in node.ctl("apply", "-", text="").stdout, "the export of an empty cluster is not applied")
+    empty = os.path.join(t.folder("empty"), "users.CSV")
+    with open(empty, "w", encoding="utf-8") as f:
+        f.write("\ufeff\r\n")
+    fails(node, "the file is empty", "apply", empty)
 
 
 def directory(t, node):
@@ -282,6 +338,8 @@ def directory(t, node):
             node.ctl("directory", "sync", domain)
             return shown(node, ida)["state"], targets(node, staff)
         synced()
+        asked = [effects(node, f"directory set {domain} {options}") for options in ("--base dc=other", "--sync-interval 0")]
+        check(asked == [{"directory-changed": (2, 0)}, {}], asked)
         node.ctl("user", "leave", ida, "--delete-after", "1s")
         check(synced() == ("no-login", [jo]) and shown(node, ida)["leaver"]["deletion_waits_for"] == "directory", shown(node, ida))
         node.ctl("user", "leave", ida, "--delete-after", "never")
@@ -368,7 +426,8 @@ def run(t):
     for user in ANN, BOB, CY, EVE:
         user_add(node, user)
     for step, *arguments in [(leave_and_undo, cluster), (changes_meanwhile, node), (deletion, t, node), (customers, node),
-                             (shared_mailbox, node), (old_logins, t, node), (csv_aliases, node), (directory, t, node),
+                             (export_conditions, t, node), (weaker_lock, node),
+                             (shared_mailbox, node), (old_logins, t, node), (csv_aliases, t, node), (directory, t, node),
                              (through_deaths, cluster), (refused_step, node), (restores, t, cluster), (before_finalize, t)]:
         step(*arguments)
         t.say(step.__name__.replace("_", " "))

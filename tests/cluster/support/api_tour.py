@@ -71,7 +71,8 @@ def users(api):
     api.call("user invite", address="eve@example.org", name="Eve", quota="1G")
     for verb in ("credentials list", "credentials revoke", "secure"):
         api.call(f"user {verb}", address="eve@example.org")
-    api.call("user leave", address="eve@example.org", hand_to=ANN, forward=[ANN], reply="Gone", until="30d", delete_after="90d")
+    api.call("user leave", address="eve@example.org", hand_to=ANN, forward=[ANN], reply="Gone", until="30d", delete_after="90d",
+             delete_handed=True)
     api.call("user show", address="eve@example.org")
     api.call("user reinstate", address="eve@example.org")
     rows(api, "user list", "users", sort="size", limit=2)

@@ -4,7 +4,7 @@ import { call, can } from "../lib/api.js";
 import { badge, button, card, facts, notice, row } from "../lib/components.js";
 import { h } from "../lib/dom.js";
 import { time } from "../lib/format.js";
-import { href } from "../lib/shell.js";
+import { downloadMail } from "./mail_download.js";
 import { referencesSummary } from "./references.js";
 import { edit, muted } from "./shared.js";
 
@@ -13,10 +13,12 @@ import { edit, muted } from "./shared.js";
 
 /** @type {Record<string, string>} */
 const DELETION_WAITS = {
-  hold: "The deletion waits until the legal hold is released.",
-  export: "The deletion waits for a complete export of the mail.",
-  directory: "The deletion waits until the user's directory entry is disabled or removed.",
-  restore: "The account was restored after its deletion was due. To delete it, choose a new date.",
+  "hold": "The deletion waits until the legal hold is released.",
+  "export": "The deletion waits for a complete export of the mail.",
+  "confirmation": "The deletion waits until you confirm that the downloaded archive is saved.",
+  "new-mail": "The deletion waits for another export, because mail has arrived or moved since the last one began. Refuse new mail first.",
+  "directory": "The deletion waits until the user's directory entry is disabled or removed.",
+  "restore": "The account was restored after its deletion was due. To delete it, choose a new date.",
 };
 
 /**
@@ -50,15 +52,16 @@ export function leave({ address, leaver }, reload) {
       can("user references") && h("details", {}, h("summary", {}, "Lists, shares and rights"), referencesSummary(address)),
     ],
     fields: [
-      { name: "hand_to", label: "Hand the mailbox to", type: "email", help: unchanged || "A colleague, who sees it next to their own until the deletion." },
+      { name: "hand_to", label: "Hand the mailbox to", type: "email", help: unchanged || "A colleague, who sees it next to their own until the deletion. To keep it for good, use Make shared instead." },
       { name: "forward", label: "Forward new mail to", type: "email", help: unchanged || "The mailbox keeps a copy." },
       { name: "reply", label: "Automatic reply", type: "textarea", help: unchanged },
       { name: "until", label: "Last day of forward and reply", type: "date", value: days.until, help: "Empty: as long as the account exists." },
       { name: "delete_after", label: "Delete the account after", type: "date", value: days.delete_after, help: "Empty: never. A legal hold delays the deletion." },
       { name: "export", label: "Do not delete before the mail is exported", type: "checkbox", value: leaver?.export },
+      { name: "delete_handed", label: "Delete handed-over mail without an export", type: "checkbox", value: leaver?.delete_handed },
     ],
     submit: leaver ? "Save" : "Offboard",
-    kind: "danger",
+    kind: leaver ? "primary" : "danger", // a change gets the question of its preview
     onSubmit: values => call("user leave", {
       ...values,
       address,
@@ -89,13 +92,43 @@ function reinstate(address, reload) {
 /**
  * @param {Data} user the result of "user show" for a leaver
  * @param {Reload} reload
+ * @returns {import("../lib/dom.js").Content} the state of the export, and what to do next
+ */
+function exportState({ address, leaver, state }, reload) {
+  if (leaver.exported_ms)
+    return [badge("Complete", "good"), " ", time(leaver.exported_ms)];
+  const download = async () => await downloadMail(address) && reload();
+  const confirm = () => edit({
+    title: "Is the archive saved?",
+    description: `Check that the download of ${time(leaver.downloaded_ms)} is stored safely and opens. After the deletion, it may be the only copy.`,
+    fields: [],
+    submit: "It is saved",
+    onSubmit: () => call("user leave", { address, export_saved: true }).then(() => ({})),
+    done: "The export is complete.",
+  }, reload);
+  const refuse = () => edit({
+    title: `Refuse new mail for ${address}?`,
+    description: "It bounces to its senders, so the forward and the automatic reply end too. An export then stays complete.",
+    fields: [],
+    submit: "Refuse mail",
+    kind: "danger",
+    onSubmit: () => call("user lock", { address, refuse_mail: true }),
+    done: "New mail is refused.",
+  }, reload);
+  return row(badge(leaver.downloaded_ms ? "Not confirmed" : "Needed", "warning"),
+    leaver.downloaded_ms && can("user leave") && button("Confirm the download", confirm, { small: true }),
+    state !== "locked" && can("user lock") && button("Refuse new mail", refuse, { small: true }),
+    can("user download") && button("Download the mail", download, { small: true }));
+}
+
+/**
+ * @param {Data} user the result of "user show" for a leaver
+ * @param {Reload} reload
  * @returns {HTMLElement}
  */
 export function leaverCard(user, reload) {
   const { address, leaver } = user;
   const until = () => leaver.until_ms ? muted(` until ${time(leaver.until_ms)}`) : "";
-  const exported = leaver.exported_ms ? [badge("Complete", "good"), " ", time(leaver.exported_ms)]
-    : [badge("Not yet", "warning"), " ", h("a", { href: href("users", address, "mail") }, "Download the mail")];
   const actions = [
     can("user leave") && button("Change offboarding", () => leave(user, reload), { small: true }),
     can("user reinstate") && button("Reinstate user", () => reinstate(address, reload), { small: true }),
@@ -109,7 +142,7 @@ export function leaverCard(user, reload) {
       ["Forward", leaver.forwards && user.forward ? [user.forward.join(", "), until()] : muted("None")],
       ["Automatic reply", leaver.replies ? ["On", until()] : muted("None")],
       ["Taken off lists", leaver.lists.join(", ") || muted("None")],
-      (leaver.export || leaver.exported_ms) && ["Export", exported],
+      (leaver.export || leaver.exported_ms) && ["Export", exportState(user, reload)],
       ["Deleted after", time(leaver.delete_ms) || muted("Not scheduled")],
     ]), actions.some(Boolean) && row(actions));
 }

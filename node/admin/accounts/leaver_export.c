@@ -1,0 +1,52 @@
+#include "node/admin/accounts/leaver_export.h"
+
+#include "base/hash.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+static bool mailbox_mark(void *arg, const struct store_mailbox *m)
+{
+    uint8_t input[16];
+    put_le64(input, m->id);
+    put_le64(input + 8, m->uidnext);
+    if (m->uidnext > 1)
+        *(uint64_t *)arg ^= get_le64(body_hash_of(slice_make(input, sizeof input)).b);
+    return true;
+}
+
+uint64_t leaver_mail_mark(struct store_view *v, uint64_t account)
+{
+    uint64_t mark = 0;
+    store_mailbox_each(v, account, mailbox_mark, &mark);
+    return mark;
+}
+
+struct slice leaver_export_text(int64_t end_ms, uint64_t mark, char text_r[LEAVER_EXPORT_TEXT_SIZE])
+{
+    snprintf(text_r, LEAVER_EXPORT_TEXT_SIZE, "%" PRId64 " %" PRIu64, end_ms, mark);
+    return slice_str(text_r);
+}
+
+static int64_t end_if_current(struct store_view *v, uint64_t account, const char *name, bool *outdated_r)
+{
+    struct slice stored;
+    uint64_t end_ms;
+    uint64_t mark;
+    if (store_attribute_get(v, owner_account(account), slice_str(name), &stored) != 0 ||
+        slice_u64(slice_word(&stored), INT64_MAX, &end_ms) != 0 ||
+        slice_u64(slice_word(&stored), UINT64_MAX, &mark) != 0)
+        return 0;
+    if (mark == leaver_mail_mark(v, account))
+        return (int64_t)end_ms;
+    *outdated_r = true;
+    return 0;
+}
+
+struct leaver_exports leaver_exports_get(struct store_view *v, uint64_t account)
+{
+    struct leaver_exports e = {0};
+    e.exported_ms = end_if_current(v, account, LEAVER_EXPORTED_ATTRIBUTE, &e.outdated);
+    e.downloaded_ms = end_if_current(v, account, LEAVER_DOWNLOADED_ATTRIBUTE, &e.outdated);
+    return e;
+}
