@@ -12,6 +12,9 @@
  *   journal.to, journal.of       NOBODY
  *   the senders of relay.*       NOBODY
  *
+ * An alias that loses its last target was another address of the user. It is recorded too, and the next pass removes it from the
+ * same places, so whoever becomes its target later inherits nothing. Until then it cannot get a target.
+ *
  * The store has no index from an address to its references. The command itself does the first step, which is all of it in a small
  * directory; Upkeep does the others. One sweep serves all users who were removed before it began. Until it has ended, no user or
  * alias can get the address, and no domain rename can begin. */

@@ -22,7 +22,7 @@ static struct tally targets_tally(struct store_view *v, struct slice targets, co
     struct tally t = {0};
     for (struct slice target; targets.n > 0; targets = slice_from(targets, target.n + 1)) {
         target = slice_first(targets, slice_find(targets, 0));
-        if (store_text_names_account(v, target, account))
+        if (store_text_leads_only_to(v, target, account))
             t.own++;
         else
             t.others++;

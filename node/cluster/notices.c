@@ -94,8 +94,10 @@ void notices_add(const struct replication_status *s, struct store *store, json_t
 {
     json_t *notices = json_pack(
         "[o*, o*, o*]", is_filter_expected(store) ? no_filter_notice(s) : NULL,
-        aliases_notice(aliases_find(store, false), "alias-leads-nowhere", "aliases that lead nowhere",
-                       "Their mail is rejected. Add a target with mailctl alias add, or run mailctl alias remove"),
+        aliases_notice(
+            aliases_find(store, false), "alias-leads-nowhere", "aliases that lead nowhere",
+            "Their mail is rejected, but postmaster's goes to the setting postmaster, or else to an ordinary "
+            "user. Add a target with mailctl alias add, or run mailctl alias remove"),
         aliases_notice(aliases_find(store, true), "alias-target-unknown", "aliases with a target that has no recipient",
                        "A new user of that address would get their mail. See mailctl alias show, and run mailctl alias "
                        "remove ALIAS TARGET"));

@@ -5,13 +5,10 @@
 #ifndef NODE_DIRECTORY_OLD_LOGIN_H
 #define NODE_DIRECTORY_OLD_LOGIN_H
 
+#include "store/account_names.h"
 #include "store/attributes.h"
 
-enum { STORE_FORMAT_OLD_LOGIN = 4 };
-
-/* Of an alias: the members of struct old_login in decimal, with spaces between them. */
-#define OLD_LOGIN_ATTRIBUTE "old-login"
-
+/* OLD_LOGIN_ATTRIBUTE has these members in decimal, with spaces between them. */
 struct old_login {
     uint64_t account;
     int64_t until_ms;

@@ -1,3 +1,4 @@
+#include "store/account_names.h"
 #include "store/apply/attribute_state.h"
 #include "store/apply/removal_state.h"
 #include "store/apply/address_release.h"
@@ -102,7 +103,7 @@ static int add_check(struct store *s, const Merlion__AliasAdd *add, struct slice
     rc = alias_find(s, *address_r, &old);
     if (rc == ERR_EXISTS)
         return rc;
-    if (rc == ERR_NOTFOUND && removal_address_check(s, *address_r, why_r))
+    if (old.n == 0 && removal_address_check(s, *address_r, why_r))
         return ERR_BUSY;
     if (rc == 0 && add->keep)
         buf_append_slice(targets, old);
@@ -124,6 +125,16 @@ static void alias_put(struct store *s, struct slice address, struct slice target
     batch_put(s, TABLE_ADDRESS, key_address(&k, address), buf_slice(b));
 }
 
+/* Otherwise it would be valid again once the alias is pointed back. */
+static void old_login_end_if_changed(struct store *s, struct slice address, struct slice targets)
+{
+    struct slice old;
+    struct slice login;
+    if (s->st.format >= STORE_FORMAT_OLD_LOGIN && alias_find(s, address, &old) == 0 && !slice_eq(old, targets) &&
+        batch_attribute_get(s, owner_alias(address), SLICE_LITERAL(OLD_LOGIN_ATTRIBUTE), &login))
+        batch_attribute_set(s, owner_alias(address), SLICE_LITERAL(OLD_LOGIN_ATTRIBUTE), SLICE_LITERAL(""));
+}
+
 void op_alias_add(struct store *s, const Merlion__Command *c, Merlion__Result *r)
 {
     struct slice address;
@@ -133,6 +144,7 @@ void op_alias_add(struct store *s, const Merlion__Command *c, Merlion__Result *r
     if (rc) {
         op_refuse(r, rc, why);
     } else {
+        old_login_end_if_changed(s, address, buf_slice(&targets));
         alias_put(s, address, buf_slice(&targets));
         attributes_given_set(s, owner_alias(address), c->alias_add->attributes, c->alias_add->n_attributes);
     }

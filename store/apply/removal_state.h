@@ -12,14 +12,14 @@ void removal_begin(struct store *s, struct slice address);
 /* False: there is nothing to do now. */
 bool removal_step(struct store *s);
 bool removal_running(struct store *s);
-/* For commands that give a free, canonical address to a user or an alias: 0 or ERR_BUSY. */
+/* For commands that give a canonical address to a user, or targets to an alias: 0 or ERR_BUSY. */
 int removal_address_check(struct store *s, struct slice address, const char **why_r);
 
 /* ---- unlink.c: removes the recorded addresses from one place. A result of type size_t is the work, in records read ---- */
-/* Does this text, in any letter case and with or without a +detail, name a removed user? */
+/* Does this text, in any letter case and with or without a +detail, name a removed user or an alias that led only to such? */
 bool names_removed(struct store *s, struct slice text);
 /* Each takes the key and the value of a row of its table. Only the value lies in the map. */
-size_t unlink_alias(struct store *s, struct slice key, struct slice value);
+size_t unlink_alias(struct store *s, struct slice key, struct slice value, bool *emptied_r);
 size_t unlink_attributes(struct store *s, struct slice key, struct slice value);
 size_t unlink_catch_all(struct store *s, struct slice key, struct slice value);
 /* SIZE_MAX: it has used the command's MODSEQ as a version, so the step must end. */

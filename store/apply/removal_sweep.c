@@ -31,6 +31,35 @@ static void sweep_save(struct store *s, const struct sweep *sweep)
     buf_close(&text);
 }
 
+/* pass: the first one that will have seen every place. */
+static void removed_record(struct store *s, struct slice address, uint64_t pass)
+{
+    struct key k;
+    struct key primary;
+    struct buf text = {0};
+    buf_put_u64(&text, pass);
+    address = address_at(&primary, address, domain_primary(batch_reader(s), address_domain(address)));
+    batch_setting_put(s, key_domain_setting(&k, REMOVED_PREFIX, address), buf_slice(&text));
+    buf_close(&text);
+}
+
+/* An alias that loses its last target was another address of the removed users. */
+static size_t alias_sweep(struct store *s, const struct sweep *sweep, struct slice key, struct slice value)
+{
+    bool emptied = false;
+    size_t work = unlink_alias(s, key, value, &emptied);
+    if (emptied) {
+        struct buf address = {0};
+        size_t domain_n = slice_find(key, 0);
+        buf_append_slice(&address, slice_from(key, domain_n + 1));
+        buf_append_byte(&address, '@');
+        buf_append_slice(&address, slice_first(key, domain_n));
+        removed_record(s, buf_slice(&address), sweep->pass + 1);
+        buf_close(&address);
+    }
+    return work;
+}
+
 /* An address that was removed during this pass needs the next one. */
 static size_t address_release_if_swept(struct store *s, const struct sweep *sweep, struct slice key, struct slice value)
 {
@@ -44,7 +73,7 @@ static const struct {
     enum table table;
     size_t (*unlink)(struct store *s, struct slice key, struct slice value);
 } phases[PHASES] = {
-    [PHASE_ALIASES] = {TABLE_ADDRESS, unlink_alias},
+    [PHASE_ALIASES] = {TABLE_ADDRESS, NULL},
     [PHASE_ATTRIBUTES] = {TABLE_HOLDER, unlink_attributes},
     [PHASE_CATCH_ALLS] = {TABLE_DOMAIN, unlink_catch_all},
     [PHASE_FORWARDS] = {TABLE_SIEVE, unlink_forward},
@@ -66,8 +95,9 @@ static bool phase_run(struct store *s, struct sweep *sweep, size_t *left)
         sweep->cursor = key;
         if (*left == 0)
             return false;
-        size_t work =
-            releases ? address_release_if_swept(s, sweep, key, value) : phases[sweep->phase].unlink(s, key, value);
+        size_t work = releases                        ? address_release_if_swept(s, sweep, key, value)
+                      : sweep->phase == PHASE_ALIASES ? alias_sweep(s, sweep, key, value)
+                                                      : phases[sweep->phase].unlink(s, key, value);
         *left = work < *left ? *left - work - 1 : 0;
         at = slice_make(key.p, key.n + 1); /* with the NUL: the least greater key */
     }
@@ -92,8 +122,11 @@ static bool is_renaming(struct store *s)
 static void sweep_run(struct store *s, struct sweep sweep)
 {
     size_t left = STEP_WORK;
-    while (sweep.phase < PHASES && phase_run(s, &sweep, &left))
+    while (sweep.phase < PHASES && phase_run(s, &sweep, &left)) {
         sweep = (struct sweep){.pass = sweep.pass, .phase = sweep.phase + 1};
+        if (sweep.phase == PHASES && any_removed(s))
+            sweep = (struct sweep){.pass = sweep.pass + 1};
+    }
     if (sweep.phase < PHASES && !is_renaming(s))
         sweep_save(s, &sweep);
     else if (any_removed(s))
@@ -104,18 +137,12 @@ static void sweep_run(struct store *s, struct sweep sweep)
 
 void removal_begin(struct store *s, struct slice address)
 {
-    struct key k;
-    struct key primary;
     struct sweep sweep;
-    struct buf pass = {0};
     if (s->st.format < STORE_FORMAT_REMOVAL)
         return;
     bool running = sweep_load(s, &sweep);
     bool untouched = !running || (sweep.phase == PHASE_ALIASES && sweep.cursor.n == 0);
-    buf_put_u64(&pass, running ? sweep.pass + !untouched : 0);
-    address = address_at(&primary, address, domain_primary(batch_reader(s), address_domain(address)));
-    batch_setting_put(s, key_domain_setting(&k, REMOVED_PREFIX, address), buf_slice(&pass));
-    buf_close(&pass);
+    removed_record(s, address, running ? sweep.pass + !untouched : 0);
     if (!running)
         sweep_run(s, (struct sweep){0});
 }

@@ -58,7 +58,7 @@ static bool list_filter(struct store *s, struct slice list, uint8_t separator, s
     return changed;
 }
 
-size_t unlink_alias(struct store *s, struct slice key, struct slice value)
+size_t unlink_alias(struct store *s, struct slice key, struct slice value, bool *emptied_r)
 {
     struct address_record r;
     size_t work = 0;
@@ -66,6 +66,7 @@ size_t unlink_alias(struct store *s, struct slice key, struct slice value)
         struct buf *b = batch_value(s);
         record_address_write(b, &r);
         batch_put(s, TABLE_ADDRESS, key, buf_slice(b));
+        *emptied_r = r.targets.n == 0;
     }
     return work;
 }

@@ -1,7 +1,8 @@
 /* Records of the sweep after a user's removal (store/removal.h). They exist from STORE_FORMAT_REMOVAL on, while a sweep runs.
  *
  *   table    key              string
- *   setting  removed.ADDRESS  pass u64: the first one that began after the removal. ADDRESS is in the primary domain
+ *   setting  removed.ADDRESS  pass u64: the first one that began after the removal. ADDRESS is in the primary domain, and
+ *                             was a user's, or is an alias that the sweep has emptied
  *   setting  removal.sweep    pass u64, phase u8, and in the remaining bytes the key at which the phase continues */
 #ifndef STORE_TABLES_REMOVAL_SCHEMA_H
 #define STORE_TABLES_REMOVAL_SCHEMA_H

@@ -3,6 +3,8 @@
 
 #include "store/views/address.h"
 
+enum { LOOKUPS_MAX = 100 };
+
 bool store_text_names_account(struct store_view *v, struct slice text, const struct store_account *account)
 {
     struct arena a = {0};
@@ -12,4 +14,25 @@ bool store_text_names_account(struct store_view *v, struct slice text, const str
                  r.kind == ADDRESS_USER && r.account == account->id;
     arena_close(&a);
     return names;
+}
+
+bool store_text_leads_only_to(struct store_view *v, struct slice text, const struct store_account *account)
+{
+    struct arena a = {0};
+    struct slice pending[LOOKUPS_MAX + 1]; /* lists of targets */
+    size_t n = 0;
+    bool leads = text.n > 0;
+    pending[n++] = text;
+    for (unsigned lookups = 0; leads && n > 0; lookups++) {
+        struct address_record r;
+        struct slice target = slice_first(pending[n - 1], slice_find(pending[n - 1], 0));
+        pending[n - 1] = slice_from(pending[n - 1], target.n + 1);
+        n -= pending[n - 1].n == 0;
+        leads = lookups < LOOKUPS_MAX && slice_find(target, '@') < target.n && address_find(v, &a, target, &r) &&
+                (r.kind == ADDRESS_USER ? r.account == account->id : r.targets.n > 0);
+        if (leads && r.kind == ADDRESS_ALIAS)
+            pending[n++] = r.targets;
+    }
+    arena_close(&a);
+    return leads;
 }

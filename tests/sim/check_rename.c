@@ -2,6 +2,7 @@
  * no lookup may reveal; only the spelling of stored addresses may be the old one until Upkeep reports the end. */
 #include "tests/sim/rename.h"
 
+#include "store/account_names.h"
 #include "store/address_release.h"
 #include "store/attributes.h"
 #include "store/conditions.h"
@@ -21,6 +22,7 @@ struct entry {
     uint64_t account;    /* of a user */
     struct place target; /* of an alias */
     bool has_send_as;    /* which names the target */
+    bool may_log_in;     /* OLD_LOGIN_ATTRIBUTE may be set */
     bool emptied;        /* an alias whose target has been removed */
 };
 static struct domain {
@@ -187,6 +189,9 @@ static bool alias_add(const Merlion__AliasAdd *c)
     struct place p = place_of(c->address);
     if (!is_primary(p.domain) || entry_at(p)->account)
         return false;
+    bool keeps_login =
+        is_same(entry_at(p)->target, reference(c->targets[0])) || check_format() < STORE_FORMAT_OLD_LOGIN;
+    entry_at(p)->may_log_in = c->n_attributes > 1 || (entry_at(p)->may_log_in && keeps_login);
     entry_at(p)->target = reference(c->targets[0]);
     entry_at(p)->emptied = false;
     entry_at(p)->has_send_as = check_format() >= STORE_FORMAT_ATTRIBUTES;
@@ -207,6 +212,25 @@ static void user_follow(struct place *p, struct place from, struct place to)
         *p = to;
 }
 
+/* With those to the aliases that this empties. */
+static void references_remove(struct place p)
+{
+    struct place removed[NAMES * RENAME_LOCALS] = {p};
+    for (unsigned i = 0, n = 1; i < n; i++)
+        for (unsigned d = 1; d < NAMES; d++) {
+            user_follow(&domains[d].catch_all, removed[i], (struct place){0});
+            for (unsigned l = 0; l < RENAME_LOCALS; l++) {
+                struct entry *e = &domains[d].entries[l];
+                bool had_target = e->target.domain != 0;
+                user_follow(&e->target, removed[i], (struct place){0});
+                if (had_target && !e->target.domain) {
+                    e->emptied = true;
+                    removed[n++] = (struct place){d, l};
+                }
+            }
+        }
+}
+
 uint64_t model_rename_account(const char *address)
 {
     return entry_at(place_of(address))->account;
@@ -225,14 +249,8 @@ static bool user_remove(const Merlion__UserRemove *c)
     struct place p = place_of(c->address);
     if ((check_format() >= STORE_FORMAT_CONDITIONS && !conditions_hold(c)) || !entry_remove(p, true))
         return false;
-    for (unsigned d = 1; d < NAMES && check_format() >= STORE_FORMAT_REMOVAL; d++) {
-        user_follow(&domains[d].catch_all, p, (struct place){0});
-        for (struct entry *e = domains[d].entries; e < domains[d].entries + RENAME_LOCALS; e++) {
-            bool had_target = e->target.domain != 0;
-            user_follow(&e->target, p, (struct place){0});
-            e->emptied |= had_target && !e->target.domain;
-        }
-    }
+    if (check_format() >= STORE_FORMAT_REMOVAL)
+        references_remove(p);
     return true;
 }
 
@@ -382,6 +400,11 @@ static void entry_same(struct store_view *v, struct place p)
     if (is_primary(p.domain) && e->emptied && e->has_send_as)
         expect(slice_eq(store_list_send_as(v, slice_str(text)), SLICE_LITERAL(NOBODY)), v, "emptied senders", text);
     expect(is_spelled(targets, e->target), v, "target", text);
+    if (is_primary(p.domain) && e->target.domain && !e->may_log_in) {
+        struct slice login;
+        (void)store_attribute_get(v, owner_alias(slice_str(text)), SLICE_LITERAL(OLD_LOGIN_ATTRIBUTE), &login);
+        expect(login.n == 0, v, "old login", text);
+    }
     if (is_primary(p.domain) && e->target.domain) {
         struct slice send_as;
         (void)store_attribute_get(v, owner_alias(slice_str(text)), SLICE_LITERAL(ATTRIBUTE_LIST_SEND_AS), &send_as);

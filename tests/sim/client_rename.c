@@ -2,6 +2,7 @@
 #include "tests/sim/client.h"
 #include "tests/sim/rename.h"
 
+#include "store/account_names.h"
 #include "store/domains.h"
 #include "store/lists.h"
 #include "store/old_server.h"
@@ -86,8 +87,9 @@ static void alias_add(struct client *c)
     op.targets = &target;
     op.n_targets = 1;
     Merlion__Attribute send_as = attribute_make(ATTRIBUTE_LIST_SEND_AS, target);
-    op.attributes = (Merlion__Attribute *[]){&send_as};
-    op.n_attributes = 1;
+    Merlion__Attribute login = attribute_make(OLD_LOGIN_ATTRIBUTE, "1");
+    op.attributes = (Merlion__Attribute *[]){&send_as, &login};
+    op.n_attributes = target[1] == '1' ? 2 : 1;
     if (strncmp(op.address, target, strlen("p0")) != 0) /* else it might be its own target */
         client_propose(c, &command, NULL);
 }

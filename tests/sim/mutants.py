@@ -206,6 +206,8 @@ MUTANTS = {
     "alias-name-keeps-tenure": [("store/apply/op_domain_alias.c", "    domain_tenure_begin(s, alias);\n", "")],
     "other-customer-follows-rename": [("store/apply/op_user_rename.c", "s->st.format < STORE_FORMAT_TENURE", "s->st.format > 0")],
     "removed-user-stays-a-target": [("store/apply/unlink.c", "r.kind == ADDRESS_ALIAS && list_filter(", "false && list_filter(")],
+    "emptied-alias-stays-a-target": [("store/apply/removal_sweep.c", "if (emptied) {", "if (false) {")],
+    "old-login-survives-a-new-target": [("store/apply/op_alias.c", "&& !slice_eq(old, targets) &&", "&& false &&")],
     "emptied-senders-become-the-default": [("store/apply/unlink.c", "words.n > 0 ? words : SLICE_LITERAL(NOBODY)", "words")],
     # Format 3: renames and domain aliases (plan.rename).
     "unmoved-address-not-found": [("store/tables/domain_record.c", "if (exact_get(t, unmoved, &value))",

@@ -408,7 +408,9 @@ ADMIN_OPERATION(alias_revoke, 876, permission_change,
 ADMIN_OPERATION(alias_remove, 880, alias_remove_begin,
     .name = "alias remove",
     .summary = "Remove an alias, or some of its targets",
-    .about = "With targets, removes only those from the alias. Without targets, removes the alias itself.",
+    .about = "With targets, removes only those from the alias. Without targets, removes the alias itself.\n\n"
+             "Lists, their permissions, forwards and settings that name a removed alias stay, so that a user or a shared "
+             "mailbox can take its place. The output names them.",
     .examples = "mailctl alias remove info@example.org bob@example.org\nmailctl alias remove info@example.org\n",
     .args = {{"address", ADMIN_STRING, REQUIRED, .idn = true, .help = "the alias"},
              {"targets", ADMIN_LIST, .positional = true, .idn = true, .help = "targets to remove from the alias"}},

@@ -3,9 +3,14 @@
 #include "node/admin/access/access.h"
 #include "node/admin/common/attributes.h"
 #include "node/admin/common/mail.h"
+#include "node/admin/common/rename.h"
 #include "node/admin/roles/roles.h"
 #include "node/directory/old_login.h"
 #include "store/domains.h"
+
+#include <time.h>
+
+enum { SHOWN_MAX = 100 };
 
 void admin_old_login_follow(struct admin_call *c)
 {
@@ -19,6 +24,62 @@ void admin_old_login_follow(struct admin_call *c)
         json_object_set_new(c->request.args, "address", admin_text(a.address));
     store_view_close(&v);
 }
+
+/* ---- user show ---- */
+
+struct search {
+    struct store_view *v;
+    const struct principal *p;
+    uint64_t account;
+    json_t *found;
+};
+
+static bool alias_visit(void *arg, struct attribute_owner alias)
+{
+    struct search *s = arg;
+    struct store_account a;
+    struct old_login login;
+    if (old_login_find(s->v, alias.name, &a, &login) && a.id == s->account &&
+        (a.id == s->p->account || access_reaches(s->v, s->p, alias.name)))
+        json_array_append_new(s->found, json_pack("{s:o, s:I}", "address", admin_text(alias.name), "until_ms",
+                                                  (json_int_t)login.until_ms));
+    return json_array_size(s->found) < SHOWN_MAX;
+}
+
+static json_t *old_logins_scan(const struct admin_call *c)
+{
+    struct search s = {.p = &c->principal, .account = (uint64_t)json_integer_value(json_object_get(c->answer, "id"))};
+    if (store_view_open(c->host->services->store, &s.v))
+        return NULL;
+    s.found = json_array();
+    store_attribute_owner_each(s.v, OWNER_ALIAS, NULL, alias_visit, &s);
+    store_view_close(&s.v);
+    return s.found;
+}
+
+static void old_logins_scanned(struct admin_call *c, json_t *found)
+{
+    for (size_t i = 0; i < json_array_size(found); i++) {
+        char when[32];
+        struct tm tm = {0};
+        const json_t *login = json_array_get(found, i);
+        gmtime_r(&(time_t){json_integer_value(json_object_get(login, "until_ms")) / 1000}, &tm);
+        strftime(when, sizeof when, "%Y-%m-%d %H:%M UTC", &tm);
+        rename_note(c->answer, json_sprintf("The old address %s logs in until %s.",
+                                            json_string_value(json_object_get(login, "address")), when));
+    }
+    if (found)
+        json_object_set_new(c->answer, "old_logins", found);
+    admin_ok(c, c->answer);
+}
+
+void admin_old_logins_answer(struct admin_call *c, json_t *user)
+{
+    c->answer = user;
+    rename_scan_short(c, old_logins_scan, old_logins_scanned);
+}
+
+/* ---- user old-login ---- */
 
 /* Tokens that name the alias count from now on, unless it has logged in so far. */
 static void old_login_set(struct admin_call *c, struct store_view *v, struct slice alias, int64_t until_ms)

@@ -25,6 +25,7 @@ struct search {
     const struct principal *p;
     struct store_account account;
     json_t *found;
+    json_t *addresses;  /* the account's, and the aliases that lead only to it */
     json_t *lists;      /* as a set: the aliases that lead to the account */
     bool nested;        /* the aliases that name it have been found */
     struct slice owner; /* of the attributes that are being read; empty: the cluster */
@@ -72,7 +73,7 @@ static bool list_check(struct search *s, const char *kind, struct slice name, st
             entry = slice_first(entry, slice_find(entry, ';'));
         struct slice words = entry;
         struct slice first = separator == '\n' ? slice_word(&words) : entry;
-        if (store_text_names_account(s->v, first, &s->account))
+        if (store_text_leads_only_to(s->v, first, &s->account))
             named = first;
         else
             others = others || first.n > 0;
@@ -82,7 +83,27 @@ static bool list_check(struct search *s, const char *kind, struct slice name, st
     return named.n > 0;
 }
 
+/* The first of the account's addresses that the text has; empty: none. */
+static struct slice address_mentioned(const struct search *s, struct slice text)
+{
+    for (size_t i = 0; i < json_array_size(s->addresses); i++) {
+        struct slice address = slice_str(json_string_value(json_array_get(s->addresses, i)));
+        if (mentions_in(text, address))
+            return address;
+    }
+    return NO_DETAIL;
+}
+
 /* ---- aliases ---- */
+
+static bool other_address_visit(void *arg, struct slice alias, struct slice targets)
+{
+    struct search *s = arg;
+    (void)targets;
+    if (store_text_leads_only_to(s->v, alias, &s->account))
+        json_array_append_new(s->addresses, admin_text(alias));
+    return json_array_size(s->addresses) < REFERRERS_MAX;
+}
 
 static bool leads_there(struct search *s, struct slice alias, struct slice target)
 {
@@ -161,7 +182,7 @@ static bool sender_entry_visit(void *arg, struct slice name, struct slice value)
     struct search *s = arg;
     struct slice pattern = slice_from(name, strlen(SENDER_ENTRY_PREFIX));
     bool blocks = sender_entry_read(value).action == ENTRY_BLOCK;
-    return !store_text_names_account(s->v, pattern, &s->account) ||
+    return !store_text_leads_only_to(s->v, pattern, &s->account) ||
            add(s, blocks ? "blocked-sender" : "allowed-sender", s->owner.n ? s->owner : SLICE_LITERAL("cluster"),
                pattern, blocks ? "stays" : fate(s, false));
 }
@@ -192,22 +213,25 @@ static bool script_visit(void *arg, const struct store_sieve *sieve)
         owner = a.address;
     }
     for (struct slice rest = sieve->scripts; may_see(s, owner) && store_script_next(&rest, &script);)
-        if (store_script_text(s->v, script.version, &text) == 0 && mentions_in(text, s->account.address))
+        if (store_script_text(s->v, script.version, &text) == 0 && address_mentioned(s, text).n > 0)
             (void)add(s, "script", owner.n ? owner : SLICE_LITERAL("cluster"), script.name, "stays");
     return true;
 }
 
 static void settings_search(struct search *s)
 {
+    if (!may_run(s, "settings list") || access_is_confined(s->p))
+        return;
     for (enum setting_id id = 0; id < SETTING_COUNT; id++) {
         struct slice name = slice_str(setting_name(id));
         struct slice value = setting_value(s->v, id);
+        struct slice mentioned = address_mentioned(s, value);
         if (id == SETTING_POSTMASTER || id == SETTING_JOURNAL_TO || id == SETTING_QUEUE_SOURCES)
             (void)list_check(s, "setting", name, value, '\n');
         else if (id == SETTING_JOURNAL_OF)
             (void)list_check(s, "setting", name, value, ' ');
-        else if (mentions_in(value, s->account.address))
-            (void)add(s, "setting", name, s->account.address,
+        else if (mentioned.n > 0)
+            (void)add(s, "setting", name, mentioned,
                       id == SETTING_RELAY_SENDERS || id == SETTING_RELAY_NETWORKS ? fate(s, false) : "stays");
     }
 }
@@ -246,12 +270,29 @@ static void rights_search(struct search *s)
         store_attribute_each(s->v, owner_cluster(), SLICE_LITERAL(TOKEN_PREFIX), SLICE_LITERAL(""), token_visit, s);
 }
 
+static struct search search_begin(struct store_view *v, const struct principal *p, const struct store_account *account)
+{
+    return (struct search){.v = v,
+                           .p = p,
+                           .account = *account,
+                           .found = json_array(),
+                           .addresses = json_pack("[o]", admin_text(account->address)),
+                           .lists = json_object()};
+}
+
+static json_t *search_end(struct search *s)
+{
+    json_decref(s->addresses);
+    json_decref(s->lists);
+    return s->found;
+}
+
 json_t *references_find(struct store_view *v, const struct principal *p, const struct store_account *account)
 {
-    struct search s = {.v = v, .p = p, .account = *account, .found = json_array(), .lists = json_object()};
+    struct search s = search_begin(v, p, account);
+    access_alias_each(v, p, SLICE_LITERAL(""), other_address_visit, &s);
     rights_search(&s);
-    if (may_run(&s, "settings list") && !access_is_confined(p))
-        settings_search(&s);
+    settings_search(&s);
     access_domain_each(v, p, SLICE_LITERAL(""), domain_visit, &s);
     aliases_search(&s);
     store_attribute_owner_each(v, OWNER_ALIAS, NULL, list_options_visit, &s);
@@ -260,6 +301,23 @@ json_t *references_find(struct store_view *v, const struct principal *p, const s
         store_attribute_owner_each(v, kind, NULL, sender_entries_visit, &s);
     if (may_run(&s, "sieve get"))
         store_sieve_each(v, NULL, script_visit, &s);
-    json_decref(s.lists);
-    return s.found;
+    return search_end(&s);
+}
+
+json_t *references_find_in_options(struct store_view *v, const struct principal *p, const struct store_account *account)
+{
+    struct search s = search_begin(v, p, account);
+    settings_search(&s);
+    store_attribute_owner_each(v, OWNER_ALIAS, NULL, list_options_visit, &s);
+    if (may_run(&s, "sieve get"))
+        store_sieve_each(v, NULL, script_visit, &s);
+    return search_end(&s);
+}
+
+bool reference_empties_postmaster(const json_t *reference)
+{
+    return strcmp(json_string_value(json_object_get(reference, "kind")), "alias") == 0 &&
+           strcmp(json_string_value(json_object_get(reference, "on_removal")), "emptied") == 0 &&
+           slice_istarts(slice_str(json_string_value(json_object_get(reference, "name"))),
+                         SLICE_LITERAL("postmaster@"));
 }

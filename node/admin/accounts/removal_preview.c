@@ -3,6 +3,9 @@
 #include "node/admin/accounts/references.h"
 
 static const struct effect deleted = {"user-removed", "All mail is deleted", "user", "users"};
+static const struct effect postmaster = {
+    "postmaster-emptied", "Postmaster's mail goes to the setting postmaster, or else to an ordinary user", "alias",
+    "aliases"};
 
 /* The first row that matches a reference counts. */
 static const struct {
@@ -36,6 +39,10 @@ static const char *member(const json_t *reference, const char *key)
 
 static void reference_add(struct preview *p, const json_t *reference)
 {
+    if (reference_empties_postmaster(reference)) {
+        preview_add(p, &postmaster, slice_str(member(reference, "name")), 0, 0);
+        return;
+    }
     for (size_t i = 0; i < sizeof effects / sizeof *effects; i++)
         if ((!effects[i].kind || strcmp(effects[i].kind, member(reference, "kind")) == 0) &&
             (!effects[i].on_removal || strcmp(effects[i].on_removal, member(reference, "on_removal")) == 0)) {

@@ -15,7 +15,8 @@ enum { SWEEP_WAIT_MS = 10 * 1000, SWEEP_POLL_MS = 20, NOTES_MAX = 20 };
 #define KEPT "references"
 
 /* JSON null: there is no such user. */
-static json_t *scan(const struct admin_call *c)
+static json_t *scan_with(const struct admin_call *c,
+                         json_t *(*find)(struct store_view *, const struct principal *, const struct store_account *))
 {
     char address[ADMIN_ADDRESS_MAX];
     struct store_view *v;
@@ -23,9 +24,14 @@ static json_t *scan(const struct admin_call *c)
     if (store_view_open(c->host->services->store, &v) != 0)
         return NULL;
     bool exists = store_account_find(v, admin_lower(rename_argument(c, "address"), address), &a) == 0;
-    json_t *found = exists ? references_find(v, &c->principal, &a) : json_null();
+    json_t *found = exists ? find(v, &c->principal, &a) : json_null();
     store_view_close(&v);
     return found;
+}
+
+static json_t *scan(const struct admin_call *c)
+{
+    return scan_with(c, references_find);
 }
 
 static void scanned(struct admin_call *c, json_t *found)
@@ -70,6 +76,54 @@ static void references_begin(struct admin_call *c)
     admin_synced(c, references_now);
 }
 
+/* ---- user add ---- */
+
+static json_t *options_scan(const struct admin_call *c)
+{
+    return scan_with(c, references_find_in_options);
+}
+
+static bool is_among(const json_t *array, const json_t *element)
+{
+    for (size_t i = 0; i < json_array_size(array); i++)
+        if (json_equal(json_array_get(array, i), element))
+            return true;
+    return false;
+}
+
+static void options_scanned(struct admin_call *c, json_t *found)
+{
+    json_t *inherits = json_object_get(c->answer, "inherits");
+    json_t *added = json_array();
+    for (size_t i = 0; i < json_array_size(found) && json_array_size(inherits) < REFERRERS_MAX; i++) {
+        const json_t *r = json_array_get(found, i);
+        const char *kind = json_string_value(json_object_get(r, "kind"));
+        const char *name = json_string_value(json_object_get(r, "name"));
+        const char *detail = json_string_value(json_object_get(r, "detail"));
+        json_t *entry = json_pack("{s:s, s:o}", "kind", kind, "name",
+                                  strcmp(kind, "script") ? json_string(name) : json_sprintf("%s of %s", detail, name));
+        if (!is_among(inherits, entry)) {
+            json_array_append(inherits, entry);
+            json_array_append(added, entry);
+        }
+        json_decref(entry);
+    }
+    json_t *notes = referrers_notes(added, "already names this address, which now means the new user");
+    json_array_extend(json_object_get(c->answer, "notes"), notes);
+    if (!found)
+        rename_note(c->answer, json_string("This node could not check the settings, lists and Sieve scripts for the "
+                                           "address: see mailctl user references."));
+    json_decref(notes);
+    json_decref(added);
+    json_decref(found);
+    admin_ok(c, c->answer);
+}
+
+void user_references_inherited(struct admin_call *c)
+{
+    rename_scan_short(c, options_scan, options_scanned);
+}
+
 /* ---- user remove ---- */
 
 static bool sweep_is_pending(struct admin_call *c)
@@ -79,6 +133,12 @@ static bool sweep_is_pending(struct admin_call *c)
     if (!admin_is_member(c->host) || store_view_open(c->host->services->store, &v) != 0)
         return false;
     bool pending = store_removal_pending(v, admin_lower(arg(c, "address"), address));
+    const json_t *found = json_object_get(c->request.args, KEPT);
+    for (size_t i = 0; i < json_array_size(found) && !pending; i++) {
+        const json_t *r = json_array_get(found, i);
+        pending = strcmp(json_string_value(json_object_get(r, "kind")), "alias") == 0 &&
+                  store_removal_pending(v, slice_str(json_string_value(json_object_get(r, "name"))));
+    }
     store_view_close(&v);
     return pending;
 }
@@ -96,6 +156,10 @@ static json_t *note_of(const json_t *reference)
     };
     const char *kind = json_string_value(json_object_get(reference, "kind"));
     const char *fate = json_string_value(json_object_get(reference, "on_removal"));
+    if (reference_empties_postmaster(reference))
+        return json_sprintf("The alias %s now has no target. Its mail goes to the setting postmaster or, without that, "
+                            "to an ordinary user: run mailctl domain postmaster.",
+                            json_string_value(json_object_get(reference, "name")));
     for (size_t i = 0; i < sizeof notes / sizeof *notes; i++)
         if (strcmp(kind, notes[i][0]) == 0 && strcmp(fate, notes[i][1]) == 0)
             return json_sprintf("%s%s%s", notes[i][2], json_string_value(json_object_get(reference, "name")),
@@ -138,8 +202,9 @@ ADMIN_OPERATION(user_references, 425, references_begin,
     .looks = true,
     .summary = "Show a user's lists, shares and rights, and all else that refers to them",
     .about = "Lists the aliases and lists that lead to the user, their shares in both directions, send-as rights, role "
-             "and API tokens, and the forwards, catch-alls, allow lists, Sieve scripts and settings that name them. The "
-             "last column says what `mailctl user remove` would do:\n\n"
+             "and API tokens, and the forwards, catch-alls, allow lists, Sieve scripts and settings that name them. An "
+             "alias that leads only to the user counts as the user. The last column says what `mailctl user "
+             "remove` would do:\n\n"
              "  removed  the reference goes with the user\n"
              "  emptied  the same, and it is the last entry there\n"
              "  stays    it is not changed",

@@ -3,6 +3,7 @@
 #include "node/admin/access/quota_bound.h"
 #include "node/admin/accounts/leaver_record.h"
 #include "node/admin/accounts/login_problems.h"
+#include "node/admin/accounts/old_login.h"
 #include "node/admin/accounts/user_row.h"
 #include "node/admin/common/account_fields.h"
 #include "node/admin/common/mail.h"
@@ -113,7 +114,7 @@ static void user_show_now(struct admin_call *c)
     admin_sieve_summarize(c, v, a.id, data);
     admin_directory_user_show(v, &a, data);
     store_view_close(&v);
-    admin_ok(c, data);
+    admin_old_logins_answer(c, data);
 }
 
 static void user_show(struct admin_call *c)
@@ -129,7 +130,8 @@ ADMIN_OPERATION(user_show, 420, user_show,
     .looks = true,
     .summary = "Show a user's state, quota usage, last logins and retained mail",
     .about = "Also says why the user cannot log in (JSON: `login_problems`, each with a `code` and a `text`). KIND is "
-             "`user`, `shared` for a shared mailbox, or `leaver`.",
+             "`user`, `shared` for a shared mailbox, or `leaver`. It names the old addresses that still log in (JSON: "
+             "`old_logins`).",
     .manual = "guide/users-and-quotas.md",
     .examples = "mailctl user show ann@example.org\n",
     .args = {ADDRESS_ARG},
@@ -150,7 +152,7 @@ ADMIN_OPERATION(user_show, 420, user_show,
                 {"kind", "KIND", ADMIN_TEXT}},
     .route = {"GET", "/users/{address}",
               "{" USER_ROW_FIELDS ", quota_messages:int, deleted_messages:int, deleted:int, retention, held:bool, "
-              "quota_helpdesk_max?:int, "
+              "quota_helpdesk_max?:int, old_logins?:[{address, until_ms:int}], "
               "retention_days:int, retention_own:bool, login_problems:[{code, text}], "
               "manageable:bool, domain_suspended:bool, protocols_off:[string], last_logins:[{protocol, time_ms:int, client}], "
               "script:string|null, vacation:string|null, forward:[string]|null, source, directory?:{id, state, "

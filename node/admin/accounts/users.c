@@ -145,6 +145,7 @@ static void user_add_now(struct admin_call *c)
     op.has_quota_messages = messages != STORE_AS_ALL;
     op.quota_messages = messages;
     c->after = inherited_find;
+    c->finish = user_references_inherited;
     admin_propose(c, &command, "address", "see: mailctl domain list, mailctl user list");
 }
 
@@ -400,8 +401,8 @@ ADMIN_OPERATION(user_add, 370, user_add_begin,
              "`{SHA512-CRYPT}`, `{SHA256-CRYPT}`, `{SSHA512}` and others. The user keeps the same password, which is "
              "rehashed with Merlion's own scheme at the first login. A plaintext password (`{PLAIN}secret`) is hashed "
              "immediately.\n\n"
-             "The output names the aliases, catch-alls and settings that already point to the address (JSON: "
-             "`inherits`, at most 1000).",
+             "The output names the aliases, list permissions, forwards, catch-alls, Sieve scripts and settings that "
+             "already have the address (JSON: `inherits`, at most 1000).",
     .manual = "guide/users-and-quotas.md",
     .examples = "mailctl user add ann@example.org\nmailctl user add ann@example.org --name 'Ann Tan' --quota 10G\n"
                 "pwgen -s 20 1 | mailctl user add ann@example.org --password-stdin\n",
@@ -456,8 +457,8 @@ ADMIN_OPERATION(user_remove, 430, user_remove_begin,
         "Permanently deletes the user's mailboxes and closes their sessions. Disk space is freed in the background, "
         "at about a million messages a minute; the metric `merlion_upkeep_pending` is 1 meanwhile.\n\n"
         "The user is also removed from aliases, lists, forwards, catch-alls, allow lists and settings, so that the next "
-        "owner of the address inherits nothing. `mailctl user references` shows them beforehand, and the result has the "
-        "same list (JSON: `references`).\n\n"
+        "owner of the address inherits nothing. So are the aliases that led only to the user. `mailctl user references` "
+        "shows these places beforehand, and the result has the same list (JSON: `references`).\n\n"
         "The command waits about two seconds for all nodes to apply the change, and names those that have not (JSON: "
         "`unreached`). The exit status is still 0.",
     .examples = "mailctl user remove ann@example.org\nmailctl user remove ann@example.org --yes\n",

@@ -5,6 +5,7 @@
 #include "node/admin/common/list_edit.h"
 #include "node/admin/common/mail.h"
 #include "node/admin/common/text_check.h"
+#include "node/admin/preview/effects.h"
 #include "node/cluster/sealed.h"
 #include "node/cluster/setting.h"
 
@@ -137,9 +138,9 @@ static int entries_change(struct edit *e, json_t *entries, const json_t *given)
 }
 
 /* The words of the argument, split as the setting's value is. */
-static json_t *given_split(struct admin_call *c, struct store_view *v, struct edit *e, int *rc_r)
+static json_t *given_split(const struct admin_request *request, struct store_view *v, struct edit *e, int *rc_r)
 {
-    const json_t *words = json_object_get(c->request.args, "entries");
+    const json_t *words = json_object_get(request->args, "entries");
     struct buf joined = {0};
     struct buf respelled = {0};
     for (size_t i = 0; i < json_array_size(words); i++)
@@ -164,7 +165,7 @@ static int edit_make(struct admin_call *c, struct store_view *v, struct edit *e)
         buf_append_slice(&e->before, stored);
     else if (e->list->id == SETTING_JOURNAL_OF && setting_value(v, SETTING_JOURNAL_TO).n > 0)
         return err_set(&e->why, ERR_INVALID, "all mail is journaled: to narrow that, set journal.of as a whole");
-    json_t *given = given_split(c, v, e, &rc);
+    json_t *given = given_split(&c->request, v, e, &rc);
     if (rc == 0 && secret_open_words(c->host->services->replication, e->known->name,
                                      "password=", setting_value(v, e->list->id), &open) != 0)
         rc = err_set(&e->why, ERR_INVALID, "cannot decrypt a password in %s: set it as a whole", e->known->name);
@@ -231,6 +232,24 @@ static void edit_begin(struct admin_call *c)
         admin_synced(c, edit_now);
 }
 
+/* As for `settings set` with the entries that stay. Their passwords remain encrypted. */
+static void removal_count(struct preview *p)
+{
+    int rc;
+    struct edit e = {.known = setting_find(admin_arg_string(p->request, "name"))};
+    e.list = list_find(e.known);
+    if (!e.list)
+        return;
+    json_t *given = given_split(p->request, p->view, &e, &rc);
+    json_t *entries = entries_split(e.list->shape, setting_value(p->view, e.list->id));
+    if (rc == 0 && entries_change(&e, entries, given) == 0)
+        preview_setting(p, slice_str(e.known->name), buf_slice(&e.after));
+    json_decref(entries);
+    json_decref(given);
+    buf_wipe(&e.after);
+}
+ADMIN_PREVIEW(setting_entries, removal_count)
+
 /* ---- declarations (node/admin/operation.h) ---- */
 // clang-format off
 
@@ -255,6 +274,7 @@ ADMIN_OPERATION(settings_add, 1142, edit_begin,
 
 ADMIN_OPERATION(settings_remove, 1144, edit_begin,
     .name = "settings remove",
+    .preview = PREVIEW(setting_entries),
     .summary = "Remove entries from a setting that is a list",
     .about = "Keeps the other entries. `mailctl settings add --help` names the settings. The first word of an entry is "
              "enough.\n\n"

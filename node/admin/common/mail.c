@@ -81,6 +81,12 @@ int admin_account_open(struct admin_call *c, const char *argument, struct store_
 void admin_orphans_find(struct admin_call *c, json_t *data)
 {
     json_t *found = referrers_find(c->host->services->store, &c->principal, arg(c, "address"));
-    json_object_set_new(data, "notes", referrers_notes(found, "still points to this address"));
+    json_t *permissions = referrers_find_permissions(c->host->services->store, &c->principal, arg(c, "address"));
+    json_t *notes = referrers_notes(found, "still points to this address");
+    json_t *more = referrers_notes(permissions, "still names this address, and its next owner gets that right");
+    json_array_extend(notes, more);
+    json_object_set_new(data, "notes", notes);
+    json_decref(more);
+    json_decref(permissions);
     json_decref(found);
 }

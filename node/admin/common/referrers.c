@@ -171,6 +171,28 @@ json_t *referrers_find_with_lists(struct store *store, const char *address)
     return find(store, NULL, address, true);
 }
 
+static bool permission_check(void *arg, struct attribute_owner list)
+{
+    struct search *s = arg;
+    if (any_leads_there(s, store_list_senders(s->view, list.name)))
+        (void)found_add(s, "list-sender", list.name);
+    return !any_leads_there(s, store_list_send_as(s->view, list.name)) || found_add(s, "list-send-as", list.name);
+}
+
+json_t *referrers_find_permissions(struct store *store, const struct principal *p, const char *address)
+{
+    char lower[ADMIN_ADDRESS_MAX];
+    struct search s = {.found = json_array(), .addresses = json_object()};
+    if (store_view_open(store, &s.view) == 0) {
+        address_add(&s, admin_lower(address, lower));
+        store_attribute_owner_each(s.view, OWNER_ALIAS, NULL, permission_check, &s);
+        store_view_close(&s.view);
+    }
+    json_decref(s.addresses);
+    referrers_confine(store, p, s.found);
+    return s.found;
+}
+
 void referrers_confine(struct store *store, const struct principal *p, json_t *referrers)
 {
     struct store_view *v;
@@ -194,6 +216,8 @@ static const char *subject_of(const char *kind)
         {"catch-all", "catch-all of"},
         {"forward", "forward of"},
         {"script", "Sieve script"},
+        {"list-sender", "option --senders of"},
+        {"list-send-as", "option --send-as of"},
         {"options", "configuration of"},
     };
     for (size_t i = 0; i < sizeof subjects / sizeof subjects[0]; i++)

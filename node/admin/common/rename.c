@@ -57,8 +57,8 @@ static void scan_done(struct task *t)
     mem_free(s);
 }
 
-void rename_scan(struct admin_call *c, json_t *(*scan)(const struct admin_call *c),
-                 void (*then)(struct admin_call *c, json_t *found))
+static void scan_submit(struct admin_call *c, bool is_bulk, json_t *(*scan)(const struct admin_call *c),
+                        void (*then)(struct admin_call *c, json_t *found))
 {
     if (!admin_is_member(c->host)) {
         then(c, NULL);
@@ -69,7 +69,19 @@ void rename_scan(struct admin_call *c, json_t *(*scan)(const struct admin_call *
                        .call = c,
                        .run = scan,
                        .then = then};
-    compute_submit(c->host->services->behind, &s->job);
+    compute_submit(is_bulk ? c->host->services->behind : c->host->services->compute, &s->job);
+}
+
+void rename_scan(struct admin_call *c, json_t *(*scan)(const struct admin_call *c),
+                 void (*then)(struct admin_call *c, json_t *found))
+{
+    scan_submit(c, true, scan, then);
+}
+
+void rename_scan_short(struct admin_call *c, json_t *(*scan)(const struct admin_call *c),
+                       void (*then)(struct admin_call *c, json_t *found))
+{
+    scan_submit(c, false, scan, then);
 }
 
 static json_t *notes_of(json_t *answer)

@@ -14,6 +14,9 @@ bool rename_allowed(struct admin_call *c, const char *new_name);
 /* Runs `scan` on another thread, then `then`, which owns the result. That is NULL if the node is stopping. */
 void rename_scan(struct admin_call *c, json_t *(*scan)(const struct admin_call *c),
                  void (*then)(struct admin_call *c, json_t *found));
+/* The same for a short scan, which must not wait behind exports and other bulk work. */
+void rename_scan_short(struct admin_call *c, json_t *(*scan)(const struct admin_call *c),
+                       void (*then)(struct admin_call *c, json_t *found));
 /* Appends a line to the notes of an answer. Takes the reference. */
 void rename_note(json_t *answer, json_t *line);
 /* Adds what still refers to `name` to c->answer as "remaining", with notes. Takes the reference, which may be NULL. */

@@ -293,9 +293,13 @@ def old_logins(t, node):
     outcomes = [token_login(node, old, token), token_login(node, old, provider.token(old, created - 600))]
     check(outcomes == ["accepted", "refused"], f"the user's token, and an earlier holder's: {outcomes}")
 
+    logins = shown(node, new)["old_logins"]
+    check([entry["address"] for entry in logins] == [old], f"old logins: {logins}")
     node.ctl("alias", "set", old, rival)
     refused(node, "imap", PASSWORD, user=old)
     node.ctl("alias", "set", old, new)
+    refused(node, "imap", PASSWORD, user=old)
+    check(shown(node, new)["old_logins"] == [], "an old login that has ended is shown")
     node.ctl("user", "old-login", old, "--until", "1s")
     wait_for(lambda: token_login(node, old, token) == "refused", 60, "the old address still logs in", every=0.5)
     fails(node, f"is an alias of the user {new}", "user", "secure", old, "--yes")

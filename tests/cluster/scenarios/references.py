@@ -67,7 +67,7 @@ def removal(t, node):
     apply(node, exported)
     equal(aliases(node)[OWN]["targets"], [])
 
-    equal(add_user(node, ANN)["inherits"], [])
+    equal(add_user(node, ANN)["inherits"], [{"kind": "script", "name": f"rules of {CY}"}])
     equal([r["kind"] for r in ask(node, "user", "references", ANN)["references"]], ["script"])
     node.ctl("user", "remove", ANN, "--yes")
     notes = ask(node, "restore", folder, "--user", ANN)["notes"]
@@ -75,6 +75,36 @@ def removal(t, node):
     equal([aliases(node)[name]["targets"] for name in (OWN, PAYROLL)], [[ANN], [BOB]])
     wait_for_notice(node, "alias-leads-nowhere", [])
     node.ctl("user", "forward", BOB, "--off")
+
+
+def other_addresses(node):
+    """An old and a second address count as the user. A removed alias leaves its references, with warnings."""
+    old, new, second, board, postmaster = (f"{name}@other.example" for name in ("old", "new", "second", "board", "postmaster"))
+    add_user(node, old)
+    for words in [("user", "rename", old, new), ("alias", "add", second, old), ("domain", "postmaster", "other.example", new),
+                  ("alias", "add", board, old, BOB, "--senders", old, "--send-as", second), ("user", "forward", CY, second)]:
+        node.ctl(*words)
+    equal({(r["kind"], r["name"], r["on_removal"]) for r in ask(node, "user", "references", new)["references"]}, {
+        ("alias", old, "emptied"), ("alias", second, "emptied"), ("alias", postmaster, "emptied"), ("list", board, "removed"),
+        ("list-sender", board, "emptied"), ("list-send-as", board, "emptied"), ("forward", CY, "emptied")})
+    effects = {e["code"]: e["names"] for e in ask(node, "user", "remove", new, "--preview")["effects"]}
+    equal((effects["alias-emptied"], effects["postmaster-emptied"]), ([old, second], [postmaster]))
+    said = node.ctl("user", "remove", new, "--yes").stdout
+    check(f"{postmaster} now has no target. Its mail goes to the setting postmaster" in said, said)
+    equal([aliases(node)[board][key] for key in ("targets", "senders", "send_as")], [[BOB], ["none"], ["none"]])
+    equal(ask(node, "user", "forward", CY)["state"], "off")
+
+    node.ctl("alias", "set", second, BOB)
+    node.ctl("alias", "set", board, "--senders", second, "--send-as", second)
+    node.ctl("settings", "set", "relay.senders", second)
+    said = node.ctl("alias", "remove", second, "--yes").stdout
+    check(f"--senders of {board}" in said and f"--send-as of {board}" in said, said)
+    equal({(r["kind"], r["name"]) for r in add_user(node, second)["inherits"]},
+          {("list-sender", board), ("list-send-as", board), ("setting", "relay.senders")})
+    node.ctl("settings", "set", "relay.senders", "")
+    node.ctl("user", "remove", second, "--yes")
+    for alias in old, board, postmaster:
+        node.ctl("alias", "remove", alias, "--yes")
 
 
 def dead_target(node):
@@ -121,6 +151,8 @@ def entries(nodes):
     printers, senders = [f"192.168.5.{i + 1}" for i in range(6)], [f"s{i}@far.example" for i in range(6)]
     at_once(lambda i: ("settings", "add", "relay.networks", printers[i], f"rate={i + 1}"))
     equal(sorted(ask(node, "settings", "get", "relay.networks")["entries"]), [f"{p} rate={i + 1}" for i, p in enumerate(printers)])
+    for removed, codes in (printers[1:], []), (printers, ["relay-off"]):
+        equal([e["code"] for e in ask(node, "settings", "remove", "relay.networks", *removed, "--preview")["effects"]], codes)
     at_once(lambda i: ("settings", "remove", "relay.networks", printers[i]))
     equal(ask(node, "settings", "get", "relay.networks")["value"], "")
     at_once(lambda i: ("alias", "permit", PAYROLL, "--senders", senders[i]))
@@ -150,6 +182,7 @@ def run(t):
     cluster.add_users(3)
     node = cluster.nodes[0]
     removal(t, node)
+    other_addresses(node)
     dead_target(node)
     everyone(node)
     entries(cluster.nodes)

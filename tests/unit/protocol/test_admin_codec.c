@@ -189,6 +189,7 @@ static void verbs(void **state)
         assert_null(v->args[ADMIN_ARGS_MAX - 1].name);
         assert_null(v->columns[ADMIN_COLUMNS_MAX - 1].key);
         assert_true(v->columns[0].key || v->head[0].key || v->done);
+        assert_true(!v->done || !v->done[0] || v->done[strlen(v->done) - 1] == '\n');
         for (const struct admin_arg *a = v->args; a->name; a++) {
             assert_non_null(a->help);
             optional |= a->positional && !a->required;

@@ -26,7 +26,7 @@ static const char *const harmless[] = {
     "queue flush", "queue hold", "queue release", "queue retry",
     "sender allow", "sender block", "sender remove", "sender trust",
     "session kick", "user web-login remove", /* the user can log in again */
-    "settings add", "settings remove",
+    "settings add", /* no setting that is a list warns of more entries */
     "share add",
     "sieve activate", "sieve deactivate", "sieve delete", "sieve put", "user forward", "user vacation",
     "storage compact", "storage off", "storage on", "storage remove", "storage set", "storage test",

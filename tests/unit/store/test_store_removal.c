@@ -1,4 +1,5 @@
 /* The references to a removed user, dead alias targets, and the target that stands for everyone. fx_close also scrubs the store. */
+#include "store/account_names.h"
 #include "store/dead_targets.h"
 #include "store/everyone.h"
 #include "store/lists.h"
@@ -260,6 +261,76 @@ static void test_address_waits_for_the_sweep(void **state)
     fx_close(&f);
 }
 
+/* The lists sort before the aliases that they name, so that one pass is not enough. */
+static void other_addresses_go(bool is_large)
+{
+    struct fx f;
+    struct store_account ann;
+    setup(&f, STORE_FORMAT_REMOVAL);
+    if (is_large)
+        directory_enlarge(&f);
+    fx_alias(&f, "z@x.org", "ann@x.org", NULL);
+    fx_alias(&f, "c@x.org", "z+c@x.org", "ann@x.org");
+    fx_alias(&f, "b@x.org", "c@x.org", "bob@x.org");
+    fx_alias(&f, "a@x.org", "b@x.org", NULL);
+    fx_alias(&f, "loop@x.org", "pool@x.org", "ann@x.org");
+    fx_alias(&f, "pool@x.org", "loop@x.org", NULL);
+    fx_attribute_set(&f, "b@x.org", ATTRIBUTE_LIST_SENDERS, "z@x.org");
+    fx_attribute_set(&f, "b@x.org", ATTRIBUTE_LIST_SEND_AS, "c@x.org");
+    fx_setting(&f, "journal.to", "c@x.org", false);
+    forward_set(&f, BOB, "z@x.org", "far@away.org", 0);
+    forward_set(&f, EVE, "c@x.org", "away@far.org", 0);
+    struct store_view *v = view(&f);
+    assert_int_equal(store_account_get(v, ANN, &ann), 0);
+    assert_true(store_text_leads_only_to(v, SLICE_LITERAL("C+x@x.org"), &ann));
+    assert_false(store_text_leads_only_to(v, SLICE_LITERAL("a@x.org"), &ann));
+    assert_false(store_text_leads_only_to(v, SLICE_LITERAL("loop@x.org"), &ann));
+    store_view_close(&v);
+
+    assert_int_equal(user_remove(&f, "ann@x.org"), 0);
+    while (targets(&f, "z@x.org")[0]) {
+        Merlion__Upkeep m = MERLION__UPKEEP__INIT;
+        COMMAND(c, upkeep, UPKEEP, m);
+        assert_int_equal(fx_run(&f, &c), 0);
+    }
+    fx_reopen(&f);
+    assert_int_equal(fx_alias(&f, "z@x.org", "eve@y.org", NULL), ERR_BUSY);
+    fx_upkeep(&f);
+    assert_int_equal(fx_alias(&f, "z@x.org", "eve@y.org", NULL), 0);
+    assert_string_equal(targets(&f, "c@x.org"), "");
+    assert_string_equal(targets(&f, "b@x.org"), "bob@x.org");
+    assert_string_equal(targets(&f, "a@x.org"), "b@x.org");
+    assert_string_equal(fx_attributes(&f, "b@x.org", "", ""), "list.send_as=none list.senders=none");
+    assert_string_equal(setting(&f, "journal.to"), "none");
+    assert_string_equal(forward(&f, BOB), "far@away.org,");
+    assert_string_equal(forward(&f, EVE), "away@far.org,");
+    fx_close(&f);
+}
+
+static void test_other_addresses_go(void **state)
+{
+    (void)state;
+    other_addresses_go(false);
+    other_addresses_go(true);
+}
+
+static void test_new_target_ends_old_login(void **state)
+{
+    (void)state;
+    for (uint32_t format = STORE_FORMAT_OLD_LOGIN - 1; format <= STORE_FORMAT_OLD_LOGIN; format++) {
+        struct fx f;
+        setup(&f, format);
+        fx_alias(&f, "old@x.org", "ann@x.org", NULL);
+        fx_attribute_set(&f, "old@x.org", OLD_LOGIN_ATTRIBUTE, "1");
+        assert_int_equal(fx_alias(&f, "old@x.org", "Ann@x.org", NULL), 0);
+        assert_string_equal(fx_attributes(&f, "old@x.org", "", ""), "old-login=1");
+        assert_int_equal(fx_alias(&f, "old@x.org", "bob@x.org", NULL), 0);
+        assert_string_equal(fx_attributes(&f, "old@x.org", "", ""),
+                            format < STORE_FORMAT_OLD_LOGIN ? "old-login=1" : "");
+        fx_close(&f);
+    }
+}
+
 static void test_removal_during_a_domain_rename(void **state)
 {
     struct fx f;
@@ -372,6 +443,8 @@ int main(void)
         cmocka_unit_test(test_references_go),
         cmocka_unit_test(test_older_format_is_unchanged),
         cmocka_unit_test(test_address_waits_for_the_sweep),
+        cmocka_unit_test(test_other_addresses_go),
+        cmocka_unit_test(test_new_target_ends_old_login),
         cmocka_unit_test(test_removal_during_a_domain_rename),
         cmocka_unit_test(test_conditions),
         cmocka_unit_test(test_conditional_removal),
