@@ -2,6 +2,7 @@
 #include "tests/sim/client.h"
 #include "tests/sim/rename.h"
 
+#include "store/account_names.h"
 #include "store/domains.h"
 #include "store/lists.h"
 #include "store/old_server.h"
@@ -64,10 +65,16 @@ static void user_add(struct client *c)
     client_propose(c, &command, NULL);
 }
 
+/* Some have a condition, which may be false, or become false before the command is applied. */
 static void user_remove(struct client *c)
 {
     COMMAND(UserRemove, user_remove, USER_REMOVE);
     op.address = address_any();
+    Merlion__Attribute expected = attribute_make("leaver", sim_chance(300000) ? "left" : "");
+    op.if_account = sim_chance(500000) ? model_rename_account(op.address) + sim_chance(300000) : 0;
+    op.if_attribute = sim_chance(500000) ? &expected : NULL;
+    op.has_if_usage = sim_chance(500000);
+    op.if_messages = sim_chance(300000);
     client_propose(c, &command, NULL);
 }
 
@@ -80,8 +87,9 @@ static void alias_add(struct client *c)
     op.targets = &target;
     op.n_targets = 1;
     Merlion__Attribute send_as = attribute_make(ATTRIBUTE_LIST_SEND_AS, target);
-    op.attributes = (Merlion__Attribute *[]){&send_as};
-    op.n_attributes = 1;
+    Merlion__Attribute login = attribute_make(OLD_LOGIN_ATTRIBUTE, "1");
+    op.attributes = (Merlion__Attribute *[]){&send_as, &login};
+    op.n_attributes = target[1] == '1' ? 2 : 1;
     if (strncmp(op.address, target, strlen("p0")) != 0) /* else it might be its own target */
         client_propose(c, &command, NULL);
 }

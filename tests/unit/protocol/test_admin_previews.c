@@ -17,7 +17,7 @@ static const char *const harmless[] = {
     "backup", "restore", "user restore", "storage backup restore", "storage backup run", "storage backup set",
     "certificate renew", "cluster init", "cluster join", "cluster renew",
     "console link", "role grant", "token add",
-    "directory set", "directory test", "oidc set", "oidc test",
+    "directory test", "oidc test",
     "domain add", "domain alias add", "domain branding", "domain old-server", "domain postmaster", "domain reports",
     "domain resume", "domain sign", "domain spoofing",
     "import", "user export",
@@ -26,7 +26,7 @@ static const char *const harmless[] = {
     "queue flush", "queue hold", "queue release", "queue retry",
     "sender allow", "sender block", "sender remove", "sender trust",
     "session kick", "user web-login remove", /* the user can log in again */
-    "settings add", "settings remove",
+    "settings add", /* no setting that is a list warns of more entries */
     "share add",
     "sieve activate", "sieve deactivate", "sieve delete", "sieve put", "user forward", "user vacation",
     "storage compact", "storage off", "storage on", "storage remove", "storage set", "storage test",
