@@ -206,6 +206,8 @@ MUTANTS = {
     "alias-name-keeps-tenure": [("store/apply/op_domain_alias.c", "    domain_tenure_begin(s, alias);\n", "")],
     "other-customer-follows-rename": [("store/apply/op_user_rename.c", "s->st.format < STORE_FORMAT_TENURE", "s->st.format > 0")],
     "removed-user-stays-a-target": [("store/apply/unlink.c", "r.kind == ADDRESS_ALIAS && list_filter(", "false && list_filter(")],
+    "emptied-alias-stays-a-target": [("store/apply/removal_sweep.c", "if (emptied) {", "if (false) {")],
+    "old-login-survives-a-new-target": [("store/apply/op_alias.c", "&& !slice_eq(old, targets) &&", "&& false &&")],
     "emptied-senders-become-the-default": [("store/apply/unlink.c", "words.n > 0 ? words : SLICE_LITERAL(NOBODY)", "words")],
     # Format 3: renames and domain aliases (plan.rename).
     "unmoved-address-not-found": [("store/tables/domain_record.c", "if (exact_get(t, unmoved, &value))",
@@ -214,6 +216,8 @@ MUTANTS = {
                                          "st->work += key.n;")],
     "domain-rename-chains-aliases": [("store/apply/op_domain_rename.c", "if (!slice_eq(alias, t->to))", "if (false)")],
     "user-rename-keeps-declined-alias": [("store/apply/op_user_rename.c", "if (!c->user_rename->no_alias)", "if (true)")],
+    "removal-of-another-account": [("store/apply/op_account.c", "m->if_account && m->if_account != a->id", "false")],
+    "removal-ignores-attribute": [("store/apply/op_account.c", "    if (!expected)\n", "    if (true)\n")],
     "removal-not-recorded-as-release": [("store/apply/op_account.c", "    address_release(s, a->r.address);\n", "")],
     "rename-keeps-old-list-senders": [("store/apply/retarget.c", "if (value.n == 0 || !retarget_list(s, t, value, &value))",
                                        "if (value.n == 0 || !retarget_list(s, t, value, &value) || work)")],
