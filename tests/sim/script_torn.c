@@ -25,12 +25,12 @@ void fault_torn_log(void)
     struct sim_node *laggard = voter_besides(leader, holder);
     if (!leader || !laggard || !cluster_whole())
         return;
-    fault_cut(sim_host_index(leader->host), sim_host_index(laggard->host), LAG_MS * SIM_MS);
+    fault_cut(sim_host_index(leader->host), sim_host_index(laggard->host), (int64_t)LAG_MS * SIM_MS);
     sim_sleep((int64_t)sim_between(LAG_MS / 4, LAG_MS - 1) * SIM_MS);
     if (leader->state != NODE_UP || holder->state != NODE_UP)
         return;
-    node_crash(leader, false, LEADER_DOWN_MS * SIM_MS);
-    node_crash(holder, true, FOLLOWER_DOWN_MS * SIM_MS);
+    node_crash(leader, false, (int64_t)LEADER_DOWN_MS * SIM_MS);
+    node_crash(holder, true, (int64_t)FOLLOWER_DOWN_MS * SIM_MS);
     struct log_disk *d = log_of(holder);
     uint64_t first_lacked = log_of(laggard)->first + log_of(laggard)->n;
     if (first_lacked < d->first || first_lacked >= d->first + d->n)
@@ -40,5 +40,5 @@ void fault_torn_log(void)
     sim_counts.flips++;
     cluster_damaged();
     holder->damaged = true;
-    sim_sleep(LEADER_DOWN_MS * SIM_MS);
+    sim_sleep((int64_t)LEADER_DOWN_MS * SIM_MS);
 }

@@ -119,7 +119,8 @@ def local_senders(w):
     w.run(f"alias set {ALL} --senders domain printer@example.org --send-as {CY}")
     expect(w.submit("as", CY, ALL, sender=ALL), "DATA 250")
     row = next(r for r in w.json("alias list")["aliases"] if r["address"] == ALL)
-    check(row == {"address": ALL, "targets": [ANN, TEAM], "dead": [], "senders": ["domain", "printer@example.org"], "send_as": [CY]}, f"{row}")
+    check(row == {"address": ALL, "targets": [ANN, TEAM], "dead": [], "senders": ["domain", "printer@example.org"], "send_as": [CY]},
+          f"{row}")
     w.run(f"settings set relay.networks {PRINTER}")
     expect(w.send("scan", PRINTER, "printer@example.org", ALL), "DATA 250")
     expect(w.send("scan", PRINTER, ANN, ALL), "RCPT 550")
