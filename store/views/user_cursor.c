@@ -5,6 +5,8 @@
 #include "store/user_addresses.h"
 #include "store/views/address.h"
 
+enum { PAGE_BYTES = 4096, LINE_BYTES = 64 };
+
 /* A cursor, and the record at which it stands. The key is empty if there is none. */
 struct position {
     struct table_cursor *cursor;
@@ -14,6 +16,7 @@ struct position {
 struct store_user_cursor {
     struct store_view *view;
     struct position account, usage, holder, attribute;
+    const uint8_t *prefetched; /* a page of the map */
 };
 
 static bool position_seek(struct position *p, struct slice wanted)
@@ -69,6 +72,17 @@ bool store_user_cursor_summary(struct store_user_cursor *c, uint64_t account, st
     return true;
 }
 
+/* The next users' records are probably in the same page, where each step of a binary search would miss the cache. */
+static void page_prefetch(struct store_user_cursor *c, const uint8_t *record)
+{
+    const uint8_t *page = record - (uintptr_t)record % PAGE_BYTES;
+    if (page == c->prefetched)
+        return;
+    c->prefetched = page;
+    for (size_t at = 0; at < PAGE_BYTES; at += LINE_BYTES)
+        __builtin_prefetch(page + at);
+}
+
 /* Usage records lie between those of the mailboxes, so the next record is never the wanted one. */
 uint64_t store_user_cursor_used(struct store_user_cursor *c, const struct store_user_summary *summary)
 {
@@ -76,6 +90,8 @@ uint64_t store_user_cursor_used(struct store_user_cursor *c, const struct store_
     struct usage_record usage = {0};
     view_whole(c->view, TABLE_USAGE,
                position_seek(&c->usage, key_u64(&k, summary->inbox)) && record_usage_read(c->usage.record, &usage));
+    if (c->usage.key.n > 0)
+        page_prefetch(c, c->usage.record.p);
     return usage.bytes;
 }
 
