@@ -9,7 +9,7 @@ enum { STORE_FORMAT_ACCOUNT_KINDS = 4 };
 
 /* Attributes of an account. */
 #define SHARED_MAILBOX_ATTRIBUTE "shared-mailbox" /* "1" */
-#define LEAVER_ATTRIBUTE "leaver"                 /* node/admin/accounts/leaver_record.h */
+#define LEAVER_ATTRIBUTE "leaver"                 /* node/admin/common/leaver_record.h */
 
 enum account_kind { KIND_USER, KIND_SHARED, KIND_LEAVER };
 

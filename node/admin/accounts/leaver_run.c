@@ -1,7 +1,7 @@
 #include "node/admin/accounts/leaver_run.h"
 
 #include "base/hash.h"
-#include "node/admin/accounts/leaver_export.h"
+#include "node/admin/common/leaver_export.h"
 #include "node/admin/common/attributes.h"
 #include "node/admin/common/mail.h"
 #include "node/admin/logins/session.h"

@@ -3,7 +3,7 @@
 #ifndef NODE_ADMIN_LEAVER_STEPS_H
 #define NODE_ADMIN_LEAVER_STEPS_H
 
-#include "node/admin/accounts/leaver_record.h"
+#include "node/admin/common/leaver_record.h"
 #include "store/command.pb-c.h"
 
 struct leaver {

@@ -1,6 +1,6 @@
 #include "node/admin/accounts/leaver_timer.h"
 
-#include "node/admin/accounts/leaver_record.h"
+#include "node/admin/common/leaver_record.h"
 #include "node/admin/transport.h"
 #include "store/user_addresses.h"
 

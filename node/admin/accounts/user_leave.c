@@ -1,7 +1,7 @@
 /* mailctl user leave and user reinstate: they check the order and write it into the record, which leaver_run.c carries out.
  * Main loop. */
 #include "node/admin/access/access.h"
-#include "node/admin/accounts/leaver_export.h"
+#include "node/admin/common/leaver_export.h"
 #include "node/admin/accounts/leaver_run.h"
 #include "node/admin/accounts/user_credentials.h"
 #include "node/admin/common/attributes.h"

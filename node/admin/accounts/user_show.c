@@ -1,7 +1,7 @@
 /* mailctl user show, and the row of a user in lists. Main loop. */
 #include "node/admin/access/access.h"
 #include "node/admin/access/quota_bound.h"
-#include "node/admin/accounts/leaver_record.h"
+#include "node/admin/common/leaver_record.h"
 #include "node/admin/accounts/login_problems.h"
 #include "node/admin/accounts/old_login.h"
 #include "node/admin/accounts/user_row.h"

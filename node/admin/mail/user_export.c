@@ -19,7 +19,7 @@
  * account and ticket of `run`, so that no mail is read without a record. The ticket ends with the mark of the account's mail
  * (leaver_export.h), which `end` stores for a leaver. */
 #include "base/base64.h"
-#include "node/admin/accounts/leaver_export.h"
+#include "node/admin/common/leaver_export.h"
 #include "node/admin/common/attributes.h"
 #include "node/admin/mail/body_range.h"
 #include "node/admin/mail/mail_tools.h"

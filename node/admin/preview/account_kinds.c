@@ -1,5 +1,5 @@
 /* Previews of the operations that make a user a leaver or a shared mailbox. Compute threads. */
-#include "node/admin/accounts/leaver_record.h"
+#include "node/admin/common/leaver_record.h"
 #include "node/admin/preview/effects.h"
 
 static const struct effect deleted = {"deletion-scheduled", "Mail is deleted at the chosen time", "user", "users"};

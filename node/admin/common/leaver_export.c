@@ -1,4 +1,4 @@
-#include "node/admin/accounts/leaver_export.h"
+#include "node/admin/common/leaver_export.h"
 
 #include "base/hash.h"
 

@@ -1,8 +1,8 @@
-#include "node/admin/accounts/leaver_record.h"
+#include "node/admin/common/leaver_record.h"
 
 #include "base/utc.h"
 #include "node/admin/access/access.h"
-#include "node/admin/accounts/leaver_export.h"
+#include "node/admin/common/leaver_export.h"
 #include "node/admin/common/rename.h"
 #include "node/auth/admission.h"
 #include "node/auth/session_credential.h"
