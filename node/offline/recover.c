@@ -7,7 +7,9 @@
 #include "replication/offline.h"
 #include "replication/replication.h"
 #include "store/bodies.h"
+#include "store/queue.h"
 #include "store/store.h"
+#include "store/submission.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -142,22 +144,38 @@ static int log_apply(const char *data, struct store *s, struct err_detail *e)
     return rc;
 }
 
-void recover_zones_tell(struct store *s)
+static bool delayed_count(void *n, const struct store_queue_destination *d)
+{
+    *(uint64_t *)n += d->held + d->leased;
+    return true;
+}
+
+void recover_notes_make(struct store *s, struct buf *out)
 {
     struct store_view *v;
     struct slice zones;
+    uint64_t delayed = 0;
     if (store_view_open(s, &v) != 0)
         return;
+    store_queue_destination_from(v, SLICE_LITERAL(DELAYED_PREFIX), SLICE_LITERAL(""), delayed_count, &delayed);
+    if (delayed)
+        buf_printf(out,
+                   "\nMessages that users scheduled for later are on hold (%llu), because they may have been sent or "
+                   "canceled\n"
+                   "since. Review them with mailctl queue list, and then run mailctl queue release or queue cancel.\n",
+                   (unsigned long long)delayed);
     if (store_setting_get(v, SLICE_LITERAL(ZONES_SETTING), &zones) == 0 && slice_eq(zones, SLICE_LITERAL("2")))
-        printf("\nThis node alone cannot meet acknowledge.zones = 2, so it will refuse new mail and changes. To accept "
-               "them\n"
-               "before a node in another zone has joined, run: mailctl settings set acknowledge.zones 1\n");
+        buf_append_str(out,
+                       "\nThis node alone cannot meet acknowledge.zones = 2, so it will refuse new mail and changes. "
+                       "To accept them\n"
+                       "before a node in another zone has joined, run: mailctl settings set acknowledge.zones 1\n");
     store_view_close(&v);
 }
 
 /* With the whole log applied, this count is final. */
 static void outcome_tell(const struct config *c, struct store *s)
 {
+    struct buf notes = {0};
     struct count n = {0};
     struct err_detail e = {""};
     if (bodies_count(c, s, &n, &e) != 0)
@@ -169,7 +187,9 @@ static void outcome_tell(const struct config *c, struct store *s)
                (unsigned long long)n.lacking, (unsigned long long)n.all);
     if (!c->clients || c->queue_deliveries == 0)
         printf("\nWARNING: this node is the only one now. Remove clients = no and deliveries = 0 from %s.\n", c->path);
-    recover_zones_tell(s);
+    recover_notes_make(s, &notes);
+    printf("%.*s", (int)buf_len(&notes), (const char *)buf_slice(&notes).p);
+    buf_close(&notes);
 }
 
 static int take_over(const struct config *c)

@@ -17,8 +17,10 @@ int reset_command(const struct config *c, bool yes);
 /* Then the node must not start. */
 bool recover_is_unfinished(const char *data);
 
+struct buf;
 struct store;
-/* Prints a note if acknowledge.zones will make the new single-node cluster refuse mail. */
-void recover_zones_tell(struct store *s);
+/* Appends notes for the operator: on delayed mail that is on hold, and if acknowledge.zones will make the new single-node cluster
+ * refuse mail. */
+void recover_notes_make(struct store *s, struct buf *out);
 
 #endif

@@ -41,7 +41,8 @@ struct restoring {
     struct body_sources sources;
     struct backup_progress progress;
     int status;
-    struct buf lost; /* email ids */
+    struct buf lost;  /* email ids */
+    struct buf notes; /* printed when the store is closed */
     uint64_t lost_cold;
     struct losses losses;
     bool keep_cold, had_bucket, had_backup_bucket;
@@ -391,8 +392,7 @@ static void tell(const struct restoring *r)
     printf(
         "Start maild, then add nodes: mailctl member add NAME ADDRESS. Never start a node of the old cluster again.\n"
         "Mail that was queued at the time of the backup will be sent, possibly for the second time.\n" RECOVER_RENEWED);
-    if (r->store)
-        recover_zones_tell(r->store);
+    printf("%.*s", (int)buf_len(&r->notes), (const char *)buf_slice(&r->notes).p);
 }
 
 struct alternative {
@@ -424,6 +424,8 @@ static int restore_from(const struct config *c, struct backup_place *place, cons
     const struct backup_watch watch = {r, progress};
     place->salvage = &watch;
     int rc = restore(r, place, o->point);
+    if (rc == 0)
+        recover_notes_make(r->store, &r->notes);
     store_close(&r->store);
     if (r->blobs)
         blob_close(&r->blobs);
@@ -447,6 +449,7 @@ static int restore_from(const struct config *c, struct backup_place *place, cons
     restore_cold_close(&r->cold);
     buf_wipe(&r->keys);
     buf_close(&r->lost);
+    buf_close(&r->notes);
     backup_close(&r->backup);
     mem_free(r);
     return rc ? RESTORE_FAILED : incomplete ? RESTORE_INCOMPLETE : tampered ? RESTORE_TAMPERED : RESTORE_DONE;

@@ -9,6 +9,7 @@
  *   MODSEQ        The log index jumps, all messages count as changed, and past expunges are forgotten.
  *
  * Offline, on the only replica: this is not a command of the log. */
+#include "store/apply/queue_state.h"
 #include "store/apply/tiering_state.h"
 
 #include <stdio.h>
@@ -107,6 +108,20 @@ static void accounts_renew(struct store *s, const struct renewal *r)
     }
 }
 
+/* A lost history may have sent a delayed message, or told its user that it is canceled. */
+static void delayed_hold(struct store *s)
+{
+    struct key k;
+    struct slice key, v;
+    struct store_queue_item i;
+    for (uint64_t id = 0; batch_seek(s, TABLE_QUEUE, key_u64(&k, id + 1), &key, &v);) {
+        id = get_be64(key.p);
+        if (queue_item_load(s, id, &i) && (i.flags & QUEUE_DELAYED))
+            queue_item_hold(s, &i);
+        arena_reset(&s->command_arena);
+    }
+}
+
 static uint64_t id_renewed(const struct renewal *r, uint64_t next)
 {
     uint64_t base = r->now_s > ID_EPOCH_S ? (uint64_t)(r->now_s - ID_EPOCH_S) << ID_SECOND_BITS : 0;
@@ -132,6 +147,7 @@ int store_renew(struct store *s, int64_t now_s, uint32_t random)
     s->st.next_mailbox = id_renewed(&r, s->st.next_mailbox);
     s->st.next_email = id_renewed(&r, s->st.next_email);
     tiering_renew(s);
+    delayed_hold(s);
     number_put(s, RENEWED_TIME, (uint64_t)now_s);
     number_put(s, RENEWED_ACCOUNT, s->st.next_account);
     return store_batch_commit(s);

@@ -1,5 +1,6 @@
 /* A disaster after the history has ended: a backup from its middle is restored and renewed. Nothing that clients may have seen
  * since, which the model knows, may be handed out again. */
+#include "store/queue.h"
 #include "store/tables/env.h"
 #include "tests/sim/email.h"
 
@@ -38,6 +39,14 @@ static bool mailbox_check(void *arg, const struct store_mailbox *m)
     return true;
 }
 
+static bool item_check(void *arg, const struct store_queue_item *i)
+{
+    (void)arg;
+    if ((i->flags & QUEUE_DELAYED) && !i->held && !i->canceled)
+        sim_fail(&sim_counts.other, "a restored state would send a delayed message by itself");
+    return true;
+}
+
 static struct state_record state_of(struct store_view *v)
 {
     struct slice value;
@@ -73,6 +82,7 @@ static int restore_run(struct sim_node *n, void *arg)
         store_mailbox_each(v, model.accounts[i].id, mailbox_check, NULL);
     if (plan.email)
         check_email_restored(v);
+    store_queue_item_each(v, 0, item_check, NULL);
     struct state_record st = state_of(v);
     if (st.next_email < lost->next_email || st.next_mailbox < lost->next_mailbox)
         sim_fail(&sim_counts.uid_reuse, "a restored state would hand out an EMAILID or MAILBOXID again");

@@ -88,6 +88,24 @@ static void it_is_not_late_and_cannot_be_hurried(void **state)
     fx_close(&u.q.f);
 }
 
+static void a_restore_puts_it_on_hold(void **state)
+{
+    (void)state;
+    static struct user u;
+    start(&u, STORE_FORMAT_EMAIL);
+    assert_int_equal(delay(&u, BODY), 0);
+    assert_int_equal(store_renew(u.q.f.s, u.q.f.time_ms / 1000 + 1, 1), 0);
+    struct store_position p;
+    store_position(u.q.f.s, &p);
+    u.q.f.index = p.index;
+    assert_string_equal(qx_due(&u.q, u.q.f.time_ms + DELAY_MS), "");
+    assert_int_equal(undo_status(&u), SUBMISSION_PENDING);
+    assert_int_equal(qx_control(&u.q, RELEASE, &u.item, 1), 1);
+    assert_string_equal(qx_due(&u.q, u.q.f.time_ms), "");
+    assert_string_not_equal(qx_due(&u.q, u.q.f.time_ms + DELAY_MS), "");
+    fx_close(&u.q.f);
+}
+
 static void their_number_is_bounded_and_old_records_make_room(void **state)
 {
     (void)state;
@@ -120,6 +138,7 @@ int main(void)
         cmocka_unit_test(record_has_golden_bytes),
         cmocka_unit_test(nothing_before_format_4),
         cmocka_unit_test(it_is_not_late_and_cannot_be_hurried),
+        cmocka_unit_test(a_restore_puts_it_on_hold),
         cmocka_unit_test(their_number_is_bounded_and_old_records_make_room),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
