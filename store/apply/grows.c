@@ -1,4 +1,5 @@
 #include "store/apply/state.h"
+#include "store/email.h"
 
 static bool notes_grow(const Merlion__SetNotes *c)
 {
@@ -33,7 +34,8 @@ static bool grows(const Merlion__Command *c)
     case MERLION__COMMAND__OP_EMAIL_SET:
         return emails_grow(c->email_set);
     case MERLION__COMMAND__OP_OBJECT_ONLY:
-        return c->object && !c->object->destroy;
+        /* `mailctl user secure` must be able to edit identities. */
+        return c->object && !c->object->destroy && (c->actor || c->object->type != EMAIL_TYPE_IDENTITY);
     case MERLION__COMMAND__OP_SUBSCRIBE:
         return c->subscribe->on;
     case MERLION__COMMAND__OP_SET_NOTES:

@@ -1,11 +1,12 @@
 /* mailctl user secure and user credentials revoke. Main loop.
  *
- *   lock, new password ─► revoke ─► remove the forward ─► deactivate the script ─► hold queued mail
+ *   lock, new password ─► revoke ─► remove the forward ─► deactivate the script ─► clear identities ─► hold queued mail
  *
  * Each step is one command, and the state decides which comes next. So a call can be repeated after any failure, and what a thief
  * changes meanwhile is undone too. `user credentials revoke` has only the second step. */
 #include "node/admin/access/link_record.h"
 #include "node/admin/access/role_grant.h"
+#include "node/admin/accounts/identity_targets.h"
 #include "node/admin/accounts/old_login.h"
 #include "node/admin/accounts/user_credentials.h"
 #include "node/admin/common/attributes.h"
@@ -125,6 +126,7 @@ static void secure_report(const struct admin_call *c, struct store_view *v, cons
                           store_attribute_get(v, link_owner(a->id), SLICE_LITERAL(LINK_ATTRIBUTE), &link) == 0,
                           "second_factor", second_factor_enrolled(v, a->id), "forward", admin_texts(forward.targets),
                           "script", sieve.active.version ? admin_text(sieve.active.name) : json_null()));
+    json_object_set_new(report, "identity_targets", identity_targets_list(v, a->id));
     reviews_add(report, v, a->id, &sieve);
     if (account_has_provider(v, a))
         todo_add(report, "change-provider-password", "Change the user's password at the OpenID provider.", NULL);
@@ -248,7 +250,7 @@ static Merlion__Command *command_next(struct admin_call *c, struct store_view *v
     if (sieve.forward)
         return forward_command(arena, a->id, &(struct store_forward){0});
     /* Any script, because a rule that hides or discards mail serves a thief as well as a redirect does. */
-    return sieve.active.version ? script_activate_command(arena, a->id, "") : NULL;
+    return sieve.active.version ? script_activate_command(arena, a->id, "") : identity_targets_command(v, arena, a->id);
 }
 
 static void step(struct admin_call *c, bool revoked)
@@ -271,7 +273,7 @@ static void step(struct admin_call *c, bool revoked)
         return;
     }
     json_decref(answer);
-    if (c->tries++ < STEPS_MAX)
+    if (command->object || c->tries++ < STEPS_MAX) /* each identity takes a step, and a locked user cannot add any */
         admin_propose(c, command, "address", REPEAT_HINT);
     else
         admin_fail(c, ERR_CONFLICT, "see: mailctl audit", "somebody keeps changing this account at the same time");
@@ -340,7 +342,8 @@ ADMIN_OPERATION(user_secure, 475, secure_begin,
     .summary = "Secure a stolen account: lock it, end all its credentials, and stop its outgoing mail",
     .about = "Locks the user, and closes their sessions on all nodes. Replaces the password with one that nobody knows. "
              "Revokes app passwords, OAuth tokens, web logins, links, the API tokens that the user has made, and the "
-             "second factor. Removes the forward, deactivates the Sieve script, and puts queued mail on hold. No mail "
+             "second factor. Removes the forward and the Bcc and Reply-To addresses of JMAP identities, "
+             "deactivates the Sieve script, and puts queued mail on hold. No mail "
              "and no script is deleted, and the account keeps receiving mail.\n\n"
              "The output says what was done, and what is left to do before `mailctl user unlock` (JSON: `todo`), such "
              "as changing the password in a directory or at an OpenID provider.\n\n"
@@ -353,8 +356,9 @@ ADMIN_OPERATION(user_secure, 475, secure_begin,
     .columns = {{"address", "LOCKED", ADMIN_TEXT}, {"password", "PASSWORD REPLACED", ADMIN_TEXT}, REVOKED_COLUMNS,
                 {"web_logins", "WEB LOGINS ENDED", ADMIN_NUMBER}, {"link", "LINK REVOKED", ADMIN_TEXT},
                 {"second_factor", "SECOND FACTOR REMOVED", ADMIN_TEXT}, {"forward", "FORWARD REMOVED", ADMIN_JOINED},
+                {"identity_targets", "BCC, REPLY-TO REMOVED", ADMIN_JOINED},
                 {"script", "SCRIPT DEACTIVATED", ADMIN_TEXT}, {"held_messages", "MESSAGES PUT ON HOLD", ADMIN_NUMBER}},
     .route = {"POST", "/users/{address}/secure",
               "{" REVOKED_FIELDS ", password:bool, web_logins:int, link:bool, second_factor:bool, forward:[string], "
-              "script:string|null, held_messages:int}"},
+              "identity_targets:[string], script:string|null, held_messages:int}"},
     .access = {.roles = DOMAIN_ADMIN | HELPDESK, .flags = RULE_SENSITIVE, BY_ADDRESS})

@@ -13,6 +13,7 @@ from support.api import Api, Problem
 from support.cluster import PASSWORD, TOP, check, needs, wait_for
 from support.credentials import Provider
 from support.dns import Dns
+from support.jmap import Jmap
 from support.ldap import Slapd
 from support.managesieve import ManageSieve
 from support.oidc import token_login
@@ -119,6 +120,8 @@ def steal(cluster, user):
     with contextlib.closing(ManageSieve(node, user, cluster.tls)) as sieve:
         sieve.ok(b'PUTSCRIPT "rules" "redirect \\"%s\\";"' % THIEF.encode())
         sieve.ok(b'SETACTIVE "rules"')
+    identity = {"email": user, "bcc": [{"email": THIEF}], "textSignature": 'kept ":[{"'}
+    Jmap(node, user).call("Identity/set", create={"reply": {"email": user, "replyTo": [{"email": BOB}]}, **{str(i): identity for i in range(22)}})
     client = Submit(node, user)
     for i in range(2):
         client.send(user, [THIEF], message(f"{user.split('@')[0]}-{i}", user, THIEF))
@@ -144,13 +147,15 @@ def check_secured(node, user, session):
     refused(node, "imap", PASSWORD, user=user)
     password_set(node, user)
     logged_in(node, user)
+    left = [(i["bcc"], i["replyTo"], i["textSignature"][:4]) for i in Jmap(node, user).call("Identity/get")["list"]]
+    check(left == [(None, None, "")] * 2 + [(None, None, "kept")] * 22, f"the identities: {left}")
 
 
 def by_the_helpdesk(cluster):
     node, session = cluster.nodes[0], steal(cluster, ANN)
     report = Api.with_token(node, "--role", "helpdesk", "--domain", "example.org", strict=True).call("user secure", address=ANN)
     wanted = {"password": True, "app_passwords": ["Thief"], "web_logins": 1, "second_factor": True, "forward": [THIEF], "script": "rules",
-              "held_messages": 2}
+              "held_messages": 2, "identity_targets": [BOB, THIEF]}
     check(not (wrong := {key: report[key] for key in wanted if report[key] != wanted[key]}), wrong)
     check(codes(report["todo"]) == ["review-scripts", "review-shares", "review-queue", "set-password", "unlock"], report)
     check_secured(cluster.nodes[2], ANN, session)

@@ -73,6 +73,7 @@ async function secure(address, reload) {
     result.link && "Revoked the one-time link",
     result.second_factor && "Turned off two-step verification",
     result.forward.length > 0 && `Removed the forward to ${result.forward.join(", ")}`,
+    result.identity_targets?.length > 0 && `Removed ${result.identity_targets.join(", ")} from the Bcc and Reply-To of identities`,
     result.script && `Deactivated the filter script ${result.script}`,
     `Put ${count(result.held_messages, "queued message")} on hold`,
   ];
