@@ -21,6 +21,7 @@ enum {
     EMAIL_SET_MAX = 1000,     /* changes or previews in one EmailSet */
     EMAIL_CHANGES_MAX = 10000,
     EMAIL_LOG_DAYS = 30,
+    EMAIL_YIELD_ROWS = 256,
 };
 
 /* What has a state. The numbers are stored, and travel in commands. */
@@ -40,6 +41,10 @@ enum email_type {
 /* 0; ERR_BUSY: the index is not built yet, or is catching up with a large change (mailstore_write.index); ERR_VERSION:
  * format 4 is not active; ERR_NOTFOUND: no such account, or it shares nothing with the viewer. */
 int store_email_ready(struct store_view *v, uint64_t account);
+
+/* Until the view closes, the reads of changes, mailboxes, lists and threads call `yield` after every EMAIL_YIELD_ROWS rows. If it returns
+ * false they stop, and their result must be discarded. */
+void store_email_yield_set(struct store_view *v, bool (*yield)(void *arg), void *arg);
 
 /* ---- states and changes (RFC 8620 5.2) ---- */
 
@@ -70,6 +75,10 @@ struct email_changes {
  * forced recovery, or a sharee's rights have changed. */
 int store_email_changes(struct store_view *v, struct arena *a, uint64_t account, enum email_type type,
                         struct slice since, size_t max, struct email_changes *changes_r);
+/* The same for /changes. An Email that was destroyed and created again may have another receivedAt and thread, which clients do not
+ * fetch for an update. The page therefore ends before its return. */
+int store_email_changes_page(struct store_view *v, struct arena *a, uint64_t account, enum email_type type,
+                             struct slice since, size_t max, struct email_changes *changes_r);
 
 /* ---- mailboxes (RFC 8621 2) ---- */
 
@@ -156,6 +165,8 @@ enum {
     OBJECT_PUSHES_MAX = 50,
     OBJECT_UPLOADS_MAX = 1000,
 };
+/* Set in the ids that nodes choose, and in none that the store gives. */
+#define OBJECT_CHOSEN_BIT (UINT64_C(1) << 63)
 struct store_object {
     uint64_t id;
     uint64_t version;   /* for ObjectSet.if_version */

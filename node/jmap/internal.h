@@ -51,7 +51,7 @@ struct jmap_context {
     unsigned capabilities; /* of `using`: bit i is enum jmap_capability i */
     uint64_t account, from_account;
     bool needs_index;
-    Merlion__Guard guard; /* the state that the call has read first; account 0: none */
+    Merlion__Guard guard; /* the state that the call has read first, or that its Email writes led to; account 0: none */
 
     struct backend_memory *memory;
     size_t memory_left; /* taken from the budget, and not yet reserved */

@@ -52,7 +52,8 @@ bool jmap_store_changes(struct jmap_call *c, enum email_type type, enum jmap_id_
  * up its CPU time. */
 bool jmap_yield(struct jmap_call *c);
 /* Runs work(arg) on the compute pool until it returns false, and waits. Each call should take less than 10 ms. It may use the view
- * and the call's JSON and arena, but none of the functions in this header. Returns as jmap_yield does. */
+ * and the call's JSON and arena, but none of the functions in this header, and no read that yields (store_email_yield_set).
+ * Returns as jmap_yield does. */
 bool jmap_compute(struct jmap_call *c, bool (*work)(void *arg), void *arg);
 /* Counts memory against the account's budget until the request ends. False: the call has failed. */
 bool jmap_reserve(struct jmap_call *c, size_t bytes);

@@ -16,6 +16,11 @@ static void ticket_came(struct task *t)
     jmap_wake(&container_of(t, struct jmap_context, view_ticket.task)->call);
 }
 
+static bool view_yield(void *call)
+{
+    return jmap_yield(call);
+}
+
 static void view_open(struct jmap_context *x)
 {
     x->view_ticket = (struct ticket){.task.run = ticket_came, .home = home_of(x->worker), .account = 1};
@@ -24,6 +29,7 @@ static void view_open(struct jmap_context *x)
     while (store_view_open(x->worker->services->store, &x->view) != 0) /* LMDB's table of readers is full */
         jmap_sleep(x, VIEW_RETRY_MS);
     store_view_as(x->view, x->credential.account);
+    store_email_yield_set(x->view, view_yield, &x->call);
     x->view_opened_ms = clock_steady_ms();
 }
 
@@ -140,9 +146,9 @@ const char *jmap_store_state(struct jmap_call *c, enum email_type type)
         merlion__guard__init(&x->guard);
         x->guard.account = x->account;
         x->guard.type = type;
-        x->guard.check = true;
         x->guard.expected = state.guard;
     }
+    c->is_contested |= type == EMAIL_TYPE_EMAIL && state.guard != x->guard.expected;
     return arena_str(&c->arena, slice_str(state.text));
 }
 
@@ -153,8 +159,8 @@ bool jmap_store_changes(struct jmap_call *c, enum email_type type, enum jmap_id_
         [EMAIL_CREATED] = JMAP_CREATED, [EMAIL_UPDATED] = JMAP_UPDATED, [EMAIL_DESTROYED] = JMAP_DESTROYED};
     struct email_changes stored;
     char id[JMAP_ID_SIZE];
-    if (store_email_changes(jmap_view(c), &c->arena, jmap_account(c), type, slice_str(changes->since), changes->max,
-                            &stored) != 0)
+    if ((changes->is_page ? store_email_changes_page : store_email_changes)(
+            jmap_view(c), &c->arena, jmap_account(c), type, slice_str(changes->since), changes->max, &stored) != 0)
         return false;
     for (const struct email_change *e = stored.at; stored.n && e < stored.at + stored.n; e++)
         jmap_changes_add(changes, type == EMAIL_TYPE_EMAIL ? e->email_id : jmap_id_format(prefix, e->id, id),

@@ -28,10 +28,11 @@ struct jmap_call {
     struct arena arena;           /* freed when the call ends */
     void *data;                   /* NULL at first: for what the callbacks of a data type share */
     json_t *result, *error;
-    json_t *implicit; /* [name, arguments] */
-    bool is_implicit; /* another call has caused this one */
-    size_t counted;   /* bytes of the result that jmap_result_count has seen */
-    bool has_written; /* set by the host: the call has changed something, or may have */
+    json_t *implicit;  /* [name, arguments] */
+    bool is_implicit;  /* another call has caused this one */
+    size_t counted;    /* bytes of the result that jmap_result_count has seen */
+    bool has_written;  /* set by the host: the call has changed something, or may have */
+    bool is_contested; /* set by the host: another client has written between the call's own writes and states */
 
     /* Of the request. */
     const struct jmap_host *host;

@@ -23,7 +23,11 @@ void jmap_changes_add(struct jmap_changes *changes, const char *id, enum jmap_ch
 
 bool jmap_changes_read(struct jmap_call *c, const char *since, size_t max, struct jmap_changes *changes_r)
 {
-    *changes_r = (struct jmap_changes){.since = since, .max = max, .more = json_object(), .ids = json_object()};
+    *changes_r = (struct jmap_changes){.since = since,
+                                       .max = max ? max : JMAP_CHANGES_MAX,
+                                       .is_page = max > 0,
+                                       .more = json_object(),
+                                       .ids = json_object()};
     return c->type->changes && c->type->changes(c, changes_r) && !jmap_failed(c);
 }
 

@@ -183,8 +183,8 @@ void jmap_query_changes(struct jmap_call *c)
     struct difference d = {0};
     if (!jmap_args_check(c, query_changes_args, c->type->query_args) || !jmap_query_parse(c, &d.query))
         return;
-    if (jmap_changes_read(c, jmap_arg_string(c, "sinceQueryState"), JMAP_CHANGES_MAX, &d.changes) &&
-        !d.changes.has_more && (!c->type->query_affected || c->type->query_affected(c, &d.query, &d.changes)))
+    if (jmap_changes_read(c, jmap_arg_string(c, "sinceQueryState"), 0, &d.changes) && !d.changes.has_more &&
+        (!c->type->query_affected || c->type->query_affected(c, &d.query, &d.changes)))
         difference_respond(c, &d);
     else
         jmap_fail(c, "cannotCalculateChanges", "sinceQueryState is unknown or too old");

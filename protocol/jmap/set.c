@@ -226,14 +226,14 @@ static void record_destroy(struct set *s, const char *id)
 
 /* ---- the call ---- */
 
-/* A client that had oldState moves on to newState without asking for changes. If other records have changed meanwhile, it would
+/* A client that had oldState moves on to newState without asking for changes. If there were others meanwhile, it would
  * miss them, so the old state is then reported as unknown. */
 static bool is_only_writer(struct set *s, const char *old_state)
 {
     struct jmap_changes changes;
     if (!s->call->type->changes)
         return true;
-    bool is_only = jmap_changes_read(s->call, old_state, JMAP_CHANGES_MAX, &changes) && !changes.has_more;
+    bool is_only = jmap_changes_read(s->call, old_state, 0, &changes) && !changes.has_more && !s->call->is_contested;
     for (void *at = json_object_iter(changes.ids); at && is_only; at = json_object_iter_next(changes.ids, at)) {
         const char *id = json_object_iter_key(at);
         is_only = json_object_get(s->seen, id) && !json_object_get(s->refused[JMAP_UPDATED], id) &&

@@ -167,6 +167,7 @@ int store_env_view(struct store_env *env, struct store_view **v_r)
                view_whole(v, TABLE_POSITION, record_position_read(value, &p));
     v->index = has ? p.index : 0;
     v->parts_mailbox = v->viewer = v->came.id = v->turned.id = v->new_part = 0;
+    v->yield = NULL;
     *v_r = v;
     return 0;
 }

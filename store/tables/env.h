@@ -73,7 +73,10 @@ struct store_view {
     struct runs_look came, turned; /* of what makes up \Seen of his own */
     uint64_t new_part;             /* whose numbers from new_from on came after access.since; 0: none */
     uint32_t new_from;
-    size_t *rows_left; /* during store_visible_each; NULL: no limit */
+    size_t *rows_left;        /* during store_visible_each; NULL: no limit */
+    bool (*yield)(void *arg); /* store_email_yield_set */
+    void *yield_arg;
+    unsigned yield_rows; /* since its last call */
 };
 /* Takes over no reference: refs env itself while the view is open. */
 int store_env_view(struct store_env *env, struct store_view **v_r);

@@ -5,6 +5,21 @@
 
 #include <stdlib.h>
 
+void store_email_yield_set(struct store_view *v, bool (*yield)(void *arg), void *arg)
+{
+    v->yield = yield;
+    v->yield_arg = arg;
+    v->yield_rows = 0;
+}
+
+bool view_goes_on(struct store_view *v, unsigned rows)
+{
+    if (!v->yield || (v->yield_rows += rows) < EMAIL_YIELD_ROWS)
+        return true;
+    v->yield_rows = 0;
+    return v->yield(v->yield_arg);
+}
+
 bool view_head(struct store_view *v, uint64_t account, struct head_record *r)
 {
     struct key k;
@@ -152,7 +167,8 @@ void store_email_each(struct store_view *v, uint64_t account, uint64_t mailbox, 
                                : KEY_EMAIL(&from, account, ROW_ORDER, mailbox + newest_first);
     struct table_cursor *c = view_cursor(v, TABLE_EMAIL);
     for (bool has = (newest_first ? cursor_before : cursor_seek)(c, start, &key, &value);
-         has && key_starts(key, prefix); has = (newest_first ? cursor_previous : cursor_next)(c, &key, &value)) {
+         has && key_starts(key, prefix) && view_goes_on(v, 1);
+         has = (newest_first ? cursor_previous : cursor_next)(c, &key, &value)) {
         struct email_entry e = {.handle = key_email_number(key, 2),
                                 .received_ms = (int64_t)time_ordered(key_email_number(key, 1))};
         if (!mailbox && !view_owns(v, account) && !view_email_shown(v, account, e.handle))
@@ -179,7 +195,7 @@ size_t store_thread_get(struct store_view *v, struct arena *a, uint64_t account,
     struct buf found = {0};
     uint64_t received;
     struct table_cursor *c = view_cursor(v, TABLE_EMAIL);
-    for (bool has = cursor_seek(c, prefix, &key, &value); has && key_starts(key, prefix);
+    for (bool has = cursor_seek(c, prefix, &key, &value); has && key_starts(key, prefix) && view_goes_on(v, 1);
          has = cursor_next(c, &key, &value))
         if (view_reads(v, account, key_email_number(key, 1)) &&
             view_whole(v, TABLE_EMAIL, record_u64_read(value, &received)))

@@ -17,6 +17,8 @@ static inline bool view_reads(struct store_view *v, uint64_t account, uint64_t m
 {
     return view_owns(v, account) || view_parts_load(v, mailbox);
 }
+/* Counts work. False: the read must stop. */
+bool view_goes_on(struct store_view *v, unsigned rows);
 /* False, and all 0: the account has no index. */
 bool view_head(struct store_view *v, uint64_t account, struct head_record *r);
 struct counts_record view_counts(struct store_view *v, uint64_t account, uint64_t mailbox);

@@ -173,28 +173,42 @@ struct items {
     size_t bucket[BUCKETS];
     bool noted;   /* the row under way is about one of them */
     bool renamed; /* a mailbox has changed in more than its counts */
+    bool is_page;
+    bool returns; /* the row under way brings back an Email that this page reports as destroyed */
 };
 
 /* An Email is known by its id, because it may come back under another handle. */
-static struct item *item_note(struct items *all, const struct email_change *c, bool was, bool is)
+static size_t *bucket_of(struct items *all, const struct email_change *c)
 {
-    size_t *bucket = &all->bucket[(c->email_id[0] ? checksum64(slice_str(c->email_id)) : c->id) % BUCKETS],
-           at = *bucket;
+    return &all->bucket[(c->email_id[0] ? checksum64(slice_str(c->email_id)) : c->id) % BUCKETS];
+}
+
+static struct item *item_find(struct items *all, const struct email_change *c)
+{
+    size_t at = *bucket_of(all, c);
     while (at && (c->email_id[0] ? strcmp(all->at[at - 1].change.email_id, c->email_id) != 0
                                  : all->at[at - 1].change.id != c->id))
         at = all->at[at - 1].next;
-    if (!at) {
+    return at ? &all->at[at - 1] : NULL;
+}
+
+static struct item *item_note(struct items *all, const struct email_change *c, bool was, bool is)
+{
+    struct item *item = item_find(all, c);
+    if (!item) {
+        size_t *bucket = bucket_of(all, c);
         if (all->n == all->capacity)
             all->at = mem_realloc(all->at, (all->capacity *= 2) * sizeof *all->at);
-        all->at[all->n++] = (struct item){.change.old_thread = c->thread, .was = was, .next = *bucket};
-        at = *bucket = all->n;
+        item = &all->at[all->n++];
+        *item = (struct item){.change.old_thread = c->thread, .was = was, .next = *bucket};
+        *bucket = all->n;
     }
     all->noted = true;
-    uint64_t old_thread = all->at[at - 1].change.old_thread;
-    all->at[at - 1].change = *c;
-    all->at[at - 1].change.old_thread = old_thread;
-    all->at[at - 1].is = is;
-    return &all->at[at - 1];
+    uint64_t old_thread = item->change.old_thread;
+    item->change = *c;
+    item->change.old_thread = old_thread;
+    item->is = is;
+    return item;
 }
 
 static void counts_note(const struct scope *s, struct items *all, uint64_t mailbox)
@@ -223,7 +237,10 @@ static void email_row_note(const struct scope *s, struct items *all, const struc
     if (s->type == EMAIL_TYPE_EMAIL && (was != is || (is && scope_has(s, r->mailbox, STORE_RIGHT_READ)))) {
         struct email_change c = {.id = r->id, .thread = r->thread};
         email_id_format(r->id, r->digest.p, c.email_id);
-        item_note(all, &c, was, is);
+        const struct item *known = all->is_page && !was ? item_find(all, &c) : NULL;
+        all->returns = known && known->was;
+        if (!all->returns)
+            item_note(all, &c, was, is);
     } else if (s->type == EMAIL_TYPE_THREAD && was != is) {
         item_note(all, &(struct email_change){.id = r->thread}, r->bits & LOG_THREAD_WAS, r->bits & LOG_THREAD_IS)
             ->gained += is - was;
@@ -263,13 +280,13 @@ static bool log_read(struct scope *s, struct items *all, size_t max, struct posi
     struct table_cursor *c = view_cursor(s->v, TABLE_EMAIL);
     for (bool has =
              cursor_seek(c, KEY_EMAIL(&from, s->account, ROW_LOG, p->modseq + !p->number, p->number + 1), &key, &value);
-         has && !more && key_starts(key, prefix) && key_email_number(key, 0) <= s->now &&
+         has && !more && view_goes_on(s->v, 1) && key_starts(key, prefix) && key_email_number(key, 0) <= s->now &&
          view_whole(s->v, TABLE_EMAIL, record_log_read(value, &r));
          has = cursor_next(c, &key, &value)) {
         size_t before = all->n;
         all->noted = false;
         row_note(s, all, key_email_number(key, 0), &r);
-        more = all->n > max;
+        more = all->n > max || all->returns;
         if (more)
             all->n = before;
         else if (all->noted)
@@ -279,15 +296,24 @@ static bool log_read(struct scope *s, struct items *all, size_t max, struct posi
     return more;
 }
 
-/* The log tells when a thread began and ended for the owner. For a sharee, that follows from the Emails that it has now. */
-static void thread_settle(const struct scope *s, struct item *thread)
+/* The log tells when a thread began and ended for the owner. For a sharee, that follows from the Emails that it has now, and from
+ * the changes after the position `end`. False: those are too many. */
+static bool threads_settle(struct scope *s, struct items *all, struct position end)
 {
-    struct arena a = {0};
-    struct email_entry *entries;
-    int64_t n = (int64_t)store_thread_get(s->v, &a, s->account, thread->change.id, &entries);
-    thread->was = n > thread->gained;
-    thread->is = n > 0;
-    arena_close(&a);
+    struct items later = {.at = mem_alloc(sizeof *later.at), .capacity = 1};
+    bool is_known = !log_read(s, &later, EMAIL_CHANGES_MAX, &end);
+    for (struct item *thread = all->at; is_known && thread < all->at + all->n; thread++) {
+        struct arena a = {0};
+        struct email_entry *entries;
+        const struct item *since = item_find(&later, &thread->change);
+        int64_t n = (int64_t)store_thread_get(s->v, &a, s->account, thread->change.id, &entries);
+        n -= since ? since->gained : 0;
+        thread->was = n > thread->gained;
+        thread->is = n > 0;
+        arena_close(&a);
+    }
+    mem_free(later.at);
+    return is_known;
 }
 
 static void changes_tell(const struct scope *s, struct items *all, struct arena *a, struct email_changes *r)
@@ -296,30 +322,44 @@ static void changes_tell(const struct scope *s, struct items *all, struct arena 
     r->only_counts = s->type == EMAIL_TYPE_MAILBOX && !all->renamed;
     for (size_t i = 0; i < all->n; i++) {
         struct item *item = &all->at[i];
-        if (s->sharee && s->type == EMAIL_TYPE_THREAD)
-            thread_settle(s, item);
         item->change.kind = !item->was ? EMAIL_CREATED : item->is ? EMAIL_UPDATED : EMAIL_DESTROYED;
         if (item->was || item->is)
             r->at[r->n++] = item->change;
     }
 }
 
-int store_email_changes(struct store_view *v, struct arena *a, uint64_t account, enum email_type type,
-                        struct slice since, size_t max, struct email_changes *r)
+static int changes_read(struct store_view *v, struct arena *a, uint64_t account, enum email_type type,
+                        struct slice since, size_t max, bool is_page, struct email_changes *r)
 {
     struct scope s;
-    struct items all = {.at = mem_alloc(sizeof *all.at), .capacity = 1};
+    struct items all = {.at = mem_alloc(sizeof *all.at), .capacity = 1, .is_page = is_page};
     struct position p;
     *r = (struct email_changes){0};
     scope_open(&s, v, account, type);
     bool known = state_parse(&s, since, &p);
     r->more = known && log_read(&s, &all, max && max < EMAIL_CHANGES_MAX ? max : EMAIL_CHANGES_MAX, &p);
     known = known && (!r->more || all.n > 0); /* else a single change is about more than max mailboxes */
+    if (!r->more)
+        p = (struct position){s.now, 0};
+    if (known && s.sharee && type == EMAIL_TYPE_THREAD)
+        known = threads_settle(&s, &all, p);
     if (known) {
         changes_tell(&s, &all, a, r);
-        state_format(&s, r->more ? p : (struct position){s.now, 0}, r->state);
+        state_format(&s, p, r->state);
     }
     mem_free(all.at);
     mem_free(s.mailboxes);
     return known ? 0 : ERR_STALE;
+}
+
+int store_email_changes(struct store_view *v, struct arena *a, uint64_t account, enum email_type type,
+                        struct slice since, size_t max, struct email_changes *r)
+{
+    return changes_read(v, a, account, type, since, max, false, r);
+}
+
+int store_email_changes_page(struct store_view *v, struct arena *a, uint64_t account, enum email_type type,
+                             struct slice since, size_t max, struct email_changes *r)
+{
+    return changes_read(v, a, account, type, since, max, true, r);
 }

@@ -60,11 +60,11 @@ static void unread_count(struct store_view *v, struct email_mailbox *m)
 {
     uint32_t from = 0, unseen = 0;
     struct uid_set deleted = {0};
-    while (store_unseen_count(v, m->id, &from, &unseen))
+    while (store_unseen_count(v, m->id, &from, &unseen) && view_goes_on(v, EMAIL_YIELD_ROWS))
         continue;
     if (unseen)
         store_uids_deleted(v, m->id, &deleted);
-    for (size_t i = 0; i < deleted.n; i++)
+    for (size_t i = 0; i < deleted.n && view_goes_on(v, 1); i++)
         store_message_each(v, m->id, deleted.ranges[i].first, deleted.ranges[i].last, unseen_discount, &unseen);
     uid_set_close(&deleted);
     m->counts.unread_emails = unseen < m->counts.emails ? unseen : m->counts.emails;

@@ -256,6 +256,17 @@ static uint64_t change_id(const struct email_change *c)
     return c->email_id[0] ? checksum64(slice_str(c->email_id)) : c->id;
 }
 
+/* Each change is of the kind that fits what the earlier pages have left. `told` has their changes in order, with `sum` 0 for a
+ * destruction. */
+static void kind_check(struct look *l, const struct follower *f, const struct buf *told, const struct email_change *c)
+{
+    bool is_held = held_find(&f->held, change_id(c)) != NULL;
+    for (size_t i = 0; i < COUNT(struct held, told); i++)
+        if (ARRAY(struct held, told)[i].id == change_id(c))
+            is_held = ARRAY(struct held, told)[i].sum != 0;
+    expect(l, is_held == (c->kind != EMAIL_CREATED), "a change on a page is of the wrong kind");
+}
+
 /* In pages, each of which may speak of objects that a later one takes back. */
 static void pages_follow(struct look *l, enum email_type type, const struct follower *f,
                          const struct email_changes *whole)
@@ -265,16 +276,18 @@ static void pages_follow(struct look *l, enum email_type type, const struct foll
     memcpy(page.state, f->state, sizeof page.state);
     while (page.more) {
         struct slice since = arena_copy(&l->arena, slice_str(page.state));
-        int rc = store_email_changes(l->v, &l->arena, l->account, type, since,
-                                     type == EMAIL_TYPE_MAILBOX ? EMAIL_MAILBOXES_MAX : 2, &page);
+        int rc = store_email_changes_page(l->v, &l->arena, l->account, type, since,
+                                          type == EMAIL_TYPE_MAILBOX ? EMAIL_MAILBOXES_MAX : 2, &page);
         expect(l, rc == 0, "an intermediate state is refused");
-        for (size_t i = 0; i < page.n; i++)
-            held_add(&told, change_id(&page.at[i]), "", 0);
+        for (const struct email_change *c = page.at; c < page.at + page.n; c++) {
+            if (type != EMAIL_TYPE_MAILBOX)
+                kind_check(l, f, &told, c);
+            buf_append(&told, &(struct held){change_id(c), c->kind != EMAIL_DESTROYED}, sizeof(struct held));
+        }
     }
     SORT(struct held, &told, held_order);
     for (size_t i = 0; i < whole->n; i++)
-        expect(l, held_find(&told, change_id(&whole->at[i])) || (l->viewer != l->account && type == EMAIL_TYPE_THREAD),
-               "a change is on no page");
+        expect(l, held_find(&told, change_id(&whole->at[i])), "a change is on no page");
     expect(l, strcmp(page.state, whole->state) == 0, "the pages end in another state");
     buf_close(&told);
 }

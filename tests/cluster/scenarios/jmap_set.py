@@ -1,5 +1,6 @@
 """Email/set, Email/import and Email/copy: Python's email package reads what is composed, IMAP on another node sees every change at
 once, and quotas, rights, legal hold, undelete, spam training and tracing apply."""
+import concurrent.futures
 import datetime
 import email
 import email.policy
@@ -14,6 +15,7 @@ from support.mail import Imap
 
 ANN, BOB, EVE = (f"{name}@example.org" for name in ("ann", "bob", "eve"))
 MESSAGE_MAX = 2 << 20
+REJECTED = "reject"  # a subject, see support/rspamd.py
 BREAK = "x\r\nX-Injected: 1\r\n\r\ny"
 
 
@@ -202,6 +204,31 @@ def updates(ann):
     same((result["destroyed"], list(result["notDestroyed"]), ann.listed("INBOX"), ann.listed("Sent")), (ids, ["none"], {}, {}), "destroy")
 
 
+def rivals(cluster, ann):
+    """Clients that change one Email at once: no two may be told that they were the next to write after the same state."""
+    email_id = ann.create()["id"]
+
+    def write(n):
+        return ann.jmap.on(cluster.nodes[n % 3]).call("Email/set", update={email_id: {f"keywords/k{n}": True}})["oldState"]
+    with concurrent.futures.ThreadPoolExecutor(6) as pool:
+        known = sorted(filter(None, pool.map(write, range(30))))
+    same(known, sorted(set(known)), "the old states")
+    state = ann.jmap.call("Email/get", ids=[])["state"]
+    same(write(30), state, "the old state of the only writer")
+
+
+def returning(ann):
+    first = ann.take(message("returns"), receivedAt="2020-01-01T00:00:00Z")["id"]
+    state = ann.jmap.call("Email/get", ids=[])["state"]
+    ann.jmap.call("Email/set", destroy=[first])
+    ann.take(message("returns"), receivedAt="2021-01-01T00:00:00Z")
+    gone = ann.jmap.call("Email/changes", sinceState=state)
+    back = ann.jmap.call("Email/changes", sinceState=gone["newState"])
+    moved = ann.jmap.call("Email/queryChanges", sinceQueryState=state)
+    same((gone["destroyed"], gone["hasMoreChanges"], back["created"], moved["removed"], [a["id"] for a in moved["added"]]),
+         ([first], True, [first], [first], [first]), "an Email that is saved again with another date")
+
+
 def rights(ann, bob):
     def copy(email_id, source, target, boxes, **args):
         return ann.jmap.calls(("Email/copy", {"fromAccountId": source.jmap.account, "accountId": target.jmap.account,
@@ -270,6 +297,26 @@ def store_rules(cluster, eve, ann, spam_filter):
                   accountId=eve.jmap.account)["type"]], ["overQuota", "overQuota", "overQuota", None, "overQuota"], "the quota")
 
 
+def filtered_sending(ann, bob):
+    """The spam filter sees what is sent by JMAP: at once, or when it is due."""
+    identity = ann.jmap.call("Identity/get")["list"][0]["id"]
+
+    def send(subject, **parameters):
+        draft = ann.create(**{"from": [{"email": ANN}], "to": [{"email": BOB}], "subject": subject})["id"]
+        envelope = {"mailFrom": {"email": ANN, "parameters": parameters}, "rcptTo": [{"email": BOB}]}
+        result = ann.jmap.call("EmailSubmission/set", create={"k": {"identityId": identity, "emailId": draft, "envelope": envelope}})
+        return (result["created"] or result["notCreated"])["k"]
+    before = len(bob.listed("INBOX"))
+    same(send(REJECTED).get("type"), "forbiddenToSend", "a message that the filter rejects")
+    later, seen = send(REJECTED, HOLDFOR="1")["id"], []
+
+    def has_failed():
+        seen[:] = ann.jmap.call("EmailSubmission/get", ids=[later])["list"]
+        return seen[0]["deliveryStatus"][BOB]["delivered"] == "no"
+    wait_for(has_failed, 90, lambda: f"the delayed one: {seen}", every=0.2)
+    same((send("ham")["undoStatus"], len(bob.listed("INBOX"))), ("final", before + 1), "what has arrived")
+
+
 def run(t):
     spam_filter = rspamd.Filter(free_base(3) + 1)  # the first port is held
     t.cleanups.append(spam_filter.end)
@@ -284,6 +331,9 @@ def run(t):
     bodies(ann, bob)
     imports(ann)
     updates(ann)
+    rivals(cluster, ann)
+    returning(ann)
     rights(ann, bob)
     store_rules(cluster, eve, ann, spam_filter)
+    filtered_sending(ann, bob)
     cluster.verify()

@@ -147,7 +147,8 @@ static unsigned body_of(const char *email_id)
 static const char *changes(struct user *u, enum email_type type, size_t max)
 {
     struct email_changes c;
-    if (store_email_changes(view(u), &u->arena, u->id, type, slice_str(u->state[type]), max, &c))
+    if ((max ? store_email_changes_page : store_email_changes)(view(u), &u->arena, u->id, type,
+                                                               slice_str(u->state[type]), max, &c))
         return "stale";
     for (size_t i = 0; i < c.n; i++) {
         buf_append_byte(&u->text, (uint8_t) "+~-"[c.at[i].kind]);
@@ -406,6 +407,69 @@ static void changes_are_merged_and_paged(void **state)
     end(&u);
 }
 
+static void an_email_that_returns_begins_a_page(void **state)
+{
+    struct user u;
+    (void)state;
+    start(&u);
+    fx_mail(&u.f, u.inbox, 1, 0, "");
+    fx_mail(&u.f, u.inbox, 2, 0, "");
+    states_note(&u);
+    struct email_state before = state_of(&u, EMAIL_TYPE_EMAIL);
+    assert_int_equal(fx_email(&u.f, u.id, 2, (struct fx_change){.replace = true, .add = {u.junk}}), 0);
+    for (unsigned i = 0; i < 2; i++) {
+        assert_int_equal(fx_email(&u.f, u.id, 1, (struct fx_change){.destroy = true}), 0);
+        fx_mail(&u.f, u.sent, 1, 0, "");
+    }
+    assert_string_equal(changes(&u, EMAIL_TYPE_EMAIL, BODIES), "~2 -1 more");
+    assert_string_equal(changes(&u, EMAIL_TYPE_EMAIL, BODIES), "+1");
+    memcpy(u.state[EMAIL_TYPE_EMAIL], before.text, EMAIL_STATE_SIZE);
+    assert_string_equal(changes(&u, EMAIL_TYPE_EMAIL, 0), "~2 ~1");
+    end(&u);
+}
+
+static void a_sharee_gets_threads_in_pages(void **state)
+{
+    struct user u;
+    (void)state;
+    start(&u);
+    u.viewer = u.bob;
+    grant(&u, u.inbox, STORE_RIGHT_READ);
+    states_note(&u);
+    fx_mail(&u.f, u.inbox, 1, 0, "11");
+    fx_mail(&u.f, u.inbox, 2, 0, "12");
+    fx_mail(&u.f, u.inbox, 3, 0, "13 11");
+    assert_string_equal(changes(&u, EMAIL_TYPE_THREAD, 1), "+more");
+    assert_string_equal(changes(&u, EMAIL_TYPE_THREAD, 1), "+more");
+    assert_string_equal(changes(&u, EMAIL_TYPE_THREAD, 1), "~");
+    end(&u);
+}
+
+static bool yield_stop(void *text)
+{
+    buf_append_str(text, "yield ");
+    return false;
+}
+
+static void long_reads_yield(void **state)
+{
+    struct user u;
+    (void)state;
+    start(&u);
+    u.viewer = u.bob;
+    grant(&u, u.inbox, STORE_RIGHT_READ);
+    states_note(&u);
+    for (unsigned body = 1; body <= EMAIL_YIELD_ROWS + 1; body++)
+        fx_mail(&u.f, body > EMAIL_YIELD_ROWS ? u.inbox : u.sent, body, 0, "");
+    store_email_yield_set(view(&u), yield_stop, &u.text);
+    store_email_each(u.v, u.id, 0, false, NULL, entry_say, &u.text);
+    (void)store_email_changes(u.v, &u.arena, u.id, EMAIL_TYPE_EMAIL, slice_str(u.state[EMAIL_TYPE_EMAIL]), 0,
+                              &(struct email_changes){0});
+    assert_string_equal(said(&u), "yield yield");
+    assert_string_equal(listed(&u, 0, false, 0), "257"); /* a new view has no callback */
+    end(&u);
+}
+
 static void old_states_are_stale(void **state)
 {
     struct user u;
@@ -636,6 +700,9 @@ int main(void)
         cmocka_unit_test(threads_follow_references),
         cmocka_unit_test(whole_mailboxes_are_caught_up_with),
         cmocka_unit_test(changes_are_merged_and_paged),
+        cmocka_unit_test(an_email_that_returns_begins_a_page),
+        cmocka_unit_test(a_sharee_gets_threads_in_pages),
+        cmocka_unit_test(long_reads_yield),
         cmocka_unit_test(old_states_are_stale),
         cmocka_unit_test(a_sharee_learns_nothing_of_other_mailboxes),
         cmocka_unit_test(a_change_is_whole_or_nothing),
