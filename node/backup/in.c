@@ -2,6 +2,7 @@
 
 #include "node/backup/account_identity.h"
 #include "node/backup/attributes.h"
+#include "node/backup/jmap_settings.h"
 #include "node/backup/repair.h"
 #include "node/backup/retained.h"
 #include "node/backup/scripts.h"
@@ -115,7 +116,8 @@ static int account_make(struct restoring *r, const struct store_account *a)
     struct scripts_restore x = {r->s, &r->waiter, r->view, r->e};
     if (rc == 0 && r->o->account) /* it reads all aliases, which is too much for each of many users */
         rc = aliases_restore(&x, a, r->account, &r->result->lists_left);
-    return rc ? rc : scripts_restore(&x, a->id, r->account, true);
+    rc = rc ? rc : scripts_restore(&x, a->id, r->account, true);
+    return rc ? rc : jmap_identities_restore(&x, a->id, r->account);
 }
 
 static int mailbox_make(struct restoring *r)
@@ -372,6 +374,8 @@ static bool mailbox_next(void *arg, const struct store_mailbox *m)
         r->rc = mailbox_make(r);
     if (r->rc == 0 && r->to && anew && !r->o->to)
         r->rc = shares_mailbox(&(struct shares_in){r->s, &r->waiter, r->view, r->e}, m, r->to);
+    if (r->rc == 0 && r->to && anew && !r->o->to)
+        r->rc = jmap_sort_order_restore(&(struct scripts_restore){r->s, &r->waiter, r->view, r->e}, m, r->to);
     batch_drop(r);
     return r->rc == 0;
 }

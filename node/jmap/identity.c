@@ -26,12 +26,12 @@ static const struct jmap_field properties[] = {
 
 /* ---- the default identities ---- */
 
-/* Above all ids that the store gives. */
-static const uint64_t DEFAULT_BIT = UINT64_C(1) << 63;
+/* In the stored value of an identity that was created for the user's own address: 1 for the first, 2 after a rename, and so on. */
+#define OWN_NUMBER "ownNumber"
 
 static uint64_t default_id(struct slice address)
 {
-    return (checksum64(address) >> 2) | DEFAULT_BIT;
+    return (checksum64(address) >> 2) | OBJECT_CHOSEN_BIT;
 }
 
 struct survey {
@@ -40,7 +40,13 @@ struct survey {
     size_t kept;
     json_t *missing;  /* addresses */
     struct buf stale; /* ids */
+    json_t *last_own; /* the value with the highest OWN_NUMBER; may be NULL */
 };
+
+static json_int_t own_number(const json_t *record)
+{
+    return json_integer_value(json_object_get(record, OWN_NUMBER));
+}
 
 static bool default_check(void *arg, const struct store_object *o)
 {
@@ -50,6 +56,10 @@ static bool default_check(void *arg, const struct store_object *o)
         s->kept++;
     else
         buf_put_u64(&s->stale, o->id);
+    if (own_number(record) > own_number(s->last_own)) {
+        json_decref(s->last_own);
+        s->last_own = json_incref(record);
+    }
     json_decref(record);
     return true;
 }
@@ -66,7 +76,7 @@ static bool address_check(void *arg, struct slice address)
 static bool survey_run(void *arg)
 {
     struct survey *s = arg;
-    store_object_each(s->view, s->user, EMAIL_TYPE_IDENTITY, DEFAULT_BIT - 1, default_check, s);
+    store_object_each(s->view, s->user, EMAIL_TYPE_IDENTITY, OBJECT_CHOSEN_BIT - 1, default_check, s);
     store_send_as_each(s->view, s->user, SEARCH_STEPS, address_check, s);
     return false;
 }
@@ -81,11 +91,17 @@ static json_t *default_name(struct jmap_call *c, struct slice address)
     return jmap_text(name);
 }
 
-static void default_create(struct jmap_call *c, json_t *address)
+/* After the user or the domain was renamed, the user's own identity has the name and signatures of the one before. */
+static void default_create(struct jmap_call *c, json_t *address, json_t *last_own)
 {
     struct jmap_object o = {.type = EMAIL_TYPE_IDENTITY, .id = default_id(jmap_slice(address))};
     o.value = json_pack("{s:o, s:O, s:n, s:n, s:s, s:s}", "name", default_name(c, jmap_slice(address)), "email",
                         address, "replyTo", "bcc", "textSignature", "", "htmlSignature", "");
+    if (slice_eq(jmap_slice(address), slice_str(jmap_user_address(c)))) {
+        json_object_update(o.value, last_own);
+        json_object_update_new(o.value,
+                               json_pack("{s:O, s:I}", "email", address, OWN_NUMBER, own_number(last_own) + 1));
+    }
     (void)jmap_object_put(c, &o); /* another request may have been faster; a full store must not fail a /get */
     json_decref(o.value);
 }
@@ -94,10 +110,11 @@ static bool defaults_update(struct jmap_call *c)
 {
     struct survey s = {.view = jmap_view(c), .user = jmap_user(c), .missing = json_array()};
     (void)jmap_compute(c, survey_run, &s);
+    for (size_t i = 0; i < json_array_size(s.missing) && !jmap_failed(c); i++)
+        default_create(c, json_array_get(s.missing, i), s.last_own);
     for (struct reader r = {.in = buf_slice(&s.stale)}; r.in.n > 0 && !jmap_failed(c);)
         (void)jmap_object_destroy(c, EMAIL_TYPE_IDENTITY, read_u64(&r));
-    for (size_t i = 0; i < json_array_size(s.missing) && !jmap_failed(c); i++)
-        default_create(c, json_array_get(s.missing, i));
+    json_decref(s.last_own);
     json_decref(s.missing);
     buf_close(&s.stale);
     c->has_written = false; /* nothing that the client has asked for */
@@ -157,7 +174,7 @@ static json_t *identity_get(struct jmap_call *c, const char *text, const json_t 
     json_t *record = jmap_object_get(c, EMAIL_TYPE_IDENTITY, id, NULL);
     (void)wanted;
     if (record)
-        json_object_set_new(record, "mayDelete", json_boolean(!(id & DEFAULT_BIT)));
+        json_object_set_new(record, "mayDelete", json_boolean(!(id & OBJECT_CHOSEN_BIT)));
     return record;
 }
 
@@ -223,7 +240,7 @@ static void identity_update(struct jmap_call *c, struct jmap_change *change)
 static void identity_destroy(struct jmap_call *c, struct jmap_change *change)
 {
     uint64_t id = jmap_id_parse(JMAP_ID_IDENTITY, change->id);
-    if (id & DEFAULT_BIT)
+    if (id & OBJECT_CHOSEN_BIT)
         jmap_refuse(change, "forbidden", "this identity exists as long as the user may send as its address");
     else
         jmap_refuse_status(c, change, jmap_object_destroy(c, EMAIL_TYPE_IDENTITY, id));

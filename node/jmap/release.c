@@ -1,5 +1,6 @@
 /* Submits a delayed message that has become due (node/outbound/queue/deliver/delayed.h). It runs on a worker, as a request that has
  * no client. */
+#include "node/auth/protocols.h"
 #include "node/jmap/internal.h"
 #include "node/jmap/send.h"
 #include "node/outbound/queue/deliver/delayed.h"
@@ -37,11 +38,13 @@ static void release_serve(struct jmap_context *x)
         .attempt = job->attempt};
     x->credential.account = x->account = job->account;
     (void)jmap_view_renew(x);
-    if (store_account_get(x->view, job->account, &account) != 0)
+    bool exists = store_account_get(x->view, job->account, &account) == 0;
+    bool is_off = exists && protocol_is_off(x->view, &account, "submission");
+    if (!exists)
         account.address = job->mail.sender;
     snprintf(x->address, sizeof x->address, "%.*s", (int)account.address.n, (const char *)account.address.p);
     snprintf(r->session.user, sizeof r->session.user, "%s", x->address);
-    if (!jmap_send(&x->call, &s))
+    if (is_off || !jmap_send(&x->call, &s))
         outcomes_complete(&s);
     job->is_unsure = s.status == ERR_TIMEOUT || s.status == ERR_UNAVAILABLE;
     r->session.closed = true; /* `released` follows when the request has ended */

@@ -37,9 +37,12 @@ static void result_explain(struct flow *f, const struct restore_order *o, const 
 {
     bool skipped = s->n + s->over_quota > 0;
     if (r->account_made)
-        flow_note(f, json_sprintf("Re-created %s. The password, app passwords and forward from the time of the backup "
-                                  "are in effect again, even if they were changed or revoked later.",
-                                  o->account ? o->account : "removed users"));
+        flow_note(
+            f,
+            json_sprintf(
+                "Re-created %s. The password, app passwords, forward and JMAP identities from the time of the backup "
+                "are in effect again, even if they were changed or revoked later.",
+                o->account ? o->account : "removed users"));
     if (s->over_quota)
         flow_note(f, json_string(quota_hint));
     if (f->status == ERR_QUOTA || f->status == ERR_MESSAGES)

@@ -1,9 +1,12 @@
-"""Sending by JMAP: identities, the rules of submission, delivery status, delayed sending, retries, vacation replies and quotas."""
+"""Sending by JMAP: identities, the rules of submission, delivery status, delayed sending, retries, vacation replies, quotas and restores."""
 import concurrent.futures
 import contextlib
 import itertools
 import json
+import os
+import shutil
 
+from scenarios.backup import restore
 from support.cluster import PASSWORD, Failure, check, wait_for
 from support.dns import Dns
 from support.jmap import CORE, Jmap, MethodError, ref
@@ -77,7 +80,7 @@ class AllNames:
 
 class World:
     def __init__(self, t):
-        self.dns = Dns()
+        self.dir, self.dns = t.dir, Dns()
         self.dns.failing = AllNames()  # mail is then signed with every key that might be published
         replies = {"never@sink.example": "550 5.1.1 nobody", "later@sink.example": "451 4.2.0 not now"}
         self.sink = Sink("sink.example", keep=True, behaviour=Behaviour(rcpt=replies.get))
@@ -247,6 +250,47 @@ def locks_and_removals(w, dee):
     same(w.arrived(dee.name)[0].sender, DEE, "a removed user's message")
 
 
+def switched_off(w, ann):
+    submission, item = w.held(ann, BOB)
+    w.ctl("user", "protocols", ANN, "--submission", "off")
+    w.ctl("queue", "release", item)
+    wait_for(lambda: any("4.7.1" in str(row) for row in w.delayed()), 90, lambda: f"it is not deferred: {w.delayed()}", every=0.3)
+    same((w.mail(BOB, ann.name), refusal(ann.jmap, "EmailSubmission/set", submission["id"], {"undoStatus": "canceled"})), ([], None),
+         "a delayed message of a user who may no longer send")
+    w.ctl("user", "protocols", ANN, "--submission", "on")
+    wait_for(lambda: not w.delayed(), 90, w.delayed, every=0.2)
+
+
+def renames_and_restores(w, ann):
+    """Ends with one node."""
+    def settings(address):
+        jmap = Jmap(w.node, address)
+        return ([(i["email"], i["textSignature"], i["mayDelete"]) for i in jmap.call("Identity/get")["list"]],
+                {m["name"]: m["sortOrder"] for m in jmap.call("Mailbox/get")["list"] if m["sortOrder"]})
+    eve, renamed, folder = User(w.node, EVE), "eva@example.org", os.path.join(w.dir, "backup")
+    eve.jmap.call("Identity/set", update={eve.identity: {"textSignature": "own"}}, create={"k": {"email": EVE, "textSignature": "other"}})
+    eve.jmap.call("Mailbox/set", update={eve.boxes["sent"]: {"sortOrder": 3}}, create={"k": {"name": "Empty", "sortOrder": 7}})
+    w.ctl("user", "rename", EVE, renamed, "--yes")
+    expected = [(renamed, "own", False), (EVE, "other", True), (EVE, "own", False)], {"Sent": 3, "Empty": 7}
+    same(settings(renamed), expected, "after a rename")
+    submission = ann.send(f"To: {BOB}", envelope=envelope(ANN, BOB, HOLDFOR="7200"))
+    w.ctl("backup", folder)
+    w.ctl("user", "remove", renamed, "--yes")
+    w.ctl("restore", folder, "--user", renamed)
+    same(settings(renamed), expected, "after the restore of the user")
+    same(refusal(ann.jmap, "EmailSubmission/set", submission["id"], {"undoStatus": "canceled"}), None, "the cancel after the backup")
+    w.cluster.verify()
+    for node in w.cluster.nodes:
+        node.kill()
+    w.node = w.cluster.nodes[0]
+    shutil.rmtree(w.node.data)
+    text = restore(w.cluster, w.node, folder)
+    check("scheduled for later are on hold (1)" in text, text)
+    w.node.start()
+    wait_for(w.node.ready, 60, "the restored node does not serve")
+    same([row["state"] for row in w.delayed()], ["held"], "a delayed message after the restore of the cluster")
+
+
 def long_list(w, ann):
     """It takes several commands, and so goes through the queue."""
     members = [f"u{n}@example.sg" for n in range(1, 1002)]
@@ -320,7 +364,7 @@ def run(t):
     ann, dee = User(w.node, ANN), User(w.node, DEE)
     check(ann.jmap.session()["accounts"][ann.jmap.account]["accountCapabilities"][SUBMISSION]["maxDelayedSend"] > 0, "maxDelayedSend")
     for part, user in ((identities, ann), (sending, ann), (refusals, ann), (retries, dee), (canceling, dee), (locks_and_removals, dee),
-                       (vacation, Jmap(w.node, BOB)), (quotas, Jmap(w.node, EVE)), (long_list, ann), (failover, ann)):
+                       (vacation, Jmap(w.node, BOB)), (quotas, Jmap(w.node, EVE)), (switched_off, ann), (long_list, ann), (failover, ann),
+                       (renames_and_restores, ann)):
         part(w, user)
         t.say(part.__name__)
-    w.cluster.verify()
