@@ -9,11 +9,12 @@ import shutil
 
 from scenarios.backup import join, restore
 from support import s3
-from support.cluster import Failure, check, wait_for
+from support.cluster import PASSWORD, Failure, check, wait_for
 from support.jmap import Jmap
 from support.mail import Imap, ImapNo, Pop3
 
 SMALL, LARGE = 80, 5
+OTHER = "other@example.sg"
 LISTS = {
     "Thunderbird": "UID FETCH {set} (UID RFC822.SIZE FLAGS BODY.PEEK[HEADER.FIELDS (From To Cc Bcc Subject Date Message-ID Priority "
                    "X-Priority References Newsgroups In-Reply-To Content-Type Reply-To)])",
@@ -72,6 +73,21 @@ def jmap_finds(node, user, **condition):
 def jmap_opens(node, user, email_id):
     email = Jmap(node, user).call("Email/get", ids=[email_id], fetchTextBodyValues=True)["list"][0]
     check((email["bodyValues"]["1"]["value"], email["attachments"][0]["size"]) == ("This has needle0needle in it.", 4 << 20), email)
+
+
+def jmap_reuses(node, user, email_id, data):
+    """Copying, importing and attaching read the bucket, or only refer to the body."""
+    owner, other = Jmap(node, user), Jmap(node, OTHER)
+    node.ctl("share", "add", user, OTHER)
+    place = {"mailboxIds": {other.call("Mailbox/query", filter={"role": "drafts"})["ids"][0]: True}}
+    blob = other.call("Email/copy", fromAccountId=owner.account, create={"k": {"id": email_id, **place}})["created"]["k"]["blobId"]
+    check(other.download(blob) == data, "the copy has other bytes")
+    other.call("Blob/copy", fromAccountId=owner.account, blobIds=[blob])
+    other.call("Email/set", destroy=[email_id])
+    imported = other.call("Email/import", emails={"k": {"blobId": blob, **place}})
+    check(imported["created"] and other.download(imported["created"]["k"]["blobId"]) == data, f"the import: {imported}")
+    attached = other.call("Email/set", create={"k": {"attachments": [{"blobId": blob, "type": "message/rfc822"}], **place}})
+    check(attached["created"] and data in other.download(attached["created"]["k"]["blobId"]), f"the attachment: {attached}")
 
 
 def unavailable(c, command):
@@ -182,6 +198,8 @@ def run(t):
     check(found == [email_id], f"Email/query for a text in the bucket: {found}")
     all_is_readable(t, new, user, messages)
     jmap_opens(new, user, email_id)
+    new.ctl("user", "add", OTHER, "--password-stdin", text=PASSWORD + "\n")
+    jmap_reuses(new, user, email_id, messages[0])
     t.say("all mail is read back from the bucket")
     backup_needs_no_bucket_afterwards(t, cluster, bucket, user, messages)
 
