@@ -188,8 +188,8 @@ MUTANTS = {
     # Format 3: read-only shares and special use (plan.rights).
     "read-only-share-keeps-acls": [("store/apply/op_share.c", "r.rights &= allowed;", "")],
     "read-only-share-limits-others": [("store/apply/op_share.c", " && bsearch(&r.member, members, n, sizeof *members, id_order)", "")],
-    "special-use-not-stored": [("store/apply/op_notes.c", "m->r.use = note->value.data[0];\n    m->dirty = true;",
-                                "m->r.use = note->value.data[0];")],
+    "special-use-not-stored": [("store/apply/op_notes.c", "    m->dirty = true;\n    news_notes(s, m, ANNOTATION_PRIVATE, SLICE_LITERAL(",
+                                "    news_notes(s, m, ANNOTATION_PRIVATE, SLICE_LITERAL(")],
     # Format 3: domain limits (plan.hosted).
     "domain-has-a-user-too-many": [("store/apply/domain_limits.c", "users_count(s, domain, max) < max)",
                                     "users_count(s, domain, max + 1) <= max)")],
