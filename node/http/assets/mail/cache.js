@@ -1,0 +1,117 @@
+// The Emails and Threads that have been fetched, and changes to them. A change is shown at once, and taken back if the server
+// refuses it.
+
+import { emit } from "./events.js";
+import { call, problemOf } from "./jmap.js";
+
+/** @typedef {import("../lib/api.js").Data} Data */
+/** @typedef {Record<string, true | null>} Patch keys such as "keywords/$seen" and "mailboxIds/M1" */
+
+/** What the cache has of each Email. The server needs no message body for these. */
+export const SUMMARY = ["threadId", "mailboxIds", "keywords", "from", "to", "subject", "receivedAt", "preview", "hasAttachment"];
+const SET_MAX = 500;
+
+/** @type {Map<string, Data>} as the server last reported them */
+const emails = new Map();
+/** @type {Map<string, string[]>} */
+const threads = new Map();
+/** @type {Set<{accountId: string, patches: Record<string, Patch>}>} changes that the server has not confirmed, oldest first */
+const pending = new Set();
+/** Changes are sent one after another, so that an undo cannot overtake what it undoes. */
+let lastWrite = Promise.resolve();
+
+/**
+ * @param {Data} item
+ * @param {Patch} patch
+ * @returns {Data}
+ */
+function patched(item, patch) {
+  /** @type {Data} */
+  const result = { ...item, keywords: { ...item.keywords }, mailboxIds: { ...item.mailboxIds } };
+  for (const [path, value] of Object.entries(patch)) {
+    const [property, key] = path.split("/");
+    if (value)
+      result[property][key] = true;
+    else
+      delete result[property][key];
+  }
+  return result;
+}
+
+/**
+ * @param {string} accountId
+ * @param {string} id
+ * @returns {Data | undefined} the SUMMARY properties, with the changes that are under way
+ */
+export function email(accountId, id) {
+  let item = emails.get(`${accountId}/${id}`);
+  for (const change of pending)
+    if (item && change.accountId === accountId && change.patches[id])
+      item = patched(item, change.patches[id]);
+  return item;
+}
+
+/**
+ * @param {string} accountId
+ * @param {string} threadId
+ * @returns {string[] | undefined} the ids of its Emails, oldest first
+ */
+export function thread(accountId, threadId) {
+  return threads.get(`${accountId}/${threadId}`);
+}
+
+/**
+ * @param {string} accountId
+ * @param {{emails?: Data[], threads?: Data[], destroyed?: string[]}} fetched Emails have at least the SUMMARY properties
+ */
+export function remember(accountId, { emails: list = [], threads: threadList = [], destroyed = [] }) {
+  for (const item of list)
+    emails.set(`${accountId}/${item.id}`, Object.fromEntries(["id", ...SUMMARY].map(name => [name, item[name]])));
+  for (const item of threadList)
+    threads.set(`${accountId}/${item.id}`, item.emailIds);
+  for (const id of destroyed)
+    emails.delete(`${accountId}/${id}`);
+  emit("emails", { accountId });
+}
+
+/**
+ * @param {string} accountId
+ * @param {Record<string, Patch>} patches by Email id
+ * @returns {Promise<void>} rejects if any Email that still exists was not changed
+ */
+export function updateEmails(accountId, patches) {
+  const change = { accountId, patches };
+  pending.add(change);
+  emit("emails", { accountId });
+  const done = lastWrite.then(async () => {
+    const entries = Object.entries(patches);
+    for (let i = 0; i < entries.length; i += SET_MAX) {
+      const update = Object.fromEntries(entries.slice(i, i + SET_MAX));
+      const { updated, notUpdated } = await call("Email/set", { accountId, update }, { idempotent: true });
+      for (const id of Object.keys(updated ?? {})) {
+        const item = emails.get(`${accountId}/${id}`);
+        if (item)
+          emails.set(`${accountId}/${id}`, patched(item, patches[id]));
+      }
+      const error = Object.values(notUpdated ?? {}).find(item => item.type !== "notFound");
+      if (error)
+        throw problemOf(error);
+    }
+  }).finally(() => {
+    pending.delete(change);
+    emit("emails", { accountId });
+  });
+  lastWrite = done.catch(() => {});
+  return done;
+}
+
+/**
+ * @param {string} accountId
+ * @param {string[]} ids
+ * @param {string} keyword such as "$seen"
+ * @param {boolean} value
+ * @returns {Promise<void>}
+ */
+export function setKeyword(accountId, ids, keyword, value) {
+  return updateEmails(accountId, Object.fromEntries(ids.map(id => [id, { [`keywords/${keyword}`]: value || null }])));
+}

@@ -1,0 +1,208 @@
+// The JMAP client (RFC 8620), on the cookie of the web login. Requests that are safe to repeat are repeated through a failover.
+
+import { Problem, hooks, session } from "../lib/api.js";
+import { t } from "../lib/i18n.js";
+import { emit } from "./events.js";
+
+/** @typedef {import("../lib/api.js").Data} Data */
+/** @typedef {[name: string, args: Data]} Call */
+/**
+ * @typedef {object} Options
+ * @property {AbortSignal} [signal]
+ * @property {boolean} [idempotent] the request writes, but repeating it does no harm
+ */
+
+const MAIL = "urn:ietf:params:jmap:mail";
+const RETRY_DELAYS_MS = [200, 400, 800, 1500, 2000, 3000, 3000, 4000, 5000]; // an election, and a load balancer's health checks
+const REQUEST_TIMEOUT_MS = 45000; // above the 30 seconds for which the server waits for an index
+const TRANSIENT_STATUSES = [0, 408, 429, 500, 502, 503, 504];
+const TRANSIENT_ERRORS = ["serverUnavailable", "serverPartialFail"];
+const READ_METHOD = /\/(get|changes|query|queryChanges|parse)$/;
+
+/** @type {Data} */
+let resource = { accounts: {}, primaryAccounts: {}, capabilities: {} };
+let connected = true;
+
+/** @returns {Data} the Session resource */
+export function jmapSession() {
+  return resource;
+}
+
+/** @returns {string} the id of the user's own account */
+export function ownAccount() {
+  return resource.primaryAccounts[MAIL];
+}
+
+/** @returns {boolean} false from a failure to reach the cluster until its next answer */
+export function isConnected() {
+  return connected;
+}
+
+/** @param {boolean} value */
+function setConnected(value) {
+  if (connected !== value)
+    emit("connection", connected = value);
+}
+
+/**
+ * @param {unknown} error
+ * @returns {boolean} whether a later attempt may succeed. A write that fails in this way may have been made
+ */
+export function isTransient(error) {
+  return error instanceof Problem && (TRANSIENT_STATUSES.includes(error.status) || TRANSIENT_ERRORS.includes(error.code));
+}
+
+/**
+ * @param {Data} error a method error or a SetError
+ * @returns {Problem} whose code is the error's type
+ */
+export function problemOf({ type, description }) {
+  /** @type {Record<string, string>} */
+  const texts = {
+    serverUnavailable: t("The server is unavailable. Try again in a moment."),
+    serverPartialFail: t("The server is unavailable. Try again in a moment."),
+    forbidden: t("You do not have permission to do this."),
+    accountReadOnly: t("You do not have permission to do this."),
+    accountNotFound: t("This mailbox is no longer shared with you."),
+    notFound: t("It no longer exists."),
+    overQuota: t("The mailbox is full."),
+  };
+  return new Problem(400, type, texts[type] ?? description ?? type);
+}
+
+/**
+ * @param {string} template a URL of the session
+ * @param {Record<string, string>} [values]
+ * @returns {string} its path and query. Behind a proxy that does not name the scheme, the session's origin is not the page's
+ */
+export function sessionUrl(template, values = {}) {
+  return template.replace(/^\w+:\/\/[^/]+/, "").replace(/\{(\w+)\}/g, (_, name) => encodeURIComponent(values[name]));
+}
+
+/**
+ * @param {string} accountId
+ * @param {{blobId: string, name?: string | null, type?: string}} blob such as a body part
+ * @returns {string}
+ */
+export function downloadUrl(accountId, { blobId, name, type = "application/octet-stream" }) {
+  return sessionUrl(resource.downloadUrl, { accountId, blobId, name: name?.toWellFormed().replace(/^\.+$|\//g, "_") || "download", type });
+}
+
+/**
+ * One attempt.
+ * @template T
+ * @param {string} url
+ * @param {RequestInit} init
+ * @param {(response: Response) => Promise<T>} read
+ * @returns {Promise<T>}
+ */
+async function exchange(url, init, read) {
+  try {
+    const response = await fetch(url, init);
+    setConnected(response.status < 502);
+    if (response.ok)
+      return await read(response);
+    if (response.status === 401)
+      hooks.sessionEnded();
+    const { detail } = await response.json().catch(() => ({}));
+    throw new Problem(response.status, "http", response.status < 500 && detail ? detail : t("The server is unavailable. Try again in a moment."));
+  } catch (error) {
+    if (error instanceof Problem || (init.signal?.aborted && init.signal.reason.name !== "TimeoutError"))
+      throw error;
+    setConnected(false);
+    throw new Problem(0, "network", t("The server cannot be reached."));
+  }
+}
+
+/**
+ * Runs an action again after each transient error, for about 20 seconds.
+ * @template T
+ * @param {() => Promise<T>} action
+ * @param {AbortSignal} [signal]
+ * @returns {Promise<T>}
+ */
+export async function retrying(action, signal) {
+  for (const delay of RETRY_DELAYS_MS) {
+    try {
+      return await action();
+    } catch (error) {
+      if (!isTransient(error) || !navigator.onLine)
+        throw error;
+    }
+    await new Promise(resolve => setTimeout(resolve, delay));
+    signal?.throwIfAborted();
+  }
+  return action();
+}
+
+/** Fetches the Session resource. */
+export async function loadSession() {
+  resource = await retrying(() => exchange("/.well-known/jmap", { cache: "no-store" }, response => response.json()));
+}
+
+/**
+ * @param {string} accountId
+ * @param {Parameters<typeof downloadUrl>[1]} blob
+ * @param {AbortSignal} [signal]
+ * @returns {Promise<Blob>}
+ */
+export function download(accountId, blob, signal) {
+  return retrying(() => exchange(downloadUrl(accountId, blob), { signal }, response => response.blob()), signal);
+}
+
+/**
+ * @param {number} index of an earlier call in the same request
+ * @param {string} name its method
+ * @param {string} path
+ * @returns {Data} a result reference, for an argument such as "#ids"
+ */
+export function resultOf(index, name, path) {
+  return { resultOf: String(index), name, path };
+}
+
+/**
+ * Sends calls in one request. `accountId` defaults to the user's own.
+ * @param {Call[]} calls
+ * @param {Options} [options]
+ * @returns {Promise<Data[]>} the result of each call, followed by those of implicit calls. The first method error is thrown
+ */
+export function request(calls, { signal, idempotent } = {}) {
+  const body = JSON.stringify({
+    using: Object.keys(resource.capabilities),
+    methodCalls: calls.map(([name, args], i) => [name, { accountId: ownAccount(), ...args }, String(i)]),
+  }, (_, value) => typeof value === "string" ? value.toWellFormed() : value);
+  async function attempt() {
+    const headers = { "Content-Type": "application/json", "X-CSRF-Token": session().csrf };
+    const either = AbortSignal.any([AbortSignal.timeout(REQUEST_TIMEOUT_MS), ...signal ? [signal] : []]);
+    const answer = await exchange(sessionUrl(resource.apiUrl), { method: "POST", headers, body, signal: either }, response => response.json());
+    /** @type {[string, Data, string][]} */
+    const responses = answer.methodResponses;
+    const own = calls.map((_, i) => /** @type {[string, Data, string]} */ (responses.find(response => response[2] === String(i))));
+    const failed = own.find(([name]) => name === "error");
+    if (failed)
+      throw problemOf(failed[1]);
+    return [...own, ...responses.filter(response => !own.includes(response))].map(([, result]) => result);
+  }
+  return idempotent || calls.every(([name]) => READ_METHOD.test(name)) ? retrying(attempt, signal) : attempt();
+}
+
+/**
+ * @param {string} name
+ * @param {Data} args
+ * @param {Options} [options]
+ * @returns {Promise<Data>}
+ */
+export async function call(name, args, options) {
+  return (await request([[name, args]], options))[0];
+}
+
+/**
+ * @param {Data} result of a /set
+ * @returns {Data} the same. Its first SetError is thrown
+ */
+export function checkSet(result) {
+  const [error] = Object.values({ ...result.notCreated, ...result.notUpdated, ...result.notDestroyed });
+  if (error)
+    throw problemOf(error);
+  return result;
+}

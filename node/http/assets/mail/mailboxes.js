@@ -1,0 +1,95 @@
+// The mailboxes of the user's own and shared accounts.
+
+import { t } from "../lib/i18n.js";
+import { emit } from "./events.js";
+import { call, checkSet } from "./jmap.js";
+
+/** @typedef {import("../lib/api.js").Data} Data */
+
+/** The roles in the order of the folder list, with the names under which missing mailboxes are created. */
+const ROLES = { inbox: "Inbox", flagged: "Flagged", drafts: "Drafts", sent: "Sent", archive: "Archive", junk: "Junk", trash: "Trash" };
+
+/** @type {Map<string, Map<string, Data>>} */
+const accounts = new Map();
+
+/**
+ * @param {string} accountId
+ * @param {Data[]} list all its mailboxes
+ */
+export function setMailboxes(accountId, list) {
+  accounts.set(accountId, new Map(list.map(item => [item.id, item])));
+  emit("mailboxes");
+}
+
+/** @param {string} accountId */
+export async function loadMailboxes(accountId) {
+  setMailboxes(accountId, (await call("Mailbox/get", { accountId })).list);
+}
+
+/**
+ * @param {string} accountId
+ * @returns {Data[]}
+ */
+export function mailboxes(accountId) {
+  return [...accounts.get(accountId)?.values() ?? []];
+}
+
+/**
+ * @param {string} accountId
+ * @param {string} id
+ * @returns {Data | undefined}
+ */
+export function mailbox(accountId, id) {
+  return accounts.get(accountId)?.get(id);
+}
+
+/**
+ * @param {string} accountId
+ * @param {string} role
+ * @returns {Data | undefined}
+ */
+export function mailboxByRole(accountId, role) {
+  return mailboxes(accountId).find(item => item.role === role);
+}
+
+/**
+ * @param {string} accountId
+ * @param {keyof typeof ROLES} role
+ * @returns {Promise<string>} the id of the mailbox with the role, which is created if there is none
+ */
+export async function ensureMailbox(accountId, role) {
+  if (!mailboxByRole(accountId, role)) {
+    const namesake = mailboxes(accountId).find(item => !item.parentId && !item.role && item.name === ROLES[role]);
+    const change = namesake ? { update: { [namesake.id]: { role } } } : { create: { new: { name: ROLES[role], role, isSubscribed: true } } };
+    const result = await call("Mailbox/set", { accountId, ...change }, { idempotent: true });
+    await loadMailboxes(accountId);
+    if (!mailboxByRole(accountId, role))
+      checkSet(result);
+  }
+  return mailboxByRole(accountId, role)?.id;
+}
+
+/**
+ * @param {Data} item
+ * @returns {string} its name; for a role, in the user's language
+ */
+export function mailboxName(item) {
+  /** @type {Record<string, import("../lib/i18n.js").Text>} */
+  const names = { inbox: "Inbox", flagged: "Flagged", drafts: "Drafts", sent: "Sent", archive: "Archive#folder", junk: "Junk", trash: "Trash" };
+  return names[item.role] ? t(names[item.role]) : item.name;
+}
+
+/**
+ * @param {string} accountId
+ * @returns {{item: Data, depth: number}[]} each mailbox before its children; siblings by role, sortOrder and name
+ */
+export function mailboxTree(accountId) {
+  const roles = Object.keys(ROLES);
+  const rank = (/** @type {Data} */ item) => item.role in ROLES ? roles.indexOf(item.role) : roles.length;
+  const { compare } = new Intl.Collator(document.documentElement.lang, { numeric: true });
+  const sorted = mailboxes(accountId).sort((a, b) => rank(a) - rank(b) || a.sortOrder - b.sortOrder || compare(a.name, b.name));
+  const children = Map.groupBy(sorted, item => mailbox(accountId, item.parentId)?.id ?? null);
+  /** @type {(parent: string | null, depth: number) => {item: Data, depth: number}[]} */
+  const below = (parent, depth) => (children.get(parent) ?? []).flatMap(item => [{ item, depth }, ...below(item.id, depth + 1)]);
+  return below(null, 0);
+}
