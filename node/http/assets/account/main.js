@@ -1,23 +1,6 @@
 // Self-service: what users can do for their own account.
 
 import { start } from "../lib/shell.js";
-import { appPasswordsScreen } from "./app_passwords.js";
-import { deletedScreen } from "./deleted.js";
-import { devicesScreen } from "./devices.js";
-import { filtersScreen } from "./filters.js";
-import { forwardingScreen } from "./forwarding.js";
-import { outOfOfficeScreen } from "./out_of_office.js";
-import { overviewScreen } from "./overview.js";
-import { passwordScreen } from "./password.js";
-import { sendersScreen } from "./senders.js";
-import { setupScreen } from "./setup.js";
-import { twoStepScreen } from "./two_step.js";
+import { accountGroups } from "./screens.js";
 
-start({
-  title: "Your mail account",
-  groups: [
-    { screens: [overviewScreen, setupScreen] },
-    { title: "Mail", screens: [outOfOfficeScreen, forwardingScreen, filtersScreen, sendersScreen, deletedScreen] },
-    { title: "Security", screens: [passwordScreen, twoStepScreen, appPasswordsScreen, devicesScreen] },
-  ],
-});
+start({ title: "Your mail account", groups: accountGroups });

@@ -27,6 +27,24 @@ export function fill(element, ...content) {
 }
 
 /**
+ * Like `fill`, but children that stay in order are not taken out, so they keep the focus and a click or drag that has begun.
+ * @param {Element} element
+ * @param {Element[]} children
+ */
+export function arrange(element, children) {
+  const kept = new Set(children);
+  for (const child of [...element.children].filter(item => !kept.has(item)))
+    child.remove();
+  let next = element.firstElementChild;
+  for (const child of children) {
+    if (child === next)
+      next = next.nextElementSibling;
+    else
+      element.insertBefore(child, next);
+  }
+}
+
+/**
  * @param {Element} element
  * @param {Attributes} attributes
  */

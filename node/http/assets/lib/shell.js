@@ -22,6 +22,7 @@ import { brand, fetchBranding, linkPage, loginPage, reauthenticate } from "./log
  * @property {{title?: string, screens: Screen[]}[]} groups
  * @property {boolean} [needsRole] users without a role are sent to self-service
  * @property {{label: string, href: string}} [link] to another application
+ * @property {{label: string, href: string}} [back] a link above the navigation
  */
 
 /**
@@ -38,7 +39,7 @@ export function navigate(...segments) {
 }
 
 /** @returns {string[]} */
-function currentPath() {
+export function currentPath() {
   try {
     return location.hash.split("/").slice(1).filter(Boolean).map(decodeURIComponent);
   } catch {
@@ -46,8 +47,8 @@ function currentPath() {
   }
 }
 
-/** Shows one application: the console or self-service. */
-class Shell {
+/** Shows one application: the console or self-service. Webmail extends it. */
+export class Shell {
   /** @param {Application} application */
   constructor(application) {
     this.application = application;
@@ -56,6 +57,16 @@ class Shell {
     /** @type {{screens: Screen[], main: HTMLElement, sidebar: HTMLElement, menu: HTMLElement} | null} */
     this.frame = null;
     this.enrolling = false;
+    this.signedIn = false;
+  }
+
+  run() {
+    hooks.sessionEnded = () => (this.signedIn || this.enrolling) && this.showLogin("Your session has ended, and unsaved changes were not made. Sign in again.");
+    hooks.enrollmentRequired = () => void this.start();
+    hooks.reauthenticate = reauthenticate;
+    hooks.approve = approve;
+    window.addEventListener("hashchange", () => currentPath()[0] === "link" ? this.start() : this.signedIn && this.showRoute());
+    this.start();
   }
 
   /** Stops what the present screen does in the background. */
@@ -70,7 +81,7 @@ class Shell {
   showAlone(content) {
     this.leave();
     this.frame = null;
-    this.enrolling = false;
+    this.enrolling = this.signedIn = false;
     document.title = this.application.title;
     fill(this.root, content).querySelector("input")?.focus();
   }
@@ -78,7 +89,7 @@ class Shell {
   /** @param {string} message */
   showLogin(message) {
     setSession(null);
-    this.showAlone(loginPage(this.application.title, message, () => this.showFrame()));
+    this.showAlone(loginPage(this.application.title, message, () => this.enter()));
   }
 
   /** @returns {Promise<void>} */
@@ -97,7 +108,7 @@ class Shell {
         return this.showLogin("");
       return this.showAlone(h("main", { class: "entry" }, h("h1", {}, this.application.title), errorNotice(error, button("Try again", () => this.start()))));
     }
-    return this.showFrame();
+    return this.enter();
   }
 
   async signOut() {
@@ -116,8 +127,9 @@ class Shell {
       h("div", { class: "row" }, h("a", { class: "button primary", href: "/account/" }, "Go to your mail account"), button("Sign out", () => this.signOut())))));
   }
 
-  showFrame() {
-    const { address, role, must_enroll } = session();
+  /** Follows a login. */
+  enter() {
+    const { role, must_enroll } = session();
     if (must_enroll) {
       if (!this.enrolling) // each refused request of a screen leads here, and must not close the dialog
         this.showAlone(enrollmentPage(() => this.start(), () => this.signOut()));
@@ -128,15 +140,23 @@ class Shell {
       this.showWithoutRole();
       return;
     }
+    this.signedIn = true;
+    this.frame = null;
+    this.showRoute();
+  }
+
+  makeFrame() {
+    const { address, role } = session();
     const groups = this.application.groups
       .map(group => ({ ...group, screens: group.screens.filter(screen => (!screen.needs || can(screen.needs)) && (screen.shown?.() ?? true)) }))
       .filter(group => group.screens.length > 0);
-    const { link } = this.application;
+    const { link, back } = this.application;
     const logo = h("div", {}, brand({}));
     const main = h("main", { tabindex: -1 });
     const menu = button("Menu", () => this.setMenuOpen(menu.ariaExpanded !== "true"));
     const sidebar = h("header", { class: "sidebar" },
       h("div", { class: "sidebar-top" }, logo, menu),
+      back && h("a", { class: "back", href: back.href }, back.label),
       h("nav", { "aria-label": "Main", onclick: () => this.setMenuOpen(false) }, groups.map(group => [
         group.title && h("p", {}, group.title),
         h("ul", {}, group.screens.map(screen => h("li", {}, h("a", { href: href(screen.id) }, screen.title)))),
@@ -146,9 +166,8 @@ class Shell {
         role !== "user" && h("p", { class: "muted" }, role.replace("-", " ")),
         h("div", { class: "row" }, button("Sign out", () => this.signOut(), { small: true }), link && h("a", { href: link.href }, link.label))));
     fetchBranding(address).then(branding => fill(logo, brand(branding)));
-    this.frame = { screens: groups.flatMap(group => group.screens), main, sidebar, menu };
     fill(this.root, h("button", { type: "button", class: "skip", onclick: () => main.focus() }, "Skip to content"), h("div", { class: "frame" }, sidebar, main));
-    this.showScreen();
+    return { screens: groups.flatMap(group => group.screens), main, sidebar, menu };
   }
 
   /** @param {boolean} open */
@@ -157,13 +176,9 @@ class Shell {
     this.frame?.sidebar.classList.toggle("open", open);
   }
 
-  showScreen() {
+  showRoute() {
     const [id, ...path] = currentPath();
-    if (id === "link")
-      this.start();
-    if (id === "link" || !this.frame)
-      return;
-    const { screens, main, sidebar } = this.frame;
+    const { screens, main, sidebar } = this.frame ??= this.makeFrame();
     const screen = id ? screens.find(item => item.id === id) : screens[0];
     this.leave();
     this.setMenuOpen(false);
@@ -180,11 +195,5 @@ class Shell {
 
 /** @param {Application} application */
 export function start(application) {
-  const shell = new Shell(application);
-  hooks.sessionEnded = () => (shell.frame || shell.enrolling) && shell.showLogin("Your session has ended, and unsaved changes were not made. Sign in again.");
-  hooks.enrollmentRequired = () => void shell.start();
-  hooks.reauthenticate = reauthenticate;
-  hooks.approve = approve;
-  window.addEventListener("hashchange", () => shell.showScreen());
-  shell.start();
+  new Shell(application).run();
 }

@@ -2,14 +2,13 @@
 // refuses it.
 
 import { emit } from "./events.js";
-import { call, problemOf } from "./jmap.js";
+import { batches, call, problemOf } from "./jmap.js";
 
 /** @typedef {import("../lib/api.js").Data} Data */
 /** @typedef {Record<string, true | null>} Patch keys such as "keywords/$seen" and "mailboxIds/M1" */
 
 /** What the cache has of each Email. The server needs no message body for these. */
 export const SUMMARY = ["threadId", "mailboxIds", "keywords", "from", "to", "subject", "receivedAt", "preview", "hasAttachment"];
-const SET_MAX = 500;
 
 /** @type {Map<string, Data>} as the server last reported them */
 const emails = new Map();
@@ -19,6 +18,32 @@ const threads = new Map();
 const pending = new Set();
 /** Changes are sent one after another, so that an undo cannot overtake what it undoes. */
 let lastWrite = Promise.resolve();
+let finishedWrites = 0;
+
+/** @returns {boolean} whether changes are shown that the server has not confirmed */
+export function hasPendingChanges() {
+  return pending.size > 0;
+}
+
+/** @returns {Promise<void>} resolves when the changes so far have succeeded or failed */
+export function settled() {
+  return lastWrite;
+}
+
+/**
+ * Repeats a read that a change has overtaken, whose result would show the change as not made.
+ * @template T
+ * @param {() => Promise<T>} read
+ * @returns {Promise<T>}
+ */
+export async function readCurrent(read) {
+  for (;;) {
+    const before = finishedWrites;
+    const result = await read();
+    if (before === finishedWrites)
+      return result;
+  }
+}
 
 /**
  * @param {Data} item
@@ -84,9 +109,8 @@ export function updateEmails(accountId, patches) {
   pending.add(change);
   emit("emails", { accountId });
   const done = lastWrite.then(async () => {
-    const entries = Object.entries(patches);
-    for (let i = 0; i < entries.length; i += SET_MAX) {
-      const update = Object.fromEntries(entries.slice(i, i + SET_MAX));
+    for (const batch of batches(Object.entries(patches))) {
+      const update = Object.fromEntries(batch);
       const { updated, notUpdated } = await call("Email/set", { accountId, update }, { idempotent: true });
       for (const id of Object.keys(updated ?? {})) {
         const item = emails.get(`${accountId}/${id}`);
@@ -99,6 +123,7 @@ export function updateEmails(accountId, patches) {
     }
   }).finally(() => {
     pending.delete(change);
+    finishedWrites++;
     emit("emails", { accountId });
   });
   lastWrite = done.catch(() => {});

@@ -16,6 +16,7 @@ const PATHS = {
   download: "M12 4v11M7 11l5 5 5-5M5 20h14",
   drafts: "M6 3h8l5 5v13H6zM14 3v5h5",
   edit: "M4 20l1-5L16 4l4 4L9 19zM13.5 6.5l4 4",
+  filter: "M4 6h16M7 12h10M10 18h4",
   flagged: "M6 21V4h13l-3 4.5 3 4.5H6",
   folder: "M3 5h6l2 3h10v11H3z",
   forward: "M15 6l5 5-5 5M20 11H10a6 6 0 0 0-6 6v1",

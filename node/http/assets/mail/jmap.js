@@ -22,10 +22,16 @@ const READ_METHOD = /\/(get|changes|query|queryChanges|parse)$/;
 /** @type {Data} */
 let resource = { accounts: {}, primaryAccounts: {}, capabilities: {} };
 let connected = true;
+let latestState = "";
 
 /** @returns {Data} the Session resource */
 export function jmapSession() {
   return resource;
+}
+
+/** @returns {boolean} whether a response has shown that the Session resource has changed, as when a mailbox is shared */
+export function isSessionStale() {
+  return latestState !== resource.state;
 }
 
 /** @returns {string} the id of the user's own account */
@@ -138,6 +144,7 @@ export async function retrying(action, signal) {
 /** Fetches the Session resource. */
 export async function loadSession() {
   resource = await retrying(() => exchange("/.well-known/jmap", { cache: "no-store" }, response => response.json()));
+  latestState = resource.state;
 }
 
 /**
@@ -175,6 +182,7 @@ export function request(calls, { signal, idempotent } = {}) {
     const headers = { "Content-Type": "application/json", "X-CSRF-Token": session().csrf };
     const either = AbortSignal.any([AbortSignal.timeout(REQUEST_TIMEOUT_MS), ...signal ? [signal] : []]);
     const answer = await exchange(sessionUrl(resource.apiUrl), { method: "POST", headers, body, signal: either }, response => response.json());
+    latestState = answer.sessionState;
     /** @type {[string, Data, string][]} */
     const responses = answer.methodResponses;
     const own = calls.map((_, i) => /** @type {[string, Data, string]} */ (responses.find(response => response[2] === String(i))));
@@ -194,6 +202,30 @@ export function request(calls, { signal, idempotent } = {}) {
  */
 export async function call(name, args, options) {
   return (await request([[name, args]], options))[0];
+}
+
+/**
+ * @template T
+ * @param {T[]} items
+ * @returns {T[][]} as many in each as one /set or /get takes
+ */
+export function batches(items) {
+  const size = resource.capabilities["urn:ietf:params:jmap:core"].maxObjectsInSet;
+  return Array.from({ length: Math.ceil(items.length / size) }, (_, i) => items.slice(i * size, (i + 1) * size));
+}
+
+/**
+ * @param {string} accountId
+ * @param {string[]} ids any number
+ * @param {string[]} properties
+ * @param {AbortSignal} [signal]
+ * @returns {Promise<Data[]>} the Emails that exist
+ */
+export async function getEmails(accountId, ids, properties, signal) {
+  const list = [];
+  for (const batch of batches(ids))
+    list.push(...(await call("Email/get", { accountId, ids: batch, properties }, { signal })).list);
+  return list;
 }
 
 /**

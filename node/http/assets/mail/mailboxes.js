@@ -11,19 +11,19 @@ const ROLES = { inbox: "Inbox", flagged: "Flagged", drafts: "Drafts", sent: "Sen
 
 /** @type {Map<string, Map<string, Data>>} */
 const accounts = new Map();
-
-/**
- * @param {string} accountId
- * @param {Data[]} list all its mailboxes
- */
-export function setMailboxes(accountId, list) {
-  accounts.set(accountId, new Map(list.map(item => [item.id, item])));
-  emit("mailboxes");
-}
+/** @type {Map<string, number>} Loads are numbered, so that a late response does not replace a newer one */
+const shownLoads = new Map();
+let loads = 0;
 
 /** @param {string} accountId */
 export async function loadMailboxes(accountId) {
-  setMailboxes(accountId, (await call("Mailbox/get", { accountId })).list);
+  const mine = ++loads;
+  const { list } = await call("Mailbox/get", { accountId });
+  if (mine < (shownLoads.get(accountId) ?? 0))
+    return;
+  shownLoads.set(accountId, mine);
+  accounts.set(accountId, new Map(list.map((/** @type {Data} */ item) => [item.id, item])));
+  emit("mailboxes");
 }
 
 /**
@@ -80,8 +80,16 @@ export function mailboxName(item) {
 }
 
 /**
+ * @param {Data} item
+ * @returns {import("./icons.js").Icon}
+ */
+export function mailboxIcon(item) {
+  return item.role in ROLES ? item.role : "folder";
+}
+
+/**
  * @param {string} accountId
- * @returns {{item: Data, depth: number}[]} each mailbox before its children; siblings by role, sortOrder and name
+ * @returns {{item: Data, depth: number, path: string}[]} each mailbox before its children; siblings by role, sortOrder and name
  */
 export function mailboxTree(accountId) {
   const roles = Object.keys(ROLES);
@@ -89,7 +97,10 @@ export function mailboxTree(accountId) {
   const { compare } = new Intl.Collator(document.documentElement.lang, { numeric: true });
   const sorted = mailboxes(accountId).sort((a, b) => rank(a) - rank(b) || a.sortOrder - b.sortOrder || compare(a.name, b.name));
   const children = Map.groupBy(sorted, item => mailbox(accountId, item.parentId)?.id ?? null);
-  /** @type {(parent: string | null, depth: number) => {item: Data, depth: number}[]} */
-  const below = (parent, depth) => (children.get(parent) ?? []).flatMap(item => [{ item, depth }, ...below(item.id, depth + 1)]);
-  return below(null, 0);
+  /** @type {(parent: string | null, depth: number, prefix: string) => {item: Data, depth: number, path: string}[]} */
+  const below = (parent, depth, prefix) => (children.get(parent) ?? []).flatMap(item => {
+    const path = prefix + mailboxName(item);
+    return [{ item, depth, path }, ...below(item.id, depth + 1, `${path}/`)];
+  });
+  return below(null, 0, "");
 }

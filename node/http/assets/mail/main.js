@@ -1,31 +1,123 @@
-// Webmail. docs/internals/webmail.md describes its parts.
+// Webmail: the login, and then mail or its settings. docs/internals/webmail.md describes the parts.
 
-import { request, setSession } from "../lib/api.js";
+import { session } from "../lib/api.js";
+import { button, errorNotice, row, showError, spinner } from "../lib/components.js";
 import { fill, h } from "../lib/dom.js";
-import { loginPage } from "../lib/login.js";
-import { SUMMARY, remember } from "./cache.js";
-import { iconButton } from "./icons.js";
-import { loadSession, ownAccount, request as jmap, resultOf } from "./jmap.js";
+import { setLanguage, t } from "../lib/i18n.js";
+import { Shell, currentPath } from "../lib/shell.js";
+import { hasPendingChanges, settled } from "./cache.js";
+import { emit, on } from "./events.js";
+import { install } from "./install.js";
+import { loadSession, ownAccount } from "./jmap.js";
+import { followChanges } from "./live.js";
 import { loadMailboxes } from "./mailboxes.js";
-import { compose, reader } from "./parts.js";
+import { watchForNewMail } from "./notifications.js";
+import { composer, reader } from "./parts.js";
+import { preference } from "./preferences.js";
 import { handleKey } from "./shortcuts.js";
+import { Workspace } from "./workspace.js";
 
-const root = /** @type {HTMLElement} */ (document.getElementById("root"));
+const MAIL_ROUTES = ["", "folder", "search", "message", "compose"];
 
-async function showMail() {
-  await loadSession();
-  const accountId = ownAccount();
-  await loadMailboxes(accountId);
-  const [, { list }] = await jmap([["Email/query", { limit: 50 }], ["Email/get", { "#ids": resultOf(0, "Email/query", "/ids"), properties: SUMMARY }]]);
-  remember(accountId, { emails: list });
-  const pane = h("div", { class: "reading" });
-  const open = async (/** @type {string} */ emailId) => fill(pane, (await reader()).showMessages({ accountId, emailId, conversation: true }, new AbortController().signal));
-  fill(root, h("main", {}, iconButton("edit", "Compose", () => compose()),
-    list.map((/** @type {any} */ item) => h("div", { class: "message-row", onclick: () => open(item.id) }, item.subject)), pane));
-  document.addEventListener("keydown", handleKey);
+class MailShell extends Shell {
+  /** The user whose mail is in memory. */
+  address = "";
+  /** @type {Promise<void> | undefined} */
+  connecting;
+  /** Aborts when the login ends. */
+  login = new AbortController();
+  /** @type {Workspace | undefined} */
+  workspace;
+  /** The last route that showed mail. */
+  back = { label: t("Back to mail"), href: "#/" };
+
+  leave() {
+    super.leave();
+    this.workspace = undefined;
+  }
+
+  /** @param {HTMLElement} content */
+  showAlone(content) {
+    this.login.abort();
+    this.connecting = undefined;
+    super.showAlone(content);
+  }
+
+  async connect() {
+    const { signal } = this.login = new AbortController();
+    fill(this.root, spinner());
+    await loadSession();
+    await loadMailboxes(ownAccount());
+    followChanges(signal);
+    watchForNewMail(signal);
+  }
+
+  async showRoute() {
+    if ((this.address ||= session().address) !== session().address)
+      return location.replace(location.pathname);
+    try {
+      await (this.connecting ??= this.connect());
+      const isMail = () => MAIL_ROUTES.includes(currentPath()[0] ?? "");
+      if (!isMail())
+        this.application.groups = await (await import("./settings.js")).settingsGroups();
+      if (!this.signedIn)
+        return;
+      if (isMail())
+        this.showMail();
+      else
+        this.showSettings();
+    } catch (error) {
+      if (this.signedIn)
+        this.showAlone(h("main", { class: "entry" }, h("h1", {}, this.application.title),
+          errorNotice(error, row(button(t("Try again"), () => location.reload()), button(t("Sign out"), () => this.signOut())))));
+    }
+  }
+
+  showMail() {
+    if (!this.workspace) {
+      this.leave();
+      this.frame = null;
+      this.workspace = new Workspace(() => this.signOut(), this.leaving.signal);
+      fill(this.root, this.workspace.element);
+    }
+    this.workspace.show(currentPath());
+    this.back.href = location.hash || "#/";
+  }
+
+  showSettings() {
+    this.application.back = this.back;
+    super.showRoute();
+  }
+
+  async signOut() {
+    const work = [settled()];
+    emit("logout", { waitUntil: (/** @type {Promise<void>} */ promise) => work.push(promise) });
+    await Promise.all(work);
+    await super.signOut();
+    navigator.clearAppBadge?.().catch(() => {});
+    location.reload();
+  }
 }
 
-request({ method: "GET", path: "/session" }).then(value => {
-  setSession(value);
-  return showMail();
-}, () => fill(root, loginPage("Mail", "", showMail)));
+function applyTheme() {
+  document.documentElement.style.colorScheme = preference("theme", "");
+}
+
+/** @returns {"en" | "zh-Hans"} */
+function language() {
+  const wanted = [preference("language", ""), ...navigator.languages].find(tag => /^(en|zh)\b/.test(tag));
+  return wanted?.startsWith("zh") ? "zh-Hans" : "en";
+}
+
+applyTheme();
+on("preferences", applyTheme);
+await setLanguage(language()).catch(showError);
+document.addEventListener("keydown", handleKey);
+window.addEventListener("beforeunload", event => hasPendingChanges() && event.preventDefault());
+on("ready", async () => {
+  await reader();
+  if (preference("unfinished", false))
+    await (await composer()).resume();
+  await install();
+});
+new MailShell({ title: t("Mail"), groups: [] }).run();

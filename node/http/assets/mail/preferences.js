@@ -3,6 +3,17 @@
 import { session } from "../lib/api.js";
 import { emit } from "./events.js";
 
+/** These apply before the login too. */
+const OF_BROWSER = ["language", "theme"];
+
+/**
+ * @param {string} name
+ * @returns {string}
+ */
+function keyOf(name) {
+  return OF_BROWSER.includes(name) ? `mail/${name}` : `mail/${session().address}/${name}`;
+}
+
 /**
  * @template T
  * @param {string} name
@@ -11,7 +22,7 @@ import { emit } from "./events.js";
  */
 export function preference(name, fallback) {
   try {
-    return JSON.parse(localStorage.getItem(`mail/${session().address}/${name}`) ?? "null") ?? fallback;
+    return JSON.parse(localStorage.getItem(keyOf(name)) ?? "null") ?? fallback;
   } catch { // the browser denies storage
     return fallback;
   }
@@ -22,6 +33,6 @@ export function preference(name, fallback) {
  * @param {unknown} value
  */
 export function setPreference(name, value) {
-  localStorage.setItem(`mail/${session().address}/${name}`, JSON.stringify(value));
+  localStorage.setItem(keyOf(name), JSON.stringify(value));
   emit("preferences", name);
 }

@@ -1,0 +1,136 @@
+// The folder trees of the user's own and shared accounts.
+
+import { arrange, h } from "../lib/dom.js";
+import { locale, t } from "../lib/i18n.js";
+import { href } from "../lib/shell.js";
+import { deleteForever, markSeen } from "./actions.js";
+import { acceptDrops } from "./drag.js";
+import { on } from "./events.js";
+import { icon, iconButton } from "./icons.js";
+import { jmapSession, ownAccount } from "./jmap.js";
+import { mailbox, mailboxByRole, mailboxIcon, mailboxName, mailboxTree } from "./mailboxes.js";
+import { openMenu } from "./menu.js";
+import { preference, setPreference } from "./preferences.js";
+import { allIds } from "./query.js";
+
+/** @typedef {import("../lib/api.js").Data} Data */
+
+export const FLAGGED_SEARCH = "is:flagged";
+
+const dialogs = () => import("./folder_dialogs.js");
+
+/** @returns {string[]} the links of the folders whose children are hidden */
+function collapsed() {
+  return preference("collapsed", /** @type {string[]} */ ([]));
+}
+
+/**
+ * @param {HTMLElement} anchor
+ * @param {string} accountId
+ * @param {string} mailboxId
+ */
+export function openFolderMenu(anchor, accountId, mailboxId) {
+  const item = mailbox(accountId, mailboxId) ?? {};
+  const { myRights: rights, role } = item;
+  const selection = async (/** @type {Data} */ filter) => ({ accountId, mailboxId, ids: await allIds(accountId, { inMailbox: mailboxId, ...filter }) });
+  openMenu(anchor, [
+    rights.maySetSeen && { icon: "read", label: t("Mark all as read"), action: async () => markSeen(await selection({ notKeyword: "$seen" }), true) },
+    rights.mayCreateChild && { icon: "plus", label: t("New subfolder"), action: async () => (await dialogs()).editFolder(accountId, { parentId: mailboxId }) },
+    rights.mayRename && !role && { icon: "edit", label: t("Rename or move"), action: async () => (await dialogs()).editFolder(accountId, item) },
+    rights.mayDelete && !role && { icon: "trash", label: t("Delete folder"), action: async () => (await dialogs()).deleteFolder(accountId, item) },
+    rights.mayRemoveItems && ["trash", "junk"].includes(role) && item.totalEmails > 0 &&
+      { icon: "trash", label: t("Empty folder"), action: async () => deleteForever(await selection({})) },
+  ]);
+}
+
+export class Folders {
+  element = h("div", { class: "folders" });
+  /** The link of the list that is shown. */
+  current = "";
+  /** @type {Map<string, HTMLElement>} An element lasts while its key does, so that an update does not take the focus away */
+  elements = new Map();
+
+  /** @param {AbortSignal} signal */
+  constructor(signal) {
+    on("mailboxes", () => this.draw(), signal);
+    on("preferences", name => name === "collapsed" && this.draw(), signal);
+  }
+
+  /** @param {string} link */
+  setCurrent(link) {
+    this.current = link;
+    this.draw();
+  }
+
+  draw() {
+    const previous = this.elements;
+    this.elements = new Map();
+    /** @type {(key: unknown[], make: () => HTMLElement) => HTMLElement} */
+    const keep = (key, make) => {
+      const element = previous.get(JSON.stringify(key)) ?? make();
+      this.elements.set(JSON.stringify(key), element);
+      return element;
+    };
+    const accounts = Object.entries(jmapSession().accounts).sort(([, a], [, b]) => b.isPersonal - a.isPersonal || a.name.localeCompare(b.name));
+    arrange(this.element, accounts.flatMap(([accountId, { name, isPersonal }]) => {
+      const list = keep([accountId], () => h("ul", { "aria-label": name }));
+      const entries = this.entries(accountId, keep);
+      if (isPersonal && !mailboxByRole(accountId, "flagged"))
+        entries.splice(entries.findLastIndex(item => item.dataset.root === "inbox") + 1, 0, keep(["flagged"], () =>
+          h("li", {}, h("a", { href: href("search", accountId, FLAGGED_SEARCH) }, icon("flagged"), h("span", { class: "name" }, t("Flagged"))))));
+      arrange(list, entries);
+      return isPersonal ? [list, keep(["new"], () => h("button", { type: "button", class: "new-folder",
+        onclick: async () => (await dialogs()).editFolder(ownAccount(), {}) }, icon("plus"), t("New folder")))] :
+        [keep([accountId, name], () => h("p", { title: name }, name)), list];
+    }));
+    for (const link of this.element.querySelectorAll("a"))
+      link.ariaCurrent = link.getAttribute("href") === this.current ? "page" : null;
+  }
+
+  /**
+   * @param {string} accountId
+   * @param {(key: unknown[], make: () => HTMLElement) => HTMLElement} keep
+   * @returns {HTMLElement[]}
+   */
+  entries(accountId, keep) {
+    const closed = collapsed();
+    let [hiddenBelow, root] = [Infinity, ""];
+    return mailboxTree(accountId).flatMap(({ item, depth }, i, tree) => {
+      if (depth > hiddenBelow)
+        return [];
+      const isClosed = closed.includes(href("folder", accountId, item.id));
+      const hasChildren = tree[i + 1]?.depth > depth;
+      const element = keep([accountId, item.id, item.name, item.role, item.myRights, depth, hasChildren], () => entry(accountId, item, depth, hasChildren));
+      const count = item.role === "drafts" ? item.totalEmails : ["sent", "trash"].includes(item.role) ? 0 : item.unreadEmails;
+      const [number, spoken] = element.querySelectorAll(".count > *");
+      hiddenBelow = isClosed ? depth : Infinity;
+      element.dataset.root = root = depth === 0 ? item.role : root;
+      number.textContent = count ? count.toLocaleString(locale()) : "";
+      spoken.textContent = count && item.role !== "drafts" ? ` ${t("unread")}` : "";
+      element.querySelector(".twisty")?.setAttribute("aria-expanded", String(!isClosed));
+      return [element];
+    });
+  }
+}
+
+/**
+ * @param {string} accountId
+ * @param {Data} item
+ * @param {number} depth
+ * @param {boolean} hasChildren
+ * @returns {HTMLElement}
+ */
+function entry(accountId, item, depth, hasChildren) {
+  const [target, name] = [href("folder", accountId, item.id), mailboxName(item)];
+  const link = h("a", { href: target, draggable: "false" }, icon(mailboxIcon(item)), h("bdi", { class: "name" }, name),
+    h("span", { class: "count" }, h("span"), h("span", { class: "visually-hidden" })));
+  const twisty = hasChildren && iconButton("down", t("Subfolders of {folder}", { folder: name }), () =>
+    setPreference("collapsed", collapsed().includes(target) ? collapsed().filter(other => other !== target) : [...collapsed(), target]));
+  const element = h("li", {}, twisty, link);
+  if (twisty)
+    twisty.classList.add("twisty");
+  if (item.myRights.mayAddItems)
+    acceptDrops(link, accountId, item.id);
+  element.style.setProperty("--depth", String(Math.min(depth, 6)));
+  return element;
+}

@@ -1,0 +1,263 @@
+// The virtual message list (the grid pattern of WAI-ARIA): elements exist only for the rows in sight. It has a cursor and a selection.
+
+import { showError } from "../lib/components.js";
+import { arrange, h, uniqueId } from "../lib/dom.js";
+import { t } from "../lib/i18n.js";
+import { markFlagged } from "./actions.js";
+import { startDrag } from "./drag.js";
+import { on } from "./events.js";
+import { coalesced } from "./live.js";
+import { Query, allIds } from "./query.js";
+import { drawRow } from "./row.js";
+
+/** @typedef {import("./query.js").Row} Row */
+
+const ROW_REM = 4.75; // as in mail.css
+const OVERSCAN = 4;
+const HEIGHT_MAX = 15e6; // Firefox lays out nothing taller than 17 million pixels, so a longer list scrolls faster
+
+export class MessageList {
+  /** @type {Set<string>} ids of Emails */
+  selected = new Set();
+  /** The position of the row that the keys act on. */
+  cursor = 0;
+  /** The position where a range begins. */
+  anchor = 0;
+  /** @type {string | undefined} the Email that is being read */
+  openId;
+  /** @type {unknown} of the last load */
+  error;
+  /** @type {ReturnType<Query["view"]>} */
+  view = { start: 0, rows: [], total: 0 };
+  /** @type {Map<string, HTMLElement>} by the row's key */
+  elements = new Map();
+  isStale = true;
+  rowHeight = ROW_REM * parseFloat(getComputedStyle(document.documentElement).fontSize);
+  body = h("div", { role: "rowgroup" });
+
+  /**
+   * @param {import("./query.js").Source} source
+   * @param {{open: (row: Row) => unknown, changed: () => void}} listener
+   * @param {AbortSignal} signal
+   */
+  constructor(source, listener, signal) {
+    this.source = source;
+    this.listener = listener;
+    this.signal = signal;
+    this.query = new Query(source, signal);
+    this.fetch = coalesced(() => this.load(), 50);
+    this.element = h("div", { class: "message-list", role: "grid", tabindex: 0, "aria-label": t("Messages"), "aria-multiselectable": "true",
+      onscroll: () => this.draw(), onkeydown: event => this.onKey(event) }, this.body);
+    const observer = new ResizeObserver(() => this.draw());
+    observer.observe(this.element);
+    signal.addEventListener("abort", () => observer.disconnect());
+    on("emails", () => this.update(), signal);
+    on("push", ({ accountId, types }) => accountId === source.accountId && types.includes("Email") && this.refresh(), signal);
+    on("connection", connected => connected && this.error && this.refresh(), signal);
+    this.refresh();
+  }
+
+  refresh() {
+    this.isStale = true;
+    this.fetch();
+  }
+
+  async load() {
+    const [first, last] = this.visible();
+    if (this.signal.aborted || (!this.isStale && this.query.covers(first, last)))
+      return;
+    this.isStale = false;
+    this.error = await this.query.load(first, last).catch(error => error);
+    this.update();
+  }
+
+  /** Shows the query's present rows. The cursor, and a list that is scrolled, stay with their rows when others come or go. */
+  update() {
+    if (this.signal.aborted)
+      return;
+    const [before, offset] = [this.view, this.offset()];
+    this.view = this.query.view();
+    const moved = (/** @type {number} */ position) => {
+      const index = this.view.rows.findIndex(row => row.key === before.rows[position - before.start]?.key);
+      return index < 0 ? position : this.view.start + index;
+    };
+    const top = Math.floor(offset / this.rowHeight);
+    this.cursor = Math.max(0, Math.min(moved(this.cursor), this.view.total - 1));
+    this.anchor = moved(this.anchor);
+    if (before.total === 0)
+      this.setOpen(this.openId);
+    this.body.style.height = `${Math.min(this.view.total * this.rowHeight, HEIGHT_MAX)}px`;
+    if (offset > 0 && moved(top) !== top)
+      this.scrollTo(offset + (moved(top) - top) * this.rowHeight);
+    this.draw();
+    this.listener.changed();
+  }
+
+  /** @returns {number} pixels of rows for each pixel of scrolling */
+  scale() {
+    const { clientHeight } = this.element;
+    return Math.max(1, (this.view.total * this.rowHeight - clientHeight) / (HEIGHT_MAX - clientHeight));
+  }
+
+  /** @returns {number} pixels of rows above the visible ones */
+  offset() {
+    return Math.max(0, this.element.scrollTop) * this.scale();
+  }
+
+  /** @param {number} offset */
+  scrollTo(offset) {
+    this.element.scrollTop = offset / this.scale();
+  }
+
+  /** @returns {[number, number]} the positions of the first and the last row in sight */
+  visible() {
+    return [Math.floor(this.offset() / this.rowHeight), Math.floor((this.offset() + innerHeight) / this.rowHeight)];
+  }
+
+  /**
+   * @param {number} position
+   * @returns {Row | undefined}
+   */
+  rowAt(position) {
+    return this.view.rows[position - this.view.start];
+  }
+
+  /**
+   * @param {Row} row
+   * @returns {boolean}
+   */
+  isSelected(row) {
+    return row.emails.some(item => this.selected.has(item.id));
+  }
+
+  /**
+   * @param {Row} [row]
+   * @returns {import("./actions.js").Selection} the row's Emails, or else the selected ones
+   */
+  selection(row) {
+    const { accountId, mailboxId } = this.source;
+    return { accountId, mailboxId, ids: row ? row.emails.map(item => item.id) : [...this.selected] };
+  }
+
+  draw() {
+    const [first, last] = this.visible();
+    const shift = this.element.scrollTop * (1 - this.scale());
+    const previous = this.elements;
+    this.elements = new Map();
+    this.element.removeAttribute("aria-activedescendant");
+    for (let position = Math.max(0, first - OVERSCAN); position <= Math.min(last + OVERSCAN, this.view.total - 1); position++) {
+      const row = this.rowAt(position);
+      const key = row?.key ?? String(position);
+      const element = previous.get(key) ?? (row ? this.makeRow() : h("div", { class: "row-placeholder", role: "row" },
+        h("span", { role: "gridcell", class: "visually-hidden" }, t("Loading…"))));
+      this.elements.set(key, element);
+      element.ariaRowIndex = String(position + 1);
+      element.style.top = `${position * this.rowHeight + shift}px`;
+      if (!row)
+        continue;
+      drawRow(element, this.source, row, this.isSelected(row));
+      element.ariaCurrent = row.thread.some(item => item.id === this.openId) ? "true" : null;
+      if (element.classList.toggle("cursor", position === this.cursor))
+        this.element.setAttribute("aria-activedescendant", element.id);
+    }
+    this.element.ariaRowCount = String(this.query.isTotalExact ? this.view.total : -1);
+    arrange(this.body, [...this.elements.values()]);
+    if (!this.error && !this.query.covers(first, last))
+      this.fetch();
+  }
+
+  /** @returns {HTMLElement} */
+  makeRow() {
+    const position = () => Number(element.ariaRowIndex) - 1;
+    const element = h("div", { class: "message-row", role: "row", id: uniqueId(), draggable: "true" });
+    element.addEventListener("click", event => this.onClick(event, position()).catch(showError));
+    element.addEventListener("dragstart", event => {
+      const row = /** @type {Row} */ (this.rowAt(position()));
+      startDrag(event, this.selection(this.isSelected(row) ? undefined : row), () => this.select([]));
+    });
+    return element;
+  }
+
+  /**
+   * @param {MouseEvent} event
+   * @param {number} position
+   */
+  async onClick(event, position) {
+    const target = /** @type {Element} */ (event.target);
+    const row = /** @type {Row} */ (this.rowAt(position));
+    this.cursor = position;
+    this.element.focus({ preventScroll: true });
+    if (target.closest(".flag")) {
+      const isFlagged = row.emails.some(item => item.keywords.$flagged);
+      await markFlagged({ ...this.selection(row), ...!isFlagged && { ids: [row.email.id] } }, !isFlagged);
+    } else if (event.shiftKey) {
+      await this.selectRange();
+    } else if (target.closest(".pick") || event.ctrlKey || event.metaKey) {
+      this.toggle();
+    } else {
+      await this.openCursor();
+    }
+  }
+
+  /** @param {KeyboardEvent} event */
+  onKey(event) {
+    const page = Math.floor(this.element.clientHeight / this.rowHeight);
+    const step = { ArrowDown: 1, ArrowUp: -1, PageDown: page, PageUp: -page, Home: -Infinity, End: Infinity }[event.key];
+    const isSelectAll = event.key === "a" && (event.ctrlKey || event.metaKey);
+    if (event.altKey || (step === undefined && !isSelectAll && event.key !== " " && event.key !== "Enter"))
+      return;
+    event.preventDefault();
+    if (step !== undefined && event.shiftKey && this.selected.size === 0)
+      this.anchor = this.cursor;
+    if (step !== undefined)
+      this.moveCursor(step);
+    const action = async () => isSelectAll ? this.selectAll() : event.key === "Enter" ? this.openCursor() :
+      event.shiftKey ? this.selectRange() : event.key === " " && this.toggle();
+    action().catch(showError);
+  }
+
+  /** @param {number} step */
+  moveCursor(step) {
+    this.cursor = Math.max(0, Math.min(this.cursor + step, this.view.total - 1));
+    const top = this.cursor * this.rowHeight;
+    this.scrollTo(Math.min(top, Math.max(this.offset(), top + this.rowHeight - this.element.clientHeight)));
+    this.draw();
+  }
+
+  /** @param {string | undefined} id of the Email that is being read. The cursor goes to its row */
+  setOpen(id) {
+    const index = this.view.rows.findIndex(row => row.thread.some(item => item.id === id));
+    this.openId = id;
+    if (index >= 0)
+      this.cursor = this.view.start + index;
+    this.draw();
+  }
+
+  openCursor() {
+    const row = this.rowAt(this.anchor = this.cursor);
+    return row && this.listener.open(row);
+  }
+
+  /** @param {string[]} ids */
+  select(ids) {
+    this.selected = new Set(ids);
+    this.update();
+  }
+
+  /** Selects or deselects the cursor's row. */
+  toggle() {
+    const row = this.rowAt(this.anchor = this.cursor);
+    const ids = row ? this.selection(row).ids : [];
+    this.select(row && this.isSelected(row) ? [...this.selected].filter(id => !ids.includes(id)) : [...this.selected, ...ids]);
+  }
+
+  async selectRange() {
+    const rows = await this.query.range(Math.min(this.anchor, this.cursor), Math.max(this.anchor, this.cursor));
+    this.select([...this.selected, ...rows.flatMap(row => this.selection(row).ids)]);
+  }
+
+  /** Mail that arrives afterwards is not selected. */
+  async selectAll() {
+    this.select(await allIds(this.source.accountId, this.source.filter));
+  }
+}

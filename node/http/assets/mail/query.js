@@ -1,0 +1,155 @@
+// The messages or conversations of a folder or a search. Only a window around the visible rows is held, and any change fetches that
+// window again, so the work does not grow with the mailbox and no state has to survive a failover.
+
+import { SUMMARY, email, readCurrent, remember, thread } from "./cache.js";
+import { call, getEmails, request, resultOf } from "./jmap.js";
+
+/** @typedef {import("../lib/api.js").Data} Data */
+/**
+ * @typedef {object} Source
+ * @property {string} accountId
+ * @property {Data} filter
+ * @property {string} [mailboxId] the only mailbox that it lists
+ * @property {string[]} [excluded] mailboxes that it does not list
+ * @property {boolean} [isSearch]
+ * @property {boolean} [collapsed] a row is a conversation
+ */
+/**
+ * @typedef {object} Row
+ * @property {string} key the same while a conversation grows
+ * @property {Data} email the newest of `emails`
+ * @property {Data[]} emails those that the source lists, oldest first. Actions apply to these
+ * @property {Data[]} thread with those in other mailboxes
+ * @property {Data} [snippet]
+ */
+
+const MARGIN = 30; // rows that are fetched on each side of the visible ones
+const RESERVE = 8; // with fewer of them left, the window moves
+const RANGE_PAGE = 250;
+
+export class Query {
+  /** The position of the window. */
+  start = 0;
+  /** @type {string[]} */
+  ids = [];
+  /** @type {Map<string, Data>} */
+  snippets = new Map();
+  /** @type {number | undefined} Counting a search would read all its mail, so until its end is seen, this is a lower bound */
+  total;
+  isTotalExact = false;
+
+  /**
+   * @param {Source} source
+   * @param {AbortSignal} signal
+   */
+  constructor(source, signal) {
+    this.source = source;
+    this.signal = signal;
+  }
+
+  /**
+   * @param {number} position
+   * @param {number} limit
+   * @returns {Promise<{ids: string[], total?: number, snippets: Data[]}>} and the Emails are in the cache
+   */
+  async fetch(position, limit) {
+    const { accountId, filter, isSearch, collapsed = false } = this.source;
+    const found = resultOf(0, "Email/query", "/ids");
+    /** @type {import("./jmap.js").Call[]} */
+    const calls = [
+      ["Email/query", { accountId, filter, position, limit, collapseThreads: collapsed, calculateTotal: !isSearch }],
+      ["Email/get", { accountId, "#ids": found, properties: SUMMARY }],
+    ];
+    if (collapsed)
+      calls.push(["Thread/get", { accountId, "#ids": resultOf(1, "Email/get", "/list/*/threadId") }]);
+    else if (isSearch)
+      calls.push(["SearchSnippet/get", { accountId, filter, "#emailIds": found }]);
+    const result = await readCurrent(async () => {
+      const [{ ids, total }, { list }, more] = await request(calls, { signal: this.signal });
+      /** @type {Data[]} */
+      const threads = collapsed ? more.list : [];
+      const others = threads.flatMap(item => item.emailIds).filter(id => !ids.includes(id));
+      const emails = [...list, ...await getEmails(accountId, others, SUMMARY, this.signal)];
+      return { ids, total, emails, threads, snippets: isSearch ? more.list : [] };
+    });
+    remember(accountId, result);
+    return result;
+  }
+
+  /**
+   * Moves the window to rows.
+   * @param {number} first
+   * @param {number} last
+   */
+  async load(first, last) {
+    const start = Math.max(0, first - MARGIN);
+    const limit = last + 1 + (this.source.isSearch && start === 0 ? 2 * RESERVE : MARGIN) - start;
+    const { ids, total, snippets } = await this.fetch(start, limit);
+    const isPastEnd = ids.length === 0 && start > 0;
+    this.start = start;
+    this.ids = ids;
+    this.snippets = new Map(snippets.map(item => [item.emailId, item]));
+    this.isTotalExact = total !== undefined || (ids.length < limit && !isPastEnd);
+    this.total = total ?? (ids.length < limit ? start + ids.length : Math.max(this.total ?? 0, start + limit));
+  }
+
+  /**
+   * @param {number} first
+   * @param {number} last
+   * @returns {boolean} whether the window has these rows, and some around them
+   */
+  covers(first, last) {
+    const end = this.start + this.ids.length;
+    return this.start <= Math.max(0, first - RESERVE) && (last + RESERVE < end || (this.isTotalExact && end >= Number(this.total)));
+  }
+
+  /**
+   * @param {string} id
+   * @returns {Row | undefined} undefined if a change has taken it out of the list
+   */
+  rowOf(id) {
+    const { accountId, mailboxId, excluded = [], collapsed } = this.source;
+    const threadId = email(accountId, id)?.threadId;
+    const all = (collapsed && thread(accountId, threadId) || [id]).flatMap(member => email(accountId, member) ?? []);
+    const emails = all.filter(item => mailboxId ? item.mailboxIds[mailboxId] : Object.keys(item.mailboxIds).some(place => !excluded.includes(place)));
+    const newest = emails.at(-1);
+    return newest && { key: collapsed ? threadId : id, email: newest, emails, thread: all, snippet: this.snippets.get(id) };
+  }
+
+  /** @returns {{start: number, rows: Row[], total: number}} the window, with the changes that are under way */
+  view() {
+    const rows = this.ids.flatMap(id => this.rowOf(id) ?? []);
+    return { start: this.start, rows, total: Math.max(0, (this.total ?? 0) - this.ids.length + rows.length) };
+  }
+
+  /**
+   * @param {number} first
+   * @param {number} last
+   * @returns {Promise<Row[]>} also those outside the window
+   */
+  async range(first, last) {
+    const { start, rows } = this.view();
+    if (first >= start && last < start + rows.length)
+      return rows.slice(first - start, last + 1 - start);
+    const ids = [];
+    for (let position = first; position <= last; position += RANGE_PAGE)
+      ids.push(...(await this.fetch(position, Math.min(RANGE_PAGE, last + 1 - position))).ids);
+    return ids.flatMap(id => this.rowOf(id) ?? []);
+  }
+}
+
+/**
+ * @param {string} accountId
+ * @param {Data} filter
+ * @returns {Promise<string[]>} all Emails that match
+ */
+export async function allIds(accountId, filter) {
+  /** @type {string[]} */
+  let all = [];
+  for (;;) {
+    const { ids, limit } = await call("Email/query", { accountId, filter, position: all.length });
+    all = all.concat(ids);
+    if (!limit || ids.length < limit)
+      return [...new Set(all)];
+  }
+}

@@ -1,0 +1,70 @@
+// The commands for chosen mail, as buttons and as shortcuts.
+
+import { t } from "../lib/i18n.js";
+import { deleteForever, markFlagged, markSeen, move, moveToRole } from "./actions.js";
+import { email } from "./cache.js";
+import { iconButton } from "./icons.js";
+import { ownAccount } from "./jmap.js";
+import { mailbox, mailboxByRole } from "./mailboxes.js";
+
+/** @typedef {import("./actions.js").Selection} Selection */
+/** @typedef {{icon: import("./icons.js").Icon, label: string, keys: string[], run: () => unknown, hidden?: boolean}} Command */
+
+/**
+ * @param {Selection} selection
+ * @param {() => void} release deselects or closes the mail, when it leaves the list
+ * @returns {Command[]} those that the user's rights allow
+ */
+export function commandsFor(selection, release) {
+  const { accountId, mailboxId, ids } = selection;
+  const place = mailbox(accountId, mailboxId ?? "");
+  const { mayRemoveItems = true, maySetSeen = true, maySetKeywords = true } = place?.myRights ?? {};
+  const has = (/** @type {string} */ role) => accountId === ownAccount() || Boolean(mailboxByRole(accountId, role));
+  const emails = ids.flatMap(id => email(accountId, id) ?? []);
+  const [isSeen, isFlagged] = [emails.every(item => item.keywords.$seen), emails.some(item => item.keywords.$flagged)];
+  const leaving = (/** @type {() => unknown} */ action) => () => {
+    release();
+    return action();
+  };
+  const to = (/** @type {Parameters<typeof moveToRole>[1]} */ role) => leaving(() => moveToRole(selection, role));
+  async function chooseAndMove() {
+    const target = await (await import("./folder_dialogs.js")).chooseFolder(accountId, mailboxId);
+    if (target)
+      await leaving(() => move(selection, target))();
+  }
+  /** @type {(Command | false)[]} */
+  const moves = [
+    has("archive") && place?.role !== "archive" && { icon: "archive", label: t("Archive"), keys: ["e", "y"], run: to("archive") },
+    mailboxId && (place?.role === "trash" || !has("trash")) ?
+      { icon: "trash", label: t("Delete permanently"), keys: ["#", "Delete"], run: async () => await deleteForever({ accountId, mailboxId, ids }) && release() } :
+      has("trash") && { icon: "trash", label: t("Delete"), keys: ["#", "Delete"], run: to("trash") },
+    place?.role === "junk" ? has("inbox") && { icon: "inbox", label: t("Not junk"), keys: ["!"], run: to("inbox") } :
+      has("junk") && { icon: "junk", label: t("Report junk"), keys: ["!"], run: to("junk") },
+    { icon: "move", label: t("Move to…"), keys: ["v"], run: chooseAndMove },
+  ];
+  /** @type {(Command | false)[]} */
+  const marks = [
+    maySetSeen && { icon: "read", label: t("Mark as read"), keys: ["I"], hidden: isSeen && emails.length === ids.length, run: () => markSeen(selection, true) },
+    maySetSeen && { icon: "unread", label: t("Mark as unread"), keys: ["U"], hidden: emails.length === ids.length && !emails.some(item => item.keywords.$seen),
+      run: leaving(() => markSeen(selection, false)) },
+    maySetKeywords && { icon: "flagged", label: isFlagged ? t("Remove flag") : t("Flag"), keys: ["s"], run: () => markFlagged(selection, !isFlagged) },
+  ];
+  return [...mayRemoveItems ? moves : [], ...marks].flatMap(command => command || []);
+}
+
+/** The keys of all commands. */
+export const COMMAND_KEYS = ["e", "y", "#", "Delete", "!", "v", "I", "U", "s"];
+
+/**
+ * Shows commands as buttons. A button outlasts a change of its label, so it keeps the focus.
+ * @param {HTMLElement} bar
+ * @param {() => Command[]} commands is asked again at each click
+ */
+export function showCommands(bar, commands) {
+  const all = commands();
+  if (bar.dataset.icons !== all.map(command => command.icon).join())
+    bar.replaceChildren(...all.map(({ icon, label }) => iconButton(icon, label, () => commands().find(command => command.icon === icon)?.run())));
+  bar.dataset.icons = all.map(command => command.icon).join();
+  all.forEach(({ label, keys, hidden = false }, i) =>
+    Object.assign(bar.children[i], { ariaLabel: label, title: `${label} (${keys[0].replace(/^[A-Z]$/, "Shift+$&")})`, hidden }));
+}

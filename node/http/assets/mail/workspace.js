@@ -1,0 +1,270 @@
+// The mail screen: folders, search, list and reading pane, and the routes and shortcuts that lead between them.
+
+import { session } from "../lib/api.js";
+import { errorNotice, showError, spinner } from "../lib/components.js";
+import { fill, h } from "../lib/dom.js";
+import { t } from "../lib/i18n.js";
+import { brand, fetchBranding } from "../lib/login.js";
+import { href } from "../lib/shell.js";
+import { on } from "./events.js";
+import { FLAGGED_SEARCH, Folders } from "./folders.js";
+import { icon, iconButton } from "./icons.js";
+import { isConnected, jmapSession, ownAccount } from "./jmap.js";
+import { ListPane } from "./list_pane.js";
+import { mailbox, mailboxByRole, mailboxes } from "./mailboxes.js";
+import { openMenu } from "./menu.js";
+import { compose } from "./parts.js";
+import { preference } from "./preferences.js";
+import { ReadingPane } from "./reading_pane.js";
+import { parseSearch } from "./search.js";
+import { bindKeys } from "./shortcuts.js";
+import { undoLast } from "./toasts.js";
+import { COMMAND_KEYS } from "./toolbar.js";
+
+/** @typedef {[kind: string, accountId: string, what: string]} Place "folder" and a mailbox's id, or "search" and its text */
+
+const BANNER_DELAY_MS = 2000; // most failovers end sooner
+
+const help = () => import("./help.js");
+
+/**
+ * @param {string} role
+ * @returns {Place}
+ */
+function ownFolder(role) {
+  return ["folder", ownAccount(), mailboxByRole(ownAccount(), role)?.id ?? ""];
+}
+
+/**
+ * @param {AbortSignal} signal
+ * @returns {HTMLElement} says that the network or the cluster is away
+ */
+function connectionBanner(signal) {
+  const element = h("div", { class: "connection", role: "status" });
+  let timer = 0;
+  function update() {
+    clearTimeout(timer);
+    fill(element, !navigator.onLine && t("You are offline. Your mail will update when the connection is back."));
+    if (navigator.onLine && !isConnected())
+      timer = window.setTimeout(() => fill(element, t("The server cannot be reached. Reconnecting…")), BANNER_DELAY_MS);
+  }
+  on("connection", update, signal);
+  for (const name of ["online", "offline"])
+    window.addEventListener(name, update, { signal });
+  update();
+  return element;
+}
+
+export class Workspace {
+  /** @type {string[]} */
+  path = [];
+  /** @type {Place} */
+  place = ["", "", ""];
+  /** @type {ListPane | undefined} */
+  pane;
+  leavingList = new AbortController();
+  listArea = h("div", { class: "list-area" });
+  searchInput = h("input", { type: "search", "aria-label": t("Search mail"), placeholder: t("Search mail"), autocomplete: "off", autocapitalize: "off",
+    enterkeyhint: "search" });
+  menuButton = iconButton("menu", t("Folders"), () => this.setDrawer(true));
+
+  /**
+   * @param {() => Promise<void>} signOut
+   * @param {AbortSignal} signal
+   */
+  constructor(signOut, signal) {
+    this.folders = new Folders(signal);
+    this.reading = new ReadingPane({ close: () => this.close(), step: by => this.step(by) }, signal);
+    this.sidebar = this.makeSidebar(signOut);
+    this.main = h("main", {}, connectionBanner(signal), h("div", { class: "list-column" }, this.makeSearch(), this.listArea,
+      h("button", { type: "button", class: "primary floating-compose", "aria-label": t("New message"), onclick: () => compose().catch(showError) }, icon("edit"))),
+    this.reading.element);
+    this.element = h("div", { class: "workspace" },
+      h("button", { type: "button", class: "skip", onclick: () => this.focusList() }, t("Skip to content")),
+      this.sidebar, h("div", { class: "backdrop", onclick: () => this.setDrawer(false) }), this.main);
+    this.menuButton.classList.add("drawer-button");
+    this.bindShortcuts(signal);
+    on("mailboxes", () => this.pane && this.exists(this.place) ? this.drawTitle() : this.show(this.path), signal);
+    window.addEventListener("resize", () => this.menuButton.checkVisibility() || this.setDrawer(false), { signal });
+    signal.addEventListener("abort", () => this.leavingList.abort());
+  }
+
+  /**
+   * @param {() => Promise<void>} signOut
+   * @returns {HTMLElement}
+   */
+  makeSidebar(signOut) {
+    const logo = h("div", { class: "logo" }, brand({}));
+    const { address } = session();
+    const user = h("button", { type: "button", class: "user", "aria-haspopup": "menu", onclick: () => openMenu(user, [
+      { label: t("Keyboard shortcuts"), action: async () => (await help()).showShortcuts() },
+      { label: t("Sign out"), action: signOut },
+    ]) }, h("span", {}, address), icon("up"));
+    fetchBranding(address).then(branding => fill(logo, brand(branding)));
+    return h("nav", { class: "mail-sidebar", "aria-label": t("Folders"),
+      onclick: event => event.target.closest("a, .primary") && this.setDrawer(false), onkeydown: event => event.key === "Escape" && this.setDrawer(false) },
+    logo,
+    h("button", { type: "button", class: "primary", onclick: () => compose().catch(showError) }, icon("edit"), t("Compose")),
+    this.folders.element,
+    h("div", { class: "sidebar-foot" }, user, h("a", { href: href("settings"), "aria-label": t("Settings"), title: t("Settings") }, icon("settings"))));
+  }
+
+  /** @returns {HTMLElement} */
+  makeSearch() {
+    const search = (/** @type {string} */ text) => {
+      this.go(text.trim() ? ["search", this.place[1], text.trim()] : ownFolder("inbox"));
+      this.searchInput.blur();
+      this.focusList();
+    };
+    const options = iconButton("filter", t("Search options"), async () => {
+      const text = await (await help()).askForSearch(this.searchInput.value);
+      if (text)
+        search(text);
+    });
+    return h("div", { class: "search-bar" }, this.menuButton, h("form", { role: "search", onsubmit: event => {
+      event.preventDefault();
+      search(this.searchInput.value);
+    } }, icon("search"), this.searchInput, options));
+  }
+
+  /** @param {AbortSignal} signal */
+  bindShortcuts(signal) {
+    const goTo = (/** @type {string} */ role) => () => this.go(ownFolder(role));
+    bindKeys({
+      ...Object.fromEntries(COMMAND_KEYS.map(key => [key, () => this.commands().find(command => command.keys.includes(key))?.run()])),
+      "c": () => compose(),
+      "j": () => this.step(1),
+      "k": () => this.step(-1),
+      "o": () => this.pane?.list.openCursor(),
+      "u": () => this.close(),
+      "Escape": () => this.pane?.list.selected.size ? this.pane.list.select([]) : this.close(),
+      "x": () => this.pane?.list.toggle(),
+      "* a": () => this.pane?.list.selectAll(),
+      "* n": () => this.pane?.list.select([]),
+      "z": undoLast,
+      "/": () => {
+        if (!this.searchInput.checkVisibility({ visibilityProperty: true }))
+          this.close();
+        this.searchInput.focus();
+        this.searchInput.select();
+      },
+      "?": async () => (await help()).showShortcuts(),
+      "g i": goTo("inbox"),
+      "g d": goTo("drafts"),
+      "g t": goTo("sent"),
+      "g a": goTo("archive"),
+      "g s": () => this.go(["search", ownAccount(), FLAGGED_SEARCH]),
+    }, signal);
+  }
+
+  /** @returns {import("./toolbar.js").Command[]} for the selection, or else the open mail, or else the cursor's row */
+  commands() {
+    if (this.pane?.list.selected.size)
+      return this.pane.commands();
+    return this.reading.target ? this.reading.commands() : this.pane?.cursorCommands() ?? [];
+  }
+
+  /** @param {boolean} open on a narrow screen, where the folders cover the list */
+  setDrawer(open) {
+    if (this.main.inert === open)
+      return;
+    this.element.classList.toggle("drawer-open", this.main.inert = open);
+    /** @type {HTMLElement} */ (open ? this.sidebar.querySelector("[aria-current]") ?? this.sidebar.querySelector("a") : this.menuButton).focus();
+  }
+
+  focusList() {
+    this.pane?.list.element.focus({ preventScroll: true });
+  }
+
+  /**
+   * Shows a route at once: keys that are typed next must not act on the previous one.
+   * @param {string[]} path
+   */
+  go(path) {
+    location.hash = href(...path);
+    this.show(path);
+  }
+
+  close() {
+    if (!this.reading.target)
+      return;
+    this.go(this.place);
+    this.focusList();
+  }
+
+  /** @param {number} by rows. While mail is open, the next is opened */
+  step(by) {
+    this.pane?.list.moveCursor(by);
+    return this.reading.target ? this.pane?.list.openCursor() : this.focusList();
+  }
+
+  /** @param {import("./query.js").Row} row */
+  open({ email, emails }) {
+    if (emails.every(item => item.keywords.$draft) && this.place[1] === ownAccount())
+      return compose({ mode: "draft", accountId: this.place[1], emailId: email.id });
+    return this.go([...this.place, email.id]);
+  }
+
+  /**
+   * @param {Place} place
+   * @returns {boolean} true also while a shared account's folders are loading
+   */
+  exists([kind, accountId, what]) {
+    return Object.hasOwn(jmapSession().accounts, accountId) &&
+      (kind === "search" ? Boolean(what) : mailboxes(accountId).length === 0 || Boolean(mailbox(accountId, what)));
+  }
+
+  /** @param {string[]} path of the route */
+  show(path) {
+    const [kind, accountId, what, emailId] = this.path = path;
+    const conversation = preference("conversations", true);
+    const isList = ["folder", "search"].includes(kind) && this.exists([kind, accountId, what]);
+    this.showList(isList ? [kind, accountId, what] : ownFolder("inbox"), conversation);
+    const target = kind === "message" && what ? { accountId, emailId: what, conversation } :
+      isList && emailId ? { accountId, emailId, conversation, mailboxId: this.pane?.list.source.mailboxId } : undefined;
+    if (!isList && !target)
+      history.replaceState(null, "", href(...this.path = this.place));
+    if (kind === "compose")
+      compose({ mailto: path.slice(1).join("/") || undefined }).catch(showError);
+    this.reading.show(target);
+    this.pane?.list.setOpen(target?.emailId);
+    this.element.classList.toggle("is-reading", Boolean(target));
+    if (target && !this.listArea.checkVisibility({ visibilityProperty: true }))
+      this.reading.content.focus();
+    this.drawTitle();
+  }
+
+  /**
+   * @param {Place} place
+   * @param {boolean} conversations
+   */
+  showList(place, conversations) {
+    if (this.pane && href(...place) === href(...this.place))
+      return;
+    const [kind, accountId, what] = this.place = place;
+    const search = kind === "search" ? what : undefined;
+    this.leavingList.abort();
+    this.leavingList = new AbortController();
+    this.pane = undefined;
+    this.folders.setCurrent(href(...place));
+    this.searchInput.value = search && search !== FLAGGED_SEARCH ? search : "";
+    if (mailboxes(accountId).length === 0) {
+      fill(this.listArea, spinner());
+      return;
+    }
+    try {
+      const source = search ? { accountId, isSearch: true, ...parseSearch(accountId, search) } :
+        { accountId, mailboxId: what, filter: { inMailbox: what }, collapsed: conversations && mailbox(accountId, what)?.role !== "drafts" };
+      this.pane = new ListPane(source, search, row => this.open(row), this.leavingList.signal);
+      fill(this.listArea, this.pane.element);
+    } catch (error) {
+      fill(this.listArea, h("div", { class: "list-state" }, h("h1", { class: "visually-hidden" }, t("Search results")), errorNotice(error)));
+    }
+  }
+
+  drawTitle() {
+    const unread = mailboxByRole(ownAccount(), "inbox")?.unreadEmails ?? 0;
+    document.title = `${unread ? `(${unread}) ` : ""}${this.pane?.name() ?? t("Mail")} – ${session().address}`;
+    navigator.setAppBadge?.(unread).catch(() => {});
+  }
+}
