@@ -1,7 +1,8 @@
-/* The files of the admin console, self-service and the status page (node/http/assets/), built into the program. Any thread.
+/* The files of the admin console, self-service, webmail and the status page (node/http/assets/), built into the program. Any thread.
  *
  *   /admin/              admin/index.html, on ports with the admin surface
  *   /account/            account/index.html, on ports with the account surface
+ *   /mail/, /mail/FILE   mail/index.html, its service worker and its message frames, on ports with the webmail surface
  *   /, /page.*           status/index.html and status/page.*, on the operator port
  *   /assets/DIR/FILE     everything else */
 #ifndef NODE_HTTP_ASSETS_H
@@ -14,6 +15,6 @@ struct http_assets;
 struct http_assets *http_assets_new(void);
 void http_assets_free(struct http_assets **assets);
 /* For http_session_add. surfaces: of enum http_surface. */
-struct http_handler *http_assets_handler_new(const struct http_assets *assets, unsigned surfaces);
+struct http_handler *http_assets_handler_new(struct http_assets *assets, unsigned surfaces);
 
 #endif

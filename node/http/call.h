@@ -18,6 +18,7 @@ enum http_surface {
     HTTP_SURFACE_ACCOUNT = 2,  /* self-service, and the API with the role `user` */
     HTTP_SURFACE_ADMIN = 4,    /* the console, and the API with every role */
     HTTP_SURFACE_MAIL = 8,     /* JMAP; never on the operator port */
+    HTTP_SURFACE_WEBMAIL = 16, /* never together with HTTP_SURFACE_ADMIN, because it shows untrusted mail */
 };
 
 struct http_call {

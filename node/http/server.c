@@ -333,6 +333,8 @@ struct session *http_server_web_session(void *server, const struct listener_conf
 {
     unsigned surfaces =
         (c->self_service ? HTTP_SURFACE_ACCOUNT | HTTP_SURFACE_MAIL : 0U) | (c->admin ? HTTP_SURFACE_ADMIN : 0U);
+    if (c->self_service && !c->admin)
+        surfaces |= HTTP_SURFACE_WEBMAIL;
     struct http_session *s =
         http_session_new(h, w->backend, peer, &(struct http_session_options){.idle_ms = HTTP_WEB_IDLE_MS});
     if (surfaces)

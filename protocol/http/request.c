@@ -294,3 +294,19 @@ void http_parser_free(struct http_parser **p)
     mem_free(*p);
     *p = NULL;
 }
+
+bool http_accepts_gzip(struct slice value)
+{
+    while (value.n) {
+        struct slice item = slice_first(value, slice_find(value, ','));
+        value = slice_from(value, item.n + 1);
+        size_t semicolon = slice_find(item, ';');
+        if (!slice_ieq(slice_trim(slice_first(item, semicolon)), SLICE_LITERAL("gzip")))
+            continue;
+        for (size_t i = semicolon; i < item.n; i++)
+            if (item.p[i] >= '1' && item.p[i] <= '9')
+                return true;
+        return semicolon == item.n;
+    }
+    return false;
+}

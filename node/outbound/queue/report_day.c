@@ -5,7 +5,6 @@
 #include "node/outbound/from_domain.h"
 
 #include <stdio.h>
-#include <zlib.h>
 
 enum {
     SPREAD_MS = 3 * 3600 * 1000,   /* not all clusters begin at midnight (RFC 8460 4.1) */
@@ -103,19 +102,6 @@ static void day_end(struct report_day *d)
 }
 
 /* ---- one report ---- */
-
-void report_gzip(struct slice in, struct buf *out)
-{
-    z_stream z = {.next_in = (Bytef *)(uintptr_t)in.p, .avail_in = (uInt)in.n};
-    ENSURE(deflateInit2(&z, Z_DEFAULT_COMPRESSION, Z_DEFLATED, MAX_WBITS + 16 /* gzip */, 8, Z_DEFAULT_STRATEGY) ==
-           Z_OK);
-    size_t most = deflateBound(&z, in.n);
-    z.next_out = buf_reserve(out, most);
-    z.avail_out = (uInt)most;
-    ENSURE(deflate(&z, Z_FINISH) == Z_STREAM_END);
-    buf_commit(out, most - z.avail_out);
-    deflateEnd(&z);
-}
 
 bool report_day_letter_begin(struct report_day *d, const char *to)
 {

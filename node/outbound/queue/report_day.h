@@ -77,6 +77,5 @@ bool report_day_letter_begin(struct report_day *d, const char *to);
  * text). `done` gets d->command. */
 void report_day_letter_send(struct report_day *d, const char *report_id, const struct body_hash *fingerprint,
                             void (*done)(struct queue_command *c, int status, const Merlion__Result *r));
-void report_gzip(struct slice in, struct buf *out); /* any thread */
 
 #endif

@@ -8,6 +8,7 @@
 
 #include "base/log.h"
 #include "node/inbound/checks/dmarc_results.h"
+#include "node/runtime/gzip.h"
 #include "protocol/dmarc/aggregate.h"
 
 #include <stdio.h>
@@ -79,7 +80,7 @@ static void attachment_build(struct compute_job *job)
     struct dmarc_sender *s = container_of(job, struct dmarc_sender, job);
     struct buf xml = {0}, gzip = {0};
     dmarc_aggregate_xml(&s->report, &xml);
-    report_gzip(buf_slice(&xml), &gzip);
+    gzip_compress(buf_slice(&xml), &gzip);
     buf_clear(&s->attachment);
     report_base64_write(buf_slice(&gzip), &s->attachment);
     buf_close(&xml);

@@ -3,6 +3,7 @@
 
 #include "base/log.h"
 #include "node/outbound/queue/deliver/web.h"
+#include "node/runtime/gzip.h"
 
 #include <stdio.h>
 
@@ -42,7 +43,7 @@ static void report_pack(const struct tls_sender *d, struct buf *gzip)
 {
     struct buf json = {0};
     tls_report_json(&d->report, &json);
-    report_gzip(buf_slice(&json), gzip);
+    gzip_compress(buf_slice(&json), gzip);
     buf_close(&json);
 }
 

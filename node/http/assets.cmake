@@ -1,0 +1,71 @@
+# The web interface is built into maild: assets.def lists its files for assets.c. They are those in assets/, and webmail's libraries.
+
+set(MERLION_NPM_ARCHIVES ${CMAKE_BINARY_DIR}/npm CACHE PATH "Directory with the npm archives (NAME-VERSION.tgz); missing ones are fetched")
+set(npm_folder ${CMAKE_BINARY_DIR}/generated/npm)
+
+# Unpacks a package into npm_folder/NAME/package. None of its code is run.
+function(npm_package name version sha256)
+  set(archive ${MERLION_NPM_ARCHIVES}/${name}-${version}.tgz)
+  if(NOT EXISTS ${archive})
+    file(MAKE_DIRECTORY ${MERLION_NPM_ARCHIVES})
+    execute_process(COMMAND npm pack --prefer-offline --ignore-scripts --loglevel=error ${name}@${version}
+                    WORKING_DIRECTORY ${MERLION_NPM_ARCHIVES} RESULT_VARIABLE failed OUTPUT_QUIET)
+    if(failed)
+      message(FATAL_ERROR "Cannot fetch ${name}@${version} with npm: run dev/setup, or put the archive at ${archive}")
+    endif()
+  endif()
+  file(SHA256 ${archive} found)
+  if(NOT found STREQUAL sha256)
+    message(FATAL_ERROR "${archive} has the SHA-256 ${found} instead of ${sha256}: delete it, and configure again")
+  endif()
+  file(ARCHIVE_EXTRACT INPUT ${archive} DESTINATION ${npm_folder}/${name})
+endfunction()
+
+# Leaves an unchanged file alone, so that maild is not linked again.
+function(npm_asset name content)
+  file(WRITE ${npm_folder}/new "${content}")
+  file(COPY_FILE ${npm_folder}/new ${npm_folder}/${name} ONLY_IF_DIFFERENT)
+endfunction()
+
+# Debian 12 has DOMPurify 2, and no Squire. deploy/debian/copyright has their licenses.
+npm_package(dompurify 3.5.2 a246b080ef20370b5700c0c6aa49290c31b16ac71fe4a5d4eac84db691d363a0)
+npm_package(squire-rte 2.4.11 c00cb528654ba13225137f2bc211fc75531cfecd77c5da5b809104e4e34dde19)
+
+# Only the UMD build is minified. It exports to `module` if that exists.
+file(READ ${npm_folder}/dompurify/package/dist/purify.min.js source)
+string(REGEX REPLACE "//# sourceMappingURL=[^\n]*" "" source "${source}")
+npm_asset(purify.js "const module = {}, exports = {};\n${source}\nexport default module.exports;\n")
+npm_asset(purify.d.ts "export { default } from './dompurify/package/dist/purify.es.mjs';\n")
+
+# Squire uses the global document and DOM classes. The editor is in a sandboxed frame, so this binds them to that frame's window.
+file(READ ${npm_folder}/squire-rte/package/dist/squire.js source)
+string(REGEX REPLACE "//# sourceMappingURL=[^\n]*" "" source "${source}")
+npm_asset(squire.js "/*! Squire | (c) Neil Jenkins | MIT license */
+export default function (window) {
+const { document, CharacterData, CustomEvent, DocumentFragment, Element, Event, HTMLAnchorElement, HTMLDivElement, HTMLElement,
+  HTMLInputElement, HTMLLIElement, HTMLOListElement, InputEvent, Text } = window;
+${source}
+return window.Squire;
+}\n")
+npm_asset(squire.d.ts "import Squire from './squire-rte/package/dist/types/Squire';
+export type { Squire };
+export default function (window: Window): typeof Squire;\n")
+
+set(assets_folder ${CMAKE_SOURCE_DIR}/node/http/assets)
+set(patterns *.html *.js *.css *.svg *.png *.json)
+list(TRANSFORM patterns PREPEND ${assets_folder}/)
+file(GLOB_RECURSE assets CONFIGURE_DEPENDS ${patterns})
+list(APPEND assets ${npm_folder}/purify.js ${npm_folder}/squire.js)
+set(assets_def "")
+foreach(asset ${assets})
+  string(REPLACE ${assets_folder}/ "" name ${asset})
+  string(REPLACE ${npm_folder}/ npm/ name ${name})
+  string(MD5 symbol ${name})
+  string(APPEND assets_def "ASSET(asset_${symbol}, \"${name}\", \"${asset}\")\n")
+endforeach()
+file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/generated/assets.def CONTENT "${assets_def}" @ONLY)
+set_source_files_properties(node/http/assets.c PROPERTIES OBJECT_DEPENDS "${assets}")
+# The compiler cache would not notice a change in a file that the assembler includes.
+add_library(assets OBJECT node/http/assets.c)
+set_target_properties(assets PROPERTIES C_COMPILER_LAUNCHER "")
+target_link_libraries(assets PRIVATE options)
