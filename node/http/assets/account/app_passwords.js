@@ -5,6 +5,7 @@ import { badge, button, card, copyable, empty, loaded, page, table, toast } from
 import { confirmAction, formDialog, inform } from "../lib/dialogs.js";
 import { h } from "../lib/dom.js";
 import { time } from "../lib/format.js";
+import { t } from "../lib/i18n.js";
 import { me, protocolName } from "./common.js";
 
 /** @typedef {import("../lib/api.js").Data} Data */
@@ -14,28 +15,28 @@ import { me, protocolName } from "./common.js";
  * @returns {string}
  */
 function accessText(protocols) {
-  return protocols.includes("imap") && protocols.includes("submission") ? "Reading and sending mail" : protocols.map(protocolName).join(", ");
+  return protocols.includes("imap") && protocols.includes("submission") ? t("Reading and sending mail") : protocols.map(protocolName).join(", ");
 }
 
 /** @param {() => Promise<void>} reload */
 async function create(reload) {
   const created = await formDialog({
-    title: "New app password",
+    title: t("New app password"),
     fields: [
-      { name: "name", label: "Device or app", required: true, placeholder: "Such as: Work phone" },
-      { name: "protocol", label: "Allow", type: "select",
-        options: [["", "Reading and sending mail"], ["submission", "Only sending, as for a scanner"], ["imap", "Only reading (IMAP)"]] },
-      { name: "expires", label: "Expires", type: "select", options: [["", "Never"], ["7d", "In a week"], ["90d", "In 90 days"], ["365d", "In a year"]] },
+      { name: "name", label: t("Device or app"), required: true, placeholder: t("Such as: Work phone") },
+      { name: "protocol", label: t("Allow"), type: "select",
+        options: [["", t("Reading and sending mail")], ["submission", t("Only sending, as for a scanner")], ["imap", t("Only reading (IMAP)")]] },
+      { name: "expires", label: t("Expires"), type: "select", options: [["", t("Never")], ["7d", t("In a week")], ["90d", t("In 90 days")], ["365d", t("In a year")]] },
     ],
-    submit: "Create",
+    submit: t("Create"),
     onSubmit: ({ name, protocol, expires }) => call("user app-password add", { address: me(), name, protocols: protocol && [protocol], expires })
-      .catch(reword({ exists: "You already have an app password with this name. Choose another name." })),
+      .catch(reword({ exists: t("You already have an app password with this name. Choose another name.") })),
   });
   if (!created)
     return;
-  await Promise.all([reload(), inform(`App password for ${created.name}`,
-    h("p", {}, `Enter it in the app instead of your own password, with the user name ${me()}. You cannot see it again.`),
-    copyable(created.password, "app password"))]);
+  await Promise.all([reload(), inform(t("App password for {name}", { name: created.name }),
+    h("p", {}, t("Enter it in the app instead of your own password, with the user name {address}. You cannot see it again.", { address: me() })),
+    copyable(created.password, t("app password")))]);
 }
 
 /**
@@ -44,32 +45,32 @@ async function create(reload) {
  */
 async function remove(name, reload) {
   if (!await confirmAction({
-    title: `Remove the app password for ${name}?`,
-    description: "Apps that use it are disconnected and cannot sign in again. Your other devices are not affected.",
-    submit: "Remove",
+    title: t("Remove the app password for {name}?", { name }),
+    description: t("Apps that use it are disconnected and cannot sign in again. Your other devices are not affected."),
+    submit: t("Remove"),
     action: () => call("user app-password remove", { address: me(), name }),
   }))
     return;
-  toast("The app password has been removed.");
+  toast(t("The app password has been removed."));
   await reload();
 }
 
 /** @type {import("../lib/shell.js").Screen} */
 export const appPasswordsScreen = {
   id: "app-passwords",
-  title: "App passwords",
+  title: t("App passwords"),
   render() {
-    const list = loaded(async reload => table("App passwords", [
-      { title: "Name", cell: item => item.name },
-      { title: "Allows", cell: item => accessText(item.protocols) },
-      { title: "Last used", cell: item => time(item.last_used_ms) || "Never" },
-      { title: "Expires", cell: item => item.state === "expired" ? badge("Expired", "warning") : time(item.expires_ms) || "Never" },
-      { title: "Actions", kind: "actions", cell: item => button("Remove", () => remove(item.name, reload), { small: true, label: `Remove ${item.name}` }) },
-    ], (await call("user app-password list", { address: me() })).app_passwords, empty("You have no app passwords")));
+    const list = loaded(async reload => table(t("App passwords"), [
+      { title: t("Name"), cell: item => item.name },
+      { title: t("Allows"), cell: item => accessText(item.protocols) },
+      { title: t("Last used"), cell: item => time(item.last_used_ms) || t("Never") },
+      { title: t("Expires"), cell: item => item.state === "expired" ? badge(t("Expired"), "warning") : time(item.expires_ms) || t("Never") },
+      { title: t("Actions"), kind: "actions", cell: item => button(t("Remove"), () => remove(item.name, reload), { small: true, label: t("Remove {name}", { name: item.name }) }) },
+    ], (await call("user app-password list", { address: me() })).app_passwords, empty(t("You have no app passwords"))));
     return page({
-      title: "App passwords",
-      description: "Give each phone or mail app a password of its own. If you lose a device, remove only its password.",
-      actions: button("New app password", () => create(list.reload), { kind: "primary" }),
+      title: t("App passwords"),
+      description: t("Give each phone or mail app a password of its own. If you lose a device, remove only its password."),
+      actions: button(t("New app password"), () => create(list.reload), { kind: "primary" }),
     }, card({}, list));
   },
 };

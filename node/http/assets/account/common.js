@@ -2,11 +2,12 @@
 
 import { Problem, session } from "../lib/api.js";
 import { h } from "../lib/dom.js";
+import { t } from "../lib/i18n.js";
 import { href } from "../lib/shell.js";
 
 /** @type {Record<string, string>} */
-const PROTOCOL_NAMES = { imap: "Reading mail (IMAP)", pop3: "Downloading mail (POP3)", submission: "Sending mail (SMTP)",
-  managesieve: "Editing filters", sieve: "Editing filters", web: "Web sign-in" };
+const PROTOCOL_NAMES = { imap: t("Reading mail (IMAP)"), pop3: t("Downloading mail (POP3)"), submission: t("Sending mail (SMTP)"),
+  managesieve: t("Editing filters"), sieve: t("Editing filters"), web: t("Web sign-in") };
 
 /** @returns {string} the user's own address */
 export function me() {
@@ -26,7 +27,7 @@ export function protocolName(protocol) {
  * @returns {string}
  */
 export function folderName(mailbox) {
-  return mailbox.replace(/^INBOX(?=\/|$)/, "Inbox");
+  return mailbox.replace(/^INBOX(?=\/|$)/, t("Inbox"));
 }
 
 /**

@@ -1,6 +1,7 @@
 // Loads and saves the user's filters without ever replacing or deactivating a script that was made elsewhere.
 
 import { Problem, call } from "../lib/api.js";
+import { t } from "../lib/i18n.js";
 import { me } from "./common.js";
 import { generate, recognize } from "./filter_script.js";
 
@@ -50,7 +51,7 @@ function ifUnchanged(shown) {
   return {
     async precondition() {
       if (JSON.stringify(await loadFilters()) !== JSON.stringify(shown))
-        throw new Problem(409, "conflict", "Your filters were changed in another window or app, so nothing was saved.", "Reload this page to see them.");
+        throw new Problem(409, "conflict", t("Your filters were changed in another window or app, so nothing was saved."), t("Reload this page to see them."));
     },
   };
 }

@@ -4,6 +4,7 @@ import { call } from "../lib/api.js";
 import { button, card, empty, loaded, notice, page, row, table, toast } from "../lib/components.js";
 import { confirmAction, inform } from "../lib/dialogs.js";
 import { h } from "../lib/dom.js";
+import { t, tNodes } from "../lib/i18n.js";
 import { link, me } from "./common.js";
 import { describe, editRule } from "./filter_editor.js";
 import { activate, loadFilters, saveRules, scriptText } from "./filter_store.js";
@@ -29,30 +30,30 @@ function rulesCard(filters, reload) {
     });
     if (!saved)
       return;
-    toast("The filter has been saved.");
+    toast(t("The filter has been saved."));
     await reload();
   }
   /** @param {number} index of the upper one of two rules */
   async function swap(index) {
     await saveRules(filters, [...rules.slice(0, index), rules[index + 1], rules[index], ...rules.slice(index + 2)]);
-    toast("The order has been saved.");
+    toast(t("The order has been saved."));
     await reload();
   }
   const remove = async (/** @type {Rule} */ rule) => await confirmAction({
-    title: `Delete the filter “${rule.name}”?`,
-    description: "Mail that it has already sorted stays where it is.",
-    submit: "Delete",
+    title: t("Delete the filter “{name}”?", { name: rule.name }),
+    description: t("Mail that it has already sorted stays where it is."),
+    submit: t("Delete"),
     action: () => saveRules(filters, rules.filter(other => other !== rule)),
   }) && reload();
-  const add = button("New filter", () => edit(rules.length), { kind: "primary" });
+  const add = button(t("New filter"), () => edit(rules.length), { kind: "primary" });
   if (rules.length === 0)
-    return card({}, empty("You have no filters", "A filter can move newsletters to a folder, or flag mail from your manager.", add));
-  return card({ title: "Your filters", description: "They are applied from top to bottom.", actions: add }, h("ol", { class: "rules" }, rules.map((rule, index) => {
+    return card({}, empty(t("You have no filters"), t("A filter can move newsletters to a folder, or flag mail from your manager."), add));
+  return card({ title: t("Your filters"), description: t("They are applied from top to bottom."), actions: add }, h("ol", { class: "rules" }, rules.map((rule, index) => {
     const action = (/** @type {string} */ text, /** @type {() => unknown} */ run) => button(text, run, { small: true, label: `${text}: ${rule.name}` });
     return h("li", {},
       h("div", {}, h("h3", {}, rule.name), h("p", { class: "muted" }, describe(rule))),
-      row(index > 0 && action("Up", () => swap(index - 1)), index < rules.length - 1 && action("Down", () => swap(index)),
-        action("Edit", () => edit(index)), action("Delete", () => remove(rule))));
+      row(index > 0 && action(t("Up"), () => swap(index - 1)), index < rules.length - 1 && action(t("Down"), () => swap(index)),
+        action(t("Edit"), () => edit(index)), action(t("Delete"), () => remove(rule))));
   })));
 }
 
@@ -61,7 +62,7 @@ function rulesCard(filters, reload) {
  * @returns {HTMLElement}
  */
 function viewButton(name) {
-  return button("View", async () => inform(name, h("pre", { tabindex: 0 }, await scriptText(name))), { small: true, label: `View ${name}` });
+  return button(t("View"), async () => inform(name, h("pre", { tabindex: 0 }, await scriptText(name))), { small: true, label: t("View {name}", { name }) });
 }
 
 /**
@@ -72,16 +73,16 @@ function viewButton(name) {
 function foreignCard(filters, reload) {
   const name = String(filters.active);
   const switchOver = async () => await confirmAction({
-    title: `Turn off “${name}”?`,
-    description: "Its filters, and any automatic reply or forwarding in it, will stop working. It is not deleted, and you can turn it on again here.",
-    submit: "Turn off",
+    title: t("Turn off “{name}”?", { name }),
+    description: t("Its filters, and any automatic reply or forwarding in it, will stop working. It is not deleted, and you can turn it on again here."),
+    submit: t("Turn off"),
     action: () => activate(filters, filters.stored ? filters.name : null),
   }) && reload();
-  return card({ title: "Your filters are managed in another app" },
-    h("p", {}, `The filter set “${name}” was made or edited somewhere else, such as in webmail. It is working, and this page will not change it. ` +
-      "To edit it, use the app that made it."),
-    h("p", {}, "Only one filter set can be on at a time. To use this page instead, turn that one off."),
-    row(viewButton(name), button("Use this page instead", switchOver, { small: true })));
+  return card({ title: t("Your filters are managed in another app") },
+    h("p", {}, t("The filter set “{name}” was made or edited somewhere else. It is working, and this page will not change it.", { name }), " ",
+      t("To edit it, use the app that made it.")),
+    h("p", {}, t("Only one filter set can be on at a time. To use this page instead, turn that one off.")),
+    row(viewButton(name), button(t("Use this page instead"), switchOver, { small: true })));
 }
 
 /**
@@ -92,31 +93,31 @@ function foreignCard(filters, reload) {
 function inactiveCard(filters, reload) {
   const names = filters.others.filter(name => name !== filters.active);
   const turnOn = async (/** @type {string} */ name) => await confirmAction({
-    title: `Turn on “${name}”?`,
-    description: "It will be applied to new mail instead of your present filters, which are kept.",
-    submit: "Turn on",
+    title: t("Turn on “{name}”?", { name }),
+    description: t("It will be applied to new mail instead of your present filters, which are kept."),
+    submit: t("Turn on"),
     action: () => activate(filters, name),
   }) && reload();
-  return names.length > 0 && card({ title: "Other filter sets", description: "These were made or edited in other apps, and are turned off." }, table("Other filter sets", [
-    { title: "Name", cell: item => item.name },
-    { title: "Actions", kind: "actions", cell: ({ name }) => row(viewButton(name), button("Turn on", () => turnOn(name), { small: true, label: `Turn on ${name}` })) },
+  return names.length > 0 && card({ title: t("Other filter sets"), description: t("These were made or edited in other apps, and are turned off.") }, table(t("Other filter sets"), [
+    { title: t("Name"), cell: item => item.name },
+    { title: t("Actions"), kind: "actions", cell: ({ name }) => row(viewButton(name), button(t("Turn on"), () => turnOn(name), { small: true, label: t("Turn on {name}", { name }) })) },
   ], names.map(name => ({ name }))));
 }
 
 /** @type {import("../lib/shell.js").Screen} */
 export const filtersScreen = {
   id: "filters",
-  title: "Filters",
-  render: () => page({ title: "Filters", description: "Sort new mail as it arrives, even while your devices are off." }, loaded(async reload => {
+  title: t("Filters"),
+  render: () => page({ title: t("Filters"), description: t("Sort new mail as it arrives, even while your devices are off.") }, loaded(async reload => {
     const [filters, forward, { forwards }] = await Promise.all([
       loadFilters(), call("user forward", { address: me() }, { readOnly: true }), call("sieve forwards", { owner: me() })]);
     const foreign = filters.active !== null && filters.active !== filters.name;
     const blocked = forwards.filter((/** @type {Data} */ item) => item.blocked === true && item.script).map((/** @type {Data} */ item) => item.target);
     return [
-      !forward.keep && notice("warning", "Filters are not applied, because you ", link("forward all mail", "forwarding"), " without keeping a copy."),
-      blocked.length > 0 && notice("warning", `Your organization does not allow forwarding to ${blocked.join(", ")}. That mail stays in your mailbox.`),
-      filters.stored && !filters.active && notice("warning", h("p", {}, "Your filters are turned off."),
-        button("Turn them on", () => activate(filters, filters.name).then(reload), { small: true })),
+      !forward.keep && notice("warning", tNodes("Filters are not applied, because you {forward} without keeping a copy.", { forward: link(t("forward all mail"), "forwarding") })),
+      blocked.length > 0 && notice("warning", t("Your organization does not allow forwarding to {targets}. That mail stays in your mailbox.", { targets: blocked.join(", ") })),
+      filters.stored && !filters.active && notice("warning", h("p", {}, t("Your filters are turned off.")),
+        button(t("Turn them on"), () => activate(filters, filters.name).then(reload), { small: true })),
       foreign ? foreignCard(filters, reload) : rulesCard(filters, reload),
       inactiveCard(filters, reload),
     ];

@@ -4,6 +4,7 @@ import { call } from "../lib/api.js";
 import { button, card, loaded, notice, page, toast } from "../lib/components.js";
 import { confirmAction } from "../lib/dialogs.js";
 import { form } from "../lib/forms.js";
+import { locale, t } from "../lib/i18n.js";
 import { invalid, me } from "./common.js";
 
 /** @typedef {import("../lib/api.js").Data} Data */
@@ -41,7 +42,7 @@ function boundary(day, isEnd, stored) {
     return undefined;
   const moment = new Date(`${day}T${isEnd ? "24:00" : "00:00"}`);
   if (!(moment.getFullYear() > 1971 && moment.getFullYear() < 9998))
-    throw invalid("Check the year of the dates.");
+    throw invalid(t("Check the year of the dates."));
   return moment.toISOString().slice(0, 16);
 }
 
@@ -50,13 +51,14 @@ function boundary(day, isEnd, stored) {
  * @returns {HTMLElement}
  */
 function stateNotice(reply) {
-  const [first, last] = [momentOf(reply.from, false), momentOf(reply.until, true)].map(moment => moment?.toLocaleDateString(undefined, { dateStyle: "full" }));
-  const end = last ? `through ${last}` : "until you turn it off";
+  const [first, last] = [momentOf(reply.from, false), momentOf(reply.until, true)]
+    .map(moment => moment?.toLocaleDateString(locale(), { dateStyle: "full" }) ?? "");
+  const end = last ? t("through {last}", { last }) : t("until you turn it off");
   if (reply.state === "on")
-    return notice("good", `Your reply is on ${end}.`);
+    return notice("good", t("Your reply is on {end}.", { end }));
   if (reply.state === "scheduled")
-    return notice("good", `Your reply is scheduled from ${first} ${end}.`);
-  return notice("neutral", reply.state === "ended" ? `Your reply ended on ${last}. Choose new dates to use it again.` : "Your reply is off.");
+    return notice("good", t("Your reply is scheduled from {first} {end}.", { first, end }));
+  return notice("neutral", reply.state === "ended" ? t("Your reply ended on {last}. Choose new dates to use it again.", { last }) : t("Your reply is off."));
 }
 
 /**
@@ -65,23 +67,23 @@ function stateNotice(reply) {
  */
 async function save(reply, { first, last, subject, text }) {
   if (!text.trim())
-    throw invalid("Enter a message.");
+    throw invalid(t("Enter a message."));
   if (last && last < String(localDay(new Date())))
-    throw invalid("The last day is in the past.");
+    throw invalid(t("The last day is in the past."));
   if (first && last && last < first)
-    throw invalid("The last day is before the first day.");
+    throw invalid(t("The last day is before the first day."));
   await call("user vacation", {
     address: me(), text, subject, interval: reply.interval, from: boundary(first, false, reply.from), until: boundary(last, true, reply.until),
   });
-  toast("Your reply has been saved.");
+  toast(t("Your reply has been saved."));
 }
 
 /** @returns {Promise<boolean>} */
 function turnOff() {
   return confirmAction({
-    title: "Turn off your reply?",
-    description: "Its text and dates will be deleted.",
-    submit: "Turn off",
+    title: t("Turn off your reply?"),
+    description: t("Its text and dates will be deleted."),
+    submit: t("Turn off"),
     action: () => call("user vacation", { address: me(), off: true }),
   });
 }
@@ -89,20 +91,20 @@ function turnOff() {
 /** @type {import("../lib/shell.js").Screen} */
 export const outOfOfficeScreen = {
   id: "out-of-office",
-  title: "Out of office",
-  render: () => page({ title: "Out of office", description: "Answer mail automatically while you are away. Mailing lists and spam get no reply." },
+  title: t("Out of office"),
+  render: () => page({ title: t("Out of office"), description: t("Answer mail automatically while you are away. Mailing lists and spam get no reply.") },
     loaded(async reload => {
       const reply = await call("user vacation", { address: me() }, { readOnly: true });
       return card({}, stateNotice(reply), form({
         fields: [
-          { name: "first", label: "First day", type: "date", value: localDay(momentOf(reply.from, false)), help: "Leave empty to start now." },
-          { name: "last", label: "Last day", type: "date", value: localDay(momentOf(reply.until, true)), help: "Leave empty to reply until you turn it off." },
-          { name: "subject", label: "Subject", value: reply.subject, help: "Leave empty to use the subject of the sender's message." },
-          { name: "text", label: "Message", type: "textarea", required: true, value: reply.text,
-            help: (reply.interval ?? "7d") === "7d" && "Each sender gets it at most once a week." },
+          { name: "first", label: t("First day"), type: "date", value: localDay(momentOf(reply.from, false)), help: t("Leave empty to start now.") },
+          { name: "last", label: t("Last day"), type: "date", value: localDay(momentOf(reply.until, true)), help: t("Leave empty to reply until you turn it off.") },
+          { name: "subject", label: t("Subject"), value: reply.subject, help: t("Leave empty to use the subject of the sender's message.") },
+          { name: "text", label: t("Message#text"), type: "textarea", required: true, value: reply.text,
+            help: (reply.interval ?? "7d") === "7d" && t("Each sender gets it at most once a week.") },
         ],
-        submit: reply.state === "off" ? "Turn on" : "Save",
-        actions: reply.state !== "off" && button("Turn off", async () => await turnOff() && reload()),
+        submit: reply.state === "off" ? t("Turn on") : t("Save"),
+        actions: reply.state !== "off" && button(t("Turn off"), async () => await turnOff() && reload()),
         onSubmit: values => save(reply, values).then(reload),
       }));
     })),

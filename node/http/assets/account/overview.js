@@ -3,7 +3,8 @@
 import { call, session } from "../lib/api.js";
 import { badge, card, columns, empty, loaded, meter, notice, page, stack } from "../lib/components.js";
 import { h } from "../lib/dom.js";
-import { bytes, count, number } from "../lib/format.js";
+import { bytes } from "../lib/format.js";
+import { t } from "../lib/i18n.js";
 import { folderName, link, me } from "./common.js";
 
 /** @typedef {import("../lib/api.js").Data} Data */
@@ -26,14 +27,16 @@ function entry(title, value) {
  */
 function storage(user) {
   const share = Math.max(user.quota ? user.used / user.quota : 0, user.quota_messages ? user.messages / user.quota_messages : 0);
-  const advice = "Delete mail that you no longer need and empty the trash, or ask your administrator for more space.";
-  return card({ title: "Storage" },
-    share >= 1 ? notice("danger", `Your mailbox is full, so new mail cannot arrive. ${advice}`) :
-      share >= NEARLY_FULL && notice("warning", `Your mailbox is almost full. ${advice}`),
-    h("p", {}, h("span", { class: "strong" }, user.quota ? `${bytes(user.used)} of ${bytes(user.quota)} used` : `${bytes(user.used)} used`),
-      h("span", { class: "muted" }, user.quota_messages && user.messages > user.quota_messages / 2 ? ` · ${number(user.messages)} of ${count(user.quota_messages, "message")}` :
-        ` · ${count(user.messages, "message")}`)),
-    user.quota > 0 && meter("Storage used", user.used, user.quota));
+  const advice = t("Delete mail that you no longer need and empty the trash, or ask your administrator for more space.");
+  return card({ title: t("Storage") },
+    share >= 1 ? notice("danger", t("Your mailbox is full, so new mail cannot arrive."), " ", advice) :
+      share >= NEARLY_FULL && notice("warning", t("Your mailbox is almost full."), " ", advice),
+    h("p", {}, h("span", { class: "strong" }, user.quota ? t("{used} of {quota} used", { used: bytes(user.used), quota: bytes(user.quota) }) :
+      t("{used} used", { used: bytes(user.used) })),
+      h("span", { class: "muted" }, " · ", user.quota_messages && user.messages > user.quota_messages / 2 ?
+        t("{used} of {count} message|{used} of {count} messages", { used: user.messages, count: user.quota_messages }) :
+        t("{count} message|{count} messages", { count: user.messages }))),
+    user.quota > 0 && meter(t("Storage used"), user.used, user.quota));
 }
 
 /**
@@ -42,9 +45,9 @@ function storage(user) {
  */
 function largestFolders(mailboxes) {
   const largest = mailboxes.filter(item => item.messages > 0).sort((a, b) => b.bytes - a.bytes).slice(0, FOLDERS_SHOWN);
-  return card({ title: "Largest folders" }, largest.length === 0 ? empty("You have no mail yet", link("Set up a mail app", "setup")) :
+  return card({ title: t("Largest folders") }, largest.length === 0 ? empty(t("You have no mail yet"), link(t("Set up a mail app"), "setup")) :
     h("dl", { class: "states" }, largest.map(item =>
-      entry(folderName(item.name), [h("span", { class: "muted" }, `${count(item.messages, "message")} · `), bytes(item.bytes)]))));
+      entry(folderName(item.name), [h("span", { class: "muted" }, t("{count} message|{count} messages", { count: item.messages }), " · "), bytes(item.bytes)]))));
 }
 
 /**
@@ -52,22 +55,22 @@ function largestFolders(mailboxes) {
  * @returns {HTMLElement}
  */
 function settings(user) {
-  const state = (/** @type {unknown} */ on) => on ? badge("On", "good") : badge("Off");
-  return card({ title: "Settings" }, h("dl", { class: "states" },
-    entry(link("Out of office", "out-of-office"), user.vacation === "scheduled" ? badge("Scheduled", "good") : state(user.vacation === "on")),
-    entry(link("Forwarding", "forwarding"), user.forward ? `To ${user.forward.join(", ")}` : state(false)),
-    entry(link("Filters", "filters"), state(user.script)),
-    entry(link("Two-step verification", "two-step"), state(session().totp))));
+  const state = (/** @type {unknown} */ on) => on ? badge(t("On"), "good") : badge(t("Off"));
+  return card({ title: t("Settings") }, h("dl", { class: "states" },
+    entry(link(t("Out of office"), "out-of-office"), user.vacation === "scheduled" ? badge(t("Scheduled"), "good") : state(user.vacation === "on")),
+    entry(link(t("Forwarding"), "forwarding"), user.forward ? t("To {targets}", { targets: user.forward.join(", ") }) : state(false)),
+    entry(link(t("Filters"), "filters"), state(user.script)),
+    entry(link(t("Two-step verification"), "two-step"), state(session().totp))));
 }
 
 /** @type {import("../lib/shell.js").Screen} */
 export const overviewScreen = {
   id: "overview",
-  title: "Overview",
-  render: () => page({ title: "Overview", description: [session().name, me()].filter(Boolean).join(" · ") }, loaded(async () => {
+  title: t("Overview"),
+  render: () => page({ title: t("Overview"), description: [session().name, me()].filter(Boolean).join(" · ") }, loaded(async () => {
     const [user, { mailboxes }] = await Promise.all([call("user show", { address: me() }), call("mailbox list", { user: me() })]);
     return stack(
-      user.state === "no-sending" && notice("danger", "Your account cannot send mail at the moment. Contact your administrator."),
+      user.state === "no-sending" && notice("danger", t("Your account cannot send mail at the moment. Contact your administrator.")),
       storage(user),
       columns(largestFolders(mailboxes), settings(user)));
   })),

@@ -5,6 +5,7 @@ import { button, card, empty, notice, page, row } from "../lib/components.js";
 import { bullets, credentialNames } from "../lib/credentials.js";
 import { fill, h } from "../lib/dom.js";
 import { form } from "../lib/forms.js";
+import { t, tNodes } from "../lib/i18n.js";
 import { link, me } from "./common.js";
 
 /** @returns {Promise<HTMLElement | string>} an offer to revoke what the new password has not ended */
@@ -13,10 +14,10 @@ async function otherCredentials() {
   const area = h("div", { class: "stack" });
   const revoke = async () => {
     const result = await call("user credentials revoke", { address: me() }, { confirmed: true });
-    fill(area, result.other_api_tokens ? notice("warning", "Your API tokens still work: ask an administrator to revoke them. The rest no longer works.")
-      : notice("good", "They no longer work."));
+    fill(area, result.other_api_tokens ? notice("warning", t("Your API tokens still work: ask an administrator to revoke them. The rest no longer works."))
+      : notice("good", t("They no longer work.")));
   };
-  fill(area, h("p", {}, "These still give access to your account:"), bullets(names), row(button("Revoke them", revoke, { kind: "danger", small: true })));
+  fill(area, h("p", {}, t("These still give access to your account:")), bullets(names), row(button(t("Revoke them"), revoke, { kind: "danger", small: true })));
   return names.length > 0 ? area : "";
 }
 
@@ -25,19 +26,19 @@ function passwordCard() {
   const outcome = h("div", { role: "status", class: "stack" });
   const element = form({
     fields: [
-      { name: "current", label: "Current password", type: "password", required: true, autocomplete: "current-password" },
-      { name: "password", label: "New password", type: "password", required: true, help: "A few unrelated words make a good password." },
-      { name: "again", label: "Repeat the new password", type: "password", required: true, repeats: "password" },
-      session().totp && { name: "code", label: "Verification code", type: "code", required: true, help: "From your authenticator app, or a recovery code." },
+      { name: "current", label: t("Current password"), type: "password", required: true, autocomplete: "current-password" },
+      { name: "password", label: t("New password"), type: "password", required: true, help: t("A few unrelated words make a good password.") },
+      { name: "again", label: t("Repeat the new password"), type: "password", required: true, repeats: "password" },
+      session().totp && { name: "code", label: t("Verification code"), type: "code", required: true, help: t("From your authenticator app, or a recovery code.") },
     ],
-    submit: "Change password",
+    submit: t("Change password"),
     async onSubmit(values) {
       fill(outcome);
       setSession(await call("session password", values));
       element.reset();
-      fill(outcome, notice("good", h("p", { class: "strong" }, "Your password has been changed."),
-        h("p", {}, "Enter the new one in your mail apps. If someone else knew the old one, also check your ",
-          link("forwarding", "forwarding"), " and ", link("filters", "filters"), ".")));
+      fill(outcome, notice("good", h("p", { class: "strong" }, t("Your password has been changed.")),
+        h("p", {}, tNodes("Enter the new one in your mail apps. If someone else knew the old one, also check your {forwarding} and {filters}.",
+          { forwarding: link(t("forwarding"), "forwarding"), filters: link(t("filters"), "filters") }))));
       outcome.append(await otherCredentials());
     },
   });
@@ -48,9 +49,9 @@ function passwordCard() {
 /** @type {import("../lib/shell.js").Screen} */
 export const passwordScreen = {
   id: "password",
-  title: "Password",
+  title: t("Password"),
   render: () => session().password === "local" ?
-    page({ title: "Password", description: "Changing it signs you out of other browsers and mail apps. App passwords keep working." }, passwordCard()) :
-    page({ title: "Password" }, card({}, empty("Your organization manages your password",
-      "Change it where you change the password of your company account, or ask your administrator."))),
+    page({ title: t("Password"), description: t("Changing it signs you out of other browsers and mail apps. App passwords keep working.") }, passwordCard()) :
+    page({ title: t("Password") }, card({}, empty(t("Your organization manages your password"),
+      t("Change it where you change the password of your company account, or ask your administrator.")))),
 };

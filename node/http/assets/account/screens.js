@@ -1,5 +1,6 @@
 // The screens of self-service, which are also the settings of webmail.
 
+import { t } from "../lib/i18n.js";
 import { appPasswordsScreen } from "./app_passwords.js";
 import { deletedScreen } from "./deleted.js";
 import { devicesScreen } from "./devices.js";
@@ -15,6 +16,6 @@ import { twoStepScreen } from "./two_step.js";
 /** @type {import("../lib/shell.js").Application["groups"]} */
 export const accountGroups = [
   { screens: [overviewScreen, setupScreen] },
-  { title: "Mail", screens: [outOfOfficeScreen, forwardingScreen, filtersScreen, sendersScreen, deletedScreen] },
-  { title: "Security", screens: [passwordScreen, twoStepScreen, appPasswordsScreen, devicesScreen] },
+  { title: t("Mail"), screens: [outOfOfficeScreen, forwardingScreen, filtersScreen, sendersScreen, deletedScreen] },
+  { title: t("Security"), screens: [passwordScreen, twoStepScreen, appPasswordsScreen, devicesScreen] },
 ];

@@ -3,20 +3,24 @@
 import { call, reword } from "../lib/api.js";
 import { button, card, empty, loaded, page, table, toast } from "../lib/components.js";
 import { confirmAction, formDialog } from "../lib/dialogs.js";
+import { t } from "../lib/i18n.js";
 import { invalid, me } from "./common.js";
 
 /** @typedef {import("../lib/api.js").Data} Data */
 
 const LISTS = [
-  { action: "block", verb: "Block", title: "Blocked senders", none: "You have not blocked anyone",
-    description: "Their mail is refused. People who send from an account on this mail server cannot be blocked here; use a filter instead.",
-    removal: "Mail from this sender will no longer be refused." },
-  { action: "allow", verb: "Allow", title: "Allowed senders", none: "You have no allowed senders",
-    description: "Their mail is kept out of the Junk folder, unless it is forged or dangerous.",
-    removal: "Mail from this sender will be treated like any other mail." },
-  { action: "trust", verb: "Trust", title: "Trusted mailing lists and forwarders", none: "You have no trusted lists or forwarders",
-    description: "Mail that they pass on is kept out of the Junk folder even if its author cannot be verified. Enter the address or domain in the Return-Path of their messages, never the domain of a large mail provider.",
-    removal: "Mail that this sender passes on will be treated like any other mail." },
+  { action: "block", verb: t("Block"), adding: t("Block a sender"), added: (/** @type {string} */ sender) => t("Blocked {sender}.", { sender }),
+    title: t("Blocked senders"), none: t("You have not blocked anyone"),
+    description: t("Their mail is refused. People who send from an account on this mail server cannot be blocked here; use a filter instead."),
+    removal: t("Mail from this sender will no longer be refused.") },
+  { action: "allow", verb: t("Allow#sender"), adding: t("Allow a sender"), added: (/** @type {string} */ sender) => t("Allowed {sender}.", { sender }),
+    title: t("Allowed senders"), none: t("You have no allowed senders"),
+    description: t("Their mail is kept out of the Junk folder, unless it is forged or dangerous."),
+    removal: t("Mail from this sender will be treated like any other mail.") },
+  { action: "trust", verb: t("Trust"), adding: t("Trust a sender"), added: (/** @type {string} */ sender) => t("Trusted {sender}.", { sender }),
+    title: t("Trusted mailing lists and forwarders"), none: t("You have no trusted lists or forwarders"),
+    description: t("Mail that they pass on is kept out of the Junk folder even if its author cannot be verified. Enter the address or domain in the Return-Path of their messages, never the domain of a large mail provider."),
+    removal: t("Mail that this sender passes on will be treated like any other mail.") },
 ];
 
 /** @returns {Promise<Data[]>} */
@@ -36,17 +40,17 @@ async function fetchEntries() {
  * @param {typeof LISTS[number]} list
  * @returns {Promise<boolean>}
  */
-function add({ action, verb }) {
-  const expected = "Enter an address such as eve@example.com, or a domain such as example.com.";
+function add({ action, verb, adding, added }) {
+  const expected = t("Enter an address such as eve@example.com, or a domain such as example.com.");
   return formDialog({
-    title: `${verb} a sender`,
-    fields: [{ name: "sender", label: "Address or domain", type: "email", required: true, help: "A domain such as example.com covers all its addresses." }],
+    title: adding,
+    fields: [{ name: "sender", label: t("Address or domain"), type: "email", required: true, help: t("A domain such as example.com covers all its addresses.") }],
     submit: verb,
     async onSubmit({ sender = "" }) {
       if (!/\.[^.]|:/.test(sender.replace(/^\*?@?\.?/, ""))) // "com" would cover a large part of all mail
         throw invalid(expected);
       await call(`sender ${action}`, { for: me(), senders: [sender.replace(/^\*?@/, "")] }).catch(reword({ invalid: expected }));
-      toast(`${verb}ed ${sender}.`);
+      toast(added(sender));
     },
   });
 }
@@ -57,21 +61,21 @@ function add({ action, verb }) {
  * @returns {Promise<boolean>}
  */
 function remove(sender, description) {
-  return confirmAction({ title: `Remove ${sender}?`, description, submit: "Remove", action: () => call("sender remove", { for: me(), senders: [sender] }) });
+  return confirmAction({ title: t("Remove {sender}?", { sender }), description, submit: t("Remove"), action: () => call("sender remove", { for: me(), senders: [sender] }) });
 }
 
 /** @type {import("../lib/shell.js").Screen} */
 export const sendersScreen = {
   id: "senders",
-  title: "Blocked senders",
-  render: () => page({ title: "Blocked and allowed senders" }, loaded(async reload => {
+  title: t("Blocked senders"),
+  render: () => page({ title: t("Blocked and allowed senders") }, loaded(async reload => {
     const entries = await fetchEntries();
     return LISTS.map(list => card(
-      { title: list.title, description: list.description, actions: button(`${list.verb} a sender`, async () => await add(list) && reload()) },
+      { title: list.title, description: list.description, actions: button(list.adding, async () => await add(list) && reload()) },
       table(list.title, [
-        { title: "Sender", cell: item => item.sender },
-        { title: "Actions", kind: "actions",
-          cell: item => button("Remove", async () => await remove(item.sender, list.removal) && reload(), { small: true, label: `Remove ${item.sender}` }) },
+        { title: t("Sender"), cell: item => item.sender },
+        { title: t("Actions"), kind: "actions",
+          cell: item => button(t("Remove"), async () => await remove(item.sender, list.removal) && reload(), { small: true, label: t("Remove {name}", { name: item.sender }) }) },
       ], entries.filter(item => item.action === list.action), empty(list.none))));
   })),
 };

@@ -1,5 +1,7 @@
 // The client of the HTTP API. Operations are called by name; their routes come with the session.
 
+import { t } from "./i18n.js";
+
 const PREFIX = "/api/v1";
 const UNREAD_BODY_BYTES = 64 * 1024;
 const RETRY_DELAYS_MS = [250, 500, 1000, 2000, 3000]; // a load balancer needs a moment to notice that a node is gone
@@ -76,7 +78,7 @@ export function setSession(value) {
 /** @returns {Session} */
 export function session() {
   if (!current)
-    throw new Problem(401, "denied", "You are not signed in.");
+    throw new Problem(401, "denied", t("You are not signed in."));
   return current;
 }
 
@@ -121,7 +123,7 @@ function encode(route, args) {
  * @returns {Problem}
  */
 function problemOf(status, body) {
-  return new Problem(status, body.code ?? "unavailable", body.detail ?? `The server answered with status ${status}.`, body.hint ?? "");
+  return new Problem(status, body.code ?? "unavailable", body.detail ?? t("The server answered with status {status}.", { status }), body.hint ?? "");
 }
 
 /**
@@ -181,8 +183,8 @@ async function send(route, args, signal, onEvent, read) {
   } catch (error) {
     if (error instanceof Problem || signal?.aborted)
       throw error;
-    const hint = isRead(route) ? "" : "The change may have been made. Check before you try again.";
-    throw new Problem(0, "network", "The server cannot be reached.", hint);
+    const hint = isRead(route) ? "" : t("The change may have been made. Check before you try again.");
+    throw new Problem(0, "network", t("The server cannot be reached."), hint);
   }
 }
 
@@ -248,10 +250,10 @@ export function preview(operation, args) {
 export async function call(operation, args = {}, options = {}) {
   const route = session().operations[operation];
   if (!route)
-    throw new Problem(403, "denied", "Your role does not allow this.");
+    throw new Problem(403, "denied", t("Your role does not allow this."));
   const onlyShows = options.readOnly || args.dry_run || (can(`${operation} show`) && Object.keys(args).length === 1);
   if (route.preview && !onlyShows && !options.confirmed && !await hooks.approve(() => preview(operation, args)))
-    throw new Problem(403, "canceled", "Nothing was changed.");
+    throw new Problem(403, "canceled", t("Nothing was changed."));
   await options.precondition?.();
   try {
     return await request({ ...route, readOnly: options.readOnly }, args, options);
@@ -263,7 +265,7 @@ export async function call(operation, args = {}, options = {}) {
     if (!(error instanceof Problem) || error.code !== "reauthentication-required")
       throw error;
     if (!await hooks.reauthenticate())
-      throw new Problem(403, "canceled", "Nothing was changed, because you did not confirm your identity.");
+      throw new Problem(403, "canceled", t("Nothing was changed, because you did not confirm your identity."));
     await options.precondition?.();
     return request(route, args, options);
   }

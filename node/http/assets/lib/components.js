@@ -2,6 +2,7 @@
 
 import { Problem } from "./api.js";
 import { fill, h, uniqueId, withCode } from "./dom.js";
+import { t } from "./i18n.js";
 
 /** @typedef {import("./dom.js").Content} Content */
 /** @typedef {import("./api.js").Data} Data */
@@ -89,7 +90,7 @@ export function notice(tone, ...content) {
  */
 export function sentence(text) {
   const capitalized = /^[a-z]+[ :,]/.test(text) ? text[0].toUpperCase() + text.slice(1) : text;
-  return /[.!?]$/.test(capitalized) ? capitalized : `${capitalized}.`;
+  return /[.!?。！？]$/.test(capitalized) ? capitalized : `${capitalized}.`;
 }
 
 /**
@@ -144,7 +145,7 @@ export function toast(text) {
  * @param {unknown} error
  */
 export function showError(error) {
-  const item = errorNotice(error, button("Dismiss", () => item.remove(), { small: true }));
+  const item = errorNotice(error, button(t("Dismiss"), () => item.remove(), { small: true }));
   fill(/** @type {HTMLElement} */ (document.getElementById("toasts")), item);
 }
 
@@ -191,7 +192,7 @@ export function empty(title, ...content) {
  * @param {string} [text]
  * @returns {HTMLElement}
  */
-export function spinner(text = "Loading…") {
+export function spinner(text = t("Loading…")) {
   return h("p", { class: "loading", role: "status" }, text);
 }
 
@@ -206,7 +207,7 @@ export function loaded(load) {
   async function reload() {
     const mine = ++latest;
     area.ariaBusy = "true";
-    const content = await load(reload).catch(error => errorNotice(error, button("Try again", reload, { small: true })));
+    const content = await load(reload).catch(error => errorNotice(error, button(t("Try again"), reload, { small: true })));
     if (mine !== latest)
       return;
     const hadFocus = area.contains(document.activeElement);
@@ -326,13 +327,13 @@ export function meter(label, used, limit) {
  */
 export function copyable(text, what) {
   const code = h("code", {}, text);
-  const copy = button("Copy", async () => {
+  const copy = button(t("Copy"), async () => {
     getSelection()?.selectAllChildren(code);
     // Without HTTPS, as on the operator port, there is no clipboard API, but the selection can be copied.
     const copied = navigator.clipboard ? await navigator.clipboard.writeText(text).then(() => true, () => false) : document.execCommand("copy");
-    copy.textContent = copied ? "Copied" : "Selected";
-    setTimeout(() => { copy.textContent = "Copy"; }, 2000);
-  }, { small: true, label: `Copy ${what}` });
+    copy.textContent = copied ? t("Copied") : t("Selected");
+    setTimeout(() => { copy.textContent = t("Copy"); }, 2000);
+  }, { small: true, label: t("Copy {what}", { what }) });
   return h("div", { class: "copyable" }, code, copy);
 }
 

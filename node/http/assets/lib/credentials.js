@@ -1,6 +1,7 @@
 // Lists what gives access to an account besides its password.
 
 import { h } from "./dom.js";
+import { t } from "./i18n.js";
 
 /**
  * @param {import("./api.js").Data} credentials as in the result of "user credentials list"
@@ -8,10 +9,10 @@ import { h } from "./dom.js";
  */
 export function credentialNames(credentials) {
   return [
-    ...credentials.app_passwords.map((/** @type {string} */ name) => `App password ${name}`),
-    ...credentials.oauth_tokens ? ["Any tokens that mail apps got by single sign-on"] : [],
-    ...credentials.api_tokens.map((/** @type {string} */ name) => `API token ${name}`),
-    ...credentials.other_api_tokens ? ["API tokens, which only an administrator can revoke"] : [],
+    ...credentials.app_passwords.map((/** @type {string} */ name) => t("App password {name}", { name })),
+    ...credentials.oauth_tokens ? [t("Any tokens that mail apps got by single sign-on")] : [],
+    ...credentials.api_tokens.map((/** @type {string} */ name) => t("API token {name}", { name })),
+    ...credentials.other_api_tokens ? [t("API tokens, which only an administrator can revoke")] : [],
   ];
 }
 

@@ -3,6 +3,7 @@
 import { button, row } from "./components.js";
 import { h, uniqueId } from "./dom.js";
 import { form } from "./forms.js";
+import { t } from "./i18n.js";
 import { comparable } from "./idn.js";
 import { effectNotices, previewArea } from "./preview.js";
 
@@ -36,7 +37,7 @@ export function dialog(title, content) {
  * @returns {Promise<void>}
  */
 export function inform(title, ...content) {
-  return dialog(title, close => h("div", { class: "stack" }, ...content, row(button("Close", close, { kind: "primary" }))));
+  return dialog(title, close => h("div", { class: "stack" }, ...content, row(button(t("Close"), close, { kind: "primary" }))));
 }
 
 /**
@@ -52,7 +53,7 @@ export async function formDialog({ title, description, preview, ...options }) {
     preview && previewArea(...preview),
     form({
       ...options,
-      actions: button("Cancel", close),
+      actions: button(t("Cancel"), close),
       async onSubmit(values) {
         result = await options.onSubmit(values) ?? true;
         close();
@@ -96,7 +97,7 @@ export async function approve(preview) {
   // A form that waits for the answer would show behind the question.
   const below = [...document.querySelectorAll("dialog")];
   below.forEach(element => { element.style.opacity = "0"; });
-  const approved = await confirmAction({ title: "Make this change?", description, submit: "Make the change", action() {} });
+  const approved = await confirmAction({ title: t("Make this change?"), description, submit: t("Make the change"), action() {} });
   below.forEach(element => { element.style.opacity = ""; });
   return Boolean(approved);
 }

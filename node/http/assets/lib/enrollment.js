@@ -4,6 +4,7 @@ import { call, reword, session } from "./api.js";
 import { button, copyable, row } from "./components.js";
 import { formDialog, inform } from "./dialogs.js";
 import { h, svg } from "./dom.js";
+import { t, tNodes } from "./i18n.js";
 
 /** @typedef {import("./api.js").Data} Data */
 
@@ -18,7 +19,7 @@ function qrCode(rows) {
   const size = rows.length + 2 * QUIET_ZONE;
   const path = rows.flatMap((line, y) =>
     [...line.matchAll(/1+/g)].map(run => `M${run.index + QUIET_ZONE} ${y + QUIET_ZONE}h${run[0].length}v1h-${run[0].length}z`));
-  return svg("svg", { class: "qr", viewBox: `0 0 ${size} ${size}`, role: "img", "aria-label": "QR code for your authenticator app", "shape-rendering": "crispEdges" },
+  return svg("svg", { class: "qr", viewBox: `0 0 ${size} ${size}`, role: "img", "aria-label": t("QR code for your authenticator app"), "shape-rendering": "crispEdges" },
     svg("rect", { width: size, height: size, fill: "#fff" }), svg("path", { d: path.join(""), fill: "#000" }));
 }
 
@@ -28,27 +29,27 @@ function qrCode(rows) {
  */
 export function showRecoveryCodes(result) {
   const text = result.recovery_codes.map((/** @type {Data} */ item) => item.code).join("\n");
-  const file = `data:text/plain;charset=utf-8,${encodeURIComponent(`Recovery codes for ${session().address}\n\n${text}\n`)}`;
-  return inform("Save your recovery codes",
-    h("p", {}, "If you lose your phone, each of these codes lets you sign in once. Keep them somewhere safe: you cannot see them again."),
-    copyable(text, "recovery codes"),
-    h("p", {}, h("a", { href: file, download: "recovery-codes.txt" }, "Download as a file")));
+  const file = `data:text/plain;charset=utf-8,${encodeURIComponent(`${t("Recovery codes for {address}", { address: session().address })}\n\n${text}\n`)}`;
+  return inform(t("Save your recovery codes"),
+    h("p", {}, t("If you lose your phone, each of these codes lets you sign in once. Keep them somewhere safe: you cannot see them again.")),
+    copyable(text, t("recovery codes")),
+    h("p", {}, h("a", { href: file, download: "recovery-codes.txt" }, t("Download as a file"))));
 }
 
 /** @param {() => Promise<void>} then runs unless the user cancels */
 export async function enroll(then) {
   const { secret, uri, qr } = await call("user totp enroll", { address: session().address });
-  const wrong = "That code is not right. Enter the six digits that the app shows now, and check your phone's clock.";
+  const wrong = t("That code is not right. Enter the six digits that the app shows now, and check your phone's clock.");
   const result = await formDialog({
-    title: "Set up your authenticator app",
+    title: t("Set up your authenticator app"),
     description: [
-      h("p", {}, "Scan this code with an authenticator app on your phone."),
+      h("p", {}, t("Scan this code with an authenticator app on your phone.")),
       qr && qrCode(qr),
-      h("p", { class: "help" }, "Cannot scan it? ", h("a", { href: uri }, "Open the app on this device"), ", or enter this key in it:"),
-      copyable(secret.replace(/.{4}(?!$)/g, "$& "), "key"),
+      h("p", { class: "help" }, tNodes("Cannot scan it? {open}, or enter this key in it:", { open: h("a", { href: uri }, t("Open the app on this device")) })),
+      copyable(secret.replace(/.{4}(?!$)/g, "$& "), t("key")),
     ],
-    fields: [{ name: "code", label: "Code from the app", type: "code", required: true, placeholder: "6 digits" }],
-    submit: "Turn on",
+    fields: [{ name: "code", label: t("Code from the app"), type: "code", required: true, placeholder: t("6 digits") }],
+    submit: t("Turn on"),
     onSubmit: ({ code }) => call("user totp confirm", { address: session().address, code: code?.replace(/\s/g, "") }).catch(reword({ denied: wrong, invalid: wrong })),
   });
   if (!result)
@@ -65,9 +66,9 @@ export async function enroll(then) {
  */
 export function enrollmentPage(onEnrolled, signOut) {
   return h("main", { class: "entry" }, h("div", { class: "card" },
-    h("h1", {}, "Set up two-step verification"),
-    h("p", {}, `Your organization requires a code from your phone when ${session().address} signs in.`),
-    h("p", {}, "You need an authenticator app, such as Google Authenticator, Microsoft Authenticator or a password manager."),
-    h("p", { class: "muted" }, "Mail apps do not accept your own password. Give each one an app password afterwards."),
-    row(button("Set up", () => enroll(onEnrolled), { kind: "primary" }), button("Sign out", signOut))));
+    h("h1", {}, t("Set up two-step verification")),
+    h("p", {}, t("Your organization requires a code from your phone when {address} signs in.", { address: session().address })),
+    h("p", {}, t("You need an authenticator app, such as Google Authenticator, Microsoft Authenticator or a password manager.")),
+    h("p", { class: "muted" }, t("Mail apps do not accept your own password. Give each one an app password afterwards.")),
+    row(button(t("Set up"), () => enroll(onEnrolled), { kind: "primary" }), button(t("Sign out"), signOut))));
 }

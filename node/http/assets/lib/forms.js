@@ -3,6 +3,7 @@
 import { errorNotice, row, whileBusy } from "./components.js";
 import { fill, h, uniqueId } from "./dom.js";
 import { exactSize, parseSize } from "./format.js";
+import { t } from "./i18n.js";
 
 /** @typedef {import("./dom.js").Content} Content */
 /** @typedef {import("./api.js").Data} Data */
@@ -119,7 +120,7 @@ export function form({ fields, submit, onSubmit, kind = "primary", inline, actio
     for (const { definition: { name, type, repeats }, control } of items) {
       const badSize = type === "size" && values[name] === null;
       const differs = repeats && values[name] !== values[repeats];
-      control.setCustomValidity(badSize ? "Enter a size such as 500 MB or 10 GB." : differs ? "The two entries differ." : "");
+      control.setCustomValidity(badSize ? "Enter a size such as 500 MB or 10 GB." : differs ? t("The two entries differ.") : "");
     }
   });
   element.addEventListener("submit", event => {

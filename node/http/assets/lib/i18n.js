@@ -18,12 +18,23 @@ export function locale() {
 }
 
 /**
+ * As `t`, for a sentence that has elements such as links in it.
+ * @param {Text} text
+ * @param {Record<string, string | number | Node>} values
+ * @returns {(string | Node)[]}
+ */
+export function tNodes(text, values) {
+  const [one, many = one] = (translations[text] ?? text.replace(/#\w+$/, "")).split("|");
+  return (values.count === 1 ? one : many).split(/\{(\w+)\}/)
+    .map((part, i) => i % 2 ? values[part] : part).map(part => typeof part === "number" ? part.toLocaleString(current) : part);
+}
+
+/**
  * @param {Text} text "{name}" is replaced by a value. "one|many" is chosen by the value `count`. A suffix such as "#folder" tells
  *   homonyms apart, and is not shown
  * @param {Record<string, string | number>} [values]
  * @returns {string}
  */
 export function t(text, values = {}) {
-  const [one, many = one] = (translations[text] ?? text.replace(/#\w+$/, "")).split("|");
-  return (values.count === 1 ? one : many).replace(/\{(\w+)\}/g, (_, name) => values[name].toLocaleString(current));
+  return tNodes(text, values).join("");
 }

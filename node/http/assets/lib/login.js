@@ -5,13 +5,16 @@ import { button, empty, loaded, notice } from "./components.js";
 import { formDialog } from "./dialogs.js";
 import { fill, h } from "./dom.js";
 import { form } from "./forms.js";
+import { t } from "./i18n.js";
 
 /** @typedef {import("./dom.js").Content} Content */
 /** @typedef {import("./api.js").Data} Data */
 /** @typedef {{company?: string | null, logo?: string | null, oidc?: boolean}} Branding */
 
-/** @type {import("./forms.js").Field} */
-const CODE_FIELD = { name: "code", label: "Verification code", type: "code", required: true, help: "From your authenticator app, or a recovery code." };
+/** @returns {import("./forms.js").Field} */
+function codeField() {
+  return { name: "code", label: t("Verification code"), type: "code", required: true, help: t("From your authenticator app, or a recovery code.") };
+}
 
 /**
  * @param {string} [address] without one, the server goes by its host name
@@ -50,13 +53,13 @@ async function createSession(credentials) {
     if (!(error instanceof Problem) || error.code !== "totp-required")
       throw error;
     const result = await formDialog({
-      title: "Two-step verification",
-      fields: [CODE_FIELD],
-      submit: "Verify",
+      title: t("Two-step verification"),
+      fields: [codeField()],
+      submit: t("Verify"),
       onSubmit: ({ code }) => request({ method: "POST", path: "/session" }, { ...credentials, code }),
     });
     if (!result)
-      throw new Problem(401, "canceled", "You need a verification code to sign in.");
+      throw new Problem(401, "canceled", t("You need a verification code to sign in."));
     setSession(result);
   }
 }
@@ -78,13 +81,13 @@ function frame(header, ...content) {
  */
 export function loginPage(title, message, onSignedIn) {
   const header = h("div", {}, brand({}));
-  const singleSignOn = button("Use single sign-on", () => address.reportValidity() && goToProvider(address.value.trim(), false));
+  const singleSignOn = button(t("Use single sign-on"), () => address.reportValidity() && goToProvider(address.value.trim(), false));
   const loginForm = form({
     fields: [
-      { name: "address", label: "Email address", type: "email", required: true, autocomplete: "username" },
-      { name: "password", label: "Password", type: "password", required: true, autocomplete: "current-password" },
+      { name: "address", label: t("Email address"), type: "email", required: true, autocomplete: "username" },
+      { name: "password", label: t("Password"), type: "password", required: true, autocomplete: "current-password" },
     ],
-    submit: "Sign in",
+    submit: t("Sign in"),
     actions: singleSignOn,
     onSubmit: credentials => createSession(credentials).then(onSignedIn),
   });
@@ -105,7 +108,7 @@ export function loginPage(title, message, onSignedIn) {
   singleSignOn.hidden = true;
   updateBranding();
   return frame(header, h("h1", {}, title), message && notice("warning", message), loginForm,
-    h("p", { class: "help" }, "Forgot your password? Ask your administrator for a reset link."));
+    h("p", { class: "help" }, t("Forgot your password? Ask your administrator for a reset link.")));
 }
 
 /** @type {Record<string, [string, string]>} */
@@ -134,8 +137,8 @@ export function linkPage(secret, onDone) {
     const [title, text] = LINK_TEXTS[link.kind];
     return [h("h1", {}, title), h("p", {}, link.address ? `${text} ${link.address}.` : text), form({
       fields: [
-        !link.address && { name: "address", label: "Email address", type: "email", required: true, autocomplete: "username" },
-        { name: "password", label: "Password", type: "password", required: true, help: "A few unrelated words make a good password." },
+        !link.address && { name: "address", label: t("Email address"), type: "email", required: true, autocomplete: "username" },
+        { name: "password", label: t("Password"), type: "password", required: true, help: t("A few unrelated words make a good password.") },
         { name: "again", label: "Repeat the password", type: "password", required: true, repeats: "password" },
       ],
       submit: "Continue",
@@ -151,17 +154,17 @@ export function linkPage(secret, onDone) {
 /** @returns {Promise<boolean>} whether the user has authenticated again */
 export async function reauthenticate() {
   const { address, login, totp } = session();
-  const title = "Confirm your identity";
+  const title = t("Confirm your identity");
   if (login === "oidc") {
-    const description = "This change is sensitive. Sign in again with your company account, then repeat it.";
-    await formDialog({ title, description, fields: [], submit: "Sign in again", onSubmit: () => goToProvider(address, true) });
+    const description = t("This change is sensitive. Sign in again with your company account, then repeat it.");
+    await formDialog({ title, description, fields: [], submit: t("Sign in again"), onSubmit: () => goToProvider(address, true) });
     return false;
   }
   return Boolean(await formDialog({
     title,
-    description: `This change is sensitive. Enter the password of ${address} to continue.`,
-    fields: [{ name: "password", label: "Your password", type: "password", required: true, autocomplete: "current-password" }, totp && CODE_FIELD],
-    submit: "Confirm",
+    description: t("This change is sensitive. Enter the password of {address} to continue.", { address }),
+    fields: [{ name: "password", label: t("Your password"), type: "password", required: true, autocomplete: "current-password" }, totp && codeField()],
+    submit: t("Confirm"),
     onSubmit: values => request({ method: "POST", path: "/session/reauthenticate" }, values),
   }));
 }

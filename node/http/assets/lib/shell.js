@@ -5,6 +5,7 @@ import { button, empty, errorNotice, page } from "./components.js";
 import { approve } from "./dialogs.js";
 import { fill, h } from "./dom.js";
 import { enrollmentPage } from "./enrollment.js";
+import { t } from "./i18n.js";
 import { brand, fetchBranding, linkPage, loginPage, reauthenticate } from "./login.js";
 
 /**
@@ -61,7 +62,7 @@ export class Shell {
   }
 
   run() {
-    hooks.sessionEnded = () => (this.signedIn || this.enrolling) && this.showLogin("Your session has ended, and unsaved changes were not made. Sign in again.");
+    hooks.sessionEnded = () => (this.signedIn || this.enrolling) && this.showLogin(t("Your session has ended, and unsaved changes were not made. Sign in again."));
     hooks.enrollmentRequired = () => void this.start();
     hooks.reauthenticate = reauthenticate;
     hooks.approve = approve;
@@ -100,13 +101,13 @@ export class Shell {
     if (first === "link")
       return this.showAlone(linkPage(detail ?? "", () => this.start()));
     if (first === "login-failed")
-      return this.showLogin(detail === "unavailable" ? "Single sign-on is unavailable. Try again later." : "Single sign-on did not succeed.");
+      return this.showLogin(detail === "unavailable" ? t("Single sign-on is unavailable. Try again later.") : t("Single sign-on did not succeed."));
     try {
       setSession(await request({ method: "GET", path: "/session" }));
     } catch (error) {
       if (error instanceof Problem && error.status === 401)
         return this.showLogin("");
-      return this.showAlone(h("main", { class: "entry" }, h("h1", {}, this.application.title), errorNotice(error, button("Try again", () => this.start()))));
+      return this.showAlone(h("main", { class: "entry" }, h("h1", {}, this.application.title), errorNotice(error, button(t("Try again"), () => this.start()))));
     }
     return this.enter();
   }
@@ -124,7 +125,7 @@ export class Shell {
     this.showAlone(h("main", { class: "entry" }, h("div", { class: "card" },
       h("h1", {}, "You have no role here"),
       h("p", {}, `${session().address} is not signed in with a role. If you were just given one, sign out and in again.`),
-      h("div", { class: "row" }, h("a", { class: "button primary", href: "/account/" }, "Go to your mail account"), button("Sign out", () => this.signOut())))));
+      h("div", { class: "row" }, h("a", { class: "button primary", href: "/account/" }, "Go to your mail account"), button(t("Sign out"), () => this.signOut())))));
   }
 
   /** Follows a login. */
@@ -153,20 +154,20 @@ export class Shell {
     const { link, back } = this.application;
     const logo = h("div", {}, brand({}));
     const main = h("main", { tabindex: -1 });
-    const menu = button("Menu", () => this.setMenuOpen(menu.ariaExpanded !== "true"));
+    const menu = button(t("Menu"), () => this.setMenuOpen(menu.ariaExpanded !== "true"));
     const sidebar = h("header", { class: "sidebar" },
       h("div", { class: "sidebar-top" }, logo, menu),
       back && h("a", { class: "back", href: back.href }, back.label),
-      h("nav", { "aria-label": "Main", onclick: () => this.setMenuOpen(false) }, groups.map(group => [
+      h("nav", { "aria-label": t("Main"), onclick: () => this.setMenuOpen(false) }, groups.map(group => [
         group.title && h("p", {}, group.title),
         h("ul", {}, group.screens.map(screen => h("li", {}, h("a", { href: href(screen.id) }, screen.title)))),
       ])),
       h("div", { class: "sidebar-user" },
         h("p", {}, address),
         role !== "user" && h("p", { class: "muted" }, role.replace("-", " ")),
-        h("div", { class: "row" }, button("Sign out", () => this.signOut(), { small: true }), link && h("a", { href: link.href }, link.label))));
+        h("div", { class: "row" }, button(t("Sign out"), () => this.signOut(), { small: true }), link && h("a", { href: link.href }, link.label))));
     fetchBranding(address).then(branding => fill(logo, brand(branding)));
-    fill(this.root, h("button", { type: "button", class: "skip", onclick: () => main.focus() }, "Skip to content"), h("div", { class: "frame" }, sidebar, main));
+    fill(this.root, h("button", { type: "button", class: "skip", onclick: () => main.focus() }, t("Skip to content")), h("div", { class: "frame" }, sidebar, main));
     return { screens: groups.flatMap(group => group.screens), main, sidebar, menu };
   }
 
@@ -185,7 +186,7 @@ export class Shell {
     for (const link of sidebar.querySelectorAll("nav a"))
       link.ariaCurrent = screen && link.getAttribute("href") === href(screen.id) ? "page" : null;
     fill(main, screen?.render(path, this.leaving.signal) ??
-      page({ title: "Not available" }, empty("There is no such page for your role", "If you need it, ask an administrator.")));
+      page({ title: t("Not available") }, empty(t("There is no such page for your role"), t("If you need it, ask an administrator."))));
     const heading = main.querySelector("h1");
     document.title = [heading?.textContent, this.application.title].filter(Boolean).join(" – ");
     window.scrollTo(0, 0);
