@@ -1,7 +1,7 @@
 // Turns a stranger's HTML into elements that run no script and load only the images that the caller permits. DOMPurify filters elements
 // and attributes; this module then filters URLs and CSS. The result is never serialized and parsed again.
 
-import createPurifier from "../../vendor/purify.js";
+import createPurifier from "../../npm/purify.js";
 import { sandboxedFrame } from "./sandbox.js";
 import { cleanDeclarations, cleanStyleSheet, PROPERTIES } from "./sanitize_css.js";
 

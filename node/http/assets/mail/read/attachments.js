@@ -1,0 +1,96 @@
+// The list of a message's attachments. The server sends each as a download that cannot run in the application's origin.
+
+import { showError, whileBusy } from "../../lib/components.js";
+import { h, literal } from "../../lib/dom.js";
+import { bytes } from "../../lib/format.js";
+import { t } from "../../lib/i18n.js";
+import { icon } from "../icons.js";
+import { downloadUrl } from "../jmap.js";
+import { isRasterImage } from "./layout.js";
+
+/** @typedef {import("../../lib/api.js").Data} Data */
+/** @typedef {"image" | "svg" | "pdf" | "audio" | "video" | "html" | "message" | "text"} Kind */
+
+const THUMBNAIL_BYTES_MAX = 1024 * 1024;
+/** @type {[Kind, RegExp, RegExp][]} by media type; for application/octet-stream, by name */
+const KINDS = [
+  ["svg", /^image\/svg\+xml$/, /\.svg$/i],
+  ["image", /^image\/(png|gif|p?jpe?g|webp|avif|(x-ms-)?bmp)$/, /\.(png|gif|jpe?g|webp|avif|bmp)$/i],
+  ["pdf", /^application\/pdf$/, /\.pdf$/i],
+  ["audio", /^audio\/(mpeg|mp3|mp4|aac|ogg|flac|webm|(x-)?(wav|m4a))$/, /\.(mp3|m4a|wav|ogg)$/i],
+  ["video", /^video\/(mp4|webm|ogg|quicktime)$/, /\.(mp4|webm)$/i],
+  ["html", /^text\/html$/, /\.html?$/i],
+  ["message", /^message\/(rfc822|global|news)$/, /\.eml$/i],
+  ["text", /^(text|message)\/|^application\/(json|xml|ics|pgp-(keys|signature)|x-(patch|diff|sh))$/, /\.(txt|log|csv|md|json|patch|diff)$/i],
+];
+/** @type {Record<string, string>} */
+const EXTENSIONS = { "message/rfc822": "eml", "text/calendar": "ics", "text/plain": "txt", "application/pgp-signature": "asc", "image/svg+xml": "svg" };
+
+/**
+ * @param {Data} part
+ * @returns {Kind | undefined} how it is previewed
+ */
+export function kindOf({ type, name }) {
+  const kind = KINDS.find(([, types, names]) => type === "application/octet-stream" ? names.test(name ?? "") : types.test(type))?.[0];
+  return kind === "pdf" && !navigator.pdfViewerEnabled ? undefined : kind;
+}
+
+/**
+ * @param {Data} part
+ * @returns {string} without the control characters that make "gpj.exe" read as "exe.jpg"
+ */
+export function fileName({ name, type }) {
+  const subtype = type.split("/")[1] ?? "";
+  const extension = EXTENSIONS[type] ?? (/^[a-z\d]{1,4}$/.test(subtype) ? subtype : /^(text|message)\//.test(type) ? "txt" : "bin");
+  const stem = type === "message/rfc822" ? t("Attached message") : type.startsWith("message/") ? subtype : t("Attachment");
+  return name?.replace(/[\p{Cc}\p{Bidi_Control}]/gu, "").trim().toWellFormed().slice(-200) || `${stem}.${extension}`;
+}
+
+/**
+ * @param {import("./content.js").Message} message
+ * @returns {Data} its source, like a part
+ */
+export function messageFile({ content }) {
+  return { blobId: content.blobId, size: content.size, type: "message/rfc822", name: `${content.subject?.slice(0, 80).trim() || t("(no subject)")}.eml` };
+}
+
+/**
+ * @param {string} accountId
+ * @param {Data} part
+ * @param {import("../../lib/dom.js").Content} content
+ * @param {import("../../lib/dom.js").Attributes} [attributes]
+ * @returns {HTMLAnchorElement}
+ */
+export function downloadLink(accountId, part, content, attributes = {}) {
+  return h("a", { href: downloadUrl(accountId, { blobId: part.blobId, name: fileName(part) }), download: true, ...attributes }, content);
+}
+
+/**
+ * @param {string} accountId
+ * @param {Data} part
+ * @returns {HTMLElement}
+ */
+function attachment(accountId, part) {
+  const [name, kind] = [fileName(part), kindOf(part)];
+  const picture = isRasterImage(part) && part.size <= THUMBNAIL_BYTES_MAX
+    ? h("img", { src: downloadUrl(accountId, { blobId: part.blobId, name: part.name, type: part.type }), alt: "", loading: "lazy" })
+    : icon(kind === "message" ? "unread" : kind === "image" ? "image" : "drafts");
+  const face = [h("span", { class: "attachment-picture" }, picture), h("span", { class: "attachment-name" }, literal(name)),
+    h("span", { class: "help" }, bytes(part.size))];
+  const label = t("Download {name}", { name });
+  if (!kind)
+    return h("li", {}, downloadLink(accountId, part, face, { class: "attachment-face", "aria-label": label, title: label }));
+  const preview = async () => (await import("./preview.js")).preview(accountId, part, kind);
+  const opener = h("button", { type: "button", class: "attachment-face", "aria-label": t("Preview {name}", { name }), title: name }, face);
+  opener.addEventListener("click", () => whileBusy(opener, preview).catch(showError));
+  return h("li", {}, opener, downloadLink(accountId, part, icon("download"), { class: "attachment-download", "aria-label": label, title: label }));
+}
+
+/**
+ * @param {string} accountId
+ * @param {Data[]} parts
+ * @returns {HTMLElement}
+ */
+export function attachmentList(accountId, parts) {
+  return h("ul", { class: "attachments", "aria-label": t("Attachments") }, parts.map(part => attachment(accountId, part)));
+}

@@ -1,0 +1,84 @@
+// Everything below a message's header: notices, an invitation, the text and the attachments.
+
+import { button, errorNotice, spinner } from "../../lib/components.js";
+import { fill, h } from "../../lib/dom.js";
+import { t } from "../../lib/i18n.js";
+import { icon } from "../icons.js";
+import { problemOf } from "../jmap.js";
+import { attachmentList, downloadLink, messageFile } from "./attachments.js";
+import { htmlBody } from "./frame.js";
+import { layoutOf } from "./layout.js";
+import { foldQuote } from "./quotes.js";
+import { allowsRemote, remoteBar } from "./remote.js";
+
+/** @typedef {import("./content.js").Message} Message */
+
+const CALENDAR_BYTES_MAX = 1024 * 1024;
+
+/**
+ * @param {Message} message
+ * @returns {boolean}
+ */
+function isEncrypted({ content }) {
+  return content.attachments.some((/** @type {import("../../lib/api.js").Data} */ part) => part.type === "application/pgp-encrypted" ||
+    (part.type.endsWith("pkcs7-mime") && /enveloped-data/i.test(part["header:Content-Type"])));
+}
+
+/**
+ * @param {Message} message
+ * @param {import("./layout.js").Layout} layout
+ * @returns {Promise<HTMLElement | null>}
+ */
+async function invitationOf(message, { attachments }) {
+  const part = attachments.find(({ type, size }) => ["text/calendar", "application/ics"].includes(type) && size <= CALENDAR_BYTES_MAX);
+  return part ? (await import("./invitation.js")).invitation(message, part) : null;
+}
+
+/**
+ * @param {Message} message
+ * @param {import("./layout.js").Layout} layout
+ * @returns {HTMLElement | false} why the text is missing or incomplete
+ */
+function remark(message, layout) {
+  if (layout.isTruncated)
+    return h("div", { class: "message-bar" }, icon("warning"), h("span", {}, t("This message is too long to show in full.")),
+      downloadLink(message.accountId, messageFile(message), t("Download")));
+  if (isEncrypted(message))
+    return h("div", { class: "message-bar" }, icon("shield"), h("span", {}, t("This message is encrypted. Open it in a mail app that has your key.")));
+  return layout.body.length + layout.attachments.length === 0 && h("p", { class: "muted" }, t("This message has no text."));
+}
+
+/**
+ * @param {Message} message
+ * @param {{foldsQuote?: boolean}} [options]
+ * @returns {HTMLElement & {redraw: () => Promise<void>}}
+ */
+export function messageBody(message, { foldsQuote } = {}) {
+  const element = h("div", { class: "message-body", tabindex: -1 });
+  const fail = (/** @type {unknown} */ error) => fill(element, errorNotice(error, button(t("Try again"), redraw, { small: true })));
+  const onFailure = () => fail(problemOf({ type: "serverUnavailable" }));
+  async function draw() {
+    const allowRemote = allowsRemote(message);
+    const layout = await layoutOf(message, allowRemote).catch(() => null);
+    if (!layout)
+      return onFailure();
+    const invitation = await invitationOf(message, layout);
+    const title = t("Text of the message “{subject}”", { subject: message.content.subject || t("(no subject)") });
+    for (const item of foldsQuote ? layout.body : [])
+      foldQuote(item instanceof HTMLElement ? item : item.body);
+    return fill(element, layout.hasRemote && !allowRemote && remoteBar(message, redraw), invitation,
+      layout.body.map(item => item instanceof HTMLElement ? item : htmlBody(item, { title, allowRemote, onFailure })),
+      remark(message, layout), layout.attachments.length > 0 && attachmentList(message.accountId, layout.attachments));
+  }
+  async function redraw() {
+    const hadFocus = element.contains(document.activeElement);
+    element.ariaBusy = "true";
+    await draw().catch(fail);
+    element.ariaBusy = null;
+    if (hadFocus)
+      element.focus({ preventScroll: true });
+  }
+  fill(element, spinner(t("Loading…")));
+  redraw();
+  return Object.assign(element, { redraw });
+}

@@ -1,0 +1,152 @@
+// One message of a conversation: a line while it is collapsed, and otherwise its header, its actions and its body.
+
+import { badge, button, errorNotice, spinner } from "../../lib/components.js";
+import { fill, h } from "../../lib/dom.js";
+import { t } from "../../lib/i18n.js";
+import { email, setKeyword } from "../cache.js";
+import { displayName, fullDate, shortDate } from "../format.js";
+import { icon, iconButton } from "../icons.js";
+import { openMenu } from "../menu.js";
+import { compose } from "../parts.js";
+import { downloadLink, messageFile } from "./attachments.js";
+import { messageBody } from "./body.js";
+import { loadMessage } from "./content.js";
+import { addressList, avatar, forgeryWarning, isolated, recipients, senderMarks } from "./header.js";
+import { isSenderAllowed, setSenderAllowed } from "./remote.js";
+import { verdictOf } from "./sender.js";
+
+/** @typedef {import("../../lib/api.js").Data} Data */
+/** @typedef {import("./content.js").Message} Message */
+/**
+ * @typedef {object} Card
+ * @property {HTMLElement} element
+ * @property {() => boolean} isOpen
+ * @property {(isOpen: boolean) => void} setOpen
+ * @property {() => void} update shows the Email's keywords as the cache has them
+ */
+/**
+ * @typedef {object} Options
+ * @property {boolean} isFirst in its conversation, so nothing above it shows what it quotes
+ * @property {() => void} onShown its content has arrived
+ */
+
+/**
+ * @param {Message} message
+ * @param {ReturnType<typeof messageBody>} body
+ * @returns {Parameters<typeof openMenu>[1]}
+ */
+function menuItems(message, body) {
+  const { accountId, content: { id } } = message;
+  const isFlagged = Boolean(email(accountId, id)?.keywords.$flagged);
+  return [
+    { label: t("Reply all"), icon: "replyAll", action: () => compose({ mode: "replyAll", accountId, emailId: id }) },
+    { label: t("Forward"), icon: "forward", action: () => compose({ mode: "forward", accountId, emailId: id }) },
+    { label: isFlagged ? t("Unflag this message") : t("Flag this message"), icon: "flagged", action: () => setKeyword(accountId, [id], "$flagged", !isFlagged) },
+    { label: t("Print"), icon: "print", action: async () => (await import("./print.js")).printMessage(message) },
+    { label: t("Show source"), icon: "drafts", action: async () => (await import("./preview.js")).showSource(message) },
+    { label: t("Download"), icon: "download", action: () => downloadLink(accountId, messageFile(message), "").click() },
+    isSenderAllowed(message) && { label: t("Block remote images from this sender"), icon: "image", action() {
+      setSenderAllowed(message, false);
+      return body.redraw();
+    } },
+  ];
+}
+
+/**
+ * @param {Message} message
+ * @returns {HTMLElement | false} none for a forgery, whose author would only learn that the address is read
+ */
+function unsubscribeButton(message) {
+  return message.content["header:List-Unsubscribe:asURLs"]?.length > 0 && verdictOf(message) !== "forged" &&
+    button(t("Unsubscribe"), async () => (await import("./unsubscribe.js")).unsubscribe(message), { small: true });
+}
+
+/**
+ * @param {Message} message
+ * @returns {Promise<HTMLElement | false>}
+ */
+async function scheduledBar({ content }) {
+  return Date.parse(content.sentAt) > Date.now() && (await import("../write/scheduled.js")).scheduledBar(content);
+}
+
+/**
+ * @param {Data} summary
+ * @param {() => unknown} onclick
+ * @returns {HTMLElement}
+ */
+function collapsedLine({ from, preview, receivedAt, hasAttachment, keywords }, onclick) {
+  return h("button", { type: "button", class: "card-line", "aria-expanded": !keywords.$draft && "false", onclick },
+    avatar(from?.[0]), h("span", { class: "name" }, isolated(displayName(from?.[0] ?? {}))), keywords.$draft && badge(t("Draft"), "warning"),
+    h("span", { class: "card-preview" }, preview), hasAttachment && icon("attachment"), h("span", { class: "flag" }, icon("flagged")),
+    h("time", { datetime: receivedAt }, shortDate(receivedAt)));
+}
+
+/**
+ * @param {Data} summary
+ * @param {{marks: HTMLElement, below: HTMLElement, actions: HTMLElement}} slots are filled when the content has arrived
+ * @param {() => void} collapse
+ * @returns {HTMLElement}
+ */
+function openHeader({ from, receivedAt }, { marks, below, actions }, collapse) {
+  const onclick = (/** @type {MouseEvent} */ event) => /** @type {Element} */ (event.target).closest("a, button, details") || !getSelection()?.isCollapsed || collapse();
+  return h("header", { onclick }, avatar(from?.[0]),
+    h("div", { class: "card-sender" }, addressList(from) || h("span", { class: "name" }, t("(no sender)")), marks),
+    h("div", { class: "card-actions" }, h("span", { class: "flag", role: "img", "aria-label": t("Flagged") }, icon("flagged")),
+      h("time", { datetime: receivedAt, title: fullDate(receivedAt) }, shortDate(receivedAt)), actions),
+    below);
+}
+
+/**
+ * @param {string} accountId
+ * @param {Data} summary
+ * @param {Options} options
+ * @returns {Card} collapsed
+ */
+export function messageCard(accountId, summary, { isFirst, onShown }) {
+  const target = { accountId, emailId: summary.id };
+  const slots = { marks: h("span", { class: "row" }), below: h("div", { class: "card-below" }), actions: h("span", { class: "card-buttons" }) };
+  const area = h("div", { class: "card-content" });
+  const line = collapsedLine(summary, () => summary.keywords.$draft ? compose({ mode: "draft", ...target }) : toggle(true));
+  const full = h("div", { hidden: true }, openHeader(summary, slots, () => element.matches(":only-child") || toggle(false)), area);
+  const label = t("Message from {name}, {date}", { name: displayName(summary.from?.[0] ?? {}) || t("(no sender)"), date: fullDate(summary.receivedAt) });
+  const element = h("article", { class: "message-card", tabindex: -1, "aria-label": label }, line, full);
+
+  async function load() {
+    fill(area, spinner(t("Loading…"))).ariaBusy = "true";
+    try {
+      const message = await loadMessage(accountId, summary.id);
+      const body = messageBody(message, { foldsQuote: !isFirst && !/^\s*(fwd?|转发|轉寄)\s*[:：]/i.test(summary.subject ?? "") });
+      fill(slots.marks, senderMarks(message));
+      fill(slots.below, recipients(message), unsubscribeButton(message));
+      fill(slots.actions, iconButton("reply", t("Reply to this message"), () => compose({ mode: "reply", ...target })),
+        iconButton("more", t("More for this message"), anchor => openMenu(anchor, menuItems(message, body))));
+      fill(area, forgeryWarning(message), await scheduledBar(message), body);
+      onShown();
+    } catch (error) {
+      fill(area, errorNotice(error, button(t("Try again"), load, { small: true })));
+    }
+    area.ariaBusy = null;
+  }
+
+  /** @param {boolean} isOpen */
+  function setOpen(isOpen) {
+    line.hidden = isOpen;
+    full.hidden = !isOpen;
+    if (isOpen && !area.firstChild)
+      load();
+  }
+
+  /** @param {boolean} isOpen */
+  function toggle(isOpen) {
+    setOpen(isOpen);
+    (isOpen ? element : line).focus({ preventScroll: true });
+  }
+
+  function update() {
+    const keywords = email(accountId, summary.id)?.keywords ?? {};
+    element.classList.toggle("is-unread", !keywords.$seen);
+    element.classList.toggle("is-flagged", Boolean(keywords.$flagged));
+  }
+
+  return { element, isOpen: () => !full.hidden, setOpen, update };
+}

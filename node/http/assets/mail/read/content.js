@@ -1,0 +1,92 @@
+// Fetches what the reader shows of an Email. An Email's content never changes, so the latest ones are kept.
+
+import { remember, SUMMARY } from "../cache.js";
+import { call, problemOf, request, resultOf } from "../jmap.js";
+import { loadOwnAddresses } from "./sender.js";
+
+/** @typedef {import("../../lib/api.js").Data} Data */
+/**
+ * @typedef {object} Message
+ * @property {string} accountId
+ * @property {Data} content an Email; without `id` if it is attached to another message
+ */
+
+const KEPT_MAX = 50;
+const PER_REQUEST = 10;
+const HEADER = ["blobId", "size", "from", "sender", "replyTo", "to", "cc", "bcc", "subject", "sentAt", "messageId", "inReplyTo"];
+const BODY = ["htmlBody", "attachments", "bodyValues"];
+const RECEIVED = ["headers", "header:List-Unsubscribe:asURLs"]; // those of an attached message prove nothing
+const BODY_OPTIONS = {
+  fetchHTMLBodyValues: true,
+  maxBodyValueBytes: 1024 * 1024,
+  bodyProperties: ["partId", "blobId", "size", "name", "type", "charset", "disposition", "cid", "location", "header:Content-Type"],
+};
+
+/** @type {Map<string, Promise<Message>>} least recently used first */
+const kept = new Map();
+
+/**
+ * Starts to fetch those that are not kept.
+ * @param {string} accountId
+ * @param {string[]} ids
+ * @param {boolean} [withThreads] also puts their Threads into the cache
+ */
+export function prefetch(accountId, ids, withThreads = false) {
+  const missing = ids.filter(id => !kept.has(`${accountId}/${id}`));
+  for (let i = 0; i < missing.length; i += PER_REQUEST) {
+    const batch = missing.slice(i, i + PER_REQUEST);
+    const fetched = fetchEmails(accountId, batch, withThreads);
+    for (const id of batch) {
+      const message = fetched.then(list => ({ accountId, content: list.find(item => item.id === id) ?? notFound() }));
+      kept.set(`${accountId}/${id}`, message);
+      message.catch(() => kept.delete(`${accountId}/${id}`));
+    }
+  }
+}
+
+/** @returns {never} */
+function notFound() {
+  throw problemOf({ type: "notFound" });
+}
+
+/**
+ * @param {string} accountId
+ * @param {string[]} ids
+ * @param {boolean} withThreads
+ * @returns {Promise<Data[]>}
+ */
+async function fetchEmails(accountId, ids, withThreads) {
+  /** @type {import("../jmap.js").Call[]} */
+  const calls = [["Email/get", { accountId, ids, properties: [...new Set([...SUMMARY, ...HEADER, ...BODY, ...RECEIVED])], ...BODY_OPTIONS }]];
+  if (withThreads)
+    calls.push(["Thread/get", { accountId, "#ids": resultOf(0, "Email/get", "/list/*/threadId") }]);
+  const [emails, threads] = (await Promise.all([request(calls), loadOwnAddresses()]))[0];
+  remember(accountId, { emails: emails.list, threads: threads?.list });
+  return emails.list;
+}
+
+/**
+ * @param {string} accountId
+ * @param {string} id
+ * @returns {Promise<Message>}
+ */
+export function loadMessage(accountId, id) {
+  prefetch(accountId, [id]);
+  const key = `${accountId}/${id}`;
+  const message = /** @type {Promise<Message>} */ (kept.get(key));
+  kept.delete(key);
+  kept.set(key, message);
+  for (const old of [...kept.keys()].slice(0, -KEPT_MAX))
+    kept.delete(old);
+  return message;
+}
+
+/**
+ * @param {string} accountId
+ * @param {string} blobId of an attached message
+ * @returns {Promise<Message | null>} null if it is not a message
+ */
+export async function parseMessage(accountId, blobId) {
+  const { parsed } = await call("Email/parse", { accountId, blobIds: [blobId], properties: [...HEADER, ...BODY], ...BODY_OPTIONS });
+  return parsed?.[blobId] ? { accountId, content: parsed[blobId] } : null;
+}

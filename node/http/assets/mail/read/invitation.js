@@ -1,0 +1,178 @@
+// Shows a meeting invitation (iMIP, RFC 6047) in the reader's time zone, and answers it by mail.
+
+import { session } from "../../lib/api.js";
+import { badge, button, facts, row, showError, whileBusy } from "../../lib/components.js";
+import { fill, h } from "../../lib/dom.js";
+import { locale, t } from "../../lib/i18n.js";
+import { email, updateEmails } from "../cache.js";
+import { displayName } from "../format.js";
+import { icon } from "../icons.js";
+import { download, ownAccount } from "../jmap.js";
+import { notify } from "../toasts.js";
+import { decodeText } from "./charset.js";
+import { addressList, isolated } from "./header.js";
+import { children, parseCalendar, property, ruleOf, textOf } from "./icalendar.js";
+import { periodOf, wallTime, WEEKDAYS } from "./icalendar_time.js";
+import { personOf, replyTo } from "./itip.js";
+import { ownAddress } from "./sender.js";
+import { linkify } from "./text.js";
+
+/** @typedef {import("./icalendar.js").Component} Component */
+/** @typedef {import("./content.js").Message} Message */
+/** @typedef {Parameters<typeof replyTo>[3]} Status */
+/** @typedef {import("../../lib/i18n.js").Text} Text */
+
+const GUESTS_MAX = 12;
+/** @type {Record<Status, {action: Text, subject: Text, report: Text}>} */
+const ANSWERS = {
+  ACCEPTED: { action: "Accept", subject: "Accepted: {title}", report: "{name} has accepted." },
+  TENTATIVE: { action: "Maybe", subject: "Tentative: {title}", report: "{name} may attend." },
+  DECLINED: { action: "Decline", subject: "Declined: {title}", report: "{name} has declined." },
+};
+const STATUSES = /** @type {Status[]} */ (Object.keys(ANSWERS));
+/** @type {Record<string, Text>} */
+const FREQUENCIES = {
+  DAILY: "Every day|Every {count} days",
+  WEEKLY: "Every week|Every {count} weeks",
+  MONTHLY: "Every month|Every {count} months",
+  YEARLY: "Every year|Every {count} years",
+};
+
+/**
+ * @param {Component} calendar
+ * @param {Component} event
+ * @returns {string}
+ */
+function when(calendar, event) {
+  const period = periodOf(calendar, event);
+  if (!period)
+    return "";
+  const text = new Intl.DateTimeFormat(locale(), {
+    weekday: "short", year: "numeric", month: "short", day: "numeric",
+    ...period.kind !== "date" && { hour: "numeric", minute: "2-digit" },
+    ...period.kind === "instant" ? { timeZoneName: "short" } : { timeZone: "UTC" },
+  }).formatRange(period.ms, period.endMs);
+  return period.zone ? t("{time} in the time zone “{zone}”", { time: text, zone: period.zone }) : text;
+}
+
+/**
+ * @param {Component} event
+ * @returns {string}
+ */
+function recurrence(event) {
+  const rule = ruleOf(event);
+  if (!rule.FREQ)
+    return "";
+  const utc = (/** @type {number} */ ms, /** @type {Intl.DateTimeFormatOptions} */ style) => new Date(ms).toLocaleDateString(locale(), { ...style, timeZone: "UTC" });
+  const days = WEEKDAYS.flatMap((day, i) => rule.BYDAY?.split(",").includes(day) && !rule.BYSETPOS ? utc(Date.UTC(2023, 0, 1 + i), { weekday: "short" }) : []);
+  const until = wallTime(rule.UNTIL ?? "");
+  return [
+    t(FREQUENCIES[rule.FREQ] ?? "Repeats", { count: Number(rule.INTERVAL) || 1 }),
+    days.length > 1 && t("{days} in the organizer’s time zone", { days: days.join(", ") }),
+    Number(rule.COUNT) && t("once|{count} times", { count: Number(rule.COUNT) }),
+    until && t("until {date}", { date: utc(until, { dateStyle: "medium" }) }),
+  ].filter(Boolean).join(" · ");
+}
+
+/**
+ * @param {Component} event
+ * @returns {import("./icalendar.js").Property[]}
+ */
+function attendeesOf(event) {
+  return event.properties.filter(({ name }) => name === "ATTENDEE");
+}
+
+/**
+ * @param {Message} message
+ * @param {Component} event
+ * @returns {ReturnType<typeof personOf> | undefined} as whom the user answers. One who was invited through a list is not named
+ */
+function answererOf({ accountId, content }, event) {
+  const organizer = personOf(property(event, "ORGANIZER")).email;
+  if (!content.id || !textOf(event, "UID") || !/^\S+@\S+$/.test(organizer) || ownAddress(organizer))
+    return undefined;
+  const named = attendeesOf(event).map(personOf).find(person => ownAddress(person.email));
+  return named ?? (accountId === ownAccount() ? { name: session().name, email: session().address } : undefined);
+}
+
+/**
+ * @param {Message} message
+ * @param {Component} calendar
+ * @param {Component} event
+ * @param {ReturnType<typeof personOf>} attendee
+ * @param {Status} status
+ */
+async function sendAnswer({ content }, calendar, event, attendee, status) {
+  await (await import("../write/send.js")).sendMessage({
+    from: [{ name: session().name, email: ownAddress(attendee.email) }],
+    to: [personOf(property(event, "ORGANIZER"))],
+    subject: t(ANSWERS[status].subject, { title: textOf(event, "SUMMARY") }),
+    inReplyTo: content.messageId,
+    references: content.messageId,
+    bodyValues: { text: { value: t(ANSWERS[status].report, { name: displayName(attendee) }) }, reply: { value: replyTo(calendar, event, attendee, status) } },
+    bodyStructure: { type: "multipart/alternative", subParts: [
+      { partId: "text", type: "text/plain" },
+      { partId: "reply", "header:Content-Type": " text/calendar; charset=utf-8; method=REPLY" },
+    ] },
+  });
+}
+
+/**
+ * The answer is remembered as a keyword of the invitation, so every browser shows it.
+ * @param {Message} message
+ * @param {(status: Status) => Promise<void>} send
+ * @returns {HTMLElement}
+ */
+function answerButtons({ accountId, content }, send) {
+  const keyword = (/** @type {Status} */ status) => `invitation-${status.toLowerCase()}`;
+  const group = h("div", { class: "row answers", role: "group", "aria-label": t("Your answer") });
+  const buttons = STATUSES.map((status, i) => button(t(ANSWERS[status].action), () => buttons[i].ariaPressed === "true" || whileBusy(group, async () => {
+    await send(status);
+    show(status);
+    notify(t("Your answer was sent to the organizer"));
+    updateEmails(accountId, { [content.id]: Object.fromEntries(STATUSES.map(other => [`keywords/${keyword(other)}`, other === status || null])) }).catch(showError);
+  })));
+  const show = (/** @type {Status | undefined} */ chosen) => buttons.forEach((element, i) => { element.ariaPressed = String(STATUSES[i] === chosen); });
+  show(STATUSES.find(status => email(accountId, content.id)?.keywords[keyword(status)]));
+  return fill(group, buttons);
+}
+
+/**
+ * @param {Component} event of a REPLY
+ * @returns {string}
+ */
+function reportOf(event) {
+  const [attendee] = attendeesOf(event);
+  const status = STATUSES.find(candidate => candidate === attendee?.parameters.PARTSTAT?.toUpperCase());
+  return status ? t(ANSWERS[status].report, { name: displayName(personOf(attendee)) }) : "";
+}
+
+/**
+ * @param {Message} message
+ * @param {import("../../lib/api.js").Data} part
+ * @returns {Promise<HTMLElement | null>} null if the part has no event
+ */
+export async function invitation(message, part) {
+  const calendar = parseCalendar(decodeText(await (await download(message.accountId, { blobId: part.blobId })).arrayBuffer(), part.charset));
+  const events = calendar ? children(calendar, "VEVENT") : [];
+  const event = events.find(candidate => !property(candidate, "RECURRENCE-ID")) ?? events[0];
+  if (!calendar || !event)
+    return null;
+  const method = textOf(calendar, "METHOD").toUpperCase();
+  const isCanceled = method === "CANCEL" || textOf(event, "STATUS").toUpperCase() === "CANCELLED";
+  const answerer = method === "REQUEST" && !isCanceled && answererOf(message, event);
+  const guests = method === "REPLY" ? [] : attendeesOf(event).map(attendee => displayName(personOf(attendee)));
+  const [organizer, place] = [property(event, "ORGANIZER"), textOf(event, "LOCATION")];
+  return h("section", { class: "invitation", "aria-label": t("Invitation") },
+    row(icon("calendar"), h("h3", {}, isolated(textOf(event, "SUMMARY") || t("Invitation"))), isCanceled && badge(t("Canceled#event"), "danger"),
+      property(event, "RECURRENCE-ID") && badge(t("One occurrence"))),
+    method === "REPLY" && h("p", { class: "strong" }, isolated(reportOf(event))),
+    facts([
+      [t("When"), when(calendar, event)],
+      [t("Repeats"), recurrence(event)],
+      [t("Where"), place && linkify(place)],
+      [t("Organizer"), organizer && addressList([personOf(organizer)])],
+      [t("Guests"), guests.length > 0 && isolated(guests.slice(0, GUESTS_MAX).join(", ") + (guests.length > GUESTS_MAX ? "…" : ""))],
+    ]),
+    answerer && answerButtons(message, status => sendAnswer(message, calendar, event, answerer, status)));
+}
