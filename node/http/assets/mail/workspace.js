@@ -96,6 +96,7 @@ export class Workspace {
   makeSidebar(signOut) {
     const logo = h("div", { class: "logo" }, brand({}));
     const { address } = session();
+    /** @type {HTMLElement} */
     const user = h("button", { type: "button", class: "user", "aria-haspopup": "menu", onclick: () => openMenu(user, [
       { label: t("Keyboard shortcuts"), action: async () => (await help()).showShortcuts() },
       { label: t("Sign out"), action: signOut },
@@ -192,7 +193,10 @@ export class Workspace {
     this.focusList();
   }
 
-  /** @param {number} by rows. While mail is open, the next is opened */
+  /**
+   * @param {number} by rows. While mail is open, the next is opened
+   * @returns {unknown}
+   */
   step(by) {
     this.pane?.list.moveCursor(by);
     return this.reading.target ? this.pane?.list.openCursor() : this.focusList();
