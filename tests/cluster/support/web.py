@@ -265,8 +265,12 @@ class Page(Browser):
         self.ask("Input.insertText", text=text)
 
     def press(self, *keys):
-        """Presses keys of KEYS, each optionally with "Shift+"."""
+        """Presses characters, and keys of KEYS, each of those optionally with "Shift+"."""
         for key in keys:
+            if len(key) == 1:
+                self.ask("Input.dispatchKeyEvent", type="keyDown", key=key, text=key)
+                self.ask("Input.dispatchKeyEvent", type="keyUp", key=key)
+                continue
             code = key.removeprefix("Shift+")
             event = {"key": " " if code == "Space" else code, "code": code, "windowsVirtualKeyCode": KEYS[code],
                      "modifiers": 0 if code == key else 8}

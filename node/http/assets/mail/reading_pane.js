@@ -6,7 +6,7 @@ import { t } from "../lib/i18n.js";
 import { SUMMARY, email, readCurrent, remember, thread } from "./cache.js";
 import { on } from "./events.js";
 import { icon, iconButton } from "./icons.js";
-import { call, getEmails, problemOf } from "./jmap.js";
+import { call, getEmails } from "./jmap.js";
 import { coalesced } from "./live.js";
 import { reader } from "./parts.js";
 import { commandsFor, showCommands } from "./toolbar.js";
@@ -74,15 +74,11 @@ export class ReadingPane {
     fill(this.content, target ? spinner() : h("div", { class: "nothing-open" }, icon("unread"), empty(t("No message is open"))));
     if (!target)
       return;
-    const { accountId, emailId } = target;
     const update = coalesced(() => refresh(target, signal), 200);
-    on("push", change => change.accountId === accountId && change.types.includes("Email") && update(), signal);
+    on("push", change => change.accountId === target.accountId && change.types.includes("Email") && update(), signal);
     try {
-      const isCached = email(accountId, emailId) && (!target.conversation || thread(accountId, email(accountId, emailId)?.threadId));
-      const [{ showMessages }] = await Promise.all([reader(), isCached || refresh(target, signal)]);
+      const { showMessages } = await reader();
       signal.throwIfAborted();
-      if (!email(accountId, emailId))
-        throw problemOf({ type: "notFound" });
       fill(this.content, showMessages(target, signal)).scrollTop = 0;
     } catch (error) {
       if (!signal.aborted)

@@ -1,0 +1,117 @@
+"""Webmail's list of a large folder, and its live updates: new mail, shared mailboxes, a second tab, no network, and a node's death."""
+import contextlib
+
+from support.cluster import check
+from support.mail import Imap
+from support.webmail import ANN, DOMAIN, Webmail, message
+from support.webmail_list import SUBJECTS, click_row, expect, open_folder, row, see_rows, see_stored
+
+MANY = 1100  # three batches of Email/set
+INFO = f"info@{DOMAIN}"
+TOP_ROW = """(() => {
+    const {x, y} = document.querySelector(".message-list").getBoundingClientRect();
+    return document.elementFromPoint(x + 100, y + 30).closest(".message-row").querySelector(".subject").textContent;
+})()"""
+
+
+def fill_inbox(w):
+    mails = [f"From: dave@example.com\r\nSubject: Report {i}\r\nMessage-ID: <{i}@example.com>\r\n\r\nText\r\n".encode() for i in range(MANY)]
+    with contextlib.closing(Imap(w.node, ANN)) as imap:
+        for first in range(0, MANY, 100):
+            dates = [f'"01-Jun-2024 12:{i // 60:02}:{i % 60:02} +0000" {{}}' for i in range(first, first + 100)]
+            imap.do(f"APPEND INBOX {' '.join(dates)}", *mails[first:first + 100])
+
+
+def scrolling(w, page):
+    expect(lambda: page.run(TOP_ROW), f"Report {MANY - 1}", "the top row")
+    page.run("document.querySelector('.message-list').scrollTop = 600 * 76")
+    expect(lambda: page.run(TOP_ROW), f"Report {MANY - 601}", "the top row after scrolling")
+    w.deliver(message("Newest"))
+    page.until(f"document.querySelector('.message-list').ariaRowCount === '{MANY + 1}'", "the list does not grow")
+    top, rows = page.run(TOP_ROW), page.run(SUBJECTS)
+    check(top == f"Report {MANY - 601}" and len(rows) < 30, f"after new mail the top row is {top}, of {len(rows)}")
+    click_row(page, top, ".pick")
+    page.press("End")
+    click_row(page, "Report 0", shift=True)
+    page.see(f"{MANY - 600} selected")
+    page.press("Escape", "Home", "*", "a")
+    page.see(f"{MANY + 1:,} selected")
+    w.deliver(message("Not selected"))
+    page.until(f"Boolean({row('Not selected')})", "new mail does not appear")
+    page.press("e")
+    page.click("button", "Undo")
+    page.until(f"Boolean({row('Newest')})", "the undo is not shown")
+    see_stored(w, "INBOX", MANY + 2)
+    page.press("*", "a")
+    page.see(f"{MANY + 2:,} selected")
+    page.press("e")
+    page.see("Your inbox is empty")
+    see_stored(w, "Archive", MANY + 2)
+
+
+def shared(w, page):
+    w.ctl("share", "create", INFO, ANN)
+    w.deliver(message("A question", to=INFO), to=INFO)
+    page.click("link", "Inbox 1 unread")
+    see_rows(page, "A question")
+    page.audit("shared")
+    w.ctl("share", "remove", INFO, ANN)
+    w.deliver(message("After the share"))
+    see_rows(page, "After the share")
+    page.see_no(INFO)
+
+
+def second_tab(w, page):
+    """It has no event stream while the first tab holds one."""
+    first = page.session
+    target = page.ask("Target.createTarget", url=f"{w.origin}/mail/")["targetId"]
+    page.session = None
+    page.session = page.ask("Target.attachToTarget", targetId=target, flatten=True)["sessionId"]
+    see_rows(page, "After the share")
+    w.deliver(message("For both tabs"))
+    page.until(f"Boolean({row('For both tabs')})", "the second tab is not updated")
+    page.session = None
+    page.ask("Target.closeTarget", targetId=target)
+    page.session = first
+    page.ask("Page.bringToFront")
+
+
+def offline(w, page):
+    def network(is_off):
+        page.ask("Network.emulateNetworkConditions", offline=is_off, latency=0, downloadThroughput=-1, uploadThroughput=-1)
+    click_row(page, "For both tabs", ".pick")
+    network(True)
+    page.see("You are offline")
+    page.press("#")
+    page.see("The server cannot be reached.")
+    page.until(f"Boolean({row('For both tabs')})", "a change that has failed is still shown")
+    page.click("button", "Dismiss")
+    page.click("link", "Trash")
+    page.find("button", "Try again")
+    page.audit("offline")
+    network(False)
+    page.see("This folder is empty")
+    open_folder(page, "Inbox")
+
+
+def failover(w, page):
+    click_row(page, "For both tabs", ".pick")
+    w.kill_serving()
+    page.press("#")
+    w.cluster.leader()
+    see_stored(w, "Trash", 1)
+    w.deliver(message("After the failover"))
+    page.until(f"Boolean({row('After the failover')})", "no live update after the failover")
+    check(not page.controls("alert"), f"an error is shown: {page.text()}")
+
+
+def run(t):
+    w = Webmail(t, nodes=3)
+    fill_inbox(w)
+    page = w.sign_in()
+    scrolling(w, page)
+    shared(w, page)
+    second_tab(w, page)
+    offline(w, page)
+    failover(w, page)
+    page.check_clean()

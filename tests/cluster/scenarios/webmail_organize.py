@@ -1,0 +1,180 @@
+"""Organizing mail in webmail by mouse and keyboard: conversations, selection, moves with undo, folders and search. IMAP is the judge."""
+import contextlib
+import re
+
+from support.cluster import check
+from support.mail import Imap
+from support.webmail import ANN, BOB, Webmail, message
+from support.webmail_list import click_row, expect, open_folder, point, row, search, see_rows, see_stored
+
+MARKUP = "<img src=x onerror=alert(1)> & <mark>co</mark>"
+CHINESE = "下周的季度预算会议"
+INBOX = ["Re: Lunch on Friday", MARKUP, CHINESE, "Invoice 2041", "Your parcel is on its way"]
+
+
+def fill_inbox(w):
+    invoice = message("Invoice 2041", "Please find the invoice for March attached.", sender="Acme Billing <billing@example.com>")
+    invoice.add_attachment(b"%PDF-1.4\n" * 2000, maintype="application", subtype="pdf", filename="invoice.pdf")
+    with contextlib.closing(Imap(w.node, ANN)) as imap:
+        imap.do('APPEND INBOX (\\Seen) "05-Mar-2021 12:00:00 +0000" {}', bytes(message(INBOX[4], "It arrives tomorrow.", sender="Post <post@example.com>")))
+        mails = [invoice, message(CHINESE, "请在周五之前确认预算。", sender="王芳 <fang@example.com>"), message(MARKUP, f"Budget {MARKUP} \"a\" 'b'"),
+                 message("Lunch on Friday", "Shall we try the new place?", Message_ID="<lunch@example.com>"),
+                 message(INBOX[0], "Yes, at noon.", sender=f"Bob Lim <{BOB}>", In_Reply_To="<lunch@example.com>")]
+        for day, mail in enumerate(mails, 1):
+            imap.do(f'APPEND INBOX "0{day}-Jun-2024 12:00:00 +0000" {{}}', bytes(mail))
+
+
+def conversations(w, page):
+    see_rows(page, *INBOX)
+    page.see("Dave Lee, Bob Lim")
+    expect(lambda: page.run("document.title"), f"(5) Inbox – {ANN}", "the title")
+    page.audit("inbox")
+    click_row(page, INBOX[0])
+    see_stored(w, "INBOX", 2, "SEEN SUBJECT Lunch")
+    expect(lambda: page.run("document.title"), f"(3) Inbox – {ANN}", "the title")
+    page.audit("inbox-reading")
+    page.click("button", "Archive")
+    see_rows(page, *INBOX[1:])
+    see_stored(w, "Archive", 2)
+    page.click("button", "Undo")
+    see_rows(page, *INBOX)
+    see_stored(w, "Archive", 0)
+
+
+def keyboard(w, page):
+    click_row(page, MARKUP, ".pick")
+    page.press("j", "x")
+    page.see("2 selected")
+    page.audit("selection")
+    page.press("s")
+    see_stored(w, "INBOX", 2, "FLAGGED")
+    page.press("z")
+    see_stored(w, "INBOX", 0, "FLAGGED")
+    page.press("!")
+    see_stored(w, "Junk", 2, "KEYWORD $junk")
+    open_folder(page, "Junk")
+    see_rows(page, MARKUP, CHINESE)
+    page.press("*", "a")
+    page.click("button", "Not junk")
+    page.see("This folder is empty")
+    page.audit("empty")
+    see_stored(w, "INBOX", 2, "KEYWORD $notjunk UNKEYWORD $junk")
+    page.press("g", "i")
+    see_rows(page, *INBOX)
+    page.press("?")
+    page.find("dialog", "Keyboard shortcuts")
+    page.audit("shortcuts")
+    page.press("Escape")
+
+
+def drag(page, subject, folder):
+    start, end = point(page, row(subject)), point(page, f"[...document.querySelectorAll('.folders .name')].find((e) => e.textContent === '{folder}')")
+    page.ask("Input.dispatchMouseEvent", type="mousePressed", button="left", clickCount=1, **start)
+
+    def is_over():
+        for where in ({**end, "x": end["x"] + 5}, end):
+            page.ask("Input.dispatchMouseEvent", type="mouseMoved", button="left", buttons=1, **where)
+        return page.run("Boolean(document.querySelector('.drop-target'))")
+    page.wait(is_over, "the folder does not accept the drag")
+    page.ask("Input.dispatchMouseEvent", type="mouseReleased", button="left", clickCount=1, **end)
+
+
+def folders(w, page):
+    page.click("button", "New folder")
+    page.fill("Name", "a/b")
+    page.click("button", "Create")
+    page.see("Enter a name without")
+    page.fill("Name", "Bills")
+    page.click("button", "Create")
+    page.until("!document.querySelector('dialog')", "the dialog stays")
+    drag(page, "Invoice 2041", "Bills")
+    see_stored(w, "Bills", 1)
+    see_rows(page, *INBOX[:3], INBOX[4])
+    click_row(page, MARKUP, ".pick")
+    click_row(page, INBOX[4], shift=True)
+    page.see("3 selected")
+    page.press("v")
+    page.fill("Find a folder", "bil")
+    page.audit("move")
+    page.press("Enter")
+    see_stored(w, "Bills", 4)
+    open_folder(page, "Bills")
+    page.click("button", "Folder actions")
+    page.click("menuitem", "Rename or move")
+    page.fill("Name", "Paid")
+    page.select("Inside", "Archive")
+    page.click("button", "Save")
+    page.find("heading", "Paid")
+    see_stored(w, "Archive/Paid", 4)
+
+
+def searching(page):
+    for text, subjects in [("from:billing has:attachment", ["Invoice 2041"]), ("before:2022-01-01", [INBOX[4]]), ("on:2024年6月2日", [CHINESE]),
+                           ('"new place" OR parcel', ["Lunch on Friday", INBOX[4]]), ("subject：lunch -from:bob", ["Lunch on Friday"]),
+                           ("in:paid is:read", [INBOX[4]]), ("larger:10k after:2024/6", ["Invoice 2041"]), ("budget", [MARKUP])]:
+        search(page, text)
+        see_rows(page, *subjects)
+    shown = page.run(f"(e => [e.textContent, [...e.children].map((c) => c.localName + c.textContent)])({row(MARKUP, '.preview')})")
+    check(shown == [f"Budget {MARKUP} \"a\" 'b'", ["markBudget"]], f"the snippet: {shown}")
+    search(page, "预算")
+    see_rows(page, CHINESE)
+    marks = page.run("[...document.querySelectorAll('mark')].map((e) => e.textContent)")
+    check(marks == ["预算", "预算"], f"highlighted: {marks}")
+    page.audit("search")
+    search(page, "after:2024-02-30")
+    page.see("“after:2024-02-30” is not understood")
+    page.fill("Search mail", "")
+    page.click("button", "Search options")
+    page.fill("From", "Acme Billing")
+    page.audit("search-options")
+    page.click("button", "Search")
+    see_rows(page, "Invoice 2041")
+
+
+def deleting(w, page):
+    """Emptying Trash must keep the copy that another folder has of a message, although both are one Email."""
+    with contextlib.closing(Imap(w.node, ANN)) as imap:
+        page.press("#")
+        see_stored(w, "Trash", 1)
+        page.see("No mail matches your search")
+        imap.select("INBOX")
+        imap.do("COPY 1:* Trash")
+    open_folder(page, "Trash")
+    see_rows(page, INBOX[0], "Invoice 2041")
+    page.click("button", "Folder actions")
+    page.click("menuitem", "Empty folder")
+    page.see("Delete 3 messages permanently?")
+    page.click("button", "Delete")
+    see_stored(w, "Trash", 0)
+    see_stored(w, "INBOX", 2)
+    open_folder(page, "Paid")
+    page.click("button", "Folder actions")
+    page.click("menuitem", "Delete folder")
+    page.see("The 3 messages in it are deleted too")
+    page.click("button", "Delete")
+    page.find("heading", "Inbox")
+    see_stored(w, "Archive/Paid", None)
+
+
+def phone(page):
+    page.resize("phone")
+    click_row(page, INBOX[0])
+    page.click("button", "Back to the list")
+    page.click("button", "Folders")
+    page.find("link", re.compile("^Trash"))
+    page.check_accessible("drawer")
+    page.screenshot("drawer")
+    open_folder(page, "Trash")
+
+
+def run(t):
+    w = Webmail(t)
+    fill_inbox(w)
+    page = w.sign_in()
+    conversations(w, page)
+    keyboard(w, page)
+    folders(w, page)
+    searching(page)
+    deleting(w, page)
+    phone(page)
+    page.check_clean()

@@ -1,0 +1,93 @@
+"""Webmail's settings, notifications, languages and themes, its installation as a web app, and the end of its login."""
+import re
+
+from support.cluster import PASSWORD, check
+from support.webmail import ANN, BOB, Webmail, message
+from support.webmail_list import expect, see_rows
+
+MISMATCHES = r"""import("/assets/lib/catalogue.js").then(({CHINESE}) => {
+    const names = (text) => [...new Set(text.match(/\{\w+\}/g))].sort().join();
+    return Object.entries(CHINESE).filter(([english, chinese]) => names(english) !== names(chinese)).map(([english]) => english);
+})"""
+NOTIFICATIONS = "navigator.serviceWorker.ready.then((r) => r.getNotifications()).then((all) => all.map((n) => [n.title, n.body]))"
+
+
+def installation(page):
+    page.until("navigator.serviceWorker.getRegistration().then((r) => r?.active?.state === 'activated')", "no service worker")
+    errors = page.ask("Page.getInstallabilityErrors")["installabilityErrors"]
+    check(not errors, f"Chromium would not install it: {errors}")
+
+
+def preferences(w, page):
+    page.ask("Browser.grantPermissions", origin=w.origin, permissions=["notifications"])
+    page.click("link", "Settings")
+    page.tick("Group messages into conversations", False)
+    page.tick("Notify me of new mail")
+    page.audit("settings")
+    page.select("Theme", "Dark")
+    color = page.run("getComputedStyle(document.body).backgroundColor")
+    check(color == "rgb(16, 22, 21)", f"the dark theme's background is {color}")
+    page.select("Theme", "As the system")
+    page.click("link", "Out of office")
+    page.fill("Message", "Back on Monday.")
+    page.click("button", "Turn on")
+    page.see("Your reply is on")
+    page.click("link", "Back to mail")
+    see_rows(page, "Re: Plan", "Plan")
+    page.run("document.hasFocus = () => false")
+
+    def is_notified():  # mail that arrives before the page's first look at the inbox counts as old
+        w.deliver(message("News"))
+        return ["Dave Lee", "News"] in (page.run(NOTIFICATIONS) or [])
+    page.wait(is_notified, "no notification")
+
+
+def ended_login(w, page):
+    """The next user of the page sees nothing of the previous one."""
+    w.ctl("user", "web-login", "remove", ANN, "--all")
+    page.see("Your session has ended")
+    page.run("window.previousUser = true")
+    page.fill("Email address", BOB)
+    page.fill("Password", PASSWORD)
+    page.click("button", "Sign in")
+    page.see("Your inbox is empty")
+    check(not page.run("window.previousUser"), "the page was not loaded anew")
+
+
+def chinese(w, page):
+    w.deliver(message("季度预算", "请在周五之前确认。", sender="王芳 <fang@example.com>", to=BOB), to=BOB)
+    page.click("link", "Settings")
+    page.select("Language", "简体中文")
+    page.click("link", "概览")
+    page.see("存储空间")
+    page.audit("settings-chinese")
+    page.click("link", "返回邮件")
+    page.find("link", re.compile("^收件箱 1"))
+    expect(lambda: page.run("document.documentElement.lang"), "zh-Hans", "the language")
+    page.audit("inbox-chinese")
+    mismatches = page.run(MISMATCHES)
+    check(mismatches == [], f"translations with other placeholders: {mismatches}")
+    page.click("button", BOB)
+    page.run("window.signedIn = true")
+    page.click("menuitem", "退出登录")
+    page.until("!window.signedIn", "the page keeps the mail in memory")
+    page.find("button", "登录")
+    page.audit("login-chinese")
+
+
+def without_server(w, page):
+    w.kill_serving()
+    page.ask("Page.reload")
+    page.until("document.body.innerText.includes('连接恢复后将显示你的邮件')", "no offline page")
+
+
+def run(t):
+    w = Webmail(t)
+    w.append([message("Plan", Message_ID="<plan@example.com>"), message("Re: Plan", In_Reply_To="<plan@example.com>")])
+    page = w.sign_in()
+    see_rows(page, "Re: Plan")
+    installation(page)
+    preferences(w, page)
+    ended_login(w, page)
+    chinese(w, page)
+    without_server(w, page)
