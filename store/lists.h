@@ -37,6 +37,8 @@ struct list_gate {
     bool pending;                  /* a list was entered that admits only some remote addresses */
     char denied[LIST_ADDRESS_MAX]; /* the first list that was skipped, or "" */
 };
+/* May the gate's sender send to this canonical alias? The lists that it leads to are not considered. */
+bool store_list_admits(struct store_view *v, struct list_gate *gate, struct slice alias);
 /* Call before store_list_go_on. The gate must outlive the expansion. */
 void store_list_gate_set(struct store_list *l, struct list_gate *gate);
 /* store_resolve through a gate. */

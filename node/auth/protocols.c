@@ -9,6 +9,26 @@ const struct login_protocol login_protocols[] = {
     {NULL, NULL, NULL, NULL},
 };
 
+static const struct login_protocol webmail = {PROTOCOL_WEBMAIL, PROTOCOL_ATTRIBUTE_PREFIX PROTOCOL_WEBMAIL,
+                                              PROTOCOL_WEBMAIL, &login_protocols[4]};
+const struct login_protocol *const protocol_switches[] = {
+    &login_protocols[0],
+    &login_protocols[1],
+    &login_protocols[2],
+    &login_protocols[3],
+    &login_protocols[4],
+    &webmail,
+    NULL,
+};
+
+const struct login_protocol *protocol_switch_find(struct slice attribute)
+{
+    const struct login_protocol *const *p = protocol_switches;
+    while (*p && !slice_eq(attribute, slice_str((*p)->attribute)))
+        p++;
+    return *p;
+}
+
 unsigned login_protocol_bit(const char *session)
 {
     for (unsigned i = 0; login_protocols[i].name; i++)
@@ -53,8 +73,8 @@ struct protocol_state protocol_state_of_user(struct store_view *v, const struct 
 
 bool protocol_is_off(struct store_view *v, const struct store_account *a, const char *session)
 {
-    for (const struct login_protocol *p = login_protocols; p->name; p++)
-        if (strcmp(p->session, session) == 0)
-            return protocol_state_of_user(v, a, p).off;
+    for (const struct login_protocol *const *p = protocol_switches; *p; p++)
+        if (strcmp((*p)->session, session) == 0)
+            return protocol_state_of_user(v, a, *p).off;
     return false;
 }

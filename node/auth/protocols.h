@@ -14,10 +14,15 @@ struct login_protocol {
     /* NULL, or the protocol whose switch applies while this one has none, and whose app passwords are valid for this one too. */
     const struct login_protocol *follows;
 };
-/* Earlier releases know neither the switch nor the scope "jmap". */
+/* Earlier releases know neither the switches "jmap" and "webmail" nor the scope "jmap". */
 enum { STORE_FORMAT_JMAP_LOGIN = 4 };
 /* Ends with name NULL. The order is stored (activity.h). */
 extern const struct login_protocol login_protocols[];
+/* Those, and webmail: JMAP with a web login. It is no scope of app passwords, and has no activity of its own. Ends with NULL. */
+extern const struct login_protocol *const protocol_switches[];
+#define PROTOCOL_WEBMAIL "webmail"
+/* The one with this attribute, or NULL. */
+const struct login_protocol *protocol_switch_find(struct slice attribute);
 /* For sets of protocols: bit i is login_protocols[i]. session: session_ops.protocol; 0 if it is none of them. */
 unsigned login_protocol_bit(const char *session);
 /* The same, together with the bit of the protocol that it follows. */

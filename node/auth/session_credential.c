@@ -1,6 +1,7 @@
 #include "node/auth/session_credential.h"
 
 #include "base/hash.h"
+#include "node/auth/protocols.h"
 #include "node/auth/second_factor.h"
 #include "node/directory/credential.h"
 #include "store/attributes.h"
@@ -38,7 +39,7 @@ enum admission session_credential_admit(struct store_view *v, struct credential 
         return DENIED_REVOKED;
     if (second_factor_of_login(v, c->account, login.login) == SECOND_FACTOR_ENROLL)
         return DENIED_SECOND_FACTOR;
-    return credential_admit(v, &login, protocol, now_ms);
+    return credential_admit(v, &login, PROTOCOL_WEBMAIL, now_ms);
 }
 
 bool account_uses_directory(struct store_view *v, const struct store_account *a, struct slice *config_r)

@@ -9,7 +9,7 @@
  * (known.h), which a live session renews. No other kind may be renewed, so the proof holds the kind and the version instead. */
 struct login_proof session_credential_pack(const struct credential *c);
 struct credential session_credential_unpack(const struct login_proof *p, uint64_t account);
-/* credential_admit for an unpacked credential. The version of a web login is its id. */
+/* credential_admit for an unpacked credential. The version of a web login is its id, and its switch is always webmail's. */
 enum admission session_credential_admit(struct store_view *v, struct credential *c, const char *protocol,
                                         int64_t now_ms);
 

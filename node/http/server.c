@@ -339,7 +339,8 @@ struct session *http_server_web_session(void *server, const struct listener_conf
         http_session_new(h, w->backend, peer, &(struct http_session_options){.idle_ms = HTTP_WEB_IDLE_MS});
     if (surfaces)
         http_server_attach(server, s, surfaces, &w->loop.queue);
-    http_session_add(s, autoconfig_handler_new(c->self_service));
+    http_session_add(s, autoconfig_handler_new((c->self_service ? SETUP_LINK_ACCOUNT : 0U) |
+                                               (surfaces & HTTP_SURFACE_WEBMAIL ? SETUP_LINK_WEBMAIL : 0U)));
     return http_session_base(s);
 }
 

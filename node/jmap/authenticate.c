@@ -43,6 +43,8 @@ static bool refuse_unavailable(struct jmap_context *x)
 
 static bool refuse_protocol(struct jmap_context *x)
 {
+    if (x->credential.kind == CREDENTIAL_WEB_LOGIN)
+        return refuse(x, 403, "webmail is turned off for this user, or the domain is suspended");
     return refuse(x, 403, "JMAP is turned off for this user or this app password, or the domain is suspended");
 }
 
@@ -154,6 +156,8 @@ static bool cookie_check(struct jmap_context *x)
     struct web_login login;
     struct store_account account;
     bool is_post = strcmp(x->http->method, "POST") == 0;
+    if (!(x->http->surfaces & HTTP_SURFACE_WEBMAIL)) /* a browser may have kept webmail from before the port changed */
+        return refuse(x, 403, "webmail is turned off on this port, because it serves the admin console");
     if (!jmap_sync(x))
         return refuse_unavailable(x);
     (void)jmap_view_renew(x);
@@ -162,6 +166,8 @@ static bool cookie_check(struct jmap_context *x)
         return challenge(x, "the login has ended");
     if (cookie_is_cross_origin(x->http) || (is_post && !cookie_csrf_matches(x->http, &login)))
         return refuse(x, 403, "the request comes from another origin, or its X-CSRF-Token is missing or wrong");
+    if (login.privileged) /* a browser sends the console's cookie to all ports of the host */
+        return challenge(x, "a login to the admin console cannot read mail; sign in at /mail/");
     if (second_factor_of_login(x->view, id, &login) == SECOND_FACTOR_ENROLL)
         return refuse(x, 403, "the user must first set up a second factor");
     x->credential = (struct credential){.kind = CREDENTIAL_WEB_LOGIN, .account = id, .version = login.id};

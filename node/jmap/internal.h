@@ -21,6 +21,7 @@ struct jmap_server {
     struct conn_counts *requests, *uploads; /* in progress, by user */
     struct lanes *views;                    /* one lane, which bounds the views that requests keep open */
     struct push_sender *push;
+    const char *resolvers, *ca_file; /* as in queue_config */
     struct metrics *metrics;
     struct counter **calls; /* for each row of jmap_methods, the last included: those that succeeded, and failed */
     struct counter *refused, *uploaded, *downloaded, *events, *sent;
@@ -111,6 +112,7 @@ bool jmap_authenticate_again(struct jmap_context *x);
 /* JMAP_CAPABILITIES: it is not supported. */
 enum jmap_capability jmap_capability_find(const char *urn);
 bool jmap_capability_is_shared(enum jmap_capability capability); /* do other users' accounts have it? */
+json_t *jmap_account_describe(struct jmap_context *x, const struct store_account *a);
 json_t *jmap_session_state(struct jmap_context *x);
 
 /* ---- the endpoints, after authentication ---- */

@@ -2,7 +2,6 @@
 #include "base/number_map.h"
 #include "node/jmap/mailbox.h"
 #include "node/jmap/sorter.h"
-#include "protocol/mime/keys.h"
 #include "protocol/mime/sort_key.h"
 
 const struct jmap_field jmap_mailbox_query_args[] = {
@@ -25,18 +24,6 @@ const char *const jmap_mailbox_sorts[] = {[BY_SORT_ORDER] = "sortOrder", [BY_NAM
 
 /* ---- one mailbox ---- */
 
-static bool name_has(struct slice name, struct slice text)
-{
-    struct buf have = {0}, want = {0};
-    text_fold(name, &have);
-    text_fold(slice_first(text, (size_t)4 * NAME_OCTETS_MAX), &want);
-    struct slice a = buf_slice(&have), b = buf_slice(&want);
-    bool has = b.n == 0 || (b.n <= a.n && memmem(a.p, a.n, b.p, b.n));
-    buf_close(&have);
-    buf_close(&want);
-    return has;
-}
-
 static bool condition_holds(void *arg, const char *name, const json_t *value)
 {
     const struct email_mailbox *m = arg;
@@ -46,7 +33,7 @@ static bool condition_holds(void *arg, const char *name, const json_t *value)
     if (strcmp(name, "role") == 0)
         return text ? role && strcmp(role, text) == 0 : !role;
     if (strcmp(name, "name") == 0)
-        return name_has(m->name, jmap_slice(value));
+        return jmap_text_has(m->name, jmap_slice(value));
     return json_is_true(value) == (strcmp(name, "hasAnyRole") == 0 ? role != NULL : m->subscribed);
 }
 

@@ -30,6 +30,12 @@ const struct jmap_method jmap_methods[] = {
     {"Quota/query", JMAP_QUOTA, 0, jmap_query, &jmap_quota_type},
     {"Quota/queryChanges", JMAP_QUOTA, 0, jmap_query_changes, &jmap_quota_type},
 
+    {"Principal/get", JMAP_PRINCIPALS, 0, jmap_get, &jmap_principal_type},
+    {"Principal/changes", JMAP_PRINCIPALS, 0, jmap_changes, &jmap_principal_type},
+    {"Principal/set", JMAP_PRINCIPALS, 0, jmap_set, &jmap_principal_type},
+    {"Principal/query", JMAP_PRINCIPALS, 0, jmap_query, &jmap_principal_type},
+    {"Principal/queryChanges", JMAP_PRINCIPALS, 0, jmap_query_changes, &jmap_principal_type},
+
     {"Mailbox/get", JMAP_MAIL, JMAP_NEEDS_INDEX, jmap_get, &jmap_mailbox_type},
     {"Mailbox/changes", JMAP_MAIL, JMAP_NEEDS_INDEX, jmap_changes, &jmap_mailbox_type},
     {"Mailbox/query", JMAP_MAIL, JMAP_NEEDS_INDEX, jmap_query, &jmap_mailbox_type},
@@ -49,6 +55,7 @@ const struct jmap_method jmap_methods[] = {
     {"Email/copy", JMAP_MAIL, JMAP_NEEDS_INDEX, jmap_email_copy, &jmap_email_type},
     {"Email/import", JMAP_MAIL, JMAP_NEEDS_INDEX, jmap_email_import, &jmap_email_type},
     {"Email/parse", JMAP_MAIL, JMAP_NEEDS_INDEX, jmap_email_parse, NULL},
+    {"Email/unsubscribe", JMAP_UNSUBSCRIBE, JMAP_NEEDS_INDEX, jmap_email_unsubscribe, NULL},
 
     {0},
 };

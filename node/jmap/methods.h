@@ -4,7 +4,16 @@
 
 #include "protocol/jmap/type.h"
 
-enum jmap_capability { JMAP_CORE, JMAP_MAIL, JMAP_SUBMISSION, JMAP_VACATION, JMAP_QUOTA, JMAP_CAPABILITIES };
+enum jmap_capability {
+    JMAP_CORE,
+    JMAP_MAIL,
+    JMAP_SUBMISSION,
+    JMAP_VACATION,
+    JMAP_QUOTA,
+    JMAP_PRINCIPALS,
+    JMAP_UNSUBSCRIBE,
+    JMAP_CAPABILITIES
+};
 
 enum jmap_method_flag {
     JMAP_NO_ACCOUNT = 1,  /* it takes no accountId, and jmap_account is the user's */
@@ -38,8 +47,9 @@ extern const struct jmap_type jmap_submission_type; /* submission.c */
 void jmap_submission_set(struct jmap_call *c);
 json_t *jmap_submission_describe(const struct session_limits *limits, int64_t now_ms); /* its capability */
 
-extern const struct jmap_type jmap_vacation_type; /* vacation.c */
-extern const struct jmap_type jmap_quota_type;    /* quota.c */
+extern const struct jmap_type jmap_vacation_type;  /* vacation.c */
+extern const struct jmap_type jmap_quota_type;     /* quota.c */
+extern const struct jmap_type jmap_principal_type; /* principal.c */
 
 extern const struct jmap_type jmap_mailbox_type; /* mailbox.c */
 extern const struct jmap_type jmap_thread_type;  /* thread.c */
@@ -49,5 +59,6 @@ extern const struct jmap_type jmap_email_type; /* email.c */
 void jmap_email_parse(struct jmap_call *c);    /* email_parse.c */
 void jmap_email_import(struct jmap_call *c);   /* email_import.c */
 void jmap_email_copy(struct jmap_call *c);
+void jmap_email_unsubscribe(struct jmap_call *c); /* unsubscribe.c */
 
 #endif

@@ -35,6 +35,10 @@ struct push_poster {
     struct dns *dns;
     struct ssl_ctx_st *trust;
 };
+/* Makes those three, if they are missing. Loading `trust` is slow, and may be done before, on any thread. */
+bool push_poster_open(struct push_poster *p);
+bool push_poster_trust(struct push_poster *p);
+
 /* status: of the response, or 0 if there was none. retry_s: its Retry-After, or 0. */
 typedef void push_post_done(void *arg, int status, unsigned retry_s);
 

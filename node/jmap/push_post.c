@@ -16,15 +16,21 @@ struct push_post {
     void *arg;
 };
 
-/* Users choose the names, so they do not go to getaddrinfo, where slow ones would occupy libuv's thread pool. */
-static bool poster_open(struct push_poster *p)
+bool push_poster_trust(struct push_poster *p)
 {
-    struct err_detail e;
     if (!p->trust && fetch_trust(&p->trust, p->ca_file) != 0) {
         SSL_CTX_free(p->trust);
         p->trust = NULL;
-        return false;
     }
+    return p->trust != NULL;
+}
+
+/* Users choose the names, so they do not go to getaddrinfo, where slow ones would occupy libuv's thread pool. */
+bool push_poster_open(struct push_poster *p)
+{
+    struct err_detail e;
+    if (!push_poster_trust(p))
+        return false;
     if (!p->dns && dns_new(p->loop, &(struct dns_config){.servers = p->resolvers}, &p->dns, &e) != 0)
         return false;
     if (!p->client)
@@ -75,7 +81,7 @@ struct push_post *push_post_begin(struct push_poster *p, uint64_t account, const
     const json_t *keys = json_object_get(subscription, "keys");
     struct buf body = {0};
     struct push_post *post = NULL;
-    if (poster_open(p) && body_make(keys, message, &body)) {
+    if (push_poster_open(p) && body_make(keys, message, &body)) {
         post = mem_alloc(sizeof *post);
         *post = (struct push_post){.poster = p, .account = account, .done = done, .arg = arg};
         post->fetch =

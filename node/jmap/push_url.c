@@ -1,4 +1,4 @@
-/* Checks the URL of a push subscription. Pure. */
+/* Checks the URL of a push subscription, or of a one-click unsubscription. Pure. */
 #include "node/jmap/push.h"
 #include "node/runtime/inside.h"
 
@@ -34,5 +34,5 @@ const char *jmap_push_url_check(struct slice url)
     host = slice_from(slice_first(host, slice_find(host, is_bracketed ? ']' : ':')), is_bracketed);
     if (host.n == 0)
         return "the URL has no host";
-    return host_is_private(host) ? "the server does not push to private, loopback or link-local addresses" : NULL;
+    return host_is_private(host) ? "the server does not connect to private, loopback or link-local addresses" : NULL;
 }

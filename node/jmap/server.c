@@ -146,6 +146,8 @@ struct jmap_server *jmap_server_new(const struct session_limits *limits, struct 
 
 int jmap_server_start(struct jmap_server *server, struct services *services, const char *resolvers, const char *ca_file)
 {
+    server->resolvers = resolvers;
+    server->ca_file = ca_file;
     return push_sender_start(server->push, services, resolvers, ca_file);
 }
 

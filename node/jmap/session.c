@@ -42,6 +42,12 @@ static json_t *submission_describe(struct jmap_context *x, uint64_t account)
     return jmap_submission_describe(x->server->limits, replication_clock_ms(x->worker->services->replication));
 }
 
+static json_t *principals_describe(struct jmap_context *x, uint64_t account)
+{
+    (void)x;
+    return json_pack("{s:o}", "currentUserPrincipalId", jmap_id_json(JMAP_ID_ACCOUNT, account));
+}
+
 static const struct capability {
     const char *urn;
     bool is_shared;
@@ -54,6 +60,8 @@ static const struct capability {
     [JMAP_SUBMISSION] = {"urn:ietf:params:jmap:submission", false, NULL, submission_describe},
     [JMAP_VACATION] = {"urn:ietf:params:jmap:vacationresponse", false, NULL, NULL},
     [JMAP_QUOTA] = {"urn:ietf:params:jmap:quota", false, NULL, NULL},
+    [JMAP_PRINCIPALS] = {"urn:ietf:params:jmap:principals", false, NULL, principals_describe},
+    [JMAP_UNSUBSCRIBE] = {"https://merlion.invalid/jmap/unsubscribe", true, NULL, NULL},
 };
 
 static bool is_supported(enum jmap_capability capability)
@@ -129,7 +137,7 @@ static bool rights_add(void *arg, const struct store_mailbox *m)
     return !scan->may_write && jmap_yield(&scan->context->call);
 }
 
-static json_t *account_describe(struct jmap_context *x, const struct store_account *a)
+json_t *jmap_account_describe(struct jmap_context *x, const struct store_account *a)
 {
     bool is_own = a->id == x->credential.account;
     struct rights_scan scan = {x, is_own};
@@ -154,7 +162,7 @@ static json_t *accounts_describe(struct jmap_context *x)
     jmap_accounts_list(x->view, x->credential.account, &list);
     for (struct reader r = {.in = buf_slice(&list)}; r.in.n > 0;)
         if (store_account_get(x->view, read_u64(&r), &a) == 0)
-            json_object_set_new(accounts, jmap_id_format(JMAP_ID_ACCOUNT, a.id, id), account_describe(x, &a));
+            json_object_set_new(accounts, jmap_id_format(JMAP_ID_ACCOUNT, a.id, id), jmap_account_describe(x, &a));
     buf_close(&list);
     return accounts;
 }

@@ -5,7 +5,7 @@
 struct web {
     struct http_handler handler; /* first */
     struct session *session;
-    bool has_self_service;
+    unsigned links;
     struct buf body;
 };
 
@@ -79,7 +79,7 @@ static void get_answer(struct web *m, enum setup_kind kind, const struct http_re
     if (kind == SETUP_PAGE) {
         r->type = "text/html; charset=utf-8";
         buf_append_str(&r->fields, page_fields);
-        setup_page(&r->body, address, a, !right || (address[0] && !a), m->has_self_service);
+        setup_page(&r->body, address, a, !right || (address[0] && !a), m->links);
     } else if (kind == SETUP_OUTLOOK || !a || (kind == SETUP_APPLE && !address[0])) {
         r->status = 404;
     } else if (kind == SETUP_THUNDERBIRD) {
@@ -159,18 +159,18 @@ static void on_free(struct http_handler *handler)
     mem_free(handler);
 }
 
-struct http_handler *autoconfig_handler_new(bool has_self_service)
+struct http_handler *autoconfig_handler_new(unsigned links)
 {
     static const struct http_handler_ops ops = {.begin = on_begin, .body = on_body, .end = on_end, .free = on_free};
     struct web *m = mem_zalloc(sizeof *m);
     m->handler.ops = &ops;
-    m->has_self_service = has_self_service;
+    m->links = links;
     return &m->handler;
 }
 
 struct session *web_session_new(struct session_host *h, struct backend *b, const struct session_peer *peer)
 {
     struct http_session *s = http_session_new(h, b, peer, &(struct http_session_options){.idle_ms = HTTP_WEB_IDLE_MS});
-    http_session_add(s, autoconfig_handler_new(false));
+    http_session_add(s, autoconfig_handler_new(0));
     return http_session_base(s);
 }

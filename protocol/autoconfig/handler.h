@@ -3,9 +3,10 @@
 #ifndef PROTOCOL_AUTOCONFIG_HANDLER_H
 #define PROTOCOL_AUTOCONFIG_HANDLER_H
 
+#include "protocol/autoconfig/setup.h"
 #include "protocol/http/session.h"
 
-/* For http_session_add, after all other handlers. has_self_service: the setup page links to /account/. */
-struct http_handler *autoconfig_handler_new(bool has_self_service);
+/* For http_session_add, after all other handlers. links: of enum setup_link, for the setup page. */
+struct http_handler *autoconfig_handler_new(unsigned links);
 
 #endif

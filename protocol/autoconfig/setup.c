@@ -281,7 +281,7 @@ static void page_settings(struct buf *out, const char *address, const struct mai
     buf_append_str(out, "</table>\n");
 }
 
-void setup_page(struct buf *out, const char *address, const struct mail_access *a, bool wrong, bool links_account)
+void setup_page(struct buf *out, const char *address, const struct mail_access *a, bool wrong, unsigned links)
 {
     buf_append_str(out, page_head);
     if (wrong)
@@ -295,7 +295,9 @@ void setup_page(struct buf *out, const char *address, const struct mail_access *
     buf_append_str(out, "\">\n<button>Show settings</button>\n</form>\n");
     if (address[0] && a)
         page_settings(out, address, a);
-    if (links_account)
+    if (links & SETUP_LINK_WEBMAIL)
+        buf_append_str(out, "<p><a href=\"/mail/\">Open webmail</a>: read and write mail in the browser.</p>\n");
+    if (links & SETUP_LINK_ACCOUNT)
         buf_append_str(out, "<p><a href=\"/account/\">Manage your account</a>: password, out-of-office reply, "
                             "forwarding and filters.</p>\n");
     buf_append_str(out, "</body>\n</html>\n");

@@ -27,8 +27,9 @@ bool setup_address_xml(struct slice body, char out[SETUP_ADDRESS_MAX]);
 struct slice setup_domain_host(struct slice host);
 struct slice setup_domain_address(const char *address);
 
+enum setup_link { SETUP_LINK_ACCOUNT = 1, SETUP_LINK_WEBMAIL = 2 };
 /* For people. address: "" where nobody has said one; a: NULL, there is nothing to show; wrong: what was said is no address here. */
-void setup_page(struct buf *out, const char *address, const struct mail_access *a, bool wrong, bool links_account);
+void setup_page(struct buf *out, const char *address, const struct mail_access *a, bool wrong, unsigned links);
 void setup_thunderbird(struct buf *out, struct slice domain, const struct mail_access *a);
 void setup_apple(struct buf *out, const char *address, const struct mail_access *a);
 void setup_outlook(struct buf *out, const char *address, const struct mail_access *a);

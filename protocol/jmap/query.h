@@ -52,6 +52,8 @@ static inline bool jmap_query_may_stop(const struct jmap_query *q)
 }
 /* Appends a text to a sort key (protocol/mime/sort_key.h), as an ascending term. */
 void jmap_collate(enum jmap_collation collation, struct slice text, struct buf *key);
+/* Does a name contain the text, without regard to case and accents? */
+bool jmap_text_has(struct slice name, struct slice text);
 
 /* Evaluates the operators of a checked filter, which may be NULL. `test` gets each property of each condition. */
 bool jmap_filter_matches(const json_t *filter, bool (*test)(void *arg, const char *name, const json_t *value),

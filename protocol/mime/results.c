@@ -1,6 +1,7 @@
 #include "protocol/mime/results.h"
 
 #include "protocol/mime/quote.h"
+#include "protocol/mime/text.h"
 
 #include <ctype.h>
 
@@ -70,4 +71,32 @@ void results_property_write(const char *name, struct slice value, struct buf *ou
     else
         quote_write(out, buf_slice(&clean));
     buf_close(&clean);
+}
+
+struct slice results_own(struct slice message)
+{
+    struct header_field field;
+    size_t at = 0;
+    for (unsigned i = 0; header_next(message, &at, &field) && i < 2; i++)
+        if (i == 1 && slice_ieq(field.name, SLICE_LITERAL("Authentication-Results")))
+            return field.value;
+    return (struct slice){0};
+}
+
+bool results_own_next(struct slice *rest, struct slice *result_r)
+{
+    if (rest->n == 0)
+        return false;
+    struct slice line = slice_first(*rest, slice_find(*rest, '\n'));
+    *rest = slice_from(*rest, line.n + 1);
+    *result_r = slice_trim(line);
+    return true;
+}
+
+bool results_own_signer(struct slice result, struct slice *domain_r)
+{
+    const struct slice start = SLICE_LITERAL("dkim=pass header.d=");
+    struct slice rest = slice_from(result, start.n);
+    *domain_r = slice_first(rest, slice_find(rest, ' '));
+    return slice_istarts(result, start);
 }

@@ -2,6 +2,7 @@
 
 #include "protocol/mime/address.h"
 #include "protocol/mime/record.h"
+#include "protocol/mime/results.h"
 #include "protocol/mime/text.h"
 #include "protocol/mime/transfer.h"
 
@@ -150,20 +151,15 @@ static void authors_read(struct slice value, struct authors *all)
     buf_close(&unfolded);
 }
 
-/* Only for a field that this server wrote (node/inbound/checks/report.c): one result on each line, and no line ends in values. */
 static bool results_authenticate(struct slice results, const char *domain)
 {
-    static const char dkim[] = "dkim=pass header.d=";
-    while (results.n) {
-        struct slice line = slice_first(results, slice_find(results, '\n'));
-        results = slice_from(results, line.n + 1);
-        line = slice_trim(line);
-        if (slice_istarts(line, SLICE_LITERAL("dmarc=pass")))
+    struct slice result, signed_by;
+    while (results_own_next(&results, &result)) {
+        if (slice_istarts(result, SLICE_LITERAL("dmarc=pass")))
             return true;
-        if (!slice_istarts(line, slice_str(dkim)))
+        if (!results_own_signer(result, &signed_by))
             continue;
-        line = slice_from(line, sizeof dkim - 1);
-        char *signer = mem_strndup(slice_first(line, slice_find(line, ' ')));
+        char *signer = mem_strndup(signed_by);
         bool aligned = report_domain_covers(signer, slice_str(domain));
         mem_free(signer);
         if (aligned)
@@ -172,19 +168,16 @@ static bool results_authenticate(struct slice results, const char *domain)
     return false;
 }
 
-/* This server puts its results between Return-Path and its Received field, where a sender cannot write anything. Mail without
- * a Received field did not come through SMTP. */
+/* Mail without a Received field did not come through SMTP. */
 void report_sender_read(struct slice message, struct report_sender *sender_r)
 {
     struct authors authors = {.sender = sender_r};
     struct header_field field;
-    struct slice results = {0};
+    struct slice results = results_own(message);
     bool received = false, generated = slice_istarts(message, SLICE_LITERAL("Return-Path: <>\r\nDate:"));
     *sender_r = (struct report_sender){.authenticated = false};
-    for (size_t at = 0, i = 0; header_next(message, &at, &field); i++) {
-        if (i == 1 && slice_ieq(field.name, SLICE_LITERAL("Authentication-Results")))
-            results = field.value;
-        else if (slice_ieq(field.name, SLICE_LITERAL("From")))
+    for (size_t at = 0; header_next(message, &at, &field);) {
+        if (slice_ieq(field.name, SLICE_LITERAL("From")))
             authors_read(field.value, &authors);
         received = received || slice_ieq(field.name, SLICE_LITERAL("Received"));
     }

@@ -110,8 +110,8 @@ static struct slice key_as_address(struct slice key, size_t domain_n, uint8_t ou
     return slice_make(out, key.n);
 }
 
-void store_user_address_each(struct store_view *v, struct slice domain, struct slice after,
-                             bool (*each)(void *arg, struct slice address, uint64_t account), void *arg)
+static void address_each(struct store_view *v, struct slice domain, struct slice after, bool with_aliases,
+                         bool (*each)(void *arg, struct slice address, uint64_t account), void *arg)
 {
     struct key k, behind;
     struct slice key, value;
@@ -126,11 +126,25 @@ void store_user_address_each(struct store_view *v, struct slice domain, struct s
     for (bool has = cursor_seek(c, first, &key, &value); has && key_starts(key, prefix);
          has = cursor_next(c, &key, &value)) {
         size_t domain_n = slice_find(key, 0);
-        if (view_whole(v, TABLE_ADDRESS, record_address_read(value, &r)) && r.kind == ADDRESS_USER &&
-            domain_n < key.n && !each(arg, key_as_address(key, domain_n, address), r.account))
+        if (view_whole(v, TABLE_ADDRESS, record_address_read(value, &r)) &&
+            (r.kind == ADDRESS_USER || (with_aliases && r.kind == ADDRESS_ALIAS)) && domain_n < key.n &&
+            !each(arg, key_as_address(key, domain_n, address), r.kind == ADDRESS_USER ? r.account : 0))
             break;
     }
     view_cursor_close(c);
+}
+
+void store_user_address_each(struct store_view *v, struct slice domain, struct slice after,
+                             bool (*each)(void *arg, struct slice address, uint64_t account), void *arg)
+{
+    address_each(v, domain, after, false, each, arg);
+}
+
+void store_domain_address_each(struct store_view *v, struct slice domain,
+                               bool (*each)(void *arg, struct slice address, uint64_t account), void *arg)
+{
+    if (domain.n > 0)
+        address_each(v, domain, (struct slice){0}, true, each, arg);
 }
 
 void store_alias_each(struct store_view *v, struct slice after,

@@ -116,3 +116,11 @@ bool list_gate_admits(struct list_gate *gate, struct store_view *v, struct arena
         snprintf(gate->denied, sizeof gate->denied, "%.*s", (int)alias.n, (const char *)alias.p);
     return false;
 }
+
+bool store_list_admits(struct store_view *v, struct list_gate *gate, struct slice alias)
+{
+    struct arena a = {0};
+    bool admits = list_gate_admits(gate, v, &a, alias);
+    arena_close(&a);
+    return admits;
+}

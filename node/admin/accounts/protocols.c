@@ -26,7 +26,8 @@ static void states_show(struct admin_call *c, json_t *data)
     if (store_view_open(c->host->services->store, &v))
         return;
     bool exists = is_for_domain(c) || store_account_find(v, name, &a) == 0;
-    for (const struct login_protocol *p = login_protocols; exists && p->name; p++) {
+    for (size_t i = 0; exists && protocol_switches[i]; i++) {
+        const struct login_protocol *p = protocol_switches[i];
         struct protocol_state state =
             is_for_domain(c) ? protocol_state_of_domain(v, name, p) : protocol_state_of_user(v, &a, p);
         json_array_append_new(rows, json_pack("{s:s, s:s, s:s}", "protocol", p->name, "state", state.off ? "off" : "on",
@@ -46,7 +47,8 @@ static bool exceptions_check(struct admin_call *c, uint64_t account)
     if (!v)
         return false;
     bool exists = store_account_get(v, account, &a) == 0;
-    for (const struct login_protocol *p = login_protocols; exists && p->name; p++) {
+    for (size_t i = 0; exists && protocol_switches[i]; i++) {
+        const struct login_protocol *p = protocol_switches[i];
         const char *value = admin_arg_string(&c->request, p->name);
         struct slice domain = store_domain_primary(v, slice_from(a.address, slice_find(a.address, '@') + 1));
         if (value && strcmp(value, "on") == 0 && protocol_state_of_user(v, &a, p).off &&
@@ -70,8 +72,11 @@ static void protocols_now(struct admin_call *c)
         return;
     Merlion__AttributesSet *set = attributes_command(&arena, &command);
     set->notify = true;
-    for (const struct login_protocol *p = login_protocols; p->name; p++) {
+    bool needs_format = false;
+    for (size_t i = 0; protocol_switches[i]; i++) {
+        const struct login_protocol *p = protocol_switches[i];
         const char *value = admin_arg_string(&c->request, p->name);
+        needs_format |= p->follows && value && strcmp(value, "default") != 0;
         if (value)
             attributes_command_add(&arena, set, scope.owner, slice_str(p->attribute),
                                    slice_str(strcmp(value, "default") == 0 ? "" : value));
@@ -80,10 +85,9 @@ static void protocols_now(struct admin_call *c)
         json_t *data = json_pack("{s:s}", owner_argument(c), arg(c, owner_argument(c)));
         states_show(c, data);
         admin_ok(c, data);
-    } else if (arg(c, "jmap")[0] && strcmp(arg(c, "jmap"), "default") != 0 &&
-               admin_format(c) < STORE_FORMAT_JMAP_LOGIN) {
+    } else if (needs_format && admin_format(c) < STORE_FORMAT_JMAP_LOGIN) {
         admin_fail(c, ERR_VERSION, "upgrade all nodes, then run: mailctl upgrade finalize",
-                   "JMAP needs a finalized upgrade to data format %d", STORE_FORMAT_JMAP_LOGIN);
+                   "JMAP and webmail need a finalized upgrade to data format %d", STORE_FORMAT_JMAP_LOGIN);
     } else if (admin_attributes_available(c)) {
         c->after = states_show;
         c->finish = admin_confirm_on_all;
@@ -110,21 +114,23 @@ static void protocols(struct admin_call *c)
     PROTOCOL_ARG("imap", "reading mail with IMAP"), PROTOCOL_ARG("pop3", "reading mail with POP3"), \
         PROTOCOL_ARG("submission", "sending mail with SMTP submission"), \
         PROTOCOL_ARG("managesieve", "editing Sieve scripts"), \
-        PROTOCOL_ARG("jmap", "reading mail with JMAP (default: as IMAP); sending also needs submission")
+        PROTOCOL_ARG("jmap", "reading mail with JMAP (default: as IMAP); sending also needs submission"), \
+        PROTOCOL_ARG("webmail", "reading mail at /mail/ (default: as JMAP); sending also needs submission")
 #define PROTOCOL_COLUMNS \
     {{"protocol", "PROTOCOL", ADMIN_TEXT}, {"state", "STATE", ADMIN_TEXT}, {"set_by", "SET BY", ADMIN_TEXT}}
 #define PROTOCOLS_FIELDS "protocols:[{protocol, state, set_by}], unreached?:[string]"
-#define PROTOCOL_NAMES "imap pop3 submission managesieve jmap"
+#define PROTOCOL_NAMES "imap pop3 submission managesieve jmap webmail"
 
 ADMIN_OPERATION(domain_protocols, 180, protocols,
     .name = "domain protocols",
     .preview = PREVIEW(protocols),
     .looks_without_options = true,
-    .summary = "Turn IMAP, POP3, JMAP, submission or ManageSieve off or on for a domain",
+    .summary = "Turn IMAP, POP3, JMAP, webmail, submission or ManageSieve off or on for a domain",
     .about = "Applies to the domain's users who have no setting of their own (`mailctl user protocols`). All protocols "
              "are on by default. Without options, the command shows the current state.\n\n" PROTOCOLS_ABOUT,
     .manual = "guide/users-and-quotas.md",
-    .examples = "mailctl domain protocols example.org --pop3 off\nmailctl domain protocols example.org\n",
+    .examples = "mailctl domain protocols example.org --pop3 off\nmailctl domain protocols example.org --webmail off\n"
+                "mailctl domain protocols example.org\n",
     .args = {{"name", ADMIN_STRING, REQUIRED, .idn = true, .help = "the domain"}, PROTOCOL_ARGS},
     .rows = "protocols",
     .columns = PROTOCOL_COLUMNS,
@@ -135,7 +141,7 @@ ADMIN_OPERATION(user_protocols, 390, protocols,
     .name = "user protocols",
     .preview = PREVIEW(protocols),
     .looks_without_options = true,
-    .summary = "Turn IMAP, POP3, JMAP, submission or ManageSieve off or on for a user",
+    .summary = "Turn IMAP, POP3, JMAP, webmail, submission or ManageSieve off or on for a user",
     .about = "A user's own setting overrides that of the domain (`mailctl domain protocols`); `default` removes it. "
              "Without options, the command shows the current state.\n\n" PROTOCOLS_ABOUT,
     .manual = "guide/users-and-quotas.md",

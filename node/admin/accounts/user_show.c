@@ -40,7 +40,8 @@ json_t *user_row(struct store_view *v, const struct store_account *a)
 static json_t *protocols_off(struct store_view *v, const struct store_account *a)
 {
     json_t *names = json_array();
-    for (const struct login_protocol *p = login_protocols; p->name; p++) {
+    for (size_t i = 0; protocol_switches[i]; i++) {
+        const struct login_protocol *p = protocol_switches[i];
         struct protocol_state state = protocol_state_of_user(v, a, p);
         if (state.off && !(p->follows && strcmp(state.set_by, p->follows->name) == 0))
             json_array_append_new(names, json_string(p->name));

@@ -26,17 +26,18 @@ static const char *display_name_read(const json_t *given, struct buf *out)
 
 static const char *protocol_read(const char *given, struct buf *out)
 {
-    for (const struct login_protocol *p = login_protocols; p->name; p++)
-        if (strcmp(p->name, given) == 0) {
+    for (const struct login_protocol *const *p = protocol_switches; *p; p++)
+        if (strcmp((*p)->name, given) == 0) {
             buf_append_str(out, given);
             return NULL;
         }
-    return "imap, pop3, jmap, submission or managesieve";
+    return "imap, pop3, jmap, webmail, submission or managesieve";
 }
 
 static uint32_t protocol_format(const char *attribute)
 {
-    return strcmp(attribute, PROTOCOL_ATTRIBUTE_PREFIX "jmap") == 0 ? STORE_FORMAT_JMAP_LOGIN : 0;
+    const struct login_protocol *p = protocol_switch_find(slice_str(attribute));
+    return p && p->follows ? STORE_FORMAT_JMAP_LOGIN : 0;
 }
 
 static uint32_t app_passwords_format(struct slice stored)

@@ -77,10 +77,8 @@ static void protocol_visit(struct preview *p, const struct store_account *a, con
     const struct attribute_edit *edit = arg;
     char code[32];
     char title[96];
-    const struct login_protocol *protocol = login_protocols;
-    while (protocol->name && !slice_eq(edit->name, slice_str(protocol->attribute)))
-        protocol++;
-    if (!protocol->name || protocol_state_of_user(p->view, a, protocol).off ||
+    const struct login_protocol *protocol = protocol_switch_find(edit->name);
+    if (!protocol || protocol_state_of_user(p->view, a, protocol).off ||
         !slice_eq(value_after(p->view, a, edit), SLICE_LITERAL("off")))
         return;
     (void)snprintf(code, sizeof code, "%s-off", protocol->name);
@@ -144,7 +142,8 @@ ADMIN_PREVIEW(suspension, suspension_count)
 static void protocols_count(struct preview *p)
 {
     const char *owner = admin_arg_given(p->request, "name") ? "name" : "address";
-    for (const struct login_protocol *protocol = login_protocols; protocol->name; protocol++) {
+    for (size_t i = 0; protocol_switches[i]; i++) {
+        const struct login_protocol *protocol = protocol_switches[i];
         struct slice value = preview_argument(p, protocol->name);
         if (value.n && !slice_eq(value, SLICE_LITERAL("on")))
             edit_count(p, owner, protocol->attribute, value);

@@ -129,7 +129,7 @@ const struct api_endpoint api_session_endpoints[] = {
      .summary = "Redirect a browser to the OpenID provider of the user's domain",
      .anonymous = true,
      .request_schema = "{'type':'object','required':['address'],'properties':{'address':" STRING ","
-                       "'return':{'enum':['/account/','/admin/']},'reauthenticate':{'enum':['1']}}}",
+                       "'return':{'enum':['/account/','/admin/','/mail/']},'reauthenticate':{'enum':['1']}}}",
      .run = session_oidc},
     {.name = "session oidc callback",
      .method = "GET",

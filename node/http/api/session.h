@@ -42,7 +42,7 @@ struct session_flow {
         may_enroll; /* the result is a login that is confined to the enrollment, if its user lacks a required second factor */
     bool second_factor; /* for web_login.second_factor, once the credentials are accepted */
     bool password_changed;
-    bool console; /* after an OIDC login, the browser returns to the console */
+    uint8_t page; /* to which the browser returns after an OIDC login (session_oidc.c) */
     struct login_request check;
     struct totp_request totp;
     struct web_login_write write; /* write.account and write.login: the request's login, if it has one */

@@ -28,11 +28,15 @@ enum {
     BARRIER_WAIT_MS = 10 * 1000,
 };
 
+/* Where the browser may return to. The cookie has the index. */
+static const char *const pages[] = {"/account/", "/admin/", "/mail/"};
+enum { PAGE_N = sizeof pages / sizeof pages[0] };
+
 /* The cookie's contents. */
 struct attempt {
     char state[RANDOM_TEXT_SIZE], nonce[RANDOM_TEXT_SIZE], verifier[RANDOM_TEXT_SIZE];
     char domain[ADDRESS_TEXT_MAX];
-    bool console;
+    uint8_t page;
     int64_t begun_s;
     uint64_t account, login; /* to be re-authenticated; 0: a new login */
 };
@@ -58,7 +62,7 @@ static void attempt_set(struct api_request *r, const struct attempt *a)
     buf_put_bytes(&plain, slice_str(a->nonce));
     buf_put_bytes(&plain, slice_str(a->verifier));
     buf_put_bytes(&plain, slice_str(a->domain));
-    buf_put_u8(&plain, a->console);
+    buf_put_u8(&plain, a->page);
     buf_put_u64(&plain, (uint64_t)a->begun_s);
     buf_put_u64(&plain, a->account);
     buf_put_u64(&plain, a->login);
@@ -89,7 +93,7 @@ static bool attempt_get(const struct api_request *r, struct attempt *a)
     text_read(&in, a->nonce, sizeof a->nonce);
     text_read(&in, a->verifier, sizeof a->verifier);
     text_read(&in, a->domain, sizeof a->domain);
-    a->console = read_u8(&in) != 0;
+    a->page = read_u8(&in) % PAGE_N;
     a->begun_s = (int64_t)read_u64(&in);
     a->account = read_u64(&in);
     a->login = read_u64(&in);
@@ -109,10 +113,10 @@ static void redirected(struct api_request *r)
 }
 
 /* failure: a code for the page, or NULL. */
-static void page_return(struct api_request *r, bool console, const char *failure)
+static void page_return(struct api_request *r, uint8_t page, const char *failure)
 {
-    http_call_add_header(r->call, "Location", "%s%s%s", console ? "/admin/" : "/account/",
-                         failure ? "#/login-failed/" : "", failure ? failure : "");
+    http_call_add_header(r->call, "Location", "%s%s%s", pages[page], failure ? "#/login-failed/" : "",
+                         failure ? failure : "");
     redirected(r);
 }
 
@@ -127,8 +131,8 @@ static struct api_request *flow_free(struct oidc_flow *f)
 
 static void flow_fail(struct oidc_flow *f, const char *failure)
 {
-    bool console = f->attempt.console;
-    page_return(flow_free(f), console, failure);
+    uint8_t page = f->attempt.page;
+    page_return(flow_free(f), page, failure);
 }
 
 static void authorization_failed(struct oidc_flow *f)
@@ -259,15 +263,18 @@ static void attempt_begin(struct oidc_flow *f)
 void session_oidc(struct api_request *r)
 {
     struct slice address = slice_trim(slice_str(api_string(r, "address")));
-    const char *page = api_string(r, "return");
-    bool console = page && strcmp(page, "/admin/") == 0;
-    if (address.n == 0 || (page && !console && strcmp(page, "/account/") != 0)) {
-        api_problem(r, 400, "invalid", NULL, "\"address\" is required, and \"return\" must be /account/ or /admin/");
+    const char *path = api_string(r, "return");
+    uint8_t page = 0;
+    while (path && page < PAGE_N && strcmp(path, pages[page]) != 0)
+        page++;
+    if (address.n == 0 || page == PAGE_N) {
+        api_problem(r, 400, "invalid", NULL,
+                    "\"address\" is required, and \"return\" must be /account/, /mail/ or /admin/");
         return;
     }
     struct oidc_flow *f = mem_zalloc(sizeof *f);
     f->request = r;
-    f->attempt.console = console;
+    f->attempt.page = page;
     (void)snprintf(f->address, sizeof f->address, "%.*s", (int)address.n, (const char *)address.p);
     if (admin_is_member(r->host))
         flow_sync(f, attempt_begin);
@@ -280,11 +287,11 @@ void session_oidc(struct api_request *r)
 static void login_written(struct session_flow *s)
 {
     int status = s->write.status;
-    bool console = s->console;
+    uint8_t page = s->page;
     if (status == 0)
         session_commit(s);
     bool denied = status == ERR_DENIED || status == ERR_NOTFOUND;
-    page_return(session_flow_free(s), console, status == 0 ? NULL : denied ? "denied" : "unavailable");
+    page_return(session_flow_free(s), page, status == 0 ? NULL : denied ? "denied" : "unavailable");
 }
 
 static void code_redeemed(struct task *t)
@@ -296,7 +303,7 @@ static void code_redeemed(struct task *t)
         return;
     }
     struct session_flow *s = session_flow_new(f->request, login ? "session reauthenticate" : "session oidc");
-    s->console = f->attempt.console;
+    s->page = f->attempt.page;
     s->write.account = f->authorization.check.account;
     s->write.login.id = login;
     flow_free(f);

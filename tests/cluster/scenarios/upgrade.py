@@ -150,11 +150,13 @@ def jmap_refused(node, user):
     """Releases before format 4 have no index, and know neither the switch nor the scope."""
     response = Jmap(node, user).http("GET", SESSION)
     check(response.status == 503 and b"finalized" in response.body, f"JMAP before format 4: {response.status} {response.body}")
-    for words in ("protocols", user, "--jmap", "off"), ("app-password", "add", user, "phone", "--protocols", "jmap"):
+    for words in (("protocols", user, "--jmap", "off"), ("protocols", user, "--webmail", "off"),
+                  ("app-password", "add", user, "phone", "--protocols", "jmap")):
         r = node.ctl("user", *words, ok=False)
         check(r.returncode and "upgrade finalize" in r.stderr, f"{words} before format 4: {r.stdout}{r.stderr}")
-    r = node.ctl("apply", "-", "--yes", text=json.dumps({"user": user, "protocols": {"jmap": "off"}}) + "\n", ok=False)
-    check(r.returncode and "needs format 4" in r.stdout + r.stderr, f"apply before format 4: {r.stdout}{r.stderr}")
+    for name in "jmap", "webmail":
+        r = node.ctl("apply", "-", "--yes", text=json.dumps({"user": user, "protocols": {name: "off"}}) + "\n", ok=False)
+        check(r.returncode and "needs format 4" in r.stdout + r.stderr, f"apply before format 4: {r.stdout}{r.stderr}")
 
 
 def audit_is_local(node, name):

@@ -18,6 +18,8 @@ export const ROLES = { "auditor": "Auditor", "helpdesk": "Helpdesk", "domain-adm
 
 /** @type {Record<string, string>} */
 export const PROTOCOLS = { imap: "IMAP", pop3: "POP3", submission: "Submission (SMTP)", managesieve: "ManageSieve", jmap: "JMAP" };
+/** @type {Record<string, string>} */
+const SWITCHES = { ...PROTOCOLS, webmail: "Webmail" };
 
 /**
  * Like `can`, for an operation that lower roles may run only to look, or only on their own account.
@@ -178,10 +180,10 @@ export function protocolsCard(operation, owner, editable) {
   const area = loaded(async () => {
     /** @type {Data[]} */
     const protocols = (await call(operation, owner)).protocols;
-    return facts(protocols.map(({ protocol, state, set_by }) => [PROTOCOLS[protocol], [
+    return facts(protocols.map(({ protocol, state, set_by }) => [SWITCHES[protocol], [
       state === "on" ? badge("On", "good") : badge("Off"),
       level === "user" && set_by === "domain" && muted(" for the whole domain"),
-      set_by === "imap" && muted(" as IMAP"),
+      set_by in PROTOCOLS && muted(` as ${PROTOCOLS[set_by]}`),
     ]]));
   });
   async function change() {
@@ -191,7 +193,7 @@ export function protocolsCard(operation, owner, editable) {
       title: "Protocols",
       description: "Turning a protocol off closes the sessions that use it.",
       fields: protocols.map(({ protocol, state, set_by }) =>
-        ({ name: protocol, label: PROTOCOLS[protocol], type: "select", options, value: set_by === level ? state : "default" })),
+        ({ name: protocol, label: SWITCHES[protocol], type: "select", options, value: set_by === level ? state : "default" })),
       submit: "Save",
       onSubmit: values => call(operation, { ...owner, ...values }),
       done: "Saved the protocols.",

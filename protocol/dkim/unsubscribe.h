@@ -1,0 +1,13 @@
+/* One-click unsubscription (RFC 8058): which URL a delivered message offers for it. Pure. */
+#ifndef PROTOCOL_DKIM_UNSUBSCRIBE_H
+#define PROTOCOL_DKIM_UNSUBSCRIBE_H
+
+#include "base/buf.h"
+
+#define UNSUBSCRIBE_POST "List-Unsubscribe=One-Click"
+
+/* Appends the first HTTPS URL of List-Unsubscribe, which is not checked further. Returns NULL, or why the header offers none. Both
+ * fields must be covered by a signature of a domain that passed DKIM when this server received the message (section 4). */
+const char *unsubscribe_url_find(struct slice header, struct buf *out);
+
+#endif
