@@ -9,6 +9,9 @@ import subprocess
 import sys
 import time
 
+sys.dont_write_bytecode = True
+import demo_mail  # noqa: E402
+
 DIR = sys.argv[1]
 HERE = os.path.dirname(os.path.abspath(__file__))
 with open(os.path.join(DIR, "endpoints.json")) as f:
@@ -105,6 +108,9 @@ def main():
     print(mailctl(alive[0], "status"), end="")
 
     n = node(alive[0])
+    with smtplib.SMTP(n["host"], n["smtp"]) as s:
+        for message in demo_mail.messages():
+            s.send_message(message)
     say("The cluster is running. Connect a mail client:")
     print(f"""  IMAP        {n['host']}:{n['imaps']} (TLS) or {n['host']}:{n['imap']} (STARTTLS)
   POP3        {n['host']}:{n['pop3s']} (TLS) or {n['host']}:{n['pop3']} (STARTTLS)
@@ -116,7 +122,8 @@ def main():
 
     link = json.loads(mailctl(alive[0], "console", "link", "--json"))["url"]
     say("Open the web interface. The browser warns until it trusts the authority above.")
-    print(f"""  self-service   https://{n['host']}:{n['https']}/account/
+    print(f"""  webmail        https://{n['host']}:{n['webmail']}/mail/ (Ann has mail)
+  self-service   https://{n['host']}:{n['webmail']}/account/
   admin console  this link works once, and creates the first administrator:
   {link}""")
 
