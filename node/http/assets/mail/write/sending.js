@@ -1,0 +1,95 @@
+// What happens between the Send button and the confirmation: checks, the final version, the submission, and undo.
+
+import { Problem } from "../../lib/api.js";
+import { formDialog } from "../../lib/dialogs.js";
+import { t } from "../../lib/i18n.js";
+import { setKeyword } from "../cache.js";
+import { fullDate } from "../format.js";
+import { compose } from "../parts.js";
+import { preference } from "../preferences.js";
+import { notify } from "../toasts.js";
+import { isValid } from "./addresses.js";
+import { removeVersions } from "./draft.js";
+import { envelopeOf, submit, unsend } from "./send.js";
+import { learn } from "./suggestions.js";
+
+/** @typedef {import("./autosave.js").Autosave} Autosave */
+/** @typedef {import("./draft.js").Draft} Draft */
+
+const MENTIONS_ATTACHMENT = /\b(attached|attaching|attachments?)\b|附件/i;
+
+/** @returns {number} */
+export function undoSeconds() {
+  return preference("undoSeconds", 10);
+}
+
+/**
+ * Throws if the draft cannot be sent, and asks if it looks unfinished.
+ * @param {Draft} draft
+ * @returns {Promise<boolean>} whether to send it
+ */
+export async function approve({ to, cc, bcc, subject, text, intro, attachments }) {
+  const recipients = [...to, ...cc, ...bcc];
+  const invalid = recipients.find(address => !isValid(address));
+  if (recipients.length === 0)
+    throw new Problem(400, "noRecipients", t("Add at least one recipient."));
+  if (invalid)
+    throw new Problem(400, "invalidRecipients", t("“{address}” is not an email address.", { address: invalid.email }));
+  const typed = (intro ? text.split(intro)[0] : text).replace(/^>.*/gm, "");
+  const question = !subject.trim() ? t("Send without a subject?")
+    : attachments.length === 0 && MENTIONS_ATTACHMENT.test(typed) && t("The text mentions an attachment. Send without one?");
+  return !question || Boolean(await formDialog({ title: question, fields: [], submit: t("Send anyway"), onSubmit() {} }));
+}
+
+/**
+ * Stores the version that will be sent, and notes in the backup that it is being sent.
+ * @param {Autosave} autosave
+ * @param {() => void} check throws if the stored version lacks something
+ * @param {Date} [later]
+ */
+export function prepare(autosave, check, later) {
+  const { draft } = autosave;
+  const seconds = undoSeconds();
+  const hold = later ? { HOLDUNTIL: later.toISOString().replace(/\.\d+/, "") } : seconds ? { HOLDFOR: String(seconds) } : null;
+  return autosave.inTurn(async () => {
+    const emailId = await autosave.store(later ?? new Date());
+    check();
+    draft.sending = { identityId: draft.identityId, emailId, envelope: envelopeOf(draft, hold) };
+    draft.attempts.push(emailId);
+    autosave.backUp();
+  });
+}
+
+/**
+ * Submits what `prepare` has stored, in this page or an earlier one. If it throws, the draft can be edited again.
+ * @param {Autosave} autosave
+ */
+export async function finish(autosave) {
+  const { draft } = autosave;
+  const { accountId, source } = draft;
+  const sending = /** @type {import("./send.js").Submission} */ (draft.sending);
+  const id = await submit(accountId, sending, draft.attempts).catch(error => {
+    delete draft.sending;
+    if (error.code === "alreadySent")
+      draft.attempts = [];
+    autosave.changed();
+    throw error;
+  });
+  autosave.close();
+  // The message is sent, whatever becomes of these. A shared mailbox may not allow keywords.
+  const mark = (/** @type {boolean} */ value) => source && setKeyword(source.accountId, [source.id], source.keyword, value).catch(() => {});
+  mark(true);
+  removeVersions(draft, sending.emailId).catch(() => {});
+  learn([...draft.to, ...draft.cc, ...draft.bcc], "sent");
+  async function undo() {
+    await unsend(accountId, id, sending.emailId);
+    await mark(false);
+    notify(t("Sending canceled."));
+    await compose({ mode: "draft", accountId, emailId: sending.emailId });
+  }
+  const { HOLDFOR, HOLDUNTIL } = sending.envelope.mailFrom.parameters ?? {};
+  if (HOLDUNTIL)
+    notify(t("Scheduled for {date}.", { date: fullDate(HOLDUNTIL) }), { undo });
+  else
+    notify(t("Message sent."), HOLDFOR && { undo, ms: HOLDFOR * 1000 });
+}
