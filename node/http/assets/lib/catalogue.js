@@ -124,6 +124,7 @@ const READ = {
   "{name} may attend.": "{name} 可能参加。",
   "{name} has declined.": "{name} 已拒绝。",
   "Your answer was sent to the organizer": "你的答复已发送给组织者",
+  "The invitation could not be loaded.": "无法加载会议邀请。",
 };
 
 // mail/write/

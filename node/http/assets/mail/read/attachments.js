@@ -6,7 +6,7 @@ import { bytes } from "../../lib/format.js";
 import { t } from "../../lib/i18n.js";
 import { icon } from "../icons.js";
 import { downloadUrl } from "../jmap.js";
-import { isRasterImage } from "./layout.js";
+import { RASTER_IMAGE } from "./layout.js";
 
 /** @typedef {import("../../lib/api.js").Data} Data */
 /** @typedef {"image" | "svg" | "pdf" | "audio" | "video" | "html" | "message" | "text"} Kind */
@@ -15,7 +15,7 @@ const THUMBNAIL_BYTES_MAX = 1024 * 1024;
 /** @type {[Kind, RegExp, RegExp][]} by media type; for application/octet-stream, by name */
 const KINDS = [
   ["svg", /^image\/svg\+xml$/, /\.svg$/i],
-  ["image", /^image\/(png|gif|p?jpe?g|webp|avif|(x-ms-)?bmp)$/, /\.(png|gif|jpe?g|webp|avif|bmp)$/i],
+  ["image", RASTER_IMAGE, /\.(png|gif|jpe?g|webp|avif|bmp)$/i],
   ["pdf", /^application\/pdf$/, /\.pdf$/i],
   ["audio", /^audio\/(mpeg|mp3|mp4|aac|ogg|flac|webm|(x-)?(wav|m4a))$/, /\.(mp3|m4a|wav|ogg)$/i],
   ["video", /^video\/(mp4|webm|ogg|quicktime)$/, /\.(mp4|webm)$/i],
@@ -72,7 +72,7 @@ export function downloadLink(accountId, part, content, attributes = {}) {
  */
 function attachment(accountId, part) {
   const [name, kind] = [fileName(part), kindOf(part)];
-  const picture = isRasterImage(part) && part.size <= THUMBNAIL_BYTES_MAX
+  const picture = RASTER_IMAGE.test(part.type) && part.size <= THUMBNAIL_BYTES_MAX
     ? h("img", { src: downloadUrl(accountId, { blobId: part.blobId, name: part.name, type: part.type }), alt: "", loading: "lazy" })
     : icon(kind === "message" ? "unread" : kind === "image" ? "image" : "drafts");
   const face = [h("span", { class: "attachment-picture" }, picture), h("span", { class: "attachment-name" }, literal(name)),

@@ -1,6 +1,6 @@
 // Everything below a message's header: notices, an invitation, the text and the attachments.
 
-import { button, errorNotice, spinner } from "../../lib/components.js";
+import { button, errorNotice, notice, spinner } from "../../lib/components.js";
 import { fill, h } from "../../lib/dom.js";
 import { t } from "../../lib/i18n.js";
 import { icon } from "../icons.js";
@@ -27,11 +27,17 @@ function isEncrypted({ content }) {
 /**
  * @param {Message} message
  * @param {import("./layout.js").Layout} layout
- * @returns {Promise<HTMLElement | null>}
+ * @returns {HTMLElement | undefined} is filled when the calendar part has been downloaded
  */
-async function invitationOf(message, { attachments }) {
+function invitationOf(message, { attachments }) {
   const part = attachments.find(({ type, size }) => ["text/calendar", "application/ics"].includes(type) && size <= CALENDAR_BYTES_MAX);
-  return part ? (await import("./invitation.js")).invitation(message, part) : null;
+  if (!part)
+    return undefined;
+  const area = h("div", { class: "stack", "aria-busy": "true" });
+  import("./invitation.js").then(({ invitation }) => invitation(message, part))
+    .catch(() => notice("warning", t("The invitation could not be loaded.")))
+    .then(content => { fill(area, content).ariaBusy = null; });
+  return area;
 }
 
 /**
@@ -62,11 +68,10 @@ export function messageBody(message, { foldsQuote } = {}) {
     const layout = await layoutOf(message, allowRemote).catch(() => null);
     if (!layout)
       return onFailure();
-    const invitation = await invitationOf(message, layout);
     const title = t("Text of the message “{subject}”", { subject: message.content.subject || t("(no subject)") });
     for (const item of foldsQuote ? layout.body : [])
       foldQuote(item instanceof HTMLElement ? item : item.body);
-    return fill(element, layout.hasRemote && !allowRemote && remoteBar(message, redraw), invitation,
+    return fill(element, layout.hasRemote && !allowRemote && remoteBar(message, redraw), invitationOf(message, layout),
       layout.body.map(item => item instanceof HTMLElement ? item : htmlBody(item, { title, allowRemote, onFailure })),
       remark(message, layout), layout.attachments.length > 0 && attachmentList(message.accountId, layout.attachments));
   }

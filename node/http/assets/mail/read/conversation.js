@@ -25,6 +25,7 @@ export class Conversation {
   /** @type {Set<string>} */
   #toMarkRead = new Set();
   #order = "";
+  #threadId = "";
   #target;
   #signal;
 
@@ -64,9 +65,9 @@ export class Conversation {
   /** @returns {string[]} the thread, without what is in Trash or Junk, unless the reader came from there */
   #ids() {
     const { accountId, emailId, conversation, mailboxId } = this.#target;
-    this.threadId ??= this.#summary(emailId)?.threadId;
+    this.#threadId ||= this.#summary(emailId)?.threadId;
     const isDiscarded = (/** @type {Data} */ item) => ["trash", "junk"].includes(item.role) && item.id !== mailboxId;
-    return ((conversation && thread(accountId, this.threadId)) || [emailId]).filter(id => {
+    return ((conversation && thread(accountId, this.#threadId)) || [emailId]).filter(id => {
       const summary = this.#summary(id);
       const places = summary ? this.#mailboxesOf(summary) : [];
       return id === emailId || places.length === 0 || !places.every(isDiscarded);

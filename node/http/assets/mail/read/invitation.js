@@ -126,6 +126,7 @@ async function sendAnswer({ content }, calendar, event, attendee, status) {
 function answerButtons({ accountId, content }, send) {
   const keyword = (/** @type {Status} */ status) => `invitation-${status.toLowerCase()}`;
   const group = h("div", { class: "row answers", role: "group", "aria-label": t("Your answer") });
+  /** @type {HTMLElement[]} */
   const buttons = STATUSES.map((status, i) => button(t(ANSWERS[status].action), () => buttons[i].ariaPressed === "true" || whileBusy(group, async () => {
     await send(status);
     show(status);

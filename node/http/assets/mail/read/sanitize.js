@@ -28,7 +28,7 @@ let prepared;
 export function prepareSanitizer() {
   prepared ??= new Promise((resolve, reject) => {
     const frame = sandboxedFrame({ title: "" }, view => {
-      const created = view && createPurifier(view);
+      const created = view && createPurifier(/** @type {any} */ (view));
       if (created?.isSupported) {
         purifier = created;
         return resolve();

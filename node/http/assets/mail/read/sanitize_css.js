@@ -66,7 +66,7 @@ export function cleanDeclarations(style, properties, imageUrl) {
 }
 
 /**
- * Keeps style rules and @media. That leaves out @import, @font-face and nested rules.
+ * Keeps style rules and media queries. That leaves out imports, fonts and nested rules.
  * @param {CSSRuleList} rules
  * @param {ImageUrl} imageUrl
  * @returns {string}

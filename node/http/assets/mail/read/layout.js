@@ -16,15 +16,7 @@ import { textBody } from "./text.js";
  */
 
 const BODY_PARTS_MAX = 40;
-const RASTER_IMAGE = /^image\/(png|gif|p?jpe?g|webp|avif|(x-ms-)?bmp)$/;
-
-/**
- * @param {Data} part
- * @returns {boolean}
- */
-export function isRasterImage(part) {
-  return RASTER_IMAGE.test(part.type);
-}
+export const RASTER_IMAGE = /^image\/(png|gif|p?jpe?g|webp|avif|(x-ms-)?bmp)$/;
 
 /**
  * @param {Data[]} parts
@@ -76,7 +68,7 @@ export async function layoutOf({ accountId, content }, allowRemote) {
       layout.isTruncated ||= text.isTruncated;
       if (text.value.trim())
         layout.body.push(part.type === "text/html" ? sanitizeMessage(text.value, imageUrl) : textBody(text.value, part["header:Content-Type"] ?? ""));
-    } else if (isRasterImage(part) && !referenced.has(part.partId)) {
+    } else if (RASTER_IMAGE.test(part.type) && !referenced.has(part.partId)) {
       layout.body.push(h("img", { class: "inline-image", src: downloadUrl(accountId, part), alt: part.name ?? t("Image") }));
     }
   }
