@@ -5,6 +5,7 @@ import { button, empty, errorNotice, page } from "./components.js";
 import { approve } from "./dialogs.js";
 import { fill, h } from "./dom.js";
 import { enrollmentPage } from "./enrollment.js";
+import { t } from "./i18n.js";
 import { brand, fetchBranding, linkPage, loginPage, reauthenticate } from "./login.js";
 
 /**
@@ -22,6 +23,7 @@ import { brand, fetchBranding, linkPage, loginPage, reauthenticate } from "./log
  * @property {{title?: string, screens: Screen[]}[]} groups
  * @property {boolean} [needsRole] users without a role are sent to self-service
  * @property {{label: string, href: string}} [link] to another application
+ * @property {{label: string, href: string}} [back] a link above the navigation
  */
 
 /**
@@ -38,7 +40,7 @@ export function navigate(...segments) {
 }
 
 /** @returns {string[]} */
-function currentPath() {
+export function currentPath() {
   try {
     return location.hash.split("/").slice(1).filter(Boolean).map(decodeURIComponent);
   } catch {
@@ -46,8 +48,8 @@ function currentPath() {
   }
 }
 
-/** Shows one application: the console or self-service. */
-class Shell {
+/** Shows one application: the console or self-service. Webmail extends it. */
+export class Shell {
   /** @param {Application} application */
   constructor(application) {
     this.application = application;
@@ -56,6 +58,16 @@ class Shell {
     /** @type {{screens: Screen[], main: HTMLElement, sidebar: HTMLElement, menu: HTMLElement} | null} */
     this.frame = null;
     this.enrolling = false;
+    this.signedIn = false;
+  }
+
+  run() {
+    hooks.sessionEnded = () => (this.signedIn || this.enrolling) && this.showLogin(t("Your session has ended, and unsaved changes were not made. Sign in again."));
+    hooks.enrollmentRequired = () => void this.start();
+    hooks.reauthenticate = reauthenticate;
+    hooks.approve = approve;
+    window.addEventListener("hashchange", () => currentPath()[0] === "link" ? this.start() : this.signedIn && this.showRoute());
+    this.start();
   }
 
   /** Stops what the present screen does in the background. */
@@ -70,7 +82,7 @@ class Shell {
   showAlone(content) {
     this.leave();
     this.frame = null;
-    this.enrolling = false;
+    this.enrolling = this.signedIn = false;
     document.title = this.application.title;
     fill(this.root, content).querySelector("input")?.focus();
   }
@@ -78,7 +90,7 @@ class Shell {
   /** @param {string} message */
   showLogin(message) {
     setSession(null);
-    this.showAlone(loginPage(this.application.title, message, () => this.showFrame()));
+    this.showAlone(loginPage(this.application.title, message, () => this.enter()));
   }
 
   /** @returns {Promise<void>} */
@@ -89,15 +101,15 @@ class Shell {
     if (first === "link")
       return this.showAlone(linkPage(detail ?? "", () => this.start()));
     if (first === "login-failed")
-      return this.showLogin(detail === "unavailable" ? "Single sign-on is unavailable. Try again later." : "Single sign-on did not succeed.");
+      return this.showLogin(detail === "unavailable" ? t("Single sign-on is unavailable. Try again later.") : t("Single sign-on did not succeed."));
     try {
       setSession(await request({ method: "GET", path: "/session" }));
     } catch (error) {
       if (error instanceof Problem && error.status === 401)
         return this.showLogin("");
-      return this.showAlone(h("main", { class: "entry" }, h("h1", {}, this.application.title), errorNotice(error, button("Try again", () => this.start()))));
+      return this.showAlone(h("main", { class: "entry" }, h("h1", {}, this.application.title), errorNotice(error, button(t("Try again"), () => this.start()))));
     }
-    return this.showFrame();
+    return this.enter();
   }
 
   async signOut() {
@@ -113,11 +125,12 @@ class Shell {
     this.showAlone(h("main", { class: "entry" }, h("div", { class: "card" },
       h("h1", {}, "You have no role here"),
       h("p", {}, `${session().address} is not signed in with a role. If you were just given one, sign out and in again.`),
-      h("div", { class: "row" }, h("a", { class: "button primary", href: "/account/" }, "Go to your mail account"), button("Sign out", () => this.signOut())))));
+      h("div", { class: "row" }, h("a", { class: "button primary", href: "/account/" }, "Go to your mail account"), button(t("Sign out"), () => this.signOut())))));
   }
 
-  showFrame() {
-    const { address, role, must_enroll } = session();
+  /** Follows a login. */
+  enter() {
+    const { role, must_enroll } = session();
     if (must_enroll) {
       if (!this.enrolling) // each refused request of a screen leads here, and must not close the dialog
         this.showAlone(enrollmentPage(() => this.start(), () => this.signOut()));
@@ -128,27 +141,34 @@ class Shell {
       this.showWithoutRole();
       return;
     }
+    this.signedIn = true;
+    this.frame = null;
+    this.showRoute();
+  }
+
+  makeFrame() {
+    const { address, role } = session();
     const groups = this.application.groups
       .map(group => ({ ...group, screens: group.screens.filter(screen => (!screen.needs || can(screen.needs)) && (screen.shown?.() ?? true)) }))
       .filter(group => group.screens.length > 0);
-    const { link } = this.application;
+    const { link, back } = this.application;
     const logo = h("div", {}, brand({}));
     const main = h("main", { tabindex: -1 });
-    const menu = button("Menu", () => this.setMenuOpen(menu.ariaExpanded !== "true"));
+    const menu = button(t("Menu"), () => this.setMenuOpen(menu.ariaExpanded !== "true"));
     const sidebar = h("header", { class: "sidebar" },
       h("div", { class: "sidebar-top" }, logo, menu),
-      h("nav", { "aria-label": "Main", onclick: () => this.setMenuOpen(false) }, groups.map(group => [
+      back && h("a", { class: "back", href: back.href }, back.label),
+      h("nav", { "aria-label": t("Main"), onclick: () => this.setMenuOpen(false) }, groups.map(group => [
         group.title && h("p", {}, group.title),
         h("ul", {}, group.screens.map(screen => h("li", {}, h("a", { href: href(screen.id) }, screen.title)))),
       ])),
       h("div", { class: "sidebar-user" },
         h("p", {}, address),
         role !== "user" && h("p", { class: "muted" }, role.replace("-", " ")),
-        h("div", { class: "row" }, button("Sign out", () => this.signOut(), { small: true }), link && h("a", { href: link.href }, link.label))));
+        h("div", { class: "row" }, button(t("Sign out"), () => this.signOut(), { small: true }), link && h("a", { href: link.href }, link.label))));
     fetchBranding(address).then(branding => fill(logo, brand(branding)));
-    this.frame = { screens: groups.flatMap(group => group.screens), main, sidebar, menu };
-    fill(this.root, h("button", { type: "button", class: "skip", onclick: () => main.focus() }, "Skip to content"), h("div", { class: "frame" }, sidebar, main));
-    this.showScreen();
+    fill(this.root, h("button", { type: "button", class: "skip", onclick: () => main.focus() }, t("Skip to content")), h("div", { class: "frame" }, sidebar, main));
+    return { screens: groups.flatMap(group => group.screens), main, sidebar, menu };
   }
 
   /** @param {boolean} open */
@@ -157,20 +177,16 @@ class Shell {
     this.frame?.sidebar.classList.toggle("open", open);
   }
 
-  showScreen() {
+  showRoute() {
     const [id, ...path] = currentPath();
-    if (id === "link")
-      this.start();
-    if (id === "link" || !this.frame)
-      return;
-    const { screens, main, sidebar } = this.frame;
+    const { screens, main, sidebar } = this.frame ??= this.makeFrame();
     const screen = id ? screens.find(item => item.id === id) : screens[0];
     this.leave();
     this.setMenuOpen(false);
     for (const link of sidebar.querySelectorAll("nav a"))
       link.ariaCurrent = screen && link.getAttribute("href") === href(screen.id) ? "page" : null;
     fill(main, screen?.render(path, this.leaving.signal) ??
-      page({ title: "Not available" }, empty("There is no such page for your role", "If you need it, ask an administrator.")));
+      page({ title: t("Not available") }, empty(t("There is no such page for your role"), t("If you need it, ask an administrator."))));
     const heading = main.querySelector("h1");
     document.title = [heading?.textContent, this.application.title].filter(Boolean).join(" – ");
     window.scrollTo(0, 0);
@@ -180,11 +196,5 @@ class Shell {
 
 /** @param {Application} application */
 export function start(application) {
-  const shell = new Shell(application);
-  hooks.sessionEnded = () => (shell.frame || shell.enrolling) && shell.showLogin("Your session has ended, and unsaved changes were not made. Sign in again.");
-  hooks.enrollmentRequired = () => void shell.start();
-  hooks.reauthenticate = reauthenticate;
-  hooks.approve = approve;
-  window.addEventListener("hashchange", () => shell.showScreen());
-  shell.start();
+  new Shell(application).run();
 }
