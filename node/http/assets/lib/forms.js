@@ -13,7 +13,7 @@ import { t } from "./i18n.js";
  * @typedef {object} Field
  * @property {string} name
  * @property {string} label
- * @property {"text" | "email" | "password" | "code" | "number" | "size" | "date" | "textarea" | "list" | "select" | "checkbox" | "file"} [type]
+ * @property {"text" | "email" | "password" | "code" | "number" | "size" | "date" | "datetime-local" | "textarea" | "list" | "select" | "checkbox" | "file"} [type]
  * @property {any} [value]
  * @property {Content} [help]
  * @property {boolean} [required]

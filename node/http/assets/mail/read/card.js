@@ -41,6 +41,7 @@ function menuItems(message, body) {
   return [
     { label: t("Reply all"), icon: "replyAll", action: () => compose({ mode: "replyAll", accountId, emailId: id }) },
     { label: t("Forward"), icon: "forward", action: () => compose({ mode: "forward", accountId, emailId: id }) },
+    { label: t("Forward as attachment"), icon: "attachment", action: () => compose({ mode: "forwardAttached", accountId, emailId: id }) },
     { label: isFlagged ? t("Unflag this message") : t("Flag this message"), icon: "flagged", action: () => setKeyword(accountId, [id], "$flagged", !isFlagged) },
     { label: t("Print"), icon: "print", action: async () => (await import("./print.js")).printMessage(message) },
     { label: t("Show source"), icon: "drafts", action: async () => (await import("./preview.js")).showSource(message) },

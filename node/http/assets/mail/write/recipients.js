@@ -49,7 +49,7 @@ export class Recipients {
       onpaste: event => this.pasted(event),
     });
     this.element = h("div", { class: "composer-field" },
-      h("label", { for: this.input.id }, label), h("div", { class: "recipients" }, this.chips, this.input), this.summary, this.list);
+      h("label", { for: this.input.id }, label), h("div", { class: "composer-addresses" }, this.chips, this.input), this.summary, this.list);
     this.render();
   }
 

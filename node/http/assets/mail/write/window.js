@@ -162,7 +162,7 @@ export class Composer {
       if (other !== this)
         other.setMinimized(true);
     this.element.classList.toggle("minimized", value);
-    this.toggle.ariaLabel = this.toggle.title = value ? t("Restore") : t("Minimize");
+    this.toggle.ariaLabel = this.toggle.title = value ? t("Restore#window") : t("Minimize");
   }
 
   collect() {
