@@ -44,7 +44,7 @@ def preferences(w, page):
 
 def ended_login(w, page):
     """The next user of the page sees nothing of the previous one."""
-    w.ctl("user", "web-login", "remove", ANN, "--all")
+    w.ctl("user", "web-login", "remove", ANN)
     page.see("Your session has ended")
     page.run("window.previousUser = true")
     page.fill("Email address", BOB)
