@@ -6,6 +6,7 @@ import { t } from "../../lib/i18n.js";
 import { email, setKeyword } from "../cache.js";
 import { displayName, fullDate, shortDate } from "../format.js";
 import { icon, iconButton } from "../icons.js";
+import { ownAccount } from "../jmap.js";
 import { openMenu } from "../menu.js";
 import { compose } from "../parts.js";
 import { downloadLink, messageFile } from "./attachments.js";
@@ -65,8 +66,8 @@ function unsubscribeButton(message) {
  * @param {Message} message
  * @returns {Promise<HTMLElement | false>}
  */
-async function scheduledBar({ content }) {
-  return Date.parse(content.sentAt) > Date.now() && (await import("../write/scheduled.js")).scheduledBar(content);
+async function scheduledBar({ accountId, content }) {
+  return accountId === ownAccount() && Date.parse(content.sentAt) > Date.now() && (await import("../write/scheduled.js")).scheduledBar(content);
 }
 
 /**

@@ -1,7 +1,6 @@
 // Fetches what the reader shows of an Email. An Email's content never changes, so the latest ones are kept.
 
-import { remember, SUMMARY } from "../cache.js";
-import { call, problemOf, request, resultOf } from "../jmap.js";
+import { call, problemOf } from "../jmap.js";
 import { loadOwnAddresses } from "./sender.js";
 
 /** @typedef {import("../../lib/api.js").Data} Data */
@@ -29,13 +28,12 @@ const kept = new Map();
  * Starts to fetch those that are not kept.
  * @param {string} accountId
  * @param {string[]} ids
- * @param {boolean} [withThreads] also puts their Threads into the cache
  */
-export function prefetch(accountId, ids, withThreads = false) {
+export function prefetch(accountId, ids) {
   const missing = ids.filter(id => !kept.has(`${accountId}/${id}`));
   for (let i = 0; i < missing.length; i += PER_REQUEST) {
     const batch = missing.slice(i, i + PER_REQUEST);
-    const fetched = fetchEmails(accountId, batch, withThreads);
+    const fetched = fetchEmails(accountId, batch);
     for (const id of batch) {
       const message = fetched.then(list => ({ accountId, content: list.find(item => item.id === id) ?? notFound() }));
       kept.set(`${accountId}/${id}`, message);
@@ -52,17 +50,11 @@ function notFound() {
 /**
  * @param {string} accountId
  * @param {string[]} ids
- * @param {boolean} withThreads
  * @returns {Promise<Data[]>}
  */
-async function fetchEmails(accountId, ids, withThreads) {
-  /** @type {import("../jmap.js").Call[]} */
-  const calls = [["Email/get", { accountId, ids, properties: [...new Set([...SUMMARY, ...HEADER, ...BODY, ...RECEIVED])], ...BODY_OPTIONS }]];
-  if (withThreads)
-    calls.push(["Thread/get", { accountId, "#ids": resultOf(0, "Email/get", "/list/*/threadId") }]);
-  const [emails, threads] = (await Promise.all([request(calls), loadOwnAddresses()]))[0];
-  remember(accountId, { emails: emails.list, threads: threads?.list });
-  return emails.list;
+async function fetchEmails(accountId, ids) {
+  const properties = [...HEADER, ...BODY, ...RECEIVED];
+  return (await Promise.all([call("Email/get", { accountId, ids, properties, ...BODY_OPTIONS }), loadOwnAddresses()]))[0].list;
 }
 
 /**

@@ -3,8 +3,8 @@
 import { button, showError } from "../../lib/components.js";
 import { h } from "../../lib/dom.js";
 import { t } from "../../lib/i18n.js";
-import { email, remember, setKeyword, SUMMARY, thread } from "../cache.js";
-import { call } from "../jmap.js";
+import { email, readCurrent, remember, setKeyword, SUMMARY, thread } from "../cache.js";
+import { getEmails } from "../jmap.js";
 import { mailbox } from "../mailboxes.js";
 import { messageCard } from "./card.js";
 import { prefetch } from "./content.js";
@@ -79,7 +79,7 @@ export class Conversation {
     const { accountId } = this.#target;
     const missing = ids.filter(id => !this.#summary(id));
     if (missing.length > 0)
-      remember(accountId, { emails: (await call("Email/get", { accountId, ids: missing, properties: SUMMARY }, { signal: this.#signal })).list });
+      remember(accountId, { emails: await readCurrent(() => getEmails(accountId, missing, SUMMARY, this.#signal)) });
   }
 
   /** Lists and opens what is new: the Email that was asked for, unread ones and the latest. */
@@ -151,6 +151,8 @@ export class Conversation {
       this.#cards.set(id, card);
       place(card.element);
     });
+    if (start < ids.length)
+      place(this.#gap(ids.slice(start)));
   }
 
   /**

@@ -1,16 +1,14 @@
 // Shows a conversation or a single message.
 
-import { Problem } from "../../lib/api.js";
-import { button, empty, errorNotice, showError, spinner } from "../../lib/components.js";
-import { fill, h } from "../../lib/dom.js";
+import { empty, showError } from "../../lib/components.js";
+import { h } from "../../lib/dom.js";
 import { t } from "../../lib/i18n.js";
-import { email, remember, thread } from "../cache.js";
+import { email } from "../cache.js";
 import { on } from "../events.js";
 import { icon } from "../icons.js";
-import { call } from "../jmap.js";
 import { compose } from "../parts.js";
 import { bindKeys } from "../shortcuts.js";
-import { loadMessage, prefetch } from "./content.js";
+import { prefetch } from "./content.js";
 import { Conversation } from "./conversation.js";
 import { isolated } from "./header.js";
 
@@ -22,20 +20,6 @@ import { isolated } from "./header.js";
  * @property {string} [mailboxId] of the list; none in a search
  */
 /** @typedef {"reply" | "replyAll" | "forward"} Mode */
-
-/**
- * Puts the Email and its Thread into the cache. Its content is fetched by the same request.
- * @param {Target} target
- */
-async function fetchTarget({ accountId, emailId, conversation }) {
-  const lacksThread = () => conversation && !thread(accountId, email(accountId, emailId)?.threadId);
-  prefetch(accountId, [emailId], lacksThread());
-  if (email(accountId, emailId) && !lacksThread())
-    return;
-  const { content } = await loadMessage(accountId, emailId);
-  if (lacksThread())
-    remember(accountId, { threads: (await call("Thread/get", { accountId, ids: [content.threadId] })).list });
-}
 
 /**
  * @param {Target} target
@@ -68,35 +52,20 @@ function controls({ accountId, emailId }, conversation, signal) {
 }
 
 /**
- * @param {Target} target
+ * @param {Target} target its Email and Thread are in the cache
  * @param {AbortSignal} signal aborts when the user leaves it
  * @returns {HTMLElement}
  */
 export function showMessages(target, signal) {
-  const { accountId, emailId } = target;
-  const subject = () => isolated(email(accountId, emailId)?.subject?.trim() || t("(no subject)"));
-  const heading = h("h2", { tabindex: -1 }, email(accountId, emailId) && subject());
-  const area = h("div");
-  async function load() {
-    fill(area, spinner(t("Loading…"))).ariaBusy = "true";
-    try {
-      await fetchTarget(target);
-      signal.throwIfAborted();
-      const conversation = new Conversation(target, signal);
-      fill(heading, subject());
-      fill(area, conversation.element, controls(target, conversation, signal));
-      await conversation.sync();
-      on("emails", () => conversation.sync().catch(error => signal.aborted || showError(error)), signal);
-      const first = conversation.cards.find(({ card }) => card.isOpen())?.card.element;
-      if (first && first.getBoundingClientRect().top > innerHeight / 2)
-        first.scrollIntoView();
-    } catch (error) {
-      const isGone = error instanceof Problem && error.code === "notFound";
-      if (!signal.aborted)
-        fill(area, isGone ? empty(t("This message no longer exists.")) : errorNotice(error, button(t("Try again"), load, { small: true })));
-    }
-    area.ariaBusy = null;
-  }
-  load();
-  return h("div", { class: "reader" }, heading, area);
+  const conversation = new Conversation(target, signal);
+  const sync = () => conversation.sync().catch(error => signal.aborted || showError(error));
+  on("emails", sync, signal);
+  sync().then(() => {
+    const first = conversation.cards.find(({ card }) => card.isOpen())?.card.element;
+    if (first && first.getBoundingClientRect().top > innerHeight / 2)
+      first.scrollIntoView();
+  });
+  return h("div", { class: "reader" },
+    h("h2", { tabindex: -1 }, isolated(email(target.accountId, target.emailId)?.subject?.trim() || t("(no subject)"))),
+    conversation.element, h("div", { class: "reader-gone" }, empty(t("This message no longer exists."))), controls(target, conversation, signal));
 }

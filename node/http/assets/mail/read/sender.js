@@ -2,7 +2,7 @@
 
 import { session } from "../../lib/api.js";
 import { comparable } from "../../lib/idn.js";
-import { call } from "../jmap.js";
+import { identities } from "../write/identities.js";
 
 /** @typedef {import("../../lib/api.js").Data} Data */
 /** @typedef {import("./content.js").Message} Message */
@@ -12,14 +12,11 @@ import { call } from "../jmap.js";
  */
 
 /** @type {string[]} */
-let identities = [];
-/** @type {Promise<void> | undefined} */
-let loading;
+let addresses = [];
 
-/** @returns {Promise<void>} never rejects: until it has succeeded, only the login's address is known */
-export function loadOwnAddresses() {
-  return loading ??= call("Identity/get", { properties: ["email"] })
-    .then(({ list }) => { identities = list.map((/** @type {Data} */ item) => item.email); }, () => { loading = undefined; });
+/** Never rejects: until it has succeeded, only the login's address is known. */
+export async function loadOwnAddresses() {
+  addresses = await identities().then(list => list.map(({ email }) => email), () => addresses);
 }
 
 /**
@@ -27,7 +24,7 @@ export function loadOwnAddresses() {
  * @returns {string | undefined} the user's identity that it is
  */
 export function ownAddress(address) {
-  return [session().address, ...identities].find(own => comparable(own) === comparable(address ?? ""));
+  return [session().address, ...addresses].find(own => comparable(own) === comparable(address ?? ""));
 }
 
 /**
@@ -51,7 +48,7 @@ function fromDomains({ content }) {
  * @returns {boolean}
  */
 function isOwnDomain(domain) {
-  return [session().address, ...identities].some(own => domainOf(own) === domain);
+  return [session().address, ...addresses].some(own => domainOf(own) === domain);
 }
 
 /**

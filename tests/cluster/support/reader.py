@@ -1,0 +1,97 @@
+"""Webmail's reader: opening a message, looking into its frames, and the server to which test messages refer."""
+import contextlib
+import http.server
+import json
+import threading
+
+from scenarios.console import png
+from support.cluster import check
+
+FRAMES = "[...document.querySelectorAll('.html-body iframe')]"
+
+
+def same(actual, expected, what):
+    check(actual == expected, f"{what}: {actual!r} instead of {expected!r}")
+
+
+class Remote:
+    """Another web server, on loopback. It answers /blank with an empty page that has no policy, and all else with an image."""
+
+    def __init__(self, t):
+        self.connections, self.requests = 0, {}
+        outer = self
+
+        class Handler(http.server.BaseHTTPRequestHandler):
+            def handle(self):
+                outer.connections += 1
+                with contextlib.suppress(OSError):
+                    super().handle()
+
+            def do_GET(self):
+                outer.requests[self.path] = self.headers
+                self.send_response(200)
+                self.send_header("Content-Type", "text/html" if self.path == "/blank" else "image/png")
+                self.send_header("Cache-Control", "no-store")
+                self.end_headers()
+                self.wfile.write(b"<!doctype html><link rel=icon href=data:,>" if self.path == "/blank" else png())
+
+            do_POST = do_GET
+
+            def log_message(self, *args):
+                pass
+
+        server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)
+        self.host = f"127.0.0.1:{server.server_port}"
+        self.url = f"http://{self.host}"
+        threading.Thread(target=server.serve_forever, args=(0.1,), daemon=True).start()
+        t.cleanups.append(server.shutdown)
+
+
+class Reader:
+    def __init__(self, webmail):
+        self.page, self.jmap = webmail.page, webmail.jmap()
+
+    def find(self, subject):
+        """The newest Email whose subject contains this."""
+        ids = self.jmap.call("Email/query", filter={"subject": json.dumps(subject, ensure_ascii=False)})["ids"]
+        check(ids, f"no Email has the subject {subject!r}")
+        return ids[0]
+
+    def open(self, subject):
+        return self.open_id(self.find(subject))
+
+    def open_id(self, email_id):
+        self.page.run("document.querySelector('.reader')?.classList.add('previous');"
+                      f"location.hash = '#/message/{self.jmap.account}/{email_id}'")
+        self.wait_loaded(".reader:not(.previous)")
+        return email_id
+
+    def wait_loaded(self, within=".reader"):
+        self.page.until(f"document.querySelector('{within} .message-body') && !document.querySelector('{within} [aria-busy=true]')",
+                        "the message does not load")
+
+    def in_frame(self, expression):
+        """Its value, with `document` being the last message frame's."""
+        return self.page.run(f"(document => {expression})({FRAMES}.at(-1).contentDocument)")
+
+    def wait_in_frame(self, expression):
+        self.page.wait(lambda: self.in_frame(expression), f"in the frame, {expression} is not true")
+
+    def click_in_frame(self, selector):
+        point = self.page.run(f"""(frame => {{
+            const target = frame.contentDocument.querySelector({json.dumps(selector)});
+            target.scrollIntoView({{block: "center"}});
+            const [outer, inner] = [frame.getBoundingClientRect(), target.getClientRects()[0]];
+            return {{x: outer.x + inner.x + 8, y: outer.y + inner.y + inner.height / 2}};
+        }})({FRAMES}.at(-1))""")
+        check(point, f"the frame has no {selector}")
+        for kind in ("mousePressed", "mouseReleased"):
+            self.page.ask("Input.dispatchMouseEvent", type=kind, button="left", clickCount=1, **point)
+
+    def menu(self, item):
+        self.page.click("button", "More for this message")
+        self.page.click("menuitem", item)
+
+    def close_dialog(self):
+        self.page.click("button", "Close")
+        self.page.until("!document.querySelector('dialog[open]')", "the dialog stays open")
