@@ -1,0 +1,466 @@
+"""Writing in webmail, through HAProxy: what it sends as Python and mutt read it, drafts, undo, and the death of the serving node while
+composing and while sending."""
+import base64
+import contextlib
+import datetime
+import email
+import email.policy
+import json
+import mailbox
+import re
+import urllib.parse
+
+from scenarios.clients import mutt_keys
+from support.cluster import PASSWORD, Failure, check, needs, wait_for
+from support.jmap import ref
+from support.web import Balancer, origin
+from support.webmail import ANN, BOB, CAROL, DOMAIN, STRANGER, Webmail, message
+
+SALES, TEAM = f"sales@{DOMAIN}", f"team@{DOMAIN}"
+PNG = base64.b64decode("iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAYAAAAfFcSJAAAADUlEQVR42mNkYPhfDwAChwGA60e6kgAAAABJRU5ErkJggg==")
+DATA = bytes(range(256)) * 40
+EDITOR = "document.querySelector('.composer:not(.minimized) iframe').contentDocument.querySelector('[role=textbox]')"
+REMOTE = "https://tracker.example"
+HOSTILE = f"""<style>body {{ background: url({REMOTE}/css) }}</style><script>top.attacked = 1</script><link rel=stylesheet href={REMOTE}/link>
+<p onclick="top.attacked = 1" style="position: fixed; background: url({REMOTE}/style)">Shall we <b>meet</b>?</p>
+<img src="{REMOTE}/pixel" alt="pixel" onerror="top.attacked = 1"><form action="{REMOTE}/form"><input name=x></form>
+<iframe src="{REMOTE}/frame"></iframe><svg onload="top.attacked = 1"></svg><a href="javascript:top.attacked = 1">here</a>"""
+ADDRESSES = {
+    "a@b.example c@d.example": [[None, "a@b.example"], [None, "c@d.example"]],
+    '"Tan, \\"A\\"" <a@b.example>; c@d.example,': [['Tan, "A"', "a@b.example"], [None, "c@d.example"]],
+    "Tan, Ann <a@b.example>\r\nmailto:c@d.example": [["Tan, Ann", "a@b.example"], [None, "c@d.example"]],
+    "张伟 <a@b.example>，ｃ＠ｄ。example": [["张伟", "a@b.example"], [None, "c@d.example"]],
+    "no address": [[None, "no address"]],
+    " ,; ": [],
+}
+TEXTS = {
+    "<div>a</div><div><br></div><div>b <b>c</b><br></div>": "a\n\nb c",
+    "<p>a</p><blockquote>b<blockquote>c</blockquote></blockquote>": "a\n\n> b\n>> c",
+    "<ol><li>a</li><ul><li>b</li></ul><li>c<br>d</li></ol>": "1. a\n  * b\n2. c\n   d",
+    "<a href='https://a.example/'>a.example</a> <a href='https://b.example/'>b</a>": "a.example b <https://b.example/>",
+    "<table><tr><td>a<td>b<tr><td>c</table><pre> d\n  e</pre>": "a\tb\nc\n\n d\n  e",
+}
+
+
+def same(actual, expected, what):
+    check(actual == expected, f"{what}: {str(actual)[:1500]!r} instead of {str(expected)[:1500]!r}")
+
+
+def emails(w, user, role, subject):
+    """The Emails in a mailbox whose subject has the text."""
+    jmap = w.jmap(user)
+    box = jmap.call("Mailbox/query", filter={"role": role})["ids"][0]
+    found = jmap.calls(("Email/query", {"filter": {"inMailbox": box}}),
+                       ("Email/get", {"#ids": ref(0, "Email/query", "/ids"), "properties": ["subject", "blobId", "keywords", "preview"]}))
+    return [e for e in found[1]["list"] if subject in (e["subject"] or "")]
+
+
+def only(w, user, role, subject, preview=""):
+    """Waits until there is exactly one such Email."""
+    seen = []
+
+    def settled():
+        seen[:] = emails(w, user, role, subject)
+        return len(seen) == 1 and preview in seen[0]["preview"]
+    wait_for(settled, 60, lambda: f"{user} has in {role}: {seen}, and not one {subject!r} with {preview!r}; the page says: {w.page.text()}")
+    return seen[0]
+
+
+def none(w, role, subject):
+    wait_for(lambda: not emails(w, ANN, role, subject), 60, lambda: f"still in {role}: {emails(w, ANN, role, subject)}")
+
+
+def received(w, user, subject, role="inbox"):
+    raw = w.jmap(user).download(only(w, user, role, subject)["blobId"])
+    m = email.message_from_bytes(raw, policy=email.policy.default)
+    same([defect for part in m.walk() for defect in part.defects], [], f"defects of {subject}")
+    m.raw = raw
+    return m
+
+
+def body(m, kind="plain"):
+    return m.get_body([kind]).get_content().replace("\r\n", "\n")
+
+
+def files(m):
+    return {part.get_filename(): part.get_payload(decode=True) for part in m.walk() if part.get_filename()}
+
+
+def submissions(w, email_id):
+    jmap = w.jmap()
+    ids = jmap.call("EmailSubmission/query", filter={"emailIds": [email_id]})["ids"]
+    return jmap.call("EmailSubmission/get", ids=ids)["list"]
+
+
+def evaluate(page, module, expression):
+    return page.run(f"import('/assets/mail/{module}').then(async m => {expression})")
+
+
+def enter_body(page):
+    page.until(f"{EDITOR}.isContentEditable", "the editor does not load")
+    page.operate("textbox", "Subject", None, "function () { this.focus(); return true; }")
+    page.press("Enter")
+
+
+def begin(page, to, subject, text):
+    page.click("button", "Compose")
+    page.fill("To", f"{to},")
+    page.fill("Subject", subject)
+    enter_body(page)
+    page.type(text)
+
+
+def closed(page):
+    page.until("!document.querySelector('.composer')", "the composer remains")
+
+
+def send(page):
+    page.click("button", "Send")
+    closed(page)
+
+
+def transfer(page, kind, html=None, file=None):
+    """Pastes into the editor, or drops on it. file: name, type and bytes."""
+    add = f"data.setData('text/html', {json.dumps(html)})" if html else (
+        f"data.items.add(new File([Uint8Array.from({list(file[2])})], {json.dumps(file[0])}, {{type: '{file[1]}'}}))")
+    event = "ClipboardEvent('paste', {clipboardData: data" if kind == "paste" else "DragEvent('drop', {dataTransfer: data"
+    check(page.run(f"""(() => {{ const data = new DataTransfer(); {add};
+        return !{EDITOR}.dispatchEvent(new {event}, bubbles: true, cancelable: true}})); }})()"""), f"the {kind} is not handled")
+
+
+def input_method(page, spelled, text):
+    """Composes as with pinyin. Enter and Escape belong to the input method meanwhile."""
+    page.ask("Input.imeSetComposition", text=spelled, selectionStart=len(spelled), selectionEnd=len(spelled))
+    for key in ("Enter", "Escape"):
+        page.ask("Input.dispatchKeyEvent", type="rawKeyDown", key=key, windowsVirtualKeyCode=229)
+    page.type(text)
+
+
+def respond(w, subject, action, account=None):
+    """Opens a message of an inbox, and chooses an action of its menu."""
+    owner = account or ANN
+    w.page.open(f"{w.origin}/mail/#/message/{w.jmap(owner).account}/{only(w, owner, 'inbox', subject)['id']}")
+    w.page.find("heading", subject)
+    w.page.click("button", "More actions for this message")
+    w.page.click("menuitem", action)
+    w.page.find("button", "Send")
+
+
+def read_by_mutt(t, raw):
+    where = t.folder("mutt")
+    with contextlib.closing(mailbox.mbox(f"{where}/in")) as box:
+        box.add(raw.replace(b"\r\n", b"\n"))
+    with open(f"{where}/rc", "w") as f:
+        f.write(f'set spoolfile="{where}/in" folder="{where}" confirmcreate=no confirmappend=no quit=yes move=no wait_key=no pipe_decode=yes\n')
+    mutt_keys(where, f"{where}/rc", f"<pipe-message>cat > {where}/text<enter><view-attachments><last-entry><pipe-entry>cat > {where}/file<enter><exit><exit>")
+    with open(f"{where}/text", encoding="utf-8") as text, open(f"{where}/file", "rb") as file:
+        return text.read(), file.read()
+
+
+class Interception(contextlib.AbstractContextManager):
+    """Holds the browser's first JMAP request that has a text, before it is sent or before its response is read."""
+
+    def __init__(self, page, text, stage):
+        self.page, self.text, self.paused, self.held = page, text, [], None
+        inherited = page.on_event
+        page.on_event = lambda method, params: self.paused.append(params) if method == "Fetch.requestPaused" else inherited(method, params)
+        page.ask("Fetch.enable", patterns=[{"urlPattern": "*/jmap/api*", "requestStage": stage}])
+
+    def poll(self):
+        self.page.run("0")
+        while self.paused and not self.held:
+            request = self.paused.pop(0)
+            if self.text in request["request"].get("postData", ""):
+                self.held = request
+            else:
+                with contextlib.suppress(Failure):  # the page has aborted it
+                    self.page.ask("Fetch.continueRequest", requestId=request["requestId"])
+        return self.held
+
+    def wait(self):
+        """The JMAP request."""
+        return json.loads(self.page.wait(self.poll, f"no request has {self.text}")["request"]["postData"])
+
+    def drop(self):
+        self.page.ask("Fetch.failRequest", requestId=self.held["requestId"], errorReason="ConnectionReset")
+
+    def __exit__(self, *_):
+        self.page.ask("Fetch.disable")
+        del self.page.on_event
+
+
+def conversions(t, w, page):
+    for text, expected in ADDRESSES.items():
+        same(evaluate(page, "write/addresses.js", f"m.parseAddresses({json.dumps(text)}).map(a => [a.name, a.email])"), expected, text)
+    for html, expected in TEXTS.items():
+        same(evaluate(page, "write/convert.js", f"""{{ const s = await import('/assets/mail/read/sanitize.js'); await s.prepareSanitizer();
+            return m.elementToText(s.sanitizeFragment({json.dumps(html)}, () => null)); }}"""), expected, html)
+    text = "a  b\n\n> <c>\n>> d\n>\n e"
+    same(evaluate(page, "write/convert.js", f"m.elementToText(m.textToElement({json.dumps(text + chr(10) + '> f')}))"),
+         "a  b\n\n> <c>\n>> d\n e\n> f", "text as HTML and back")
+
+
+def identities(t, w, page):
+    page.open(f"{w.origin}/mail/#/writing")
+    page.select("Time to undo sending", "None: send at once")
+    page.click("button", f"Edit {SALES}")
+    page.fill("Your name", "Sales Desk")
+    page.until("document.querySelector('dialog iframe').contentDocument.querySelector('[contenteditable]').focus() ?? true", "no editor")
+    page.type("The sales desk")
+    page.audit("write-identity")
+    page.click("button", "Save")
+    page.see(f"Sales Desk <{SALES}>")
+    page.click("button", "Add identity")
+    page.fill("Email address", BOB)
+    page.click("button", "Save")
+    page.see("You may not send from this address.")
+    page.click("button", "Cancel")
+    page.audit("write-settings")
+    page.open(f"{w.origin}/mail/#/")
+
+
+def new_message(t, w, page):
+    page.click("button", "Compose")
+    page.click("button", "Send")
+    page.see("Add at least one recipient.")
+    page.fill("To", "bo")
+    page.find("option", f"Bob Lim {BOB}")
+    page.find("option", "Boris Lee boris@example.com")
+    page.audit("write-completion")
+    same(page.controls("option", re.compile("other.example")), [], "another customer's users")
+    page.press("Enter")
+    page.click("button", "Bcc")
+    input_method(page, "chen", "陈")
+    page.type(f" <{CAROL}>，")
+    page.fill("Subject", "Plan ")
+    input_method(page, "jihua", "计划")
+    enter_body(page)
+    input_method(page, "nihao", "你好")
+    page.type(" <Bob> & ")
+    page.click("button", "Bold")
+    page.type("all")
+    page.click("button", "Bold")
+    page.press("Enter")
+    page.type("From here. ")
+    transfer(page, "paste", file=("chart.png", "image/png", PNG))
+    transfer(page, "drop", file=("数据 1.bin", "", DATA))
+    page.select("From", f"Sales Desk <{SALES}>")
+    page.see("10.0 KiB")
+    only(w, ANN, "drafts", "Plan 计划", "The sales desk")
+    page.see("Draft saved")
+    page.audit("write-composer")
+
+    page.click("button", "Save and close")
+    closed(page)
+    page.click("link", re.compile("^Drafts"))
+    page.until("[...document.querySelectorAll('.message-row')].filter(r => r.innerText.includes('Plan')).map(r => r.click()).length", "no draft")
+    page.until(f"{EDITOR}.querySelector('img').naturalWidth", "the draft does not show its image")
+    send(page)
+    m = received(w, BOB, "Plan 计划")
+    same([m["From"], m["To"], m["Bcc"], m["Subject"]], [f"Sales Desk <{SALES}>", f"Bob Lim <{BOB}>", None, "Plan 计划"], "the header")
+    same(body(m), "你好 <Bob> & all\nFrom here. [chart.png]\n\nThe sales desk\n", "the text")
+    same(files(m), {"chart.png": PNG, "数据 1.bin": DATA}, "the files")
+    cid = next(part["Content-ID"] for part in m.get_body(["related"]).iter_attachments()).strip("<>")
+    check("&lt;Bob&gt; &amp; <b>all</b>" in body(m, "html").replace("&nbsp;", " ") and f'src="cid:{cid}"' in body(m, "html"), body(m, "html"))
+    text, file = read_by_mutt(t, m.raw)
+    check("Subject: Plan 计划" in text and "你好 <Bob> & all" in text and file == DATA, f"mutt reads {len(file)} bytes, and: {text}")
+    same(received(w, ANN, "Plan 计划", "sent")["Bcc"], f"陈 <{CAROL}>", "Bcc of the sent copy")
+    only(w, CAROL, "inbox", "Plan 计划")
+    none(w, "drafts", "Plan")
+
+
+def reply(t, w, page):
+    original = message("RE: Meeting", "Shall we meet?", HOSTILE, to=f"{SALES}, {CAROL}", Reply_To=BOB, References="<first@example.com>")
+    w.append([original])
+    respond(w, "RE: Meeting", "Reply all")
+    enter_body(page)
+    page.type("Yes. ")
+    transfer(page, "paste", html=HOSTILE.replace("meet", "paste"))
+    page.until(f"{EDITOR}.innerText.includes('paste')", "nothing is pasted")
+    page.audit("write-reply")
+    # The frame is a second defense: this gets past the sanitizer.
+    check(page.run(f"""new Promise(resolve => {{ const image = {EDITOR}.ownerDocument.createElement('img');
+        image.setAttribute('onerror', 'top.attacked = 1'); image.addEventListener('error', () => setTimeout(resolve, 0, true));
+        image.src = 'data:,'; }})"""), "the image does not fail")
+    page.problems[:] = [problem for problem in page.problems if "Blocked script execution" not in problem]
+    same(page.run("window.attacked ?? 0"), 0, "a script has run")
+    send(page)
+    m = received(w, BOB, "Re: Meeting")
+    same([m["From"], m["To"], m["Cc"], m["Subject"], m["In-Reply-To"], m["References"].split()],
+         [f"Sales Desk <{SALES}>", BOB, CAROL, "Re: Meeting", original["Message-ID"], ["<first@example.com>", original["Message-ID"]]], "the header")
+    check(re.search(rf"(?s)^Yes\..*The sales desk\n\nOn .*Dave Lee <{STRANGER}> wrote:\n> Shall we meet\?", body(m)), body(m))
+    same(re.findall(r"<script|<style|<form|<iframe|<svg|<link|attacked|fixed|url\(", body(m, "html")), [], "the quoted and pasted HTML")
+    page.wait(lambda: "$answered" in only(w, ANN, "inbox", "RE: Meeting")["keywords"], "the message is not marked as answered")
+
+
+def forward(t, w, page):
+    original = message("Figures", "See the file.", to=TEAM)
+    original.add_attachment(DATA, maintype="application", subtype="pdf", filename="figures.pdf")
+    w.deliver(original, TEAM)
+    respond(w, "Figures", "Forward", TEAM)
+    page.fill("To", f"nobody@{DOMAIN}, {BOB}")
+    page.click("button", "More options")
+    page.click("menuitem", "Switch to plain text")
+    page.find("textbox", "Message")
+    page.click("button", "Send")
+    page.see(f"Not sent: mail cannot be delivered to nobody@{DOMAIN}.")
+    page.audit("write-refused")
+    page.click("button", f"Remove nobody@{DOMAIN}")
+    send(page)
+    m = received(w, BOB, "Fwd: Figures")
+    check(not m.get_body(["html"]) and re.search(r"(?s)Forwarded message.*\nSubject: Figures\n.*\n\nSee the file\.\n", body(m)), m.raw)
+    same(files(m), {"figures.pdf": DATA}, "the forwarded files")
+    none(w, "drafts", "Figures")
+
+    respond(w, "Figures", "Forward as attachment", TEAM)
+    page.fill("To", CAROL)
+    send(page)
+    attached = next(received(w, CAROL, "Fwd: Figures").iter_attachments()).get_content()
+    same(files(attached), {"figures.pdf": DATA}, "the files of the attached message")
+
+
+def undo(t, w, page):
+    mailto = f"mailto:{BOB}?subject=1+1%20later&body=First%0D%0Asecond&attach=/etc/passwd"
+    page.open(f"{w.origin}/mail/#/compose/{urllib.parse.quote(mailto, safe='')}")
+    page.click("button", "Send later")
+    page.audit("write-later")
+    page.click("menuitem", "Choose a time…")
+    page.fill("Date and time", "2001-01-01T08:00")
+    page.click("button", "Schedule")
+    page.see("Choose a time in the next 366 days.")
+    due = datetime.datetime.now(datetime.timezone(datetime.timedelta(hours=8))).replace(second=0, microsecond=0) + datetime.timedelta(days=3)
+    page.fill("Date and time", due.strftime("%Y-%m-%dT%H:%M"))
+    page.click("button", "Schedule")
+    closed(page)
+    sent, m = only(w, ANN, "sent", "1+1 later"), received(w, ANN, "1+1 later", "sent")
+    same([m["Date"].datetime, body(m)], [due, "First\nsecond\n"], "the scheduled message")
+    same([datetime.datetime.fromisoformat(s["sendAt"]) for s in submissions(w, sent["id"])], [due], "when it is due")
+    page.open(f"{w.origin}/mail/#/message/{w.jmap().account}/{sent['id']}")
+    page.click("button", "Cancel sending")
+    page.find("button", "Send")
+    same([s["undoStatus"] for s in submissions(w, sent["id"])], ["canceled"], "the scheduled submission")
+
+    evaluate(page, "preferences.js", "m.setPreference('undoSeconds', 3600)")
+    send(page)
+    sent = only(w, ANN, "sent", "1+1 later")
+    page.click("button", "Undo")
+    page.click("button", "Discard draft")
+    closed(page)
+    same([s["undoStatus"] for s in submissions(w, sent["id"])], ["canceled"], "the undone submission")
+    only(w, ANN, "trash", "1+1 later")
+    same([emails(w, *where, "later") for where in ((ANN, "drafts"), (ANN, "sent"), (BOB, "inbox"))], [[], [], []], "what remains")
+    evaluate(page, "preferences.js", "m.setPreference('undoSeconds', 0)")
+    page.open(f"{w.origin}/mail/#/")
+
+
+def reload(page):
+    """Leaves the page although it has unsaved work."""
+    page.run("addEventListener('beforeunload', event => event.stopImmediatePropagation(), true)")
+    page.reload()
+
+
+def kill_while_composing(t, w, page):
+    begin(page, BOB, "Survivor", "One")
+    transfer(page, "drop", file=("data.bin", "", DATA))
+    page.see("10.0 KiB")
+    only(w, ANN, "drafts", "Survivor", "One")
+    with Interception(page, "One two", "Response") as save:
+        page.type(" two")
+        save.wait()
+        killed = w.kill_serving()
+        save.drop()
+    page.type(" three")
+    w.cluster.leader()
+    only(w, ANN, "drafts", "Survivor", "One two three")
+
+    with Interception(page, "four", "Request") as save:  # the server never gets this word
+        page.type(" four")
+        save.wait()
+        page.ask("Network.setBlockedURLs", urls=["*/jmap/api*"])
+        save.drop()
+    page.see("Offline. Kept in this browser.")
+    page.until("Object.values(localStorage).some(value => value.includes('four'))", "the browser has no copy")
+    page.screenshot("write-offline")
+    reload(page)
+    page.ask("Network.setBlockedURLs", urls=[])
+    only(w, ANN, "drafts", "Survivor", "One two three four")
+    send(page)
+    m = received(w, BOB, "Survivor")
+    same([body(m), files(m)], ["One two three four\n", {"data.bin": DATA}], "the message")
+    killed.start()
+    w.cluster.wait_well()
+
+
+def sent_once(w, subject):
+    sent = only(w, ANN, "sent", subject)
+    same([s["undoStatus"] for s in submissions(w, sent["id"])], ["final"], f"the submissions of {subject}")
+    only(w, BOB, "inbox", subject)
+    none(w, "drafts", subject)
+
+
+def kill_while_sending(t, w, page):
+    serving = w.cluster.nodes[0]
+    w.origin = origin(Balancer(t, w.cluster.nodes, "webmail"), "webmail")  # the browser has no connection to another node there
+    page.open(f"{w.origin}/mail/")
+    page.find("button", "Compose")
+    evaluate(page, "preferences.js", "m.setPreference('undoSeconds', 0)")
+    begin(page, BOB, "Unanswered", "Once.")
+    with Interception(page, "EmailSubmission/set", "Response") as submit:
+        page.click("button", "Send")
+        submit.wait()
+        serving.kill()
+        submit.drop()
+    closed(page)
+    w.cluster.leader()
+    sent_once(w, "Unanswered")
+
+    begin(page, BOB, "Overtaken", "Once.")
+    with Interception(page, "EmailSubmission/set", "Request") as submit:
+        page.click("button", "Send")
+        late = submit.wait()
+        submit.drop()
+    closed(page)
+    answer = w.jmap().http("POST", w.jmap().path("apiUrl"), late).ok().json()
+    same(answer["methodResponses"][0][1].get("type"), "stateMismatch", "the first request, when it arrives after the second")
+    sent_once(w, "Overtaken")
+
+    begin(page, BOB, "Reloaded", "Once.")
+    with Interception(page, "EmailSubmission/set", "Response") as submit:
+        page.click("button", "Send")
+        submit.wait()
+        page.ask("Network.setBlockedURLs", urls=["*/jmap/api*"])
+        submit.drop()
+    page.see("Waiting for the server…")
+    reload(page)
+    page.ask("Network.setBlockedURLs", urls=[])
+    page.until("!Object.keys(localStorage).some(key => key.includes('/drafts/'))", "sending does not resume")
+    sent_once(w, "Reloaded")
+
+
+def signing_out(t, w, page):
+    evaluate(page, "preferences.js", "m.setPreference('language', 'zh')")
+    page.reload()
+    page.click("button", "写邮件")
+    page.fill("收件人", f"{BOB},")
+    page.fill("主题", "秘密")
+    page.audit("write-chinese")
+    page.click("button", "退出登录")
+    page.until("document.querySelector('main.entry')", "the user is still signed in")
+    only(w, ANN, "drafts", "秘密")
+    same(page.run("Object.keys(localStorage).filter(key => key.includes('/drafts/'))"), [], "drafts in the browser")
+
+
+def run(t):
+    needs("mutt")
+    w = Webmail(t, nodes=3)
+    w.ctl("domain", "add", "other.example")
+    for user in ("bond@other.example", TEAM):
+        w.ctl("user", "add", user, "--password-stdin", text=PASSWORD + "\n")
+    w.ctl("share", "add", TEAM, ANN)
+    w.ctl("alias", "add", SALES, ANN)
+    w.append([message("Hello", sender="Boris Lee <boris@example.com>")])
+    page = w.sign_in()
+    for part in (identities, conversions, new_message, reply, forward, undo, kill_while_composing, kill_while_sending, signing_out):
+        part(t, w, page)
+        t.say(part.__name__)
+    page.check_clean()
