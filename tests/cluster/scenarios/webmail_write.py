@@ -141,7 +141,7 @@ def respond(w, subject, action, account=None):
     owner = account or ANN
     w.page.open(f"{w.origin}/mail/#/message/{w.jmap(owner).account}/{only(w, owner, 'inbox', subject)['id']}")
     w.page.find("heading", subject)
-    w.page.click("button", "More actions for this message")
+    w.page.click("button", "More for this message")
     w.page.click("menuitem", action)
     w.page.find("button", "Send")
 
@@ -444,7 +444,8 @@ def signing_out(t, w, page):
     page.fill("收件人", f"{BOB},")
     page.fill("主题", "秘密")
     page.audit("write-chinese")
-    page.click("button", "退出登录")
+    page.click("button", re.compile("Ann Tan|ann@"))
+    page.click("menuitem", "退出登录")
     page.until("document.querySelector('main.entry')", "the user is still signed in")
     only(w, ANN, "drafts", "秘密")
     same(page.run("Object.keys(localStorage).filter(key => key.includes('/drafts/'))"), [], "drafts in the browser")

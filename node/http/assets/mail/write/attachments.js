@@ -175,6 +175,7 @@ export class Attachments {
   /** Throws if the message would lack one of its attachments. */
   checkComplete() {
     const missing = this.used().find(({ part }) => !part.blobId);
+    this.render();
     if (missing)
       throw new Problem(400, "upload", t("{name} is not attached. Try again, or remove it.", { name: missing.part.name || t("Attachment") }));
   }

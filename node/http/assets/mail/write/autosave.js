@@ -66,7 +66,7 @@ export class Autosave {
     if (isNeeded)
       this.options.collect();
     if (isNeeded || draft.versions.length > 0)
-      this.isBackedUp = this.backup.write(isNeeded ? { draft } : { emailId: draft.versions.at(-1) });
+      this.isBackedUp = this.backup.write(isNeeded ? { draft, at: Date.now() } : { emailId: draft.versions.at(-1) });
   }
 
   /** Continues through an outage or an expired login. After a refusal, the next change tries again. */

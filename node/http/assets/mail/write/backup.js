@@ -5,7 +5,7 @@ import { session } from "../../lib/api.js";
 import { setPreference } from "../preferences.js";
 
 /** @typedef {import("./draft.js").Draft} Draft */
-/** @typedef {{draft?: Draft, emailId?: string}} Entry */
+/** @typedef {{draft?: Draft, at?: number, emailId?: string}} Entry at: when the draft was written, in ms */
 
 /** @returns {string} */
 function prefix() {
@@ -14,7 +14,18 @@ function prefix() {
 
 /** @returns {string[]} */
 function keys() {
-  return Object.keys(localStorage).filter(key => key.startsWith(prefix()));
+  try {
+    return Object.keys(localStorage).filter(key => key.startsWith(prefix()));
+  } catch { // the browser denies storage
+    return [];
+  }
+}
+
+/** @param {string} key */
+function forget(key) {
+  localStorage.removeItem(key);
+  if (keys().length === 0)
+    setPreference("unfinished", false);
 }
 
 export class Backup {
@@ -46,8 +57,7 @@ export class Backup {
   }
 
   static removeAll() {
-    keys().forEach(key => localStorage.removeItem(key));
-    setPreference("unfinished", false);
+    keys().forEach(forget);
   }
 
   /** @returns {Entry} */
@@ -73,10 +83,6 @@ export class Backup {
 
   remove() {
     this.release();
-    try {
-      localStorage.removeItem(this.key);
-      setPreference("unfinished", keys().length > 0);
-    } catch { // nothing could be stored
-    }
+    keys().filter(key => key === this.key).forEach(forget);
   }
 }

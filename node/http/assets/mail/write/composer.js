@@ -26,6 +26,8 @@ import { Composer, composers, dock } from "./window.js";
  * @property {string} [mailto] a mailto: URL
  */
 
+const RESUME_MS = 3600 * 1000;
+
 /** @type {Set<string>} drafts whose composer is loading */
 const opening = new Set();
 
@@ -100,7 +102,10 @@ export async function compose({ mode, accountId = ownAccount(), emailId = "", ma
 
 /** @param {Backup} backup */
 async function reopen(backup) {
-  const { draft, emailId = "" } = backup.read();
+  const { draft, at = 0, emailId = "" } = backup.read();
+  // Much later, the user may no longer want it sent. If it has been sent, resuming only finds that out.
+  if (draft?.sending && Date.now() - at > RESUME_MS && (await submissionsOf(draft.accountId, [draft.sending.emailId])).list.length === 0)
+    delete draft.sending;
   const composer = await open(async all => {
     if (draft)
       return { ...draft, hasStrays: true };
