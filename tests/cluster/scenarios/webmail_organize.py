@@ -114,7 +114,7 @@ def searching(page):
                            ("in:paid is:read", [INBOX[4]]), ("larger:10k after:2024/6", ["Invoice 2041"]), ("budget", [MARKUP])]:
         search(page, text)
         see_rows(page, *subjects)
-    shown = page.run(f"(e => [e.textContent, [...e.children].map((c) => c.localName + c.textContent)])({row(MARKUP, '.preview')})")
+    shown = page.run(f"(e => [e.textContent, [...e.children].map((c) => c.localName + c.textContent)])({row(MARKUP, '.excerpt')})")
     check(shown == [f"Budget {MARKUP} \"a\" 'b'", ["markBudget"]], f"the snippet: {shown}")
     search(page, "预算")
     see_rows(page, CHINESE)

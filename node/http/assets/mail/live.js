@@ -1,7 +1,7 @@
 // Live updates by JMAP's event source. A browser opens only six connections to a host, so one tab holds the stream for all.
 
-import { emit } from "./events.js";
-import { isSessionStale, jmapSession, loadSession, ownAccount, sessionUrl } from "./jmap.js";
+import { emit, on } from "./events.js";
+import { isConnected, isSessionStale, jmapSession, loadSession, ownAccount, sessionUrl } from "./jmap.js";
 import { loadMailboxes } from "./mailboxes.js";
 
 /** @typedef {Record<string, string[]> | null} Changes the types by account; null if anything may have changed */
@@ -107,6 +107,9 @@ export function followChanges(signal) {
   tabs.addEventListener("message", event => apply(event.data));
   signal.addEventListener("abort", () => tabs.close());
   window.addEventListener("online", () => apply(null), { signal });
+  on("connection", connected => connected && apply(null), signal); // a refresh may have given up meanwhile
+  const probe = setInterval(() => isConnected() || apply({ [ownAccount()]: ["Mailbox"] }), RECONNECT_MAX_MS);
+  signal.addEventListener("abort", () => clearInterval(probe));
   (navigator.locks?.request(name, { signal }, hold) ?? hold()).catch(error => signal.aborted || console.error(error));
   refresh();
 }

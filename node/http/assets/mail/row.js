@@ -80,7 +80,7 @@ export function drawRow(element, source, row, isSelected) {
           folder && h("span", { class: "badge" }, folder),
           hasAttachment && [icon("attachment"), spoken(t("Has an attachment"))]),
         h("p", {},
-          h("bdi", { class: "preview" }, snippet?.preview ? highlighted(snippet.preview.replace(/^[^<]+?([^<&;]{24}<mark>)/u, "…$1")) : preview),
+          h("bdi", { class: "excerpt" }, snippet?.preview ? highlighted(snippet.preview.replace(/^[^<]+?([^<&;]{24}<mark>)/u, "…$1")) : preview),
           h("button", { type: "button", class: "flag", tabindex: -1, "aria-label": t("Flag"), "aria-pressed": String(isFlagged) }, icon("flagged")))));
   }
   element.ariaSelected = String(isSelected);

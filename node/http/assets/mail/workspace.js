@@ -44,13 +44,12 @@ function connectionBanner(signal) {
   let timer = 0;
   function update() {
     clearTimeout(timer);
-    fill(element, !navigator.onLine && t("You are offline. Your mail will update when the connection is back."));
-    if (navigator.onLine && !isConnected())
-      timer = window.setTimeout(() => fill(element, t("The server cannot be reached. Reconnecting…")), BANNER_DELAY_MS);
+    fill(element);
+    if (!isConnected())
+      timer = window.setTimeout(() => fill(element, navigator.onLine ? t("The server cannot be reached. Reconnecting…") :
+        t("You are offline. Your mail will update when the connection is back.")), BANNER_DELAY_MS);
   }
   on("connection", update, signal);
-  for (const name of ["online", "offline"])
-    window.addEventListener(name, update, { signal });
   update();
   return element;
 }
