@@ -52,11 +52,13 @@ def scrolling(w, page):
 def shared(w, page):
     w.ctl("share", "create", INFO, ANN)
     w.deliver(message("A question", to=INFO), to=INFO)
-    page.click("link", "Inbox 1 unread")
+    w.deliver(message("After the share"))  # the page learns of shares with its next request
+    page.wait(lambda: len(page.controls("link", "Inbox 1 unread")) == 2, "the shared inbox is not listed")
+    page.run("document.querySelector('.folders ul:last-child a').click()")
     see_rows(page, "A question")
     page.audit("shared")
     w.ctl("share", "remove", INFO, ANN)
-    w.deliver(message("After the share"))
+    w.jmap().call("Mailbox/set", create={"new": {"name": "Projects"}})
     see_rows(page, "After the share")
     page.see_no(INFO)
 

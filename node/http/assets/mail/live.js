@@ -108,6 +108,8 @@ export function followChanges(signal) {
   signal.addEventListener("abort", () => tabs.close());
   window.addEventListener("online", () => apply(null), { signal });
   on("connection", connected => connected && apply(null), signal); // a refresh may have given up meanwhile
+  // No event announces a share that begins or ends, but the session's state in any response does.
+  document.addEventListener("visibilitychange", () => document.hidden || apply({ [ownAccount()]: ["Mailbox"] }), { signal });
   const probe = setInterval(() => isConnected() || apply({ [ownAccount()]: ["Mailbox"] }), RECONNECT_MAX_MS);
   signal.addEventListener("abort", () => clearInterval(probe));
   (navigator.locks?.request(name, { signal }, hold) ?? hold()).catch(error => signal.aborted || console.error(error));
