@@ -76,7 +76,10 @@ export function followChanges(signal) {
       stale.delete(accountId);
       await loadMailboxes(accountId).catch(() => {});
       if (isSessionStale()) {
+        const known = jmapSession().accounts;
         await loadSession();
+        for (const id of Object.keys(jmapSession().accounts).filter(other => !known[other]))
+          stale.add(id);
         emit("mailboxes");
       }
     }
