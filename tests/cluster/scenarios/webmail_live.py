@@ -85,6 +85,7 @@ def second_tab(w, page):
 def offline(w, page):
     def network(is_off):
         page.ask("Network.emulateNetworkConditions", offline=is_off, latency=0, downloadThroughput=-1, uploadThroughput=-1)
+        page.run(f"dispatchEvent(new Event('{'offline' if is_off else 'online'}'))")  # Chromium sends none if there is only loopback
     click_row(page, "For both tabs", ".pick")
     network(True)
     page.see("You are offline")
