@@ -412,3 +412,67 @@ class Cyrus(Daemon):
 
     def index_text(self):
         run([os.path.join(self.bin, "squatter"), "-C", self.conf, "-i"], env=self.env)
+
+
+ROUNDCUBE = "/var/lib/roundcube"
+# As in production: processes that wait ready, OPcache, keep-alive, and by Roundcube's .htaccess compression and cached files.
+APACHE = """
+ServerName localhost
+Listen 127.0.0.1:{port}
+DefaultRuntimeDir {dir}
+PidFile {dir}/pid
+ErrorLog {dir}/log
+User www-data
+Group www-data
+{modules}
+LoadModule php_module /usr/lib/apache2/modules/{php}
+TypesConfig /etc/mime.types
+StartServers 16
+MinSpareServers 8
+MaxSpareServers 32
+SSLEngine on
+SSLCertificateFile {tls}/cert.pem
+SSLCertificateKeyFile {tls}/key.pem
+DocumentRoot {home}/public_html
+DirectoryIndex index.php
+<Directory {home}>
+  Options +FollowSymLinks
+  AllowOverride All
+</Directory>
+<FilesMatch \\.php$>
+  SetHandler application/x-httpd-php
+</FilesMatch>
+"""
+APACHE_MODULES = "mpm_prefork authz_core dir mime ssl filter deflate expires headers"
+ROUNDCUBE_CONFIG = """<?php
+$tls = ['ssl' => ['verify_peer' => true, 'cafile' => '{dir}/ca.pem']];
+$config = [
+    'db_dsnw' => 'sqlite:///{dir}/db?mode=0600', 'log_dir' => '{dir}', 'temp_dir' => '{dir}', 'des_key' => 'twenty-four octets long!',
+    'imap_host' => 'ssl://{imaps}', 'imap_conn_options' => $tls, 'smtp_host' => 'ssl://{submissions}', 'smtp_conn_options' => $tls,
+    'session_storage' => 'php', 'plugins' => [], 'language' => 'en_US',
+];
+"""
+
+
+class Roundcube(Daemon):
+    """Debian's Roundcube in a private Apache, in front of one node of a cluster."""
+    name = "roundcube"
+
+    def __init__(self, directory, port, cluster, node):
+        super().__init__()
+        self.dir, self.port = os.path.join(directory, "roundcube"), {"https": port}
+        self.conf = os.path.join(self.dir, "apache.conf")
+        os.mkdir(self.dir)
+        for path in "/etc/roundcube/defaults.inc.php", "/etc/roundcube/mimetypes.php", f"{cluster.ca}/ca.pem":
+            run(["cp", path, self.dir])
+        with open(os.path.join(self.dir, "config.inc.php"), "w") as f:
+            f.write(ROUNDCUBE_CONFIG.format(dir=self.dir, **{name: cluster.target(name, [node]) for name in ("imaps", "submissions")}))
+        modules = "\n".join(f"LoadModule {name}_module /usr/lib/apache2/modules/mod_{name}.so" for name in APACHE_MODULES.split())
+        php = glob.glob("libphp*.so", root_dir="/usr/lib/apache2/modules")
+        if not php:
+            raise SystemExit("bench: install libapache2-mod-php")
+        with open(self.conf, "w") as f:
+            f.write(APACHE.format(dir=self.dir, port=port, modules=modules, php=php[0], tls=cluster.ca, home=ROUNDCUBE))
+            f.write(f"php_admin_value session.save_path {self.dir}\n")
+        run(["chown", "-R", "www-data:", self.dir])
+        self.start(["/usr/sbin/apache2", "-DFOREGROUND", "-f", self.conf], dict(os.environ, ROUNDCUBE_CONFIG_DIR=self.dir))
