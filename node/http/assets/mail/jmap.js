@@ -23,6 +23,14 @@ const READ_METHOD = /\/(get|changes|query|queryChanges|parse)$/;
 let resource = { accounts: {}, primaryAccounts: {}, capabilities: {} };
 let connected = true;
 let latestState = "";
+/** navigator.onLine alone is also false on a machine that reaches the server only by loopback or through a VPN. */
+let wentOffline = false;
+
+window.addEventListener("offline", () => {
+  wentOffline = true;
+  setConnected(false);
+});
+window.addEventListener("online", () => { wentOffline = false; });
 
 /** @returns {Data} the Session resource */
 export function jmapSession() {
@@ -46,6 +54,7 @@ export function isConnected() {
 
 /** @param {boolean} value */
 function setConnected(value) {
+  wentOffline &&= !value;
   if (connected !== value)
     emit("connection", connected = value);
 }
@@ -132,7 +141,7 @@ export async function retrying(action, signal) {
     try {
       return await action();
     } catch (error) {
-      if (!isTransient(error) || !navigator.onLine)
+      if (!isTransient(error) || wentOffline)
         throw error;
     }
     await new Promise(resolve => setTimeout(resolve, delay));

@@ -53,7 +53,6 @@ export class MessageList {
     signal.addEventListener("abort", () => observer.disconnect());
     on("emails", () => this.update(), signal);
     on("push", ({ accountId, types }) => accountId === source.accountId && types.includes("Email") && this.refresh(), signal);
-    on("connection", connected => connected && this.error && this.refresh(), signal);
     this.refresh();
   }
 
