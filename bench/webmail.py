@@ -41,6 +41,7 @@ def contents(selector: str) -> str:
 
 class Client:
     """One webmail in a browser of its own. Each operation returns milliseconds."""
+    rows = ""  # selects what lists the messages
 
     def __init__(self, directory: str, cluster: Any, url: str, messages: int) -> None:
         self.url, self.messages = url, messages
@@ -54,6 +55,13 @@ class Client:
     def subject(self, n: int) -> str:
         return f"Topic {n - n % jmap.THREAD}"
 
+    def until(self, script: str, complaint: str) -> Any:
+        while True:
+            try:
+                return self.page.until(script, complaint, 120)
+            except web.Failure as error:
+                jmap.require("navigated" in str(error), str(error))
+
     def timed(self, action: str, condition: str) -> float:
         time.sleep(1)  # for what the previous action has left to do
         jmap.require(not self.page.run(f"Boolean({condition})"), f"{self.url}: this holds before the action: {condition}")
@@ -61,14 +69,14 @@ class Client:
         begun = self.page.run(f"""(() => {{ delete window.benchEnd; const begun = performance.timeOrigin + performance.now();
             {action}; {WATCH % condition}; return begun; }})()""")
         jmap.require(begun, f"{self.url}: this fails: {action}")
-        ended = self.page.until("window.benchEnd", f"{self.url}: not shown: {condition}", 120)
+        ended = self.until("window.benchEnd", f"{self.url}: not shown: {condition}")
         self.page.ask("Page.removeScriptToEvaluateOnNewDocument", **script)
         return float(ended - begun)
 
     def visit(self, is_first: bool) -> float:
         """Until the login form is shown."""
         self.page.open("about:blank")
-        self.page.until("location.href === 'about:blank'", "the page stays")
+        self.until("location.href === 'about:blank'", "the page stays")
         self.page.ask("Network.clearBrowserCookies")
         if is_first:
             self.page.ask("Network.clearBrowserCache")
@@ -87,8 +95,6 @@ class Client:
         """What the present document has received, without HTTP headers."""
         return float(self.page.run("""performance.getEntries().filter(e => e.transferSize)
             .reduce((sum, e) => sum + e.encodedBodySize, 0)""") / 1000)
-
-    rows = ""
 
     def open(self, row: int) -> float:
         raise NotImplementedError
@@ -121,7 +127,7 @@ class Builtin(Client):
     def send(self, subject: str) -> float:
         button = "[...document.querySelectorAll('.composer button')].find(b => b.textContent === 'Send')"
         self.page.run(f"location.hash = '#/compose/' + encodeURIComponent('mailto:{RECIPIENT}?subject={subject}&body=Hello')")
-        self.page.until(f"Boolean({button})", "no composer")
+        self.until(f"Boolean({button})", "no composer")
         self.page.run("document.getElementById('toasts').replaceChildren()")
         return self.timed(f"{button}.click()", f"{contents('#toasts')}.includes('Message sent')")
 
@@ -130,7 +136,7 @@ class Roundcube(Client):
     rows = "#messagelist tbody"
 
     def timed(self, action: str, condition: str) -> float:
-        self.page.until("!window.rcmail?.busy && !window.jQuery?.active", "Roundcube stays busy", 120)
+        self.until("!window.rcmail?.busy && !window.jQuery?.active", "Roundcube stays busy")
         return super().timed(action, condition)
 
     def open(self, row: int) -> float:
@@ -146,7 +152,7 @@ class Roundcube(Client):
     def send(self, subject: str) -> float:
         """Until the server's confirmation, without the return to the list."""
         self.page.open(f"{self.url}?_task=mail&_action=compose&_to={RECIPIENT}&_subject={subject}&_body=Hello")
-        self.page.until(f"$('#compose-subject').val() === '{subject}' && rcmail.commands.send", "no composer")
+        self.until(f"$('#compose-subject').val() === '{subject}' && rcmail.commands.send", "no composer")
         self.page.run("rcmail.sent_successfully = () => { window.isSent = rcmail.compose_skip_unsavedcheck = true; }")
         return self.timed("rcmail.command('send', '')", "window.isSent")
 
