@@ -190,6 +190,9 @@ def run(t):
     w.append([message(subject, html=html) for subject, html in {**samples, "Cover": COVER}.items()])
     page, reader = w.sign_in(), Reader(w)
     both_defenses(reader, remote, samples)
+    for n, text in enumerate([remote.url + "/" + ")" * 500000, "> a\nb\n" * 100000, "a." * 250000]):  # quadratic work would take hours
+        w.append([message(f"Costly {n}", text)])
+        reader.open(f"Costly {n}")
     fields_and_attachments(w, reader, remote)
     check_quiet(page, remote, "all messages")
     images_allowed(reader, remote, IMAGES.count("URL"))

@@ -94,7 +94,8 @@ function openHeader({ from, receivedAt }, { marks, below, actions }, collapse) {
   return h("header", { onclick }, avatar(from?.[0]),
     h("div", { class: "card-sender" }, addressList(from) || h("span", { class: "name" }, t("(no sender)")), marks),
     h("div", { class: "card-actions" }, h("span", { class: "flag", role: "img", "aria-label": t("Flagged") }, icon("flagged")),
-      h("time", { datetime: receivedAt, title: fullDate(receivedAt) }, shortDate(receivedAt)), actions),
+      h("time", { datetime: receivedAt }, h("span", { class: "date-full" }, fullDate(receivedAt)), h("span", { class: "date-short" }, shortDate(receivedAt))),
+      actions),
     below);
 }
 

@@ -69,6 +69,19 @@ function fit(frame, view) {
 }
 
 /**
+ * Key events do not leave a frame by themselves.
+ * @param {HTMLIFrameElement} frame
+ * @param {KeyboardEvent} event
+ */
+function passKey(frame, event) {
+  const dialog = frame.closest("dialog");
+  if (!dialog && event.key !== "Enter")
+    handleKey(event);
+  else if (event.key === "Escape")
+    dialog?.close();
+}
+
+/**
  * @param {Sanitized} sanitized
  * @param {{title: string, allowRemote: boolean, onFailure: () => void}} options
  * @returns {HTMLElement}
@@ -90,7 +103,7 @@ export function htmlBody(sanitized, { title, allowRemote, onFailure }) {
     page.body.style.setProperty("display", "flow-root", "important");
     page.body.dir ||= "auto";
     prepareLinks(page.body);
-    page.addEventListener("keydown", event => event.key === "Enter" || handleKey(event));
+    page.addEventListener("keydown", event => passKey(frame, event));
     fit(frame, view);
   });
   const element = h("div", { class: isPaper ? "html-body paper" : "html-body", "aria-busy": "true" }, frame);

@@ -52,7 +52,8 @@ export async function layoutOf({ accountId, content }, allowRemote) {
   function imageUrl(address) {
     const part = partAt(parts, address);
     if (part) {
-      referenced.add(part.partId);
+      if (RASTER_IMAGE.test(part.type)) // what a browser may not be able to show stays among the attachments
+        referenced.add(part.partId);
       return downloadUrl(accountId, { blobId: part.blobId, name: part.name, type: part.type });
     }
     const url = remoteUrl(address);

@@ -14,6 +14,7 @@ export function isMailto(url) {
 /** @param {Event} event a click on a mailto: link */
 export function openMailto(event) {
   event.preventDefault();
+  document.querySelectorAll("dialog").forEach(preview => preview.close());
   compose({ mailto: /** @type {HTMLAnchorElement} */ (event.currentTarget).href }).catch(showError);
 }
 

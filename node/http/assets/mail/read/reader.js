@@ -11,6 +11,7 @@ import { bindKeys } from "../shortcuts.js";
 import { prefetch } from "./content.js";
 import { Conversation } from "./conversation.js";
 import { isolated } from "./header.js";
+import { prepareSanitizer } from "./sanitize.js";
 
 /**
  * @typedef {object} Target
@@ -57,6 +58,7 @@ function controls({ accountId, emailId }, conversation, signal) {
  * @returns {HTMLElement}
  */
 export function showMessages(target, signal) {
+  prepareSanitizer().catch(() => {}); // while the message is fetched; one that needs it tries again
   const conversation = new Conversation(target, signal);
   const sync = () => conversation.sync().catch(error => signal.aborted || showError(error));
   on("emails", sync, signal);

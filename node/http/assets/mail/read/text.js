@@ -5,6 +5,7 @@ import { isMailto, openMailto } from "./links.js";
 import { safeLink } from "./sanitize.js";
 
 const QUOTE_DEPTH_MAX = 10;
+const RUNS_MAX = 2000; // further quotations keep their marks
 const LINKS_MAX = 2000;
 // Only ASCII, because Chinese text follows a URL without a space. Each repetition is bounded or at the end, so matching is linear.
 const LINK = /\b(?:https?:\/\/|www\.(?=\w)|mailto:)[!#-;=?-~]+|(?<![\w.+-])[\w.+-]{1,64}@[\w-]{1,63}(?:\.[\w-]{1,63}){1,8}/gi;
@@ -14,9 +15,9 @@ const LINK = /\b(?:https?:\/\/|www\.(?=\w)|mailto:)[!#-;=?-~]+|(?<![\w.+-])[\w.+
  * @returns {string} without the punctuation of the sentence around it
  */
 function trimLink(match) {
-  const closers = { ")": "(", "]": "[" };
+  const punctuation = `.,;:!?'*${match.includes("(") ? "" : ")"}${match.includes("[") ? "" : "]"}`;
   let end = match.length;
-  while (".,;:!?'*".includes(match[end - 1]) || (match[end - 1] in closers && !match.includes(closers[/** @type {")"} */ (match[end - 1])])))
+  while (punctuation.includes(match[end - 1]))
     end--;
   return match.slice(0, end);
 }
@@ -54,7 +55,7 @@ function runsOf(text, contentType) {
   const runs = [];
   let continues = false;
   for (const line of text.trimEnd().split(/\r\n?|\n/)) {
-    const marks = (isFlowed ? /^>* ?/ : /^(?!>From )(?:> ?){1,10}/).exec(line)?.[0] ?? "";
+    const marks = (runs.length < RUNS_MAX && (isFlowed ? /^>* ?/ : /^(?!>From )(?:> ?){1,10}/).exec(line)?.[0]) || "";
     const depth = Math.min(marks.split(">").length - 1, QUOTE_DEPTH_MAX);
     const rest = line.slice(marks.length);
     if (runs.at(-1)?.depth !== depth)
