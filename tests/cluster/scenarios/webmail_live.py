@@ -1,10 +1,10 @@
 """Webmail's list of a large folder, and its live updates: new mail, shared mailboxes, a second tab, no network, and a node's death."""
 import contextlib
 
-from support.cluster import check
+from support.cluster import PASSWORD, check
 from support.mail import Imap
 from support.webmail import ANN, DOMAIN, Webmail, message
-from support.webmail_list import SUBJECTS, click_row, expect, open_folder, row, see_rows, see_stored
+from support.webmail_list import SUBJECTS, click_row, expect, keep_toasts, open_folder, row, see_rows, see_stored
 
 MANY = 1100  # three batches of Email/set
 INFO = f"info@{DOMAIN}"
@@ -68,7 +68,7 @@ def shared(w, page):
 
 
 def second_tab(w, page):
-    """It has no event stream while the first tab holds one."""
+    """It has no event stream while the first tab holds one. A new login in it changes the first tab's CSRF token."""
     first = page.session
     target = page.ask("Target.createTarget", url=f"{w.origin}/mail/")["targetId"]
     page.session = None
@@ -76,10 +76,15 @@ def second_tab(w, page):
     see_rows(page, "After the share")
     w.deliver(message("For both tabs"))
     page.until(f"Boolean({row('For both tabs')})", "the second tab is not updated")
+    is_signed_in = page.run(f"""fetch("/api/v1/session", {{method: "POST", headers: {{"Content-Type": "application/json"}},
+        body: JSON.stringify({{address: "{ANN}", password: "{PASSWORD}"}})}}).then((response) => response.ok)""")
+    check(is_signed_in, "the second tab cannot sign in again")
     page.session = None
     page.ask("Target.closeTarget", targetId=target)
     page.session = first
     page.ask("Page.bringToFront")
+    click_row(page, "After the share", ".flag")
+    see_stored(w, "INBOX", 1, "FLAGGED")
 
 
 def offline(w, page):
@@ -116,6 +121,7 @@ def run(t):
     w = Webmail(t, nodes=3)
     fill_inbox(w)
     page = w.sign_in()
+    keep_toasts(page)
     scrolling(w, page)
     shared(w, page)
     second_tab(w, page)

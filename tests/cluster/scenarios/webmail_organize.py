@@ -5,7 +5,7 @@ import re
 from support.cluster import check
 from support.mail import Imap
 from support.webmail import ANN, BOB, Webmail, message
-from support.webmail_list import click_row, expect, open_folder, point, row, search, see_rows, see_stored
+from support.webmail_list import click_row, expect, keep_toasts, open_folder, point, row, search, see_rows, see_stored
 
 MARKUP = "<img src=x onerror=alert(1)> & <mark>co</mark>"
 CHINESE = "下周的季度预算会议"
@@ -133,10 +133,10 @@ def searching(page):
 
 def deleting(w, page):
     """Emptying Trash must keep the copy that another folder has of a message, although both are one Email."""
+    page.press("j", "#")
+    see_stored(w, "Trash", 1)
+    page.see("No mail matches your search")
     with contextlib.closing(Imap(w.node, ANN)) as imap:
-        page.press("#")
-        see_stored(w, "Trash", 1)
-        page.see("No mail matches your search")
         imap.select("INBOX")
         imap.do("COPY 1:* Trash")
     open_folder(page, "Trash")
@@ -171,6 +171,7 @@ def run(t):
     w = Webmail(t)
     fill_inbox(w)
     page = w.sign_in()
+    keep_toasts(page)
     conversations(w, page)
     keyboard(w, page)
     folders(w, page)

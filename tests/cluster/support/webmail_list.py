@@ -19,6 +19,11 @@ def see_rows(page, *subjects):
     expect(lambda: page.run(f"document.querySelector('.list-state .loading') ? null : {SUBJECTS}"), list(subjects), "the list")
 
 
+def keep_toasts(page):
+    """A slow machine must not let an undo expire."""
+    page.run("(real => { window.setTimeout = (run, ms) => run.name === 'expire' ? 0 : real(run, ms); })(setTimeout.bind(window))")
+
+
 def point(page, script):
     """The middle of the element that a script returns."""
     return page.until(f"(({{x, y, width, height}}) => width && ({{x: x + width / 2, y: y + height / 2}}))(({script}).getBoundingClientRect())", script)

@@ -104,6 +104,7 @@ const SHELL = {
   "To include Junk and Trash, add in:anywhere.": "如需包括垃圾邮件和已删除邮件，请加上 in:anywhere。",
   "Your inbox is empty": "收件箱是空的",
   "This folder is empty": "此文件夹是空的",
+  "A part of the page could not be loaded. Reload the page.": "页面的一部分未能加载，请刷新页面。",
   "Back to mail": "返回邮件",
   "Message": "邮件",
   "No message is open": "未打开邮件",

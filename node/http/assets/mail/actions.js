@@ -18,6 +18,7 @@ import { notify } from "./toasts.js";
  */
 
 const MANY = 500; // more take long enough that success is reported only afterwards
+const CACHED_MAX = 30; // more may reach beyond the list's window, outside which the cache is not kept current
 const DESTROY_ATTEMPTS = 10;
 
 /**
@@ -25,7 +26,7 @@ const DESTROY_ATTEMPTS = 10;
  * @returns {Promise<Data[]>} its Emails, with at least their threads, mailboxes and keywords
  */
 async function emailsOf({ accountId, ids }) {
-  const cached = ids.flatMap(id => email(accountId, id) ?? []);
+  const cached = ids.slice(0, CACHED_MAX).flatMap(id => email(accountId, id) ?? []);
   if (cached.length === ids.length)
     return cached;
   await settled();
@@ -43,15 +44,17 @@ async function change(selection, patchOf, describe) {
   let dismiss = isLong ? notify(t("Changing {count} messages…", { count: ids.length }), { ms: 3600000 }) : undefined;
   /** @type {Record<string, Patch>[]} */
   const [patches, inverse] = [{}, {}];
-  const confirm = () => notify(describe(Object.keys(patches).length || ids.length), { undo: () => updateEmails(accountId, inverse) });
+  function confirm() {
+    const count = Object.keys(patches).length;
+    return count > 0 ? notify(describe(count), { undo: () => updateEmails(accountId, inverse) }) : notify(t("Nothing was changed."));
+  }
   try {
     for (const item of await emailsOf(selection)) {
       for (const [path, value] of Object.entries(patchOf(item))) {
         const [property, key] = path.split("/");
-        if (Boolean(item[property][key]) !== Boolean(value)) {
-          (patches[item.id] ??= {})[path] = value;
+        (patches[item.id] ??= {})[path] = value;
+        if (Boolean(item[property][key]) !== Boolean(value))
           (inverse[item.id] ??= {})[path] = value ? null : true;
-        }
       }
     }
     dismiss ??= confirm();
@@ -76,6 +79,8 @@ export function move(selection, targetId) {
   const target = mailbox(accountId, targetId) ?? {};
   const junkId = mailboxByRole(accountId, "junk")?.id;
   return change(selection, item => {
+    if (mailboxId && !item.mailboxIds[mailboxId]) // another client has moved it
+      return {};
     const sources = mailboxId ? [mailboxId] : Object.keys(item.mailboxIds);
     const isJunk = targetId === junkId;
     const isVerdict = target.myRights.maySetKeywords && (isJunk || (sources.includes(junkId) && target.role !== "trash"));

@@ -1,6 +1,6 @@
 // The JMAP client (RFC 8620), on the cookie of the web login. Requests that are safe to repeat are repeated through a failover.
 
-import { Problem, hooks, session } from "../lib/api.js";
+import { Problem, hooks, request as apiRequest, session, setSession } from "../lib/api.js";
 import { t } from "../lib/i18n.js";
 import { emit } from "./events.js";
 
@@ -150,6 +150,20 @@ export async function retrying(action, signal) {
   return action();
 }
 
+/**
+ * A login in another tab replaces the cookie, and with it the CSRF token.
+ * @param {string} csrf the token that was refused
+ * @returns {Promise<boolean>} whether the same user has a new login, which this page now uses
+ */
+async function isLoginReplaced(csrf) {
+  const [old, fresh] = [session(), await apiRequest({ method: "GET", path: "/session" }).catch(() => session())];
+  if (fresh.address === old.address)
+    setSession(fresh);
+  else
+    hooks.sessionEnded();
+  return fresh.address === old.address && fresh.csrf !== csrf;
+}
+
 /** Fetches the Session resource. */
 export async function loadSession() {
   resource = await retrying(() => exchange("/.well-known/jmap", { cache: "no-store" }, response => response.json()));
@@ -187,10 +201,14 @@ export function request(calls, { signal, idempotent } = {}) {
     using: Object.keys(resource.capabilities),
     methodCalls: calls.map(([name, args], i) => [name, { accountId: ownAccount(), ...args }, String(i)]),
   }, (_, value) => typeof value === "string" ? value.toWellFormed() : value);
-  async function attempt() {
+  function post() {
     const headers = { "Content-Type": "application/json", "X-CSRF-Token": session().csrf };
     const either = AbortSignal.any([AbortSignal.timeout(REQUEST_TIMEOUT_MS), ...signal ? [signal] : []]);
-    const answer = await exchange(sessionUrl(resource.apiUrl), { method: "POST", headers, body, signal: either }, response => response.json());
+    return exchange(sessionUrl(resource.apiUrl), { method: "POST", headers, body, signal: either }, response => response.json());
+  }
+  async function attempt() {
+    const { csrf } = session();
+    const answer = await post().catch(async error => error.status === 403 && await isLoginReplaced(csrf) ? post() : Promise.reject(error));
     latestState = answer.sessionState;
     /** @type {[string, Data, string][]} */
     const responses = answer.methodResponses;

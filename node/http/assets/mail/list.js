@@ -76,6 +76,8 @@ export class MessageList {
       return;
     const [before, offset] = [this.view, this.offset()];
     this.view = this.query.view();
+    if (this.query.isTotalExact && this.view.rows.length === this.view.total) // mail that has left the list is not selected
+      this.selected = new Set(this.view.rows.flatMap(row => this.selection(row).ids).filter(id => this.selected.has(id)));
     const moved = (/** @type {number} */ position) => {
       const index = this.view.rows.findIndex(row => row.key === before.rows[position - before.start]?.key);
       return index < 0 ? position : this.view.start + index;
@@ -230,6 +232,11 @@ export class MessageList {
     if (index >= 0)
       this.cursor = this.view.start + index;
     this.draw();
+  }
+
+  /** @returns {boolean} false if the open mail has left the list, as when it is read in a search for unread mail */
+  isCursorOpen() {
+    return Boolean(this.rowAt(this.cursor)?.thread.some(item => item.id === this.openId));
   }
 
   openCursor() {

@@ -53,12 +53,15 @@ export class ListPane {
 
   /** @returns {import("./toolbar.js").Command[]} for the selection */
   commands() {
-    return commandsFor(this.list.selection(), () => this.list.select([]));
+    return commandsFor(this.list.selection(), () => {
+      this.list.select([]);
+      this.list.element.focus({ preventScroll: true });
+    });
   }
 
-  /** @returns {import("./toolbar.js").Command[]} */
+  /** @returns {import("./toolbar.js").Command[]} for the cursor's row. The cursor shows only while the list has the focus */
   cursorCommands() {
-    const row = this.list.rowAt(this.list.cursor);
+    const row = document.activeElement === this.list.element && this.list.rowAt(this.list.cursor);
     return row ? commandsFor(this.list.selection(row), () => {}) : [];
   }
 

@@ -109,15 +109,19 @@ function language() {
   return wanted?.startsWith("zh") ? "zh-Hans" : "en";
 }
 
+/** The composer is loaded before it is needed, so that it opens during a failover, and before the next key is taken for a shortcut. */
+async function loadTheRest() {
+  await reader();
+  const { resume } = await composer();
+  if (preference("unfinished", false))
+    await resume();
+  await install();
+}
+
 applyTheme();
 on("preferences", applyTheme);
 await setLanguage(language()).catch(showError);
 document.addEventListener("keydown", handleKey);
 window.addEventListener("beforeunload", event => hasPendingChanges() && event.preventDefault());
-on("ready", async () => {
-  await reader();
-  if (preference("unfinished", false))
-    await (await composer()).resume();
-  await install();
-});
+on("ready", () => loadTheRest().catch(showError));
 new MailShell({ title: t("Mail"), groups: [] }).run();

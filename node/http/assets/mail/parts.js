@@ -1,6 +1,8 @@
-// Loads the reader and the composer when they are first needed.
+// Loads the reader and the composer after the first list.
 
+import { Problem } from "../lib/api.js";
 import { h } from "../lib/dom.js";
+import { t } from "../lib/i18n.js";
 
 /** @type {Map<string, Promise<unknown>>} */
 const styles = new Map();
@@ -22,12 +24,28 @@ export function loadStyle(path) {
   return loading;
 }
 
-export async function reader() {
-  return (await Promise.all([import("./read/reader.js"), loadStyle("mail/read/read.css")]))[0];
+/**
+ * A browser does not try a failed import again.
+ * @template T
+ * @param {Promise<T>} module
+ * @param {string} style
+ * @returns {Promise<T>}
+ */
+async function loadPart(module, style) {
+  try {
+    return (await Promise.all([module, loadStyle(style)]))[0];
+  } catch (error) {
+    console.warn(error);
+    throw new Problem(400, "not-loaded", t("A part of the page could not be loaded. Reload the page."));
+  }
 }
 
-export async function composer() {
-  return (await Promise.all([import("./write/composer.js"), loadStyle("mail/write/write.css")]))[0];
+export function reader() {
+  return loadPart(import("./read/reader.js"), "mail/read/read.css");
+}
+
+export function composer() {
+  return loadPart(import("./write/composer.js"), "mail/write/write.css");
 }
 
 /** @param {import("./write/composer.js").Request} [request] */

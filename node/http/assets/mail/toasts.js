@@ -4,6 +4,8 @@ import { button, showError } from "../lib/components.js";
 import { h } from "../lib/dom.js";
 import { t } from "../lib/i18n.js";
 
+const SHOWN_MS = 10000;
+
 /** @type {(() => unknown) | undefined} */
 let lastUndo;
 
@@ -33,6 +35,12 @@ export function notify(text, { undo, ms } = {}) {
     old.remove();
   area.append(item);
   lastUndo = run;
-  setTimeout(remove, ms ?? 10000);
+  function expire() {
+    if (!ms && item.matches(":hover, :focus-within"))
+      setTimeout(expire, SHOWN_MS);
+    else
+      remove();
+  }
+  setTimeout(expire, ms ?? SHOWN_MS);
   return remove;
 }

@@ -197,7 +197,8 @@ export class Workspace {
    * @returns {unknown}
    */
   step(by) {
-    this.pane?.list.moveCursor(by);
+    const isAtNext = by > 0 && this.reading.target && !this.pane?.list.isCursorOpen();
+    this.pane?.list.moveCursor(isAtNext ? 0 : by);
     return this.reading.target ? this.pane?.list.openCursor() : this.focusList();
   }
 
@@ -242,7 +243,8 @@ export class Workspace {
    * @param {boolean} conversations
    */
   showList(place, conversations) {
-    if (this.pane && href(...place) === href(...this.place))
+    const isSame = href(...place) === href(...this.place);
+    if (this.pane && isSame)
       return;
     const [kind, accountId, what] = this.place = place;
     const search = kind === "search" ? what : undefined;
@@ -250,7 +252,8 @@ export class Workspace {
     this.leavingList = new AbortController();
     this.pane = undefined;
     this.folders.setCurrent(href(...place));
-    this.searchInput.value = search && search !== FLAGGED_SEARCH ? search : "";
+    if (!isSame)
+      this.searchInput.value = search && search !== FLAGGED_SEARCH ? search : "";
     if (mailboxes(accountId).length === 0) {
       fill(this.listArea, spinner());
       return;
