@@ -40,8 +40,9 @@ def scrolling(w, page):
     page.until(f"Boolean({row('Not selected')})", "new mail does not appear")
     page.press("e")
     page.click("button", "Undo")
-    page.until(f"Boolean({row('Newest')})", "the undo is not shown")
     see_stored(w, "INBOX", MANY + 2)
+    page.until("import('/assets/mail/cache.js').then((cache) => !cache.hasPendingChanges())", "the undo does not end")
+    page.until(f"Boolean({row('Newest')})", "the undo is not shown")
     page.press("*", "a")
     page.see(f"{MANY + 2:,} selected")
     page.press("e")
@@ -92,8 +93,7 @@ def offline(w, page):
         page.ask("Network.emulateNetworkConditions", offline=is_off, latency=0, downloadThroughput=-1, uploadThroughput=-1)
         page.run(f"dispatchEvent(new Event('{'offline' if is_off else 'online'}'))")  # Chromium sends none if there is only loopback
     click_row(page, "For both tabs", ".pick")
-    network(True)
-    page.see("You are offline")
+    page.wait(lambda: network(True) or "You are offline" in page.text(), "no banner")  # a late response counts as a connection
     page.press("#")
     page.see("The server cannot be reached.")
     page.until(f"Boolean({row('For both tabs')})", "a change that has failed is still shown")

@@ -67,6 +67,7 @@ def chinese(w, page):
     page.audit("inbox-chinese")
     mismatches = page.run(MISMATCHES)
     check(mismatches == [], f"translations with other placeholders: {mismatches}")
+    page.until("caches.match('/mail/offline').then((r) => r.text()).then((text) => text.includes('zh-Hans'))", "no offline page in Chinese")
     page.click("button", BOB)
     page.run("window.signedIn = true")
     page.click("menuitem", "退出登录")

@@ -5,6 +5,7 @@ import re
 
 from support.cluster import wait_for
 from support.mail import Imap
+from support.web import CLICK_POINT
 from support.webmail import ANN
 
 SUBJECTS = "[...document.querySelectorAll('.message-row .subject')].map((e) => e.textContent)"
@@ -36,9 +37,13 @@ def row(subject, part=".subject"):
 
 
 def click_row(page, subject, part=".subject", shift=False):
-    where = point(page, row(subject, part))
-    for kind in ("mouseMoved", "mousePressed", "mouseReleased"):
-        page.ask("Input.dispatchMouseEvent", type=kind, button="none" if kind == "mouseMoved" else "left", clickCount=1, modifiers=8 * shift, **where)
+    """As Page.click, it repeats a click that misses because the rows have moved."""
+    def hits():
+        where = page.run(f"({CLICK_POINT}).call({row(subject, part)})")
+        for kind in ("mousePressed", "mouseReleased") if where else ():
+            page.ask("Input.dispatchMouseEvent", type=kind, button="left", clickCount=1, modifiers=8 * shift, **where)
+        return where and not page.run("window.pendingClick?.abort(), Boolean(window.pendingClick)")
+    page.wait(hits, f"no row {subject!r} to click")
 
 
 def open_folder(page, name, within=None):

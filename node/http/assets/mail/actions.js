@@ -149,6 +149,10 @@ async function expunge(accountId, mailboxId, ids) {
  * @returns {Promise<boolean>} whether the user agreed
  */
 export async function deleteForever({ accountId, mailboxId, ids }) {
+  if (ids.length === 0) {
+    notify(t("This folder is empty"));
+    return false;
+  }
   return Boolean(await confirmAction({
     title: t("Delete this message permanently?|Delete {count} messages permanently?", { count: ids.length }),
     description: accountId === ownAccount() && t("If your organization keeps deleted mail, you can restore it for a while under Settings, Deleted mail."),

@@ -6,8 +6,8 @@ import { confirmAction, dialog, formDialog } from "../lib/dialogs.js";
 import { fill, h } from "../lib/dom.js";
 import { t } from "../lib/i18n.js";
 import { icon } from "./icons.js";
-import { call, checkSet, ownAccount } from "./jmap.js";
-import { loadMailboxes, mailboxIcon, mailboxName, mailboxTree, mailboxes } from "./mailboxes.js";
+import { call, checkSet, ownAccount, problemOf } from "./jmap.js";
+import { loadMailboxes, mailbox, mailboxIcon, mailboxName, mailboxTree, mailboxes } from "./mailboxes.js";
 
 /** @typedef {import("../lib/api.js").Data} Data */
 
@@ -90,11 +90,15 @@ export function editFolder(accountId, folder) {
 
 /**
  * @param {string} accountId
- * @param {Data} folder
+ * @param {string} mailboxId
  */
-export function deleteFolder(accountId, folder) {
+export async function deleteFolder(accountId, mailboxId) {
+  await loadMailboxes(accountId);
+  const folder = mailbox(accountId, mailboxId);
+  if (!folder)
+    throw problemOf({ type: "notFound" });
   const count = folder.totalEmails;
-  return confirmAction({
+  await confirmAction({
     title: t("Delete the folder “{folder}”?", { folder: mailboxName(folder) }),
     description: count ? t("The message in it is deleted too, and does not go to Trash.|The {count} messages in it are deleted too, and do not go to Trash.", { count }) :
       t("It is empty."),

@@ -37,8 +37,8 @@ export function openFolderMenu(anchor, accountId, mailboxId) {
     rights.maySetSeen && { icon: "read", label: t("Mark all as read"), action: async () => markSeen(await selection({ notKeyword: "$seen" }), true) },
     rights.mayCreateChild && { icon: "plus", label: t("New subfolder"), action: async () => (await dialogs()).editFolder(accountId, { parentId: mailboxId }) },
     rights.mayRename && !role && { icon: "edit", label: t("Rename or move"), action: async () => (await dialogs()).editFolder(accountId, item) },
-    rights.mayDelete && !role && { icon: "trash", label: t("Delete folder"), action: async () => (await dialogs()).deleteFolder(accountId, item) },
-    rights.mayRemoveItems && ["trash", "junk"].includes(role) && item.totalEmails > 0 &&
+    rights.mayDelete && !role && { icon: "trash", label: t("Delete folder"), action: async () => (await dialogs()).deleteFolder(accountId, mailboxId) },
+    rights.mayRemoveItems && ["trash", "junk"].includes(role) &&
       { icon: "trash", label: t("Empty folder"), action: async () => deleteForever(await selection({})) },
   ]);
 }

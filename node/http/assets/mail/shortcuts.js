@@ -3,11 +3,10 @@
 import { showError } from "../lib/components.js";
 import { preference } from "./preferences.js";
 
-const SEQUENCE_MS = 1500;
-
 /** @type {Map<string, () => unknown>} */
 const actions = new Map();
-let previous = { key: "", at: 0 };
+/** The last key, if it did nothing. */
+let previous = "";
 
 /**
  * @param {Record<string, () => unknown>} bindings by KeyboardEvent.key, or by two of them such as "g i"
@@ -28,9 +27,8 @@ export function handleKey(event) {
     return;
   if (!preference("shortcuts", true))
     return;
-  const sequence = Date.now() - previous.at < SEQUENCE_MS && actions.get(`${previous.key} ${event.key}`);
-  const action = sequence || actions.get(event.key);
-  previous = { key: action ? "" : event.key, at: Date.now() };
+  const action = actions.get(`${previous} ${event.key}`) ?? actions.get(event.key);
+  previous = action ? "" : event.key;
   if (action) {
     event.preventDefault();
     (async () => action())().catch(showError);
