@@ -15,7 +15,8 @@ TOP_ROW = """(() => {
 
 
 def fill_inbox(w):
-    mails = [f"From: dave@example.com\r\nSubject: Report {i}\r\nMessage-ID: <{i}@example.com>\r\n\r\nText\r\n".encode() for i in range(MANY)]
+    mails = [f"From: dave@example.com\r\nSubject: Report {i}\r\nMessage-ID: <{i}@example.com>\r\n\r\nText\r\n".encode()
+             for i in range(MANY)]
     with contextlib.closing(Imap(w.node, ANN)) as imap:
         for first in range(0, MANY, 50):
             dates = [f'"01-Jun-2024 12:{i // 60:02}:{i % 60:02} +0000" {{}}' for i in range(first, first + 50)]

@@ -16,7 +16,8 @@ def fill_inbox(w):
     invoice = message("Invoice 2041", "Please find the invoice for March attached.", sender="Acme Billing <billing@example.com>")
     invoice.add_attachment(b"%PDF-1.4\n" * 2000, maintype="application", subtype="pdf", filename="invoice.pdf")
     with contextlib.closing(Imap(w.node, ANN)) as imap:
-        imap.do('APPEND INBOX (\\Seen) "05-Mar-2021 12:00:00 +0000" {}', bytes(message(INBOX[4], "It arrives tomorrow.", sender="Post <post@example.com>")))
+        parcel = message(INBOX[4], "It arrives tomorrow.", sender="Post <post@example.com>")
+        imap.do('APPEND INBOX (\\Seen) "05-Mar-2021 12:00:00 +0000" {}', bytes(parcel))
         mails = [invoice, message(CHINESE, "请在周五之前确认预算。", sender="王芳 <fang@example.com>"), message(MARKUP, f"Budget {MARKUP} \"a\" 'b'"),
                  message("Lunch on Friday", "Shall we try the new place?", Message_ID="<lunch@example.com>"),
                  message(INBOX[0], "Yes, at noon.", sender=f"Bob Lim <{BOB}>", In_Reply_To="<lunch@example.com>")]
@@ -68,7 +69,8 @@ def keyboard(w, page):
 
 
 def drag(page, subject, folder):
-    start, end = point(page, row(subject)), point(page, f"[...document.querySelectorAll('.folders .name')].find((e) => e.textContent === '{folder}')")
+    start = point(page, row(subject))
+    end = point(page, f"[...document.querySelectorAll('.folders .name')].find((e) => e.textContent === '{folder}')")
     page.ask("Input.dispatchMouseEvent", type="mousePressed", button="left", clickCount=1, **start)
 
     def is_over():
@@ -109,7 +111,8 @@ def folders(w, page):
 
 
 def searching(page):
-    for text, subjects in [("from:billing has:attachment", ["Invoice 2041"]), ("before:2022-01-01", [INBOX[4]]), ("on:2024年6月2日", [CHINESE]),
+    for text, subjects in [("from:billing has:attachment", ["Invoice 2041"]),
+                           ("before:2022-01-01", [INBOX[4]]), ("on:2024年6月2日", [CHINESE]),
                            ('"new place" OR parcel', ["Lunch on Friday", INBOX[4]]), ("subject：lunch -from:bob", ["Lunch on Friday"]),
                            ("in:paid is:read", [INBOX[4]]), ("larger:10k after:2024/6", ["Invoice 2041"]), ("budget", [MARKUP])]:
         search(page, text)

@@ -27,7 +27,8 @@ def keep_toasts(page):
 
 def point(page, script):
     """The middle of the element that a script returns."""
-    return page.until(f"(({{x, y, width, height}}) => width && ({{x: x + width / 2, y: y + height / 2}}))(({script}).getBoundingClientRect())", script)
+    middle = "({x, y, width, height}) => width && ({x: x + width / 2, y: y + height / 2})"
+    return page.until(f"({middle})(({script}).getBoundingClientRect())", script)
 
 
 def row(subject, part=".subject"):

@@ -2,6 +2,7 @@
 
 import { Problem } from "../lib/api.js";
 import { confirmAction } from "../lib/dialogs.js";
+import { h } from "../lib/dom.js";
 import { t } from "../lib/i18n.js";
 import { email, remember, settled, updateEmails } from "./cache.js";
 import { batches, call, checkSet, getEmails, ownAccount, retrying } from "./jmap.js";
@@ -41,7 +42,9 @@ async function emailsOf({ accountId, ids }) {
 async function change(selection, patchOf, describe) {
   const { accountId, ids } = selection;
   const isLong = ids.length > MANY;
-  let dismiss = isLong ? notify(t("Changing {count} messages…", { count: ids.length }), { ms: 3600000 }) : undefined;
+  const text = t("Changing {count} messages…", { count: ids.length });
+  const progress = h("progress", { max: ids.length, "aria-label": text });
+  let dismiss = isLong ? notify([text, progress], { ms: 3600000 }) : undefined;
   /** @type {Record<string, Patch>[]} */
   const [patches, inverse] = [{}, {}];
   function confirm() {
@@ -58,7 +61,7 @@ async function change(selection, patchOf, describe) {
       }
     }
     dismiss ??= confirm();
-    await updateEmails(accountId, patches);
+    await updateEmails(accountId, patches, count => { progress.value += count; });
   } catch (error) {
     dismiss?.();
     throw error;

@@ -102,9 +102,10 @@ export function remember(accountId, { emails: list = [], threads: threadList = [
 /**
  * @param {string} accountId
  * @param {Record<string, Patch>} patches by Email id
+ * @param {(count: number) => void} [onProgress] after each batch, with its size
  * @returns {Promise<void>} rejects if any Email that still exists was not changed
  */
-export function updateEmails(accountId, patches) {
+export function updateEmails(accountId, patches, onProgress) {
   const change = { accountId, patches };
   pending.add(change);
   emit("emails", { accountId });
@@ -120,6 +121,7 @@ export function updateEmails(accountId, patches) {
       const error = Object.values(notUpdated ?? {}).find(item => item.type !== "notFound");
       if (error)
         throw problemOf(error);
+      onProgress?.(batch.length);
     }
   }).finally(() => {
     pending.delete(change);

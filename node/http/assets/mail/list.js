@@ -4,9 +4,11 @@ import { showError } from "../lib/components.js";
 import { arrange, h, uniqueId } from "../lib/dom.js";
 import { t } from "../lib/i18n.js";
 import { markFlagged } from "./actions.js";
+import { settled } from "./cache.js";
 import { startDrag } from "./drag.js";
 import { on } from "./events.js";
 import { coalesced } from "./live.js";
+import { reader } from "./parts.js";
 import { Query, allIds } from "./query.js";
 import { drawRow } from "./row.js";
 
@@ -14,6 +16,7 @@ import { drawRow } from "./row.js";
 
 const ROW_REM = 4.75; // as in mail.css
 const OVERSCAN = 4;
+const PREFETCH_MS = 100;
 const HEIGHT_MAX = 15e6; // Firefox lays out nothing taller than 17 million pixels, so a longer list scrolls faster
 
 export class MessageList {
@@ -32,6 +35,7 @@ export class MessageList {
   /** @type {Map<string, HTMLElement>} by the row's key */
   elements = new Map();
   isStale = true;
+  prefetchTimer = 0;
   rowHeight = ROW_REM * parseFloat(getComputedStyle(document.documentElement).fontSize);
   body = h("div", { role: "rowgroup" });
 
@@ -52,7 +56,8 @@ export class MessageList {
     observer.observe(this.element);
     signal.addEventListener("abort", () => observer.disconnect());
     on("emails", () => this.update(), signal);
-    on("push", ({ accountId, types }) => accountId === source.accountId && types.includes("Email") && this.refresh(), signal);
+    // Each batch of a long change causes an event, but the rows show all of that change already.
+    on("push", ({ accountId, types }) => accountId === source.accountId && types.includes("Email") && settled().then(() => this.refresh()), signal);
     this.refresh();
   }
 
@@ -172,6 +177,7 @@ export class MessageList {
     const position = () => Number(element.ariaRowIndex) - 1;
     const element = h("div", { class: "message-row", role: "row", id: uniqueId(), draggable: "true" });
     element.addEventListener("click", event => this.onClick(event, position()).catch(showError));
+    element.addEventListener("pointerenter", () => this.prefetch(position()));
     element.addEventListener("dragstart", event => {
       const row = /** @type {Row} */ (this.rowAt(position()));
       startDrag(event, this.selection(this.isSelected(row) ? undefined : row), () => this.select([]));
@@ -241,7 +247,16 @@ export class MessageList {
 
   openCursor() {
     const row = this.rowAt(this.anchor = this.cursor);
+    this.prefetch(this.cursor + 1);
     return row && this.listener.open(row);
+  }
+
+  /** @param {number} position of the row that is likely to be opened next. Its mail is fetched unless another takes its place soon */
+  prefetch(position) {
+    const row = this.rowAt(position);
+    clearTimeout(this.prefetchTimer);
+    if (row)
+      this.prefetchTimer = window.setTimeout(() => reader().then(part => part.prefetch(this.source.accountId, [row.email.id]), () => {}), PREFETCH_MS);
   }
 
   /** @param {string[]} ids */

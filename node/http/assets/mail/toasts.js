@@ -15,7 +15,7 @@ export function undoLast() {
 }
 
 /**
- * @param {string} text
+ * @param {import("../lib/dom.js").Content} text
  * @param {{undo?: () => unknown, ms?: number}} [options] A toast with its own `ms` stays that long; others give way to the next
  * @returns {() => void} removes the toast
  */

@@ -13,6 +13,8 @@ import { Conversation } from "./conversation.js";
 import { isolated } from "./header.js";
 import { prepareSanitizer } from "./sanitize.js";
 
+export { prefetch } from "./content.js";
+
 /**
  * @typedef {object} Target
  * @property {string} accountId
