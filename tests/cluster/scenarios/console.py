@@ -4,8 +4,6 @@ import datetime
 import json
 import os
 import re
-import struct
-import zlib
 
 from scenarios import idn
 from scenarios.sieve_delivery import HASH
@@ -13,6 +11,7 @@ from support.cluster import PASSWORD, check, wait_for
 from support.dns import Dns, zone_line
 from support.ldap import BASE, SERVICE, SERVICE_PASSWORD, Slapd
 from support.mail import Imap, Smtp
+from support.png import png
 from support.web import Balancer, Page, origin
 
 DOMAIN, OTHER, STAFF = "example.org", "neighbour.example", "staff.example"
@@ -88,14 +87,6 @@ class Console(Page):
         """The names of the screen's buttons or links."""
         self.settle()
         return {node["name"]["value"] for node in self.controls(role)} - {"Skip to content", "Sign out"}
-
-
-def png():
-    def chunk(kind, data):
-        return struct.pack(">I", len(data)) + kind + data + struct.pack(">I", zlib.crc32(kind + data))
-    pixels = zlib.compress((b"\0" + b"\x0a\x71\x63" * 32) * 32)
-    header = struct.pack(">IIBBBBB", 32, 32, 8, 2, 0, 0, 0)
-    return b"\x89PNG\r\n\x1a\n" + chunk(b"IHDR", header) + chunk(b"IDAT", pixels) + chunk(b"IEND", b"")
 
 
 def first_administrator(c):

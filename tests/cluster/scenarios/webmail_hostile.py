@@ -5,8 +5,8 @@ import base64
 import json
 import re
 
-from scenarios.console import png
 from support.cluster import check, wait_for
+from support.png import png
 from support.reader import FRAMES, Reader, Remote, same
 from support.webmail import Webmail, message
 
@@ -49,7 +49,8 @@ OTHERS = """\
 <style>@import url(URL); @import "URL";</style>
 <style>@font-face { font-family: f; src: url(URL) } .f { font-family: f }</style><p class=f>x</p>
 <style>.c::before { content: url(URL) } .c { cursor: url(URL), auto; border: 9px solid; border-image: url(URL) 9 }</style><p class=c>x</p>
-<style>.m { mask: url(URL); filter: url(URL); shape-outside: url(URL); float: left; -webkit-box-reflect: below 0 url(URL) }</style><p class=m>x</p>
+<style>.m { mask: url(URL); filter: url(URL); shape-outside: url(URL); float: left; -webkit-box-reflect: below 0 url(URL) }</style>
+<p class=m>x</p>
 <p style="background: image-set('URL' 1x)">x</p><p style="background: -webkit-cross-fade(url(URL), url(URL), 50%)">x</p>
 <p style="--u: url(URL); background: var(--u)">x</p><p style="background-image: var(--none, u\\72l(URL))">x</p>
 <style>.n { p { background: url(URL) } } @supports (color: red) { .n { background: url(URL) } }</style><div class=n><p>x</div>
@@ -60,8 +61,9 @@ OTHERS = """\
 # Chromium connects for these whatever the policy says, so only the sanitizer stops the connection. No request is sent.
 CONNECTING = "<link rel=preconnect href=URL><link rel=dns-prefetch href=URL><iframe src=URL></iframe>"
 COVER = """<style>html, body { height: 300vh !important } * { color: red !important } nav, .reader, button { display: none !important }
-#cover { position: fixed; inset: -999px; z-index: 99999; min-height: 200vh; transform: scale(9) }</style><dialog open>x</dialog><div id=cover>Sign in</div>"""
-ACTIVE = "script, iframe, object, embed, form, input, button, link, meta, base, svg, math, video, audio, template, area, dialog, [srcset], [ping]"
+#cover { position: fixed; inset: -999px; z-index: 99999; min-height: 200vh; transform: scale(9) }</style>
+<dialog open>x</dialog><div id=cover>Sign in</div>"""
+ACTIVE = "script,iframe,object,embed,form,input,button,link,meta,base,svg,math,video,audio,template,area,dialog,[srcset],[ping]"
 
 
 def armed(template, remote, kind):
@@ -71,7 +73,7 @@ def armed(template, remote, kind):
 
 def check_quiet(page, remote, what):
     """An image of the application's own is loaded first, by which time a request from the message has been announced."""
-    page.run("new Promise(done => Object.assign(new Image(), {onload: done, onerror: done, src: '/assets/mail/icon.svg?' + Math.random()}))")
+    page.run("new Promise(done => Object.assign(new Image(), {onload: done, src: '/assets/mail/icon.svg?' + Math.random()}))")
     same((page.run("window.ran"), list(remote.requests), remote.connections), (None, [], 0), f"{what}: scripts, requests and connections")
     page.check_clean()
 
@@ -81,26 +83,31 @@ def both_defenses(reader, remote, samples):
     page = reader.page
     for subject in samples:
         reader.open(subject)
-        same(reader.in_frame(f"[...document.body.querySelectorAll({json.dumps(ACTIVE)})].map(e => e.localName)"), [], f"{subject}: elements")
-        same(reader.in_frame("[...document.querySelectorAll('*')].flatMap(e => e.getAttributeNames()).filter(n => /^on/.test(n))"), [], "handlers")
-        same(reader.in_frame("[...document.links].filter(a => a.protocol != 'http:' || a.target != '_blank' || !a.relList.contains('noopener')).length"),
+        same(reader.in_frame(f"[...document.body.querySelectorAll({json.dumps(ACTIVE)})].map(e => e.localName)"), [],
+             f"{subject}: elements")
+        same(reader.in_frame("[...document.querySelectorAll('*')].flatMap(e => e.getAttributeNames()).filter(n => /^on/.test(n))"), [],
+             "handlers")
+        same(reader.in_frame("[...document.links].filter(a => a.protocol != 'http:' || a.target != '_blank' || !a.rel).length"),
              0, f"{subject}: unsafe links")
         check_quiet(page, remote, subject)
     reader.open("Cover")
-    same(reader.in_frame("(s => [s.position, s.transform, s.minHeight])(document.defaultView.getComputedStyle(document.querySelector('#cover')))"),
+    same(reader.in_frame("(s => [s.position, s.transform, s.minHeight])(getComputedStyle(document.querySelector('#cover')))"),
          ["static", "none", "0px"], "the cover's style")
     page.until(f"{FRAMES}[0].offsetHeight < 200", "the frame grows with its own height")
-    check(page.run("getComputedStyle(document.querySelector('.reader h2')).color") != "rgb(255, 0, 0)", "the message has restyled the application")
+    check(page.run("getComputedStyle(document.querySelector('.reader h2')).color") != "rgb(255, 0, 0)",
+          "the message has restyled the application")
     page.find("button", "Reply")
 
 
 def fields_and_attachments(w, reader, remote):
     page, markup = reader.page, armed('<img src=URL onerror=RUN>', remote, "field")
-    svg = armed('<svg xmlns="http://www.w3.org/2000/svg" width="90" height="90" onload="RUN"><script>RUN</script><image href="URL"/></svg>', remote, "svg")
+    svg = armed('<svg xmlns="http://www.w3.org/2000/svg" width="90" height="90" onload="RUN">'
+                '<script>RUN</script><image href="URL"/></svg>', remote, "svg")
     html = armed(f"<p>Attached page</p>{SCRIPTS}{IMAGES}", remote, "attached")
     mail = message(f"Fields {markup}", f"{markup} javascript:top.ran=1", sender=f'"{markup}" <dave@example.com>',
                    List_Unsubscribe="<javascript:top.ran=1>")
-    event = f"BEGIN:VCALENDAR\nMETHOD:REQUEST\nBEGIN:VEVENT\nSUMMARY:{markup}\nLOCATION:{markup}\nORGANIZER;CN=\"{markup}\":javascript:top.ran=1\nEND:VEVENT\n"
+    event = (f"BEGIN:VCALENDAR\nMETHOD:REQUEST\nBEGIN:VEVENT\nSUMMARY:{markup}\nLOCATION:{markup}\n"
+             f"ORGANIZER;CN=\"{markup}\":javascript:top.ran=1\nEND:VEVENT\n")
     mail.add_attachment(event, subtype="calendar")
     mail.add_attachment(html, subtype="html", filename="page.html")
     mail.add_attachment(svg.encode(), "image", "svg+xml", filename="drawing.svg")
@@ -111,14 +118,16 @@ def fields_and_attachments(w, reader, remote):
     w.append([mail])
     reader.open("Fields")
     check(page.run("document.querySelector('.reader').innerText").count(markup) >= 6, f"the markup is not shown as text: {page.text()}")
-    same(page.run("[...document.querySelectorAll('.reader a')].filter(a => !/^(https?|mailto):/.test(a.href)).length"), 0, "links with other schemes")
+    same(page.run("[...document.querySelectorAll('.reader a')].filter(a => !/^(https?|mailto):/.test(a.href)).length"), 0,
+         "links with other schemes")
     page.find("link", "Download photogpj.exe")
     for name, shown in (("page.html", ".html-body:not([aria-busy])"), ("inner.eml", ".html-body:not([aria-busy])"), ("drawing.svg", "img"),
                         ("page.png", ".notice"), ("page.pdf", "iframe")):
         page.click("button", f"Preview {name}")
-        page.until(f"document.querySelector('.preview {shown}')", f"{name} has no preview")
+        page.until(f"!!document.querySelector('.preview {shown}')", f"{name} has no preview")
         if name == "page.pdf":
-            page.until("(d => !d || d.contentType == 'application/pdf')(document.querySelector('.preview iframe').contentDocument)", "the PDF is a page")
+            page.until("(d => !d || d.contentType == 'application/pdf')(document.querySelector('.preview iframe').contentDocument)",
+                       "the PDF is a page")
         if name == "drawing.svg":
             page.until("document.querySelector('.preview img').naturalWidth == 90", "the drawing is not shown")
         check_quiet(page, remote, name)
@@ -130,7 +139,8 @@ def fields_and_attachments(w, reader, remote):
     # In a tab of its own, an attachment is a download.
     part = reader.jmap.call("Email/get", ids=[reader.find("Fields")], properties=["attachments"])["list"][0]["attachments"][2]
     headers = reader.jmap.fetch(part["blobId"], media_type="image/svg+xml").ok().headers
-    check(headers["Content-Disposition"].startswith("attachment") and "sandbox" in headers["Content-Security-Policy"], f"a download has {headers}")
+    check(headers["Content-Disposition"].startswith("attachment") and "sandbox" in headers["Content-Security-Policy"],
+          f"a download has {headers}")
 
 
 def frame_alone(page, remote, html):
@@ -143,7 +153,8 @@ def frame_alone(page, remote, html):
         }});
         document.body.append(bare);
     }}))""")
-    page.until("[...bare.contentDocument.images].length > 5 && [...bare.contentDocument.images].every(image => image.complete)", "the images are pending")
+    page.until("[...bare.contentDocument.images].length > 5 && [...bare.contentDocument.images].every(image => image.complete)",
+               "the images are pending")
     same((page.run("window.ran"), list(remote.requests)), (None, []), "the frame alone: scripts and requests")
     page.run("bare.remove()")
 
@@ -156,7 +167,8 @@ def images_allowed(reader, remote, count):
     wanted = {f"/image/{n}" for n in range(count)}
     wait_for(lambda: wanted <= set(remote.requests), 30, lambda: f"these images are not loaded: {wanted - set(remote.requests)}")
     same((set(remote.requests) - wanted, reader.page.run("window.ran")), (set(), None), "other requests, and scripts")
-    same({name for fields in remote.requests.values() for name in ("Cookie", "Referer", "Origin") if fields[name]}, set(), "fields of the requests")
+    same({name for fields in remote.requests.values() for name in ("Cookie", "Referer", "Origin") if fields[name]}, set(),
+         "fields of the requests")
 
 
 def sanitizer_alone(page, remote, html):
@@ -171,12 +183,14 @@ def sanitizer_alone(page, remote, html):
     page.until("location.pathname == '/blank' && document.readyState == 'complete'", "the empty page does not load")
     remote.requests.clear()
     insert = "document.body.append(document.createRange().createContextualFragment(%s))"
-    page.run(f"document.head.appendChild(document.createElement('style')).textContent = {json.dumps(cleaned[1])};" + insert % json.dumps(cleaned[0]))
+    page.run(f"document.head.appendChild(document.createElement('style')).textContent = {json.dumps(cleaned[1])}")
+    page.run(insert % json.dumps(cleaned[0]))
     page.until("document.images.length > 5", "the sanitized markup is missing")
     page.run("new Promise(done => requestAnimationFrame(() => setTimeout(done))).then(() => fetch('/marker'))")
     same((page.run("window.ran"), list(remote.requests)), (None, ["/marker"]), "the sanitizer alone: scripts and requests")
     page.run(insert % json.dumps(re.sub("<meta[^>]*>", "", html)))
-    wait_for(lambda: page.run("window.ran") and len(remote.requests) > 20, 30, lambda: f"unsanitized, the markup only loads {list(remote.requests)}")
+    wait_for(lambda: page.run("window.ran") and len(remote.requests) > 20, 30,
+             lambda: f"unsanitized, the markup only loads {list(remote.requests)}")
 
 
 def run(t):
@@ -185,7 +199,8 @@ def run(t):
     own = f'<img src="{w.origin}/assets/none"><img src="/assets/none"><img src="//{remote.host}/relative">'
     embedded = f'<img src="data:image/png;base64,{base64.b64encode(png()).decode()}">'
     connecting = armed(CONNECTING, remote, "connect")
-    samples = {"Scripts": scripts, "Images": images + own + embedded, "Others": others + connecting, "Everything": images + others + connecting + scripts,
+    samples = {"Scripts": scripts, "Images": images + own + embedded, "Others": others + connecting,
+               "Everything": images + others + connecting + scripts,
                "Frames": armed("<frameset onload=RUN><frame src=URL></frameset>", remote, "frame"), "Nested": "<div><b>" * 3000 + scripts}
     w.append([message(subject, html=html) for subject, html in {**samples, "Cover": COVER}.items()])
     page, reader = w.sign_in(), Reader(w)

@@ -1,4 +1,4 @@
-"""Reading in webmail: conversations, text and HTML, remote images, attachments, the sender's verification, unsubscribing and invitations."""
+"""Reading in webmail: conversations, text and HTML, remote images, attachments, sender checks, unsubscribing and invitations."""
 import datetime
 import email
 import email.policy
@@ -6,8 +6,8 @@ import json
 import re
 import zoneinfo
 
-from scenarios.console import png
 from support.cluster import check, wait_for
+from support.png import png
 from support.reader import FRAMES, Reader, Remote, same
 from support.submit import Submit
 from support.webmail import ANN, BOB, CAROL, Webmail, message
@@ -74,7 +74,7 @@ def conversation(w, reader):
     w.append([reply(9, f"Noon suits me.\n\nDave wrote:\n> {quote}\n>> Earlier"),
               reply(10, html=f"<div>See you there.</div><blockquote type=cite>{quote}</blockquote>")])
     w.sign_in()
-    page.until("document.querySelector('.message-row')?.click() || document.querySelector('.reader')", "the conversation does not open")
+    reader.open("Offsite")
     page.see("Noon suits me.")
     reader.wait_loaded()
     reader.wait_in_frame("document.body.innerText.includes('See you there.') && !document.body.innerText.includes('harbour')")
@@ -90,18 +90,21 @@ def conversation(w, reader):
     page.ask("Input.dispatchKeyEvent", type="keyDown", key="n")
     page.until("document.activeElement.querySelector('.text-body')?.innerText.includes('Point 4')", "n does not open the next message")
     w.deliver(reply(11, "A late answer."))
-    page.until("document.querySelector('.message-card:last-child .text-body')?.innerText.includes('A late answer.')", "the new reply is not shown")
+    page.until("document.querySelector('.message-card:last-child .text-body')?.innerText.includes('A late answer.')",
+               "the new reply is not shown")
     check(reader.in_frame("document.querySelector('details').open"), "the new reply has reloaded an open message")
 
 
 def text(w, reader, remote):
     page = reader.page
     w.append([b"Subject: Flowed\r\nContent-Type: text/plain; charset=gb2312; format=flowed; delsp=yes\r\n\r\n" +
-              f"你好 \r\n世界，见{remote.url}/a_(b)。\r\n> one  \r\n> two\r\n>> three\r\n-- \r\n({remote.url}/c), bob@example.sg.\r\n".encode("gb2312"),
+              f"你好 \r\n世界，见{remote.url}/a_(b)。\r\n"
+              f"> one  \r\n> two\r\n>> three\r\n-- \r\n({remote.url}/c), bob@example.sg.\r\n".encode("gb2312"),
               message("Long", "word " * 250000), b"Subject: Empty\r\n\r\n"])
     reader.open("Flowed")
     page.see("你好世界")
-    same(page.run("[...document.querySelectorAll('.text-body blockquote > div')].map(e => e.textContent)"), ["one two\n", "three\n"], "the quotations")
+    same(page.run("[...document.querySelectorAll('.text-body blockquote > div')].map(e => e.textContent)"), ["one two\n", "three\n"],
+         "the quotations")
     same(page.run("[...document.querySelectorAll('.text-body a')].map(a => a.href)"),
          [f"{remote.url}/a_(b)", f"{remote.url}/c", "mailto:bob@example.sg"], "the links")
     reader.open("Long")
@@ -128,7 +131,7 @@ def remote_images(w, reader, remote):
     same(page.run("document.querySelectorAll('.attachments li').length"), 0, "attachments beside the inline image")
     page.audit("read-newsletter")
     page.resize("phone")
-    reader.wait_in_frame("document.body.getBoundingClientRect().width < 390 && document.documentElement.scrollWidth <= document.documentElement.clientWidth + 1")
+    reader.wait_in_frame("(root => root.clientWidth < 390 && root.scrollWidth <= root.clientWidth + 1)(document.documentElement)")
     page.resize("desktop")
     same(remote.connections, 0, "connections before images are allowed")
     page.allow(remote.url)
@@ -158,7 +161,8 @@ def senders(w, reader):
     w.deliver(message("Impostor", sender=f"Bob Lim <{BOB}>"))
     w.deliver(message("Stranger"))
     w.append([message("Imported", sender=SHOP, Authentication_Results="localhost; dmarc=pass header.from=shop.example")])
-    for subject, marks in {"Colleague": ["Verified"], "Impostor": ["forged"], "Stranger": ["External", "Unverified"], "Imported": ["External"]}.items():
+    expected = {"Colleague": ["Verified"], "Impostor": ["forged"], "Stranger": ["External", "Unverified"], "Imported": ["External"]}
+    for subject, marks in expected.items():
         reader.open(subject)
         shown = reader.page.run("document.querySelector('.reader').innerText + (document.querySelector('.verified')?.ariaLabel ?? '')")
         same([mark for mark in ("Verified", "External", "Unverified", "forged") if mark in shown], marks, subject)
@@ -177,8 +181,9 @@ def attachments(w, reader):
     reader.open("Documents")
     page.audit("read-attachments")
     url = page.call_on(page.find("link", "Download archive.zip"), "function () { return this.href; }")
-    same(page.run(f"fetch({json.dumps(url)}).then(r => r.arrayBuffer()).then(b => [...new Uint8Array(b)])"), list(range(256)), "the download")
-    for name, shown in (("site.png", "querySelector('img')?.naturalWidth == 32"), ("contract.pdf", "querySelector('iframe')"),
+    same(page.run(f"fetch({json.dumps(url)}).then(r => r.arrayBuffer()).then(b => [...new Uint8Array(b)])"), list(range(256)),
+         "the download")
+    for name, shown in (("site.png", "querySelector('img')?.naturalWidth == 32"), ("contract.pdf", "querySelector('iframe')?.src"),
                         ("记录.txt", "innerText == '会议记录'")):
         page.click("button", f"Preview {name}")
         page.until(f"document.querySelector('.preview').{shown}", f"{name} has no preview")
@@ -193,14 +198,15 @@ def attachments(w, reader):
     reader.close_dialog()
     reader.menu("Print")
     printed = "document.querySelector('.print-frame iframe').contentDocument.documentElement"
-    page.until(f"{printed}.innerText.includes('Thursday') && {printed}.querySelector('div').shadowRoot.textContent.includes('archive.zip')", "the printed page")
+    page.until(f"{printed}.innerText.includes('Thursday')", "the printed page lacks the text")
+    page.until(f"{printed}.querySelector('div').shadowRoot.textContent.includes('archive.zip')", "the printed page lacks the header")
 
 
 def unsubscribing(w, reader, remote):
     """jmap-unsubscribe has the one-click request that succeeds. Here the server refuses it, because the message is not signed."""
     page = reader.page
-    w.append([message("Digest", sender=SHOP, List_Unsubscribe_Post="List-Unsubscribe=One-Click").as_bytes().replace(
-        b"Subject:", f"List-Unsubscribe: <https://{remote.host}/leave>,\r\n <mailto:{CAROL},{BOB}?subject=leave+42%21&bcc={BOB}>\r\nSubject:".encode())])
+    field = f"List-Unsubscribe: <https://{remote.host}/leave>,\r\n <mailto:{CAROL},{BOB}?subject=leave+42%21&bcc={BOB}>\r\n"
+    w.append([field.encode() + bytes(message("Digest", sender=SHOP, List_Unsubscribe_Post="List-Unsubscribe=One-Click"))])
     reader.open("Digest")
     page.click("button", "Unsubscribe")
     page.see("The mail server asks 127.0.0.1")
@@ -210,7 +216,8 @@ def unsubscribing(w, reader, remote):
     page.click("button", "Unsubscribe", within="This sends a message")
     page.see("The request to unsubscribe was sent")
     request = email.message_from_bytes(received_by(w.jmap(CAROL), "leave"), policy=email.policy.default)
-    same((request["Subject"], request["To"], w.jmap(BOB).call("Email/query")["ids"]), ("leave+42!", CAROL, []), "the request, and Bob's mail")
+    same((request["Subject"], request["To"], w.jmap(BOB).call("Email/query")["ids"]), ("leave+42!", CAROL, []),
+         "the request, and Bob's mail")
 
 
 def invitation(w, reader):
@@ -227,25 +234,30 @@ def invitation(w, reader):
     same((part.get_content_type(), part.get_param("method")), ("text/calendar", "REPLY"), "the answer's part")
     check(max(len(line.encode()) for line in part.get_content().splitlines()) <= 75, f"lines are not folded: {part.get_content()}")
     lines = set(re.sub(r"\r?\n ", "", part.get_content()).splitlines())
-    same({"METHOD:REPLY", "UID:planning@example.sg", "SEQUENCE:2", f"SUMMARY:{TITLE}", f'ORGANIZER;CN="Lim, Bob":mailto:{BOB}'} - lines, set(), "missing lines")
-    same([line for line in lines if line.startswith("ATTENDEE")], [f'ATTENDEE;PARTSTAT=ACCEPTED;CN="Tan: Ann":mailto:{ANN.upper()}'], "the attendees")
+    same({"METHOD:REPLY", "UID:planning@example.sg", "SEQUENCE:2", f"SUMMARY:{TITLE}", f'ORGANIZER;CN="Lim, Bob":mailto:{BOB}'} - lines,
+         set(), "missing lines")
+    same([line for line in lines if line.startswith("ATTENDEE")], [f'ATTENDEE;PARTSTAT=ACCEPTED;CN="Tan: Ann":mailto:{ANN.upper()}'],
+         "the attendees")
     w.append([raw])
     reader.open("Accepted")
     page.until("document.querySelector('.invitation').innerText.includes('Tan: Ann has accepted.')", "the answer is not shown")
-    wait_for(lambda: invited in reader.jmap.call("Email/query", filter={"hasKeyword": "invitation-accepted"})["ids"], 30, "the answer is not remembered")
+    wait_for(lambda: invited in reader.jmap.call("Email/query", filter={"hasKeyword": "invitation-accepted"})["ids"], 30,
+             "the answer is not remembered")
 
 
 def time_zones(page):
     """Against Python's zoneinfo, at hours on both sides of each change of the clocks."""
     days = [datetime.datetime(year, month, 20) + datetime.timedelta(days=day, hours=hour)
             for year in (2024, 2029) for month in (2, 3, 10) for day in range(21) for hour in (1, 3, 23)]
-    for name, zone in {"W. Europe Standard Time": "Europe/Berlin", "America/New_York": "America/New_York", "Asia/Kolkata": "Asia/Kolkata"}.items():
+    for name in "W. Europe Standard Time", "America/New_York", "Asia/Kolkata":
+        zone = zoneinfo.ZoneInfo(name if "/" in name else "Europe/Berlin")
         events = "".join(f"BEGIN:VEVENT\nDTSTART;TZID={name}:{day:%Y%m%dT%H%M%S}\nEND:VEVENT\n" for day in days)
-        actual = page.run(f"""Promise.all(["icalendar", "icalendar_time"].map(m => import(`/assets/mail/read/${{m}}.js`))).then(([ical, time]) => {{
+        actual = page.run(f"""import("/assets/mail/read/icalendar.js").then(async ical => {{
+            const time = await import("/assets/mail/read/icalendar_time.js");
             const calendar = ical.parseCalendar({json.dumps("BEGIN:VCALENDAR" + chr(10) + OUTLOOK_ZONE + events)});
             return ical.children(calendar, "VEVENT").map(event => time.periodOf(calendar, event).ms / 1000);
         }})""")
-        same([day for day, seconds in zip(days, actual, strict=True) if day.replace(tzinfo=zoneinfo.ZoneInfo(zone)).timestamp() != seconds], [], name)
+        same([day for day, seconds in zip(days, actual, strict=True) if day.replace(tzinfo=zone).timestamp() != seconds], [], name)
 
 
 def run(t):

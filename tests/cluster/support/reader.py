@@ -4,8 +4,8 @@ import http.server
 import json
 import threading
 
-from scenarios.console import png
 from support.cluster import check
+from support.png import png
 
 FRAMES = "[...document.querySelectorAll('.html-body iframe')]"
 
@@ -61,6 +61,7 @@ class Reader:
         return self.open_id(self.find(subject))
 
     def open_id(self, email_id):
+        self.page.until("!!document.querySelector('.workspace')", "webmail does not start")
         self.page.run("document.querySelector('.reader')?.classList.add('previous');"
                       f"location.hash = '#/message/{self.jmap.account}/{email_id}'")
         self.wait_loaded(".reader:not(.previous)")
