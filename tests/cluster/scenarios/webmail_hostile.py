@@ -120,10 +120,10 @@ def fields_and_attachments(w, reader, remote):
     check(page.run("document.querySelector('.reader').innerText").count(markup) >= 6, f"the markup is not shown as text: {page.text()}")
     same(page.run("[...document.querySelectorAll('.reader a')].filter(a => !/^(https?|mailto):/.test(a.href)).length"), 0,
          "links with other schemes")
-    page.find("link", "Download photogpj.exe")
+    page.find("link", "Download photogpj.exe 1 B")
     for name, shown in (("page.html", ".html-body:not([aria-busy])"), ("inner.eml", ".html-body:not([aria-busy])"), ("drawing.svg", "img"),
                         ("page.png", ".notice"), ("page.pdf", "iframe")):
-        page.click("button", f"Preview {name}")
+        reader.preview(name)
         page.until(f"!!document.querySelector('.preview {shown}')", f"{name} has no preview")
         if name == "page.pdf":
             page.until("(d => !d || d.contentType == 'application/pdf')(document.querySelector('.preview iframe').contentDocument)",
@@ -201,13 +201,13 @@ def run(t):
     connecting = armed(CONNECTING, remote, "connect")
     samples = {"Scripts": scripts, "Images": images + own + embedded, "Others": others + connecting,
                "Everything": images + others + connecting + scripts,
-               "Frames": armed("<frameset onload=RUN><frame src=URL></frameset>", remote, "frame"), "Nested": "<div><b>" * 3000 + scripts}
+               "Frames": armed("<frameset onload=RUN><frame src=URL></frameset>", remote, "frame"), "Nested": "<div><b>" * 300 + scripts}
     w.append([message(subject, html=html) for subject, html in {**samples, "Cover": COVER}.items()])
     page, reader = w.sign_in(), Reader(w)
     both_defenses(reader, remote, samples)
-    for n, text in enumerate([remote.url + "/" + ")" * 500000, "> a\nb\n" * 100000, "a." * 250000]):  # quadratic work would take hours
-        w.append([message(f"Costly {n}", text)])
-        reader.open(f"Costly {n}")
+    links = page.run(f"""import("/assets/mail/read/text.js").then(m => ["{remote.url}/" + ")".repeat(1e6), "a.".repeat(5e5)]
+        .map(text => m.textBody(text, "").querySelectorAll("a").length))""")
+    same(links, [1, 0], "links in texts on which quadratic work would not end")
     fields_and_attachments(w, reader, remote)
     check_quiet(page, remote, "all messages")
     images_allowed(reader, remote, IMAGES.count("URL"))

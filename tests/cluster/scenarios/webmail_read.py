@@ -100,7 +100,7 @@ def text(w, reader, remote):
     w.append([b"Subject: Flowed\r\nContent-Type: text/plain; charset=gb2312; format=flowed; delsp=yes\r\n\r\n" +
               f"你好 \r\n世界，见{remote.url}/a_(b)。\r\n"
               f"> one  \r\n> two\r\n>> three\r\n-- \r\n({remote.url}/c), bob@example.sg.\r\n".encode("gb2312"),
-              message("Long", "word " * 250000), b"Subject: Empty\r\n\r\n"])
+              message("Long", html="<p>Start</p><!--" + ("x" * 70 + "\n") * 15000), b"Subject: Empty\r\n\r\n"])
     reader.open("Flowed")
     page.see("你好世界")
     same(page.run("[...document.querySelectorAll('.text-body blockquote > div')].map(e => e.textContent)"), ["one two\n", "three\n"],
@@ -180,17 +180,17 @@ def attachments(w, reader):
     w.append([mail])
     reader.open("Documents")
     page.audit("read-attachments")
-    url = page.call_on(page.find("link", "Download archive.zip"), "function () { return this.href; }")
+    url = page.call_on(page.find("link", "Download archive.zip 256 B"), "function () { return this.href; }")
     same(page.run(f"fetch({json.dumps(url)}).then(r => r.arrayBuffer()).then(b => [...new Uint8Array(b)])"), list(range(256)),
          "the download")
     for name, shown in (("site.png", "querySelector('img')?.naturalWidth == 32"), ("contract.pdf", "querySelector('iframe')?.src"),
                         ("记录.txt", "innerText == '会议记录'")):
-        page.click("button", f"Preview {name}")
+        reader.preview(name)
         page.until(f"document.querySelector('.preview').{shown}", f"{name} has no preview")
         reader.close_dialog()
-    page.click("button", "Preview Attached message.eml")
+    reader.preview("Attached message.eml")
     page.see("Nothing was decided.")
-    page.find("button", "Preview inner.txt")
+    page.find("button", re.compile("^Preview inner.txt"))
     page.audit("read-attached-message")
     reader.close_dialog()
     reader.menu("Show source")
@@ -228,6 +228,8 @@ def invitation(w, reader):
     page.see(re.compile(r"Tue, Jul 15, 2031, 3:00\s–\s4:30\sPM GMT\+8\s+Repeats\s+Every 2 weeks · 6 times\s+Where\s+Room 4, Marina Tower"))
     page.click("button", "Accept")
     page.see("Your answer was sent")
+    page.until("document.querySelector('.message-card + .message-card .invitation')?.innerText.includes('Tan: Ann has accepted.')",
+               "the answer does not join the conversation")
     page.audit("read-invitation")
     raw = received_by(w.jmap(BOB), "Accepted")
     part = email.message_from_bytes(raw, policy=email.policy.default).get_payload()[1]
@@ -238,9 +240,6 @@ def invitation(w, reader):
          set(), "missing lines")
     same([line for line in lines if line.startswith("ATTENDEE")], [f'ATTENDEE;PARTSTAT=ACCEPTED;CN="Tan: Ann":mailto:{ANN.upper()}'],
          "the attendees")
-    w.append([raw])
-    reader.open("Accepted")
-    page.until("document.querySelector('.invitation').innerText.includes('Tan: Ann has accepted.')", "the answer is not shown")
     wait_for(lambda: invited in reader.jmap.call("Email/query", filter={"hasKeyword": "invitation-accepted"})["ids"], 30,
              "the answer is not remembered")
 

@@ -2,6 +2,7 @@
 import contextlib
 import http.server
 import json
+import re
 import threading
 
 from support.cluster import check
@@ -88,6 +89,9 @@ class Reader:
         check(point, f"the frame has no {selector}")
         for kind in ("mousePressed", "mouseReleased"):
             self.page.ask("Input.dispatchMouseEvent", type=kind, button="left", clickCount=1, **point)
+
+    def preview(self, name):
+        self.page.click("button", re.compile(f"^Preview {re.escape(name)} "))
 
     def menu(self, item):
         self.page.click("button", "More for this message")

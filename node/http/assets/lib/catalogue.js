@@ -188,7 +188,7 @@ const READ = {
   "The sender was not checked.": "未对发件人进行验证。",
   "The sender may be forged": "发件人可能是伪造的",
   "Be careful with its links, attachments and requests.": "请谨慎对待其中的链接、附件和请求。",
-  "Remote images are blocked for your privacy.": "为保护你的隐私，已拦截远程图片。",
+  "Remote images are blocked.": "已拦截远程图片。",
   "Show images": "显示图片",
   "Always from this sender": "始终显示此发件人的图片",
   "Block remote images from this sender": "拦截此发件人的远程图片",

@@ -71,17 +71,17 @@ export function downloadLink(accountId, part, content, attributes = {}) {
  * @returns {HTMLElement}
  */
 function attachment(accountId, part) {
-  const [name, kind] = [fileName(part), kindOf(part)];
+  const [name, kind, size] = [fileName(part), kindOf(part), bytes(part.size)];
   const picture = RASTER_IMAGE.test(part.type) && part.size <= THUMBNAIL_BYTES_MAX
     ? h("img", { src: downloadUrl(accountId, { blobId: part.blobId, name: part.name, type: part.type }), alt: "", loading: "lazy" })
     : icon(kind === "message" ? "unread" : kind === "image" ? "image" : "drafts");
-  const face = [h("span", { class: "attachment-picture" }, picture), h("span", { class: "attachment-name" }, literal(name)),
-    h("span", { class: "help" }, bytes(part.size))];
+  const face = [h("span", { class: "attachment-picture" }, picture), h("span", { class: "attachment-name" }, literal(name)), " ",
+    h("span", { class: "help" }, size)];
   const label = t("Download {name}", { name });
   if (!kind)
-    return h("li", {}, downloadLink(accountId, part, face, { class: "attachment-face", "aria-label": label, title: label }));
+    return h("li", {}, downloadLink(accountId, part, face, { class: "attachment-face", "aria-label": `${label} ${size}`, title: label }));
   const preview = async () => (await import("./preview.js")).preview(accountId, part, kind);
-  const opener = h("button", { type: "button", class: "attachment-face", "aria-label": t("Preview {name}", { name }), title: name }, face);
+  const opener = h("button", { type: "button", class: "attachment-face", "aria-label": `${t("Preview {name}", { name })} ${size}`, title: name }, face);
   opener.addEventListener("click", () => whileBusy(opener, preview).catch(showError));
   return h("li", {}, opener, downloadLink(accountId, part, icon("download"), { class: "attachment-download", "aria-label": label, title: label }));
 }

@@ -1,6 +1,6 @@
 // One message of a conversation: a line while it is collapsed, and otherwise its header, its actions and its body.
 
-import { badge, button, errorNotice, spinner } from "../../lib/components.js";
+import { badge, button, errorNotice, showError, spinner } from "../../lib/components.js";
 import { fill, h } from "../../lib/dom.js";
 import { t } from "../../lib/i18n.js";
 import { email, setKeyword } from "../cache.js";
@@ -109,7 +109,9 @@ export function messageCard(accountId, summary, { isFirst, onShown }) {
   const target = { accountId, emailId: summary.id };
   const slots = { marks: h("span", { class: "row" }), below: h("div", { class: "card-below" }), actions: h("span", { class: "card-buttons" }) };
   const area = h("div", { class: "card-content" });
-  const line = collapsedLine(summary, () => summary.keywords.$draft ? compose({ mode: "draft", ...target }) : toggle(true));
+  let isDraft = Boolean(summary.keywords.$draft);
+  const onLine = () => isDraft ? compose({ mode: "draft", ...target }).catch(showError) : toggle(true);
+  let line = collapsedLine(summary, onLine);
   const full = h("div", { hidden: true }, openHeader(summary, slots, () => element.matches(":only-child") || toggle(false)), area);
   const label = t("Message from {name}, {date}", { name: displayName(summary.from?.[0] ?? {}) || t("(no sender)"), date: fullDate(summary.receivedAt) });
   const element = h("article", { class: "message-card", tabindex: -1, "aria-label": label }, line, full);
@@ -147,6 +149,11 @@ export function messageCard(accountId, summary, { isFirst, onShown }) {
 
   function update() {
     const keywords = email(accountId, summary.id)?.keywords ?? {};
+    if (isDraft !== Boolean(keywords.$draft)) { // it has been sent, or sending was undone
+      isDraft = !isDraft;
+      line.replaceWith(line = collapsedLine({ ...summary, keywords }, onLine));
+      setOpen(!isDraft);
+    }
     element.classList.toggle("is-unread", !keywords.$seen);
     element.classList.toggle("is-flagged", Boolean(keywords.$flagged));
   }

@@ -17,7 +17,7 @@ body { margin: 0; overflow-wrap: break-word; }
 body > p:first-child { margin-top: 0; }
 :where(a[href]) { color: light-dark(#0a7163, #4fc3b1); }
 :where(img:not(table img)) { max-width: 100%; object-fit: contain; object-position: top; }
-:where(img[data-blocked-src]) { background: rgb(128 128 128 / 12%); }
+:where(img[data-blocked-src]) { background: rgb(128 128 128 / 12%); display: inline-block; font-size: 12px; overflow: hidden; }
 pre { white-space: pre-wrap; }
 :where(blockquote[type=cite]) { border-left: 2px solid #87938f; margin: .5em 0; padding-left: .75em; }
 .quote-fold > summary { color: light-dark(#566461, #a2b0ad); cursor: pointer; font: 13px/2 system-ui, sans-serif; }`;

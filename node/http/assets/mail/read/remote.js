@@ -68,7 +68,7 @@ export function remoteBar(message, onAllowed) {
     allow();
     return onAllowed();
   }, { small: true });
-  return h("div", { class: "message-bar" }, icon("image"), h("span", {}, t("Remote images are blocked for your privacy.")),
+  return h("div", { class: "message-bar" }, icon("image"), h("span", {}, t("Remote images are blocked.")),
     h("div", { class: "row" },
       choice(t("Show images"), () => allowedMessages.add(message)),
       sender && choice(t("Always from this sender"), () => setSenderAllowed(message, true))));
