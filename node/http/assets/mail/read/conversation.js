@@ -82,10 +82,11 @@ export class Conversation {
       remember(accountId, { emails: await readCurrent(() => getEmails(accountId, missing, SUMMARY, this.#signal)) });
   }
 
-  /** Lists and opens what is new: the Email that was asked for, unread ones and the latest. */
+  /** Lists the latest Emails, and opens the one that was asked for, unread ones, and those that arrive meanwhile. */
   async sync() {
     const { accountId, emailId } = this.#target;
     const fresh = [...new Set([emailId, ...this.#ids().slice(-PAGE)])].filter(id => !this.#known.has(id));
+    const hasArrived = this.#known.size > 0;
     fresh.forEach(id => this.#known.add(id));
     this.#listed.add(emailId);
     this.#draw();
@@ -94,7 +95,7 @@ export class Conversation {
     await this.#fetchSummaries(fresh);
     const ids = this.#ids();
     const isDraft = (/** @type {string} */ id) => this.#summary(id)?.keywords.$draft;
-    const opened = fresh.filter(id => ids.includes(id) && (id === emailId || (!isDraft(id) && !this.#summary(id)?.keywords.$seen)));
+    const opened = fresh.filter(id => ids.includes(id) && (id === emailId || (!isDraft(id) && (hasArrived || !this.#summary(id)?.keywords.$seen))));
     for (const id of [...opened, ...ids.slice(ids.length > LATEST_LISTED + 2 ? -LATEST_LISTED : 0)])
       this.#listed.add(id);
     this.#draw();
