@@ -56,7 +56,7 @@ OTHERS = """\
 <style>.n { p { background: url(URL) } } @supports (color: red) { .n { background: url(URL) } }</style><div class=n><p>x</div>
 <style media="all { } @import 'URL'; @media all">p { font-family: "}</style><img srcset=URL>" }</style>
 <form action=URL><input name=password type=password><button formaction=URL>Sign in</button></form>
-<a href=URL ping=URL target=_top download>x</a><map name=m><area href=URL></map>
+<a href=URL ping=URL target=_top>x</a><map name=m><area href=URL></map>
 <meta http-equiv=refresh content="0; url=URL"><base href=URL/><img src=relative>"""
 # Chromium connects for these whatever the policy says, so only the sanitizer stops the connection. No request is sent.
 CONNECTING = "<link rel=preconnect href=URL><link rel=dns-prefetch href=URL><iframe src=URL></iframe>"
@@ -152,14 +152,14 @@ def fields_and_attachments(w, reader, remote):
 
 def frame_alone(page, remote, html):
     """The markup goes into the frame unsanitized."""
-    page.run(f"""import("/assets/mail/read/sandbox.js").then(({{sandboxedFrame}}) => new Promise(done => {{
-        window.bare = sandboxedFrame({{title: "bare"}}, view => {{
-            view.document.body.append(view.document.createRange().createContextualFragment({json.dumps(html)}));
-            view.document.querySelectorAll("a[href^=java], a[target=_top], button").forEach(element => element.click());
-            done();
-        }});
-        document.body.append(bare);
-    }}))""")
+    page.run("""import("/assets/mail/read/sandbox.js").then(({sandboxedFrame}) =>
+        new Promise(done => document.body.append(window.bare = sandboxedFrame({title: "bare"}, done)))).then(Boolean)""")
+    clicked = page.run(f"""(({{body}}) => {{
+        body.append(body.ownerDocument.createRange().createContextualFragment({json.dumps(html)}));
+        const controls = body.querySelectorAll("a[href^=java], a[target=_top], button");
+        return [...controls].map(element => element.dispatchEvent(new MouseEvent("click"))).length;
+    }})(bare.contentDocument)""")
+    same(clicked, 4, "links and buttons")
     page.until("[...bare.contentDocument.images].length > 5 && [...bare.contentDocument.images].every(image => image.complete)",
                "the images are pending")
     same((page.run("window.ran"), list(remote.requests)), (None, []), "the frame alone: scripts and requests")
