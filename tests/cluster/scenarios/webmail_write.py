@@ -228,6 +228,7 @@ def new_message(t, w, page):
     page.find("option", "Boris Lee boris@example.com")
     page.audit("write-completion")
     same(page.controls("option", re.compile("other.example")), [], "another customer's users")
+    page.type("b")
     page.press("Enter")
     page.click("button", "Bcc")
     input_method(page, "chen", "陈")

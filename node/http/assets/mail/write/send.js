@@ -13,6 +13,7 @@ import { chooseIdentity, identities } from "./identities.js";
 /** @typedef {import("../../lib/api.js").Data} Data */
 /** @typedef {import("./addresses.js").Address} Address */
 /** @typedef {{identityId: string, emailId: string, envelope: Data}} Submission an EmailSubmission to create */
+/** @typedef {{state: string, list: Data[]}} Submissions those of some Emails */
 /** @typedef {{HOLDFOR?: string, HOLDUNTIL?: string}} Hold */
 
 const PAUSE_MAX_MS = 5000;
@@ -32,7 +33,7 @@ export function envelopeOf({ from, to = [], cc = [], bcc = [] }, hold) {
 /**
  * @param {string} accountId
  * @param {string[]} emailIds
- * @returns {Promise<{state: string, list: Data[]}>}
+ * @returns {Promise<Submissions>}
  */
 export async function submissionsOf(accountId, emailIds) {
   const [{ queryState }, { list }] = await request([
@@ -105,12 +106,13 @@ export async function fileAsSent(accountId, emailId) {
  * @param {string} accountId
  * @param {Submission} submission
  * @param {string[]} earlier
+ * @param {Submissions} [known]
  * @returns {Promise<string>}
  */
-async function attempt(accountId, submission, earlier) {
+async function attempt(accountId, submission, earlier, known) {
   const { emailId } = submission;
   const patch = await filing(accountId);
-  const { state, list } = await submissionsOf(accountId, [...new Set([emailId, ...earlier])]);
+  const { state, list } = known ?? await submissionsOf(accountId, [...new Set([emailId, ...earlier])]);
   const existing = list.find(item => item.undoStatus !== "canceled");
   if (existing) {
     await fileAsSent(accountId, existing.emailId);
@@ -136,12 +138,13 @@ async function attempt(accountId, submission, earlier) {
  * @param {string} accountId
  * @param {Submission} submission
  * @param {string[]} [earlier] other versions of the message. If one of them has been sent, this one is not
+ * @param {Submissions} [known] of `earlier`. It saves a request, but only if this Email has never been submitted
  * @returns {Promise<string>} the id of the EmailSubmission
  */
-export async function submit(accountId, submission, earlier = []) {
+export async function submit(accountId, submission, earlier = [], known = undefined) {
   for (let failures = 0; ; failures++) {
     try {
-      return await attempt(accountId, submission, earlier);
+      return await attempt(accountId, submission, earlier, failures ? undefined : known);
     } catch (error) {
       await pauseAfter(error, failures);
     }

@@ -10,7 +10,7 @@ import { preference } from "../preferences.js";
 import { notify } from "../toasts.js";
 import { isValid } from "./addresses.js";
 import { removeVersions } from "./draft.js";
-import { envelopeOf, submit, unsend } from "./send.js";
+import { envelopeOf, submissionsOf, submit, unsend } from "./send.js";
 import { learn } from "./suggestions.js";
 
 /** @typedef {import("./autosave.js").Autosave} Autosave */
@@ -46,29 +46,32 @@ export async function approve({ to, cc, bcc, subject, text, intro, attachments }
  * @param {Autosave} autosave
  * @param {() => void} check throws if the stored version lacks something
  * @param {Date} [later]
+ * @returns {Promise<import("./send.js").Submissions | undefined>} for `finish`
  */
 export function prepare(autosave, check, later) {
   const { draft } = autosave;
   const seconds = undoSeconds();
   const hold = later ? { HOLDUNTIL: later.toISOString().replace(/\.\d+/, "") } : seconds ? { HOLDFOR: String(seconds) } : null;
   return autosave.inTurn(async () => {
-    const emailId = await autosave.store(later ?? new Date());
+    const [emailId, known] = await Promise.all([autosave.store(later ?? new Date()), submissionsOf(draft.accountId, draft.attempts).catch(() => undefined)]);
     check();
     draft.sending = { identityId: draft.identityId, emailId, envelope: envelopeOf(draft, hold) };
     draft.attempts.push(emailId);
     autosave.backUp();
+    return known;
   });
 }
 
 /**
  * Submits what `prepare` has stored, in this page or an earlier one. If it throws, the draft can be edited again.
  * @param {Autosave} autosave
+ * @param {import("./send.js").Submissions} [known]
  */
-export async function finish(autosave) {
+export async function finish(autosave, known) {
   const { draft } = autosave;
   const { accountId, source } = draft;
   const sending = /** @type {import("./send.js").Submission} */ (draft.sending);
-  const id = await submit(accountId, sending, draft.attempts).catch(error => {
+  const id = await submit(accountId, sending, draft.attempts, known).catch(error => {
     delete draft.sending;
     if (error.code === "alreadySent")
       draft.attempts = [];

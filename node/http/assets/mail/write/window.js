@@ -273,8 +273,7 @@ export class Composer {
       return;
     await this.end(t("Sending…"), async () => {
       await this.completeAttachments();
-      await prepare(this.autosave, () => this.attachments.checkComplete(), later);
-      await finish(this.autosave);
+      await finish(this.autosave, await prepare(this.autosave, () => this.attachments.checkComplete(), later));
     });
   }
 
