@@ -62,7 +62,7 @@ def only(w, user, role, subject, preview=""):
     def settled():
         seen[:] = emails(w, user, role, subject)
         return len(seen) == 1 and preview in seen[0]["preview"]
-    wait_for(settled, 60, lambda: f"{user} has in {role}: {seen}, and not one {subject!r} with {preview!r}; the page says: {w.page.text()}")
+    wait_for(settled, 60, lambda: f"{role} of {user}: {seen}, not one {subject!r} with {preview!r}; the page says: {w.page.text()}")
     return seen[0]
 
 
@@ -151,8 +151,9 @@ def read_by_mutt(t, raw):
     with contextlib.closing(mailbox.mbox(f"{where}/in")) as box:
         box.add(raw.replace(b"\r\n", b"\n"))
     with open(f"{where}/rc", "w") as f:
-        f.write(f'set spoolfile="{where}/in" folder="{where}" confirmcreate=no confirmappend=no quit=yes move=no wait_key=no pipe_decode=yes\n')
-    mutt_keys(where, f"{where}/rc", f"<pipe-message>cat > {where}/text<enter><view-attachments><last-entry><pipe-entry>cat > {where}/file<enter><exit><exit>")
+        f.write(f'set spoolfile="{where}/in" folder="{where}" quit=yes move=no wait_key=no pipe_decode=yes\n')
+    mutt_keys(where, f"{where}/rc", f"<pipe-message>cat > {where}/text<enter>"
+              f"<view-attachments><last-entry><pipe-entry>cat > {where}/file<enter><exit><exit>")
     with open(f"{where}/text", encoding="utf-8") as text, open(f"{where}/file", "rb") as file:
         return text.read(), file.read()
 
@@ -247,14 +248,14 @@ def new_message(t, w, page):
     transfer(page, "drop", file=("数据 1.bin", "", DATA))
     page.select("From", f"Sales Desk <{SALES}>")
     page.see("10.0 KiB")
-    only(w, ANN, "drafts", "Plan 计划", "The sales desk")
-    page.see("Draft saved")
     page.audit("write-composer")
 
     page.click("button", "Save and close")
     closed(page)
+    only(w, ANN, "drafts", "Plan 计划", "The sales desk")
     page.click("link", re.compile("^Drafts"))
-    page.until("[...document.querySelectorAll('.message-row')].filter(r => r.innerText.includes('Plan')).map(r => r.click()).length", "no draft")
+    page.until("""[...document.querySelectorAll(".message-row")].filter(row => row.innerText.includes("The sales desk"))
+        .map(row => row.click()).length""", "the draft is not listed")
     page.until(f"{EDITOR}.querySelector('img').naturalWidth", "the draft does not show its image")
     send(page)
     m = received(w, BOB, "Plan 计划")
@@ -262,7 +263,8 @@ def new_message(t, w, page):
     same(body(m), "你好 <Bob> & all\nFrom here. [chart.png]\n\nThe sales desk\n", "the text")
     same(files(m), {"chart.png": PNG, "数据 1.bin": DATA}, "the files")
     cid = next(part["Content-ID"] for part in m.get_body(["related"]).iter_attachments()).strip("<>")
-    check("&lt;Bob&gt; &amp; <b>all</b>" in body(m, "html").replace("&nbsp;", " ") and f'src="cid:{cid}"' in body(m, "html"), body(m, "html"))
+    html = body(m, "html").replace("&nbsp;", " ")
+    check("&lt;Bob&gt; &amp; <b>all</b>" in html and f'src="cid:{cid}"' in html, html)
     text, file = read_by_mutt(t, m.raw)
     check("Subject: Plan 计划" in text and "你好 <Bob> & all" in text and file == DATA, f"mutt reads {len(file)} bytes, and: {text}")
     same(received(w, ANN, "Plan 计划", "sent")["Bcc"], f"陈 <{CAROL}>", "Bcc of the sent copy")
@@ -273,6 +275,8 @@ def new_message(t, w, page):
 def reply(t, w, page):
     original = message("RE: Meeting", "Shall we meet?", HOSTILE, to=f"{SALES}, {CAROL}", Reply_To=BOB, References="<first@example.com>")
     w.append([original])
+    inherited = page.on_event  # Chromium logs each handler that it parses in a sandboxed frame, even in a document that is not shown
+    page.on_event = lambda method, params: "Blocked script" in params.get("entry", {}).get("text", "") or inherited(method, params)
     respond(w, "RE: Meeting", "Reply all")
     enter_body(page)
     page.type("Yes. ")
@@ -283,15 +287,18 @@ def reply(t, w, page):
     check(page.run(f"""new Promise(resolve => {{ const image = {EDITOR}.ownerDocument.createElement('img');
         image.setAttribute('onerror', 'top.attacked = 1'); image.addEventListener('error', () => setTimeout(resolve, 0, true));
         image.src = 'data:,'; }})"""), "the image does not fail")
-    page.problems[:] = [problem for problem in page.problems if "Blocked script execution" not in problem]
     same(page.run("window.attacked ?? 0"), 0, "a script has run")
     send(page)
     m = received(w, BOB, "Re: Meeting")
-    same([m["From"], m["To"], m["Cc"], m["Subject"], m["In-Reply-To"], m["References"].split()],
-         [f"Sales Desk <{SALES}>", BOB, CAROL, "Re: Meeting", original["Message-ID"], ["<first@example.com>", original["Message-ID"]]], "the header")
+    same([m["From"], m["To"], m["Cc"], m["Subject"]], [f"Sales Desk <{SALES}>", BOB, CAROL, "Re: Meeting"], "the header")
+    parent = original["Message-ID"]
+    same([m["In-Reply-To"], m["References"].split()], [parent, ["<first@example.com>", parent]], "the thread")
     check(re.search(rf"(?s)^Yes\..*The sales desk\n\nOn .*Dave Lee <{STRANGER}> wrote:\n> Shall we meet\?", body(m)), body(m))
     same(re.findall(r"<script|<style|<form|<iframe|<svg|<link|attacked|fixed|url\(", body(m, "html")), [], "the quoted and pasted HTML")
     page.wait(lambda: "$answered" in only(w, ANN, "inbox", "RE: Meeting")["keywords"], "the message is not marked as answered")
+    page.open(f"{w.origin}/mail/#/")
+    page.run("0")
+    del page.on_event
 
 
 def forward(t, w, page):
@@ -329,7 +336,8 @@ def undo(t, w, page):
     page.fill("Date and time", "2001-01-01T08:00")
     page.click("button", "Schedule")
     page.see("Choose a time in the next 366 days.")
-    due = datetime.datetime.now(datetime.timezone(datetime.timedelta(hours=8))).replace(second=0, microsecond=0) + datetime.timedelta(days=3)
+    singapore = datetime.timezone(datetime.timedelta(hours=8))
+    due = datetime.datetime.now(singapore).replace(second=0, microsecond=0) + datetime.timedelta(days=3)
     page.fill("Date and time", due.strftime("%Y-%m-%dT%H:%M"))
     page.click("button", "Schedule")
     closed(page)

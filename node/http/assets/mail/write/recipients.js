@@ -48,8 +48,8 @@ export class Recipients {
       onkeydown: event => isComposing(event) || this.pressed(event),
       onpaste: event => this.pasted(event),
     });
-    this.element = h("div", { class: "composer-field" },
-      h("label", { for: this.input.id }, label), h("div", { class: "composer-addresses" }, this.chips, this.input), this.summary, this.list);
+    const box = h("div", { class: "composer-addresses", onclick: event => event.target === event.currentTarget && this.input.focus() }, this.chips, this.input);
+    this.element = h("div", { class: "composer-field" }, h("label", { for: this.input.id }, label), box, this.summary, this.list);
     this.render();
   }
 

@@ -60,13 +60,18 @@ export class Composer {
    */
   constructor(draft, { identities, attachments, backup, opener }) {
     const onChange = () => this.autosave.changed();
+    const onEdit = () => {
+      if (!this.hasSaveError)
+        this.showError(null);
+      onChange();
+    };
     this.draft = draft;
     this.opener = opener;
     this.attachments = Object.assign(attachments, { onChange });
     this.autosave = new Autosave(draft, backup, {
       collect: () => this.collect(), repair: error => this.attachments.repair(error), onState: error => this.showState(error),
     });
-    this.fields = new Fields(draft, identities, onChange, (from, to) => this.body.changeSignature(from, to, draft.intro));
+    this.fields = new Fields(draft, identities, onEdit, (from, to) => this.body.changeSignature(from, to, draft.intro));
     const images = filePicker("image/*", t("Insert image"), files => this.addFiles(files, true));
     this.body = new Body(draft, { attachments: this.attachments, onChange, onPage: page => this.listen(page), chooseImages: () => images.click() });
     this.content = h("div", { class: "composer-content" }, this.fields.element, this.body.element, this.attachments.element, images);
