@@ -21,7 +21,8 @@ PNG = base64.b64decode("iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAYAAAAfFcSJAAAADUlEQVR4
 DATA = bytes(range(256)) * 40
 EDITOR = "document.querySelector('.composer:not(.minimized) iframe').contentDocument.querySelector('[role=textbox]')"
 REMOTE = "https://tracker.example"
-HOSTILE = f"""<style>body {{ background: url({REMOTE}/css) }}</style><script>top.attacked = 1</script><link rel=stylesheet href={REMOTE}/link>
+HOSTILE = f"""<style>body {{ background: url({REMOTE}/css) }}</style><script>top.attacked = 1</script>
+<link rel=stylesheet href={REMOTE}/link>
 <p onclick="top.attacked = 1" style="position: fixed; background: url({REMOTE}/style)">Shall we <b>meet</b>?</p>
 <img src="{REMOTE}/pixel" alt="pixel" onerror="top.attacked = 1"><form action="{REMOTE}/form"><input name=x></form>
 <iframe src="{REMOTE}/frame"></iframe><svg onload="top.attacked = 1"></svg><a href="javascript:top.attacked = 1">here</a>"""
@@ -124,8 +125,8 @@ def transfer(page, kind, html=None, file=None):
     add = f"data.setData('text/html', {json.dumps(html)})" if html else (
         f"data.items.add(new File([Uint8Array.from({list(file[2])})], {json.dumps(file[0])}, {{type: '{file[1]}'}}))")
     event = "ClipboardEvent('paste', {clipboardData: data" if kind == "paste" else "DragEvent('drop', {dataTransfer: data"
-    check(page.run(f"""(() => {{ const data = new DataTransfer(); {add};
-        return !{EDITOR}.dispatchEvent(new {event}, bubbles: true, cancelable: true}})); }})()"""), f"the {kind} is not handled")
+    check(page.run(f"""(() => {{ const data = new DataTransfer(), view = {EDITOR}.ownerDocument.defaultView; {add};
+        return !{EDITOR}.dispatchEvent(new view.{event}, bubbles: true, cancelable: true}})); }})()"""), f"the {kind} is not handled")
 
 
 def input_method(page, spelled, text):
@@ -364,8 +365,9 @@ def undo(t, w, page):
 
 def reload(page):
     """Leaves the page although it has unsaved work."""
-    page.run("addEventListener('beforeunload', event => event.stopImmediatePropagation(), true)")
-    page.reload()
+    page.run("BeforeUnloadEvent.prototype.preventDefault = () => {}; window.beforeReload = true")
+    page.ask("Page.reload")
+    page.wait(lambda: page.run("!window.beforeReload"), "the page does not reload")
 
 
 def kill_while_composing(t, w, page):
@@ -448,16 +450,16 @@ def kill_while_sending(t, w, page):
 
 def signing_out(t, w, page):
     evaluate(page, "preferences.js", "m.setPreference('language', 'zh')")
-    page.reload()
+    reload(page)
     page.click("button", "写邮件")
     page.fill("收件人", f"{BOB},")
     page.fill("主题", "秘密")
     page.audit("write-chinese")
     page.click("button", re.compile("Ann Tan|ann@"))
     page.click("menuitem", "退出登录")
-    page.until("document.querySelector('main.entry')", "the user is still signed in")
+    page.find("button", "登录")
     only(w, ANN, "drafts", "秘密")
-    same(page.run("Object.keys(localStorage).filter(key => key.includes('/drafts/'))"), [], "drafts in the browser")
+    page.wait(lambda: page.run("!Object.keys(localStorage).some(key => key.includes('/drafts/'))"), "the browser keeps the draft")
 
 
 def run(t):
