@@ -2,10 +2,11 @@
 import contextlib
 import http.server
 import json
+import re
 import threading
 
-from scenarios.console import png
 from support.cluster import check
+from support.png import png
 
 FRAMES = "[...document.querySelectorAll('.html-body iframe')]"
 
@@ -61,6 +62,7 @@ class Reader:
         return self.open_id(self.find(subject))
 
     def open_id(self, email_id):
+        self.page.until("!!document.querySelector('.workspace')", "webmail does not start")
         self.page.run("document.querySelector('.reader')?.classList.add('previous');"
                       f"location.hash = '#/message/{self.jmap.account}/{email_id}'")
         self.wait_loaded(".reader:not(.previous)")
@@ -87,6 +89,9 @@ class Reader:
         check(point, f"the frame has no {selector}")
         for kind in ("mousePressed", "mouseReleased"):
             self.page.ask("Input.dispatchMouseEvent", type=kind, button="left", clickCount=1, **point)
+
+    def preview(self, name):
+        self.page.click("button", re.compile(f"^Preview {re.escape(name)} "))
 
     def menu(self, item):
         self.page.click("button", "More for this message")
