@@ -69,7 +69,14 @@ export function showMessages(target, signal) {
     if (first && first.getBoundingClientRect().top > innerHeight / 2)
       first.scrollIntoView();
   });
-  return h("div", { class: "reader" },
-    h("h2", { tabindex: -1 }, isolated(email(target.accountId, target.emailId)?.subject?.trim() || t("(no subject)"))),
+  const heading = h("h2", { tabindex: -1 });
+  function showSubject() { // an Email that is opened by its link is not cached yet
+    const summary = email(target.accountId, target.emailId);
+    if (summary && !heading.firstChild)
+      heading.append(isolated(summary.subject?.trim() || t("(no subject)")));
+  }
+  showSubject();
+  on("emails", showSubject, signal);
+  return h("div", { class: "reader" }, heading,
     conversation.element, h("div", { class: "reader-gone" }, empty(t("This message no longer exists."))), controls(target, conversation, signal));
 }
