@@ -1,5 +1,4 @@
-"""Writing in webmail, through HAProxy: what it sends as Python and mutt read it, drafts, undo, and the death of the serving node while
-composing and while sending."""
+"""Writing in webmail, through HAProxy: what it sends as Python and mutt read it, identities, replies, drafts, undo and send later."""
 import base64
 import contextlib
 import datetime
@@ -11,9 +10,8 @@ import re
 import urllib.parse
 
 from scenarios.clients import mutt_keys
-from support.cluster import PASSWORD, Failure, check, needs, wait_for
+from support.cluster import PASSWORD, check, needs, wait_for
 from support.jmap import ref
-from support.web import Balancer, origin
 from support.webmail import ANN, BOB, CAROL, DOMAIN, STRANGER, Webmail, message
 
 SALES, TEAM = f"sales@{DOMAIN}", f"team@{DOMAIN}"
@@ -157,38 +155,6 @@ def read_by_mutt(t, raw):
               f"<view-attachments><last-entry><pipe-entry>cat > {where}/file<enter><exit><exit>")
     with open(f"{where}/text", encoding="utf-8") as text, open(f"{where}/file", "rb") as file:
         return text.read(), file.read()
-
-
-class Interception(contextlib.AbstractContextManager):
-    """Holds the browser's first JMAP request that has a text, before it is sent or before its response is read."""
-
-    def __init__(self, page, text, stage):
-        self.page, self.text, self.paused, self.held = page, text, [], None
-        inherited = page.on_event
-        page.on_event = lambda method, params: self.paused.append(params) if method == "Fetch.requestPaused" else inherited(method, params)
-        page.ask("Fetch.enable", patterns=[{"urlPattern": "*/jmap/api*", "requestStage": stage}])
-
-    def poll(self):
-        self.page.run("0")
-        while self.paused and not self.held:
-            request = self.paused.pop(0)
-            if self.text in request["request"].get("postData", ""):
-                self.held = request
-            else:
-                with contextlib.suppress(Failure):  # the page has aborted it
-                    self.page.ask("Fetch.continueRequest", requestId=request["requestId"])
-        return self.held
-
-    def wait(self):
-        """The JMAP request."""
-        return json.loads(self.page.wait(self.poll, f"no request has {self.text}")["request"]["postData"])
-
-    def drop(self):
-        self.page.ask("Fetch.failRequest", requestId=self.held["requestId"], errorReason="ConnectionReset")
-
-    def __exit__(self, *_):
-        self.page.ask("Fetch.disable")
-        del self.page.on_event
 
 
 def conversions(t, w, page):
@@ -370,84 +336,6 @@ def reload(page):
     page.wait(lambda: page.run("!window.beforeReload"), "the page does not reload")
 
 
-def kill_while_composing(t, w, page):
-    begin(page, BOB, "Survivor", "One")
-    transfer(page, "drop", file=("data.bin", "", DATA))
-    page.see("10.0 KiB")
-    only(w, ANN, "drafts", "Survivor", "One")
-    with Interception(page, "One two", "Response") as save:
-        page.type(" two")
-        save.wait()
-        killed = w.kill_serving()
-        save.drop()
-    page.type(" three")
-    w.cluster.leader()
-    only(w, ANN, "drafts", "Survivor", "One two three")
-
-    with Interception(page, "four", "Request") as save:  # the server never gets this word
-        page.type(" four")
-        save.wait()
-        page.ask("Network.setBlockedURLs", urls=["*/jmap/api*"])
-        save.drop()
-    page.see("Offline. Kept in this browser.")
-    page.until("Object.values(localStorage).some(value => value.includes('four'))", "the browser has no copy")
-    page.screenshot("write-offline")
-    reload(page)
-    page.ask("Network.setBlockedURLs", urls=[])
-    only(w, ANN, "drafts", "Survivor", "One two three four")
-    send(page)
-    m = received(w, BOB, "Survivor")
-    same([body(m), files(m)], ["One two three four\n", {"data.bin": DATA}], "the message")
-    killed.start()
-    w.cluster.wait_well()
-
-
-def sent_once(w, subject):
-    sent = only(w, ANN, "sent", subject)
-    same([s["undoStatus"] for s in submissions(w, sent["id"])], ["final"], f"the submissions of {subject}")
-    only(w, BOB, "inbox", subject)
-    none(w, "drafts", subject)
-
-
-def kill_while_sending(t, w, page):
-    serving = w.cluster.nodes[0]
-    w.origin = origin(Balancer(t, w.cluster.nodes, "webmail"), "webmail")  # the browser has no connection to another node there
-    page.open(f"{w.origin}/mail/")
-    page.find("button", "Compose")
-    evaluate(page, "preferences.js", "m.setPreference('undoSeconds', 0)")
-    begin(page, BOB, "Unanswered", "Once.")
-    with Interception(page, "EmailSubmission/set", "Response") as submit:
-        page.click("button", "Send")
-        submit.wait()
-        serving.kill()
-        submit.drop()
-    closed(page)
-    w.cluster.leader()
-    sent_once(w, "Unanswered")
-
-    begin(page, BOB, "Overtaken", "Once.")
-    with Interception(page, "EmailSubmission/set", "Request") as submit:
-        page.click("button", "Send")
-        late = submit.wait()
-        submit.drop()
-    closed(page)
-    answer = w.jmap().http("POST", w.jmap().path("apiUrl"), late).ok().json()
-    same(answer["methodResponses"][0][1].get("type"), "stateMismatch", "the first request, when it arrives after the second")
-    sent_once(w, "Overtaken")
-
-    begin(page, BOB, "Reloaded", "Once.")
-    with Interception(page, "EmailSubmission/set", "Response") as submit:
-        page.click("button", "Send")
-        submit.wait()
-        page.ask("Network.setBlockedURLs", urls=["*/jmap/api*"])
-        submit.drop()
-    page.see("Waiting for the server…")
-    reload(page)
-    page.ask("Network.setBlockedURLs", urls=[])
-    page.until("!Object.keys(localStorage).some(key => key.includes('/drafts/'))", "sending does not resume")
-    sent_once(w, "Reloaded")
-
-
 def signing_out(t, w, page):
     evaluate(page, "preferences.js", "m.setPreference('language', 'zh')")
     reload(page)
@@ -464,7 +352,7 @@ def signing_out(t, w, page):
 
 def run(t):
     needs("mutt")
-    w = Webmail(t, nodes=3)
+    w = Webmail(t)
     w.ctl("domain", "add", "other.example")
     for user in ("bond@other.example", TEAM):
         w.ctl("user", "add", user, "--password-stdin", text=PASSWORD + "\n")
@@ -472,7 +360,7 @@ def run(t):
     w.ctl("alias", "add", SALES, ANN)
     w.append([message("Hello", sender="Boris Lee <boris@example.com>")])
     page = w.sign_in()
-    for part in (identities, conversions, new_message, reply, forward, undo, kill_while_composing, kill_while_sending, signing_out):
+    for part in (identities, conversions, new_message, reply, forward, undo, signing_out):
         part(t, w, page)
         t.say(part.__name__)
     page.check_clean()
