@@ -4,13 +4,14 @@ import contextlib
 import datetime
 import email
 import email.policy
+import http.client
 import json
 import mailbox
 import re
 import urllib.parse
 
 from scenarios.clients import mutt_keys
-from support.cluster import PASSWORD, check, needs, wait_for
+from support.cluster import PASSWORD, Failure, Unavailable, check, needs, wait_for
 from support.jmap import ref
 from support.webmail import ANN, BOB, CAROL, DOMAIN, STRANGER, Webmail, message
 
@@ -48,9 +49,12 @@ def same(actual, expected, what):
 def emails(w, user, role, subject):
     """The Emails in a mailbox whose subject has the text."""
     jmap = w.jmap(user)
-    box = jmap.call("Mailbox/query", filter={"role": role})["ids"][0]
-    found = jmap.calls(("Email/query", {"filter": {"inMailbox": box}}),
-                       ("Email/get", {"#ids": ref(0, "Email/query", "/ids"), "properties": ["subject", "blobId", "keywords", "preview"]}))
+    wanted = {"#ids": ref(0, "Email/query", "/ids"), "properties": ["subject", "blobId", "keywords", "preview"]}
+    try:
+        box = jmap.call("Mailbox/query", filter={"role": role})["ids"][0]
+        found = jmap.calls(("Email/query", {"filter": {"inMailbox": box}}), ("Email/get", wanted))
+    except (Failure, OSError, http.client.HTTPException) as error:  # as during an election
+        raise Unavailable(str(error)) from error
     return [e for e in found[1]["list"] if subject in (e["subject"] or "")]
 
 
@@ -263,9 +267,6 @@ def reply(t, w, page):
     check(re.search(rf"(?s)^Yes\..*The sales desk\n\nOn .*Dave Lee <{STRANGER}> wrote:\n> Shall we meet\?", body(m)), body(m))
     same(re.findall(r"<script|<style|<form|<iframe|<svg|<link|attacked|fixed|url\(", body(m, "html")), [], "the quoted and pasted HTML")
     page.wait(lambda: "$answered" in only(w, ANN, "inbox", "RE: Meeting")["keywords"], "the message is not marked as answered")
-    page.open(f"{w.origin}/mail/#/")
-    page.run("0")
-    del page.on_event
 
 
 def forward(t, w, page):
@@ -324,7 +325,8 @@ def undo(t, w, page):
     closed(page)
     same([s["undoStatus"] for s in submissions(w, sent["id"])], ["canceled"], "the undone submission")
     only(w, ANN, "trash", "1+1 later")
-    same([emails(w, *where, "later") for where in ((ANN, "drafts"), (ANN, "sent"), (BOB, "inbox"))], [[], [], []], "what remains")
+    none(w, "drafts", "later")
+    same([emails(w, ANN, "sent", "later"), emails(w, BOB, "inbox", "later")], [[], []], "what is sent")
     evaluate(page, "preferences.js", "m.setPreference('undoSeconds', 0)")
     page.open(f"{w.origin}/mail/#/")
 
