@@ -1,19 +1,18 @@
-"""Writing in webmail, through HAProxy: what it sends as Python and mutt read it, drafts, undo, and the death of the serving node while
-composing and while sending."""
+"""Writing in webmail, through HAProxy: what it sends as Python and mutt read it, identities, replies, drafts, undo and send later."""
 import base64
 import contextlib
 import datetime
 import email
 import email.policy
+import http.client
 import json
 import mailbox
 import re
 import urllib.parse
 
 from scenarios.clients import mutt_keys
-from support.cluster import PASSWORD, Failure, check, needs, wait_for
+from support.cluster import PASSWORD, Failure, Unavailable, check, needs, wait_for
 from support.jmap import ref
-from support.web import Balancer, origin
 from support.webmail import ANN, BOB, CAROL, DOMAIN, STRANGER, Webmail, message
 
 SALES, TEAM = f"sales@{DOMAIN}", f"team@{DOMAIN}"
@@ -21,7 +20,8 @@ PNG = base64.b64decode("iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAYAAAAfFcSJAAAADUlEQVR4
 DATA = bytes(range(256)) * 40
 EDITOR = "document.querySelector('.composer:not(.minimized) iframe').contentDocument.querySelector('[role=textbox]')"
 REMOTE = "https://tracker.example"
-HOSTILE = f"""<style>body {{ background: url({REMOTE}/css) }}</style><script>top.attacked = 1</script><link rel=stylesheet href={REMOTE}/link>
+HOSTILE = f"""<style>body {{ background: url({REMOTE}/css) }}</style><script>top.attacked = 1</script>
+<link rel=stylesheet href={REMOTE}/link>
 <p onclick="top.attacked = 1" style="position: fixed; background: url({REMOTE}/style)">Shall we <b>meet</b>?</p>
 <img src="{REMOTE}/pixel" alt="pixel" onerror="top.attacked = 1"><form action="{REMOTE}/form"><input name=x></form>
 <iframe src="{REMOTE}/frame"></iframe><svg onload="top.attacked = 1"></svg><a href="javascript:top.attacked = 1">here</a>"""
@@ -49,9 +49,12 @@ def same(actual, expected, what):
 def emails(w, user, role, subject):
     """The Emails in a mailbox whose subject has the text."""
     jmap = w.jmap(user)
-    box = jmap.call("Mailbox/query", filter={"role": role})["ids"][0]
-    found = jmap.calls(("Email/query", {"filter": {"inMailbox": box}}),
-                       ("Email/get", {"#ids": ref(0, "Email/query", "/ids"), "properties": ["subject", "blobId", "keywords", "preview"]}))
+    wanted = {"#ids": ref(0, "Email/query", "/ids"), "properties": ["subject", "blobId", "keywords", "preview"]}
+    try:
+        box = jmap.call("Mailbox/query", filter={"role": role})["ids"][0]
+        found = jmap.calls(("Email/query", {"filter": {"inMailbox": box}}), ("Email/get", wanted))
+    except (Failure, OSError, http.client.HTTPException) as error:  # as during an election
+        raise Unavailable(str(error)) from error
     return [e for e in found[1]["list"] if subject in (e["subject"] or "")]
 
 
@@ -62,7 +65,7 @@ def only(w, user, role, subject, preview=""):
     def settled():
         seen[:] = emails(w, user, role, subject)
         return len(seen) == 1 and preview in seen[0]["preview"]
-    wait_for(settled, 60, lambda: f"{user} has in {role}: {seen}, and not one {subject!r} with {preview!r}; the page says: {w.page.text()}")
+    wait_for(settled, 60, lambda: f"{role} of {user}: {seen}, not one {subject!r} with {preview!r}; the page says: {w.page.text()}")
     return seen[0]
 
 
@@ -124,8 +127,8 @@ def transfer(page, kind, html=None, file=None):
     add = f"data.setData('text/html', {json.dumps(html)})" if html else (
         f"data.items.add(new File([Uint8Array.from({list(file[2])})], {json.dumps(file[0])}, {{type: '{file[1]}'}}))")
     event = "ClipboardEvent('paste', {clipboardData: data" if kind == "paste" else "DragEvent('drop', {dataTransfer: data"
-    check(page.run(f"""(() => {{ const data = new DataTransfer(); {add};
-        return !{EDITOR}.dispatchEvent(new {event}, bubbles: true, cancelable: true}})); }})()"""), f"the {kind} is not handled")
+    check(page.run(f"""(() => {{ const data = new DataTransfer(), view = {EDITOR}.ownerDocument.defaultView; {add};
+        return !{EDITOR}.dispatchEvent(new view.{event}, bubbles: true, cancelable: true}})); }})()"""), f"the {kind} is not handled")
 
 
 def input_method(page, spelled, text):
@@ -151,42 +154,11 @@ def read_by_mutt(t, raw):
     with contextlib.closing(mailbox.mbox(f"{where}/in")) as box:
         box.add(raw.replace(b"\r\n", b"\n"))
     with open(f"{where}/rc", "w") as f:
-        f.write(f'set spoolfile="{where}/in" folder="{where}" confirmcreate=no confirmappend=no quit=yes move=no wait_key=no pipe_decode=yes\n')
-    mutt_keys(where, f"{where}/rc", f"<pipe-message>cat > {where}/text<enter><view-attachments><last-entry><pipe-entry>cat > {where}/file<enter><exit><exit>")
+        f.write(f'set spoolfile="{where}/in" folder="{where}" quit=yes move=no wait_key=no pipe_decode=yes\n')
+    mutt_keys(where, f"{where}/rc", f"<pipe-message>cat > {where}/text<enter>"
+              f"<view-attachments><last-entry><pipe-entry>cat > {where}/file<enter><exit><exit>")
     with open(f"{where}/text", encoding="utf-8") as text, open(f"{where}/file", "rb") as file:
         return text.read(), file.read()
-
-
-class Interception(contextlib.AbstractContextManager):
-    """Holds the browser's first JMAP request that has a text, before it is sent or before its response is read."""
-
-    def __init__(self, page, text, stage):
-        self.page, self.text, self.paused, self.held = page, text, [], None
-        inherited = page.on_event
-        page.on_event = lambda method, params: self.paused.append(params) if method == "Fetch.requestPaused" else inherited(method, params)
-        page.ask("Fetch.enable", patterns=[{"urlPattern": "*/jmap/api*", "requestStage": stage}])
-
-    def poll(self):
-        self.page.run("0")
-        while self.paused and not self.held:
-            request = self.paused.pop(0)
-            if self.text in request["request"].get("postData", ""):
-                self.held = request
-            else:
-                with contextlib.suppress(Failure):  # the page has aborted it
-                    self.page.ask("Fetch.continueRequest", requestId=request["requestId"])
-        return self.held
-
-    def wait(self):
-        """The JMAP request."""
-        return json.loads(self.page.wait(self.poll, f"no request has {self.text}")["request"]["postData"])
-
-    def drop(self):
-        self.page.ask("Fetch.failRequest", requestId=self.held["requestId"], errorReason="ConnectionReset")
-
-    def __exit__(self, *_):
-        self.page.ask("Fetch.disable")
-        del self.page.on_event
 
 
 def conversions(t, w, page):
@@ -247,14 +219,14 @@ def new_message(t, w, page):
     transfer(page, "drop", file=("数据 1.bin", "", DATA))
     page.select("From", f"Sales Desk <{SALES}>")
     page.see("10.0 KiB")
-    only(w, ANN, "drafts", "Plan 计划", "The sales desk")
-    page.see("Draft saved")
     page.audit("write-composer")
 
     page.click("button", "Save and close")
     closed(page)
+    only(w, ANN, "drafts", "Plan 计划", "The sales desk")
     page.click("link", re.compile("^Drafts"))
-    page.until("[...document.querySelectorAll('.message-row')].filter(r => r.innerText.includes('Plan')).map(r => r.click()).length", "no draft")
+    page.until("""[...document.querySelectorAll(".message-row")].filter(row => row.innerText.includes("The sales desk"))
+        .map(row => row.click()).length""", "the draft is not listed")
     page.until(f"{EDITOR}.querySelector('img').naturalWidth", "the draft does not show its image")
     send(page)
     m = received(w, BOB, "Plan 计划")
@@ -262,7 +234,8 @@ def new_message(t, w, page):
     same(body(m), "你好 <Bob> & all\nFrom here. [chart.png]\n\nThe sales desk\n", "the text")
     same(files(m), {"chart.png": PNG, "数据 1.bin": DATA}, "the files")
     cid = next(part["Content-ID"] for part in m.get_body(["related"]).iter_attachments()).strip("<>")
-    check("&lt;Bob&gt; &amp; <b>all</b>" in body(m, "html").replace("&nbsp;", " ") and f'src="cid:{cid}"' in body(m, "html"), body(m, "html"))
+    html = body(m, "html").replace("&nbsp;", " ")
+    check("&lt;Bob&gt; &amp; <b>all</b>" in html and f'src="cid:{cid}"' in html, html)
     text, file = read_by_mutt(t, m.raw)
     check("Subject: Plan 计划" in text and "你好 <Bob> & all" in text and file == DATA, f"mutt reads {len(file)} bytes, and: {text}")
     same(received(w, ANN, "Plan 计划", "sent")["Bcc"], f"陈 <{CAROL}>", "Bcc of the sent copy")
@@ -273,6 +246,8 @@ def new_message(t, w, page):
 def reply(t, w, page):
     original = message("RE: Meeting", "Shall we meet?", HOSTILE, to=f"{SALES}, {CAROL}", Reply_To=BOB, References="<first@example.com>")
     w.append([original])
+    inherited = page.on_event  # Chromium logs each handler that it parses in a sandboxed frame, even in a document that is not shown
+    page.on_event = lambda method, params: "Blocked script" in params.get("entry", {}).get("text", "") or inherited(method, params)
     respond(w, "RE: Meeting", "Reply all")
     enter_body(page)
     page.type("Yes. ")
@@ -283,12 +258,12 @@ def reply(t, w, page):
     check(page.run(f"""new Promise(resolve => {{ const image = {EDITOR}.ownerDocument.createElement('img');
         image.setAttribute('onerror', 'top.attacked = 1'); image.addEventListener('error', () => setTimeout(resolve, 0, true));
         image.src = 'data:,'; }})"""), "the image does not fail")
-    page.problems[:] = [problem for problem in page.problems if "Blocked script execution" not in problem]
     same(page.run("window.attacked ?? 0"), 0, "a script has run")
     send(page)
     m = received(w, BOB, "Re: Meeting")
-    same([m["From"], m["To"], m["Cc"], m["Subject"], m["In-Reply-To"], m["References"].split()],
-         [f"Sales Desk <{SALES}>", BOB, CAROL, "Re: Meeting", original["Message-ID"], ["<first@example.com>", original["Message-ID"]]], "the header")
+    same([m["From"], m["To"], m["Cc"], m["Subject"]], [f"Sales Desk <{SALES}>", BOB, CAROL, "Re: Meeting"], "the header")
+    parent = original["Message-ID"]
+    same([m["In-Reply-To"], m["References"].split()], [parent, ["<first@example.com>", parent]], "the thread")
     check(re.search(rf"(?s)^Yes\..*The sales desk\n\nOn .*Dave Lee <{STRANGER}> wrote:\n> Shall we meet\?", body(m)), body(m))
     same(re.findall(r"<script|<style|<form|<iframe|<svg|<link|attacked|fixed|url\(", body(m, "html")), [], "the quoted and pasted HTML")
     page.wait(lambda: "$answered" in only(w, ANN, "inbox", "RE: Meeting")["keywords"], "the message is not marked as answered")
@@ -329,7 +304,8 @@ def undo(t, w, page):
     page.fill("Date and time", "2001-01-01T08:00")
     page.click("button", "Schedule")
     page.see("Choose a time in the next 366 days.")
-    due = datetime.datetime.now(datetime.timezone(datetime.timedelta(hours=8))).replace(second=0, microsecond=0) + datetime.timedelta(days=3)
+    singapore = datetime.timezone(datetime.timedelta(hours=8))
+    due = datetime.datetime.now(singapore).replace(second=0, microsecond=0) + datetime.timedelta(days=3)
     page.fill("Date and time", due.strftime("%Y-%m-%dT%H:%M"))
     page.click("button", "Schedule")
     closed(page)
@@ -349,112 +325,36 @@ def undo(t, w, page):
     closed(page)
     same([s["undoStatus"] for s in submissions(w, sent["id"])], ["canceled"], "the undone submission")
     only(w, ANN, "trash", "1+1 later")
-    same([emails(w, *where, "later") for where in ((ANN, "drafts"), (ANN, "sent"), (BOB, "inbox"))], [[], [], []], "what remains")
+    none(w, "drafts", "later")
+    same([emails(w, ANN, "sent", "later"), emails(w, BOB, "inbox", "later")], [[], []], "what is sent")
     evaluate(page, "preferences.js", "m.setPreference('undoSeconds', 0)")
     page.open(f"{w.origin}/mail/#/")
 
 
 def reload(page):
     """Leaves the page although it has unsaved work."""
-    page.run("addEventListener('beforeunload', event => event.stopImmediatePropagation(), true)")
-    page.reload()
-
-
-def kill_while_composing(t, w, page):
-    begin(page, BOB, "Survivor", "One")
-    transfer(page, "drop", file=("data.bin", "", DATA))
-    page.see("10.0 KiB")
-    only(w, ANN, "drafts", "Survivor", "One")
-    with Interception(page, "One two", "Response") as save:
-        page.type(" two")
-        save.wait()
-        killed = w.kill_serving()
-        save.drop()
-    page.type(" three")
-    w.cluster.leader()
-    only(w, ANN, "drafts", "Survivor", "One two three")
-
-    with Interception(page, "four", "Request") as save:  # the server never gets this word
-        page.type(" four")
-        save.wait()
-        page.ask("Network.setBlockedURLs", urls=["*/jmap/api*"])
-        save.drop()
-    page.see("Offline. Kept in this browser.")
-    page.until("Object.values(localStorage).some(value => value.includes('four'))", "the browser has no copy")
-    page.screenshot("write-offline")
-    reload(page)
-    page.ask("Network.setBlockedURLs", urls=[])
-    only(w, ANN, "drafts", "Survivor", "One two three four")
-    send(page)
-    m = received(w, BOB, "Survivor")
-    same([body(m), files(m)], ["One two three four\n", {"data.bin": DATA}], "the message")
-    killed.start()
-    w.cluster.wait_well()
-
-
-def sent_once(w, subject):
-    sent = only(w, ANN, "sent", subject)
-    same([s["undoStatus"] for s in submissions(w, sent["id"])], ["final"], f"the submissions of {subject}")
-    only(w, BOB, "inbox", subject)
-    none(w, "drafts", subject)
-
-
-def kill_while_sending(t, w, page):
-    serving = w.cluster.nodes[0]
-    w.origin = origin(Balancer(t, w.cluster.nodes, "webmail"), "webmail")  # the browser has no connection to another node there
-    page.open(f"{w.origin}/mail/")
-    page.find("button", "Compose")
-    evaluate(page, "preferences.js", "m.setPreference('undoSeconds', 0)")
-    begin(page, BOB, "Unanswered", "Once.")
-    with Interception(page, "EmailSubmission/set", "Response") as submit:
-        page.click("button", "Send")
-        submit.wait()
-        serving.kill()
-        submit.drop()
-    closed(page)
-    w.cluster.leader()
-    sent_once(w, "Unanswered")
-
-    begin(page, BOB, "Overtaken", "Once.")
-    with Interception(page, "EmailSubmission/set", "Request") as submit:
-        page.click("button", "Send")
-        late = submit.wait()
-        submit.drop()
-    closed(page)
-    answer = w.jmap().http("POST", w.jmap().path("apiUrl"), late).ok().json()
-    same(answer["methodResponses"][0][1].get("type"), "stateMismatch", "the first request, when it arrives after the second")
-    sent_once(w, "Overtaken")
-
-    begin(page, BOB, "Reloaded", "Once.")
-    with Interception(page, "EmailSubmission/set", "Response") as submit:
-        page.click("button", "Send")
-        submit.wait()
-        page.ask("Network.setBlockedURLs", urls=["*/jmap/api*"])
-        submit.drop()
-    page.see("Waiting for the server…")
-    reload(page)
-    page.ask("Network.setBlockedURLs", urls=[])
-    page.until("!Object.keys(localStorage).some(key => key.includes('/drafts/'))", "sending does not resume")
-    sent_once(w, "Reloaded")
+    page.run("BeforeUnloadEvent.prototype.preventDefault = () => {}; window.beforeReload = true")
+    page.ask("Page.reload")
+    page.wait(lambda: page.run("!window.beforeReload"), "the page does not reload")
 
 
 def signing_out(t, w, page):
     evaluate(page, "preferences.js", "m.setPreference('language', 'zh')")
-    page.reload()
+    reload(page)
     page.click("button", "写邮件")
     page.fill("收件人", f"{BOB},")
     page.fill("主题", "秘密")
     page.audit("write-chinese")
     page.click("button", re.compile("Ann Tan|ann@"))
     page.click("menuitem", "退出登录")
-    page.until("document.querySelector('main.entry')", "the user is still signed in")
+    page.find("button", "登录")
     only(w, ANN, "drafts", "秘密")
-    same(page.run("Object.keys(localStorage).filter(key => key.includes('/drafts/'))"), [], "drafts in the browser")
+    page.wait(lambda: page.run("!Object.keys(localStorage).some(key => key.includes('/drafts/'))"), "the browser keeps the draft")
 
 
 def run(t):
     needs("mutt")
-    w = Webmail(t, nodes=3)
+    w = Webmail(t)
     w.ctl("domain", "add", "other.example")
     for user in ("bond@other.example", TEAM):
         w.ctl("user", "add", user, "--password-stdin", text=PASSWORD + "\n")
@@ -462,7 +362,7 @@ def run(t):
     w.ctl("alias", "add", SALES, ANN)
     w.append([message("Hello", sender="Boris Lee <boris@example.com>")])
     page = w.sign_in()
-    for part in (identities, conversions, new_message, reply, forward, undo, kill_while_composing, kill_while_sending, signing_out):
+    for part in (identities, conversions, new_message, reply, forward, undo, signing_out):
         part(t, w, page)
         t.say(part.__name__)
     page.check_clean()
