@@ -100,7 +100,8 @@ def text(w, reader, remote):
     w.append([b"Subject: Flowed\r\nContent-Type: text/plain; charset=gb2312; format=flowed; delsp=yes\r\n\r\n" +
               f"你好 \r\n世界，见{remote.url}/a_(b)。\r\n"
               f"> one  \r\n> two\r\n>> three\r\n-- \r\n({remote.url}/c), bob@example.sg.\r\n".encode("gb2312"),
-              message("Long", html="<p>Start</p><!--" + ("x" * 70 + "\n") * 15000), b"Subject: Empty\r\n\r\n"])
+              message("Long", html="<p>Start</p><!--" + ("x" * 70 + "\n") * 15000), b"Subject: Empty\r\n\r\n",
+              b"Subject: Sealed\r\nContent-Type: application/x-pkcs7-mime\r\n\r\nx\r\n"])
     reader.open("Flowed")
     page.see("你好世界")
     same(page.run("[...document.querySelectorAll('.text-body blockquote > div')].map(e => e.textContent)"), ["one two\n", "three\n"],
@@ -111,6 +112,8 @@ def text(w, reader, remote):
     page.see("This message is too long to show in full.")
     reader.open("Empty")
     page.see("This message has no text.")
+    reader.open("Sealed")
+    page.see("This message is encrypted.")
 
 
 def newsletter(subject, remote, **fields):

@@ -24,7 +24,7 @@ const KINDS = [
   ["text", /^(text|message)\/|^application\/(json|xml|ics|pgp-(keys|signature)|x-(patch|diff|sh))$/, /\.(txt|log|csv|md|json|patch|diff)$/i],
 ];
 /** @type {Record<string, string>} */
-const EXTENSIONS = { "message/rfc822": "eml", "text/calendar": "ics", "text/plain": "txt", "application/pgp-signature": "asc", "image/svg+xml": "svg" };
+const EXTENSIONS = { "rfc822": "eml", "calendar": "ics", "pgp-signature": "asc", "pkcs7-signature": "p7s", "pkcs7-mime": "p7m", "svg+xml": "svg" };
 
 /**
  * @param {Data} part
@@ -41,7 +41,7 @@ export function kindOf({ type, name }) {
  */
 export function fileName({ name, type }) {
   const subtype = type.split("/")[1] ?? "";
-  const extension = EXTENSIONS[type] ?? (/^[a-z\d]{1,4}$/.test(subtype) ? subtype : /^(text|message)\//.test(type) ? "txt" : "bin");
+  const extension = Object.entries(EXTENSIONS).find(([key]) => subtype.endsWith(key))?.[1] ?? (/^[a-z\d]{1,4}$/.test(subtype) ? subtype : /^(text|message)\//.test(type) ? "txt" : "bin");
   const stem = type === "message/rfc822" ? t("Attached message") : type.startsWith("message/") ? subtype : t("Attachment");
   return name?.replace(/[\p{Cc}\p{Bidi_Control}]/gu, "").trim().toWellFormed().slice(-200) || `${stem}.${extension}`;
 }

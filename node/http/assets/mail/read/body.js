@@ -21,7 +21,7 @@ const CALENDAR_BYTES_MAX = 1024 * 1024;
  */
 function isEncrypted({ content }) {
   return content.attachments.some((/** @type {import("../../lib/api.js").Data} */ part) => part.type === "application/pgp-encrypted" ||
-    (part.type.endsWith("pkcs7-mime") && /enveloped-data/i.test(part["header:Content-Type"])));
+    (part.type.endsWith("pkcs7-mime") && !/signed-data|certs-only/i.test(part["header:Content-Type"])));
 }
 
 /**

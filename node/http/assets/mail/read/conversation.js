@@ -4,7 +4,7 @@ import { button, showError } from "../../lib/components.js";
 import { h } from "../../lib/dom.js";
 import { t } from "../../lib/i18n.js";
 import { email, readCurrent, remember, setKeyword, SUMMARY, thread } from "../cache.js";
-import { getEmails } from "../jmap.js";
+import { call, getEmails } from "../jmap.js";
 import { mailbox } from "../mailboxes.js";
 import { messageCard } from "./card.js";
 import { prefetch } from "./content.js";
@@ -26,6 +26,7 @@ export class Conversation {
   #toMarkRead = new Set();
   #order = "";
   #threadId = "";
+  #hasThread = false;
   #target;
   #signal;
 
@@ -82,11 +83,22 @@ export class Conversation {
       remember(accountId, { emails: await readCurrent(() => getEmails(accountId, missing, SUMMARY, this.#signal)) });
   }
 
+  /** Fetches what the list has not put into the cache, as when a message is opened by its link, and shows the conversation. */
+  async load() {
+    const { accountId, emailId, conversation } = this.#target;
+    prefetch(accountId, [emailId]);
+    await this.sync();
+    const threadId = this.#summary(emailId)?.threadId;
+    if (conversation && threadId && !thread(accountId, threadId))
+      remember(accountId, { threads: (await call("Thread/get", { accountId, ids: [threadId] }, { signal: this.#signal })).list });
+  }
+
   /** Lists the latest Emails, and opens the one that was asked for, unread ones, and those that arrive meanwhile. */
   async sync() {
     const { accountId, emailId } = this.#target;
     const fresh = [...new Set([emailId, ...this.#ids().slice(-PAGE)])].filter(id => !this.#known.has(id));
-    const hasArrived = this.#known.size > 0;
+    const hasArrived = this.#hasThread;
+    this.#hasThread = Boolean(thread(accountId, this.#threadId));
     fresh.forEach(id => this.#known.add(id));
     this.#listed.add(emailId);
     this.#draw();

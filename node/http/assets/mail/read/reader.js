@@ -1,7 +1,7 @@
 // Shows a conversation or a single message.
 
-import { empty, showError } from "../../lib/components.js";
-import { h } from "../../lib/dom.js";
+import { empty, errorNotice, showError } from "../../lib/components.js";
+import { fill, h } from "../../lib/dom.js";
 import { t } from "../../lib/i18n.js";
 import { email } from "../cache.js";
 import { on } from "../events.js";
@@ -62,13 +62,14 @@ function controls({ accountId, emailId }, conversation, signal) {
 export function showMessages(target, signal) {
   prepareSanitizer().catch(() => {}); // while the message is fetched; one that needs it tries again
   const conversation = new Conversation(target, signal);
-  const sync = () => conversation.sync().catch(error => signal.aborted || showError(error));
-  on("emails", sync, signal);
-  sync().then(() => {
+  on("emails", () => conversation.sync().catch(error => signal.aborted || showError(error)), signal);
+  const gone = h("div", { class: "reader-gone" });
+  conversation.load().then(() => {
+    fill(gone, empty(t("This message no longer exists."))); // shown only while there is no card
     const first = conversation.cards.find(({ card }) => card.isOpen())?.card.element;
     if (first && first.getBoundingClientRect().top > innerHeight / 2)
       first.scrollIntoView();
-  });
+  }, error => signal.aborted || fill(gone, errorNotice(error)));
   const heading = h("h2", { tabindex: -1 });
   function showSubject() { // an Email that is opened by its link is not cached yet
     const summary = email(target.accountId, target.emailId);
@@ -78,5 +79,5 @@ export function showMessages(target, signal) {
   showSubject();
   on("emails", showSubject, signal);
   return h("div", { class: "reader" }, heading,
-    conversation.element, h("div", { class: "reader-gone" }, empty(t("This message no longer exists."))), controls(target, conversation, signal));
+    conversation.element, gone, controls(target, conversation, signal));
 }
