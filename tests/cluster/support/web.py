@@ -112,7 +112,7 @@ class Page(Browser):
             self.problems.append(f"console: {[a.get('value', a.get('description')) for a in params['args']]}")
         elif method == "Log.entryAdded" and params["entry"]["level"] == "error":
             entry = params["entry"]  # CSP violations arrive here too; the page itself handles failed API requests
-            if entry["source"] != "network" or not re.search(r"/api/|/favicon\.ico$", entry.get("url", "")):
+            if entry["source"] != "network" or not re.search(r"/api/|/jmap\b|/favicon\.ico$", entry.get("url", "")):
                 self.problems.append(f"{entry['source']}: {entry['text']} {entry.get('url', '')}")
         elif method == "Network.requestWillBeSent":
             url = urllib.parse.urlsplit(params["request"]["url"])
@@ -265,8 +265,12 @@ class Page(Browser):
         self.ask("Input.insertText", text=text)
 
     def press(self, *keys):
-        """Presses keys of KEYS, each optionally with "Shift+"."""
+        """Presses characters, and keys of KEYS, each of those optionally with "Shift+"."""
         for key in keys:
+            if len(key) == 1:
+                self.ask("Input.dispatchKeyEvent", type="keyDown", key=key, text=key)
+                self.ask("Input.dispatchKeyEvent", type="keyUp", key=key)
+                continue
             code = key.removeprefix("Shift+")
             event = {"key": " " if code == "Space" else code, "code": code, "windowsVirtualKeyCode": KEYS[code],
                      "modifiers": 0 if code == key else 8}
