@@ -2,7 +2,7 @@
 """Measures JMAP on a local three-node cluster, and on a private Cyrus in the same run.
 
   latency  the first screen of a mailbox, and Email/changes after one new message, in an account of each size
-  CPU      first screen, open, flag and search in the largest account, of all processes of each server
+  CPU      first screen, open, flag and search in the largest account, of all processes of each server, and of the busiest node
   push     the memory of idle EventSource connections, and the time until all nodes have announced a new message
 
 docs/benchmarks.md has the method. Needs maild and mailctl of the release preset, and root for Cyrus."""
@@ -46,7 +46,8 @@ def require(condition: Any, text: str) -> None:
 def report(name: str, unit: str, ours: float, peer: float | None = None) -> None:
     """Less is better."""
     theirs, ratio = ("none", "none") if peer is None else (f"{peer:.2f}", f"{peer / ours:.2f}")
-    print(f"{name:32} {ours:10.2f} {theirs:>10} {unit:4} BENCH name={name} ours={ours:.2f} peer={theirs} ratio={ratio}", flush=True)
+    print(f"{name:32} {ours:10.2f} {theirs:>10} {unit:4} {os.getloadavg()[0]:5.1f} "
+          f"BENCH name={name} ours={ours:.2f} peer={theirs} ratio={ratio}", flush=True)
 
 
 def rare_word(n: int) -> str:
@@ -56,7 +57,8 @@ def rare_word(n: int) -> str:
 
 def message(user: str, n: int) -> bytes:
     first = n - n % THREAD
-    lines = [" ".join(random.Random(n * 100 + line).choices(WORDS, k=10)) for line in range(24)] + [rare_word(n)]
+    chance = random.Random(n)
+    lines = [" ".join(chance.choices(WORDS, k=10)) for _ in range(24)] + [rare_word(n)]
     text = "\r\n".join(lines)
     head = [f"From: Sender {n % 97} <s{n % 97}@example.org>", f"To: {user}", f"Subject: {'Re: ' * (n > first)}Topic {first}",
             f"Date: {email.utils.formatdate(FIRST_S + 60 * n)}", f"Message-ID: <{n}.{user}>", "MIME-Version: 1.0",
@@ -221,15 +223,15 @@ class Bench:
             for operation in OPERATIONS.values():
                 operation(account, 0)
 
-    def rounds(self, name: str, size: int, measure: Callable[[Account, range], float]) -> None:
-        """Each round has other numbers, and so opens and flags other messages."""
-        results: list[list[float]] = [[] for _ in self.accounts[size]]
+    def rounds(self, size: int, measure: Callable[[Account, range], Any]) -> list[list[Any]]:
+        """The results of each server's rounds. Each round has other numbers, and so opens and flags other messages."""
+        results: list[list[Any]] = [[] for _ in self.accounts[size]]
         for first in range(1, self.a.rounds * self.a.requests + 1, self.a.requests):
             for account, figures in zip(self.accounts[size], results):
                 account.connect()
                 self.cluster.wait_quiet()
                 figures.append(measure(account, range(first, first + self.a.requests)))
-        report(name, "ms", *(statistics.median(figures) for figures in results))
+        return results
 
     def latency(self) -> None:
         def screen_ms(account: Account, n: int) -> float:
@@ -237,21 +239,25 @@ class Bench:
             account.first_screen(n)
             return 1000 * (time.monotonic() - begun)
         for size in self.accounts:
-            self.rounds(f"jmap_first_screen_{size}", size, lambda account, ns: statistics.median(screen_ms(account, n) for n in ns))
+            results = self.rounds(size, lambda account, ns: statistics.median(screen_ms(account, n) for n in ns))
+            report(f"jmap_first_screen_{size}", "ms", *map(statistics.median, results))
 
     def cpu(self, name: str) -> None:
-        def cpu_ms(account: Account, numbers: range) -> float:
-            before = sum(account.server.cpu())
+        def cpu_ms(account: Account, numbers: range) -> list[float]:
+            before = account.server.cpu()
             for n in numbers:
                 OPERATIONS[name](account, n)
             self.cluster.wait_quiet()  # the other nodes apply a write later
-            return float(1000 * (sum(account.server.cpu()) - before) / len(numbers))
-        self.rounds(f"jmap_cpu_{name}", max(self.accounts), cpu_ms)
+            return [1000 * (now - then) / len(numbers) for now, then in zip(account.server.cpu(), before)]
+        results = self.rounds(max(self.accounts), cpu_ms)
+        report(f"jmap_cpu_{name}", "ms", *(statistics.median(sum(nodes) for nodes in figures) for figures in results))
+        report(f"jmap_cpu_{name}_busiest", "ms", *(statistics.median(max(nodes) for nodes in figures) for figures in results))
 
     def changes(self) -> None:
         """After the searches, because Cyrus does not index the new messages."""
         for size in self.accounts:
-            self.rounds(f"jmap_changes_{size}", size, lambda account, ns: statistics.median(account.changes_ms() for _ in ns[:10]))
+            results = self.rounds(size, lambda account, ns: statistics.median(account.changes_ms() for _ in ns[:10]))
+            report(f"jmap_changes_{size}", "ms", *map(statistics.median, results))
 
     def announcement_ms(self, user: str) -> list[float]:
         took = []
@@ -311,7 +317,7 @@ def main() -> None:
             cyrus = servers.Cyrus(directory, a.base_port + 100, cluster.ca, os.path.abspath(a.cyrus))
             stack.callback(cyrus.close)
         bench = Bench(a, cluster, cyrus)
-        print(f"{'':32} {'Merlion':>10} {'Cyrus':>10}")
+        print(f"{'':32} {'Merlion':>10} {'Cyrus':>10} {'Load':>10}")
         bench.push()
         bench.fill()
         bench.latency()

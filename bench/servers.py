@@ -6,6 +6,7 @@ import os
 import re
 import socket
 import subprocess
+import tempfile
 import time
 import urllib.request
 
@@ -79,10 +80,10 @@ class Fixed(Server):
 class Merlion(Server):
     name = "merlion"
 
-    def __init__(self, directory, base_port, settings, nodes=3, hosts=()):
+    def __init__(self, directory, base_port, settings, nodes=3, hosts=(), build=BUILD):
         super().__init__()
-        self.dir = os.path.join(directory, "merlion")
-        command = [os.path.join(TOP, "dev", "cluster"), "up", "--dir", self.dir, "--base-port", str(base_port), "--release",
+        self.dir, self.build = os.path.join(directory, "merlion"), build
+        command = [os.path.join(TOP, "dev", "cluster"), "up", "--dir", self.dir, "--base-port", str(base_port), "--build", build,
                    "--nodes", str(nodes)]
         for s in settings:
             command += ["--set", s]
@@ -96,11 +97,11 @@ class Merlion(Server):
             self.nodes = json.load(f)["nodes"]
 
     def ctl(self, node, *words, text=None):
-        return run([os.path.join(BUILD, "mailctl"), "--socket", self.nodes[node]["admin"], *words], text)
+        return run([os.path.join(self.build, "mailctl"), "--socket", self.nodes[node]["admin"], *words], text)
 
     def status(self, node=0):
         """Also without a leader, when mailctl exits with an error."""
-        command = [os.path.join(BUILD, "mailctl"), "--socket", self.nodes[node]["admin"], "status", "--json"]
+        command = [os.path.join(self.build, "mailctl"), "--socket", self.nodes[node]["admin"], "status", "--json"]
         out = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True).stdout
         return json.loads(out) if out.startswith("{") else {"leader": None, "members": []}
 
@@ -151,9 +152,12 @@ class Merlion(Server):
         """Waits until every node has indexed what was delivered. last_delivery is a monotonic time."""
         time.sleep(max(0, last_delivery + INDEXER_PAUSE_S + 0.3 - time.monotonic()))
         due = sum(max(0, count - INDEX_LEAST) for counts in self.expect.values() for count in counts)
-        while self.indexed() < due:
-            if time.monotonic() > last_delivery + 120:
-                raise SystemExit(f"bench: a node has indexed only {self.indexed()} of {due} messages after 120 s")
+        most, progress = 0, time.monotonic()
+        while (indexed := self.indexed()) < due:
+            if indexed > most:
+                most, progress = indexed, time.monotonic()
+            if time.monotonic() > progress + 120:
+                raise SystemExit(f"bench: a node has indexed only {indexed} of {due} messages, and none for 120 s")
             time.sleep(0.5)
         self.wait_quiet()
 
@@ -346,9 +350,12 @@ class Dovecot(Daemon):
         return "dovecot " + run(["dovecot", "--version"]).strip()
 
 
-# Any password is accepted, so that logins cost Cyrus nothing. It listens on loopback only.
+# Any password is accepted, so that logins cost Cyrus nothing. It listens on loopback only. The files that it writes for each
+# request are on a tmpfs, as in Debian's configuration, which has them in /run.
 CYRUS = """
 configdirectory: {dir}/config
+proc_path: {volatile}/proc
+mboxname_lockpath: {volatile}/lock
 defaultpartition: default
 partition-default: {dir}/mail
 sievedir: {dir}/sieve
@@ -362,6 +369,7 @@ tls_server_cert: {dir}/cert.pem
 tls_server_key: {dir}/key.pem
 httpmodules: jmap
 httpallowcompress: no
+jmap_querycache_max_age: 5m
 conversations: 1
 conversations_counted_flags: \\Draft \\Flagged $IsMailingList $IsNotification $HasAttachment
 search_engine: xapian
@@ -395,11 +403,12 @@ class Cyrus(Daemon):
         for part in ("config/db", "config/socket", "mail", "sieve", "search"):
             os.makedirs(os.path.join(self.dir, part))
         services = os.path.join(self.dir, "cyrus.conf")
+        self.volatile = tempfile.TemporaryDirectory(prefix="merlion-bench-", dir="/dev/shm")
         for path, text in (self.conf, CYRUS), (services, CYRUS_SERVICES):
             with open(path, "w") as f:
-                f.write(text.format(dir=self.dir, bin=self.bin, conf=self.conf, **self.port))
+                f.write(text.format(dir=self.dir, bin=self.bin, conf=self.conf, volatile=self.volatile.name, **self.port))
         run(["cp", os.path.join(tls, "cert.pem"), os.path.join(tls, "key.pem"), self.dir])
-        run(["chown", "-R", "mail:mail", self.dir])
+        run(["chown", "-R", "mail:mail", self.dir, self.volatile.name])
         self.start([os.path.join(self.bin, "master"), "-C", self.conf, "-M", services, "-p", os.path.join(self.dir, "pid")], self.env)
 
     def users(self, prefix, count):
@@ -412,3 +421,7 @@ class Cyrus(Daemon):
 
     def index_text(self):
         run([os.path.join(self.bin, "squatter"), "-C", self.conf, "-i"], env=self.env)
+
+    def close(self):
+        super().close()
+        self.volatile.cleanup()
