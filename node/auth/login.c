@@ -18,6 +18,7 @@
 #include "node/directory/directory.h"
 #include "node/runtime/client.h"
 
+#include <openssl/crypto.h>
 #include <stdio.h>
 
 enum {
@@ -235,8 +236,9 @@ void login_accept(struct login *l)
 
 /* ---- tokens ---- */
 
-/* A token is too long for password_proof, and needs no slow hash. */
-static struct login_proof token_proof(const struct login *l)
+/* A fast hash of all that a proof depends on. It is the proof of a token, which is too long for password_proof and needs no slow
+ * hash. */
+static struct login_proof secret_digest(const struct login *l)
 {
     struct login_proof proof;
     struct body_hasher hasher = {0};
@@ -269,7 +271,7 @@ static void token_checked(struct task *t)
 
 static void token_check(struct login *l)
 {
-    l->proof = token_proof(l);
+    l->proof = secret_digest(l);
     if (l->unusable || l->secret_n == 0) {
         login_reject(l, LOGIN_BAD_TOKEN);
     } else if (l->request->account && known_has(l->services->known, &l->proof, clock_steady_ms())) {
@@ -285,10 +287,24 @@ static void token_check(struct login *l)
 
 /* ---- passwords ---- */
 
-static void password_proof_make(struct login *l)
+static struct login_proof password_proof_compute(const struct login *l)
 {
     uint64_t whose = l->request->account ? l->request->account : l->guess.account | BACKEND_STRANGER;
-    l->proof = password_proof(login_secret(l), whose, buf_slice(&l->verifier));
+    return password_proof(login_secret(l), whose, buf_slice(&l->verifier));
+}
+
+static void password_proof_make(struct login *l)
+{
+    struct login_memo *memo = l->request->memo;
+    if (!memo) {
+        l->proof = password_proof_compute(l);
+        return;
+    }
+    struct login_proof input = secret_digest(l);
+    if (CRYPTO_memcmp(&input, &memo->input, sizeof input) != 0)
+        *memo = (struct login_memo){input, password_proof_compute(l)};
+    l->proof = memo->proof;
+    mem_wipe(&input, sizeof input);
 }
 
 /* False: the secret is none of the account's app passwords, and the login goes on. */

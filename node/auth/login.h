@@ -8,6 +8,12 @@
 #include "node/runtime/services.h"
 #include "protocol/backend.h"
 
+/* Saves a connection that sends its password with every request the slow hash of password_proof. Every other step of a login is
+ * still done. All zero: empty. `input` is a fast hash of the password, so wipe it when the connection ends. */
+struct login_memo {
+    struct login_proof input, proof;
+};
+
 /* The caller's until done runs. `user` and `secret` are copied by login_check; the other pointers must stay valid. */
 struct login_request {
     struct services *services;
@@ -22,6 +28,7 @@ struct login_request {
     const char *session;      /* for the log; may be NULL */
     const _Atomic bool *gone; /* set once the client has hung up; may be NULL */
     bool no_wait;             /* a throttled login fails at once, instead of waiting for its turn */
+    struct login_memo *memo;  /* read and replaced; may be NULL */
     /* Results. status: 0, ERR_DENIED, ERR_BUSY (throttled) or ERR_UNAVAILABLE. */
     int status;
     bool

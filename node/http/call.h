@@ -55,6 +55,10 @@ struct session;
 /* NULL: the connection has already let go of the call. The session may be freed at any later turn of the loop, unless the handler
  * counts as one of its operations (session_op_begin). */
 struct session *http_call_session(struct http_call *call);
+/* HTTP_NOTE_BYTES that pass from one request of a connection to the next: zero at first, and wiped with the connection. Valid
+ * until the handler returns to the loop. NULL: as for http_call_session. */
+enum { HTTP_NOTE_BYTES = 64 };
+void *http_call_note(struct http_call *call);
 /* Until its next request, the connection is a JMAP session of that user (http_session_login). */
 void http_call_login(struct http_call *call, uint64_t account, const char *address, const struct login_proof *proof);
 /* The call no longer counts among those of the node, its address and its account. For an idle stream after http_call_login, which

@@ -23,6 +23,7 @@ struct mounts_handler {
     struct task_queue *home;
     struct exchange *exchange; /* of the present request */
     struct transfer transfer;
+    uint8_t note[HTTP_NOTE_BYTES];
 };
 
 static struct mounts_handler *mounts_of(struct http_handler *h)
@@ -296,6 +297,7 @@ static void on_abort(struct http_handler *h)
 
 static void on_free(struct http_handler *h)
 {
+    mem_wipe(mounts_of(h)->note, HTTP_NOTE_BYTES);
     mem_free(h);
 }
 
@@ -304,6 +306,11 @@ struct session *http_call_session(struct http_call *call)
     struct exchange *x = container_of(call, struct exchange, call);
     ENSURE(x->mount->on_worker);
     return x->handler ? http_session_base(x->handler->handler.session) : NULL;
+}
+
+void *http_call_note(struct http_call *call)
+{
+    return http_call_session(call) ? container_of(call, struct exchange, call)->handler->note : NULL;
 }
 
 void http_call_login(struct http_call *call, uint64_t account, const char *address, const struct login_proof *proof)

@@ -91,8 +91,29 @@ static bool login_conclude(struct jmap_context *x, const struct login_request *r
     return accept_as(x, &r->proof);
 }
 
+_Static_assert(sizeof(struct login_memo) == HTTP_NOTE_BYTES, "the connection's note is the memo");
+
+static void memo_take(struct jmap_context *x, struct login_memo *memo_r)
+{
+    void *note = http_call_note(x->http);
+    if (!note)
+        return;
+    memcpy(memo_r, note, sizeof *memo_r);
+    mem_wipe(note, HTTP_NOTE_BYTES);
+}
+
+/* Not for an event stream, which stays open for hours without another request. */
+static void memo_leave(struct jmap_context *x, const struct login_request *r)
+{
+    void *note = http_call_note(x->http);
+    if (note && r->status == 0 && !slice_eq(x->http->path, SLICE_LITERAL(JMAP_EVENTS_PATH)))
+        memcpy(note, r->memo, sizeof *r->memo);
+    mem_wipe(r->memo, sizeof *r->memo);
+}
+
 static bool secret_check(struct jmap_context *x, struct slice user, struct slice secret, bool bearer)
 {
+    struct login_memo memo = {0};
     struct check check = {.login = {.services = x->worker->services,
                                     .loop = x->worker->loop,
                                     .done = login_done,
@@ -102,10 +123,13 @@ static bool secret_check(struct jmap_context *x, struct slice user, struct slice
                                     .protocol = JMAP_PROTOCOL,
                                     .client = slice_str(x->http->client),
                                     .session = x->session_id,
-                                    .gone = &x->client.gone},
+                                    .gone = &x->client.gone,
+                                    .memo = &memo},
                           .call = &x->call};
+    memo_take(x, &memo);
     login_check(&check.login);
     jmap_wait(&x->call);
+    memo_leave(x, &check.login);
     return login_conclude(x, &check.login);
 }
 

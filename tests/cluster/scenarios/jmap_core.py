@@ -112,6 +112,35 @@ def switches(admin, node):
              "no failed login in the log")
 
 
+def one_connection(admin, node):
+    """A connection remembers the hash of its last password, which must admit nothing else, and not outlast a change."""
+    user, new = "gus@example.org", "another long password"
+    admin.ctl("user", "add", user, "--password-stdin", text=PASSWORD + "\n")
+    with contextlib.closing(Jmap(node, source="127.0.9.2").connect()) as connection:
+        def send(method, fields):
+            connection.request(method, SESSION, headers=fields)
+            response = connection.getresponse()
+            check(not response.will_close, f"HTTP {response.status} closes the connection")
+            return Response(response)
+
+        def expect(name, password, expected, what, method="GET"):
+            try:
+                response = send(method, Jmap(node, name, password).fields)
+            except OSError:  # it was idle for too long
+                connection.close()
+                response = send(method, Jmap(node, name, password).fields)
+            same((response.status, response.status == 200 and response.json()["username"]), (expected, expected == 200 and name), what)
+
+        for name in user, user, ANN, user:
+            expect(name, PASSWORD, 200, "the right password")
+        expect(user, new, 401, "a wrong password after the right one")
+        for change, stdin, password in ("passwd", new + "\n", PASSWORD), ("lock", None, new):
+            expect(user, password, 200, f"before `user {change}`")
+            expect(user, password, 204, "a request that ends the session, so that the change does not close it", "OPTIONS")
+            admin.ctl("user", change, user, *["--password-stdin"] * bool(stdin), text=stdin)
+            expect(user, password, 401, f"after `user {change}`")
+
+
 def web_login(node):
     api = Api(node, listener="web")
     api.login(DEE, PASSWORD)
@@ -265,6 +294,7 @@ def run(t):
     session(cluster)
     requests(node)
     switches(admin, node)
+    one_connection(admin, node)
     credentials_end(t, admin, node)
     blobs(cluster)
     shared(cluster)
