@@ -152,10 +152,28 @@ static void qp_octet(struct transfer *t, uint8_t c, struct buf *out)
     }
 }
 
+/* The start of `in` that decodes to itself: up to an '=' or a line end, without the blanks before that. */
+static struct slice qp_literal(struct slice in)
+{
+    size_t n = 0;
+    while (n < in.n && in.p[n] != '=' && in.p[n] != '\r' && in.p[n] != '\n')
+        n++;
+    while (n > 0 && (in.p[n - 1] == ' ' || in.p[n - 1] == '\t'))
+        n--;
+    return slice_first(in, n);
+}
+
 static void qp_feed(struct transfer *t, struct slice in, struct buf *out)
 {
-    for (size_t i = 0; i < in.n; i++)
-        qp_octet(t, in.p[i], out);
+    for (size_t i = 0; i < in.n; i++) {
+        if (t->state == QP_TEXT && in.p[i] != '=' && buf_len(&t->blanks) == 0) {
+            struct slice literal = qp_literal(slice_from(in, i));
+            buf_append_slice(out, literal);
+            i += literal.n;
+        }
+        if (i < in.n)
+            qp_octet(t, in.p[i], out);
+    }
 }
 
 static void qp_end(struct transfer *t, struct buf *out)

@@ -163,6 +163,7 @@ static const struct {
     {"quoted-printable", "soft= \t\r\nbreak", "softbreak"},
     {"quoted-printable", "soft=\nbreak  \nx", "softbreak\nx"},
     {"quoted-printable", "kept=20\r\n", "kept \r\n"},
+    {"quoted-printable", " a \tb =41 c =\r\n \r\nd", " a \tb A c \r\nd"},
     {"quoted-printable", "=", ""},
     {"quoted-printable", "=4", "=4"},
     {"quoted-printable", "=4x=x=", "=4x=x"},
