@@ -1,7 +1,10 @@
 /* Reads blobs and writes new message bodies. On the request's coroutine. */
 #include "node/jmap/blob.h"
 
+#include "node/jmap/internal.h"
 #include "protocol/session.h"
+
+enum { PIECE_KEPT_MAX = 64 * 1024 };
 
 /* ---- finding ---- */
 
@@ -28,10 +31,34 @@ bool jmap_blob_size(const struct jmap_blob *blob, uint64_t *size_r)
 
 /* ---- reading ---- */
 
+/* The header and the parts of a small message come from one block, which would otherwise be read and decompressed for each. */
+static void piece_keep(struct jmap_context *x, const struct backend_body *get)
+{
+    struct slice all = bytes_slice(get->body);
+    if (all.n > PIECE_KEPT_MAX)
+        return;
+    bytes_unref(&x->piece.bytes);
+    x->piece.bytes = bytes_ref(get->body);
+    x->piece.hash = get->hash;
+    x->piece.at = get->from - (uint64_t)(get->octets.p - all.p);
+}
+
+static bool piece_recall(struct jmap_context *x, struct backend_body *get)
+{
+    struct slice all = bytes_slice(x->piece.bytes);
+    if (get->from < x->piece.at || get->from - x->piece.at >= all.n || !body_hash_eq(&get->hash, &x->piece.hash))
+        return false;
+    get->body = bytes_ref(x->piece.bytes);
+    get->octets = slice_from(all, get->from - x->piece.at);
+    return true;
+}
+
 int jmap_piece_get(struct jmap_call *c, struct backend_body *get)
 {
     if (!jmap_yield(c))
         return ERR_CANCELED;
+    if (piece_recall(jmap_context_of(c), get))
+        return 0;
     jmap_op_init(c, &get->op);
     backend_body_get(jmap_backend(c), get);
     int rc = jmap_op_wait(c, &get->op);
@@ -39,7 +66,9 @@ int jmap_piece_get(struct jmap_call *c, struct backend_body *get)
         bytes_unref(&get->body);
         rc = ERR_CORRUPT;
     }
-    if (rc != 0 && rc != ERR_NOTFOUND)
+    if (rc == 0)
+        piece_keep(jmap_context_of(c), get);
+    else if (rc != ERR_NOTFOUND)
         jmap_fail(c, "serverUnavailable", "a message body cannot be read now: %s", err_text(rc));
     return rc;
 }

@@ -36,6 +36,7 @@ bool jmap_is_abandoned(const struct jmap_context *x)
 static void context_free(struct jmap_context *x)
 {
     ENSURE(!x->http && !x->view);
+    bytes_unref(&x->piece.bytes);
     backend_memory_end(&x->memory);
     json_decref(x->call.error);
     arena_close(&x->call.arena);

@@ -71,6 +71,7 @@ static void missing_add(struct jmap_call *c, struct getting *g)
     }
 }
 
+/* A call that fetches body values reads the bodies anyway. Storing its previews, a write on every node, would cost more than it saves. */
 static void previews_compute(struct jmap_call *c, struct getting *g)
 {
     struct arena scratch = {0};
@@ -78,6 +79,7 @@ static void previews_compute(struct jmap_call *c, struct getting *g)
                                    .account = jmap_account(c),
                                    .handles = g->handles,
                                    .n = g->n,
+                                   .no_store = g->options.value_lists != 0,
                                    .arena = &scratch,
                                    .previews = g->previews};
     jmap_op_init(c, &p.op);

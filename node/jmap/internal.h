@@ -53,6 +53,12 @@ struct jmap_context {
     bool needs_index;
     Merlion__Guard guard; /* the state that the call has read first; account 0: none */
 
+    struct { /* the last small piece of a body that was read (blob.c) */
+        struct body_hash hash;
+        uint64_t at;
+        struct bytes *bytes;
+    } piece;
+
     struct backend_memory *memory;
     size_t memory_left; /* taken from the budget, and not yet reserved */
     bool is_revoked;    /* the budget wants its memory back */

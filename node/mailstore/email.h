@@ -48,6 +48,7 @@ struct mailstore_previews {
     uint64_t viewer, account;
     const uint64_t *handles;
     size_t n;
+    bool no_store; /* only compute them */
     struct arena *arena;
     struct slice *previews; /* the caller's array of n; the texts are in the arena */
 };
