@@ -131,7 +131,8 @@ class Account:
         session = self.request("/.well-known/jmap")
         self.id, self.api = session["primaryAccounts"][USING[1]], "/" + session["apiUrl"].split("//")[-1].partition("/")[2]
         self.inbox = next(m["id"] for m in self.calls(("Mailbox/get", {"ids": None}))[0]["list"] if m["role"] == "inbox")
-        self.emails = self.emails or self.calls(self.query({"inMailbox": self.inbox}, limit=5000))[0]["ids"]
+        # Not the first screen's filter: Cyrus would answer that from its cache of this query, with no threads.
+        self.emails = self.emails or self.calls(self.query({}, limit=5000))[0]["ids"]
 
     @staticmethod
     def query(condition: dict[str, str], **more: Any) -> Call:
