@@ -112,10 +112,12 @@ def workload_measure(cluster: Any, name: str, user: str, operations: int, profil
 
 def build_measure(a: argparse.Namespace, label: str, build: str) -> list[float]:
     with tempfile.TemporaryDirectory(prefix="merlion-bench-", dir=a.dir) as directory:
-        os.environ["MERLION_LAUNCHER"] = f"valgrind --quiet --tool=callgrind --callgrind-out-file={directory}/callgrind.%p"
+        output = f"--callgrind-out-file={directory}/callgrind.%p"
+        os.environ["MERLION_LAUNCHER"] = f"valgrind --quiet --tool=callgrind --instr-atstart=no {output}"
         settings = ["store.search_index=no", "limits.password_cost=1"]
         with contextlib.closing(servers.Merlion(directory, a.base_port, settings, nodes=1, build=os.path.abspath(build))) as cluster:
             cluster.users("u", len(a.workloads))
+            servers.run(["vgdb", f"--pid={cluster.pids()[0]}", "instrumentation", "on"])
             return [workload_measure(cluster, name, f"u{i}@{servers.DOMAIN}", a.operations,
                                      os.path.join(a.profiles or directory, f"{name}.{label}"))
                     for i, name in enumerate(a.workloads, 1)]

@@ -229,8 +229,8 @@ class Bench:
         results: list[list[Any]] = [[] for _ in self.accounts[size]]
         for first in range(1, self.a.rounds * self.a.requests + 1, self.a.requests):
             for account, figures in zip(self.accounts[size], results):
-                account.connect()
                 self.cluster.wait_quiet()
+                account.connect()
                 figures.append(measure(account, range(first, first + self.a.requests)))
         return results
 
