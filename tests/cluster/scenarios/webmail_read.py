@@ -187,7 +187,7 @@ def attachments(w, reader):
     same(page.run(f"fetch({json.dumps(url)}).then(r => r.arrayBuffer()).then(b => [...new Uint8Array(b)])"), list(range(256)),
          "the download")
     for name, shown in (("site.png", "querySelector('img')?.naturalWidth == 32"), ("contract.pdf", "querySelector('iframe')?.src"),
-                        ("记录.txt", "innerText == '会议记录'")):
+                        ("记录.txt", "innerText.trim() == '会议记录'")):
         reader.preview(name)
         page.until(f"document.querySelector('.preview').{shown}", f"{name} has no preview")
         reader.close_dialog()
