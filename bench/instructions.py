@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Counts the instructions that two builds of maild execute for a delivery and for IMAP commands, with callgrind.
 
-What an idle node executes in the same time is subtracted, so the counts hardly depend on the machine's load.
+What an idle node executes in the same time is subtracted. Under heavy load, short runs still differ by several percent.
 Each build runs as a cluster of one node, without the full-text index, whose work would hide a small difference.
 Every workload has a new account. delivery_jmap is a delivery to an account that has used JMAP; a build without JMAP
 delivers to an ordinary account instead. Needs valgrind."""
