@@ -294,7 +294,9 @@ def renames_and_restores(w, ann):
 def long_list(w, ann):
     """It takes several commands, and so goes through the queue."""
     members = [f"u{n}@example.sg" for n in range(1, 1002)]
-    w.cluster.add_many_users(len(members), PASSWORD)
+    password_hash = next(line["hash"] for line in map(json.loads, w.ctl("export", "--hashes").stdout.splitlines()) if "hash" in line)
+    w.ctl("domain", "add", "example.sg")
+    w.ctl("apply", "-", text="".join(json.dumps({"user": member, "hash": password_hash}) + "\n" for member in members))
     halves = {"a@example.sg": members[:500], "b@example.sg": members[500:]}
     for alias, targets in {**halves, "all@example.sg": halves}.items():
         w.ctl("alias", "add", alias, *targets)
