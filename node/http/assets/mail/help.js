@@ -8,8 +8,8 @@ export function showShortcuts() {
   /** @type {[string, [string, string][]][]} */
   const groups = [
     [t("Go"), [["j", t("Next in the list")], ["k", t("Previous in the list")], ["o", t("Open")], ["u", t("Back to the list")], ["n", t("Next message of the conversation")],
-      ["p", t("Previous message of the conversation")], ["/", t("Search")], ["g i", t("Inbox")], ["g s", t("Flagged")], ["g d", t("Drafts")], ["g t", t("Sent")],
-      ["g a", t("Archive#folder")]]],
+      ["p", t("Previous message of the conversation")], [";", t("Expand or collapse all")], ["/", t("Search")], ["g i", t("Inbox")], ["g s", t("Flagged")],
+      ["g d", t("Drafts")], ["g t", t("Sent")], ["g a", t("Archive#folder")]]],
     [t("Organize"), [["x", t("Select")], ["* a", t("Select all")], ["* n", t("Select none")], ["e", t("Archive")], ["#", t("Delete")], ["!", t("Report junk")],
       ["v", t("Move to…")], ["s", t("Flag")], ["Shift+I", t("Mark as read")], ["Shift+U", t("Mark as unread")], ["z", t("Undo")]]],
     [t("Write"), [["c", t("Compose")], ["r", t("Reply")], ["a", t("Reply all")], ["f", t("Forward")], ["Ctrl+Enter", t("Send")]]],
