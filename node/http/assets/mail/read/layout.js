@@ -70,7 +70,8 @@ export async function layoutOf({ accountId, content }, allowRemote) {
       if (text.value.trim())
         layout.body.push(part.type === "text/html" ? sanitizeMessage(text.value, imageUrl) : textBody(text.value, part["header:Content-Type"] ?? ""));
     } else if (RASTER_IMAGE.test(part.type) && !referenced.has(part.partId)) {
-      layout.body.push(h("img", { class: "inline-image", src: downloadUrl(accountId, part), alt: part.name ?? t("Image") }));
+      layout.body.push(h("img", { class: "inline-image", src: downloadUrl(accountId, part), alt: part.name ?? t("Image"),
+        onerror: event => /** @type {Element} */ (event.target).remove() })); // it is listed as an attachment too
     }
   }
   layout.attachments = parts.filter(part => !shown.has(part.partId) && (!referenced.has(part.partId) || part.disposition === "attachment"));
