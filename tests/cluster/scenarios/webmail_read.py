@@ -101,7 +101,10 @@ def text(w, reader, remote):
               f"你好 \r\n世界，见{remote.url}/a_(b)。\r\n"
               f"> one  \r\n> two\r\n>> three\r\n-- \r\n({remote.url}/c), bob@example.sg.\r\n".encode("gb2312"),
               message("Long", html="<p>Start</p><!--" + ("x" * 70 + "\n") * 15000), b"Subject: Empty\r\n\r\n",
-              b"Subject: Sealed\r\nContent-Type: application/x-pkcs7-mime\r\n\r\nx\r\n"])
+              b"Subject: Sealed\r\nContent-Type: application/x-pkcs7-mime\r\n\r\nx\r\n",
+              b"Subject: Bounce\r\nContent-Type: multipart/report; boundary=b\r\n\r\n"
+              b"--b\r\nContent-Type: message/delivery-status\r\n\r\nAction: failed\r\n--b--\r\n",
+              b"Subject: Damaged\r\nContent-Type: image/png\r\n\r\nx\r\n"])
     reader.open("Flowed")
     page.see("你好世界")
     same(page.run("[...document.querySelectorAll('.text-body blockquote > div')].map(e => e.textContent)"), ["one two\n", "three\n"],
@@ -114,6 +117,10 @@ def text(w, reader, remote):
     page.see("This message has no text.")
     reader.open("Sealed")
     page.see("This message is encrypted.")
+    reader.open("Bounce")
+    page.see("Action: failed")
+    reader.open("Damaged")
+    page.until("document.querySelector('.attachment-picture svg') && !document.querySelector('.reader img')", "a broken image is shown")
 
 
 def newsletter(subject, remote, **fields):

@@ -72,9 +72,11 @@ export function downloadLink(accountId, part, content, attributes = {}) {
  */
 function attachment(accountId, part) {
   const [name, kind, size] = [fileName(part), kindOf(part), bytes(part.size)];
+  const symbol = icon(kind === "message" ? "unread" : kind === "image" ? "image" : "drafts");
   const picture = RASTER_IMAGE.test(part.type) && part.size <= THUMBNAIL_BYTES_MAX
     ? h("img", { src: downloadUrl(accountId, { blobId: part.blobId, name: part.name, type: part.type }), alt: "", loading: "lazy" })
-    : icon(kind === "message" ? "unread" : kind === "image" ? "image" : "drafts");
+    : symbol;
+  picture.addEventListener("error", () => picture.replaceWith(symbol));
   const face = [h("span", { class: "attachment-picture" }, picture), h("span", { class: "attachment-name" }, literal(name)), " ",
     h("span", { class: "help" }, size)];
   const label = t("Download {name}", { name });

@@ -4,16 +4,20 @@ import { button, errorNotice, notice, spinner } from "../../lib/components.js";
 import { fill, h } from "../../lib/dom.js";
 import { t } from "../../lib/i18n.js";
 import { icon } from "../icons.js";
-import { problemOf } from "../jmap.js";
+import { download, problemOf } from "../jmap.js";
 import { attachmentList, downloadLink, messageFile } from "./attachments.js";
+import { decodeText } from "./charset.js";
 import { htmlBody } from "./frame.js";
 import { layoutOf } from "./layout.js";
 import { foldQuote } from "./quotes.js";
 import { allowsRemote, remoteBar } from "./remote.js";
+import { textBody } from "./text.js";
 
 /** @typedef {import("./content.js").Message} Message */
 
 const CALENDAR_BYTES_MAX = 1024 * 1024;
+const REPORT_BYTES_MAX = 64 * 1024;
+const REPORT = /^message\/((global-)?(delivery-status|disposition-notification)|feedback-report)$/;
 
 /**
  * @param {Message} message
@@ -38,6 +42,16 @@ function invitationOf(message, { attachments }) {
     .catch(() => notice("warning", t("The invitation could not be loaded.")))
     .then(content => { fill(area, content).ariaBusy = null; });
   return area;
+}
+
+/**
+ * @param {Message} message
+ * @param {import("./layout.js").Layout} layout
+ * @returns {Promise<HTMLElement> | undefined} the machine-readable part of a bounce or another report that has no text
+ */
+function reportOf({ accountId }, { body, attachments }) {
+  const part = body.length === 0 && attachments.find(({ type, size }) => REPORT.test(type) && size <= REPORT_BYTES_MAX);
+  return part ? download(accountId, { blobId: part.blobId }).then(async blob => textBody(decodeText(await blob.arrayBuffer(), "utf-8"), "")) : undefined;
 }
 
 /**
@@ -68,10 +82,11 @@ export function messageBody(message, { foldsQuote } = {}) {
     const layout = await layoutOf(message, allowRemote).catch(() => null);
     if (!layout)
       return onFailure();
+    const report = await reportOf(message, layout);
     const title = t("Text of the message “{subject}”", { subject: message.content.subject || t("(no subject)") });
     for (const item of foldsQuote ? layout.body : [])
       foldQuote(item instanceof HTMLElement ? item : item.body);
-    return fill(element, layout.hasRemote && !allowRemote && remoteBar(message, redraw), invitationOf(message, layout),
+    return fill(element, layout.hasRemote && !allowRemote && remoteBar(message, redraw), invitationOf(message, layout), report,
       layout.body.map(item => item instanceof HTMLElement ? item : htmlBody(item, { title, allowRemote, onFailure })),
       remark(message, layout), layout.attachments.length > 0 && attachmentList(message.accountId, layout.attachments));
   }
