@@ -243,6 +243,23 @@ def new_message(t, w, page):
     none(w, "drafts", "Plan")
 
 
+def links(t, w, page):
+    begin(page, BOB, "Links", "See ")
+    page.click("button", "Link")
+    for address in "javascript:top.attacked = 1", "not an address":
+        page.fill("Web or email address", address)
+        page.click("button", "Insert link")
+        page.see("Enter an address such as")
+    page.fill("Web or email address", "例子.example/a")
+    page.click("button", "Insert link")
+    page.until(f"{EDITOR}.querySelector('a') !== null", "there is no link")
+    page.press("Enter")
+    page.type("More")
+    same(page.run(f"[...{EDITOR}.querySelectorAll('a')].map(a => [a.href, a.textContent])"),
+         [["https://xn--fsqu00a.example/a", "例子.example/a"]], "the links")
+    send(page)
+
+
 def reply(t, w, page):
     original = message("RE: Meeting", "Shall we meet?", HOSTILE, to=f"{SALES}, {CAROL}", Reply_To=BOB, References="<first@example.com>")
     w.append([original])
@@ -362,7 +379,7 @@ def run(t):
     w.ctl("alias", "add", SALES, ANN)
     w.append([message("Hello", sender="Boris Lee <boris@example.com>")])
     page = w.sign_in()
-    for part in (identities, conversions, new_message, reply, forward, undo, signing_out):
+    for part in (identities, conversions, new_message, links, reply, forward, undo, signing_out):
         part(t, w, page)
         t.say(part.__name__)
     page.check_clean()

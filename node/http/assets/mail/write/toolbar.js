@@ -22,20 +22,32 @@ const ICONS = {
 
 /** @param {Squire} squire */
 async function addLink(squire) {
-  const url = await formDialog({
+  const entered = await formDialog({
     title: t("Link"),
     fields: [{ name: "address", label: t("Web or email address"), type: "email", required: true }],
     submit: t("Insert link"),
     onSubmit({ address }) {
-      const link = safeLink(/^[a-z]+:(?!\d+(\/|$))/i.test(address) ? address : /^[^/]+@/.test(address) ? `mailto:${address}` : `https://${address}`);
-      if (!link)
+      const text = address.trim();
+      const url = safeLink(/^[a-z]+:(?!\d+(\/|$))/i.test(text) ? text : /^[^/]+@/.test(text) ? `mailto:${text}` : `https://${text}`);
+      if (!url || new URL(url).host.includes("%")) // Chromium escapes spaces in a host name
         throw new Problem(400, "invalid", t("Enter an address such as https://example.org."));
-      return link;
+      return { url, text };
     },
   });
   squire.focus();
-  if (url)
-    squire.makeLink(url);
+  if (!entered)
+    return;
+  if (squire.getSelection().collapsed) {
+    const range = squire.getSelection().cloneRange();
+    const text = squire.getRoot().ownerDocument.createTextNode(entered.text);
+    range.insertNode(text);
+    range.selectNodeContents(text);
+    squire.setSelection(range);
+  }
+  squire.makeLink(entered.url);
+  const end = squire.getSelection().cloneRange(); // the next key must not replace the link
+  end.collapse(false);
+  squire.setSelection(end);
 }
 
 /**
