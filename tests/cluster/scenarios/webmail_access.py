@@ -140,6 +140,8 @@ def first_load(w):
 def refusals_in_the_browser(w):
     page = w.page
     w.ctl("domain", "protocols", DOMAIN, "--webmail", "off", "--yes")
+    page.see("turned off")
+    page.see_no("Lunch")
     page.reload()
     page.see("turned off")
     page.audit("webmail-off")

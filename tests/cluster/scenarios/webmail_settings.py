@@ -44,14 +44,27 @@ def preferences(w, page):
 
 def ended_login(w, page):
     """The next user of the page sees nothing of the previous one."""
+    page.click("button", "Compose")
+    page.find("textbox", "Subject")
     w.ctl("user", "web-login", "remove", ANN)
     page.see("Your session has ended")
-    page.run("window.previousUser = true")
+    page.run("""window.previousUser = true;
+        import("/assets/mail/write/window.js").then(({composers: [composer]}) => {
+            composer.fields.subject.value = "Private";
+            composer.autosave.changed();
+        })""")
+    page.until("Object.values(localStorage).some(value => value.includes('Private'))", "the browser does not keep the draft")
+    inherited = page.on_event
+    page.on_event = lambda method, params: (check(method != "Page.javascriptDialogOpening", "the next user is asked whether to leave"),
+                                            inherited(method, params))
     page.fill("Email address", BOB)
     page.fill("Password", PASSWORD)
     page.click("button", "Sign in")
     page.see("Your inbox is empty")
     check(not page.run("window.previousUser"), "the page was not loaded anew")
+    page.on_event = inherited
+    page.run("import('/assets/mail/write/composer.js').then(({resume}) => resume())")
+    page.see_no("Private")
 
 
 def chinese(w, page):

@@ -27,6 +27,8 @@ const SHELL = {
   "This mailbox is no longer shared with you.": "此邮箱已不再与你共享。",
   "It no longer exists.": "该项目已不存在。",
   "The mailbox is full.": "邮箱已满。",
+  "To make room, delete messages and then empty Trash.": "请删除邮件并清空“已删除”以腾出空间。",
+  "Your session has ended. Sign in again to continue. Drafts are kept, but other unsaved changes were not made.": "会话已结束，请重新登录。草稿已保留，其他未保存的更改没有生效。",
   "{count} message|{count} messages": "{count} 封邮件",
   "Changing {count} messages…": "正在更改 {count} 封邮件…",
   "Moved to {folder}.|Moved {count} messages to {folder}.": "已移动到“{folder}”。|已将 {count} 封邮件移动到“{folder}”。",

@@ -59,10 +59,11 @@ export class Shell {
     this.frame = null;
     this.enrolling = false;
     this.signedIn = false;
+    this.endedText = t("Your session has ended, and unsaved changes were not made. Sign in again.");
   }
 
   run() {
-    hooks.sessionEnded = () => (this.signedIn || this.enrolling) && this.showLogin(t("Your session has ended, and unsaved changes were not made. Sign in again."));
+    hooks.sessionEnded = () => (this.signedIn || this.enrolling) && this.showLogin(this.endedText);
     hooks.enrollmentRequired = () => void this.start();
     hooks.reauthenticate = reauthenticate;
     hooks.approve = approve;

@@ -82,7 +82,7 @@ export function problemOf({ type, description }) {
     notFound: t("It no longer exists."),
     overQuota: t("The mailbox is full."),
   };
-  return new Problem(400, type, texts[type] ?? description ?? type);
+  return new Problem(400, type, texts[type] ?? description ?? type, type === "overQuota" ? t("To make room, delete messages and then empty Trash.") : "");
 }
 
 /**
@@ -208,7 +208,13 @@ export function request(calls, { signal, idempotent } = {}) {
   }
   async function attempt() {
     const { csrf } = session();
-    const answer = await post().catch(async error => error.status === 403 && await isLoginReplaced(csrf) ? post() : Promise.reject(error));
+    const answer = await post().catch(async error => {
+      if (error.status === 403 && await isLoginReplaced(csrf))
+        return post();
+      if (error.status === 403)
+        emit("refused", error);
+      throw error;
+    });
     latestState = answer.sessionState;
     /** @type {[string, Data, string][]} */
     const responses = answer.methodResponses;

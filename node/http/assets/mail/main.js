@@ -1,6 +1,6 @@
 // Webmail: the login, and then mail or its settings. docs/internals/webmail.md describes the parts.
 
-import { session } from "../lib/api.js";
+import { session, setSession } from "../lib/api.js";
 import { button, errorNotice, row, showError, spinner } from "../lib/components.js";
 import { fill, h } from "../lib/dom.js";
 import { setLanguage, t } from "../lib/i18n.js";
@@ -30,6 +30,8 @@ class MailShell extends Shell {
   workspace;
   /** The last route that showed mail. */
   back = { label: t("Back to mail"), href: "#/" };
+  isRestarting = false;
+  endedText = t("Your session has ended. Sign in again to continue. Drafts are kept, but other unsaved changes were not made.");
 
   leave() {
     super.leave();
@@ -46,6 +48,7 @@ class MailShell extends Shell {
   async connect() {
     const { signal } = this.login = new AbortController();
     fill(this.root, spinner());
+    on("refused", error => this.showFailure(error), signal);
     await loadSession();
     await loadMailboxes(ownAccount());
     followChanges(signal);
@@ -54,7 +57,7 @@ class MailShell extends Shell {
 
   async showRoute() {
     if ((this.address ||= session().address) !== session().address)
-      return location.replace(location.pathname);
+      return this.restart();
     try {
       await (this.connecting ??= this.connect());
       const isMail = () => MAIL_ROUTES.includes(currentPath()[0] ?? "");
@@ -67,10 +70,23 @@ class MailShell extends Shell {
       else
         this.showSettings();
     } catch (error) {
-      if (this.signedIn)
-        this.showAlone(h("main", { class: "entry" }, h("h1", {}, this.application.title),
-          errorNotice(error, row(button(t("Try again"), () => location.reload()), button(t("Sign out"), () => this.signOut())))));
+      this.showFailure(error);
     }
+  }
+
+  /** @param {unknown} error */
+  showFailure(error) {
+    if (this.signedIn)
+      this.showAlone(h("main", { class: "entry" }, h("h1", {}, this.application.title),
+        errorNotice(error, row(button(t("Try again"), () => location.reload()), button(t("Sign out"), () => this.signOut())))));
+  }
+
+  /** Drops the previous user's mail from memory. The next user cannot decline that, and pending writes do not continue in their name. */
+  restart() {
+    setSession(null);
+    this.isRestarting = true;
+    history.replaceState(null, "", location.pathname);
+    location.reload();
   }
 
   showMail() {
@@ -90,12 +106,14 @@ class MailShell extends Shell {
   }
 
   async signOut() {
-    const work = [settled()];
-    emit("logout", { waitUntil: (/** @type {Promise<void>} */ promise) => work.push(promise) });
-    await Promise.all(work);
+    if (this.signedIn) { // otherwise nothing can be saved, and an open draft stays in the browser
+      const work = [settled()];
+      emit("logout", { waitUntil: (/** @type {Promise<void>} */ promise) => work.push(promise) });
+      await Promise.all(work);
+    }
     await super.signOut();
     navigator.clearAppBadge?.().catch(() => {});
-    location.reload();
+    this.restart();
   }
 }
 
@@ -122,6 +140,7 @@ applyTheme();
 on("preferences", applyTheme);
 await setLanguage(language()).catch(showError);
 document.addEventListener("keydown", handleKey);
-window.addEventListener("beforeunload", event => hasPendingChanges() && event.preventDefault());
+const shell = new MailShell({ title: t("Mail"), groups: [] });
+window.addEventListener("beforeunload", event => shell.isRestarting ? event.stopImmediatePropagation() : hasPendingChanges() && event.preventDefault());
 on("ready", () => loadTheRest().catch(showError));
-new MailShell({ title: t("Mail"), groups: [] }).run();
+shell.run();
