@@ -104,7 +104,8 @@ def text(w, reader, remote):
               b"Subject: Sealed\r\nContent-Type: application/x-pkcs7-mime\r\n\r\nx\r\n",
               b"Subject: Bounce\r\nContent-Type: multipart/report; boundary=b\r\n\r\n"
               b"--b\r\nContent-Type: message/delivery-status\r\n\r\nAction: failed\r\n--b--\r\n",
-              b"Subject: Damaged\r\nContent-Type: image/png\r\n\r\nx\r\n"])
+              b"Subject: Opaque\r\nContent-Type: application/pkcs7-mime;\r\n smime-type=signed-data\r\n\r\nx\r\n",
+              b"Subject: Damaged\r\n\tpicture\r\nContent-Type: image/png\r\n\r\nx\r\n"])
     reader.open("Flowed")
     page.see("你好世界")
     same(page.run("[...document.querySelectorAll('.text-body blockquote > div')].map(e => e.textContent)"), ["one two\n", "three\n"],
@@ -119,7 +120,10 @@ def text(w, reader, remote):
     page.see("This message is encrypted.")
     reader.open("Bounce")
     page.see("Action: failed")
+    reader.open("Opaque")
+    page.see("inside an S/MIME signature")
     reader.open("Damaged")
+    page.find("heading", "Damaged picture")
     page.until("document.querySelector('.attachment-picture svg') && !document.querySelector('.reader img')", "a broken image is shown")
 
 

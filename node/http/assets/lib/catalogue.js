@@ -163,6 +163,7 @@ const READ = {
   "Message from {name}, {date}": "来自 {name} 的邮件，{date}",
   "Text of the message “{subject}”": "邮件“{subject}”的正文",
   "This message no longer exists.": "此邮件已不存在。",
+  "The text is inside an S/MIME signature. Open this message in a mail app.": "正文包含在 S/MIME 签名中。请用邮件应用打开这封邮件。",
   "This message has no text.": "此邮件没有正文。",
   "This message is too long to show in full.": "此邮件太长，无法完整显示。",
   "This message is encrypted. Open it in a mail app that has your key.": "此邮件已加密，请在存有你的密钥的邮件应用中打开。",

@@ -43,7 +43,7 @@ export function fileName({ name, type }) {
   const subtype = type.split("/")[1] ?? "";
   const extension = Object.entries(EXTENSIONS).find(([key]) => subtype.endsWith(key))?.[1] ?? (/^[a-z\d]{1,4}$/.test(subtype) ? subtype : /^(text|message)\//.test(type) ? "txt" : "bin");
   const stem = type === "message/rfc822" ? t("Attached message") : type.startsWith("message/") ? subtype : t("Attachment");
-  return name?.replace(/[\p{Cc}\p{Bidi_Control}]/gu, "").trim().toWellFormed().slice(-200) || `${stem}.${extension}`;
+  return name?.replaceAll("\t", " ").replace(/[\p{Cc}\p{Bidi_Control}]/gu, "").trim().toWellFormed().slice(-200) || `${stem}.${extension}`;
 }
 
 /**

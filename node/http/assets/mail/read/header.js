@@ -20,7 +20,7 @@ const AVATAR_HUES = 8;
  * @returns {HTMLElement} that cannot reverse the text around it
  */
 export function isolated(text) {
-  return h("bdi", {}, text?.replace(/[\p{Cc}\p{Bidi_Control}]/gu, ""));
+  return h("bdi", {}, text?.replaceAll("\t", " ").replace(/[\p{Cc}\p{Bidi_Control}]/gu, ""));
 }
 
 /**
