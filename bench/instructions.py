@@ -26,7 +26,7 @@ jmap: Any = importlib.import_module("jmap")
 WARM_UP, IDLE_S = 20, 3
 
 
-def ok(response: tuple[str, Any]) -> None:
+def ok(response: Any) -> None:
     jmap.require(response[0] == "OK", f"IMAP: {response}")
 
 
@@ -37,10 +37,12 @@ class Client:
         tls = ssl.create_default_context(cafile=os.path.join(cluster.ca, "ca.pem"))
         self.account = jmap.Account(cluster, 0, user, tls)
         self.account.append(messages)
-        self.imap = stack.enter_context(imaplib.IMAP4_SSL(*jmap.address_of(cluster, "imaps", 0), ssl_context=tls))
+        host, port = jmap.address_of(cluster, "imaps", 0)
+        self.imap = stack.enter_context(imaplib.IMAP4_SSL(host, port, ssl_context=tls))
         self.imap.login(user, servers.PASSWORD)
         ok(self.imap.create("Other"))
-        self.lmtp = stack.enter_context(smtplib.LMTP(*jmap.address_of(cluster, "lmtp", 0), local_hostname="bench"))
+        host, port = jmap.address_of(cluster, "lmtp", 0)
+        self.lmtp = stack.enter_context(smtplib.LMTP(host, port, local_hostname="bench"))
 
     def use_jmap(self) -> None:
         web: http.client.HTTPSConnection = self.account.http
@@ -107,7 +109,7 @@ def workload_measure(cluster: Any, name: str, user: str, operations: int, profil
         _, idle_begun = instructions(cluster, os.devnull)
         time.sleep(IDLE_S)
         idle, idle_ended = instructions(cluster, os.devnull)
-        return (busy - idle * (ended - begun) / (idle_ended - idle_begun)) / operations
+    return (busy - idle * (ended - begun) / (idle_ended - idle_begun)) / operations
 
 
 def build_measure(a: argparse.Namespace, label: str, build: str) -> list[float]:

@@ -241,7 +241,7 @@ class Bench:
             return 1000 * (time.monotonic() - begun)
         for size in self.accounts:
             results = self.rounds(size, lambda account, ns: statistics.median(screen_ms(account, n) for n in ns))
-            report(f"jmap_first_screen_{size}", "ms", *map(statistics.median, results))
+            report(f"jmap_first_screen_{size}", "ms", *(statistics.median(figures) for figures in results))
 
     def cpu(self, name: str) -> None:
         def cpu_ms(account: Account, numbers: range) -> list[float]:
@@ -258,7 +258,7 @@ class Bench:
         """After the searches, because Cyrus does not index the new messages."""
         for size in self.accounts:
             results = self.rounds(size, lambda account, ns: statistics.median(account.changes_ms() for _ in ns[:10]))
-            report(f"jmap_changes_{size}", "ms", *map(statistics.median, results))
+            report(f"jmap_changes_{size}", "ms", *(statistics.median(figures) for figures in results))
 
     def announcement_ms(self, user: str) -> list[float]:
         took = []

@@ -37,6 +37,8 @@ export class MessageList {
   isStale = true;
   prefetchTimer = 0;
   rowHeight = ROW_REM * parseFloat(getComputedStyle(document.documentElement).fontSize);
+  /** As of the last scrolling or resizing. Asking the element would lay the page out again at each change. */
+  viewport = { top: 0, height: 0, windowHeight: innerHeight };
   body = h("div", { role: "rowgroup" });
 
   /**
@@ -51,14 +53,23 @@ export class MessageList {
     this.query = new Query(source, signal);
     this.fetch = coalesced(() => this.load(), 50);
     this.element = h("div", { class: "message-list", role: "grid", tabindex: 0, "aria-label": t("Messages"), "aria-multiselectable": "true",
-      onscroll: () => this.draw(), onkeydown: event => this.onKey(event) }, this.body);
-    const observer = new ResizeObserver(() => this.draw());
+      onscroll: () => this.follow(), onkeydown: event => this.onKey(event) }, this.body);
+    const observer = new ResizeObserver(() => this.follow());
     observer.observe(this.element);
     signal.addEventListener("abort", () => observer.disconnect());
     on("emails", () => this.update(), signal);
     // Each batch of a long change causes an event, but the rows show all of that change already.
     on("push", ({ accountId, types }) => accountId === source.accountId && types.includes("Email") && settled().then(() => this.refresh()), signal);
     this.refresh();
+  }
+
+  measure() {
+    this.viewport = { top: this.element.scrollTop, height: this.element.clientHeight, windowHeight: innerHeight };
+  }
+
+  follow() {
+    this.measure();
+    this.draw();
   }
 
   refresh() {
@@ -101,23 +112,24 @@ export class MessageList {
 
   /** @returns {number} pixels of rows for each pixel of scrolling */
   scale() {
-    const { clientHeight } = this.element;
-    return Math.max(1, (this.view.total * this.rowHeight - clientHeight) / (HEIGHT_MAX - clientHeight));
+    const { height } = this.viewport;
+    return Math.max(1, (this.view.total * this.rowHeight - height) / (HEIGHT_MAX - height));
   }
 
   /** @returns {number} pixels of rows above the visible ones */
   offset() {
-    return Math.max(0, this.element.scrollTop) * this.scale();
+    return Math.max(0, this.viewport.top) * this.scale();
   }
 
   /** @param {number} offset */
   scrollTo(offset) {
     this.element.scrollTop = offset / this.scale();
+    this.measure();
   }
 
   /** @returns {[number, number]} the positions of the first and the last row in sight */
   visible() {
-    return [Math.floor(this.offset() / this.rowHeight), Math.floor((this.offset() + innerHeight) / this.rowHeight)];
+    return [Math.floor(this.offset() / this.rowHeight), Math.floor((this.offset() + this.viewport.windowHeight) / this.rowHeight)];
   }
 
   /**
@@ -147,7 +159,7 @@ export class MessageList {
 
   draw() {
     const [first, last] = this.visible();
-    const shift = this.element.scrollTop * (1 - this.scale());
+    const shift = this.viewport.top * (1 - this.scale());
     const previous = this.elements;
     this.elements = new Map();
     this.element.removeAttribute("aria-activedescendant");
@@ -208,7 +220,7 @@ export class MessageList {
 
   /** @param {KeyboardEvent} event */
   onKey(event) {
-    const page = Math.floor(this.element.clientHeight / this.rowHeight);
+    const page = Math.floor(this.viewport.height / this.rowHeight);
     const step = { ArrowDown: 1, ArrowUp: -1, PageDown: page, PageUp: -page, Home: -Infinity, End: Infinity }[event.key];
     const isSelectAll = event.key === "a" && (event.ctrlKey || event.metaKey);
     if (event.altKey || (step === undefined && !isSelectAll && event.key !== " " && event.key !== "Enter"))
@@ -227,7 +239,7 @@ export class MessageList {
   moveCursor(step) {
     this.cursor = Math.max(0, Math.min(this.cursor + step, this.view.total - 1));
     const top = this.cursor * this.rowHeight;
-    this.scrollTo(Math.min(top, Math.max(this.offset(), top + this.rowHeight - this.element.clientHeight)));
+    this.scrollTo(Math.min(top, Math.max(this.offset(), top + this.rowHeight - this.viewport.height)));
     this.draw();
   }
 

@@ -111,7 +111,7 @@ function language() {
 
 /** The composer is loaded before it is needed, so that it opens during a failover, and before the next key is taken for a shortcut. */
 async function loadTheRest() {
-  await reader();
+  (await reader()).prepare();
   const { resume } = await composer();
   if (preference("unfinished", false))
     await resume();

@@ -69,6 +69,7 @@ export class ReadingPane {
     this.leaving.abort();
     const { signal } = this.leaving = new AbortController();
     const { target } = this;
+    this.content.scrollTop = 0; // before the page changes, which would have to be laid out for this
     this.head.hidden = !target;
     showCommands(this.bar, () => this.commands());
     fill(this.content, target ? spinner() : h("div", { class: "nothing-open" }, icon("unread"), empty(t("No message is open"))));
@@ -79,7 +80,7 @@ export class ReadingPane {
     try {
       const { showMessages } = await reader();
       signal.throwIfAborted();
-      fill(this.content, showMessages(target, signal)).scrollTop = 0;
+      fill(this.content, showMessages(target, signal));
     } catch (error) {
       if (!signal.aborted)
         fill(this.content, h("div", { class: "list-state" }, errorNotice(error, button(t("Try again"), () => this.draw(), { small: true }))));

@@ -120,12 +120,13 @@ export function messageCard(accountId, summary, { isFirst, onShown }) {
     fill(area, spinner(t("Loading…"))).ariaBusy = "true";
     try {
       const message = await loadMessage(accountId, summary.id);
+      const scheduled = await scheduledBar(message);
       const body = messageBody(message, { foldsQuote: !isFirst && !/^\s*(fwd?|转发|轉寄)\s*[:：]/i.test(summary.subject ?? "") });
       fill(slots.marks, senderMarks(message));
       fill(slots.below, recipients(message), unsubscribeButton(message));
       fill(slots.actions, iconButton("reply", t("Reply to this message"), () => compose({ mode: "reply", ...target })),
         iconButton("more", t("More for this message"), anchor => openMenu(anchor, menuItems(message, body))));
-      fill(area, forgeryWarning(message), await scheduledBar(message), body);
+      fill(area, forgeryWarning(message), scheduled, body);
       onShown();
     } catch (error) {
       fill(area, errorNotice(error, button(t("Try again"), load, { small: true })));

@@ -3,7 +3,7 @@
 import { h } from "../../lib/dom.js";
 import { handleKey } from "../shortcuts.js";
 import { prepareLinks } from "./links.js";
-import { sandboxedFrame } from "./sandbox.js";
+import { appendFrame } from "./sandbox.js";
 
 /** @typedef {ReturnType<typeof import("./sanitize.js").sanitizeMessage>} Sanitized */
 
@@ -88,7 +88,9 @@ function passKey(frame, event) {
  */
 export function htmlBody(sanitized, { title, allowRemote, onFailure }) {
   const isPaper = needsPaper(sanitized);
-  const frame = sandboxedFrame({ title, allowRemote }, view => {
+  const element = h("div", { class: isPaper ? "html-body paper" : "html-body", "aria-busy": "true" });
+  /** @type {import("./sandbox.js").OnLoad} */
+  const onLoad = (view, frame) => {
     element.ariaBusy = null;
     if (!view)
       return onFailure();
@@ -105,7 +107,7 @@ export function htmlBody(sanitized, { title, allowRemote, onFailure }) {
     prepareLinks(page.body);
     page.addEventListener("keydown", event => passKey(frame, event));
     fit(frame, view);
-  });
-  const element = h("div", { class: isPaper ? "html-body paper" : "html-body", "aria-busy": "true" }, frame);
+  };
+  queueMicrotask(() => appendFrame(element, { title, allowRemote }, onLoad)); // by then the caller has put the element into the page
   return element;
 }

@@ -11,9 +11,16 @@ import { bindKeys } from "../shortcuts.js";
 import { prefetch } from "./content.js";
 import { Conversation } from "./conversation.js";
 import { isolated } from "./header.js";
+import { prepareFrame } from "./sandbox.js";
 import { prepareSanitizer } from "./sanitize.js";
 
 export { prefetch } from "./content.js";
+
+/** Loads the frames that the first HTML message needs. */
+export function prepare() {
+  prepareSanitizer().catch(() => {}); // a message that needs it tries again
+  prepareFrame();
+}
 
 /**
  * @typedef {object} Target
@@ -67,7 +74,7 @@ export function showMessages(target, signal) {
   conversation.load().then(() => {
     fill(gone, empty(t("This message no longer exists."))); // shown only while there is no card
     const first = conversation.cards.find(({ card }) => card.isOpen())?.card.element;
-    if (first && first.getBoundingClientRect().top > innerHeight / 2)
+    if (first?.previousSibling && first.getBoundingClientRect().top > innerHeight / 2)
       first.scrollIntoView();
   }, error => signal.aborted || fill(gone, errorNotice(error)));
   const heading = h("h2", { tabindex: -1 });

@@ -5,18 +5,61 @@ import { h } from "../../lib/dom.js";
 // Without allow-scripts, the same origin only lets the application fill and measure the frame. allow-modals is for printing.
 const SANDBOX = "allow-same-origin allow-popups allow-popups-to-escape-sandbox allow-modals";
 
+const SPARE_DELAY_MS = 200; // loading a frame would delay the painting of the message that took the last one
+
 /** @typedef {Window & typeof globalThis} FrameWindow */
+/** @typedef {{title: string, allowRemote?: boolean}} Options allowRemote: the frame's policy permits images from other servers */
+/**
+ * Gets the empty page each time that the frame is put into the document; null if the server did not send it.
+ * @typedef {(view: FrameWindow | null, frame: HTMLIFrameElement) => void} OnLoad
+ */
+
+/** @type {{frame: HTMLIFrameElement, isLoaded: boolean, onLoad?: OnLoad} | undefined} a frame that has shown nothing yet */
+let spare;
 
 /**
- * @param {{title: string, allowRemote?: boolean}} options allowRemote: the frame's policy permits images from other servers
- * @param {(view: FrameWindow | null) => void} onLoad gets the empty page each time that the frame is put into the document;
- *   null if the server did not send it
+ * @param {Options} options
+ * @param {OnLoad} onLoad
  * @returns {HTMLIFrameElement}
  */
 export function sandboxedFrame({ title, allowRemote }, onLoad) {
   const frame = h("iframe", { sandbox: SANDBOX, title, src: allowRemote ? "/mail/frame-remote" : "/mail/frame" });
   // A proxy's error page has the same origin, but not the policy.
   frame.addEventListener("load", () =>
-    onLoad(frame.contentDocument?.querySelector("meta[name=merlion-frame]") ? /** @type {FrameWindow} */ (frame.contentWindow) : null));
+    onLoad(frame.contentDocument?.querySelector("meta[name=merlion-frame]") ? /** @type {FrameWindow} */ (frame.contentWindow) : null, frame));
   return frame;
+}
+
+/** Loads a frame for the next message, in browsers that can move one without loading it again. */
+export function prepareFrame() {
+  if (spare || !("moveBefore" in Element.prototype))
+    return;
+  /** @type {NonNullable<typeof spare>} */
+  const made = spare = { isLoaded: false, frame: sandboxedFrame({ title: "" }, (view, frame) => {
+    if (made.onLoad)
+      return made.onLoad(view, frame);
+    made.isLoaded = Boolean(view);
+    if (!view) {
+      frame.remove();
+      spare = undefined;
+    }
+  }) };
+  made.frame.hidden = true;
+  document.head.append(made.frame);
+}
+
+/**
+ * Appends the prepared frame if it fits, and otherwise a new one. No frame shows a second message.
+ * @param {HTMLElement} parent
+ * @param {Options} options
+ * @param {OnLoad} onLoad
+ */
+export function appendFrame(parent, options, onLoad) {
+  setTimeout(prepareFrame, SPARE_DELAY_MS);
+  if (!spare?.isLoaded || options.allowRemote || !parent.isConnected)
+    return parent.append(sandboxedFrame(options, onLoad));
+  const { frame } = Object.assign(spare, { onLoad });
+  spare = undefined;
+  /** @type {any} */ (parent).moveBefore(Object.assign(frame, { title: options.title, hidden: false }), null);
+  onLoad(/** @type {FrameWindow} */ (frame.contentWindow), frame);
 }
