@@ -5,7 +5,7 @@
   CPU      first screen, open, flag and search in the largest account, of all processes of each server, and of the busiest node
   push     the memory of idle EventSource connections, and the time until all nodes have announced a new message
 
-docs/benchmarks.md has the method. Needs maild and mailctl of the release preset, and root for Cyrus."""
+docs/internals/jmap.md has the method. Needs maild and mailctl of the release preset, and root for Cyrus."""
 import argparse
 import base64
 import contextlib

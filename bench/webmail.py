@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """Measures webmail and Roundcube in Chromium, on the same three-node cluster and the same account.
 
-Each figure is the time in the browser from an action until the frame that shows its result. docs/benchmarks.md has the method.
+Each figure is the time in the browser from an action until the frame that shows its result.
+docs/internals/webmail.md has the method.
 Needs maild and mailctl of the release preset, root, libapache2-mod-php, and the packages of dev/setup --clients."""
 import argparse
 import contextlib
