@@ -6,6 +6,7 @@ enum {
     LATE_FLOOR_MS = 190, /* just below TCP's shortest retransmission timeout */
     LATE_SLOW = 6,       /* of 32 probes */
     LATE_HEALTHY = 1,
+    NEW_LINK_PROBES = 32,
     LOST_MS = 10000, /* stands for the round trip of a lost probe */
     HOLD_MIN_MS = 10000,
     HOLD_MAX_MS = 40000,
@@ -53,11 +54,12 @@ uint32_t latency_worst(const struct latency_window *w)
     return most(median(w), most(w->samples[0], w->samples[1]));
 }
 
+/* A new link takes its shortest round trip at once, or packet loss from its first probe on would pass for distance. */
 static void usual_delay_update(struct link_meter *m, double ms)
 {
-    if (!m->known)
+    if (m->answers == 0 || (m->answers < NEW_LINK_PROBES && ms < m->usual_ms))
         m->usual_ms = ms;
-    m->known = true;
+    m->answers += m->answers < NEW_LINK_PROBES;
     m->usual_ms += (ms - m->usual_ms) / (ms < m->usual_ms ? 8 : 4096);
 }
 
@@ -65,7 +67,7 @@ void link_meter_add(struct link_meter *m, int64_t round_trip_ms)
 {
     bool lost = round_trip_ms < 0;
     uint32_t ms = lost || round_trip_ms > LOST_MS ? LOST_MS : (uint32_t)round_trip_ms;
-    m->low_ms = m->known ? least(m->last_ms, ms) : ms;
+    m->low_ms = m->answers != 0 ? least(m->last_ms, ms) : ms;
     m->last_ms = ms;
     if (!lost)
         usual_delay_update(m, ms);

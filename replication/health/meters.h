@@ -24,7 +24,8 @@ uint32_t latency_worst(const struct latency_window *w);
 enum { LINK_PROBE_LOST = -1 };
 
 struct link_meter {
-    bool known, slow;
+    bool slow;
+    unsigned answers;         /* counted only while the link is new */
     uint32_t late;            /* a bit for each of the last 32 probes */
     uint32_t last_ms, low_ms; /* the last round trip; the shorter of the last two */
     double usual_ms;          /* follows shorter round trips within seconds, and longer ones within tens of minutes */

@@ -134,6 +134,16 @@ static void usual_delay_falls_quickly_and_rises_slowly(void **state)
     assert_false(m.slow);
 }
 
+static void link_that_is_lossy_from_the_start_is_slow(void **state)
+{
+    static const int64_t round_trips_ms[] = {1400, 1, 200, 200, 600, 1, 200, 400, 200};
+    struct link_meter m = {0};
+    (void)state;
+    for (size_t i = 0; i < sizeof round_trips_ms / sizeof round_trips_ms[0]; i++)
+        link_meter_add(&m, round_trips_ms[i]);
+    assert_true(m.slow);
+}
+
 static void one_late_probe_does_not_make_a_link_distant(void **state)
 {
     struct link_meter m = {0};
@@ -192,6 +202,7 @@ int main(void)
         cmocka_unit_test(link_is_slow_until_one_late_probe_is_left),
         cmocka_unit_test(link_is_judged_by_its_usual_loss),
         cmocka_unit_test(usual_delay_falls_quickly_and_rises_slowly),
+        cmocka_unit_test(link_that_is_lossy_from_the_start_is_slow),
         cmocka_unit_test(one_late_probe_does_not_make_a_link_distant),
         cmocka_unit_test(relapses_prolong_the_hold),
         cmocka_unit_test(intermittent_condition_does_not_flap),
