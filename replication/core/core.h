@@ -127,6 +127,10 @@ struct peer_health_state {
 struct log_end {
     uint64_t term, index;
 };
+static inline bool log_end_is_behind(struct log_end a, struct log_end b)
+{
+    return a.term != b.term ? a.term < b.term : a.index < b.index;
+}
 
 struct peer {
     struct replication *r;
@@ -297,7 +301,8 @@ struct slow {
 
 struct elections {
     uint64_t voted_term;
-    unsigned rounds; /* as candidate, since there was a leader */
+    uint64_t yield_term; /* in which a better candidate has just asked for this candidate's vote; 0: none */
+    unsigned rounds;     /* as candidate, since there was a leader */
     bool has_vote;
     struct raft_message vote; /* the last one granted */
 };
@@ -499,6 +504,7 @@ int core_raft_receive(struct replication *r, uint64_t from, const char *address,
 void core_raft_turn(struct replication *r);
 void core_raft_tick(struct replication *r);
 uint64_t core_term_of(const struct replication *r, uint64_t index);
+struct log_end core_log_end(struct replication *r);
 static inline bool core_is_leader(struct replication *r)
 {
     return r->started && raft_state(&r->raft) == RAFT_LEADER;
@@ -766,6 +772,7 @@ uint64_t slow_better_leader(struct replication *r, int64_t now);
 
 /* ---- elections.c ---- */
 void elections_turn(struct replication *r);
+void elections_heard(struct replication *r, const struct raft_message *m); /* before libraft sees it */
 void elections_sent(struct replication *r, const struct raft_message *m);
 void elections_peer_up(struct replication *r, uint64_t id);
 

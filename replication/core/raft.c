@@ -27,6 +27,12 @@ uint64_t core_term_of(const struct replication *r, uint64_t index)
     return raft_guard_term_of(&r->raft, index);
 }
 
+struct log_end core_log_end(struct replication *r)
+{
+    uint64_t last = raft_last_index(&r->raft);
+    return (struct log_end){.term = core_term_of(r, last), .index = last};
+}
+
 uint64_t core_leader(struct replication *r)
 {
     raft_id id = 0;
@@ -143,7 +149,10 @@ static void torn(void *arg)
 
 static bool admits_vote(void *arg, const struct raft_message *m)
 {
-    return torn_log_admits(arg, m);
+    if (!torn_log_admits(arg, m))
+        return false;
+    elections_heard(arg, m);
+    return true;
 }
 
 static void send_message(void *arg, const struct raft_message *m)

@@ -16,17 +16,6 @@
 #include <sysexits.h>
 #include <unistd.h>
 
-static bool is_behind(struct log_end a, struct log_end b)
-{
-    return a.term != b.term ? a.term < b.term : a.index < b.index;
-}
-
-static struct log_end own_end(struct replication *r)
-{
-    uint64_t last = raft_last_index(&r->raft);
-    return (struct log_end){.term = core_term_of(r, last), .index = last};
-}
-
 void torn_log_found(struct replication *r)
 {
     struct err_detail e;
@@ -62,7 +51,7 @@ static bool may_support(struct replication *r, struct log_end candidate)
         if (c->servers[i].role != RAFT_VOTER || c->servers[i].id == r->identity.node_id)
             continue;
         const struct peer *p = core_peer(r, c->servers[i].id);
-        if (!p || p->log_end.index == 0 || is_behind(candidate, p->log_end))
+        if (!p || p->log_end.index == 0 || log_end_is_behind(candidate, p->log_end))
             return false;
     }
     return c->n > 0;
@@ -76,7 +65,7 @@ bool torn_log_admits(struct replication *r, const struct raft_message *m)
     /* Whoever supports this node has no better log than it has. */
     struct log_end candidate =
         is_request ? (struct log_end){.term = m->request_vote.last_log_term, .index = m->request_vote.last_log_index}
-                   : own_end(r);
+                   : core_log_end(r);
     struct peer *p = core_peer(r, m->server_id);
     if (p)
         p->log_end = candidate;

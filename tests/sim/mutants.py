@@ -305,6 +305,7 @@ MUTANTS = {
     "slow-disks-not-compared": [("replication/core/slow.c", "theirs * TIMES_SLOWER <= own", "theirs >= 0")],
     "slow-links-ignored": [("replication/core/slow.c", "return links ? SLOW_LINK : SLOW_NONE;", "return SLOW_NONE;")],
     "elections-outrun-slow-disks": [("replication/core/core.c", "    elections_turn(r);\n", "")],
+    "split-votes-repeat": [("replication/core/elections.c", "r->elections.yield_term = v->term;", "return;")],
     # The guards around libraft.
     "stale-members-in-snapshot": [("replication/core/sync.c", """if (noted != 0 && noted <= raft_commit_index(&r->raft))
         return RAFT_BUSY;
