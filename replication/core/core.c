@@ -371,6 +371,7 @@ static void handles_start(struct replication *r)
     uv_check_init(&r->loop.uv, &r->check);
     uv_timer_init(&r->loop.uv, &r->tick);
     uv_timer_init(&r->loop.uv, &r->commits.timer);
+    uv_timer_init(&r->loop.uv, &r->reads.timer);
     r->prepare.data = r->check.data = r->tick.data = r;
     uv_prepare_start(&r->prepare, prepare_cb);
     uv_check_start(&r->check, check_cb);
@@ -487,6 +488,7 @@ static void close_begin(struct task *t)
     uv_close((uv_handle_t *)&r->check, NULL);
     uv_close((uv_handle_t *)&r->tick, NULL);
     uv_close((uv_handle_t *)&r->commits.timer, NULL);
+    uv_close((uv_handle_t *)&r->reads.timer, NULL);
     uv_close((uv_handle_t *)&r->reports.timer, NULL);
     raft_close(&r->raft, raft_closed);
     loop_stop(&r->loop);

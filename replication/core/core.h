@@ -160,6 +160,7 @@ struct peer {
     uint64_t told_commit;       /* by us as leader, of this term */
     int64_t told_ms, wanted_ms; /* commits.c, steady clock: when that was; when it last asked for a write or a read */
     uint64_t acked_term, acked; /* acked.c */
+    uint64_t read_round;        /* readindex.c: the last round that it answered in the term of that round */
     struct log_end log_end;     /* torn_log.c: its log is no better than this; index 0: unknown */
     struct bytes *vote;         /* lease.c: its request for a vote, which waits; NULL: none */
     uint64_t kept;              /* acked.c: the most that it said to have on its disk */
@@ -222,19 +223,23 @@ struct read_wait {
     struct read_barrier *b; /* NULL: internal, or of another node */
     read_cb cb;             /* internal */
     void *cb_arg;
-    uint64_t term; /* internal: in which it was asked */
+    uint64_t term; /* in which it was asked, by this node (internal) or by the asker; 0: unknown */
     struct origin origin;
+    uint64_t asker; /* the other node; 0: none */
     int64_t deadline_ms;
+    uint64_t round;   /* once it is asked */
+    int64_t round_us; /* steady clock: when that began */
     uint64_t index;
 };
 struct reads {
-    struct list waiting; /* for the next round or request */
-    struct list asked;   /* in the round or request under way */
+    struct list waiting; /* for the next round */
+    struct list asked;   /* in the rounds under way, oldest first */
     struct list known;   /* index known, our own state not there yet */
-    bool round, barrier_pending;
-    uint64_t round_serial, round_index, round_term;
-    unsigned votes, promises, votes_needed;
-    int64_t started_ms, not_before_ms;
+    bool barrier_pending;
+    uint64_t round, lease_round;               /* the last one; the last that asked for promises. Never reused */
+    int64_t round_us, lease_ms, not_before_ms; /* steady clock: when those began; when a follower may ask again */
+    unsigned promises;
+    uv_timer_t timer; /* until the next round is due */
     struct raft_barrier barrier;
 };
 
@@ -244,7 +249,7 @@ struct lease {
     _Atomic int64_t until_ms;   /* 0: none */
     _Atomic uint64_t committed; /* no less than any node was told */
     _Atomic bool used;          /* somebody read since the last round */
-    bool round;                 /* the round under way may give a lease */
+    bool round;                 /* a round under way may give a lease */
     uint64_t over_term;         /* none any more in this term */
     /* As voter. */
     int64_t promised_ms; /* until then no vote is given or asked for */
@@ -620,7 +625,7 @@ void reads_init(struct replication *r);
 void reads_turn(struct replication *r);
 void reads_tick(struct replication *r, int64_t now);
 void reads_applied(struct replication *r);
-void reads_asked(struct replication *r, struct origin o);
+void reads_asked(struct replication *r, struct origin o, uint64_t from, struct slice payload);
 void reads_term_asked(struct replication *r, struct origin o, struct slice payload);
 /* As leader: cb once (on the core thread, not before this returns) with 0 when a majority has confirmed that nobody
  * else led, and the own state has all that was committed; the node still leads, in the same term, while cb runs. Else
@@ -645,7 +650,7 @@ void lease_tick(struct replication *r, int64_t now);
 /* As leader: */
 void lease_end(struct replication *r);                       /* before members change; no longer leader */
 void lease_handing_over(struct replication *r);              /* before the heir is told */
-void lease_round_begins(struct replication *r);              /* to ask voters for their term */
+bool lease_round_begins(struct replication *r);              /* to ask voters for their term; true: for promises too */
 void lease_begin(struct replication *r, int64_t asked_ms);   /* a majority promised, asked no earlier than that */
 void lease_committed(struct replication *r, uint64_t index); /* before anybody is told */
 /* The lease is about to end, and was used. */

@@ -112,14 +112,17 @@ static bool may_have(struct replication *r)
 }
 
 /* The leader is one of the voters, and promises like them. */
-void lease_round_begins(struct replication *r)
+bool lease_round_begins(struct replication *r)
 {
     r->lease.round = may_have(r) && lease_promise(r, raft_current_term(&r->raft));
+    return r->lease.round;
 }
 
 void lease_begin(struct replication *r, int64_t asked_ms)
 {
-    if (!r->lease.round || !may_have(r))
+    bool open = r->lease.round;
+    r->lease.round = false;
+    if (!open || !may_have(r))
         return;
     lease_committed(r, raft_commit_index(&r->raft));
     atomic_store(&r->lease.until_ms, asked_ms + LEASE_MS);

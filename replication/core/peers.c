@@ -180,7 +180,7 @@ void core_frame(struct replication *r, struct link *l, uint64_t serial, uint8_t 
         proposals_forwarded(r, o, payload);
         break;
     case LINK_READ_INDEX:
-        reads_asked(r, o);
+        reads_asked(r, o, link_peer(l), payload);
         break;
     case LINK_TERM:
         if (!atomic_load(&r->admission_pending))

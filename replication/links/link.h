@@ -29,9 +29,10 @@ enum { LINK_VERSION = 1, LINK_FRAME_HEADER = 16, LINK_FRAME_MAX = 64 * 1024 * 10
 /* Frame types, all of them; payloads are drawn where they are encoded. */
 enum link_frame_type {
     LINK_HELLO = 1,
-    LINK_RAFT = 2,       /* control: an encoded raft_message (replication/raft/message.h) */
-    LINK_FORWARD = 3,    /* control: u64 boot, u64 seq, packed command -> LINK_ANSWER {i32 status, u64 index} */
-    LINK_READ_INDEX = 4, /* control: -> LINK_ANSWER {i32 status, u64 index} */
+    LINK_RAFT = 2,    /* control: an encoded raft_message (replication/raft/message.h) */
+    LINK_FORWARD = 3, /* control: u64 boot, u64 seq, packed command -> LINK_ANSWER {i32 status, u64 index} */
+    /* control: {u64 current term (absent before release 0.5.0)} -> LINK_ANSWER {i32 status, u64 index} */
+    LINK_READ_INDEX = 4,
     /* control: read index round: {u64 term, u8 no lease (absent before release 0.4.0)} -> LINK_ANSWER {u64 current term,
      * u8 promised (core/lease.c)} */
     LINK_TERM = 5,

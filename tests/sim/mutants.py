@@ -16,7 +16,7 @@ sys.dont_write_bytecode = True
 import mutation  # noqa: E402
 
 WITNESSES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "witnesses")
-PLAN_PERIOD, PLAN_BLOCK, PLANNED = 100000, 25, range(350, 1000)
+PLAN_PERIOD, PLAN_BLOCK, PLANNED = 100000, 25, range(325, 1000)
 CLOCK = "extern int64_t clock_wall_ms(void);"
 MUTANTS = {
     "candidacy-deferred-in-every-term": [("replication/core/raft.c", "    if (leader || r->leader_since_ms == 0)\n", "")],
@@ -86,9 +86,19 @@ MUTANTS = {
 """)],
     "freed-while-pinned": [("store/bodies/collect.c", "if (p->until_ms < c->time_ms)", "if (p->segment)"),
                            ("store/bodies/collect.c", "INT64_MIN : c->time_ms;", "INT64_MIN : INT64_MAX;")],
-    "read-without-majority": [("replication/core/readindex.c", """    s->votes_needed = core_voters(r) / 2 + 1;
-""", """    s->votes_needed = 1;
-""")],
+    "read-without-majority": [("replication/core/readindex.c", "return votes >= majority(r);", "return votes >= 1;")],
+    # The asker's term and overlapping rounds (plan.reads).
+    "read-counts-a-standby": [("replication/core/readindex.c", "    unsigned votes = 0;\n",
+                               "    unsigned votes = w->asker && !core_is_voter(r, w->asker);\n")],
+    "read-asker-is-enough-among-five": [("replication/core/readindex.c", "return votes >= majority(r);",
+                                         "return votes >= (w->asker ? 2 : majority(r));")],
+    "read-asker-counts-twice": [("replication/core/readindex.c", "    unsigned votes = 0;\n",
+                                 "    const struct peer *p = core_peer(r, w->asker);\n"
+                                 "    unsigned votes = p && p->role == RAFT_VOTER && p->read_round >= round;\n")],
+    "read-confirmed-by-earlier-round": [("replication/core/readindex.c", "p->read_round >= round;", "p->read_round + 1 >= round;")],
+    "read-takes-earlier-index": [("replication/core/readindex.c", "if (w->round > a.round)", "if (w->round > a.round + 1)")],
+    "read-asker-not-counted": [("replication/core/readindex.c", "id == w->asker &&", "false &&")],
+    "read-rounds-one-at-a-time": [("replication/core/readindex.c", "return left_us <= 0;", "return false;")],
     "lease-too-long": [("replication/core/lease.c", "LEASE_MS = PROMISE_MS * 9 / 10", "LEASE_MS = PROMISE_MS * 10")],
     "lease-survives-handover": [("replication/core/lease.c", """void lease_handing_over(struct replication *r)
 {
@@ -318,10 +328,7 @@ MUTANTS = {
 """), ("replication/core/raft.c", """    if (p.index > last)
 """, """    if (p.index > last + 1000000)
 """)],
-    "read-before-own-term": [("replication/core/readindex.c", """        if (committed_in_term(r))
-            round_start(r, now);
-""", """        round_start(r, now);
-""")],
+    "read-before-own-term": [("replication/core/readindex.c", "if (!committed_in_term(r))", "if (false)")],
     "answered-before-shown": [("replication/applier/batch.c", "a->batch_results && atomic_load(&a->viewers) == 0", "a->batch_results")],
     "applied-before-persisted": [("replication/applier/batch.c", "applier_queue_take(a, a->persisted)", "applier_queue_take(a, UINT64_MAX)")],
 }

@@ -94,6 +94,10 @@ void script_main(void *arg)
         (plan.low_disks ? fault_low_disks : plan.slow ? fault_slow : fault_zone_away)();
         settle();
     }
+    if (plan.reads) {
+        round_trips_check();
+        settle();
+    }
     last_look();
     check_restore();
     script_finished = true;

@@ -101,6 +101,8 @@ struct plan {
     uint32_t old_format; /* the newest that the earlier build knows */
     bool restore;        /* a backup is made on the way, and restored in the end */
     bool large_bodies, early, collect;
+    bool reads;      /* a follower stays with a deposed leader; in the end, round trips are counted */
+    unsigned voters; /* 0: the default */
     bool read_lease; /* else every read takes a read-index round */
     unsigned
         janitor_stalls_ppm;  /* chance that the janitor stands still between its look at the state and what follows */
@@ -175,6 +177,9 @@ void scrub_check(void); /* when all is settled, before any check reads the bodie
 
 /* ---- script_depose.c ---- */
 void fault_depose(void);
+
+/* ---- script_round_trips.c ---- */
+void round_trips_check(void); /* while no fault is under way */
 
 /* ---- script_poison.c ---- */
 void fault_poison(void);

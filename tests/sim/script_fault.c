@@ -420,6 +420,7 @@ void plan_draw(void)
         (sim_seed % 100000 >= 900 && sim_seed % 100000 < 950) || (sim_seed % 100000 >= 375 && sim_seed % 100000 < 400);
     plan.sieve = sim_seed % 100000 >= 850 && sim_seed % 100000 < 900;
     plan.attributes = sim_seed % 100000 >= 825 && sim_seed % 100000 < 850;
+    plan.reads = sim_seed % 100000 >= 325 && sim_seed % 100000 < 350;
     plan.email = sim_seed % 100000 >= 350 && sim_seed % 100000 < 400;
     plan.torn_log = sim_seed % 100000 >= 400 && sim_seed % 100000 < 425;
     plan.audit = sim_seed % 100000 >= 425 && sim_seed % 100000 < 450;
@@ -447,6 +448,12 @@ void plan_draw(void)
             plan.weight[i] = (unsigned)sim_between(1, faults[i].weight);
     /* That fault is aimed at leases. */
     plan.read_lease = sim_chance(plan.weight[FAULT_DEPOSE] ? 800000 : 300000);
+    if (plan.reads) {
+        plan.standbys = 2;
+        plan.voters = sim_seed % 2 ? 5 : 3;
+        plan.weight[FAULT_DEPOSE] += 20;
+        plan.read_lease = sim_chance(200000);
+    }
     if (plan.tiering) { /* packs become sparse, and hours pass so that they are deleted */
         plan.tidy = sim_chance(600000);
         plan.keep = plan.keep && !plan.tidy;

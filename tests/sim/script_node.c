@@ -161,6 +161,7 @@ static int parts_open(struct sim_node *n, struct store **s_r, struct blob_log **
                                     .snapshot_trailing = plan.snapshot_trailing,
                                     .replace_after_ms = plan.replace_after_ms,
                                     .prefer_after_ms = plan.prefer_after_ms,
+                                    .voters_target = plan.voters,
                                     .zone = node_zone(n),
                                     .no_read_lease = !plan.read_lease,
                                     .format_max = n->format_max,
