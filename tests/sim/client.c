@@ -94,7 +94,7 @@ int client_propose(struct client *c, const Merlion__Command *command, Merlion__R
                         .command = packed,
                         .one_zone = c->one_zone,
                         .early = plan.early && !c->late && sim_chance(300000),
-                        .deadline_ms = clock_steady_ms() + (int64_t)sim_between(500, 6000)};
+                        .deadline_ms = clock_steady_ms() + c->extra_wait_ms + (int64_t)sim_between(500, 6000)};
     sim_trace("op %llu begins on host %u: %d", (unsigned long long)tag, sim_host_index(c->node->host),
               (int)command->op_case);
     int64_t begun = sim_now_us();
@@ -188,7 +188,7 @@ int client_body_put(struct client *c, const struct body_hash *hash, struct bytes
                          .draft = draft,
                          .ahead = ahead,
                          .until_ms = *until_ms,
-                         .deadline_ms = clock_steady_ms() + (int64_t)sim_between(500, 5000)};
+                         .deadline_ms = clock_steady_ms() + c->extra_wait_ms + (int64_t)sim_between(500, 5000)};
     int64_t begun = sim_now_us();
     replication_body_put(c->node->r, &p);
     *until_ms = p.until_ms;

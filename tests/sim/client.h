@@ -12,6 +12,7 @@ struct client {
     bool posted;
     bool late;                   /* its commands are answered when its node shows them */
     bool one_zone;               /* its commands are exempt from the two-zone rule */
+    int64_t extra_wait_ms;       /* added to the deadlines of its writes */
     uint64_t index;              /* of the last one */
     uint64_t put_voters, voters; /* body_put's and propose's of the last ones */
     struct body_hash told;       /* of the last delivery whose answer arrived */

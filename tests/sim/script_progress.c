@@ -1,7 +1,7 @@
 /* Writes by which the scripts' host measures progress. */
 #include "tests/sim/client.h"
 
-enum { BODY_BYTES = 40000, CALL_US = 20 * SIM_S, LOOK_MS = 100 };
+enum { BODY_BYTES = 40000, CALL_US = 20 * SIM_S, LOOK_MS = 100, SYNCS_WAITED = 5 };
 
 static int write_run(struct sim_node *n, void *arg)
 {
@@ -12,6 +12,7 @@ static int write_run(struct sim_node *n, void *arg)
     struct body_hash hash = check_body_make(serial++, BODY_BYTES, &body);
     struct bytes *record = blob_encode(&hash, bytes_slice(body));
     (void)arg;
+    c->extra_wait_ms = SYNCS_WAITED * (int64_t)node_health(n).disk_ms; /* a real session waits for 30 s */
     n->between++;
     int rc = client_body_put(c, &hash, record, &until_ms);
     if (rc == 0)
