@@ -309,7 +309,8 @@ struct elections {
     uint64_t yield_term; /* in which a better candidate has just asked for this candidate's vote; 0: none */
     unsigned rounds;     /* as candidate, since there was a leader */
     bool has_vote;
-    struct raft_message vote; /* the last one granted */
+    struct raft_message vote;         /* the last one granted */
+    struct raft_request_vote request; /* the last one sent, other than a pre-vote */
 };
 
 struct zone_rule {

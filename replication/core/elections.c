@@ -2,8 +2,8 @@
  *
  * libraft writes the term and the vote synchronously. If that takes longer than the election timeout, a candidate begins a new term
  * before any vote for the last one arrives, and no leader is ever elected. So the timeout starts after the own write, and grows
- * with the voters' disk latency and with each failed round. A voter that was blocked for so long that its links timed out sends its
- * vote again.
+ * with the voters' disk latency and with each failed round. A node that was blocked for so long that its links timed out sends its
+ * vote, or its request for votes, again.
  *
  * Two candidates split the vote if they begin within those two writes of each other. libraft's random timeouts differ by less than
  * that, so they would do it again in every term. The one with the worse log, or else the higher ID, therefore lets the other go
@@ -74,6 +74,8 @@ void elections_heard(struct replication *r, const struct raft_message *m)
 void elections_sent(struct replication *r, const struct raft_message *m)
 {
     const struct raft_request_vote_result *v = &m->request_vote_result;
+    if (m->type == RAFT_REQUEST_VOTE && !m->request_vote.pre_vote)
+        r->elections.request = m->request_vote;
     if (m->type != RAFT_REQUEST_VOTE_RESULT || v->pre_vote || !v->vote_granted)
         return;
     r->elections.vote = *m;
@@ -83,8 +85,10 @@ void elections_sent(struct replication *r, const struct raft_message *m)
 
 void elections_peer_up(struct replication *r, uint64_t id)
 {
-    const struct raft_message *m = &r->elections.vote;
-    if (r->elections.has_vote && m->server_id == id && m->request_vote_result.term == raft_current_term(&r->raft) &&
-        core_leader(r) == 0)
-        core_send(r, m);
+    const struct elections *e = &r->elections;
+    uint64_t term = raft_current_term(&r->raft);
+    if (e->has_vote && e->vote.server_id == id && e->vote.request_vote_result.term == term && core_leader(r) == 0)
+        core_send(r, &e->vote);
+    if (raft_state(&r->raft) == RAFT_CANDIDATE && e->request.term == term && core_is_voter(r, id))
+        core_send(r, &(struct raft_message){.type = RAFT_REQUEST_VOTE, .server_id = id, .request_vote = e->request});
 }

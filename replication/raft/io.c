@@ -97,6 +97,7 @@ static int guard_load(struct raft_io *io, raft_term *term, raft_id *voted_for, s
     g->next = last + 1;
     g->persisted = last;
     g->term = *term;
+    g->vote = *voted_for;
     return 0;
 }
 
@@ -244,17 +245,23 @@ static int guard_set_term(struct raft_io *io, raft_term term)
         fatal(g, rc, "write the term");
     else
         g->term = term;
+    g->vote = 0;
     return rc;
 }
 
+/* Writing the same vote again would block a voter with a slow disk just when its new leader needs an answer. */
 static int guard_set_vote(struct raft_io *io, raft_id id)
 {
     struct raft_guard *g = guard_of(io);
+    if (id != 0 && id == g->vote)
+        return 0;
     io_timer_begin(&g->votes);
     int rc = g->inner.set_vote(io, id);
     io_timer_end(&g->votes);
     if (rc != 0)
         fatal(g, rc, "write the vote");
+    else
+        g->vote = id;
     return rc;
 }
 

@@ -50,6 +50,7 @@ struct raft_guard {
     uint64_t next;      /* index of the next entry appended */
     uint64_t persisted; /* log on disk up to here */
     uint64_t term;      /* on disk; 0: unknown */
+    uint64_t vote;      /* on disk, in that term; 0: none */
     raft_io_recv_cb recv;
     raft_io_tick_cb tick;
     struct list appends;           /* under way, oldest first */

@@ -11,6 +11,7 @@ enum {
     SLOW_ELECTION_S = 40,
     FAST_WRITE_US = 400 * SIM_MS,
     PAUSE_US = 250 * SIM_MS,
+    SPLIT_PAUSE_US = 1200 * SIM_MS,
     STARVED_RUN_US = 15 * SIM_MS,
     SMALL_FRAME = 1400,
     VOTER = 1,
@@ -129,6 +130,14 @@ static void disk_stalled(struct sim_node *victim)
     progress_await(victim, FAILOVER_S, "after its disk returned");
 }
 
+/* All find their election timeout over at the same moment. */
+static void split_vote_provoke(void)
+{
+    for (unsigned i = 0; i < NODES; i++)
+        if (nodes[i].state == NODE_UP)
+            sim_host_pause(nodes[i].host, SPLIT_PAUSE_US);
+}
+
 static void all_disks_slow(struct sim_node *victim)
 {
     (void)victim;
@@ -137,6 +146,8 @@ static void all_disks_slow(struct sim_node *victim)
         step(NULL, "all disks are slow");
     if (node_leader())
         node_crash(node_leader(), false, (int64_t)10 * SLOW_ELECTION_S * SIM_S);
+    if (sim_chance(500000))
+        split_vote_provoke();
     progress_await(other_than(NULL), SLOW_ELECTION_S, "with all disks slow and the leader gone");
     for (unsigned i = 0; i < NODES; i++)
         nodes[i].down_until_us = 0;

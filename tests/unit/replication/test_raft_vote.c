@@ -99,9 +99,12 @@ static void vote_given_again_is_never_off_the_disk(void **state)
     assert_int_equal(disk.vote, 7); /* a crash here */
     assert_int_equal(g.io.set_vote(&g.io, 7), 0);
     assert_int_equal(disk.vote, 7);
+    assert_int_equal(disk.writes, 2);
     g.io.set_term(&g.io, 3);
     assert_int_equal(disk.term, 3);
     assert_int_equal(disk.vote, 0);
+    g.io.set_vote(&g.io, 7); /* the same candidate in a new term */
+    assert_int_equal(disk.vote, 7);
 }
 
 static void vote_of_an_earlier_life_stays(void **state)
