@@ -7,7 +7,7 @@
 
 /* Checks a password off the loop; who guesses waits for the answer. Status 0, ERR_DENIED (unknown user, wrong password, locked:
  * alike), ERR_BUSY (too many tries, or too many passwords wait to be checked), ERR_UNAVAILABLE. Failures are logged. user and password are copied or used before the call returns; wipe
- * yours. */
+ * yours. Status 0 implies a successful read barrier (struct backend_sync) that began after the call. */
 struct backend_auth {
     struct backend_op op;
     struct slice user, password; /* user: address as typed */

@@ -3,8 +3,8 @@
  *   AUTHORIZATION ◄──► AUTH (an exchange's next line)
  *        │  ▲              │
  *        ▼  │ refused      ▼
- *       LOGIN (password, then sync) ──► TAKING (the list of messages)
- *        ┌──────────────────────────────────┘
+ *       LOGIN (the password) ──► TAKING (the list of messages)
+ *        ┌───────────────────────────┘
  *        ▼
  *   TRANSACTION ◄──► FETCH (its first octets) ──► SENDING ──► TRANSACTION
  *        │   ▲──────────────────────────┘
@@ -72,7 +72,6 @@ struct pop3 {
 
     struct sasl sasl;
     struct backend_auth auth;
-    struct backend_sync sync;
     uint64_t account;
 
     uint64_t mailbox;

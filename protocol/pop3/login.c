@@ -73,13 +73,10 @@ void pop3_maildrop_take(struct pop3 *p)
     p->session.host->wake(p->session.host);
 }
 
-static void sync_done(struct backend_op *op)
+/* The login's read barrier has made this node's views current. */
+static void maildrop_open(struct pop3 *p)
 {
-    struct pop3 *p = op->owner;
-
-    if (!session_op_end(&p->session))
-        return;
-    if (op->status == 0 && maildrop_find(p) == 0) {
+    if (maildrop_find(p) == 0) {
         pop3_move(p, POP3_TAKING);
         session_again(&p->session);
         return;
@@ -106,9 +103,7 @@ static void logged_in(struct pop3 *p)
     snprintf(p->session.user, sizeof(p->session.user), "%s", p->auth.address);
     log_event(LOG_INFO, "login", LOG_S("session", p->session.peer.id), LOG_S("user", p->session.user),
               LOG_S("client", p->session.peer.address));
-    p->sync = (struct backend_sync){.op = {.done = sync_done, .owner = p}};
-    session_op_begin(&p->session, &p->sync.op);
-    p->session.backend->ops->sync(p->session.backend, &p->sync);
+    maildrop_open(p);
 }
 
 static void exchange_step(struct pop3 *p, enum sasl_result result, struct buf *challenge);

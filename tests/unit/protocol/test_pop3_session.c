@@ -118,15 +118,13 @@ static void logins(void **state)
         "+OK Password required\r\n-ERR [AUTH] Authentication failed\r\n-ERR No username given, send USER first\r\n");
     client_expect(&f.c, "USER ann@example.org\r\nPASS se cret\r\n",
                   "+OK Password required\r\n-ERR [AUTH] Authentication failed\r\n");
-    f.c.fb->fail_status[FAKE_AUTH] = f.c.fb->fail_status[FAKE_SYNC] = ERR_UNAVAILABLE;
+    f.c.fb->fail_status[FAKE_AUTH] = ERR_UNAVAILABLE;
     f.c.fb->fail_n[FAKE_AUTH] = 1;
     client_expect(&f.c, "AUTH PLAIN AGFubkBleGFtcGxlLm9yZwAgc2UgY3JldCA=\r\n", "-ERR [SYS/TEMP] …");
     f.c.fb->fail_status[FAKE_AUTH] = ERR_BUSY;
     f.c.fb->fail_n[FAKE_AUTH] = 1;
     client_expect(&f.c, "AUTH PLAIN AGFubkBleGFtcGxlLm9yZwAgc2UgY3JldCA=\r\n",
                   "-ERR [SYS/TEMP] Too many login attempts, try again later\r\n");
-    f.c.fb->fail_n[FAKE_SYNC] = 1;
-    client_expect(&f.c, "AUTH PLAIN AGFubkBleGFtcGxlLm9yZwAgc2UgY3JldCA=\r\n", "-ERR [SYS/TEMP] …");
     assert_string_equal(f.c.session->user, "");
     client_expect(&f.c, "AUTH FOO\r\n", "-ERR Unsupported authentication mechanism, use one of: PLAIN LOGIN\r\n");
     client_expect(&f.c, "AUTH PLAIN\r\n*\r\n", "+ \r\n-ERR Authentication aborted by client\r\n");
@@ -134,6 +132,7 @@ static void logins(void **state)
                   "+ VXNlcm5hbWU6\r\n+ UGFzc3dvcmQ6\r\n+OK 0 messages, 0 octets\r\n+OK 0 0\r\n");
     assert_string_equal(f.c.session->user, "ann@example.org");
     assert_int_equal(f.c.session->proof.bytes[0], 1);
+    assert_int_equal(f.c.fb->calls[FAKE_SYNC], 0); /* the login's read barrier is enough */
     client_expect(&f.c, "USER x\r\n", "-ERR Already authenticated\r\n");
     client_close(&f.c);
 
@@ -461,16 +460,12 @@ static void gone_meanwhile(void **state)
         assert_int_equal(f.c.session->pending, 1);
         client_close(&f.c);
     }
-    for (int i = 0; i < 2; i++) { /* at the password, at the sync */
-        prepare(&f);
-        start(&f);
-        f.c.hold = true;
-        client_say(&f.c, "USER ann@example.org\r\nPASS  se cret \r\n");
-        if (i == 1)
-            fake_backend_run_one(f.c.fb);
-        assert_int_equal(f.c.session->pending, 1);
-        client_close(&f.c);
-    }
+    prepare(&f);
+    start(&f);
+    f.c.hold = true;
+    client_say(&f.c, "USER ann@example.org\r\nPASS  se cret \r\n");
+    assert_int_equal(f.c.session->pending, 1);
+    client_close(&f.c);
 }
 
 int main(void)
