@@ -52,7 +52,7 @@ struct session_host {
 struct session_ops {
     const char *protocol; /* "imap", "pop3", "smtp", "submission", "lmtp", "web", "sieve" */
     /* Feeds bytes; returns how many were consumed (0 only when more is needed or the session blocked). Some may be left
-     * because the turn is over. */
+     * because the turn is over. What is left is offered again, first: a session may count on having seen it. */
     size_t (*input)(struct session *s, struct slice in);
     /* Output fell below SESSION_OUT_LOW, or it is the next turn of a session that has `more`. */
     void (*go_on)(struct session *s);

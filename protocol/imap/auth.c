@@ -11,6 +11,7 @@ struct auth_run {
     struct slice mechanism, initial;
     bool has_initial;
     struct backend_auth auth;
+    uint64_t received; /* im->received when the login's read barrier began */
 };
 
 static bool plaintext_refused(struct imap *im)
@@ -87,6 +88,7 @@ static void auth_done(struct backend_op *op)
     }
     im->account = im->s.client.account = r->auth.account;
     im->s.proof = r->auth.proof;
+    im->covered = r->received;
     im->state = IMAP_AUTHENTICATED;
     memcpy(im->s.user, r->auth.address, sizeof im->s.user);
     log_event(LOG_INFO, "login", LOG_S("session", im->s.peer.id), LOG_S("client", im->s.peer.address),
@@ -109,6 +111,7 @@ static void auth_start(struct imap *im, struct slice user, struct slice password
     }
     r->auth.op.done = auth_done;
     r->auth.op.owner = im;
+    r->received = im->received;
     r->auth.user = user;
     r->auth.password = password;
     r->auth.client = slice_str(im->s.peer.address);

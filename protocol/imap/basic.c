@@ -134,6 +134,7 @@ void imap_compress_run(struct imap *im)
         return;
     }
     im->compressed = true;
+    im->covered = 0; /* it counted compressed bytes, which may inflate to fewer */
     imap_finish(im, "OK Begin compression");
 }
 

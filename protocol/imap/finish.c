@@ -1,5 +1,6 @@
 /* How a command ends. */
 #include "protocol/imap/push.h"
+#include "protocol/imap/store.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -76,6 +77,8 @@ static void withheld_tell(struct imap *im)
 
 static void input_resume(struct imap *im)
 {
+    if (im->stores != NULL && imap_store_next(im))
+        return;
     im->s.blocked = false;
     if (im->draining)
         imap_bye(im, "Server is shutting down");

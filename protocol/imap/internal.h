@@ -5,7 +5,8 @@
  *
  * One command at a time: imap_input collects it, the table of commands.c names its parser and its `run`, and
  * `run`, or the completion of what it started, calls imap_finish. Until then the session is blocked. What a parser
- * makes, and operations, live in the arena, which imap_finish (or free, after the last completion) empties. */
+ * makes, and operations, live in the arena, which imap_finish (or free, after the last completion) empties.
+ * Only STORE looks ahead: it writes the STOREs that follow it together with its own (store.h). */
 #ifndef PROTOCOL_IMAP_INTERNAL_H
 #define PROTOCOL_IMAP_INTERNAL_H
 
@@ -102,7 +103,7 @@ struct imap {
     bool watching;             /* IDLE: tell changes at once */
     bool numbered;             /* UID SEARCH by sequence numbers: no EXPUNGE either (RFC 7162 3.2.10.2) */
     bool expunged;             /* this command did, and says the MODSEQ after it (RFC 7162 3.2.7, RFC 6851 4.4) */
-    bool synced;               /* this command had its sync */
+    bool synced;               /* a read barrier began after this command had arrived */
     bool amid;                 /* a response is begun and not ended: nothing may come between */
     struct incoming *incoming; /* messages of APPEND on their way in (incoming.h), or NULL */
     bool full;                 /* the backend has no room for more of a message */
@@ -111,6 +112,11 @@ struct imap {
     struct imap_box *box;
     struct notify *notify; /* notify.h; NULL: the client has not said what it wants to hear of */
     struct imap_input in;
+    struct slice unread; /* during input(): what the host has offered after the current command */
+    /* Offsets in the client's stream. The input before `covered` had arrived when a successful read barrier began, so a
+     * command that ends there needs no barrier of its own (docs/internals/replication.md, "Pipelined commands"). */
+    uint64_t consumed, received, covered;
+    struct imap_store_batch *stores; /* pipelined STOREs (store.h), or NULL */
     struct arena arena;
 
     const struct imap_command *command; /* under way; NULL: none */
@@ -160,6 +166,10 @@ void imap_cut(struct imap *im);                  /* close amid a response, where
 void imap_wake(struct imap *im);                 /* after output from a completion */
 /* Runs the command again after a sync when it had none yet; false: it had. For "not found" on a node that may lag. */
 bool imap_rerun_synced(struct imap *im);
+/* Takes n bytes off im->unread. */
+void imap_consume(struct imap *im, size_t n);
+/* Reads a command's tag and name. NULL: see a->error, or the command is unknown. tag_r is "*" if there is no valid tag. */
+const struct imap_command *imap_command_take(struct imap_args *a, char tag_r[IMAP_TAG_MAX + 1]);
 static inline struct imap *imap_of(struct session *s)
 {
     return container_of(s, struct imap, s);
@@ -189,6 +199,8 @@ struct imap_write {
     void (*done)(struct imap *im, struct imap_write *w);
 };
 struct imap_write *imap_write_new(struct imap *im, enum write_kind kind);
+void imap_write_init(struct imap_write *w, struct imap *im,
+                     enum write_kind kind); /* the same, in the caller's memory */
 void imap_write_start(struct imap_write *w, void (*done)(struct imap *im, struct imap_write *w));
 void imap_write_close(struct imap_write *w); /* its result sets */
 

@@ -1,5 +1,6 @@
 #include "protocol/imap/incoming.h"
 #include "protocol/imap/push.h"
+#include "protocol/imap/store.h"
 
 enum {
     LOGIN_S = 3 * 60,             /* of silence before the login */
@@ -52,8 +53,16 @@ void imap_op_resume(struct backend_op *op, void (*resume)(struct imap *im))
 
 /* ---- operations ---- */
 
-static void run(struct imap *im)
+struct barrier {
+    struct backend_sync sync;
+    uint64_t received; /* im->received when it began */
+};
+
+/* The watch of the mailbox may not yet have reported what the barrier made visible. */
+static void run_synced(struct imap *im)
 {
+    if (im->box != NULL)
+        im->box->dirty = true;
     im->command->run(im);
 }
 
@@ -66,19 +75,17 @@ static void sync_done(struct backend_op *op)
         imap_finish_error(im, ERR_UNAVAILABLE);
         return;
     }
-    if (im->box != NULL)
-        im->box->dirty = true;
-    imap_pause(im, run);
+    im->covered = container_of(op, struct barrier, sync.op)->received;
+    imap_pause(im, run_synced);
 }
 
 static void sync_start(struct imap *im, void (*done)(struct backend_op *op))
 {
-    struct backend_sync *sync = arena_alloc(&im->arena, sizeof *sync);
-    sync->op.done = done;
-    sync->op.owner = im;
+    struct barrier *b = arena_alloc(&im->arena, sizeof *b);
+    *b = (struct barrier){.sync.op = {.done = done, .owner = im}, .received = im->received};
     im->synced = true;
-    session_op_begin(&im->s, &sync->op);
-    im->s.backend->ops->sync(im->s.backend, sync);
+    session_op_begin(&im->s, &b->sync.op);
+    im->s.backend->ops->sync(im->s.backend, &b->sync);
 }
 
 bool imap_rerun_synced(struct imap *im)
@@ -100,14 +107,16 @@ static void write_progress(struct write *write, uint64_t done)
     imap_wake(im);
 }
 
+void imap_write_init(struct imap_write *w, struct imap *im, enum write_kind kind)
+{
+    *w = (struct imap_write){
+        .im = im, .w = {.kind = kind, .account = im->account, .gone = &im->s.closed, .progress = write_progress}};
+}
+
 struct imap_write *imap_write_new(struct imap *im, enum write_kind kind)
 {
     struct imap_write *w = arena_alloc(&im->arena, sizeof *w);
-    w->im = im;
-    w->w.kind = kind;
-    w->w.account = im->account;
-    w->w.gone = &im->s.closed;
-    w->w.progress = write_progress;
+    imap_write_init(w, im, kind);
     return w;
 }
 
@@ -140,21 +149,22 @@ void imap_write_start(struct imap_write *w, void (*done)(struct imap *im, struct
 /* ---- beginning a command ---- */
 
 /* The tag, as far as it is one; "*" when there is none to answer to. */
-static void tag_take(struct imap *im, struct imap_args *a)
+static void tag_take(struct imap_args *a, char tag_r[IMAP_TAG_MAX + 1])
 {
     struct slice tag = imap_args_tag(a);
     if (tag.n > IMAP_TAG_MAX)
         imap_args_over(a, IMAP_TAG_MAX, "bytes in a tag");
     if (a->error != NULL)
         tag = SLICE_LITERAL("*");
-    memcpy(im->tag, tag.p, tag.n);
-    im->tag[tag.n] = 0;
+    memcpy(tag_r, tag.p, tag.n);
+    tag_r[tag.n] = 0;
 }
 
-static const struct imap_command *command_take(struct imap_args *a)
+const struct imap_command *imap_command_take(struct imap_args *a, char tag_r[IMAP_TAG_MAX + 1])
 {
     bool uid = false;
     struct slice name = (struct slice){NULL, 0};
+    tag_take(a, tag_r);
     if (imap_args_space(a))
         name = imap_args_atom(a);
     if (a->error == NULL && slice_ieq(name, SLICE_LITERAL("UID"))) {
@@ -182,7 +192,8 @@ static const char *input_refusal(struct imap *im)
 static void command_start(struct imap *im)
 {
     struct imap_args a = args_of(im);
-    tag_take(im, &a);
+    const struct imap_command *c = imap_command_take(&a, im->tag);
+    im->synced |= im->consumed <= im->covered;
     im->s.blocked = true;
     im->s.client.used_us = 0;
     const char *refused = input_refusal(im);
@@ -193,7 +204,6 @@ static void command_start(struct imap *im)
             imap_finish(im, "%s", refused);
         return;
     }
-    const struct imap_command *c = command_take(&a);
     im->command = c;
     if (c == NULL) {
         imap_finish_bad(im, a.error ? a.error : "Unknown command");
@@ -207,10 +217,12 @@ static void command_start(struct imap *im)
         imap_finish_bad(im, a.error ? a.error : "Syntax error");
     } else if (im->bad_name && c->run != imap_select_run && c->run != imap_examine_run) { /* those close the last one */
         imap_finish(im, "NO [CANNOT] Mailbox name is malformed, or has more than %d bytes", NAME_OCTETS_MAX);
-    } else if ((c->options & COMMAND_SYNC) && im->account != 0) {
-        sync_start(im, sync_done);
-    } else {
+    } else if (!(c->options & COMMAND_SYNC) || im->account == 0) {
         c->run(im);
+    } else if (im->synced) {
+        run_synced(im);
+    } else {
+        sync_start(im, sync_done);
     }
 }
 
@@ -223,8 +235,7 @@ static const struct imap_command *command_appending(struct imap *im, struct imap
 {
     *a_r = args_of(im);
     a_r->in = slice_first(a_r->in, HEAD_MAX);
-    tag_take(im, a_r);
-    const struct imap_command *c = command_take(a_r);
+    const struct imap_command *c = imap_command_take(a_r, im->tag);
     a_r->in = buf_slice(&im->in.line); /* with its last line end */
     return c != NULL && (c->options & COMMAND_APPEND) ? c : NULL;
 }
@@ -344,18 +355,27 @@ static void memory_release(struct imap *im)
     arena_close(&im->arena);
 }
 
+void imap_consume(struct imap *im, size_t n)
+{
+    im->unread = slice_from(im->unread, n);
+    im->consumed += n;
+}
+
 static size_t op_input(struct session *s, struct slice in)
 {
     struct imap *im = imap_of(s);
-    size_t used = 0;
+    im->unread = in;
+    im->received = im->consumed + in.n;
     im->in_input = true;
-    while (used < in.n && !s->blocked && !s->starttls && !s->compress && !s->closing && !imap_out_full(im) &&
-           (used == 0 || !session_turn_over(s))) {
+    while (im->unread.n > 0 && !s->blocked && !s->starttls && !s->compress && !s->closing && !imap_out_full(im) &&
+           (im->unread.n == in.n || !session_turn_over(s))) {
         enum imap_event event;
-        used += imap_input_feed(&im->in, slice_from(in, used), &event);
+        imap_consume(im, imap_input_feed(&im->in, im->unread, &event));
         if (event == IMAP_COMMAND || (event == IMAP_LITERAL && on_literal(im)))
             on_command(im);
     }
+    size_t used = in.n - im->unread.n;
+    im->unread = slice_make(NULL, 0);
     im->in_input = false;
     if (im->command == NULL && buf_len(&im->in.line) == 0)
         memory_release(im);
@@ -392,6 +412,7 @@ static void op_tls_started(struct session *s)
     struct imap *im = imap_of(s);
     s->starttls = false;
     im->bad_n = 0;
+    im->covered = 0; /* the input that it counted was dropped */
     imap_command_clear(im);
     buf_clear(&s->out);
 }
@@ -454,6 +475,7 @@ static void op_free(struct session *s)
     struct imap *im = imap_of(s);
     ENSURE(s->closed && s->pending == 0);
     imap_command_clear(im);
+    imap_store_batch_free(&im->stores);
     imap_box_close(im);
     imap_input_close(&im->in);
     buf_close(&im->held);

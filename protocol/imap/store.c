@@ -1,20 +1,8 @@
 /* STORE (RFC 9051 6.4.6; UNCHANGEDSINCE: RFC 7162 3.1.3). */
-#include "protocol/imap/internal.h"
+#include "protocol/imap/store.h"
 
-struct store {
-    struct imap_set set;
-    bool conditional, silent;
-    uint64_t unchanged_since;
-    enum store_mode mode;
-    struct imap_flags flags;
-    struct uid_set uids, answered;
-    struct buf modseqs;
-    struct imap_write *write;
-};
-
-bool imap_store_parse(struct imap *im, struct imap_args *a)
+bool imap_store_args(struct imap_store *s, struct imap_args *a)
 {
-    struct store *s = im->data = arena_alloc(&im->arena, sizeof *s);
     if (!imap_args_space(a) || !imap_args_set(a, &s->set) || !imap_args_space(a))
         return false;
     if (imap_args_try(a, '(')) {
@@ -24,7 +12,7 @@ bool imap_store_parse(struct imap *im, struct imap_args *a)
         imap_args_number(a, INT64_MAX, &s->unchanged_since);
         imap_args_char(a, ')');
         imap_args_space(a);
-        s->conditional = im->condstore = true;
+        s->conditional = true;
     }
     s->mode = imap_args_try(a, '+') ? STORE_ADD : imap_args_try(a, '-') ? STORE_REMOVE : STORE_REPLACE;
     s->silent = imap_args_word(a, "FLAGS.SILENT");
@@ -33,14 +21,24 @@ bool imap_store_parse(struct imap *im, struct imap_args *a)
     return imap_args_space(a) && imap_args_flags(a, true, &s->flags);
 }
 
+bool imap_store_parse(struct imap *im, struct imap_args *a)
+{
+    struct imap_store *s = im->data = arena_alloc(&im->arena, sizeof *s);
+    bool ok = imap_store_args(s, a);
+    im->condstore |= s->conditional;
+    return ok;
+}
+
+void imap_store_close(struct imap_store *s)
+{
+    uid_set_close(&s->uids);
+    buf_close(&s->modseqs);
+    imap_write_close(&s->write);
+}
+
 static void store_cleanup(struct imap *im)
 {
-    struct store *s = im->data;
-    uid_set_close(&s->uids);
-    uid_set_close(&s->answered);
-    buf_close(&s->modseqs);
-    if (s->write != NULL)
-        imap_write_close(s->write);
+    imap_store_close(im->data);
 }
 
 /* "[MODIFIED 7,9]" with the numbers that the command used. */
@@ -61,24 +59,49 @@ static const char *modified_text(struct imap *im, const struct uid_set *modified
     return copy;
 }
 
-static void store_done(struct imap *im, struct imap_write *w)
+static void store_answer(struct imap *im)
 {
-    struct store *s = im->data;
-    if (w->w.op.status != 0) {
-        imap_finish_error(im, w->w.op.status);
+    struct imap_store *s = im->data;
+    const struct write *w = &s->write.w;
+    if (w->op.status != 0) {
+        imap_finish_error(im, w->op.status);
         return;
     }
-    uid_set_copy(&s->answered, &s->uids);
-    uid_set_subtract(&s->answered, &w->w.modified_r);
-    im->own_modseqs = buf_slice(&s->modseqs);
-    im->own_uids = &s->answered;
-    const char *text = w->w.modified_r.n > 0 ? modified_text(im, &w->w.modified_r) : "OK STORE completed";
-    imap_fetch_flags_start(im, &s->answered, s->silent, text);
+    uid_set_subtract(&s->uids, &w->modified_r);
+    /* With CONDSTORE, a tagged response tells the client that it knows all changes up to the highest MODSEQ that it has seen
+     * (RFC 7162 6), so those of the STOREs that follow cannot be withheld. */
+    bool of_batch = im->stores != NULL && !im->condstore;
+    im->own_modseqs = buf_slice(of_batch ? &im->stores->modseqs : &s->modseqs);
+    im->own_uids = of_batch ? &im->stores->uids : &s->uids;
+    const char *text = w->modified_r.n > 0 ? modified_text(im, &w->modified_r) : "OK STORE completed";
+    imap_fetch_flags_start(im, &s->uids, s->silent, text);
+}
+
+static void store_done(struct imap *im, struct imap_write *w)
+{
+    if (im->stores == NULL || imap_store_batch_written(im->stores, container_of(w, struct imap_store, write)))
+        store_answer(im);
+}
+
+static void store_write(struct imap *im, struct imap_store *s)
+{
+    struct write *w = &s->write.w;
+    imap_write_init(&s->write, im, WRITE_STORE);
+    w->mailbox = im->box->id;
+    w->uids = &s->uids;
+    w->modseqs = &s->modseqs;
+    w->mode = s->mode;
+    w->flags = s->flags.flags;
+    w->keywords = s->flags.keywords;
+    w->keyword_n = s->flags.keyword_n;
+    w->has_unchanged_since = s->conditional;
+    w->unchanged_since = s->unchanged_since;
+    imap_write_start(&s->write, store_done);
 }
 
 static void store_begin(struct imap *im)
 {
-    struct store *s = im->data;
+    struct imap_store *s = im->data;
     /* What others changed is told before our change covers it up, which .SILENT would hide. */
     if (im->box->dirty && !imap_updates_send(im, false)) {
         imap_pause(im, store_begin);
@@ -88,25 +111,34 @@ static void store_begin(struct imap *im)
         imap_finish(im, "OK STORE completed");
         return;
     }
-    struct imap_write *w = s->write = imap_write_new(im, WRITE_STORE);
-    w->w.mailbox = im->box->id;
-    w->w.uids = &s->uids;
-    w->w.modseqs = &s->modseqs;
-    w->w.mode = s->mode;
-    w->w.flags = s->flags.flags;
-    w->w.keywords = s->flags.keywords;
-    w->w.keyword_n = s->flags.keyword_n;
-    w->w.has_unchanged_since = s->conditional;
-    w->w.unchanged_since = s->unchanged_since;
-    imap_write_start(w, store_done);
+    for (; s != NULL; s = s->next)
+        store_write(im, s);
 }
 
 void imap_store_run(struct imap *im)
 {
-    struct store *s = im->data;
+    struct imap_store *s = im->data;
     if (imap_read_only(im))
         return;
     im->cleanup = store_cleanup;
-    if (imap_resolve(im, &s->set, &s->uids))
-        store_begin(im);
+    if (!imap_resolve(im, &s->set, &s->uids))
+        return;
+    im->stores = imap_store_batch_gather(im, s);
+    store_begin(im);
+}
+
+bool imap_store_next(struct imap *im)
+{
+    struct imap_store *s = im->stores->unanswered;
+    if (s == NULL || im->state != IMAP_SELECTED) {
+        imap_store_batch_free(&im->stores);
+        return false;
+    }
+    im->stores->unanswered = s->next;
+    im->command = im->stores->command;
+    memcpy(im->tag, s->tag, sizeof im->tag);
+    im->data = s;
+    im->cleanup = store_cleanup;
+    imap_pause(im, store_answer);
+    return true;
 }

@@ -4,7 +4,8 @@ import re
 import select
 import time
 
-from support.cluster import check, wait_for
+from support.cluster import PASSWORD, check, wait_for
+from support.jmap import Jmap, ref
 from support.ledger import make_message
 from support.mail import Imap, Pop3, Smtp
 
@@ -137,6 +138,65 @@ def one_entry_each(t, cluster, user):
     t.say(f"{', '.join(c.split(' {')[0] for c in commands)}: one entry of the log each")
 
 
+def pipeline(imap, *commands):
+    """Sends the commands in one write. Returns the untagged lines of each."""
+    imap.wire.send("".join(f"p{i} {command}\r\n" for i, command in enumerate(commands)).encode())
+    return [[response[0] for response in imap.finish(b"p%d" % i)] for i in range(len(commands))]
+
+
+def pipelines_across(t, cluster, user, count):
+    """Flags set by pipelined STOREs through one node are there for pipelined reads through the next."""
+    imap = [Imap(n, user) for n in cluster.nodes]
+    imap[0].do("CREATE Piped")
+    uids = [imap[0].append("Piped", make_message(f"piped-{i}", 300))[1] for i in range(5)]
+    for c in imap:
+        c.select("Piped")
+    for i in range(count):
+        writer, reader = imap[i % 3], imap[(i + 1) % 3]
+        sign, flags, unseen = ("-", "", 5) if i % 2 else ("+", "\\Seen", 0)
+        told = pipeline(writer, "NOOP", *(f"UID STORE {uid} {sign}FLAGS (\\Seen)" for uid in uids), "STATUS Piped (UNSEEN)")
+        status = [f"* STATUS Piped (UNSEEN {unseen})".encode()]
+        expected = [[f"* {n} FETCH (UID {uid} FLAGS ({flags}))".encode()] for n, uid in enumerate(uids, 1)]
+        check(told[1:] == [*expected, status], f"round {i}: the writer is told {told}")
+        told = pipeline(reader, "NOOP", "STATUS Piped (UNSEEN)")
+        check(told[1] == status, f"round {i}: the reader is told {told}")
+    for c in imap:
+        c.close()
+    t.say(f"{count} pipelines of five STOREs, each seen at once through another node")
+
+
+def one_barrier_each(t, cluster, user):
+    """What a client sends at once waits for one read barrier."""
+    node = next(n for n in cluster.nodes if n is not cluster.leader())
+    imap, jmap = Imap(node, user), Jmap(node, user)
+    jmap.call("Email/query", limit=1)  # builds the account's index
+
+    def login_and_select():
+        fresh = Imap(node)
+        pipeline(fresh, f'LOGIN "{user}" "{PASSWORD}"', "SELECT INBOX")
+        fresh.close()
+
+    def barriers_of(request):
+        before = node.metric("merlion_read_barriers_total")
+        request()
+        return node.metric("merlion_read_barriers_total") - before
+
+    requests = {
+        "LIST and 30 STATUS": lambda: pipeline(imap, 'LIST "" *', *["STATUS INBOX (MESSAGES)"] * 30),
+        "LOGIN and SELECT": login_and_select,
+        "a POP3 login": lambda: Pop3(node, user).quit(),
+        "three JMAP calls": lambda: jmap.calls(("Mailbox/get", {"ids": None}), ("Email/query", {"limit": 5}),
+                                               ("Email/get", {"#ids": ref(1, "Email/query", "/ids")})),
+    }
+    for name, request in requests.items():
+        counts = []
+        while 1 not in counts and len(counts) < 20:  # the node has barriers of its own now and then
+            counts.append(barriers_of(request))
+        check(1 in counts, f"read barriers of {name}: {counts}")
+    imap.close()
+    t.say(f"{', '.join(requests)}: one read barrier each")
+
+
 def is_paused(node):
     tasks = f"/proc/{node.pid()}/task"
     for task in os.listdir(tasks):
@@ -173,6 +233,8 @@ def run(t):
     flags_across(t, cluster, user, 60 if t.quick else 300)
     drafts_across(t, cluster, user, 15 if t.quick else 150)
     idle_across(t, cluster, user, 6 if t.quick else 30)
+    pipelines_across(t, cluster, user, 30 if t.quick else 300)
     one_entry_each(t, cluster, user)
+    one_barrier_each(t, cluster, user)
     no_lease_by_default(t, cluster, user)
     cluster.verify()

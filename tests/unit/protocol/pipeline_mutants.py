@@ -1,0 +1,52 @@
+#!/usr/bin/env python3
+"""Plants one fault after the other in the handling of pipelined IMAP commands: test_imap_pipeline must fail for each.
+pipeline_mutants.py BUILD_DIRECTORY"""
+import importlib
+import os
+import subprocess
+import sys
+import tempfile
+
+sys.dont_write_bytecode = True
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "sim"))
+mutation = importlib.import_module("mutation")
+
+TEST = "test_imap_pipeline"
+# The file in protocol/imap, its exact text, and the new text.
+MUTANTS = {
+    "barrier-covers-a-later-byte": ("session.c", "im->consumed <= im->covered;", "im->consumed <= im->covered + 1;"),
+    "failed-barrier-covers": ("session.c", "    im->synced = true;\n", "    im->synced = true;\n    im->covered = im->received;\n"),
+    "covered-command-waits-for-watch": ("session.c", "        run_synced(im);\n", "        c->run(im);\n"),
+    "login-covers-later-commands": ("auth.c", "im->covered = r->received;", "im->covered = r->received + 100;"),
+    "compressed-bytes-cover": ("basic.c", "im->covered = 0;", ""),
+    "replace-commutes": ("store_batch.c", "a->mode == STORE_REPLACE || b->mode == STORE_REPLACE", "false"),
+    "same-flag-commutes": ("store_batch.c", "!(a->flags.flags & b->flags.flags)", "true"),
+    "keywords-commute": ("store_batch.c", "a->flags.keyword_n == 0 ||", "true ||"),
+    "response-shows-later-store": ("store_batch.c", "earlier->silent && ", ""),
+    "conditional-store-overtakes": ("store_batch.c", "!im->condstore && changes_commute", "changes_commute"),
+    "answered-before-all-are-written": ("store_batch.c", "--b->writing == 0", "b->writing-- > 0"),
+    "condstore-withholds-changes": ("store.c", "im->stores != NULL && !im->condstore", "im->stores != NULL"),
+}
+
+
+def passes(binary: str) -> bool:
+    return subprocess.run([binary], capture_output=True, timeout=600).returncode == 0
+
+
+def main(build: str) -> int:
+    if not passes(os.path.join(build, TEST)):
+        sys.exit(f"{TEST} fails without a mutant")
+    killed = 0
+    with tempfile.TemporaryDirectory() as directory:
+        for name, (source, old, new) in MUTANTS.items():
+            binary = os.path.join(directory, name)
+            mutation.link(build, TEST, binary, mutation.plant(build, [(f"protocol/imap/{source}", old, new)], binary))
+            survived = passes(binary)
+            print("SURVIVED" if survived else "killed  ", name, flush=True)
+            killed += not survived
+    print(f"MUTANTS killed={killed} of={len(MUTANTS)}")
+    return killed != len(MUTANTS)
+
+
+if __name__ == "__main__":
+    sys.exit(main(os.path.abspath(sys.argv[1])) if len(sys.argv) == 2 and not sys.argv[1].startswith("-") else __doc__)
