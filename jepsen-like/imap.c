@@ -48,10 +48,10 @@ static long response_read(struct imap *i)
 }
 
 /* Until the tagged line, which goes to last. */
-static enum outcome reply_read(struct imap *i)
+static enum outcome reply_read(struct imap *i, unsigned number)
 {
     char tag[16];
-    size_t n = (size_t)snprintf(tag, sizeof tag, "a%u ", i->tag);
+    size_t n = (size_t)snprintf(tag, sizeof tag, "a%u ", number);
     text_clear(&i->last);
     for (;;) {
         long start = response_read(i);
@@ -79,7 +79,24 @@ static enum outcome command_run(struct imap *i, unsigned timeout_ms, const struc
         imap_close(i);
         return OUTCOME_INFO;
     }
-    return reply_read(i);
+    return reply_read(i, i->tag);
+}
+
+unsigned imap_queue(struct imap *i, struct text *pipeline, const char *command)
+{
+    text_printf(pipeline, "a%u %s\r\n", ++i->tag, command);
+    return i->tag;
+}
+
+enum outcome imap_reply(struct imap *i, unsigned timeout_ms, unsigned tag)
+{
+    if (i->c.fd < 0) {
+        imap_close(i);
+        return OUTCOME_INFO;
+    }
+    text_clear(&i->reply);
+    conn_limit(&i->c, timeout_ms);
+    return reply_read(i, tag);
 }
 
 enum outcome imap_command(struct imap *i, unsigned timeout_ms, const char *format, ...)
@@ -92,7 +109,7 @@ enum outcome imap_command(struct imap *i, unsigned timeout_ms, const char *forma
     va_end(ap);
     if (n < 0 || (size_t)n >= sizeof line)
         fail("a command is too long: %.60s", line);
-    text_printf(&t, "a%u %s\r\n", ++i->tag, line);
+    imap_queue(i, &t, line);
     enum outcome o = command_run(i, timeout_ms, &t);
     text_free(&t);
     return o;
@@ -156,7 +173,7 @@ enum outcome imap_idle(struct imap *i, unsigned ms, unsigned timeout_ms)
             response_read(i);
     conn_limit(&i->c, timeout_ms);
     conn_print(&i->c, "DONE\r\n");
-    enum outcome o = reply_read(i);
+    enum outcome o = reply_read(i, i->tag);
     if (o != OUTCOME_OK)
         imap_close(i);
     return o;

@@ -1,4 +1,4 @@
-/* An IMAP client (RFC 9051), one command at a time. */
+/* An IMAP client (RFC 9051). */
 #ifndef MERLION_JEPSEN_IMAP_H
 #define MERLION_JEPSEN_IMAP_H
 
@@ -23,6 +23,11 @@ bool imap_usable(struct imap *i);
 /* Sends the command and reads until its tagged line. INFO closes i. */
 enum outcome imap_command(struct imap *i, unsigned timeout_ms, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
+
+/* Pipelining: adds a command to the text that the caller will send, and returns its tag. */
+unsigned imap_queue(struct imap *i, struct text *pipeline, const char *command);
+/* Reads until the tagged line of a command that was sent. INFO closes i. */
+enum outcome imap_reply(struct imap *i, unsigned timeout_ms, unsigned tag);
 
 /* The command, then the literal without waiting (RFC 7888). */
 enum outcome imap_literal(struct imap *i, unsigned timeout_ms, const char *command, const char *literal, size_t n);

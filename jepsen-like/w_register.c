@@ -1,15 +1,16 @@
 /* Flag registers: twelve keywords of a message are a number. NOOP and FETCH read it, STORE writes it, STORE with
  * UNCHANGEDSINCE is a compare-and-set, for no two writes to one message set the same number. Each message is used for
- * some seconds by all clients, so that what the checker must search stays small. */
+ * some seconds by all clients, so that what the checker must search stays small. Some operations are pipelined. */
 #include "jepsen-like/workload.h"
 
 #include "jepsen-like/layout.h"
 
 #include <stdatomic.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-enum { REGISTERS = 240, AT_ONCE = 3, BITS = 12, VALUES = 1 << BITS, STATES_MAX = 1 << 23 };
+enum { REGISTERS = 240, AT_ONCE = 3, BITS = 12, VALUES = 1 << BITS, STATES_MAX = 1 << 23, PIPELINE_MAX = 4 };
 static const uint64_t turn_ns = 3 * NS_PER_S;
 
 static struct {
@@ -60,66 +61,109 @@ struct known {
     int64_t value, modseq;
 };
 
-static void register_read(struct client *c, uint64_t reg, struct known *k)
+/* An operation whose commands are queued or sent. */
+struct sent {
+    struct op op;
+    unsigned tag; /* of its first command */
+};
+
+static struct sent read_queue(struct client *c, uint64_t reg, struct text *pipeline)
 {
-    struct op op = client_begin(c, OP_READ, c->imap.node, reg);
-    enum outcome o = imap_command(&c->imap, COMMAND_TIMEOUT_MS, "NOOP");
-    if (o == OUTCOME_OK)
-        o = imap_command(&c->imap, COMMAND_TIMEOUT_MS, "UID FETCH %llu (FLAGS MODSEQ)", (unsigned long long)reg + 1);
-    if (o == OUTCOME_OK && !fetch_parse(c->imap.reply.p, reg + 1, &op.a, &op.b)) {
+    char fetch[64];
+    struct sent s = {client_begin(c, OP_READ, c->imap.node, reg), imap_queue(&c->imap, pipeline, "NOOP")};
+    snprintf(fetch, sizeof fetch, "UID FETCH %llu (FLAGS MODSEQ)", (unsigned long long)reg + 1);
+    imap_queue(&c->imap, pipeline, fetch);
+    return s;
+}
+
+static void read_end(struct client *c, struct sent *s, struct known *k)
+{
+    uint64_t reg = s->op.key;
+    enum outcome noop = imap_reply(&c->imap, COMMAND_TIMEOUT_MS, s->tag);
+    enum outcome fetch = imap_reply(&c->imap, COMMAND_TIMEOUT_MS, s->tag + 1);
+    bool ok = noop == OUTCOME_OK && fetch == OUTCOME_OK;
+    if (ok && !fetch_parse(c->imap.reply.p, reg + 1, &s->op.a, &s->op.b)) {
         finding(&verdict.lost, "n%u does not show register %llu: %s", c->imap.node, (unsigned long long)reg,
                 c->imap.reply.p);
         return;
     }
-    client_end(&op, o == OUTCOME_INFO ? OUTCOME_FAIL : o); /* a read changes nothing */
-    *k = (struct known){o == OUTCOME_OK ? reg + 1 : 0, op.a, op.b};
+    client_end(&s->op, ok ? OUTCOME_OK : OUTCOME_FAIL); /* a read changes nothing */
+    *k = (struct known){ok ? reg + 1 : 0, s->op.a, s->op.b};
 }
 
-static void register_write(struct client *c, uint64_t reg, const struct known *k, struct text *flags)
+static struct sent write_queue(struct client *c, uint64_t reg, const struct known *k, struct text *pipeline)
 {
+    struct text flags = {0}, store = {0};
     bool cas = k->uid == reg + 1 && rng_below(&c->rng, 2);
     unsigned value = ++registers.next[reg];
-    if (value >= VALUES)
-        return;
-    flags_write(flags, value);
     struct op op = client_begin(c, cas ? OP_CAS : OP_WRITE, c->imap.node, reg);
     op.a = cas ? k->value : value;
     op.b = value;
-    enum outcome o;
+    flags_write(&flags, value);
+    text_printf(&store, "UID STORE %llu ", (unsigned long long)reg + 1);
     if (cas)
-        o = imap_command(&c->imap, COMMAND_TIMEOUT_MS, "UID STORE %llu (UNCHANGEDSINCE %lld) FLAGS.SILENT (%s)",
-                         (unsigned long long)reg + 1, (long long)k->modseq, flags->p);
-    else
-        o = imap_command(&c->imap, COMMAND_TIMEOUT_MS, "UID STORE %llu FLAGS.SILENT (%s)", (unsigned long long)reg + 1,
-                         flags->p);
-    op.c = o == OUTCOME_OK && !strstr(c->imap.last.p, "[MODIFIED");
-    client_end(&op, o);
+        text_printf(&store, "(UNCHANGEDSINCE %lld) ", (long long)k->modseq);
+    text_printf(&store, "FLAGS.SILENT (%s)", flags.p);
+    struct sent s = {op, imap_queue(&c->imap, pipeline, store.p)};
+    text_free(&flags);
+    text_free(&store);
+    return s;
+}
+
+static void write_end(struct client *c, struct sent *s)
+{
+    enum outcome o = imap_reply(&c->imap, COMMAND_TIMEOUT_MS, s->tag);
+    s->op.c = o == OUTCOME_OK && !strstr(c->imap.last.p, "[MODIFIED");
+    client_end(&s->op, o);
+}
+
+static struct sent operation_queue(struct client *c, const struct known *k, bool first, struct text *pipeline)
+{
+    uint64_t turn = (now_ns() - registers.start) / turn_ns;
+    uint64_t reg = (turn * AT_ONCE + rng_below(&c->rng, AT_ONCE)) % REGISTERS;
+    if (first && k->uid && rng_below(&c->rng, 3))
+        reg = k->uid - 1; /* what was just read */
+    bool used_up = registers.next[reg] + 16 > VALUES;
+    return used_up || rng_below(&c->rng, 2) ? read_queue(c, reg, pipeline) : write_queue(c, reg, k, pipeline);
+}
+
+/* Sends n operations before it reads a response: some in one packet, others while the server works on earlier ones. */
+static void operations_run(struct client *c, unsigned n, struct known *k)
+{
+    struct sent sent[PIPELINE_MAX];
+    struct text pipeline = {0};
+    conn_limit(&c->imap.c, COMMAND_TIMEOUT_MS);
+    for (unsigned i = 0; i < n; i++) {
+        sent[i] = operation_queue(c, k, i == 0, &pipeline);
+        if (i + 1 < n && rng_below(&c->rng, 3))
+            continue;
+        if (!conn_write(&c->imap.c, pipeline.p, pipeline.n))
+            n = i + 1;
+        text_clear(&pipeline);
+        if (i + 1 < n)
+            sleep_ms(rng_below(&c->rng, 3));
+    }
+    text_free(&pipeline);
+    for (unsigned i = 0; i < n; i++)
+        if (sent[i].op.kind == OP_READ)
+            read_end(c, &sent[i], k);
+        else
+            write_end(c, &sent[i]);
 }
 
 static void run(struct client *c)
 {
     struct known k = {0};
-    struct text flags = {0};
     uint64_t zero = 0;
     atomic_compare_exchange_strong(&registers.start, &zero, now_ns());
     while (!client_over()) {
         if (!client_imap(c, "reg", "INBOX"))
             continue;
-        uint64_t turn = (now_ns() - registers.start) / turn_ns;
-        uint64_t reg = (turn * AT_ONCE + rng_below(&c->rng, AT_ONCE)) % REGISTERS;
-        if (registers.next[reg] + 16 > VALUES)
-            continue;
-        if (k.uid && rng_below(&c->rng, 3))
-            reg = k.uid - 1; /* what was just read */
-        if (rng_below(&c->rng, 2))
-            register_read(c, reg, &k);
-        else
-            register_write(c, reg, &k, &flags);
+        operations_run(c, rng_below(&c->rng, 3) ? 1 : 2 + rng_below(&c->rng, PIPELINE_MAX - 1), &k);
         if (rng_below(&c->rng, 8) == 0)
             k.uid = 0;
         client_pause(c, 40);
     }
-    text_free(&flags);
 }
 
 /* ---- check ---- */
