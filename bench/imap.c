@@ -24,6 +24,8 @@ static void take_untagged(struct imap *i, const char *line)
     else if (sscanf(line, "* %ld %15s", &n, word) == 2) {
         if (strcmp(word, "EXISTS") == 0)
             i->exists = n;
+        else if (strcmp(word, "EXPUNGE") == 0)
+            i->exists--;
         else if (strcmp(word, "FETCH") == 0)
             i->fetched++;
     }

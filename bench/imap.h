@@ -8,7 +8,7 @@
 struct imap {
     struct conn c;
     unsigned tag;
-    long exists;   /* of the last EXISTS */
+    long exists;   /* of the last EXISTS, less the EXPUNGEs since */
     long fetched;  /* FETCH responses to the last command */
     long found;    /* numbers in its SEARCH response, -1 without one */
     char *literal; /* the last literal of the last command, on the heap */

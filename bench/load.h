@@ -57,6 +57,7 @@ void load_address(const struct load_options *o, int number, char *out_r, size_t 
 void lmtp_run(const struct load_options *o);
 void mixed_run(const struct load_options *o);
 void single_run(const struct load_options *o);
+void writes_run(const struct load_options *o);
 void sort_run(const struct load_options *o);
 void list_run(const struct load_options *o);
 void search_run(const struct load_options *o);

@@ -1,4 +1,5 @@
-"""Network namespaces that are connected only with each other, through a relay that delays every IP packet. Needs root.
+"""Network namespaces that are connected only with each other, through a relay that delays every IP packet and can limit
+the bandwidth. Needs root.
 
 Each namespace has a TUN device, so no kernel support for netem is needed. TCP sees the delay as it would on a real link, with
 an MTU of 1,500 bytes and segmentation offload. The namespaces have no names and end with the processes in them."""
@@ -6,6 +7,8 @@ import collections
 import contextlib
 import ctypes
 import fcntl
+import heapq
+import itertools
 import os
 import select
 import socket
@@ -75,22 +78,27 @@ class Network:
     def __init__(self, count: int) -> None:
         self.hosts = [Host(f"198.18.0.{i + 1}") for i in range(count)]  # the range for benchmarks, RFC 2544
         self.round_trip_ms = 0.0  # added by the relay; may be changed at any time
+        self.megabits = 0  # a second, from each host to each other one; 0: no limit. The queue is not limited
         self.stopping = False
         self.thread = threading.Thread(target=self.relay, daemon=True)
         self.thread.start()
 
     def relay(self) -> None:
         devices = {socket.inet_aton(host.address): host.device for host in self.hosts}
-        waiting: collections.deque[tuple[float, int, bytes]] = collections.deque()
+        waiting: list[tuple[float, int, int, bytes]] = []  # a heap, by time of arrival
+        busy_until: dict[tuple[int, int], float] = collections.defaultdict(float)
+        numbers = itertools.count()
         while not self.stopping:
             timeout = max(0, waiting[0][0] - time.monotonic()) if waiting else 0.1
             for source in select.select(devices.values(), [], [], timeout)[0]:
                 packet = os.read(source, PACKET_MAX)
                 destination = devices.get(packet[IP_HEADER + 16:IP_HEADER + 20])
                 if packet[IP_HEADER] >> 4 == 4 and destination is not None:
-                    waiting.append((time.monotonic() + self.round_trip_ms / 2000, destination, packet))
+                    sending_s = 8e-6 * len(packet) / self.megabits if self.megabits else 0
+                    sent = busy_until[source, destination] = max(time.monotonic(), busy_until[source, destination]) + sending_s
+                    heapq.heappush(waiting, (sent + self.round_trip_ms / 2000, next(numbers), destination, packet))
             while waiting and waiting[0][0] <= time.monotonic():
-                os.write(*waiting.popleft()[1:])
+                os.write(*heapq.heappop(waiting)[2:])
 
     def ping(self) -> float:
         """The median round-trip time between the first two hosts, in ms."""

@@ -1,5 +1,5 @@
-/* One session, one command at a time, each kind by itself: what a single person waits for. The INBOX keeps its size: of
- * two messages that come in each turn one is moved away and one expunged. */
+/* One session, one command at a time, each kind by itself: what a single person waits for. The INBOX keeps its size: of the
+ * two messages that come in each turn, none stays. */
 #include <stdio.h>
 
 #include "bench/imap.h"
@@ -15,6 +15,7 @@ struct single {
     struct imap imap;
     struct stats stats[KINDS];
     const struct load_options *options;
+    void (*turn)(struct single *s);
     char address[128];
     uint64_t state;
 };
@@ -36,7 +37,7 @@ static void timed(struct single *s, int kind, const char *command)
     stats_add(&s->stats[kind], load_now() - begin);
 }
 
-static void turn(struct single *s)
+static void every_kind_turn(struct single *s)
 {
     char move[128];
     append(s);
@@ -52,6 +53,18 @@ static void turn(struct single *s)
     timed(s, EXPUNGE, "EXPUNGE");
 }
 
+static void writes_turn(struct single *s)
+{
+    char delete[128];
+    append(s);
+    timed(s, STORE, "STORE * +FLAGS (\\Seen)");
+    append(s);
+    timed(s, STORE, "STORE * +FLAGS (\\Flagged)");
+    snprintf(delete, sizeof delete, "STORE %ld:* +FLAGS (\\Deleted)", s->imap.exists - 1);
+    timed(s, STORE, delete);
+    timed(s, EXPUNGE, "EXPUNGE");
+}
+
 static void session_run(struct pool *p, int number, void *session)
 {
     struct single *s = session;
@@ -64,26 +77,37 @@ static void session_run(struct pool *p, int number, void *session)
     long before = s->imap.exists;
     pool_ready(p);
     while (load_now() < p->start + o->seconds)
-        turn(s);
+        s->turn(s);
     imap_command(&s->imap, "SELECT INBOX");
     if (s->imap.exists != before)
         load_fail("%s has %ld messages instead of %ld", s->address, s->imap.exists, before);
     imap_close(&s->imap);
 }
 
-void single_run(const struct load_options *o)
+/* The turn has commands of the first `kinds` kinds. */
+static void turns_run(const struct load_options *o, void (*turn)(struct single *s), int kinds)
 {
-    struct single s = {0};
+    struct single s = {.turn = turn};
     struct pool p = {0};
     if (o->sessions != 1)
         load_fail("--sessions: one, as the name says");
     message_init();
     pool_run(&p, o, session_run, &s, sizeof s);
-    for (int k = 0; k < KINDS; k++) {
+    for (int k = 0; k < kinds; k++) {
         stats_sort(&s.stats[k]);
         printf("%s\"%s\": {\"p50\": %.3f, \"p99\": %.3f}", k ? ", " : "{", kind_names[k],
                stats_percentile(&s.stats[k], .5), stats_percentile(&s.stats[k], .99));
         stats_close(&s.stats[k]);
     }
     printf("}\n");
+}
+
+void single_run(const struct load_options *o)
+{
+    turns_run(o, every_kind_turn, KINDS);
+}
+
+void writes_run(const struct load_options *o)
+{
+    turns_run(o, writes_turn, EXPUNGE + 1);
 }
