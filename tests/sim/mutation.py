@@ -10,13 +10,14 @@ TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))
 
 
 @functools.cache
-def compile_commands(build):
+def compile_commands(build, library):
     with open(os.path.join(build, "compile_commands.json")) as f:
-        return {c["file"]: c["command"] for c in json.load(f)}
+        return {c["file"]: c["command"] for c in json.load(f) if not library or f"CMakeFiles/{library}.dir/" in c["command"]}
 
 
-def plant(build, changes, prefix):
+def plant(build, changes, prefix, library=None):
     """Compiles the changed files with their own flags, and returns the objects, whose paths start with prefix.
+    library: whose flags, if several targets compile the files.
     changes: (file, exact text, new text) each. LookupError: a text is not there exactly once."""
     texts, objects = {}, []
     for path, old, new in changes:
@@ -29,7 +30,7 @@ def plant(build, changes, prefix):
         copy = f"{prefix}-{os.path.basename(path)}"
         with open(copy, "w") as f:
             f.write(text)
-        command = compile_commands(build)[os.path.join(TOP, path)]
+        command = compile_commands(build, library)[os.path.join(TOP, path)]
         out = copy + ".o"
         command = re.sub(r" -o \S+", f" -o {shlex.quote(out)} -Wno-error", command)
         command = re.sub(r" -MF \S+", f" -MF {shlex.quote(out)}.d", command)

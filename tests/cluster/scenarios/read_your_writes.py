@@ -155,7 +155,7 @@ def pipelines_across(t, cluster, user, count):
         writer, reader = imap[i % 3], imap[(i + 1) % 3]
         sign, flags, unseen = ("-", "", 5) if i % 2 else ("+", "\\Seen", 0)
         told = pipeline(writer, "NOOP", *(f"UID STORE {uid} {sign}FLAGS (\\Seen)" for uid in uids), "STATUS Piped (UNSEEN)")
-        status = [f"* STATUS Piped (UNSEEN {unseen})".encode()]
+        status = [f'* STATUS "Piped" (UNSEEN {unseen})'.encode()]
         expected = [[f"* {n} FETCH (UID {uid} FLAGS ({flags}))".encode()] for n, uid in enumerate(uids, 1)]
         check(told[1:] == [*expected, status], f"round {i}: the writer is told {told}")
         told = pipeline(reader, "NOOP", "STATUS Piped (UNSEEN)")
@@ -176,10 +176,18 @@ def one_barrier_each(t, cluster, user):
         pipeline(fresh, f'LOGIN "{user}" "{PASSWORD}"', "SELECT INBOX")
         fresh.close()
 
-    def barriers_of(request):
-        before = node.metric("merlion_read_barriers_total")
-        request()
-        return node.metric("merlion_read_barriers_total") - before
+    def barriers():
+        """The metric is refreshed only now and then. The NOOP makes the next refresh visible."""
+        stale = node.metric("merlion_read_barriers_total")
+        imap.do("NOOP")
+        wait_for(lambda: node.metric("merlion_read_barriers_total") != stale, 60, "the count of read barriers stands still")
+        return node.metric("merlion_read_barriers_total")
+
+    def barriers_of(request, times=10):
+        before = barriers()
+        for _ in range(times):
+            request()
+        return round((barriers() - before - 1) / times)
 
     requests = {
         "LIST and 30 STATUS": lambda: pipeline(imap, 'LIST "" *', *["STATUS INBOX (MESSAGES)"] * 30),
@@ -190,7 +198,7 @@ def one_barrier_each(t, cluster, user):
     }
     for name, request in requests.items():
         counts = []
-        while 1 not in counts and len(counts) < 20:  # the node has barriers of its own now and then
+        while 1 not in counts and len(counts) < 5:  # the node has barriers of its own now and then
             counts.append(barriers_of(request))
         check(1 in counts, f"read barriers of {name}: {counts}")
     imap.close()

@@ -40,7 +40,7 @@ def main(build: str) -> int:
     with tempfile.TemporaryDirectory() as directory:
         for name, (source, old, new) in MUTANTS.items():
             binary = os.path.join(directory, name)
-            mutation.link(build, TEST, binary, mutation.plant(build, [(f"protocol/imap/{source}", old, new)], binary))
+            mutation.link(build, TEST, binary, mutation.plant(build, [(f"protocol/imap/{source}", old, new)], binary, "protocol"))
             survived = passes(binary)
             print("SURVIVED" if survived else "killed  ", name, flush=True)
             killed += not survived

@@ -68,7 +68,7 @@ static void one_barrier_serves_what_had_arrived(void **state)
     assert_int_equal(barriers_for(&f, "a NOOP\r\nb STORE 1 +FLAGS.SILENT (\\Seen)\r\nc STATUS {5+}\r\nINBOX (UNSEEN)\r\n"
                                       "d COPY 1 Missing\r\ne CHECK\r\n"),
                      1);
-    assert_true(imap_client_saw(&f.c, "* STATUS INBOX (UNSEEN 0)\r\nc OK"));
+    assert_true(imap_client_saw(&f.c, "* STATUS \"INBOX\" (UNSEEN 0)\r\nc OK"));
     assert_true(imap_client_saw(&f.c, "d NO [TRYCREATE]"));
     assert_true(imap_client_saw(&f.c, "e OK"));
     assert_int_equal(barriers_for(&f, "f NOOP\r\n"), 1);
