@@ -125,7 +125,8 @@ void client_append(struct client *c, const char *user, const char *mailbox, cons
 void client_create(struct client *c, const char *user, const char *mailbox)
 {
     while (!client_imap(c, user, NULL) ||
-           imap_command(&c->imap, COMMAND_TIMEOUT_MS, "CREATE %s", mailbox) != OUTCOME_OK)
+           (imap_command(&c->imap, COMMAND_TIMEOUT_MS, "CREATE %s", mailbox) != OUTCOME_OK &&
+            !(c->imap.last.p && strstr(c->imap.last.p, "[ALREADYEXISTS]"))))
         say("CREATE %s of %s is tried again: %s", mailbox, user, c->imap.last.p ? c->imap.last.p : "");
 }
 
