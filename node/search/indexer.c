@@ -8,6 +8,7 @@
 #include "node/runtime/behind.h"
 #include "node/runtime/rounds.h"
 #include "protocol/mime/grams.h"
+#include "store/tiering.h"
 
 enum {
     REST_S = 5,
@@ -46,7 +47,8 @@ struct indexer {
     /* Of the mailbox that is being read: */
     struct message messages[MESSAGES];
     unsigned message_n;
-    struct buf summary, entries;
+    bool is_tiering;
+    struct buf summary, entry, entries;
     uint32_t first, count; /* in entries */
     struct grams_scan scan;
 };
@@ -97,37 +99,64 @@ static bool body_scan(struct indexer *i, const struct message *m)
     return read;
 }
 
+/* entry: with any UID. */
+static void entry_append(struct indexer *i, const struct message *m, struct slice entry)
+{
+    enum { BEHIND_UID = 12 };
+    buf_put_u64(&i->entries, grams_hash(&m->hash));
+    buf_put_u32(&i->entries, m->uid);
+    buf_append_slice(&i->entries, slice_from(entry, BEHIND_UID));
+    i->count++;
+}
+
+/* False: the cold index lacks it. */
+static bool entry_copy(struct indexer *i, const struct message *m)
+{
+    struct bytes *entry = cold_index_get(i->services->cold_index, &m->hash, COLD_GRAMS);
+    if (!entry)
+        return false;
+    entry_append(i, m, bytes_slice(entry));
+    bytes_unref(&entry);
+    return true;
+}
+
+/* The cold index gets it now, because it would have to scan the body again before the node drops that. */
+static void scanned_add(struct indexer *i, const struct message *m)
+{
+    buf_clear(&i->entry);
+    grams_scan_write(&i->scan, 0, &m->hash, &i->entry);
+    entry_append(i, m, buf_slice(&i->entry));
+    if (i->is_tiering) {
+        cold_index_throttle(i->services->cold_index);
+        cold_index_put(i->services->cold_index, &m->hash, COLD_GRAMS, buf_slice(&i->entry));
+    }
+}
+
 /* The bucket is never read for the index. A cold message that the cold index lacks gets an entry that every search matches, so that
  * the index does not look stale. */
 static void cold_add(struct indexer *i, const struct message *m)
 {
-    enum { AT_UID = 8, ONE_UNIT_EACH_AND_ATTACHMENTS = 0x18001 };
-    struct bytes *entry = cold_index_get(i->services->cold_index, &m->hash, COLD_GRAMS);
+    enum { ONE_UNIT_EACH_AND_ATTACHMENTS = 0x18001 };
+    if (entry_copy(i, m))
+        return;
     buf_put_u64(&i->entries, grams_hash(&m->hash));
     buf_put_u32(&i->entries, m->uid);
-    if (entry) {
-        buf_append_slice(&i->entries, slice_from(bytes_slice(entry), AT_UID + sizeof m->uid));
-    } else {
-        buf_put_u32(&i->entries, ONE_UNIT_EACH_AND_ATTACHMENTS);
-        buf_put_u64(&i->entries, UINT64_MAX);
-        buf_put_u64(&i->entries, UINT64_MAX);
-    }
+    buf_put_u32(&i->entries, ONE_UNIT_EACH_AND_ATTACHMENTS);
+    buf_put_u64(&i->entries, UINT64_MAX);
+    buf_put_u64(&i->entries, UINT64_MAX);
     i->count++;
-    bytes_unref(&entry);
 }
 
 /* One that cannot be read now is left out: searches read it. */
 static void message_add(struct indexer *i, const struct message *m)
 {
-    if (!summary_read(i, m))
+    if (entry_copy(i, m) || !summary_read(i, m))
         return;
     grams_scan_begin(&i->scan, m->size, buf_slice(&i->summary));
-    if (body_scan(i, m)) {
-        grams_scan_write(&i->scan, m->uid, &m->hash, &i->entries);
-        i->count++;
-    } else if (body_is_cold(i->services, &m->hash)) {
+    if (body_scan(i, m))
+        scanned_add(i, m);
+    else if (body_is_cold(i->services, &m->hash))
         cold_add(i, m);
-    }
     grams_scan_close(&i->scan);
 }
 
@@ -144,11 +173,14 @@ static bool each_message(void *arg, const struct store_message *m)
 static void messages_list(struct indexer *i, uint64_t mailbox, uint32_t from)
 {
     struct store_view *v = view_open(i);
+    struct store_tiering t;
     i->message_n = 0;
-    if (v)
-        store_message_each(v, mailbox, from, UINT32_MAX, each_message, i);
-    if (v)
-        store_view_close(&v);
+    if (!v)
+        return;
+    store_tiering_get(v, &t);
+    i->is_tiering = t.enabled;
+    store_message_each(v, mailbox, from, UINT32_MAX, each_message, i);
+    store_view_close(&v);
 }
 
 static int block_write(struct indexer *i, uint64_t mailbox, struct texts_end *end, uint32_t last)
@@ -362,6 +394,7 @@ void indexer_free(struct indexer **ip)
     *ip = NULL;
     mem_free(i->mailboxes);
     buf_close(&i->summary);
+    buf_close(&i->entry);
     buf_close(&i->entries);
     mem_free(i);
 }

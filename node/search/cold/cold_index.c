@@ -9,6 +9,7 @@
 #include "protocol/mime/grams.h"
 #include "protocol/mime/preview.h"
 #include "protocol/mime/summary.h"
+#include "store/tiering.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -242,6 +243,8 @@ static struct slice message_read(struct message *m, uint64_t at, uint64_t end)
 {
     if (at < m->front.n)
         return slice_from(m->front, (size_t)at);
+    if (at >= m->piece.at && at - m->piece.at < bytes_slice(m->piece.octets).n)
+        return slice_from(bytes_slice(m->piece.octets), (size_t)(at - m->piece.at));
     bytes_unref(&m->piece.octets);
     if (blob_range_read(m->index->services->blobs, &m->content.hash, at, end - at < PIECE ? end - at : PIECE,
                         &m->piece))
@@ -327,9 +330,12 @@ static bool is_live(void *arg, const struct body_hash *key)
     if (store_view_open(l->index->services->store, &v))
         return true;
     struct body_hash previewed = preview_key(key);
-    bool live = (store_content_get(v, &hash, &c) == 0 ||
-                 (l->item == COLD_HEADER && store_content_get(v, &previewed, &c) == 0)) &&
-                c.pack;
+    struct store_tiering t = {0};
+    bool exists =
+        store_content_get(v, &hash, &c) == 0 || (l->item == COLD_HEADER && store_content_get(v, &previewed, &c) == 0);
+    if (exists && !c.pack && l->item == COLD_GRAMS) /* the indexer's entry for a body that will move */
+        store_tiering_get(v, &t);
+    bool live = exists && (c.pack || t.enabled);
     store_view_close(&v);
     return live;
 }

@@ -2,7 +2,8 @@
  * searches need no bucket. Local to the node, in DIR/cold-index, and keyed by body hash, so it follows a message between mailboxes.
  *
  * It is filled before the node drops its copy of a body, from the other nodes (cold_index_sync.h), and from bodies that are read from
- * the bucket. It is only a cache: what it lacks is read from the bucket. Nothing is on disk until a body is cold.
+ * the bucket. The indexer adds the search index entries of hot mail too, so that each is computed once.
+ * It is only a cache: what it lacks is read from the bucket. Nothing is on disk without tiering.
  *
  * Any thread, but not an event loop: all functions may wait for the disk. Each accepts a NULL index. */
 #ifndef NODE_SEARCH_COLD_COLD_INDEX_H

@@ -556,6 +556,41 @@ static void test_cold_index_collects(void **state)
     cold_index_close(&x);
 }
 
+/* With tiering, the indexer's entry of a hot body goes into the cold index as well, and stays there. */
+static void test_entries_are_computed_once(void **state)
+{
+    struct bench *b = *state;
+    struct buf message = {0};
+    struct body_hash hashes[2];
+    b->services.cold_index = cold_index_open(&b->services, b->fx.dir, 0, b->metrics);
+    for (unsigned round = 0; round < 2; round++) {
+        for (unsigned i = 0; i < 100; i++) {
+            buf_clear(&message);
+            message_of(100 * round + i, &message);
+            hashes[round] = append_message(b, b->inbox, buf_slice(&message), true);
+        }
+        indexer_round(b->indexer);
+        if (round == 0)
+            make_cold(b, &hashes[0]); /* turns tiering on */
+    }
+    cold_index_close(&b->services.cold_index);
+    struct body_hash unknown = item_hash(ITEMS);
+    struct cold_index *x = cold_index_filled(b, &unknown, 0);
+    while (cold_index_collect(x))
+        continue;
+    assert_false(cold_index_has(x, unknown, COLD_GRAMS));
+    assert_false(cold_index_has(x, hashes[0], COLD_GRAMS));
+    struct bytes *stored = cold_index_get(x, &hashes[1], COLD_GRAMS);
+    struct slice rest = bytes_slice(stored);
+    struct grams_entry entry;
+    struct grams_key key;
+    grams_key_make(&key, SLICE_LITERAL("word199word"));
+    assert_true(grams_entry_read(&rest, &entry) && entry.uid == 0 && grams_may_have(entry.rest, &key));
+    bytes_unref(&stored);
+    buf_close(&message);
+    cold_index_close(&x);
+}
+
 static void test_cold_index_evicts(void **state)
 {
     struct bench *b = *state;
@@ -628,6 +663,7 @@ int main(int argc, char **argv)
         ROUNDS(test_attachments),
         ROUNDS(test_cold_bodies),
         ROUNDS(test_cold_index_collects),
+        ROUNDS(test_entries_are_computed_once),
         ROUNDS(test_cold_index_evicts),
         ROUNDS(test_cold_attachments),
     };
