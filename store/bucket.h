@@ -37,6 +37,8 @@ struct bucket {
     /* Exactly the bytes [from, from + count), or an error: ERR_PROTOCOL if the object is shorter. *data_r has one reference. */
     int (*get)(struct bucket *b, const char *name, uint64_t from, uint64_t count, struct bytes **data_r,
                struct err_detail *e);
+    /* Reads the first data.n bytes of the object, as get does, without keeping them. ERR_CORRUPT: they differ from data. */
+    int (*compare)(struct bucket *b, const char *name, struct slice data, struct err_detail *e);
     /* 0 also if the object did not exist. */
     int (*remove)(struct bucket *b, const char *name, struct err_detail *e);
 

@@ -32,6 +32,7 @@ struct s3 {
     struct s3_options options;
     struct s3_counters own_counters;
     _Atomic bool canceled;
+    _Atomic bool omits_md5;
 
     pthread_mutex_t lock; /* what follows */
     struct s3_connection *idle[IDLE_MAX];
@@ -145,14 +146,11 @@ static void outcome_note(struct s3 *s, struct direction *d, uint64_t ticket, int
 }
 
 /* Object Lock requires Content-MD5. An OpenSSL in FIPS mode has no MD5; the signed SHA-256 still protects the upload. */
-static void digests_make(struct s3_request *r)
+static void md5_make(struct s3_request *r)
 {
     uint8_t md5[EVP_MAX_MD_SIZE];
     unsigned n = 0;
     struct buf text = {0};
-    sigv4_hash(r->content, r->content_hash);
-    if (r->method != S3_PUT)
-        return;
     if (!EVP_Digest(r->content.p, r->content.n, md5, &n, EVP_md5(), NULL)) {
         ERR_clear_error();
         return;
@@ -160,6 +158,21 @@ static void digests_make(struct s3_request *r)
     base64_encode(slice_make(md5, n), &text);
     snprintf(r->content_md5, sizeof r->content_md5, "%.*s", (int)buf_len(&text), (const char *)buf_slice(&text).p);
     buf_close(&text);
+}
+
+/* A bucket with a default retention period answers 400 to an upload without Content-MD5. */
+static int request_send(struct s3 *s, struct s3_request *r, bool once, struct err_detail *e)
+{
+    const bool omits_md5 = r->method == S3_PUT && !r->locking && !r->document && s->omits_md5;
+    sigv4_hash(r->content, r->content_hash);
+    if (r->method == S3_PUT && !omits_md5)
+        md5_make(r);
+    const int rc = once ? attempt(s, r, e) : attempts(s, r, e);
+    if (!omits_md5 || r->status != 400)
+        return rc;
+    s->omits_md5 = false;
+    md5_make(r);
+    return attempts(s, r, e);
 }
 
 static int call(struct s3_caller *caller, struct s3_request *r, struct err_detail *e)
@@ -172,8 +185,7 @@ static int call(struct s3_caller *caller, struct s3_request *r, struct err_detai
         return err_set(e, ERR_INVALID, "invalid object name");
     int rc = admit(s, d, &ticket, &why);
     if (rc == 0) {
-        digests_make(r);
-        rc = ticket ? attempt(s, r, &why) : attempts(s, r, &why);
+        rc = request_send(s, r, ticket != 0, &why);
         if (rc != ERR_CANCELED)
             outcome_note(s, d, ticket, rc, &why);
     }
@@ -235,6 +247,17 @@ static int object_get(struct bucket *b, const char *name, uint64_t from, uint64_
     return object_get_version(b, name, NULL, from, count, data_r, e);
 }
 
+static int object_compare(struct bucket *b, const char *name, struct slice data, struct err_detail *e)
+{
+    struct s3_request r = {.method = S3_GET,
+                           .name = name,
+                           .permission = "s3:GetObject and s3:ListBucket",
+                           .count = data.n,
+                           .compared = data.p};
+    const int rc = data.n ? call(caller_of(b), &r, e) : 0;
+    return rc == 0 && r.differs ? err_set(e, ERR_CORRUPT, "the object has other contents") : rc;
+}
+
 static int object_remove(struct bucket *b, const char *name, struct err_detail *e)
 {
     struct s3_request r = {.method = S3_DELETE, .name = name, .permission = "s3:DeleteObject"};
@@ -266,6 +289,7 @@ struct s3 *s3_new(const struct storage_config *c, const struct s3_options *o)
     ENSURE(!libcurl_load());
     s->bucket = (struct bucket){.put = object_put,
                                 .get = object_get,
+                                .compare = object_compare,
                                 .remove = object_remove,
                                 .list = object_list,
                                 .versions = object_versions,
@@ -280,6 +304,7 @@ struct s3 *s3_new(const struct storage_config *c, const struct s3_options *o)
         s->options.counters = &s->own_counters;
     if (!s->options.stall_ms)
         s->options.stall_ms = STALL_MS;
+    s->omits_md5 = s->options.reads_back;
     pthread_mutex_init(&s->lock, NULL);
     return s;
 }

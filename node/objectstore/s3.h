@@ -31,6 +31,9 @@ struct s3_options {
      * with jitter for up to this long. Timeouts are then retried like broken connections, and there is no circuit
      * breaker. 0: two quick retries. */
     unsigned patience_ms;
+    /* The caller reads back what it writes, so `put` omits Content-MD5, which costs more CPU time than all else in an upload.
+     * It is sent after all once the server has refused an upload without it. */
+    bool reads_back;
     void (*waiting)(void *arg); /* about once a second while a call backs off, on its thread; may be NULL */
     void *arg;
 };

@@ -290,6 +290,7 @@ int s3_connection_run(struct s3_connection *c, struct s3_request *r, struct err_
     const curl_off_t retry_after_s = info_get(c, CURLINFO_RETRY_AFTER);
     r->retry_after_ms = retry_after_s > 0 ? 1000 * (retry_after_s < INT32_MAX ? retry_after_s : INT32_MAX) : 0;
     r->status = c->response.status;
+    r->differs = c->response.differs;
     counters->requests[r->method]++;
     counters->errors[r->method] += rc && rc != ERR_NOTFOUND && rc != ERR_CANCELED;
     counters->sent_bytes += (uint64_t)info_get(c, CURLINFO_SIZE_UPLOAD_T);

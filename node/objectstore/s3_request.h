@@ -10,11 +10,12 @@ enum { S3_MD5_SIZE = 25 };
 
 struct s3_request {
     enum s3_method method;
-    const char *name;               /* NULL: the bucket itself */
-    const char *query;              /* as in sigv4_request */
-    const char *permission;         /* the policy's actions that it needs, for the text of a denial */
-    struct slice content;           /* of a PUT */
-    uint64_t from, count;           /* of a GET */
+    const char *name;        /* NULL: the bucket itself */
+    const char *query;       /* as in sigv4_request */
+    const char *permission;  /* the policy's actions that it needs, for the text of a denial */
+    struct slice content;    /* of a PUT */
+    uint64_t from, count;    /* of a GET */
+    const uint8_t *compared; /* of a GET: `count` bytes that the response is compared with instead of being kept */
     const struct bucket_lock *lock; /* of the object that a PUT creates; may be NULL */
     bool document;                  /* the body of the request or the response is XML, not an object */
     bool locking;                   /* it needs a bucket with Object Lock */
@@ -27,6 +28,7 @@ struct s3_request {
 
     /* Results, of the last attempt. */
     struct bytes *data; /* of a GET that succeeded; the caller releases it */
+    bool differs;       /* from `compared` */
     long status;        /* 0: no response */
     enum s3_retry retry;
     int64_t retry_after_ms; /* 0: the server does not say */

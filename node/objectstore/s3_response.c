@@ -81,6 +81,8 @@ bool s3_response_head(struct s3_response *r, long status, int64_t length, const 
         return refuse(r, "a partial response has no Content-Range");
     if (content_range ? !range_check(r, length, slice_str(content_range)) : !whole_check(r, length, chunked))
         return false;
+    if (r->request->compared)
+        return true;
     if (r->expected == BUCKET_ALL)
         r->data = bytes_new(UNKNOWN_CAPACITY);
     else if (r->expected <= data_max(r))
@@ -105,6 +107,12 @@ static void data_append(struct s3_response *r, struct slice piece)
     r->received = needed;
 }
 
+static void data_compare(struct s3_response *r, struct slice piece)
+{
+    r->differs |= !slice_eq(piece, slice_make(r->request->compared + r->received, piece.n));
+    r->received += piece.n;
+}
+
 bool s3_response_body(struct s3_response *r, struct slice piece)
 {
     if (!has_data(r)) {
@@ -120,7 +128,11 @@ bool s3_response_body(struct s3_response *r, struct slice piece)
     r->satisfied = piece.n > r->expected - r->received;
     if (r->satisfied && r->status == 206)
         return refuse(r, "the response is longer than its Content-Range");
-    data_append(r, slice_first(piece, r->expected - r->received));
+    piece = slice_first(piece, r->expected - r->received);
+    if (r->request->compared)
+        data_compare(r, piece);
+    else
+        data_append(r, piece);
     return !r->satisfied;
 }
 
@@ -279,7 +291,8 @@ int s3_response_end(struct s3_response *r, struct bytes **data_r, enum s3_retry 
     }
     if (r->skip || (r->expected != BUCKET_ALL && r->received != r->expected))
         return err_set(e, ERR_PROTOCOL, "the object is shorter than expected");
-    r->data->n = r->received;
+    if (r->data)
+        r->data->n = r->received;
     *data_r = r->data;
     r->data = NULL;
     return 0;

@@ -16,6 +16,7 @@ struct s3_response {
     long status;
     bool range_ignored; /* the body is the whole object */
     bool satisfied;     /* the rest of the body is not needed */
+    bool differs;       /* from the request's `compared` */
     uint64_t skip;      /* bytes of the body that precede the requested ones */
     uint64_t expected;  /* requested bytes; BUCKET_ALL: not known */
     uint64_t received;
@@ -27,7 +28,7 @@ struct s3_response {
 bool s3_response_head(struct s3_response *r, long status, int64_t length, const char *content_range, bool chunked);
 bool s3_response_body(struct s3_response *r, struct slice piece);
 /* The result, with the errors of store/bucket.h, after the transfer has ended or was aborted by one of the above.
- * *data_r is set only for a GET that succeeded. */
+ * *data_r is set only for a GET that succeeded, and is NULL after a comparison. */
 int s3_response_end(struct s3_response *r, struct bytes **data_r, enum s3_retry *retry_r, struct err_detail *e);
 void s3_response_close(struct s3_response *r);
 

@@ -61,7 +61,8 @@ static int client_load(struct storage *st, struct slice stored, struct err_detai
         return ERR_UNAVAILABLE; /* ERR_CORRUPT would be taken for a damaged pack */
     st->client = mem_zalloc(sizeof *st->client);
     st->client->refs = 1;
-    st->client->s3 = s3_new(&config, &(struct s3_options){.counters = &st->counters, .canceled = &st->canceled});
+    st->client->s3 =
+        s3_new(&config, &(struct s3_options){.counters = &st->counters, .canceled = &st->canceled, .reads_back = true});
     st->client->stored = bytes_copy(stored);
     storage_config_close(&config);
     return 0;
@@ -99,6 +100,14 @@ static int object_get(struct bucket *b, const char *name, uint64_t from, uint64_
     struct client *c = client_get(b, e);
     *data_r = NULL;
     const int rc = c ? s3_bucket(c->s3)->get(s3_bucket(c->s3), name, from, count, data_r, e) : ERR_UNAVAILABLE;
+    client_unref(&c);
+    return rc;
+}
+
+static int object_compare(struct bucket *b, const char *name, struct slice data, struct err_detail *e)
+{
+    struct client *c = client_get(b, e);
+    const int rc = c ? s3_bucket(c->s3)->compare(s3_bucket(c->s3), name, data, e) : ERR_UNAVAILABLE;
     client_unref(&c);
     return rc;
 }
@@ -302,7 +311,8 @@ int storage_job_start(struct storage *st, struct storage_job *j)
 struct storage *storage_new(struct services *s)
 {
     struct storage *st = mem_zalloc(sizeof *st);
-    st->bucket = (struct bucket){.put = object_put, .get = object_get, .remove = object_remove, .list = objects_list};
+    st->bucket = (struct bucket){
+        .put = object_put, .get = object_get, .compare = object_compare, .remove = object_remove, .list = objects_list};
     st->access = (struct cold_access){.bucket = &st->bucket, .arg = st, .key = key_get};
     st->services = s;
     pthread_mutex_init(&st->lock, NULL);

@@ -13,6 +13,7 @@ void cold_engine_free(struct cold_engine **g)
     if (*g) {
         upload_drop(*g);
         cold_reader_free(&(*g)->reader);
+        buf_close(&(*g)->spare);
     }
     mem_free(*g);
     *g = NULL;
@@ -84,6 +85,8 @@ int cold_engine_step(struct cold_engine *g, const struct cold_policy *p, bool *m
     g->e = e;
     g->more = *more_r = false;
     int rc = engine_refresh(g);
+    if (g->now_ms - g->spare_ms > SPARE_MS)
+        buf_close(&g->spare);
     if (rc || g->state.bucket.n == 0)
         return rc;
     if (g->version != g->state.version)

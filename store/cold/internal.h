@@ -15,6 +15,7 @@ enum {
     SCAN_ROWS = 2048,  /* in one view */
     SOURCES_MAX = 256, /* packs that one compaction reads */
     DAMAGED_MAX = 64,
+    SPARE_MS = MINUTE_MS,
 };
 
 /* A pack on its way to the bucket. It survives a failed round, so that an outage costs no further pack ids or CPU time. */
@@ -58,6 +59,9 @@ struct cold_engine {
     struct err_detail *e;
 
     struct upload upload;
+    /* The last pack's memory is kept for SPARE_MS, because the kernel's clearing of new pages costs more than the encryption. */
+    struct buf spare;
+    int64_t spare_ms;
     uint64_t version; /* of the state that the cursors belong to */
 
     /* select.c */

@@ -64,9 +64,11 @@ static void chunk_begin(struct gcm *g, const struct body_hash *label, uint64_t o
 /* ---- writing ---- */
 
 int pack_writer_init(struct pack_writer *w, const struct cold_access *a, const uint8_t nonce[PACK_NONCE_SIZE],
-                     size_t expected, struct err_detail *e)
+                     size_t expected, struct buf *spare, struct err_detail *e)
 {
-    *w = (struct pack_writer){0};
+    *w = (struct pack_writer){.data = *spare};
+    *spare = (struct buf){0};
+    buf_truncate(&w->data, 0);
     memcpy(w->pack.nonce, nonce, PACK_NONCE_SIZE);
     int rc = pack_key_derive(a, &w->pack, &w->key, e);
     if (rc)

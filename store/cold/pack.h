@@ -43,9 +43,9 @@ struct pack_writer {
     struct pack_entry *entries;
     size_t n, capacity;
 };
-/* expected: a guess at the pack's size. Call pack_writer_close even after an error. */
+/* expected: a guess at the pack's size. It takes the memory of `spare`, which may be empty. Call pack_writer_close even after an error. */
 int pack_writer_init(struct pack_writer *w, const struct cold_access *a, const uint8_t nonce[PACK_NONCE_SIZE],
-                     size_t expected, struct err_detail *e);
+                     size_t expected, struct buf *spare, struct err_detail *e);
 /* The record has passed blob_record_check. */
 void pack_writer_add(struct pack_writer *w, struct slice record);
 void pack_writer_end(struct pack_writer *w);

@@ -1,5 +1,5 @@
 /* The way of one pack into the bucket. Nodes drop their copies as soon as PackPlace is applied, so that command comes
- * last, after the pack has been read back and every record in it has been decrypted and checked.
+ * last, after the object has been compared with the pack in memory, and every record of that has been decrypted and checked.
  *
  *   FILLING ──► SEALED ──PackBegin──► BEGUN ──PUT, GET──► VERIFIED ──PackPlace × n──► NONE
  *
@@ -15,7 +15,7 @@ int upload_begin(struct cold_engine *g, size_t expected)
 {
     uint8_t nonce[PACK_NONCE_SIZE];
     g->host.random(g->host.arg, nonce, sizeof nonce);
-    int rc = pack_writer_init(&g->upload.writer, &g->host.access, nonce, expected, g->e);
+    int rc = pack_writer_init(&g->upload.writer, &g->host.access, nonce, expected, &g->spare, g->e);
     if (rc) {
         upload_drop(g);
         return rc;
@@ -64,15 +64,13 @@ static int send_and_verify(struct cold_engine *g)
 {
     const struct pack_writer *w = &g->upload.writer;
     struct bucket *bucket = g->host.access.bucket;
-    struct bytes *back = NULL;
     char name[PACK_NAME_SIZE];
     store_pack_name(&w->pack, name);
     int rc = bucket->put(bucket, name, buf_slice(&w->data), g->e);
     if (rc == 0)
-        rc = bucket->get(bucket, name, 0, w->pack.bytes, &back, g->e);
-    if (rc == ERR_NOTFOUND || (rc == 0 && pack_verify(&w->key, bytes_slice(back)) != 0))
+        rc = bucket->compare(bucket, name, buf_slice(&w->data), g->e);
+    if (rc == ERR_NOTFOUND || rc == ERR_CORRUPT || (rc == 0 && pack_verify(&w->key, buf_slice(&w->data)) != 0))
         rc = err_set(g->e, ERR_CORRUPT, "the bucket accepted %s, but does not return what was written", name);
-    bytes_unref(&back);
     return rc;
 }
 
@@ -106,7 +104,7 @@ static int locations_commit(struct cold_engine *g)
 
 static void upload_done(struct cold_engine *g)
 {
-    const struct upload *u = &g->upload;
+    struct upload *u = &g->upload;
     log_event(LOG_INFO, "pack written", LOG_U("pack", u->writer.pack.id), LOG_U("bodies", u->writer.n),
               LOG_U("bytes", u->writer.pack.bytes), LOG_U("compacted", u->sources));
     if (u->horizon)
@@ -114,6 +112,9 @@ static void upload_done(struct cold_engine *g)
     g->stats.packs_written++;
     g->stats.packs_compacted += u->sources;
     g->more = true;
+    g->spare = u->writer.data;
+    g->spare_ms = g->now_ms;
+    u->writer.data = (struct buf){0};
     upload_drop(g);
 }
 

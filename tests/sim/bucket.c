@@ -140,6 +140,16 @@ static int bucket_get(struct bucket *b, const char *name, uint64_t from, uint64_
     return 0;
 }
 
+static int bucket_compare(struct bucket *b, const char *name, struct slice data, struct err_detail *e)
+{
+    struct bytes *object = NULL;
+    int rc = bucket_get(b, name, 0, data.n, &object, e);
+    if (rc == 0 && !slice_eq(bytes_slice(object), data))
+        rc = err_set(e, ERR_CORRUPT, "other contents");
+    bytes_unref(&object);
+    return rc;
+}
+
 static int bucket_remove(struct bucket *b, const char *name, struct err_detail *e)
 {
     (void)b;
@@ -179,7 +189,8 @@ static int bucket_key(void *arg, uint32_t *id, uint8_t key_r[COLD_KEY_SIZE], str
     return 0;
 }
 
-static struct bucket bucket = {.put = bucket_put, .get = bucket_get, .remove = bucket_remove};
+static struct bucket bucket = {
+    .put = bucket_put, .get = bucket_get, .compare = bucket_compare, .remove = bucket_remove};
 const struct cold_access bucket_faulty = {.bucket = &bucket, .key = bucket_key};
 
 void bucket_listing_enable(void)

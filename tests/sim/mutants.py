@@ -21,8 +21,8 @@ CLOCK = "extern int64_t clock_wall_ms(void);"
 MUTANTS = {
     "candidacy-deferred-in-every-term": [("replication/core/raft.c", "    if (leader || r->leader_since_ms == 0)\n", "")],
     "candidacy-deferred-among-full-disks": [("replication/core/raft.c", "!atomic_load(&r->others_full) ||", "true ||")],
-    "pack-not-read-back": [("store/cold/upload.c", "    if (rc == 0)\n        rc = bucket->get(",
-                            "    if (rc == 0)\n        return 0;\n    if (rc == 0)\n        rc = bucket->get(")],
+    "pack-not-read-back": [("store/cold/upload.c", "    if (rc == 0)\n        rc = bucket->compare(",
+                            "    if (rc == 0)\n        return 0;\n    if (rc == 0)\n        rc = bucket->compare(")],
     "pack-placed-after-failed-upload": [("store/cold/upload.c", "        rc = send_and_verify(g);\n",
                                          "        send_and_verify(g);\n")],
     "local-copy-dropped-while-hot": [("store/bodies/collect.c", " && c->is_cold(c->arg, hash)", "")],

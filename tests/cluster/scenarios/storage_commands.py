@@ -1,5 +1,6 @@
 """mailctl storage against a real S3 server: bad input, a faulty bucket, TLS, keys, and moving to another bucket."""
 import base64
+import contextlib
 import json
 import os
 import random
@@ -131,6 +132,7 @@ def keys(w):
 
 def cold_mail(w):
     smtp, noise = Smtp(w.node, "lmtp"), random.Random(1)
+    later = contextlib.ExitStack()
     with w.bucket.proxy.fault("503", "PUT", "packs/"):
         for number in range(6):
             text = base64.encodebytes(noise.randbytes(3 << 20)).replace(b"\n", b"\r\n")
@@ -141,7 +143,10 @@ def cold_mail(w):
         wait_for(lambda: "storage-failing" in w.cluster.status()["codes"], 60, "mailctl status does not show the failing bucket", every=0.3)
         wait_for(lambda: "SlowDown" in w.node.ctl("storage", "status").stdout, 60, "storage status lacks the leader's error", every=0.3)
         wait_for(lambda: any(node.metric("merlion_storage_failing") for node in w.cluster.nodes), 60, "no metric shows it", every=0.3)
-    wait_for(lambda: w.ask("status")["cold_bodies"] >= 4, 60, "no mail moves to the bucket", every=0.3)
+        md5 = later.enter_context(w.bucket.proxy.fault("md5", "PUT", "packs/"))
+    with later:
+        wait_for(lambda: w.ask("status")["cold_bodies"] >= 4, 60, "no mail moves to the bucket", every=0.3)
+    check(md5.hits > 0, "packs have Content-MD5 before the server asks for it")
     check(w.node.metric("merlion_storage_cold_bytes") >= 16 << 20, "the metric lacks the cold mail")
     w.fails(REFUSED, "mailctl storage off", "remove")
 

@@ -14,6 +14,7 @@
 | slow      | is answered after `seconds`                                                    |
 | 500, 503  | gets that status                                                               |
 | 429       | gets that status, and `seconds` as Retry-After                                 |
+| md5       | gets 400 unless it has Content-MD5, as from a bucket with a default retention  |
 | refuse    | gets 503 if it waits for 100 Continue, and is otherwise cut off like `down`    |
 | truncate  | gets half of the response's body                                               |
 | flip      | gets a response with one changed byte in every 4 KiB                           |
@@ -33,9 +34,10 @@ import time
 from support.cluster import wait_for
 
 HOST = "127.0.0.1"
-FAULTS = ("down", "hang", "hold", "slow", "500", "503", "429", "refuse", "truncate", "flip", "no-range", "redirect", "drop", "no-answer")
+FAULTS = ("down", "hang", "hold", "slow", "500", "503", "429", "md5", "refuse", "truncate", "flip", "no-range", "redirect", "drop",
+          "no-answer")
 CHUNK = 1 << 18
-Request = collections.namedtuple("Request", "method path size range host time")
+Request = collections.namedtuple("Request", "method path size range host time md5")
 
 
 class Fault:
@@ -45,6 +47,8 @@ class Fault:
         self.size, self.hits, self.reached, self.ended = size, 0, threading.Event(), threading.Event()
 
     def matches(self, request):
+        if self.kind == "md5" and request.md5:
+            return False
         return self.method in (None, request.method) and self.path in request.path and request.size >= self.size and self.hits != self.times
 
     def wait(self, seconds=120):
@@ -171,7 +175,7 @@ class Proxy:
         """One request. Returns whether the connection stays open."""
         first, fields = client.head()
         request = Request(first[0], first[1], int(fields.get("content-length", 0)), fields.get("range"),
-                          fields.get("host"), time.monotonic())
+                          fields.get("host"), time.monotonic(), fields.get("content-md5"))
         fault = self.record(request)
         try:
             return self.handle(client, first, fields, request, fault)
@@ -190,7 +194,7 @@ class Proxy:
             return False
         if fields.pop("expect", None):
             client.sock.sendall(b"HTTP/1.1 100 Continue\r\n\r\n")
-        if kind in ("500", "503", "429", "redirect", "drop"):
+        if kind in ("500", "503", "429", "md5", "redirect", "drop"):
             client.copy(None, request.size)
             self.answer(client, request, kind, fault.seconds)
             return True
@@ -208,7 +212,7 @@ class Proxy:
 
     def answer(self, client, request, kind, seconds=0):
         status, code = {"500": ("500", "InternalError"), "503": ("503", "SlowDown"), "redirect": ("307", "TemporaryRedirect"),
-                        "429": ("429", "TooManyRequests"), "drop": ("200", None)}[kind]
+                        "429": ("429", "TooManyRequests"), "md5": ("400", "InvalidRequest"), "drop": ("200", None)}[kind]
         body = f"<Error><Code>{code}</Code><Message>Injected by the test</Message></Error>" if code and request.method != "HEAD" else ""
         location = {"location": f"http://{HOST}:{self.port + 1}{request.path}"} if kind == "redirect" else {}
         retry_after = {"retry-after": int(seconds)} if kind == "429" else {}

@@ -238,6 +238,34 @@ static void test_an_ignored_range_takes_no_more_memory(void **state)
     s3_response_close(&r);
 }
 
+static void test_a_comparison_keeps_nothing(void **state)
+{
+    const struct {
+        const char *body;
+        int error;
+        bool differs;
+    } cases[] = {{"01234", 0, false},
+                 {"0123456", 0, false},
+                 {"x1234", 0, true},
+                 {"0123x56", 0, true},
+                 {"0123", ERR_PROTOCOL, false}};
+    const struct s3_request request = {.method = S3_GET, .count = 5, .compared = (const uint8_t *)"01234"};
+    (void)state;
+    for (size_t i = 0; i < COUNT(cases); i++)
+        for (size_t piece = 1; piece <= 7; piece++) {
+            struct s3_response r = {.request = &request};
+            struct bytes *data = NULL;
+            enum s3_retry retry;
+            bool more = s3_response_head(&r, 200, -1, NULL, true);
+            for (struct slice rest = slice_str(cases[i].body); more && rest.n; rest = slice_from(rest, piece))
+                more = s3_response_body(&r, slice_first(rest, piece));
+            assert_int_equal(s3_response_end(&r, &data, &retry, NULL), cases[i].error);
+            assert_int_equal(r.differs, cases[i].differs);
+            assert_null(data);
+            s3_response_close(&r);
+        }
+}
+
 static void test_the_breaker_admits_one_probe(void **state)
 {
     struct bucket_breaker b = {0};
@@ -275,6 +303,7 @@ int main(void)
         cmocka_unit_test(test_throttling_is_outlasted_with_few_requests),
         cmocka_unit_test(test_the_pause_follows_the_server_within_limits),
         cmocka_unit_test(test_an_ignored_range_takes_no_more_memory),
+        cmocka_unit_test(test_a_comparison_keeps_nothing),
         cmocka_unit_test(test_the_breaker_admits_one_probe),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -48,6 +48,16 @@ static int memory_get(struct bucket *bucket, const char *name, uint64_t from, ui
     return 0;
 }
 
+static int memory_compare(struct bucket *bucket, const char *name, struct slice data, struct err_detail *e)
+{
+    struct bytes *object = NULL;
+    int rc = memory_get(bucket, name, 0, data.n, &object, e);
+    if (rc == 0 && !slice_eq(bytes_slice(object), data))
+        rc = err_set(e, ERR_CORRUPT, "other contents");
+    bytes_unref(&object);
+    return rc;
+}
+
 static int memory_remove(struct bucket *bucket, const char *name, struct err_detail *e)
 {
     struct cold_bucket *b = container_of(bucket, struct cold_bucket, bucket);
@@ -79,8 +89,11 @@ void cold_bucket_listing_freeze(struct cold_bucket *b)
 
 void cold_bucket_init(struct cold_bucket *b)
 {
-    *b = (struct cold_bucket){
-        .bucket = {.put = memory_put, .get = memory_get, .remove = memory_remove, .list = memory_list}};
+    *b = (struct cold_bucket){.bucket = {.put = memory_put,
+                                         .get = memory_get,
+                                         .compare = memory_compare,
+                                         .remove = memory_remove,
+                                         .list = memory_list}};
 }
 
 void cold_bucket_close(struct cold_bucket *b)

@@ -27,7 +27,7 @@ static void hello_write(struct pack_writer *w)
     struct body_hash hash = body_hash_of(SLICE_LITERAL("hello"));
     struct bytes *record = blob_encode(&hash, SLICE_LITERAL("hello"));
     blob_record_keep(record, 12345);
-    assert_int_equal(pack_writer_init(w, &(struct cold_access){.key = fixed_key}, nonce, 0, NULL), 0);
+    assert_int_equal(pack_writer_init(w, &(struct cold_access){.key = fixed_key}, nonce, 0, &(struct buf){0}, NULL), 0);
     pack_writer_add(w, bytes_slice(record));
     pack_writer_end(w);
     bytes_unref(&record);
@@ -60,7 +60,8 @@ static void several_chunks_are_as_they_were(void **state)
     }
     struct body_hash hash = body_hash_of(buf_slice(&body));
     struct bytes *record = blob_encode(&hash, buf_slice(&body));
-    assert_int_equal(pack_writer_init(&w, &(struct cold_access){.key = fixed_key}, nonce, 0, NULL), 0);
+    assert_int_equal(pack_writer_init(&w, &(struct cold_access){.key = fixed_key}, nonce, 0, &(struct buf){0}, NULL),
+                     0);
     pack_writer_add(&w, bytes_slice(record));
     pack_writer_end(&w);
     hash = body_hash_of(buf_slice(&w.data));
