@@ -64,7 +64,9 @@ function traceOf({ content }) {
   const protocol = first?.name === "Return-Path" && received?.name === "Received" && /\sby \S+ \(Merlion\) with (\S+) id /.exec(received.value)?.[1];
   if (!protocol)
     return {};
-  return hasResults ? { results: second.value.split(/;\r?\n\t/) } : { isLoggedIn: protocol.endsWith("A") };
+  // With Resent-From, a user may name any author.
+  const isOnBehalf = content.headers.some((/** @type {Data} */ { name }) => /^resent-from$/i.test(name));
+  return hasResults ? { results: second.value.split(/;\r?\n\t/) } : { isLoggedIn: protocol.endsWith("A") && !isOnBehalf };
 }
 
 /**
