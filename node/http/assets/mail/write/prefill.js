@@ -2,13 +2,14 @@
 
 import { t } from "../../lib/i18n.js";
 import { fullDate } from "../format.js";
-import { call, checkSet, jmapSession, ownAccount, problemOf, request, resultOf } from "../jmap.js";
+import { call, checkSet, download, jmapSession, ownAccount, problemOf, request, resultOf } from "../jmap.js";
 import { preference } from "../preferences.js";
 import { sanitizeFragment } from "../read/sanitize.js";
 import { distinct, formatAddress, parseAddresses } from "./addresses.js";
 import { bodyElement, elementToText, quoteText, textToElement } from "./convert.js";
 import { leavesOf } from "./draft.js";
 import { chooseIdentity, signatureElement, signatureText } from "./identities.js";
+import { upload } from "./upload.js";
 
 /** @typedef {import("../../lib/api.js").Data} Data */
 /** @typedef {import("./addresses.js").Address} Address */
@@ -17,6 +18,7 @@ import { chooseIdentity, signatureElement, signatureText } from "./identities.js
 /** @typedef {import("./identities.js").Identity} Identity */
 
 const REFERENCES_MAX = 20;
+const HEADER_BYTES_MAX = 1 << 20;
 const MESSAGE_ID = /^[^\0- "(),<>\\\x7f-\uffff]{1,250}$/;
 const REPLY_PREFIXES = /^(\s*(re|aw|sv|回复|回覆|答复)\s*[:：])+\s*/i;
 const FORWARD_PREFIXES = /^(\s*(fwd?|转发|轉寄)\s*[:：])+\s*/i;
@@ -176,6 +178,24 @@ async function inOwnAccount(fromAccountId, attachments) {
 }
 
 /**
+ * The copy in Sent names the blind recipients.
+ * @param {string} accountId
+ * @param {string} blobId of a message
+ * @returns {Promise<string>} a blob of the user's own account
+ */
+async function withoutBcc(accountId, blobId) {
+  const blob = await download(accountId, { blobId });
+  const text = new TextDecoder("latin1").decode(await blob.slice(0, HEADER_BYTES_MAX).arrayBuffer()); // a character for each byte
+  const pieces = [];
+  let at = 0;
+  for (const { 0: field, index } of text.slice(0, text.search(/\n\r?\n|$/) + 1).matchAll(/^bcc[ \t]*:.*\r?\n(?:[ \t].*\r?\n)*/gim)) {
+    pieces.push(blob.slice(at, index));
+    at = index + field.length;
+  }
+  return upload(ownAccount(), new Blob([...pieces, blob.slice(at)]), () => {}, new AbortController().signal);
+}
+
+/**
  * @param {Data} email
  * @param {Identity[]} own
  * @param {boolean} toAll
@@ -219,7 +239,8 @@ export async function responseDraft(all, mode, accountId, emailId) {
   };
   if (mode === "forwardAttached") {
     const attached = { blobId: email.blobId, name: `${subject.slice(0, 80).replace(/[\\/:]/g, " ") || "message"}.eml`, type: "message/rfc822", size: email.size };
-    return { ...draft, ...bodyFields(identity, ""), attachments: await inOwnAccount(accountId, [attached]) };
+    const attachments = email.bcc.length > 0 ? [{ ...attached, blobId: await withoutBcc(accountId, email.blobId) }] : await inOwnAccount(accountId, [attached]);
+    return { ...draft, ...bodyFields(identity, ""), attachments };
   }
   const content = prefersHtml() ? contentOf(email, "htmlBody") : null;
   const attachments = await inOwnAccount(accountId, attachmentsOf(email, content).filter(item => !isReply || item.cid));
