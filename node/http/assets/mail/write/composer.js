@@ -144,7 +144,8 @@ window.addEventListener("beforeunload", event => {
   }
 });
 
-on("logout", ({ waitUntil }) => waitUntil(Promise.all([...composers].map(composer => composer.close())).then(closed => {
+// A tab that was closed after this one had loaded may have left the only copy of a draft.
+on("logout", ({ waitUntil }) => waitUntil(resume().then(() => Promise.all([...composers].map(composer => composer.close()))).then(closed => {
   if (closed.includes(false))
     throw new Problem(400, "unsaved", t("A message is not saved or sent yet. Finish or discard it before you sign out."));
   Backup.removeAll();
