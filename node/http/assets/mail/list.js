@@ -26,6 +26,8 @@ export class MessageList {
   cursor = 0;
   /** The position where a range begins. */
   anchor = 0;
+  /** @type {string | undefined} the key of that row. Outside the window, its position does not follow mail that comes or goes */
+  anchorKey;
   /** @type {string | undefined} the Email that is being read */
   openId;
   /** @type {unknown} of the last load */
@@ -227,7 +229,7 @@ export class MessageList {
       return;
     event.preventDefault();
     if (step !== undefined && event.shiftKey && this.selected.size === 0)
-      this.anchor = this.cursor;
+      this.setAnchor();
     if (step !== undefined)
       this.moveCursor(step);
     const action = async () => isSelectAll ? this.selectAll() : event.key === "Enter" ? this.openCursor() :
@@ -257,8 +259,15 @@ export class MessageList {
     return Boolean(this.rowAt(this.cursor)?.thread.some(item => item.id === this.openId));
   }
 
-  openCursor() {
+  /** @returns {Row | undefined} the cursor's row, where a range now begins */
+  setAnchor() {
     const row = this.rowAt(this.anchor = this.cursor);
+    this.anchorKey = row?.key;
+    return row;
+  }
+
+  openCursor() {
+    const row = this.setAnchor();
     this.prefetch(this.cursor + 1);
     return row && this.listener.open(row);
   }
@@ -279,13 +288,16 @@ export class MessageList {
 
   /** Selects or deselects the cursor's row. */
   toggle() {
-    const row = this.rowAt(this.anchor = this.cursor);
+    const row = this.setAnchor();
     const ids = row ? this.selection(row).ids : [];
     this.select(row && this.isSelected(row) ? [...this.selected].filter(id => !ids.includes(id)) : [...this.selected, ...ids]);
   }
 
   async selectRange() {
-    const rows = await this.query.range(Math.min(this.anchor, this.cursor), Math.max(this.anchor, this.cursor));
+    const { anchor, anchorKey, cursor } = this;
+    const found = await this.query.range(Math.min(anchor, cursor), Math.max(anchor, cursor));
+    const at = found.findIndex(row => row.key === anchorKey);
+    const rows = at < 0 ? found : anchor < cursor ? found.slice(at) : found.slice(0, at + 1);
     this.select([...this.selected, ...rows.flatMap(row => this.selection(row).ids)]);
   }
 
