@@ -52,15 +52,16 @@ function isOwnDomain(domain) {
 }
 
 /**
- * Only the position makes a field trustworthy: the server writes Return-Path, perhaps Authentication-Results, and Received.
+ * Only the position makes a field trustworthy: the server writes Return-Path, perhaps Authentication-Results and the spam filter's
+ * fields, and Received.
  * @param {Message} message
  * @returns {{results?: string[], isLoggedIn?: boolean}}
  */
 function traceOf({ content }) {
   /** @type {{name: string, value: string}[]} */
-  const [first, second, third] = content.headers ?? [];
+  const [first, second, ...rest] = content.headers ?? [];
   const hasResults = second?.name === "Authentication-Results";
-  const received = hasResults ? third : second;
+  const received = hasResults ? rest.find(({ name }) => name === "Received") : second;
   const protocol = first?.name === "Return-Path" && received?.name === "Received" && /\sby \S+ \(Merlion\) with (\S+) id /.exec(received.value)?.[1];
   if (!protocol)
     return {};
