@@ -1,10 +1,12 @@
 """Sending by JMAP: identities, the rules of submission, delivery status, delayed sending, retries, vacations, quotas and restores."""
 import concurrent.futures
 import contextlib
+import datetime
 import itertools
 import json
 import os
 import shutil
+import time
 
 from scenarios.backup import restore
 from support.cluster import PASSWORD, Failure, check, wait_for
@@ -109,13 +111,14 @@ class World:
         return [row for row in ask(self.node, "queue", "list")["queue"] if row["destination"].startswith("delayed:")]
 
     def held(self, user, *to):
-        """A delayed submission that is on hold, and its item. If it is sent before the hold, another is made with a longer delay."""
+        """A delayed submission that is on hold, and its item. If it is due before the hold, another is made with a longer delay."""
         for seconds in 2, 10, 50:
             submission = user.send("To: " + ", ".join(to), envelope=envelope(user.address, *to, HOLDFOR=str(seconds)))
             for row in self.delayed():
                 self.ctl("queue", "hold", str(row["id"]), ok=False)
-            rows = self.delayed()
-            if [row["state"] for row in rows] == ["held"] and user.get(submission)["undoStatus"] == "pending":
+            held_at, rows, shown = time.time(), self.delayed(), user.get(submission)
+            in_time = held_at < datetime.datetime.fromisoformat(shown["sendAt"]).timestamp()  # later, its delivery may be under way
+            if in_time and [row["state"] for row in rows] == ["held"] and shown["undoStatus"] == "pending":
                 return submission, str(rows[0]["id"])
             for row in rows:
                 self.ctl("queue", "cancel", str(row["id"]), "--yes", ok=False)
@@ -170,6 +173,7 @@ def sending(w, ann):
     ann.send(f"To: {FAR}", TEAM, envelope={**envelope(TEAM, ENVID="a=b", RET="HDRS"), "rcptTo": [to, receipt]})
     parameters = " ".join(w.arrived(ann.name)[0].parameters).split()
     check({"ENVID=a+3Db", "RET=HDRS", "NOTIFY=FAILURE", "ORCPT=rfc822;a+2Bb@c.example"} <= set(parameters), f"parameters: {parameters}")
+    wait_for(lambda: w.mail(ANN, ann.name), 90, "there is no receipt", every=0.3)
     same((len(w.mail(TEAM, ann.name, "Sent")), len(w.mail(ANN, ann.name))), (1, 1), "the shared address's copy, and the receipt")
 
 
@@ -243,7 +247,8 @@ def locks_and_removals(w, dee):
     w.ctl("user", "remove", TEAM, "--yes")
     w.ctl("queue", "release", item)
     same(dee.wait(submission, {BOB: "yes", TEAM: "no", FAR: "unknown"})["undoStatus"], "final", "after the release")
-    same([TEAM.encode() in bounce for bounce in w.mail(DEE, dee.name)], [True], "the bounce for the removed recipient")
+    bounces = wait_for(lambda: w.mail(DEE, dee.name), 90, "there is no bounce", every=0.3)
+    same([TEAM.encode() in bounce for bounce in bounces], [True], "the bounce for the removed recipient")
     _, item = w.held(dee, FAR)
     w.ctl("user", "remove", DEE, "--yes")
     w.ctl("queue", "release", item)
@@ -316,7 +321,8 @@ def failover(w, ann):
     ann.jmap = ann.jmap.on(w.node)
     wait_for(lambda: w.ctl("queue", "release", item, ok=False).returncode == 0 or ann.name in w.sink.names(), 90, "no release", every=0.5)
     ann.wait(submission, {BOB: "yes", FAR: "unknown"})
-    same((len(w.mail(BOB, ann.name)), w.delayed()), (1, []), "after the failover")
+    wait_for(lambda: not w.delayed(), 90, w.delayed, every=0.2)
+    same(len(w.mail(BOB, ann.name)), 1, "copies after the failover")
     leader.start()
     w.cluster.wait_well()
 

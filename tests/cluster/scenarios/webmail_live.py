@@ -78,6 +78,10 @@ def second_tab(w, page):
     see_rows(page, "After the share")
     w.deliver(message("For both tabs"))
     page.until(f"Boolean({row('For both tabs')})", "the second tab is not updated")
+    second = page.session
+    for session in first, second:  # the login ends the old one, and a request that is under way with that would sign its tab out
+        page.session = session
+        page.until(f"Boolean({row('For both tabs')}) && document.title.startsWith('(2) ')", "a tab is not updated")
     is_signed_in = page.run(f"""fetch("/api/v1/session", {{method: "POST", headers: {{"Content-Type": "application/json"}},
         body: JSON.stringify({{address: "{ANN}", password: "{PASSWORD}"}})}}).then((response) => response.ok)""")
     check(is_signed_in, "the second tab cannot sign in again")

@@ -379,6 +379,7 @@ def run(t):
     w.ctl("alias", "add", SALES, ANN)
     w.append([message("Hello", sender="Boris Lee <boris@example.com>")])
     page = w.sign_in()
+    page.see("Boris Lee")  # the first route is shown, and no longer rewrites the URL
     for part in (identities, conversions, new_message, links, reply, forward, undo, signing_out):
         part(t, w, page)
         t.say(part.__name__)

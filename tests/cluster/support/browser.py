@@ -50,10 +50,19 @@ class Browser:
         r = self.ask("Runtime.evaluate", expression=script, returnByValue=True, awaitPromise=True)
         return None if "exceptionDetails" in r else r["result"].get("value")
 
+    def poll(self, script):
+        """As run, but also None if a navigation interrupts the script."""
+        try:
+            return self.run(script)
+        except Failure as e:
+            if not str(e).startswith("browser: "):
+                raise
+        return None
+
     def until(self, script, text, seconds=60):
         def seen():
             return f"{text}: {self.run(script)!r}, and the page says: {(self.run('document.body.innerText') or '')[:1500]}"
-        return wait_for(lambda: self.run(script), seconds, seen)
+        return wait_for(lambda: self.poll(script), seconds, seen)
 
     def open(self, url):
         self.ask("Page.navigate", url=url)

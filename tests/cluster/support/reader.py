@@ -7,6 +7,7 @@ import threading
 
 from support.cluster import check
 from support.png import png
+from support.web import SETTLED
 
 FRAMES = "[...document.querySelectorAll('.html-body iframe')]"
 
@@ -80,13 +81,20 @@ class Reader:
         self.page.wait(lambda: self.in_frame(expression), f"in the frame, {expression} is not true")
 
     def click_in_frame(self, selector):
-        point = self.page.run(f"""(frame => {{
+        script = f"""(frame => {{
             const target = frame.contentDocument.querySelector({json.dumps(selector)});
             target.scrollIntoView({{block: "center"}});
             const [outer, inner] = [frame.getBoundingClientRect(), target.getClientRects()[0]];
             return {{x: outer.x + inner.x + 8, y: outer.y + inner.y + inner.height / 2}};
-        }})({FRAMES}.at(-1))""")
-        check(point, f"the frame has no {selector}")
+        }})({FRAMES}.at(-1))"""
+
+        def steady():
+            """The frame follows a new width or its content only with the next rendering."""
+            before = self.page.run(script)
+            self.page.run(SETTLED)
+            self.page.run(SETTLED)
+            return before == self.page.run(script) and before
+        point = self.page.wait(steady, f"the frame has no {selector} that stays in place")
         for kind in ("mousePressed", "mouseReleased"):
             self.page.ask("Input.dispatchMouseEvent", type=kind, button="left", clickCount=1, **point)
 

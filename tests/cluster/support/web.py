@@ -217,7 +217,7 @@ class Page(Browser):
             point = self.operate(role, name, within, CLICK_POINT)
             for kind in ("mousePressed", "mouseReleased"):
                 self.ask("Input.dispatchMouseEvent", type=kind, button="left", clickCount=1, **point)
-            if not self.run("window.pendingClick?.abort(), Boolean(window.pendingClick)"):
+            if not self.poll("window.pendingClick?.abort(), Boolean(window.pendingClick)"):  # the click may load another page
                 return
         raise Failure(f"clicks miss the {role} named {name!r}")
 

@@ -3,8 +3,8 @@ import contextlib
 import json
 import re
 
-from support.cluster import wait_for
-from support.mail import Imap
+from support.cluster import Unavailable, wait_for
+from support.mail import Imap, ImapNo
 from support.web import CLICK_POINT
 from support.webmail import ANN
 
@@ -17,7 +17,7 @@ def expect(read, wanted, what):
 
 def see_rows(page, *subjects):
     """Waits until the list has loaded, and has exactly these rows."""
-    expect(lambda: page.run(f"document.querySelector('.list-state .loading') ? null : {SUBJECTS}"), list(subjects), "the list")
+    expect(lambda: page.poll(f"document.querySelector('.list-state .loading') ? null : {SUBJECTS}"), list(subjects), "the list")
 
 
 def keep_toasts(page):
@@ -66,4 +66,10 @@ def see_stored(w, mailbox, count, criteria="ALL", user=ANN):
                 return None
             imap.select(mailbox, "EXAMINE")
             return sum(len(line[0].split()) - 2 for line in imap.do(f"SEARCH {criteria}") if line[0].startswith(b"* SEARCH"))
-    expect(found, count, f"{criteria} in {mailbox}")
+
+    def answered():
+        try:
+            return found()
+        except (ImapNo, OSError) as error:  # as during an election
+            raise Unavailable(str(error)) from error
+    expect(answered, count, f"{criteria} in {mailbox}")
