@@ -39,7 +39,6 @@ enum { FILE_N = sizeof files / sizeof files[0] - 1 };
         "frame-ancestors 'self'; style-src 'unsafe-inline'; img-src " images)
 
 static const char default_fields[] = APPLICATION("style-src 'self'; img-src 'self' data:");
-/* Inline styles are allowed because the editor's frame inherits this policy. */
 static const char webmail_fields[] =
     APPLICATION("style-src 'self' 'unsafe-inline'; img-src 'self' data: blob:; media-src 'self'; "
                 "frame-src 'self' blob:; manifest-src 'self'");

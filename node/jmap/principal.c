@@ -73,9 +73,15 @@ static struct slice name_of(const struct principal_entry *p)
     return has_name ? name : p->address;
 }
 
+/* An alias whose only target is a user is that user's second address. */
 static const char *type_of(const struct principal_entry *p)
 {
-    return p->account && account_kind_get(jmap_view(p->call), p->account) == KIND_USER ? "individual" : "group";
+    struct store_view *v = jmap_view(p->call);
+    struct store_account a = {.id = p->account};
+    struct slice targets;
+    bool is_one = p->account || (store_alias_find(v, p->address, &targets) == 0 &&
+                                 slice_find(targets, '\0') == targets.n && store_account_find(v, targets, &a) == 0);
+    return is_one && account_kind_get(v, a.id) == KIND_USER ? "individual" : "group";
 }
 
 static const char *id_of(const struct principal_entry *p, char id_r[2 * LOCAL_MAX + 2])

@@ -171,11 +171,15 @@ def remote_images(w, reader, remote):
 def senders(w, reader):
     submit = Submit(w.node, BOB)
     submit.send(BOB, [ANN], bytes(message("Colleague", sender=BOB)))
+    script = f'require "editheader"; deleteheader "From"; addheader :last "From" "{CAROL}"; redirect "{ANN}";'
+    w.ctl("sieve", "put", BOB, "edit", "-", "--activate", text=script)
+    submit.send(BOB, [BOB], bytes(message("Edited", sender=BOB, to=BOB)))
     submit.quit()
     w.deliver(message("Impostor", sender=f"Bob Lim <{BOB}>"))
     w.deliver(message("Stranger"))
     w.append([message("Imported", sender=SHOP, Authentication_Results="localhost; dmarc=pass header.from=shop.example")])
-    expected = {"Colleague": ["Verified"], "Impostor": ["forged"], "Stranger": ["External", "Unverified"], "Imported": ["External"]}
+    expected = {"Colleague": ["Verified"], "Impostor": ["forged"], "Stranger": ["External", "Unverified"], "Imported": ["External"],
+                "Edited": []}
     for subject, marks in expected.items():
         reader.open(subject)
         shown = reader.page.run("document.querySelector('.reader').innerText + (document.querySelector('.verified')?.ariaLabel ?? '')")

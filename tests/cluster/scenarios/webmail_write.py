@@ -286,6 +286,17 @@ def reply(t, w, page):
     page.wait(lambda: "$answered" in only(w, ANN, "inbox", "RE: Meeting")["keywords"], "the message is not marked as answered")
 
 
+def reply_to_list(t, w, page):
+    """Each member may send as the list, but it is not only theirs."""
+    crew = f"crew@{DOMAIN}"
+    w.ctl("alias", "add", crew, ANN, CAROL)
+    w.append([message("Roster", "Who is in?", sender=BOB, to=f"{crew}, {SALES}")])
+    respond(w, "Roster", "Reply all")
+    send(page)
+    m = received(w, CAROL, "Re: Roster")
+    same([m["To"], m["Cc"]], [BOB, crew], "the recipients")
+
+
 def forward(t, w, page):
     original = message("Figures", "See the file.", to=TEAM)
     original.add_attachment(DATA, maintype="application", subtype="pdf", filename="figures.pdf")
@@ -310,6 +321,13 @@ def forward(t, w, page):
     send(page)
     attached = next(received(w, CAROL, "Fwd: Figures").iter_attachments()).get_content()
     same(files(attached), {"figures.pdf": DATA}, "the files of the attached message")
+
+    w.append([message("Discreet", "Only for some.", sender=ANN, to=BOB, Bcc=TEAM)])
+    respond(w, "Discreet", "Forward as attachment")
+    page.fill("To", CAROL)
+    send(page)
+    attached = next(received(w, CAROL, "Fwd: Discreet").iter_attachments()).get_content()
+    same([attached["To"], attached["Bcc"], body(attached).strip()], [BOB, None, "Only for some."], "the attached message")
 
 
 def undo(t, w, page):
@@ -380,7 +398,7 @@ def run(t):
     w.append([message("Hello", sender="Boris Lee <boris@example.com>")])
     page = w.sign_in()
     page.see("Boris Lee")  # the first route is shown, and no longer rewrites the URL
-    for part in (identities, conversions, new_message, links, reply, forward, undo, signing_out):
+    for part in (identities, conversions, new_message, links, reply, reply_to_list, forward, undo, signing_out):
         part(t, w, page)
         t.say(part.__name__)
     page.check_clean()

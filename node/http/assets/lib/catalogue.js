@@ -345,6 +345,7 @@ const ACCOUNT = {
   "The change may have been made. Check before you try again.": "更改可能已生效，请先检查再重试。",
   "Your role does not allow this.": "你的角色无权执行此操作。",
   "Nothing was changed.": "未作任何更改。",
+  "Only some of the messages were changed.": "只更改了部分邮件。",
   "Nothing was changed, because you did not confirm your identity.": "你没有验证身份，因此未作任何更改。",
   "Copy": "复制",
   "Copied": "已复制",

@@ -130,13 +130,21 @@ export function notesOf(result) {
   return lines.length > 0 && notice("warning", lines.map(line => h("p", {}, withCode(sentence(line)))));
 }
 
+/** @param {HTMLElement} item replaces the others, except those of the class `timed` */
+function showToast(item) {
+  const area = /** @type {HTMLElement} */ (document.getElementById("toasts"));
+  for (const old of area.querySelectorAll(":scope > :not(.timed)"))
+    old.remove();
+  area.append(item);
+}
+
 /**
  * A short confirmation that disappears by itself.
  * @param {string} text
  */
 export function toast(text) {
   const item = h("p", { class: "toast" }, text);
-  fill(/** @type {HTMLElement} */ (document.getElementById("toasts")), item);
+  showToast(item);
   setTimeout(() => item.remove(), 6000);
 }
 
@@ -146,7 +154,7 @@ export function toast(text) {
  */
 export function showError(error) {
   const item = errorNotice(error, button(t("Dismiss"), () => item.remove(), { small: true }));
-  fill(/** @type {HTMLElement} */ (document.getElementById("toasts")), item);
+  showToast(item);
 }
 
 /**

@@ -18,6 +18,7 @@ import { notify } from "./toasts.js";
  * @property {string} [mailboxId] in which they were chosen. Their copies in other mailboxes stay
  */
 
+const PARTIAL_SHOWN_MS = 60000;
 const MANY = 500; // more take long enough that success is reported only afterwards
 const CACHED_MAX = 30; // more may reach beyond the list's window, outside which the cache is not kept current
 const DESTROY_ATTEMPTS = 10;
@@ -64,6 +65,8 @@ async function change(selection, patchOf, describe) {
     await updateEmails(accountId, patches, count => { progress.value += count; });
   } catch (error) {
     dismiss?.();
+    if (progress.value > 0)
+      notify(t("Only some of the messages were changed."), { undo: () => updateEmails(accountId, inverse), ms: PARTIAL_SHOWN_MS });
     throw error;
   }
   if (isLong) {

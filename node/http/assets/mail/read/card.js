@@ -3,7 +3,8 @@
 import { badge, button, errorNotice, showError, spinner } from "../../lib/components.js";
 import { fill, h } from "../../lib/dom.js";
 import { t } from "../../lib/i18n.js";
-import { email, setKeyword } from "../cache.js";
+import { markFlagged } from "../actions.js";
+import { email } from "../cache.js";
 import { displayName, fullDate, shortDate } from "../format.js";
 import { icon, iconButton } from "../icons.js";
 import { ownAccount } from "../jmap.js";
@@ -43,7 +44,7 @@ function menuItems(message, body) {
     { label: t("Reply all"), icon: "replyAll", action: () => compose({ mode: "replyAll", accountId, emailId: id }) },
     { label: t("Forward"), icon: "forward", action: () => compose({ mode: "forward", accountId, emailId: id }) },
     { label: t("Forward as attachment"), icon: "attachment", action: () => compose({ mode: "forwardAttached", accountId, emailId: id }) },
-    { label: isFlagged ? t("Unflag this message") : t("Flag this message"), icon: "flagged", action: () => setKeyword(accountId, [id], "$flagged", !isFlagged) },
+    { label: isFlagged ? t("Unflag this message") : t("Flag this message"), icon: "flagged", action: () => markFlagged({ accountId, ids: [id] }, !isFlagged) },
     { label: t("Print"), icon: "print", action: async () => (await import("./print.js")).printMessage(message) },
     { label: t("Show source"), icon: "drafts", action: async () => (await import("./preview.js")).showSource(message) },
     { label: t("Download"), icon: "download", action: () => downloadLink(accountId, messageFile(message), "").click() },

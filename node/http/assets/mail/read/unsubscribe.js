@@ -53,10 +53,11 @@ function offersOf(message, confirm, close) {
   /** @type {URL[]} */
   const urls = content["header:List-Unsubscribe:asURLs"].filter(safeLink).map((/** @type {string} */ url) => new URL(url));
   const [page, mail] = [urls.find(url => url.protocol.startsWith("http")), mailOf(urls.find(url => url.protocol === "mailto:"))];
+  const secure = urls.find(url => url.protocol === "https:");
   const isOneClick = CAPABILITY in jmapSession().capabilities && content.headers.some((/** @type {Data} */ { name }) => /^list-unsubscribe-post$/i.test(name));
   return [
-    page && isOneClick && {
-      explanation: t("The mail server asks {host} to remove you from this list.", { host: page.hostname }),
+    secure && isOneClick && {
+      explanation: t("The mail server asks {host} to remove you from this list.", { host: secure.hostname }),
       control: confirm(() => call("Email/unsubscribe", { accountId, id: content.id }), t("Unsubscribed")),
     },
     mail && {

@@ -27,6 +27,7 @@ import { Composer, composers, dock } from "./window.js";
  */
 
 const RESUME_MS = 3600 * 1000;
+const STRAYS_MS = 60 * 1000; // later, an unknown version of a draft may be the work of another client
 
 /** @type {Set<string>} drafts whose composer is loading */
 const opening = new Set();
@@ -108,7 +109,7 @@ async function reopen(backup) {
     delete draft.sending;
   const composer = await open(async all => {
     if (draft)
-      return { ...draft, hasStrays: true };
+      return { ...draft, hasStrays: Date.now() - at < STRAYS_MS };
     const saved = await unsentDraft(all, ownAccount(), emailId).catch(error => error.code === "notFound" ? null : Promise.reject(error));
     return saved?.versions.length ? saved : null;
   }, backup);

@@ -1,14 +1,17 @@
 // The draft with which a composer begins: a new message, a reply, a forward, or a draft from the server.
 
+import { session } from "../../lib/api.js";
 import { t } from "../../lib/i18n.js";
 import { fullDate } from "../format.js";
 import { call, checkSet, download, jmapSession, ownAccount, problemOf, request, resultOf } from "../jmap.js";
+import { mailboxByRole } from "../mailboxes.js";
 import { preference } from "../preferences.js";
 import { sanitizeFragment } from "../read/sanitize.js";
 import { distinct, formatAddress, parseAddresses } from "./addresses.js";
 import { bodyElement, elementToText, quoteText, textToElement } from "./convert.js";
 import { leavesOf } from "./draft.js";
 import { chooseIdentity, signatureElement, signatureText } from "./identities.js";
+import { colleagues } from "./suggestions.js";
 import { upload } from "./upload.js";
 
 /** @typedef {import("../../lib/api.js").Data} Data */
@@ -98,8 +101,8 @@ function usableIds(ids) {
 async function fetchEmail(accountId, id) {
   const { list } = await call("Email/get", {
     accountId, ids: [id], fetchAllBodyValues: true,
-    properties: ["blobId", "threadId", "keywords", "size", "from", "replyTo", "to", "cc", "bcc", "subject", "sentAt", "receivedAt", "messageId",
-      "inReplyTo", "references", "bodyStructure", "textBody", "htmlBody", "bodyValues"],
+    properties: ["blobId", "threadId", "mailboxIds", "keywords", "size", "from", "replyTo", "to", "cc", "bcc", "subject", "sentAt", "receivedAt",
+      "messageId", "inReplyTo", "references", "bodyStructure", "textBody", "htmlBody", "bodyValues"],
     bodyProperties: ["partId", "blobId", "size", "name", "type", "charset", "cid", "subParts"],
   });
   if (list.length === 0)
@@ -196,13 +199,29 @@ async function withoutBcc(accountId, blobId) {
 }
 
 /**
- * @param {Data} email
- * @param {Identity[]} own
- * @param {boolean} toAll
- * @returns {Pick<Draft, "to" | "cc">}
+ * A list's address is an identity of each member. Leaving it out of a reply would leave out the other members.
+ * @param {Identity[]} all
+ * @param {Address[]} addresses
+ * @returns {Promise<Address[]>} those that are known to reach only the user
  */
-function replyRecipients(email, own, toAll) {
-  const isOwn = email.from.length > 0 && distinct(email.from, own).length === 0 && email.to.length > 0 && distinct(email.replyTo, own).length === 0;
+async function personal(all, addresses) {
+  const login = [{ name: null, email: session().address }];
+  const aliases = distinct(all, login).filter(identity => distinct([identity], addresses).length === 0);
+  const found = await Promise.all(aliases.map(({ email }) => colleagues(email, undefined, { type: "individual" })));
+  return [...login, ...aliases.filter((alias, i) => distinct([alias], found[i]).length === 0)];
+}
+
+/**
+ * @param {string} accountId
+ * @param {Data} email
+ * @param {Identity[]} all
+ * @param {boolean} toAll
+ * @returns {Promise<Pick<Draft, "to" | "cc">>}
+ */
+async function replyRecipients(accountId, email, all, toAll) {
+  const own = await personal(all, [...email.from, ...email.replyTo, ...toAll ? [...email.to, ...email.cc] : []]);
+  const authors = email.mailboxIds[mailboxByRole(accountId, "sent")?.id] ? all : own;
+  const isOwn = email.from.length > 0 && email.to.length > 0 && distinct([...email.from, ...email.replyTo], authors).length === 0;
   const to = distinct(isOwn ? email.to : email.replyTo.length ? email.replyTo : email.from);
   return { to, cc: toAll ? distinct([...email.to, ...email.cc], [...own, ...to]) : [] };
 }
@@ -252,7 +271,7 @@ export async function responseDraft(all, mode, accountId, emailId) {
   const intro = t("On {date}, {sender} wrote:", { date: fullDate(email.sentAt ?? email.receivedAt), sender: email.from.map(formatAddress).join(", ") });
   const quoted = content ? [bodyElement("div", intro), bodyElement("blockquote", content)] : [];
   return {
-    ...draft, ...replyRecipients(email, all, mode === "replyAll"), attachments, intro, inReplyTo: usableIds(email.messageId),
+    ...draft, ...await replyRecipients(accountId, email, all, mode === "replyAll"), attachments, intro, inReplyTo: usableIds(email.messageId),
     ...bodyFields(identity, "", quoted, `${intro}\n${quoteText(textOf(email))}`),
   };
 }
