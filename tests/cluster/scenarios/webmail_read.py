@@ -171,7 +171,8 @@ def remote_images(w, reader, remote):
 def senders(w, reader):
     submit = Submit(w.node, BOB)
     submit.send(BOB, [ANN], bytes(message("Colleague", sender=BOB)))
-    script = f'require "editheader"; deleteheader "From"; addheader :last "From" "{CAROL}"; redirect "{ANN}";'
+    script = f'''require "editheader";
+        if header :is "Subject" "Edited" {{ deleteheader "From"; addheader :last "From" "{CAROL}"; redirect "{ANN}"; }}'''
     w.ctl("sieve", "put", BOB, "edit", "-", "--activate", text=script)
     submit.send(BOB, [BOB], bytes(message("Edited", sender=BOB, to=BOB)))
     submit.quit()
