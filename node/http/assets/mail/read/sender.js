@@ -52,19 +52,22 @@ function isOwnDomain(domain) {
 }
 
 /**
- * Only the position makes a field trustworthy: the server writes Return-Path, perhaps Authentication-Results, and Received.
+ * Only the position makes a field trustworthy: the server writes Return-Path, perhaps Authentication-Results and the spam filter's
+ * fields, and Received.
  * @param {Message} message
  * @returns {{results?: string[], isLoggedIn?: boolean}}
  */
 function traceOf({ content }) {
   /** @type {{name: string, value: string}[]} */
-  const [first, second, third] = content.headers ?? [];
+  const [first, second, ...rest] = content.headers ?? [];
   const hasResults = second?.name === "Authentication-Results";
-  const received = hasResults ? third : second;
+  const received = hasResults ? rest.find(({ name }) => name === "Received") : second;
   const protocol = first?.name === "Return-Path" && received?.name === "Received" && /\sby \S+ \(Merlion\) with (\S+) id /.exec(received.value)?.[1];
   if (!protocol)
     return {};
-  return hasResults ? { results: second.value.split(/;\r?\n\t/) } : { isLoggedIn: protocol.endsWith("A") };
+  // With Resent-From, a user may name any author.
+  const isOnBehalf = content.headers.some((/** @type {Data} */ { name }) => /^resent-from$/i.test(name));
+  return hasResults ? { results: second.value.split(/;\r?\n\t/) } : { isLoggedIn: protocol.endsWith("A") && !isOnBehalf };
 }
 
 /**

@@ -1,14 +1,18 @@
 // The draft with which a composer begins: a new message, a reply, a forward, or a draft from the server.
 
+import { session } from "../../lib/api.js";
 import { t } from "../../lib/i18n.js";
 import { fullDate } from "../format.js";
-import { call, checkSet, jmapSession, ownAccount, problemOf, request, resultOf } from "../jmap.js";
+import { call, checkSet, download, jmapSession, ownAccount, problemOf, request, resultOf } from "../jmap.js";
+import { mailboxByRole } from "../mailboxes.js";
 import { preference } from "../preferences.js";
 import { sanitizeFragment } from "../read/sanitize.js";
 import { distinct, formatAddress, parseAddresses } from "./addresses.js";
 import { bodyElement, elementToText, quoteText, textToElement } from "./convert.js";
 import { leavesOf } from "./draft.js";
 import { chooseIdentity, signatureElement, signatureText } from "./identities.js";
+import { colleagues } from "./suggestions.js";
+import { upload } from "./upload.js";
 
 /** @typedef {import("../../lib/api.js").Data} Data */
 /** @typedef {import("./addresses.js").Address} Address */
@@ -17,6 +21,7 @@ import { chooseIdentity, signatureElement, signatureText } from "./identities.js
 /** @typedef {import("./identities.js").Identity} Identity */
 
 const REFERENCES_MAX = 20;
+const HEADER_BYTES_MAX = 1 << 20;
 const MESSAGE_ID = /^[^\0- "(),<>\\\x7f-\uffff]{1,250}$/;
 const REPLY_PREFIXES = /^(\s*(re|aw|sv|回复|回覆|答复)\s*[:：])+\s*/i;
 const FORWARD_PREFIXES = /^(\s*(fwd?|转发|轉寄)\s*[:：])+\s*/i;
@@ -96,8 +101,8 @@ function usableIds(ids) {
 async function fetchEmail(accountId, id) {
   const { list } = await call("Email/get", {
     accountId, ids: [id], fetchAllBodyValues: true,
-    properties: ["blobId", "threadId", "keywords", "size", "from", "replyTo", "to", "cc", "bcc", "subject", "sentAt", "receivedAt", "messageId",
-      "inReplyTo", "references", "bodyStructure", "textBody", "htmlBody", "bodyValues"],
+    properties: ["blobId", "threadId", "mailboxIds", "keywords", "size", "from", "replyTo", "to", "cc", "bcc", "subject", "sentAt", "receivedAt",
+      "messageId", "inReplyTo", "references", "bodyStructure", "textBody", "htmlBody", "bodyValues"],
     bodyProperties: ["partId", "blobId", "size", "name", "type", "charset", "cid", "subParts"],
   });
   if (list.length === 0)
@@ -176,13 +181,47 @@ async function inOwnAccount(fromAccountId, attachments) {
 }
 
 /**
- * @param {Data} email
- * @param {Identity[]} own
- * @param {boolean} toAll
- * @returns {Pick<Draft, "to" | "cc">}
+ * The copy in Sent names the blind recipients.
+ * @param {string} accountId
+ * @param {string} blobId of a message
+ * @returns {Promise<string>} a blob of the user's own account
  */
-function replyRecipients(email, own, toAll) {
-  const isOwn = email.from.length > 0 && distinct(email.from, own).length === 0 && email.to.length > 0 && distinct(email.replyTo, own).length === 0;
+async function withoutBcc(accountId, blobId) {
+  const blob = await download(accountId, { blobId });
+  const text = new TextDecoder("latin1").decode(await blob.slice(0, HEADER_BYTES_MAX).arrayBuffer()); // a character for each byte
+  const pieces = [];
+  let at = 0;
+  for (const { 0: field, index } of text.slice(0, text.search(/\n\r?\n|$/) + 1).matchAll(/^bcc[ \t]*:.*\r?\n(?:[ \t].*\r?\n)*/gim)) {
+    pieces.push(blob.slice(at, index));
+    at = index + field.length;
+  }
+  return upload(ownAccount(), new Blob([...pieces, blob.slice(at)]), () => {}, new AbortController().signal);
+}
+
+/**
+ * A list's address is an identity of each member. Leaving it out of a reply would leave out the other members.
+ * @param {Identity[]} all
+ * @param {Address[]} addresses
+ * @returns {Promise<Address[]>} those that are known to reach only the user
+ */
+async function personal(all, addresses) {
+  const login = [{ name: null, email: session().address }];
+  const aliases = distinct(all, login).filter(identity => distinct([identity], addresses).length === 0);
+  const found = await Promise.all(aliases.map(({ email }) => colleagues(email, undefined, { type: "individual" })));
+  return [...login, ...aliases.filter((alias, i) => distinct([alias], found[i]).length === 0)];
+}
+
+/**
+ * @param {string} accountId
+ * @param {Data} email
+ * @param {Identity[]} all
+ * @param {boolean} toAll
+ * @returns {Promise<Pick<Draft, "to" | "cc">>}
+ */
+async function replyRecipients(accountId, email, all, toAll) {
+  const own = await personal(all, [...email.from, ...email.replyTo, ...toAll ? [...email.to, ...email.cc] : []]);
+  const authors = email.mailboxIds[mailboxByRole(accountId, "sent")?.id] ? all : own;
+  const isOwn = email.from.length > 0 && email.to.length > 0 && distinct([...email.from, ...email.replyTo], authors).length === 0;
   const to = distinct(isOwn ? email.to : email.replyTo.length ? email.replyTo : email.from);
   return { to, cc: toAll ? distinct([...email.to, ...email.cc], [...own, ...to]) : [] };
 }
@@ -219,7 +258,8 @@ export async function responseDraft(all, mode, accountId, emailId) {
   };
   if (mode === "forwardAttached") {
     const attached = { blobId: email.blobId, name: `${subject.slice(0, 80).replace(/[\\/:]/g, " ") || "message"}.eml`, type: "message/rfc822", size: email.size };
-    return { ...draft, ...bodyFields(identity, ""), attachments: await inOwnAccount(accountId, [attached]) };
+    const attachments = email.bcc.length > 0 ? [{ ...attached, blobId: await withoutBcc(accountId, email.blobId) }] : await inOwnAccount(accountId, [attached]);
+    return { ...draft, ...bodyFields(identity, ""), attachments };
   }
   const content = prefersHtml() ? contentOf(email, "htmlBody") : null;
   const attachments = await inOwnAccount(accountId, attachmentsOf(email, content).filter(item => !isReply || item.cid));
@@ -231,7 +271,7 @@ export async function responseDraft(all, mode, accountId, emailId) {
   const intro = t("On {date}, {sender} wrote:", { date: fullDate(email.sentAt ?? email.receivedAt), sender: email.from.map(formatAddress).join(", ") });
   const quoted = content ? [bodyElement("div", intro), bodyElement("blockquote", content)] : [];
   return {
-    ...draft, ...replyRecipients(email, all, mode === "replyAll"), attachments, intro, inReplyTo: usableIds(email.messageId),
+    ...draft, ...await replyRecipients(accountId, email, all, mode === "replyAll"), attachments, intro, inReplyTo: usableIds(email.messageId),
     ...bodyFields(identity, "", quoted, `${intro}\n${quoteText(textOf(email))}`),
   };
 }
