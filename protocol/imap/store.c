@@ -41,17 +41,17 @@ static void store_cleanup(struct imap *im)
     imap_store_close(im->data);
 }
 
-/* "[MODIFIED 7,9]" with the numbers that the command used. */
+/* "[MODIFIED 7,9]" with the numbers that the command used. An earlier UID STORE of the batch may have reported them as expunged. */
 static const char *modified_text(struct imap *im, const struct uid_set *modified)
 {
     struct uid_set numbers = {0};
     struct imap_cursor c;
     imap_cursor_init(&c, &im->box->uids, modified);
     while (imap_cursor_next(&c))
-        uid_set_add(&numbers, imap_uid_command(im) ? c.uid : c.seq, imap_uid_command(im) ? c.uid : c.seq);
+        uid_set_add(&numbers, c.seq, c.seq);
     struct buf text = {0};
     buf_append_str(&text, "OK [MODIFIED ");
-    imap_write_set(&text, &numbers);
+    imap_write_set(&text, imap_uid_command(im) ? modified : &numbers);
     buf_append_str(&text, "] Conditional STORE failed for some messages");
     const char *copy = arena_str(&im->arena, buf_slice(&text));
     buf_close(&text);
@@ -63,16 +63,18 @@ static void store_answer(struct imap *im)
 {
     struct imap_store *s = im->data;
     const struct write *w = &s->write.w;
+    /* With CONDSTORE, a tagged response tells the client that it knows all changes up to the highest MODSEQ that it has seen
+     * (RFC 7162 6), so those of the STOREs that follow cannot be withheld. */
+    bool of_batch = im->stores != NULL && !im->condstore;
+    if (of_batch || w->op.status == 0) {
+        im->own_modseqs = buf_slice(of_batch ? &im->stores->modseqs : &s->modseqs);
+        im->own_uids = of_batch ? &im->stores->uids : &s->uids;
+    }
     if (w->op.status != 0) {
         imap_finish_error(im, w->op.status);
         return;
     }
     uid_set_subtract(&s->uids, &w->modified_r);
-    /* With CONDSTORE, a tagged response tells the client that it knows all changes up to the highest MODSEQ that it has seen
-     * (RFC 7162 6), so those of the STOREs that follow cannot be withheld. */
-    bool of_batch = im->stores != NULL && !im->condstore;
-    im->own_modseqs = buf_slice(of_batch ? &im->stores->modseqs : &s->modseqs);
-    im->own_uids = of_batch ? &im->stores->uids : &s->uids;
     const char *text = w->modified_r.n > 0 ? modified_text(im, &w->modified_r) : "OK STORE completed";
     imap_fetch_flags_start(im, &s->uids, s->silent, text);
 }

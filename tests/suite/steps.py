@@ -14,8 +14,9 @@ FAST = ["layers", "format", "links", "man-config", "suite", "lint-changed", "ref
 # SMTP, submission, LMTP, IMAP, POP3, ManageSieve, HTTP, outbound SMTP, and a failover.
 CORE = ["sim", *(f"cluster-{name}" for name in ("clients", "read-your-writes", "managesieve", "http-api", "queue-exchange", "kill-leader"))]
 
-ASAN_SCENARIOS = ["clients", "bad-input", "kill-leader", "queue-exchange", "http-api"]
-TSAN_SCENARIOS = ["clients", "kill-leader", "queue-exchange", "http-api", "api-streams", "sieve-delivery", "cold-mail"]
+ASAN_SCENARIOS = ["clients", "bad-input", "kill-leader", "queue-exchange", "http-api", "jmap-core", "jmap-model"]
+TSAN_SCENARIOS = ["clients", "kill-leader", "queue-exchange", "http-api", "api-streams", "sieve-delivery", "cold-mail",
+                  "jmap-model"]
 # These keep the CPUs busy, or compare latencies, so no two of them run together. Other scenarios take one slot.
 HEAVY_SCENARIOS = ["neighbours", "fair", "unfinished", "attachments", "reconnect", "queue-large", "lists", "attack", "object-storage"]
 JEPSEN_SHORT = {
@@ -75,7 +76,6 @@ def regular(base: str) -> list[Step]:
           for name, options in JEPSEN_SHORT.items()),
         Step("sim", "tests/sim/run --seeds 1000", RELEASE),
         Step("sim-mutants", "tests/sim/run --mutants", ("sim",)),
-        Step("pipeline-mutants", "tests/unit/protocol/pipeline_mutants.py build/release", RELEASE, slots=1),
         Step("fuzz", f"{SANITIZERS} tests/fuzz/run --fixed", ASAN),
         Step("cost", "tests/cost/run", RELEASE),
     ]

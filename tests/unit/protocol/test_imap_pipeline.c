@@ -65,8 +65,9 @@ static void one_barrier_serves_what_had_arrived(void **state)
     struct fixture f;
     (void)state;
     selected_open(&f, 1, false);
-    assert_int_equal(barriers_for(&f, "a NOOP\r\nb STORE 1 +FLAGS.SILENT (\\Seen)\r\nc STATUS {5+}\r\nINBOX (UNSEEN)\r\n"
-                                      "d COPY 1 Missing\r\ne CHECK\r\n"),
+    assert_int_equal(barriers_for(&f,
+                                  "a NOOP\r\nb STORE 1 +FLAGS.SILENT (\\Seen)\r\nc STATUS {5+}\r\nINBOX (UNSEEN)\r\n"
+                                  "d COPY 1 Missing\r\ne CHECK\r\n"),
                      1);
     assert_true(imap_client_saw(&f.c, "* STATUS \"INBOX\" (UNSEEN 0)\r\nc OK"));
     assert_true(imap_client_saw(&f.c, "d NO [TRYCREATE]"));
@@ -241,8 +242,9 @@ static void each_store_has_its_own_outcome(void **state)
     imap_client_expect(&f.c, "a OK STORE completed\r\nb NO [NOPERM] Permission denied\r\nc OK STORE completed\r\n");
     fixture_close(&f);
     second_fails(&f, ERR_TIMEOUT);
-    imap_client_expect(&f.c, "a OK STORE completed\r\n* BYE Lost connection to the cluster, reconnect and check whether "
-                             "the last command took effect\r\n");
+    imap_client_expect(&f.c,
+                       "a OK STORE completed\r\n* BYE Lost connection to the cluster, reconnect and check whether "
+                       "the last command took effect\r\n");
     fixture_close(&f);
 }
 
@@ -266,10 +268,28 @@ static void condstore_reports_an_overtaking_store_first(void **state)
     selected_open(&f, MESSAGES, true);
     f.fb->newest_first = true;
     say(&f, "a STORE 1 +FLAGS.SILENT (\\Seen)\r\nb STORE 2 +FLAGS.SILENT (\\Draft)\r\n");
-    buf_append_byte(&f.c.seen, 0);
-    const char *seen = (const char *)buf_slice(&f.c.seen).p, *change = strstr(seen, "* 2 FETCH (UID 2 FLAGS (\\Draft)");
-    assert_non_null(change);
-    assert_true(change < strstr(seen, "a OK"));
+    struct slice seen = buf_slice(&f.c.seen), change = SLICE_LITERAL("* 2 FETCH (UID 2 FLAGS (\\Draft)");
+    const uint8_t *answer = memmem(seen.p, seen.n, "a OK", 4);
+    assert_non_null(answer);
+    assert_non_null(memmem(seen.p, (size_t)(answer - seen.p), change.p, change.n));
+    fixture_close(&f);
+}
+
+static void modified_names_a_message_that_was_expunged_meanwhile(void **state)
+{
+    struct fixture f;
+    (void)state;
+    selected_open(&f, MESSAGES, true);
+    assert_int_equal(concurrent_writes(&f, "a UID STORE 1 FLAGS (x)\r\nb UID STORE 2 (UNCHANGEDSINCE 0) FLAGS (x)\r\n"),
+                     2);
+    f.c.manual = true;
+    assert_true(fake_backend_run_one(f.fb));
+    assert_true(fake_backend_run_one(f.fb));
+    fake_backend_expunge(f.fb, f.inbox, 2);
+    f.c.manual = false;
+    imap_client_pump(&f.c);
+    assert_true(imap_client_saw(&f.c, "* 2 EXPUNGE"));
+    assert_true(imap_client_saw(&f.c, "b OK [MODIFIED 2]"));
     fixture_close(&f);
 }
 
@@ -333,6 +353,7 @@ int main(void)
         cmocka_unit_test(each_store_has_its_own_outcome),
         cmocka_unit_test(a_shutdown_waits_for_the_whole_batch),
         cmocka_unit_test(condstore_reports_an_overtaking_store_first),
+        cmocka_unit_test(modified_names_a_message_that_was_expunged_meanwhile),
         cmocka_unit_test(reordered_writes_give_the_same_responses),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
