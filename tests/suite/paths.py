@@ -86,7 +86,8 @@ STEPS_OF = {
     "protocol/dkim/": "mail-auth mail-checks",
     "protocol/dmarc/": "dmarc-reports mail-checks",
     "protocol/http/": "api-streams web-ports",
-    "protocol/imap/": "+cost +pipeline-mutants extensions imapflow imapsync many-keywords notify rights roundcube sogo sync thunderbird webmail",
+    "protocol/imap/": "+cost +pipeline-mutants extensions imapflow imapsync many-keywords notify rights roundcube sogo sync "
+                      "thunderbird webmail",
     "protocol/jmap/": "jmap-*",
     "protocol/jwt/": "oidc",
     "protocol/managesieve/": "roundcube-sieve",
