@@ -52,7 +52,7 @@ struct jmap_context {
     unsigned capabilities; /* of `using`: bit i is enum jmap_capability i */
     uint64_t account, from_account;
     bool needs_index;
-    Merlion__Guard guard; /* the state that the call has read first, or that its Email writes led to; account 0: none */
+    Merlion__Guard guard; /* the state that the call has read first, or that its writes led to; account 0: none */
 
     struct { /* the last small piece of a body that was read (blob.c) */
         struct body_hash hash;

@@ -246,15 +246,17 @@ static void status_refuse(struct edit *e, int status)
         jmap_refuse_status(e->call, e->change, status);
 }
 
-/* The guard of ifInState, which jmap_write adds to the call's first write, includes any other. */
+/* The guard of ifInState, which jmap_write adds to the call's first write, includes any other. So does one on the Mailbox state,
+ * which oldState needs until another writer has been noticed. After that, arriving mail need not hold up the change. */
 static void command_run(struct edit *e)
 {
     struct jmap_call *c = e->call;
     struct email_state state;
     Merlion__Guard guard = MERLION__GUARD__INIT;
-    store_email_state(jmap_view(c), jmap_account(c), e->guarded, &state);
+    enum email_type type = c->is_contested ? e->guarded : EMAIL_TYPE_MAILBOX;
+    store_email_state(jmap_view(c), jmap_account(c), type, &state);
     guard.account = jmap_account(c);
-    guard.type = e->guarded;
+    guard.type = type;
     guard.check = true;
     guard.expected = state.guard;
     e->write.guard = c->has_written || !jmap_arg(c, "ifInState") ? &guard : NULL;

@@ -62,6 +62,7 @@ bool jmap_reserve(struct jmap_call *c, size_t bytes);
 
 /* Runs a write as the user, waits, and renews the view. Sets w->w.op and w->w.account. Nothing in the write but w.name and
  * w.name_to may point into the view. The first write of a call with ifInState is applied only in that state.
+ * Unless c->is_contested, a guard that the caller supplies must be on the state of jmap_store_state, so that other writers are noticed.
  *
  * Returns the write's status. If the cluster is unavailable, the outcome is unknown or ifInState does not hold, it has also failed
  * the call. A call that has failed writes nothing more: ERR_CANCELED. */

@@ -50,10 +50,20 @@ void jmap_vacation_state(struct store_view *v, uint64_t account, char state_r[JM
              (unsigned long long)(checksum64(s.saved) + 3 * checksum64(s.reply.text)));
 }
 
-static const char *vacation_state(struct jmap_call *c)
+static char *state_read(struct jmap_call *c)
 {
     char *text = arena_alloc(&c->arena, JMAP_STATE_SIZE);
     jmap_vacation_state(jmap_view(c), jmap_user(c), text);
+    return text;
+}
+
+/* c->data is the state that the call has read first, or that its write led to. */
+static const char *vacation_state(struct jmap_call *c)
+{
+    char *text = state_read(c);
+    if (!c->data)
+        c->data = text;
+    c->is_contested |= strcmp(text, c->data) != 0;
     return text;
 }
 
@@ -159,6 +169,15 @@ static int saved_write(struct jmap_call *c, const json_t *record, struct slice b
     return status;
 }
 
+/* The commands report no states. The client misses nothing if the record is still the one that it has written. */
+static void state_follow(struct jmap_call *c, const json_t *written)
+{
+    json_t *record = vacation_get(c, SINGLETON, NULL);
+    c->is_contested |= !json_equal(record, written);
+    c->data = state_read(c);
+    json_decref(record);
+}
+
 static void vacation_update(struct jmap_call *c, struct jmap_change *change)
 {
     Merlion__Command command = MERLION__COMMAND__INIT;
@@ -176,6 +195,7 @@ static void vacation_update(struct jmap_call *c, struct jmap_change *change)
         int status = jmap_propose(c, &command);
         if (status != 0)
             jmap_fail(c, "serverFail", "the reply was not changed: %s", err_text(status));
+        state_follow(c, record);
     }
     json_decref(record);
 }

@@ -148,7 +148,7 @@ const char *jmap_store_state(struct jmap_call *c, enum email_type type)
         x->guard.type = type;
         x->guard.expected = state.guard;
     }
-    c->is_contested |= type == EMAIL_TYPE_EMAIL && state.guard != x->guard.expected;
+    c->is_contested |= type == x->guard.type && state.guard != x->guard.expected;
     return arena_str(&c->arena, slice_str(state.text));
 }
 

@@ -19,10 +19,11 @@ int jmap_write_end(struct jmap_call *c, int status)
     return status;
 }
 
-/* Another client may have changed the very Emails that the call changes, which /changes cannot tell. Each write therefore has a
+/* Another client may have changed the very records that the call changes, which /changes cannot tell. Each write therefore has a
  * guard, if only to learn the states before and after it. */
 static void state_follow(struct jmap_context *x, const struct mailstore_write *w)
 {
+    x->call.is_contested |= w->mismatch;
     if (w->commands == 0)
         return;
     x->call.is_contested |= w->before != x->guard.expected || w->interleaved;
@@ -32,15 +33,15 @@ static void state_follow(struct jmap_context *x, const struct mailstore_write *w
 int jmap_write(struct jmap_call *c, struct mailstore_write *w)
 {
     struct jmap_context *x = jmap_context_of(c);
-    bool is_guarded = !w->guard && !c->has_written && x->guard.account && jmap_arg(c, "ifInState");
-    bool is_followed = w->emails && x->guard.account;
+    bool has_call_guard = !w->guard && x->guard.account;
+    bool is_guarded = has_call_guard && !c->has_written && jmap_arg(c, "ifInState");
     if (!jmap_yield(c)) {
         for (unsigned i = 0; i < w->w.message_n; i++)
             x->worker->backend.ops->body_abandon(&w->w.messages[i].in);
         return ERR_CANCELED;
     }
     x->guard.check = is_guarded;
-    if (is_guarded || is_followed)
+    if (has_call_guard)
         w->guard = &x->guard;
     w->w.account = w->w.kind == WRITE_DELIVER ? 0 : jmap_user(c);
     if (w->w.name.n)
@@ -52,9 +53,9 @@ int jmap_write(struct jmap_call *c, struct mailstore_write *w)
     mailstore_write(&x->worker->backend, w);
     int status = jmap_op_wait(c, &w->w.op);
     c->has_written |= w->commands > 0; /* the steps before a failure */
-    if (is_followed)
+    if (x->guard.account)
         state_follow(x, w);
-    if (is_guarded || is_followed)
+    if (has_call_guard)
         w->guard = NULL;
     if (is_guarded && w->mismatch && !(w->object && w->object->check))
         jmap_fail(c, "stateMismatch", "ifInState is not the present state");

@@ -231,9 +231,11 @@ static void record_destroy(struct set *s, const char *id)
 static bool is_only_writer(struct set *s, const char *old_state)
 {
     struct jmap_changes changes;
+    if (s->call->is_contested)
+        return false;
     if (!s->call->type->changes)
         return true;
-    bool is_only = jmap_changes_read(s->call, old_state, 0, &changes) && !changes.has_more && !s->call->is_contested;
+    bool is_only = jmap_changes_read(s->call, old_state, 0, &changes) && !changes.has_more;
     for (void *at = json_object_iter(changes.ids); at && is_only; at = json_object_iter_next(changes.ids, at)) {
         const char *id = json_object_iter_key(at);
         is_only = json_object_get(s->seen, id) && !json_object_get(s->refused[JMAP_UPDATED], id) &&

@@ -1,5 +1,5 @@
 """Email/set, Email/import and Email/copy: Python's email package reads what is composed, IMAP on another node sees every change at
-once, and quotas, rights, legal hold, undelete, spam training and tracing apply."""
+once, and quotas, rights, legal hold, undelete, spam training and tracing apply. No /set hides another client's change."""
 import concurrent.futures
 import datetime
 import email
@@ -10,7 +10,7 @@ import re
 
 from support import rspamd
 from support.cluster import PASSWORD, check, free_base, wait_for
-from support.jmap import Jmap
+from support.jmap import Jmap, MethodError
 from support.mail import Imap
 
 ANN, BOB, EVE = (f"{name}@example.org" for name in ("ann", "bob", "eve"))
@@ -217,6 +217,67 @@ def rivals(cluster, ann):
     same(write(30), state, "the old state of the only writer")
 
 
+def overtaken(cluster, ann, kind, records, change):
+    """A call creates many records, and another client changes the first of them meanwhile. The call must not report an oldState,
+    unless that change follows its newState. Returns the ids."""
+    state, rival = ann.jmap.call(f"{kind}/get", ids=[])["state"], ann.jmap.on(cluster.nodes[1])
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        call = pool.submit(ann.jmap.call, f"{kind}/set", create={f"k{n}": record for n, record in enumerate(records)})
+        wait_for(lambda: call.done() or rival.call(f"{kind}/changes", sinceState=state)["created"], 90, f"no new {kind}", every=0.01)
+        first = rival.call(f"{kind}/changes", sinceState=state)["created"][0]
+        change(rival, first)
+        result = call.result()
+    same(result["notCreated"], None, f"{kind}/set")
+    later = ann.jmap.call(f"{kind}/changes", sinceState=result["newState"])["updated"]
+    check(result["oldState"] is None or first in later, f"{kind}/set hides the change of {first}: only {later} follow its newState")
+    return [record["id"] for record in result["created"].values()]
+
+
+def alone(ann, kind, **args):
+    state = ann.jmap.call(f"{kind}/get", ids=[])["state"]
+    result = ann.jmap.call(f"{kind}/set", **args)
+    check(result["oldState"] == state != result["newState"], f"the only writer of {kind} after {state}: {result}")
+
+
+def other_rivals(cluster, ann):
+    def update(kind, **patch):
+        return lambda rival, first: same(rival.call(f"{kind}/set", update={first: patch})["updated"], {first: None}, f"the rival's {kind}")
+
+    def fill(rival, first):
+        same(rival.call("Email/set", create={"k": {"mailboxIds": {first: True}}})["notCreated"], None, "the rival's Email")
+    for name, change in ("sorted", update("Mailbox", sortOrder=1)), ("filled", fill):
+        # At two commands each, these are too few to use up the 32 attempts of the rival.
+        ids = overtaken(cluster, ann, "Mailbox", [{"name": f"{name}{n}"} for n in range(14)], change)
+        alone(ann, "Mailbox", update={ids[0]: {"name": name, "sortOrder": 2, "isSubscribed": False}})
+        same(ann.jmap.call("Mailbox/set", destroy=ids, onDestroyRemoveEmails=True)["notDestroyed"], None, "the mailboxes")
+
+    ids = overtaken(cluster, ann, "Identity", [{"email": ANN}] * 50, update("Identity", name="Rival"))
+    alone(ann, "Identity", update={ids[0]: {"name": "Ann"}}, destroy=ids[1:])
+
+    draft = ann.create(**{"from": [{"email": ANN}]})["id"]
+    envelope = {"mailFrom": {"email": ANN, "parameters": {"HOLDFOR": "86400"}}, "rcptTo": [{"email": BOB}]}
+    delayed = {"identityId": ids[0], "emailId": draft, "envelope": envelope}
+    ids = overtaken(cluster, ann, "EmailSubmission", [delayed] * 50, update("EmailSubmission", undoStatus="canceled"))
+    alone(ann, "EmailSubmission", update={i: {"undoStatus": "canceled"} for i in ids})
+
+
+def vacation_rivals(cluster, ann):
+    """Each client sets another subject, so no two may be told of the same old or new state."""
+    def write(n):
+        try:
+            return ann.jmap.on(cluster.nodes[n % 3]).call("VacationResponse/set", update={"singleton": {"subject": f"s{n}"}})
+        except MethodError as error:
+            same(error.type, "serverUnavailable", "the error of a conflict")
+            return {"oldState": None}
+    with concurrent.futures.ThreadPoolExecutor(6) as pool:
+        known = [result for result in pool.map(write, range(60)) if result["oldState"]]
+    for name in "oldState", "newState":
+        states = sorted(result[name] for result in known)
+        same(states, sorted(set(states)), f"{name} of VacationResponse")
+    for is_enabled in True, False:
+        alone(ann, "VacationResponse", update={"singleton": {"isEnabled": is_enabled, "toDate": "2100-01-01T00:00:00Z"}})
+
+
 def returning(ann):
     first = ann.take(message("returns"), receivedAt="2020-01-01T00:00:00Z")["id"]
     state = ann.jmap.call("Email/get", ids=[])["state"]
@@ -332,6 +393,8 @@ def run(t):
     imports(ann)
     updates(ann)
     rivals(cluster, ann)
+    other_rivals(cluster, ann)
+    vacation_rivals(cluster, ann)
     returning(ann)
     rights(ann, bob)
     store_rules(cluster, eve, ann, spam_filter)
