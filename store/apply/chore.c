@@ -359,6 +359,39 @@ static bool kept_named(struct store *s, uint64_t id)
     return batch_get(s, TABLE_CHORE, key_chore(&k, CHORE_KEEP, id), &v) && chore_run(s, CHORE_KEEP, id);
 }
 
+/* The other background work, in the order in which it is tried when no kept mail or chore is due. */
+static const struct upkeep_step {
+    unsigned period; /* it goes first at log indexes that are multiples of this, so that chores cannot starve it */
+    bool (*run)(struct store *s);
+    bool (*run_with_result)(struct store *s, Merlion__Result *r); /* instead of `run` */
+} steps[] = {
+    {7, .run = sieve_keys_purge}, {3, .run_with_result = domain_rename_step},
+    {3, .run = removal_step},     {7, .run = audit_prune},
+    {5, .run = email_upkeep},
+};
+
+enum { PERIOD_ANY, PERIOD_MAX = 7 };
+
+/* Tries the steps with that period until one has work. */
+static bool steps_run(struct store *s, unsigned period, Merlion__Result *r)
+{
+    for (const struct upkeep_step *step = steps; step < steps + sizeof steps / sizeof *steps; step++)
+        if ((period == PERIOD_ANY || step->period == period) &&
+            (step->run ? step->run(s) : step->run_with_result(s, r)))
+            return true;
+    return false;
+}
+
+static bool upkeep_next(struct store *s, bool early, Merlion__Result *r)
+{
+    for (unsigned period = 1; period <= PERIOD_MAX; period++)
+        if (s->index % period == 0 && steps_run(s, period, r))
+            return true;
+    /* They take turns, so that neither keeps the other waiting for ever. */
+    bool has_worked = s->index % 2 ? kept_purge(s, early) || chore_next(s) : chore_next(s) || kept_purge(s, early);
+    return has_worked || steps_run(s, PERIOD_ANY, r);
+}
+
 void op_upkeep(struct store *s, const Merlion__Command *c, Merlion__Result *r)
 {
     const Merlion__Upkeep *u = c->upkeep;
@@ -366,16 +399,6 @@ void op_upkeep(struct store *s, const Merlion__Command *c, Merlion__Result *r)
         r->id = staged_drop(s, u->staged, 0);
     else if (u->keep)
         r->id = kept_named(s, u->keep);
-    else if (s->index % 3 == 0 && (domain_rename_step(s, r) || removal_step(s)))
-        r->id = 1;
-    else if (s->index % 5 == 0 && email_upkeep(s))
-        r->id = 1;
-    else if (s->index % 7 == 0 && (sieve_keys_purge(s) || audit_prune(s)))
-        r->id = 1;
-    else if (s->index % 2) /* they take turns, so that neither keeps the other waiting for ever */
-        r->id = kept_purge(s, u->early) || chore_next(s) || sieve_keys_purge(s) || domain_rename_step(s, r) ||
-                removal_step(s) || audit_prune(s) || email_upkeep(s);
     else
-        r->id = chore_next(s) || kept_purge(s, u->early) || sieve_keys_purge(s) || domain_rename_step(s, r) ||
-                removal_step(s) || audit_prune(s) || email_upkeep(s);
+        r->id = upkeep_next(s, u->early, r);
 }
