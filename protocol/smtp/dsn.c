@@ -1,6 +1,7 @@
 #include "protocol/smtp/dsn.h"
 
 #include "base/utf8.h"
+#include "protocol/mime/date.h"
 #include "protocol/mime/idn.h"
 #include "protocol/mime/text.h"
 #include "protocol/smtp/trace.h"
@@ -94,7 +95,7 @@ static void date_put(const struct writer *w, const char *name, int64_t ms)
     if (ms == 0)
         return;
     buf_printf(w->out, "%s: ", name);
-    smtp_date_write(ms, w->out);
+    mime_date_write(ms, 0, w->out);
     buf_append_str(w->out, "\r\n");
 }
 
@@ -220,7 +221,7 @@ static void person_recipient_put(const struct writer *w, const struct dsn_recipi
     }
     if (r->action == DSN_DELAYED && r->will_retry_until_ms) {
         buf_append_str(w->out, "    Delivery will be retried until ");
-        smtp_date_write(r->will_retry_until_ms, w->out);
+        mime_date_write(r->will_retry_until_ms, 0, w->out);
         buf_append_str(w->out, ".\r\n");
     }
     buf_close(&text);

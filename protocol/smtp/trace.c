@@ -7,11 +7,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-void smtp_date_write(int64_t ms, struct buf *out)
-{
-    mime_date_write(ms, 0, out);
-}
-
 void smtp_with_name(const struct smtp_with *w, char name_r[16])
 {
     const char *base = w->lmtp ? (w->utf8 ? "UTF8LMTP" : "LMTP")
@@ -68,14 +63,14 @@ void smtp_received_write(const struct smtp_trace *t, struct buf *out)
     if (t->for_only && is_ascii(t->for_only))
         buf_printf(out, "\r\n\tfor <%s>", t->for_only);
     buf_append_str(out, ";\r\n\t");
-    smtp_date_write(t->now_ms, out);
+    mime_date_write(t->now_ms, 0, out);
     buf_append_str(out, "\r\n");
 }
 
 void smtp_date_field_write(int64_t now_ms, struct buf *out)
 {
     buf_append_str(out, "Date: ");
-    smtp_date_write(now_ms, out);
+    mime_date_write(now_ms, 0, out);
     buf_append_str(out, "\r\n");
 }
 

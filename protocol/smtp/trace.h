@@ -29,9 +29,6 @@ void smtp_date_field_write(int64_t now_ms, struct buf *out);
 /* host: right of the "@"; the left side is made of the time and random bits. */
 void smtp_message_id_write(int64_t now_ms, const char *host, struct buf *out);
 
-/* RFC 5322 3.3 date-time, in UTC. */
-void smtp_date_write(int64_t ms, struct buf *out);
-
 struct smtp_header_facts {
     unsigned received; /* Received: fields */
     bool date, message_id;
