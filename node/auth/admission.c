@@ -10,6 +10,7 @@
 #include "node/auth/session_credential.h"
 #include "node/auth/web_login.h"
 #include "node/directory/credential.h"
+#include "store/address.h"
 #include "store/domain_limits.h"
 
 /* ---- versions ---- */
@@ -22,14 +23,9 @@ static struct slice attribute_of(struct store_view *v, struct attribute_owner ow
     return value;
 }
 
-static struct slice domain_of(const struct store_account *a)
-{
-    return slice_from(a->address, slice_find(a->address, '@') + 1);
-}
-
 static struct slice provider_of(struct store_view *v, const struct store_account *a)
 {
-    return attribute_of(v, owner_domain(domain_of(a)), ATTRIBUTE_OIDC);
+    return attribute_of(v, owner_domain(address_domain(a->address)), ATTRIBUTE_OIDC);
 }
 
 bool account_has_provider(struct store_view *v, const struct store_account *a)
@@ -70,7 +66,8 @@ static uint64_t web_version(struct store_view *v, const struct store_account *a)
     uint8_t parts[40];
     put_le64(parts, a->id);
     put_le64(parts + 8, account_password_version(v, a));
-    put_le64(parts + 16, checksum64(attribute_of(v, owner_domain(domain_of(a)), WEB_GENERATION_ATTRIBUTE)));
+    put_le64(parts + 16,
+             checksum64(attribute_of(v, owner_domain(address_domain(a->address)), WEB_GENERATION_ATTRIBUTE)));
     put_le64(parts + 24, renewal(v));
     put_le64(parts + 32, (uint64_t)a->created_ms); /* restored into another cluster, it may get the same id */
     return checksum64(slice_make(parts, sizeof parts)) | 1;

@@ -5,6 +5,7 @@
 #include "node/settings/settings.h"
 #include "protocol/admin/display_name.h"
 #include "protocol/jmap/query.h"
+#include "store/address.h"
 #include "store/domains.h"
 #include "store/lists.h"
 #include "store/user_addresses.h"
@@ -34,7 +35,7 @@ struct principal_entry {
 
 static struct slice domain_of(const struct jmap_call *c, struct slice address)
 {
-    return store_domain_primary(jmap_view(c), slice_from(address, slice_find(address, '@') + 1));
+    return store_domain_primary(jmap_view(c), address_domain(address));
 }
 
 /* Empty if the user has been removed meanwhile. */

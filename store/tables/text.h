@@ -5,6 +5,7 @@
 
 #include "base/mem.h"
 #include "base/slice.h"
+#include "store/address.h"
 
 enum {
     MAILBOX_NAME_MAX = 1000,   /* bytes */
@@ -15,7 +16,6 @@ enum {
 /* Canonical form (ASCII lower case) in the arena; false when it is no address or domain. */
 bool address_check(struct arena *a, struct slice in, struct slice *out_r);
 bool domain_check(struct arena *a, struct slice in, struct slice *out_r);
-struct slice address_domain(struct slice address);
 /* INBOX in capitals (also as the first level); false for a name that may not be in that format. */
 bool mailbox_name_check(struct arena *a, uint32_t format, struct slice in, struct slice *out_r);
 bool keyword_check(struct slice name);

@@ -12,6 +12,7 @@
 #include "node/auth/session_credential.h"
 #include "node/directory/domain_tenure.h"
 #include "node/directory/sync/attributes.h"
+#include "store/address.h"
 #include "store/domains.h"
 
 enum { LIST_TARGETS_MAX = 1000 }; /* the store's limit for an alias */
@@ -45,11 +46,6 @@ static struct store_vacation vacation_of(const struct leaver *l)
     if (version)
         (void)store_vacation_get(l->view, version, &vacation);
     return vacation;
-}
-
-static struct slice domain_of(struct slice address)
-{
-    return slice_from(address, slice_find(address, '@') + 1);
 }
 
 /* ---- the lock ---- */
@@ -329,7 +325,7 @@ static Merlion__Command *hand_over_next(struct leaver *l, const json_t *user)
 static Merlion__Command *acl_next(struct leaver *l, const struct store_account *colleague, const json_t *acl)
 {
     struct store_mailbox m;
-    if (!slice_eq(domain_of(colleague->address), domain_of(l->account.address)))
+    if (!slice_eq(address_domain(colleague->address), address_domain(l->account.address)))
         return NULL;
     for (size_t i = 0; i < json_array_size(acl); i++) {
         const json_t *entry = json_array_get(acl, i);
@@ -437,7 +433,7 @@ static Merlion__Command *list_rejoin_next(struct leaver *l, const json_t *member
     if (!list_find(l, membership, &alias, &targets) || !list_is_older(l, alias) ||
         admin_targets_have(targets, target) || targets_count(targets) >= LIST_TARGETS_MAX ||
         (sync_attribute(l->view, owner_alias(alias), ATTRIBUTE_DIRECTORY_ALIAS).n > 0 &&
-         sync_attribute(l->view, owner_domain(domain_of(alias)), ATTRIBUTE_LDAP).n > 0))
+         sync_attribute(l->view, owner_domain(address_domain(alias)), ATTRIBUTE_LDAP).n > 0))
         return NULL;
     Merlion__Command *command = command_new(&l->arena, MERLION__COMMAND__OP_ALIAS_ADD);
     Merlion__AliasAdd *op = command->alias_add = arena_alloc(&l->arena, sizeof *op);

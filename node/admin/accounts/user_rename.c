@@ -13,6 +13,7 @@
 #include "node/directory/address_tenure.h"
 #include "node/directory/old_login.h"
 #include "node/runtime/proposal.h"
+#include "store/address.h"
 #include "store/domains.h"
 
 _Static_assert((int)REFERRERS_MAX <= (int)RENAME_REFERRERS_MAX, "all that are found fit into the command");
@@ -227,17 +228,12 @@ static void rename_propose(struct admin_call *c)
     arena_close(&a);
 }
 
-static struct slice domain_of(struct slice address)
-{
-    return slice_from(address, slice_find(address, '@') + 1);
-}
-
 /* False: the store will refuse the rename, and say why. */
 static bool is_destination(struct store_view *v, struct slice to)
 {
     struct store_account other;
     struct slice targets;
-    if (!store_domain_is_ours(v, domain_of(to)) || store_domain_is_alias(v, domain_of(to)) ||
+    if (!store_domain_is_ours(v, address_domain(to)) || store_domain_is_alias(v, address_domain(to)) ||
         store_account_find(v, to, &other) == 0)
         return false;
     /* The store also accepts other spellings of the user as an alias's only target. */
@@ -260,7 +256,7 @@ static void rename_prepare(struct admin_call *c, json_t *referrers)
     if (!v)
         return;
     bool valid = store_account_find(v, slice_str(rename_argument(c, "old")), &account) == 0 && is_destination(v, to);
-    bool leaves = valid && !slice_eq(domain_of(account.address), domain_of(to));
+    bool leaves = valid && !slice_eq(address_domain(account.address), address_domain(to));
     bool escapes = leaves && account_uses_directory(v, &account, NULL);
     if (valid)
         json_object_set_new(c->request.args, LOGIN_SINCE, json_integer(address_tenure_start(v, &account)));

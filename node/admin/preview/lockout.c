@@ -6,6 +6,7 @@
 #include "node/auth/app_password.h"
 #include "node/auth/protocols.h"
 #include "node/auth/second_factor.h"
+#include "store/address.h"
 #include "store/domain_limits.h"
 
 #define USERS "user", "users"
@@ -44,15 +45,11 @@ ADMIN_PREVIEW(lock, lock_count)
 
 /* ---- attributes, for each user below their owner ---- */
 
-static struct slice domain_of(const struct store_account *a)
-{
-    return slice_from(a->address, slice_find(a->address, '@') + 1);
-}
-
 /* The value of the user, or else of the domain, or else of the cluster, once the edit is made. */
 static struct slice value_after(struct store_view *v, const struct store_account *a, const struct attribute_edit *edit)
 {
-    const struct attribute_owner owners[] = {owner_account(a->id), owner_domain(domain_of(a)), owner_cluster()};
+    const struct attribute_owner owners[] = {owner_account(a->id), owner_domain(address_domain(a->address)),
+                                             owner_cluster()};
     struct slice value = {0};
     for (size_t i = 0; i < sizeof owners / sizeof owners[0] && value.n == 0; i++)
         if (owners[i].kind == edit->owner.kind)
@@ -65,7 +62,7 @@ static struct slice value_after(struct store_view *v, const struct store_account
 static void suspension_visit(struct preview *p, const struct store_account *a, const void *arg)
 {
     const struct attribute_edit *edit = arg;
-    enum domain_suspension before = store_domain_suspension(p->view, domain_of(a));
+    enum domain_suspension before = store_domain_suspension(p->view, address_domain(a->address));
     if (before == DOMAIN_ACTIVE && account_logs_in(a->state))
         preview_add(p, &locked, a->address, 0, 0);
     if (before != DOMAIN_SUSPENDED_DEFER && slice_eq(edit->value, SLICE_LITERAL(SUSPENDED_DEFER)))

@@ -8,6 +8,7 @@
 #include "protocol/backend_delivery.h"
 #include "protocol/mime/compose.h"
 #include "protocol/smtp/trace.h"
+#include "store/address.h"
 
 #include <stdio.h>
 
@@ -22,11 +23,6 @@ static enum owner owner_of(enum sieve_position position)
     return position == SIEVE_DOMAIN_BEFORE || position == SIEVE_DOMAIN_AFTER ? OWNER_DOMAIN : OWNER_USER;
 }
 
-static struct slice domain_of(const struct visit *v)
-{
-    return slice_from(v->user, slice_find(v->user, '@') + 1);
-}
-
 /* The recipients of a message share the operator's scripts. One notice in a command is enough. */
 static bool is_reported(const struct sieve_delivery *d, const struct visit *v, enum sieve_position position)
 {
@@ -35,7 +31,7 @@ static bool is_reported(const struct sieve_delivery *d, const struct visit *v, e
         const struct visit *other = d->visits[i];
         if ((other->reported & (1U << position)) &&
             (other == v || owner == OWNER_CLUSTER ||
-             (owner == OWNER_DOMAIN && slice_ieq(domain_of(other), domain_of(v)))))
+             (owner == OWNER_DOMAIN && slice_ieq(address_domain(other->user), address_domain(v->user)))))
             return true;
     }
     return false;
@@ -47,7 +43,7 @@ static Merlion__SieveKey *key_make(struct sieve_delivery *d, const struct visit 
     struct buf text = {0};
     buf_printf(&text, "error notice %d ", (int)position);
     if (owner_of(position) == OWNER_DOMAIN)
-        buf_append_slice(&text, domain_of(v));
+        buf_append_slice(&text, address_domain(v->user));
     struct body_hash hash = body_hash_of(buf_slice(&text));
     buf_close(&text);
     return effects_key(&d->arena, hash.b, INTERVAL_SECONDS);
@@ -104,7 +100,7 @@ void error_notice_add(struct sieve_delivery *d, struct visit *v, const struct si
     buf_append_slice(&to, owner == OWNER_USER ? v->user : SLICE_LITERAL("postmaster"));
     if (owner == OWNER_DOMAIN) {
         buf_append_byte(&to, '@');
-        buf_append_slice(&to, domain_of(v));
+        buf_append_slice(&to, address_domain(v->user));
     }
     mail_write(d, owner, buf_slice(&to), fault, &mail);
     send_once(d, v, owner == OWNER_USER ? v->account : 0, arena_copy(&d->arena, buf_slice(&to)), &mail,

@@ -265,7 +265,7 @@ static enum sync_step rename_announce(const struct step *s)
     const struct sync_change *c = s->change;
     Merlion__AttributesSet *set = attributes_command(s->arena, s->command);
     struct slice from = slice_str(c->address);
-    bool same_domain = slice_eq(domain_of(from), domain_of(slice_str(c->to)));
+    bool same_domain = slice_eq(address_domain(from), address_domain(slice_str(c->to)));
     address_tenure_restart(s->arena, set, s->account.id);
     if (!c->no_alias)
         attributes_command_add(s->arena, set, owner_account(s->account.id), SLICE_LITERAL(ATTRIBUTE_DIRECTORY_RENAME),

@@ -3,6 +3,7 @@
 #define NODE_DIRECTORY_SYNC_INTERNAL_H
 
 #include "node/directory/sync/plan.h"
+#include "store/address.h"
 
 /* Of the addresses that the sync makes up. An entry cannot have one. */
 #define RESERVED_PREFIX "dirsync-"
@@ -107,11 +108,6 @@ static inline struct slice target_next(struct slice *targets)
     struct slice target = slice_first(*targets, slice_find(*targets, 0));
     *targets = slice_from(*targets, target.n + 1);
     return target;
-}
-
-static inline struct slice domain_of(struct slice address)
-{
-    return slice_from(address, slice_find(address, '@') + 1);
 }
 
 static inline bool place_is(const struct place *place, const char *kind)

@@ -31,7 +31,7 @@ struct entry_address planner_address(struct planner *p, struct slice given)
         !store_address_form(p->arena, slice_str(address_to_store(p->view, given, ascii)), &a.canonical))
         return a;
     a.canonical = store_address_primary(p->view, p->arena, a.canonical);
-    if (!slice_eq(domain_of(a.canonical), slice_str(p->options->domain)))
+    if (!slice_eq(address_domain(a.canonical), slice_str(p->options->domain)))
         a.class = ADDRESS_FOREIGN;
     else if (!slice_istarts(a.canonical, SLICE_LITERAL(RESERVED_PREFIX)))
         a.class = ADDRESS_SERVED;
@@ -116,14 +116,14 @@ static unsigned rank(struct planner *p, const struct subject *s, const struct us
 {
     if (a->class == ADDRESS_BAD)
         return RANK_INVALID;
-    if (a->class == ADDRESS_FOREIGN && !store_domain_is_ours(p->view, domain_of(a->canonical)))
+    if (a->class == ADDRESS_FOREIGN && !store_domain_is_ours(p->view, address_domain(a->canonical)))
         return RANK_REMOTE;
     const struct sibling *sibling = a->class == ADDRESS_FOREIGN ? planner_sibling(p, a->canonical) : NULL;
     if (a->class == ADDRESS_FOREIGN && !sibling)
         return RANK_OTHER_DOMAIN;
     /* A sibling with other filters may have lost sight of the entry. */
     bool at_home = u && !(u->sibling && !u->sibling->same_entries && planner_is_absent(p, u)) &&
-                   slice_eq(domain_of(a->canonical), domain_of(u->account.address));
+                   slice_eq(address_domain(a->canonical), address_domain(u->account.address));
     if ((!u || at_home) && is_present(p, s, a->canonical))
         return RANK_PRESENT + !sibling;
     if (sibling && !sibling->same_entries && !at_home)

@@ -99,7 +99,7 @@ const struct sibling *planner_siblings(struct planner *p)
 
 const struct sibling *planner_sibling(struct planner *p, struct slice address)
 {
-    return planner_siblings(p) ? sync_map_get(&p->siblings, domain_of(address)) : NULL;
+    return planner_siblings(p) ? sync_map_get(&p->siblings, address_domain(address)) : NULL;
 }
 
 static bool user_load(void *arg, const struct store_account *account)

@@ -64,7 +64,7 @@ static bool user_load(void *arg, const struct store_account *account)
 static bool alias_load(void *arg, struct slice address, struct slice targets)
 {
     struct planner *p = arg;
-    if (!slice_eq(domain_of(address), slice_str(p->options->domain)))
+    if (!slice_eq(address_domain(address), slice_str(p->options->domain)))
         return false;
     struct place *place = planner_place(p, address);
     struct slice mark = sync_attribute(p->view, owner_alias(address), ATTRIBUTE_DIRECTORY_ALIAS);
@@ -95,7 +95,7 @@ static void rename_complete(struct planner *p, const struct user *u)
     struct sync_change *c = planner_change(p, SYNC_UPDATE, u->place->address, u->id);
     c->detail = "interrupted rename";
     planner_attribute(p, c, ATTRIBUTE_DIRECTORY_RENAME, slice_str(""));
-    if (domain_of(local).n) {
+    if (address_domain(local).n) {
         c->former = sibling_former_find(p, u, local);
         return;
     }
@@ -167,7 +167,7 @@ struct sibling_scan {
 static bool sibling_alias_load(void *arg, struct slice address, struct slice targets)
 {
     const struct sibling_scan *scan = arg;
-    if (!slice_eq(domain_of(address), slice_str(scan->domain)))
+    if (!slice_eq(address_domain(address), slice_str(scan->domain)))
         return false;
     struct place *alias = arena_alloc(scan->planner->arena, sizeof *alias);
     alias->address = arena_str(scan->planner->arena, address);
