@@ -108,16 +108,26 @@ static void backend_order_remember(struct backend *b, struct slice name, struct 
 
 /* ---- immediate ---- */
 
-static bool backend_sender_allowed(struct backend *b, uint64_t account, struct slice address)
+static bool is_sender(struct backend *b, uint64_t account, struct slice address, bool only_own)
 {
     struct store_view *v;
     char text[ADDRESS_TEXT_MAX];
     if (store_view_open(worker_of(b)->services->store, &v))
         return false;
-    bool any = slice_ieq(setting_value(v, SETTING_QUEUE_SENDER), SLICE_LITERAL("any"));
+    bool any = !only_own && slice_ieq(setting_value(v, SETTING_QUEUE_SENDER), SLICE_LITERAL("any"));
     bool allowed = any || store_address_belongs(v, account, slice_str(address_to_find(v, address, text)));
     store_view_close(&v);
     return allowed;
+}
+
+static bool backend_sender_allowed(struct backend *b, uint64_t account, struct slice address)
+{
+    return is_sender(b, account, address, false);
+}
+
+static bool backend_sender_owned(struct backend *b, uint64_t account, struct slice address)
+{
+    return is_sender(b, account, address, true);
 }
 
 static bool backend_journaled(struct backend *b, uint64_t account, struct slice sender)
@@ -288,6 +298,7 @@ static const struct backend_delivery_ops delivery_ops = {
     .list = backend_list,
     .screen = backend_screen,
     .sender_allowed = backend_sender_allowed,
+    .sender_owned = backend_sender_owned,
     .journaled = backend_journaled,
     .journal_domain = backend_journal_domain,
     .cluster = backend_cluster,

@@ -5,6 +5,7 @@
 
 #include "protocol/backend.h"
 #include "protocol/backend_senders.h"
+#include "protocol/mime/verdict.h"
 
 struct session_peer;
 
@@ -94,7 +95,7 @@ struct delivery_target {
     unsigned address_n;                 /* at most DELIVERY_ADDRESSES_MAX */
     bool truncated;                     /* there are more than that */
 };
-/* What scripts can know besides the message. */
+/* What a delivery and its scripts can know besides the message. */
 struct delivery_envelope {
     struct delivery_target *targets;
     const char *host;
@@ -104,7 +105,8 @@ struct delivery_envelope {
     bool trusted;         /* From may be forged, and only a trust entry has let the message in */
     bool relayed;         /* from a client in relay.networks: what goes to the queue is signed */
     bool scored;
-    double score; /* the spam filter's */
+    double score;                  /* the spam filter's */
+    struct sender_verdict verdict; /* is stored with the message */
 };
 
 /* ---- mail from other servers is checked: SPF, DKIM, DMARC, a filter; users' own by the filter ---- */
@@ -142,6 +144,7 @@ struct backend_check {
     bool sender_authenticated;             /* result: SPF or DKIM passed for the domain of `sender` */
     bool author_authenticated;             /* result: the same, aligned with the only address in From */
     bool forged;                           /* result: DMARC failed, or From is ambiguous */
+    struct sender_verdict author;          /* result: unknown if From was not checked */
     enum check_verdict verdict_if_allowed; /* result: for recipients with an allow entry for the sender */
     bool scored;                           /* result: the spam filter gave a score, */
     double score;                          /* which is this */
@@ -179,6 +182,8 @@ struct backend_delivery_ops {
     /* May this account send as that address (MAIL FROM, From)? Immediate; a refusal is asked again after `sync`. NULL: a
      * backend without a queue: nothing is sent elsewhere, and nobody is asked. */
     bool (*sender_allowed)(struct backend *b, uint64_t account, struct slice address);
+    /* Is the address the account's, or lent to it? queue.sender may allow more. Immediate. NULL: none is. */
+    bool (*sender_owned)(struct backend *b, uint64_t account, struct slice address);
     /* Is what this account sends as that address copied for the journal? Immediate. NULL: nothing is. */
     bool (*journaled)(struct backend *b, uint64_t account, struct slice sender);
     /* The domain for From of a journal report about mail of that local address. Immediate. NULL: the host name. */

@@ -12,6 +12,7 @@
 #include "protocol/backend.h"
 #include "protocol/imap/text.h"
 #include "protocol/mime/summary.h"
+#include "protocol/mime/verdict.h"
 
 #include <stdio.h>
 
@@ -154,6 +155,21 @@ static int bodies_put(struct restoring *r, uint64_t voters)
     return rc ? err_set(r->e, rc, "messages could not be stored: %s", err_text(rc)) : 0;
 }
 
+/* A backup may be of a cluster with a newer format. */
+static struct slice summary_downgrade(const struct restoring *r, struct slice summary, struct arena *a)
+{
+    struct store_position position;
+    struct buf plain = {0};
+    store_position(r->s->store, &position);
+    if (position.format >= STORE_FORMAT_VERDICT)
+        return summary;
+    buf_append_slice(&plain, summary);
+    verdict_summary_set(&plain, &(struct sender_verdict){0});
+    summary = arena_copy(a, buf_slice(&plain));
+    buf_close(&plain);
+    return summary;
+}
+
 /* Who restores a message does not want it expunged by the next client. */
 static void message_pack(const struct restoring *r, const struct copied *m, struct arena *a,
                          Merlion__AppendMessage **out)
@@ -163,7 +179,8 @@ static void message_pack(const struct restoring *r, const struct copied *m, stru
     merlion__body__init(b);
     merlion__append_message__init(*out);
     b->hash = (ProtobufCBinaryData){BODY_HASH_SIZE, (uint8_t *)(uintptr_t)m->message.hash.b};
-    b->summary = (ProtobufCBinaryData){m->summary.n, (uint8_t *)(uintptr_t)m->summary.p};
+    struct slice summary = summary_downgrade(r, m->summary, a);
+    b->summary = (ProtobufCBinaryData){summary.n, (uint8_t *)(uintptr_t)summary.p};
     b->size = m->message.size;
     b->until_ms = m->body.put.until_ms;
     (*out)->body = b;

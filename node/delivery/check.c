@@ -24,6 +24,7 @@ static void flow_end(struct check_flow *f, int status)
     op->verdict = f->check.verdict;
     op->sender_authenticated = f->check.sender_authenticated;
     op->author_authenticated = f->check.author_authenticated;
+    op->author = f->check.author;
     op->forged = f->check.forged;
     op->verdict_if_allowed = f->check.verdict_if_allowed;
     op->scored = f->check.scored;

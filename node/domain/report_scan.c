@@ -1,5 +1,7 @@
 #include "node/domain/report_scan.h"
 
+#include "store/address_release.h"
+
 enum {
     STEP_MESSAGES = 500,
     CLOCK_SKEW_MS = 24 * 3600 * 1000, /* a report may claim a period that ends after it arrived */
@@ -11,6 +13,8 @@ struct candidate {
     struct store_view *view;
     unsigned looked_at;
     struct arena arena;
+    struct sender_verdict verdict;
+    bool predates_verdicts;
     struct body_hash hash;
     uint64_t size;
     struct report_unreadable place;
@@ -31,7 +35,7 @@ static bool message_examine(void *arg, const struct store_message *m)
 {
     struct candidate *c = arg;
     struct report_scan *s = c->scan;
-    struct slice summary;
+    struct slice summary = {0};
     if (m->internal_ms >= s->query.since_ms - CLOCK_SKEW_MS && store_summary(c->view, m->email_id, &summary) == 0)
         c->part_n = report_parts_find(summary, s->query.domain, c->parts);
     if (c->part_n == 0) {
@@ -40,6 +44,8 @@ static bool message_examine(void *arg, const struct store_message *m)
     }
     for (unsigned i = 0; i < c->part_n; i++)
         c->parts[i].encoding = arena_copy(&c->arena, c->parts[i].encoding);
+    c->verdict = verdict_of_summary(summary);
+    c->predates_verdicts = c->verdict.result == VERDICT_UNKNOWN && store_predates_format_4(c->view, m->save_ms);
     c->hash = m->hash;
     c->size = m->size;
     c->place.uid = m->uid;
@@ -79,7 +85,7 @@ static void unreadable_add(struct candidate *c, unsigned part, const char *why)
 static void reports_read(struct candidate *c, struct slice message)
 {
     struct report_sender sender;
-    report_sender_read(message, &sender);
+    report_sender_read(message, c->predates_verdicts ? NULL : &c->verdict, &sender);
     for (unsigned i = 0; i < c->part_n; i++) {
         struct report report;
         struct err_detail e;

@@ -37,6 +37,8 @@ const struct jmap_field jmap_email_properties[] = {
     {"attachments", JMAP_OBJECTS, FIXED, NULL},
     {"hasAttachment", JMAP_BOOLEAN, JMAP_SERVER_SET, NULL},
     {"preview", JMAP_STRING, JMAP_SERVER_SET, NULL},
+
+    {"senderVerdict", JMAP_OBJECT, JMAP_SERVER_SET | JMAP_NULLABLE | JMAP_ON_REQUEST, NULL},
     {0},
 };
 
@@ -44,6 +46,16 @@ bool jmap_email_find(struct jmap_call *c, struct arena *a, uint64_t account, con
 {
     uint64_t handle = store_email_handle(jmap_view(c), slice_str(id));
     return handle != 0 && store_email_get(jmap_view(c), a, account, handle, e_r) == 0;
+}
+
+struct sender_verdict jmap_email_verdict(struct jmap_call *c, const struct store_email *e)
+{
+    struct slice summary;
+    int rc = store_summary(jmap_view(c), e->content, &summary);
+    if (rc == 0)
+        return verdict_of_summary(summary);
+    jmap_fail(c, "serverFail", "the summary of the Email %s cannot be read: %s", e->id, err_text(rc));
+    return (struct sender_verdict){0};
 }
 
 static const char *email_state(struct jmap_call *c)

@@ -3,12 +3,15 @@
 #define NODE_JMAP_EMAIL_H
 
 #include "node/jmap/method.h"
+#include "protocol/mime/verdict.h"
 
 /* ---- email.c ---- */
 
 extern const struct jmap_field jmap_email_properties[];
 /* The Email with that id in an account; its arrays are in the arena. False: there is none that the user may see. */
 bool jmap_email_find(struct jmap_call *c, struct arena *a, uint64_t account, const char *id, struct store_email *e_r);
+/* Unknown if the call fails. */
+struct sender_verdict jmap_email_verdict(struct jmap_call *c, const struct store_email *e);
 
 /* ---- email_get.c ---- */
 

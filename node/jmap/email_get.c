@@ -16,6 +16,8 @@ struct getting {
 bool jmap_email_get_check(struct jmap_call *c, const json_t *wanted)
 {
     struct getting *g = c->data = arena_alloc(&c->arena, sizeof *g);
+    if (jmap_wants(wanted, "senderVerdict") && !jmap_is_using(c, JMAP_VERDICT))
+        return jmap_fail(c, "invalidArguments", "`using` lacks the capability of senderVerdict");
     return jmap_message_options_parse(c, wanted, &g->options);
 }
 
@@ -54,6 +56,22 @@ static json_t *metadata_json(const struct store_email *e, const json_t *wanted)
     if (jmap_wants(wanted, "receivedAt"))
         json_object_set_new_nocheck(email, "receivedAt", jmap_utc_date(e->received_ms));
     return email;
+}
+
+static json_t *verdict_json(struct jmap_call *c, const struct store_email *e)
+{
+    static const char *const results[VERDICT_RESULTS] = {[VERDICT_LOCAL] = "local",
+                                                         [VERDICT_PASS] = "pass",
+                                                         [VERDICT_FAIL] = "fail",
+                                                         [VERDICT_UNVERIFIED] = "unverified"};
+    const struct sender_verdict v = jmap_email_verdict(c, e);
+    struct slice signer;
+    if (v.result == VERDICT_UNKNOWN)
+        return json_null();
+    json_t *signers = json_array();
+    for (size_t at = 0; verdict_signer_next(&v, &at, &signer);)
+        json_array_append_new(signers, jmap_text(signer));
+    return json_pack("{s:s, s:o}", "result", results[v.result], "signers", signers);
 }
 
 /* ---- previews ---- */
@@ -122,6 +140,8 @@ static bool message_fill(struct jmap_call *c, const struct getting *g, const str
 static json_t *email_json(struct jmap_call *c, struct getting *g, const struct store_email *e, const json_t *wanted)
 {
     json_t *email = metadata_json(e, wanted);
+    if (jmap_wants(wanted, "senderVerdict"))
+        json_object_set_new_nocheck(email, "senderVerdict", verdict_json(c, e));
     if (jmap_wants(wanted, "preview"))
         json_object_set_new_nocheck(email, "preview", preview_json(c, g, e->handle));
     if (!jmap_message_is_wanted(wanted) || message_fill(c, g, e, wanted, email))

@@ -12,6 +12,7 @@ enum jmap_capability {
     JMAP_QUOTA,
     JMAP_PRINCIPALS,
     JMAP_UNSUBSCRIBE,
+    JMAP_VERDICT,
     JMAP_CAPABILITIES
 };
 

@@ -62,20 +62,13 @@ static const struct capability {
     [JMAP_QUOTA] = {"urn:ietf:params:jmap:quota", false, NULL, NULL},
     [JMAP_PRINCIPALS] = {"urn:ietf:params:jmap:principals", false, NULL, principals_describe},
     [JMAP_UNSUBSCRIBE] = {"https://merlion.invalid/jmap/unsubscribe", true, NULL, NULL},
+    [JMAP_VERDICT] = {"https://merlion.invalid/jmap/verdict", true, NULL, NULL},
 };
-
-static bool is_supported(enum jmap_capability capability)
-{
-    for (const struct jmap_method *m = jmap_methods; m->name; m++)
-        if (m->capability == capability)
-            return true;
-    return false;
-}
 
 enum jmap_capability jmap_capability_find(const char *urn)
 {
     for (unsigned i = 0; i < JMAP_CAPABILITIES; i++)
-        if (strcmp(capabilities[i].urn, urn) == 0 && is_supported(i))
+        if (strcmp(capabilities[i].urn, urn) == 0)
             return i;
     return JMAP_CAPABILITIES;
 }
@@ -146,7 +139,7 @@ json_t *jmap_account_describe(struct jmap_context *x, const struct store_account
         store_mailbox_each(x->view, a->id, rights_add, &scan);
     for (unsigned i = 0; i < JMAP_CAPABILITIES; i++) {
         const struct capability *c = &capabilities[i];
-        if (is_supported(i) && (is_own || c->is_shared))
+        if (is_own || c->is_shared)
             json_object_set_new(described, c->urn, c->describe_account ? c->describe_account(x, a->id) : json_object());
     }
     return json_pack("{s:o, s:b, s:b, s:o}", "name", jmap_text(a->address), "isPersonal", is_own, "isReadOnly",
@@ -193,9 +186,8 @@ void jmap_session_serve(struct jmap_context *x)
     (void)jmap_view_renew(x);
     for (unsigned i = 0; i < JMAP_CAPABILITIES; i++) {
         const struct capability *c = &capabilities[i];
-        if (is_supported(i))
-            json_object_set_new(described, c->urn, c->describe ? c->describe(x) : json_object());
-        if (is_supported(i) && i != JMAP_CORE)
+        json_object_set_new(described, c->urn, c->describe ? c->describe(x) : json_object());
+        if (i != JMAP_CORE)
             json_object_set_new(primary, c->urn, jmap_id_json(JMAP_ID_ACCOUNT, x->credential.account));
     }
     json_t *session = json_pack("{s:o, s:o, s:o, s:o, s:o}", "capabilities", described, "accounts",

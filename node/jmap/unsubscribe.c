@@ -24,12 +24,16 @@ static const char *url_find(struct jmap_call *c)
     struct store_email e;
     struct buf header = {0}, url = {0};
     const char *found = NULL;
+    struct sender_verdict verdict = {0};
     int rc = ERR_NOTFOUND;
     if (jmap_email_find(c, &c->arena, jmap_account(c), jmap_arg_string(c, "id"), &e)) {
         struct jmap_blob blob = jmap_blob_of_email(&e);
+        verdict = jmap_email_verdict(c, &e);
+        if (jmap_failed(c))
+            return NULL;
         rc = jmap_blob_load(c, &blob, HEADER_MAX, &header);
     }
-    const char *why = unsubscribe_url_find(buf_slice(&header), &url);
+    const char *why = unsubscribe_url_find(buf_slice(&header), &verdict, &url);
     if (rc != 0)
         jmap_fail(c, "notFound", "there is no such Email");
     else if (why || (why = jmap_push_url_check(buf_slice(&url))))

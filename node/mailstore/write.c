@@ -571,12 +571,24 @@ static void receipt_make(struct write *w, const struct body_hash *came)
     buf_close(&b);
 }
 
+static void verdict_record(const struct write_flow *f, struct buf *summary)
+{
+    struct store_position position;
+    if (!f->w->envelope || f->w->envelope->verdict.result == VERDICT_UNKNOWN)
+        return;
+    store_position(f->worker->services->store, &position);
+    if (position.format >= STORE_FORMAT_VERDICT)
+        verdict_summary_set(summary, &f->w->envelope->verdict);
+}
+
 static void body_ended(struct body_ending *e)
 {
     struct prepared *p = container_of(e, struct prepared, ending);
     struct write_flow *f = p->flow;
-    if (e->status == 0 && f->delivery && p == f->prepared)
+    if (e->status == 0 && f->delivery && p == f->prepared) {
         receipt_make(f->w, &e->result.came);
+        verdict_record(f, &e->result.summary);
+    }
     if (e->status == 0)
         rides_or_not(p);
     if (e->status || p->rides) {

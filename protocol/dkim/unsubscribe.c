@@ -1,7 +1,6 @@
 #include "protocol/dkim/unsubscribe.h"
 
 #include "protocol/dkim/tags.h"
-#include "protocol/mime/results.h"
 #include "protocol/mime/text.h"
 
 #define URLS_FIELD "List-Unsubscribe"
@@ -28,22 +27,12 @@ static bool covers(struct slice signature, const char *name)
     return false;
 }
 
-static bool has_passed(struct slice results, struct slice domain)
-{
-    struct slice result, signer;
-    while (results_own_next(&results, &result))
-        if (results_own_signer(result, &signer) && slice_ieq(signer, domain))
-            return true;
-    return false;
-}
-
-static bool is_signed(struct slice header)
+static bool is_signed(struct slice header, const struct sender_verdict *verdict)
 {
     struct header_field field;
-    struct slice results = results_own(header);
     for (size_t at = 0; header_next(header, &at, &field);)
         if (slice_ieq(field.name, SLICE_LITERAL("DKIM-Signature")) && covers(field.value, URLS_FIELD) &&
-            covers(field.value, POST_FIELD) && has_passed(results, dkim_tag(field.value, "d")))
+            covers(field.value, POST_FIELD) && verdict_is_signer(verdict, dkim_tag(field.value, "d")))
             return true;
     return false;
 }
@@ -60,7 +49,7 @@ static struct slice https_find(struct slice list)
     return list;
 }
 
-const char *unsubscribe_url_find(struct slice header, struct buf *out)
+const char *unsubscribe_url_find(struct slice header, const struct sender_verdict *verdict, struct buf *out)
 {
     struct buf urls = {0}, post = {0};
     const char *why = NULL;
@@ -69,7 +58,7 @@ const char *unsubscribe_url_find(struct slice header, struct buf *out)
     struct slice url = https_find(buf_slice(&urls));
     if (url.n == 0 || !slice_ieq(buf_slice(&post), SLICE_LITERAL(UNSUBSCRIBE_POST))) {
         why = "the message needs one " URLS_FIELD " field with an HTTPS URL, and one " POST_FIELD " field";
-    } else if (!is_signed(header)) {
+    } else if (!is_signed(header, verdict)) {
         why = "no verified DKIM signature covers " URLS_FIELD " and " POST_FIELD;
     } else {
         buf_append_str(out, "https");

@@ -2,12 +2,12 @@
 #ifndef PROTOCOL_DKIM_UNSUBSCRIBE_H
 #define PROTOCOL_DKIM_UNSUBSCRIBE_H
 
-#include "base/buf.h"
+#include "protocol/mime/verdict.h"
 
 #define UNSUBSCRIBE_POST "List-Unsubscribe=One-Click"
 
 /* Appends the first HTTPS URL of List-Unsubscribe, which is not checked further. Returns NULL, or why the header offers none. Both
  * fields must be covered by a signature of a domain that passed DKIM when this server received the message (section 4). */
-const char *unsubscribe_url_find(struct slice header, struct buf *out);
+const char *unsubscribe_url_find(struct slice header, const struct sender_verdict *verdict, struct buf *out);
 
 #endif

@@ -18,7 +18,7 @@ struct imap_store {
     struct buf modseqs;
     struct imap_write write;
     struct imap_store *next; /* in its batch */
-    const char *tag;            /* of one that follows the first; IMAP_TAG_MAX + 1 bytes */
+    const char *tag;         /* of one that follows the first; IMAP_TAG_MAX + 1 bytes */
 };
 /* Reads the arguments into s, which is all zero. False: a->error says why. */
 bool imap_store_args(struct imap_store *s, struct imap_args *a);
@@ -28,7 +28,7 @@ void imap_store_close(struct imap_store *s);
 struct imap_store_batch {
     struct arena arena;
     const struct imap_command *command; /* STORE or UID STORE, the same for all */
-    struct imap_store *unanswered;   /* those after the current command */
+    struct imap_store *unanswered;      /* those after the current command */
     unsigned writing;                   /* writes that have not ended */
     struct uid_set uids;                /* of all successful writes, */
     struct buf modseqs;                 /* and their MODSEQs, ascending, u64 each */

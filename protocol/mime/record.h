@@ -1,6 +1,7 @@
-/* The stored form of a summary, version 2. Little: a mail of one part takes about 300 octets.
+/* The stored form of a summary. Little: a mail of one part takes about 300 octets.
  *
- *   summary   = version(2) envelope threads part
+ *   summary   = version(2) envelope threads part | version(3) verdict envelope threads part
+ *   verdict   = length of the rest; result(1) signers (verdict.h)
  *   envelope  = length of the rest; date subject from sender reply-to to cc bcc in-reply-to message-id
  *     date, subject, in-reply-to, message-id: optional strings (raw, unfolded)
  *     from .. bcc: count, then addresses = bits name? route? mailbox host; sender and reply-to 0: as from
@@ -17,7 +18,7 @@
 
 #include "protocol/mime/summary.h"
 
-enum { MIME_VERSION = 2 };
+enum { MIME_VERSION = 2, MIME_VERSION_VERDICT = 3 };
 
 enum mime_part_bits {
     MIME_PART_KIND = 3,  /* enum mime_kind */

@@ -73,30 +73,29 @@ void results_property_write(const char *name, struct slice value, struct buf *ou
     buf_close(&clean);
 }
 
-struct slice results_own(struct slice message)
+static void result_take(struct slice result, struct sender_verdict *v)
 {
+    const struct slice signer = SLICE_LITERAL("dkim=pass header.d=");
+    struct slice rest = slice_from(result, signer.n);
+    if (slice_istarts(result, signer))
+        verdict_signer_add(v, slice_first(rest, slice_find(rest, ' ')));
+    else if (slice_istarts(result, SLICE_LITERAL("dmarc=pass")))
+        v->result = VERDICT_PASS;
+}
+
+/* The server's field is the second one, between Return-Path and Received, and has one result on each line. */
+struct sender_verdict results_verdict_infer(struct slice message)
+{
+    struct sender_verdict v = {0};
     struct header_field field;
     size_t at = 0;
-    for (unsigned i = 0; header_next(message, &at, &field) && i < 2; i++)
-        if (i == 1 && slice_ieq(field.name, SLICE_LITERAL("Authentication-Results")))
-            return field.value;
-    return (struct slice){0};
-}
-
-bool results_own_next(struct slice *rest, struct slice *result_r)
-{
-    if (rest->n == 0)
-        return false;
-    struct slice line = slice_first(*rest, slice_find(*rest, '\n'));
-    *rest = slice_from(*rest, line.n + 1);
-    *result_r = slice_trim(line);
-    return true;
-}
-
-bool results_own_signer(struct slice result, struct slice *domain_r)
-{
-    const struct slice start = SLICE_LITERAL("dkim=pass header.d=");
-    struct slice rest = slice_from(result, start.n);
-    *domain_r = slice_first(rest, slice_find(rest, ' '));
-    return slice_istarts(result, start);
+    for (unsigned i = 0; i < 2; i++)
+        if (!header_next(message, &at, &field))
+            return v;
+    if (!slice_ieq(field.name, SLICE_LITERAL("Authentication-Results")))
+        return v;
+    v.result = VERDICT_UNVERIFIED;
+    for (struct slice rest = field.value; rest.n > 0; rest = slice_from(rest, slice_find(rest, '\n') + 1))
+        result_take(slice_trim(slice_first(rest, slice_find(rest, '\n'))), &v);
+    return v;
 }

@@ -151,30 +151,32 @@ static void authors_read(struct slice value, struct authors *all)
     buf_close(&unfolded);
 }
 
-static bool results_authenticate(struct slice results, const char *domain)
+static bool is_authenticated(const struct sender_verdict *verdict, const char *domain)
 {
-    struct slice result, signed_by;
-    while (results_own_next(&results, &result)) {
-        if (slice_istarts(result, SLICE_LITERAL("dmarc=pass")))
-            return true;
-        if (!results_own_signer(result, &signed_by))
-            continue;
+    struct slice signed_by;
+    bool is = verdict->result == VERDICT_PASS;
+    for (size_t at = 0; !is && verdict_signer_next(verdict, &at, &signed_by);) {
         char *signer = mem_strndup(signed_by);
-        bool aligned = report_domain_covers(signer, slice_str(domain));
+        is = report_domain_covers(signer, slice_str(domain));
         mem_free(signer);
-        if (aligned)
-            return true;
     }
-    return false;
+    return is;
+}
+
+static struct sender_verdict verdict_infer(struct slice message)
+{
+    if (slice_istarts(message, SLICE_LITERAL("Return-Path: <>\r\nDate:")))
+        return (struct sender_verdict){.result = VERDICT_LOCAL};
+    return results_verdict_infer(message);
 }
 
 /* Mail without a Received field did not come through SMTP. */
-void report_sender_read(struct slice message, struct report_sender *sender_r)
+void report_sender_read(struct slice message, const struct sender_verdict *recorded, struct report_sender *sender_r)
 {
     struct authors authors = {.sender = sender_r};
     struct header_field field;
-    struct slice results = results_own(message);
-    bool received = false, generated = slice_istarts(message, SLICE_LITERAL("Return-Path: <>\r\nDate:"));
+    const struct sender_verdict verdict = recorded ? *recorded : verdict_infer(message);
+    bool received = false;
     *sender_r = (struct report_sender){.authenticated = false};
     for (size_t at = 0; header_next(message, &at, &field);) {
         if (slice_ieq(field.name, SLICE_LITERAL("From")))
@@ -185,6 +187,6 @@ void report_sender_read(struct slice message, struct report_sender *sender_r)
         sender_r->domain[0] = 0;
         return;
     }
-    sender_r->authenticated =
-        results_authenticate(results, sender_r->domain) || (generated && !received && authors.is_postmaster);
+    sender_r->authenticated = is_authenticated(&verdict, sender_r->domain) ||
+                              (verdict.result == VERDICT_LOCAL && !received && authors.is_postmaster);
 }

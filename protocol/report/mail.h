@@ -2,6 +2,7 @@
 #ifndef PROTOCOL_REPORT_MAIL_H
 #define PROTOCOL_REPORT_MAIL_H
 
+#include "protocol/mime/verdict.h"
 #include "protocol/report/report.h"
 
 enum { REPORT_PARTS_MAX = 4 }; /* of one message; further ones are ignored */
@@ -26,7 +27,7 @@ struct report_sender {
     char domain[REPORT_TEXT_MAX + 1]; /* of the From address, in lower case; empty unless there is exactly one */
     bool authenticated;               /* DMARC or DKIM passed for that domain on arrival, or this cluster wrote it */
 };
-/* message: as stored, with the fields that this server put in front. */
-void report_sender_read(struct slice message, struct report_sender *sender_r);
+/* recorded: NULL for a message that was stored before verdicts were. The fields that the server put in front of it decide then. */
+void report_sender_read(struct slice message, const struct sender_verdict *recorded, struct report_sender *sender_r);
 
 #endif

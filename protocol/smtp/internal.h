@@ -115,16 +115,17 @@ struct smtp_behalf {
 
 /* The message's way from the client to the backend (passage.c). */
 struct smtp_passage {
-    struct body_in *in;   /* NULL: all of it is in smtp.content still */
-    bool checked;         /* before it is delivered (check.c) */
-    bool full;            /* `in` takes nothing more for now */
-    size_t look_at;       /* octets in content at which the end of the header is looked for again */
-    bool known;           /* the header's end was found before the message's */
-    bool completed;       /* complete_from, as it was when our lines were made */
-    bool on_behalf;       /* smtp_is_on_behalf, at the same time */
-    unsigned completed_n; /* octets of `begun` that a submission lacked, when it is checked */
-    struct buf header;    /* of mail to be checked, as it came; of a submission: its authors are judged at the end, */
-    struct buf begun;     /* and a receipt has what it became, behind our lines */
+    struct sender_verdict verdict; /* of checked mail, from smtp_passage_front on */
+    struct body_in *in;            /* NULL: all of it is in smtp.content still */
+    bool checked;                  /* before it is delivered (check.c) */
+    bool full;                     /* `in` takes nothing more for now */
+    size_t look_at;                /* octets in content at which the end of the header is looked for again */
+    bool known;                    /* the header's end was found before the message's */
+    bool completed;                /* complete_from, as it was when our lines were made */
+    bool on_behalf;                /* smtp_is_on_behalf, at the same time */
+    unsigned completed_n;          /* octets of `begun` that a submission lacked, when it is checked */
+    struct buf header; /* of mail to be checked, as it came; of a submission: its authors are judged at the end, */
+    struct buf begun;  /* and a receipt has what it became, behind our lines */
     struct body_in *journal; /* the report with its copy (journal.c); NULL: there is none */
     bool journal_full;
     char boundary[SMTP_BOUNDARY_MAX];
@@ -175,6 +176,7 @@ struct smtp {
     struct smtp_behalf behalf;
     enum smtp_author author; /* of the last message */
     bool complete_from;      /* no From names an address */
+    bool owns_from;          /* every address in From is the logged-in user's */
     unsigned skip;           /* octets of our Return-Path */
     unsigned ours;           /* and of all that we put before the message */
     bool eight;              /* octets above 127 are among ours */
@@ -266,10 +268,12 @@ bool smtp_sender_allowed(struct smtp *m, struct slice address);
 bool smtp_sender_suspended(struct smtp *m, struct slice address); /* one reason why it is not allowed */
 bool smtp_may_send(struct smtp *m);                               /* anything at all */
 /* What From and Sender of a message say, or Resent-From and Resent-Sender of one that is sent on. FOREIGN: address_r is not
- * one of the account's; UNCLEAR: other readers may find others. Sets complete_from, behalf, and the transaction's lent and
+ * one of the account's; UNCLEAR: other readers may find others. Sets complete_from, owns_from, behalf, and the transaction's lent and
  * journaled. */
 enum smtp_author smtp_author_check(struct smtp *m, struct slice message, char address_r[SMTP_ADDRESS_MAX + 1]);
 bool smtp_is_on_behalf(const struct smtp *m); /* after smtp_author_check */
+struct sender_verdict
+smtp_sender_verdict(const struct smtp *m); /* after that and the checks, of the header before filters */
 /* A header address as MAIL would have it, so that both are compared in one form. False: MAIL could not have said it, and it stays as it
  * is, cut. */
 struct mime_address;

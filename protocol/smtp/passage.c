@@ -100,6 +100,8 @@ void smtp_passage_front(struct smtp *m, struct slice results)
         buf_append_slice(&front, header);
     else
         smtp_check_header(m, header, &front);
+    m->passage.verdict = smtp_sender_verdict(m);
+    verdict_header_filtered(&m->passage.verdict, smtp_passage_shown(m), buf_slice(&front));
     m->eight = has_eight(slice_from(buf_slice(&front), m->skip)); /* a filter's fields may have some */
     m->session.backend->delivery->body_front(m->passage.in, buf_slice(&front), came);
     smtp_passage_convert(m, m->passage.in, 0, buf_len(&front));

@@ -35,6 +35,15 @@ bool smtp_sender_allowed(struct smtp *m, struct slice address)
     return !smtp_submits(m) || address.n == 0 || b->delivery->sender_allowed(b, m->account, address);
 }
 
+/* Stricter than smtp_sender_allowed, which it implies. */
+static bool sender_is_owned(struct smtp *m, struct slice address)
+{
+    struct backend *b = m->session.backend;
+
+    return smtp_submits(m) && !smtp_is_relayed(m) && b->delivery->sender_owned &&
+           b->delivery->sender_owned(b, m->account, address) && !smtp_sender_suspended(m, address);
+}
+
 bool smtp_may_send(struct smtp *m)
 {
     struct backend *b = m->session.backend;
@@ -60,7 +69,7 @@ struct lookups {
     struct smtp *session;
     struct {
         char address[SMTP_ADDRESS_MAX + 1];
-        bool allowed;
+        bool owned, allowed;
     } done[SMTP_AUTHOR_LOOKUPS_MAX];
     unsigned n;
     bool exceeded; /* a limit was reached, and some addresses were not checked */
@@ -72,8 +81,9 @@ struct authors {
     bool noted;            /* they count for the journal and for the Sent mailbox of a shared address */
     struct smtp_path path; /* the first one that is not the user's, else the last one */
     unsigned field_n;
-    unsigned n; /* with a domain */
-    bool bare;  /* there are some without */
+    unsigned n;   /* with a domain */
+    bool bare;    /* there are some without */
+    bool unowned; /* some are not the user's, even if they are allowed */
     bool foreign, unclear;
 };
 
@@ -129,11 +139,13 @@ static void author_judge(struct authors *as)
     if (i == l->n) {
         l->n++;
         memcpy(l->done[i].address, as->path.address, sizeof(l->done[i].address));
-        l->done[i].allowed = smtp_sender_allowed(l->session, address);
+        l->done[i].owned = sender_is_owned(l->session, address);
+        l->done[i].allowed = l->done[i].owned || smtp_sender_allowed(l->session, address);
         if (as->noted)
             author_note(l->session, address, l->done[i].allowed);
     }
     as->foreign = !l->done[i].allowed;
+    as->unowned |= !l->done[i].owned;
 }
 
 static bool bare_find(void *arg, const struct mime_address *a)
@@ -211,6 +223,11 @@ static bool are_own(const struct authors *as)
     return !as->foreign && !as->unclear && !as->bare && !as->lookups->exceeded;
 }
 
+static bool are_owned(const struct authors *as)
+{
+    return as->n > 0 && !as->unowned && are_own(as);
+}
+
 /* Every mail client shows the user as the sender. */
 static bool names_user(const struct authors *sender)
 {
@@ -248,6 +265,7 @@ static void resent_judge(struct smtp *m, struct slice header, const struct autho
     struct authors from = authors_read(user->lookups, header, "From", false);
     struct authors sender = authors_read(user->lookups, header, "Sender", false);
 
+    m->owns_from = are_owned(&from);
     if (!(from.n > 0 && are_own(&from) && are_own(&sender)) && !anybody_allowed(m))
         behalf_set(m, user, true);
 }
@@ -288,8 +306,19 @@ enum smtp_author smtp_author_check(struct smtp *m, struct slice message, char ad
             behalf_set(m, &sender, false);
     }
     m->complete_from = from.n == 0;
+    if (m->complete_from) /* with the envelope sender, or else the login's address */
+        m->owns_from = sender_is_owned(m, slice_str(m->tx.sender[0] ? m->tx.sender : m->session.user));
+    else
+        m->owns_from = !resent && are_owned(&from);
     enum smtp_author result = pair_judge(m, &from, &sender, address_r);
     if (resent && result == SMTP_AUTHOR_OK)
         resent_judge(m, header, &from);
     return result;
+}
+
+struct sender_verdict smtp_sender_verdict(const struct smtp *m)
+{
+    if (smtp_submits(m) && m->owns_from)
+        return (struct sender_verdict){.result = VERDICT_LOCAL};
+    return m->passage.checked ? m->check.author : (struct sender_verdict){0};
 }

@@ -68,6 +68,7 @@ void smtp_sieve_begin(struct smtp *m, bool junk)
         .relayed = smtp_is_relayed(m),
         .scored = checked && m->check.scored,
         .score = checked ? m->check.score : 0,
+        .verdict = checked ? m->passage.verdict : smtp_sender_verdict(m),
     };
     for (size_t i = 0; i < m->target_n; i++)
         m->envelope.targets[i].junk = smtp_screen_is_junk(m, m->targets[i]);

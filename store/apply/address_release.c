@@ -48,3 +48,9 @@ int64_t store_address_released(struct store_view *v, struct slice address)
     time = later_of(time, v, key_of(address_domain(address), key));
     return later_of(time, v, key_of(address, key));
 }
+
+bool store_predates_format_4(struct store_view *v, int64_t time_ms)
+{
+    return store_view_format(v) < STORE_FORMAT_ADDRESS_RELEASE ||
+           time_ms / 1000 + 1 < later_of(0, v, SLICE_LITERAL(RELEASED_ALL));
+}

@@ -44,7 +44,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
     struct report r;
     struct err_detail e;
     struct buf summary = {0};
-    report_sender_read(in, &sender);
+    report_sender_read(in, NULL, &sender);
     report_take(s, &r, report_read(in, &r, &e), &sender);
     mime_summary_build(in, &summary);
     for (unsigned i = report_parts_find(buf_slice(&summary), "example.org", parts); i-- > 0;)

@@ -2,6 +2,7 @@
 #include "protocol/mime/order.h"
 #include "protocol/mime/preview.h"
 #include "protocol/mime/text.h"
+#include "protocol/mime/verdict.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/unit/protocol/support_search.h"
 
@@ -9,6 +10,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 {
     struct slice s = slice_make(data, n);
     (void)mime_summary_check(s);
+    (void)verdict_of_summary(s);
     struct buf out = {0};
     mime_envelope_write(s, true, &out);
     mime_structure_write(s, true, false, &out);

@@ -116,6 +116,8 @@ void sieve_blob_init_edited(struct sieve_blob *b, struct sieve_blob *source, str
                              .binary = source->binary};
     return_path_raise(b, buf_slice(header));
     buf_close(header);
+    b->verdict = verdict_of_summary(source->summary);
+    verdict_header_edited(&b->verdict, sieve_message_header(source->message), buf_slice(&b->front));
     build_begin(b);
 }
 
@@ -154,6 +156,7 @@ static void build_end(struct sieve_blob *b)
     stage_end(b->stage, &b->built);
     stage_free(&b->stage);
     buf_close(&b->front);
+    verdict_summary_set(&b->built.summary, &b->verdict);
     b->record = b->built.record;
     b->summary = buf_slice(&b->built.summary);
     if (b->draft)

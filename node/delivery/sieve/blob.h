@@ -5,6 +5,7 @@
 #define NODE_DELIVERY_SIEVE_BLOB_H
 
 #include "node/delivery/stage.h"
+#include "protocol/mime/verdict.h"
 #include "protocol/sieve/message.h"
 #include "store/bodies.h"
 
@@ -27,7 +28,8 @@ struct sieve_blob {
     struct buf front;
     struct sieve_blob *source;
     uint64_t source_at;
-    struct stage *stage; /* not NULL until it is built */
+    struct sender_verdict verdict; /* what is left of the source's */
+    struct stage *stage;           /* not NULL until it is built */
     struct stage_result built;
 };
 

@@ -160,7 +160,7 @@ static enum special_use store_make(struct sieve_delivery *d, struct visit *v, co
     s->mailbox = arena_str(&d->arena, name);
     s->create = create && !exists;
     s->use = s->create ? wanted : USE_NONE;
-    s->body = a->edits ? plan_body_edited(d, v, a->edits, NULL)->number : 0;
+    s->body = a->edits ? plan_body_edited(d, v, a->edits)->number : 0;
     flags_set(&d->arena, s, a->store.flags);
     if (a->store.quarantine) {
         quarantine_target(d, v, s);
@@ -200,7 +200,7 @@ static void fallback_make(struct sieve_delivery *d, struct visit *v, const struc
         return;
     Merlion__SieveStore *s = v->effects->fallback = arena_alloc(&d->arena, sizeof *s);
     merlion__sieve_store__init(s);
-    s->body = r->fallback.edits ? plan_body_edited(d, v, r->fallback.edits, NULL)->number : 0;
+    s->body = r->fallback.edits ? plan_body_edited(d, v, r->fallback.edits)->number : 0;
     flags_set(&d->arena, s, r->fallback.flags);
 }
 

@@ -135,8 +135,8 @@ struct visit *plan_visit_add(struct sieve_delivery *d, struct visit *parent);
 /* A copy of the n items in the arena, with room for `more`. */
 void *plan_array_grow(struct sieve_delivery *d, const void *items, size_t n, size_t more, size_t size);
 struct plan_body *plan_body_add(struct sieve_delivery *d);
-/* The current visit's message with that many header edits. field: NULL, or a line that is put directly below Return-Path. */
-struct plan_body *plan_body_edited(struct sieve_delivery *d, const struct visit *v, uint32_t edits, const char *field);
+/* The current visit's message with that many header edits. */
+struct plan_body *plan_body_edited(struct sieve_delivery *d, const struct visit *v, uint32_t edits);
 void plan_clear(struct sieve_delivery *d);
 bool sieve_target_applies(struct store_view *v, const struct write *w, unsigned target);
 

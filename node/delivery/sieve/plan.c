@@ -50,13 +50,11 @@ struct plan_body *plan_body_add(struct sieve_delivery *d)
     return b;
 }
 
-struct plan_body *plan_body_edited(struct sieve_delivery *d, const struct visit *v, uint32_t edits, const char *field)
+struct plan_body *plan_body_edited(struct sieve_delivery *d, const struct visit *v, uint32_t edits)
 {
     struct buf header = {0};
     if (d->edited_n > EDITED_COPIES_MAX) /* the recipient's effects are going to be dropped */
         return v->body;
-    if (field)
-        buf_append_str(&header, field);
     sieve_view_header_write(d->evaluation.view, edits, &header);
     struct body_hash hash = body_hash_of(buf_slice(&header));
     for (size_t i = 0; i < d->body_n; i++)

@@ -347,11 +347,9 @@ const char *send_redirect(struct sieve_delivery *d, struct visit *v, const struc
     overlaps_cut(d, v, is_only_copy);
     if (d->recipients->remote_n)
         overlap_accept(v);
-    /* Local readers believe the fields directly below Return-Path, but the script may have written those, or replaced From. */
-    const char *mark = d->recipients->account_n ? "X-Sieve-Edited: yes\r\n" : NULL;
     if (!is_empty(d->recipients))
         send_add(d, v,
-                 &(struct outgoing){.body = a->edits ? plan_body_edited(d, v, a->edits, mark) : v->body,
+                 &(struct outgoing){.body = a->edits ? plan_body_edited(d, v, a->edits) : v->body,
                                     .sender = v->from,
                                     .alias = v->user,
                                     .notify = QUEUE_NOTIFY_FAILURE,

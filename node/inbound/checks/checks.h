@@ -54,6 +54,7 @@ struct check {
     enum check_verdict verdict;
     bool sender_authenticated;         /* SPF or DKIM passed for the domain of MAIL FROM: it may be sent a bounce */
     bool author_authenticated, forged; /* as in struct backend_check */
+    struct sender_verdict author;      /* the same */
     enum check_verdict verdict_if_allowed;
     bool scored;                  /* the spam filter gave a score, */
     double score;                 /* which is this */

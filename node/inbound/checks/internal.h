@@ -73,7 +73,9 @@ struct run {
     const char *author; /* the domain in From; "" when there is none, or not one */
     unsigned author_n;
     bool authors_unclear;
-    bool list;                     /* it came over a mailing list, as it says */
+    bool
+        author_bare; /* readers see a mailbox without a domain in From, which may be quoted text that looks like an address */
+    bool list;       /* it came over a mailing list, as it says */
     struct dmarc_walk walk, other; /* of the author's domain, and of who may answer for him */
     const struct dmarc_record *policy;
     const char *policy_of;
@@ -170,6 +172,7 @@ struct slice run_signed_header(const struct run *r); /* signatures.c: the header
 int flagged_write(struct run *r, enum check_verdict dmarc, enum check_verdict filter);
 /* report.c */
 extern const char *const dmarc_result_names[];
+struct sender_verdict report_verdict(const struct run *r);
 void report_results(const struct run *r, struct buf *out);
 void report_refusal(const struct run *r, char out[CHECK_TEXT_MAX]);
 void report_deferral(const struct run *r, char out[CHECK_TEXT_MAX]);

@@ -63,6 +63,17 @@ static void dmarc_report(const struct run *r, struct buf *out)
         results_property_write("header.from", slice_str(r->author), out);
 }
 
+struct sender_verdict report_verdict(const struct run *r)
+{
+    struct sender_verdict v = {.result = r->dmarc == DMARC_FAIL ? VERDICT_FAIL : VERDICT_UNVERIFIED};
+    if (r->dmarc == DMARC_PASS && !r->authors_unclear && !r->author_bare)
+        v.result = VERDICT_PASS;
+    for (unsigned i = 0; i < r->signature_n; i++)
+        if (r->signed_by[i].result == DKIM_PASS)
+            verdict_signer_add(&v, r->signatures[i].domain);
+    return v;
+}
+
 void report_results(const struct run *r, struct buf *out)
 {
     buf_printf(out, "Authentication-Results: %s", r->check->host);

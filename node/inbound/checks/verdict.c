@@ -134,6 +134,7 @@ void step_decide(struct run *r)
     k->verdict_if_allowed = verdict_if_allowed(r, author, filter);
     k->scored = r->filter.answer.scored;
     k->score = r->filter.answer.points;
+    k->author = report_verdict(r);
     report_results(r, &k->results);
     companion_report(r);
     if (dmarc == CHECK_REFUSE)

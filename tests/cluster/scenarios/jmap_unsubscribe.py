@@ -49,6 +49,11 @@ def run(t):
                         "an added field": deliver(url, front=f"List-Unsubscribe: {url}\r\n"),
                         "a private address": deliver("<https://10.0.0.1/>")}.items():
         same(ann.error("Email/unsubscribe", id=email), "notOneClick", what)
+    altered = ann.download(ann.call("Email/get", ids=[good], properties=["blobId"])["list"][0]["blobId"]).replace(b"/leave?", b"/never?")
+    inbox = ann.call("Mailbox/query", filter={"role": "inbox"})["ids"][0]
+    imported = ann.call("Email/import", emails={"a": {"blobId": ann.upload(altered)["blobId"], "mailboxIds": {inbox: True}}})["created"]["a"]["id"]
+    seen.add(imported)
+    same(ann.error("Email/unsubscribe", id=imported), "notOneClick", "an imported message with the server's own fields")
     public.statuses.update({"/moved": 307, "/broken": 500})
     for target in f"{HOST}/moved", f"{HOST}/broken", "loopback.example/", "private.example/", f"{NEAR}/":
         same(ann.error("Email/unsubscribe", id=deliver(f"<https://{target}>")), "unsubscribeFailed", target)

@@ -178,7 +178,9 @@ def senders(w, reader):
     submit.quit()
     w.deliver(message("Impostor", sender=f"Bob Lim <{BOB}>"))
     w.deliver(message("Stranger"))
-    w.append([message("Imported", sender=SHOP, Authentication_Results="localhost; dmarc=pass header.from=shop.example")])
+    trace = (b"Return-Path: <>\r\nAuthentication-Results: localhost;\r\n\tdmarc=pass header.from=shop.example\r\n"
+             b"Received: from shop.example by localhost (Merlion) with ESMTP id 1\r\n")
+    w.append([trace + bytes(message("Imported", sender=SHOP))])
     expected = {"Colleague": ["Verified"], "Impostor": ["forged"], "Stranger": ["External", "Unverified"], "Imported": ["External"],
                 "Edited": []}
     for subject, marks in expected.items():

@@ -65,8 +65,9 @@ static void one_barrier_serves_what_had_arrived(void **state)
     struct fixture f;
     (void)state;
     selected_open(&f, 1, false);
-    assert_int_equal(barriers_for(&f, "a NOOP\r\nb STORE 1 +FLAGS.SILENT (\\Seen)\r\nc STATUS {5+}\r\nINBOX (UNSEEN)\r\n"
-                                      "d COPY 1 Missing\r\ne CHECK\r\n"),
+    assert_int_equal(barriers_for(&f,
+                                  "a NOOP\r\nb STORE 1 +FLAGS.SILENT (\\Seen)\r\nc STATUS {5+}\r\nINBOX (UNSEEN)\r\n"
+                                  "d COPY 1 Missing\r\ne CHECK\r\n"),
                      1);
     assert_true(imap_client_saw(&f.c, "* STATUS \"INBOX\" (UNSEEN 0)\r\nc OK"));
     assert_true(imap_client_saw(&f.c, "d NO [TRYCREATE]"));
@@ -241,8 +242,9 @@ static void each_store_has_its_own_outcome(void **state)
     imap_client_expect(&f.c, "a OK STORE completed\r\nb NO [NOPERM] Permission denied\r\nc OK STORE completed\r\n");
     fixture_close(&f);
     second_fails(&f, ERR_TIMEOUT);
-    imap_client_expect(&f.c, "a OK STORE completed\r\n* BYE Lost connection to the cluster, reconnect and check whether "
-                             "the last command took effect\r\n");
+    imap_client_expect(&f.c,
+                       "a OK STORE completed\r\n* BYE Lost connection to the cluster, reconnect and check whether "
+                       "the last command took effect\r\n");
     fixture_close(&f);
 }
 

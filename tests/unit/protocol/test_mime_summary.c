@@ -287,7 +287,7 @@ static void test_damage(void **state)
             copy[at] = s.p[at];
         }
     }
-    copy[0] = MIME_VERSION + 1;
+    copy[0] = MIME_VERSION_VERDICT + 1;
     assert_int_equal(mime_summary_check(slice_make(copy, s.n)), ERR_PROTOCOL);
     mem_free(copy);
     buf_close(&good);

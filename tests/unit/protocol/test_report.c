@@ -181,9 +181,13 @@ static void senders(void **state)
         struct buf message = {0};
         struct report_sender sender;
         buf_printf(&message, "Return-Path: <>\r\n%s\r\n\r\nFrom: body@body.example\r\n", table[i].header);
-        report_sender_read(buf_slice(&message), &sender);
+        report_sender_read(buf_slice(&message), NULL, &sender);
         assert_string_equal(sender.domain, table[i].domain);
         assert_int_equal(sender.authenticated, table[i].authenticated);
+        report_sender_read(buf_slice(&message), &(struct sender_verdict){0}, &sender);
+        assert_false(sender.authenticated);
+        report_sender_read(buf_slice(&message), &(struct sender_verdict){.result = VERDICT_PASS}, &sender);
+        assert_int_equal(sender.authenticated, table[i].domain[0] != 0);
         buf_close(&message);
     }
 }

@@ -14,7 +14,7 @@ const KEPT_MAX = 50;
 const PER_REQUEST = 10;
 const HEADER = ["blobId", "size", "from", "sender", "replyTo", "to", "cc", "bcc", "subject", "sentAt", "messageId", "inReplyTo"];
 const BODY = ["htmlBody", "attachments", "bodyValues"];
-const RECEIVED = ["headers", "header:List-Unsubscribe:asURLs"]; // those of an attached message prove nothing
+const RECEIVED = ["senderVerdict", "header:List-Unsubscribe:asURLs", "header:List-Unsubscribe-Post"]; // those of an attached message prove nothing
 const BODY_OPTIONS = {
   fetchHTMLBodyValues: true,
   maxBodyValueBytes: 1024 * 1024,

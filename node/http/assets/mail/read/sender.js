@@ -1,4 +1,4 @@
-// Who really sent a message, by the header fields that this server put in front of it.
+// Who really sent a message, by the verdict that the server recorded on delivery.
 
 import { session } from "../../lib/api.js";
 import { comparable } from "../../lib/idn.js";
@@ -52,38 +52,16 @@ function isOwnDomain(domain) {
 }
 
 /**
- * Only the position makes a field trustworthy: the server writes Return-Path, perhaps Authentication-Results and the spam filter's
- * fields, and Received.
- * @param {Message} message
- * @returns {{results?: string[], isLoggedIn?: boolean}}
- */
-function traceOf({ content }) {
-  /** @type {{name: string, value: string}[]} */
-  const [first, second, ...rest] = content.headers ?? [];
-  const hasResults = second?.name === "Authentication-Results";
-  const received = hasResults ? rest.find(({ name }) => name === "Received") : second;
-  const protocol = first?.name === "Return-Path" && received?.name === "Received" && /\sby \S+ \(Merlion\) with (\S+) id /.exec(received.value)?.[1];
-  if (!protocol)
-    return {};
-  // With Resent-From, a user may name any author.
-  const isOnBehalf = content.headers.some((/** @type {Data} */ { name }) => /^resent-from$/i.test(name));
-  return hasResults ? { results: second.value.split(/;\r?\n\t/) } : { isLoggedIn: protocol.endsWith("A") && !isOnBehalf };
-}
-
-/**
  * @param {Message} message
  * @returns {Verdict}
  */
 export function verdictOf(message) {
-  const { results, isLoggedIn } = traceOf(message);
-  if (!results)
-    return isLoggedIn ? "verified" : "unknown";
-  const dmarc = results.find(clause => clause.startsWith("dmarc=")) ?? "";
-  const checked = domainOf(/ header\.from=([^\s;]+)/.exec(dmarc)?.[1] ?? "");
-  const domains = fromDomains(message);
-  if (dmarc.startsWith("dmarc=pass") && domains.length > 0 && domains.every(domain => domain === checked))
+  const result = message.content.senderVerdict?.result;
+  if (result === "pass" || result === "local")
     return "verified";
-  return dmarc.startsWith("dmarc=fail") || domains.some(isOwnDomain) ? "forged" : "unverified";
+  if (!result)
+    return "unknown";
+  return result === "fail" || fromDomains(message).some(isOwnDomain) ? "forged" : "unverified";
 }
 
 /**
@@ -99,5 +77,5 @@ export function isOutside(message) {
  * @returns {string[]} the domains whose DKIM signatures are valid
  */
 export function signersOf(message) {
-  return [...new Set((traceOf(message).results ?? []).flatMap(clause => /^dkim=pass header\.d=([^\s;]+)/.exec(clause)?.[1] ?? []))];
+  return message.content.senderVerdict?.signers ?? [];
 }

@@ -1,0 +1,189 @@
+"""The sender verdict: only a delivery records it, copies and restores keep it, and it waits for format 4. python3-dkim signs the messages."""
+import functools
+import json
+import os
+import shutil
+import time
+
+from scenarios.jmap_push import same
+from support import rspamd
+from support.cluster import PASSWORD, TOP, free_base, wait_for
+from support.dkim_keys import dkim_keys, dkim_sign
+from support.dns import Dns
+from support.jmap import Jmap
+from support.mail import Imap, Smtp
+from support.submit import Submit
+
+DOMAIN = "verdict.example"
+ANN, BOB, CAROL, TEAM = (f"{name}@{DOMAIN}" for name in ("ann", "bob", "carol", "team"))
+SHOP = "news@shop.example"
+LOCAL, PASS = {"result": "local", "signers": []}, {"result": "pass", "signers": ["shop.example"]}
+FAIL, UNVERIFIED = {"result": "fail", "signers": []}, {"result": "unverified", "signers": []}
+
+
+def message(subject, author, more="", lines=1):
+    return (f"{more}From: {author}\r\nSubject: {subject}\r\n\r\n" + "Some text.\r\n" * lines).encode()
+
+
+@functools.cache
+def shop_key():
+    return dkim_keys()[1]
+
+
+def signed(mail):
+    return dkim_sign(mail, "shop.example", [shop_key()])
+
+
+def deliver(node, mail, to=ANN):
+    smtp = Smtp(node)
+    smtp.send(SHOP, [to], mail)
+    smtp.quit()
+
+
+def submit(node, mail, to=ANN, sender=BOB):
+    smtp = Submit(node, BOB)
+    smtp.send(sender, [to], mail)
+    smtp.quit()
+
+
+def append(node, mail, user=ANN):
+    imap = Imap(node, user)
+    imap.append("INBOX", mail)
+    imap.logout()
+
+
+def users_add(node):
+    node.ctl("domain", "add", DOMAIN)
+    for address in ANN, BOB, CAROL:
+        node.ctl("user", "add", address, "--password-stdin", text=PASSWORD + "\n")
+
+
+def emails(node, user=ANN):
+    """By subject."""
+    jmap = Jmap(node, user)
+    found = jmap.call("Email/get", ids=jmap.call("Email/query")["ids"], properties=["subject", "blobId", "senderVerdict"])["list"]
+    return {email["subject"]: email for email in found}
+
+
+def expect(node, verdicts, user=ANN):
+    found = emails(node, user)
+    same({subject: found[subject]["senderVerdict"] if subject in found else "missing" for subject in verdicts}, verdicts, "the verdicts")
+
+
+def inbound(node):
+    node.ctl("alias", "add", TEAM, ANN)
+    deliver(node, signed(message("Signed", SHOP)))
+    deliver(node, signed(message("Large", SHOP, lines=40000)), TEAM)
+    deliver(node, message("Unsigned", SHOP, "Authentication-Results: mx.example;\r\n\tdmarc=pass header.from=shop.example\r\n"))
+    deliver(node, message("No policy", "news@plain.example"))
+    deliver(node, signed(message("Quoted", f'"chief@bank.example", {SHOP}')))
+    expect(node, {"Signed": PASS, "Large": PASS, "Unsigned": FAIL, "No policy": UNVERIFIED, "Quoted": {**PASS, "result": "unverified"}})
+    ann = Jmap(node, ANN)
+    same(b"\r\nX-Seen: " in ann.download(emails(node)["Signed"]["blobId"]), True, "the spam filter's field")
+
+
+def submitted(node):
+    submit(node, message("Own", BOB))
+    submit(node, b"Subject: No From\r\n\r\nText.\r\n")
+    submit(node, message("Resent", SHOP, f"Resent-From: {BOB}\r\n"))
+    submit(node, message("On behalf", CAROL, f"Sender: {BOB}\r\n"))
+    node.ctl("settings", "set", "queue.sender", "any")
+    submit(node, message("Any, own", BOB))
+    submit(node, message("Any, other", CAROL))
+    submit(node, message("Any, both", f"{BOB}, {CAROL}"))
+    submit(node, message("Any, resent", CAROL, f"Resent-From: {BOB}\r\n"))
+    submit(node, b"Subject: Any, no From\r\n\r\nText.\r\n", sender=CAROL)
+    expect(node, {"Own": LOCAL, "No From": LOCAL, "Resent": FAIL, "On behalf": UNVERIFIED, "Any, own": LOCAL, "Any, other": None,
+                  "Any, both": None, "Any, resent": None, "Any, no From": None})
+
+
+def stored_by_clients(node):
+    ann, found = Jmap(node, ANN), emails(node)
+    inbox = {ann.call("Mailbox/query", filter={"role": "inbox"})["ids"][0]: True}
+    real, own = (ann.download(found[subject]["blobId"]) for subject in ("Signed", "Own"))
+    append(node, real.replace(b"Subject: Signed", b"Subject: Appended"))
+    append(node, own.replace(b"Subject: Own", b"Subject: Appended own"))
+    blob = ann.upload(real.replace(b"Subject: Signed", b"Subject: Imported"))["blobId"]
+    ann.call("Email/import", emails={"a": {"blobId": blob, "mailboxIds": inbox}})
+    result = ann.call("Email/set", create={"a": {"mailboxIds": inbox, "senderVerdict": PASS}},
+                      update={found["Unsigned"]["id"]: {"senderVerdict": PASS}})
+    same([error["type"] for key in ("notCreated", "notUpdated") for error in result[key].values()], ["invalidProperties"] * 2, "Email/set")
+    imap = Imap(node, ANN)
+    imap.do("CREATE Kept")
+    imap.select("INBOX")
+    imap.do("MOVE 1 Kept")
+    imap.logout()
+    expect(node, {"Appended": None, "Appended own": None, "Imported": None, "Unsigned": FAIL, "Signed": PASS})
+    get = ("Email/get", {"ids": [found["Signed"]["id"]], "properties": ["senderVerdict"]})
+    (_, error, _), = ann.request(get, using=["urn:ietf:params:jmap:core", "urn:ietf:params:jmap:mail"])["methodResponses"]
+    same(error.get("type"), "invalidArguments", "without the capability")
+
+
+def scripts(node):
+    script = f'''require "editheader";
+        addheader "X-Note" "seen";
+        if header :contains "Subject" "author" {{ deleteheader "From"; addheader :last "From" "{BOB}"; }}
+        if header :contains "Subject" "reply" {{ addheader "Reply-To" "thief@plain.example"; }}
+        redirect "{ANN}"; keep;'''
+    node.ctl("sieve", "put", CAROL, "edit", "-", "--activate", text=script)
+    for subject in "Noted", "New author", "New reply":
+        deliver(node, signed(message(subject, SHOP)), CAROL)
+    deliver(node, message("Forged reply", SHOP), CAROL)
+    submit(node, message("Noted own", BOB), CAROL)
+    for user in ANN, CAROL:
+        expect(node, {"Noted": PASS, "New author": None, "New reply": None, "Forged reply": FAIL, "Noted own": LOCAL}, user)
+
+
+def report_append(node, reporter):
+    """With the fields of a delivery."""
+    now = int(time.time())
+    append(node, (f"Return-Path: <>\r\nAuthentication-Results: localhost;\r\n\tdmarc=pass\r\nReceived: by localhost\r\nFrom: a@{reporter}\r\n"
+                  f"Subject: Report Domain: {DOMAIN}\r\nContent-Type: text/xml\r\n\r\n<feedback><report_metadata><org_name>A</org_name>"
+                  f"<report_id>1</report_id><date_range><begin>{now - 7200}</begin><end>{now - 3600}</end></date_range></report_metadata>"
+                  f"<policy_published><domain>{DOMAIN}</domain></policy_published></feedback>\r\n").encode())
+
+
+def reporters(node):
+    rows = json.loads(node.ctl("domain", "reports", DOMAIN, "--address", ANN, "--json").stdout)["reporters"]
+    return {row["reporter"]: row["authenticated"] for row in rows}
+
+
+def upgraded(t, backup):
+    """A node of 0.4.0 cannot read a summary with a verdict. Reports that were authenticated by their header stay so."""
+    folder = t.folder("0.4.0")
+    shutil.unpack_archive(os.path.join(TOP, "tests", "cluster", "releases", "0.4.0.tar.xz"), folder)
+    cluster = t.woken(folder)
+    cluster.wait_well()
+    node = cluster.nodes[0]
+    users_add(node)
+    report_append(node, "old.example")
+    second = int(time.time())
+    same(reporters(node), {"old.example": True}, "reports in format 3")
+    submit(node, message("Before", BOB))
+    node.ctl("restore", backup, "--user", CAROL, "--into-new-account")
+    wait_for(lambda: time.time() > second + 2, 30, "the clock stands still")  # the activation is recorded in seconds
+    node.ctl("upgrade", "finalize", "--yes")
+    submit(node, message("After", BOB))
+    node.ctl("restore", backup, "--user", ANN, "--into-new-account")
+    report_append(node, "new.example")
+    expect(node, {"Before": None, "After": LOCAL, "Signed": PASS, "Appended": None})
+    expect(node, {"Noted": None}, CAROL)
+    same(reporters(node), {"old.example": True, "new.example": False}, "reports in format 4")
+
+
+def run(t):
+    key, spam_filter = shop_key(), rspamd.Filter(free_base(3) + 1)  # the first port is held
+    t.cleanups.append(spam_filter.end)
+    wait_for(spam_filter.answers, 60, "the filter does not answer")
+    dns = Dns({f"{key.selector}._domainkey.shop.example": [key.record], "_dmarc.shop.example": [("TXT", "v=DMARC1; p=none")]})
+    t.cleanups.append(dns.end)
+    node = t.cluster(nodes=1, settings=["limits.password_cost=1", f"queue.resolvers={dns.address}",
+                                        f"filter.rspamd=127.0.0.1:{spam_filter.port}"]).nodes[0]
+    node.ctl("settings", "set", "check.trusted", "none")
+    users_add(node)
+    for part in inbound, submitted, stored_by_clients, scripts:
+        part(node)
+        t.say(part.__name__)
+    backup = t.folder("backup")
+    node.ctl("backup", backup)
+    upgraded(t, backup)
