@@ -104,7 +104,7 @@ export function downloadUrl(accountId, { blobId, name, type = "application/octet
 }
 
 /**
- * One attempt.
+ * One attempt, and another if a new login has ended the one that it was made with.
  * @template T
  * @param {string} url
  * @param {RequestInit} init
@@ -113,10 +113,13 @@ export function downloadUrl(accountId, { blobId, name, type = "application/octet
  */
 async function exchange(url, init, read) {
   try {
-    const response = await fetch(url, init);
+    const { csrf } = session();
+    const response = await fetch(url, init.method === "POST" ? { ...init, headers: { ...init.headers, "X-CSRF-Token": csrf } } : init);
     setConnected(response.status < 502);
     if (response.ok)
       return await read(response);
+    if ([401, 403].includes(response.status) && await isLoginReplaced(csrf))
+      return await exchange(url, init, read);
     if (response.status === 401)
       hooks.sessionEnded();
     const { detail } = await response.json().catch(() => ({}));
@@ -202,15 +205,12 @@ export function request(calls, { signal, idempotent } = {}) {
     methodCalls: calls.map(([name, args], i) => [name, { accountId: ownAccount(), ...args }, String(i)]),
   }, (_, value) => typeof value === "string" ? value.toWellFormed() : value);
   function post() {
-    const headers = { "Content-Type": "application/json", "X-CSRF-Token": session().csrf };
+    const headers = { "Content-Type": "application/json" };
     const either = AbortSignal.any([AbortSignal.timeout(REQUEST_TIMEOUT_MS), ...signal ? [signal] : []]);
     return exchange(sessionUrl(resource.apiUrl), { method: "POST", headers, body, signal: either }, response => response.json());
   }
   async function attempt() {
-    const { csrf } = session();
-    const answer = await post().catch(async error => {
-      if (error.status === 403 && await isLoginReplaced(csrf))
-        return post();
+    const answer = await post().catch(error => {
       if (error.status === 403)
         emit("refused", error);
       throw error;

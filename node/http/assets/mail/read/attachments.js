@@ -6,7 +6,7 @@ import { bytes } from "../../lib/format.js";
 import { t } from "../../lib/i18n.js";
 import { icon } from "../icons.js";
 import { downloadUrl } from "../jmap.js";
-import { RASTER_IMAGE } from "./layout.js";
+import { RASTER_IMAGE } from "../kinds.js";
 
 /** @typedef {import("../../lib/api.js").Data} Data */
 /** @typedef {"image" | "svg" | "pdf" | "audio" | "video" | "html" | "message" | "text"} Kind */

@@ -8,6 +8,7 @@ import { email } from "../cache.js";
 import { displayName, fullDate, shortDate } from "../format.js";
 import { icon, iconButton } from "../icons.js";
 import { ownAccount } from "../jmap.js";
+import { FORWARD_PREFIXES } from "../kinds.js";
 import { openMenu } from "../menu.js";
 import { compose } from "../parts.js";
 import { downloadLink, messageFile } from "./attachments.js";
@@ -122,7 +123,7 @@ export function messageCard(accountId, summary, { isFirst, onShown }) {
     try {
       const message = await loadMessage(accountId, summary.id);
       const scheduled = await scheduledBar(message);
-      const body = messageBody(message, { foldsQuote: !isFirst && !/^\s*(fwd?|转发|轉寄)\s*[:：]/i.test(summary.subject ?? "") });
+      const body = messageBody(message, { foldsQuote: !isFirst && !FORWARD_PREFIXES.test(summary.subject ?? "") });
       fill(slots.marks, senderMarks(message));
       fill(slots.below, recipients(message), unsubscribeButton(message));
       fill(slots.actions, iconButton("reply", t("Reply to this message"), () => compose({ mode: "reply", ...target })),

@@ -3,6 +3,7 @@
 import { h } from "../../lib/dom.js";
 import { t } from "../../lib/i18n.js";
 import { downloadUrl } from "../jmap.js";
+import { RASTER_IMAGE } from "../kinds.js";
 import { prepareSanitizer, safeLink, sanitizeMessage } from "./sanitize.js";
 import { textBody } from "./text.js";
 
@@ -16,7 +17,6 @@ import { textBody } from "./text.js";
  */
 
 const BODY_PARTS_MAX = 40;
-export const RASTER_IMAGE = /^image\/(png|gif|p?jpe?g|webp|avif|(x-ms-)?bmp)$/;
 
 /**
  * @param {Data[]} parts

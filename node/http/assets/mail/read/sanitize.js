@@ -2,6 +2,7 @@
 // and attributes; this module then filters URLs and CSS. The result is never serialized and parsed again.
 
 import createPurifier from "../../npm/purify.js";
+import { RASTER_IMAGE } from "../kinds.js";
 import { sandboxedFrame } from "./sandbox.js";
 import { cleanDeclarations, cleanStyleSheet, PROPERTIES } from "./sanitize_css.js";
 
@@ -13,7 +14,6 @@ const TAGS = ("a abbr acronym address article aside b bdi bdo big blockquote br 
 const ATTRIBUTES = ("align alt bgcolor border cellpadding cellspacing clear color colspan data-blocked-src dir face height href hspace lang noshade " +
   "nowrap open reversed rowspan scope size span src start style title type valign value vspace width").split(" ");
 const MESSAGE_ATTRIBUTES = [...ATTRIBUTES, "background", "class", "hidden", "id", "link", "name", "text"];
-const EMBEDDED_IMAGE = /^data:image\/(png|gif|jpe?g|webp|avif|bmp)[;,]/i;
 
 /** @type {ReturnType<typeof createPurifier>} */
 let purifier;
@@ -86,7 +86,7 @@ function cleanImages(element, imageUrl) {
  * @returns {ImageUrl} that also permits images whose bytes are in their address
  */
 function withEmbedded(imageUrl) {
-  return address => EMBEDDED_IMAGE.test(address) ? address : imageUrl(address.trim());
+  return address => RASTER_IMAGE.test(/^data:([^;,]*)[;,]/i.exec(address)?.[1].toLowerCase() ?? "") ? address : imageUrl(address.trim());
 }
 
 /**

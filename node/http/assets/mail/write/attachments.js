@@ -7,6 +7,7 @@ import { bytes } from "../../lib/format.js";
 import { t } from "../../lib/i18n.js";
 import { icon, iconButton } from "../icons.js";
 import { download, jmapSession } from "../jmap.js";
+import { RASTER_IMAGE } from "../kinds.js";
 import { upload } from "./upload.js";
 
 /** @typedef {import("./draft.js").Attachment} Attachment */
@@ -18,8 +19,6 @@ import { upload } from "./upload.js";
  * @property {{done: Promise<void>, stop: AbortController, bar: HTMLProgressElement}} [uploading]
  */
 
-/** Only these get a blob: URL. An SVG that was opened from one would run in the application's origin. */
-const RASTER_TYPE = /^image\/(png|gif|jpeg|webp|avif|bmp)$/;
 const LEAF_TYPE = /^(?!multipart\/)[\w.+-]{1,100}\/[\w.+-]{1,100}$/;
 const SNIFFED_BYTES = 1 << 20;
 
@@ -28,7 +27,7 @@ const SNIFFED_BYTES = 1 << 20;
  * @returns {boolean} whether it can be shown in the text
  */
 export function isImage(file) {
-  return RASTER_TYPE.test(file.type);
+  return RASTER_IMAGE.test(file.type);
 }
 
 /**
@@ -63,7 +62,7 @@ export class Attachments {
 
   /** Fetches the inline images. One that cannot be fetched is not shown, but is still sent. */
   async loadImages() {
-    await Promise.allSettled(this.items.filter(({ part }) => part.cid && RASTER_TYPE.test(part.type)).map(async item => {
+    await Promise.allSettled(this.items.filter(({ part }) => part.cid && RASTER_IMAGE.test(part.type)).map(async item => {
       const { blobId, type } = item.part;
       if (blobId) {
         item.file = new Blob([await download(this.accountId, { blobId })], { type });

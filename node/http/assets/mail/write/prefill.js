@@ -4,6 +4,7 @@ import { session } from "../../lib/api.js";
 import { t } from "../../lib/i18n.js";
 import { fullDate } from "../format.js";
 import { call, checkSet, download, jmapSession, ownAccount, problemOf, request, resultOf } from "../jmap.js";
+import { FORWARD_PREFIXES } from "../kinds.js";
 import { mailboxByRole } from "../mailboxes.js";
 import { preference } from "../preferences.js";
 import { sanitizeFragment } from "../read/sanitize.js";
@@ -24,7 +25,6 @@ const REFERENCES_MAX = 20;
 const HEADER_BYTES_MAX = 1 << 20;
 const MESSAGE_ID = /^[^\0- "(),<>\\\x7f-\uffff]{1,250}$/;
 const REPLY_PREFIXES = /^(\s*(re|aw|sv|回复|回覆|答复)\s*[:：])+\s*/i;
-const FORWARD_PREFIXES = /^(\s*(fwd?|转发|轉寄)\s*[:：])+\s*/i;
 
 /**
  * @param {Identity} identity
