@@ -175,10 +175,10 @@ static struct slice summary_split(struct slice summary, struct slice *threads_r,
     uint8_t version = read_u8(root_r);
     if (version == 0 || version > MIME_VERSION_VERDICT)
         root_r->failed = true;
-    if (version == MIME_VERSION_VERDICT)
-        mime_read_string(root_r);
     struct slice envelope = mime_read_string(root_r);
     *threads_r = version > 1 ? mime_read_string(root_r) : slice_make(NULL, 0);
+    if (version == MIME_VERSION_VERDICT)
+        mime_read_string(root_r);
     return envelope;
 }
 

@@ -1,11 +1,12 @@
 /* The stored form of a summary. Little: a mail of one part takes about 300 octets.
  *
- *   summary   = version(2) envelope threads part | version(3) verdict envelope threads part
- *   verdict   = length of the rest; result(1) signers (verdict.h)
+ *   summary   = version(2) envelope threads part | version(3) envelope threads verdict part
  *   envelope  = length of the rest; date subject from sender reply-to to cc bcc in-reply-to message-id
  *     date, subject, in-reply-to, message-id: optional strings (raw, unfolded)
  *     from .. bcc: count, then addresses = bits name? route? mailbox host; sender and reply-to 0: as from
  *   threads   = length of the rest; nothing, or u64 each: Message-ID (0: none), references (order.h). Version 1 has none
+ *               The state machine reads up to here, too (store/apply/email_index.c)
+ *   verdict   = length of the rest; result(1) signers (verdict.h)
  *   part      = bits gap header_n body_n lines type subtype encoding params
  *               [id description] [md5 disposition params languages location] then
  *               multipart: count of parts, parts; message: envelope, part

@@ -47,8 +47,9 @@ static bool is_from(struct slice name)
 
 static bool is_shown(struct slice name)
 {
-    static const char *const names[] = {"From", "Sender",     "Reply-To",    "To",         "Cc",           "Bcc", "Subject",
-                                        "Date", "Message-ID", "In-Reply-To", "References", "MIME-Version", "DKIM-Signature"};
+    static const char *const names[] = {"From",       "Sender",       "Reply-To",      "To",         "Cc",
+                                        "Bcc",        "Subject",      "Date",          "Message-ID", "In-Reply-To",
+                                        "References", "MIME-Version", "DKIM-Signature"};
     static const char *const prefixes[] = {"Content-", "List-", "Resent-"};
     for (size_t i = 0; i < sizeof names / sizeof *names; i++)
         if (slice_ieq(name, slice_str(names[i])))
@@ -101,11 +102,20 @@ void verdict_header_edited(struct sender_verdict *v, struct slice was, struct sl
 
 /* ---- in the summary ---- */
 
+/* Reads up to the verdict's place. Returns the version. */
+static uint8_t front_read(struct reader *r)
+{
+    uint8_t version = read_u8(r);
+    mime_read_string(r);
+    mime_read_string(r);
+    return version;
+}
+
 struct sender_verdict verdict_of_summary(struct slice summary)
 {
     struct sender_verdict v = {0};
     struct reader r = {.in = summary};
-    if (read_u8(&r) != MIME_VERSION_VERDICT)
+    if (front_read(&r) != MIME_VERSION_VERDICT)
         return v;
     struct slice stored = mime_read_string(&r), signers = slice_from(stored, 1);
     if (stored.n == 0 || stored.p[0] >= VERDICT_RESULTS || signers.n > VERDICT_SIGNERS_MAX)
@@ -120,12 +130,14 @@ void verdict_summary_set(struct buf *summary, const struct sender_verdict *v)
 {
     struct reader r = {.in = buf_slice(summary)};
     struct buf out = {0};
-    uint8_t version = read_u8(&r);
+    uint8_t version = front_read(&r);
+    struct slice front = slice_first(buf_slice(summary), buf_len(summary) - r.in.n);
     if (version == MIME_VERSION_VERDICT)
         mime_read_string(&r);
     else if (version != MIME_VERSION || v->result == VERDICT_UNKNOWN)
         return;
     buf_append_byte(&out, v->result == VERDICT_UNKNOWN ? MIME_VERSION : MIME_VERSION_VERDICT);
+    buf_append_slice(&out, slice_from(front, 1));
     if (v->result != VERDICT_UNKNOWN) {
         mime_put_number(&out, 1 + strlen(v->signers));
         buf_append_byte(&out, (uint8_t)v->result);

@@ -61,7 +61,7 @@ def users_add(node):
 def emails(node, user=ANN):
     """By subject."""
     jmap = Jmap(node, user)
-    found = jmap.call("Email/get", ids=jmap.call("Email/query")["ids"], properties=["subject", "blobId", "senderVerdict"])["list"]
+    found = jmap.call("Email/get", ids=jmap.call("Email/query")["ids"], properties=["subject", "blobId", "threadId", "senderVerdict"])["list"]
     return {email["subject"]: email for email in found}
 
 
@@ -72,14 +72,16 @@ def expect(node, verdicts, user=ANN):
 
 def inbound(node):
     node.ctl("alias", "add", TEAM, ANN)
-    deliver(node, signed(message("Signed", SHOP)))
+    deliver(node, signed(message("Signed", SHOP, "Message-ID: <1@shop.example>\r\n")))
     deliver(node, signed(message("Large", SHOP, lines=40000)), TEAM)
     deliver(node, message("Unsigned", SHOP, "Authentication-Results: mx.example;\r\n\tdmarc=pass header.from=shop.example\r\n"))
     deliver(node, message("No policy", "news@plain.example"))
     deliver(node, signed(message("Quoted", f'"chief@bank.example", {SHOP}')))
     expect(node, {"Signed": PASS, "Large": PASS, "Unsigned": FAIL, "No policy": UNVERIFIED, "Quoted": {**PASS, "result": "unverified"}})
-    ann = Jmap(node, ANN)
-    same(b"\r\nX-Seen: " in ann.download(emails(node)["Signed"]["blobId"]), True, "the spam filter's field")
+    submit(node, message("Re: Signed", BOB, "In-Reply-To: <1@shop.example>\r\n"))
+    found = emails(node)
+    same(found["Re: Signed"]["threadId"], found["Signed"]["threadId"], "the thread, which also comes from the summary")
+    same(b"\r\nX-Seen: " in Jmap(node, ANN).download(found["Signed"]["blobId"]), True, "the spam filter's field")
 
 
 def submitted(node):
@@ -87,6 +89,11 @@ def submitted(node):
     submit(node, b"Subject: No From\r\n\r\nText.\r\n")
     submit(node, message("Resent", SHOP, f"Resent-From: {BOB}\r\n"))
     submit(node, message("On behalf", CAROL, f"Sender: {BOB}\r\n"))
+    bob = Jmap(node, BOB)
+    inbox = {bob.call("Mailbox/query", filter={"role": "inbox"})["ids"][0]: True}
+    blob = bob.upload(message("By JMAP", BOB, f"To: {ANN}\r\n"))["blobId"]
+    draft = bob.call("Email/import", emails={"a": {"blobId": blob, "mailboxIds": inbox}})["created"]["a"]["id"]
+    bob.call("EmailSubmission/set", create={"a": {"emailId": draft, "identityId": bob.call("Identity/get")["list"][0]["id"]}})
     node.ctl("settings", "set", "queue.sender", "any")
     submit(node, message("Any, own", BOB))
     submit(node, message("Any, other", CAROL))
@@ -94,7 +101,7 @@ def submitted(node):
     submit(node, message("Any, resent", CAROL, f"Resent-From: {BOB}\r\n"))
     submit(node, b"Subject: Any, no From\r\n\r\nText.\r\n", sender=CAROL)
     expect(node, {"Own": LOCAL, "No From": LOCAL, "Resent": FAIL, "On behalf": UNVERIFIED, "Any, own": LOCAL, "Any, other": None,
-                  "Any, both": None, "Any, resent": None, "Any, no From": None})
+                  "Any, both": None, "Any, resent": None, "Any, no From": None, "By JMAP": LOCAL})
 
 
 def stored_by_clients(node):

@@ -1,5 +1,5 @@
 /* The sender verdict: its stored form, its signers, and which changes of the header it survives. */
-#include "protocol/mime/summary.h"
+#include "protocol/mime/record.h"
 #include "protocol/mime/verdict.h"
 
 #include <setjmp.h>
@@ -10,7 +10,7 @@
 
 static void stored_form(void **state)
 {
-    static const char golden[] = "\003\013\002a.example ";
+    static const char golden[] = "\013\002a.example ";
     struct buf plain = {0}, summary = {0}, subject = {0};
     (void)state;
     mime_summary_build(SLICE_LITERAL(HEADER "\r\nText\r\n"), &plain);
@@ -20,14 +20,19 @@ static void stored_form(void **state)
     verdict_summary_set(&summary, &(struct sender_verdict){.result = VERDICT_FAIL});
     verdict_summary_set(&summary, &(struct sender_verdict){VERDICT_PASS, "a.example "});
     struct slice s = buf_slice(&summary);
-    assert_memory_equal(s.p, golden, sizeof golden - 1);
-    assert_true(slice_eq(slice_from(s, sizeof golden - 1), slice_from(buf_slice(&plain), 1)));
+    struct reader root;
+    mime_summary_open(buf_slice(&plain), &root);
+    size_t at = buf_len(&plain) - root.in.n;
+    assert_int_equal(s.p[0], 3);
+    assert_memory_equal(s.p + 1, buf_slice(&plain).p + 1, at - 1);
+    assert_memory_equal(s.p + at, golden, sizeof golden - 1);
+    assert_true(slice_eq(slice_from(s, at + sizeof golden - 1), root.in));
     assert_int_equal(mime_summary_check(s), 0);
     assert_true(mime_summary_field(s, MIME_SUBJECT, &subject) && slice_eq(buf_slice(&subject), SLICE_LITERAL("Hi")));
     struct sender_verdict v = verdict_of_summary(s);
     assert_int_equal(v.result, VERDICT_PASS);
     assert_string_equal(v.signers, "a.example ");
-    for (size_t n = 0; n < sizeof golden - 1; n++)
+    for (size_t n = 0; n < at + sizeof golden - 1; n++)
         assert_int_equal(verdict_of_summary(slice_first(s, n)).result, VERDICT_UNKNOWN);
 
     verdict_summary_set(&summary, &(struct sender_verdict){0});

@@ -9,7 +9,7 @@ import { displayName } from "../format.js";
 import { call, jmapSession } from "../jmap.js";
 import { notify } from "../toasts.js";
 import { safeLink } from "./sanitize.js";
-import { ownAddress, signersOf } from "./sender.js";
+import { ownAddress } from "./sender.js";
 
 /** @typedef {import("./content.js").Message} Message */
 /** @typedef {{explanation: string, control: HTMLElement}} Offer */
@@ -53,7 +53,7 @@ function offersOf(message, confirm, close) {
   const urls = content["header:List-Unsubscribe:asURLs"].filter(safeLink).map((/** @type {string} */ url) => new URL(url));
   const [page, mail] = [urls.find(url => url.protocol.startsWith("http")), mailOf(urls.find(url => url.protocol === "mailto:"))];
   const secure = urls.find(url => url.protocol === "https:");
-  const isOneClick = CAPABILITY in jmapSession().capabilities && content["header:List-Unsubscribe-Post"] !== null && signersOf(message).length > 0;
+  const isOneClick = CAPABILITY in jmapSession().capabilities && content["header:List-Unsubscribe-Post"] !== null;
   return [
     secure && isOneClick && {
       explanation: t("The mail server asks {host} to remove you from this list.", { host: secure.hostname }),
