@@ -93,6 +93,7 @@ STEPS_OF = {
     "protocol/mime/": "+cost binary-mime conversion differential sieve-errors jmap-get jmap-query",
     "protocol/mime/compose": "jmap-set sieve-*",
     "protocol/mime/idn": "+cost idn",
+    "protocol/mime/verdict": "jmap-verdict jmap-unsubscribe dmarc-reports",
     "protocol/pop3/": "differential",
     "protocol/report/": "dmarc-reports",
     "protocol/sasl/": "app-passwords oidc",

@@ -215,7 +215,8 @@ def shared(cluster):
     account = ann.session()["accounts"][bob.account]
     check(ann.known["state"] != before, "the session's state has not changed")
     same((account["name"], account["isPersonal"], account["isReadOnly"], set(account["accountCapabilities"])),
-         (BOB, False, True, {CORE, MAIL, "https://merlion.invalid/jmap/unsubscribe", "https://merlion.invalid/jmap/verdict"}), "the account")
+         (BOB, False, True, {CORE, MAIL, "https://merlion.invalid/jmap/unsubscribe", "https://merlion.invalid/jmap/verdict"}),
+         "the account")
     mailboxes = ann.call("Mailbox/get", accountId=bob.account)["list"]
     same([(m["name"], m["totalEmails"], m["myRights"]["mayAddItems"]) for m in mailboxes], [("Team", 1, False)], "shared mailboxes")
     same(ann.download(part, bob.account), attachment, "a part of a shared message")

@@ -51,7 +51,8 @@ def run(t):
         same(ann.error("Email/unsubscribe", id=email), "notOneClick", what)
     altered = ann.download(ann.call("Email/get", ids=[good], properties=["blobId"])["list"][0]["blobId"]).replace(b"/leave?", b"/never?")
     inbox = ann.call("Mailbox/query", filter={"role": "inbox"})["ids"][0]
-    imported = ann.call("Email/import", emails={"a": {"blobId": ann.upload(altered)["blobId"], "mailboxIds": {inbox: True}}})["created"]["a"]["id"]
+    blob = ann.upload(altered)["blobId"]
+    imported = ann.call("Email/import", emails={"a": {"blobId": blob, "mailboxIds": {inbox: True}}})["created"]["a"]["id"]
     seen.add(imported)
     same(ann.error("Email/unsubscribe", id=imported), "notOneClick", "an imported message with the server's own fields")
     public.statuses.update({"/moved": 307, "/broken": 500})

@@ -1,4 +1,6 @@
-"""The sender verdict: only a delivery records it, copies and restores keep it, and it waits for format 4. python3-dkim signs the messages."""
+"""The sender verdict: only a delivery records it, copies and restores keep it, and it waits for format 4.
+
+python3-dkim signs the messages."""
 import functools
 import json
 import os
@@ -61,13 +63,14 @@ def users_add(node):
 def emails(node, user=ANN):
     """By subject."""
     jmap = Jmap(node, user)
-    found = jmap.call("Email/get", ids=jmap.call("Email/query")["ids"], properties=["subject", "blobId", "threadId", "senderVerdict"])["list"]
+    ids = jmap.call("Email/query")["ids"]
+    found = jmap.call("Email/get", ids=ids, properties=["subject", "blobId", "threadId", "senderVerdict"])["list"]
     return {email["subject"]: email for email in found}
 
 
 def expect(node, verdicts, user=ANN):
     found = emails(node, user)
-    same({subject: found[subject]["senderVerdict"] if subject in found else "missing" for subject in verdicts}, verdicts, "the verdicts")
+    same({subject: found.get(subject, {}).get("senderVerdict", "missing") for subject in verdicts}, verdicts, "the verdicts")
 
 
 def inbound(node):
@@ -144,7 +147,8 @@ def scripts(node):
 def report_append(node, reporter):
     """With the fields of a delivery."""
     now = int(time.time())
-    append(node, (f"Return-Path: <>\r\nAuthentication-Results: localhost;\r\n\tdmarc=pass\r\nReceived: by localhost\r\nFrom: a@{reporter}\r\n"
+    append(node, (f"Return-Path: <>\r\nAuthentication-Results: localhost;\r\n\tdmarc=pass\r\nReceived: by localhost\r\n"
+                  f"From: a@{reporter}\r\n"
                   f"Subject: Report Domain: {DOMAIN}\r\nContent-Type: text/xml\r\n\r\n<feedback><report_metadata><org_name>A</org_name>"
                   f"<report_id>1</report_id><date_range><begin>{now - 7200}</begin><end>{now - 3600}</end></date_range></report_metadata>"
                   f"<policy_published><domain>{DOMAIN}</domain></policy_published></feedback>\r\n").encode())

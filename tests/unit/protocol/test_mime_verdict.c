@@ -23,7 +23,7 @@ static void stored_form(void **state)
     struct reader root;
     mime_summary_open(buf_slice(&plain), &root);
     size_t at = buf_len(&plain) - root.in.n;
-    assert_int_equal(s.p[0], 3);
+    assert_memory_equal(s.p, "\003", 1);
     assert_memory_equal(s.p + 1, buf_slice(&plain).p + 1, at - 1);
     assert_memory_equal(s.p + at, golden, sizeof golden - 1);
     assert_true(slice_eq(slice_from(s, at + sizeof golden - 1), root.in));
