@@ -11,7 +11,6 @@ import { notify } from "../toasts.js";
 import { safeLink } from "./sanitize.js";
 import { ownAddress } from "./sender.js";
 
-/** @typedef {import("../../lib/api.js").Data} Data */
 /** @typedef {import("./content.js").Message} Message */
 /** @typedef {{explanation: string, control: HTMLElement}} Offer */
 
@@ -54,7 +53,7 @@ function offersOf(message, confirm, close) {
   const urls = content["header:List-Unsubscribe:asURLs"].filter(safeLink).map((/** @type {string} */ url) => new URL(url));
   const [page, mail] = [urls.find(url => url.protocol.startsWith("http")), mailOf(urls.find(url => url.protocol === "mailto:"))];
   const secure = urls.find(url => url.protocol === "https:");
-  const isOneClick = CAPABILITY in jmapSession().capabilities && content.headers.some((/** @type {Data} */ { name }) => /^list-unsubscribe-post$/i.test(name));
+  const isOneClick = CAPABILITY in jmapSession().capabilities && content["header:List-Unsubscribe-Post"] !== null;
   return [
     secure && isOneClick && {
       explanation: t("The mail server asks {host} to remove you from this list.", { host: secure.hostname }),
