@@ -282,13 +282,14 @@ static void modified_names_a_message_that_was_expunged_meanwhile(void **state)
     selected_open(&f, MESSAGES, true);
     assert_int_equal(concurrent_writes(&f, "a UID STORE 1 FLAGS (x)\r\nb UID STORE 2 (UNCHANGEDSINCE 0) FLAGS (x)\r\n"),
                      2);
-    f.c.manual = true;
+    f.fb->newest_first = true;
     assert_true(fake_backend_run_one(f.fb));
-    assert_true(fake_backend_run_one(f.fb));
+    f.fb->held[FAKE_WRITE] = true;
     fake_backend_expunge(f.fb, f.inbox, 2);
-    f.c.manual = false;
     imap_client_pump(&f.c);
-    assert_true(imap_client_saw(&f.c, "* 2 EXPUNGE"));
+    f.fb->held[FAKE_WRITE] = false;
+    imap_client_pump(&f.c);
+    assert_true(imap_client_saw(&f.c, "* 2 EXPUNGE\r\na OK"));
     assert_true(imap_client_saw(&f.c, "b OK [MODIFIED 2]"));
     fixture_close(&f);
 }
