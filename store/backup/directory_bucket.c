@@ -4,7 +4,6 @@
 
 #include <errno.h>
 #include <stdio.h>
-#include <unistd.h>
 
 static const struct folder *root_of(struct bucket *b)
 {
@@ -50,7 +49,7 @@ static int delete_object(struct bucket *b, const char *name, struct err_detail *
     char part[FILE_PATH];
     (void)snprintf(part, sizeof part, "%s.part", name);
     file_remove(root_of(b), part);
-    if (unlinkat(root_of(b)->fd, name, 0) != 0 && errno != ENOENT)
+    if (!file_remove(root_of(b), name) && errno != ENOENT)
         return err_set(e, err_from_errno(errno), "%s: %s", name, strerror(errno));
     return 0;
 }

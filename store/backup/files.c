@@ -9,6 +9,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+/* A backup often shares its disk with the Raft log, whose syncs wait behind whatever the disk was given before. So it gets only this
+ * much at a time, to write or to discard. */
+enum { WRITE_PORTION = 256 << 10, REMOVE_PORTION = 4 << 20 };
+
 static int failed(const char *name, struct err_detail *e)
 {
     int rc = errno == ENOENT ? ERR_NOTFOUND : err_from_errno(errno);
@@ -51,34 +55,42 @@ void file_close(struct file *f)
     f->fd = -1;
 }
 
-int file_append(struct file *f, struct slice s, struct err_detail *e)
+/* An error that the kernel reports here is not reported again by the final sync. */
+static int portion_flush(struct file *f, struct err_detail *e)
 {
-    if (f->repository)
-        return repository_append(f->repository, f->path, s, e);
-    while (s.n) {
-        ssize_t n = write(f->fd, s.p, s.n);
-        if (n < 0 && errno != EINTR)
-            return failed(f->path, e);
-        s = slice_from(s, n > 0 ? (size_t)n : 0);
-    }
-    sync_file_range(f->fd, 0, 0, SYNC_FILE_RANGE_WRITE);
-    return 0;
+    if (f->unflushed < WRITE_PORTION)
+        return 0;
+    f->unflushed = 0;
+    bool flushed = sync_file_range(f->fd, 0, 0, SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER) == 0;
+    return flushed || errno == ENOSYS ? 0 : failed(f->path, e);
 }
 
 static int file_write(struct file *f, uint64_t at, struct slice s, struct err_detail *e)
 {
+    int rc = 0;
     if (f->repository) {
         ENSURE(repository_status(f->repository, 0, NULL) || at == repository_size(f->repository, f->path));
-        return file_append(f, s, e);
+        return repository_append(f->repository, f->path, s, e);
     }
-    while (s.n) {
-        ssize_t n = pwrite(f->fd, s.p, s.n, (off_t)at);
+    while (s.n && rc == 0) {
+        ssize_t n = pwrite(f->fd, s.p, slice_first(s, WRITE_PORTION - f->unflushed).n, (off_t)at);
         if (n < 0 && errno != EINTR)
             return failed(f->path, e);
-        at += n > 0 ? (uint64_t)n : 0;
-        s = slice_from(s, n > 0 ? (size_t)n : 0);
+        size_t written = n > 0 ? (size_t)n : 0;
+        at += written;
+        f->unflushed += written;
+        s = slice_from(s, written);
+        rc = portion_flush(f, e);
     }
-    return 0;
+    return rc;
+}
+
+int file_append(struct file *f, struct slice s, struct err_detail *e)
+{
+    if (f->repository)
+        return repository_append(f->repository, f->path, s, e);
+    off_t end = lseek(f->fd, 0, SEEK_END);
+    return end < 0 ? failed(f->path, e) : file_write(f, (uint64_t)end, s, e);
 }
 
 int file_read_at(struct file *f, uint64_t at, void *out, size_t n, struct err_detail *e)
@@ -156,11 +168,26 @@ int file_get(const struct folder *dir, const char *name, size_t max, struct buf 
     return rc ? repository_status(dir->repository, err_set(e, rc, "%s: unreadable or corrupt", name), e) : 0;
 }
 
+/* A file that has another name, as in a copy of the backup made with hard links, keeps its contents. */
+static bool local_remove(int dir, const char *name)
+{
+    struct stat st;
+    int fd = openat(dir, name, O_WRONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    int error = unlinkat(dir, name, 0) == 0 ? 0 : errno;
+    if (fd >= 0 && fstat(fd, &st) == 0 && st.st_nlink == 0)
+        while (st.st_size > REMOVE_PORTION && ftruncate(fd, st.st_size - REMOVE_PORTION) == 0)
+            st.st_size -= REMOVE_PORTION;
+    if (fd >= 0)
+        close(fd);
+    errno = error;
+    return error == 0;
+}
+
 bool file_remove(const struct folder *dir, const char *name)
 {
     char path[FILE_PATH];
     if (!dir->repository)
-        return unlinkat(dir->fd, name, 0) == 0;
+        return local_remove(dir->fd, name);
     bool was = file_size(dir, name) > 0;
     repository_remove(dir->repository, path_of(dir, name, "", path));
     return was;

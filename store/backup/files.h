@@ -26,7 +26,8 @@ int folder_drop(const struct folder *parent, const char *name, struct err_detail
 int folder_each(const struct folder *dir, void (*each)(void *arg, const char *name), void *arg, struct err_detail *e);
 
 struct file {
-    int fd; /* of a local file */
+    int fd;           /* of a local file */
+    size_t unflushed; /* bytes that the disk has not been given */
     struct repository *repository;
     char path[FILE_PATH];
 };
@@ -37,7 +38,7 @@ enum file_mode {
 };
 int file_open(const struct folder *dir, const char *name, enum file_mode mode, struct file *f_r, struct err_detail *e);
 void file_close(struct file *f);
-/* All of s at the end of what was written; what came before is given to the disk, so that little is left for the sync. */
+/* All of s, at the end of the file. Waits for the disk in small portions, so that little is left for the sync. */
 int file_append(struct file *f, struct slice s, struct err_detail *e);
 /* ERR_CORRUPT: it ends before, or cannot be read. */
 int file_read_at(struct file *f, uint64_t at, void *out, size_t n, struct err_detail *e);
@@ -50,7 +51,8 @@ int file_keep(const struct folder *dir, const char *name, struct slice s, struct
 int file_get(const struct folder *dir, const char *name, size_t max, struct buf *out, struct err_detail *e);
 uint64_t file_size(const struct folder *dir, const char *name); /* 0 if it is missing */
 int file_rename(const struct folder *dir, const char *from, const char *to, struct err_detail *e); /* and durable */
-bool file_remove(const struct folder *dir, const char *name); /* false if it was missing */
+/* False if it was missing, or could not be removed: for a local file, errno tells which. */
+bool file_remove(const struct folder *dir, const char *name);
 
 /* A long stream as files NAME.0000, NAME.0001 … of PIECE_MAX bytes each, but for the last one. All but dir, name and writes
  * is its own. */

@@ -620,6 +620,28 @@ static void test_pieces(void **state)
     folder_close(&dir);
 }
 
+/* A large file is written and removed in portions. */
+static void test_hard_link(void **state)
+{
+    struct bench *t = *state;
+    struct folder dir;
+    struct buf data = {0}, got = {0};
+    for (uint64_t i = 0; i < (9 << 20) / 8; i++)
+        buf_put_u64(&data, i);
+    assert_int_equal(folder_open(NULL, t->dir, false, &dir, &t->e), 0);
+    assert_int_equal(file_keep(&dir, "large", buf_slice(&data), &t->e), 0);
+    assert_int_equal(linkat(dir.fd, "large", dir.fd, "hard", 0), 0);
+    assert_int_equal(symlinkat("hard", dir.fd, "soft"), 0);
+    assert_true(file_remove(&dir, "large") && file_remove(&dir, "soft"));
+    assert_int_equal(file_get(&dir, "hard", buf_len(&data), &got, &t->e), 0);
+    assert_true(slice_eq(buf_slice(&got), buf_slice(&data)));
+    assert_true(file_remove(&dir, "hard"));
+    assert_false(file_remove(&dir, "hard"));
+    folder_close(&dir);
+    buf_close(&data);
+    buf_close(&got);
+}
+
 int main(void)
 {
 #define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
@@ -632,6 +654,7 @@ int main(void)
                                        TEST(test_refusals),
                                        TEST(test_formats),
                                        TEST(test_pieces),
+                                       TEST(test_hard_link),
                                        TEST(test_number),
                                        TEST(test_space),
                                        TEST(test_encrypted_deaths),
