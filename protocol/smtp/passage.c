@@ -8,10 +8,12 @@
  * refused. */
 #include "protocol/smtp/internal.h"
 
+#include "protocol/mime/summary.h"
 #include "protocol/mime/text.h"
 
 enum { HEADER_MAX = 1 << 20 };
 _Static_assert((size_t)MIME_BINARY_HEADER_MAX <= HEADER_MAX, "the header of a converted message is known in full");
+_Static_assert((size_t)MIME_FIELD_MAX >= HEADER_MAX, "readers see the whole From that was checked");
 
 void smtp_passage_begin(struct smtp *m)
 {
@@ -220,7 +222,7 @@ void smtp_passage_go_on(struct smtp *m)
     } else if (content.n >= p->look_at) {
         size_t header = header_length(content);
         p->look_at = 2 * content.n;
-        p->known = header < content.n;
+        p->known = header < content.n && header <= HEADER_MAX;
         if (!p->known && content.n < HEADER_MAX)
             return;
         header_look(m, content);
@@ -236,7 +238,7 @@ bool smtp_passage_complete(struct smtp *m)
     if (m->passage.in)
         return m->passage.known;
     header_look(m, buf_slice(&m->content.body));
-    return true;
+    return header_length(buf_slice(&m->content.body)) <= HEADER_MAX;
 }
 
 struct slice smtp_passage_header(const struct smtp *m)

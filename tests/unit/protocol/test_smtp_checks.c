@@ -113,6 +113,28 @@ static void junk_stays(void **state)
         }
 }
 
+/* The end of the header arrives together with its start. Readers would see only the first MiB of From. */
+static void long_header_at_once(void **state)
+{
+    (void)state;
+    for (unsigned ends = 0; ends < 2; ends++) {
+        struct fixture f;
+        struct buf text = {0};
+        begin(&f, CHECK_TAKE);
+        buf_append_str(&text, "From:\r\n");
+        for (unsigned i = 0; i < 1050; i++)
+            buf_printf(&text, " (%0996u)\r\n", i);
+        buf_append_str(&text, " ceo@bank.example.other.example\r\n\r\nx\r\n");
+        buf_append_str(&text, ends ? ".\r\n" : "");
+        buf_append_byte(&text, 0);
+        client_say(&f.c, (const char *)text.base);
+        client_expect(&f.c, ends ? "" : ".\r\n", "552 5.3.4 …");
+        assert_int_equal(f.c.fb->calls[FAKE_CHECK], 0);
+        buf_close(&text);
+        smtp_end(&f);
+    }
+}
+
 /* Nobody could say what stands behind the first MiB of a header. */
 static void long_header(void **state)
 {
@@ -266,10 +288,10 @@ static void binary_header(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(binary_header), cmocka_unit_test(taken),
-                                       cmocka_unit_test(decided),       cmocka_unit_test(hung_up),
-                                       cmocka_unit_test(long_header),   cmocka_unit_test(not_checked),
-                                       cmocka_unit_test(users),         cmocka_unit_test(users_forged),
-                                       cmocka_unit_test(known_again),   cmocka_unit_test(junk_stays)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(binary_header), cmocka_unit_test(taken),       cmocka_unit_test(decided),
+        cmocka_unit_test(hung_up),       cmocka_unit_test(long_header), cmocka_unit_test(long_header_at_once),
+        cmocka_unit_test(not_checked),   cmocka_unit_test(users),       cmocka_unit_test(users_forged),
+        cmocka_unit_test(known_again),   cmocka_unit_test(junk_stays)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -58,7 +58,7 @@ function isOwnDomain(domain) {
 export function verdictOf(message) {
   const result = message.content.senderVerdict?.result;
   if (result === "pass" || result === "local")
-    return "verified";
+    return fromDomains(message).length > 0 ? "verified" : "unknown";
   if (!result)
     return "unknown";
   return result === "fail" || fromDomains(message).some(isOwnDomain) ? "forged" : "unverified";
