@@ -86,6 +86,7 @@ MUTANTS = {
 """)],
     "freed-while-pinned": [("store/bodies/collect.c", "if (p->until_ms < c->time_ms)", "if (p->segment)"),
                            ("store/bodies/collect.c", "INT64_MIN : c->time_ms;", "INT64_MIN : INT64_MAX;")],
+    "store-claims-another-modseq": [("store/apply/op_flags.c", "is_unchanged ? 0 :", "is_unchanged && false ? 0 :")],
     "read-without-majority": [("replication/core/readindex.c", "return votes >= majority(r);", "return votes >= 1;")],
     # The asker's term and overlapping rounds (plan.reads).
     "read-counts-a-standby": [("replication/core/readindex.c", "    unsigned votes = 0;\n",
