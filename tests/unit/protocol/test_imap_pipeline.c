@@ -269,6 +269,7 @@ static void condstore_reports_an_overtaking_store_first(void **state)
     f.fb->newest_first = true;
     say(&f, "a STORE 1 +FLAGS.SILENT (\\Seen)\r\nb STORE 2 +FLAGS.SILENT (\\Draft)\r\n");
     struct slice seen = buf_slice(&f.c.seen), change = SLICE_LITERAL("* 2 FETCH (UID 2 FLAGS (\\Draft)");
+    ENSURE(seen.p != NULL);
     const uint8_t *answer = memmem(seen.p, seen.n, "a OK", 4);
     assert_non_null(answer);
     assert_non_null(memmem(seen.p, (size_t)(answer - seen.p), change.p, change.n));
