@@ -139,7 +139,7 @@ static void fetch_work(struct compute_job *job)
     const struct backend_body *op = f->op;
     struct services *s = f->worker->services;
     f->status = blob_range_read(s->blobs, &op->hash, op->from, piece_size(op), &f->range);
-    if (f->status == 0 && reads_ahead(op))
+    if (f->status == 0 && reads_ahead(op) && op->from + op->count < f->range.size) /* nobody goes on from the end */
         recent_put(s->recent, &op->hash, RECENT_OCTETS, f->range.at, f->range.octets);
     if (f->status == 0)
         front_keep(f);
