@@ -88,7 +88,8 @@ class Waits:
         account.messages = 8
         with contextlib.closing(account.http):
             account.connect()
-            return {"jmap_read": median_ms(seconds, account.first_screen), "jmap_flag": median_ms(seconds, account.flag)}
+            return {"jmap_read": median_ms(seconds, account.first_screen),
+                    "jmap_flag": median_ms(seconds, lambda _: account.flag(0))}  # toggles, so that every request but the first writes
 
     def medians(self, node: int, seconds: float) -> dict[str, float]:
         """Of each of WAITS, in ms. The calling thread must be on the node's host."""
