@@ -447,9 +447,10 @@ struct cold_index *cold_index_open(struct services *s, const char *data, uint64_
     }
     x->evicted = metrics_counter(m, "merlion_cold_index_evicted_bytes_total",
                                  "Bytes of the cold index that were dropped for lack of disk space", NULL);
-    metrics_gauge(m, "merlion_cold_index_bytes",
-                  "Disk space used by the headers and search index entries of messages in object storage", NULL,
-                  bytes_read, x);
+    metrics_gauge(
+        m, "merlion_cold_index_bytes",
+        "Disk space used by the headers and search index entries of messages that are or will be in object storage",
+        NULL, bytes_read, x);
     return x;
 }
 
