@@ -138,9 +138,10 @@ def measure(args: argparse.Namespace) -> None:
         tiered.nodes[0].ctl("settings", "set", "storage.scrub_days", "0")
         print(f"# {SESSIONS} sessions, {args.rounds} rounds of {args.messages} messages of {args.size} bytes; CPU time per message")
         print(" " * 12 + "".join(f"{title:>16}" for title in COLUMNS.values()))
-        compare("up", plain, tiered, args)
-        with bucket.proxy.fault("down"):
-            compare("down", plain, tiered, args)
+        if not args.moving:
+            compare("up", plain, tiered, args)
+            with bucket.proxy.fault("down"):
+                compare("down", plain, tiered, args)
         tiered.nodes[0].ctl("settings", "set", "storage.after_days", "0")
         drain(tiered)
         compare("moving", plain, tiered, args)
@@ -153,6 +154,7 @@ def main() -> int:
     parser.add_argument("--rounds", type=int, default=5, help="turns of each cluster in each comparison (default 5)")
     parser.add_argument("--messages", type=int, default=4000, help="in a turn (default 4000)")
     parser.add_argument("--size", type=int, default=24 << 10, help="of a message in bytes (default 24576)")
+    parser.add_argument("--moving", action="store_true", help="only that comparison")
     try:
         measure(parser.parse_args())
     except (rig.Failure, rig.Skipped) as e:
