@@ -136,10 +136,14 @@ class Merlion(Server):
         """Seconds of CPU time so far, of each node."""
         return [process_cpu(pid) + reaped_cpu(pid) for pid in self.pids()]
 
+    def metric(self, node, name):
+        """The sum over its labels."""
+        page = urllib.request.urlopen(f"http://127.0.0.1:{self.nodes[node]['http']}/metrics", timeout=30).read().decode()
+        return sum(map(float, re.findall(rf"^{name}(?:{{.*}})? (\S+)", page, re.M)))
+
     def indexed(self):
         """Messages that the node with the fewest has in its full-text index."""
-        pages = [urllib.request.urlopen(f"http://127.0.0.1:{n['http']}/metrics", timeout=30).read().decode() for n in self.nodes]
-        return min(int(float(re.search(r"^merlion_texts_indexed_total (\S+)", page, re.M)[1])) for page in pages)
+        return min(int(self.metric(node, "merlion_texts_indexed_total")) for node in range(len(self.nodes)))
 
     def wait_quiet(self):
         for _ in range(100):

@@ -26,7 +26,7 @@ sys.dont_write_bytecode = True
 clients, failover, servers, tables = (importlib.import_module(name) for name in ("workday_clients", "failover", "servers", "tables"))
 
 RATES = {"delivery": 12, "open": 10, "flag": 10, "folders": 6, "move": 4, "save": 2, "search": 1, "login": 1}  # per user and hour
-PHASES = {"before": 1 / 3, "backup": 1 / 2, "between": 2 / 3, "failover": 3 / 4, "after": 1}  # each ends at this share of the run
+PHASES = {"before": 1 / 3, "backup": 2 / 3, "between": 3 / 4, "failover": 5 / 6, "after": 1}  # each ends at this share of the run
 DOWN_SHARE = 1 / 30  # of the run
 RECONNECT_S = 30  # clients that lose their connection come back within so long
 RETRY_S, GIVE_UP_S = 0.25, 120
@@ -158,20 +158,24 @@ class Day:
                 await asyncio.sleep(due - time.monotonic())
                 woke = time.monotonic()
 
-    def memory_note(self) -> None:
+    async def memory_note(self) -> None:
         def anonymous(pid: int | None) -> int:
             with contextlib.suppress(OSError), open(f"/proc/{pid}/statm") as f:  # unlike smaps, this does not lock the node's mappings
                 _, resident, shared, *_ = map(int, f.read().split())
                 return (resident - shared) * resource.getpagesize()
             return 0
         sizes = [anonymous(node["pid"]) / MB for node in self.cluster.nodes]
+        cached = 0
+        for node in range(len(sizes)):
+            with contextlib.suppress(OSError):  # it may be down
+                cached += await asyncio.to_thread(self.cluster.metric, node, "merlion_cache_bytes")
         self.memory.append([f"{(time.monotonic() - self.began) / 60:.1f}", self.phase,
-                            *map(tables.number, (sum(u.is_connected() for u in self.users), *sizes, sum(sizes)))])
+                            *map(tables.number, (sum(u.is_connected() for u in self.users), *sizes, sum(sizes), cached / MB))])
 
     async def watch_memory(self) -> None:
         for sample in range(MEMORY_SAMPLES):
             await self.until(sample / MEMORY_SAMPLES)
-            self.memory_note()
+            await self.memory_note()
 
     async def until(self, share: float) -> None:
         await asyncio.sleep(self.began + share * 60 * self.a.minutes - time.monotonic())
@@ -239,7 +243,7 @@ class Day:
             self.tasks.create_task(self.watch_memory())
             for name in PHASES:
                 await self.run_phase(name, {"backup": self.back_up, "failover": self.fail_over}.get(name))
-            self.memory_note()
+            await self.memory_note()
             self.is_over = True
         self.report()
         failover.wait_well(self.cluster)
@@ -263,7 +267,8 @@ class Day:
             out.add("Processor use, % of one", ["Phase", "Seconds", "Generator", "Generator, waiting for a processor", "Nodes"],
                     [phase, *map(tables.number, figures)])
         for row in self.memory:
-            out.add("Anonymous memory in MB", ["Minute", "Phase", "Users", *(n["name"] for n in self.cluster.nodes), "Total"], row, 2)
+            out.add("Anonymous memory in MB",
+                    ["Minute", "Phase", "Users", *(n["name"] for n in self.cluster.nodes), "Total", "Of it caches"], row, 2)
         for (phase, text), count in self.errors.items():
             out.add("Failed attempts, which were repeated", ["Phase", "Error", "Count"], [phase, text, str(count)], 2)
         print(out.text())

@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "node/http/health_metrics.h"
 #include "node/relay/relay.h"
+#include "node/runtime/recent.h"
 
 enum { METRICS_MS = 25, METRICS_AT_ONCE = 4 }; /* made so often, and so many in a row */
 
@@ -149,6 +150,11 @@ static double read_in_flight(void *arg)
     return (double)budget_used(((struct services *)arg)->budget);
 }
 
+static double read_cache(void *arg)
+{
+    return (double)recent_bytes(arg);
+}
+
 static double read_upkeep(void *arg)
 {
     return services_have_chores(arg);
@@ -242,4 +248,8 @@ void health_init(struct health *h, struct metrics *m, struct services *s, bool c
                   s);
     metrics_gauge(m, "merlion_in_flight_bytes", "Memory used by incoming messages, complete or partial", NULL,
                   read_in_flight, s);
+    const char *help = "Memory used by the caches of pieces of large messages, of headers and of sort orders";
+    metrics_gauge(m, "merlion_cache_bytes", help, "cache=\"pieces\"", read_cache, s->recent);
+    metrics_gauge(m, "merlion_cache_bytes", help, "cache=\"headers\"", read_cache, s->fronts);
+    metrics_gauge(m, "merlion_cache_bytes", help, "cache=\"orders\"", read_cache, s->orders);
 }

@@ -28,6 +28,11 @@ void recent_free(struct recent **r)
     *r = NULL;
 }
 
+size_t recent_bytes(struct recent *r)
+{
+    return lru_weight(&r->lru);
+}
+
 struct bytes *recent_get(struct recent *r, const struct body_hash *hash, enum recent_kind kind, uint64_t at,
                          uint64_t *from_r)
 {

@@ -18,6 +18,7 @@ enum recent_kind {
 
 struct recent *recent_new(size_t octets_max);
 void recent_free(struct recent **r);
+size_t recent_bytes(struct recent *r);
 /* A reference, or NULL. OCTETS: any piece that has the octet at `at`; *from_r is where it begins. */
 struct bytes *recent_get(struct recent *r, const struct body_hash *hash, enum recent_kind kind, uint64_t at,
                          uint64_t *from_r);
