@@ -47,7 +47,7 @@ static const char *modified_text(struct imap *im, const struct uid_set *modified
     struct uid_set numbers = {0};
     struct imap_cursor c;
     imap_cursor_init(&c, &im->box->uids, modified);
-    while (imap_cursor_next(&c))
+    while (!imap_uid_command(im) && imap_cursor_next(&c))
         uid_set_add(&numbers, c.seq, c.seq);
     struct buf text = {0};
     buf_append_str(&text, "OK [MODIFIED ");

@@ -390,3 +390,17 @@ void mime_address_each_repaired(struct slice value, bool (*each)(void *arg, cons
 {
     list_read(value, true, each, arg);
 }
+
+static bool is_not_bare(void *arg, const struct mime_address *a)
+{
+    bool *found = arg;
+    *found |= a->kind == MIME_ADDRESS_MAILBOX && a->host.n == 0;
+    return !*found;
+}
+
+bool mime_address_has_bare(struct slice value)
+{
+    bool found = false;
+    list_read(value, true, is_not_bare, &found);
+    return found;
+}

@@ -24,5 +24,7 @@ bool mime_address_each(struct slice value, bool (*each)(void *arg, const struct 
  * quotes or leaves one open: `Doe, Jo <a@b>`, `Jo @ Home Office <a@b>`, `"Jo <a@b>`, `Jo (Sales <a@b>`. Where
  * mime_address_each returns true, both find the same addresses with a domain. */
 void mime_address_each_repaired(struct slice value, bool (*each)(void *arg, const struct mime_address *a), void *arg);
+/* Whether that finds a mailbox without a domain, which may be quoted text that looks like an address. */
+bool mime_address_has_bare(struct slice value);
 
 #endif

@@ -22,8 +22,8 @@ enum { VERDICT_SIGNERS_MAX = 255 };
 /* All zero is unknown. */
 struct sender_verdict {
     enum verdict_result result;
-    char signers[VERDICT_SIGNERS_MAX +
-                 1]; /* the domains whose DKIM signatures passed, in lower case, each followed by a space */
+    /* The domains whose DKIM signatures passed, in lower case, each followed by a space. */
+    char signers[VERDICT_SIGNERS_MAX + 1];
 };
 
 /* Skips a domain that is there already, does not fit or is not printable ASCII. */

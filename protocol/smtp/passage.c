@@ -237,8 +237,9 @@ bool smtp_passage_complete(struct smtp *m)
 {
     if (m->passage.in)
         return m->passage.known;
-    header_look(m, buf_slice(&m->content.body));
-    return header_length(buf_slice(&m->content.body)) <= HEADER_MAX;
+    struct slice content = buf_slice(&m->content.body);
+    header_look(m, content);
+    return content.n <= HEADER_MAX || header_length(content) <= HEADER_MAX;
 }
 
 struct slice smtp_passage_header(const struct smtp *m)

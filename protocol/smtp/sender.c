@@ -148,14 +148,6 @@ static void author_judge(struct authors *as)
     as->unowned |= !l->done[i].owned;
 }
 
-static bool bare_find(void *arg, const struct mime_address *a)
-{
-    bool *found = arg;
-
-    *found |= a->kind == MIME_ADDRESS_MAILBOX && a->host.n == 0;
-    return !*found;
-}
-
 static bool author_look(void *arg, const struct mime_address *a)
 {
     struct authors *as = arg;
@@ -189,7 +181,7 @@ static struct authors authors_read(struct lookups *l, struct slice header, const
         header_unfold(field.value, &text);
         as.unclear |= !mime_address_each(buf_slice(&text), author_look, &as);
         /* In `Doe, Jo <a@b>`, "Doe" is part of the name. Both readings of a clear field have the same addresses with a domain. */
-        mime_address_each_repaired(buf_slice(&text), bare_find, &as.bare);
+        as.bare |= mime_address_has_bare(buf_slice(&text));
     }
     buf_close(&text);
     return as;

@@ -35,13 +35,6 @@ static bool author_take(void *arg, const struct mime_address *a)
     return !r->authors_unclear;
 }
 
-static bool bare_find(void *arg, const struct mime_address *a)
-{
-    struct run *r = arg;
-    r->author_bare |= a->kind == MIME_ADDRESS_MAILBOX && a->host.n == 0;
-    return !r->author_bare;
-}
-
 /* Of several domains each reader shows another one: nobody answers for all of them. Nor for several fields: a signature
  * covers the lowest, and readers show the topmost (RFC 6376 8.15). */
 static void header_look(struct run *r)
@@ -58,7 +51,7 @@ static void header_look(struct run *r)
         header_unfold(f.value, &line);
         r->authors_unclear = ++fields > 1 || !mime_address_each(buf_slice(&line), author_take, r) || r->authors_unclear;
         if (!r->authors_unclear)
-            mime_address_each_repaired(buf_slice(&line), bare_find, r);
+            r->author_bare |= mime_address_has_bare(buf_slice(&line));
     }
     buf_close(&line);
 }

@@ -73,9 +73,8 @@ struct run {
     const char *author; /* the domain in From; "" when there is none, or not one */
     unsigned author_n;
     bool authors_unclear;
-    bool
-        author_bare; /* readers see a mailbox without a domain in From, which may be quoted text that looks like an address */
-    bool list;       /* it came over a mailing list, as it says */
+    bool author_bare;              /* readers see a mailbox without a domain in From */
+    bool list;                     /* it came over a mailing list, as it says */
     struct dmarc_walk walk, other; /* of the author's domain, and of who may answer for him */
     const struct dmarc_record *policy;
     const char *policy_of;

@@ -144,6 +144,18 @@ def scripts(node):
         expect(node, {"Noted": PASS, "New author": None, "New reply": None, "Forged reply": FAIL, "Noted own": LOCAL}, user)
 
 
+def waiting_copy(node):
+    both = f"both@{DOMAIN}"
+    node.ctl("alias", "add", both, BOB, CAROL)
+    node.ctl("sieve", "put", CAROL, "edit", "-", text="keep;")
+    node.ctl("user", "quota", CAROL, "1")
+    deliver(node, signed(message("Waited", SHOP)), both)
+    expect(node, {"Waited": "missing"}, CAROL)
+    node.ctl("user", "quota", CAROL, "1G")
+    wait_for(lambda: "Waited" in emails(node, CAROL), 60, "the copy still waits")
+    expect(node, {"Waited": PASS}, CAROL)
+
+
 def report_append(node, reporter):
     """With the fields of a delivery."""
     now = int(time.time())
@@ -192,7 +204,7 @@ def run(t):
                                         f"filter.rspamd=127.0.0.1:{spam_filter.port}"]).nodes[0]
     node.ctl("settings", "set", "check.trusted", "none")
     users_add(node)
-    for part in inbound, submitted, stored_by_clients, scripts:
+    for part in inbound, submitted, stored_by_clients, scripts, waiting_copy:
         part(node)
         t.say(part.__name__)
     backup = t.folder("backup")
