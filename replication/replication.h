@@ -146,6 +146,7 @@ struct propose {
                    and will not take effect; ERR_TIMEOUT: not known, it may have or still may */
     struct bytes *result; /* status 0: packed merlion.Result; the caller unrefs */
     uint64_t index;       /* where it was applied */
+    uint64_t modseq;      /* of its place in that entry: no other command's changes have it */
     uint64_t seq;         /* its number among those of this node */
     /* status 0: who votes by now and whether two zones are required, as a number. Another one than body_put said: a disk that
      * counted may be gone, or too few counted, so the body is put once more before anybody is told that the write is done. */

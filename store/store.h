@@ -119,8 +119,8 @@ struct store_change {
 struct store_events {
     void *arg;
     /* A command was applied (or answered from the table of recent ids); result is a packed merlion.Result, valid
-     * during the call. The state shows it only after store_batch_commit. */
-    void (*result)(void *arg, struct request_id id, struct slice result);
+     * during the call. The state shows it only after store_batch_commit. modseq: of the command's place in the log. */
+    void (*result)(void *arg, struct request_id id, uint64_t modseq, struct slice result);
     /* After the commit: names, in the order of the commands, then once each mailbox that changed in the batch. Valid during the
      * call. */
     void (*changed)(void *arg, const struct store_change *c);
@@ -189,6 +189,7 @@ struct store_position {
     int64_t time_ms;      /* the state machine's time */
 };
 void store_position(struct store *s, struct store_position *p_r); /* of the last commit; any thread */
+uint32_t store_format(struct store *s);                           /* the same */
 /* Running totals of the messages that commands have brought since the store was opened. Any thread. */
 void store_arrivals(const struct store *s, uint64_t *messages_r, uint64_t *bytes_r);
 /* Whether the open batch will cause store_events.cluster_changed. */

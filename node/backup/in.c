@@ -158,10 +158,8 @@ static int bodies_put(struct restoring *r, uint64_t voters)
 /* A backup may be of a cluster with a newer format. */
 static struct slice summary_downgrade(const struct restoring *r, struct slice summary, struct arena *a)
 {
-    struct store_position position;
     struct buf plain = {0};
-    store_position(r->s->store, &position);
-    if (position.format >= STORE_FORMAT_VERDICT)
+    if (store_format(r->s->store) >= STORE_FORMAT_VERDICT)
         return summary;
     buf_append_slice(&plain, summary);
     verdict_summary_set(&plain, &(struct sender_verdict){0});

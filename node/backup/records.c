@@ -24,9 +24,7 @@ json_t *backup_record_get(const struct services *s, const char *name)
 
 bool backup_records_are_active(const struct services *s)
 {
-    struct store_position position;
-    store_position(s->store, &position);
-    return s->replication && position.format >= STORE_FORMAT_BACKUP_CHECKS;
+    return s->replication && store_format(s->store) >= STORE_FORMAT_BACKUP_CHECKS;
 }
 
 int backup_record_set(struct services *s, const char *name, const json_t *record, struct err_detail *e)

@@ -209,9 +209,7 @@ static bool cookie_check(struct jmap_context *x)
 
 static bool format_is_active(const struct jmap_context *x)
 {
-    struct store_position position;
-    store_position(x->worker->services->store, &position);
-    return position.format >= STORE_FORMAT_EMAIL;
+    return store_format(x->worker->services->store) >= STORE_FORMAT_EMAIL;
 }
 
 bool jmap_authenticate(struct jmap_context *x)

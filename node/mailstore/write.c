@@ -193,8 +193,8 @@ static void flow_step(struct write_flow *f, int status, const struct command_out
     s->done = uid_set_count(&f->w->uids_r);
     if (status == 0)
         s->staged = o->staged;
-    if (status == 0 && f->w->modseqs &&
-        f->w->modseq / ENTRY_COMMANDS_MAX == f->proposal.propose.index) /* else it is another's */
+    /* A STORE that changes nothing returns the mailbox's highest MODSEQ, which is another command's. */
+    if (status == 0 && f->w->modseqs && f->w->modseq == f->proposal.propose.modseq)
         buf_put_u64(f->w->modseqs, f->w->modseq);
     if (status == 0 && f->w->gone && *f->w->gone)
         status = ERR_CANCELED;
@@ -396,9 +396,7 @@ static struct Merlion__Enqueue *flow_enqueue(struct write_flow *f, struct arena 
     if (f->w->kind != WRITE_DELIVER || subject(f)->foreign_n == 0)
         return NULL;
     Merlion__Enqueue *e = command_enqueue_pack(a, f->w);
-    struct store_position position;
-    store_position(s->store, &position);
-    command_enqueue_downgrade(e, position.format);
+    command_enqueue_downgrade(e, store_format(s->store));
     if (!f->w->envelope) /* no client sent it */
         e->flags |= QUEUE_NOTICE;
     struct slice *destinations = arena_alloc(a, e->n_legs * sizeof *destinations);
@@ -414,12 +412,9 @@ static struct Merlion__Enqueue *flow_enqueue(struct write_flow *f, struct arena 
 /* An earlier format has no quarantine. The message is then deferred, since a copy may be neither sent nor dropped. */
 static int quarantine_check(struct write_flow *f)
 {
-    struct store_position position;
     for (unsigned i = 0; f->w->kind == WRITE_DELIVER && i < subject(f)->foreign_n; i++)
-        if (f->w->foreign[i].quarantined) {
-            store_position(f->worker->services->store, &position);
-            return position.format >= STORE_FORMAT_QUARANTINE ? 0 : ERR_VERSION;
-        }
+        if (f->w->foreign[i].quarantined)
+            return store_format(f->worker->services->store) >= STORE_FORMAT_QUARANTINE ? 0 : ERR_VERSION;
     return 0;
 }
 
@@ -573,11 +568,9 @@ static void receipt_make(struct write *w, const struct body_hash *came)
 
 static void verdict_record(const struct write_flow *f, struct buf *summary)
 {
-    struct store_position position;
     if (!f->w->envelope || f->w->envelope->verdict.result == VERDICT_UNKNOWN)
         return;
-    store_position(f->worker->services->store, &position);
-    if (position.format >= STORE_FORMAT_VERDICT)
+    if (store_format(f->worker->services->store) >= STORE_FORMAT_VERDICT)
         verdict_summary_set(summary, &f->w->envelope->verdict);
 }
 
@@ -678,11 +671,9 @@ void backend_write(struct backend *b, struct write *w)
 void mailstore_write(struct backend *b, struct mailstore_write *w)
 {
     struct write_flow *f = flow_new(b, &w->w);
-    struct store_position position;
     f->jmap = w;
     email_write_begin(w, &f->pace);
-    store_position(f->worker->services->store, &position);
-    if (position.format < STORE_FORMAT_EMAIL) /* the guard and the object would be ignored */
+    if (store_format(f->worker->services->store) < STORE_FORMAT_EMAIL) /* the guard and the object would be ignored */
         f->status = ERR_VERSION;
     flow_begin(f);
 }

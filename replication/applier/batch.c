@@ -27,13 +27,13 @@ static bool is_marker(const struct applier_entry *e)
 
 /* ---- the store's events, during a batch ---- */
 
-static void event_result(void *arg, struct request_id id, struct slice result)
+static void event_result(void *arg, struct request_id id, uint64_t modseq, struct slice result)
 {
     struct applier *a = arg;
     if (id.node != a->c.node || id.boot != a->c.boot)
         return;
     struct applier_result *x = mem_zalloc(sizeof *x);
-    *x = (struct applier_result){.seq = id.seq, .index = a->current_index, .result = bytes_copy(result)};
+    *x = (struct applier_result){.seq = id.seq, .modseq = modseq, .result = bytes_copy(result)};
     *a->batch_results_last = x;
     a->batch_results_last = &x->next;
 }

@@ -195,8 +195,8 @@ struct proposal {
     struct bytes *command; /* with id and time */
     int64_t deadline_ms, not_before_ms;
     int64_t asked_us;     /* steady clock: when p came */
-    struct bytes *result; /* held: this and the index where it was applied */
-    uint64_t index;
+    struct bytes *result; /* held: this and where it was applied */
+    uint64_t modseq;
     struct proposal *hash_next;
 };
 

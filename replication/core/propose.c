@@ -69,14 +69,15 @@ static void pending_remove(struct replication *r, struct proposal *x)
 }
 
 /* Completes an own proposal. result: a reference of the caller's, taken over by the request on success. */
-static void proposal_done(struct replication *r, struct proposal *x, int status, struct bytes *result, uint64_t index)
+static void proposal_done(struct replication *r, struct proposal *x, int status, struct bytes *result, uint64_t modseq)
 {
     pending_remove(r, x);
     if (x->p) {
         struct propose *p = x->p;
         p->status = status;
         p->result = status == 0 ? bytes_ref(result) : NULL;
-        p->index = index;
+        p->index = modseq / ENTRY_COMMANDS_MAX;
+        p->modseq = modseq;
         p->seq = x->seq;
         p->voters = zone_rule_token(r);
         p->impl = NULL;
@@ -594,13 +595,13 @@ void proposals_result(struct replication *r, const struct applier_result *result
     struct proposal *x = pending_find(r, result->seq);
     if (!x)
         return;
-    if (!needs_two_zones(r, x) || result->index <= r->zone_rule.index) {
-        proposal_done(r, x, 0, result->result, result->index);
+    if (!needs_two_zones(r, x) || result->modseq / ENTRY_COMMANDS_MAX <= r->zone_rule.index) {
+        proposal_done(r, x, 0, result->result, result->modseq);
         return;
     }
     pending_remove(r, x);
     x->result = bytes_ref(result->result);
-    x->index = result->index;
+    x->modseq = result->modseq;
     state_set(r, x, PROPOSAL_HELD);
 }
 
@@ -608,9 +609,9 @@ void proposals_release(struct replication *r, uint64_t index)
 {
     while (!list_empty(&r->proposals.held)) {
         struct proposal *x = container_of(r->proposals.held.next, struct proposal, item);
-        if (x->index > index)
+        if (x->modseq / ENTRY_COMMANDS_MAX > index)
             return;
-        proposal_done(r, x, 0, x->result, x->index);
+        proposal_done(r, x, 0, x->result, x->modseq);
     }
 }
 

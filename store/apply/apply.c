@@ -188,7 +188,7 @@ static void run(struct store *s, const Merlion__Command *c, Merlion__Result *r)
 static void answer(struct store *s, const struct request_id *id, struct slice result)
 {
     if (s->events.result && !s->failed)
-        s->events.result(s->events.arg, *id, result);
+        s->events.result(s->events.arg, *id, s->modseq, result);
 }
 
 static void execute(struct store *s, const Merlion__Command *c)

@@ -3,7 +3,6 @@
 /* STORE (RFC 9051 6.4.6) with UNCHANGEDSINCE (RFC 7162 3.1.3), by whom the mailbox belongs to and by others. */
 
 enum { FLAGS_KNOWN = 0x1f, FLAG_BIT_SEEN = 1, FLAG_BIT_FLAGGED = 4 }; /* protocol/backend.h enum message_flag */
-enum { STORE_FORMAT_OWN_MODSEQ = 4 };
 
 struct change {
     Merlion__StoreFlags__Mode mode;
@@ -134,9 +133,7 @@ static void flags_store(struct store *s, const Merlion__StoreFlags *f, struct ma
     seen_turn(s, m, &ch.access, &ch.seen);
     uid_set_close(&ch.seen);
     origin_change_end(s, m, f->origin);
-    /* A session does not report the changes with this MODSEQ to its client, so it must not be another command's. */
-    bool is_unchanged = m->r.highest_modseq != s->modseq && s->st.format >= STORE_FORMAT_OWN_MODSEQ;
-    r->modseq = is_unchanged ? 0 : m->r.highest_modseq;
+    r->modseq = m->r.highest_modseq;
     r->uidvalidity = m->r.uidvalidity;
     r->next = list.next;
     op_ranges(s, &modified, &r->n_modified, &r->modified);

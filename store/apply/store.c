@@ -147,6 +147,13 @@ void store_position(struct store *s, struct store_position *p_r)
     pthread_mutex_unlock(&s->lock);
 }
 
+uint32_t store_format(struct store *s)
+{
+    struct store_position p;
+    store_position(s, &p);
+    return p.format;
+}
+
 void store_arrivals(const struct store *s, uint64_t *messages_r, uint64_t *bytes_r)
 {
     *messages_r = atomic_load(&s->arrived);

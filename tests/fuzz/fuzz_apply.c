@@ -243,10 +243,11 @@ static void prologue(struct buf *entry)
     entry_end(entry);
 }
 
-static void on_result(void *arg, struct request_id id, struct slice result)
+static void on_result(void *arg, struct request_id id, uint64_t modseq, struct slice result)
 {
     struct buf *out = arg;
     buf_put_u64(out, id.seq);
+    buf_put_u64(out, modseq);
     buf_put_bytes(out, result);
 }
 

@@ -27,6 +27,7 @@ enum op_state { OP_PENDING, OP_ACKNOWLEDGED, OP_REFUSED, OP_UNKNOWN };
 struct op {
     enum op_state state;
     uint64_t executed; /* index at which the model ran it; 0: not (yet) */
+    uint64_t modseq;   /* of its place there */
     uint64_t result_sum;
     int status; /* the command's own, once executed */
 };
@@ -35,7 +36,7 @@ enum { CHECK_TAG_FIELD = 999 };
 uint64_t check_op_begin(void);
 struct op *check_op(uint64_t tag); /* NULL: never begun */
 /* What the client was told: status of getting it committed; with 0 the result and where it was applied. */
-void check_op_done(uint64_t tag, int status, struct slice result, uint64_t index);
+void check_op_done(uint64_t tag, int status, struct slice result, uint64_t index, uint64_t modseq);
 /* The highest index that any client was told of. A read that begins after it must show it. */
 uint64_t check_acknowledged_index(void);
 void check_read(uint64_t acknowledged_before, const struct store_view *v);

@@ -57,7 +57,7 @@ static struct hook *hook_now(void)
     return &hooks[sim_host_index(sim_host_now())];
 }
 
-static void result_seen(void *arg, struct request_id id, struct slice result)
+static void result_seen(void *arg, struct request_id id, uint64_t modseq, struct slice result)
 {
     struct hook *h = hook_now();
     if (h->n == h->cap) {
@@ -68,7 +68,7 @@ static void result_seen(void *arg, struct request_id id, struct slice result)
     h->offsets[h->n] = buf_len(&h->results);
     h->at[h->n++] = (struct model_result){id.node, id.boot, id.seq, {NULL, result.n}};
     buf_append_slice(&h->results, result);
-    h->real.result(arg, id, result);
+    h->real.result(arg, id, modseq, result);
 }
 
 void __wrap_store_set_events(struct store *s, const struct store_events *e)

@@ -24,8 +24,9 @@ static uint64_t tag_of(const Merlion__Command *c)
     return 0;
 }
 
-static void op_executed(const Merlion__Command *c, uint64_t index, const Merlion__Result *r, uint64_t sum)
+static void op_executed(const Merlion__Command *c, uint64_t modseq, const Merlion__Result *r, uint64_t sum)
 {
+    uint64_t index = modseq / ENTRY_COMMANDS_MAX;
     uint64_t tag = tag_of(c);
     struct op *op = check_op(tag);
     if (tag && !op)
@@ -40,6 +41,7 @@ static void op_executed(const Merlion__Command *c, uint64_t index, const Merlion
         sim_fail(&sim_counts.other, "command %llu runs at %llu, and its client was told that it never will",
                  (unsigned long long)tag, (unsigned long long)index);
     op->executed = index;
+    op->modseq = modseq;
     op->result_sum = sum;
     op->status = r->status;
 }
@@ -60,13 +62,13 @@ static bool too_late(const Merlion__Command *c)
 
 static void run_new(struct walk *w, const Merlion__Command *c, const struct model_result *res, const Merlion__Result *r)
 {
-    uint64_t sum = checksum64(res->packed);
+    uint64_t sum = checksum64(res->packed), modseq = w->index * ENTRY_COMMANDS_MAX + w->place;
     model_request_add(res->node, res->boot, res->seq, c->id->answered, sum);
-    op_executed(c, w->index, r, sum);
+    op_executed(c, modseq, r, sum);
     if (plan.audit)
         model_audit_run(c, r);
     if (!too_late(c))
-        model_run(c, r, w->index * ENTRY_COMMANDS_MAX + w->place);
+        model_run(c, r, modseq);
     else if (r->status != ERR_STALE)
         sim_fail(&sim_counts.other, "a command at %llu comes too late for its body and was run",
                  (unsigned long long)w->index);

@@ -361,9 +361,6 @@ static void store_flags(const struct run *run)
     for (unsigned i = 0; i < m->n; i++)
         if (flagged(run, &m->at[i]) && in_step(run, &m->at[i]))
             flag_one(run, m, &m->at[i]);
-    if (check_format() >= 4 && run->r->modseq != 0 && run->r->modseq != run->modseq)
-        sim_fail(&sim_counts.other, "store at %llu answers with another command's MODSEQ",
-                 (unsigned long long)(run->modseq / ENTRY_COMMANDS_MAX));
     model_origin_changed(m, f->origin);
 }
 

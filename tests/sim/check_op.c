@@ -22,7 +22,7 @@ struct op *check_op(uint64_t tag)
     return tag && tag <= op_n ? &ops[tag - 1] : NULL;
 }
 
-static void answered(struct op *op, uint64_t tag, struct slice result, uint64_t index)
+static void answered(struct op *op, uint64_t tag, struct slice result, uint64_t index, uint64_t modseq)
 {
     sim_counts.acknowledged++;
     op->state = OP_ACKNOWLEDGED;
@@ -33,6 +33,9 @@ static void answered(struct op *op, uint64_t tag, struct slice result, uint64_t 
         sim_fail(&sim_counts.other, "command %llu is said to be at %llu, it ran at %llu of %llu",
                  (unsigned long long)tag, (unsigned long long)index, (unsigned long long)op->executed,
                  (unsigned long long)model.frontier);
+    if (index == op->executed && modseq != op->modseq)
+        sim_fail(&sim_counts.other, "command %llu ran at %llu, and its client was told another command's MODSEQ",
+                 (unsigned long long)tag, (unsigned long long)index);
     if (checksum64(result) != op->result_sum)
         sim_fail(&sim_counts.other, "command %llu ran at %llu, and its client was told another result",
                  (unsigned long long)tag, (unsigned long long)op->executed);
@@ -40,12 +43,12 @@ static void answered(struct op *op, uint64_t tag, struct slice result, uint64_t 
         acknowledged = index;
 }
 
-void check_op_done(uint64_t tag, int status, struct slice result, uint64_t index)
+void check_op_done(uint64_t tag, int status, struct slice result, uint64_t index, uint64_t modseq)
 {
     struct op *op = check_op(tag);
     sim_trace("op %llu done %s at %llu", (unsigned long long)tag, err_name(status), (unsigned long long)index);
     if (status == 0) {
-        answered(op, tag, result, index);
+        answered(op, tag, result, index, modseq);
     } else if (status == ERR_TIMEOUT) {
         op->state = OP_UNKNOWN;
         sim_counts.unknown++;

@@ -112,7 +112,7 @@ int client_propose(struct client *c, const Merlion__Command *command, Merlion__R
                   told       ? 0
                   : p.status ? p.status
                              : ERR_TIMEOUT,
-                  told ? bytes_slice(p.result) : (struct slice){0}, p.index);
+                  told ? bytes_slice(p.result) : (struct slice){0}, p.index, p.modseq);
     int status = p.status ? p.status : r ? r->status : ERR_PROTOCOL;
     if (told && !p.early)
         own_write_check(c, p.index);

@@ -37,7 +37,7 @@ MUTANTS = {
     "acknowledge-before-commit": [("replication/core/propose.c", """            x->sent_to = r->identity.node_id;
             state_set(r, x, PROPOSAL_SENT);
 """, """            struct bytes *none = bytes_new(0);
-            proposal_done(r, x, 0, none, raft_last_index(&r->raft));
+            proposal_done(r, x, 0, none, raft_last_index(&r->raft) * ENTRY_COMMANDS_MAX);
             bytes_unref(&none);
 """)],
     "follower-sleeps-on": [("replication/core/ticks.c", "now - raft_guard_silent_ms(&r->guard, &r->raft) + r->c", "now + r->c")],
@@ -86,7 +86,7 @@ MUTANTS = {
 """)],
     "freed-while-pinned": [("store/bodies/collect.c", "if (p->until_ms < c->time_ms)", "if (p->segment)"),
                            ("store/bodies/collect.c", "INT64_MIN : c->time_ms;", "INT64_MIN : INT64_MAX;")],
-    "store-claims-another-modseq": [("store/apply/op_flags.c", "is_unchanged ? 0 :", "is_unchanged && false ? 0 :")],
+    "store-claims-another-modseq": [("replication/core/propose.c", "p->modseq = modseq;", "p->modseq = modseq & ~1ULL;")],
     "read-without-majority": [("replication/core/readindex.c", "return votes >= majority(r);", "return votes >= 1;")],
     # The asker's term and overlapping rounds (plan.reads).
     "read-counts-a-standby": [("replication/core/readindex.c", "    unsigned votes = 0;\n",

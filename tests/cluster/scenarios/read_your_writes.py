@@ -165,6 +165,23 @@ def pipelines_across(t, cluster, user, count):
     t.say(f"{count} pipelines of five STOREs, each seen at once through another node")
 
 
+def simultaneous_stores(t, cluster, user, count):
+    """A silent STORE that changes nothing does not hide another session's change, even if both share an entry of the log."""
+    node = next(n for n in cluster.nodes if n is not cluster.leader())
+    changer, watcher = Imap(node, user), Imap(node, user)
+    for c in changer, watcher:
+        c.select("Piped")
+    for i in range(count):
+        change = changer.begin(f"STORE 1 {'-' if i % 2 else '+'}FLAGS.SILENT (\\Flagged)")
+        told = watcher.do("STORE 1 -FLAGS.SILENT (\\Draft)")
+        changer.finish(change)
+        told += watcher.do("NOOP")
+        check(told and (b"\\Flagged" in told[-1][0]) == (i % 2 == 0), f"round {i}: the other session is told {told}")
+    for c in changer, watcher:
+        c.close()
+    t.say(f"{count} changes of a flag, each reported to a session that sent a STORE at the same time")
+
+
 def one_barrier_each(t, cluster, user):
     """What a client sends at once waits for one read barrier."""
     node = next(n for n in cluster.nodes if n is not cluster.leader())
@@ -242,6 +259,7 @@ def run(t):
     drafts_across(t, cluster, user, 15 if t.quick else 150)
     idle_across(t, cluster, user, 6 if t.quick else 30)
     pipelines_across(t, cluster, user, 30 if t.quick else 300)
+    simultaneous_stores(t, cluster, user, 300)
     one_entry_each(t, cluster, user)
     one_barrier_each(t, cluster, user)
     no_lease_by_default(t, cluster, user)

@@ -7,10 +7,10 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-static void on_result(void *arg, struct request_id id, struct slice result)
+static void on_result(void *arg, struct request_id id, uint64_t modseq, struct slice result)
 {
     struct fx *f = arg;
-    (void)id;
+    (void)id, (void)modseq;
     f->results++;
     if (f->result)
         merlion__result__free_unpacked(f->result, NULL);

@@ -273,24 +273,6 @@ static void test_flags(void **state)
     fx_close(f);
 }
 
-static void test_flags_without_a_change(void **state)
-{
-    (void)state;
-    for (uint32_t format = 3; format <= 4; format++) {
-        struct mail m;
-        start(&m);
-        struct fx *f = &m.f;
-        fx_format(f, format);
-        fx_append(f, m.inbox, 1, 1, 0, NULL);
-        assert_int_equal(fx_flags(f, m.inbox, "1", ADD, SEEN, NULL, ANY), 0);
-        uint64_t changed = fx_message(f, m.inbox, 1).modseq;
-        assert_int_equal(f->result->modseq, changed);
-        assert_int_equal(fx_flags(f, m.inbox, "1", ADD, SEEN, NULL, ANY), 0);
-        assert_int_equal(f->result->modseq, format == 3 ? changed : 0);
-        fx_close(f);
-    }
-}
-
 static void test_unchanged_since(void **state)
 {
     struct mail m;
@@ -687,7 +669,6 @@ int main(void)
         cmocka_unit_test(test_replace),
         cmocka_unit_test(test_body_refused),
         cmocka_unit_test(test_flags),
-        cmocka_unit_test(test_flags_without_a_change),
         cmocka_unit_test(test_unchanged_since),
         cmocka_unit_test(test_keywords_limit),
         cmocka_unit_test(test_copy),

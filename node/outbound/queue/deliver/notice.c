@@ -230,13 +230,12 @@ static void trace_note(const struct notice *n)
 
 struct notice *notice_new(struct attempt *a, const int *kinds, const struct bytes *original, int64_t now_ms)
 {
-    struct store_position position;
-    store_position(a->ground->services->store, &position);
-    bool durable = position.format >= STORE_FORMAT_DURABLE;
+    uint32_t format = store_format(a->ground->services->store);
+    bool durable = format >= STORE_FORMAT_DURABLE;
     struct notice *n = mem_zalloc(sizeof *n);
     n->ground = a->ground;
     n->attempt = a;
-    n->bounded = position.format >= STORE_FORMAT_WAITING;
+    n->bounded = format >= STORE_FORMAT_WAITING;
     n->dsn.original = slice_from(bytes_slice(original), a->i.skip);
     if (!recipients_find(n, kinds)) {
         log_event(LOG_ERROR,
