@@ -139,7 +139,10 @@ class Merlion(Server):
     def metric(self, node, name):
         """The sum over its labels."""
         page = urllib.request.urlopen(f"http://127.0.0.1:{self.nodes[node]['http']}/metrics", timeout=30).read().decode()
-        return sum(map(float, re.findall(rf"^{name}(?:{{.*}})? (\S+)", page, re.M)))
+        values = re.findall(rf"^{name}(?:{{.*}})? (\S+)", page, re.M)
+        if not values:
+            raise SystemExit(f"bench: a node has no metric {name}")
+        return sum(map(float, values))
 
     def indexed(self):
         """Messages that the node with the fewest has in its full-text index."""

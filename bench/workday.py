@@ -136,7 +136,7 @@ class Day:
     async def act(self, user: Any, name: str) -> None:
         if name == "delivery":
             if user.is_connected() and not user.lock.locked():
-                self.unannounced[user] = self.phase, time.monotonic()
+                self.unannounced.setdefault(user, (self.phase, time.monotonic()))
             await self.deliver([user])
         elif name == "save":
             number = self.mail.new()

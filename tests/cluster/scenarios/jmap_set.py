@@ -271,6 +271,7 @@ def vacation_rivals(cluster, ann):
             return {"oldState": None}
     with concurrent.futures.ThreadPoolExecutor(6) as pool:
         known = [result for result in pool.map(write, range(60)) if result["oldState"]]
+    known += [write(n) for n in (60, 61)]  # these have no rival
     for name in "oldState", "newState":
         states = sorted(result[name] for result in known)
         same(states, sorted(set(states)), f"{name} of VacationResponse")
