@@ -60,6 +60,8 @@ struct store_options {
 int store_open(const char *dir, const struct store_options *o, struct store **s_r, struct err_detail *e);
 void store_close(struct store **s);
 
+enum { STORE_FORMAT_OVERWRITTEN = 4, OVERWRITTEN_MAX = 32 }; /* Result.overwritten */
+
 /* ---- entries: many commands in one Raft entry ---- */
 
 enum {

@@ -33,6 +33,7 @@ void imap_store_close(struct imap_store *s)
 {
     uid_set_close(&s->uids);
     buf_close(&s->modseqs);
+    buf_close(&s->overwritten);
     imap_write_close(&s->write);
 }
 
@@ -59,6 +60,21 @@ static const char *modified_text(struct imap *im, const struct uid_set *modified
     return copy;
 }
 
+/* A .SILENT STORE must not hide a change that another client has made just before it (RFC 9051 6.4.6). Returns those of the
+ * session's MODSEQs that precede every such change. */
+static struct slice modseqs_silent(struct slice own, struct slice overwritten)
+{
+    for (struct reader in = {.in = overwritten}; in.in.n > 0;) {
+        uint64_t modseq = read_u64(&in);
+        size_t at = 0;
+        while (at < own.n && get_le64(own.p + at) < modseq)
+            at += 8;
+        if (at < own.n && get_le64(own.p + at) != modseq)
+            own.n = at;
+    }
+    return own;
+}
+
 static void store_answer(struct imap *im)
 {
     struct imap_store *s = im->data;
@@ -67,7 +83,8 @@ static void store_answer(struct imap *im)
      * (RFC 7162 6), so those of the STOREs that follow cannot be withheld. */
     bool of_batch = im->stores != NULL && !im->condstore;
     if (of_batch || w->op.status == 0) {
-        im->own_modseqs = buf_slice(of_batch ? &im->stores->modseqs : &s->modseqs);
+        im->own_modseqs = modseqs_silent(buf_slice(of_batch ? &im->stores->modseqs : &s->modseqs),
+                                         buf_slice(of_batch ? &im->stores->overwritten : &s->overwritten));
         im->own_uids = of_batch ? &im->stores->uids : &s->uids;
     }
     if (w->op.status != 0) {
@@ -92,6 +109,8 @@ static void store_write(struct imap *im, struct imap_store *s)
     w->mailbox = im->box->id;
     w->uids = &s->uids;
     w->modseqs = &s->modseqs;
+    w->overwritten = s->silent ? &s->overwritten : NULL;
+    w->known_modseq = im->box->modseq;
     w->mode = s->mode;
     w->flags = s->flags.flags;
     w->keywords = s->flags.keywords;

@@ -7,6 +7,7 @@
 #include "protocol/imap/internal.h"
 
 enum { STORE_BATCH_COMMANDS_MAX = 32, STORE_BATCH_MESSAGES_MAX = 128 };
+_Static_assert((int)STORE_BATCH_COMMANDS_MAX <= (int)WRITE_OVERWRITTEN_MAX, "a full list has another client's MODSEQ");
 
 struct imap_store {
     struct imap_set set;
@@ -15,7 +16,7 @@ struct imap_store {
     enum store_mode mode;
     struct imap_flags flags;
     struct uid_set uids;
-    struct buf modseqs;
+    struct buf modseqs, overwritten;
     struct imap_write write;
     struct imap_store *next; /* in its batch */
     const char *tag;         /* of one that follows the first; IMAP_TAG_MAX + 1 bytes */
@@ -32,6 +33,7 @@ struct imap_store_batch {
     unsigned writing;                   /* writes that have not ended */
     struct uid_set uids;                /* of all successful writes, */
     struct buf modseqs;                 /* and their MODSEQs, ascending, u64 each */
+    struct buf overwritten;             /* of all writes */
 };
 /* Consumes the STOREs at the start of im->unread that commute with `first` and with each other, and links them to it.
  * first->uids must be resolved. NULL: there are none. */

@@ -109,6 +109,7 @@ bool imap_store_batch_written(struct imap_store_batch *b, const struct imap_stor
         buf_append_slice(&b->modseqs, buf_slice(&s->modseqs));
         qsort(b->modseqs.base, buf_len(&b->modseqs) / 8, 8, modseq_order);
     }
+    buf_append_slice(&b->overwritten, buf_slice(&s->overwritten));
     return --b->writing == 0;
 }
 
@@ -120,6 +121,7 @@ void imap_store_batch_free(struct imap_store_batch **b)
         imap_store_close(s);
     uid_set_close(&(*b)->uids);
     buf_close(&(*b)->modseqs);
+    buf_close(&(*b)->overwritten);
     arena_close(&(*b)->arena);
     mem_free(*b);
     *b = NULL;

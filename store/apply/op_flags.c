@@ -9,9 +9,24 @@ struct change {
     uint32_t flags;
     struct keyword_set keywords;
     struct access access;
-    uint32_t allowed;    /* flags that the actor may change */
-    struct uid_set seen; /* those whose \Seen changes for the actor alone */
+    uint32_t allowed;      /* flags that the actor may change */
+    struct uid_set seen;   /* those whose \Seen changes for the actor alone */
+    uint64_t known_modseq; /* 0: Result.overwritten stays empty */
+    Merlion__Result *result;
 };
+
+static void overwritten_add(struct store *s, const struct change *ch, uint64_t modseq)
+{
+    Merlion__Result *r = ch->result;
+    if (ch->known_modseq == 0 || modseq <= ch->known_modseq || r->n_overwritten == OVERWRITTEN_MAX)
+        return;
+    for (size_t i = 0; i < r->n_overwritten; i++)
+        if (r->overwritten[i] == modseq)
+            return;
+    if (!r->overwritten)
+        r->overwritten = arena_alloc(&s->command_arena, OVERWRITTEN_MAX * sizeof *r->overwritten);
+    r->overwritten[r->n_overwritten++] = modseq;
+}
 
 /* What the message has afterwards, as the actor sees it. */
 static void change_apply(const struct change *ch, uint32_t was, const struct keyword_set *words_were, uint32_t *flags_r,
@@ -46,6 +61,7 @@ static void message_change(struct store *s, struct mailbox *m, struct change *ch
         uid_set_add(&ch->seen, msg->uid, msg->uid);
     if (ch->access.own_seen)
         flags = (flags & ~(uint32_t)FLAG_BIT_SEEN) | (msg->flags & FLAG_BIT_SEEN);
+    overwritten_add(s, ch, msg->modseq);
     judged_marked(s, m, msg, &keywords);
     batch_message_flag(s, m, msg, flags, &keywords);
 }
@@ -113,7 +129,8 @@ static void flags_store(struct store *s, const Merlion__StoreFlags *f, struct ma
 {
     struct message_list list = {.gets = f->mode == MERLION__STORE_FLAGS__MODE__REMOVE ? 0 : f->n_keywords};
     struct uid_set modified = {0};
-    struct change ch = {.mode = f->mode, .flags = f->flags};
+    struct change ch = {.mode = f->mode, .flags = f->flags, .result = r};
+    ch.known_modseq = s->st.format >= STORE_FORMAT_OVERWRITTEN ? f->known_modseq : 0;
     access_read(s, s->actor, m, &ch.access);
     ch.allowed = flags_allowed(ch.access.rights);
     if (change_allowed(&ch, f)) {

@@ -305,6 +305,18 @@ static void append(const struct run *run)
         m->origin.modseq = m->highest_modseq;
 }
 
+static void expect_overwritten(const struct run *run, uint64_t modseq)
+{
+    uint64_t known = run->c->store_flags->known_modseq;
+    bool is_listed = false, is_due = check_format() >= STORE_FORMAT_OVERWRITTEN && known > 0 && modseq > known;
+    for (size_t i = 0; i < run->r->n_overwritten; i++)
+        is_listed |= run->r->overwritten[i] == modseq;
+    if (is_listed ? !is_due : is_due && run->r->n_overwritten < OVERWRITTEN_MAX)
+        sim_fail(&sim_counts.other, "store at %llu %s the overwritten MODSEQ %llu",
+                 (unsigned long long)(run->modseq / ENTRY_COMMANDS_MAX), is_listed ? "lists" : "omits",
+                 (unsigned long long)modseq);
+}
+
 static void flag_one(const struct run *run, struct model_mailbox *m, struct model_message *msg)
 {
     const Merlion__StoreFlags *f = run->c->store_flags;
@@ -320,6 +332,7 @@ static void flag_one(const struct run *run, struct model_mailbox *m, struct mode
     }
     if (modified || (flags == msg->flags && keywords == msg->keywords))
         return;
+    expect_overwritten(run, msg->modseq);
     msg->flags = flags;
     msg->keywords = keywords;
     msg->modseq = run->modseq;

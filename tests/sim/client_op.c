@@ -443,6 +443,7 @@ static void store_flags(struct client *c)
     op.has_unchanged_since = sim_chance(300000);
     op.origin = sim_chance(200000) ? origin_of(c, box.id).uidvalidity : 0;
     op.unchanged_since = box.highest_modseq;
+    op.known_modseq = op.flags & 1 ? box.highest_modseq : op.flags;
     do
         op.n_uids = uids.n;
     while (uids_rest(&uids, propose_step(c, &command, NULL)));

@@ -86,6 +86,8 @@ MUTANTS = {
 """)],
     "freed-while-pinned": [("store/bodies/collect.c", "if (p->until_ms < c->time_ms)", "if (p->segment)"),
                            ("store/bodies/collect.c", "INT64_MIN : c->time_ms;", "INT64_MIN : INT64_MAX;")],
+    "store-omits-overwritten": [("store/apply/op_flags.c", "overwritten_add(s, ch, msg->modseq);", "overwritten_add(s, ch, 0);")],
+    "overwritten-before-format-4": [("store/apply/op_flags.c", "s->st.format >= STORE_FORMAT_OVERWRITTEN ?", "true ?")],
     "store-claims-another-modseq": [("replication/core/propose.c", "p->modseq = modseq;", "p->modseq = modseq & ~1ULL;")],
     "read-without-majority": [("replication/core/readindex.c", "return votes >= majority(r);", "return votes >= 1;")],
     # The asker's term and overlapping rounds (plan.reads).

@@ -1,6 +1,7 @@
 #include "node/mailstore/command/command.h"
 
 #include "store/command.pb-c.h"
+#include "store/store.h"
 
 static char *text(struct arena *a, struct slice s)
 {
@@ -122,6 +123,7 @@ static void pack_store(struct arena *a, Merlion__Command *c, const struct write 
     op->keywords = texts(a, w->keywords, w->keyword_n);
     op->has_unchanged_since = w->has_unchanged_since;
     op->unchanged_since = w->unchanged_since;
+    op->known_modseq = w->overwritten ? w->known_modseq : 0;
 }
 
 static void pack_copy(struct arena *a, Merlion__Command *c, const struct write *w, const struct command_parts *p)
@@ -256,6 +258,9 @@ void command_result(const Merlion__Result *r, struct write *w, struct command_ou
     take_ranges(&w->uids_r, r->n_uids, r->uids);
     take_ranges(&w->uids_to_r, r->n_uids_to, r->uids_to);
     take_ranges(&w->modified_r, r->n_modified, r->modified);
+    _Static_assert((int)OVERWRITTEN_MAX == (int)WRITE_OVERWRITTEN_MAX, "sessions rely on the store's limit");
+    for (size_t i = 0; i < r->n_overwritten && w->overwritten; i++)
+        buf_put_u64(w->overwritten, r->overwritten[i]);
     for (unsigned i = 0; i < w->account_n && w->account_status; i++)
         w->account_status[i] = r->status ? r->status : i < r->n_account_status ? r->account_status[i] : 0;
 }

@@ -166,14 +166,14 @@ def pipelines_across(t, cluster, user, count):
 
 
 def simultaneous_stores(t, cluster, user, count):
-    """A silent STORE that changes nothing does not hide another session's change, even if both share an entry of the log."""
+    """A silent STORE does not hide another session's simultaneous change, whether or not it changes something itself."""
     node = next(n for n in cluster.nodes if n is not cluster.leader())
     changer, watcher = Imap(node, user), Imap(node, user)
     for c in changer, watcher:
         c.select("Piped")
     for i in range(count):
         change = changer.begin(f"STORE 1 {'-' if i % 2 else '+'}FLAGS.SILENT (\\Flagged)")
-        told = watcher.do("STORE 1 -FLAGS.SILENT (\\Draft)")
+        told = watcher.do(f"STORE 1 {'+' if i % 3 == 2 else '-'}FLAGS.SILENT (\\Draft)")  # every third changes nothing
         changer.finish(change)
         told += watcher.do("NOOP")
         check(told and (b"\\Flagged" in told[-1][0]) == (i % 2 == 0), f"round {i}: the other session is told {told}")

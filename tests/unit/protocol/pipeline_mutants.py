@@ -25,6 +25,9 @@ MUTANTS = {
     "response-shows-later-store": ("store_batch.c", "earlier->silent && ", ""),
     "conditional-store-overtakes": ("store_batch.c", "!im->condstore && changes_commute", "changes_commute"),
     "answered-before-all-are-written": ("store_batch.c", "--b->writing == 0", "b->writing-- > 0"),
+    "silent-store-hides-a-change": ("store.c", "own.n = at;", "continue;"),
+    "batch-hides-a-change": ("store_batch.c", "buf_append_slice(&b->overwritten, buf_slice(&s->overwritten));", ""),
+    "batch-reports-its-own-change": ("store.c", " && get_le64(own.p + at) != modseq", ""),
     "condstore-withholds-changes": ("store.c", "im->stores != NULL && !im->condstore", "im->stores != NULL"),
 }
 

@@ -123,6 +123,8 @@ static int write_store(struct fake_backend *fb, struct write *w)
             keyword_set_union(&keywords, &bits);
         if (flags == msg->flags && keyword_set_eq(&keywords, &msg->keywords))
             continue;
+        if (w->overwritten && msg->modseq > w->known_modseq)
+            buf_put_u64(w->overwritten, msg->modseq);
         msg->flags = flags;
         msg->keywords = keywords;
         m->highest_modseq = msg->modseq = fb->modseq;

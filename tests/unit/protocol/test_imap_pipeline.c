@@ -276,6 +276,31 @@ static void condstore_reports_an_overtaking_store_first(void **state)
     fixture_close(&f);
 }
 
+/* Another client flags message 1 while the STOREs are on their way. */
+static void a_silent_store_does_not_hide_a_simultaneous_change(void **state)
+{
+    static const struct {
+        bool condstore;
+        const char *text, *expected;
+    } table[] = {
+        {false, "a STORE 1 +FLAGS.SILENT (\\Seen)\r\n", "* 1 FETCH (UID 1 FLAGS (\\Flagged \\Seen))\r\na OK"},
+        {true, "a STORE 1 +FLAGS.SILENT (\\Seen)\r\n", "* 1 FETCH (UID 1 FLAGS (\\Flagged \\Seen) MODSEQ"},
+        {false, "a STORE 1:2 +FLAGS.SILENT (\\Seen)\r\nb STORE 1:2 +FLAGS.SILENT (\\Draft)\r\n",
+         "* 1 FETCH (UID 1 FLAGS (\\Flagged \\Seen \\Draft))"},
+        {false, "a STORE 2 +FLAGS.SILENT (\\Seen)\r\n", "* 1 FETCH (UID 1 FLAGS (\\Flagged))\r\na OK"},
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof table / sizeof *table; i++) {
+        struct fixture f;
+        selected_open(&f, MESSAGES, table[i].condstore);
+        assert_true(concurrent_writes(&f, table[i].text) > 0);
+        fake_backend_flags(f.fb, f.inbox, 1, FLAG_FLAGGED);
+        imap_client_pump(&f.c);
+        assert_true(imap_client_saw(&f.c, table[i].expected));
+        fixture_close(&f);
+    }
+}
+
 static void modified_names_a_message_that_was_expunged_meanwhile(void **state)
 {
     struct fixture f;
@@ -355,6 +380,7 @@ int main(void)
         cmocka_unit_test(each_store_has_its_own_outcome),
         cmocka_unit_test(a_shutdown_waits_for_the_whole_batch),
         cmocka_unit_test(condstore_reports_an_overtaking_store_first),
+        cmocka_unit_test(a_silent_store_does_not_hide_a_simultaneous_change),
         cmocka_unit_test(modified_names_a_message_that_was_expunged_meanwhile),
         cmocka_unit_test(reordered_writes_give_the_same_responses),
     };
