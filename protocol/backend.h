@@ -108,7 +108,7 @@ struct body_in_config {
 /* ---- writes: all of it or none, but STORE, EXPUNGE and a move of many messages, which go in steps: each message is done
  * whole, and what was done before an error stays and is in the results ---- */
 
-enum { WRITE_RECEIPT = 16, WRITE_OVERWRITTEN_MAX = 32 };
+enum { WRITE_RECEIPT = 16 };
 enum write_kind {
     WRITE_DELIVER, /* a message into INBOX of several accounts, and into the queue for recipients elsewhere */
     WRITE_APPEND,
@@ -190,7 +190,7 @@ struct write {
     const bool *gone; /* or NULL: when it is true nobody waits any more, and a write in steps may end where it is */
     /* Or NULL: a write in steps adds `modseq` of each that changed something to it, as u64; they ascend. */
     struct buf *modseqs;
-    /* STORE, or NULL: gets the MODSEQs above known_modseq that it replaced, as u64; at most WRITE_OVERWRITTEN_MAX for a step. */
+    /* STORE, or NULL: gets the MODSEQs above known_modseq that it replaced, as u64; known_modseq itself stands for many. */
     struct buf *overwritten;
     uint64_t known_modseq;
     enum store_mode mode;

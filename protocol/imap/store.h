@@ -7,7 +7,6 @@
 #include "protocol/imap/internal.h"
 
 enum { STORE_BATCH_COMMANDS_MAX = 32, STORE_BATCH_MESSAGES_MAX = 128 };
-_Static_assert((int)STORE_BATCH_COMMANDS_MAX <= (int)WRITE_OVERWRITTEN_MAX, "a full list has another client's MODSEQ");
 
 struct imap_store {
     struct imap_set set;

@@ -18,14 +18,17 @@ struct change {
 static void overwritten_add(struct store *s, const struct change *ch, uint64_t modseq)
 {
     Merlion__Result *r = ch->result;
-    if (ch->known_modseq == 0 || modseq <= ch->known_modseq || r->n_overwritten == OVERWRITTEN_MAX)
+    if (ch->known_modseq == 0 || modseq <= ch->known_modseq)
         return;
     for (size_t i = 0; i < r->n_overwritten; i++)
         if (r->overwritten[i] == modseq)
             return;
     if (!r->overwritten)
         r->overwritten = arena_alloc(&s->command_arena, OVERWRITTEN_MAX * sizeof *r->overwritten);
-    r->overwritten[r->n_overwritten++] = modseq;
+    if (r->n_overwritten < OVERWRITTEN_MAX)
+        r->overwritten[r->n_overwritten++] = modseq;
+    else
+        r->overwritten[0] = ch->known_modseq;
 }
 
 /* What the message has afterwards, as the actor sees it. */

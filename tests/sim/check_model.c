@@ -311,7 +311,8 @@ static void expect_overwritten(const struct run *run, uint64_t modseq)
     bool is_listed = false, is_due = check_format() >= STORE_FORMAT_OVERWRITTEN && known > 0 && modseq > known;
     for (size_t i = 0; i < run->r->n_overwritten; i++)
         is_listed |= run->r->overwritten[i] == modseq;
-    if (is_listed ? !is_due : is_due && run->r->n_overwritten < OVERWRITTEN_MAX)
+    bool is_cut = run->r->n_overwritten == OVERWRITTEN_MAX && run->r->overwritten[0] == known;
+    if (is_listed != is_due && !is_cut)
         sim_fail(&sim_counts.other, "store at %llu %s the overwritten MODSEQ %llu",
                  (unsigned long long)(run->modseq / ENTRY_COMMANDS_MAX), is_listed ? "lists" : "omits",
                  (unsigned long long)modseq);

@@ -310,7 +310,7 @@ MUTANTS = {
                                 "if (place_account(files, &place[i]) || true)")],
     # The two-zone rule (plan.two_zones).
     "two-zones-forget-bodies": [("replication/bodies/put.c", "(!u->p->two_zones || is_in_two_zones(u, false))", "true")],
-    "two-zones-forget-the-log": [("replication/core/propose.c", "|| result->index <= r->zone_rule.index", "|| result->index")],
+    "two-zones-forget-the-log": [("replication/core/propose.c", "/ ENTRY_COMMANDS_MAX <= r->zone_rule.index", "")],
     "two-zones-count-nodes": [("replication/core/zone_rule.c", " && strcmp(held[i].zone, held[k].zone) != 0", "")],
     "zone-never-away": [("replication/core/zone_rule.c", "away = away && z->wanted;", "away = false;")],
     "degraded-for-ever": [("replication/core/zone_rule.c", "? !has_caught_up(r, now)", "? true")],

@@ -1,7 +1,6 @@
 #include "node/mailstore/command/command.h"
 
 #include "store/command.pb-c.h"
-#include "store/store.h"
 
 static char *text(struct arena *a, struct slice s)
 {
@@ -258,7 +257,6 @@ void command_result(const Merlion__Result *r, struct write *w, struct command_ou
     take_ranges(&w->uids_r, r->n_uids, r->uids);
     take_ranges(&w->uids_to_r, r->n_uids_to, r->uids_to);
     take_ranges(&w->modified_r, r->n_modified, r->modified);
-    _Static_assert((int)OVERWRITTEN_MAX == (int)WRITE_OVERWRITTEN_MAX, "sessions rely on the store's limit");
     for (size_t i = 0; i < r->n_overwritten && w->overwritten; i++)
         buf_put_u64(w->overwritten, r->overwritten[i]);
     for (unsigned i = 0; i < w->account_n && w->account_status; i++)

@@ -273,6 +273,41 @@ static void test_flags(void **state)
     fx_close(f);
 }
 
+static void test_overwritten(void **state)
+{
+    struct mail m;
+    (void)state;
+    start(&m);
+    struct fx *f = &m.f;
+    fx_format(f, STORE_FORMAT_OVERWRITTEN);
+    for (unsigned i = 1; i <= OVERWRITTEN_MAX + 2; i++)
+        fx_append(f, m.inbox, i, 1, 0, NULL);
+    Merlion__UidRange range = MERLION__UID_RANGE__INIT, *ranges = &range;
+    Merlion__StoreFlags op = MERLION__STORE_FLAGS__INIT;
+    Merlion__Command c = MERLION__COMMAND__INIT;
+    c.op_case = MERLION__COMMAND__OP_STORE_FLAGS;
+    c.store_flags = &op;
+    op.mailbox = m.inbox;
+    op.uids = &ranges;
+    op.n_uids = range.first = 1;
+    op.mode = MERLION__STORE_FLAGS__MODE__ADD;
+    op.known_modseq = fx_message(f, m.inbox, 1).modseq;
+
+    uint64_t second = fx_message(f, m.inbox, 2).modseq;
+    range.last = 2;
+    op.flags = SEEN;
+    assert_int_equal(fx_run(f, &c), 0);
+    assert_int_equal(f->result->n_overwritten, 1);
+    assert_int_equal(f->result->overwritten[0], second);
+
+    range.last = OVERWRITTEN_MAX + 2; /* the first two now share a MODSEQ */
+    op.flags = FLAGGED;
+    assert_int_equal(fx_run(f, &c), 0);
+    assert_int_equal(f->result->n_overwritten, OVERWRITTEN_MAX);
+    assert_int_equal(f->result->overwritten[0], op.known_modseq);
+    fx_close(f);
+}
+
 static void test_unchanged_since(void **state)
 {
     struct mail m;
@@ -669,6 +704,7 @@ int main(void)
         cmocka_unit_test(test_replace),
         cmocka_unit_test(test_body_refused),
         cmocka_unit_test(test_flags),
+        cmocka_unit_test(test_overwritten),
         cmocka_unit_test(test_unchanged_since),
         cmocka_unit_test(test_keywords_limit),
         cmocka_unit_test(test_copy),
