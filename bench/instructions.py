@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Counts the instructions that two builds of maild execute for a delivery and for IMAP commands, with callgrind.
 
-What an idle node executes in the same time is subtracted. Under heavy load, short runs still differ by several percent.
+What an idle node executes in the same time is subtracted. Both counts are medians of five rounds, because a periodic job falls into some.
 Each build runs as a cluster of one node, without the full-text index, whose work would hide a small difference.
 Every workload has a new account. delivery_jmap is a delivery to an account that has used JMAP; a build without JMAP
 delivers to an ordinary account instead. Needs valgrind."""
@@ -14,6 +14,7 @@ import os
 import re
 import smtplib
 import ssl
+import statistics
 import sys
 import tempfile
 import time
@@ -23,7 +24,7 @@ sys.dont_write_bytecode = True
 servers: Any = importlib.import_module("servers")  # it has no type annotations
 jmap: Any = importlib.import_module("jmap")
 
-WARM_UP, IDLE_S = 20, 3
+WARM_UP, ROUNDS, IDLE_S = 20, 5, 0.6
 
 
 def ok(response: Any) -> None:
@@ -102,14 +103,18 @@ def workload_measure(cluster: Any, name: str, user: str, operations: int, profil
             ok(client.imap.select())
         for n in range(WARM_UP):
             WORKLOADS[name](client, n)
-        _, begun = instructions(cluster, os.devnull)
-        for n in range(WARM_UP, WARM_UP + operations):
-            WORKLOADS[name](client, n)
-        busy, ended = instructions(cluster, profile)
-        _, idle_begun = instructions(cluster, os.devnull)
-        time.sleep(IDLE_S)
-        idle, idle_ended = instructions(cluster, os.devnull)
-    return (busy - idle * (ended - begun) / (idle_ended - idle_begun)) / operations
+        each = operations // ROUNDS
+        dumps = [instructions(cluster, os.devnull)]
+        for first in range(WARM_UP, WARM_UP + ROUNDS * each, each):
+            for n in range(first, first + each):
+                WORKLOADS[name](client, n)
+            dumps.append(instructions(cluster, profile))
+        for _ in range(ROUNDS):
+            time.sleep(IDLE_S)
+            dumps.append(instructions(cluster, os.devnull))
+    rounds = [(count, ended - begun) for (_, begun), (count, ended) in zip(dumps, dumps[1:])]
+    idle_rate = statistics.median(count / seconds for count, seconds in rounds[ROUNDS:])
+    return statistics.median(count - idle_rate * seconds for count, seconds in rounds[:ROUNDS]) / each
 
 
 def build_measure(a: argparse.Namespace, label: str, build: str) -> list[float]:
@@ -132,12 +137,12 @@ def main() -> None:
     p.add_argument("--workloads", nargs="+", choices=WORKLOADS, default=list(WORKLOADS), metavar="NAME",
                    help=f"default all: {', '.join(WORKLOADS)}")
     p.add_argument("--operations", type=int, default=500, help="of each workload, and the messages in its inbox (default 500)")
-    p.add_argument("--profiles", metavar="DIR", help="keep the profiles there, for callgrind_annotate")
+    p.add_argument("--profiles", metavar="DIR", help="keep the profiles of the last round there, for callgrind_annotate")
     p.add_argument("--base-port", type=int, default=27200, help="uses 20 ports from here")
     p.add_argument("--dir", default="/tmp", help="where the data is kept meanwhile")
     a = p.parse_args()
-    if a.operations < 1:
-        p.error("--operations must be at least 1")
+    if a.operations < ROUNDS:
+        p.error(f"--operations must be at least {ROUNDS}")
     if a.profiles:
         os.makedirs(a.profiles, exist_ok=True)
     results = zip(a.workloads, build_measure(a, "old", a.old), build_measure(a, "new", a.new))
