@@ -25,6 +25,7 @@ struct known_table;
 struct ldap_service;
 struct login_counts;
 struct oidc_service;
+struct parsers;
 struct queue;
 struct relay;
 struct secrets;
@@ -76,6 +77,7 @@ struct services {
     _Atomic uint64_t texts_bytes;  /* its size on disk, as the indexer last counted it */
     struct attached *attached;     /* texts of attachments; NULL: there is no converter */
     struct cold_index *cold_index; /* node/search/cold/cold_index.h */
+    struct parsers *parsers;       /* node/sandbox/parsers.h */
     struct login_counts *login_counts;
     struct ldap_service *ldap; /* node/directory/credential.h */
     struct oidc_service *oidc;
