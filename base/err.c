@@ -1,6 +1,7 @@
 #include "base/err.h"
 
 #include "base/log.h"
+#include "base/log_output.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -83,5 +84,6 @@ _Noreturn void err_panic(const char *file, int line, const char *cond)
     log_write(LOG_ERROR, "broken invariant",
               (const struct log_field[]){
                   LOG_S("file", file), LOG_I("line", line), LOG_S("condition", cond), {.type = LOG_END}});
+    log_flush();
     abort();
 }

@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/escape.h"
+#include "base/log_output.h"
 
 #include <pthread.h>
 #include <stdatomic.h>
@@ -125,13 +126,6 @@ static void stamp_write(char *out, size_t size)
     snprintf(out + n, size - n, ".%03dZ", (int)(ms % 1000));
 }
 
-/* One write a line: lines of threads do not mix. */
-static void line_write(struct slice line)
-{
-    ssize_t ignored = write(STDERR_FILENO, line.p, line.n);
-    (void)ignored;
-}
-
 void log_write(enum log_level level, const char *event, const struct log_field *fields)
 {
     bool as_json = atomic_load_explicit(&json, memory_order_relaxed);
@@ -154,7 +148,7 @@ void log_write(enum log_level level, const char *event, const struct log_field *
             put_number(&b, as_json, fields);
     }
     buf_append_str(&b, as_json ? "}\n" : "\n");
-    line_write(buf_slice(&b));
+    log_output_write(buf_slice(&b), level >= LOG_WARN);
     buf_close(&b);
 }
 
@@ -167,5 +161,5 @@ void log_without_memory(const char *event, const char *key, uint64_t value)
                              : "%stime=%s level=error node=%s event=\"%s\" %s=%llu\n";
     int n = snprintf(line, sizeof line, format, log_priority_prefix(LOG_ERROR), stamp, node_name, event, key,
                      (unsigned long long)value);
-    line_write(slice_make(line, n < 0 ? 0 : (size_t)n < sizeof line ? (size_t)n : sizeof line - 1));
+    log_output_write(slice_make(line, n < 0 ? 0 : (size_t)n < sizeof line ? (size_t)n : sizeof line - 1), true);
 }

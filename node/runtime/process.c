@@ -1,6 +1,7 @@
 #include "node/runtime/process.h"
 
 #include "base/clock.h"
+#include "base/log_output.h"
 #include "node/runtime/metrics.h"
 
 #include <dirent.h>
@@ -54,6 +55,12 @@ static double started_s(void *arg)
     return *(const double *)arg;
 }
 
+static double log_lines_dropped(void *arg)
+{
+    (void)arg;
+    return (double)log_dropped();
+}
+
 static double one(void *arg)
 {
     (void)arg;
@@ -70,6 +77,9 @@ void process_metrics(struct metrics *m)
     metrics_gauge(m, "process_open_fds", "Open file descriptors (files and connections)", NULL, files, NULL);
     metrics_gauge(m, "process_max_fds", "Maximum number of open file descriptors", NULL, files_max, NULL);
     metrics_gauge(m, "process_start_time_seconds", "Start time of the process (Unix time)", NULL, started_s, &started);
+    metrics_counter_read(m, "merlion_log_dropped_lines_total",
+                         "Log lines dropped because standard error was stalled or could not be written", NULL,
+                         log_lines_dropped, NULL);
     metrics_gauge(m, "merlion_build_info", "Always 1; the label is the version of maild",
                   "version=\"" MERLION_VERSION "\"", one, NULL);
 }

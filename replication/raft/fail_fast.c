@@ -2,6 +2,7 @@
 
 #include "base/err.h"
 #include "base/log.h"
+#include "base/log_output.h"
 #include "base/mem.h"
 
 #include <dlfcn.h>
@@ -77,6 +78,7 @@ int uv_fs_scandir(uv_loop_t *loop, uv_fs_t *req, const char *path, int flags, uv
         char why[128];
         snprintf(why, sizeof why, "cannot list the Raft log's directory: %s", uv_strerror(n));
         log_event(LOG_ERROR, "ending the process", LOG_E("code", ERR_IO), LOG_S("why", why));
+        log_flush();
         _exit(EX_SOFTWARE);
     }
     return n;
