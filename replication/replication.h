@@ -314,6 +314,7 @@ struct replication_status {
     int status;
     uint64_t cluster_id, term, commit, applied, leader; /* leader 0: none */
     uint32_t format;                                    /* in force */
+    bool reconfiguring; /* a removal or a new role is not yet in the committed Raft configuration */
     unsigned n;
     struct member_status members[REPLICATION_MEMBERS_MAX];
     void *impl;

@@ -575,6 +575,16 @@ static void status_done(struct status_wait *w)
     mem_free(w);
 }
 
+/* A member's record is removed first, and Raft's configuration follows (membership.c). */
+static bool is_reconfiguring(struct replication *r, struct store_view *v)
+{
+    struct store_member m;
+    for (unsigned i = 0; i < r->raft.configuration.n; i++)
+        if (store_member_get(v, r->raft.configuration.servers[i].id, &m) != 0)
+            return true;
+    return r->raft.configuration_uncommitted_index > raft_commit_index(&r->raft);
+}
+
 static void table_fill(struct replication *r, struct replication_status *s)
 {
     struct store_view *v;
@@ -591,8 +601,10 @@ static void table_fill(struct replication *r, struct replication_status *s)
     self_fill(r, &s->members[s->n++]);
     for (unsigned i = 0; i < r->n_peers && s->n < REPLICATION_MEMBERS_MAX; i++)
         peer_fill(r->peers[i], &s->members[s->n++], now);
+    s->reconfiguring = true;
     if (store_view_open(r->store, &v) == 0) {
         store_member_each(v, record_fill, s);
+        s->reconfiguring = is_reconfiguring(r, v);
         store_view_close(&v);
     }
 }
