@@ -336,6 +336,8 @@ static const struct backend_mailbox_ops mailbox_ops = {
     .listen = backend_listen,
     .unlisten = backend_unlisten,
     .fetched = backend_fetched,
+    .durable_modseq = backend_durable_modseq,
+    .durable_wait = backend_durable_wait,
     .setting_yes = backend_setting_yes,
 };
 

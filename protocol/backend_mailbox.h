@@ -243,6 +243,10 @@ struct backend_mailbox_ops {
     /* Records messages that a client has fetched whole, where that changes nothing (POP3). Immediate. NULL: not recorded. */
     void (*fetched)(struct backend *b, const struct backend_client *client, uint64_t mailbox,
                     const struct uid_set *uids);
+    /* Changes above this MODSEQ are visible, but must not be acknowledged yet: they may be in one zone only. Immediate. NULL: there
+     * are none. `durable_wait` completes when all that views show now may be acknowledged, or with ERR_UNAVAILABLE. */
+    uint64_t (*durable_modseq)(struct backend *b);
+    void (*durable_wait)(struct backend *b, struct backend_op *op);
     /* Is this setting of the cluster "yes"? (mailctl settings) Immediate. */
     bool (*setting_yes)(struct backend *b, struct slice name);
 };

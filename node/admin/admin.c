@@ -8,8 +8,10 @@
 #include "base/utf8.h"
 #include "node/admin/refusal.h"
 #include "node/admin/transport.h"
+#include "node/admin/zone_rules.h"
 #include "node/runtime/address.h"
 #include "replication/health.h"
+#include "replication/zone_barrier.h"
 #include "store/audit.h"
 
 #include <ctype.h>
@@ -48,7 +50,7 @@ int admin_take(struct admin_call *c, struct buf *read_r)
     return client ? client->transport->take_stream(client, read_r) : -1;
 }
 
-void admin_ok(struct admin_call *c, json_t *data)
+static void call_succeed(struct admin_call *c, json_t *data)
 {
     audit_call_end(c, NULL, data);
     struct admin_client *client = call_detach(c);
@@ -56,6 +58,70 @@ void admin_ok(struct admin_call *c, json_t *data)
         client->transport->ok(client, data);
     json_decref(data);
     call_free(c);
+}
+
+void admin_note(json_t *data, json_t *note)
+{
+    if (!json_is_array(json_object_get(data, "notes")))
+        json_object_set_new(data, "notes", json_array());
+    json_array_append_new(json_object_get(data, "notes"), note);
+}
+
+/* A result that waits for a second zone. */
+struct held_result {
+    struct zone_barrier barrier;
+    struct admin_call *call;
+    json_t *data;
+    bool one_zone_suffices;
+};
+
+enum { ONE_ZONE_WAIT_MS = 3000 };
+
+static void call_succeed_in_one_zone(struct admin_call *c, json_t *data)
+{
+    json_object_set_new(data, "one_zone", json_true());
+    admin_note(data,
+               json_string("This change is in effect, but in one zone only. If that zone is lost before a second one "
+                           "has caught up, make the change again."));
+    log_event(LOG_WARN, "change is in one zone only", LOG_S("verb", c->request.verb->name),
+              LOG_S("actor", c->principal.name));
+    call_succeed(c, data);
+}
+
+static void result_release(struct task *t)
+{
+    struct held_result *h = container_of(t, struct held_result, barrier.task);
+    if (h->barrier.status == 0) {
+        call_succeed(h->call, h->data);
+    } else if (h->one_zone_suffices) {
+        call_succeed_in_one_zone(h->call, h->data ? h->data : json_object());
+    } else {
+        json_decref(h->data);
+        admin_fail(
+            h->call, ERR_TIMEOUT, "see: mailctl status",
+            "nothing is left to change here, but a second zone has not confirmed that: repeat the command later");
+    }
+    mem_free(h);
+}
+
+/* If the call's last command was applied and is not in two zones, that command is exempt from the rule. */
+void admin_ok(struct admin_call *c, json_t *data)
+{
+    struct replication *r = c->host->services->replication;
+    bool applied = c->audit.state == AUDIT_APPLIED;
+    bool confirmed = replication_zone_index(r) >= (applied ? c->index : UINT64_MAX);
+    enum zone_need need = confirmed ? ZONE_NEED_NONE : zone_need_of_result(&c->request, data);
+    if (need == ZONE_NEED_NONE) {
+        call_succeed(c, data);
+        return;
+    }
+    struct held_result *h = mem_alloc(sizeof *h);
+    *h = (struct held_result){.call = c, .data = data, .one_zone_suffices = applied || need == ZONE_NEED_ONE};
+    h->barrier = (struct zone_barrier){.task.run = result_release,
+                                       .home = &c->host->loop->queue,
+                                       .index = applied ? c->index : 0,
+                                       .deadline_ms = h->one_zone_suffices ? clock_steady_ms() + ONE_ZONE_WAIT_MS : 0};
+    replication_zone_wait(r, &h->barrier);
 }
 
 bool admin_progress(struct admin_call *c, json_t *progress)

@@ -78,7 +78,9 @@ struct admin_call {
     char password[192]; /* encoded */
 };
 
-void admin_ok(struct admin_call *c, json_t *data); /* takes the reference; NULL is fine */
+/* Takes the reference; NULL is fine. The result may wait for a second zone, and become an error (zone_rules.h). */
+void admin_ok(struct admin_call *c, json_t *data);
+void admin_note(json_t *data, json_t *note); /* appends to its "notes"; takes the reference to the note */
 void admin_fail(struct admin_call *c, int code, const char *hint, const char *format, ...)
     __attribute__((format(printf, 4, 5)));
 /* Before the answer, how far it is; takes the reference. False: mailctl went away. */

@@ -4,6 +4,7 @@
 #include "node/admin/access/access.h"
 #include "node/admin/audit_rules.h"
 #include "node/admin/transport.h"
+#include "node/admin/zone_rules.h"
 #include "node/trace/audit_event.h"
 #include "node/trace/keys.h"
 #include "node/trace/trace.h"
@@ -202,7 +203,9 @@ void audit_propose(const struct admin_call *c, struct note *n, struct proposal *
         struct note_view view = note_view_of(c, n);
         recorded.audit = audit_note_pack(&view, &arena);
     }
-    proposal_send(p, c->host->services->replication, &c->host->loop->queue, &recorded, 0, done);
+    proposal_prepare(p, &c->host->loop->queue, &recorded, 0, done);
+    p->propose.one_zone |= zone_need_of_request(&c->request) == ZONE_NEED_ONE;
+    replication_propose(c->host->services->replication, &p->propose);
     arena_close(&arena);
 }
 

@@ -2,8 +2,6 @@
 
 #include <string.h>
 
-/* In these lists, a name also stands for the operations below it. */
-
 /* Operations that give access to mail or keys, or that change something without admin_propose. */
 static const char *const recorded_first[] = {"backup",         "certificate renew",
                                              "cluster renew",  "directory remove",
@@ -20,7 +18,7 @@ static const char *const recorded_first[] = {"backup",         "certificate rene
 static const char *const emergencies[] = {"user lock", "user secure", "session kick", NULL};
 static const char *const imports[] = {"user import", "apply", NULL};
 
-static bool is_listed(const char *const *names, const struct admin_request *r)
+bool admin_request_is_listed(const char *const *names, const struct admin_request *r)
 {
     const char *verb = r->verb->name;
     for (; *names; names++) {
@@ -50,7 +48,7 @@ bool audit_is_wanted(const struct admin_request *r)
 
 bool audit_comes_first(const struct admin_request *r)
 {
-    return audit_is_wanted(r) && is_listed(recorded_first, r);
+    return audit_is_wanted(r) && admin_request_is_listed(recorded_first, r);
 }
 
 bool audit_has_steps(const struct admin_request *r)
@@ -60,11 +58,11 @@ bool audit_has_steps(const struct admin_request *r)
 
 const char *audit_share_name(const struct admin_request *r)
 {
-    if (is_listed(imports, r)) /* a refusal of the plan still has a status of its own in HTTP */
+    if (admin_request_is_listed(imports, r)) /* a refusal of the plan still has a status of its own in HTTP */
         return step_is(r, "run") || step_is(r, "plan") ? "imports" : NULL;
     if (!audit_is_wanted(r))
         return NULL;
-    return is_listed(emergencies, r) ? "locks" : "changes";
+    return admin_request_is_listed(emergencies, r) ? "locks" : "changes";
 }
 
 bool audit_is_transfer(const struct admin_request *r)

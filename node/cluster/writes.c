@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "node/cluster/setting.h"
 #include "node/runtime/proposal.h"
+#include "replication/zone_barrier.h"
 
 int write_command(struct services *s, struct waiter *w, const Merlion__Command *c, Merlion__Result **r_r,
                   uint64_t *voters_r, struct err_detail *e)
@@ -46,6 +47,28 @@ int read_barrier_wait(struct services *s, unsigned wait_ms, struct err_detail *e
     waiter_wait(&w);
     waiter_close(&w);
     return barrier.status ? err_set(e, ERR_UNAVAILABLE, "the cluster has no quorum") : 0;
+}
+
+static void zone_barrier_passed(struct task *t)
+{
+    container_of(container_of(t, struct zone_barrier, task)->home, struct waiter, home)->away--;
+}
+
+int zone_barrier_wait(struct services *s, struct waiter *w, struct err_detail *e)
+{
+    struct zone_barrier barrier = {.task.run = zone_barrier_passed, .home = &w->home};
+    if (replication_zone_index(s->replication) == UINT64_MAX)
+        return 0;
+    /* The leader tells the zone index at once only to followers that have recently read or written. */
+    int rc = read_barrier_wait(s, s->write_wait_ms, e);
+    if (rc)
+        return rc;
+    w->away++;
+    replication_zone_wait(s->replication, &barrier);
+    waiter_wait(w);
+    return barrier.status
+               ? err_set(e, barrier.status, "a second zone has not confirmed the changes (acknowledge.zones)")
+               : 0;
 }
 
 static void put_back(struct task *t)

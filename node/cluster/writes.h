@@ -15,6 +15,8 @@ int write_setting(struct services *s, struct waiter *w, const char *name, struct
 
 /* Blocks until this node has applied everything that was committed before the call. ERR_UNAVAILABLE after wait_ms. */
 int read_barrier_wait(struct services *s, unsigned wait_ms, struct err_detail *e);
+/* Blocks until what this node has applied is in as many zones as acknowledge.zones requires, or returns ERR_UNAVAILABLE. */
+int zone_barrier_wait(struct services *s, struct waiter *w, struct err_detail *e);
 
 struct write_body {
     struct bytes *record; /* the caller's, until it is back; write_body may replace it */

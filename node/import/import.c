@@ -44,6 +44,17 @@ static void rest(const struct imports *im, int64_t worked_us, int64_t since_us)
         usleep((useconds_t)(left < 1000000 ? left : 999999));
 }
 
+/* What is found to be imported already may be in one zone only. The line that ends a mailbox answers for its messages. */
+static int answer_confirm(struct importing *i, const json_t *line, json_t *answer)
+{
+    if (i->dry || json_object_get(line, "messages") || json_object_get(line, "survey"))
+        return 0;
+    int rc = zone_barrier_wait(i->services, &i->waiter, &i->e);
+    if (rc)
+        json_decref(answer);
+    return rc;
+}
+
 static int line_answer(struct importing *i, json_t *line)
 {
     static const struct {
@@ -60,6 +71,8 @@ static int line_answer(struct importing *i, json_t *line)
             rc = lines[k].run(i, line, &answer);
             break;
         }
+    if (rc == 0)
+        rc = answer_confirm(i, line, answer);
     if (rc == 0)
         return stream_answer(&i->stream, answer);
     if (rc != ERR_CLOSED)

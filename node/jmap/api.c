@@ -53,9 +53,10 @@ static void dispatch(struct jmap_call *c)
                   c->name);
     else if (jmap_next_record(c) && ((m->flags & JMAP_NO_ACCOUNT) || account_select(x, m)))
         m->run(c);
+    jmap_result_confirm(x, m->flags & JMAP_WRITES);
     outcome_report(x, m);
     x->needs_index = false;
-    x->from_account = x->guard.account = 0;
+    x->from_account = x->guard.account = x->acknowledged_modseq = 0;
 }
 
 /* ---- the request ---- */

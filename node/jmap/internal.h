@@ -52,6 +52,7 @@ struct jmap_context {
     unsigned capabilities; /* of `using`: bit i is enum jmap_capability i */
     uint64_t account, from_account;
     bool needs_index;
+    uint64_t acknowledged_modseq; /* jmap_acknowledges */
     Merlion__Guard guard; /* the state that the call has read first, or that its writes led to; account 0: none */
 
     struct { /* the last small piece of a body that was read (blob.c) */
@@ -81,6 +82,8 @@ bool jmap_is_abandoned(const struct jmap_context *x);
 void jmap_sleep(struct jmap_context *x, uint64_t ms);
 /* A read barrier. False: the cluster is unavailable. */
 bool jmap_sync(struct jmap_context *x);
+/* After a method: waits until what its result acknowledges is in enough zones, or fails the call. writes: JMAP_WRITES. */
+void jmap_result_confirm(struct jmap_context *x, bool writes);
 /* Wait for the next piece of the request body (http_call_read), or for room in the response. False: the response must be aborted. */
 bool jmap_piece_wait(struct jmap_context *x);
 bool jmap_room_wait(struct jmap_context *x);

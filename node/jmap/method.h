@@ -69,6 +69,8 @@ bool jmap_reserve(struct jmap_call *c, size_t bytes);
 int jmap_write(struct jmap_call *c, struct mailstore_write *w);
 /* The same for a command that is no mail write, such as one for attributes or scripts. It is packed before the view closes. */
 int jmap_propose(struct jmap_call *c, const Merlion__Command *command);
+/* For a read that clients take as the acknowledgement of a write: the result waits until that MODSEQ is in enough zones. */
+void jmap_acknowledges(struct jmap_call *c, uint64_t modseq);
 /* Refuses a change with the SetError that fits a status, and returns false. True, and nothing else, if the status is 0. */
 bool jmap_refuse_status(struct jmap_call *c, struct jmap_change *change, int status);
 

@@ -19,6 +19,7 @@ enum jmap_capability {
 enum jmap_method_flag {
     JMAP_NO_ACCOUNT = 1,  /* it takes no accountId, and jmap_account is the user's */
     JMAP_NEEDS_INDEX = 2, /* it reads mailboxes, Emails or threads */
+    JMAP_WRITES = 4,      /* its result acknowledges changes, also those that it finds already made */
 };
 
 struct jmap_method {

@@ -95,12 +95,24 @@ static json_t *record_of(const struct store_object *o, bool is_whole)
     return record;
 }
 
+/* A client that retries takes a listed submission as sent, and a canceled one as canceled, even if only because a filter hides it.
+ * The id is the MODSEQ of the creation. Later delivery statuses acknowledge nothing. */
+static void record_acknowledge(struct jmap_call *c, const struct store_object *o, const json_t *record, bool is_listed)
+{
+    if (slice_eq(jmap_slice(json_object_get(record, "undoStatus")), SLICE_LITERAL("canceled")))
+        jmap_acknowledges(c, o->version);
+    else if (is_listed)
+        jmap_acknowledges(c, o->id);
+}
+
 /* During a /set, c->data maps the id of each submission that was read to its emailId. */
 static json_t *record_find(struct jmap_call *c, uint64_t id)
 {
     struct store_object o;
     json_t *record =
         store_object_get(jmap_view(c), jmap_user(c), EMAIL_TYPE_SUBMISSION, id, &o) == 0 ? record_of(&o, true) : NULL;
+    if (record)
+        record_acknowledge(c, &o, record, true);
     if (record && c->data)
         json_object_set(c->data, json_string_value(json_object_get(record, "id")), json_object_get(record, "emailId"));
     return record;
@@ -177,8 +189,9 @@ static bool match_take(void *arg, const struct store_object *o)
 {
     struct search *s = arg;
     json_t *record = record_of(o, false);
-    if (record && jmap_filter_matches(s->query->filter, condition_holds, record) &&
-        jmap_reserve(s->call, sizeof(struct match))) {
+    bool matches = record && jmap_filter_matches(s->query->filter, condition_holds, record);
+    record_acknowledge(s->call, o, record, matches);
+    if (matches && jmap_reserve(s->call, sizeof(struct match))) {
         struct match m = {.query = s->query, .id = o->id};
         for (unsigned i = 0; i < SORT_KEYS; i++) {
             struct slice key = slice_first(jmap_slice(json_object_get(record, sorts[i])), KEY_SIZE - 1);

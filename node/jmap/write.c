@@ -1,5 +1,6 @@
 /* The writes of JMAP methods, and the errors that their statuses become. On the request's coroutine. */
 #include "node/jmap/internal.h"
+#include "node/mailstore/mailstore.h"
 #include "node/runtime/proposal.h"
 
 void jmap_write_begin(struct jmap_call *c)
@@ -86,6 +87,32 @@ int jmap_propose(struct jmap_call *c, const Merlion__Command *command)
     jmap_write_begin(c);
     jmap_wait(c);
     return jmap_write_end(c, w.status);
+}
+
+void jmap_acknowledges(struct jmap_call *c, uint64_t modseq)
+{
+    struct jmap_context *x = jmap_context_of(c);
+    if (modseq > x->acknowledged_modseq)
+        x->acknowledged_modseq = modseq;
+}
+
+void jmap_result_confirm(struct jmap_context *x, bool writes)
+{
+    struct jmap_call *c = &x->call;
+    struct backend_op op;
+    bool own_write_is_last = c->has_written && x->guard.account && !c->is_contested;
+    if (jmap_failed(c))
+        return;
+    if (writes && !own_write_is_last)
+        jmap_acknowledges(c, store_view_index(x->view) * ENTRY_COMMANDS_MAX);
+    if (x->acknowledged_modseq <= backend_durable_modseq(&x->worker->backend))
+        return;
+    jmap_op_init(c, &op);
+    jmap_view_close(x);
+    backend_durable_wait(&x->worker->backend, &op);
+    if (jmap_op_wait(c, &op) != 0)
+        jmap_fail(c, "serverUnavailable", "the result depends on changes that a second zone has not confirmed yet");
+    (void)jmap_view_renew(x);
 }
 
 bool jmap_refuse_status(struct jmap_call *c, struct jmap_change *change, int status)

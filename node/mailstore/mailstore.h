@@ -7,6 +7,8 @@
 
 struct backend_view *backend_view_open(struct backend *b, uint64_t account);
 void backend_write(struct backend *b, struct write *w);
+uint64_t backend_durable_modseq(struct backend *b);
+void backend_durable_wait(struct backend *b, struct backend_op *op);
 
 void backend_body_get(struct backend *b, struct backend_body *op);
 struct bytes *backend_body_here(struct backend *b, const struct body_hash *hash, uint64_t from, uint64_t count,

@@ -1,9 +1,10 @@
 #include "node/runtime/one_zone.h"
 
 #include "base/slice.h"
+#include "store/email.h"
 
 /* A name that ends with a dot stands for all that begin with it. */
-static const char *const settings[] = {"acknowledge.", "member.", "leader.prefer", NULL};
+static const char *const settings[] = {"acknowledge.", "backup.", "member.", "leader.prefer", NULL};
 static const char *const attributes[] = {"web.",
                                          "totp",
                                          "suspended",
@@ -49,6 +50,13 @@ static bool is_only_a_lock(const Merlion__UserSet *op)
            !op->has_held && !op->has_keep_days;
 }
 
+/* Identity/get creates and destroys these as the user's addresses change. A client can only update them. */
+static bool is_default_identity(const Merlion__ObjectSet *o)
+{
+    return o && o->type == EMAIL_TYPE_IDENTITY && (o->id & OBJECT_CHOSEN_BIT) &&
+           (o->destroy || (o->check && o->if_version == 0));
+}
+
 bool one_zone_suffices(const Merlion__Command *command)
 {
     switch (command->op_case) {
@@ -60,6 +68,7 @@ bool one_zone_suffices(const Merlion__Command *command)
     case MERLION__COMMAND__OP_UPKEEP:
     case MERLION__COMMAND__OP_AUDIT_APPEND:
     case MERLION__COMMAND__OP_TOLD_ONLY:
+    case MERLION__COMMAND__OP_EMAIL_INDEX:
         return true;
     case MERLION__COMMAND__OP_SETTINGS:
         return settings_are_exempt(command->settings);
@@ -67,6 +76,10 @@ bool one_zone_suffices(const Merlion__Command *command)
         return attributes_are_exempt(command->attributes_set);
     case MERLION__COMMAND__OP_USER_SET:
         return is_only_a_lock(command->user_set);
+    case MERLION__COMMAND__OP_QUEUE_CONTROL:
+        return command->queue_control->action == MERLION__QUEUE_CONTROL__ACTION__HOLD;
+    case MERLION__COMMAND__OP_OBJECT_ONLY:
+        return is_default_identity(command->object);
     default:
         return false;
     }

@@ -6,8 +6,8 @@
 
 #include <stdbool.h>
 
-/* True for what an operator needs while a zone is away (the setting itself, membership, locks and logins), and for the
- * bookkeeping of the queue and the store, which acknowledges nothing. */
+/* True for what an operator needs while a zone is away (the setting itself, membership, locks, logins and backups), and for
+ * the bookkeeping of the queue, the store and JMAP reads, which acknowledges nothing. node/admin/zone_rules.h exempts whole operations. */
 bool one_zone_suffices(const Merlion__Command *command);
 
 #endif

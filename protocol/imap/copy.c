@@ -1,5 +1,6 @@
 /* COPY, MOVE, EXPUNGE, and UID EXPUNGE (RFC 9051 6.4.3, 6.4.7-6.4.9; RFC 4315, RFC 6851). */
 #include "protocol/imap/internal.h"
+#include "protocol/imap/unchanged.h"
 
 struct copy {
     struct imap_set set;
@@ -77,6 +78,11 @@ static void copy_done(struct imap *im, struct imap_write *w)
     buf_close(&code);
 }
 
+static void none_found(struct imap *im)
+{
+    imap_finish(im, "OK No messages found");
+}
+
 static void copy_start(struct imap *im, bool move)
 {
     struct copy *c = im->data;
@@ -94,7 +100,7 @@ static void copy_start(struct imap *im, bool move)
     if (!imap_resolve(im, &c->set, &c->uids))
         return;
     if (c->uids.n == 0) {
-        imap_finish(im, "OK No messages found");
+        imap_unchanged(im, none_found);
         return;
     }
     struct imap_write *w = c->write = imap_write_new(im, WRITE_COPY);
@@ -126,6 +132,11 @@ static void expunge_done(struct imap *im, struct imap_write *w)
     }
 }
 
+static void none_expunged(struct imap *im)
+{
+    imap_finish(im, "OK EXPUNGE completed");
+}
+
 void imap_expunge_run(struct imap *im)
 {
     if (imap_read_only(im))
@@ -146,7 +157,7 @@ void imap_expunge_run(struct imap *im)
     v->ops->close(v);
     if (!any || (uid && c->uids.n == 0)) {
         im->box->dirty = true; /* expunges of others are told here all the same */
-        imap_finish(im, "OK EXPUNGE completed");
+        imap_unchanged(im, none_expunged);
         return;
     }
     struct imap_write *w = c->write = imap_write_new(im, WRITE_EXPUNGE);

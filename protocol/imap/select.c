@@ -1,5 +1,6 @@
 /* SELECT, EXAMINE, CLOSE, UNSELECT (RFC 9051 6.3.2, 6.3.3, 6.4.1, 6.4.2; RFC 7162 3.1.2 for CONDSTORE). */
 #include "protocol/imap/push.h"
+#include "protocol/imap/unchanged.h"
 #include "protocol/imap/resync.h"
 #include "protocol/imap/use.h"
 
@@ -223,7 +224,7 @@ void imap_close_run(struct imap *im)
     bool any = v->ops->mailbox_get(v, im->box->id, &info) == 0 && info.deleted > 0 && info.rights & RIGHT_EXPUNGE;
     v->ops->close(v);
     if (im->box->read_only || !any) {
-        imap_unselect_run(im);
+        imap_unchanged(im, imap_unselect_run);
         return;
     }
     struct imap_write *w = im->data = imap_write_new(im, WRITE_EXPUNGE);

@@ -1,5 +1,6 @@
 /* STORE (RFC 9051 6.4.6; UNCHANGEDSINCE: RFC 7162 3.1.3). */
 #include "protocol/imap/store.h"
+#include "protocol/imap/unchanged.h"
 
 bool imap_store_args(struct imap_store *s, struct imap_args *a)
 {
@@ -120,6 +121,11 @@ static void store_write(struct imap *im, struct imap_store *s)
     imap_write_start(&s->write, store_done);
 }
 
+static void none_stored(struct imap *im)
+{
+    imap_finish(im, "OK STORE completed");
+}
+
 static void store_begin(struct imap *im)
 {
     struct imap_store *s = im->data;
@@ -129,7 +135,7 @@ static void store_begin(struct imap *im)
         return;
     }
     if (im->state != IMAP_SELECTED || s->uids.n == 0) {
-        imap_finish(im, "OK STORE completed");
+        imap_unchanged(im, none_stored);
         return;
     }
     for (; s != NULL; s = s->next)

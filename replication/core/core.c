@@ -230,6 +230,7 @@ static struct replication *replication_new(const struct replication_config *c, s
     status_init(r);
     proposals_init(r);
     reads_init(r);
+    list_init(&r->zone_rule.barriers);
     membership_init(r);
     return r;
 }
@@ -450,6 +451,7 @@ static void pending_cancel(struct replication *r)
 {
     proposals_cancel(r);
     reads_cancel(r);
+    zone_barriers_cancel(r);
     membership_cancel(r);
     status_cancel(r);
 }

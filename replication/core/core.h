@@ -318,7 +318,10 @@ struct zone_rule {
     int64_t degrade_after_ms, away_ms;
     uint64_t index;
     uint64_t owed_index, owed_term; /* as leader: what the second zone must have before the degraded state ends */
-    _Atomic bool refuses;           /* any thread */
+    bool index_recorded;            /* as leader: since the second zone went away */
+    struct list barriers;
+    _Atomic bool refuses;               /* any thread */
+    _Atomic uint64_t first_unconfirmed; /* any thread: index + 1; 0 while the rule is not enforced */
 };
 
 struct one_zone_record {
@@ -794,6 +797,10 @@ void zone_rule_told(struct replication *r, uint64_t index, bool away); /* by the
 void zone_rule_index_told(struct replication *r, uint64_t index);
 /* As leader: brings one record up to date. False: all are. */
 bool zone_rule_records(struct replication *r, struct store_view *v, int64_t now);
+
+/* ---- zone_barrier.c ---- */
+void zone_barriers_turn(struct replication *r);
+void zone_barriers_cancel(struct replication *r);
 
 /* ---- lag.c ---- */
 void lag_load(struct replication *r, struct store_view *v);

@@ -15,8 +15,9 @@
 #include "base/clock.h"
 
 #define DEGRADED_SETTING "member.degraded"
+#define INDEX_SETTING "member.zone_index"
 
-enum { LAG_AWAY_MS = 5000 };
+enum { LAG_AWAY_MS = 5000, FORMAT_INDEX_RECORD = 5 };
 
 bool zone_rule_is_enforced(const struct replication *r)
 {
@@ -34,6 +35,7 @@ static void away_set(struct replication *r, bool away)
     away = away && z->wanted;
     if (away && !z->away) {
         z->away_ms = clock_steady_ms();
+        z->index_recorded = false;
         log_event(LOG_ERROR, "second zone is away");
     } else if (!away && z->away && z->wanted) {
         log_event(LOG_INFO, "second zone is back");
@@ -60,6 +62,7 @@ void zone_rule_load(struct replication *r, struct store_view *v)
         log_event(degraded ? LOG_ERROR : LOG_INFO,
                   degraded ? "writes are acknowledged in one zone" : "degraded acknowledgement has ended");
     z->degraded = degraded;
+    zone_rule_index_told(r, number_get(v, INDEX_SETTING, store_view_index(v)));
     away_set(r, z->away);
 }
 
@@ -80,6 +83,7 @@ void zone_rule_index_told(struct replication *r, uint64_t index)
 {
     if (index > r->zone_rule.index)
         r->zone_rule.index = index;
+    atomic_store(&r->zone_rule.first_unconfirmed, zone_rule_is_enforced(r) ? r->zone_rule.index + 1 : 0);
 }
 
 void zone_rule_told(struct replication *r, uint64_t index, bool away)
@@ -143,11 +147,12 @@ void zone_rule_turn(struct replication *r)
     if (z->wanted && core_is_leader(r) && z->index < raft_commit_index(&r->raft)) {
         uint64_t index = index_find(r);
         if (index > z->index) {
-            z->index = index;
+            zone_rule_index_told(r, index);
             index_tell(r);
         }
     }
     proposals_release(r, zone_rule_is_enforced(r) ? z->index : UINT64_MAX);
+    zone_barriers_turn(r);
 }
 
 /* ---- as leader: is a second zone there? ---- */
@@ -242,6 +247,19 @@ static bool degraded_record(struct replication *r, int64_t now)
     return true;
 }
 
+/* Nodes that restart during the outage could not tell otherwise what the second zone has. */
+static bool index_record(struct replication *r, struct store_view *v)
+{
+    struct zone_rule *z = &r->zone_rule;
+    char text[24];
+    if (!z->away || z->index_recorded || store_view_format(v) < FORMAT_INDEX_RECORD)
+        return false;
+    z->index_recorded = true;
+    snprintf(text, sizeof text, "%llu", (unsigned long long)z->index);
+    membership_record(r, INDEX_SETTING, text);
+    return true;
+}
+
 bool zone_rule_records(struct replication *r, struct store_view *v, int64_t now)
 {
     if (store_view_format(v) < STORE_FORMAT_ZONES)
@@ -253,5 +271,5 @@ bool zone_rule_records(struct replication *r, struct store_view *v, int64_t now)
         if (p->is_member && membership_status_is_fresh(p, now) && zone_record(r, v, p->id, p->status.zone))
             return true;
     }
-    return degraded_record(r, now) || lag_record(r, now);
+    return degraded_record(r, now) || lag_record(r, now) || index_record(r, v);
 }

@@ -1,5 +1,6 @@
 /* The two-zone rule: it is set while faults are under way, every acknowledgement is checked against the disks, and in the end a
  * zone is cut off. Runs on the scripts' host, apart from the checks. */
+#include "replication/zone_barrier.h"
 #include "tests/sim/client.h"
 #include "tests/sim/log.h"
 
@@ -107,6 +108,30 @@ static struct sim_node *survivor_find(void)
     return voters[0] == voters[1] ? NULL : found[voters[1] > voters[0]];
 }
 
+/* A repeated request that finds its change in the node's store. */
+static int retry_run(struct sim_node *n, void *arg)
+{
+    struct client *c = client_new(n);
+    struct zone_barrier b = {.task.run = client_done, .home = &c->home};
+    struct store_position seen;
+    int64_t begun = sim_now_us();
+    (void)arg;
+    store_position(n->store, &seen);
+    n->between++;
+    replication_zone_wait(n->r, &b);
+    client_wait(c);
+    n->between--;
+    if (b.status == 0)
+        zones_check_entry(seen.index, begun);
+    client_free(&c);
+    return b.status;
+}
+
+static int retry(struct sim_node *n)
+{
+    return n->state == NODE_UP ? node_call(n, retry_run, NULL, (int64_t)BACK_S * SIM_S) : ERR_UNAVAILABLE;
+}
+
 static void zone_cut(const struct sim_node *survivor)
 {
     for (unsigned a = 0; a < NODES; a++)
@@ -196,8 +221,12 @@ void fault_zone_away(void)
     int64_t begun = sim_now_us();
     if (progress_write(survivor) != ERR_UNAVAILABLE || sim_now_us() - begun > REFUSAL_US)
         sim_fail(&sim_counts.other, "%d s after the second zone went away, a write is not refused at once", AWAY_S);
+    (void)retry(survivor);
     if (sim_chance(500000))
         degrade_check(survivor);
     faults_heal();
     progress_await(survivor, BACK_S, "after the second zone returned");
+    for (const int64_t until = sim_now_us() + (int64_t)BACK_S * SIM_S; retry(survivor) != 0; sim_sleep(SIM_S))
+        if (sim_now_us() > until)
+            sim_fail(&sim_counts.other, "no zone barrier passes after the second zone returned");
 }

@@ -93,6 +93,8 @@ static json_t *result_schema(const struct admin_route *route)
 {
     json_t *schema = checked(route_schema_parse(route->response));
     json_object_set_new(json_object_get(schema, "properties"), "notes", route_schema_parse("[string]"));
+    if (strcmp(route->method, "GET") != 0)
+        json_object_set_new(json_object_get(schema, "properties"), "one_zone", route_schema_parse("bool"));
     return schema;
 }
 

@@ -1,5 +1,6 @@
 /* Which commands are acknowledged in one zone although acknowledge.zones is 2. */
 #include "node/runtime/one_zone.h"
+#include "store/email.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -17,8 +18,8 @@ struct names {
 /* Operations that are added later need two zones unless they are listed here. */
 static void only_membership_and_bookkeeping_are_always_exempt(void **state)
 {
-    static const char *const exempt[] = {"member_set", "member_remove", "queue_lease", "queue_outcome",
-                                         "queue_void", "upkeep",        "told_only",   "audit_append"};
+    static const char *const exempt[] = {"member_set", "member_remove", "queue_lease",  "queue_outcome", "queue_void",
+                                         "upkeep",     "told_only",     "audit_append", "email_index"};
     const ProtobufCMessageDescriptor *all = &merlion__command__descriptor;
     Merlion__Command c = MERLION__COMMAND__INIT;
     size_t found = 0;
@@ -28,7 +29,8 @@ static void only_membership_and_bookkeeping_are_always_exempt(void **state)
         bool listed = false;
         c.op_case = (Merlion__Command__OpCase)f->id;
         if (!(f->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) || c.op_case == MERLION__COMMAND__OP_SETTINGS ||
-            c.op_case == MERLION__COMMAND__OP_ATTRIBUTES_SET || c.op_case == MERLION__COMMAND__OP_USER_SET)
+            c.op_case == MERLION__COMMAND__OP_ATTRIBUTES_SET || c.op_case == MERLION__COMMAND__OP_USER_SET ||
+            c.op_case == MERLION__COMMAND__OP_QUEUE_CONTROL)
             continue;
         for (size_t i = 0; i < sizeof exempt / sizeof exempt[0]; i++)
             listed = listed || strcmp(f->name, exempt[i]) == 0;
@@ -45,6 +47,7 @@ static void settings_are_exempt_by_name(void **state)
         {"acknowledge.zones", "", true},
         {"acknowledge.degrade_after_s", "leader.prefer", true},
         {"member.7.zone", "", true},
+        {"backup.run", "backup.alive", true},
         {"acknowledge", "", false},
         {"acknowledged.zones", "", false},
         {"leader.preferred", "", false},
@@ -122,6 +125,37 @@ static void user_change_is_exempt_if_it_only_locks_or_unlocks(void **state)
     }
 }
 
+static void queued_mail_can_only_be_held(void **state)
+{
+    Merlion__QueueControl op = {.action = MERLION__QUEUE_CONTROL__ACTION__HOLD};
+    Merlion__Command c = {.op_case = MERLION__COMMAND__OP_QUEUE_CONTROL, .queue_control = &op};
+    (void)state;
+    assert_true(one_zone_suffices(&c));
+    op.action = MERLION__QUEUE_CONTROL__ACTION__CANCEL;
+    assert_false(one_zone_suffices(&c));
+}
+
+static void default_identities_are_exempt_unless_a_client_changes_them(void **state)
+{
+    struct {
+        Merlion__ObjectSet object;
+        bool exempt;
+    } rows[] = {
+        {{.type = EMAIL_TYPE_IDENTITY, .id = OBJECT_CHOSEN_BIT, .check = true}, true},
+        {{.type = EMAIL_TYPE_IDENTITY, .id = OBJECT_CHOSEN_BIT, .destroy = true}, true},
+        {{.type = EMAIL_TYPE_IDENTITY, .id = OBJECT_CHOSEN_BIT, .check = true, .if_version = 7}, false},
+        {{.type = EMAIL_TYPE_IDENTITY, .id = 7, .destroy = true}, false},
+        {{.type = EMAIL_TYPE_IDENTITY}, false},
+        {{.type = EMAIL_TYPE_PUSH, .id = OBJECT_CHOSEN_BIT, .check = true}, false},
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        Merlion__Command c = {.op_case = MERLION__COMMAND__OP_OBJECT_ONLY, .object = &rows[i].object};
+        if (one_zone_suffices(&c) != rows[i].exempt)
+            fail_msg("row %zu", i);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -129,6 +163,8 @@ int main(void)
         cmocka_unit_test(settings_are_exempt_by_name),
         cmocka_unit_test(attributes_of_logins_and_locks_are_exempt),
         cmocka_unit_test(user_change_is_exempt_if_it_only_locks_or_unlocks),
+        cmocka_unit_test(queued_mail_can_only_be_held),
+        cmocka_unit_test(default_identities_are_exempt_unless_a_client_changes_them),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

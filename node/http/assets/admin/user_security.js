@@ -41,7 +41,7 @@ async function changePassword(address, reload) {
     onSubmit: values => call("user passwd", { address, ...values }),
   });
   const valid = result?.still_valid ? credentialNames(result.still_valid) : [];
-  await report(result && { ...result, notes: result.unreached.length ? result.notes : [] }, "Changed the password.", () => {});
+  await report(result && { ...result, notes: result.unreached.length || result.one_zone ? result.notes : [] }, "Changed the password.", () => {});
   if (valid.length)
     await destroy({
       title: "Revoke the user's other credentials?",
@@ -79,6 +79,7 @@ async function secure(address, reload) {
   ];
   await inform(`Secured ${address}`, bullets(done.filter(Boolean)),
     result.unreached.length > 0 && notice("warning", `Sessions may stay open for a moment on ${result.unreached.join(", ")}.`),
+    result.one_zone && notice("warning", "This is stored in one zone only. If that zone is lost before a second one has caught up, secure the account again."),
     h("p", { class: "strong" }, "Left to do"), bullets(result.todo.map((/** @type {Data} */ item) => item.text)));
   await reload();
 }
