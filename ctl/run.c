@@ -356,10 +356,30 @@ static bool is_known_later(const struct options *o)
     return o->wait && strcmp(o->verb->name, "leader transfer") == 0 && !json_object_get(o->args, "to");
 }
 
+/* "Removed" is printed only when it is true. */
+static bool waits_before_printing(const struct options *o)
+{
+    return o->wait && strcmp(o->verb->name, "member remove") == 0;
+}
+
+/* The warning that comes with `reconfiguring` is outdated after the wait. Only that of `one_zone` follows it. */
+static int removal_wait(const struct options *o, json_t *data, struct err_detail *detail)
+{
+    json_t *notes = json_object_get(data, "notes");
+
+    if (json_object_del(data, "reconfiguring") == 0)
+        json_array_remove(notes, json_array_size(notes) - (json_object_get(data, "one_zone") ? 2 : 1));
+    return wait_for(o, NULL, detail);
+}
+
 static enum ctl_exit answer_take(const struct options *o, const struct admin_answer *a)
 {
+    struct err_detail detail;
+
     if (a->kind == ADMIN_ERROR)
         return fail(o, a->code, a->text, a->hint ? a->hint : hint_of(o, a->code));
+    if (waits_before_printing(o) && removal_wait(o, a->data, &detail) != 0)
+        return fail(o, ERR_TIMEOUT, detail.text, "Keep the node running: it may still count toward the quorum.");
     if (!is_known_later(o))
         ctl_data_print(o, a->data);
     return exit_of_data(o, a->data);
@@ -492,7 +512,7 @@ static enum ctl_exit ask_and_wait(const struct options *o)
     char *before = leader_now(o);
     enum ctl_exit code = ask(o);
 
-    if (code == CTL_OK && wait_for(o, before, &detail) != 0)
+    if (code == CTL_OK && !waits_before_printing(o) && wait_for(o, before, &detail) != 0)
         code = fail(o, ERR_TIMEOUT, detail.text, NULL);
     else if (code == CTL_OK && is_known_later(o))
         leader_print(o);

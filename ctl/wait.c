@@ -34,19 +34,27 @@ static bool is_well(const json_t *member)
     return member && strcmp(text(member, "state"), "ok") == 0 && strcmp(text(member, "role"), "invited") != 0;
 }
 
+/* A node learns of its own removal only by being rejected. */
+static bool is_rejected(const json_t *member)
+{
+    return json_is_true(json_object_get(member, "self")) && strcmp(text(member, "state"), "refused") == 0;
+}
+
 bool wait_reached(const struct admin_verb *verb, const json_t *args, const char *before, const json_t *status)
 {
     const char *name = text(args, "name"), *leader = text(status, "leader");
     const char *to = text(args, "to");
+    bool committed = !json_is_true(json_object_get(status, "reconfiguring"));
 
     if (strcmp(verb->name, "cluster join") == 0)
         return is_well(member_find(status, NULL));
     if (strcmp(verb->name, "member add") == 0 || strcmp(verb->name, "member replace") == 0)
-        return is_well(member_find(status, name));
+        return committed && is_well(member_find(status, name));
     if (strcmp(verb->name, "member remove") == 0)
-        return !member_find(status, name);
-    if (strcmp(verb->name, "member role") == 0)
-        return strcmp(text(member_find(status, name), "role"), text(args, "role")) == 0;
+        return (committed && !member_find(status, name)) || is_rejected(member_find(status, name));
+    if (strcmp(verb->name, "member role") == 0) /* a spare was a standby before, and may never hear of the commit */
+        return (committed || strcmp(text(args, "role"), "spare") == 0) &&
+               strcmp(text(member_find(status, name), "role"), text(args, "role")) == 0;
     if (to[0])
         return strcmp(leader, to) == 0;
     return leader[0] && (!before || strcmp(leader, before) != 0);

@@ -128,11 +128,8 @@ static bool member_row(const struct member_status *m)
 static void departure_note(struct admin_call *c, json_t *data)
 {
     const char *warning = zones_departure_warning(c->host->services->store, arg(c, "name"));
-    if (!warning)
-        return;
-    if (!json_object_get(data, "notes"))
-        json_object_set_new(data, "notes", json_array());
-    json_array_append_new(json_object_get(data, "notes"), json_string(warning));
+    if (warning)
+        admin_note(data, json_string(warning));
 }
 
 static void renewal_note(struct admin_call *c, json_t *data)
@@ -249,6 +246,7 @@ static void status_got(struct task *t)
                              "leader", leader, "members", members, "problems", json_object_get(wrong, "problems"),
                              "advice", json_object_get(wrong, "advice"), "upgrade", upgrade);
     json_object_set(data, "codes", json_object_get(wrong, "codes"));
+    json_object_set_new(data, "reconfiguring", json_boolean(s->reconfiguring));
     backup_summary_add(c->host->services, data);
     json_object_set_new(data, "storage", admin_storage_summary(c->host->services));
     json_object_set_new(data, "zones", zones_json(c->host->services->replication));
@@ -319,6 +317,58 @@ static bool is_replacement(const struct admin_call *c)
     return strcmp(c->request.verb->name, "member replace") == 0;
 }
 
+static const struct member_status *member_named(struct admin_call *c, const char *name)
+{
+    for (unsigned i = 0; i < c->status.n; i++)
+        if (strcmp(c->status.members[i].name, name) == 0)
+            return &c->status.members[i];
+    return NULL;
+}
+
+enum { REMOVAL_WAIT_MS = 5000, REMOVAL_POLL_MS = 50 };
+
+static void removal_poll(struct admin_call *c);
+
+static void removal_end(struct admin_call *c, bool is_committed)
+{
+    if (!is_committed) {
+        json_object_set_new(c->answer, "reconfiguring", json_true());
+        admin_note(
+            c->answer,
+            json_sprintf("%s may still count toward the quorum. Keep it running until the other nodes reject it.",
+                         arg(c, "name")));
+    }
+    admin_ok(c, c->answer);
+}
+
+/* A node is not told that its own removal is committed. */
+static void removal_polled(struct task *t)
+{
+    struct admin_call *c = container_of(t, struct admin_call, status.task);
+    const struct member_status *m = member_named(c, arg(c, "name"));
+    if (c->status.status == 0 && !m && !c->status.reconfiguring)
+        removal_end(c, true);
+    else if (c->status.status || (m && m->self) || clock_steady_ms() >= c->deadline_ms)
+        removal_end(c, false);
+    else
+        admin_later(c, REMOVAL_POLL_MS, removal_poll);
+}
+
+static void removal_poll(struct admin_call *c)
+{
+    if (admin_is_member(c->host))
+        admin_status(c, false, REMOVAL_POLL_MS, removal_polled);
+    else
+        removal_end(c, false);
+}
+
+/* The node votes until Raft's configuration has followed the member records. Ends the call with c->answer. */
+static void removal_await(struct admin_call *c)
+{
+    c->deadline_ms = clock_steady_ms() + REMOVAL_WAIT_MS;
+    removal_poll(c);
+}
+
 static void member_done(struct task *t)
 {
     struct admin_call *c = container_of(t, struct admin_call, member.task);
@@ -338,6 +388,7 @@ static void member_done(struct task *t)
         return;
     }
     if (m->action == MEMBER_REMOVE && admin_arg_bool(&c->request, "compromised")) {
+        c->finish = removal_await;
         cluster_renew(c);
         return;
     }
@@ -352,7 +403,11 @@ static void member_done(struct task *t)
     if (m->action == MEMBER_REMOVE || (m->action == MEMBER_ROLE && m->role == 2))
         departure_note(c, data);
     mem_free(m->token);
-    admin_ok(c, data);
+    c->answer = data;
+    if (m->action == MEMBER_REMOVE)
+        removal_await(c);
+    else
+        admin_ok(c, data);
 }
 
 static void member_ask(struct admin_call *c, struct member_request m)
@@ -399,14 +454,6 @@ static const struct member_status *namesake(struct admin_call *c)
             (strcmp(m->name, arg(c, "name")) == 0 || strcmp(m->address, arg(c, "address")) == 0))
             return m;
     }
-    return NULL;
-}
-
-static const struct member_status *member_named(struct admin_call *c, const char *name)
-{
-    for (unsigned i = 0; i < c->status.n; i++)
-        if (strcmp(c->status.members[i].name, name) == 0)
-            return &c->status.members[i];
     return NULL;
 }
 
@@ -483,7 +530,7 @@ static void member_role(struct admin_call *c)
     "age_ms:int|null}|null, lag_ms:int, lag_bytes:int, duties:{clients:bool, deliveries:bool, lead:bool}|null}], " \
     "problems:[string], advice:[string], codes:[string], upgrade, zones:{count:int, required:int, away:bool, " \
     "degraded:bool, one_zone:{messages:int, bytes:int, age_ms:int, since_ms:int|null, at_least:bool}}, " \
-    "backup_age_ms:int|null, drill_age_ms:int|null, drill_error:string|null, backup_damage:string|null, " \
+    "reconfiguring:bool, backup_age_ms:int|null, drill_age_ms:int|null, drill_error:string|null, backup_damage:string|null, " \
     "storage:{enabled:bool, endpoint, region, bucket}|null"
 
 /* Result: {cluster, name}. */
@@ -615,8 +662,8 @@ ADMIN_OPERATION(member_remove, 100, member_remove,
               .help = "the node's disk may be compromised: also run mailctl cluster renew"}},
     .confirm = "Remove node %s from the cluster?",
     .done = "Removed node %s.\n",
-    .wait = "until the node has been removed",
-    .route = {"DELETE", "/members/{name}", "{name, notes?:[string]}"},
+    .wait = "until the node no longer votes, and can be switched off",
+    .route = {"DELETE", "/members/{name}", "{name, reconfiguring?:bool, notes?:[string]}"},
     .access = {.flags = RULE_SENSITIVE})
 
 ADMIN_OPERATION(member_replace, 110, member_replace,
