@@ -2,11 +2,23 @@
 
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/poison.h"
 
 #include <stdarg.h>
 #include <stdio.h>
 
 enum { BUF_FIRST = 256, BUF_KEEP = 64 * 1024 };
+
+/* With AddressSanitizer, only the live bytes and an uncommitted reservation are accessible. This poisons from `at` to the end of
+ * both. It stops there, because poisoning the whole capacity would make appending quadratic. */
+static void poison_from(const struct buf *b, size_t at)
+{
+    while (POISON_ENABLED && at < b->cap && !IS_POISONED(b->base + at)) {
+        size_t n = BUF_FIRST - at % BUF_FIRST;
+        POISON(b->base + at, n);
+        at += n;
+    }
+}
 
 void buf_close(struct buf *b)
 {
@@ -23,10 +35,13 @@ void buf_wipe(struct buf *b)
 
 uint8_t *buf_reserve(struct buf *b, size_t n)
 {
-    if (b->base && n <= b->cap - b->end)
+    if (b->base && n <= b->cap - b->end) {
+        UNPOISON(b->base + b->end, n);
         return b->base + b->end;
+    }
     size_t live = buf_len(b);
     if (b->start && b->start >= live && n <= b->cap - live) { /* moving costs no more than what was consumed */
+        UNPOISON(b->base, live);
         memcpy(b->base, b->base + b->start, live);
     } else {
         ENSURE(n <= SIZE_MAX / 4 && live <= SIZE_MAX / 4);
@@ -42,6 +57,8 @@ uint8_t *buf_reserve(struct buf *b, size_t n)
     }
     b->start = 0;
     b->end = live;
+    POISON(b->base, b->cap);
+    UNPOISON(b->base, live + n);
     return b->base + b->end;
 }
 
@@ -49,6 +66,7 @@ void buf_commit(struct buf *b, size_t n)
 {
     ENSURE(n <= b->cap - b->end);
     b->end += n;
+    poison_from(b, b->end);
 }
 
 void buf_append(struct buf *b, const void *p, size_t n)
@@ -57,6 +75,7 @@ void buf_append(struct buf *b, const void *p, size_t n)
         return;
     memcpy(buf_reserve(b, n), p, n);
     b->end += n;
+    poison_from(b, b->end);
 }
 
 void buf_append_slice(struct buf *b, struct slice s)
@@ -73,7 +92,9 @@ void buf_append_byte(struct buf *b, uint8_t c)
 {
     if (b->end == b->cap)
         buf_reserve(b, 1);
+    UNPOISON(b->base + b->end, 1);
     b->base[b->end++] = c;
+    poison_from(b, b->end);
 }
 
 void buf_append_u64(struct buf *b, uint64_t v)
@@ -98,11 +119,16 @@ void buf_printf(struct buf *b, const char *format, ...)
     vsnprintf((char *)at, (size_t)n + 1, format, again);
     va_end(again);
     b->end += (size_t)n;
+    poison_from(b, b->end);
 }
 
 void buf_consume(struct buf *b, size_t n)
 {
     ENSURE(n <= buf_len(b));
+    if (n == buf_len(b))
+        poison_from(b, b->start & ~(size_t)7);
+    else
+        POISON(b->base + (b->start & ~(size_t)7), b->start % 8 + n);
     b->start += n;
     if (b->start == b->end)
         b->start = b->end = 0;
@@ -112,12 +138,14 @@ void buf_truncate(struct buf *b, size_t n)
 {
     ENSURE(n <= buf_len(b));
     b->end = b->start + n;
+    poison_from(b, b->end);
 }
 
 void buf_clear(struct buf *b)
 {
     if (b->cap > BUF_KEEP)
         buf_close(b);
+    poison_from(b, b->start & ~(size_t)7);
     b->start = b->end = 0;
 }
 

@@ -2,6 +2,7 @@
 
 #include "base/err.h"
 #include "base/log.h"
+#include "base/poison.h"
 
 #include <stdlib.h>
 #include <sys/mman.h>
@@ -111,22 +112,25 @@ struct arena_block {
 };
 enum { ARENA_BLOCK = 4096 - 64 };
 
+/* With AddressSanitizer, each allocation is a block of its exact size, and no block is reused. */
 void *arena_alloc(struct arena *a, size_t n)
 {
     ENSURE(n <= SIZE_MAX / 2);
-    n = (n + 15) & ~(size_t)15;
+    size_t padded = (n + 15) & ~(size_t)15;
+    n = POISON_ENABLED ? n : padded;
     struct arena_block *b = a->block;
-    if (!b || n > b->cap - b->used) {
-        size_t cap = n > ARENA_BLOCK ? n : ARENA_BLOCK;
+    if (POISON_ENABLED || !b || n > b->cap - b->used) {
+        size_t cap = POISON_ENABLED || n > ARENA_BLOCK ? n : ARENA_BLOCK;
         b = mem_alloc(sizeof *b + cap);
         b->used = 0;
         b->cap = cap;
         b->next = a->block;
         a->block = b;
+        POISON(&b->cap + 1, (size_t)(b->p - (uint8_t *)(&b->cap + 1))); /* the padding before p */
     }
     void *p = b->p + b->used;
     b->used += n;
-    a->total += n;
+    a->total += padded;
     return memset(p, 0, n);
 }
 
@@ -151,7 +155,7 @@ void arena_reset(struct arena *a)
     struct arena_block *keep = NULL;
     for (struct arena_block *b = a->block, *next; b; b = next) {
         next = b->next;
-        if (!keep && b->cap == ARENA_BLOCK)
+        if (!POISON_ENABLED && !keep && b->cap == ARENA_BLOCK)
             keep = b;
         else
             mem_free(b);

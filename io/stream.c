@@ -6,6 +6,7 @@
  * stream_close is legal in every state. Memory is freed when libuv has let go of every handle and request (refs), so
  * that it stays valid until control is back in the loop. */
 #include "io/stream_internal.h"
+#include "base/poison.h"
 
 #include <netinet/in.h>
 
@@ -189,6 +190,7 @@ static void alloc_cb(uv_handle_t *h, size_t suggested, uv_buf_t *buf)
 {
     (void)h;
     (void)suggested;
+    UNPOISON(read_buffer, sizeof read_buffer);
     *buf = uv_buf_init((char *)read_buffer, sizeof read_buffer);
 }
 
@@ -209,10 +211,12 @@ static void read_cb(uv_stream_t *tcp, ssize_t n, const uv_buf_t *buf)
     if (s->closing)
         return;
     struct slice data = slice_make(buf->base, (size_t)n);
+    POISON(read_buffer + data.n, sizeof read_buffer - data.n);
     if (s->ssl)
         stream_tls_feed(s, data);
     else
         stream_offer(s, data);
+    POISON(read_buffer, data.n);
     stream_reading_update(s);
 }
 

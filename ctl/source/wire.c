@@ -209,6 +209,6 @@ int wire_reply(struct wire *w, uint64_t max, struct buf *reply, bool *cut_r, str
             return rc;
     }
     while (buf_len(reply) && (reply->base[reply->end - 1] == '\n' || reply->base[reply->end - 1] == '\r'))
-        reply->end--;
+        buf_truncate(reply, buf_len(reply) - 1);
     return 0;
 }
