@@ -7,6 +7,7 @@
 #include "node/listener/compress.h"
 #include "node/listener/internal.h"
 
+#include <limits.h>
 #include <stdio.h>
 
 enum { WORKERS_MAX = 64, TICK_MS = 1000, STOP_MS = 5000, STOP_POLL_MS = 10, LATER_US = 3000 };
@@ -21,6 +22,11 @@ struct stop_task {
     struct task task;
     struct worker *worker;
 };
+
+static void step_count(struct worker *w)
+{
+    atomic_store_explicit(&w->steps, atomic_load_explicit(&w->steps, memory_order_relaxed) + 1, memory_order_relaxed);
+}
 
 /* The first one always; the rest at the next turn of the loop, after new input and what it leads to. */
 static void later_run(struct worker *w)
@@ -50,6 +56,7 @@ static void turn(uv_idle_t *idle)
         struct list *it = batch.next;
         list_remove(it);
         conn_turn(container_of(it, struct conn, ready));
+        step_count(w);
     }
     later_run(w);
     if (!list_empty(&w->later))
@@ -74,6 +81,7 @@ static void tick(uv_timer_t *t)
 {
     struct worker *w = t->data;
     loop_timer_beat(t, tick, TICK_MS);
+    step_count(w);
     LIST_EACH(it, tmp, &w->connections)
         conn_tick(container_of(it, struct conn, link));
 }
@@ -127,11 +135,40 @@ struct worker *workers_get(struct workers *w, unsigned i)
     return &w->worker[i];
 }
 
+static bool worker_check(struct worker *w)
+{
+    clockid_t clock;
+    struct timespec cpu = {0};
+    if (pthread_getcpuclockid(w->loop.thread, &clock) == 0)
+        clock_gettime(clock, &cpu);
+    struct liveness_sample now = {clock_steady_ms(), (int64_t)cpu.tv_sec * 1000000000 + cpu.tv_nsec,
+                                  atomic_load(&w->steps)};
+    bool hung = liveness_update(&w->liveness, now), was_hung = atomic_exchange(&w->hung, hung);
+    if (hung && !was_hung)
+        log_event(LOG_ERROR, "worker hung", LOG_S("worker", w->name), LOG_U("connections", atomic_load(&w->assigned)));
+    else if (was_hung && !hung)
+        log_event(LOG_INFO, "worker responds again", LOG_S("worker", w->name));
+    return hung;
+}
+
+unsigned workers_check(struct workers *w)
+{
+    unsigned hung = 0;
+    for (unsigned i = 0; i < w->n; i++)
+        hung += worker_check(&w->worker[i]);
+    return hung;
+}
+
+static unsigned load_of(struct worker *w)
+{
+    return atomic_load(&w->hung) ? UINT_MAX : atomic_load(&w->assigned);
+}
+
 struct worker *workers_assign(struct workers *w)
 {
     struct worker *best = &w->worker[0];
     for (unsigned i = 1; i < w->n; i++)
-        if (atomic_load(&w->worker[i].assigned) < atomic_load(&best->assigned))
+        if (load_of(&w->worker[i]) < load_of(best))
             best = &w->worker[i];
     atomic_fetch_add(&best->assigned, 1);
     return best;

@@ -4,6 +4,7 @@
 
 #include "base/list.h"
 #include "io/loop.h"
+#include "node/listener/liveness.h"
 
 struct backend;
 struct packer;
@@ -15,6 +16,9 @@ struct worker {
     struct backend *backend;
     struct workers *all;
     _Atomic unsigned assigned; /* connections given to it and not yet freed */
+    _Atomic unsigned steps;    /* ticks, and turns of connections; only its own thread writes it */
+    _Atomic bool hung;
+    struct liveness liveness; /* belongs to the thread that calls workers_check */
     /* The rest is the worker's thread's. */
     struct list connections; /* listener_conn's */
     struct list ready;       /* to be pumped, or freed, at this turn of the loop */
@@ -40,7 +44,9 @@ struct workers_config {
 int workers_start(const struct workers_config *c, struct workers **w_r);
 unsigned workers_count(const struct workers *w);
 struct worker *workers_get(struct workers *w, unsigned i);
-/* The one with the fewest connections; counts one more for it. Any thread. */
+/* Returns how many workers are hung (liveness.h). One thread calls it, several times a second. */
+unsigned workers_check(struct workers *w);
+/* The one with the fewest connections, and not a hung one unless all are; counts one more for it. Any thread. */
 struct worker *workers_assign(struct workers *w);
 /* Ends the threads and waits for them: after listeners_drain is done, or connections are cut. Operations of sessions
  * are waited for, at most 5 s: whoever completes them must still run. */
