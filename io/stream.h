@@ -43,6 +43,8 @@ struct stream *stream_connect(uv_loop_t *loop, const char *address, SSL_CTX *ctx
 struct stream *stream_connect_from(uv_loop_t *loop, const char *source, const char *address, SSL_CTX *ctx,
                                    const char *server_name, const struct stream_events *ev, void *arg,
                                    void (*connected)(void *arg));
+/* When the lookup of the host name ended, by the steady clock; the present while it lasts; 0 if there was none. */
+int64_t stream_lookup_end_ms(const struct stream *s);
 /* Starts TLS as a server on an accepted stream. Plaintext that was read and not consumed is dropped; output that is
  * already queued still goes out in plaintext. Takes its own reference of ctx. */
 int stream_tls_accept(struct stream *s, SSL_CTX *ctx);

@@ -1,28 +1,30 @@
-/* Connecting: names through getaddrinfo on libuv's pool, numeric addresses without it; every address of a name is
- * tried in turn. */
+/* Connecting: names through io/resolver.h, numeric addresses without it; every address of a name is tried in turn. */
+#include "base/clock.h"
 #include "base/task.h"
+#include "io/resolver.h"
 #include "io/stream_internal.h"
 
-#include <netdb.h>
 #include <stdio.h>
 
 struct dial {
     struct stream *s; /* NULL once the stream let go */
-    uv_getaddrinfo_t resolve;
+    struct resolver_request *lookup;
     uv_connect_t connect;
-    struct addrinfo *list, *next;
+    char host[RESOLVER_HOST_SIZE];
+    uint16_t port;
+    struct resolver_answer found;
+    unsigned tried;
     SSL_CTX *ctx;
     char *server_name;
     void (*connected)(void *arg);
     struct sockaddr_storage source; /* ss_family 0: any */
-    bool resolving, connecting;
+    bool connecting;
 };
 
 static void dial_free(struct dial *d)
 {
-    if (d->resolving || d->connecting)
+    if (d->connecting)
         return;
-    uv_freeaddrinfo(d->list);
     SSL_CTX_free(d->ctx);
     mem_free(d->server_name);
     mem_free(d);
@@ -36,24 +38,27 @@ void stream_dial_cancel(struct stream *s)
         return;
     s->dial = NULL;
     d->s = NULL;
-    if (d->resolving)
-        uv_cancel((uv_req_t *)&d->resolve);
+    resolver_cancel(&d->lookup);
     dial_free(d);
 }
 
-static void dial_failed(struct stream *s, int status, const char *what)
+static void dial_failed(struct stream *s, int status)
 {
     char why[160];
-    snprintf(why, sizeof why, "%s: %s", what, uv_strerror(status));
+    snprintf(why, sizeof why, "connect: %s", uv_strerror(status));
     stream_dial_cancel(s);
     s->connect_error = status;
-    int code = status <= -3000 ? ERR_UNAVAILABLE : err_from_errno(-status); /* UV_EAI_* are -3000 and below */
-    stream_fail(s, code, why);
+    stream_fail(s, err_from_errno(-status), why);
 }
 
 int stream_connect_error(const struct stream *s)
 {
     return s->connect_error;
+}
+
+int64_t stream_lookup_end_ms(const struct stream *s)
+{
+    return s->dial && s->dial->lookup ? clock_steady_ms() : s->lookup_end_ms;
 }
 
 static void dial_done(struct stream *s)
@@ -88,6 +93,19 @@ static void attempt_closed(uv_handle_t *h)
 
 static int attempt(struct stream *s, const struct sockaddr *a);
 
+/* status: of the attempt before. */
+static void attempt_next(struct stream *s, int status)
+{
+    struct dial *d = s->dial;
+    while (d->tried < d->found.n) {
+        union resolver_address next = resolver_address_with_port(d->found.addresses[d->tried++], d->port);
+        status = attempt(s, &next.any);
+        if (status == 0)
+            return;
+    }
+    dial_failed(s, status);
+}
+
 static void connect_cb(uv_connect_t *r, int status)
 {
     struct dial *d = container_of(r, struct dial, connect);
@@ -103,14 +121,7 @@ static void connect_cb(uv_connect_t *r, int status)
     }
     uv_close((uv_handle_t *)s->tcp, attempt_closed);
     s->tcp = NULL;
-    while (d->next) {
-        struct addrinfo *next = d->next;
-        d->next = next->ai_next;
-        status = attempt(s, next->ai_addr);
-        if (status == 0)
-            return;
-    }
-    dial_failed(s, status, "connect");
+    attempt_next(s, status);
 }
 
 static int source_bind(struct stream *s, uv_tcp_t *tcp, const struct sockaddr *to)
@@ -161,44 +172,21 @@ static int attempt_local(struct stream *s, const char *path)
     return 0;
 }
 
-static void resolve_cb(uv_getaddrinfo_t *r, int status, struct addrinfo *list)
+static void resolved(void *arg, const struct resolver_answer *answer)
 {
-    struct dial *d = container_of(r, struct dial, resolve);
-    d->resolving = false;
-    d->list = d->next = list;
-    struct stream *s = d->s;
-    if (!s) {
-        dial_free(d);
+    struct stream *s = arg;
+    s->lookup_end_ms = clock_steady_ms();
+    s->dial->lookup = NULL;
+    s->dial->found = *answer;
+    if (answer->n > 0) {
+        attempt_next(s, 0);
         return;
     }
-    while (status == 0 && d->next) {
-        struct addrinfo *next = d->next;
-        d->next = next->ai_next;
-        int rc = attempt(s, next->ai_addr);
-        if (rc == 0)
-            return;
-        if (!d->next)
-            status = rc;
-    }
-    dial_failed(s, status < 0 ? status : UV_EAI_NODATA, "resolve");
-}
-
-/* "host:port", "[v6]:port" into its parts. */
-static int address_split(const char *address, char *host, size_t host_n, uint16_t *port_r)
-{
-    const char *colon = strrchr(address, ':');
-    uint64_t port;
-    if (!colon || slice_u64(slice_str(colon + 1), 65535, &port) < 0 || port == 0)
-        return ERR_INVALID;
-    struct slice h = slice_make(address, (size_t)(colon - address));
-    if (h.n >= 2 && h.p[0] == '[' && h.p[h.n - 1] == ']')
-        h = slice_make(h.p + 1, h.n - 2);
-    if (h.n == 0 || h.n >= host_n)
-        return ERR_INVALID;
-    memcpy(host, h.p, h.n);
-    host[h.n] = 0;
-    *port_r = (uint16_t)port;
-    return 0;
+    struct err_detail e;
+    err_set(&e, 0, "cannot resolve %s: %s", s->dial->host, answer->error);
+    stream_dial_cancel(s);
+    s->connect_error = UV_EAI_FAIL;
+    stream_fail(s, ERR_UNAVAILABLE, e.text);
 }
 
 static int dial_start(struct stream *s, const char *host, uint16_t port)
@@ -209,12 +197,8 @@ static int dial_start(struct stream *s, const char *host, uint16_t port)
         return attempt(s, (const struct sockaddr *)&four);
     if (uv_ip6_addr(host, port, &six) == 0)
         return attempt(s, (const struct sockaddr *)&six);
-    char service[8];
-    snprintf(service, sizeof service, "%u", port);
-    struct addrinfo hints = {.ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM};
-    int rc = uv_getaddrinfo(s->loop, &s->dial->resolve, resolve_cb, host, service, &hints);
-    s->dial->resolving = rc == 0;
-    return rc;
+    s->dial->lookup = resolver_start(s->loop, host, resolved, s);
+    return 0;
 }
 
 static int source_set(struct dial *d, const char *source)
@@ -245,23 +229,21 @@ struct stream *stream_connect_from(uv_loop_t *loop, const char *source, const ch
         d->ctx = ctx;
     }
     static const char local[] = "unix:";
-    char host[256];
-    uint16_t port;
     if (strncmp(address, local, sizeof local - 1) == 0) {
         int failed = attempt_local(s, address + sizeof local - 1);
         if (failed < 0)
-            dial_failed(s, failed, "connect");
+            dial_failed(s, failed);
         return s;
     }
-    if (address_split(address, host, sizeof host, &port) < 0) {
+    if (!resolver_split(address, d->host, &d->port) || !d->host[0] || d->port == 0) {
         stream_dial_cancel(s);
         stream_fail(s, ERR_INVALID, "address must be HOST:PORT or [IPV6]:PORT");
         return s;
     }
     int rc = source_set(d, source);
     if (rc == 0)
-        rc = dial_start(s, host, port);
+        rc = dial_start(s, d->host, d->port);
     if (rc < 0)
-        dial_failed(s, rc, "connect");
+        dial_failed(s, rc);
     return s;
 }

@@ -55,6 +55,7 @@ struct stream {
     int status; /* to report with `closed` */
     char *why;
     int connect_error;
+    int64_t lookup_end_ms;
 
     bool up; /* TCP is connected */
     bool reading, offering, drop, rest_is_tls, offer_again;

@@ -25,7 +25,7 @@ bool push_poster_trust(struct push_poster *p)
     return p->trust != NULL;
 }
 
-/* Users choose the names, so they do not go to getaddrinfo, where slow ones would occupy libuv's thread pool. */
+/* Users choose the names, so they do not go to getaddrinfo, where slow ones would occupy a thread each. */
 bool push_poster_open(struct push_poster *p)
 {
     struct err_detail e;

@@ -38,7 +38,7 @@ struct fetch {
     SSL_CTX *trust;              /* its CA certificates verify the server; required for https */
 
     /* Where to connect: the first of these that is set. With none, the system's resolver (getaddrinfo, so also /etc/hosts)
-     * finds the URL's host, on libuv's thread pool. A host that is an IP address is not looked up. */
+     * finds the URL's host (io/resolver.h). A host that is an IP address is not looked up. */
     const char *address; /* an IP address without brackets; the port is the URL's */
     struct dns *dns;     /* a resolver on the same loop (io/dns.h); "localhost" is loopback without a query */
     bool public_only;    /* never connect to a private address, or to one of this machine (inside.h) */

@@ -6,6 +6,7 @@
 #include "base/buf.h"
 #include "base/libcurl.h"
 #include "io/dns.h"
+#include "io/resolver.h"
 #include "node/runtime/fetch.h"
 
 struct fetch_client {
@@ -13,8 +14,6 @@ struct fetch_client {
     uv_timer_t timer;
     struct list transfers, sockets;
 };
-
-struct fetch_system_lookup;
 
 /* A request in progress. It outlives the caller's struct until its timer is closed. */
 struct fetch_transfer {
@@ -24,7 +23,7 @@ struct fetch_transfer {
     uv_timer_t deadline;
     char *host, *port; /* of the URL, allocated by libcurl; an IPv6 address has brackets */
     struct dns_lookup lookup;
-    struct fetch_system_lookup *system_lookup;
+    struct resolver_request *system_lookup;
 
     struct libcurl_request curl;
     CURLU *url;

@@ -2,16 +2,9 @@
  * configured DNS servers, and cancelling it waits for getaddrinfo. */
 #include "node/runtime/fetch_internal.h"
 
-#include "base/mem.h"
 #include "base/task.h"
 
 #include <strings.h>
-
-/* A running getaddrinfo cannot be interrupted, so it outlives a cancelled transfer. */
-struct fetch_system_lookup {
-    uv_getaddrinfo_t request;
-    struct fetch_transfer *transfer; /* NULL: cancelled */
-};
 
 static void address_append(struct buf *list, const char *address)
 {
@@ -43,31 +36,17 @@ static void dns_answered(struct dns_lookup *l, const struct dns_answer *a)
     lookup_end(container_of(l, struct fetch_transfer, lookup), &list, a->result == DNS_TEMPORARY ? a->why : missing);
 }
 
-static void system_answered(uv_getaddrinfo_t *request, int status, struct addrinfo *found)
+static void system_answered(void *arg, const struct resolver_answer *a)
 {
-    struct fetch_system_lookup *l = container_of(request, struct fetch_system_lookup, request);
-    if (l->transfer) {
-        struct buf list = {0};
-        char address[DNS_ADDRESS_TEXT_MAX];
-        for (const struct addrinfo *a = found; a; a = a->ai_next)
-            if (uv_ip_name(a->ai_addr, address, sizeof address) == 0)
-                address_append(&list, address);
-        l->transfer->system_lookup = NULL;
-        lookup_end(l->transfer, &list, uv_strerror(status < 0 ? status : UV_EAI_NODATA));
+    struct fetch_transfer *t = arg;
+    struct buf list = {0};
+    for (unsigned i = 0; i < a->n; i++) {
+        char address[INET6_ADDRSTRLEN];
+        resolver_address_text(&a->addresses[i], address);
+        address_append(&list, address);
     }
-    uv_freeaddrinfo(found);
-    mem_free(l);
-}
-
-static void system_ask(struct fetch_transfer *t)
-{
-    const struct addrinfo hints = {.ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM};
-    struct fetch_system_lookup *l = mem_zalloc(sizeof *l);
-    l->transfer = t;
-    t->system_lookup = l;
-    int rc = uv_getaddrinfo(t->deadline.loop, &l->request, system_answered, t->host, NULL, &hints);
-    if (rc < 0)
-        system_answered(&l->request, rc, NULL);
+    t->system_lookup = NULL;
+    lookup_end(t, &list, a->error);
 }
 
 void fetch_resolve(struct fetch_transfer *t)
@@ -81,7 +60,7 @@ void fetch_resolve(struct fetch_transfer *t)
     } else if (t->host[0] == '[' || uv_inet_pton(AF_INET, t->host, &four) == 0) {
         fetch_connect(t, t->host);
     } else if (!f->dns) {
-        system_ask(t);
+        t->system_lookup = resolver_start(t->deadline.loop, t->host, system_answered, t);
     } else if (strcasecmp(t->host, "localhost") == 0) { /* RFC 6761 6.3 */
         fetch_connect(t, "127.0.0.1,[::1]");
     } else {
@@ -93,9 +72,5 @@ void fetch_resolve(struct fetch_transfer *t)
 void fetch_resolve_cancel(struct fetch_transfer *t)
 {
     dns_cancel(&t->lookup);
-    if (!t->system_lookup)
-        return;
-    t->system_lookup->transfer = NULL;
-    uv_cancel((uv_req_t *)&t->system_lookup->request);
-    t->system_lookup = NULL;
+    resolver_cancel(&t->system_lookup);
 }

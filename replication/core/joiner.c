@@ -107,7 +107,7 @@ static void failed(void *arg, struct link *l, int status, const char *why)
 static void late(uv_timer_t *t)
 {
     struct joiner *j = t->data;
-    if (!j->answered && !(j->link && link_is_up(j->link)))
+    if (!j->answered && !(j->link && (link_is_up(j->link) || link_used_lookup(j->link))))
         fail(j, ERR_TIMEOUT, "no cluster member is reachable");
 }
 

@@ -190,6 +190,12 @@ static int64_t together(const struct link *l, int64_t at)
     return (at + step - 1) / step * step;
 }
 
+/* Looking up the peer's name is not part of the handshake. */
+static int64_t handshake_start_ms(const struct link *l)
+{
+    return link_used_lookup(l) ? stream_lookup_end_ms(l->stream) : l->state_ms;
+}
+
 static int64_t due(const struct link *l)
 {
     int64_t quiet = l->sent_ms + l->dead_ms / 4, dead = l->alive_ms + l->dead_ms, at;
@@ -198,7 +204,7 @@ static int64_t due(const struct link *l)
         return l->state_ms + l->backoff_ms;
     case LINK_STATE_CONNECTING:
     case LINK_STATE_HELLO:
-        return l->state_ms + LINK_HANDSHAKE_MS;
+        return handshake_start_ms(l) + LINK_HANDSHAKE_MS;
     case LINK_STATE_UP:
         at = together(l, quiet) < dead ? together(l, quiet) : dead;
         return at < l->request_due_ms ? at : l->request_due_ms;
@@ -590,6 +596,11 @@ void link_recheck(struct link *l)
 bool link_is_up(const struct link *l)
 {
     return l->state == LINK_STATE_UP;
+}
+
+bool link_used_lookup(const struct link *l)
+{
+    return l->stream && stream_lookup_end_ms(l->stream) != 0;
 }
 
 uint64_t link_peer(const struct link *l)

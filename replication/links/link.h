@@ -111,6 +111,8 @@ struct bytes *link_keep(const struct link *l, struct slice payload);
 void link_set_events(struct link *l, const struct link_events *ev, void *arg);
 
 bool link_is_up(const struct link *l);
+/* The present connection began with the lookup of a name, which has a time limit of its own. */
+bool link_used_lookup(const struct link *l);
 /* Another certificate may be the peer's by now, or none: goes down if so (outgoing: and dials again). */
 void link_recheck(struct link *l);
 uint64_t link_peer(const struct link *l);

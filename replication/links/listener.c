@@ -1,48 +1,42 @@
 #include "replication/links/internal.h"
 
 #include "base/log.h"
+#include "io/resolver.h"
 
 #include <netdb.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 /* Connections in their handshake at a time. A member's takes some milliseconds; a stranger may keep silent for
  * LINK_HANDSHAKE_MS. So when all places are taken, the newcomer gets the oldest one of the network that has the most:
  * whoever fills them pushes himself out, and members come in. */
 enum { PENDING_MAX = 64, BACKLOG = 128 };
 
-/* "host:port" or "[v6]:port" into its parts. */
-static int address_split(const char *address, char *host, size_t n, const char **port_r)
+static bool is_local(const union resolver_address *a)
 {
-    const char *colon = strrchr(address, ':');
-    if (!colon || !colon[1])
-        return ERR_INVALID;
-    struct slice h = slice_make(address, (size_t)(colon - address));
-    if (h.n >= 2 && h.p[0] == '[' && h.p[h.n - 1] == ']')
-        h = slice_make(address + 1, h.n - 2);
-    if (h.n >= n)
-        return ERR_INVALID;
-    memcpy(host, h.p, h.n);
-    host[h.n] = 0;
-    *port_r = colon + 1;
-    return 0;
+    int fd = socket(a->any.sa_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    if (fd < 0)
+        return false;
+    bool bound = bind(fd, &a->any, sizeof *a) == 0;
+    close(fd);
+    return bound;
 }
 
-static int address_resolve(const char *address, struct sockaddr_storage *out, struct err_detail *e)
+static int address_resolve(const char *address, union resolver_address *out, struct err_detail *e)
 {
-    char host[256];
-    const char *port;
-    if (address_split(address, host, sizeof(host), &port) != 0)
+    char host[RESOLVER_HOST_SIZE];
+    uint16_t port;
+    struct resolver_answer found;
+    if (!resolver_split(address, host, &port))
         return err_set(e, ERR_INVALID, "%s: expected HOST:PORT", address);
-    struct addrinfo hints = {
-        .ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM, .ai_flags = AI_PASSIVE | AI_NUMERICSERV};
-    struct addrinfo *found;
-    int rv = getaddrinfo(host[0] && strcmp(host, "*") != 0 ? host : NULL, port, &hints, &found);
-    if (rv != 0)
-        return err_set(e, ERR_INVALID, "%s: %s", address, gai_strerror(rv));
-    memset(out, 0, sizeof(*out));
-    memcpy(out, found->ai_addr, found->ai_addrlen);
-    freeaddrinfo(found);
+    const char *name = host[0] && strcmp(host, "*") != 0 ? host : "0.0.0.0";
+    resolver_wait(name, (struct resolver_wait_options){0}, &found);
+    if (found.n > 0 && !is_local(&found.addresses[0])) /* a remembered address, from before the machine moved */
+        resolver_wait(name, (struct resolver_wait_options){.patient = true}, &found);
+    if (found.n == 0)
+        return err_set(e, ERR_INVALID, "%s: %s", address, found.error);
+    *out = resolver_address_with_port(found.addresses[0], port);
     return 0;
 }
 
@@ -117,7 +111,7 @@ static void listener_freed(uv_handle_t *h)
 int link_listen(uv_loop_t *loop, const struct link_identity *id, const char *address, enum link_class class,
                 const struct link_listener_events *ev, void *arg, struct link_listener **l_r, struct err_detail *e)
 {
-    struct sockaddr_storage at;
+    union resolver_address at;
     int rv = address_resolve(address, &at, e);
     if (rv != 0)
         return rv;
@@ -133,7 +127,7 @@ int link_listen(uv_loop_t *loop, const struct link_identity *id, const char *add
         return err_set(e, ERR_IO, "%s: %s", address, uv_strerror(rv));
     }
     l->tcp.data = l;
-    rv = uv_tcp_bind(&l->tcp, (const struct sockaddr *)&at, 0);
+    rv = uv_tcp_bind(&l->tcp, &at.any, 0);
     if (rv == 0)
         rv = uv_listen((uv_stream_t *)&l->tcp, BACKLOG, connection_new);
     if (rv != 0) {

@@ -65,6 +65,12 @@ struct stream *stream_connect(uv_loop_t *loop, const char *address, SSL_CTX *ctx
     return s;
 }
 
+int64_t stream_lookup_end_ms(const struct stream *s)
+{
+    (void)s;
+    return 0; /* "hostN" is an address here */
+}
+
 struct stream *stream_accept(uv_loop_t *loop, uv_tcp_t *tcp, const struct stream_events *ev, void *arg)
 {
     struct stream *s = stream_new(loop, ev, arg);

@@ -1,10 +1,10 @@
 #include "node/directory/ldap/stream.h"
 
 #include "base/clock.h"
+#include "io/resolver.h"
 #include "node/directory/ldap/client_cert.h"
 
 #include <errno.h>
-#include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <openssl/err.h>
@@ -13,7 +13,6 @@
 #include <poll.h>
 #include <pthread.h>
 #include <stdio.h>
-#include <sys/eventfd.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -48,70 +47,30 @@ static int wait_for(struct ldap_stream *s, int fd, short events)
 
 /* ---- connecting ---- */
 
-/* getaddrinfo cannot be interrupted, so it runs on a thread that the caller may abandon. */
-struct lookup {
-    _Atomic unsigned references;
-    _Atomic bool finished;
-    int event_fd, status;
-    struct addrinfo *addresses;
-    char host[256], port[8];
-};
-
-static void lookup_release(struct lookup *l)
+static bool is_abandoned(void *arg)
 {
-    if (atomic_fetch_sub(&l->references, 1) > 1)
-        return;
-    if (l->addresses)
-        freeaddrinfo(l->addresses);
-    if (l->event_fd >= 0)
-        close(l->event_fd);
-    mem_free(l);
+    return may_continue(arg) != 0;
 }
 
-static int lookup_call(struct lookup *l, int flags)
+static int lookup_wait(struct ldap_stream *s, const char *host, struct resolver_answer *found_r)
 {
-    const struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = flags | AI_NUMERICSERV};
-    return getaddrinfo(l->host, l->port, &hints, &l->addresses);
-}
-
-static void *lookup_run(void *arg)
-{
-    struct lookup *l = arg;
-    l->status = lookup_call(l, 0);
-    atomic_store(&l->finished, true);
-    eventfd_write(l->event_fd, 1);
-    lookup_release(l);
-    return NULL;
-}
-
-static int lookup_wait(struct ldap_stream *s, struct lookup *l)
-{
-    pthread_t thread;
-    if (lookup_call(l, AI_NUMERICHOST) == 0)
-        return 0;
-    l->event_fd = eventfd(0, EFD_CLOEXEC);
-    atomic_store(&l->references, 2);
-    if (l->event_fd < 0 || pthread_create(&thread, NULL, lookup_run, l) != 0) {
-        atomic_store(&l->references, 1);
-        return ldap_stream_fail(s, ERR_UNAVAILABLE, "cannot start a name lookup");
-    }
-    pthread_detach(thread);
-    if (wait_for(s, l->event_fd, POLLIN) != 0 || !atomic_load(&l->finished))
+    resolver_wait(host, (struct resolver_wait_options){.abandoned = is_abandoned, .arg = s}, found_r);
+    if (s->status)
         return err_set(&s->why, s->status, "name lookup: %s", err_text(s->status));
-    if (l->status)
-        s->status = err_set(&s->why, ERR_UNAVAILABLE, "name lookup: %s", gai_strerror(l->status));
+    if (found_r->n == 0)
+        s->status = err_set(&s->why, ERR_UNAVAILABLE, "name lookup: %s", found_r->error);
     return s->status;
 }
 
-static int address_connect(struct ldap_stream *s, const struct addrinfo *address)
+static int address_connect(struct ldap_stream *s, union resolver_address address)
 {
     int error = 0;
     socklen_t size = sizeof error;
-    s->fd = socket(address->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    s->fd = socket(address.any.sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (s->fd < 0)
         return ldap_stream_fail(s, ERR_UNAVAILABLE, strerror(errno));
     setsockopt(s->fd, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
-    if (connect(s->fd, address->ai_addr, address->ai_addrlen) != 0 && errno != EINPROGRESS)
+    if (connect(s->fd, &address.any, sizeof address) != 0 && errno != EINPROGRESS)
         error = errno;
     else if (wait_for(s, s->fd, POLLOUT) == 0)
         getsockopt(s->fd, SOL_SOCKET, SO_ERROR, &error, &size);
@@ -123,28 +82,23 @@ static int address_connect(struct ldap_stream *s, const struct addrinfo *address
 }
 
 /* Each address but the last gets half of the remaining time: an Active Directory domain's name lists all its controllers. */
-static void addresses_connect(struct ldap_stream *s, const struct addrinfo *address)
+static void addresses_connect(struct ldap_stream *s, const struct resolver_answer *found, uint16_t port)
 {
     const int64_t deadline_ms = s->deadline_ms;
-    for (; address && s->fd < 0 && s->status != ERR_CANCELED; address = address->ai_next) {
+    for (unsigned i = 0; i < found->n && s->fd < 0 && s->status != ERR_CANCELED; i++) {
         s->status = 0;
-        s->deadline_ms = address->ai_next ? (clock_steady_ms() + deadline_ms) / 2 : deadline_ms;
-        address_connect(s, address);
+        s->deadline_ms = i + 1 < found->n ? (clock_steady_ms() + deadline_ms) / 2 : deadline_ms;
+        address_connect(s, resolver_address_with_port(found->addresses[i], port));
     }
     s->deadline_ms = deadline_ms;
 }
 
 int ldap_stream_connect(struct ldap_stream *s, const char *host, uint16_t port)
 {
-    struct lookup *l = mem_zalloc(sizeof *l);
-    atomic_init(&l->references, 1);
-    l->event_fd = -1;
-    snprintf(l->host, sizeof l->host, "%s", host);
-    snprintf(l->port, sizeof l->port, "%u", port);
-    s->is_resolved = lookup_wait(s, l) == 0;
+    struct resolver_answer found;
+    s->is_resolved = lookup_wait(s, host, &found) == 0;
     if (s->is_resolved)
-        addresses_connect(s, l->addresses);
-    lookup_release(l);
+        addresses_connect(s, &found, port);
     return s->status;
 }
 

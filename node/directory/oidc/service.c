@@ -363,7 +363,7 @@ int oidc_service_start(struct services *services, const char *resolvers, struct 
     loop_timer_beat(&s->sweep_timer, sweep, SWEEP_MS);
     while (scan_step(s)) /* the first client must get the right capabilities */
         continue;
-    /* getaddrinfo would share a few threads among all providers, and with the Raft log. */
+    /* getaddrinfo would need a thread for each name that a provider chooses. */
     rc = dns_new(&s->loop.uv, &(struct dns_config){.servers = resolvers, .timeout_ms = 1500}, &s->context.dns, e);
     if (rc == 0 && (rc = loop_start(&s->loop)) != 0)
         err_set(e, rc, "cannot start the OIDC thread: %s", err_text(rc));
