@@ -1,0 +1,39 @@
+"""A node can be switched off as soon as `member remove` has reported its removal, down to the last node."""
+import json
+
+from support.cluster import check, wait_for
+from support.health import lead
+
+
+def remove(asked, node, *options):
+    """A new leader refuses until it has heard from the others."""
+    def attempt():
+        r = asked.ctl("--json", "member", "remove", node.name, "--yes", *options, ok=False)
+        check(r.returncode == 0 or "still fetching" in r.stderr or "try again" in r.stderr, r.stderr)
+        return r.returncode == 0 and json.loads(r.stdout)
+    return wait_for(attempt, 30, f"{node.name} cannot be removed", every=0.3)
+
+
+def serves_without(node, survivor):
+    node.kill()
+    wait_for(lambda: survivor.ctl("settings", "set", "password.length", "12", ok=False).returncode == 0, 60,
+             f"no quorum without {node.name}", every=0.3)
+
+
+def run(t):
+    first, second, third = t.cluster().nodes
+    for asked, node in (third, third), (first, second):
+        lead(node)
+        result = remove(asked, node, "--wait")
+        serves_without(node, first)
+        check("reconfiguring" not in result and not result.get("notes"), f"a warning after the wait: {result}")
+    first.stop()
+    t.say("--wait: a leader that removes itself, and one that the last follower removes")
+
+    cluster = t.cluster(nodes=2)
+    first, second = cluster.nodes
+    wait_for(lambda: cluster.members(first)[second.name]["role"] == "voter", 30, "the second node does not vote", every=0.3)
+    if remove(first, second).get("reconfiguring"):
+        wait_for(lambda: not cluster.status(first)["reconfiguring"], 60, "the removal is not committed", every=0.3)
+    serves_without(second, first)
+    t.say("without --wait, the result says whether the node may still vote")

@@ -1,0 +1,178 @@
+"""While a zone is away, no repeated request succeeds for what one zone has; reading, revoking and backups work."""
+import json
+import os
+
+from scenarios.two_zones import ACKNOWLEDGED, DOMAIN, READ_ONLY, READY, Sites, data, imap_outcome, message, with_message
+from support import s3_memory
+from support.api import Api, Problem
+from support.cluster import PASSWORD, UNAVAILABLE, check, wait_for
+from support.health import wait_readiness
+from support.jmap import Jmap, MethodError
+from support.mail import Imap
+
+
+def scheduled(client, user):
+    """Returns the ids of an Email and of its submission."""
+    mailbox = client.call("Mailbox/query", filter={"role": "drafts"})["ids"][0]
+    blob = client.upload(message("later", sender=user))["blobId"]
+    email = client.call("Email/import", emails={"e": {"blobId": blob, "mailboxIds": {mailbox: True}}})["created"]["e"]["id"]
+    envelope = {"mailFrom": {"email": user, "parameters": {"HOLDFOR": "3600"}}, "rcptTo": [{"email": user}]}
+    create = {"identityId": client.call("Identity/get")["list"][0]["id"], "emailId": email, "envelope": envelope}
+    return email, client.call("EmailSubmission/set", create={"s": create})["created"]["s"]["id"]
+
+
+class Requests:
+    """Requests that change nothing when they are repeated. Each is a function that tells whether it has succeeded."""
+
+    def __init__(self, sites):
+        self.node, self.dir, self.all = sites.follower, sites.cluster.dir, {}
+        self.owner, self.sender, self.canceler, self.restored = (sites.new_user() for _ in range(4))
+        for user in self.owner, self.restored:
+            with_message(self.node, user).logout()
+        self.node.ctl("backup", f"{self.dir}/backup")
+        self.expunge(self.restored)
+        self.old_email, _ = scheduled(Jmap(self.node, self.sender), self.sender)
+        _, self.submission = scheduled(Jmap(self.node, self.canceler), self.canceler)
+
+    def expunge(self, user):
+        client = Imap(self.node, user)
+        client.select("INBOX")
+        client.do(r"STORE 1 +FLAGS (\Deleted)")
+        client.do("EXPUNGE")
+        client.logout()
+
+    def imap(self, command):
+        def attempt():
+            client = Imap(self.node, self.owner)
+            client.select("INBOX")
+            return imap_outcome(client, command) == ACKNOWLEDGED
+        self.all[command] = attempt
+
+    def jmap(self, user, method, **args):
+        def attempt():
+            try:
+                return bool(Jmap(self.node, user).call(method, **args))
+            except MethodError as error:
+                check(error.type == "serverUnavailable", error)
+                return False
+        self.all[f"{method} {args}"] = attempt
+
+    def mailctl(self, *words):
+        self.all[" ".join(words)] = lambda: self.node.ctl(*words, ok=False).returncode == 0
+
+    def file(self, name, content):
+        os.makedirs(os.path.dirname(f"{self.dir}/{name}"), exist_ok=True)
+        with open(f"{self.dir}/{name}", "wb") as f:
+            f.write(content)
+        return f.name
+
+    def make(self):
+        self.expunge(self.owner)
+        for command in "EXPUNGE", "UID EXPUNGE 1", "CLOSE", "UID MOVE 1 Trash", r"UID STORE 1 +FLAGS (\Deleted)":
+            self.imap(command)
+        email, submission = scheduled(Jmap(self.node, self.sender), self.sender)
+        self.jmap(self.sender, "EmailSubmission/query", filter={"emailIds": [email]})
+        self.jmap(self.sender, "EmailSubmission/get", ids=[submission])
+        self.jmap(self.sender, "Email/set", update={email: {"keywords/$flagged": True}})
+        self.jmap(self.sender, "VacationResponse/set", update={"singleton": {"subject": "away"}})
+        self.jmap(self.canceler, "EmailSubmission/set", update={self.submission: {"undoStatus": "canceled"}})
+        self.jmap(self.canceler, "EmailSubmission/query", filter={"undoStatus": "pending"})
+        for part in "cur", "new", "tmp":
+            self.file(f"Maildir/{part}/1700000000.{part}", message(part))
+        self.mailctl("import", f"{self.dir}/Maildir", "--user", self.sender)
+        self.mailctl("restore", f"{self.dir}/backup", "--user", self.restored)
+        self.mailctl("apply", self.file("domains.jsonl", json.dumps({"domain": "new.example"}).encode()))
+        self.expect(True, "without the rule")
+
+    def expect(self, success, when):
+        wrong = [name for name, attempt in self.all.items() if attempt() != success]
+        check(not wrong, f"{when}, these {'fail' if success else 'succeed'}: {wrong}")
+
+
+def reading_works(sites, requests):
+    node, web = sites.follower, Api(sites.follower)
+    web.login(sites.user, PASSWORD)
+    webmail = Jmap(node, web=web)
+    check(webmail.call("Mailbox/get")["list"] and webmail.call("Identity/get")["list"], "a first JMAP request lists nothing")
+    check(webmail.call("Email/get", ids=webmail.call("Email/query")["ids"])["list"][0]["preview"], "webmail shows no mail")
+    found = Jmap(node, requests.sender).call("EmailSubmission/query", filter={"emailIds": [requests.old_email]})
+    check(found["ids"], "a submission that both zones have is not listed")
+    reader = Imap(node, sites.user)
+    reader.select("INBOX")
+    reader.do("FETCH 1 BODY[]")
+    check(imap_outcome(reader, "CLOSE") == ACKNOWLEDGED, "a reader cannot close a mailbox")
+    for words in ("export",), ("trace", sites.user), ("undelete", "list", requests.owner), ("user", "forward", sites.user):
+        node.ctl(*words)
+
+
+def account_is_stolen(sites):
+    node, user = sites.leader, sites.new_user()
+    for name in "phone", "tablet", "laptop":
+        node.ctl("user", "app-password", "add", user, name)
+    node.ctl("role", "grant", user, "auditor")
+    node.ctl("user", "forward", user, "thief@far.example")
+    scheduled(Jmap(node, user), user)
+    check("one_zone" not in data(sites.follower, "user", "app-password", "remove", user, "laptop"), "a warning with both zones")
+    return user, Api(node, data(node, "token", "add", "leaked", "--role", "auditor")["token"])
+
+
+def revoking_works(node, user, thief):
+    thief.call("user list")
+    for words in (("token", "remove", "leaked"), ("user", "app-password", "remove", user, "phone"), ("role", "revoke", user),
+                  ("user", "passwd", user, "--password-stdin"), ("user", "credentials", "revoke", user), ("user", "lock", user),
+                  ("user", "secure", user), ("domain", "suspend", DOMAIN), ("domain", "resume", DOMAIN)):
+        result = json.loads(node.ctl("--json", "--yes", *words, text="quite another passphrase\n").stdout)
+        check(result.get("one_zone") and "one zone only" in result["notes"][-1], f"{words} does not warn: {result}")
+    check(not data(node, "user", "app-password", "list", user)["app_passwords"], "an app password remains")
+    check("thief" not in node.ctl("user", "forward", user).stdout, "the forward remains")
+    try:
+        check(not thief.call("user list"), "a revoked token works")
+    except Problem as problem:
+        check(problem.status == 401, problem)
+    for words in ("token", "add", "new", "--role", "auditor"), ("user", "app-password", "add", user, "new"):
+        check(node.ctl(*words, ok=False).returncode == UNAVAILABLE, f"{words} does not need two zones")
+
+
+def backups_work(sites):
+    sites.follower.ctl("backup", f"{sites.cluster.dir}/during")
+    point = data(sites.follower, "storage", "backup", "run")["point"]
+    check(point in sites.leader.ctl("--json", "storage", "backup", "status").stdout, "the backup is not recorded")
+
+
+def outage(t, bucket_url):
+    sites = Sites(t).spread()
+    sites.set("backup.every_hours", "0")
+    sites.leader.ctl("storage", "backup", "set", "--endpoint", bucket_url, "--region", "here", "--bucket", "backup", "--access-key", "key",
+                     text="secret\n")
+    sites.require_two()
+    check(sites.deliver() == ACKNOWLEDGED, "mail is refused with both zones")
+    requests, stolen = Requests(sites), account_is_stolen(sites)
+    sites.cut()
+    wait_readiness(sites.a, READ_ONLY)
+    # This leaves the same state as first attempts that time out just after the cut, and does not depend on timing.
+    sites.set("acknowledge.zones", "1")
+    wait_readiness(sites.a, READY)
+    requests.make()
+    sites.set("acknowledge.zones", "2")
+    wait_readiness(sites.a, READ_ONLY)
+    requests.expect(False, "with their changes in one zone")
+    t.say(f"none of {len(requests.all)} repeated requests succeeds")
+    for node in sites.a:
+        node.kill()
+    for node in sites.a:
+        node.start()
+    wait_for(lambda: all(sites.zones(node)["away"] for node in sites.a), 60, "zone B is not reported as away", every=0.3)
+    wait_readiness(sites.a, READ_ONLY)
+    reading_works(sites, requests)
+    revoking_works(sites.follower, *stolen)
+    backups_work(sites)
+    t.say("reading, revoking and backups work, also after a restart of the remaining zone")
+    sites.reconnect()
+    wait_readiness(sites.a, READY)
+    requests.expect(True, "with both zones")
+    sites.cluster.verify()
+
+
+def run(t):
+    with s3_memory.endpoint() as url:
+        outage(t, url)
