@@ -1,5 +1,7 @@
 #include "base/task.h"
 
+#include "base/crash.h"
+
 #include <stddef.h>
 
 void task_queue_init(struct task_queue *q, void (*wake)(void *arg), void *arg)
@@ -30,9 +32,11 @@ bool task_queue_run(struct task_queue *q)
         newest = next;
     }
     bool any = oldest != NULL;
+    const struct crash_context outer = crash_context;
     while (oldest) {
         struct task *next = oldest->next;
         oldest->run(oldest);
+        crash_context_set(&outer);
         oldest = next;
     }
     return any;

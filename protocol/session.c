@@ -10,6 +10,7 @@ void session_init(struct session *s, const struct session_ops *ops, struct sessi
     s->backend = b;
     s->peer = *peer;
     s->client.session = s;
+    crash_text(s->request.client, sizeof s->request.client, peer->address);
     session_logged_out(s);
 }
 
@@ -26,8 +27,32 @@ void session_gone(struct session *s)
     atomic_store(&s->client.gone, true);
 }
 
+void session_enter(struct session *s)
+{
+    s->request.protocol = s->ops->protocol;
+    s->request.account = s->user[0] ? s->client.account : 0;
+    crash_context_set(&(struct crash_context){.request = s->request});
+}
+
+bool session_request_begin(struct session *s, const char *command, const struct slice *arguments)
+{
+    s->request.command = command;
+    session_enter(s);
+    crash_context.request.fingerprint = s->request.fingerprint =
+        arguments ? crash_fingerprint(&s->request, *arguments) : 0;
+    return !crash_request_is_blocked();
+}
+
+void session_request_end(struct session *s)
+{
+    s->request.command = NULL;
+    s->request.fingerprint = 0;
+    session_enter(s);
+}
+
 bool session_op_end(struct session *s)
 {
+    session_enter(s);
     s->pending--;
     if (!s->closed)
         return true;

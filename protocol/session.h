@@ -18,6 +18,7 @@
 #define PROTOCOL_SESSION_H
 
 #include "base/buf.h"
+#include "base/crash.h"
 #include "protocol/backend.h"
 
 struct session;
@@ -101,6 +102,7 @@ struct session {
     struct buf out;
     char user[320]; /* address logged in as, empty before; for logs */
     struct login_proof proof;
+    struct crash_request request;
     unsigned probes; /* recipients asked for that are none, since the host last looked: it holds the answer back */
     unsigned events[SESSION_EVENTS]; /* since the host last looked */
     unsigned pending;                /* backend operations under way */
@@ -122,6 +124,13 @@ void session_init(struct session *s, const struct session_ops *ops, struct sessi
 void session_logged_out(struct session *s);
 /* The connection is gone, and what was asked of the backend with it. */
 void session_gone(struct session *s);
+
+/* Makes the session's request the thread's crash context (base/crash.h). session_op_end does so too. */
+void session_enter(struct session *s);
+/* Names the command that begins, with a static string. arguments: NULL if they are secret or not known yet. False: it is blocked,
+ * and must get a temporary error. */
+bool session_request_begin(struct session *s, const char *command, const struct slice *arguments);
+void session_request_end(struct session *s);
 
 /* Around every asynchronous operation of a session. session_op_end returns false when the session is closed: touch
  * nothing after it then (the last end of a closed session frees it). */

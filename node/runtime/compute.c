@@ -96,12 +96,29 @@ static struct compute_job *job_take(struct compute *c)
 
 static void piece_run(struct compute_job *job)
 {
+    CRASH_SCOPE;
+    crash_context_set(&job->crash);
     int64_t begun = clock_thread_us();
     job->more = false;
     job->dropped = job->gone && atomic_load(job->gone);
     if (!job->dropped)
         job->work(job);
     job->used_us += (uint64_t)(clock_thread_us() - begun);
+}
+
+static void job_finish(struct task *t)
+{
+    struct compute_job *job = container_of(t, struct compute_job, task);
+    crash_context_set(&job->crash);
+    t->run = job->finish;
+    t->run(t);
+}
+
+static void job_post(struct compute_job *job)
+{
+    job->finish = job->task.run;
+    job->task.run = job_finish;
+    task_post(job->home, &job->task);
 }
 
 static void *thread_run(void *arg)
@@ -117,7 +134,7 @@ static void *thread_run(void *arg)
         uint64_t account = job->account;
         bool more = job->more;
         if (!more)
-            task_post(job->home, &job->task); /* it is not ours from here on */
+            job_post(job); /* it is not ours from here on */
         pthread_mutex_lock(&c->lock);
         struct turn *t = *turn_place(c, account);
         t->running--;
@@ -153,6 +170,7 @@ struct compute *compute_new_behind(unsigned threads)
 
 void compute_submit(struct compute *c, struct compute_job *job)
 {
+    job->crash = crash_context;
     pthread_mutex_lock(&c->lock);
     struct turn *t = turn_of(c, job->account);
     job_add(t, job);

@@ -9,6 +9,7 @@
 #define NODE_RUNTIME_COMPUTE_H
 
 #include "base/task.h"
+#include "base/crash.h"
 
 #include <stdint.h>
 
@@ -24,6 +25,9 @@ struct compute_job {
     bool more;        /* set by work at each piece: there is another one, after the others' turns */
     bool dropped;     /* result: the work is not done, as `gone` was true */
     uint64_t used_us; /* result: processor time */
+    /* the pool's: */
+    struct crash_context crash; /* of the submitter, for `work` and task.run */
+    void (*finish)(struct task *t);
 };
 
 struct compute *compute_new(unsigned threads);

@@ -1,6 +1,7 @@
 /* Stackful coroutines on ucontext(3), which supports shadow stacks. Any thread. */
 #include "node/runtime/coroutine.h"
 
+#include "base/crash.h"
 #include "base/err.h"
 #include "base/mem.h"
 
@@ -87,7 +88,7 @@ static void functions_run(void)
         ENSURE(co->run);
         co->run(co->arg);
         co->run = NULL;
-        coroutine_suspend(co);
+        switch_to(&co->inside, &co->outside); /* the next function begins with its caller's crash context */
     }
 }
 
@@ -135,6 +136,7 @@ struct coroutine *coroutine_new(void (*run)(void *arg), void *arg)
 
 bool coroutine_resume(struct coroutine *co)
 {
+    CRASH_SCOPE;
     resumed = co;
     switch_to(&co->outside, &co->inside);
     if (co->run)
@@ -151,5 +153,6 @@ bool coroutine_resume(struct coroutine *co)
 
 void coroutine_suspend(struct coroutine *co)
 {
+    CRASH_SCOPE;
     switch_to(&co->inside, &co->outside);
 }
