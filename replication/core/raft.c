@@ -1,6 +1,7 @@
 /* libraft in its loop: opening it, its state machine callbacks, the guards' events, noticing what changed. */
 #include "replication/core/core.h"
 #include "replication/raft/fail_fast.h"
+#include "replication/raft/leftovers.h"
 #include "replication/raft/message.h"
 #include "replication/raft/segments.h"
 
@@ -126,6 +127,8 @@ static int loaded(void *arg, uint64_t last, uint64_t last_term, uint64_t bytes)
         return refuse(r, ERR_CORRUPT, "the metadata store is ahead of the Raft log", last, p.index);
     r->level_index = last;
     int rc = mark_raise(&r->mark, last, last_term);
+    if (rc == 0 && r->mark.synchronous)
+        rc = mark_flush(&r->mark);
     return rc ? err_set(&r->load_error, r->load_status = rc, "cannot write %s/raft.mark: %s", r->data_dir, err_text(rc))
               : 0;
 }
@@ -287,9 +290,11 @@ static int folder_make(struct replication *r, struct err_detail *e)
 
 int core_raft_open(struct replication *r, struct err_detail *e)
 {
+    const struct raft_leftovers leftovers = {.dir = r->raft_dir, .acknowledged = r->mark.index, .torn = torn, .arg = r};
     int rc;
     if ((rc = folder_make(r, e)) != 0 || (rc = bootstrap_again(r, e)) != 0 ||
-        (rc = raft_segments_lengthen(r->raft_dir, e)) != 0)
+        (rc = raft_segments_prepare(r->raft_dir, e)) != 0 ||
+        (!r->mark.fresh && (rc = raft_leftovers_remove(&leftovers, e)) != 0))
         return rc;
     raft_fail_fast();
     raft_guard_transport(&r->transport);
@@ -299,6 +304,7 @@ int core_raft_open(struct replication *r, struct err_detail *e)
     raft_uv_set_auto_recovery(&r->guard.io, false);
     raft_uv_set_disk_retry(&r->guard.io, DISK_RETRY_MS);
     struct raft_guard_events ev = {.arg = r,
+                                   .home = &r->loop.queue,
                                    .loaded = loaded,
                                    .torn = torn,
                                    .admits_vote = admits_vote,

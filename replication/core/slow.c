@@ -33,6 +33,7 @@ int64_t replication_disk_wait_ms(struct replication *r)
 {
     int64_t ms = atomic_load(&r->slow.spaceless) ? 0 : io_timer_pending_ms(&r->guard.writes);
     ms = longest(ms, io_timer_pending_ms(&r->guard.votes));
+    ms = longest(ms, io_timer_pending_ms(&r->guard.flusher.timer));
     ms = longest(ms, io_timer_pending_ms(blob_sync_timer(r->blobs)));
     return longest(ms, io_timer_pending_ms(&r->slow.probe));
 }
@@ -54,6 +55,7 @@ static void disk_sample(struct replication *r, int64_t now)
     if (atomic_load(&s->spaceless))
         ms = -1;
     ms = longest(ms, io_timer_take(&r->guard.votes));
+    ms = longest(ms, io_timer_take(&r->guard.flusher.timer));
     ms = longest(ms, io_timer_take(blob_sync_timer(r->blobs)));
     ms = longest(ms, io_timer_take(&s->probe));
     if (ms >= 0) {

@@ -9,28 +9,50 @@
  * - ends in a term that this node had not reached: the leader of that term was elected without it.
  * Voters without a leader state their logs in their pre-vote requests, so this needs no message of its own.
  *
- * The condition is on disk before libraft removes the damaged bytes, and so outlasts a restart. */
+ * The condition is on disk before libraft removes the damaged bytes, and so outlasts a restart.
+ *
+ * None of this is needed with a synchronous mark, which costs a second sync for each write. A node uses one where a single power
+ * cut can take the quorum, and writes wait for another zone anyway. */
 #include "replication/core/core.h"
+#include "replication/raft/segments.h"
 
 #include <stdio.h>
 #include <sysexits.h>
 #include <unistd.h>
 
+/* libraft has closed the open segments before the damaged one. It would load a later one at the wrong indexes. */
+static int damage_record(const char *data_dir, bool mark_is_exact, struct err_detail *e)
+{
+    char dir[4200];
+    (void)snprintf(dir, sizeof dir, "%s/raft", data_dir);
+    int written = raft_segments_written(dir);
+    if (written < 0)
+        return err_set(e, written, "cannot read %s: %s", dir, err_text(written));
+    if (written > 1)
+        return err_set(e, ERR_CORRUPT,
+                       "the Raft log in %s is corrupt before its last segment: run maild reset, and join the cluster "
+                       "again (maild join)",
+                       dir);
+    return mark_is_exact ? 0 : identity_torn_log_set(data_dir, e);
+}
+
 void torn_log_found(struct replication *r)
 {
     struct err_detail e;
-    int rc = identity_torn_log_set(r->data_dir, &e);
+    int rc = damage_record(r->data_dir, r->mark.exact, &e);
     if (rc != 0)
         core_fatal(r, rc, e.text);
+    else if (r->mark.exact)
+        log_event(LOG_INFO, "dropping an incomplete write from the Raft log", LOG_U("acknowledged", r->mark.index));
 }
 
 /* Only ending the process keeps libraft from removing the evidence. */
 void torn_log_found_offline(const char *data_dir)
 {
     struct err_detail e;
-    if (identity_torn_log_set(data_dir, &e) == 0)
+    if (damage_record(data_dir, false, &e) == 0)
         return;
-    (void)fprintf(stderr, "maild: the end of the Raft log is damaged, and this cannot be recorded: %s\n", e.text);
+    (void)fprintf(stderr, "maild: cannot drop the damaged end of the Raft log: %s\n", e.text);
     _exit(EX_IOERR);
 }
 
@@ -86,8 +108,30 @@ void torn_log_acked(struct replication *r, uint64_t term, uint64_t acked)
         refilled(r);
 }
 
+static bool quorum_needs_own_zone(struct replication *r)
+{
+    unsigned voters = core_voters(r), elsewhere = 0;
+    for (unsigned i = 0; i < r->n_peers; i++)
+        elsewhere += r->peers[i]->role == RAFT_VOTER && strcmp(r->peers[i]->status.zone, r->zone) != 0;
+    return voters > 1 && elsewhere <= voters / 2;
+}
+
+static void mark_mode_update(struct replication *r)
+{
+    struct store_position p;
+    bool wanted = r->zone_rule.wanted && core_is_voter(r, r->identity.node_id) && quorum_needs_own_zone(r);
+    if (wanted == r->mark.synchronous)
+        return;
+    store_position(r->store, &p);
+    if (wanted && p.format < STORE_FORMAT_SYNCHRONOUS_MARK)
+        return;
+    raft_guard_synchronous_set(&r->guard, wanted);
+    log_event(LOG_INFO, "watermark mode changed", LOG_S("mode", wanted ? "synchronous" : "periodic"));
+}
+
 void torn_log_tick(struct replication *r)
 {
+    mark_mode_update(r);
     if (!r->torn.active)
         return;
     if (core_term_of(r, r->guard.persisted) > r->torn.term)

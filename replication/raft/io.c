@@ -15,6 +15,7 @@ struct guard_append {
     struct raft_io_append *outer;
     struct list item;
     uint64_t first, last, last_term;
+    uint64_t mark_sequence; /* of the write of the mark that covers it */
     int64_t started_ms;
 };
 
@@ -146,19 +147,11 @@ void raft_guard_watch(struct raft_guard *g)
 
 /* ---- log writes ---- */
 
-static void append_done(struct raft_io_append *req, int status)
+static void append_finish(struct guard_append *a, int status)
 {
-    struct guard_append *a = req->data;
     struct raft_guard *g = a->g;
     struct raft_io_append *outer = a->outer;
-    list_remove(&a->item);
-    io_timer_end(&g->writes);
-    if (!list_empty(&g->appends))
-        io_timer_begin(&g->writes);
     if (status == 0 && a->last >= a->first) {
-        int rc = mark_raise(g->mark, a->last, a->last_term);
-        if (rc != 0)
-            g->ev.fatal(g->ev.arg, rc, "write the acknowledged-index watermark");
         g->persisted = a->last;
         g->ev.persisted(g->ev.arg, a->last);
     }
@@ -168,6 +161,61 @@ static void append_done(struct raft_io_append *req, int status)
         fatal(g, status, "write the log");
     else
         outer->cb(outer, status);
+}
+
+static void unmarked_finish(struct raft_guard *g, uint64_t mark_sequence, int status)
+{
+    while (!list_empty(&g->unmarked)) {
+        struct guard_append *a = container_of(g->unmarked.next, struct guard_append, item);
+        if (a->mark_sequence > mark_sequence)
+            return;
+        list_remove(&a->item);
+        append_finish(a, status);
+    }
+}
+
+static bool mark_succeeded(struct raft_guard *g, int status)
+{
+    if (status != 0)
+        g->ev.fatal(g->ev.arg, status, "write the acknowledged-index watermark");
+    return status == 0;
+}
+
+static void mark_flushed(struct mark_flusher *f)
+{
+    struct raft_guard *g = container_of(f, struct raft_guard, flusher);
+    if (!mark_succeeded(g, f->status))
+        return;
+    unmarked_finish(g, f->sequence, 0);
+    if (!list_empty(&g->unmarked))
+        mark_succeeded(g, mark_flusher_request(f));
+}
+
+void raft_guard_synchronous_set(struct raft_guard *g, bool synchronous)
+{
+    if (mark_succeeded(g, mark_synchronous_set(g->mark, synchronous)) && !synchronous)
+        unmarked_finish(g, UINT64_MAX, 0);
+}
+
+static void append_done(struct raft_io_append *req, int status)
+{
+    struct guard_append *a = req->data;
+    struct raft_guard *g = a->g;
+    list_remove(&a->item);
+    io_timer_end(&g->writes);
+    if (!list_empty(&g->appends))
+        io_timer_begin(&g->writes);
+    if (status == 0 && a->last >= a->first)
+        mark_succeeded(g, mark_raise(g->mark, a->last, a->last_term));
+    if (status != 0 || !g->mark->synchronous) {
+        append_finish(a, status);
+    } else if (g->closed) {
+        append_finish(a, RAFT_CANCELED);
+    } else {
+        a->mark_sequence = g->mark->sequence;
+        list_append(&g->unmarked, &a->item);
+        mark_succeeded(g, mark_flusher_request(&g->flusher));
+    }
 }
 
 static int guard_append(struct raft_io *io, struct raft_io_append *req, const struct raft_entry entries[], unsigned n,
@@ -198,9 +246,9 @@ static int guard_append(struct raft_io *io, struct raft_io_append *req, const st
 }
 
 /* What was under way and is cut off now must not raise the mark when it ends. */
-static void appends_clip(struct raft_guard *g, uint64_t index)
+static void appends_clip(struct list *appends, uint64_t index)
 {
-    LIST_EACH(it, tmp, &g->appends) {
+    LIST_EACH(it, tmp, appends) {
         struct guard_append *a = container_of(it, struct guard_append, item);
         if (a->last >= index) {
             a->last = index - 1;
@@ -213,7 +261,8 @@ static void appends_clip(struct raft_guard *g, uint64_t index)
 static int guard_truncate(struct raft_io *io, raft_index index)
 {
     struct raft_guard *g = guard_of(io);
-    appends_clip(g, index);
+    appends_clip(&g->appends, index);
+    appends_clip(&g->unmarked, index);
     if (g->persisted >= index)
         g->persisted = index - 1;
     if (g->mark->index >= index) {
@@ -282,9 +331,9 @@ static void install_done(struct raft_io_snapshot_put *req, int status)
     struct raft_guard *g = i->g;
     struct raft_io_snapshot_put *outer = i->outer;
     if (status == 0) {
-        int rc = mark_raise(g->mark, i->index, i->term);
-        if (rc != 0)
-            g->ev.fatal(g->ev.arg, rc, "write the acknowledged-index watermark");
+        if (mark_succeeded(g, mark_raise(g->mark, i->index, i->term)) && g->mark->synchronous)
+            mark_succeeded(g, mark_flush(g->mark));
+        unmarked_finish(g, UINT64_MAX, 0); /* libraft expects all earlier appends to finish first */
         g->persisted = i->index;
         g->next = i->index + 1;
         g->ev.persisted(g->ev.arg, i->index);
@@ -299,7 +348,8 @@ static void install_done(struct raft_io_snapshot_put *req, int status)
 /* A snapshot from the leader (trailing 0): the whole log goes, so the mark may not stay above it meanwhile. */
 static int install_put(struct raft_guard *g, struct raft_io_snapshot_put *req, const struct raft_snapshot *s)
 {
-    appends_clip(g, 1);
+    appends_clip(&g->appends, 1);
+    appends_clip(&g->unmarked, 1);
     if (g->mark->index > s->index) {
         int rc = mark_lower(g->mark, s->index, s->term);
         if (rc != 0) {
@@ -558,6 +608,8 @@ static void guard_close(struct raft_io *io, raft_io_close_cb cb)
     struct raft_guard *g = guard_of(io);
     g->closed = true;
     sends_finish(g, RAFT_CANCELED);
+    mark_flusher_stop(&g->flusher);
+    unmarked_finish(g, UINT64_MAX, RAFT_CANCELED);
     struct raft_io_snapshot_put *held = g->held.req;
     g->held.req = NULL;
     if (held)
@@ -570,7 +622,9 @@ void raft_guard_init(struct raft_guard *g, struct mark *mark, const struct raft_
     struct raft_io io = g->io;
     *g = (struct raft_guard){.io = io, .inner = io, .ev = *ev, .mark = mark, .next = 1};
     list_init(&g->appends);
+    list_init(&g->unmarked);
     list_init(&g->sends);
+    g->flusher = (struct mark_flusher){.mark = mark, .home = ev->home, .done = mark_flushed};
     g->io.load = guard_load;
     g->io.start = guard_start;
     g->io.close = guard_close;

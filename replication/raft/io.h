@@ -9,7 +9,8 @@
  * - a segment of the log that cannot be closed, and a log that cannot be cut, end the process: libraft takes no notice,
  * and loads what is left over at wrong indexes when it starts again.
  * - a vote on disk is not taken back by writing its term again.
- * - the mark follows every finished append and leads every truncation.
+ * - the mark follows every finished append and leads every truncation. A synchronous mark is durable before libraft learns
+ * that the append has finished.
  * - a local snapshot_put is held until the store is durable at its index: only then may the log be cut.
  * - what libraft has cut off its log after a snapshot is left out of an AppendEntries that comes late: libraft takes it
  * for new, appends it at wrong indexes and crashes.
@@ -20,13 +21,14 @@
 #include "base/io_timer.h"
 #include "base/list.h"
 #include "base/slice.h"
-#include "replication/raft/mark.h"
+#include "replication/raft/mark_flusher.h"
 
 #include <raft.h>
 #include <raft/uv.h>
 
 struct raft_guard_events {
     void *arg;
+    struct task_queue *home; /* of the core thread; needed only with a synchronous mark */
     /* What was on disk at start, before libraft sees it: entries of so many bytes, to the last index. Not 0: start fails.
      */
     int (*loaded)(void *arg, uint64_t last_index, uint64_t last_term, uint64_t bytes);
@@ -53,7 +55,9 @@ struct raft_guard {
     uint64_t vote;      /* on disk, in that term; 0: none */
     raft_io_recv_cb recv;
     raft_io_tick_cb tick;
-    struct list appends;           /* under way, oldest first */
+    struct list appends;  /* under way, oldest first */
+    struct list unmarked; /* appends that are on disk and wait for the synchronous mark, oldest first */
+    struct mark_flusher flusher;
     struct list sends;             /* taken, their callbacks owed */
     struct io_timer writes, votes; /* of the log; of term and vote, which block the thread */
     struct {
@@ -72,6 +76,8 @@ struct raft_guard {
 void raft_guard_init(struct raft_guard *g, struct mark *mark, const struct raft_guard_events *ev);
 /* Watches raft_uv for failures that it tells nobody. After raft_guard_init, before raft_init. */
 void raft_guard_watch(struct raft_guard *g);
+/* Makes the mark synchronous, or ends that. Not from within libraft. */
+void raft_guard_synchronous_set(struct raft_guard *g, bool synchronous);
 /* Whether a trace event says that raft_uv is about to remove damaged data from the end of an open segment. */
 bool raft_trace_is_torn(int type, const struct raft_tracer_info *info);
 /* Steady-clock ms that the oldest log write has been under way; 0: none. */

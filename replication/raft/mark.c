@@ -14,7 +14,7 @@
 
 enum { MARK_MAGIC = 0x4b524d4d /* "MMRK" */, MARK_VERSION = 1 };
 
-static void slot_encode(const struct mark *m, uint8_t out[MARK_BYTES])
+static void slot_encode(const struct mark *m, uint8_t out[MARK_SEALED_BYTES])
 {
     put_le32(out, MARK_MAGIC);
     put_le32(out + 4, MARK_VERSION);
@@ -22,29 +22,32 @@ static void slot_encode(const struct mark *m, uint8_t out[MARK_BYTES])
     put_le64(out + 16, m->index);
     put_le64(out + 24, m->term);
     put_le64(out + 32, checksum64(slice_make(out, 32)));
+    put_le64(out + MARK_BYTES, checksum64(slice_make(out, MARK_BYTES)));
 }
 
 static int slot_write(struct mark *m)
 {
-    uint8_t b[MARK_BYTES];
+    uint8_t b[MARK_SEALED_BYTES];
+    size_t size = m->synchronous ? MARK_SEALED_BYTES : MARK_BYTES; /* an old seal does not match the new slot */
     m->sequence++;
     slot_encode(m, b);
     off_t at = (off_t)(m->sequence % 2) * MARK_SLOT;
-    ssize_t n = pwrite(m->fd, b, sizeof b, at);
-    if (n != (ssize_t)sizeof b)
+    ssize_t n = pwrite(m->fd, b, size, at);
+    if (n != (ssize_t)size)
         return n < 0 ? err_from_errno(errno) : ERR_IO;
     atomic_store(&m->dirty, true);
     return 0;
 }
 
-static bool slot_read(struct mark *m, int slot)
+static bool slot_read(struct mark *m, int slot, unsigned *seals)
 {
-    uint8_t b[MARK_BYTES];
+    uint8_t b[MARK_SEALED_BYTES];
     if (pread(m->fd, b, sizeof b, (off_t)slot * MARK_SLOT) != (ssize_t)sizeof b)
         return false;
     if (get_le32(b) != MARK_MAGIC || get_le32(b + 4) != MARK_VERSION ||
         get_le64(b + 32) != checksum64(slice_make(b, 32)))
         return false;
+    *seals += get_le64(b + MARK_BYTES) == checksum64(slice_make(b, MARK_BYTES));
     if (get_le64(b + 8) >= m->sequence) {
         m->sequence = get_le64(b + 8);
         m->index = get_le64(b + 16);
@@ -127,9 +130,13 @@ int mark_open(struct mark *m, const char *path, struct err_detail *e)
     if (m->fd < 0 || half_made(m)) {
         rc = mark_make(m, path);
     } else {
-        bool a = slot_read(m, 0), b = slot_read(m, 1);
+        unsigned seals = 0;
+        bool a = slot_read(m, 0, &seals), b = slot_read(m, 1, &seals);
+        m->synchronous = m->exact = seals == 2;
         if (!a && !b)
             rc = ERR_CORRUPT;
+        else if (seals == 1) /* see mark_synchronous_set */
+            rc = mark_flush(m);
     }
     if (rc != 0) {
         mark_close(m);
@@ -160,12 +167,27 @@ int mark_lower(struct mark *m, uint64_t index, uint64_t term)
     /* The other slot must not win after a torn write of this one: both say the same before the log is cut. */
     if (rc == 0)
         rc = slot_write(m);
-    return rc ? rc : mark_sync(m);
+    return rc ? rc : mark_flush(m);
+}
+
+/* The second seal stays until the removal of the first is durable. A process that restarts in between reads the page cache, and
+ * the single seal tells it that the disk may still have both. */
+int mark_synchronous_set(struct mark *m, bool synchronous)
+{
+    m->synchronous = synchronous;
+    int rc = slot_write(m);
+    if (rc == 0 && !synchronous)
+        rc = mark_flush(m);
+    return rc ? rc : slot_write(m);
+}
+
+int mark_flush(struct mark *m)
+{
+    atomic_store(&m->dirty, false);
+    return fdatasync(m->fd) == 0 ? 0 : ERR_IO;
 }
 
 int mark_sync(struct mark *m)
 {
-    if (m->fd < 0 || !atomic_exchange(&m->dirty, false))
-        return 0;
-    return fdatasync(m->fd) == 0 ? 0 : ERR_IO;
+    return m->fd >= 0 && atomic_load(&m->dirty) ? mark_flush(m) : 0;
 }

@@ -8,6 +8,9 @@
  * power cut it is at most that much behind. replication/core/torn_log.c covers that gap. It must never be ahead
  * of the log, so lowering it (the log is about to be cut) is synced first.
  *
+ * A synchronous mark is durable before each acknowledgement, and so has no such gap. Its slots are followed by a seal: a u64
+ * checksum of their 40 bytes. docs/internals/replication.md ("The synchronous watermark") has the safety argument.
+ *
  * Detects: a log that ends before the mark (cut segment, lost or restored files), on the next start. */
 #ifndef REPLICATION_RAFT_MARK_H
 #define REPLICATION_RAFT_MARK_H
@@ -18,12 +21,15 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-enum { MARK_SLOT = 4096, MARK_BYTES = 40 };
+enum { MARK_SLOT = 4096, MARK_BYTES = 40, MARK_SEALED_BYTES = 48 };
+enum { STORE_FORMAT_SYNCHRONOUS_MARK = 5 }; /* an earlier release would acknowledge entries while a seal is on disk */
 
 struct mark {
     int fd;
     uint64_t index, term, sequence; /* core thread */
     bool fresh;                     /* made by mark_open just now */
+    bool synchronous;               /* acknowledge an entry only after a mark_flush that began after its mark_raise */
+    bool exact;                     /* mark_open found both slots sealed: no entry after their index was acknowledged */
     _Atomic bool dirty;             /* written since the last sync */
 };
 
@@ -33,7 +39,11 @@ void mark_close(struct mark *m);
 int mark_raise(struct mark *m, uint64_t index, uint64_t term);
 /* Synced when it returns. */
 int mark_lower(struct mark *m, uint64_t index, uint64_t term);
-/* Any thread. */
+/* When it is turned off, the mark is synced on return. */
+int mark_synchronous_set(struct mark *m, bool synchronous);
+/* All earlier writes are durable on return. Any thread. */
+int mark_flush(struct mark *m);
+/* As mark_flush, but returns at once if a sync has begun since the last write. */
 int mark_sync(struct mark *m);
 
 #endif

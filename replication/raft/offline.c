@@ -24,7 +24,7 @@ static int failed(const struct offline *o, const char *what, int rc, struct err_
 
 static int offline_open(struct offline *o, const char *dir, uint64_t id, const char *address, struct err_detail *e)
 {
-    int rc = raft_segments_lengthen(dir, e);
+    int rc = raft_segments_prepare(dir, e);
     if (rc)
         return rc;
     *o = (struct offline){.dir = dir, .fsm = {.version = 1}};

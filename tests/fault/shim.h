@@ -36,7 +36,15 @@ enum call {
     CALL_N
 };
 
-enum action { ACTION_NONE, ACTION_KILL_BEFORE, ACTION_KILL_AFTER, ACTION_KILL_TORN, ACTION_FAIL, ACTION_POWER };
+enum action {
+    ACTION_NONE,
+    ACTION_KILL_BEFORE,
+    ACTION_KILL_AFTER,
+    ACTION_KILL_TORN,
+    ACTION_FAIL,
+    ACTION_POWER,
+    ACTION_POWER_TORN /* the power goes during a write, and any of the sectors that were not synced survive */
+};
 
 /* Laid out for tests/fault/faults/control.py too. Little-endian, no padding. */
 struct control {

@@ -57,6 +57,10 @@ static _Noreturn void tear(int fd, const struct iovec *iov, int n, off_t at)
     if (at < 0)
         at = lseek(fd, 0, SEEK_CUR);
     int plain = (int)raw(SYS_openat, AT_FDCWD, address(link), O_WRONLY | O_CLOEXEC, 0, 0, 0);
+    if (control->action == ACTION_POWER_TORN) { /* only recorded: the cut writes the sectors that survive */
+        power_file_end(power_file_begin(fd, at, iov_bytes(iov, n), false), true, iov, n, iov_bytes(iov, n));
+        power_die(control->seed);
+    }
     size_t left = iov_bytes(iov, n) / 2;
     for (int i = 0; i < n && left && plain >= 0; i++) {
         size_t part = iov[i].iov_len < left ? iov[i].iov_len : left;

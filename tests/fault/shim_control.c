@@ -66,6 +66,10 @@ static enum fate act(enum call call)
     switch ((enum action)control->action) {
     case ACTION_KILL_BEFORE:
         shim_die();
+    case ACTION_POWER_TORN:
+        if (call == CALL_WRITE || call == CALL_SUBMIT)
+            return FATE_TORN;
+        power_die(control->seed);
     case ACTION_POWER:
         power_die(control->seed);
     case ACTION_KILL_AFTER:

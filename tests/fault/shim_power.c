@@ -309,6 +309,17 @@ static uint64_t dice(uint64_t *state)
     return *state >> 33;
 }
 
+static void redo_some_sectors(const struct change *c, uint64_t *state)
+{
+    const size_t sector = control->seed % 2 ? 512 : 4096;
+    for (size_t done = 0, n; done < c->after_n; done += n) {
+        n = sector - ((size_t)c->at + done) % sector;
+        n = n < c->after_n - done ? n : c->after_n - done;
+        if (dice(state) % 3)
+            raw_write(c->file->fd, c->after + done, n, c->at + (off_t)done);
+    }
+}
+
 /* The list turned around: oldest first. */
 static struct change *turn(void)
 {
@@ -339,7 +350,9 @@ static unsigned undo(uint64_t seed)
             undo_names(c);
     }
     for (struct change *c = turn(); c; c = c->older)
-        if (c->file && (c->durable || (seed && dice(&state) % 2))) {
+        if (c->file && !c->durable && control->action == ACTION_POWER_TORN) {
+            redo_some_sectors(c, &state);
+        } else if (c->file && (c->durable || (seed && dice(&state) % 2))) {
             raw_write(c->file->fd, c->after, c->after_n, c->at);
             gone--;
         }

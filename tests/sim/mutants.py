@@ -328,6 +328,10 @@ MUTANTS = {
         return RAFT_BUSY;
 """)],
     "torn-log-votes": [("replication/core/torn_log.c", "    return may_support(r, candidate);", "    return may_support(r, candidate) || p;")],
+    "unsealed-mark-trusted": [("replication/core/torn_log.c", "r->mark.exact, &e", "true, &e")],
+    "sealed-mark-not-trusted": [("replication/core/torn_log.c", "r->mark.exact, &e", "false, &e")],
+    "sealed-mark-not-synced": [("replication/raft/mark_flusher.c", "mark_flush(f->mark)", "0")],
+    "acknowledged-before-mark-sync": [("replication/raft/io.c", "list_append(&g->unmarked, &a->item);", "append_finish(a, 0);")],
     "mark-ignored": [("replication/core/raft.c", """    if (last < r->mark.index)
 """, """    if (last + 1000000 < r->mark.index)
 """), ("replication/core/raft.c", """    if (p.index > last)

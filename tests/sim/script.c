@@ -83,8 +83,12 @@ void script_main(void *arg)
         fault_clone();
     if (plan.torn_log)
         fault_torn_log();
-    if (plan.two_zones)
+    if (plan.two_zones && plan.standbys == 0 && sim_seed % 100000 >= 550) {
+        zones_rule_set(NULL);
+        fault_torn_site();
+    } else if (plan.two_zones) {
         sim_spawn(sim_host(0), "rule", zones_rule_set, NULL);
+    }
     faults_run();
     faults_heal();
     settle();

@@ -1,9 +1,12 @@
 /* The last acknowledged entries are on the leader and on one follower. That follower loses power, and the entries are
- * corrupted on its disk, while the leader is down. The other follower must not be elected with its vote. */
+ * corrupted on its disk, while the leader is down. The other follower must not be elected with its vote.
+ *
+ * With the two-zone rule the same must hold, although a write that was merely torn no longer restricts the vote. */
+#include "tests/sim/client.h"
 #include "tests/sim/log.h"
 #include "tests/sim/script.h"
 
-enum { VOTER = 1, LAG_MS = 400, LEADER_DOWN_MS = 5000, FOLLOWER_DOWN_MS = 200 };
+enum { VOTER = 1, LAG_MS = 400, LEADER_DOWN_MS = 5000, FOLLOWER_DOWN_MS = 200, RESUME_S = 15, LOOK_US = 100 };
 
 static struct sim_node *voter_besides(const struct sim_node *a, const struct sim_node *b)
 {
@@ -19,6 +22,15 @@ static struct log_disk *log_of(const struct sim_node *n)
     return log_disk(sim_host_index(n->host));
 }
 
+/* Returns as soon as an entry that the laggard lacks is applied, so that no sync after its acknowledgement can finish. */
+static void commit_await(const struct sim_node *laggard)
+{
+    const struct log_disk *d = log_of(laggard);
+    const int64_t until = sim_now_us() + (int64_t)LAG_MS * SIM_MS;
+    while (sim_now_us() < until && (model.frontier < d->first + d->n || !list_empty(&d->under_way)))
+        sim_sleep(LOOK_US);
+}
+
 void fault_torn_log(void)
 {
     struct sim_node *leader = node_leader(), *holder = voter_besides(leader, NULL);
@@ -26,7 +38,10 @@ void fault_torn_log(void)
     if (!leader || !laggard || !cluster_whole())
         return;
     fault_cut(sim_host_index(leader->host), sim_host_index(laggard->host), (int64_t)LAG_MS * SIM_MS);
-    sim_sleep((int64_t)sim_between(LAG_MS / 4, LAG_MS - 1) * SIM_MS);
+    if (plan.two_zones)
+        commit_await(laggard);
+    else
+        sim_sleep((int64_t)sim_between(LAG_MS / 4, LAG_MS - 1) * SIM_MS);
     if (leader->state != NODE_UP || holder->state != NODE_UP)
         return;
     node_crash(leader, false, (int64_t)LEADER_DOWN_MS * SIM_MS);
@@ -40,5 +55,25 @@ void fault_torn_log(void)
     sim_counts.flips++;
     cluster_damaged();
     holder->damaged = true;
+    for (unsigned ms = 0; plan.two_zones && ms < LEADER_DOWN_MS / 2; ms += FOLLOWER_DOWN_MS) {
+        sim_sleep((int64_t)FOLLOWER_DOWN_MS * SIM_MS);
+        nodes_supervise();
+    }
     sim_sleep((int64_t)LEADER_DOWN_MS * SIM_MS);
+}
+
+/* The first two nodes share a zone (node_zone). */
+void fault_torn_site(void)
+{
+    sim_sleep(SIM_S); /* all nodes learn of the rule */
+    if (!cluster_whole())
+        return;
+    for (unsigned i = 0; i < 2; i++) {
+        node_crash(&nodes[i], true, i == 0 ? (int64_t)10 * RESUME_S * SIM_S : 0);
+        log_of(&nodes[i])->torn = true;
+    }
+    progress_await(&nodes[2], RESUME_S, "after a power cut tore the logs of one zone");
+    node_start(&nodes[0]);
+    sim_sleep((int64_t)LEADER_DOWN_MS * SIM_MS);
+    fault_torn_log();
 }

@@ -172,6 +172,32 @@ def power_cluster(run):
         run.checked(rig.settle, f"power of all, round {i}: {asked}")
 
 
+def power_torn(run):
+    """The only node, or all three, lose power during a write. Any of the sectors that were not synced reach the disk."""
+    log = (["submit"], "raft/open")
+    kinds = [log, (["sync"], "bodies/"), log, (["sync"], "state/"), (["write"], "local/"), (CHANGES, "")]
+    for count in (1, 3):
+        rig = run.rig(count, record=True).up().make_clients()
+        controls = list(rig.control.values())
+        for i in range(run.scale(3, 48) // count):
+            (calls, path), at = kinds[i % len(kinds)], run.rnd.randint(1, 3 if i % 2 else 12)
+            for control in controls:
+                control.arm(at, "power-torn", calls=calls, path=path, seed=run.rnd.getrandbits(32))
+            wait_for(lambda: load(rig, rig.nodes, 10, lambda: any(c.hits for c in controls)) or any(c.hits for c in controls),
+                     60, f"no node reaches {calls} {path}")
+            for node in rig.nodes:
+                control = rig.control[node.name]
+                if rig.spared(node, 0.2):
+                    control.arm(1, "power-torn", seed=run.rnd.getrandbits(32))
+                if rig.spared(node, 3):  # it has nothing to write
+                    rig.process[node.name].kill()
+                check(rig.death(node, 10) == -9, f"{node.name} ended by itself: {node.log_tail()}")
+            run.died("; ".join(c.last for c in controls))
+            for node in rig.nodes:
+                rig.start(node)
+            run.checked(rig.settle, f"round {i}: {run.trail[-1]}")
+
+
 def transfer(run):
     """A node that was away for longer than the log is killed at calls of taking over a peer's state."""
     for power in (False, True):
@@ -188,7 +214,7 @@ def transfer(run):
             control = rig.control[away.name]
             for died in range(run.scale(4, 12)):
                 surest = ("state.incoming", 8)
-                path, most = surest if died == 0 else run.rnd.choice([surest, ("state", 25), ("raft/snapshot", 8), ("", 150)])
+                path, most = surest if died == 0 else run.rnd.choice([surest, ("state", 25), ("raft/snapshot", 8), ("raft/0", 3), ("", 150)])
                 control.arm(run.rnd.randint(1, most), run.rnd.choice(["before", "after", "torn"]) if not power else "power",
                             path=path, seed=run.rnd.choice([0, run.rnd.getrandbits(32)]))
                 p = rig.begin(away)
@@ -241,4 +267,4 @@ def heal(run):
             check(not os.path.exists(os.path.join(victim.data, "state.damaged")), "state.damaged is kept")
 
 
-ALL = [single, every, start_up, cluster, power_single, power_cluster, transfer, heal]
+ALL = [single, every, start_up, cluster, power_single, power_cluster, power_torn, transfer, heal]

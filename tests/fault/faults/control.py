@@ -10,7 +10,7 @@ import time
 
 CALLS = ["write", "submit", "sync", "rename", "unlink", "truncate", "allocate", "create", "mkdir", "rmdir", "open", "accept", "memory"]
 CHANGES = CALLS[:10]  # what alters or syncs files: where a crash can matter
-ACTIONS = {"before": 1, "after": 2, "torn": 3, "fail": 4, "power": 5}
+ACTIONS = {"before": 1, "after": 2, "torn": 3, "fail": 4, "power": 5, "power-torn": 6}
 LAYOUT = "<QQQQ6I128s256s"
 OFFSET = {"count": 0, "at": 8, "hits": 16}
 

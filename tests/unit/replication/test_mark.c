@@ -142,6 +142,36 @@ static void golden(void **state)
                              "0300000000000000");
 }
 
+static void seals_make_it_exact(void **state)
+{
+    (void)state;
+    uint8_t b[MARK_SEALED_BYTES];
+    char hex[17];
+    assert_int_equal(mark_synchronous_set(&m, true), 0);
+    assert_int_equal(mark_raise(&m, 258, 3), 0);
+    reopen();
+    assert_true(m.exact && m.synchronous);
+    assert_int_equal(pread(m.fd, b, sizeof b, MARK_SLOT), sizeof b);
+    hex_encode(slice_make(b + MARK_BYTES, 8), hex);
+    assert_string_equal(hex, "40ae1a4e86b8929c");
+    assert_int_equal(mark_synchronous_set(&m, false), 0);
+    reopen();
+    assert_false(m.exact || m.synchronous);
+    assert_int_equal(m.index, 258);
+}
+
+/* The damaged slot may have had the higher index. */
+static void damaged_slot_is_not_exact(void **state)
+{
+    (void)state;
+    for (int slot = 0; slot < 2; slot++) {
+        assert_int_equal(mark_synchronous_set(&m, true), 0);
+        damage(slot);
+        reopen();
+        assert_false(m.exact);
+    }
+}
+
 static void descriptor_golden(void **state)
 {
     (void)state;
@@ -167,6 +197,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(blank_is_fresh, begin, end),
         cmocka_unit_test_setup_teardown(making_is_begun_anew, begin, end),
         cmocka_unit_test_setup_teardown(golden, begin, end),
+        cmocka_unit_test_setup_teardown(seals_make_it_exact, begin, end),
+        cmocka_unit_test_setup_teardown(damaged_slot_is_not_exact, begin, end),
         cmocka_unit_test(descriptor_golden),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

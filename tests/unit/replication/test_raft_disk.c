@@ -3,6 +3,7 @@
 #include "base/log.h"
 #include "replication/raft/fail_fast.h"
 #include "replication/raft/io.h"
+#include "replication/raft/leftovers.h"
 #include "replication/raft/segments.h"
 #include "tests/unit/support_folder.h"
 
@@ -30,7 +31,7 @@ static struct mark mark;
 static uv_loop_t loop;
 static const char *data, *dir; /* the log is in dir, the mark beside it */
 static bool closed;
-static unsigned written;
+static unsigned written, torn;
 static int load_rc;
 
 int ftruncate(int fd, off_t size)
@@ -91,6 +92,12 @@ static void on_fatal(void *arg, int status, const char *why)
     atomic_fetch_add(&fatal, 1);
 }
 
+static void on_torn(void *arg)
+{
+    (void)arg;
+    torn++;
+}
+
 static void on_tick(struct raft_io *io)
 {
     (void)io;
@@ -116,7 +123,8 @@ static void on_written(struct raft_io_append *req, int status)
 
 static void open_disk(void)
 {
-    const struct raft_guard_events ev = {.loaded = on_loaded, .persisted = on_persisted, .fatal = on_fatal};
+    const struct raft_guard_events ev = {
+        .loaded = on_loaded, .torn = on_torn, .persisted = on_persisted, .fatal = on_fatal};
     struct raft_snapshot *snapshot;
     struct raft_entry *entries;
     size_t n;
@@ -128,7 +136,7 @@ static void open_disk(void)
     transport = (struct raft_uv_transport){.version = 1};
     raft_guard_transport(&transport);
     g = (struct raft_guard){0};
-    assert_int_equal(raft_segments_lengthen(dir, NULL), 0);
+    assert_int_equal(raft_segments_prepare(dir, NULL), 0);
     raft_fail_fast();
     assert_int_equal(raft_uv_init(&g.io, &loop, dir, &transport), 0);
     raft_guard_init(&g, &mark, &ev);
@@ -387,6 +395,86 @@ static void short_segment_is_loaded(void **state)
     }
 }
 
+/* The write is the segment's first, so its first block also has the format number. */
+static void any_blocks_of_a_write_are_loaded(void **state)
+{
+    (void)state;
+    enum { BLOCKS = 3, ALL = (1 << BLOCKS) - 1 };
+    static char text[BLOCKS * 4096 - 1000];
+    struct raft_io_append req;
+    struct raft_entry e = {.term = 1, .type = RAFT_COMMAND, .buf = {memset(text, 'x', sizeof text), sizeof text}};
+    assert_int_equal(g.io.append(&g.io, &req, &e, 1, on_written), 0);
+    while (g.persisted == 0)
+        uv_run(&loop, UV_RUN_ONCE);
+    segment_cut("open-1", "kept", 1 << 16);
+    close_disk();
+    for (unsigned stored = 0; stored <= ALL; stored++) {
+        shell_in(dir, "rm -f 0* open-* && cp kept open-1");
+        for (unsigned i = 0; i < BLOCKS; i++)
+            if (!(stored >> i & 1))
+                shell_in(dir, "dd if=/dev/zero of=open-1 bs=4096 seek=%u count=1 conv=notrunc status=none", i);
+        assert_int_equal(raft_segments_written(dir), stored != 0);
+        torn = 0;
+        open_disk();
+        assert_int_equal(load_rc, 0);
+        assert_int_equal(g.persisted, stored == ALL);
+        assert_int_equal(torn, stored != 0 && stored != ALL);
+        close_disk();
+    }
+}
+
+#define SEGMENT(first, last) "000000000000000" #first "-000000000000000" #last " "
+
+static void only_leftovers_are_removed(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *kept, *removed;
+        unsigned acknowledged, torn;
+    } cases[] = {
+        {SEGMENT(1, 2) SEGMENT(3, 6), "", 1, 0},
+        {SEGMENT(1, 2) SEGMENT(3, 4), SEGMENT(3, 6) SEGMENT(7, 8), 4, 1},
+        {SEGMENT(1, 2) SEGMENT(3, 4), SEGMENT(7, 8), 4, 1},
+        {SEGMENT(1, 4) SEGMENT(7, 8), "", 5, 0},
+        {SEGMENT(1, 4) SEGMENT(7, 8) "open-1", "", 4, 0},
+        {"snapshot-1-5-9", SEGMENT(1, 2) SEGMENT(3, 4), 4, 0},
+        {"snapshot-1-5-9", SEGMENT(7, 8), 5, 1},
+        {"snapshot-1-5-9.meta " SEGMENT(1, 4), "", 4, 0},
+        {"snapshot-1-5-9 open-1 " SEGMENT(1, 4), "", 4, 0},
+        {"snapshot-1-5-9 " SEGMENT(1, 2) SEGMENT(3, 5), "", 5, 0},
+        {"snapshot-1-5-9 " SEGMENT(1, 2) SEGMENT(6, 7), "", 5, 0},
+    };
+    close_disk();
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        const struct raft_leftovers l = {.dir = dir, .acknowledged = cases[i].acknowledged, .torn = on_torn};
+        shell_in(dir, "for f in %s %s; do echo x >$f; done", cases[i].kept, cases[i].removed);
+        torn = 0;
+        assert_int_equal(raft_leftovers_remove(&l, NULL), 0);
+        assert_int_equal(torn, cases[i].torn);
+        shell_in(dir, "rm %s && test -z \"$(ls)\"", cases[i].kept);
+    }
+}
+
+static void interrupted_truncation_is_finished(void **state)
+{
+    (void)state;
+    append(1);
+    append(1);
+    atomic_store(&unlink_fails, 1);
+    assert_int_equal(g.io.truncate(&g.io, 2), 0);
+    while (!atomic_load(&fatal))
+        settle();
+    atomic_store(&unlink_fails, 0);
+    close_disk();
+    shell_in(dir, "test -e " SEGMENT(1, 1) "-a -e " SEGMENT(1, 2));
+    const struct raft_leftovers l = {.dir = dir, .acknowledged = mark.index, .torn = on_torn};
+    assert_int_equal(raft_leftovers_remove(&l, NULL), 0);
+    open_disk();
+    assert_int_equal(load_rc, 0);
+    assert_int_equal(g.persisted, 1);
+    close_disk();
+}
+
 int main(void)
 {
     log_set_level(LOG_ERROR + 1);
@@ -399,6 +487,9 @@ int main(void)
         cmocka_unit_test(failed_allocation_ends_the_process),
         cmocka_unit_test_setup_teardown(failed_listing_ends_the_process, begin, end),
         cmocka_unit_test_setup_teardown(short_segment_is_loaded, begin, end),
+        cmocka_unit_test_setup_teardown(any_blocks_of_a_write_are_loaded, begin, end),
+        cmocka_unit_test_setup_teardown(only_leftovers_are_removed, begin, end),
+        cmocka_unit_test_setup_teardown(interrupted_truncation_is_finished, begin, end),
         cmocka_unit_test_setup_teardown(segments_out_of_order_are_refused, begin, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
