@@ -110,16 +110,19 @@ def account_is_stolen(sites):
     for name in "phone", "tablet", "laptop":
         node.ctl("user", "app-password", "add", user, name)
     node.ctl("role", "grant", user, "auditor")
+    node.ctl("share", "add", user, sites.user)
     node.ctl("user", "forward", user, "thief@far.example")
     scheduled(Jmap(node, user), user)
     check("one_zone" not in data(sites.follower, "user", "app-password", "remove", user, "laptop"), "a warning with both zones")
     return user, Api(node, data(node, "token", "add", "leaked", "--role", "auditor")["token"])
 
 
-def revoking_works(node, user, thief):
+def revoking_works(sites, user, thief):
+    node = sites.follower
     thief.call("user list")
     for words in (("token", "remove", "leaked"), ("user", "app-password", "remove", user, "phone"), ("role", "revoke", user),
                   ("user", "passwd", user, "--password-stdin"), ("user", "credentials", "revoke", user), ("user", "lock", user),
+                  ("share", "remove", user, sites.user), ("user", "hold", user), ("user", "app-password", "policy", user, "required"),
                   ("user", "secure", user), ("domain", "suspend", DOMAIN), ("domain", "resume", DOMAIN)):
         result = json.loads(node.ctl("--json", "--yes", *words, text="quite another passphrase\n").stdout)
         check(result.get("one_zone") and "one zone only" in result["notes"][-1], f"{words} does not warn: {result}")
@@ -164,7 +167,7 @@ def outage(t, bucket_url):
     wait_for(lambda: all(sites.zones(node)["away"] for node in sites.a), 60, "zone B is not reported as away", every=0.3)
     wait_readiness(sites.a, READ_ONLY)
     reading_works(sites, requests)
-    revoking_works(sites.follower, *stolen)
+    revoking_works(sites, *stolen)
     backups_work(sites)
     t.say("reading, revoking and backups work, also after a restart of the remaining zone")
     sites.reconnect()
