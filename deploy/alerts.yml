@@ -60,6 +60,14 @@ groups:
           summary: "The clock of {{ $labels.instance }} is off by {{ $value | humanizeDuration }}"
           description: "Synchronize it with NTP: timedatectl set-ntp true"
 
+      - alert: MerlionClockJump
+        expr: max by (job) (abs(merlion_clock_jump_seconds)) > 0
+        for: 5m
+        labels: { severity: page }
+        annotations:
+          summary: "The cluster's clocks have jumped by {{ $value | humanizeDuration }}"
+          description: "Correct the clocks. If they are right, run: mailctl cluster confirm-time"
+
       # ---- slow nodes and links ----
       - alert: MerlionDiskStalled
         expr: merlion_disk_stalled == 1

@@ -333,6 +333,7 @@ static int become_member(void *node, struct err_detail *e)
         .message_max_bytes = c->message_size_max,
         .recipients_max = c->recipients_max,
         .quorum_timeout_ms = c->quorum_timeout_s * 1000,
+        .clock_jump_s = c->clock_jump_s,
         .scrub_bytes_per_s = c->scrub_rate,
         .scrub_interval_s = c->scrub_interval_s,
         .arg = n,
@@ -786,11 +787,18 @@ static uint64_t contact_epoch(void *arg)
     return replication_contact_epoch(s->replication);
 }
 
+static int64_t cluster_now_ms(void *arg)
+{
+    const struct services *s = arg;
+    return replication_clock_ms(s->replication);
+}
+
 static int workers_open(struct node *n)
 {
     const struct workers_config wc = {.n = n->config->workers,
                                       .backend_new = worker_backend_new,
                                       .backend_free = worker_backend_free,
+                                      .now_ms = cluster_now_ms,
                                       .arg = &n->services};
     int r = workers_start(&wc, &n->workers);
     if (r)

@@ -9,6 +9,7 @@
 #define PROBLEM_SINGLE_COPY "single-copy"
 #define PROBLEM_TORN_LOG "torn-log"
 #define PROBLEM_CLOCK_SKEW "clock-skew"
+#define PROBLEM_CLOCK_JUMP "clock-jump"
 #define PROBLEM_PEER_PORT "peer-port-unreachable"
 #define PROBLEM_BODY_PORT "body-port-unreachable"
 #define PROBLEM_DISK_STALLED "disk-stalled"

@@ -51,6 +51,7 @@ struct replication_config {
     uint64_t message_max_bytes;  /* this and the next one are only reported: member_status.limits */
     unsigned recipients_max;
     unsigned quorum_timeout_ms; /* see replication_contact_epoch; 0: contact is never considered lost */
+    unsigned clock_jump_s;      /* see replication_trusted_ms; 0: it follows every jump */
     uint64_t scrub_bytes_per_s; /* read rate of the background scrub of message bodies */
     unsigned scrub_interval_s;  /* between its passes; 0: no scrub */
     /* Called (core thread) on events; must not block. */
@@ -355,11 +356,15 @@ void replication_now(struct replication *r, struct replication_now *n_r);
 uint64_t replication_contact_epoch(struct replication *r);
 /* Whether the client listeners are open: until they are, the node's state is "starting" instead of "ok". Any thread. */
 void replication_listening(struct replication *r, bool open);
-/* The cluster's clock: what the middle one of the members' shows, as the leader knows it and tells the others. Until it
- * was heard of (replication_now.clock_known), or without replication (NULL): this node's own. For what must not go wrong
- * with one node's clock, as how long a message has waited. Any thread. */
+/* The cluster's time, for dates and credentials: the median of the members' clocks, unless it has jumped back, or implausibly
+ * far ahead. Until it is known (replication_now.clock_known), or without replication (NULL): this node's clock. Any thread. */
 int64_t replication_clock_ms(struct replication *r);
-/* What a command that is proposed now says: the cluster's clock, or the state's time where that is ahead of it; it goes
+/* Likewise, for schedules and for whatever cannot be undone. It ignores a jump of more than clock_jump_s until that is confirmed. */
+int64_t replication_trusted_ms(struct replication *r);
+int64_t replication_clock_jump_ms(struct replication *r); /* the ignored jump; 0: none */
+int64_t replication_median_ms(struct replication *r);     /* the sum of the two */
+#define CLOCK_CONFIRMED_SETTING "member.time_confirmed"   /* set to replication_median_ms, it confirms the jump */
+/* What a command that is proposed now says: trusted time, or the state's time where that is ahead of it; it goes
  * on at half speed then. For what the state machine compares with its own time, as when a lease ends. Any thread. */
 int64_t replication_time_ms(struct replication *r);
 /* This node takes no new mail for want of memory, or does again: its state tells. Any thread. */

@@ -17,6 +17,7 @@ tests:
       - { series: 'merlion_raft_applied_index{job="merlion",instance="n1"}', values: 0+50000x600 }
       - { series: 'merlion_elections_total{job="merlion",instance="n1"}', values: 0x100 1x500 }
       - { series: 'merlion_clock_offset_seconds{job="merlion",instance="n1"}', values: -0.02x600 }
+      - { series: 'merlion_clock_jump_seconds{job="merlion",instance="n1"}', values: 0x600 }
       - { series: 'merlion_replicas_differ{job="merlion",instance="n1"}', values: 0x600 }
       - { series: 'merlion_bodies_lost{job="merlion",instance="n1"}', values: 0x600 }
       - { series: 'merlion_blob_corrupt_total{job="merlion",instance="n1"}', values: 2x600 }
@@ -115,6 +116,7 @@ tests:
       - { series: 'merlion_raft_applied_index{job="merlion",instance="n2"}', values: 0+10000x600 }
       - { series: 'merlion_elections_total{job="merlion",instance="n2"}', values: 0+1x600 }
       - { series: 'merlion_clock_offset_seconds{job="merlion",instance="n2"}', values: -90x600 }
+      - { series: 'merlion_clock_jump_seconds{job="merlion",instance="n2"}', values: -7200x600 }
       - { series: 'process_start_time_seconds{job="merlion",instance="n2"}', values: 0+60x600 }
     promql_expr_test:
       - eval_time: 40m
@@ -124,6 +126,7 @@ tests:
           - { labels: '{alertname="MerlionFallsBehind"}', value: 1 }
           - { labels: '{alertname="MerlionUnsteady"}', value: 1 }
           - { labels: '{alertname="MerlionClockOff"}', value: 1 }
+          - { labels: '{alertname="MerlionClockJump"}', value: 1 }
           - { labels: '{alertname="MerlionRestarts"}', value: 1 }
 
   - name: data and room

@@ -400,7 +400,8 @@ static void account_read(struct login *l, struct store_view *v)
     struct login_request *r = l->request;
     struct store_account a;
     bool nameless = r->bearer && !l->user[0];
-    bool found = !nameless && directory_login_find(v, l->user, sizeof l->user, &a) == 0;
+    bool found = !nameless && directory_login_find(v, l->user, sizeof l->user,
+                                                   replication_clock_ms(l->services->replication), &a) == 0;
     buf_clear(&l->verifier);
     l->token_cache_s = 0;
     l->credential = (struct credential){.kind = r->bearer ? CREDENTIAL_OAUTH_TOKEN : CREDENTIAL_LOCAL_PASSWORD};

@@ -4,7 +4,6 @@
  * decided again, against the new count of failures. */
 #include "node/auth/totp.h"
 
-#include "base/clock.h"
 #include "base/mem.h"
 #include "node/auth/second_factor.h"
 #include "node/cluster/sealed.h"
@@ -165,7 +164,7 @@ static int update_decide(struct attribute_update *u, struct store_view *v, struc
     int rc = totp_state_decode(before, &op->state);
     if (rc != 0 && r->action != TOTP_REMOVE)
         return err_set(&r->why, rc, "cannot read the user's second factor: %s", err_text(rc));
-    op->now_ms = clock_wall_ms();
+    op->now_ms = replication_clock_ms(u->services->replication);
     r->required = second_factor_required(v, &account);
     rc = decide(op, account_logs_in(account.state));
     r->summary = summary_of(&op->state, op->now_ms);

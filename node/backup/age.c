@@ -12,11 +12,17 @@ int backup_age_reset(struct services *s, struct err_detail *e)
 {
     struct waiter w;
     char now[24];
-    snprintf(now, sizeof now, "%" PRId64, replication_clock_ms(s->replication));
+    snprintf(now, sizeof now, "%" PRId64, replication_trusted_ms(s->replication));
     waiter_init(&w);
     int rc = write_setting(s, &w, setting, slice_str(now), e);
     waiter_close(&w);
     return rc;
+}
+
+bool backup_time_is_future(int64_t time_ms, int64_t now_ms)
+{
+    enum { SKEW_MS = 60 * 1000 };
+    return time_ms > now_ms + SKEW_MS;
 }
 
 int64_t backup_age_ms(const struct services *s)
@@ -28,9 +34,10 @@ int64_t backup_age_ms(const struct services *s)
         return -1;
     bool known = store_setting_get(v, slice_str(setting), &value) == 0 && slice_u64(value, INT64_MAX, &last_ms) == 0;
     store_view_close(&v);
-    if (!known)
+    int64_t now_ms = replication_trusted_ms(s->replication);
+    if (!known || backup_time_is_future((int64_t)last_ms, now_ms))
         return -1;
-    int64_t age = replication_clock_ms(s->replication) - (int64_t)last_ms;
+    int64_t age = now_ms - (int64_t)last_ms;
     return age > 0 ? age : 0;
 }
 

@@ -93,7 +93,7 @@ static char *heartbeat_of(struct run *r, const struct backup_progress *p)
 {
     r->heartbeat_ms = clock_steady_ms();
     return text_of(json_pack("{s:s, s:I, s:s, s:I, s:I}", "node", r->order->node, "time_ms",
-                             (json_int_t)replication_clock_ms(r->services->replication), "what", p->what, "messages",
+                             (json_int_t)replication_trusted_ms(r->services->replication), "what", p->what, "messages",
                              (json_int_t)p->bodies, "total", (json_int_t)p->total));
 }
 
@@ -161,7 +161,7 @@ static void failure_record(const struct run *r, int status, const struct err_det
         return;
     json_t *error = json_string(e->text);
     char *text =
-        text_of(json_pack("{s:I, s:s, s:o}", "time_ms", (json_int_t)replication_clock_ms(r->services->replication),
+        text_of(json_pack("{s:I, s:s, s:o}", "time_ms", (json_int_t)replication_trusted_ms(r->services->replication),
                           "node", r->order->node, "error", error ? error : json_string(err_text(status))));
     const struct bucket_change changes[] = {{.name = BACKUP_ALIVE},
                                             {r->rival ? BACKUP_RIVAL : BACKUP_FAILURE, slice_str(text)}};
@@ -239,7 +239,7 @@ int bucket_run(struct services *s, const struct bucket_order *o, struct job *job
     struct run r = {.services = s, .order = o, .job = job};
     *result_r = NULL;
     int rc = state_sync(&r, &r.state, e);
-    r.started_ms = replication_clock_ms(s->replication);
+    r.started_ms = replication_trusted_ms(s->replication);
     if (rc == 0)
         rc = may_start(&r, e);
     if (rc == 0)

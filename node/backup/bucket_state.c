@@ -1,5 +1,6 @@
 #include "node/backup/bucket_state.h"
 
+#include "node/backup/age.h"
 #include "node/cluster/writes.h"
 #include "node/objectstore/storage.h"
 #include "node/settings/settings.h"
@@ -44,6 +45,8 @@ static int64_t next_of(struct store_view *v, const struct bucket_state *st, int6
     const int64_t often_ms = (int64_t)setting_number(v, SETTING_BACKUP_EVERY_MINUTES, UINT16_MAX) * MINUTE_MS;
     if (setting_number(v, SETTING_BACKUP_EVERY_HOURS, UINT16_MAX) == 0 || st->paused)
         return 0;
+    if (backup_time_is_future(time_of(st->failure ? st->failure : st->result), now_ms))
+        return now_ms;
     if (st->failure)
         return time_of(st->failure) + RETRY_MS;
     if (!st->result || st->damaged)
@@ -117,7 +120,7 @@ int bucket_state_read(const struct services *s, struct bucket_state *st_r, struc
     policy_read(v, st_r);
     st_r->holds_packs = value_of(v, TIERING_BACKUP_HOLD).n > 0;
     if (buf_len(&st_r->bucket))
-        progress_read(v, st_r, replication_clock_ms(s->replication));
+        progress_read(v, st_r, replication_trusted_ms(s->replication));
     store_view_close(&v);
     return 0;
 }

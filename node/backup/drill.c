@@ -115,7 +115,7 @@ static int record(struct services *s, const struct drill_order *o, const json_t 
                   struct err_detail *e)
 {
     static const char *const copied[] = {"point", "messages", "lost", "restore_ms"};
-    const int64_t now_ms = replication_clock_ms(s->replication);
+    const int64_t now_ms = replication_trusted_ms(s->replication);
     json_t *before = backup_record_get(s, BACKUP_DRILL);
     json_t *text = error ? json_string(error) : NULL;
     json_t *drill = json_pack("{s:I, s:s, s:s?, s:o?, s:I}", "time_ms", (json_int_t)now_ms, "node", o->destination.node,

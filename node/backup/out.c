@@ -96,6 +96,13 @@ static int64_t verify_period_ms(struct services *s)
     return (int64_t)days * 24 * 3600 * 1000;
 }
 
+/* An Object Lock cannot be shortened, so during a clock jump the earlier of the two times counts. */
+static int64_t earliest_ms(struct replication *r)
+{
+    const int64_t jump_ms = replication_clock_jump_ms(r);
+    return replication_trusted_ms(r) + (jump_ms < 0 ? jump_ms : 0);
+}
+
 int backup_out(struct services *s, const struct backup_order *o, const struct backup_watch *w, struct backup_result *r,
                struct err_detail *e)
 {
@@ -105,31 +112,31 @@ int backup_out(struct services *s, const struct backup_order *o, const struct ba
     snprintf(scratch, sizeof scratch, "%s/backup.%s", o->data, o->scheduled ? "scheduled" : "manual");
     if (s->replication)
         replication_now(s->replication, &now);
-    const struct backup_source source = {
-        .store = s->store,
-        .blobs = s->blobs,
-        .cluster_id = now.cluster_id,
-        .retention = o->retention,
-        .may_prune = may_prune,
-        .now_ms = s->replication ? replication_clock_ms(s->replication) : clock_wall_ms(),
-        .verify_ms = verify_period_ms(s),
-        .verify_all = o->verify_all,
-        .last_point = o->last_point,
-        .chunked = o->place->bucket && backup_records_are_active(s),
-        .lock_ms = o->lock_ms,
-        .lock_compliance = o->lock_compliance,
-        .reserve_bytes = o->reserve_bytes,
-        .encrypt = o->encrypt,
-        .full = o->full,
-        .refer_to_cold = o->refer_to_cold || !s->cold, /* a fenced node cannot reach the bucket */
-        .scratch = scratch,
-        .owner = o->owner,
-        .watch = *w,
-        .arg = s,
-        .hold = hold,
-        .fetch = fetch,
-        .cold = s->cold ? cold : NULL,
-        .keys = o->no_keys || !s->replication ? NULL : keys};
+    const struct backup_source source = {.store = s->store,
+                                         .blobs = s->blobs,
+                                         .cluster_id = now.cluster_id,
+                                         .retention = o->retention,
+                                         .may_prune = may_prune,
+                                         .now_ms = earliest_ms(s->replication),
+                                         .verify_ms = verify_period_ms(s),
+                                         .verify_all = o->verify_all,
+                                         .last_point = o->last_point,
+                                         .chunked = o->place->bucket && backup_records_are_active(s),
+                                         .lock_ms = o->lock_ms,
+                                         .lock_compliance = o->lock_compliance,
+                                         .reserve_bytes = o->reserve_bytes,
+                                         .encrypt = o->encrypt,
+                                         .full = o->full,
+                                         .refer_to_cold =
+                                             o->refer_to_cold || !s->cold, /* a fenced node cannot reach the bucket */
+                                         .scratch = scratch,
+                                         .owner = o->owner,
+                                         .watch = *w,
+                                         .arg = s,
+                                         .hold = hold,
+                                         .fetch = fetch,
+                                         .cold = s->cold ? cold : NULL,
+                                         .keys = o->no_keys || !s->replication ? NULL : keys};
     int rc = backup_write(o->place, &source, r, e);
     rmdir(scratch);
     return rc;

@@ -11,7 +11,7 @@ static bool reading_step(void *arg, const struct backup_progress *progress)
 {
     struct node_place *p = arg;
     if (clock_steady_ms() >= p->announce_ms && p->services->replication) {
-        const int64_t until_ms = replication_clock_ms(p->services->replication) + ANNOUNCED_MS;
+        const int64_t until_ms = replication_trusted_ms(p->services->replication) + ANNOUNCED_MS;
         json_t *record = json_pack("{s:I}", "until_ms", (json_int_t)until_ms);
         backup_record_set(p->services, BACKUP_READING, record, NULL);
         json_decref(record);
@@ -24,7 +24,7 @@ bool node_place_is_read(const struct services *s)
 {
     json_t *record = s->replication ? backup_record_get(s, BACKUP_READING) : NULL;
     const int64_t left_ms =
-        record ? backup_record_number(record, "until_ms") - replication_clock_ms(s->replication) : 0;
+        record ? backup_record_number(record, "until_ms") - replication_trusted_ms(s->replication) : 0;
     json_decref(record);
     return left_ms > 0 && left_ms <= ANNOUNCED_MS;
 }

@@ -116,7 +116,7 @@ static int damage_clear(struct services *s, const struct backup_destination *d, 
 
 static int damage_record(struct services *s, const struct backup_destination *d, const char *text, struct err_detail *e)
 {
-    json_t *record = json_pack("{s:I, s:s, s:s?, s:s}", "time_ms", (json_int_t)replication_clock_ms(s->replication),
+    json_t *record = json_pack("{s:I, s:s, s:s?, s:s}", "time_ms", (json_int_t)replication_trusted_ms(s->replication),
                                "node", d->node, "folder", d->folder, "text", text);
     const int rc = backup_record_set(s, damage_name(d), record, e);
     json_decref(record);
@@ -175,7 +175,7 @@ int backup_check_record(struct services *s, const struct backup_destination *d, 
 
 static int64_t age_of(const struct services *s, int64_t time_ms)
 {
-    const int64_t age_ms = replication_clock_ms(s->replication) - time_ms;
+    const int64_t age_ms = replication_trusted_ms(s->replication) - time_ms;
     return age_ms > 0 ? age_ms : 0;
 }
 

@@ -1,6 +1,7 @@
 #include "node/backup/schedule.h"
 
 #include "base/clock.h"
+#include "node/backup/age.h"
 #include "node/backup/bucket_run.h"
 #include "node/backup/bucket_state.h"
 #include "node/backup/drill.h"
@@ -21,7 +22,7 @@ struct backup_schedule {
     struct job drill_job;
     struct drill_order drill;
     json_t *drilled; /* the record of the directory that is being drilled */
-    int64_t drill_pause_ms;
+    int64_t drilled_ms;
 };
 
 static void work(struct job *j)
@@ -73,17 +74,18 @@ static bool drill_is_due(const struct services *s, int64_t now_ms)
     const int64_t days = (int64_t)setting_number(v, SETTING_BACKUP_DRILL_DAYS, UINT16_MAX);
     store_view_close(&v);
     json_t *last = days ? backup_record_get(s, BACKUP_DRILL) : NULL;
-    const int64_t due_ms =
-        backup_record_number(last, "time_ms") + (backup_record_text(last, "error") ? 1 : days) * DAY_MS;
+    const int64_t last_ms = backup_record_number(last, "time_ms");
+    const int64_t due_ms = last_ms + (backup_record_text(last, "error") ? 1 : days) * DAY_MS;
     json_decref(last);
-    return days && now_ms >= due_ms;
+    return days && (now_ms >= due_ms || backup_time_is_future(last_ms, now_ms));
 }
 
 static void drill_tick(struct backup_schedule *b, bool is_leader)
 {
-    const int64_t now_ms = replication_clock_ms(b->services->replication);
+    const int64_t now_ms = replication_trusted_ms(b->services->replication);
     struct bucket_state st;
-    if (jobs_busy(b->drill_jobs) || now_ms < b->drill_pause_ms || !drill_is_due(b->services, now_ms))
+    if (jobs_busy(b->drill_jobs) || llabs(now_ms - b->drilled_ms) < DRILL_PAUSE_MS ||
+        !drill_is_due(b->services, now_ms))
         return;
     bool ours = bucket_state_read(b->services, &st, NULL) == 0 && is_leader && st.result;
     if (buf_len(&st.bucket) == 0) {
@@ -95,7 +97,7 @@ static void drill_tick(struct backup_schedule *b, bool is_leader)
     bucket_state_close(&st);
     if (!ours)
         return;
-    b->drill_pause_ms = now_ms + DRILL_PAUSE_MS;
+    b->drilled_ms = now_ms;
     b->drill.destination.folder = backup_record_text(b->drilled, "folder");
     b->drill_job = (struct job){.work = drill_work, .tick = tick, .done = drill_done};
     job_start(b->drill_jobs, &b->drill_job);
@@ -147,7 +149,7 @@ void backup_schedule_tick(struct backup_schedule *b, const struct replication_no
         return;
     if (bucket_state_read(b->services, &st, NULL) == 0)
         problems_add(b->services, &st, problems);
-    const bool due = st.next_ms && !st.alive && st.next_ms <= replication_clock_ms(b->services->replication);
+    const bool due = st.next_ms && !st.alive && st.next_ms <= replication_trusted_ms(b->services->replication);
     bucket_state_close(&st);
     if (due && !jobs_busy(b->jobs) && clock_steady_ms() >= b->pause_ms) {
         b->job = (struct job){.work = work, .tick = tick, .done = done};

@@ -134,7 +134,7 @@ static void mail_write(struct health_report *r, json_t *root)
     store_queue_totals(v, &t);
     store_view_close(&v);
     store_stats(r->source.services->store, &stats);
-    int64_t age = t.oldest_ms ? (replication_clock_ms(r->source.services->replication) - t.oldest_ms) / 1000 : 0;
+    int64_t age = t.oldest_ms ? (replication_trusted_ms(r->source.services->replication) - t.oldest_ms) / 1000 : 0;
     json_object_set_new(root, "messages", number(stats.messages));
     json_object_set_new(root, "queue",
                         json_pack("{s:I, s:I, s:I}", "messages", (json_int_t)t.items, "held", (json_int_t)t.held,

@@ -123,6 +123,12 @@ static const struct remedy {
          "good and no leader is elected, recover from quorum loss.",
      .command = "systemctl start maild"},
     {.code = PROBLEM_CLOCK_SKEW, .old_prefix = "its clock is", .command = "timedatectl set-ntp true"},
+    {.code = PROBLEM_CLOCK_JUMP,
+     .says = "reports that the cluster's clocks have jumped",
+     .advice =
+         "Nothing is deleted, bounced or sent early. If the clocks are wrong, correct them. If they are right, as "
+         "after a long shutdown, run `mailctl cluster confirm-time`.",
+     .command = "timedatectl status"},
     {.code = PROBLEM_BODY_PORT,
      .old_prefix = "it cannot connect to the port after",
      .says = "cannot connect to the second peer port of another node",

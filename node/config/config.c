@@ -39,6 +39,7 @@ static const struct key keys[] = {
     KEY("peer", "heartbeat_ms", NUMBER, heartbeat_ms, 10, 10000),
     KEY("peer", "election_ms", NUMBER, election_ms, 50, 60000),
     KEY("peer", "quorum_timeout_s", NUMBER, quorum_timeout_s, 0, 86400),
+    KEY("peer", "clock_jump_s", NUMBER, clock_jump_s, 0, 30 * 86400),
     KEY("peer", "voters", NUMBER, voters, 1, 9),
     KEY("peer", "lead", YES_NO, lead, 0, 0),
     KEY("peer", "read_lease", YES_NO, read_lease, 0, 0),
@@ -399,6 +400,7 @@ static void defaults(struct config *c)
     c->heartbeat_ms = 100;
     c->election_ms = 500;
     c->quorum_timeout_s = UINT_MAX; /* derived from election_ms */
+    c->clock_jump_s = 3600;
     c->voters = 3;
     c->clients = c->lead = true;
     c->disk_timeout_s = 600;

@@ -38,6 +38,7 @@ struct config {
     char *peer_listen, *peer_advertise;
     unsigned heartbeat_ms, election_ms, voters;
     unsigned quorum_timeout_s; /* without a leader, until client connections are closed; 0: never */
+    unsigned clock_jump_s;     /* a larger jump of the clocks needs confirmation; 0: none does */
     bool read_lease;
     bool clients, lead;      /* false: it opens no listeners; it leads only until it can hand over */
     unsigned disk_timeout_s; /* of a stalled disk, until the process exits; 0: never */

@@ -1,15 +1,14 @@
 #include "node/directory/address_tenure.h"
 
-#include "base/clock.h"
 #include "store/address_release.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 
-void address_tenure_restart(struct arena *a, struct Merlion__AttributesSet *set, uint64_t account)
+void address_tenure_restart(struct arena *a, struct Merlion__AttributesSet *set, uint64_t account, int64_t now_ms)
 {
     char now[24];
-    snprintf(now, sizeof now, "%" PRId64, clock_wall_ms() / 1000);
+    snprintf(now, sizeof now, "%" PRId64, now_ms / 1000);
     attributes_command_add(a, set, owner_account(account), SLICE_LITERAL(RENAMED_ATTRIBUTE), slice_str(now));
 }
 

@@ -34,12 +34,13 @@ static void spelling_unify(struct store_view *v, char *name, size_t size)
     arena_close(&a);
 }
 
-int directory_login_find(struct store_view *v, char *name, size_t size, struct store_account *account_r)
+int directory_login_find(struct store_view *v, char *name, size_t size, int64_t now_ms, struct store_account *account_r)
 {
     default_domain_append(v, name, size);
     spelling_unify(v, name, size);
     int rc = store_account_find(v, slice_str(name), account_r);
-    if (rc != ERR_NOTFOUND || !old_login_find(v, slice_str(name), account_r, NULL) || account_r->address.n >= size)
+    if (rc != ERR_NOTFOUND || !old_login_find(v, slice_str(name), now_ms, account_r, NULL) ||
+        account_r->address.n >= size)
         return rc;
     snprintf(name, size, "%.*s", (int)account_r->address.n, (const char *)account_r->address.p);
     return 0;

@@ -8,7 +8,8 @@
 /* name: in a buffer of `size` bytes. It is replaced with its canonical spelling, whether or not the account exists: a name without
  * a domain is completed with the setting logins.domain, and a domain alias is replaced with its primary domain. An old
  * address that still logs in (old_login.h) is replaced with the present one. Returns 0 or ERR_NOTFOUND. */
-int directory_login_find(struct store_view *v, char *name, size_t size, struct store_account *account_r);
+int directory_login_find(struct store_view *v, char *name, size_t size, int64_t now_ms,
+                         struct store_account *account_r);
 
 /* Expands a recipient, whose domain may be a U-label, to at most `max` accounts and to the remote addresses in remote_r,
  * which may be NULL. */

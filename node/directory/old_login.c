@@ -1,6 +1,5 @@
 #include "node/directory/old_login.h"
 
-#include "base/clock.h"
 #include "store/domains.h"
 
 #include <inttypes.h>
@@ -19,7 +18,7 @@ static int64_t number_take(struct slice *text)
     return slice_u64(slice_word(text), INT64_MAX, &n) == 0 ? (int64_t)n : 0;
 }
 
-bool old_login_find(struct store_view *v, struct slice address, struct store_account *account_r,
+bool old_login_find(struct store_view *v, struct slice address, int64_t now_ms, struct store_account *account_r,
                     struct old_login *login_r)
 {
     struct arena a = {0};
@@ -33,7 +32,7 @@ bool old_login_find(struct store_view *v, struct slice address, struct store_acc
     login.account = (uint64_t)number_take(&stored);
     login.until_ms = number_take(&stored);
     login.since_s = number_take(&stored);
-    if (login.account != account_r->id || clock_wall_ms() >= login.until_ms)
+    if (login.account != account_r->id || now_ms >= login.until_ms)
         return false;
     if (login_r)
         *login_r = login;

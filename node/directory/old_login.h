@@ -18,7 +18,7 @@ struct old_login {
 /* Is the address an alias whose only target is a user? address: canonical. */
 bool alias_user_find(struct store_view *v, struct slice address, struct store_account *account_r);
 /* May this canonical address log in now, as that account? login_r may be NULL, and is set only if it may. */
-bool old_login_find(struct store_view *v, struct slice address, struct store_account *account_r,
+bool old_login_find(struct store_view *v, struct slice address, int64_t now_ms, struct store_account *account_r,
                     struct old_login *login_r);
 /* Adds the change to a command. An until_ms of 0 ends the permission. */
 void old_login_change(struct arena *a, struct Merlion__AttributesSet *set, struct slice alias,

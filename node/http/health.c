@@ -135,7 +135,12 @@ static double read_ready(void *arg)
 /* Behind the middle one of the members' clocks: less than 0. */
 static double read_clock(void *arg)
 {
-    return (double)(clock_wall_ms() - replication_clock_ms(((struct services *)arg)->replication)) / 1000;
+    return (double)(clock_wall_ms() - replication_median_ms(((struct services *)arg)->replication)) / 1000;
+}
+
+static double read_clock_jump(void *arg)
+{
+    return (double)replication_clock_jump_ms(((struct services *)arg)->replication) / 1000;
 }
 
 static double read_scrub_age(void *arg)
@@ -226,6 +231,9 @@ void health_init(struct health *h, struct metrics *m, struct services *s, bool c
                   read_unsigned, &h->now.voters_reachable);
     metrics_gauge(m, "merlion_clock_offset_seconds", "This node's clock minus the median of the members' clocks", NULL,
                   read_clock, s);
+    metrics_gauge(m, "merlion_clock_jump_seconds",
+                  "A jump of the members' clocks that is neither corrected nor confirmed; 0 if there is none", NULL,
+                  read_clock_jump, s);
     metrics_gauge(m, "merlion_ready", "1 when /readyz reports ready: clients are served and writes succeed", NULL,
                   read_ready, &h->not_ready);
     metrics_gauge(m, "merlion_read_ready", "1 when /readyz/read reports ready: logins, reads and deletions succeed",

@@ -88,7 +88,7 @@ static void draft_write(struct jmap_call *c, struct jmap_change *change, const s
 void jmap_email_create(struct jmap_call *c, struct jmap_change *change)
 {
     const char *user = jmap_user_address(c), *at = strrchr(user, '@');
-    struct jmap_draft_origin origin = {.now_ms = replication_time_ms(jmap_services(c)->replication),
+    struct jmap_draft_origin origin = {.now_ms = replication_clock_ms(jmap_services(c)->replication),
                                        .domain = slice_str(at ? at + 1 : user)};
     struct jmap_draft draft;
     random_bytes(origin.random, sizeof origin.random);

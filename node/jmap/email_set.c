@@ -197,7 +197,7 @@ Merlion__EmailChange *jmap_email_create_begin(struct jmap_call *c, struct jmap_c
 {
     Merlion__EmailChange *e = change_begin(c, change);
     if (!jmap_date_parse(jmap_slice(json_object_get(change->values, "receivedAt")), &e->received_ms, NULL))
-        e->received_ms = replication_time_ms(jmap_services(c)->replication);
+        e->received_ms = replication_clock_ms(jmap_services(c)->replication);
     return change->error ? NULL : e;
 }
 

@@ -39,7 +39,7 @@ static json_t *mail_describe(struct jmap_context *x, uint64_t account)
 static json_t *submission_describe(struct jmap_context *x, uint64_t account)
 {
     (void)account;
-    return jmap_submission_describe(x->server->limits, replication_clock_ms(x->worker->services->replication));
+    return jmap_submission_describe(x->server->limits, replication_trusted_ms(x->worker->services->replication));
 }
 
 static json_t *principals_describe(struct jmap_context *x, uint64_t account)

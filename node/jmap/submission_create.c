@@ -171,7 +171,6 @@ static Merlion__Enqueue *enqueue_pack(struct creation *k)
     q->envid = arena_str(a, mail->envid);
     q->id = arena_str(a, slice_str(jmap_client(k->call)->session->peer.id));
     q->account = jmap_user(k->call);
-    q->expires_ms = k->envelope.send_ms + queue_lifetime_ms(jmap_services(k->call)->queue);
     return q;
 }
 
@@ -191,6 +190,7 @@ static uint64_t enqueue(struct creation *k)
     delay.sender = arena_str(&k->call->arena, k->envelope.mail.sender);
     delay.enqueue = enqueue_pack(k);
     delay.release_ms = release_ms(k);
+    delay.enqueue->expires_ms = delay.release_ms + queue_lifetime_ms(jmap_services(k->call)->queue);
     command.op_case = MERLION__COMMAND__OP_SUBMISSION_DELAY;
     command.submission_delay = &delay;
     int status = jmap_write(k->call, &w);
@@ -236,7 +236,7 @@ static uint64_t send_now(struct creation *k)
 
 uint64_t jmap_submission_create(struct jmap_call *c, struct jmap_change *change)
 {
-    int64_t now_ms = replication_clock_ms(jmap_services(c)->replication);
+    int64_t now_ms = replication_trusted_ms(jmap_services(c)->replication);
     struct creation k = {.call = c, .change = change, .now_ms = now_ms, .envelope.send_ms = now_ms};
     uint64_t id = 0;
     if (prepare(&k) && object_make(&k))

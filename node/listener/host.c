@@ -25,8 +25,7 @@ static void released(struct session_host *h)
 
 static int64_t now_ms(struct session_host *h)
 {
-    (void)h;
-    return clock_wall_ms();
+    return workers_now_ms(((struct conn *)h)->worker->all);
 }
 
 static void turn_begin(struct conn *c)

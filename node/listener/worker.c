@@ -124,6 +124,11 @@ int workers_start(const struct workers_config *c, struct workers **w_r)
     return rc;
 }
 
+int64_t workers_now_ms(const struct workers *w)
+{
+    return w->config.now_ms ? w->config.now_ms(w->config.arg) : clock_wall_ms();
+}
+
 unsigned workers_count(const struct workers *w)
 {
     return w->n;

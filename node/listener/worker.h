@@ -38,10 +38,12 @@ struct workers_config {
     struct backend *(*backend_new)(void *arg, struct loop *loop);
     /* Called by workers_free, after the worker's thread ended. May be NULL. */
     void (*backend_free)(void *arg, struct backend *b);
+    int64_t (*now_ms)(void *arg); /* the date for sessions, on any thread; NULL: this machine's clock */
     void *arg;
 };
 
 int workers_start(const struct workers_config *c, struct workers **w_r);
+int64_t workers_now_ms(const struct workers *w);
 unsigned workers_count(const struct workers *w);
 struct worker *workers_get(struct workers *w, unsigned i);
 /* Returns how many workers are hung (liveness.h). One thread calls it, several times a second. */

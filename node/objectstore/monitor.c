@@ -105,7 +105,7 @@ static bool first_take(void *arg, const struct store_pack *p)
     return false;
 }
 
-static void state_read(struct store *s, struct store_view *v, struct figures *f)
+static void state_read(const struct services *s, struct store_view *v, struct figures *f)
 {
     struct store_tiering t;
     struct store_pack oldest = {0};
@@ -115,9 +115,10 @@ static void state_read(struct store *s, struct store_view *v, struct figures *f)
     if (t.packs)
         store_pack_each(v, 0, first_take, &oldest);
     const int64_t completed_ms = storage_scrub_completed_ms(v);
-    const int64_t age_ms = clock_wall_ms() - (completed_ms > oldest.created_ms ? completed_ms : oldest.created_ms);
+    const int64_t age_ms =
+        replication_time_ms(s->replication) - (completed_ms > oldest.created_ms ? completed_ms : oldest.created_ms);
     f->of[ENABLED] = t.enabled;
-    f->of[HOT_BYTES] = storage_hot_bytes(s, &t);
+    f->of[HOT_BYTES] = storage_hot_bytes(s->store, &t);
     f->of[COLD_BYTES] = t.cold_bytes;
     f->of[COLD_BODIES] = t.cold_bodies;
     f->of[PACKS] = t.packs;
@@ -172,7 +173,7 @@ static void figures_read(const struct services *s, struct figures *f_r)
     struct store_view *v;
     *f_r = (struct figures){0};
     if (s->store && store_view_open(s->store, &v) == 0) {
-        state_read(s->store, v, f_r);
+        state_read(s, v, f_r);
         store_view_close(&v);
     }
     if (s->storage && s->replication)

@@ -2,7 +2,6 @@
 #include "node/outbound/dkim_keys.h"
 
 #include "base/base64.h"
-#include "base/clock.h"
 #include "node/cluster/sealed.h"
 
 #include <stdio.h>
@@ -22,9 +21,9 @@ static bool selector_taken(const struct dkim_keys *old, struct slice selector)
 }
 
 /* "m202612181432r": none is ever used again, as DNS may still show the record of an older key. */
-static struct slice selector_make(const struct dkim_keys *old, enum sign_kind kind, char out[32])
+static struct slice selector_make(const struct dkim_keys *old, enum sign_kind kind, int64_t now_ms, char out[32])
 {
-    time_t now = (time_t)(clock_wall_ms() / 1000);
+    time_t now = (time_t)(now_ms / 1000);
     struct tm tm;
     char minute[20];
     strftime(minute, sizeof minute, MINUTE, gmtime_r(&now, &tm));
@@ -57,7 +56,7 @@ static void line_put(struct replication *r, const char *setting, const struct dk
     char selector[32];
     struct buf der = {0}, public = {0}, text = {0}, sealed = {0};
     struct dkim_key k = {.kind = sign_key_kind(made)};
-    k.selector = selector_make(old, k.kind, selector);
+    k.selector = selector_make(old, k.kind, replication_trusted_ms(r), selector);
     sign_key_public(made, &public);
     base64_encode(buf_slice(&public), &text);
     sign_key_write(made, &der);

@@ -39,7 +39,7 @@ static int batch_upload(struct audit_upload *u, struct slice *notes)
     int rc = store_view_open(u->services->store, &v);
     if (rc)
         return rc;
-    bool minor_full = store_audit_minor_full(v, replication_clock_ms(u->services->replication));
+    bool minor_full = store_audit_minor_full(v, replication_time_ms(u->services->replication));
     while (op.n_events < AUDIT_APPEND_MAX && note_read(notes, &note))
         if (note.time_ms >= u->since_ms && is_missing(v, &note, minor_full))
             events[op.n_events++] = audit_note_pack(&note, &arena);

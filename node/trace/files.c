@@ -1,6 +1,5 @@
 #include "node/trace/files.h"
 
-#include "base/clock.h"
 #include "base/mem.h"
 #include "node/trace/filter.h"
 #include "node/trace/note.h"
@@ -154,7 +153,7 @@ static void file_ready(struct files *f)
         file_open(f, f->number ? f->number : 1);
     if (f->slot >= f->slots || (f->begun_ms && f->first_ms - f->begun_ms >= FILE_MS)) {
         file_open(f, f->number + 1);
-        files_prune(f, f->days, clock_wall_ms());
+        files_prune(f, f->days, 0); /* by size only */
     }
     if (f->begun_ms == 0)
         f->begun_ms = f->first_ms;
@@ -233,6 +232,17 @@ bool files_sync(struct files *f)
     return f->fd >= 0 && fdatasync(f->fd) == 0 && directory_sync(f->folder);
 }
 
+/* The modification time is by this machine's clock, so it counts only if it fits the cluster's time of the first note. */
+static int64_t last_write_ms(const char *path, const struct stat *st)
+{
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    int64_t begun_ms = fd >= 0 ? begun_read(fd) : 0, modified_ms = (st->st_mtime + 1) * INT64_C(1000);
+    if (fd >= 0)
+        close(fd);
+    bool fits = begun_ms == 0 || (modified_ms >= begun_ms && modified_ms - begun_ms <= FILE_MS);
+    return fits ? modified_ms : begun_ms + FILE_MS;
+}
+
 void files_prune(struct files *f, unsigned days, int64_t now_ms)
 {
     struct numbers all = numbers_read(f->folder, f->name);
@@ -254,7 +264,7 @@ void files_prune(struct files *f, unsigned days, int64_t now_ms)
         if (present || stat(path, &st))
             continue;
         sum += (uint64_t)st.st_size;
-        bool old = st.st_mtime < now_ms / 1000 - (int64_t)days * DAY_S;
+        bool old = last_write_ms(path, &st) < now_ms - (int64_t)days * DAY_S * 1000;
         if (days == 0 || old || sum > f->bytes - f->bytes / FILES_SHARE)
             unlink(path);
     }

@@ -33,7 +33,7 @@ void files_add(struct files *f, struct slice note, int64_t time_ms);
 unsigned files_write(struct files *f);
 /* Makes what files_write has written to the present file durable. False: that failed. */
 bool files_sync(struct files *f);
-/* From now on what is older goes, and what is too much. days 0: all of it. To be called now and then. */
+/* From now on what is older goes, and what is too much. days 0: all of it. now_ms 0: nothing is old. To be called now and then. */
 void files_prune(struct files *f, unsigned days, int64_t now_ms);
 
 /* ---- reading; any thread ---- */

@@ -275,8 +275,12 @@ static void upkeep(struct trace *t)
     if (now < t->prune_ms)
         return;
     t->prune_ms = now + PRUNE_MS;
+    struct replication *r = t->services->replication;
+    struct replication_now cluster = {0};
+    if (r)
+        replication_now(r, &cluster);
     for (unsigned i = 0; i < TRACE_STREAMS; i++)
-        files_prune(t->files[i], days_of(t, i), clock_wall_ms());
+        files_prune(t->files[i], days_of(t, i), cluster.clock_known ? replication_trusted_ms(r) : 0);
 }
 
 static void write_all(struct trace *t)

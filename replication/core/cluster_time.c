@@ -1,21 +1,19 @@
-/* The time that commands carry. The state machine's time is the highest it has seen, so one node with a clock far ahead
- * would pull it forward for good: the leader knows every member's clock from its status polls, takes the middle one for
- * the cluster's, and corrects commands that are more than CLUSTER_TIME_AHEAD_MS ahead of that (whoever sent them,
- * itself too). Proposers go by that clock, or by the state's time when it is ahead of that (propose.c): their mail
- * would be refused as too old else. The log says whose clock is wrong. With two members that differ nobody can tell
- * which one is right: the earlier one is believed.
+/* The cluster's time (docs/internals/replication.md, "Clocks"). The leader learns every member's clock from its status polls,
+ * derives trusted time from their median (clock_guard.h), and sends it with the next poll. The state time is the highest
+ * timestamp of any command, so the leader corrects those that are more than CLUSTER_TIME_AHEAD_MS ahead of trusted time.
  *
- * When all clocks were ahead, and are set right, the state's time is ahead of them. It must not go back, and must not
- * stand still either: no retry would be due, and no lease end. So it goes on at half speed until they reach it. */
+ * A state time that is ahead of trusted time cannot go back. It must not stand still either, because no retry would become due
+ * and no lease would end, so it advances at half speed. */
 #include "replication/core/cluster_time.h"
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "replication/core/clock_record.h"
 #include "replication/core/core.h"
 
 #include <stdlib.h>
 
-enum { STATUS_FRESH_MS = 5000, COMPLAIN_MS = 60 * 1000 };
+enum { STATUS_FRESH_MS = 5000, COMPLAIN_MS = 60 * 1000, CONFIRMED_WITHIN_MS = 60 * 1000 };
 
 static int order(const void *a, const void *b)
 {
@@ -112,7 +110,7 @@ static int64_t state_time(struct replication *r)
 
 int64_t replication_time_ms(struct replication *r)
 {
-    int64_t clock = replication_clock_ms(r), state = r ? state_time(r) : 0;
+    int64_t clock = replication_trusted_ms(r), state = r ? state_time(r) : 0;
     return clock > state ? clock : state;
 }
 
@@ -135,14 +133,48 @@ bool cluster_time_now(struct replication *r, int64_t *now_r)
         clocks[n++] = p->status.clock_ms;
         voters += core_is_voter(r, p->id);
     }
-    *now_r = now + cluster_time_middle(clocks, n);
+    int64_t median = cluster_time_middle(clocks, n), trusted = r->clock_guard.offset_ms;
+    if (r->c.clock_jump_s && r->clock_guard.known && llabs(clocks[n / 2] - trusted) < llabs(median - trusted))
+        median = clocks[n / 2]; /* trusted time breaks the tie of an even number */
+    *now_r = now + median;
     return voters >= core_voters(r) / 2 + 1;
+}
+
+/* A leader that has just started takes trusted time from a member that kept running, or else from the record. */
+static void guard_inherit(struct replication *r, int64_t now)
+{
+    struct clock_guard *g = &r->clock_guard;
+    for (unsigned i = 0; i < r->n_peers; i++) {
+        const struct clock_guard *its = &r->peers[i]->status.clock_guard;
+        if (clock_fresh(r->peers[i], now) && its->known && (!g->known || its->offset_ms > g->offset_ms))
+            *g = *its;
+    }
+    int64_t recorded_ms = g->known ? 0 : clock_record_read(r).trusted_ms;
+    if (recorded_ms)
+        clock_guard_resume(g, recorded_ms, now);
+}
+
+/* As leader: like cluster_time_now, but trusted time. */
+static bool trusted_now(struct replication *r, int64_t *now_r)
+{
+    int64_t now = clock_steady_ms();
+    if (!cluster_time_now(r, now_r))
+        return false;
+    if (r->c.clock_jump_s && !r->clock_guard.known) {
+        guard_inherit(r, now);
+        if (!r->clock_guard.known && !membership_known(r) && !applier_waits(r->applier))
+            return false; /* the log may still hold a record */
+        cluster_time_now(r, now_r);
+    }
+    clock_guard_observe(&r->clock_guard, *now_r, now, r->c.clock_jump_s * INT64_C(1000));
+    *now_r = now + r->clock_guard.offset_ms;
+    return true;
 }
 
 void cluster_time_check(struct replication *r, struct bytes **command)
 {
     int64_t t, cluster;
-    bool known = cluster_time_now(r, &cluster);
+    bool known = trusted_now(r, &cluster);
     if (!cluster_time_read(bytes_slice(*command), &t) || (known && t <= cluster + CLUSTER_TIME_AHEAD_MS))
         return;
     struct store_position p;
@@ -171,31 +203,59 @@ static void complain(uint64_t member, int64_t ahead)
                   LOG_I("ahead_s", ahead / 1000));
 }
 
-static void offset_set(struct replication *r, int64_t cluster_ms)
+/* For other threads. */
+static void guard_publish(struct replication *r)
 {
-    atomic_store(&r->clock_offset_ms, cluster_ms - clock_steady_ms());
+    const struct clock_guard *g = &r->clock_guard;
+    atomic_store(&r->trusted_offset_ms, g->offset_ms);
+    atomic_store(&r->clock_offset_ms, clock_guard_date_offset(g));
+    int64_t before_ms = atomic_exchange(&r->clock_jump_ms, g->jump_ms);
     atomic_store(&r->clock_known, true);
+    if (g->jump_ms && !before_ms)
+        log_event(LOG_ERROR, "clock jump detected", LOG_I("ahead_s", g->jump_ms / 1000));
+    else if (before_ms && !g->jump_ms)
+        log_event(LOG_INFO, "clock jump resolved");
 }
 
 int64_t cluster_time_tell(struct replication *r)
 {
     int64_t cluster;
-    return core_is_leader(r) && cluster_time_now(r, &cluster) && cluster > 0 ? cluster : 0;
+    return core_is_leader(r) && trusted_now(r, &cluster) && cluster > 0 ? cluster : 0;
 }
 
-void cluster_time_told(struct replication *r, struct slice payload)
+void cluster_time_told(struct replication *r, uint64_t time_ms, const struct clock_guard *guard)
 {
-    struct reader in = {.in = payload};
-    uint64_t cluster = read_u64(&in);
-    if (!in.failed && !core_is_leader(r) && cluster > 0 && cluster < INT64_MAX / 4)
-        offset_set(r, (int64_t)cluster);
+    if (core_is_leader(r) || time_ms == 0 || time_ms >= INT64_MAX / 4)
+        return;
+    r->clock_guard = *guard;
+    if (!guard->known) /* the leader runs a release before 0.6.0 */
+        clock_guard_set(&r->clock_guard, (int64_t)time_ms, clock_steady_ms());
+    guard_publish(r);
+}
+
+static bool is_known(struct replication *r)
+{
+    return r && atomic_load(&r->clock_known);
 }
 
 int64_t replication_clock_ms(struct replication *r)
 {
-    if (!r || !atomic_load(&r->clock_known))
-        return clock_wall_ms();
-    return clock_steady_ms() + atomic_load(&r->clock_offset_ms);
+    return is_known(r) ? clock_steady_ms() + atomic_load(&r->clock_offset_ms) : clock_wall_ms();
+}
+
+int64_t replication_trusted_ms(struct replication *r)
+{
+    return is_known(r) ? clock_steady_ms() + atomic_load(&r->trusted_offset_ms) : clock_wall_ms();
+}
+
+int64_t replication_clock_jump_ms(struct replication *r)
+{
+    return r ? atomic_load(&r->clock_jump_ms) : 0;
+}
+
+int64_t replication_median_ms(struct replication *r)
+{
+    return replication_trusted_ms(r) + replication_clock_jump_ms(r);
 }
 
 static void members_complain(struct replication *r, int64_t now, int64_t cluster)
@@ -209,13 +269,28 @@ static void members_complain(struct replication *r, int64_t now, int64_t cluster
     }
 }
 
+/* A jump ends with the operator's confirmation, or with a later record that had not been applied at the start. */
+static void jump_review(struct replication *r)
+{
+    struct clock_guard *g = &r->clock_guard;
+    const struct clock_record record = clock_record_read(r);
+    const int64_t now = clock_steady_ms(), median_ms = now + g->offset_ms + g->jump_ms;
+    if (record.confirmed_ms && llabs(median_ms - record.confirmed_ms) <= CONFIRMED_WITHIN_MS)
+        clock_guard_set(g, median_ms, now);
+    else if (g->resumed && record.trusted_ms > now + g->offset_ms)
+        clock_guard_resume(g, record.trusted_ms, now);
+    clock_guard_observe(g, median_ms, now, r->c.clock_jump_s * INT64_C(1000));
+}
+
 bool cluster_time_tick(struct replication *r, int64_t now)
 {
     int64_t cluster;
-    if (!cluster_time_now(r, &cluster))
+    if (!trusted_now(r, &cluster))
         return false;
-    offset_set(r, cluster);
-    if (now >= r->clock_complain_ms)
+    if (r->clock_guard.jump_ms)
+        jump_review(r);
+    else if (now >= r->clock_complain_ms)
         members_complain(r, now, cluster);
+    guard_publish(r);
     return true;
 }

@@ -32,6 +32,7 @@
  *   zones.c               who votes and leads where
  *   status.c              what others may know: a table of members, digests, replication_now
  *   cluster_time.c        clocks that differ
+ *   clock_guard.c         clock jumps; clock_record.c keeps trusted time across a restart
  *   contact.c             as leader: who is dead
  *   gone.c                a leader whose process ended
  *   tell.c                what members tell each other for their memories
@@ -53,6 +54,7 @@
 #include "replication/applier/applier.h"
 #include "replication/bodies/bodies.h"
 #include "replication/bodies/scrub.h"
+#include "replication/core/clock_guard.h"
 #include "replication/health.h"
 #include "replication/health/meters.h"
 #include "replication/health/report.h"
@@ -107,6 +109,7 @@ struct peer_status {
     char zone[64]; /* stays when it is gone */
     bool clock_known;
     int64_t clock_ms; /* its wall clock before our steady one, which does not jump */
+    struct clock_guard clock_guard;
 };
 
 /* duplicate.c: two incarnations of one member. */
@@ -487,7 +490,9 @@ struct replication {
     int64_t clock_logged_ms, clock_complain_ms;
     _Atomic int64_t clock_offset_ms; /* the cluster's clock less our steady one, when it is known */
     _Atomic bool clock_known;
-    _Atomic int64_t state_ahead_ms; /* of cluster_time_go_on */
+    struct clock_guard clock_guard;
+    _Atomic int64_t trusted_offset_ms, clock_jump_ms; /* of clock_guard, for other threads */
+    _Atomic int64_t state_ahead_ms;                   /* of cluster_time_go_on */
 
     /* ---- status.c ---- */
     struct list digests, statuses;

@@ -12,6 +12,7 @@
 #include "replication/core/membership.h"
 
 #include "base/clock.h"
+#include "replication/core/clock_record.h"
 #include "replication/core/cluster_time.h"
 #include "store/command.pb-c.h"
 
@@ -442,7 +443,7 @@ static bool decide_records(struct survey *s)
     for (unsigned i = 0; i < r->n_peers; i++)
         if (record_note(s, r->peers[i]))
             return true;
-    return s->self_known && zone_rule_records(r, s->v, s->now);
+    return s->self_known && (zone_rule_records(r, s->v, s->now) || clock_record_update(r, s->v));
 }
 
 void membership_leads(struct replication *r)

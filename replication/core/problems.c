@@ -3,10 +3,27 @@
 #include "replication/core/core.h"
 
 #include "base/clock.h"
+#include "base/utc.h"
 #include "replication/core/cluster_time.h"
+
+static void jump_say(struct replication *r, struct member_problems *out)
+{
+    char median[UTC_TEXT_SIZE], trusted[UTC_TEXT_SIZE];
+    utc_text(replication_median_ms(r), UTC_SECOND, median);
+    utc_text(replication_trusted_ms(r), UTC_SECOND, trusted);
+    member_problems_add(out, PROBLEM_CLOCK_JUMP,
+                        "the cluster's clocks have jumped, and show %s instead of %s: correct them, or if they are "
+                        "right, run mailctl cluster confirm-time",
+                        median, trusted);
+}
 
 static void clock_say(struct replication *r, struct member_problems *out)
 {
+    if (replication_clock_jump_ms(r)) { /* a node that differs from the median may be the one that is right */
+        if (core_is_leader(r))
+            jump_say(r, out);
+        return;
+    }
     int64_t ahead = clock_wall_ms() - replication_clock_ms(r);
     const struct peer *leader = core_peer(r, core_leader(r));
     int64_t delay = leader ? leader->health.link.last_ms : 0; /* the cluster's time arrives late */

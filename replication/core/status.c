@@ -1,13 +1,14 @@
 /* What others may know: a node's own state, a table of all members, and every replica's digest at one index.
  *
- *   LINK_STATUS  u64 term, u64 acknowledged (may lack; acked.c), i64 the cluster's clock, ms (0: not known), u8 space (space.c)
+ *   LINK_STATUS  u64 term, u64 acknowledged (may lack; acked.c), i64 the cluster's clock, ms (0: not known), u8 space (space.c),
+ *                trusted time (since release 0.6.0; clock_guard.h)
  *     answer     u8 version (4), u8 flags, u64 id, applied, last, missing, lost, uptime ms, u32 + build version, u32 + state,
  *                i64 wall clock ms, u32 + problems in words (problems.c), u32 + host name,
  *                load: u64 connections, taken, sent, free and all octets of its disk, u32 + zone,
  *                limits (since release 0.4.0): u64 bytes of the state, bytes of a message, recipients,
  *                scrub (since release 0.4.0): u8 enabled, u64 checked, total, i64 last complete pass, ms,
  *                u32 + the codes of the problems (since release 0.4.0; replication/problems.h),
- *                u8 the duties that it is relieved of (since release 0.5.0)
+ *                u8 the duties that it is relieved of (since release 0.5.0), trusted time (since release 0.6.0)
  *   LINK_DIGEST  u64 index (0: the leader puts a marker into the log first)
  *     answer     u32 status, u64 index, u64 digest lo, hi
  *
@@ -141,6 +142,7 @@ static void own_encode(struct replication *r, struct buf *b)
     buf_put_bytes(b, slice_str(problems.codes));
     buf_put_u8(b, (uint8_t)(r->c.no_clients * NO_CLIENTS | r->c.no_deliveries * NO_DELIVERIES | r->c.no_lead * NO_LEAD |
                             r->c.no_filter * NO_FILTER));
+    clock_guard_write(&r->clock_guard, clock_steady_ms(), b);
 }
 
 static void text_copy(char *out, size_t n, struct slice s)
@@ -151,7 +153,8 @@ static void text_copy(char *out, size_t n, struct slice s)
     out[s.n] = 0;
 }
 
-static int answer_decode(struct slice in, struct member_status *m, unsigned *flags_r, int64_t *clock_ms_r)
+static int answer_decode(struct slice in, struct member_status *m, unsigned *flags_r, int64_t *clock_ms_r,
+                         struct clock_guard *guard_r)
 {
     struct reader rd = {.in = in};
     uint8_t version = read_u8(&rd);
@@ -192,6 +195,7 @@ static int answer_decode(struct slice in, struct member_status *m, unsigned *fla
     m->limits.no_deliveries = relieved & NO_DELIVERIES;
     m->limits.no_lead = relieved & NO_LEAD;
     m->limits.no_filter = relieved & NO_FILTER;
+    *guard_r = clock_guard_read(&rd, clock_steady_ms());
     m->leader = *flags_r & FLAG_LEADER;
     m->serving = *flags_r & FLAG_SERVING;
     return rd.failed || version != STATUS_VERSION ? ERR_PROTOCOL : 0;
@@ -204,8 +208,11 @@ void status_asked(struct replication *r, struct origin o, struct slice payload)
     acked_check(r, payload);
     struct buf b = {0};
     struct reader in = {.in = slice_from(payload, ACKED_BYTES)};
-    cluster_time_told(r, read_exact(&in, 8));
-    core_space_told(r, read_u8(&in));
+    uint64_t time_ms = read_u64(&in);
+    uint8_t space = read_u8(&in);
+    const struct clock_guard guard = clock_guard_read(&in, clock_steady_ms());
+    cluster_time_told(r, time_ms, &guard);
+    core_space_told(r, space);
     own_encode(r, &b);
     core_answer(r, o, buf_slice(&b), (struct slice){NULL, 0});
     buf_close(&b);
@@ -336,7 +343,8 @@ static void peer_answered(void *arg, int status, struct slice payload)
     struct member_status got = {.id = 0};
     unsigned flags;
     int64_t clock_ms;
-    if (status == 0 && answer_decode(payload, &got, &flags, &clock_ms) == 0 && p && got.id == p->id) {
+    struct clock_guard guard;
+    if (status == 0 && answer_decode(payload, &got, &flags, &clock_ms, &guard) == 0 && p && got.id == p->id) {
         bool clock_known = clock_ms > 0 && clock_ms < INT64_MAX / 4, moved = strcmp(p->status.zone, got.zone) != 0;
         got.clock_ms = clock_known ? clock_ms : 0;
         p->status = (struct peer_status){.known = true,
@@ -348,6 +356,7 @@ static void peer_answered(void *arg, int status, struct slice payload)
                                          .uptime_ms = got.uptime_ms,
                                          .clock_known = clock_known,
                                          .clock_ms = clock_known ? clock_ms - clock_steady_ms() : 0,
+                                         .clock_guard = guard,
                                          .syncing = flags & FLAG_SYNCING,
                                          .disk_full = flags & FLAG_FULL,
                                          .disk_near = flags & FLAG_NEAR,
@@ -377,6 +386,7 @@ static bool peer_ask(struct replication *r, struct peer *p, uint64_t serial, uns
     buf_commit(&payload, ACKED_BYTES);
     buf_put_u64(&payload, (uint64_t)cluster_time_tell(r));
     buf_put_u8(&payload, core_space_tell(r));
+    clock_guard_write(&r->clock_guard, clock_steady_ms(), &payload);
     int rc = link_request(l, LINK_STATUS, buf_slice(&payload), (struct slice){NULL, 0}, timeout_ms, peer_answered, a);
     buf_close(&payload);
     if (rc != 0) {

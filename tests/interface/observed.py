@@ -439,6 +439,7 @@ def members(s, n1, n2, n3, n4):
         poll(lambda: parsed(n1.request("/status.json")[2]), lambda page: page["problems"])
         routes(s, n1, ["/status.json"])
     s.ctl("member readdress n3 ADDRESS", ADDRESS=n3.closed)
+    s.ctl("cluster confirm-time --yes")
     s.ctl("cluster renew")
 
 

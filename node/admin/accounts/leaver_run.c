@@ -28,7 +28,7 @@ enum {
 
 static int64_t now_ms(const struct admin_call *c)
 {
-    return replication_clock_ms(c->host->services->replication);
+    return replication_trusted_ms(c->host->services->replication);
 }
 
 bool leaver_open(struct admin_call *c, struct leaver *l_r)

@@ -49,7 +49,7 @@ static bool account_see(void *arg, uint64_t account, struct slice stored)
 /* NULL: none in this part of the accounts. */
 static json_t *due_find(struct leaver_timer *t)
 {
-    struct search s = {.now_ms = replication_clock_ms(t->host->services->replication)};
+    struct search s = {.now_ms = replication_trusted_ms(t->host->services->replication)};
     if (store_view_open(t->host->services->store, &s.view))
         return NULL;
     store_user_attribute_each(s.view, SLICE_LITERAL(LEAVER_ATTRIBUTE), t->after, account_see, &s);

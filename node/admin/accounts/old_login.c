@@ -19,8 +19,9 @@ void admin_old_login_follow(struct admin_call *c)
     struct store_account a;
     if (store_view_open(c->host->services->store, &v))
         return;
-    if (old_login_find(v, admin_lower(arg(c, "address"), address), &a, NULL) && a.id != c->principal.account &&
-        access_manages(v, &c->principal, &a))
+    if (old_login_find(v, admin_lower(arg(c, "address"), address), replication_clock_ms(c->host->services->replication),
+                       &a, NULL) &&
+        a.id != c->principal.account && access_manages(v, &c->principal, &a))
         json_object_set_new(c->request.args, "address", admin_text(a.address));
     store_view_close(&v);
 }
@@ -31,6 +32,7 @@ struct search {
     struct store_view *v;
     const struct principal *p;
     uint64_t account;
+    int64_t now_ms;
     json_t *found;
 };
 
@@ -39,7 +41,7 @@ static bool alias_visit(void *arg, struct attribute_owner alias)
     struct search *s = arg;
     struct store_account a;
     struct old_login login;
-    if (old_login_find(s->v, alias.name, &a, &login) && a.id == s->account &&
+    if (old_login_find(s->v, alias.name, s->now_ms, &a, &login) && a.id == s->account &&
         (a.id == s->p->account || access_reaches(s->v, s->p, alias.name)))
         json_array_append_new(s->found, json_pack("{s:o, s:I}", "address", admin_text(alias.name), "until_ms",
                                                   (json_int_t)login.until_ms));
@@ -51,6 +53,7 @@ static json_t *old_logins_scan(const struct admin_call *c)
     struct search s = {.p = &c->principal, .account = (uint64_t)json_integer_value(json_object_get(c->answer, "id"))};
     if (store_view_open(c->host->services->store, &s.v))
         return NULL;
+    s.now_ms = replication_clock_ms(c->host->services->replication);
     s.found = json_array();
     store_attribute_owner_each(s.v, OWNER_ALIAS, NULL, alias_visit, &s);
     store_view_close(&s.v);
@@ -90,7 +93,7 @@ static void old_login_set(struct admin_call *c, struct store_view *v, struct sli
     Merlion__Command command;
     alias = store_address_primary(v, &arena, alias);
     if (alias_user_find(v, alias, &a) && access_manages(v, &c->principal, &a)) {
-        (void)old_login_find(v, alias, &a, &login);
+        (void)old_login_find(v, alias, replication_clock_ms(c->host->services->replication), &a, &login);
         login.account = a.id;
         login.until_ms = until_ms;
         old_login_change(&arena, attributes_command(&arena, &command), alias, &login);

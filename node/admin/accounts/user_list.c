@@ -1,5 +1,4 @@
 /* mailctl user list: pages, searches and sorted lists. The users are scanned on the compute pool, in pieces. */
-#include "base/clock.h"
 #include "node/admin/access/access.h"
 #include "node/admin/accounts/user_ranking.h"
 #include "node/admin/accounts/user_row.h"
@@ -323,7 +322,7 @@ static bool arguments_check(struct admin_call *c, struct user_filter *filter_r)
         admin_fail(c, ERR_INVALID, NULL, "--reverse requires --sort");
         return false;
     }
-    if (user_filter_init(filter_r, &c->request, clock_wall_ms(), &why)) {
+    if (user_filter_init(filter_r, &c->request, replication_clock_ms(c->host->services->replication), &why)) {
         admin_fail(c, ERR_INVALID, NULL, "%s", why.text);
         return false;
     }

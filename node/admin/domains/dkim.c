@@ -1,5 +1,4 @@
 /* Keys that sign a domain's mail. */
-#include "base/clock.h"
 #include "node/admin/domains/dkim.h"
 #include "node/cluster/setting.h"
 #include "node/admin/admin.h"
@@ -172,7 +171,7 @@ static bool keys_count(struct admin_call *c, unsigned *n_r, bool *room_r)
     bool there = keys_load(c, setting, &text);
     dkim_keys_read(buf_slice(&text), &keys);
     *n_r = keys.n;
-    *room_r = dkim_keys_have_room(&keys, clock_wall_ms());
+    *room_r = dkim_keys_have_room(&keys, replication_trusted_ms(c->host->services->replication));
     buf_close(&text);
     return there;
 }

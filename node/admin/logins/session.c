@@ -171,7 +171,7 @@ static void sessions_ask(struct admin_call *c)
 {
     struct sessions_flow *f = mem_zalloc(sizeof *f);
     f->call = c;
-    f->asked_ms = clock_wall_ms();
+    f->asked_ms = replication_clock_ms(c->host->services->replication);
     if (!choose(c, admin_arg_string(&c->request, "who"), &f->choice)) {
         mem_free(f);
         return;

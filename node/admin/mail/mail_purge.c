@@ -450,7 +450,7 @@ static void begin(struct admin_call *c, enum purge_kind kind)
     p->call = c;
     p->kind = kind;
     p->scan.retained = kind == PURGE_UNDO;
-    p->scan.expiry_ms = kind == PURGE_EXPIRED ? replication_clock_ms(c->host->services->replication) : 0;
+    p->scan.expiry_ms = kind == PURGE_EXPIRED ? replication_trusted_ms(c->host->services->replication) : 0;
     p->dry_run = admin_arg_bool(&c->request, "dry_run");
     p->first_index = position.index + 1;
     p->reported_ms = clock_steady_ms();

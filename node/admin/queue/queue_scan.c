@@ -1,5 +1,4 @@
 /* All of the queue that the arguments of a call name. On the compute pool: a queue may be long. */
-#include "base/clock.h"
 #include "node/admin/access/access.h"
 #include "node/admin/queue/queue.h"
 #include "node/outbound/queue/plan/policy.h"
@@ -377,7 +376,7 @@ static int filter_take(struct admin_call *c, struct queue_scan *s)
         return ERR_INVALID;
     }
     if (older.n)
-        f->received_before = replication_clock_ms(c->host->services->replication) - age;
+        f->received_before = replication_trusted_ms(c->host->services->replication) - age;
     return ids_take(c, s);
 }
 

@@ -183,7 +183,8 @@ static int entry_found(void *arg, const struct ldap_entry *entry)
     struct ldap_record record;
     if (l->entry_n++)
         return 0;
-    ldap_record_read(&l->connection->config, entry, clock_wall_ms(), &l->arena, &record);
+    ldap_record_read(&l->connection->config, entry, replication_clock_ms(l->service->services->replication), &l->arena,
+                     &record);
     l->dn = arena_str(&l->arena, slice_str(entry->dn));
     l->disabled = record.status != LDAP_ENABLED;
     l->enabled_missing = record.enabled_missing;

@@ -1,7 +1,6 @@
 #include "node/directory/oidc/check.h"
 
 #include "base/base64.h"
-#include "base/clock.h"
 #include "node/directory/address_tenure.h"
 #include "node/directory/old_login.h"
 #include "store/attributes.h"
@@ -25,13 +24,18 @@ void token_check_open(struct token_check *c)
     c->is_jwt = jwt_parse(c->credential->secret, &c->jwt) == 0;
 }
 
+static int64_t now_ms(const struct token_check *c)
+{
+    return replication_clock_ms(c->provider->context->services->replication);
+}
+
 void token_check_end(struct token_check *c, int status, const char *reason)
 {
     c->credential->status = status;
     c->credential->reason = reason;
     c->credential->cache_s = 0;
     if (status == 0) {
-        int64_t remaining_s = c->expires_s - clock_wall_ms() / 1000 - 1;
+        int64_t remaining_s = c->expires_s - now_ms(c) / 1000 - 1;
         c->credential->account = c->account;
         c->credential->issued_s = c->issued_s;
         c->credential->cache_s = (uint32_t)(remaining_s > CACHE_S ? CACHE_S : remaining_s > 0 ? remaining_s : 0);
@@ -92,7 +96,7 @@ static int account_guess(json_t *claims, struct store_view *v, struct store_acco
             continue;
         tried++;
         if ((store_account_find(v, slice_str(address), account_r) == 0 ||
-             old_login_find(v, slice_str(address), account_r, NULL)) &&
+             old_login_find(v, slice_str(address), 0, account_r, NULL)) && /* account_match checks its end */
             is_user_claim(v, primary_domain_of(v, account_r->address), json_object_iter_key(at)))
             return 0;
     }
@@ -123,7 +127,7 @@ static const char *account_match(struct token_check *c, struct store_view *v, co
     if (!slice_eq(primary_domain_of(v, slice_str(c->address)), slice_str(p->domain)))
         return "the token is for a user of another domain";
     if (store_account_find(v, slice_str(c->address), &account) != 0 &&
-        !(old_login_find(v, slice_str(c->address), &account, &old) &&
+        !(old_login_find(v, slice_str(c->address), now_ms(c), &account, &old) &&
           slice_eq(primary_domain_of(v, account.address), slice_str(p->domain))))
         return "the token is for an unknown user";
     if (c->credential->account && c->credential->account != account.id)
@@ -185,7 +189,7 @@ static bool claims_accept(struct token_check *c, const json_t *claims)
 {
     struct claims_result result;
     struct store_view *v;
-    int64_t now_s = clock_wall_ms() / 1000;
+    int64_t now_s = now_ms(c) / 1000;
     const char *refusal = c->nonce ? id_token_claims_check(c, now_s, &result)
                                    : claims_check(claims, source_of(c), &c->provider->config.policy, now_s, &result);
     if (result.lacks_user && !c->nonce && !c->nameless) {

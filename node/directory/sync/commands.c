@@ -7,6 +7,7 @@
 struct step {
     const struct sync_plan *plan;
     const struct sync_change *change;
+    int64_t now_ms;
     struct store_view *view;
     struct arena *arena;
     Merlion__Command *command;
@@ -266,7 +267,7 @@ static enum sync_step rename_announce(const struct step *s)
     Merlion__AttributesSet *set = attributes_command(s->arena, s->command);
     struct slice from = slice_str(c->address);
     bool same_domain = slice_eq(address_domain(from), address_domain(slice_str(c->to)));
-    address_tenure_restart(s->arena, set, s->account.id);
+    address_tenure_restart(s->arena, set, s->account.id, s->now_ms);
     if (!c->no_alias)
         attributes_command_add(s->arena, set, owner_account(s->account.id), SLICE_LITERAL(ATTRIBUTE_DIRECTORY_RENAME),
                                same_domain ? slice_first(from, slice_find(from, '@')) : from);
@@ -354,9 +355,9 @@ static const struct {
 };
 
 enum sync_step sync_change_step(const struct sync_plan *plan, const struct sync_change *change, size_t step,
-                                struct store_view *v, struct arena *a, Merlion__Command *command_r)
+                                int64_t now_ms, struct store_view *v, struct arena *a, Merlion__Command *command_r)
 {
-    struct step s = {.plan = plan, .change = change, .view = v, .arena = a, .command = command_r};
+    struct step s = {.plan = plan, .change = change, .now_ms = now_ms, .view = v, .arena = a, .command = command_r};
     merlion__command__init(command_r);
     return phases[change->phase].step(&s, step);
 }

@@ -121,7 +121,7 @@ enum sync_step {
 /* A change takes the steps 0, 1, ... in turn, each with a view that shows the result of the one before. The command is
  * allocated in the arena. */
 enum sync_step sync_change_step(const struct sync_plan *plan, const struct sync_change *change, size_t step,
-                                struct store_view *v, struct arena *a, Merlion__Command *command_r);
+                                int64_t now_ms, struct store_view *v, struct arena *a, Merlion__Command *command_r);
 /* Records that a change was refused or stale, so that no later one sends mail to an address that its user did not get. */
 void sync_change_failed(struct sync_plan *plan, const struct sync_change *change);
 /* As the mailctl command that does the same: "user add". */

@@ -50,7 +50,7 @@ static int server_read(struct reading *r, unsigned server)
     int rc = ldap_client_open(r->config, server, &r->run->cancel, &client, &r->error);
     if (rc)
         return rc;
-    r->now_ms = replication_clock_ms(r->run->services->replication);
+    r->now_ms = replication_trusted_ms(r->run->services->replication);
     ldap_client_set_deadline(client, clock_steady_ms() + READ_MS);
     rc = search(r, client, false);
     if (rc == 0 && r->config->group_filter)

@@ -155,7 +155,8 @@ static void write_end(struct session *s, struct change_write *w, const char *ref
 static void step_begin(struct session *s, struct change_write *w, size_t step, struct store_view *v, struct arena *a)
 {
     Merlion__Command command;
-    w->step = sync_change_step(&s->plan, w->change, step, v, a, &command);
+    w->step = sync_change_step(&s->plan, w->change, step, replication_clock_ms(s->run->services->replication), v, a,
+                               &command);
     if (w->step == SYNC_STEP_DONE || w->step == SYNC_STEP_STALE)
         write_end(s, w, w->step == SYNC_STEP_STALE ? "it, or something that it needs, changed during the sync" : NULL);
     if (w->step == SYNC_STEP_COMMAND || w->step == SYNC_STEP_OPTIONAL)

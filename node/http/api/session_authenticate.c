@@ -212,7 +212,7 @@ static int principal_read(const struct api_request *r, struct principal *p_r, st
     if (!admin_is_member(r->host) || store_view_open(r->host->services->store, &v) != 0)
         return ERR_UNAVAILABLE;
     if (bearer_read(r->call, &token)) {
-        rc = principal_of_token(v, token, clock_wall_ms(), p_r);
+        rc = principal_of_token(v, token, now_ms(r), p_r);
     } else {
         uint64_t account = cookie_login_find(r->call, v, now_ms(r), login_r);
         rc = account ? session_principal(r, v, account, login_r, p_r) : ERR_DENIED;

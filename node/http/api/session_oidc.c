@@ -234,7 +234,7 @@ static int domain_find(struct oidc_flow *f)
     int rc = store_view_open(f->request->host->services->store, &v);
     if (rc != 0)
         return rc;
-    (void)directory_login_find(v, f->address, sizeof f->address, &account);
+    (void)directory_login_find(v, f->address, sizeof f->address, now_s(f->request) * 1000, &account);
     const char *at = strrchr(f->address, '@');
     struct slice domain = store_domain_primary(v, slice_str(at ? at + 1 : ""));
     snprintf(f->attempt.domain, sizeof f->attempt.domain, "%.*s", (int)domain.n, (const char *)domain.p);

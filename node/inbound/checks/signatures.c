@@ -1,8 +1,6 @@
 /* DKIM: keys from DNS, then the signatures; those that may take long one a piece, on the compute pool. */
 #include "node/inbound/checks/internal.h"
 
-#include "base/clock.h"
-
 /* A common mail's signatures take less time than the way to the pool and back. Octets: */
 enum {
     HERE_HEADER_MAX = 4096,
@@ -64,8 +62,8 @@ static void verify(struct run *r, unsigned i)
     by->result = DKIM_POLICY;
     by->why = "signature covers only part of the body (l=)";
     if (hash)
-        by->result =
-            dkim_check(s, run_signed_header(r), hash, by->record, r->all->keys, clock_wall_ms() / 1000, &by->why);
+        by->result = dkim_check(s, run_signed_header(r), hash, by->record, r->all->keys,
+                                replication_clock_ms(r->all->services->replication) / 1000, &by->why);
 }
 
 static void work(struct compute_job *job)

@@ -1,6 +1,5 @@
 #include "node/tls/acme/keep.h"
 
-#include "base/clock.h"
 #include "base/log.h"
 #include "node/tls/acme/acme.h"
 #include "node/cluster/writes.h"
@@ -100,7 +99,7 @@ static bool wish_holds(struct keep *k, struct store_view *v)
 bool keep_due_find(struct keep *k, char name_r[CERTIFICATE_NAME_MAX + 1])
 {
     const struct certificates_wish *w = &k->wish;
-    int64_t now = replication_clock_ms(k->services->replication);
+    int64_t now = replication_trusted_ms(k->services->replication);
     struct certificate_trouble all;
     struct store_view *v;
     bool found = false;
@@ -317,7 +316,7 @@ int keep_certificate(struct keep *k, const char *name, const struct acme_key *ke
     certificate_setting(name, setting);
     key_seal(k, setting, key, &sealed);
     const struct certificate_kept kept = {
-        .due_ms = acme_due_ms(made->from_ms, made->ends_ms, replication_clock_ms(k->services->replication)),
+        .due_ms = acme_due_ms(made->from_ms, made->ends_ms, replication_trusted_ms(k->services->replication)),
         .ends_ms = made->ends_ms,
         .key = buf_slice(&sealed),
         .chain = chain};
@@ -361,7 +360,7 @@ int keep_making(struct keep *k, const char *name, struct err_detail *e)
     int r = ERR_CANCELED; /* the operator wants something else by now */
     if (failures_get(k, name, &failures)) {
         const struct certificate_trouble t = {.failures = failures,
-                                              .next_ms = replication_clock_ms(k->services->replication) + MAKING_MS,
+                                              .next_ms = replication_trusted_ms(k->services->replication) + MAKING_MS,
                                               .why = SLICE_LITERAL("the CA is issuing the certificate")};
         certificate_trouble_write(&k->wish, &t, &value);
         certificate_trouble_setting(name, setting);
@@ -387,7 +386,7 @@ int keep_trouble(struct keep *k, const char *name, unsigned retry_s, const char 
     struct certificate_trouble t = {.failures = failures + 1, .why = slice_str(why)};
     int64_t rest = acme_rest_ms(t.failures), asked = (int64_t)retry_s * 1000;
     rest = rest > asked ? rest : asked;
-    t.next_ms = replication_clock_ms(k->services->replication) + rest;
+    t.next_ms = replication_trusted_ms(k->services->replication) + rest;
     log_event(LOG_WARN, "no new certificate", LOG_S("name", name), LOG_S("why", why), LOG_I("next_try_s", rest / 1000));
     certificate_trouble_write(&k->wish, &t, &value);
     certificate_trouble_setting(name, setting);

@@ -11,7 +11,7 @@ enum { POLL_MIN_S = 60, POLL_FAILED_S = 3600, POLL_DEFAULT_S = 6 * 3600, POLL_MA
 
 static int64_t keep_now_ms(const struct keep *k)
 {
-    return replication_clock_ms(k->services->replication);
+    return replication_trusted_ms(k->services->replication);
 }
 
 int64_t renewal_time(struct renewal *r, const struct acme_window *w, const struct acme_certificate *validity,

@@ -123,6 +123,8 @@ def month_passes(t, cluster, clock):
         return [n.log_text().count("this node has a new certificate") for n in cluster.nodes]
     before = renewed()
     clock.advance(31 * 24 * 3600)
+    wait_for(lambda: cluster.nodes[0].metric("merlion_clock_jump_seconds") > 0, 60, "the jump is not noticed")
+    cluster.nodes[0].ctl("cluster", "confirm-time", "--yes")
     wait_for(lambda: all(b > a for a, b in zip(before, renewed())), 60, lambda: f"new certificates: {before}, {renewed()}")
     cluster.wait_well()
     t.say("a month later all nodes have new certificates")

@@ -111,7 +111,7 @@ def all_were_ahead(t, cluster, clocks, user, later):
 def run(t):
     later = Sink("later.example", behaviour=Behaviour(rcpt="451 4.7.1 later"))
     t.cleanups.append(later.end)
-    cluster = t.cluster()
+    cluster = t.cluster(settings=["peer.clock_jump_s=0"])  # so that the state time can get ahead
     user = cluster.add_users(1)[0]
     for name, value in (("hosts", f"later.example 127.0.0.1:{later.port}"), ("schedule", "1s")):
         cluster.nodes[0].ctl("settings", "set", "queue." + name, value)

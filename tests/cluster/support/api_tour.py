@@ -246,6 +246,7 @@ def members(t, api, cluster):
     for verb in ("drain", "undrain"):
         api.call(f"node {verb}", name=cluster.nodes[-1].name)
     cluster.wait_well()
+    api.call("cluster confirm-time")
     api.call("cluster renew")
 
 

@@ -216,6 +216,8 @@ class Cluster:
         if prepare:
             prepare(directory)
         flag = [] if preset == "dev" else [f"--{preset}"]
+        if "JEPSEN_SHIM" in self.env:  # support/clock.py: a jump stands for time that has really passed
+            settings = ["peer.clock_jump_s=0", *settings]
         sets = [word for s in settings for word in ("--set", s)]
         self.run("up", "--nodes", str(nodes), "--base-port", str(base_port), *flag, *sets)
         self.nodes_read()

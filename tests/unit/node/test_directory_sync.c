@@ -248,7 +248,7 @@ static void change_execute(struct rig *r, const struct sync_change *change)
         struct store_view *v;
         Merlion__Command command;
         assert_int_equal(store_view_open(r->f.s, &v), 0);
-        kind = sync_change_step(&r->plan, change, step, v, &r->arena, &command);
+        kind = sync_change_step(&r->plan, change, step, clock_wall_ms(), v, &r->arena, &command);
         store_view_close(&v);
         bool proposed = kind == SYNC_STEP_COMMAND || kind == SYNC_STEP_OPTIONAL;
         r->commands += proposed;

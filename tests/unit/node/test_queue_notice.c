@@ -22,6 +22,11 @@ int64_t replication_clock_ms(struct replication *r)
     return now_ms;
 }
 
+int64_t replication_trusted_ms(struct replication *r)
+{
+    return replication_clock_ms(r);
+}
+
 int64_t replication_time_ms(struct replication *r)
 {
     return replication_clock_ms(r);

@@ -154,17 +154,17 @@ static void oldest_go(void **state)
     assert_int_equal(found_of(folder, 0, 10), 0);
     assert_int_equal(found_of(folder, 79990, 80000), 10);
     assert_true(octets_in(folder) > 3 * MB);
-    /* By age: whole files. */
+    /* By age: whole files, even if the machine's clock was behind when they were written. */
     const struct timespec then[2] = {{.tv_sec = clock_wall_ms() / 1000 - 8 * 86400},
                                      {.tv_sec = clock_wall_ms() / 1000 - 8 * 86400}};
     for (unsigned i = 1; i < 100; i++)
         utimensat(AT_FDCWD, path_in(folder, "mail.%08u", i), then, 0);
     uint64_t before = octets_in(folder);
-    files_prune(f, 9, clock_wall_ms());
+    files_prune(f, 7, clock_wall_ms() + 1000);
     assert_int_equal(octets_in(folder), before);
-    files_prune(f, 7, clock_wall_ms());
-    assert_in_range(octets_in(folder), 1, 4 * MB / FILES_SHARE);
-    assert_int_equal(found_of(folder, 79999, 80000), 1);
+    files_prune(f, 7, clock_wall_ms() + 9 * INT64_C(86400000));
+    assert_int_equal(octets_in(folder), 0);
+    add_many(f, 0, 10);
     files_prune(f, 0, clock_wall_ms());
     assert_int_equal(octets_in(folder), 0);
     add_many(f, 0, 10); /* it may be switched on again */

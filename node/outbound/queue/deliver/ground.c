@@ -36,7 +36,7 @@ struct task_queue *ground_home(struct ground *g)
 
 int64_t ground_clock_ms(const struct ground *g)
 {
-    return replication_clock_ms(g->services->replication);
+    return replication_trusted_ms(g->services->replication);
 }
 
 int64_t ground_time_ms(const struct ground *g)

@@ -42,7 +42,7 @@ void ground_job_begin(struct ground *g); /* something is on its way to another t
 void ground_job_end(struct ground *g);
 struct task_queue *ground_home(struct ground *g);
 
-/* How old items are goes by the cluster's clock: this node's own may be days off, and mail would be bounced. */
+/* How old items are goes by trusted time: the clocks may be days off, and mail would be bounced. */
 int64_t ground_clock_ms(const struct ground *g);
 /* Leases and due times are the state machine's, whose time may be ahead of that clock. Any thread. */
 int64_t ground_time_ms(const struct ground *g);

@@ -97,7 +97,8 @@ static int sign_with(struct signing *s, const struct dkim_key *k, struct slice h
     struct sign_key *key = NULL;
     int rc = key_open(s, k, &key);
     if (rc == 0) {
-        const struct dkim_signer signer = {slice_str(s->domain), k->selector, key, ground_clock_ms(s->ground) / 1000};
+        const struct dkim_signer signer = {slice_str(s->domain), k->selector, key,
+                                           replication_clock_ms(s->ground->services->replication) / 1000};
         dkim_sign(&signer, header, hash, &s->fields);
     }
     sign_key_free(&key);

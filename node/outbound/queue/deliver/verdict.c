@@ -197,7 +197,8 @@ struct verdict verdict_reach(struct attempt *a, struct queue_metrics *m)
     uint32_t random;
     bool warned;
     random_bytes(&random, sizeof random);
-    expire(a, v.now_ms);
+    int64_t state_ahead_ms = ground_time_ms(g) - ground_clock_ms(g); /* the item has state times */
+    expire(a, v.now_ms + state_ahead_ms);
     bool late = journal_keep(a, v.now_ms);
     int64_t next = a->unfinished
                        ? v.now_ms
@@ -208,6 +209,6 @@ struct verdict verdict_reach(struct attempt *a, struct queue_metrics *m)
         queue_metrics_count(m, a->destination, r->outcome.kind, v.now_ms - a->i.received_ms);
     }
     v.notices = notices_choose(a, v.now_ms, &warned);
-    v.packed = leg_pack(a, next + ground_time_ms(g) - ground_clock_ms(g), warned || late);
+    v.packed = leg_pack(a, next + state_ahead_ms, warned || late);
     return v;
 }

@@ -1,0 +1,67 @@
+/* The operator's confirmation of a clock jump. Main loop. */
+#include "node/admin/admin.h"
+#include "node/cluster/setting.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+enum { LOOK_MS = 100, LOOKS_MAX = 150 };
+
+static void acceptance_await(struct admin_call *c)
+{
+    struct replication *r = c->host->services->replication;
+    if (replication_clock_jump_ms(r) == 0)
+        admin_ok(c, json_pack("{s:I}", "time_ms", (json_int_t)replication_clock_ms(r)));
+    else if (c->tries++ < LOOKS_MAX)
+        admin_later(c, LOOK_MS, acceptance_await);
+    else
+        admin_fail(c, ERR_TIMEOUT, "see: mailctl status",
+                   "the leader has not accepted the time: the clocks may have jumped again");
+}
+
+static void confirmation_committed(struct admin_call *c)
+{
+    json_decref(c->answer);
+    c->answer = NULL;
+    acceptance_await(c);
+}
+
+/* The setting names the time, so that it confirms no later jump. */
+static void confirmation_propose(struct admin_call *c)
+{
+    struct replication *r = c->host->services->replication;
+    struct setting_command confirm;
+    char median[24];
+    if (replication_clock_jump_ms(r) == 0) {
+        acceptance_await(c);
+        return;
+    }
+    (void)snprintf(median, sizeof median, "%" PRId64, replication_median_ms(r));
+    setting_command(&confirm, CLOCK_CONFIRMED_SETTING, slice_str(median));
+    c->finish = confirmation_committed;
+    admin_propose(c, &confirm.command, "time", "see: mailctl status");
+}
+
+static void clock_confirm(struct admin_call *c)
+{
+    admin_synced(c, confirmation_propose);
+}
+
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+ADMIN_OPERATION(clock_confirm, 56, clock_confirm,
+    .name = "cluster confirm-time",
+    .summary = "Confirm that the clocks are right after a jump",
+    .about = "When the nodes' clocks jump, or all nodes were off for more than a day, `mailctl status` reports it, and "
+             "the cluster does not count the skipped time. If the clocks are wrong, correct them instead of running "
+             "this command.\n\n"
+             "After the confirmation, whatever is due by the clocks happens at once and cannot be undone: leavers, "
+             "retained mail and old audit records are deleted, scheduled mail is sent, and expired mail in the queue "
+             "bounces if its next attempt fails. Without a jump, the command changes nothing.",
+    .manual = "runbooks/clock-jump.md",
+    .examples = "mailctl cluster confirm-time\n",
+    .confirm = "Trust the clocks, and delete, bounce or send whatever is due by them?",
+    .columns = {{"time_ms", "TIME", ADMIN_MOMENT}},
+    .route = {"POST", "/cluster/confirm-time", "{time_ms:int}"},
+    .access = {.flags = RULE_SENSITIVE})

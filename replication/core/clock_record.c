@@ -1,0 +1,57 @@
+#include "replication/core/clock_record.h"
+
+#include "replication/core/core.h"
+#include "replication/core/membership.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+/* "TRUSTED_MS RENEWED". The state time cannot serve: it stands still in an idle cluster, and may be years ahead. */
+#define TRUSTED_SETTING "member.time"
+#define RENEWED_SETTING "renewed.time"
+
+enum { FORMAT_CLOCK_RECORD = 5, RECORD_EVERY_MS = 10 * 60 * 1000 };
+
+static struct slice value_of(struct store_view *v, const char *name)
+{
+    struct slice value;
+    return store_setting_get(v, slice_str(name), &value) == 0 ? value : SLICE_LITERAL("");
+}
+
+static int64_t number_of(struct slice text)
+{
+    uint64_t n;
+    return slice_u64(text, INT64_MAX / 4, &n) == 0 ? (int64_t)n : 0;
+}
+
+/* A recovery or restore voids the record, because the age of a backup is no clock jump. */
+static int64_t trusted_get(struct store_view *v)
+{
+    struct slice text = value_of(v, TRUSTED_SETTING);
+    const int64_t trusted_ms = number_of(slice_word(&text));
+    return number_of(slice_word(&text)) == number_of(value_of(v, RENEWED_SETTING)) ? trusted_ms : 0;
+}
+
+struct clock_record clock_record_read(struct replication *r)
+{
+    struct store_view *v;
+    if (store_view_open(r->store, &v) != 0)
+        return (struct clock_record){0};
+    const struct clock_record record = {trusted_get(v), number_of(value_of(v, CLOCK_CONFIRMED_SETTING))};
+    store_view_close(&v);
+    return record;
+}
+
+bool clock_record_update(struct replication *r, struct store_view *v)
+{
+    char text[48];
+    if (r->c.clock_jump_s == 0 || !atomic_load(&r->clock_known) || store_view_format(v) < FORMAT_CLOCK_RECORD)
+        return false;
+    const int64_t now_ms = replication_trusted_ms(r);
+    if (llabs(now_ms - trusted_get(v)) < RECORD_EVERY_MS)
+        return false;
+    (void)snprintf(text, sizeof text, "%" PRId64 " %" PRId64, now_ms, number_of(value_of(v, RENEWED_SETTING)));
+    membership_record(r, TRUSTED_SETTING, text);
+    return true;
+}
