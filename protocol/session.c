@@ -47,7 +47,8 @@ void session_request_end(struct session *s)
 {
     s->request.command = NULL;
     s->request.fingerprint = 0;
-    session_enter(s);
+    crash_context.request.command = NULL;
+    crash_context.request.fingerprint = 0;
 }
 
 bool session_op_end(struct session *s)

@@ -262,6 +262,17 @@ static void args_ascii(const struct admin_request *r)
     }
 }
 
+/* The admin socket has no client address, so its commands are never blocked. */
+static void call_enter(const struct admin_call *c)
+{
+    struct crash_context context = {.request = {.protocol = "admin", .command = c->request.verb->name}};
+    if (!c->principal.local) {
+        context.request.account = c->principal.account;
+        crash_text(context.request.client, sizeof context.request.client, c->address);
+    }
+    crash_context_set(&context);
+}
+
 /* False: the call has failed. */
 static bool call_authorize(struct admin_call *c)
 {
@@ -311,9 +322,13 @@ void admin_run(const struct admin_host *host, struct admin_client *client, const
     call->audit.self_service = client->self_service;
     (void)snprintf(call->address, sizeof call->address, "%s", client->address ? client->address : "local");
     client->call = call;
+    CRASH_SCOPE;
+    call_enter(call);
     if (!call_authorize(call))
         return;
-    if (call->request.preview)
+    if (crash_request_is_blocked())
+        admin_fail(call, ERR_UNAVAILABLE, "see: mailctl crash list", CRASH_REFUSAL);
+    else if (call->request.preview)
         admin_synced(call, admin_preview_of(call->request.verb));
     else
         audit_call_run(call, run);
@@ -324,6 +339,7 @@ void admin_run(const struct admin_host *host, struct admin_client *client, const
 static void call_synced(struct task *t)
 {
     struct admin_call *c = container_of(t, struct admin_call, barrier.task);
+    call_enter(c);
     if (c->barrier.status || !admin_is_member(c->host))
         admin_fail(c, ERR_UNAVAILABLE, "see: mailctl status", "no quorum: a majority of nodes is not responding");
     else

@@ -1,5 +1,6 @@
 #include "node/backup/losses.h"
 
+#include "base/crash.h"
 #include "base/utc.h"
 #include "protocol/csv/csv_cell.h"
 #include "protocol/mime/summary.h"
@@ -45,7 +46,9 @@ static void headers_append(struct buf *line, struct store_view *v, uint64_t emai
     static const enum mime_field fields[] = {MIME_FROM, MIME_SUBJECT, MIME_MESSAGE_ID};
     enum { FIELD_N = sizeof fields / sizeof *fields };
     struct slice summary;
-    const bool known = store_summary(v, email_id, &summary) == 0 && mime_summary_check(summary) == 0;
+    CRASH_MESSAGE(.content = email_id);
+    const bool known =
+        !crash_message_is_blocked() && store_summary(v, email_id, &summary) == 0 && mime_summary_check(summary) == 0;
     for (size_t i = 0; i < FIELD_N; i++) {
         struct buf text = {0};
         if (known)

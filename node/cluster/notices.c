@@ -1,5 +1,6 @@
 #include "node/cluster/notices.h"
 
+#include "node/crash/report.h"
 #include "node/settings/settings.h"
 #include "store/dead_targets.h"
 
@@ -90,10 +91,38 @@ static json_t *aliases_notice(json_t *aliases, const char *code, const char *sub
     return notice;
 }
 
+/* ---- crashes ---- */
+
+/* Those that block something are problems. NULL if there are no others. */
+static json_t *crashes_notice(struct store *store)
+{
+    json_t *rows = crash_report(store), *nodes = json_array(), *seen = json_object();
+    unsigned n = 0;
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        json_t *row = json_array_get(rows, i), *node = json_object_get(row, "node");
+        if (crash_report_problem(row))
+            continue;
+        n++;
+        if (!json_object_get(seen, json_string_value(node)))
+            json_array_append(nodes, node);
+        json_object_set(seen, json_string_value(node), node);
+    }
+    json_t *notice =
+        n == 0 ? NULL
+               : json_pack(
+                     "{s:s, s:O, s:o}", "code", "node-crashed", "nodes", nodes, "text",
+                     json_sprintf(
+                         "crashes of maild: %u. See mailctl crash list, report them, and run mailctl crash clear", n));
+    json_decref(seen);
+    json_decref(nodes);
+    json_decref(rows);
+    return notice;
+}
+
 void notices_add(const struct replication_status *s, struct store *store, json_t *status)
 {
     json_t *notices = json_pack(
-        "[o*, o*, o*]", is_filter_expected(store) ? no_filter_notice(s) : NULL,
+        "[o*, o*, o*, o*]", crashes_notice(store), is_filter_expected(store) ? no_filter_notice(s) : NULL,
         aliases_notice(
             aliases_find(store, false), "alias-leads-nowhere", "aliases that lead nowhere",
             "Their mail is rejected, but postmaster's goes to the setting postmaster, or else to an ordinary "

@@ -114,11 +114,26 @@ static void answerer_run(struct questions *all, uint64_t member, uint64_t serial
         mem_free(a);
 }
 
+static void question_tell(struct questions *all, uint64_t serial, enum question_kind kind, struct slice ask)
+{
+    struct buf out = {0};
+    buf_put_u8(&out, TELL_QUESTION);
+    buf_put_u64(&out, serial);
+    buf_put_u8(&out, (uint8_t)kind);
+    buf_append_slice(&out, ask);
+    replication_tell(all->services->replication, 0, buf_slice(&out));
+    buf_close(&out);
+}
+
+void questions_announce(struct questions *all, enum question_kind kind, struct slice ask)
+{
+    question_tell(all, ++all->serial, kind, ask);
+}
+
 void questions_ask(struct questions *all, struct question *q)
 {
     struct open *o = mem_zalloc(sizeof *o);
     struct replication_now self;
-    struct buf ask = {0};
     int64_t now = clock_steady_ms();
     *o = (struct open){.all = all,
                        .question = q,
@@ -132,12 +147,7 @@ void questions_ask(struct questions *all, struct question *q)
         optional_mark(all, q);
     replication_now(all->services->replication, &self);
     answer_take(all, o->serial, self.id, NULL);
-    buf_put_u8(&ask, TELL_QUESTION);
-    buf_put_u64(&ask, o->serial);
-    buf_put_u8(&ask, (uint8_t)q->kind);
-    buf_append_slice(&ask, buf_slice(&q->ask));
-    replication_tell(all->services->replication, 0, buf_slice(&ask));
-    buf_close(&ask);
+    question_tell(all, o->serial, q->kind, buf_slice(&q->ask));
     answerer_run(all, 0, o->serial, (uint8_t)q->kind, buf_slice(&q->ask));
 }
 

@@ -20,6 +20,7 @@ enum question_kind {
     QUESTION_DIRECTORY_SYNC,
     QUESTION_DRAIN,
     QUESTION_COLD_INDEX,
+    QUESTION_CRASHES,
     QUESTION_KINDS
 };
 enum { QUESTION_ANSWER_MAX = REPLICATION_TELL_MAX - 64 };
@@ -62,6 +63,8 @@ struct task_queue *questions_home(struct questions *q);
 void questions_free(struct questions **q); /* after the loop has ended */
 void questions_answerer_set(struct questions *q, enum question_kind kind, question_answerer *run, void *arg);
 void questions_ask(struct questions *all, struct question *q);
+/* Asks the other members, and ignores their answers. */
+void questions_announce(struct questions *all, enum question_kind kind, struct slice ask);
 /* A few times a second: who does not answer is not waited for. */
 void questions_tick(struct questions *q);
 /* What another member told, without its first octet. Any thread. */

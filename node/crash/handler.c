@@ -3,6 +3,7 @@
 
 #include "base/buf.h"
 #include "base/clock.h"
+#include "base/log_output.h"
 
 #include <execinfo.h>
 #include <fcntl.h>
@@ -215,6 +216,7 @@ static void crashed(int number, siginfo_t *info, void *unused)
         record_write(&own_record, &crash_context, signals[i].name);
         file_write();
         farewell_run();
+        log_flush();
         alarm(0);
     }
     sigaction(number, &signals[i].previous, NULL);

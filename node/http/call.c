@@ -1,6 +1,8 @@
 /* The handler's side of a request (call.h). On the handler's thread, except where internal.h says otherwise. */
 #include "node/http/internal.h"
 
+#include "base/crash.h"
+
 #include <stdarg.h>
 #include <stdio.h>
 
@@ -30,8 +32,17 @@ static void call_end(struct exchange *x)
     exchange_unref(x);
 }
 
+static void call_enter(const struct http_call *call)
+{
+    struct crash_context c = {.request.protocol = "web"};
+    crash_text(c.request.client, sizeof c.request.client, call->client);
+    crash_context_set(&c);
+}
+
 static void step_run(struct exchange *x)
 {
+    CRASH_SCOPE;
+    call_enter(&x->call);
     http_step *step = x->step;
     x->step = NULL;
     step(&x->call);
@@ -59,6 +70,7 @@ static void dispatched(struct task *t)
     static const char stopping[] = "{\"type\":\"about:blank\",\"title\":\"Service Unavailable\",\"status\":503,"
                                    "\"detail\":\"this node is stopping\",\"code\":\"busy\"}";
     struct exchange *x = container_of(t, struct exchange, dispatch);
+    call_enter(&x->call);
     if (!x->mount->on_worker)
         list_append(&x->server->calls, &x->link);
     if (!x->has_more_body)

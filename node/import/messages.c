@@ -174,6 +174,13 @@ static int message_take(struct batch *b, unsigned at)
                false);
         return message_skip(i, m->size);
     }
+    CRASH_SCOPE;
+    crash_context_set(&(struct crash_context){.request = {.command = "import", .account = i->account}});
+    crash_context.request.fingerprint = crash_fingerprint(&crash_context.request, slice_make(&size, sizeof size));
+    if (crash_request_is_blocked()) {
+        refuse(b, at, "a message of this size has crashed a node: see mailctl crash list", false);
+        return message_skip(i, m->size);
+    }
     int rc = memory_take(i, m->size);
     if (rc == 0)
         rc = message_read(i, m, i->by_body && i->present_n > 0);

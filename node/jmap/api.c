@@ -46,11 +46,17 @@ static void dispatch(struct jmap_call *c)
 {
     struct jmap_context *x = jmap_context_of(c);
     const struct jmap_method *m = method_find(c->name);
+    CRASH_SCOPE;
+    crash_context.request.command = m->name;
+    crash_context.request.fingerprint =
+        crash_fingerprint(&crash_context.request, slice_make(&x->request_sum, sizeof x->request_sum));
     c->type = m->type;
     x->account = x->credential.account;
     if (!m->name || (!c->is_implicit && !(x->capabilities & 1U << m->capability)))
         jmap_fail(c, "unknownMethod", m->name ? "`using` lacks the capability of %s" : "there is no method %s",
                   c->name);
+    else if (crash_request_is_blocked())
+        jmap_fail(c, "serverUnavailable", CRASH_REFUSAL);
     else if (jmap_next_record(c) && ((m->flags & JMAP_NO_ACCOUNT) || account_select(x, m)))
         m->run(c);
     jmap_result_confirm(x, m->flags & JMAP_WRITES);
@@ -129,6 +135,7 @@ static json_t *request_run(struct jmap_context *x)
     struct parsing p = {.call = &x->call};
     json_t *response = NULL;
     bool is_large = x->http->has_more_body, is_valid = request_read(x, &p);
+    x->request_sum = checksum64(buf_slice(&p.text));
     buf_close(&p.text);
     if (!is_valid) {
         jmap_reply_problem(x, &p.problem);

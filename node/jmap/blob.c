@@ -103,10 +103,28 @@ static int pieces_read(struct jmap_call *c, const struct jmap_blob *blob, uint64
     return rc;
 }
 
+static int pieces_parse(struct jmap_call *c, const struct jmap_blob *blob, uint64_t first_max,
+                        bool (*take)(void *arg, struct slice piece), void *arg)
+{
+    CRASH_MESSAGE(.hash = blob->id.hash);
+    uint64_t size;
+    if (!crash_message_is_blocked() || (jmap_blob_size(blob, &size) && size == 0))
+        return pieces_read(c, blob, first_max, take, arg);
+    jmap_fail(c, "serverUnavailable", "after a server error, this message can only be downloaded whole");
+    return ERR_UNAVAILABLE;
+}
+
+int jmap_blob_download(struct jmap_call *c, const struct jmap_blob *blob, bool (*take)(void *arg, struct slice piece),
+                       void *arg)
+{
+    uint64_t size;
+    return (jmap_blob_size(blob, &size) ? pieces_read : pieces_parse)(c, blob, UINT64_MAX, take, arg);
+}
+
 int jmap_blob_read(struct jmap_call *c, const struct jmap_blob *blob, bool (*take)(void *arg, struct slice piece),
                    void *arg)
 {
-    return pieces_read(c, blob, UINT64_MAX, take, arg);
+    return pieces_parse(c, blob, UINT64_MAX, take, arg);
 }
 
 struct loading {
@@ -125,7 +143,7 @@ static bool piece_load(void *arg, struct slice piece)
 
 int jmap_blob_load(struct jmap_call *c, const struct jmap_blob *blob, size_t max, struct buf *out)
 {
-    return max ? pieces_read(c, blob, max, piece_load, &(struct loading){out, max}) : 0;
+    return max ? pieces_parse(c, blob, max, piece_load, &(struct loading){out, max}) : 0;
 }
 
 struct range {

@@ -21,6 +21,9 @@ bool jmap_blob_size(const struct jmap_blob *blob, uint64_t *size_r);
  * keeps the view; `take` may wait, too. Returns 0; ERR_NOTFOUND if the body was deleted meanwhile; otherwise the call has failed. */
 int jmap_blob_read(struct jmap_call *c, const struct jmap_blob *blob, bool (*take)(void *arg, struct slice piece),
                    void *arg);
+/* The same for a reader that does not parse. Only this one reads a blocked message (base/crash.h), if nothing needs decoding. */
+int jmap_blob_download(struct jmap_call *c, const struct jmap_blob *blob, bool (*take)(void *arg, struct slice piece),
+                       void *arg);
 /* Appends the first `max` bytes, or all if there are fewer. The caller reserves memory that it keeps for long. */
 int jmap_blob_load(struct jmap_call *c, const struct jmap_blob *blob, size_t max, struct buf *out);
 /* A blob that the user may read, as the source of an Email's properties. The caller sets its summary. */

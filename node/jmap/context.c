@@ -50,6 +50,7 @@ void jmap_wake(struct jmap_call *c)
     x->is_woken = true;
     if (x->is_running) /* the operation has ended at once */
         return;
+    CRASH_SCOPE;
     int64_t begun_us = clock_thread_us();
     x->turn_ends_us = clock_steady_us() + TURN_US;
     x->is_running = true;
@@ -180,6 +181,7 @@ static void client_step(struct http_call *http)
 /* A session with a pending operation has no timeouts, and does not close when its client hangs up. */
 static bool client_wait(struct jmap_context *x)
 {
+    CRASH_SCOPE;
     x->waits_for_client = true;
     session_release(x);
     jmap_wait(&x->call);

@@ -76,7 +76,7 @@ static void blob_send(struct download *d)
 {
     struct jmap_context *x = d->context;
     jmap_view_close(x);
-    int rc = jmap_blob_read(&x->call, &d->blob, piece_send, d);
+    int rc = jmap_blob_download(&x->call, &d->blob, piece_send, d);
     if (rc == 0 && !d->has_begun)
         response_begin(d);
     if (rc == 0 && !d->is_cut) {

@@ -115,8 +115,11 @@ static bool fact_holds(struct jmap_call *c, struct email_fact *fact, const struc
     case MIN_SIZE:
     case MAX_SIZE:
         return (e->size < (uint64_t)fact->number) == (fact->condition == MAX_SIZE);
-    case HAS_ATTACHMENT:
-        return (store_summary(jmap_view(c), e->content, &summary) == 0 && jmap_has_attachment(summary)) == fact->number;
+    case HAS_ATTACHMENT: {
+        CRASH_MESSAGE(.content = e->content);
+        return !crash_message_is_blocked() &&
+               (store_summary(jmap_view(c), e->content, &summary) == 0 && jmap_has_attachment(summary)) == fact->number;
+    }
     case NOT_KEYWORD:
     case NONE_HAVE_KEYWORD:
         return !keyword_test_holds(c, &fact->keyword, e);

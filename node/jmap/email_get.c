@@ -2,6 +2,7 @@
  * On the request's coroutine. */
 #include "node/jmap/blob.h"
 #include "node/jmap/email.h"
+#include "protocol/mime/opaque.h"
 
 enum { PREVIEWS_STEP = 64 }; /* missing previews that are computed together */
 
@@ -134,6 +135,8 @@ static bool message_fill(struct jmap_call *c, const struct getting *g, const str
     int rc = store_summary(jmap_view(c), e->content, &m.summary);
     if (rc != 0)
         return jmap_fail(c, "serverFail", "the summary of the Email %s cannot be read: %s", e->id, err_text(rc));
+    CRASH_MESSAGE(.content = e->content);
+    m.summary = mime_summary_guarded(&c->arena, m.summary, e->size);
     return jmap_message_fill(&m, wanted, email);
 }
 

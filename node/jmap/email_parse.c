@@ -85,6 +85,9 @@ static int blob_parse(const struct parsing *p, struct slice id, json_t *email)
     struct jmap_blob blob;
     if (!jmap_blob_find(c, jmap_account(c), id, &blob))
         return ERR_NOTFOUND;
+    CRASH_MESSAGE(.hash = blob.id.hash);
+    if (crash_message_is_blocked())
+        return ERR_INVALID;
     struct jmap_message m = jmap_blob_message(c, &blob.id, &p->options);
     struct buf summary = {0};
     uint64_t size = 0;

@@ -4,6 +4,7 @@
 #include "node/jmap/email.h"
 #include "node/jmap/email_scan.h"
 #include "node/jmap/sorter.h"
+#include "protocol/mime/opaque.h"
 #include "protocol/mime/order.h"
 #include "protocol/mime/sort_key.h"
 
@@ -154,7 +155,8 @@ static void term_append(struct query *q, size_t i, const struct email_entry *e, 
         buf_append_byte(key, keyword_test_holds(q->call, &q->keywords[i], email));
     } else {
         (void)store_summary(v, store_email_content(e->handle), &summary);
-        summary_term_append(by, e, summary, key);
+        CRASH_MESSAGE(.content = store_email_content(e->handle));
+        summary_term_append(by, e, crash_message_is_blocked() ? mime_opaque_empty() : summary, key);
     }
     if (!by->is_ascending)
         sort_key_reverse(key, from);

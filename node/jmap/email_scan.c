@@ -151,7 +151,8 @@ static enum search_verdict email_look(struct run *r, const struct email_entry *e
     }
     if (v != SEARCH_UNKNOWN)
         return v;
-    if (store_summary(jmap_view(r->call), content, &l->summary) != 0)
+    CRASH_MESSAGE(.content = content);
+    if (crash_message_is_blocked() || store_summary(jmap_view(r->call), content, &l->summary) != 0)
         return SEARCH_NO;
     l->has_summary = l->summary.n <= SUMMARY_ON_LOOP_MAX;
     return search_look_verdict(l);

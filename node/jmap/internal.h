@@ -40,6 +40,7 @@ struct jmap_context {
     struct backend_client client;
     struct credential credential; /* as session_credential_admit takes it */
     char address[320];
+    uint64_t request_sum; /* of an API request's text, for its crash fingerprint */
 
     struct coroutine *coroutine;
     void (*serve)(struct jmap_context *x);

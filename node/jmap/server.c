@@ -69,7 +69,13 @@ static void route_serve(struct jmap_context *x)
         http_call_add_header(x->http, "Allow", "%s, OPTIONS", route->method);
         jmap_reply_error(x, 405, "this path does not allow that method");
     } else if (jmap_authenticate(x)) {
-        route->serve(x);
+        crash_context.request.protocol = JMAP_PROTOCOL;
+        crash_context.request.command = route->path;
+        crash_context.request.account = x->credential.account;
+        if (crash_request_is_blocked())
+            jmap_reply_error(x, 503, CRASH_REFUSAL);
+        else
+            route->serve(x);
     }
 }
 

@@ -4,6 +4,7 @@
 #include "node/jmap/email.h"
 #include "node/jmap/email_filter.h"
 #include "node/jmap/methods.h"
+#include "protocol/mime/opaque.h"
 #include "protocol/mime/readable.h"
 
 enum {
@@ -119,9 +120,12 @@ static json_t *snippet_json(struct jmap_call *c, const struct terms *t, const ch
     struct store_email e;
     struct slice summary;
     json_t *snippet = NULL;
-    if (jmap_email_find(c, &a, jmap_account(c), id, &e) && store_summary(jmap_view(c), e.content, &summary) == 0)
+    if (jmap_email_find(c, &a, jmap_account(c), id, &e) && store_summary(jmap_view(c), e.content, &summary) == 0) {
+        CRASH_MESSAGE(.content = e.content);
+        summary = mime_summary_guarded(&a, summary, e.size);
         snippet = json_pack("{s:s, s:o, s:o}", "emailId", id, "subject", subject_json(buf_slice(&t->subject), summary),
                             "preview", preview_json(c, buf_slice(&t->body), &e, summary));
+    }
     arena_close(&a);
     return snippet;
 }

@@ -382,10 +382,25 @@ SSL_CTX *conn_tls_context(const struct conn *c)
     return c->listener->config.tls_legacy ? tls_context_legacy(tls) : tls_context(tls);
 }
 
+/* True when it was closed, because the address keeps crashing nodes. */
+static bool crash_check(struct conn *c)
+{
+    CRASH_SCOPE;
+    const struct listener_config *l = &c->listener->config;
+    crash_context.request = (struct crash_request){.protocol = listener_protocol_name(l->protocol)};
+    crash_text(crash_context.request.client, sizeof crash_context.request.client, c->address);
+    if (!crash_is_blocked(CRASH_CLIENT))
+        return false;
+    if (l->tls != LISTENER_TLS_IMPLICIT)
+        host_write(c, refusal_text(l->protocol));
+    conn_close(c, CUT_LINGER_MS, "blocked after crashes");
+    return true;
+}
+
 /* The client's address is known: limits, then TLS or the session. */
 static void conn_begin(struct conn *c)
 {
-    if (!address_count(c))
+    if (crash_check(c) || !address_count(c))
         return;
     counter_add(c->all->total[c->listener->config.protocol], 1);
     if (c->listener->config.tls != LISTENER_TLS_IMPLICIT) {

@@ -118,7 +118,10 @@ static struct slice summary_find(struct store_view *v, const Merlion__EmailEffec
 {
     struct store_message m;
     struct slice summary = {0};
-    if (e->kind == MERLION__EMAIL_EFFECT__KIND__SAVED && store_message_get(v, e->mailbox, e->uid, &m) == 0)
+    if (e->kind != MERLION__EMAIL_EFFECT__KIND__SAVED || store_message_get(v, e->mailbox, e->uid, &m) != 0)
+        return summary;
+    CRASH_MESSAGE(.content = m.email_id);
+    if (!crash_message_is_blocked())
         (void)store_summary(v, m.email_id, &summary);
     return summary;
 }

@@ -20,6 +20,7 @@ struct job {
     struct task start;
     struct backend *backend;
     struct mailstore_previews *p;
+    struct crash_request request;
     size_t next;
     unsigned busy;
     struct reading readings[READERS];
@@ -76,6 +77,9 @@ static bool reading_open(struct job *j, struct store_view *v, struct reading *r)
     }
     if (store_email_get(v, p->arena, p->account, p->handles[r->place], &e) || store_summary(v, e.content, &text))
         return false;
+    CRASH_MESSAGE(.hash = e.hash);
+    if (crash_message_is_blocked()) /* nothing is stored, so the preview appears when the block is lifted */
+        return false;
     r->get.hash = e.hash;
     r->preview = preview_new(arena_copy(p->arena, text), &r->get.from, &r->get.count);
     if (r->preview && r->get.count > 0 && r->get.from < e.size)
@@ -93,6 +97,7 @@ static void job_go_on(struct job *j)
 {
     struct mailstore_previews *p = j->p;
     struct store_view *v = NULL;
+    crash_context.request = j->request;
     if (j->next < p->n && store_view_open(worker_of(j->backend)->services->store, &v)) {
         p->op.status = ERR_UNAVAILABLE;
         j->next = p->n;
@@ -128,6 +133,7 @@ static void piece_read(struct backend_op *op)
 {
     struct reading *r = container_of(op, struct reading, get.op);
     struct job *j = op->owner;
+    crash_context_set(&(struct crash_context){.request = j->request, .message.hash = r->get.hash});
     struct slice piece = slice_first(r->get.octets, (size_t)r->get.count);
     bool more = op->status == 0 && piece.n > 0 && preview_feed(r->preview, piece) && piece.n < r->get.count;
     bytes_unref(&r->get.body);
@@ -139,6 +145,7 @@ static void piece_read(struct backend_op *op)
     }
     if (op->status == 0)
         computed_add(j, r->place, preview_end(r->preview));
+    crash_context.message = (struct crash_message){0};
     reading_end(j, r);
 }
 
@@ -186,6 +193,7 @@ void mailstore_previews(struct backend *b, struct mailstore_previews *p)
     j->start.run = job_start;
     j->backend = b;
     j->p = p;
+    j->request = crash_context.request;
     p->op.status = 0;
     task_post(home_of(worker_of(b)), &j->start);
 }

@@ -44,6 +44,7 @@ struct prepared {
 struct write_flow {
     struct proposal proposal;
     struct pace pace;
+    struct crash_request request; /* for Sieve and the trace, which run after replication has answered */
     struct worker_backend *worker;
     struct write *w;
     struct mailstore_write *jmap; /* around w, or NULL */
@@ -274,6 +275,8 @@ static void delivery_go_on(struct write_flow *f)
 /* Looks for scripts in this node's state, which may lag. The command is refused if that made a difference. */
 static void delivery_begin(struct write_flow *f)
 {
+    CRASH_SCOPE;
+    crash_context.request = f->request;
     struct delivery *d = f->delivery;
     struct services *s = f->worker->services;
     if (!d->sieve && sieve_delivery_wanted(s->store, f->w, &d->sieve_as_of))
@@ -351,6 +354,7 @@ static void flow_proposed(struct proposal *p, int status, const Merlion__Result 
 {
     struct write_flow *f = container_of(p, struct write_flow, proposal);
     struct command_outcome o = {0};
+    crash_context.request = f->request;
     pace_step_end(&f->pace);
     f->w->number = p->propose.seq;
     if (result)
@@ -642,6 +646,7 @@ static struct write_flow *flow_new(struct backend *b, struct write *w)
     struct write_flow *f = mem_zalloc(sizeof *f);
     f->worker = worker_of(b);
     f->w = w;
+    f->request = crash_context.request;
     pace_init(&f->pace, f->worker->services, w);
     if (steps_write(w)) {
         f->steps = mem_zalloc(sizeof *f->steps);

@@ -119,6 +119,7 @@ static bool url_open(struct imap *im, struct catenate *c)
         return bad_url(im, c);
     struct backend_view *v = imap_view(im);
     int status = find(im, v, &c->parsed, &m, &summary);
+    CRASH_MESSAGE(.content = status == 0 ? m.email_id : 0);
     if (status == 0)
         section_open(&c->section, &c->parsed.item, summary, m.size);
     v->ops->close(v);

@@ -3,6 +3,7 @@
 #include "protocol/body.h"
 #include "protocol/imap/fetch_seen.h"
 #include "protocol/imap/resync.h"
+#include "protocol/mime/opaque.h"
 
 enum {
     WINDOW = SEEN_BATCH_MAX, /* messages begun; */
@@ -16,7 +17,7 @@ enum {
 struct slot {
     struct body_reader body; /* owner: the fetch_run */
     uint32_t uid, seq;
-    uint64_t size;
+    uint64_t size, email_id;
     bool unseen, marked; /* marked: it was made \Seen, and head says so */
     struct buf head;     /* "* n FETCH (…" up to the sections */
     struct bytes *summary;
@@ -93,7 +94,9 @@ static struct slice summary_of(struct fetch_run *r, struct backend_view *v, cons
 {
     struct slice summary = {NULL, 0};
     *ok_r = !r->f->need_summary || v->ops->summary(v, m->email_id, &summary) == 0;
-    return summary;
+    CRASH_MESSAGE(.content = m->email_id);
+    return summary.n && crash_is_blocked(CRASH_STRUCTURE) ? mime_summary_guarded(&r->im->arena, summary, m->size)
+                                                          : summary;
 }
 
 /* The mailbox's record, for its keywords; the client hears of new ones before it meets them. */
@@ -141,6 +144,7 @@ static bool produce_one(void *arg, const struct message_info *m)
     r->cursor.uid = m->uid - 1;
     ENSURE(imap_cursor_next(&r->cursor));
     if (wanted && ok) {
+        CRASH_MESSAGE(.content = m->email_id);
         fetch_plain_write(r->im, r->f, r->cursor.seq, &p->box, m, summary, &r->im->s.out);
         buf_append_str(&r->im->s.out, ")\r\n");
     }
@@ -217,8 +221,13 @@ static void slot_ask(struct fetch_run *r, struct slot *s)
 static void slot_start(struct fetch_run *r, const struct mailbox_info *box, const struct message_info *m,
                        struct slice summary)
 {
+    CRASH_MESSAGE(.content = m->email_id);
     struct slot *s = &r->slots[(r->first + r->n++) % r->slot_n];
-    *s = (struct slot){.uid = m->uid, .seq = r->cursor.seq, .size = m->size, .unseen = !(m->flags & FLAG_SEEN)};
+    *s = (struct slot){.uid = m->uid,
+                       .seq = r->cursor.seq,
+                       .size = m->size,
+                       .email_id = m->email_id,
+                       .unseen = !(m->flags & FLAG_SEEN)};
     fetch_plain_write(r->im, r->f, r->cursor.seq, box, m, summary, &s->head);
     r->octets += s->size;
     s->summary = bytes_copy(summary);
@@ -404,7 +413,7 @@ static void section_begin(struct fetch_run *r, const struct fetch_item *item)
     struct slot *s = &r->slots[r->first];
     section_open(&r->section, item, bytes_slice(s->summary), s->size);
     r->started = false;
-    r->unreadable = 0;
+    r->unreadable = r->section.status == ERR_UNAVAILABLE ? ERR_UNAVAILABLE : 0;
     if (r->section.twice)
         marks_find(r);
 }
@@ -507,6 +516,7 @@ static bool portion_write(struct fetch_run *r)
 /* Goes on with the first slot's message: a portion, or the next item. False: a section is being made, or read. */
 static bool emit(struct fetch_run *r)
 {
+    CRASH_MESSAGE(.content = r->slots[r->first].email_id);
     if (r->in_literal)
         return portion_write(r);
     const struct fetch_item *item = section_item(r->f, r->item);

@@ -24,6 +24,7 @@ void imap_command_clear(struct imap *im)
     imap_messages_close(im);
     imap_input_reset(&im->in);
     arena_reset(&im->arena);
+    session_request_end(&im->s);
 }
 
 static bool is_over_limit(const char *text)

@@ -1,5 +1,7 @@
 #include "protocol/imap/gather.h"
 
+#include "protocol/mime/opaque.h"
+
 enum {
     PIECE = 4000,              /* messages; */
     SUMMARY_UNIT = 1024,       /* longer summaries count for more */
@@ -50,6 +52,9 @@ static bool each_message(void *arg, const struct message_info *m)
             return false;
     if (g->cursor.uid > m->uid || (!g->no_summaries && g->view->ops->summary(g->view, m->email_id, &summary) != 0))
         return true;
+    CRASH_MESSAGE(.content = m->email_id);
+    if (summary.n && crash_message_is_blocked())
+        summary = mime_opaque_empty();
     g->ops->each(g, g->uid ? m->uid : g->cursor.seq, m, summary);
     gather_spend(g, summary);
     return g->left > 0;

@@ -131,6 +131,9 @@ static bool message_look(struct search_run *r, const struct message_info *info)
     struct slice summary;
     search_look_begin(l, r->answer.s, info, r->cursor.seq);
     enum search_verdict v = search_look_verdict(l);
+    CRASH_MESSAGE(.content = info->email_id);
+    if (v == SEARCH_UNKNOWN && crash_message_is_blocked())
+        return true;
     if (v == SEARCH_UNKNOWN && !search_known_get(&r->known, info, &l->lacks))
         return false;
     if (v == SEARCH_UNKNOWN && l->lacks != 0)

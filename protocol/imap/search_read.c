@@ -125,6 +125,7 @@ bool search_batch_work(void *batch)
     uint64_t spent = 0;
     while (b->at < b->n && spent < PIECE) {
         struct search_candidate *c = &b->candidates[b->at];
+        CRASH_MESSAGE(.hash = c->info.hash);
         if (!b->begun)
             candidate_begin(b, c);
         enum search_verdict v = candidate_read(b, &spent);

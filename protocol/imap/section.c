@@ -1,5 +1,6 @@
 #include "protocol/imap/fetch.h"
 
+#include "protocol/mime/opaque.h"
 #include "protocol/mime/summary.h"
 
 enum {
@@ -179,6 +180,8 @@ static int open_decoded(struct section *s, const struct mime_part *part, uint64_
     if (!slice_ieq(part->encoding, SLICE_LITERAL("base64")) &&
         !slice_ieq(part->encoding, SLICE_LITERAL("quoted-printable")))
         return ERR_INVALID;
+    if (crash_message_is_blocked())
+        return ERR_UNAVAILABLE;
     transfer_open(&s->transfer, part->encoding);
     s->twice = s->n > DECODED_MAX;
     s->made = true;
@@ -191,7 +194,7 @@ static int open_decoded(struct section *s, const struct mime_part *part, uint64_
 static int open_preview(struct section *s, struct slice summary, uint64_t size)
 {
     uint64_t at = 0, n = 0;
-    s->preview = preview_new(summary, &at, &n);
+    s->preview = preview_new(crash_message_is_blocked() ? mime_opaque_empty() : summary, &at, &n);
     s->made = true;
     range_set(s, size, at, n);
     if (s->n > 0)
@@ -254,6 +257,10 @@ void section_open(struct section *s, const struct fetch_item *item, struct slice
     s->item = item;
     if (item->kind == FETCH_PREVIEW) {
         s->status = open_preview(s, summary, size);
+        return;
+    }
+    if ((item->path_n > 0 || item->section != SECTION_ALL) && crash_is_blocked(CRASH_STRUCTURE)) {
+        s->status = ERR_UNAVAILABLE;
         return;
     }
     s->status = mime_part_find(summary, item->path, item->path_n, &part);

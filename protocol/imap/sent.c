@@ -31,8 +31,11 @@ static bool name_read(struct backend_view *v, uint64_t mailbox, uint32_t uid, st
 {
     struct slice summary;
     buf_clear(name);
-    if (v->ops->message_get(v, mailbox, uid, m) != 0 || v->ops->summary(v, m->email_id, &summary) != 0 ||
-        summary.n > SUMMARY_MAX || !mime_summary_field(summary, MIME_MESSAGE_ID, name) || buf_len(name) == 0)
+    if (v->ops->message_get(v, mailbox, uid, m) != 0 || v->ops->summary(v, m->email_id, &summary) != 0)
+        return false;
+    CRASH_MESSAGE(.content = m->email_id);
+    if (crash_message_is_blocked() || summary.n > SUMMARY_MAX || !mime_summary_field(summary, MIME_MESSAGE_ID, name) ||
+        buf_len(name) == 0)
         return false;
     buf_append_byte(name, '\n');
     mime_summary_field(summary, MIME_SUBJECT, name);

@@ -193,6 +193,7 @@ static void command_start(struct imap *im)
 {
     struct imap_args a = args_of(im);
     const struct imap_command *c = imap_command_take(&a, im->tag);
+    const struct slice arguments = slice_from(imap_input_text(&im->in), strlen(im->tag));
     im->synced |= im->consumed <= im->covered;
     im->s.blocked = true;
     im->s.client.used_us = 0;
@@ -213,6 +214,8 @@ static void command_start(struct imap *im)
                                                                 : "Command is not valid in this state");
     } else if (im->uidonly && (c->options & COMMAND_NUMBERS)) {
         imap_finish_bad(im, "[UIDREQUIRED] Sequence numbers are not allowed with UIDONLY, use UIDs");
+    } else if (!session_request_begin(&im->s, c->name, c->options & COMMAND_SECRET ? NULL : &arguments)) {
+        imap_finish(im, "NO [UNAVAILABLE] " CRASH_REFUSAL);
     } else if (!c->parse(im, &a) || !imap_args_end(&a)) {
         imap_finish_bad(im, a.error ? a.error : "Syntax error");
     } else if (im->bad_name && c->run != imap_select_run && c->run != imap_examine_run) { /* those close the last one */
@@ -246,6 +249,9 @@ static const char *message_refusal(struct imap *im)
         return "BAD Not authenticated";
     if (im->in.body_n == IMAP_BODIES_MAX)
         return imap_over(im, "NO [LIMIT] ", IMAP_BODIES_MAX, "message literals in a command");
+    const struct slice arguments = slice_make(&im->in.literal_size, sizeof im->in.literal_size);
+    if (!session_request_begin(&im->s, "APPEND", &arguments))
+        return "NO [UNAVAILABLE] " CRASH_REFUSAL;
     return incoming_refusal(im, im->in.literal_size);
 }
 

@@ -7,6 +7,7 @@
 
 #include "protocol/imap/merge.h"
 #include "protocol/imap/sort_pick.h"
+#include "protocol/mime/opaque.h"
 #include "protocol/mime/order.h"
 #include "protocol/mime/sort_key.h"
 
@@ -156,7 +157,8 @@ static bool place_narrow(struct sort *s, struct slice key)
         return false;
     gather_spend(&s->gather, summary);
     buf_clear(&s->other);
-    key_add(&s->other, &s->gather, &m, summary);
+    CRASH_MESSAGE(.content = m.email_id);
+    key_add(&s->other, &s->gather, &m, crash_message_is_blocked() ? mime_opaque_empty() : summary);
     if (slice_cmp(buf_slice(&s->other), key) < 0)
         s->low = middle + 1;
     else

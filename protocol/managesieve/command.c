@@ -153,9 +153,12 @@ void managesieve_command_run(struct managesieve *m)
 {
     const struct command *c = command_find(&m->parser);
     const char *error = command_check(m, c);
+    const struct slice last = managesieve_argument(m, m->parser.count > 2); /* the script, if there is one */
 
     if (error) {
         managesieve_bad(m, NULL, error);
+    } else if (!session_request_begin(&m->session, c->name, c->run == managesieve_authenticate ? NULL : &last)) {
+        managesieve_no(m, "TRYLATER", CRASH_REFUSAL);
     } else if (c->flags & ON_SCRIPTS) {
         managesieve_await(m, MANAGESIEVE_SYNCING, &m->sync.op, synced);
         m->session.backend->ops->sync(m->session.backend, &m->sync);

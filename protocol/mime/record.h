@@ -58,5 +58,6 @@ void mime_record_skip_children(struct reader *r, const struct mime_record *recor
 /* Splits a summary: its envelope, and a reader at its root part. */
 struct slice mime_summary_open(struct slice summary, struct reader *root_r);
 struct slice mime_summary_threads(struct slice summary);
+struct slice mime_summary_message_id(struct slice summary); /* not decoded */
 
 #endif

@@ -104,16 +104,23 @@ static void address_text(struct reader *r, bool *first, struct buf *out)
     buf_append_str(out, name.n > 0 ? ">" : "");
 }
 
+static void address_skip(struct reader *r)
+{
+    uint8_t bits = read_u8(r);
+    int strings = !!(bits & MIME_ADDRESS_NAME) + !!(bits & MIME_ADDRESS_ROUTE) + (bits & MIME_ADDRESS_KIND ? 0 : 2);
+    while (strings-- > 0)
+        mime_read_string(r);
+}
+
 static bool addresses_text(struct reader *r, bool wanted, struct buf *out)
 {
     uint64_t n = mime_read_number(r);
-    struct buf none = {0};
     bool first = true;
-    for (uint64_t i = 0; i < n && !r->failed; i++) {
-        address_text(r, &first, wanted ? out : &none);
-        buf_clear(&none);
-    }
-    buf_close(&none);
+    for (uint64_t i = 0; i < n && !r->failed; i++)
+        if (wanted)
+            address_text(r, &first, out);
+        else
+            address_skip(r);
     return wanted && n > 0;
 }
 
@@ -137,6 +144,17 @@ bool mime_summary_field(struct slice summary, enum mime_field field, struct buf 
     if (text.p)
         text_decode_words(text, out);
     return text.p != NULL;
+}
+
+struct slice mime_summary_message_id(struct slice summary)
+{
+    struct reader root, r = {.in = mime_summary_open(summary, &root)};
+    mime_read_optional(&r); /* Date */
+    mime_read_optional(&r); /* Subject */
+    for (enum mime_field field = MIME_FROM; field <= MIME_BCC; field++)
+        addresses_text(&r, false, NULL);
+    mime_read_optional(&r); /* In-Reply-To */
+    return mime_read_optional(&r);
 }
 
 static struct slice bare(struct slice id)

@@ -117,7 +117,10 @@ void pop3_command_run(struct pop3 *p, struct slice line)
     else if ((c->flags & NO_ARGUMENT) && slice_trim(arg).n > 0)
         wrong = "Command takes no arguments";
     if (!wrong) {
-        c->run(p, arg);
+        if (session_request_begin(&p->session, c->verb, c->flags & LONG ? NULL : &arg)) /* LONG: a password */
+            c->run(p, arg);
+        else
+            pop3_err(p, "[SYS/TEMP] ", CRASH_REFUSAL);
         return;
     }
     pop3_err(p, "", wrong);

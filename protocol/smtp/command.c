@@ -156,6 +156,12 @@ static const struct command *command_find(const struct smtp *m, struct slice ver
 /* Replies and returns false when the command may not run now. */
 static bool command_allowed(struct smtp *m, const struct command *c, struct slice arg)
 {
+    /* A message is a request of its own (deliver.c), and BDAT must consume its chunk even if that is blocked. */
+    if (c->run != smtp_data_run && c->run != smtp_bdat_run &&
+        !session_request_begin(&m->session, c->verb, c->flags & SECRET ? NULL : &arg)) {
+        smtp_reply(m, 451, "4.3.0", CRASH_REFUSAL);
+        return false;
+    }
     if ((c->flags & NO_ARGUMENT) && arg.n > 0) {
         smtp_reply(m, 501, "5.5.4", "%s takes no argument", c->verb);
         return false;

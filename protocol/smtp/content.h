@@ -16,6 +16,7 @@
 enum smtp_fault {
     SMTP_FAULT_TOOBIG = 1,        /* more than max octets */
     SMTP_FAULT_UNCONVERTIBLE = 2, /* mime_binary_plan.incomplete */
+    SMTP_FAULT_BLOCKED = 4,       /* set by the owner: the message has crashed a node (base/crash.h) */
 };
 
 enum smtp_content_state {

@@ -72,6 +72,8 @@ static bool content_accepted(struct smtp *m)
         message_refuse(m, 552, "5.3.4", "Message is too big");
     else if (faults & SMTP_FAULT_UNCONVERTIBLE)
         message_refuse(m, 554, "5.6.3", "Binary content is malformed or too complex to convert, send it as base64");
+    else if (faults & SMTP_FAULT_BLOCKED)
+        message_refuse(m, 451, "4.3.0", CRASH_REFUSAL);
     return faults == 0;
 }
 
@@ -553,6 +555,8 @@ static void deliver(struct smtp *m)
 {
     bool known = smtp_passage_complete(m);
 
+    if (!content_accepted(m))
+        return;
     if (m->facts.received > m->limits->received_max || m->facts.reports >= SMTP_REPORTS_MAX) /* RFC 5321 6.3 */
         message_refuse(m, 554, "5.4.6", "Too many hops, mail loop detected");
     else if (m->tx.loops)

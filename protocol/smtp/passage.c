@@ -11,7 +11,7 @@
 #include "protocol/mime/summary.h"
 #include "protocol/mime/text.h"
 
-enum { HEADER_MAX = 1 << 20 };
+enum { HEADER_MAX = 1 << 20, FINGERPRINT_BODY = 4096 };
 _Static_assert((size_t)MIME_BINARY_HEADER_MAX <= HEADER_MAX, "the header of a converted message is known in full");
 _Static_assert((size_t)MIME_FIELD_MAX >= HEADER_MAX, "readers see the whole From that was checked");
 
@@ -20,6 +20,9 @@ void smtp_passage_begin(struct smtp *m)
     smtp_passage_drop(m);
     m->passage.look_at = m->limits->held_max;
     m->passage.checked = smtp_is_checked(m);
+    crash_text(m->session.request.sender, sizeof m->session.request.sender, m->tx.sender);
+    if (!session_request_begin(&m->session, "DATA", NULL))
+        m->content.faults |= SMTP_FAULT_BLOCKED;
 }
 
 void smtp_passage_drop(struct smtp *m)
@@ -189,10 +192,30 @@ static void hand_on(struct smtp *m)
     smtp_block(m);
 }
 
+/* Of what stays the same when the sender retries, even from another host or with new trace fields and signatures. */
+static uint64_t fingerprint_of(struct slice header, struct slice body)
+{
+    uint64_t sum = checksum64(slice_first(body, FINGERPRINT_BODY));
+    struct header_field f;
+
+    for (size_t at = 0; header_next(header, &at, &f);)
+        if (slice_ieq(f.name, SLICE_LITERAL("message-id")) || slice_ieq(f.name, SLICE_LITERAL("from")) ||
+            slice_ieq(f.name, SLICE_LITERAL("subject")) || slice_ieq(f.name, SLICE_LITERAL("date")))
+            sum += checksum64(f.value);
+    return sum;
+}
+
+/* May set SMTP_FAULT_BLOCKED instead. */
 static void header_look(struct smtp *m, struct slice content)
 {
-    smtp_header_look(content, &m->facts);
     struct slice header = slice_first(content, header_length(content));
+    m->session.request.fingerprint = fingerprint_of(header, slice_from(content, header.n));
+    session_enter(&m->session);
+    if (crash_request_is_blocked()) {
+        m->content.faults |= SMTP_FAULT_BLOCKED;
+        return;
+    }
+    smtp_header_look(content, &m->facts);
     m->facts.reports = smtp_journal_reports(m, header);
     smtp_old_server_loop_check(m, header);
     smtp_forwards_loop_check(m, header);
@@ -226,6 +249,8 @@ void smtp_passage_go_on(struct smtp *m)
         if (!p->known && content.n < HEADER_MAX)
             return;
         header_look(m, content);
+        if (m->content.faults)
+            return;
         if (smtp_is_submission(m))
             authors_note(m, slice_first(content, header));
         body_begin(m);

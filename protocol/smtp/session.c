@@ -127,6 +127,8 @@ void smtp_transaction_reset(struct smtp *m)
     arena_close(&t->arena);
     *t = (struct smtp_transaction){0};
     m->check.summary[0] = '\0';
+    m->session.request.sender[0] = '\0';
+    session_request_end(&m->session);
     smtp_passage_drop(m);
 }
 

@@ -1,6 +1,7 @@
 #include "replication/links/internal.h"
 
 #include "base/clock.h"
+#include "base/crash.h"
 #include "base/hash.h"
 #include "base/log.h"
 #include "replication/identity/identity.h"
@@ -393,6 +394,8 @@ static void greeting_take(struct link *l, const struct link_frame *f)
 
 static void frame_take(struct link *l, const struct link_frame *f)
 {
+    CRASH_SCOPE;
+    crash_context.peer = link_peer(l);
     if (l->state == LINK_STATE_HELLO)
         greeting_take(l, f);
     else if (f->type == LINK_ANSWER)

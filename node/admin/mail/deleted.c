@@ -14,6 +14,7 @@
 #include "node/backup/message_index.h"
 #include "node/runtime/proposal.h"
 #include "node/trace/trace.h"
+#include "protocol/mime/opaque.h"
 #include "protocol/mime/summary.h"
 
 #include <stdio.h>
@@ -84,8 +85,9 @@ static bool is_wanted(struct deleted *d, struct store_view *v, const struct stor
     d->mailbox_known |= there;
     if (!there || k->deleted_ms < d->since_ms || k->deleted_ms >= d->until_ms)
         return false;
-    return !d->message ||
-           (store_summary(v, k->email_id, &summary) == 0 && mime_message_id_is(summary, slice_str(d->message)));
+    CRASH_MESSAGE(.content = k->email_id);
+    return !d->message || (!crash_message_is_blocked() && store_summary(v, k->email_id, &summary) == 0 &&
+                           mime_message_id_is(summary, slice_str(d->message)));
 }
 
 static json_t *field_text(struct slice summary, enum mime_field field)
@@ -102,6 +104,9 @@ static void row_list(struct deleted *d, struct store_view *v, const struct store
     struct slice summary = {0};
     if (d->matched++ >= d->limit || store_summary(v, k->email_id, &summary) != 0)
         return;
+    CRASH_MESSAGE(.content = k->email_id);
+    if (crash_message_is_blocked())
+        summary = mime_opaque_empty();
     json_array_append_new(
         d->rows, json_pack("{s:I, s:o, s:I, s:I, s:o, s:o, s:o}", "deleted_ms", (json_int_t)k->deleted_ms, "mailbox",
                            admin_text(k->mailbox), "size", (json_int_t)k->size, "received_ms",

@@ -9,6 +9,7 @@
 #include "node/search/texts/attached.h"
 #include "node/search/texts/texts.h"
 #include "protocol/backend.h"
+#include "protocol/mime/opaque.h"
 #include "protocol/mime/summary.h"
 #include "store/domains.h"
 #include "store/waiting.h"
@@ -51,6 +52,12 @@ static struct mail_hit *examine(struct walk *w, uint64_t email_id, int64_t recei
         store_summary(w->view, email_id, &summary))
         return NULL;
     w->bytes += summary.n;
+    CRASH_MESSAGE(.content = email_id);
+    if ((s->query.from || s->query.subject || s->query.text) && crash_message_is_blocked()) {
+        s->blocked++;
+        return NULL;
+    }
+    summary = mime_summary_guarded(&s->arena, summary, size);
     if (!mail_query_matches_summary(&s->query, summary))
         return NULL;
     struct mail_hit *h = &s->hit[s->candidate_n++];
@@ -364,6 +371,7 @@ static int candidates_filter(struct mail_scan *s)
     grams_key_make(&s->grams, slice_str(s->query.text));
     while (rc == 0 && s->next < s->candidate_n && clock_steady_ms() < deadline_ms) {
         const struct mail_hit *h = &s->hit[s->next];
+        CRASH_MESSAGE(.hash = h->hash);
         if (s->text)
             rc = text_continue(s, h);
         else

@@ -54,6 +54,7 @@ struct mail_scan {
     /* Totals. */
     uint64_t examined, examined_bytes;
     uint64_t unreadable; /* bodies that no reachable node has */
+    uint64_t blocked;    /* messages that were not searched, because they have crashed a node */
     uint64_t
         waiting; /* copies in the queue for the accounts (store/waiting.h), at the first step; they are not examined */
 

@@ -61,6 +61,7 @@ static json_t *from_address(struct slice summary)
 
 static void row_add(struct search *s, const struct mail_hit *h)
 {
+    CRASH_MESSAGE(.hash = h->hash);
     json_t *row =
         json_pack("{s:o, s:o, s:I, s:I, s:I, s:o, s:o, s:o}", "user", admin_text(h->account.address), "mailbox",
                   admin_text(h->mailbox), "uid", (json_int_t)h->at.uid, "received_ms", (json_int_t)h->received_ms,

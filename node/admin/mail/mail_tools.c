@@ -113,6 +113,11 @@ void mail_scan_notes(const struct mail_scan *s, json_t *notes)
         json_array_append_new(notes, json_sprintf("Warning: messages whose text was not searched, because no reachable "
                                                   "node has their body: %llu. See mailctl status.",
                                                   (unsigned long long)s->unreadable));
+    if (s->blocked)
+        json_array_append_new(notes,
+                              json_sprintf("Warning: messages that were not searched, because they have crashed a "
+                                           "parser: %llu. See mailctl crash list.",
+                                           (unsigned long long)s->blocked));
 }
 
 void mail_scan_waiting_note(const struct mail_scan *s, json_t *notes)

@@ -183,6 +183,13 @@ static bool run_continue(struct sieve_delivery *d, struct visit *v)
 bool evaluate_step(struct sieve_delivery *d, struct visit *v)
 {
     struct evaluation *e = &d->evaluation;
+    CRASH_SCOPE;
+    crash_context.script = v->account;
+    if (crash_is_blocked(CRASH_SCRIPT)) { /* deferred, so that no rule is skipped */
+        d->status = ERR_UNAVAILABLE;
+        evaluation_close(e);
+        return true;
+    }
     store_view_as(d->store, v->account);
     bool over = e->run ? run_continue(d, v) : prepare(d, v);
     if (over)

@@ -51,6 +51,8 @@ void run_part_end(struct run *r)
         run_end(r);
         return;
     }
+    CRASH_SCOPE;
+    crash_context_set(&r->check->crash);
     r->step++;
     r->late = atomic_load(&r->all->draining);
     r->step_ms = clock_steady_ms();
@@ -76,6 +78,8 @@ static void answered(struct dns_lookup *l, const struct dns_answer *a)
     struct ask *q = container_of(l, struct ask, lookup);
     if (q != &q->run->asks[REVERSE_ASK]) /* a resolver that is cut off still knows private addresses */
         q->run->heard = q->run->heard || a->result != DNS_TEMPORARY;
+    CRASH_SCOPE;
+    crash_context_set(&q->run->check->crash);
     q->got(q, a);
 }
 
@@ -130,6 +134,7 @@ static void submitted(struct task *t)
 void checks_submit(struct checks *c, struct check *k)
 {
     k->checks = c;
+    k->crash = crash_context;
     k->submitted.run = submitted;
     task_post(&c->loop.queue, &k->submitted);
 }

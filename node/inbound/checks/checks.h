@@ -10,6 +10,7 @@
 #define NODE_INBOUND_CHECKS_CHECKS_H
 
 #include "node/inbound/checks/new_body.h"
+#include "base/crash.h"
 #include "node/runtime/metrics.h"
 #include "node/runtime/services.h"
 #include "node/settings/settings.h"
@@ -68,6 +69,7 @@ struct check {
     struct new_body *new_body; /* from a milter, the caller's to free; NULL: the body is unchanged */
     /* ours */
     struct task submitted;
+    struct crash_context crash; /* of the submitter */
     struct checks *checks;
     struct filter_call *filter;
     struct milter_call *milter; /* who wants the pieces; NULL: the other one */

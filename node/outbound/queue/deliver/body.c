@@ -163,6 +163,7 @@ static bool piece_use(struct body_reader *r, struct slice octets)
 static void work(struct compute_job *job)
 {
     struct body_reader *r = container_of(job, struct body_reader, job);
+    CRASH_MESSAGE(.hash = r->hash);
     r->status = 0;
     if (piece_from(r, r->at).n == 0) {
         bytes_unref(&r->piece.octets);

@@ -2,6 +2,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "node/crash/blocks.h"
 #include "node/outbound/queue/deliver/caps.h"
 #include "node/outbound/queue/deliver/delayed.h"
 #include "node/outbound/queue/deliver/notice.h"
@@ -75,7 +76,9 @@ static void notice_done(void *arg)
 
 static void notice_begin(struct delivery *d)
 {
-    d->notice = notice_new(&d->attempt, d->verdict.notices, d->body.bytes, d->verdict.now_ms);
+    CRASH_MESSAGE(.hash = d->attempt.i.hash);
+    const struct bytes *original = crash_message_is_blocked() ? NULL : d->body.bytes;
+    d->notice = notice_new(&d->attempt, d->verdict.notices, original, d->verdict.now_ms);
     if (d->notice)
         notice_write(d->notice, notice_done, d);
     else
@@ -98,7 +101,8 @@ static void settle(struct delivery *d)
         return;
     }
     d->all->events->yields(d->owner);
-    if (d->body.bytes)
+    CRASH_MESSAGE(.hash = d->attempt.i.hash);
+    if (d->body.bytes || crash_message_is_blocked())
         notice_begin(d);
     else
         queue_body_read(&d->body, &d->attempt.i.hash, d->attempt.i.size, BODY_FOR_NOTICE, notice_body_got);
@@ -203,6 +207,7 @@ static const struct target_events target_events = {target_use, target_end};
 
 static void send_now(struct delivery *d)
 {
+    CRASH_MESSAGE(.hash = d->attempt.i.hash);
     struct queue_body *out = queue_body_outgoing(&d->body);
     d->state = DELIVERY_SENDING;
     d->attempt.mail.body = out->bytes;
@@ -252,6 +257,7 @@ static void body_got(struct queue_body *b, int status);
 /* Converts the message for the host, then signs it. True: it takes a while, and message_ready follows. */
 static bool prepare_first(struct delivery *d)
 {
+    CRASH_MESSAGE(.hash = d->attempt.i.hash);
     enum queue_body_adapted adapted = BODY_SAME;
     if (!d->attempt.mail.binary)
         adapted = queue_body_adapt(&d->body, &d->attempt.i.hash, d->attempt.mail.skip, d->seven_bit,
@@ -520,6 +526,15 @@ static void local_settle(struct delivery *d)
     settle_all(d, &o);
 }
 
+/* A message that has crashed a node can be neither signed nor converted. It waits until the block is lifted, or bounces. */
+static void blocked_settle(struct delivery *d)
+{
+    struct smtp_outcome o;
+    outcome_set(&o, SMTP_DEFERRED, "4.3.0", "the message is blocked after a server error");
+    rcpt_batch_init(&d->batch, &d->attempt);
+    settle_all(d, &o);
+}
+
 static bool quarantine_has_expired(const struct delivery *d)
 {
     const struct store_queue_item *i = &d->attempt.i;
@@ -586,6 +601,10 @@ void delivery_begin(struct delivery *d)
         atomic_store(&p->room.held[queue_room_place(to)], true);
     if (lease == ATTEMPT_SHORT || held) {
         give_back(d); /* waited here for too long; or stays where it is, as held routes are not leased */
+        return;
+    }
+    if (crash_blocks_message(&d->attempt.i.hash)) {
+        blocked_settle(d);
         return;
     }
     if (!cap_take(d, route)) {
