@@ -349,6 +349,7 @@ static int become_member(void *node, struct err_detail *e)
     };
     int r = replication_start(&rc, n->services.store, n->services.blobs, &n->services.replication, e);
     if (r == 0 && replication_is_member(c->data)) {
+        replication_reserve_set(n->services.replication, suspect_crashes() > 0);
         watchdog_watch(n->watchdog, n->services.replication);
         tiering_start(&n->services, memory_share(n, COLD_CACHE), n->config->disk_reserve);
         n->audit_upload = audit_upload_start(&n->services);
@@ -482,6 +483,7 @@ static void problems_tell(struct node *n, const struct replication_now *now)
     const char *code = tls_problem(n->tls, clock_wall_ms() / 1000, certificate, sizeof certificate);
     if (code && n->config->clients)
         member_problems_add(&found, code, "%s", certificate);
+    checker_problem(n->checker, replication_in_reserve(n->services.replication), &found);
     checks_problem(n->services.checks, &found);
     relay_problem(n->services.relay, &found);
     directory_sync_problems(n->directory_sync, &found);
@@ -527,10 +529,20 @@ static void load_check(struct node *n)
         replication_memory_full(n->services.replication, full);
 }
 
-/* A node that drains or is slow leaves outbound mail to the others. */
+/* Garbage collection waits too: it would delete the bodies whose references a corrupt page hides. */
+static void crash_check_follow(struct node *n)
+{
+    if (checker_is_owed(n->checker))
+        return;
+    replication_reserve_set(n->services.replication, false);
+    if (!n->janitor)
+        n->janitor = janitor_start(&n->services, n->config->disk_reserve);
+}
+
+/* A node that drains, is slow or is in reserve leaves outbound mail to the others. */
 static void queue_duty_check(struct node *n)
 {
-    bool rests = n->draining || n->health.replication.unfit;
+    bool rests = n->draining || n->health.replication.unfit || replication_in_reserve(n->services.replication);
     if (!n->services.queue || rests == n->queue_rests)
         return;
     n->queue_rests = rests;
@@ -563,9 +575,11 @@ static void check(uv_timer_t *t)
     if (now.level && !n->healed)
         healed(n);
     load_check(n);
+    crash_check_follow(n);
     watchdog_beat(n->watchdog);
     bool in_touch = now.has_leader && now.clock_known && now.applied > 0;
-    if (n->serving == SERVING_CLOSED && synced && in_touch && now.role != 2 && !n->draining)
+    if (n->serving == SERVING_CLOSED && synced && in_touch && now.role != 2 && !n->draining &&
+        !replication_in_reserve(n->services.replication))
         serving_open(n);
     else if (n->serving == SERVING_OPEN && (!synced || n->draining))
         serving_close(n);
@@ -968,7 +982,6 @@ int node_start(struct config *c, struct node **n_r, struct err_detail *e)
         fenced_start(n);
     else if (replication_is_member(c->data) && (r = become_member(n, e)))
         return start_failed(n, r);
-    n->janitor = janitor_start(&n->services, c->disk_reserve);
     n->indexer = indexer_start(&n->services, c->disk_reserve, n->metrics);
     n->converter = converter_start(&n->services, c->data, c->attachment_text, c->disk_reserve, n->metrics);
     n->chores = chores_start(&n->services, &n->loop);

@@ -10,7 +10,7 @@
 #define ZONES_DEGRADE_SETTING "acknowledge.degrade_after_s"
 #define MEMBER_ZONE_SETTING "member.%llu.zone"
 
-enum slow_cause { SLOW_NONE, SLOW_DISK, SLOW_CPU, SLOW_LINK, SLOW_CAUSES };
+enum slow_cause { SLOW_NONE, SLOW_DISK, SLOW_CPU, SLOW_LINK, SLOW_RESERVE, SLOW_CAUSES };
 
 enum {
     DISK_STALLED_MS = 5000, /* without a completed write: the node is not ready */
@@ -56,6 +56,11 @@ void replication_health(struct replication *r, struct replication_health *h_r);
 
 /* Writes are refused because acknowledge.zones cannot be met. r may be NULL. */
 bool replication_zone_refuses(struct replication *r);
+
+/* A node in reserve votes and replicates, but leaves leadership to the others, and its owner leaves clients and the queue to them.
+ * The reserve ends by itself, for good, when the others are no majority or none of them serves clients. r may be NULL. */
+void replication_reserve_set(struct replication *r, bool in_reserve);
+bool replication_in_reserve(struct replication *r);
 
 /* How long a write has been waiting for the disk; waiting for free space does not count. */
 int64_t replication_disk_wait_ms(struct replication *r);

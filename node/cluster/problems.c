@@ -116,6 +116,7 @@ static const struct remedy {
      .old_prefix = "there is only one copy",
      .command = "mailctl member add NAME HOST:7450",
      .grave = true},
+    {.code = PROBLEM_INTEGRITY_CHECK, .command = "mailctl status"},
     {.code = PROBLEM_TORN_LOG,
      .says = "votes only when it has heard from every voter",
      .advice =

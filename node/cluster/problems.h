@@ -9,6 +9,7 @@
 #define PROBLEM_ONE_ZONE "mail-in-one-zone"
 #define PROBLEM_ZONE_AWAY "second-zone-away"
 #define PROBLEM_DEGRADED "acknowledgement-degraded"
+#define PROBLEM_INTEGRITY_CHECK "integrity-check"
 #define PROBLEM_REPLICAS_DIFFER "replicas-differ"
 #define PROBLEM_CERTIFICATE_SELF_SIGNED "certificate-self-signed"
 #define PROBLEM_CERTIFICATE_VALIDITY "certificate-validity"

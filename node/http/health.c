@@ -78,6 +78,7 @@ static const char *slow_reason(const struct replication_health *h)
     static const char *const reasons[SLOW_CAUSES] = {
         [SLOW_DISK] = "slow: its disk is much slower than the other nodes'",
         [SLOW_CPU] = "slow: it gets much less CPU time than the other nodes",
+        [SLOW_RESERVE] = "checking its data after a crash: other nodes serve clients",
         [SLOW_LINK] = "slow: its links to the other nodes are slow or lose packets"};
     return h->unresponsive ? "slow: replication is blocked, probably by the disk" : h->unfit ? reasons[h->cause] : NULL;
 }

@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "node/cluster/problems.h"
 #include "node/maintenance/suspect.h"
 #include "node/offline/folder.h"
 #include "node/runtime/behind.h"
@@ -12,7 +13,9 @@
 
 #include <stdio.h>
 
-enum { TELL_MS = 3000, DEFERRED_S = 1, NEVER_S = INT32_MAX };
+enum { TELL_MS = 3000, DEFERRED_S = 1, RETRY_S = 10, NEVER_S = INT32_MAX };
+/* So many crashes without a completed check may come from damage that the check has not reached yet. */
+enum { CRASHES_MAX = 4 };
 
 /* ---- at the start ---- */
 
@@ -55,7 +58,7 @@ int check_and_open(const struct config *c, const struct store_options *so, const
     int rc = suspect_watch(c->data, e);
     if (rc)
         return rc;
-    bool suspect = suspect_is_marked();
+    bool suspect = suspect_is_marked() || suspect_crashes() >= CRASHES_MAX;
     uint64_t check_max = suspect ? UINT64_MAX : c->start_check;
     if (suspect)
         log_event(LOG_WARN, "full integrity check before the start", LOG_S("why", "the last run crashed or failed"));
@@ -68,8 +71,11 @@ int check_and_open(const struct config *c, const struct store_options *so, const
     *deferred_r = state_deferred || index_deferred;
     if (rc == 0)
         suspect_clear();
+    if (rc == 0 && !*deferred_r)
+        suspect_crashes_clear();
     if (rc == 0 && *deferred_r)
-        log_event(LOG_INFO, "integrity check deferred", LOG_U("start_check_mb", c->start_check >> 20));
+        log_event(LOG_INFO, "integrity check deferred", LOG_U("start_check_mb", c->start_check >> 20),
+                  LOG_U("crashes", suspect_crashes()));
     return rc;
 }
 
@@ -82,12 +88,15 @@ struct checker {
     void *arg;
     unsigned interval_s;
     struct rounds rounds;
+    _Atomic bool owed, at_index;
+    _Atomic unsigned percent; /* of the file that is being checked */
 };
 
 static bool go_on(void *arg, uint64_t pages, uint64_t total)
 {
-    (void)pages, (void)total;
-    return !rounds_stopped(&((struct checker *)arg)->rounds);
+    struct checker *c = arg;
+    atomic_store(&c->percent, pages < total ? (unsigned)(pages * 100 / total) : 100);
+    return !rounds_stopped(&c->rounds);
 }
 
 /* Damage ends the process in here. */
@@ -107,14 +116,35 @@ static void check_all(void *arg)
     struct err_detail e = {""};
     const struct store_watch w = {c, go_on};
     int64_t began = clock_steady_ms();
-    c->rounds.rest_s = c->interval_s ? c->interval_s : NEVER_S;
     behind_others();
+    atomic_store(&c->at_index, false);
     int state = store_check(c->store, &w, &e);
     judge(c, state, "the metadata store is corrupt", &e);
+    atomic_store(&c->at_index, true);
     int index = state == ERR_CANCELED ? state : blob_check(c->blobs, &w, &e);
     judge(c, index, "the body index is corrupt", &e);
-    if (state == 0 && index == 0)
+    if (state == 0 && index == 0) {
+        suspect_crashes_clear();
+        atomic_store(&c->owed, false);
         log_event(LOG_INFO, "read for damage: none", LOG_I("ms", clock_steady_ms() - began));
+    }
+    c->rounds.rest_s = c->interval_s ? c->interval_s : NEVER_S;
+    if (checker_is_owed(c))
+        c->rounds.rest_s = RETRY_S;
+}
+
+bool checker_is_owed(const struct checker *c)
+{
+    return c && atomic_load(&c->owed);
+}
+
+void checker_problem(const struct checker *c, bool in_reserve, struct member_problems *out)
+{
+    if (checker_is_owed(c))
+        member_problems_add(out, PROBLEM_INTEGRITY_CHECK, "it is checking its %s after a crash (%u%% done): %s",
+                            atomic_load(&c->at_index) ? "body index" : "metadata store", atomic_load(&c->percent),
+                            in_reserve ? "it stays out of service until the check ends or the cluster needs it"
+                                       : "it is in service meanwhile, because the cluster needed it");
 }
 
 struct checker *checker_start(struct store *s, struct blob_log *b, unsigned interval_s, bool deferred,
@@ -126,6 +156,7 @@ struct checker *checker_start(struct store *s, struct blob_log *b, unsigned inte
     *c = (struct checker){.store = s, .blobs = b, .damaged = damaged, .arg = arg, .interval_s = interval_s};
     c->rounds =
         (struct rounds){.name = "checker", .rest_s = deferred ? DEFERRED_S : interval_s, .work = check_all, .arg = c};
+    atomic_store(&c->owed, suspect_crashes() > 0);
     rounds_start(&c->rounds);
     return c;
 }

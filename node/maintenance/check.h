@@ -7,12 +7,14 @@
  *   running, any damage     the process ends; the next start heals
  *
  * A file larger than [store] start_check_mb is checked in the background right after the start instead, unless the last
- * run left the data suspect (node/maintenance/suspect.h).
+ * run left the data suspect (node/maintenance/suspect.h). After any other crash the node stays in reserve (replication/health.h)
+ * until that check has passed.
  */
 #ifndef NODE_MAINTENANCE_CHECK_H
 #define NODE_MAINTENANCE_CHECK_H
 
 #include "node/config/config.h"
+#include "replication/problems.h"
 #include "store/bodies.h"
 #include "store/store.h"
 
@@ -24,6 +26,10 @@ struct checker;
 /* interval_s 0: never, except for a deferred check. damaged is called on the checker's thread, and does not return. */
 struct checker *checker_start(struct store *s, struct blob_log *b, unsigned interval_s, bool deferred,
                               void (*damaged)(void *arg, int status, const char *why), void *arg);
+/* The check that a crash made necessary has not passed yet. c may be NULL. */
+bool checker_is_owed(const struct checker *c);
+/* Reports that check and its progress. */
+void checker_problem(const struct checker *c, bool in_reserve, struct member_problems *out);
 /* NULL is fine. Waits for a check under way to stop. */
 void checker_stop(struct checker **c);
 

@@ -1,18 +1,22 @@
 #include "node/maintenance/suspect.h"
 
 #include <errno.h>
+#include <execinfo.h>
 #include <fcntl.h>
+#include <link.h>
 #include <signal.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
-static const char name[] = "suspect";
+static const char name[] = "suspect", crashes_name[] = "unchecked";
 /* SIGABRT is a failed assertion, here or in LMDB, or systemd's watchdog: a corrupt page can also make LMDB loop. */
 static const int fatal_signals[] = {SIGSEGV, SIGBUS, SIGABRT, SIGFPE, SIGILL};
-enum { SIGNALS = sizeof fatal_signals / sizeof fatal_signals[0] };
+enum { SIGNALS = sizeof fatal_signals / sizeof fatal_signals[0], FRAMES = 32 };
 
 static int directory = -1;
-static struct sigaction previous[SIGNALS]; /* the default, or a sanitizer's */
+static struct sigaction previous[SIGNALS];
+static uintptr_t lmdb_start, lmdb_size; /* the library's code */
 
 void suspect_mark(void)
 {
@@ -23,10 +27,53 @@ void suspect_mark(void)
     (void)fsync(directory);
 }
 
+/* Only the size changes, which works on a full disk too. */
+static bool crash_count(void)
+{
+    int fd = openat(directory, crashes_name, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    if (fd < 0)
+        return false;
+    bool counted = ftruncate(fd, (off_t)suspect_crashes() + 1) == 0 && fsync(fd) == 0;
+    close(fd);
+    return counted && fsync(directory) == 0;
+}
+
+static int lmdb_locate(struct dl_phdr_info *object, size_t size, void *arg)
+{
+    (void)size, (void)arg;
+    if (!strstr(object->dlpi_name, "/liblmdb."))
+        return 0;
+    for (unsigned i = 0; i < object->dlpi_phnum; i++) {
+        if (object->dlpi_phdr[i].p_type == PT_LOAD && (object->dlpi_phdr[i].p_flags & PF_X)) {
+            lmdb_start = object->dlpi_addr + object->dlpi_phdr[i].p_vaddr;
+            lmdb_size = object->dlpi_phdr[i].p_memsz;
+        }
+    }
+    return 1;
+}
+
+static bool is_inside_lmdb(void)
+{
+    void *frames[FRAMES];
+    int n = backtrace(frames, FRAMES);
+    for (int i = 0; i < n; i++)
+        if ((uintptr_t)frames[i] - lmdb_start < lmdb_size)
+            return true;
+    return false;
+}
+
+/* SIGBUS is a mapped page that cannot be read. The stack says nothing about a signal from another process. */
+static bool points_to_storage(int number, const siginfo_t *info)
+{
+    bool is_own = info->si_code > 0 || info->si_pid == getpid();
+    return number == SIGBUS || (is_own && is_inside_lmdb());
+}
+
 static void crashed(int number, siginfo_t *info, void *context)
 {
     (void)context;
-    suspect_mark();
+    if (!crash_count() || points_to_storage(number, info))
+        suspect_mark();
     for (size_t i = 0; i < SIGNALS; i++)
         if (fatal_signals[i] == number)
             sigaction(number, &previous[i], NULL);
@@ -41,6 +88,8 @@ int suspect_watch(const char *data, struct err_detail *e)
     directory = open(data, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (directory < 0)
         return err_set(e, ERR_IO, "cannot open %s: %s", data, strerror(errno));
+    dl_iterate_phdr(lmdb_locate, NULL);
+    (void)is_inside_lmdb(); /* the first backtrace loads libgcc, which a signal handler must not do */
     for (size_t i = 0; i < SIGNALS; i++)
         sigaction(fatal_signals[i], &action, &previous[i]);
     return 0;
@@ -49,6 +98,18 @@ int suspect_watch(const char *data, struct err_detail *e)
 bool suspect_is_marked(void)
 {
     return faccessat(directory, name, F_OK, 0) == 0;
+}
+
+unsigned suspect_crashes(void)
+{
+    struct stat st;
+    return fstatat(directory, crashes_name, &st, 0) == 0 ? (unsigned)st.st_size : 0;
+}
+
+void suspect_crashes_clear(void)
+{
+    if (unlinkat(directory, crashes_name, 0) == 0)
+        (void)fsync(directory);
 }
 
 void suspect_clear(void)

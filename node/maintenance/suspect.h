@@ -1,5 +1,8 @@
-/* DIR/suspect, an empty file that makes the next start check all metadata before it opens any. It is created when the process
- * crashes or finds corruption, and not by SIGKILL or a power failure. One data directory per process. */
+/* What the next start must know about the end of this run. SIGKILL and power failures leave neither file. One data directory per
+ * process.
+ *
+ *   DIR/suspect     something points to damaged storage: check all metadata before any is opened
+ *   DIR/unchecked   the process crashed for another reason. Its size is the number of crashes since the last full check */
 #ifndef NODE_MAINTENANCE_SUSPECT_H
 #define NODE_MAINTENANCE_SUSPECT_H
 
@@ -7,12 +10,15 @@
 
 #include <stdbool.h>
 
-/* From now on a fatal signal creates the file before it takes its usual effect. Main thread, before LMDB is used. */
+/* From now on a fatal signal creates one of the files before it takes its usual effect. Main thread, before LMDB is used. */
 int suspect_watch(const char *data, struct err_detail *e);
 bool suspect_is_marked(void);
-/* Durable on return. Any thread; async-signal-safe. */
+unsigned suspect_crashes(void);
+/* Creates DIR/suspect. Durable on return. Any thread; async-signal-safe. */
 void suspect_mark(void);
-/* After a full check. */
+/* After a full check before the start. */
 void suspect_clear(void);
+/* After any full check. Any thread. */
+void suspect_crashes_clear(void);
 
 #endif

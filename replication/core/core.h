@@ -298,12 +298,13 @@ struct slow {
     int64_t leader_link_ms,
         better_ms; /* since when the link to the leader is bad; since when a peer is better connected */
     unsigned good_links;
+    unsigned needed_beats; /* in a row, at which the cluster needed this node while it was in reserve */
     struct hysteresis hold;
     enum slow_cause cause;
     bool unfit, stall_logged;
     /* Any thread. */
     struct io_timer probe;
-    _Atomic bool doubted;
+    _Atomic bool doubted, in_reserve;
     _Atomic bool spaceless; /* raft.c: a log write may be waiting for free space */
 };
 

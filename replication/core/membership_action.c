@@ -380,11 +380,12 @@ static void transfer(struct member_wait *w)
     }
     const struct peer *p = core_peer(w->r, w->id);
     if (p && (p->health.report.no_lead || (p->up && p->health.report.cause != SLOW_NONE))) {
-        member_request_finish(w, ERR_CONFLICT,
-                              p->health.report.no_lead
-                                  ? "that node would hand leadership back at once: it has lead = no in maild.conf"
-                                  : "that node would hand leadership back at once, because it is slow",
-                              NULL);
+        member_request_finish(
+            w, ERR_CONFLICT,
+            p->health.report.no_lead
+                ? "that node would hand leadership back at once: it has lead = no in maild.conf"
+                : "that node would hand leadership back at once, because it is slow or is checking its data",
+            NULL);
         return;
     }
     int rc = membership_transfer(w->r, w->id, &w->transfer);

@@ -3,7 +3,8 @@
  *   cause   a majority of the voters, not counting this node, is much faster
  *   unfit   a majority of the voters, not counting this node, has no cause
  *
- * An unfit node hands over leadership and the queue and turns unready. By the second rule a majority is always fit. */
+ * An unfit node hands over leadership and the queue and turns unready. By the second rule a majority is always fit.
+ * Being in reserve (replication/health.h) counts as a cause. */
 #include "replication/core/membership.h"
 
 #include "base/clock.h"
@@ -18,9 +19,10 @@ enum {
     BODY_LINK_GRACE_MS = 8000, /* after the control link came up */
     LEADER_LINK_MS = 15000,    /* gives a badly connected leader time to hand over */
     BETTER_LEADER_MS = 5000,
+    NEEDED_BEATS = 3, /* after an election, the others need a moment to open their listeners and report it */
 };
 
-static const char *const cause_names[SLOW_CAUSES] = {"none", "disk", "cpu", "link"};
+static const char *const cause_names[SLOW_CAUSES] = {"none", "disk", "cpu", "link", "reserve"};
 
 static int64_t longest(int64_t a, int64_t b)
 {
@@ -190,6 +192,30 @@ static bool others_can_serve(struct replication *r, int64_t now)
     return fit >= majority(r) && serving > 0;
 }
 
+void replication_reserve_set(struct replication *r, bool in_reserve)
+{
+    if (r)
+        atomic_store(&r->slow.in_reserve, in_reserve);
+}
+
+bool replication_in_reserve(struct replication *r)
+{
+    return r && atomic_load(&r->slow.in_reserve);
+}
+
+static void reserve_update(struct replication *r, int64_t now)
+{
+    struct slow *s = &r->slow;
+    bool needed = replication_in_reserve(r) && core_leader(r) != 0 && !others_can_serve(r, now);
+    s->needed_beats = needed ? s->needed_beats + 1 : 0;
+    if (s->needed_beats == NEEDED_BEATS) {
+        log_event(LOG_WARN, "the cluster needs this node: serving before the integrity check has ended");
+        replication_reserve_set(r, false);
+    }
+    if (s->cause == SLOW_NONE || s->cause == SLOW_RESERVE)
+        s->cause = replication_in_reserve(r) ? SLOW_RESERVE : SLOW_NONE;
+}
+
 static void doubts_update(struct replication *r, int64_t now)
 {
     bool doubted = doubts_disk(r);
@@ -216,8 +242,9 @@ void slow_beat(struct replication *r, int64_t now, int64_t late_ms)
     enum slow_cause found = cause_find(r, now);
     if (!hysteresis_update(&s->hold, found != SLOW_NONE, now) || found != SLOW_NONE)
         s->cause = found;
+    reserve_update(r, now);
     bool unfit = s->cause != SLOW_NONE && others_can_serve(r, now);
-    if (unfit && !s->unfit)
+    if (unfit && !s->unfit && s->cause != SLOW_RESERVE)
         log_event(LOG_WARN, "node is slow: leaving service", LOG_S("cause", cause_names[s->cause]),
                   LOG_U("disk_ms", latency_worst(&s->disk)), LOG_U("cpu_ms", latency_worst(&s->cpu)),
                   LOG_U("good_links", s->good_links));

@@ -76,7 +76,7 @@ static const char *state_text(struct replication *r)
         return r->refused ? "refused" : "no-leader";
     if (applier_applied(r->applier) + 1024 < raft_commit_index(&r->raft))
         return "catching-up";
-    if (r->slow.unfit || r->slow.stalled_ms >= DISK_STALLED_MS)
+    if ((r->slow.unfit && r->slow.cause != SLOW_RESERVE) || r->slow.stalled_ms >= DISK_STALLED_MS)
         return "slow";
     return status_is_listening(r) || r->c.no_clients ? "ok" : "starting";
 }

@@ -27,7 +27,7 @@ def starts(node, expected, why):
     return since
 
 
-def only_a_crash_makes_the_start_slow(node):
+def only_a_storage_fault_makes_the_start_slow(node):
     node.stop()
     starts(node, DEFERRED, "a clean stop")
     node.kill()
@@ -42,17 +42,21 @@ def only_a_crash_makes_the_start_slow(node):
         finally:
             p.send_signal(signal.SIGBUS)
     check(p.returncode == -signal.SIGBUS, f"SIGBUS ends the node with {p.returncode}")
-    starts(node, FULL, "a crash")
+    starts(node, FULL, "SIGBUS")
 
 
-def corruption_is_repaired(t, cluster, node):
+def corrupt_records(node):
     """Only the digest shows this corruption, and the bounded check does not compute it."""
-    node.stop()
     path = data_file(node, "state")
     with open(path, "rb") as f:
         places = [m.start() + 2 for m in re.finditer(rb"@ledger>", f.read())]
     check(places, f"nothing to corrupt in {path}")
     flip(path, places)
+
+
+def corruption_is_repaired(t, cluster, node):
+    node.stop()
+    corrupt_records(node)
     r = subprocess.run([os.path.join(cluster.build, "maild"), "--config", node.conf], text=True, stderr=subprocess.PIPE, timeout=120)
     check(r.returncode == 70 and DEFERRED in r.stderr and "the metadata store is corrupt" in r.stderr, f"exit {r.returncode}: {r.stderr}")
     check(is_suspect(node), "corruption leaves no marker")
@@ -69,7 +73,7 @@ def run(t):
         load.check()
     cluster.verify()
     node = cluster.follower()
-    only_a_crash_makes_the_start_slow(node)
+    only_a_storage_fault_makes_the_start_slow(node)
     cluster.wait_well()
     corruption_is_repaired(t, cluster, node)
     cluster.verify()

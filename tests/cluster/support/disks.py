@@ -11,14 +11,19 @@ from support.cluster import check
 STALLED = 86400
 
 
-def environment(t):
-    """Each node's delay is in a file beside its maild.conf, which is the launcher's third argument."""
-    library = os.path.join(t.build, "tests", "cluster", "slow_disk.so")
-    check(os.path.exists(library), f"{library} is not built: ninja -C build/{t.preset} slow_disk")
-    env = {"MERLION_LAUNCHER": shlex.join(["sh", "-c", 'LD_PRELOAD="$0" SLOW_DISK="$3.delay" exec "$@"', library])}
+def preload(t, name, variable):
+    """The environment of nodes with that library. In `variable`, a shell assignment, $3 is the path of the node's maild.conf."""
+    library = os.path.join(t.build, "tests", "cluster", name + ".so")
+    check(os.path.exists(library), f"{library} is not built: ninja -C build/{t.preset} {name}")
+    env = {"MERLION_LAUNCHER": shlex.join(["sh", "-c", f'LD_PRELOAD="$0" {variable} exec "$@"', library])}
     if t.preset == "asan":
         env["ASAN_OPTIONS"] = os.environ.get("ASAN_OPTIONS", "abort_on_error=1") + ":verify_asan_link_order=0"
     return env
+
+
+def environment(t):
+    """Each node's delay is in a file beside its maild.conf."""
+    return preload(t, "slow_disk", 'SLOW_DISK="$3.delay"')
 
 
 def delay(nodes, seconds):

@@ -1,5 +1,6 @@
 """What is broken, how, and what must hold after it. Each campaign takes a Run (tests/fault/run) and counts into it."""
 import os
+import pathlib
 import threading
 
 from faults.control import CHANGES
@@ -198,6 +199,21 @@ def power_torn(run):
             run.checked(rig.settle, f"round {i}: {run.trail[-1]}")
 
 
+def torn_middle(run):
+    """Damage in an open segment that is not the last is no torn write: the node does not start, and deletes nothing."""
+    rig = run.rig(1).up().make_clients()
+    node = rig.nodes[0]
+    rig.end_all()
+    run.died("SIGKILL")
+    damaged = pathlib.Path(node.data, "raft", "open-0")
+    damaged.write_bytes(bytes(4096) + b"the first block is lost")
+    rig.begin(node)
+    check(rig.death(node, 30) == 70 and "corrupt before its last segment" in node.log_tail(), f"it is not refused: {node.log_tail()}")
+    damaged.unlink()
+    rig.start(node)
+    run.checked(rig.settle, "the refused start")
+
+
 def transfer(run):
     """A node that was away for longer than the log is killed at calls of taking over a peer's state."""
     for power in (False, True):
@@ -267,4 +283,4 @@ def heal(run):
             check(not os.path.exists(os.path.join(victim.data, "state.damaged")), "state.damaged is kept")
 
 
-ALL = [single, every, start_up, cluster, power_single, power_cluster, power_torn, transfer, heal]
+ALL = [single, every, start_up, cluster, power_single, power_cluster, power_torn, torn_middle, transfer, heal]
