@@ -2,7 +2,8 @@
 #include "base/mem.h"
 #include "node/check_config.h"
 #include "node/node.h"
-#include "node/search/texts/sandbox.h"
+#include "node/sandbox/child.h"
+#include "node/sandbox/sandbox.h"
 #include "node/maintenance/check.h"
 #include "node/offline/convert.h"
 #include "node/offline/folder.h"
@@ -193,6 +194,8 @@ int main(int argc, char **argv)
 {
     if (argc > 2 && strcmp(argv[1], SANDBOX_WORD) == 0) /* by maild itself */
         return sandbox_run(argv + 2);
+    if (argc == 2 && strcmp(argv[1], PARSER_WORD) == 0)
+        parser_child_main();
     struct arguments a = {.config = "/etc/merlion/maild.conf"};
     int code = arguments_parse(argc, argv, &a);
     if (code >= 0)

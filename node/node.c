@@ -55,6 +55,7 @@
 #include "node/maintenance/check.h"
 #include "node/maintenance/chores.h"
 #include "node/maintenance/domain_meter.h"
+#include "node/sandbox/parsers.h"
 #include "node/search/cold/cold_index.h"
 #include "node/search/cold/cold_index_sync.h"
 #include "node/search/converter.h"
@@ -410,6 +411,7 @@ static void node_end(struct node *n)
     uv_close((uv_handle_t *)&n->check, NULL);
     for (size_t i = 0; i < sizeof n->signals / sizeof n->signals[0]; i++)
         uv_close((uv_handle_t *)&n->signals[i], NULL);
+    parsers_stop(n->services.parsers);
     converter_stop(&n->converter); /* it reads from the bucket */
     oidc_service_stop(n->services.oidc);
     ldap_service_stop(n->services.ldap);
@@ -486,6 +488,9 @@ static void problems_tell(struct node *n, const struct replication_now *now)
     checker_problem(n->checker, replication_in_reserve(n->services.replication), &found);
     checks_problem(n->services.checks, &found);
     relay_problem(n->services.relay, &found);
+    struct err_detail why;
+    if (parsers_are_down(n->services.parsers, &why))
+        member_problems_add(&found, PROBLEM_PARSER, "cannot start the parser process: %s", why.text);
     directory_sync_problems(n->directory_sync, &found);
     storage_monitor_tick(n->storage_monitor, now->is_leader, &found);
     backup_schedule_tick(n->backup_schedule, now, &found);
@@ -975,6 +980,7 @@ int node_start(struct config *c, struct node **n_r, struct err_detail *e)
     http_server_open(n);
     if ((r = data_open(n, e)) || (r = services_open(n, e)) || (r = workers_open(n)) || (r = http_start(n, e)))
         return r;
+    n->services.parsers = parsers_new(n->metrics);
     n->services.cold_index = cold_index_open(&n->services, c->data, c->disk_reserve, n->metrics);
     n->watchdog = watchdog_start(&(struct watchdog_config){c->data, c->disk_timeout_s, disk_timed_out});
     n->services.given_up = replication_given_up(c->data);
@@ -1034,6 +1040,7 @@ void node_free(struct node **np)
     texts_close(&n->services.texts);
     attached_close(&n->services.attached);
     cold_index_close(&n->services.cold_index);
+    parsers_free(&n->services.parsers);
     jobs_free(&n->jobs);
     backup_schedule_free(&n->backup_schedule);
     imports_free(&n->imports);

@@ -196,6 +196,12 @@ static const struct remedy {
                "address from `relay.networks` with `!ADDRESS`. If it is a single host and not in `proxy_trusted`, "
                "list it as `ADDRESS direct=yes`.",
      .command = "mailctl settings get relay.networks"},
+    {.code = PROBLEM_PARSER,
+     .says = "cannot start its parser process",
+     .advice = "Mail service continues, but this node does not index new mail or attachments, and cannot read DMARC "
+               "reports. Check its memory and process limits, and that `/proc` and seccomp filters are available. "
+               "After an upgrade of the system, restart maild.",
+     .command = "journalctl -u maild"},
     {.code = PROBLEM_SENDING_SUSPENDED,
      .old_prefix = "users who may send",
      .says = "reports users whose sending is suspended",

@@ -1,5 +1,8 @@
 #include "node/domain/report_scan.h"
 
+#include "base/crash.h"
+#include "node/sandbox/parsers.h"
+#include "node/sandbox/report_job.h"
 #include "store/address_release.h"
 
 enum {
@@ -7,7 +10,7 @@ enum {
     CLOCK_SKEW_MS = 24 * 3600 * 1000, /* a report may claim a period that ends after it arrived */
 };
 
-/* A message with reports, copied out of a view so that none is open while they are parsed. */
+/* A message that may have reports, copied out of a view so that none is open while they are parsed. */
 struct candidate {
     struct report_scan *scan;
     struct store_view *view;
@@ -16,7 +19,8 @@ struct candidate {
     struct sender_verdict verdict;
     bool predates_verdicts;
     struct body_hash hash;
-    uint64_t size;
+    uint64_t size, account, mailbox;
+    struct slice summary;
     struct report_unreadable place;
     struct report_part parts[REPORT_PARTS_MAX];
     unsigned part_n;
@@ -36,14 +40,15 @@ static bool message_examine(void *arg, const struct store_message *m)
     struct candidate *c = arg;
     struct report_scan *s = c->scan;
     struct slice summary = {0};
-    if (m->internal_ms >= s->query.since_ms - CLOCK_SKEW_MS && store_summary(c->view, m->email_id, &summary) == 0)
-        c->part_n = report_parts_find(summary, s->query.domain, c->parts);
+    CRASH_MESSAGE(.content = m->email_id, .hash = m->hash);
+    if (m->internal_ms >= s->query.since_ms - CLOCK_SKEW_MS && !crash_is_blocked(CRASH_STRUCTURE) &&
+        store_summary(c->view, m->email_id, &summary) == 0)
+        c->part_n = report_parts_find(summary, s->query.domain, true, c->parts);
     if (c->part_n == 0) {
         s->last_uid = m->uid;
         return ++c->looked_at < STEP_MESSAGES;
     }
-    for (unsigned i = 0; i < c->part_n; i++)
-        c->parts[i].encoding = arena_copy(&c->arena, c->parts[i].encoding);
+    c->summary = arena_copy(&c->arena, summary);
     c->verdict = verdict_of_summary(summary);
     c->predates_verdicts = c->verdict.result == VERDICT_UNKNOWN && store_predates_format_4(c->view, m->save_ms);
     c->hash = m->hash;
@@ -62,6 +67,8 @@ static void candidate_find(struct candidate *c)
     struct reader ids = {.in = buf_slice(&s->mailboxes)};
     if (s->last_uid < UINT32_MAX && store_mailbox_get(c->view, read_u64(&ids), &mailbox) == 0 &&
         store_account_get(c->view, mailbox.account, &account) == 0) {
+        c->account = mailbox.account;
+        c->mailbox = mailbox.id;
         c->place.user = arena_copy(&c->arena, account.address);
         c->place.mailbox = arena_copy(&c->arena, mailbox.name);
         store_message_each(c->view, mailbox.id, s->last_uid + 1, UINT32_MAX, message_examine, c);
@@ -82,33 +89,80 @@ static void unreadable_add(struct candidate *c, unsigned part, const char *why)
     report_summary_add_unreadable(c->scan->summary, &unreadable);
 }
 
-static void reports_read(struct candidate *c, struct slice message)
+/* Returns 0, PARSER_REFUSED or REPORT_SCAN_NO_PARSER. */
+static int parse(struct candidate *c, enum parser_kind kind, struct slice arguments, struct slice input,
+                 struct buf *result)
 {
-    struct report_sender sender;
-    report_sender_read(message, c->predates_verdicts ? NULL : &c->verdict, &sender);
-    for (unsigned i = 0; i < c->part_n; i++) {
-        struct report report;
-        struct err_detail e;
-        if (report_part_read(message, &c->parts[i], &report, &e))
-            unreadable_add(c, i, e.text);
-        else
-            report_summary_add(c->scan->summary, &report, &sender);
-        report_close(&report);
-    }
-    c->scan->bytes += message.n;
+    struct parser_job job = {.kind = kind,
+                             .arguments = arguments,
+                             .hash = c->hash,
+                             .account = c->account,
+                             .mailbox = c->mailbox,
+                             .uid = c->place.uid,
+                             .size = input.n,
+                             .front = input};
+    int rc = parsers_run(c->scan->services->parsers, &job, result);
+    if (rc == PARSER_REFUSED || rc == PARSER_KILLED)
+        return PARSER_REFUSED;
+    return rc ? REPORT_SCAN_NO_PARSER : 0;
 }
 
-static enum report_scan_state candidate_read(struct candidate *c)
+/* Drops the parts that count only if the subject announces a report. An unreadable subject announces none, so that the result
+ * never names the files of ordinary mail. */
+static int parts_confirm(struct candidate *c)
+{
+    struct buf result = {0};
+    int rc = parse(c, PARSE_REPORT_SUBJECT, c->summary, slice_make(NULL, 0), &result);
+    bool announced = read_u8(&(struct reader){.in = buf_slice(&result)});
+    buf_close(&result);
+    c->part_n = report_parts_find(c->summary, c->scan->query.domain, announced, c->parts);
+    if (c->part_n == 0)
+        c->scan->last_uid = c->place.uid;
+    return rc == PARSER_REFUSED ? 0 : rc;
+}
+
+static int part_read(struct candidate *c, unsigned part, struct slice message)
+{
+    struct buf arguments = {0}, result = {0};
+    struct report report = {0};
+    struct report_sender sender;
+    struct err_detail e = {"the message is blocked, or the parser process failed on it"};
+    report_job_arguments(&c->parts[part], c->predates_verdicts ? NULL : &c->verdict, &arguments);
+    int rc = parse(c, PARSE_REPORT, buf_slice(&arguments), message, &result);
+    if (rc == 0 && report_job_result(buf_slice(&result), &report, &sender, &e) == 0)
+        report_summary_add(c->scan->summary, &report, &sender);
+    else
+        unreadable_add(c, part, e.text);
+    report_close(&report);
+    buf_close(&arguments);
+    buf_close(&result);
+    return rc == PARSER_REFUSED ? 0 : rc;
+}
+
+static int reports_read(struct candidate *c, struct slice message)
+{
+    int rc = 0;
+    for (unsigned i = 0; i < c->part_n && rc == 0; i++)
+        rc = part_read(c, i, message);
+    c->scan->bytes += message.n;
+    return rc;
+}
+
+/* Returns as report_scan_step does. */
+static int candidate_read(struct candidate *c)
 {
     struct report_scan *s = c->scan;
     struct bytes *body = NULL;
+    int rc = parts_confirm(c);
+    if (rc || c->part_n == 0)
+        return rc ? rc : REPORT_SCAN_MORE;
     bool tried = s->fetch_tried && body_hash_eq(&s->missing, &c->hash);
     if (c->size > REPORT_SCAN_MESSAGE_MAX) {
         unreadable_add(c, 0, "the message is larger than 10 MiB");
     } else if (tried && s->fetched) {
-        reports_read(c, bytes_slice(s->fetched));
+        rc = reports_read(c, bytes_slice(s->fetched));
     } else if (blob_read(s->services->blobs, &c->hash, &body) == 0) {
-        reports_read(c, bytes_slice(body));
+        rc = reports_read(c, bytes_slice(body));
     } else if (tried) {
         unreadable_add(c, 0, "the message body is not available on this node");
     } else {
@@ -120,7 +174,7 @@ static enum report_scan_state candidate_read(struct candidate *c)
     bytes_unref(&body);
     s->last_uid = c->place.uid;
     s->messages++;
-    return REPORT_SCAN_MORE;
+    return rc ? rc : REPORT_SCAN_MORE;
 }
 
 int report_scan_step(struct report_scan *s)
@@ -136,9 +190,9 @@ int report_scan_step(struct report_scan *s)
     else
         candidate_find(&c);
     store_view_close(&c.view);
-    enum report_scan_state state = c.part_n ? candidate_read(&c) : REPORT_SCAN_MORE;
+    int state = c.part_n ? candidate_read(&c) : REPORT_SCAN_MORE;
     arena_close(&c.arena);
-    return (int)state;
+    return state;
 }
 
 void report_scan_close(struct report_scan *s)

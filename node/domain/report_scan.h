@@ -29,7 +29,9 @@ struct report_scan {
 };
 
 enum report_scan_state { REPORT_SCAN_MORE, REPORT_SCAN_FETCH, REPORT_SCAN_DONE };
-/* Looks at a few hundred messages, and reads at most one. Returns a state, or a negative error of the metadata store. */
+enum { REPORT_SCAN_NO_PARSER = ERR_CLOSED }; /* the parser process is not available */
+/* Looks at a few hundred messages, and reads at most one. Returns a state, REPORT_SCAN_NO_PARSER, or a negative error of the
+ * metadata store. */
 int report_scan_step(struct report_scan *s);
 void report_scan_close(struct report_scan *s);
 

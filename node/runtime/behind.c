@@ -26,3 +26,14 @@ void behind_step(struct behind *b)
     b->pushed_aside = u.ru_nivcsw;
     b->look_us = clock_steady_us() + PIECE_US;
 }
+
+void behind_step_delegated(struct behind *b, bool preempted)
+{
+    struct rusage u;
+    if (preempted && clock_steady_us() >= b->look_us) {
+        usleep(REST_US);
+        b->look_us = clock_steady_us() + PIECE_US;
+    }
+    if (getrusage(RUSAGE_THREAD, &u) == 0)
+        b->pushed_aside = u.ru_nivcsw;
+}

@@ -2,6 +2,7 @@
 #ifndef NODE_RUNTIME_BEHIND_H
 #define NODE_RUNTIME_BEHIND_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 /* From now on the calling thread gets what clients leave of processor and disk; not so little that a view which it holds keeps the
@@ -15,5 +16,7 @@ struct behind {
     long pushed_aside;
 };
 void behind_step(struct behind *b);
+/* The same after a step that another process ran, and knows to have been `preempted`. Switches to that process do not count. */
+void behind_step_delegated(struct behind *b, bool preempted);
 
 #endif

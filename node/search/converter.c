@@ -1,6 +1,7 @@
 #include "node/search/converter.h"
 
 #include "base/clock.h"
+#include "base/crash.h"
 #include "base/log.h"
 #include "node/runtime/behind.h"
 #include "node/search/texts/attached.h"
@@ -8,21 +9,20 @@
 #include "node/runtime/body_source.h"
 #include "node/runtime/rounds.h"
 #include "node/runtime/waiter.h"
+#include "node/sandbox/parsers.h"
+#include "node/search/deferred.h"
 #include "protocol/mime/attachments.h"
-#include "protocol/mime/transfer.h"
 #include "store/tiering.h"
 
 #include <unistd.h>
 
 enum {
     REST_S = 2,
-    LISTED = 64,                       /* messages with attachments that are listed at once */
-    LOOKED = 4096,                     /* and messages that are looked at for that */
-    ATTACHMENTS_MAX = 20,              /* of a message; what is behind them is not read */
-    ATTACHMENT_MAX = 64 * 1024 * 1024, /* octets; a larger one has no text */
-    PIECE = 256 * 1024,
-    PARTS = 256, /* of attached_sweep */
-    TRIES = 5,   /* rounds, of what may be this machine's fault */
+    LISTED = 64,          /* messages with attachments that are listed at once */
+    LOOKED = 4096,        /* and messages that are looked at for that */
+    ATTACHMENTS_MAX = 20, /* of a message; what is behind them is not read */
+    PARTS = 256,          /* of attached_sweep */
+    TRIES = 5,            /* rounds, of what may be this machine's fault */
     BUCKET_WAIT_MS = 5000,
     COLD_ROUND_MS = 5000, /* then new mail has its turn again */
     COLD_REST_MS = 30000, /* after the bucket has failed */
@@ -55,6 +55,7 @@ struct converter {
     bool in_cold_pass;
     uint64_t cold_at, cold_end, cold_failed; /* email ids; cold_failed: where the next pass starts, or 0 */
     int64_t cold_next_ms;
+    struct deferred deferred;
 };
 
 static bool is_stopped(void *arg)
@@ -94,47 +95,67 @@ static int piece_read(struct converter *c, const struct body_hash *hash, uint64_
     return get.status ? ERR_BUSY : 0;
 }
 
-/* Decoded. ERR_INVALID: it is too large; else the body is not here now. */
+struct part_reader {
+    struct converter *converter;
+    const struct body_hash *hash;
+    uint64_t at; /* of the part, in the message */
+    struct blob_range piece;
+};
+
+static int part_read(void *arg, uint64_t at, uint64_t count, struct slice *bytes_r)
+{
+    struct part_reader *p = arg;
+    bytes_unref(&p->piece.octets);
+    int r = is_stopped(p->converter) ? ERR_CANCELED : piece_read(p->converter, p->hash, p->at + at, count, &p->piece);
+    if (r == 0)
+        *bytes_r = slice_from(bytes_slice(p->piece.octets), (size_t)(p->at + at - p->piece.at));
+    return r;
+}
+
+/* Decoded. ERR_INVALID: it is too large; else as parsers_run. */
 static int octets_write(struct converter *c, const struct body_hash *hash, const struct attachment *a, int to)
 {
-    struct transfer t = {0};
+    struct part_reader reader = {.converter = c, .hash = hash, .at = a->at};
+    struct parser_job job = {.kind = PARSE_ATTACHMENT,
+                             .arguments = a->encoding,
+                             .hash = *hash,
+                             .size = a->n,
+                             .read = part_read,
+                             .arg = &reader};
     struct buf out = {0};
-    uint64_t at = a->at, end = a->at + a->n;
-    int r = a->n > ATTACHMENT_MAX ? ERR_INVALID : 0;
-    transfer_open(&t, a->encoding);
-    while (r == 0 && at < end) {
-        struct blob_range piece = {0};
-        r = is_stopped(c) ? ERR_CANCELED : piece_read(c, hash, at, end - at < PIECE ? end - at : PIECE, &piece);
-        struct slice in = r ? slice_make(NULL, 0) : slice_from(bytes_slice(piece.octets), (size_t)(at - piece.at));
-        in = slice_first(in, (size_t)(end - at));
-        r = r || in.n ? r : ERR_NOTFOUND;
-        transfer_feed(&t, in, &out);
-        at += in.n;
-        if (at == end)
-            transfer_end(&t, &out);
-        if (r == 0 && write(to, buf_slice(&out).p, buf_len(&out)) != (ssize_t)buf_len(&out))
-            r = ERR_NOSPACE;
-        buf_clear(&out);
-        bytes_unref(&piece.octets);
-    }
-    transfer_close(&t);
+    int r = a->n > PARSER_ATTACHMENT_MAX ? ERR_INVALID : parsers_run(c->services->parsers, &job, &out);
+    if (r == 0 && write(to, buf_slice(&out).p, buf_len(&out)) != (ssize_t)buf_len(&out))
+        r = ERR_NOSPACE;
+    bytes_unref(&reader.piece.octets);
     buf_close(&out);
     return r;
 }
 
-/* ERR_INVALID: it has no text. */
+/* ERR_INVALID: it has no text. Decoding moves *end_ms: a wait for the parser process must not cost the text. */
 static int attachment_convert(struct converter *c, const struct body_hash *hash, const struct attachment *a,
-                              int64_t end_ms, struct buf *text)
+                              int64_t *end_ms, struct buf *text)
 {
-    struct convert how = {
-        .program = c->program, .in = convert_open(), .end_ms = end_ms, .stopped = is_stopped, .arg = c};
+    struct convert how = {.program = c->program, .in = convert_open(), .stopped = is_stopped, .arg = c};
     if (how.in < 0)
         return ERR_UNAVAILABLE;
+    int64_t left_ms = *end_ms - clock_steady_ms();
     int r = octets_write(c, hash, a, how.in);
+    how.end_ms = *end_ms = clock_steady_ms() + left_ms;
     if (r == 0)
         r = convert_run(&how, a->type, a->ending, text);
     close(how.in);
     counter_add(r ? c->failed : c->made, r == 0 || r == ERR_INVALID);
+    return r;
+}
+
+static int text_store(struct converter *c, const struct body_hash *hash, struct slice text)
+{
+    struct parser_job job = {.kind = PARSE_TEXT, .hash = *hash, .size = text.n, .front = text};
+    struct buf bits = {0};
+    int r = text.n > 0 ? parsers_run(c->services->parsers, &job, &bits) : 0;
+    if (r == 0)
+        r = attached_add(c->attached, hash, buf_slice(&bits), text);
+    buf_close(&bits);
     return r;
 }
 
@@ -147,11 +168,14 @@ static int message_convert(struct converter *c, const struct listed *m)
     int r = 0;
     if (attached_has(c->attached, &m->hash))
         return 0;
+    CRASH_MESSAGE(.content = m->email_id, .hash = m->hash);
+    if (crash_message_is_blocked())
+        return PARSER_REFUSED;
     int64_t end_ms = clock_steady_ms() + c->wait_ms; /* of all of them: a message costs no more */
     attachments_open(&all, bytes_slice(m->summary));
     for (unsigned i = 0; i < ATTACHMENTS_MAX && r == 0 && clock_steady_ms() < end_ms && attachments_next(&all, &a);
          i++) {
-        r = attachment_convert(c, &m->hash, &a, end_ms, &text);
+        r = attachment_convert(c, &m->hash, &a, &end_ms, &text);
         r = r == ERR_INVALID ? 0 : r;
         buf_append_byte(&text, 0); /* nothing goes on over it */
         if (buf_len(&text) > CONVERT_TEXT_MAX)
@@ -161,8 +185,33 @@ static int message_convert(struct converter *c, const struct listed *m)
     for (size_t i = 0; i < buf_len(&text) && !any; i++)
         any = buf_slice(&text).p[i] > ' ';
     if (r == 0)
-        r = attached_add(c->attached, &m->hash, any ? buf_slice(&text) : slice_make(NULL, 0));
+        r = text_store(c, &m->hash, any ? buf_slice(&text) : slice_make(NULL, 0));
     buf_close(&text);
+    return r;
+}
+
+static int message_convert_or_defer(struct converter *c, const struct listed *m)
+{
+    int r = message_convert(c, m);
+    return r == PARSER_REFUSED || r == PARSER_KILLED ? deferred_add(&c->deferred, &m->hash) : r;
+}
+
+static int deferred_convert(void *arg, const struct body_hash *hash)
+{
+    struct converter *c = arg;
+    struct listed m = {.hash = *hash};
+    struct store_view *v;
+    struct store_content content;
+    struct slice summary;
+    if (is_stopped(c) || store_view_open(c->services->store, &v))
+        return ERR_CANCELED;
+    if (store_content_get(v, hash, &content) == 0 && store_summary(v, content.email_id, &summary) == 0)
+        m.summary = bytes_copy(summary);
+    store_view_close(&v);
+    c->in_cold_pass = true; /* it may be in the bucket by now */
+    int r = m.summary ? message_convert(c, &m) : 0;
+    c->in_cold_pass = false;
+    bytes_unref(&m.summary);
     return r;
 }
 
@@ -174,7 +223,9 @@ static bool content_look(void *arg, const struct store_content *m)
     struct slice summary;
     if (c->in_cold_pass && m->email_id > c->cold_end)
         return false;
-    if ((m->pack || !c->in_cold_pass) && store_summary(c->view, m->email_id, &summary) == 0 && attachments_any(summary))
+    CRASH_MESSAGE(.content = m->email_id, .hash = m->hash);
+    if ((m->pack || !c->in_cold_pass) && store_summary(c->view, m->email_id, &summary) == 0 &&
+        (crash_message_is_blocked() || attachments_any(summary)))
         c->listed[c->n++] = (struct listed){m->email_id, m->hash, bytes_copy(summary)};
     c->at = m->email_id;
     return c->n < LISTED && ++c->looked < LOOKED;
@@ -202,7 +253,7 @@ static void no_sandbox(struct converter *c)
 /* Is it worth another try? What is gone, or was lost, is not waited for; and no message holds up the others for ever. */
 static bool tries_again(struct converter *c, uint64_t email_id, int status)
 {
-    if (status == ERR_CANCELED || status == ERR_VERSION)
+    if (status == ERR_CANCELED || status == ERR_VERSION || status == PARSER_DOWN)
         return true;
     if (status == ERR_STALE)
         return false;
@@ -219,7 +270,7 @@ static bool messages_convert(struct converter *c)
     int r = 0;
     for (unsigned i = 0; i < c->n; i++) {
         if (r == 0)
-            r = is_stopped(c) ? ERR_CANCELED : message_convert(c, &c->listed[i]);
+            r = is_stopped(c) ? ERR_CANCELED : message_convert_or_defer(c, &c->listed[i]);
         if (r && c->at >= c->listed[i].email_id && !tries_again(c, c->listed[i].email_id, r))
             r = 0;
         if (r && c->at >= c->listed[i].email_id)
@@ -238,7 +289,7 @@ static void cold_messages_convert(struct converter *c, int64_t end_ms)
     for (unsigned i = 0; i < c->n; i++) {
         uint64_t id = c->listed[i].email_id;
         bool skips = !goes_on || is_stopped(c) || (i > 0 && clock_steady_ms() > end_ms);
-        int r = skips ? ERR_CANCELED : message_convert(c, &c->listed[i]);
+        int r = skips ? ERR_CANCELED : message_convert_or_defer(c, &c->listed[i]);
         if (r && r != ERR_CANCELED && (c->cold_failed == 0 || id < c->cold_failed))
             c->cold_failed = id;
         if (r && goes_on)
@@ -324,6 +375,7 @@ void converter_round(struct converter *c, unsigned wait_ms)
     }
     if (c->is_off || !has_room(c))
         return;
+    deferred_retry(&c->deferred, deferred_convert, c);
     uint64_t done = c->at = attached_done(c->attached);
     for (bool more = true; more && !is_stopped(c) && has_room(c);) {
         more = messages_list(c);
@@ -351,6 +403,8 @@ struct converter *converter_new(struct services *s, const char *program, uint64_
     c->attached = s->attached;
     c->program = program ? mem_strdup(program) : NULL;
     c->reserve = reserve;
+    if (program)
+        deferred_init(&c->deferred, c->attached);
     c->made = metrics_counter(m, "merlion_attachments_read_total",
                               "Attachments whose text was extracted for full-text search", NULL);
     c->failed = metrics_counter(m, "merlion_attachments_unread_total",
@@ -362,6 +416,7 @@ void converter_free(struct converter **cp)
 {
     struct converter *c = *cp;
     *cp = NULL;
+    deferred_close(&c->deferred);
     mem_free(c->program);
     mem_free(c);
 }

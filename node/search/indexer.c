@@ -7,6 +7,7 @@
 #include "node/runtime/body_source.h"
 #include "node/runtime/behind.h"
 #include "node/runtime/rounds.h"
+#include "node/sandbox/parsers.h"
 #include "protocol/mime/grams.h"
 #include "store/tiering.h"
 
@@ -14,7 +15,6 @@ enum {
     REST_S = 5,
     LEVEL_MS = 60 * 1000,  /* between rounds while the state stands still: a file may have been found damaged */
     SHARE = 50,            /* of a processor, for looking whether there is anything to do */
-    PIECE = 256 * 1024,    /* octets of a body that are read at once */
     MESSAGES = 1024,       /* that are listed at once */
     TURN = 16 * MESSAGES,  /* a mailbox's, before the others have theirs */
     TOLD_FROM = 10 * 1000, /* messages; fewer are no news */
@@ -45,12 +45,14 @@ struct indexer {
     struct mailbox *mailboxes;
     size_t mailbox_n, mailbox_cap;
     /* Of the mailbox that is being read: */
+    uint64_t account;
     struct message messages[MESSAGES];
     unsigned message_n;
     bool is_tiering;
     struct buf summary, entry, entries;
     uint32_t first, count; /* in entries */
-    struct grams_scan scan;
+    struct parser_job job;
+    struct blob_range piece; /* of the job's message */
 };
 
 static bool is_stopped(struct indexer *i)
@@ -79,24 +81,33 @@ static bool summary_read(struct indexer *i, const struct message *m)
     return found;
 }
 
-/* False: the body is not here now. */
-static bool body_scan(struct indexer *i, const struct message *m)
+static int body_read(void *arg, uint64_t at, uint64_t count, struct slice *bytes_r)
 {
-    struct blob_range piece = {0};
-    uint64_t at, end;
-    bool read = true;
-    while (read && grams_scan_next(&i->scan, PIECE)) {
-        if (!text_scan_wants(i->scan.scan, &at, &end))
-            continue;
-        uint64_t count = end - at < PIECE ? end - at : PIECE;
-        bytes_unref(&piece.octets);
-        read = !is_stopped(i) && blob_range_read(i->services->blobs, &m->hash, at, count, &piece) == 0 &&
-               at - piece.at < piece.octets->n;
-        if (read)
-            text_scan_give(i->scan.scan, at, slice_from(bytes_slice(piece.octets), (size_t)(at - piece.at)));
-    }
-    bytes_unref(&piece.octets);
-    return read;
+    struct indexer *i = arg;
+    bytes_unref(&i->piece.octets);
+    if (is_stopped(i))
+        return ERR_CANCELED;
+    if (blob_range_read(i->services->blobs, &i->job.hash, at, count, &i->piece))
+        return ERR_NOTFOUND;
+    *bytes_r = slice_from(bytes_slice(i->piece.octets), (size_t)(at - i->piece.at));
+    return 0;
+}
+
+/* Makes i->entry. Returns as parsers_run does; ERR_NOTFOUND: the body is not here now. */
+static int body_scan(struct indexer *i, uint64_t mailbox, const struct message *m)
+{
+    i->job = (struct parser_job){.kind = PARSE_INDEX,
+                                 .arguments = buf_slice(&i->summary),
+                                 .hash = m->hash,
+                                 .account = i->account,
+                                 .mailbox = mailbox,
+                                 .uid = m->uid,
+                                 .size = m->size,
+                                 .read = body_read,
+                                 .arg = i};
+    int rc = parsers_run(i->services->parsers, &i->job, &i->entry);
+    bytes_unref(&i->piece.octets);
+    return rc;
 }
 
 /* entry: with any UID. */
@@ -123,8 +134,6 @@ static bool entry_copy(struct indexer *i, const struct message *m)
 /* The cold index gets it now, because it would have to scan the body again before the node drops that. */
 static void scanned_add(struct indexer *i, const struct message *m)
 {
-    buf_clear(&i->entry);
-    grams_scan_write(&i->scan, 0, &m->hash, &i->entry);
     entry_append(i, m, buf_slice(&i->entry));
     if (i->is_tiering) {
         cold_index_throttle(i->services->cold_index);
@@ -133,8 +142,8 @@ static void scanned_add(struct indexer *i, const struct message *m)
 }
 
 /* The bucket is never read for the index. A cold message that the cold index lacks gets an entry that every search matches, so that
- * the index does not look stale. */
-static void cold_add(struct indexer *i, const struct message *m)
+ * the index does not look stale. So does a message that could not be parsed. */
+static void unscanned_add(struct indexer *i, const struct message *m)
 {
     enum { ONE_UNIT_EACH_AND_ATTACHMENTS = 0x18001 };
     if (entry_copy(i, m))
@@ -147,17 +156,24 @@ static void cold_add(struct indexer *i, const struct message *m)
     i->count++;
 }
 
-/* One that cannot be read now is left out: searches read it. */
-static void message_add(struct indexer *i, const struct message *m)
+/* One that cannot be read now is left out: searches read it. An error means that the mailbox has to wait. */
+static int message_add(struct indexer *i, uint64_t mailbox, const struct message *m)
 {
-    if (entry_copy(i, m) || !summary_read(i, m))
-        return;
-    grams_scan_begin(&i->scan, m->size, buf_slice(&i->summary));
-    if (body_scan(i, m))
+    if (entry_copy(i, m) || !summary_read(i, m)) {
+        if (i->has_thread)
+            behind_step(&i->behind);
+        return 0;
+    }
+    int rc = body_scan(i, mailbox, m);
+    if (rc == PARSER_DOWN || rc == ERR_CANCELED)
+        return rc;
+    if (rc == 0)
         scanned_add(i, m);
-    else if (body_is_cold(i->services, &m->hash))
-        cold_add(i, m);
-    grams_scan_close(&i->scan);
+    else if (rc != ERR_NOTFOUND || body_is_cold(i->services, &m->hash))
+        unscanned_add(i, m);
+    if (i->has_thread)
+        behind_step_delegated(&i->behind, i->job.preempted);
+    return 0;
 }
 
 /* ---- a mailbox ---- */
@@ -205,10 +221,8 @@ static int messages_add(struct indexer *i, uint64_t mailbox, struct texts_end *e
     for (unsigned n = 0; n < i->message_n && status == 0 && !is_stopped(i); n++) {
         if (i->count == 0)
             i->first = i->messages[n].uid;
-        message_add(i, &i->messages[n]);
-        if (i->has_thread)
-            behind_step(&i->behind);
-        if (buf_len(&i->entries) > TEXTS_ENTRIES_MAX - GRAMS_ENTRY_MAX)
+        status = message_add(i, mailbox, &i->messages[n]);
+        if (status == 0 && buf_len(&i->entries) > TEXTS_ENTRIES_MAX - GRAMS_ENTRY_MAX)
             status = block_write(i, mailbox, end, i->messages[n].uid);
     }
     i->making_us += clock_thread_us() - begun_us;
@@ -269,6 +283,7 @@ static uint64_t account_next(struct indexer *i, uint64_t after)
 {
     struct store_view *v = view_open(i);
     uint64_t account = v ? store_account_next(v, after) : 0;
+    i->account = account;
     i->mailbox_n = 0;
     if (account)
         store_mailbox_each(v, account, each_mailbox, i);
@@ -339,8 +354,10 @@ void indexer_round(struct indexer *i)
     atomic_store(&i->services->texts_bytes, i->octets);
     atomic_store(&i->services->texts_counted, true);
     bool more = true;
-    while (more && !is_stopped(i) && has_room(i) && has_bodies(i))
+    while (more && !is_stopped(i) && has_room(i) && has_bodies(i) && !parsers_are_down(i->services->parsers, NULL))
         more = accounts_index(i);
+    if (parsers_are_down(i->services->parsers, NULL))
+        i->level_until_ms = 0;
     made = atomic_load(&i->made->value) - made;
     if (made >= TOLD_FROM)
         log_event(LOG_INFO, "texts indexed", LOG_U("messages", made), LOG_I("ms", clock_steady_ms() - begun_ms));

@@ -67,7 +67,7 @@ static bool is_report(const struct mime_record *part, const char *name, const ch
            ((announced || named.n) && has_report_format(part, name));
 }
 
-static bool subject_announces(struct slice summary)
+bool report_is_announced(struct slice summary)
 {
     struct buf subject = {0};
     mime_summary_field(summary, MIME_SUBJECT, &subject);
@@ -77,7 +77,8 @@ static bool subject_announces(struct slice summary)
     return announces;
 }
 
-unsigned report_parts_find(struct slice summary, const char *domain, struct report_part parts_r[REPORT_PARTS_MAX])
+unsigned report_parts_find(struct slice summary, const char *domain, bool announced,
+                           struct report_part parts_r[REPORT_PARTS_MAX])
 {
     struct {
         uint64_t parent_at, left;
@@ -86,7 +87,6 @@ unsigned report_parts_find(struct slice summary, const char *domain, struct repo
     unsigned n = 0, depth = 1;
     if (mime_summary_check(summary))
         return 0;
-    bool announced = subject_announces(summary);
     mime_summary_open(summary, &parts);
     while (depth > 0 && n < REPORT_PARTS_MAX && !parts.failed) {
         struct mime_record part;

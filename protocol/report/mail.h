@@ -10,6 +10,9 @@ enum { REPORT_PARTS_MAX = 4 }; /* of one message; further ones are ignored */
 /* Does a Subject field have the form of RFC 7489 7.2.1.1 and RFC 8460 5.3? Allows a prefix such as "[Preview]". */
 bool report_subject_matches(struct slice subject);
 
+/* Does the subject in a summary suggest a report? This decodes charsets. */
+bool report_is_announced(struct slice summary);
+
 /* A MIME part that should be a report. */
 struct report_part {
     char name[REPORT_TEXT_MAX + 1]; /* its file name; may be empty */
@@ -17,8 +20,10 @@ struct report_part {
     uint64_t at, n;                 /* its encoded body within the message */
 };
 /* Decides from the message's summary (protocol/mime/summary.h), without reading the body. Leaves out files whose name
- * says that they are about another domain. Returns the number of parts. */
-unsigned report_parts_find(struct slice summary, const char *domain, struct report_part parts_r[REPORT_PARTS_MAX]);
+ * says that they are about another domain. In an `announced` message, any file of a suitable format counts.
+ * Returns the number of parts. */
+unsigned report_parts_find(struct slice summary, const char *domain, bool announced,
+                           struct report_part parts_r[REPORT_PARTS_MAX]);
 /* report_read for such a part. */
 int report_part_read(struct slice message, const struct report_part *part, struct report *report_r,
                      struct err_detail *e);

@@ -47,7 +47,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
     report_sender_read(in, NULL, &sender);
     report_take(s, &r, report_read(in, &r, &e), &sender);
     mime_summary_build(in, &summary);
-    for (unsigned i = report_parts_find(buf_slice(&summary), "example.org", parts); i-- > 0;)
+    for (unsigned i =
+             report_parts_find(buf_slice(&summary), "example.org", report_is_announced(buf_slice(&summary)), parts);
+         i-- > 0;)
         report_take(s, &r, report_part_read(in, &parts[i], &r, &e), &sender);
     result_check(report_summary_json(s));
     rua_check(in);

@@ -181,6 +181,9 @@ static void step_done(struct task *t)
     }
     if (r->result)
         admin_ok(r->call, r->result);
+    else if (r->state == REPORT_SCAN_NO_PARSER)
+        admin_fail(r->call, ERR_UNAVAILABLE, "see: mailctl status",
+                   "cannot read reports: the parser process is not available");
     else
         admin_fail(r->call, r->state, NULL, "cannot read the metadata store: %s", err_text(r->state));
     call_free(r);

@@ -4,10 +4,11 @@
  * headers, under preview_key. */
 #include "node/search/cold/cold_index.h"
 
+#include "base/crash.h"
 #include "base/log.h"
 #include "node/runtime/disk_space.h"
+#include "node/sandbox/parsers.h"
 #include "protocol/mime/grams.h"
-#include "protocol/mime/preview.h"
 #include "protocol/mime/summary.h"
 #include "store/tiering.h"
 
@@ -255,7 +256,8 @@ static struct slice message_read(struct message *m, uint64_t at, uint64_t end)
 static void header_add(struct message *m)
 {
     struct mime_part top;
-    if (mime_part_find(bytes_slice(m->summary), NULL, 0, &top))
+    CRASH_MESSAGE(.content = m->content.email_id, .hash = m->content.hash);
+    if (crash_is_blocked(CRASH_STRUCTURE) || mime_part_find(bytes_slice(m->summary), NULL, 0, &top))
         return;
     size_t n = top.header_n < COLD_HEADER_MAX ? (size_t)top.header_n : COLD_HEADER_MAX;
     struct slice header = slice_first(message_read(m, 0, n), n);
@@ -263,46 +265,25 @@ static void header_add(struct message *m)
         cold_index_put(m->index, &m->content.hash, COLD_HEADER, header);
 }
 
-static void preview_add(struct message *m)
+static int job_read(void *arg, uint64_t at, uint64_t count, struct slice *bytes_r)
 {
-    uint64_t at, n;
-    struct body_hash key = preview_key(&m->content.hash);
-    struct preview *p = preview_new(bytes_slice(m->summary), &at, &n);
-    bool readable = p != NULL;
-    for (bool more = readable; more && n > 0;) {
-        struct slice bytes = slice_first(message_read(m, at, at + n), (size_t)n);
-        readable = bytes.n > 0;
-        more = readable && preview_feed(p, bytes);
-        at += bytes.n;
-        n -= bytes.n;
-    }
-    struct slice text = readable ? preview_end(p) : slice_make(NULL, 0);
-    if (text.n > 0)
-        cold_index_put(m->index, &key, COLD_HEADER, text);
-    preview_free(&p);
+    *bytes_r = message_read(arg, at, at + count);
+    return bytes_r->n > 0 ? 0 : ERR_NOTFOUND;
 }
 
-static void grams_add(struct message *m)
+/* After a failure the item is missing, so readers use the body. */
+static void parsed_add(struct message *m, enum parser_kind kind, struct body_hash key, enum cold_item item)
 {
-    struct grams_scan *g = mem_alloc(sizeof *g);
-    struct buf entry = {0};
-    uint64_t at, end;
-    bool readable = true;
-    grams_scan_begin(g, m->content.size, bytes_slice(m->summary));
-    while (readable && grams_scan_next(g, PIECE)) {
-        if (!text_scan_wants(g->scan, &at, &end))
-            continue;
-        struct slice bytes = message_read(m, at, end);
-        readable = bytes.n > 0;
-        text_scan_give(g->scan, at, bytes);
-    }
-    if (readable) {
-        grams_scan_write(g, 0, &m->content.hash, &entry);
-        cold_index_put(m->index, &m->content.hash, COLD_GRAMS, buf_slice(&entry));
-    }
-    grams_scan_close(g);
-    buf_close(&entry);
-    mem_free(g);
+    struct buf value = {0};
+    struct parser_job job = {.kind = kind,
+                             .arguments = bytes_slice(m->summary),
+                             .hash = m->content.hash,
+                             .size = m->content.size,
+                             .read = job_read,
+                             .arg = m};
+    if (parsers_run(m->index->services->parsers, &job, &value) == 0 && buf_len(&value) > 0)
+        cold_index_put(m->index, &key, item, buf_slice(&value));
+    buf_close(&value);
 }
 
 void cold_index_add(struct cold_index *x, const struct body_hash *hash, struct slice front)
@@ -312,9 +293,9 @@ void cold_index_add(struct cold_index *x, const struct body_hash *hash, struct s
         return;
     if (!has(x, hash, COLD_HEADER))
         header_add(&m);
-    preview_add(&m);
+    parsed_add(&m, PARSE_PREVIEW, preview_key(hash), COLD_HEADER);
     if (x->services->texts && !has(x, hash, COLD_GRAMS))
-        grams_add(&m);
+        parsed_add(&m, PARSE_INDEX, *hash, COLD_GRAMS);
     bytes_unref(&m.piece.octets);
     bytes_unref(&m.summary);
 }

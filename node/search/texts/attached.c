@@ -126,16 +126,13 @@ static int file_write(const struct attached *a, const char *path, struct slice o
     return written && rename(new, path) == 0 ? 0 : ERR_IO;
 }
 
-int attached_add(const struct attached *a, const struct body_hash *hash, struct slice text)
+int attached_add(const struct attached *a, const struct body_hash *hash, struct slice bits, struct slice text)
 {
     struct buf b = {0};
     char path[PATH_ROOM];
     buf_put_u64(&b, a->mark);
     buf_put_u64(&b, 0);
-    buf_put_u32(&b, 0);
-    if (text.n)
-        grams_text_write(text, &b);
-    put_le32(b.base + b.start + AT_BITS, (uint32_t)(buf_len(&b) - HEAD));
+    buf_put_bytes(&b, bits);
     buf_append_slice(&b, text);
     put_le64(b.base + b.start + AT_SUM, checksum64(slice_from(buf_slice(&b), AT_BITS)));
     path_of(a, hash, path);
@@ -155,6 +152,11 @@ static void path_cold_done(const struct attached *a, char path[PATH_ROOM])
     snprintf(path, PATH_ROOM, "%s/done-cold", a->folder);
 }
 
+static void path_deferred(const struct attached *a, char path[PATH_ROOM])
+{
+    snprintf(path, PATH_ROOM, "%s/deferred", a->folder);
+}
+
 bool attached_any(const struct attached *a)
 {
     char path[PATH_ROOM];
@@ -168,6 +170,8 @@ void attached_end(const struct attached *a)
     path_done(a, path);
     (void)unlink(path);
     path_cold_done(a, path);
+    (void)unlink(path);
+    path_deferred(a, path);
     (void)unlink(path);
     (void)rmdir(a->folder);
 }
@@ -217,6 +221,29 @@ void attached_cold_done_set(const struct attached *a, uint64_t email_id)
     char path[PATH_ROOM];
     path_cold_done(a, path);
     position_write(a, path, email_id);
+}
+
+void attached_deferred(const struct attached *a, struct buf *hashes)
+{
+    char path[PATH_ROOM];
+    path_deferred(a, path);
+    struct bytes *b = file_read(a, path, SIZE_MAX);
+    buf_append_slice(hashes, slice_from(bytes_slice(b), HEAD));
+    bytes_unref(&b);
+}
+
+int attached_deferred_set(const struct attached *a, struct slice hashes)
+{
+    struct buf b = {0};
+    char path[PATH_ROOM];
+    path_deferred(a, path);
+    folders_make(a, path);
+    buf_put_u64(&b, a->mark);
+    buf_put_u64(&b, 0);
+    buf_put_bytes(&b, hashes);
+    int r = file_write(a, path, buf_slice(&b));
+    buf_close(&b);
+    return r;
 }
 
 /* ---- those that nobody needs ---- */

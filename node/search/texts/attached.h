@@ -4,6 +4,7 @@
  *   DIR/texts/attached/AB/HASH   of the message with that hash: mark 8 │ checksum 8 │ octets of bits 4 │ bits (grams.h) │ text
  *   DIR/texts/attached/done      up to which email id all messages were looked at
  *   DIR/texts/attached/done-cold the same for those that had to be read from the bucket
+ *   DIR/texts/attached/deferred  the hashes of messages among these that could not be parsed (node/search/deferred.h)
  *
  * A message whose attachments have no text has a file without one, so that nobody tries again. Another program, or other libraries, make
  * another mark: then all is made anew. One thread writes, any may read meanwhile. */
@@ -24,13 +25,16 @@ void attached_close(struct attached **a);
 struct bytes *attached_read(const struct attached *a, const struct body_hash *hash, struct slice *bits_r,
                             struct slice *text_r);
 bool attached_has(const struct attached *a, const struct body_hash *hash); /* also one without a text */
-int attached_add(const struct attached *a, const struct body_hash *hash, struct slice text);
+/* bits: of grams_text_write. */
+int attached_add(const struct attached *a, const struct body_hash *hash, struct slice bits, struct slice text);
 
 bool attached_any(const struct attached *a); /* of any mark */
 uint64_t attached_done(const struct attached *a);
 void attached_done_set(const struct attached *a, uint64_t email_id);
 uint64_t attached_cold_done(const struct attached *a);
 void attached_cold_done_set(const struct attached *a, uint64_t email_id);
+void attached_deferred(const struct attached *a, struct buf *hashes); /* appends them */
+int attached_deferred_set(const struct attached *a, struct slice hashes);
 void attached_end(const struct attached *a); /* after all were removed */
 
 /* Removes those of a 256th of the messages that are not wanted any more; NULL: none are. part: 0 … 255. */

@@ -2,13 +2,12 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
-#include "node/search/texts/sandbox.h"
+#include "node/sandbox/sandbox.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
-#include <spawn.h>
 #include <sys/mman.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -26,21 +25,7 @@ static int begin(const struct convert *c, const char *type, const char *ending, 
     char *argv[] = {(char *)(uintptr_t) "maild", (char *)(uintptr_t)SANDBOX_WORD, (char *)(uintptr_t)c->program,
                     (char *)(uintptr_t)type,     (char *)(uintptr_t)ending,       NULL};
     char *env[] = {NULL};
-    posix_spawn_file_actions_t files;
-    posix_spawnattr_t how;
-    sigset_t none, all;
-    sigemptyset(&none);
-    sigfillset(&all);
-    posix_spawn_file_actions_init(&files);
-    posix_spawnattr_init(&how);
-    int r = posix_spawn_file_actions_adddup2(&files, c->in, 0) || posix_spawn_file_actions_adddup2(&files, out, 1) ||
-            posix_spawn_file_actions_addopen(&files, 2, "/dev/null", O_WRONLY, 0) ||
-            posix_spawnattr_setflags(&how, POSIX_SPAWN_SETPGROUP | POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF) ||
-            posix_spawnattr_setsigmask(&how, &none) || posix_spawnattr_setsigdefault(&how, &all) ||
-            posix_spawn(pid_r, "/proc/self/exe", &files, &how, argv, env);
-    posix_spawn_file_actions_destroy(&files);
-    posix_spawnattr_destroy(&how);
-    return r ? ERR_UNAVAILABLE : 0;
+    return sandbox_spawn(argv, env, (const int[]){c->in, out, -1}, pid_r) ? ERR_UNAVAILABLE : 0;
 }
 
 /* Until it is through with writing. ERR_INVALID: it takes too long, or writes too much. */

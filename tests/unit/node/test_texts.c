@@ -2,7 +2,9 @@
 #include "node/runtime/body_source.h"
 #include "node/search/cold/cold_index.h"
 #include "node/search/texts/attached.h"
-#include "node/search/texts/sandbox.h"
+#include "node/sandbox/child.h"
+#include "node/sandbox/parsers.h"
+#include "node/sandbox/sandbox.h"
 #include "node/search/texts/texts.h"
 #include "node/search/converter.h"
 #include "node/search/indexer.h"
@@ -200,6 +202,7 @@ static int setup(void **state)
     store_view_close(&v);
     b->metrics = metrics_new();
     b->services = (struct services){.store = b->fx.s, .blobs = b->blobs->log, .texts = texts_open(b->fx.dir)};
+    b->services.parsers = parsers_new(b->metrics);
     b->indexer = indexer_new(&b->services, 0, b->metrics);
     *state = b;
     return 0;
@@ -210,6 +213,7 @@ static int teardown(void **state)
     struct bench *b = *state;
     void *blobs = b->blobs;
     indexer_free(&b->indexer);
+    parsers_free(&b->services.parsers);
     texts_close(&b->services.texts);
     metrics_free(&b->metrics);
     blob_bench_teardown(&blobs);
@@ -650,6 +654,8 @@ int main(int argc, char **argv)
 {
     if (argc > 2 && strcmp(argv[1], SANDBOX_WORD) == 0)
         return sandbox_run(argv + 2);
+    if (argc == 2 && strcmp(argv[1], PARSER_WORD) == 0)
+        parser_child_main();
     log_set_level(LOG_ERROR);
 #define ROUNDS(test) cmocka_unit_test_setup_teardown(test, setup, teardown)
     const struct CMUnitTest tests[] = {

@@ -116,7 +116,8 @@ static void report(void **state)
     dmarc_aggregate_mail(&a, "r@example.org", buf_slice(&attachment), &mail);
     mime_summary_build(buf_slice(&mail), &summary);
 
-    assert_int_equal(report_parts_find(buf_slice(&summary), "example.org", parts), 1);
+    assert_int_equal(
+        report_parts_find(buf_slice(&summary), "example.org", report_is_announced(buf_slice(&summary)), parts), 1);
     assert_string_equal(parts[0].name, "example.net!example.org!86400!172799.xml.gz");
     assert_int_equal(report_part_read(buf_slice(&mail), &parts[0], &read, &e), 0);
     assert_int_equal(read.record_n, 2);

@@ -152,7 +152,9 @@ static void parts(void **state)
         struct report_part found[REPORT_PARTS_MAX];
         buf_printf(&message, "%s\r\n\r\nbody\r\n", table[i].header);
         mime_summary_build(buf_slice(&message), &summary);
-        assert_int_equal(report_parts_find(buf_slice(&summary), "example.org", found), table[i].n);
+        assert_int_equal(
+            report_parts_find(buf_slice(&summary), "example.org", report_is_announced(buf_slice(&summary)), found),
+            table[i].n);
         buf_close(&message);
         buf_close(&summary);
     }

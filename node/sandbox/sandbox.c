@@ -1,4 +1,4 @@
-#include "node/search/texts/sandbox.h"
+#include "node/sandbox/sandbox.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -7,6 +7,8 @@
 #include <linux/filter.h>
 #include <linux/landlock.h>
 #include <linux/seccomp.h>
+#include <signal.h>
+#include <spawn.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdio.h>
@@ -118,14 +120,16 @@ static int files_limit(const char *program)
 #define LOAD(member) BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, member))
 #define UNLESS(value) BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, (value), 0, 1)
 #define NO(call) UNLESS(SYS_##call), REFUSE
+#define YES(call) UNLESS(SYS_##call), ALLOW
+#define NATIVE_ONLY                                                                                                    \
+    LOAD(arch), BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, ARCHITECTURE, 1, 0),                                               \
+        BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_KILL_PROCESS)
 
 /* No sockets; nothing that reaches other processes of the same user, or leaves the group that is ended as a whole. */
 static int calls_limit(void)
 {
     struct sock_filter program[] = {
-        LOAD(arch),
-        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, ARCHITECTURE, 1, 0),
-        BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_KILL_PROCESS),
+        NATIVE_ONLY,
         LOAD(nr),
 #ifdef __x86_64__
         BPF_JUMP(BPF_JMP | BPF_JGE | BPF_K, 0x40000000 /* x32 */, 0, 1),
@@ -193,6 +197,58 @@ static int calls_limit(void)
     return prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &filter, 0, 0);
 }
 
+/* An allowlist: no call opens or names a file, makes a socket or a process, or reaches another process. */
+static int calls_allow_few(void)
+{
+    struct sock_filter program[] = {
+        NATIVE_ONLY,
+        LOAD(nr),
+#ifdef SYS_poll
+        YES(poll),
+#endif
+        YES(ppoll),
+        YES(recvfrom),
+        YES(sendmsg),
+        YES(write),
+        YES(getrusage),
+        YES(brk),
+        YES(mmap),
+        YES(mremap),
+        YES(munmap),
+        YES(mprotect),
+        YES(madvise),
+        YES(futex),
+        YES(sched_yield),
+        YES(getrandom),
+        YES(clock_gettime),
+        YES(getpid),
+        YES(gettid),
+        YES(rt_sigaction),
+        YES(rt_sigprocmask),
+        YES(rt_sigreturn),
+        YES(sigaltstack),
+        YES(restart_syscall),
+        YES(exit_group),
+        /* Signals to itself, for abort. */
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_tgkill, 1, 0),
+        REFUSE,
+        LOAD(args[0]),
+        UNLESS((unsigned)getpid()),
+        ALLOW,
+        REFUSE,
+    };
+    const struct sock_fprog filter = {sizeof program / sizeof program[0], program};
+    return prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &filter, 0, 0);
+}
+
+int sandbox_enter(void)
+{
+    closefrom(3);
+    memory_last();
+    return ARCHITECTURE == 0 || prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) || prctl(PR_SET_DUMPABLE, 0, 0, 0, 0) ||
+           (!SANDBOX_SANITIZED && limit(RLIMIT_AS, SANDBOX_MEMORY)) || calls_allow_few();
+}
+
 int sandbox_run(char **argv)
 {
     char path[] = "PATH=/usr/local/bin:/usr/bin:/bin", language[] = "LANG=C.UTF-8", *env[] = {path, language, NULL};
@@ -203,4 +259,40 @@ int sandbox_run(char **argv)
         return SANDBOX_NONE;
     execve(argv[0], argv, env);
     return 127;
+}
+
+/* ---- starting it ---- */
+
+/* The binary is passed as descriptor 3, because under valgrind executing /proc/self/exe would start valgrind. */
+static int files_pass(posix_spawn_file_actions_t *actions, const int files[3], int binary)
+{
+    int error = 0;
+    for (int fd = 0; fd < 3 && error == 0; fd++)
+        error = files[fd] < 0 ? posix_spawn_file_actions_addopen(actions, fd, "/dev/null", O_RDWR, 0)
+                              : posix_spawn_file_actions_adddup2(actions, files[fd], fd);
+    error = error ? error : posix_spawn_file_actions_adddup2(actions, binary, 3);
+    return error ? error : posix_spawn_file_actions_addclosefrom_np(actions, 4);
+}
+
+int sandbox_spawn(char **argv, char **env, const int files[3], pid_t *pid_r)
+{
+    posix_spawn_file_actions_t actions;
+    posix_spawnattr_t how;
+    sigset_t none, all;
+    int binary = open("/proc/self/exe", O_PATH | O_CLOEXEC);
+    if (binary < 0)
+        return errno;
+    sigemptyset(&none);
+    sigfillset(&all);
+    posix_spawn_file_actions_init(&actions);
+    posix_spawnattr_init(&how);
+    posix_spawnattr_setflags(&how, POSIX_SPAWN_SETPGROUP | POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
+    posix_spawnattr_setsigmask(&how, &none);
+    posix_spawnattr_setsigdefault(&how, &all);
+    int error = files_pass(&actions, files, binary);
+    error = error ? error : posix_spawn(pid_r, "/proc/self/fd/3", &actions, &how, argv, env);
+    posix_spawn_file_actions_destroy(&actions);
+    posix_spawnattr_destroy(&how);
+    close(binary);
+    return error;
 }

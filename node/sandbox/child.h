@@ -1,0 +1,13 @@
+/* The parser process itself. maild starts its own binary with PARSER_WORD as the only argument, and a socket (channel.h) as
+ * standard input. */
+#ifndef NODE_SANDBOX_CHILD_H
+#define NODE_SANDBOX_CHILD_H
+
+#define PARSER_WORD "--parser"
+#define PARSER_NAME "merlion-parser" /* in ps */
+enum { PARSER_EXIT_CHARSETS = 114 }; /* the charset modules cannot be loaded */
+
+/* Enters the sandbox, and runs jobs until the socket is closed. */
+_Noreturn void parser_child_main(void);
+
+#endif

@@ -1,0 +1,101 @@
+#include "node/sandbox/kinds.h"
+
+#include "base/utf8.h"
+#include "node/sandbox/report_job.h"
+#include "protocol/mime/grams.h"
+#include "protocol/mime/preview.h"
+#include "protocol/mime/transfer.h"
+
+enum { SCAN_STEP = 256 * 1024, PREVIEW_MAX = 4 * PREVIEW_CHARACTERS };
+
+void parser_input_read_all(struct parser_input *in, struct buf *out)
+{
+    struct slice piece;
+    for (uint64_t at = 0; (piece = in->read(in, at, in->size)).n > 0; at += piece.n)
+        buf_append_slice(out, piece);
+}
+
+static void index_run(struct parser_input *in, struct buf *result)
+{
+    struct grams_scan g;
+    uint64_t at, end;
+    bool readable = true;
+    grams_scan_begin(&g, in->size, in->arguments);
+    while (readable && grams_scan_next(&g, SCAN_STEP)) {
+        if (!text_scan_wants(g.scan, &at, &end))
+            continue;
+        struct slice piece = in->read(in, at, end);
+        readable = piece.n > 0;
+        text_scan_give(g.scan, at, piece);
+    }
+    if (readable)
+        grams_scan_write(&g, 0, &in->hash, result);
+    grams_scan_close(&g);
+}
+
+static bool index_is_valid(const struct parser_job *job, struct slice result)
+{
+    struct grams_entry e;
+    return grams_entry_read(&result, &e) && result.n == 0 && e.hash == grams_hash(&job->hash) && e.uid == 0;
+}
+
+static void preview_run(struct parser_input *in, struct buf *result)
+{
+    uint64_t at, n;
+    struct slice piece;
+    struct preview *p = preview_new(in->arguments, &at, &n);
+    if (!p)
+        return;
+    for (uint64_t end = at + n; (piece = in->read(in, at, end)).n > 0 && preview_feed(p, piece);)
+        at += piece.n;
+    buf_append_slice(result, preview_end(p));
+    preview_free(&p);
+}
+
+static bool preview_is_valid(const struct parser_job *job, struct slice result)
+{
+    (void)job;
+    for (size_t i = 0; i < result.n; i++)
+        if (result.p[i] < ' ')
+            return false;
+    return utf8_valid(result);
+}
+
+static void attachment_run(struct parser_input *in, struct buf *result)
+{
+    struct transfer t = {0};
+    struct slice piece;
+    transfer_open(&t, in->arguments);
+    for (uint64_t at = 0; (piece = in->read(in, at, in->size)).n > 0; at += piece.n)
+        transfer_feed(&t, piece, result);
+    transfer_end(&t, result);
+    transfer_close(&t);
+}
+
+static void text_run(struct parser_input *in, struct buf *result)
+{
+    struct buf text = {0};
+    parser_input_read_all(in, &text);
+    grams_text_write(buf_slice(&text), result);
+    buf_close(&text);
+}
+
+static void subject_run(struct parser_input *in, struct buf *result)
+{
+    buf_put_u8(result, report_is_announced(in->arguments));
+}
+
+static bool subject_is_valid(const struct parser_job *job, struct slice result)
+{
+    (void)job;
+    return result.n == 1;
+}
+
+const struct parser_kind_row parser_kinds[PARSER_KINDS] = {
+    [PARSE_INDEX] = {"index", index_run, index_is_valid, GRAMS_ENTRY_MAX, 5},
+    [PARSE_PREVIEW] = {"preview", preview_run, preview_is_valid, PREVIEW_MAX, 5},
+    [PARSE_ATTACHMENT] = {"attachment", attachment_run, NULL, PARSER_ATTACHMENT_MAX, 5},
+    [PARSE_TEXT] = {"attachment-index", text_run, NULL, GRAM_SPACE / 8, 5},
+    [PARSE_REPORT_SUBJECT] = {"report-subject", subject_run, subject_is_valid, 1, 5},
+    [PARSE_REPORT] = {"report", report_job_run, report_job_is_valid, REPORT_JOB_RESULT_MAX, 20},
+};

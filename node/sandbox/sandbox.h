@@ -1,0 +1,36 @@
+/* Runs a program that reads what strangers send, so that it can do no harm: no network, no file but programs and their libraries, nothing
+ * of other processes; and so much processor time and memory. What the kernel lacks of that (Landlock, seccomp) ends it before it begins.
+ *
+ * A process of its own does that to itself: maild starts itself with SANDBOX_WORD as the first argument. */
+#ifndef NODE_SANDBOX_SANDBOX_H
+#define NODE_SANDBOX_SANDBOX_H
+
+#include <sys/types.h>
+
+/* Sanitizers reserve terabytes of address space, and write their reports to standard error. */
+#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
+#define SANDBOX_SANITIZED 1
+#else
+#define SANDBOX_SANITIZED 0
+#endif
+
+#define SANDBOX_WORD "--sandbox"
+enum {
+    SANDBOX_CPU_S = 20,
+    SANDBOX_MEMORY = 1 << 30, /* octets of address space, each process */
+    SANDBOX_PROCESSES = 32,   /* more than there are */
+    SANDBOX_NONE = 113,       /* exit code: there is no sandbox here */
+};
+
+/* The program and its arguments, which end with NULL. It reads standard input and writes standard output. Returns only when it cannot
+ * begin: the exit code. */
+int sandbox_run(char **argv);
+/* Confines the calling process, which has one thread, more strictly: it can only compute and use the descriptors that it has. This
+ * needs no Landlock, and sets no CPU limit. Returns 0, or nonzero if the system does not allow it. */
+int sandbox_enter(void);
+
+/* Starts the running binary again, even if an upgrade has replaced its file, in a new process group. `files` become its standard
+ * input, output and error; -1 is /dev/null. Returns 0 or an errno value. Any thread. */
+int sandbox_spawn(char **argv, char **env, const int files[3], pid_t *pid_r);
+
+#endif

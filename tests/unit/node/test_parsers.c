@@ -1,0 +1,299 @@
+/* The parser processes. This program is also the child, and its iconv_open misbehaves for some invented charsets. */
+#include "node/sandbox/parsers.h"
+
+#include "base/log.h"
+#include "node/crash/blocks.h"
+#include "node/sandbox/channel.h"
+#include "node/sandbox/child.h"
+#include "node/sandbox/report_job.h"
+#include "node/sandbox/sandbox.h"
+#include "protocol/mime/grams.h"
+#include "protocol/mime/summary.h"
+#include "protocol/report/summary.h"
+
+#include <dlfcn.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <iconv.h>
+#include <poll.h>
+#include <setjmp.h>
+#include <signal.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+/* ---- in the child ---- */
+
+enum { INHERITED_FD = 100 };
+static pid_t parent;
+
+static bool is_denied(long result)
+{
+    return result == -1 && errno == EPERM;
+}
+
+static bool is_confined(void)
+{
+    struct stat st;
+    return is_denied(open("/dev/null", O_RDONLY)) && is_denied(stat("/", &st)) &&
+           is_denied(socket(AF_UNIX, SOCK_STREAM, 0)) && is_denied(kill(parent, 0)) &&
+           is_denied(tgkill(parent, parent, 0)) && is_denied(syscall(SYS_clone, SIGCHLD, 0, 0, 0, 0)) &&
+           write(INHERITED_FD, "x", 1) == -1 && !getenv("TEST_SECRET");
+}
+
+static void forge(enum frame_type type, struct slice payload)
+{
+    channel_send(&(struct channel){.fd = STDIN_FILENO}, type, payload, slice_make(NULL, 0));
+    poll(NULL, 0, -1);
+}
+
+static void misbehave(const char *how)
+{
+    static const uint8_t zeros[2 * GRAMS_ENTRY_MAX], beyond[16] = {[15] = 1};
+    static unsigned uses;
+    if (strcmp(how, "crash") == 0 || (strcmp(how, "second") == 0 && ++uses == 2) ||
+        (strcmp(how, "probe") == 0 && !is_confined()))
+        abort();
+    while (strcmp(how, "spin") == 0)
+        getpid();
+    if (strcmp(how, "sleep") == 0)
+        poll(NULL, 0, -1);
+    if (strcmp(how, "memory") == 0 && SANDBOX_SANITIZED) /* which has no limit */
+        mem_lacking(SANDBOX_MEMORY);
+    if (strcmp(how, "memory") == 0)
+        mem_free(mem_alloc(SANDBOX_MEMORY));
+    if (strcmp(how, "kill") == 0)
+        raise(SIGKILL);
+    if (strcmp(how, "flood") == 0)
+        forge(FRAME_RESULT, slice_make(zeros, sizeof zeros));
+    if (strcmp(how, "other") == 0)
+        forge(FRAME_RESULT, slice_make(zeros, 1 + GRAMS_ENTRY_HEAD));
+    if (strcmp(how, "beyond") == 0)
+        forge(FRAME_READ, slice_make(beyond, sizeof beyond));
+}
+
+iconv_t iconv_open(const char *tocode, const char *fromcode)
+{
+    iconv_t (*real)(const char *, const char *);
+    *(void **)&real = dlsym(RTLD_NEXT, "iconv_open");
+    if (parent && strncmp(fromcode, "koi8-", 5) == 0)
+        misbehave(fromcode + 5);
+    return real(tocode, fromcode);
+}
+
+/* ---- in the parent ---- */
+
+static struct metrics *metrics;
+static struct parsers *parsers;
+static struct buf message, summary, result;
+
+static int setup(void **state)
+{
+    (void)state;
+    metrics = metrics_new();
+    parsers = parsers_new(metrics);
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    (void)state;
+    parsers_free(&parsers);
+    metrics_free(&metrics);
+    return 0;
+}
+
+static struct parser_job index_job(const char *charset, unsigned lines)
+{
+    buf_clear(&message);
+    buf_clear(&summary);
+    buf_printf(&message, "Content-Type: text/plain; charset=\"%s\"\r\n\r\n", charset);
+    for (unsigned i = 0; i < lines; i++)
+        buf_printf(&message, "line %u \xb0\xa1\xc4\xe3\xba\xc3\xd0\xd2 +AOQ-\r\n", i);
+    mime_summary_build(buf_slice(&message), &summary);
+    return (struct parser_job){.kind = PARSE_INDEX,
+                               .arguments = buf_slice(&summary),
+                               .hash = body_hash_of(buf_slice(&message)),
+                               .size = buf_len(&message),
+                               .front = buf_slice(&message)};
+}
+
+static void expect_same_as_here(const char *charset, unsigned lines)
+{
+    struct parser_job job = index_job(charset, lines);
+    struct grams_scan g;
+    struct buf here = {0};
+    grams_scan_begin(&g, job.size, job.arguments);
+    text_scan_give(g.scan, 0, job.front);
+    while (grams_scan_next(&g, 4096))
+        continue;
+    grams_scan_write(&g, 0, &job.hash, &here);
+    grams_scan_close(&g);
+    assert_int_equal(parsers_run(parsers, &job, &result), 0);
+    if (!slice_eq(buf_slice(&here), buf_slice(&result)))
+        fail_msg("%s is decoded differently in the sandbox", charset);
+    buf_close(&here);
+}
+
+static uint64_t restarts(void)
+{
+    return metrics_sum(metrics, "merlion_parser_restarts_total", "");
+}
+
+static void test_every_charset(void **state)
+{
+    char name[100];
+    unsigned n = 0;
+    FILE *list = popen("iconv -l", "r"); /* NOLINT(cert-env33-c) a fixed command */
+    (void)state;
+    for (; list && fgets(name, sizeof name, list); n++) {
+        name[strcspn(name, "/\n")] = 0;
+        expect_same_as_here(name, 1);
+    }
+    assert_true(list && pclose(list) == 0 && n > 500);
+    assert_int_equal(restarts(), 0);
+}
+
+static void test_confined(void **state)
+{
+    (void)state;
+    dup2(STDERR_FILENO, INHERITED_FD);
+    expect_same_as_here("koi8-probe", 1);
+    close(INHERITED_FD);
+}
+
+static int read_fail(void *arg, uint64_t at, uint64_t count, struct slice *bytes_r)
+{
+    (void)arg, (void)at, (void)count, (void)bytes_r;
+    return ERR_IO;
+}
+
+static void test_input_in_pieces(void **state)
+{
+    struct parser_job job = index_job("gb18030", 30000);
+    (void)state;
+    job.front.n /= 2;
+    job.read = read_fail;
+    assert_int_equal(parsers_run(parsers, &job, &result), ERR_IO);
+    expect_same_as_here("gb18030", 30000);
+    job = index_job("utf-8", 30000);
+    job.kind = PARSE_ATTACHMENT;
+    job.arguments = SLICE_LITERAL("8bit");
+    assert_int_equal(parsers_run(parsers, &job, &result), 0);
+    assert_true(slice_eq(buf_slice(&result), job.front));
+    assert_int_equal(restarts(), 0);
+}
+
+static void test_a_failure_costs_one_job(void **state)
+{
+    static const struct {
+        const char *charset, *reason;
+        unsigned cpu_ms;
+    } rows[] = {
+        {"koi8-crash", "crash", 0},          {"koi8-spin", "timeout", 50},       {"koi8-sleep", "timeout", 20},
+        {"koi8-memory", "memory", 0},        {"koi8-flood", "invalid-reply", 0}, {"koi8-other", "invalid-reply", 0},
+        {"koi8-beyond", "invalid-reply", 0},
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        uint64_t before = metrics_sum(metrics, "merlion_parser_failures_total", rows[i].reason);
+        struct parser_job job = index_job(rows[i].charset, 1);
+        job.cpu_ms = rows[i].cpu_ms;
+        assert_int_equal(parsers_run(parsers, &job, &result), PARSER_REFUSED);
+        assert_int_equal(parsers_run(parsers, &job, &result), PARSER_REFUSED);
+        assert_int_equal(metrics_sum(metrics, "merlion_parser_failures_total", rows[i].reason), before + 1);
+        assert_int_equal(restarts(), 2 * (i + 1));
+        assert_int_equal(crash_blocks_message(&job.hash), i == 0);
+        expect_same_as_here("koi8-r", 1);
+    }
+}
+
+static void test_the_message_is_not_always_blamed(void **state)
+{
+    (void)state;
+    expect_same_as_here("koi8-second", 1);
+    expect_same_as_here("koi8-second", 2);
+    assert_int_equal(restarts(), 1);
+    struct parser_job job = index_job("koi8-kill", 1);
+    assert_int_equal(parsers_run(parsers, &job, &result), PARSER_KILLED);
+    assert_int_equal(parsers_run(parsers, &job, &result), PARSER_KILLED);
+    job = index_job("koi8-sleep", 1);
+    parsers_stop(parsers);
+    assert_int_equal(parsers_run(parsers, &job, &result), ERR_CANCELED);
+}
+
+/* Returns whether it was accepted. What is accepted must make a complete summary. */
+static bool report_take(struct slice bytes)
+{
+    const struct report_query query = {.domain = "a.test", .until_ms = INT64_MAX, .unauthenticated = true, .limit = 9};
+    struct report report;
+    struct report_sender sender;
+    bool accepted = report_job_result(bytes, &report, &sender, NULL) == 0;
+    if (accepted) {
+        struct report_summary *s = report_summary_new(&query);
+        report_summary_add(s, &report, &sender);
+        json_t *json = report_summary_json(s);
+        assert_int_equal(json_array_size(json_object_get(json, "sources")),
+                         json_integer_value(json_object_get(json_object_get(json, "totals"), "sources")));
+        json_decref(json);
+        report_summary_free(&s);
+    }
+    report_close(&report);
+    return accepted;
+}
+
+static void test_corrupt_report_results(void **state)
+{
+    static const char *const files[] = {
+        ("<feedback><report_metadata><report_id>1</report_id><date_range><begin>1</begin><end>2</end></date_range>"
+         "</report_metadata><policy_published><domain>a.test</domain></policy_published>"
+         "<record><row><source_ip>192.0.2.1</source_ip><count>3</count></row></record></feedback>"),
+        ("{\"report-id\":\"1\",\"date-range\":{\"start-datetime\":\"2026-01-01T00:00:00Z\","
+         "\"end-datetime\":\"2026-01-02T00:00:00Z\"},\"policies\":[{\"policy\":{\"policy-domain\":\"a.test\"},"
+         "\"summary\":{},\"failure-details\":[{}]}]}")};
+    (void)state;
+    for (size_t i = 0; i < sizeof files / sizeof files[0]; i++) {
+        struct buf arguments = {0};
+        struct slice file = slice_str(files[i]);
+        report_job_arguments(&(struct report_part){.n = file.n}, NULL, &arguments);
+        struct parser_job job = {
+            .kind = PARSE_REPORT, .arguments = buf_slice(&arguments), .size = file.n, .front = file};
+        assert_int_equal(parsers_run(parsers, &job, &result), 0);
+        assert_true(report_take(buf_slice(&result)));
+        for (size_t at = 0; at < buf_len(&result); at++) {
+            assert_false(report_take(slice_first(buf_slice(&result), at)));
+            for (unsigned bit = 1; bit < 256; bit <<= 1) {
+                result.base[result.start + at] ^= (uint8_t)bit;
+                report_take(buf_slice(&result));
+                result.base[result.start + at] ^= (uint8_t)bit;
+            }
+        }
+        buf_close(&arguments);
+    }
+}
+
+int main(int argc, char **argv)
+{
+    if (argc == 2 && strcmp(argv[1], PARSER_WORD) == 0) {
+        parent = getppid();
+        parser_child_main();
+    }
+    log_set_level(LOG_ERROR);
+    setenv("TEST_SECRET", "1", 1);
+#define TEST(test) cmocka_unit_test_setup_teardown(test, setup, teardown)
+    const struct CMUnitTest tests[] = {
+        TEST(test_every_charset),
+        TEST(test_confined),
+        TEST(test_input_in_pieces),
+        TEST(test_a_failure_costs_one_job),
+        TEST(test_the_message_is_not_always_blamed),
+        TEST(test_corrupt_report_results),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
