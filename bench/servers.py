@@ -39,9 +39,24 @@ def processor(pids):
     """Seconds of processor time that all threads of these processes have had."""
     total = 0
     for task in (task for pid in pids for task in glob.glob(f"/proc/{pid}/task/*/schedstat")):
-        with open(task) as f:
-            total += int(f.read().split()[0])
+        try:
+            with open(task) as f:
+                total += int(f.read().split()[0])
+        except OSError:
+            pass  # it has exited
     return total / 1e9
+
+
+def children(pid):
+    """Its running child processes, such as a node's parser processes."""
+    found = []
+    for path in glob.glob(f"/proc/{pid}/task/*/children"):
+        try:
+            with open(path) as f:
+                found += map(int, f.read().split())
+        except OSError:
+            pass  # the thread has exited
+    return found
 
 
 def process_cpu(pid):
@@ -134,7 +149,7 @@ class Merlion(Server):
 
     def cpu(self):
         """Seconds of CPU time so far, of each node."""
-        return [process_cpu(pid) + reaped_cpu(pid) for pid in self.pids()]
+        return [process_cpu(pid) + reaped_cpu(pid) + processor(children(pid)) for pid in self.pids()]
 
     def metric(self, node, name):
         """The sum over its labels."""

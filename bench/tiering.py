@@ -26,6 +26,7 @@ TOP = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 sys.path.insert(0, os.path.join(TOP, "tests", "cluster"))
 sys.dont_write_bytecode = True
 rig, mail, s3 = (importlib.import_module(f"support.{name}") for name in ("cluster", "mail", "s3"))
+servers = importlib.import_module("servers")
 
 USERS, SESSIONS, DOMAIN = 32, 16, "example.sg"
 TIERING_THREADS = ("tiering", "janitor")  # they write packs, and drop the local copies
@@ -43,6 +44,7 @@ def cpu_ns(node: Any) -> Counter[str]:
     for task in glob.glob(f"/proc/{node.pid()}/task/*"):
         with contextlib.suppress(OSError), open(f"{task}/comm") as name, open(f"{task}/schedstat") as times:
             spent[name.read().strip()] += int(times.read().split()[0])
+    spent["merlion-parser"] = round(1e9 * servers.processor(servers.children(node.pid())))
     return spent
 
 
