@@ -240,6 +240,13 @@ groups:
         annotations:
           summary: "The spam filter of {{ $labels.instance }} is not responding"
           description: "Mail is accepted unfiltered or deferred (mailctl settings get filter.on_failure). On that node, run systemctl restart rspamd."
+      - alert: MerlionParserUnavailable
+        expr: merlion_parser_unavailable == 1
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} cannot start its parser process"
+          description: "New mail and attachments are not indexed on that node. mailctl status shows the cause."
       - alert: MerlionUserStopped
         expr: max by (job) (merlion_users_stopped) > max by (job) (merlion_users_stopped offset 1h)
         labels: { severity: ticket }

@@ -248,6 +248,7 @@ tests:
       - { series: 'merlion_queue_oldest_seconds{job="merlion",instance="n1"}', values: 0+60x200 }
       - { series: 'merlion_queue_attempts_total{job="merlion",instance="n1",outcome="delivered"}', values: 7x200 }
       - { series: 'merlion_logins_failed_total{job="merlion",instance="n1",reason="wrong password"}', values: 0+90x200 }
+      - { series: 'merlion_parser_unavailable{job="merlion",instance="n1"}', values: 1x200 }
       - { series: 'merlion_filter_silent{job="merlion",instance="n1"}', values: 1x200 }
       - { series: 'merlion_queue_capped{job="merlion",instance="n1"}', values: 1x200 }
       - { series: 'merlion_users_stopped{job="merlion",instance="n1"}', values: 0x70 1x130 }
@@ -260,6 +261,7 @@ tests:
           - { labels: '{alertname="MerlionTurnsMailAway"}', value: 1 }
           - { labels: '{alertname="MerlionQueueStands"}', value: 1 }
           - { labels: '{alertname="MerlionPasswordsGuessed"}', value: 1 }
+          - { labels: '{alertname="MerlionParserUnavailable"}', value: 1 }
           - { labels: '{alertname="MerlionFilterSilent"}', value: 1 }
           - { labels: '{alertname="MerlionMailCapped"}', value: 1 }
           - { labels: '{alertname="MerlionUserStopped"}', value: 1 }
