@@ -12,3 +12,9 @@ foreach(library slow_disk check_faults)
   target_link_libraries(${library} PRIVATE ${CMAKE_DL_LIBS})
   set_target_properties(${library} PROPERTIES PREFIX "")
 endforeach()
+
+# Preloaded into maild by scenarios/parser_process.py.
+add_library(parser_faults MODULE parser_faults.c)
+target_compile_definitions(parser_faults PRIVATE _GNU_SOURCE)
+target_compile_options(parser_faults PRIVATE -Wall -Wextra -Wshadow -Wconversion -Wstrict-prototypes -Werror)
+set_target_properties(parser_faults PROPERTIES PREFIX "")
