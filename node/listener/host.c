@@ -269,6 +269,8 @@ size_t host_read(struct conn *c, struct slice in)
     if (c->state != CONN_SESSION)
         return 0;
     c->active_ms = (int64_t)uv_now(&c->worker->loop.uv);
+    CRASH_SCOPE;
+    session_enter(c->session);
     turn_begin(c);
     size_t used = c->unpacker ? feed_packed(c, in) : feed(c, in);
     if (c->state != CONN_SESSION)
@@ -283,6 +285,8 @@ void host_pump(struct conn *c)
 {
     if (conn_login_check(c))
         return;
+    CRASH_SCOPE;
+    session_enter(c->session);
     turn_begin(c);
     if (c->session->more)
         go_on(c);

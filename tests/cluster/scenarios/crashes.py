@@ -1,0 +1,225 @@
+"""A stored message, a request or an arriving message that crashes one node (charset_crash.c) crashes no second one."""
+import contextlib
+import imaplib
+import json
+import os
+import shlex
+import signal
+import smtplib
+import subprocess
+from pathlib import Path
+
+from support.cluster import PASSWORD, check, wait_for
+from support.jmap import Jmap
+from support.mail import Imap, Pop3
+from support.sink import Behaviour, Sink
+from support.submit import Submit
+
+SENDER = "bob@remote.example"
+
+
+def message(name, charset="koi8-u", subject="confidential", author=SENDER, lines=0):
+    return (f"From: {author}\r\nSubject: {subject}\r\nMessage-ID: <{name}@remote.example>\r\n"
+            f"Content-Type: text/plain; charset={charset}\r\n\r\nпривет confidential\r\n" + "more text\r\n" * lines).encode("koi8-r")
+
+
+def deliver(node, user, mail, sender=SENDER):
+    """The reply code."""
+    with contextlib.closing(smtplib.SMTP("127.0.0.1", node.port["smtp"], "client.example", timeout=60)) as smtp:
+        try:
+            smtp.sendmail(sender, [user], mail)
+        except smtplib.SMTPDataError as e:
+            return e.smtp_code
+    return 250
+
+
+def imap(node, user, *words):
+    """The status of a UID command in INBOX, and its data."""
+    session = imaplib.IMAP4_SSL("localhost", node.port["imaps"], ssl_context=node.cluster.tls, timeout=60)
+    with contextlib.closing(session.sock), contextlib.closing(session.file):
+        session.login(user, PASSWORD)
+        session.select()
+        return session.uid(*words)
+
+
+def ask(node, *words):
+    return json.loads(node.ctl(*words, "--json", ok=False).stdout)
+
+
+def crashes(node):
+    return ask(node, "crash", "list")["crashes"]
+
+
+def emails(node, user, **args):
+    client = Jmap(node, user)
+    ids = client.call("Email/query", sort=[{"property": "size"}])["ids"]
+    return client.call("Email/get", ids=ids, **args)["list"]
+
+
+class World:
+    def __init__(self, t):
+        self.bug = Path(t.folder("bug"), "present")
+        self.bug.touch()
+        library = os.path.join(t.build, "tests/cluster/charset_crash.so")
+        env = {"MERLION_LAUNCHER": shlex.join(["env", f"LD_PRELOAD={library}", f"CHARSET_CRASH={self.bug}"]),
+               "ASAN_OPTIONS": "abort_on_error=1:verify_asan_link_order=0:handle_segv=0", "TSAN_OPTIONS": "handle_segv=0"}
+        self.t, self.cluster = t, t.cluster(settings=["limits.password_cost=1"], env=env)
+        self.users = self.cluster.add_users(7)
+        self.other = self.cluster.leader()
+        self.victim, self.third = (n for n in self.cluster.nodes if n is not self.other)
+
+    def crash(self, action):
+        """Returns the record, as another node knows it while the victim is down."""
+        self.revive()
+        known = {row["id"] for row in crashes(self.other)}
+        with contextlib.suppress(OSError, imaplib.IMAP4.abort):
+            action(self.victim)
+        wait_for(lambda: not self.victim.pid(), 30, "the node has not crashed")
+        return wait_for(lambda: [row for row in crashes(self.other) if row["id"] not in known], 10, "no other node was told")[0]
+
+    def revive(self):
+        check(self.other.pid() and self.third.pid(), "a second node has crashed")
+        if not self.victim.pid():
+            self.victim.start()
+        wait_for(lambda: all(n.ready() for n in self.cluster.nodes), 60, "the nodes are not ready")
+
+    def named(self, code, row):
+        problems = ask(self.other, "status")["problems"]
+        check(any(p["code"] == code and row["id"] in str(p) and row["serving"] in str(p) for p in problems), problems)
+
+
+def stored(w):
+    user, node = w.users[0], w.other
+    for mail in message("odd"), message("ordinary", "koi8-r", lines=9):
+        check(deliver(node, user, mail) == 250, "not accepted")
+    whole, structure = imap(node, user, "FETCH", "1", "BODY.PEEK[]")[1][0][1], imap(node, user, "FETCH", "1", "FULL")
+    row = w.crash(lambda n: imap(n, user, "FETCH", "1:*", "PREVIEW"))
+    check((row["user"], row["command"], row["client"], row["blocks"]) == (user, "FETCH", "127.0.0.1", ["message"]), row)
+    offsets = [frame[7:-1] for frame in row["backtrace"] if frame.startswith("maild(+")]
+    check("charset_open" in subprocess.check_output(["addr2line", "-fe", f"{w.t.build}/maild", *offsets], text=True), row)
+    check("confidential" not in Path(w.victim.data, "crash").read_text(), "the record has mail text")
+    w.named("message-blocked", row)
+    check(node.metric("merlion_crash_blocks") == 1, "the metric")
+
+    check(str(imap(node, user, "FETCH", "1:*", "PREVIEW")).count("confidential") == 1, "previews")
+    check(imap(node, user, "SEARCH", "BODY confidential") == ("OK", [b"2"]), "search")
+    check(imap(node, user, "SEARCH", "NOT BODY confidential") == ("OK", [b""]), "a negated search must not match it either")
+    check(imap(node, user, "FETCH", "1", "FULL") == structure, "clients cache the envelope and the structure")
+    check(imap(node, user, "FETCH", "1", "BODY.PEEK[]")[1][0][1] == whole == Pop3(node, user).lines("RETR 1"), "downloads")
+    client, (odd, ordinary) = Jmap(node, user), emails(node, user, fetchAllBodyValues=True)
+    check(client.download(odd["blobId"]) == whole == client.download(odd["attachments"][0]["blobId"]), odd)
+    check(client.call("Email/query", filter={"body": "confidential"})["ids"] == [ordinary["id"]], "JMAP search")
+    check(client.call("SearchSnippet/get", filter={"body": "confidential"}, emailIds=[odd["id"]])["list"][0]["preview"] is None, "snippet")
+    check(client.call("Email/parse", blobIds=[odd["blobId"]])["notParsable"] == [odd["blobId"]], "Email/parse")
+    check(emails(node, user, properties=["preview"])[0]["preview"] == "", "JMAP preview")
+    check("mailctl crash list" in str(ask(node, "mail", "search", "--text", "absent")["notes"]), "mail search does not warn")
+    message_id = ask(node, "crash", "show", row["id"])["message_id"]
+    check([m["uid"] for m in ask(node, "mail", "search", "--message-id", message_id)["messages"]] == [1], message_id)
+
+    w.bug.unlink()
+    check(node.ctl("crash", "clear", "unknown", ok=False).returncode == 3, "an unknown id")
+    check(ask(w.third, "crash", "clear", row["id"])["unreached"] == [w.victim.name], "the node that is down is not named")
+    check("привет" in emails(node, user, properties=["preview"])[0]["preview"], "the block is not lifted")
+    w.revive()
+    wait_for(lambda: not crashes(w.victim), 30, "the node that was down keeps the block")
+    w.bug.touch()
+
+
+def header(w):
+    """On the compute pool, by a stack overflow."""
+    user = w.users[1]
+    w.bug.unlink()
+    Imap(w.other, user).append("INBOX", message("header", "koi8-r", "=?koi8-t?q?=D0?=", "=?koi8-t?q?=D0?= <a@b.example>"))
+    w.bug.touch()
+    row = w.crash(lambda n: imap(n, user, "SORT", "(SUBJECT) UTF-8 ALL"))
+    check((row["thread"], row["user"], row["blocks"]) == ("compute", user, ["message"]), row)
+    for words in ("SORT", "(SUBJECT DISPLAYFROM) UTF-8 ALL"), ("THREAD", "REFERENCES UTF-8 ALL"), ("FETCH", "1 ENVELOPE"):
+        check(b"1" in imap(w.other, user, *words)[1][0], words)
+    check(imap(w.other, user, "SEARCH", "HEADER Subject x") == ("OK", [b""]), "search")
+    check(emails(w.other, user, properties=["subject", "header:Subject:asText"])[0]["subject"].startswith("This message"), "JMAP")
+    check(len(Jmap(w.other, user).call("Email/query", sort=[{"property": "from"}])["ids"]) == 1, "JMAP sort")
+    w.other.ctl("mail", "purge", "--message-id", ask(w.other, "crash", "show", row["id"])["message_id"], "--yes")
+    check(emails(w.other, user) == [], "it cannot be deleted")
+
+
+def queued(w):
+    """JMAP finds the bug, in a message that also waits in the queue."""
+    user, sink = w.users[2], Sink("far.example", behaviour=Behaviour(rcpt="451 4.7.1 later"))
+    w.t.cleanups.append(sink.end)
+    w.other.ctl("settings", "set", "queue.hosts", f"far.example 127.0.0.1:{sink.port}")
+    w.other.ctl("settings", "set", "queue.schedule", "1s")
+    Submit(w.other, user).send(user, [user, "dan@far.example"], message("queued", author=user))
+    row = w.crash(lambda n: emails(n, user, properties=["preview"]))
+    check((row["protocol"], row["command"], row["user"], row["blocks"]) == ("jmap", "Email/get", user, ["message"]), row)
+    w.revive()
+    wait_for(lambda: "blocked after" in str(ask(w.other, "queue", "list")), 60, "the queue does not defer it")
+    sink.behaviour.rcpt = None
+    w.other.ctl("crash", "clear", row["id"])
+    wait_for(lambda: sink.arrivals, 60, "it is not sent after the block")
+
+
+def request(w):
+    user, search = w.users[3], "CHARSET KOI8-U SUBJECT "
+    row = w.crash(lambda n: imap(n, user, "SEARCH", search + "one"))
+    w.named("request-blocked", row)
+    check(b"[UNAVAILABLE]" in imap(w.other, user, "SEARCH", search + "one")[1][0], "the same request")
+    check(imap(w.other, user, "SEARCH", "SUBJECT one")[0] == "OK", "another search")
+    check(w.crash(lambda n: imap(n, user, "SEARCH", search + "two"))["blocks"] == ["request", "command"], "no wider block")
+    check(imap(w.other, user, "SEARCH", search + "three")[0] == "NO", "a third variation")
+    check(imap(w.other, user, "FETCH", "1 FLAGS")[0] == imap(w.other, w.users[0], "SEARCH", "ALL")[0] == "OK", "too much is blocked")
+
+
+def arriving(w):
+    """A small message and one that is streamed crash in a Sieve script, which must not be skipped."""
+    script = 'require ["body", "fileinto"]; if body :contains "confidential" { fileinto "Junk"; }'
+    for user, lines in (w.users[4], 0), (w.users[5], 100_000):
+        w.other.ctl("sieve", "put", user, "rules", "-", "--activate", text=script)
+        mail, sender = message(f"arriving{lines}", lines=lines), f"{lines}{SENDER}"
+        row = w.crash(lambda n: deliver(n, user, mail, sender))
+        check((row["sender"], row["scripts_of"], row["blocks"]) == (sender, user, ["request"]), row)
+        check(deliver(w.other, user, b"Received: by another.example; 1 Jan 2026 00:00 +0000\r\n" + mail, sender) == 451, "the retry")
+        check(deliver(w.other, user, message(f"next{lines}", "koi8-r"), sender) == 250, "the sender's other mail")
+
+    for node in w.other, w.third:
+        node.kill()
+    w.other.start()
+    check(row["id"] in str(crashes(w.other)), "a restart loses the records, or they need a quorum")
+    w.third.start()
+    w.revive()
+    check([deliver(n, user, mail, sender) for n in w.cluster.nodes] == [451] * 3, "the retry after a restart")
+    w.bug.unlink()
+    w.victim.ctl("crash", "clear", "all")
+    check(deliver(w.other, user, mail, sender) == 250, "the retry after the fix")
+    check([Imap(w.other, user).select(box)["exists"] for box in ("INBOX", "Junk")] == [0, 2], "the script was skipped")
+    w.bug.touch()
+
+
+def campaign(w):
+    """Different messages stop a recipient's scripts after three crashes, and the client after four."""
+    user = w.users[4]
+    for i in range(3):
+        w.crash(lambda n: deliver(n, user, message(f"campaign{i}"), f"{i}{SENDER}"))
+    check([deliver(w.other, to, message("campaign")) for to in (user, w.users[6])] == [451, 250], "only that recipient must wait")
+    check("client" in w.crash(lambda n: deliver(n, w.users[5], message("last")))["blocks"], "the client is not blocked")
+    greetings = [w.other.connect("smtp", source=source).recv(3) for source in ("127.0.0.1", "127.0.0.2")]
+    check(greetings == [b"421", b"220"], greetings)
+    w.revive()
+    w.other.ctl("crash", "clear", "all")
+
+
+def idle(w):
+    w.victim.signal(signal.SIGABRT)
+    wait_for(lambda: not w.victim.pid(), 30, "the node survives SIGABRT")
+    w.revive()
+    row, = wait_for(lambda: crashes(w.other), 30, "the crash is not reported after the restart")
+    check((row["cause"], row["blocks"]) == ("SIGABRT", []) and row["id"] in w.victim.log_text(), row)
+    check("node-crashed" in str(ask(w.other, "status")["notices"]), "no notice")
+
+
+def run(t):
+    w = World(t)
+    for part in stored, header, queued, request, arriving, campaign, idle:
+        part(w)
+        t.say(part.__name__)
+    w.cluster.wait_well()
+    w.cluster.verify()
