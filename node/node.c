@@ -41,7 +41,9 @@
 #include "node/jmap/jmap.h"
 #include "node/outbound/queue/queue.h"
 #include "node/relay/relay.h"
+#include "node/cluster/crash_sync.h"
 #include "node/cluster/debts.h"
+#include "node/crash/blocks.h"
 #include "node/runtime/disk_space.h"
 #include "node/runtime/memory.h"
 #include "node/cluster/names.h"
@@ -115,6 +117,7 @@ struct node {
     struct workers *workers;
     struct listeners *listeners;
     struct questions *questions;
+    struct crash_sync *crash_sync;
     struct admin *admin;
     struct admin_host admin_host;
     struct expiry_timer *expiry;
@@ -234,6 +237,7 @@ static void member_up(void *arg, uint64_t member)
     known_member_up(n->services.known, member);
     guesses_member_up(n->services.guesses, member);
     names_member_up(n->services.greys, member);
+    crash_sync_member_up(n->crash_sync);
 }
 
 static void committed(void *arg, int64_t us)
@@ -568,6 +572,7 @@ static void check(uv_timer_t *t)
         debts_tick(n->services.limits, TELL_LIMITS, tell, n);
         rides_tick(&n->services.rides, now.voters_reachable < now.voters, clock_steady_ms());
         questions_tick(n->questions);
+        crash_sync_tick(n->crash_sync);
         cold_index_sync_tick(n->cold_index_sync);
         if (logins_expiry_due(&n->services))
             sessions_recheck(n->workers, &n->services);
@@ -737,6 +742,8 @@ static int data_open(struct node *n, struct err_detail *e)
         return err_set(e, ERR_CONFLICT, RECOVER_UNFINISHED);
     const struct store_options so = {.damaged = state_damaged, .arg = n};
     int r = store_format_check(c->data, e); /* before anything is taken for damaged */
+    if (r == 0)
+        r = crashes_open(c->data, c->name, e);
     const struct blob_options bo = {.segment_bytes = disk_segment_bytes(c->data)};
     if (r == 0)
         r = check_and_open(c, &so, &bo, &n->services.store, &n->services.blobs, &n->check_deferred, e);
@@ -839,6 +846,7 @@ static int workers_open(struct node *n)
     n->replicas = replicas_new(&n->services, &n->loop, n->metrics);
     n->questions = questions_new(&n->services, &n->loop.queue);
     sessions_answer(n->workers, n->questions);
+    n->crash_sync = crash_sync_new(&n->services, n->questions, n->metrics);
     n->cold_index_sync = cold_index_sync_new(&n->services, n->questions);
     questions_answerer_set(n->questions, QUESTION_CHAINS, chains_asked, n);
     questions_answerer_set(n->questions, QUESTION_TOPOLOGY, topology_asked, n);
@@ -1035,6 +1043,7 @@ void node_free(struct node **np)
     *np = NULL;
     loop_close(&n->loop);
     questions_free(&n->questions);
+    crash_sync_free(&n->crash_sync);
     cold_index_sync_free(&n->cold_index_sync);
     trace_free(&n->services.trace);
     texts_close(&n->services.texts);

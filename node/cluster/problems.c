@@ -2,6 +2,8 @@
 
 #include "node/cluster/srs_setting.h"
 #include "node/cluster/zones.h"
+#include "node/crash/records.h"
+#include "node/crash/report.h"
 #include "node/directory/journal.h"
 #include "store/forwards.h"
 #include "store/queue.h"
@@ -92,6 +94,16 @@ static const struct remedy {
      .advice = "The peer port works, but the port after it passes no full-sized packets. Check the firewall and the "
                "MTU of the path between the two nodes.",
      .command = "mailctl member list"},
+    {.code = PROBLEM_MESSAGE_BLOCKED,
+     .says = "met a stored message that crashes a parser",
+     .advice = "No node parses that message any more. Its owner can download and delete it. Report the crash, and lift "
+               "the block with `mailctl crash clear` once the message is gone or the bug is fixed.",
+     .command = "mailctl crash list"},
+    {.code = PROBLEM_REQUEST_BLOCKED,
+     .says = "crashed on a request or an arriving message",
+     .advice = "All nodes answer it with a temporary error. Report the crash, and lift the block with `mailctl crash "
+               "clear` once the bug is fixed.",
+     .command = "mailctl crash list"},
     {.code = "limits-differ"},
     {.code = "node-certificate-not-renewed"},
     {.code = "journal-undeliverable", .command = "mailctl settings set journal.to ADDRESS", .grave = true},
@@ -522,6 +534,27 @@ static void forwards(struct services *services, problem_each *each, void *arg)
                            "settings set queue.srs auto, or set it to off to hide this warning"));
 }
 
+/* The newest few of each kind. */
+static void crashes(struct services *services, problem_each *each, void *arg)
+{
+    enum { NAMED_MAX = 5 };
+    json_t *rows = crash_report(services->store);
+    unsigned named[2] = {0};
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const json_t *row = json_array_get(rows, i);
+        const char *code = crash_report_problem(row);
+        bool is_message = code && strcmp(code, PROBLEM_MESSAGE_BLOCKED) == 0;
+        struct buf text = {0};
+        if (!code || named[is_message]++ >= NAMED_MAX)
+            continue;
+        buf_printf(&text, "crash in %s, which %s: see mailctl crash show %s", crash_record_text(row, "serving"),
+                   is_message ? "is no longer parsed" : "now gets a temporary error", crash_record_text(row, "id"));
+        each(arg, crash_record_text(row, "node"), code, buf_slice(&text));
+        buf_close(&text);
+    }
+    json_decref(rows);
+}
+
 void problems_find(const struct replication_status *s, struct services *services, problem_each *each, void *arg)
 {
     for (unsigned i = 0; i < s->n; i++)
@@ -536,6 +569,7 @@ void problems_find(const struct replication_status *s, struct services *services
     journal(services, each, arg);
     queue_stuck(services, each, arg);
     forwards(services, each, arg);
+    crashes(services, each, arg);
 }
 
 /* ---- what to do ---- */

@@ -9,6 +9,7 @@ import json
 import pathlib
 import re
 import shlex
+import signal
 import smtplib
 import socket
 import ssl
@@ -433,6 +434,13 @@ def members(s, n1, n2, n3, n4):
     poll(lambda: n3.request("/readyz")[0], lambda status: status != 200)
     routes(s, n3, ["/healthz", "/readyz"], "draining")
     s.ctl("node undrain", node="n3")
+    if s.has("verb mailctl crash list"):
+        n3.process.send_signal(signal.SIGABRT)
+        n3.process.wait()
+        n3.start()
+        crash = s.ctl("crash list", until=lambda data: data["crashes"])["crashes"][0]["id"]
+        s.ctl("crash show ID", ID=crash)
+        s.ctl("crash clear ID", ID=crash)
     n3.kill()
     if s.has("json mailctl status .problems -> array"):
         s.ctl("status", 1, "a voter is down", until=lambda data: data["problems"])

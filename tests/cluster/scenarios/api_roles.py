@@ -38,6 +38,7 @@ EXPECTED = {
     "member add": ("", {**NO_NODE, "address": "?"}), "member remove": ("", NO_NODE), "leader transfer": ("", {"to": "n9"}),
     "member replace": ("", {**NO_NODE, "old": "n8", "address": "?"}), "member readdress": ("", {**NO_NODE, "address": "?"}),
     "member role": ("", {**NO_NODE, "role": "spare"}), "node undrain": ("", {}), "node drain": ("", {}), "cluster renew": ("", {}),
+    "crash list": ("", {}), "crash show": ("", {"id": "none"}), "crash clear": ("", {"id": "none"}),
     "token add": ("", {"name": "?"}), "token remove": ("", {"name": "none"}), "apply": ("", {"text": "?"}), "export": ("", {}),
 
     **{f"storage {verb}": ("", {}) for verb in ("status", "set", "test", "on", "off", "remove", "compact", "claim", "key export",

@@ -2,6 +2,7 @@
 
 It expects three nodes, and the users ann and bob in example.org, bob with the usual password."""
 import base64
+import signal
 import subprocess
 
 from support import s3_memory
@@ -246,6 +247,11 @@ def members(t, api, cluster):
     for verb in ("drain", "undrain"):
         api.call(f"node {verb}", name=cluster.nodes[-1].name)
     cluster.wait_well()
+    cluster.nodes[-1].signal(signal.SIGABRT)
+    wait_for(lambda: not cluster.nodes[-1].pid(), 30, "the node survives SIGABRT")
+    cluster.nodes[-1].start()
+    cluster.wait_well()
+    api.call("crash clear", id=api.call("crash show", id=rows(api, "crash list", "crashes")[0]["id"])["id"])
     api.call("cluster confirm-time")
     api.call("cluster renew")
 

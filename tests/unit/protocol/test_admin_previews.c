@@ -22,7 +22,7 @@ static const char *const harmless[] = {
     "domain resume", "domain sign", "domain spoofing",
     "import", "user export",
     "leader transfer", "member add", "member readdress", "member role", "node undrain",
-    "junk list", "junk release", "mail search", "trace",
+    "crash clear", "junk list", "junk release", "mail search", "trace",
     "queue flush", "queue hold", "queue release", "queue retry",
     "sender allow", "sender block", "sender remove", "sender trust",
     "session kick", "user web-login remove", /* the user can log in again */
