@@ -247,6 +247,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot start its parser process"
           description: "New mail and attachments are not indexed on that node. mailctl status shows the cause."
+      - alert: MerlionCrashed
+        expr: max by (job) (merlion_crash_records) > 0
+        labels: { severity: ticket }
+        annotations:
+          summary: "A node or its parser process has crashed"
+          description: "A message or request may be blocked. Run mailctl crash list, and see runbooks/crashes.md."
       - alert: MerlionUserStopped
         expr: max by (job) (merlion_users_stopped) > max by (job) (merlion_users_stopped offset 1h)
         labels: { severity: ticket }

@@ -250,6 +250,7 @@ tests:
       - { series: 'merlion_logins_failed_total{job="merlion",instance="n1",reason="wrong password"}', values: 0+90x200 }
       - { series: 'merlion_parser_unavailable{job="merlion",instance="n1"}', values: 1x200 }
       - { series: 'merlion_filter_silent{job="merlion",instance="n1"}', values: 1x200 }
+      - { series: 'merlion_crash_records{job="merlion",instance="n1"}', values: 1x200 }
       - { series: 'merlion_queue_capped{job="merlion",instance="n1"}', values: 1x200 }
       - { series: 'merlion_users_stopped{job="merlion",instance="n1"}', values: 0x70 1x130 }
       - { series: 'merlion_tls_certificate_not_after_seconds{job="merlion",instance="n1"}', values: 60x200 }
@@ -263,6 +264,7 @@ tests:
           - { labels: '{alertname="MerlionPasswordsGuessed"}', value: 1 }
           - { labels: '{alertname="MerlionParserUnavailable"}', value: 1 }
           - { labels: '{alertname="MerlionFilterSilent"}', value: 1 }
+          - { labels: '{alertname="MerlionCrashed"}', value: 1 }
           - { labels: '{alertname="MerlionMailCapped"}', value: 1 }
           - { labels: '{alertname="MerlionUserStopped"}', value: 1 }
           - { labels: '{alertname="MerlionCertificateEnded"}', value: 1 }
