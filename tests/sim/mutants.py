@@ -16,7 +16,7 @@ sys.dont_write_bytecode = True
 import mutation  # noqa: E402
 
 WITNESSES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "witnesses")
-PLAN_PERIOD, PLAN_BLOCK, PLANNED = 100000, 25, range(325, 1000)
+PLAN_PERIOD, PLAN_BLOCK, PLANNED = 100000, 25, range(300, 1000)
 CLOCK = "extern int64_t clock_wall_ms(void);"
 MUTANTS = {
     "candidacy-deferred-in-every-term": [("replication/core/raft.c", "    if (leader || r->leader_since_ms == 0)\n", "")],
@@ -166,6 +166,9 @@ MUTANTS = {
     "time-stands-still": [("replication/core/cluster_time.c", """    return (most < ahead ? ahead : most) + steady_ms / 2;
 """, """    return state_ms;
 """)],
+    "clock-jump-ahead-trusted": [("replication/core/clock_guard.c", "sum_ms > limit_ms || ", "")],
+    "clock-jump-back-trusted": [("replication/core/clock_guard.c", " || sum_ms < -limit_ms - g->downtime_ms", "")],
+    "clock-trusted-after-restart": [("replication/core/clock_guard.c", " && step_ms <= DOWNTIME_MAX_MS", "")],
     # Bodies that the state refers to.
     "freed-by-the-clock": [("store/bodies/collect.c", "if (p->until_ms < c->time_ms)",
                             CLOCK + " if (p->until_ms < clock_wall_ms())"),

@@ -89,6 +89,8 @@ void script_main(void *arg)
     } else if (plan.two_zones) {
         sim_spawn(sim_host(0), "rule", zones_rule_set, NULL);
     }
+    if (plan.clock_jumps)
+        sim_spawn(sim_host(0), "clocks", clock_jumps_run, NULL);
     faults_run();
     faults_heal();
     settle();

@@ -86,6 +86,7 @@ struct plan {
     bool tiering;     /* bodies move to a faulty bucket, and back */
     bool claims;      /* tiering, with another cluster on the bucket and an operator who claims its packs */
     bool low_disks;   /* in the end, elections while all disks are below their reserve */
+    bool clock_jumps; /* of days to years, which the cluster must ignore */
     bool torn_log;    /* at the start, acknowledged entries are corrupted after a power cut */
     bool slow;        /* in the end, one disk, link or CPU is slow for a long time */
     bool two_zones;   /* acknowledge.zones is 2 */
@@ -189,6 +190,9 @@ int poison_skip(const char *dir, const struct store_options *o, struct err_detai
 
 /* ---- script_clone.c ---- */
 void fault_clone(void); /* while no other fault is under way */
+
+/* ---- script_clocks.c ---- */
+void clock_jumps_run(void *arg); /* for plan.trouble_us */
 
 /* ---- script_low_disks.c ---- */
 void fault_low_disks(void); /* while no other fault is under way */

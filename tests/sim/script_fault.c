@@ -420,6 +420,7 @@ void plan_draw(void)
         (sim_seed % 100000 >= 900 && sim_seed % 100000 < 950) || (sim_seed % 100000 >= 375 && sim_seed % 100000 < 400);
     plan.sieve = sim_seed % 100000 >= 850 && sim_seed % 100000 < 900;
     plan.attributes = sim_seed % 100000 >= 825 && sim_seed % 100000 < 850;
+    plan.clock_jumps = sim_seed % 100000 >= 300 && sim_seed % 100000 < 325;
     plan.reads = sim_seed % 100000 >= 325 && sim_seed % 100000 < 350;
     plan.email = sim_seed % 100000 >= 350 && sim_seed % 100000 < 400;
     plan.torn_log = sim_seed % 100000 >= 400 && sim_seed % 100000 < 425;
@@ -433,7 +434,7 @@ void plan_draw(void)
         plan.janitor_stalls_ppm = (unsigned)sim_below(500000);
     }
     plan.restore = sim_chance(plan.email ? 400000 : 100000);
-    plan.upgrade = sim_chance(150000) && !plan.two_zones;
+    plan.upgrade = sim_chance(150000) && !plan.two_zones && !plan.clock_jumps;
     plan.old_format = (uint32_t)sim_between(STORE_FORMAT_FIRST, store_format_newest - 1);
     if (plan.upgrade)
         for (unsigned i = 0; i < NODES; i++)
@@ -460,6 +461,10 @@ void plan_draw(void)
         plan.hold_loop = false;
         plan.trouble_us *= plan.claims ? 2 : 1;
         plan.weight[FAULT_HOURS] = plan.claims ? 0 : plan.weight[FAULT_HOURS] + 4; /* other_cluster_clock_run */
+    }
+    if (plan.clock_jumps) {
+        plan.weight[FAULT_CRASH_ALL] += 4;
+        plan.weight[FAULT_HOURS] = 0;
     }
     if (!plan.collect) /* nobody minds */
         plan.weight[FAULT_HOURS] = 0;

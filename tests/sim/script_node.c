@@ -162,6 +162,7 @@ static int parts_open(struct sim_node *n, struct store **s_r, struct blob_log **
                                     .replace_after_ms = plan.replace_after_ms,
                                     .prefer_after_ms = plan.prefer_after_ms,
                                     .voters_target = plan.voters,
+                                    .clock_jump_s = plan.clock_jumps ? 3600 : 0, /* 0 lets hours_skip work */
                                     .zone = node_zone(n),
                                     .no_read_lease = !plan.read_lease,
                                     .format_max = n->format_max,
