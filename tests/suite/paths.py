@@ -111,6 +111,8 @@ STEPS_OF = {
     "protocol/smtp/": "bad-input binary-mime differential queue-bounces queue-forwards",
     "protocol/spf/": "mail-checks",
     "replication/": "+sim-mutants +jepsen-like apart catch-up disk-full heal-body outage transfer",
+    "replication/core/clock_": "+sim-mutants clock-jump operator queue-clocks",
+    "replication/core/cluster_time": "+sim-mutants +jepsen-like clock-jump operator queue-clocks",
     "replication/core/": "+sim-mutants +jepsen-like apart catch-up disk-full heal-body outage transfer slow-nodes two-zones tiebreaker-* "
                          "zone-outage member-removal",
     "replication/health": "+sim-mutants slow-nodes two-zones tiebreaker-standby",
