@@ -2,6 +2,7 @@
 
 #include "base/err.h"
 #include "base/log.h"
+#include "base/log_output.h"
 #include "base/poison.h"
 
 #include <stdlib.h>
@@ -14,6 +15,7 @@ enum { EXIT_LACKING = 70 }; /* EX_SOFTWARE, as for failing storage: start again 
 _Noreturn void mem_lacking(size_t n)
 {
     log_without_memory("out of memory", "octets", n);
+    log_flush();
     _exit(EXIT_LACKING);
 }
 

@@ -1,4 +1,5 @@
 /* maild: one node of a Merlion cluster. */
+#include "base/log_output.h"
 #include "base/mem.h"
 #include "node/check_config.h"
 #include "node/node.h"
@@ -177,12 +178,16 @@ static int run_node(struct config *c)
     mallopt(M_TRIM_THRESHOLD, 32 << 20);
     mallopt(M_ARENA_MAX, (int)uv_available_parallelism() + 1); /* each keeps what it once needed */
     signal(SIGPIPE, SIG_IGN);
+    log_output_start();
     log_set_level(c->log_level);
     log_set_json(c->log_json);
     check_config_files(c);
     config_problems_log(c);
     if (node_start(c, &n, &e)) {
-        fprintf(stderr, "%smaild: %s\n", log_priority_prefix(LOG_ERROR), e.text);
+        char line[sizeof e.text + 16];
+        snprintf(line, sizeof line, "%smaild: %s\n", log_priority_prefix(LOG_ERROR), e.text);
+        log_output_write(slice_str(line), true);
+        log_flush();
         _exit(EXIT_START); /* nothing was promised yet; what is open, threads too, ends with the process */
     }
     int code = node_run(n);

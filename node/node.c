@@ -3,6 +3,7 @@
 #include "node/admin/accounts/leaver_timer.h"
 #include "node/cluster/problems.h"
 #include "base/clock.h"
+#include "base/log_output.h"
 #include "node/tls/acme/acme.h"
 #include "node/tls/acme/served.h"
 #include "node/admin/cluster/drain.h"
@@ -48,6 +49,7 @@
 #include "node/runtime/memory.h"
 #include "node/cluster/names.h"
 #include "node/runtime/process.h"
+#include "node/runtime/systemd_notify.h"
 #include "node/sessions.h"
 #include "node/search/texts/attached.h"
 #include "node/search/texts/texts.h"
@@ -65,12 +67,14 @@
 #include "node/maintenance/janitor.h"
 #include "node/objectstore/tiering.h"
 #include "node/offline/recover.h"
+#include "node/maintenance/peer_names.h"
 #include "node/maintenance/refresh.h"
 #include "node/maintenance/replicas.h"
 #include "node/maintenance/suspect.h"
 #include "node/maintenance/watchdog.h"
 #include "node/objectstore/monitor.h"
 #include "node/offline/restore.h"
+#include "replication/addresses.h"
 #include "replication/offline.h"
 
 #include <errno.h>
@@ -80,7 +84,6 @@
 #include <sys/file.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
-#include <systemd/sd-daemon.h>
 #include <unistd.h>
 
 /* Mail listeners follow what replication says:
@@ -136,6 +139,7 @@ struct node {
     struct watchdog *watchdog;
     struct replicas *replicas;
     struct refresher *refresher;
+    struct peer_names *peer_names;
     struct audit_upload *audit_upload;
     struct storage_monitor *storage_monitor;
     struct domain_meter *domain_meter;
@@ -254,6 +258,7 @@ static void tell(void *arg, uint64_t member, struct slice bytes)
 static void process_end(int status, const char *why)
 {
     log_event(LOG_ERROR, "ending the process", LOG_E("code", status), LOG_S("why", why));
+    log_flush();
     _exit(70);
 }
 
@@ -319,6 +324,7 @@ static int become_member(void *node, struct err_detail *e)
         .name = c->name,
         .listen = c->peer_listen,
         .advertise = c->peer_advertise,
+        .addresses = c->peer_addresses,
         .hostname = c->hostname,
         .zone = c->zone,
         .heartbeat_ms = c->heartbeat_ms,
@@ -352,6 +358,7 @@ static int become_member(void *node, struct err_detail *e)
         .fatal = fatal,
         .committed = committed,
     };
+    peer_addresses_load(c->data);
     int r = replication_start(&rc, n->services.store, n->services.blobs, &n->services.replication, e);
     if (r == 0 && replication_is_member(c->data)) {
         replication_reserve_set(n->services.replication, suspect_crashes() > 0);
@@ -359,6 +366,7 @@ static int become_member(void *node, struct err_detail *e)
         tiering_start(&n->services, memory_share(n, COLD_CACHE), n->config->disk_reserve);
         n->audit_upload = audit_upload_start(&n->services);
         n->refresher = refresher_start(&n->services);
+        n->peer_names = peer_names_start(&n->services, c);
         n->domain_meter = domain_meter_start(&n->services);
         directory_sync_start(n->directory_sync);
         n->acme = acme_start(&n->services, c->queue_resolvers, c->queue_ca_file);
@@ -390,6 +398,7 @@ static void replication_end(struct node *n)
     activity_writer_stop(&n->activity);
     audit_upload_stop(&n->audit_upload);
     refresher_stop(&n->refresher);
+    peer_names_stop(&n->peer_names);
     domain_meter_stop(&n->domain_meter);
     directory_sync_stop(n->directory_sync);
     acme_stop(&n->acme);
@@ -478,6 +487,16 @@ static void healed(struct node *n)
     store_aside_remove(n->config->data);
 }
 
+static void stall_problems(const struct node *n, struct member_problems *out)
+{
+    if (n->health.workers_hung)
+        member_problems_add(out, PROBLEM_WORKER_HUNG, "no answer from %u of its %u worker threads: restart the node",
+                            n->health.workers_hung, workers_count(n->workers));
+    if (log_is_dropping())
+        member_problems_add(out, PROBLEM_LOG_DROPPING,
+                            "it drops log lines: check journald, or the program or file that takes its standard error");
+}
+
 /* What only the node itself knows, for mailctl status; what all know the leader says. */
 static void problems_tell(struct node *n, const struct replication_now *now)
 {
@@ -490,6 +509,8 @@ static void problems_tell(struct node *n, const struct replication_now *now)
     if (code && n->config->clients)
         member_problems_add(&found, code, "%s", certificate);
     checker_problem(n->checker, replication_in_reserve(n->services.replication), &found);
+    stall_problems(n, &found);
+    peer_names_problems(n->peer_names, &found);
     checks_problem(n->services.checks, &found);
     relay_problem(n->services.relay, &found);
     struct err_detail why;
@@ -586,7 +607,10 @@ static void check(uv_timer_t *t)
         healed(n);
     load_check(n);
     crash_check_follow(n);
-    watchdog_beat(n->watchdog);
+    n->health.workers_hung = workers_check(n->workers);
+    n->health.all_workers_hung = n->health.workers_hung == workers_count(n->workers);
+    if (!n->health.all_workers_hung)
+        watchdog_beat(n->watchdog);
     bool in_touch = now.has_leader && now.clock_known && now.applied > 0;
     if (n->serving == SERVING_CLOSED && synced && in_touch && now.role != 2 && !n->draining &&
         !replication_in_reserve(n->services.replication))
@@ -599,7 +623,7 @@ static void check(uv_timer_t *t)
         replication_listening(n->services.replication, n->serving == SERVING_OPEN && n->config->clients);
     if (!n->told_ready && ((n->serving == SERVING_OPEN && now.writable) || !n->services.replication)) {
         n->told_ready = true;
-        sd_notify(0, "READY=1");
+        systemd_notify(SYSTEMD_READY);
     }
 }
 
@@ -643,7 +667,7 @@ static void node_stop(struct node *n)
     if (n->stopping)
         return;
     n->stopping = true;
-    sd_notify(0, "STOPPING=1");
+    systemd_notify(SYSTEMD_STOPPING);
     node_drain(n);
     if (n->serving == SERVING_CLOSED)
         node_end(n);

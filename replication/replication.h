@@ -29,6 +29,7 @@ struct replication_config {
     const char *name;       /* node name */
     const char *listen;     /* peer address to bind, host:port */
     const char *advertise;  /* peer address told to others */
+    const char *addresses;  /* overrides (replication/addresses.h), or NULL; not copied */
     const char *hostname;   /* what mail clients and other mail servers know this node by */
     const char *zone;       /* the data center that it is in: voters are spread over them; NULL: it does not say */
     unsigned heartbeat_ms;  /* 100 */
@@ -113,9 +114,11 @@ uint64_t replication_given_up(const char *data_dir);
     "this node is fenced and serves no clients: it was given up as lost when the cluster was recovered without it "    \
     "(maild recover)"
 /* What there is, and who else answers: some seconds. Nothing is changed. ERR_NOTFOUND: no member of a cluster. */
-int replication_recovery_look(const char *data_dir, struct store *s, struct recovery *r_r, struct err_detail *e);
+int replication_recovery_look(const char *data_dir, const char *overrides, struct store *s, struct recovery *r_r,
+                              struct err_detail *e);
 /* Fills in only the members and whether they answer. It needs no log, so it works after an interrupted recovery. */
-int replication_recovery_probe(const char *data_dir, struct store *s, struct recovery *r_r, struct err_detail *e);
+int replication_recovery_probe(const char *data_dir, const char *overrides, struct store *s, struct recovery *r_r,
+                               struct err_detail *e);
 /* From its next start on this node alone is the cluster, with what `s` has: call replication_log_apply first, as the log
  * is replaced. Identifiers are renewed (store_renew). The others are removed for ever, as their logs may say something else:
  * they join anew. The caller made sure that none of them runs. After a failure or a crash, call it again. */

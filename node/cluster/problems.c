@@ -89,6 +89,13 @@ static const struct remedy {
      .advice = "Other nodes take over its work until it has recovered. Check what else runs on the machine, its CPU "
                "limits, swapping, and the steal time of a virtual machine.",
      .command = "vmstat 2"},
+    {.code = PROBLEM_PEER_NAME, .command = "getent ahosts HOST"},
+    {.code = PROBLEM_LOG_DROPPING, .command = "systemctl status systemd-journald"},
+    {.code = PROBLEM_WORKER_HUNG,
+     .advice = "The clients of a hung worker get no reply. New clients go to the other workers, or to other nodes. "
+               "Unless its disk is stalled, restart the node.",
+     .command = "systemctl restart maild",
+     .grave = true},
     {.code = PROBLEM_SLOW_LINK, .command = "mailctl member list"},
     {.code = PROBLEM_BODY_LINK,
      .advice = "The peer port works, but the port after it passes no full-sized packets. Check the firewall and the "

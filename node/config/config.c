@@ -36,6 +36,7 @@ static const struct key keys[] = {
     KEY("node", "log_format", FORMAT, log_json, 0, 0),
     KEY("peer", "listen", TEXT, peer_listen, 0, 127),
     KEY("peer", "advertise", TEXT, peer_advertise, 0, 127),
+    KEY("peer", "addresses", TEXT, peer_addresses, 0, 4000),
     KEY("peer", "heartbeat_ms", NUMBER, heartbeat_ms, 10, 10000),
     KEY("peer", "election_ms", NUMBER, election_ms, 50, 60000),
     KEY("peer", "quorum_timeout_s", NUMBER, quorum_timeout_s, 0, 86400),
@@ -449,15 +450,24 @@ void config_free(struct config **cp)
     *cp = NULL;
     if (!c)
         return;
-    char *texts[] = {c->path,           c->name,
-                     c->data,           c->hostname,
-                     c->zone,           c->peer_listen,
-                     c->peer_advertise, c->admin_socket,
-                     c->http_listen,    c->tls_certificate,
-                     c->tls_key,        c->queue_resolvers,
-                     c->queue_ca_file,  c->filter_rspamd,
-                     c->filter_milter,  c->filter_controller,
-                     c->attachment_text};
+    char *texts[] = {c->path,
+                     c->name,
+                     c->data,
+                     c->hostname,
+                     c->zone,
+                     c->peer_listen,
+                     c->peer_advertise,
+                     c->admin_socket,
+                     c->http_listen,
+                     c->tls_certificate,
+                     c->tls_key,
+                     c->queue_resolvers,
+                     c->queue_ca_file,
+                     c->filter_rspamd,
+                     c->filter_milter,
+                     c->filter_controller,
+                     c->attachment_text,
+                     c->peer_addresses};
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++)
         mem_free(texts[i]);
     for (unsigned i = 0; i < c->tls_more_n; i++) {

@@ -35,7 +35,7 @@ struct config {
     char *name, *data, *hostname, *zone;
     enum log_level log_level;
     bool log_json;
-    char *peer_listen, *peer_advertise;
+    char *peer_listen, *peer_advertise, *peer_addresses;
     unsigned heartbeat_ms, election_ms, voters;
     unsigned quorum_timeout_s; /* without a leader, until client connections are closed; 0: never */
     unsigned clock_jump_s;     /* a larger jump of the clocks needs confirmation; 0: none does */

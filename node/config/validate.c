@@ -4,6 +4,7 @@
 
 #include "node/runtime/inside.h"
 #include "base/mem.h"
+#include "replication/addresses.h"
 
 #include <arpa/inet.h>
 #include <ctype.h>
@@ -147,6 +148,21 @@ static void advertise_validate(struct config *c, unsigned listen_port)
                key, c->peer_advertise);
 }
 
+static void overrides_validate(struct config *c)
+{
+    struct slice rest = slice_str(c->peer_addresses), name, address;
+    while (peer_override_next(&rest, &name, &address)) {
+        struct endpoint at = endpoint_parse(address);
+        if (name.n == 0 || address.n > 127 || at.port == 0 || at.port == 65535 || !is_host(at.host)) {
+            REPORT(c, CONFIG_ERROR, "peer", "addresses",
+                   "[peer] addresses: expected NAME=HOST:PORT for each node, separated by spaces");
+            return;
+        }
+    }
+    REPORT(c, CONFIG_WARNING, "peer", "addresses",
+           "[peer] addresses overrides the member list: remove it once mailctl member list shows these addresses");
+}
+
 static void peer_validate(struct config *c)
 {
     struct endpoint at = endpoint_parse(slice_str(c->peer_listen));
@@ -158,6 +174,8 @@ static void peer_validate(struct config *c)
         REPORT(c, CONFIG_MISTAKE, "peer", "listen", "[peer] listen = %s: expected HOST:PORT, such as [::]:7450",
                c->peer_listen);
     advertise_validate(c, at.port);
+    if (c->peer_addresses)
+        overrides_validate(c);
 }
 
 /* A failover takes up to two election timeouts, and as much again after a split vote. It must close no connection. */

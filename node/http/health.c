@@ -102,14 +102,15 @@ void health_set(struct health *h, bool member, const struct replication_now *now
     h->had_leader |= member && now->has_leader;
     if (member && !h->member_ms)
         h->member_ms = clock_steady_ms();
-    h->not_read_ready = !member            ? h->services->given_up ? REPLICATION_FENCED : "belongs to no cluster"
-                        : draining         ? "draining"
-                        : now->healing     ? "healing: rebuilding the corrupt metadata store"
-                        : now->syncing     ? "syncing metadata from a peer"
-                        : now->refused     ? "rejected by the cluster: see this node's log for the reason"
-                        : slow             ? slow
-                        : now->stuck       ? "disk full: cannot apply changes from other nodes"
-                        : !now->has_leader ? leaderless_reason(h)
+    h->not_read_ready = !member               ? h->services->given_up ? REPLICATION_FENCED : "belongs to no cluster"
+                        : draining            ? "draining"
+                        : now->healing        ? "healing: rebuilding the corrupt metadata store"
+                        : now->syncing        ? "syncing metadata from a peer"
+                        : now->refused        ? "rejected by the cluster: see this node's log for the reason"
+                        : h->all_workers_hung ? "no worker thread answers"
+                        : slow                ? slow
+                        : now->stuck          ? "disk full: cannot apply changes from other nodes"
+                        : !now->has_leader    ? leaderless_reason(h)
                         : !now->writable
                             ? "no contact with the leader (or, on the leader, with a majority): writes would fail"
                         : !serving    ? "not serving yet"
@@ -241,6 +242,8 @@ void health_init(struct health *h, struct metrics *m, struct services *s, bool c
                   NULL, read_ready, &h->not_read_ready);
     metrics_gauge(m, "merlion_serves_clients", "0 on a node with clients = no, which is never ready", NULL,
                   metrics_read_bool, &h->clients);
+    metrics_gauge(m, "merlion_workers_hung", "Worker threads that do not answer, and get no new clients", NULL,
+                  read_unsigned, &h->workers_hung);
     health_metrics_add(m, &h->replication);
     metrics_gauge(m, "merlion_leader", "1 on the Raft leader", NULL, metrics_read_bool, &h->now.is_leader);
     metrics_gauge(m, "merlion_has_leader", "1 when a leader is known", NULL, metrics_read_bool, &h->now.has_leader);

@@ -18,6 +18,8 @@ struct health {
     bool draining, clients;
     int64_t member_ms; /* steady: since when the node is a member; 0: it is none */
     bool had_leader;
+    unsigned workers_hung; /* the node sets these two before health_set */
+    bool all_workers_hung;
     struct replication_now now;
     struct replication_health replication;
     struct blob_stats blobs;

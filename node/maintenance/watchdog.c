@@ -2,6 +2,7 @@
 
 #include "base/mem.h"
 #include "node/runtime/rounds.h"
+#include "node/runtime/systemd_notify.h"
 #include "replication/health.h"
 
 #include <fcntl.h>
@@ -11,7 +12,7 @@
 #include <systemd/sd-daemon.h>
 #include <unistd.h>
 
-enum { PROBE_EVERY_S = 5, PROBE_BYTES = 4096, PROBE_FILES = 2, LAST_WORDS_S = 5 };
+enum { PROBE_EVERY_S = 5, PROBE_BYTES = 4096, PROBE_FILES = 2 };
 
 struct watchdog {
     struct watchdog_config c;
@@ -75,12 +76,10 @@ static void supervise(void *arg)
     struct replication *r = atomic_load(&w->replication);
     int64_t waited_s = r ? replication_disk_wait_ms(r) / 1000 : 0;
     w->stalled_s = w->stalled_s < waited_s ? w->stalled_s + 1 : waited_s;
-    if (w->c.disk_timeout_s != 0 && w->stalled_s >= w->c.disk_timeout_s) {
-        alarm(LAST_WORDS_S); /* the log may be on that disk */
+    if (w->c.disk_timeout_s != 0 && w->stalled_s >= w->c.disk_timeout_s)
         w->c.timed_out();
-    }
     if (w->patience_ms != 0 && (waited_s > 0 || threads_progress(w, r)))
-        sd_notify(0, "WATCHDOG=1");
+        systemd_notify(SYSTEMD_WATCHDOG);
 }
 
 struct watchdog *watchdog_start(const struct watchdog_config *c)

@@ -17,7 +17,7 @@ struct watchdog_config {
 struct watchdog *watchdog_start(const struct watchdog_config *c);
 /* From now on the disk is watched. r must run until watchdog_stop. */
 void watchdog_watch(struct watchdog *w, struct replication *r);
-/* The main thread calls this several times a second. */
+/* The main thread calls this several times a second, unless all workers are hung. */
 void watchdog_beat(struct watchdog *w);
 void watchdog_stop(struct watchdog **w);
 

@@ -97,7 +97,7 @@ static int look(const struct config *c, struct recovery *r, struct count *n, str
         return rc;
     if ((rc = store_open(c->data, &(struct store_options){0}, &s, e)) != 0)
         return rc;
-    if ((rc = replication_recovery_look(c->data, s, r, e)) == 0)
+    if ((rc = replication_recovery_look(c->data, c->peer_addresses, s, r, e)) == 0)
         rc = bodies_count(c, s, n, e);
     store_close(&s);
     return rc;
@@ -221,7 +221,7 @@ static int resume(const struct config *c, const char *occupied)
     struct err_detail e = {""};
     int rc = store_open(c->data, &(struct store_options){0}, &s, &e);
     if (rc == 0)
-        rc = replication_recovery_probe(c->data, s, &r, &e);
+        rc = replication_recovery_probe(c->data, c->peer_addresses, s, &r, &e);
     store_close(&s);
     if (rc)
         return refuse(e.text);

@@ -2,6 +2,7 @@
 #include "replication/core/core.h"
 
 #include "base/clock.h"
+#include "replication/addresses.h"
 #include "replication/raft/message.h"
 
 #include <stdlib.h>
@@ -415,7 +416,7 @@ static struct peer *peer_get(struct replication *r, uint64_t id, struct slice ad
 static bool member_seen(void *arg, const struct store_member *m)
 {
     struct replication *r = arg;
-    struct peer *p = peer_get(r, m->id, m->address);
+    struct peer *p = peer_get(r, m->id, peer_address(r->c.addresses, m->name, m->address));
     if (p) {
         p->is_member = true;
         snprintf(p->name, sizeof p->name, "%.*s", (int)m->name.n, (const char *)m->name.p);
@@ -460,7 +461,9 @@ static void roster_seen(struct replication *r)
     struct roster now;
     trust_get(r->identity.trust, &now);
     for (unsigned i = 0; i < now.n; i++) {
-        struct peer *p = peer_get(r, now.members[i].id, slice_str(now.members[i].address));
+        const struct roster_member *m = &now.members[i];
+        struct peer *p = core_peer(r, m->id);
+        p = peer_get(r, m->id, peer_address(r->c.addresses, slice_str(p ? p->name : ""), slice_str(m->address)));
         if (p)
             p->trusted = true;
     }

@@ -8,10 +8,11 @@
 #include "replication/raft/offline.h"
 
 #include "base/clock.h"
+#include "io/resolver.h"
+#include "replication/addresses.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <netdb.h>
 #include <poll.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -23,22 +24,23 @@ enum { ANSWER_MS = 3000 };
 
 static int dial(const char *address)
 {
-    char host[128];
-    const char *colon = strrchr(address, ':');
-    struct addrinfo *found, hints = {.ai_socktype = SOCK_STREAM};
-    if (!colon)
+    char host[RESOLVER_HOST_SIZE];
+    uint16_t port;
+    struct resolver_answer found;
+    if (!resolver_split(address, host, &port))
         return -1;
-    size_t n = (size_t)(colon - address);
-    bool brackets = n > 1 && address[0] == '[' && address[n - 1] == ']';
-    snprintf(host, sizeof host, "%.*s", (int)(brackets ? n - 2 : n), address + brackets);
-    if (getaddrinfo(host, colon + 1, &hints, &found) != 0)
+    resolver_wait(host, (struct resolver_wait_options){.patient = true}, &found);
+    if (found.n == 0) {
+        (void)fprintf(stderr, "maild: warning: cannot resolve %s (%s), so that member may still be running\n", host,
+                      found.error);
         return -1;
-    int fd = socket(found->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    if (fd >= 0 && connect(fd, found->ai_addr, found->ai_addrlen) != 0 && errno != EINPROGRESS) {
+    }
+    union resolver_address to = resolver_address_with_port(found.addresses[0], port);
+    int fd = socket(to.any.sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    if (fd >= 0 && connect(fd, &to.any, sizeof to) != 0 && errno != EINPROGRESS) {
         close(fd);
         fd = -1;
     }
-    freeaddrinfo(found);
     return fd;
 }
 
@@ -53,11 +55,11 @@ static void others_dial(struct recovery *r)
 {
     struct pollfd fds[REPLICATION_MEMBERS_MAX];
     unsigned open = 0;
-    int64_t until = clock_steady_ms() + ANSWER_MS;
     for (unsigned i = 0; i < r->n; i++) {
         fds[i] = (struct pollfd){.fd = dial(r->others[i].address), .events = POLLOUT};
         open += fds[i].fd >= 0;
     }
+    int64_t until = clock_steady_ms() + ANSWER_MS; /* after the lookups, which can take longer */
     while (open > 0 && clock_steady_ms() < until && poll(fds, r->n, (int)(until - clock_steady_ms()) + 1) >= 0)
         for (unsigned i = 0; i < r->n; i++)
             if (fds[i].fd >= 0 && fds[i].revents) {
@@ -84,6 +86,15 @@ static bool member_list(void *arg, const struct store_member *m)
     return true;
 }
 
+static void overrides_apply(struct recovery *r, const char *overrides)
+{
+    for (struct recovery_member *o = r->others; o < r->others + r->n; o++) {
+        struct slice address = peer_address(overrides, slice_str(o->name), (struct slice){0});
+        if (address.n)
+            snprintf(o->address, sizeof o->address, "%.*s", (int)address.n, (const char *)address.p);
+    }
+}
+
 static int mark_read(const char *data_dir, struct mark *m, struct err_detail *e)
 {
     char path[4200];
@@ -96,7 +107,8 @@ static void raft_path(char *path, size_t n, const char *data_dir)
     snprintf(path, n, "%s/raft", data_dir);
 }
 
-int replication_recovery_probe(const char *data_dir, struct store *s, struct recovery *r, struct err_detail *e)
+int replication_recovery_probe(const char *data_dir, const char *overrides, struct store *s, struct recovery *r,
+                               struct err_detail *e)
 {
     struct link_identity id;
     struct store_view *v;
@@ -110,6 +122,8 @@ int replication_recovery_probe(const char *data_dir, struct store *s, struct rec
         return err_set(e, rc, "cannot read the metadata store: %s", err_text(rc));
     store_member_each(v, member_list, r);
     store_view_close(&v);
+    overrides_apply(r, overrides);
+    peer_addresses_load(data_dir);
     others_dial(r);
     return 0;
 }
@@ -119,11 +133,12 @@ static void torn(void *data_dir)
     torn_log_found_offline(*(const char **)data_dir);
 }
 
-int replication_recovery_look(const char *data_dir, struct store *s, struct recovery *r, struct err_detail *e)
+int replication_recovery_look(const char *data_dir, const char *overrides, struct store *s, struct recovery *r,
+                              struct err_detail *e)
 {
     char path[4200];
     struct store_position p;
-    int rc = replication_recovery_probe(data_dir, s, r, e);
+    int rc = replication_recovery_probe(data_dir, overrides, s, r, e);
     if (rc)
         return rc;
     raft_path(path, sizeof path, data_dir);

@@ -5,7 +5,7 @@ add_executable(break_index break_index.c)
 target_link_libraries(break_index PRIVATE store)
 
 # Preloaded into maild by support/disks.py.
-foreach(library slow_disk charset_crash check_faults)
+foreach(library slow_disk charset_crash check_faults machine_faults)
   add_library(${library} MODULE ${library}.c)
   target_compile_definitions(${library} PRIVATE _GNU_SOURCE)
   target_compile_options(${library} PRIVATE -O2 -Wall -Wextra -Wshadow -Wconversion -Wstrict-prototypes -Werror -U_FORTIFY_SOURCE)

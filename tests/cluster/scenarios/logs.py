@@ -32,9 +32,11 @@ class Log:
     """What a node has logged since this object was made."""
 
     def __init__(self, node, log_format):
+        node.log_settle()
         self.node, self.format, self.start = node, log_format, os.path.getsize(node.log)
 
     def text(self):
+        self.node.log_settle()
         with open(self.node.log, "rb") as f:
             f.seek(self.start)
             data = f.read()

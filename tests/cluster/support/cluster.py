@@ -1,5 +1,6 @@
 """A cluster of a scenario's own: dev/cluster in a temporary folder, and what tests ask of it."""
 import contextlib
+import glob
 import importlib.machinery
 import importlib.util
 import json
@@ -199,7 +200,17 @@ class Node:
     def connect(self, service, timeout=60, source=None):
         return socket.create_connection((self.host, self.port[service]), timeout=timeout, source_address=source and (source, 0))
 
+    def log_settle(self):
+        """Lets the node's log thread write what is queued, so that the log has the events behind every reply so far."""
+        def writes(path):
+            with contextlib.suppress(FileNotFoundError, ProcessLookupError), open(path) as f:
+                return re.search(r"\(log\) [RD]", f.read())
+        busy, deadline = glob.glob(f"/proc/{self.pid()}/task/*/stat"), time.monotonic() + 2
+        while (busy := list(filter(writes, busy))) and time.monotonic() < deadline:
+            time.sleep(0.001)
+
     def log_text(self):
+        self.log_settle()
         with open(self.log, errors="replace") as f:
             return f.read()
 

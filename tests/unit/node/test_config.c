@@ -349,6 +349,17 @@ static void test_mistakes(void **state)
     config_free(&c);
 }
 
+static void test_bad_overrides(void **state)
+{
+    (void)state;
+    static const char *const texts[] = {MINIMAL "addresses = h:1\n", MINIMAL "addresses = =h:1\n",
+                                        MINIMAL "addresses = n2=h:1 n3=h\n", MINIMAL "addresses = n2=h:1,n3=h:2\n"};
+    for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
+        struct config *c = load_with(texts[i], CONFIG_ERROR, 6, "expected NAME=HOST:PORT");
+        config_free(&c);
+    }
+}
+
 /* These work, so they pass --check-config. */
 static void test_warnings(void **state)
 {
@@ -359,6 +370,7 @@ static void test_warnings(void **state)
         const char *says;
     } rows[] = {
         {"[node]\nname = n 1\ndata = d\nhostname = h\n[peer]\nlisten = h:1\n", 2, "should not contain spaces"},
+        {MINIMAL "addresses = n2=h:1  n3=[::1]:2\n", 6, "overrides the member list"},
         {MINIMAL "[node]\nzone = “sg1”\n", 7, "must not be quoted"},
         {MINIMAL "[node]\nhostname = bücher.example\n", 7, "xn--"},
         {MINIMAL "[tsl]\n", 6, "unknown section [tsl]"},
@@ -477,6 +489,7 @@ int main(void)
                                        cmocka_unit_test(test_existing_path_keeps_its_space),
                                        cmocka_unit_test(test_mistakes),
                                        cmocka_unit_test(test_warnings),
+                                       cmocka_unit_test(test_bad_overrides),
                                        cmocka_unit_test(test_no_false_alarm),
                                        cmocka_unit_test(test_deprecated),
                                        cmocka_unit_test(test_all_problems),
