@@ -314,6 +314,7 @@ MUTANTS = {
     # The two-zone rule (plan.two_zones).
     "two-zones-forget-bodies": [("replication/bodies/put.c", "(!u->p->two_zones || is_in_two_zones(u, false))", "true")],
     "two-zones-forget-the-log": [("replication/core/propose.c", "/ ENTRY_COMMANDS_MAX <= r->zone_rule.index", "")],
+    "two-zones-trust-a-retry": [("replication/core/zone_barrier.c", "b->index = visible_index(r);", "b->index = visible_index(r) > 0;")],
     "two-zones-count-nodes": [("replication/core/zone_rule.c", " && strcmp(held[i].zone, held[k].zone) != 0", "")],
     "zone-never-away": [("replication/core/zone_rule.c", "away = away && z->wanted;", "away = false;")],
     "degraded-for-ever": [("replication/core/zone_rule.c", "? !has_caught_up(r, now)", "? true")],
