@@ -92,10 +92,10 @@ static bool subject_is_valid(const struct parser_job *job, struct slice result)
 }
 
 const struct parser_kind_row parser_kinds[PARSER_KINDS] = {
-    [PARSE_INDEX] = {"index", index_run, index_is_valid, GRAMS_ENTRY_MAX, 5},
-    [PARSE_PREVIEW] = {"preview", preview_run, preview_is_valid, PREVIEW_MAX, 5},
-    [PARSE_ATTACHMENT] = {"attachment", attachment_run, NULL, PARSER_ATTACHMENT_MAX, 5},
-    [PARSE_TEXT] = {"attachment-index", text_run, NULL, GRAM_SPACE / 8, 5},
-    [PARSE_REPORT_SUBJECT] = {"report-subject", subject_run, subject_is_valid, 1, 5},
-    [PARSE_REPORT] = {"report", report_job_run, report_job_is_valid, REPORT_JOB_RESULT_MAX, 20},
+    [PARSE_INDEX] = {"index", index_run, index_is_valid, GRAMS_ENTRY_MAX, 2},
+    [PARSE_PREVIEW] = {"preview", preview_run, preview_is_valid, PREVIEW_MAX, 2},
+    [PARSE_ATTACHMENT] = {"attachment", attachment_run, NULL, PARSER_ATTACHMENT_MAX, 2},
+    [PARSE_TEXT] = {"attachment-index", text_run, NULL, GRAM_SPACE / 8, 2},
+    [PARSE_REPORT_SUBJECT] = {"report-subject", subject_run, subject_is_valid, 1, 2},
+    [PARSE_REPORT] = {"report", report_job_run, report_job_is_valid, REPORT_JOB_RESULT_MAX, 10},
 };

@@ -16,7 +16,7 @@
 
 enum {
     START_CPU_MS = 10 * 1000,
-    WAIT_FACTOR = 12, /* times the CPU limit: ends a process that hangs without using CPU time */
+    WAIT_FACTOR = 30, /* times the CPU limit: ends a process that hangs without using CPU time */
     STOP_TICKS = 10,  /* so that ordinary jobs finish while the node stops */
     FIRST_PIECE = 64 * 1024,
     PIECE = 256 * 1024,

@@ -173,6 +173,7 @@ def first_cluster(operator, folder, zone):
     say("sent through the balancer by submission and by the printed records, read on mail3 by IMAP")
     for address in (m.address for m in operator.machines.values()):
         check(http(address, "/readyz") == "ready\n" and "merlion_leader" in http(address, "/metrics"), f"{address} is not ready")
+        check("\nmerlion_parser_unavailable 0" in http(address, "/metrics"), f"{address} cannot start a parser process under its unit")
 
 
 def twice(machines):
