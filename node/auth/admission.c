@@ -34,7 +34,7 @@ bool account_has_provider(struct store_view *v, const struct store_account *a)
 }
 
 /* 0: never. */
-static int64_t revoked_ms(struct store_view *v, uint64_t account)
+int64_t credentials_revoked_ms(struct store_view *v, uint64_t account)
 {
     uint64_t ms = 0;
     return slice_u64(attribute_of(v, owner_account(account), REVOKED_ATTRIBUTE), INT64_MAX, &ms) == 0 ? (int64_t)ms : 0;
@@ -78,7 +78,7 @@ uint64_t credential_version(struct store_view *v, const struct store_account *a,
     if (!a)
         return renewal(v) | 1;
     if (kind == CREDENTIAL_OAUTH_TOKEN)
-        return checksum64(provider_of(v, a)) + (uint64_t)revoked_ms(v, a->id);
+        return checksum64(provider_of(v, a)) + (uint64_t)credentials_revoked_ms(v, a->id);
     if (kind == CREDENTIAL_LOCAL_PASSWORD || kind == CREDENTIAL_DIRECTORY_PASSWORD)
         return account_password_version(v, a);
     return web_version(v, a);
@@ -124,7 +124,7 @@ static enum admission app_password_admit(struct store_view *v, struct credential
 
 static enum admission oauth_token_admit(struct store_view *v, const struct credential *c)
 {
-    return c->issued_ms && c->issued_ms <= revoked_ms(v, c->account) ? DENIED_REVOKED : ADMITTED;
+    return c->issued_ms && c->issued_ms <= credentials_revoked_ms(v, c->account) ? DENIED_REVOKED : ADMITTED;
 }
 
 /* A user who has yet to enroll a required second factor is admitted, for that alone (principal.must_enroll). */
@@ -143,10 +143,10 @@ static enum admission link_admit(struct store_view *v, const struct store_accoun
     if (a && account_password_kind(v, a) != CREDENTIAL_LOCAL_PASSWORD)
         return DENIED_SUPERSEDED;
     if (c->maker && (store_account_get(v, c->maker, &maker) != 0 || account_admit(v, &maker, NULL) != ADMITTED ||
-                     c->issued_ms <= revoked_ms(v, c->maker)))
+                     c->issued_ms <= credentials_revoked_ms(v, c->maker)))
         return DENIED_REVOKED;
     /* Like its token, a link outlives a lock or the removal of the token's maker. */
-    return c->token_maker && c->issued_ms <= revoked_ms(v, c->token_maker) ? DENIED_REVOKED : ADMITTED;
+    return c->token_maker && c->issued_ms <= credentials_revoked_ms(v, c->token_maker) ? DENIED_REVOKED : ADMITTED;
 }
 
 /* A token outlives its maker, because programs depend on it. Billing may still read a suspended domain's usage. */

@@ -14,6 +14,8 @@ struct web_login;
 /* Earlier releases enforce neither REVOKED_ATTRIBUTE, nor the makers of links and tokens, nor password_history.h. */
 enum { STORE_FORMAT_ADMISSION = 4 };
 
+int64_t credentials_revoked_ms(struct store_view *v, uint64_t account); /* REVOKED_ATTRIBUTE; 0: never */
+
 enum credential_kind {
     /* Of mail sessions. The first two are also checked at the start of a web login. */
     CREDENTIAL_LOCAL_PASSWORD,

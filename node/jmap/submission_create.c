@@ -120,6 +120,13 @@ static bool prepare(struct creation *k)
     return header_load(k) && jmap_envelope_read(c, k->change, buf_slice(&k->header), identity, &k->envelope);
 }
 
+/* Due times are the state's, whose time may be ahead of the clock. */
+static int64_t release_ms(const struct creation *k)
+{
+    int64_t state_ms = replication_time_ms(jmap_services(k->call)->replication), send_ms = k->envelope.send_ms;
+    return send_ms > state_ms ? send_ms : state_ms + (send_ms - k->now_ms);
+}
+
 static bool object_make(struct creation *k)
 {
     const struct jmap_envelope *e = &k->envelope;
@@ -140,7 +147,7 @@ static bool object_make(struct creation *k)
     k->object.account = jmap_user(k->call);
     k->object.type = EMAIL_TYPE_SUBMISSION;
     k->object.value = (ProtobufCBinaryData){buf_len(&k->value), k->value.base};
-    k->object.expires_ms = e->send_ms + RECORD_MS;
+    k->object.expires_ms = release_ms(k) + RECORD_MS;
     return buf_len(&k->value) <= OBJECT_VALUE_MAX ||
            jmap_refuse_property(k->change, "envelope", "the recipients and their parameters exceed 64 KiB");
 }
@@ -172,13 +179,6 @@ static Merlion__Enqueue *enqueue_pack(struct creation *k)
     q->id = arena_str(a, slice_str(jmap_client(k->call)->session->peer.id));
     q->account = jmap_user(k->call);
     return q;
-}
-
-/* Due times are the state's, whose time may be ahead of the clock. */
-static int64_t release_ms(const struct creation *k)
-{
-    int64_t state_ms = replication_time_ms(jmap_services(k->call)->replication), send_ms = k->envelope.send_ms;
-    return send_ms > state_ms ? send_ms : state_ms + (send_ms - k->now_ms);
 }
 
 static uint64_t enqueue(struct creation *k)

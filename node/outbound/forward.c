@@ -47,7 +47,7 @@ bool forward_sender(struct replication *r, struct store_view *v, struct slice se
     bool done = sender.n > 0 && !srs_domain_is_local(v, domain_of(sender)) && setting_open(r, v, &s);
     if (done) {
         struct slice domain = s.domain.n > 0 ? s.domain : domain_choose(v, alias, chosen);
-        done = domain.n > 0 && srs_write(sender, domain, s.secret, replication_clock_ms(r), out);
+        done = domain.n > 0 && srs_write(sender, domain, s.secret, replication_trusted_ms(r), out);
     }
     buf_wipe(&s.text);
     return done;
@@ -60,7 +60,7 @@ enum srs forward_back(struct replication *r, struct store_view *v, struct slice 
     if (slice_istarts(address, SLICE_LITERAL("SRS0=")) && setting_open(r, v, &s)) {
         struct slice domain = s.domain.n > 0 ? s.domain : domain_of(address);
         if (srs_domain_is_local(v, domain))
-            found = srs_read(address, domain, s.secret, replication_clock_ms(r), out);
+            found = srs_read(address, domain, s.secret, replication_trusted_ms(r), out);
     }
     buf_wipe(&s.text);
     return found;

@@ -232,15 +232,14 @@ bool files_sync(struct files *f)
     return f->fd >= 0 && fdatasync(f->fd) == 0 && directory_sync(f->folder);
 }
 
-/* The modification time is by this machine's clock, so it counts only if it fits the cluster's time of the first note. */
+/* The modification time is by this machine's clock, which may have been behind the cluster's time in the notes. */
 static int64_t last_write_ms(const char *path, const struct stat *st)
 {
     int fd = open(path, O_RDONLY | O_CLOEXEC);
     int64_t begun_ms = fd >= 0 ? begun_read(fd) : 0, modified_ms = (st->st_mtime + 1) * INT64_C(1000);
     if (fd >= 0)
         close(fd);
-    bool fits = begun_ms == 0 || (modified_ms >= begun_ms && modified_ms - begun_ms <= FILE_MS);
-    return fits ? modified_ms : begun_ms + FILE_MS;
+    return modified_ms >= begun_ms ? modified_ms : begun_ms + FILE_MS;
 }
 
 void files_prune(struct files *f, unsigned days, int64_t now_ms)

@@ -56,7 +56,7 @@ static void link_propose(struct admin_call *c, struct store_view **v, enum link_
                                          .account = account,
                                          .maker = c->principal.account,
                                          .token = principal_token(&c->principal),
-                                         .now_ms = replication_clock_ms(c->host->services->replication),
+                                         .now_ms = replication_trusted_ms(c->host->services->replication),
                                          .expires_ms = expires_ms};
     link_generate(*v, &request, secret, &record);
     json_t *answer = answer_make(c, *v, kind, secret);

@@ -63,7 +63,7 @@ static void verify(struct run *r, unsigned i)
     by->why = "signature covers only part of the body (l=)";
     if (hash)
         by->result = dkim_check(s, run_signed_header(r), hash, by->record, r->all->keys,
-                                replication_clock_ms(r->all->services->replication) / 1000, &by->why);
+                                replication_trusted_ms(r->all->services->replication) / 1000, &by->why);
 }
 
 static void work(struct compute_job *job)
