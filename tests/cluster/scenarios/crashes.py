@@ -84,8 +84,8 @@ class World:
         wait_for(lambda: all(n.ready() for n in self.cluster.nodes), 60, "the nodes are not ready")
 
     def named(self, code, row):
-        problems = ask(self.other, "status")["problems"]
-        check(any(p["code"] == code and row["id"] in str(p) and row["serving"] in str(p) for p in problems), problems)
+        status = ask(self.other, "status")
+        check(code in status["codes"] and any(row["id"] in p and row["serving"] in p for p in status["problems"]), status)
 
 
 def stored(w):
@@ -114,7 +114,7 @@ def stored(w):
     check(emails(node, user, properties=["preview"])[0]["preview"] == "", "JMAP preview")
     check("mailctl crash list" in str(ask(node, "mail", "search", "--text", "absent")["notes"]), "mail search does not warn")
     message_id = ask(node, "crash", "show", row["id"])["message_id"]
-    check([m["uid"] for m in ask(node, "mail", "search", "--message-id", message_id)["messages"]] == [1], message_id)
+    check([m["uid"] for m in ask(node, "mail", "search", "--message-id", message_id)["mail"]] == [1], message_id)
 
     w.bug.unlink()
     check(node.ctl("crash", "clear", "unknown", ok=False).returncode == 3, "an unknown id")
