@@ -71,7 +71,7 @@ static void open_to_all_warn(struct store_view *v, struct slice alias, struct sl
     for (struct slice target; targets.n > 0; targets = slice_from(targets, target.n + 1)) {
         target = slice_first(targets, slice_find(targets, 0));
         if (store_target_is_everyone(v, alias, target))
-            rename_note(data, json_string("Warning: anyone on the Internet may send to this list of all users."));
+            admin_note(data, json_string("Warning: anyone on the Internet may send to this list of all users."));
     }
 }
 

@@ -68,8 +68,8 @@ static void old_logins_scanned(struct admin_call *c, json_t *found)
         const json_t *login = json_array_get(found, i);
         gmtime_r(&(time_t){json_integer_value(json_object_get(login, "until_ms")) / 1000}, &tm);
         strftime(when, sizeof when, "%Y-%m-%d %H:%M UTC", &tm);
-        rename_note(c->answer, json_sprintf("The old address %s logs in until %s.",
-                                            json_string_value(json_object_get(login, "address")), when));
+        admin_note(c->answer, json_sprintf("The old address %s logs in until %s.",
+                                           json_string_value(json_object_get(login, "address")), when));
     }
     if (found)
         json_object_set_new(c->answer, "old_logins", found);

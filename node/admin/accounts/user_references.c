@@ -62,7 +62,7 @@ static void references_answer(struct admin_call *c)
     }
     json_t *data = json_pack("{s:s, s:O, s:b}", "address", arg(c, "address"), KEPT, found, "truncated", truncated);
     if (truncated)
-        rename_note(data, json_sprintf("Only the first %d references are shown.", REFERRERS_MAX));
+        admin_note(data, json_sprintf("Only the first %d references are shown.", REFERRERS_MAX));
     admin_ok(c, data);
 }
 
@@ -111,8 +111,8 @@ static void options_scanned(struct admin_call *c, json_t *found)
     json_t *notes = referrers_notes(added, "already names this address, which now means the new user");
     json_array_extend(json_object_get(c->answer, "notes"), notes);
     if (!found)
-        rename_note(c->answer, json_string("This node could not check the settings, lists and Sieve scripts for the "
-                                           "address: see mailctl user references."));
+        admin_note(c->answer, json_string("This node could not check the settings, lists and Sieve scripts for the "
+                                          "address: see mailctl user references."));
     json_decref(notes);
     json_decref(added);
     json_decref(found);
@@ -175,8 +175,8 @@ static void sweep_wait(struct admin_call *c)
         return;
     }
     if (pending)
-        rename_note(c->answer, json_string("References to the user are still being removed. Until that is complete, no "
-                                           "user or alias can get the address."));
+        admin_note(c->answer, json_string("References to the user are still being removed. Until that is complete, no "
+                                          "user or alias can get the address."));
     admin_confirm_on_all(c);
 }
 
@@ -187,7 +187,7 @@ void user_references_report(struct admin_call *c)
     for (size_t i = 0, n = 0; i < json_array_size(found) && n < NOTES_MAX; i++) {
         json_t *note = note_of(json_array_get(found, i));
         if (note)
-            rename_note(c->answer, note);
+            admin_note(c->answer, note);
         n += note != NULL;
     }
     c->deadline_ms = clock_steady_ms() + SWEEP_WAIT_MS;

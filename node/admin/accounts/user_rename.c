@@ -61,8 +61,8 @@ static void members_note(struct admin_call *c)
     store_member_rights_each(v, account, 0, member_count, &n);
     store_view_close(&v);
     if (n > 0)
-        rename_note(c->answer, json_sprintf("Members of the shared mailboxes now find them under Shared/%s.",
-                                            rename_argument(c, "new")));
+        admin_note(c->answer, json_sprintf("Members of the shared mailboxes now find them under Shared/%s.",
+                                           rename_argument(c, "new")));
 }
 
 static void report(struct admin_call *c, json_t *remaining)
@@ -70,10 +70,10 @@ static void report(struct admin_call *c, json_t *remaining)
     const char *old = rename_argument(c, "old");
     bool alias = !admin_arg_bool(&c->request, "no_alias");
     json_object_update_new(c->answer, json_pack("{s:s, s:b}", "new", rename_argument(c, "new"), "alias", alias));
-    rename_note(c->answer,
-                json_sprintf("The login name is now %s. %s is %s%s.", rename_argument(c, "new"), old,
-                             alias ? "an alias" : "no longer an address",
-                             json_object_get(c->answer, LOGIN_UNTIL) ? ", and logs in for the chosen time" : ""));
+    admin_note(c->answer,
+               json_sprintf("The login name is now %s. %s is %s%s.", rename_argument(c, "new"), old,
+                            alias ? "an alias" : "no longer an address",
+                            json_object_get(c->answer, LOGIN_UNTIL) ? ", and logs in for the chosen time" : ""));
     members_note(c);
     rename_remaining(c, remaining, old);
     admin_confirm_on_all(c);

@@ -238,8 +238,8 @@ static void user_locked(struct admin_call *c, json_t *data)
     if (!stricter)
         return;
     json_object_set(data, "replaced_state", stricter);
-    rename_note(data, json_sprintf("This has replaced a stricter lock (%s): the user can now %s.",
-                                   json_string_value(stricter), logs_in ? "log in and receive mail" : "receive mail"));
+    admin_note(data, json_sprintf("This has replaced a stricter lock (%s): the user can now %s.",
+                                  json_string_value(stricter), logs_in ? "log in and receive mail" : "receive mail"));
 }
 
 static void user_lock_set(struct admin_call *c, bool locked)

@@ -147,7 +147,7 @@ static json_t *colleagues_show(struct store_view *v, const struct principal *p, 
 static void time_note(json_t *answer, const char *what, int64_t ms)
 {
     char when[UTC_TEXT_SIZE];
-    rename_note(answer, json_sprintf("%s %s.", what, utc_text(ms, UTC_MINUTE, when)));
+    admin_note(answer, json_sprintf("%s %s.", what, utc_text(ms, UTC_MINUTE, when)));
 }
 
 static void deletion_note(json_t *answer, const json_t *leaver)
@@ -165,10 +165,10 @@ static void deletion_note(json_t *answer, const json_t *leaver)
     if (leaver_number(leaver, "delete_ms"))
         time_note(answer, "The account and its mail are deleted after", leaver_number(leaver, "delete_ms"));
     else
-        rename_note(answer, json_string("No deletion is scheduled."));
+        admin_note(answer, json_string("No deletion is scheduled."));
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
         if (strcmp(texts[i][0], leaver_text(leaver, "deletion_waits_for")) == 0)
-            rename_note(answer, json_string(texts[i][1]));
+            admin_note(answer, json_string(texts[i][1]));
 }
 
 void leaver_show(struct store_view *v, const struct principal *p, const struct store_account *a, json_t *answer)
@@ -194,8 +194,8 @@ void leaver_show(struct store_view *v, const struct principal *p, const struct s
         time_note(answer, forwards ? "Mail is forwarded until" : "Senders get the automatic reply until", until_ms);
     const json_t *colleagues = json_object_get(leaver, "handed_to");
     for (size_t i = 0; i < json_array_size(colleagues); i++)
-        rename_note(answer,
-                    json_sprintf("The mail was handed to %s.", json_string_value(json_array_get(colleagues, i))));
+        admin_note(answer,
+                   json_sprintf("The mail was handed to %s.", json_string_value(json_array_get(colleagues, i))));
     deletion_note(answer, leaver);
     json_decref(record);
 }

@@ -91,11 +91,6 @@ static json_t *notes_of(json_t *answer)
     return json_object_get(answer, "notes");
 }
 
-void rename_note(json_t *answer, json_t *line)
-{
-    json_array_append_new(notes_of(answer), line);
-}
-
 void rename_remaining(struct admin_call *c, json_t *found, const char *name)
 {
     char predicate[ADMIN_ADDRESS_MAX];
@@ -104,7 +99,7 @@ void rename_remaining(struct admin_call *c, json_t *found, const char *name)
     json_array_extend(notes_of(c->answer), notes);
     json_decref(notes);
     if (!found)
-        rename_note(c->answer, json_sprintf("The node is stopping and did not check what still refers to %s.", name));
+        admin_note(c->answer, json_sprintf("The node is stopping and did not check what still refers to %s.", name));
     json_object_set_new(c->answer, "remaining", found ? found : json_null());
 }
 
@@ -121,8 +116,7 @@ bool rename_has_identity_service(const struct admin_call *c, const char *domain)
 
 void rename_identity_note(json_t *answer, const char *gone)
 {
-    rename_note(answer,
-                json_sprintf("The domain has a directory or an OIDC provider. Change any addresses in %s there: "
-                             "the sync treats such users as gone, and their tokens are refused.",
-                             gone));
+    admin_note(answer, json_sprintf("The domain has a directory or an OIDC provider. Change any addresses in %s there: "
+                                    "the sync treats such users as gone, and their tokens are refused.",
+                                    gone));
 }

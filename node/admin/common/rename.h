@@ -17,8 +17,6 @@ void rename_scan(struct admin_call *c, json_t *(*scan)(const struct admin_call *
 /* The same for a short scan, which must not wait behind exports and other bulk work. */
 void rename_scan_short(struct admin_call *c, json_t *(*scan)(const struct admin_call *c),
                        void (*then)(struct admin_call *c, json_t *found));
-/* Appends a line to the notes of an answer. Takes the reference. */
-void rename_note(json_t *answer, json_t *line);
 /* Adds what still refers to `name` to c->answer as "remaining", with notes. Takes the reference, which may be NULL. */
 void rename_remaining(struct admin_call *c, json_t *found, const char *name);
 /* Does the domain's directory or OIDC provider name its users by address? False if the store cannot be read. */

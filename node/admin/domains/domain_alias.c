@@ -22,8 +22,8 @@ static bool has_keys(struct store_view *v, const char *domain)
 static void added_describe(struct admin_call *c, json_t *data)
 {
     json_object_set_new(data, "domain", json_string(rename_argument(c, "domain")));
-    rename_note(data,
-                json_sprintf("Publish the records that mailctl domain dns %s prints.", rename_argument(c, "name")));
+    admin_note(data,
+               json_sprintf("Publish the records that mailctl domain dns %s prints.", rename_argument(c, "name")));
 }
 
 static void added(struct admin_call *c)

@@ -35,9 +35,9 @@ static void report(struct admin_call *c, json_t *remaining)
     const char *new = rename_argument(c, "new");
     bool alias = !admin_arg_bool(&c->request, "no_alias");
     json_object_update_new(c->answer, json_pack("{s:s, s:b}", "new", new, "alias", alias));
-    rename_note(c->answer, alias ? json_sprintf("%s is now an alias of %s.", old, new)
-                                 : json_sprintf("Mail for %s is no longer accepted.", old));
-    rename_note(c->answer, json_sprintf("Publish the records that mailctl domain dns %s prints.", new));
+    admin_note(c->answer, alias ? json_sprintf("%s is now an alias of %s.", old, new)
+                                : json_sprintf("Mail for %s is no longer accepted.", old));
+    admin_note(c->answer, json_sprintf("Publish the records that mailctl domain dns %s prints.", new));
     if (!alias && rename_has_identity_service(c, new))
         rename_identity_note(c->answer, old);
     rename_remaining(c, remaining, old);
