@@ -34,6 +34,7 @@ struct line {
 static int data_directory = -1;
 static char node_name[TEXT_MAX];
 static struct line own_record;
+static void (*crash_hook)(const siginfo_t *info);
 static _Atomic(struct task_queue *) farewell_home;
 static struct task *farewell;
 static _Atomic bool has_crashed, farewell_has_ended;
@@ -127,15 +128,19 @@ json_t *crash_record_new(const struct crash_context *c, const char *cause)
 /* ---- the file ---- */
 
 /* The record comes first, because unwinding a corrupt stack can crash again. */
-static void file_write(void)
+static void file_write(const siginfo_t *info)
 {
     void *frames[FRAMES_MAX];
     int fd = openat(data_directory, file_name, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    if (fd < 0)
-        return;
-    if (write(fd, own_record.text, own_record.n) > 0)
+    bool is_written = fd >= 0 && write(fd, own_record.text, own_record.n) > 0;
+    if (crash_hook)
+        crash_hook(info);
+    alarm(HANDLER_S); /* naming the frames may wait for a lock that is never released */
+    if (is_written)
         backtrace_symbols_fd(frames, backtrace(frames, FRAMES_MAX), fd);
-    close(fd);
+    alarm(0);
+    if (fd >= 0)
+        close(fd);
 }
 
 /* "/usr/sbin/maild(+0x1a2b)[0x55d0c0a01a2b]" becomes "maild(+0x1a2b)". */
@@ -210,18 +215,23 @@ static void crashed(int number, siginfo_t *info, void *unused)
     while (i + 1 < SIGNALS && signals[i].number != number)
         i++;
     if (atomic_exchange(&has_crashed, true)) {
+        if (crash_hook)
+            crash_hook(info);
         (void)poll(NULL, 0, 2 * CRASH_FAREWELL_MS); /* the first thread ends the process */
     } else {
-        alarm(HANDLER_S); /* the unwinder may wait for a lock that is never released */
         record_write(&own_record, &crash_context, signals[i].name);
-        file_write();
+        file_write(info);
         farewell_run();
         log_flush();
-        alarm(0);
     }
     sigaction(number, &signals[i].previous, NULL);
     if (info->si_code <= 0 || signals[i].previous.sa_handler == SIG_DFL) /* a sanitizer needs the fault itself */
         (void)raise(number);
+}
+
+void crash_hook_set(void (*hook)(const siginfo_t *info))
+{
+    crash_hook = hook;
 }
 
 void crash_handler_install(int directory, const char *node)

@@ -7,9 +7,12 @@
 #include "base/task.h"
 
 #include <jansson.h>
+#include <signal.h>
 
-/* Main thread, before other threads start. A handler that is installed later must chain to this one. */
+/* Main thread, before other threads start. */
 void crash_handler_install(int directory, const char *node);
+/* Called in the handler, on each thread that crashes. It may use backtrace(3). Main thread, before other threads start. */
+void crash_hook_set(void (*hook)(const siginfo_t *info));
 
 /* The record in DIR/crash, or NULL. */
 json_t *crash_file_read(void);

@@ -126,17 +126,30 @@ static unsigned weight_of(const json_t *record, const struct crash_context *c)
     return c->request.fingerprint ? WEIGHT_REQUEST : WEIGHT_VAGUE;
 }
 
+/* One node's damaged disk must not block a message or request on the others. */
+static bool points_to_storage(const json_t *record)
+{
+    const json_t *frames = json_object_get(record, "backtrace");
+    for (size_t i = 0; i < json_array_size(frames); i++)
+        if (slice_istarts(slice_str(json_string_value(json_array_get(frames, i))), SLICE_LITERAL("liblmdb.")))
+            return true;
+    return strcmp(crash_record_text(record, "cause"), "SIGBUS") == 0;
+}
+
 struct tally {
     struct number_map places, blocks; /* places: of each key in `sums` */
     struct sum {
         unsigned weight;
-        bool is_recent;
+        const char *node;          /* of one of the crashes */
+        bool is_recent, is_shared; /* is_shared: the cause is not confined to one node */
     } * sums;
 };
 
 static void record_count(struct tally *t, const json_t *record, int64_t now_ms)
 {
     const struct crash_context c = crash_record_context(record);
+    const char *node = crash_record_text(record, "node");
+    bool is_local = points_to_storage(record);
     int64_t age_ms = llabs(now_ms - crash_record_number(record, "time_ms")); /* its clock may have been ahead */
     for (enum crash_scope scope = 0; scope < CRASH_SCOPES; scope++) {
         uint64_t key = crash_key(&c, scope), place = t->places.n;
@@ -147,7 +160,9 @@ static void record_count(struct tally *t, const json_t *record, int64_t now_ms)
         struct sum *sum = &t->sums[place];
         sum->weight += weight_of(record, &c);
         sum->is_recent |= age_ms < CRASH_TEMPORARY_MS;
-        if (sum->weight >= policy[scope].threshold && (sum->is_recent || !policy[scope].is_temporary))
+        sum->is_shared |= !is_local || (sum->node && strcmp(sum->node, node) != 0);
+        sum->node = node;
+        if (sum->is_shared && sum->weight >= policy[scope].threshold && (sum->is_recent || !policy[scope].is_temporary))
             (void)number_map_add(&t->blocks, key, 0);
     }
 }

@@ -1,5 +1,7 @@
 #include "node/maintenance/suspect.h"
 
+#include "node/crash/handler.h"
+
 #include <errno.h>
 #include <execinfo.h>
 #include <fcntl.h>
@@ -10,12 +12,9 @@
 #include <unistd.h>
 
 static const char name[] = "suspect", crashes_name[] = "unchecked";
-/* SIGABRT is a failed assertion, here or in LMDB, or systemd's watchdog: a corrupt page can also make LMDB loop. */
-static const int fatal_signals[] = {SIGSEGV, SIGBUS, SIGABRT, SIGFPE, SIGILL};
-enum { SIGNALS = sizeof fatal_signals / sizeof fatal_signals[0], FRAMES = 32 };
+enum { FRAMES = 32 };
 
 static int directory = -1;
-static struct sigaction previous[SIGNALS];
 static uintptr_t lmdb_start, lmdb_size; /* the library's code */
 
 void suspect_mark(void)
@@ -69,29 +68,20 @@ static bool points_to_storage(int number, const siginfo_t *info)
     return number == SIGBUS || (is_own && is_inside_lmdb());
 }
 
-static void crashed(int number, siginfo_t *info, void *context)
+static void crashed(const siginfo_t *info)
 {
-    (void)context;
-    if (!crash_count() || points_to_storage(number, info))
+    if (!crash_count() || points_to_storage(info->si_signo, info))
         suspect_mark();
-    for (size_t i = 0; i < SIGNALS; i++)
-        if (fatal_signals[i] == number)
-            sigaction(number, &previous[i], NULL);
-    if (info->si_code <= 0) /* it was sent; a fault recurs by itself on return */
-        (void)raise(number);
 }
 
 int suspect_watch(const char *data, struct err_detail *e)
 {
-    const struct sigaction action = {.sa_sigaction = crashed, .sa_flags = SA_SIGINFO | SA_ONSTACK};
     ENSURE(directory < 0);
     directory = open(data, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (directory < 0)
         return err_set(e, ERR_IO, "cannot open %s: %s", data, strerror(errno));
     dl_iterate_phdr(lmdb_locate, NULL);
-    (void)is_inside_lmdb(); /* the first backtrace loads libgcc, which a signal handler must not do */
-    for (size_t i = 0; i < SIGNALS; i++)
-        sigaction(fatal_signals[i], &action, &previous[i]);
+    crash_hook_set(crashed);
     return 0;
 }
 

@@ -10,7 +10,7 @@
 
 #include <stdbool.h>
 
-/* From now on a fatal signal creates one of the files before it takes its usual effect. Main thread, before LMDB is used. */
+/* From now on a fatal signal creates one of the files (node/crash/handler.h). Main thread, before LMDB is used. */
 int suspect_watch(const char *data, struct err_detail *e);
 bool suspect_is_marked(void);
 unsigned suspect_crashes(void);

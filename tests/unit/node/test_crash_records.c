@@ -66,6 +66,17 @@ static void test_request_is_blamed_after_three_messages(void **state)
     json_decref(set);
 }
 
+static void test_storage_crashes_need_two_nodes(void **state)
+{
+    (void)state;
+    json_t *set = json_object(), *first = add(set, &search, "SIGBUS", 0), *second = add(set, &search, "SIGSEGV", 0);
+    json_object_set_new(second, "backtrace", json_pack("[i, s]", 1, "liblmdb.so.0(mdb_get+0x1)"));
+    assert_int_equal(blocks_at(set, first, 0), 0);
+    json_object_set_new(second, "node", json_string("another"));
+    assert_int_equal(blocks_at(set, first, 0), BIT(REQUEST) | BIT(COMMAND));
+    json_decref(set);
+}
+
 static void test_clearing_lifts_the_whole_block(void **state)
 {
     (void)state;
@@ -108,6 +119,7 @@ int main(void)
         cmocka_unit_test(test_record_keeps_the_keys),
         cmocka_unit_test(test_wide_blocks_expire),
         cmocka_unit_test(test_request_is_blamed_after_three_messages),
+        cmocka_unit_test(test_storage_crashes_need_two_nodes),
         cmocka_unit_test(test_clearing_lifts_the_whole_block),
         cmocka_unit_test(test_set_is_bounded),
     };
