@@ -8,6 +8,7 @@
 static const char *const without_change[] = {"backup",
                                              "cluster init",
                                              "cluster join",
+                                             "crash",
                                              "directory test",
                                              "domain reports",
                                              "export",
