@@ -340,6 +340,18 @@ static int copy_check(struct replication *r, struct err_detail *e)
                    r->healing ? " (the corrupt store is in its subdirectory state.damaged)" : "");
 }
 
+/* libraft lets a sole voter lead again in its old term. A standby may have entries of that term that never reached this disk, and
+ * would take them for the new ones at the same indexes. No link is open yet. */
+static int sole_voter_term_begin(struct replication *r)
+{
+    struct raft_io *io = &r->guard.io;
+    if (raft_state(&r->raft) != RAFT_LEADER || r->raft.configuration.n == 1)
+        return 0;
+    r->raft.voted_for = r->identity.node_id;
+    int rc = io->set_term(io, ++r->raft.current_term);
+    return rc ? rc : io->set_vote(io, r->raft.voted_for);
+}
+
 int core_raft_start(struct replication *r, struct err_detail *e)
 {
     raft_set_election_timeout(&r->raft, r->c.election_ms);
@@ -357,6 +369,8 @@ int core_raft_start(struct replication *r, struct err_detail *e)
     if (rc != 0)
         return raft_error(r, e, "start Raft", rc);
     torn_log_start(r);
+    if ((rc = sole_voter_term_begin(r)) != 0)
+        return raft_error(r, e, "begin a new term", rc);
     if (r->sync_min != 0 && (rc = copy_check(r, e)) != 0)
         return rc;
     /* The log says whether the recovery went through to its end. */

@@ -134,7 +134,8 @@ void torn_log_tick(struct replication *r)
     mark_mode_update(r);
     if (!r->torn.active)
         return;
-    if (core_term_of(r, r->guard.persisted) > r->torn.term)
+    bool is_only_member = core_is_leader(r) && r->raft.configuration.n == 1; /* its term never rises */
+    if (is_only_member || core_term_of(r, r->guard.persisted) > r->torn.term)
         refilled(r);
     for (unsigned i = 0; i < r->n_peers && core_leader(r) != 0; i++)
         r->peers[i]->log_end = (struct log_end){0}; /* under a leader, logs grow */

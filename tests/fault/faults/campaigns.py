@@ -228,9 +228,13 @@ def transfer(run):
             for _ in range(4):
                 load(rig, rest, 30)
             control = rig.control[away.name]
+            control.arm(1, "power" if power else "before", calls=["unlink"], path="raft/0")
+            rig.begin(away)
+            check(rig.death(away, 30) == -9, f"the leader's snapshot replaces no segment: {away.log_tail()}")
+            run.died(f"between the snapshot and the deletion of the log: {control.last}")
             for died in range(run.scale(4, 12)):
                 surest = ("state.incoming", 8)
-                path, most = surest if died == 0 else run.rnd.choice([surest, ("state", 25), ("raft/snapshot", 8), ("raft/0", 3), ("", 150)])
+                path, most = surest if died == 0 else run.rnd.choice([surest, ("state", 25), ("raft/snapshot", 8), ("", 150)])
                 control.arm(run.rnd.randint(1, most), run.rnd.choice(["before", "after", "torn"]) if not power else "power",
                             path=path, seed=run.rnd.choice([0, run.rnd.getrandbits(32)]))
                 p = rig.begin(away)

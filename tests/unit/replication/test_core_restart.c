@@ -158,6 +158,20 @@ static void torn_log_waits_for_every_voter(void **state)
         cluster_stop(&c, i);
 }
 
+static void only_member_ends_its_restriction(void **state)
+{
+    (void)state;
+    cluster_first(&c);
+    assert_string_equal(node_ask(&c, 0, "user"), "ok");
+    cluster_kill(&c, 0);
+    log_tear(0);
+    assert_true(cluster_start(&c, 0));
+    for (int i = 0; i < 600 && is_torn(0); i++)
+        nap(50);
+    assert_false(is_torn(0));
+    cluster_stop(&c, 0);
+}
+
 /* Put back to what it was a while ago, mark and all (an old image, or a power cut that takes what the mark was not
  * synced for): only its leader knows that it had acknowledged more. It ends, and does not vote again. */
 static void log_put_back_is_found_by_the_leader(void **state)
@@ -361,6 +375,7 @@ int main(void)
         CLUSTER_TEST(nobodys_bodies_are_dropped, &c),
         CLUSTER_TEST(all_killed_at_once, &c),
         CLUSTER_TEST(damaged_log_refuses_to_start, &c),
+        CLUSTER_TEST(only_member_ends_its_restriction, &c),
         CLUSTER_TEST(torn_log_waits_for_every_voter, &c),
         CLUSTER_TEST(log_put_back_is_found_by_the_leader, &c),
         CLUSTER_TEST(disk_put_back_does_not_vote, &c),
