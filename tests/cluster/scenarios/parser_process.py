@@ -13,6 +13,7 @@ from support.mail import Imap
 
 BATCH = 64  # INDEX_LEAST of node/search/indexer.h
 CRASHES, HANGS = 2, 3  # UIDs
+IDS = r"account=[1-9]\d* mailbox=[1-9]\d*"
 
 
 def message(word, charset="koi8-r"):
@@ -89,7 +90,7 @@ def crashes_and_hangs(w):
     wait_for(lambda: w.node.metric("merlion_texts_indexed_total") >= BATCH, 300, "the indexer does not get past the two messages")
     log = w.node.log_text()
     for reason, uid in (("crash", CRASHES), ("timeout", HANGS)):
-        retries = re.findall(rf"job=index reason={reason} signal=\d+ body=\w{{64}} account=[1-9]\d* mailbox=[1-9]\d* uid={uid} retry=(\w+)", log)
+        retries = re.findall(rf"job=index reason={reason} signal=\d+ body=\w{{64}} {IDS} uid={uid} retry=(\w+)", log)
         check(retries == ["yes", "no"] and w.failures(reason) == 1, f"{reason}: {retries}{w.node.log_tail()}")
     check("text-crash" not in log, "the log has mail text")
     check(set(w.search("привет")) - {CRASHES} == {1, HANGS, 4} and len(w.search("ordinary")) == BATCH, "search misses mail")
@@ -116,7 +117,7 @@ def block_is_lifted(w):
     check(w.node.metric("merlion_attachments_read_total") == 3, "the blocked message was converted")
     w.restart()
     w.node.ctl("crash", "clear", "all")
-    wait_for(lambda: w.search("text-crash") == w.search("file-crash") == [CRASHES], 60, "the message is not found after its block is lifted")
+    wait_for(lambda: w.search("text-crash") == w.search("file-crash") == [CRASHES], 60, "the unblocked message is not found")
 
 
 def run(t):
