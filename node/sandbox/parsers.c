@@ -110,7 +110,7 @@ static bool is_refused(struct parsers *p, const struct parser_job *job)
 /* A blocked message stays out of the ring, so that lifting the block is enough. */
 static void refuse(struct parsers *p, const struct parser_job *job, enum parser_fault fault)
 {
-    if (fault == FAULT_CRASH)
+    if (fault != FAULT_REPLY)
         crash_report_message(&job->hash, job->account, parser_kinds[job->kind].name);
     if (crash_blocks_message(&job->hash))
         return;

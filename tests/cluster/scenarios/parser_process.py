@@ -93,7 +93,7 @@ def crashes_and_hangs(w):
         retries = re.findall(rf"job=index reason={reason} signal=\d+ body=\w{{64}} {IDS} uid={uid} retry=(\w+)", log)
         check(retries == ["yes", "no"] and w.failures(reason) == 1, f"{reason}: {retries}{w.node.log_tail()}")
     check("text-crash" not in log, "the log has mail text")
-    check(set(w.search("привет")) - {CRASHES} == {1, HANGS, 4} and len(w.search("ordinary")) == BATCH, "search misses mail")
+    check(wait_for(lambda: w.search("привет") == [1, 4], 30, "not blocked") and len(w.search("ordinary")) == BATCH, "search misses mail")
 
 
 def is_killed(w):
@@ -101,7 +101,7 @@ def is_killed(w):
     for pid in w.children():
         os.kill(pid, signal.SIGKILL)
     errors = {row["uid"]: row["error"] for row in json.loads(w.reports().stdout)["unreadable"]}
-    check(errors == dict.fromkeys((1, HANGS, 4), "neither XML nor JSON"), f"after a kill, reports are {errors}")
+    check(errors == dict.fromkeys((1, 4), "neither XML nor JSON"), f"after a kill, reports are {errors}")
     check("reason=killed" in w.node.log_text() and w.failures("killed") == 0, "the kill costs a job")
 
 
@@ -114,7 +114,7 @@ def block_is_lifted(w):
     w.broken.unlink()
     wait_for(lambda: w.search("file-last") == [4], 60, "the converter does not get past the blocked message")
     check(w.search("file-first") == [1], "the converter has skipped a message")
-    check(w.node.metric("merlion_attachments_read_total") == 3, "the blocked message was converted")
+    check(w.node.metric("merlion_attachments_read_total") == 2, "a blocked message was converted")
     w.restart()
     w.node.ctl("crash", "clear", "all")
     wait_for(lambda: w.search("text-crash") == w.search("file-crash") == [CRASHES], 60, "the unblocked message is not found")

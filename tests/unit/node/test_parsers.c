@@ -209,7 +209,7 @@ static void test_a_failure_costs_one_job(void **state)
         assert_int_equal(parsers_run(parsers, &job, &result), PARSER_REFUSED);
         assert_int_equal(metrics_sum(metrics, "merlion_parser_failures_total", rows[i].reason), before + 1);
         assert_int_equal(restarts(), 2 * (i + 1));
-        assert_int_equal(crash_blocks_message(&job.hash), i == 0);
+        assert_int_equal(crash_blocks_message(&job.hash), !strstr(rows[i].reason, "invalid-reply"));
         expect_same_as_here("koi8-r", 1);
     }
 }
