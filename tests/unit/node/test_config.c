@@ -355,7 +355,10 @@ static void test_bad_overrides(void **state)
     static const char *const texts[] = {MINIMAL "addresses = h:1\n", MINIMAL "addresses = =h:1\n",
                                         MINIMAL "addresses = n2=h:1 n3=h\n", MINIMAL "addresses = n2=h:1,n3=h:2\n"};
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
-        struct config *c = load_with(texts[i], CONFIG_ERROR, 6, "expected NAME=HOST:PORT");
+        struct config *c;
+        struct err_detail e;
+        assert_int_equal(load(texts[i], &c, &e), ERR_INVALID);
+        assert_non_null(strstr(e.text, "expected NAME=HOST:PORT"));
         config_free(&c);
     }
 }
