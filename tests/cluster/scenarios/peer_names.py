@@ -67,7 +67,8 @@ class Site:
         self.wait_saved("127.0.0.1")
 
     def maild(self, node, *words, text=None):
-        env = dict(self.cluster.env, MACHINE_FAULTS=node.dir, LD_PRELOAD=os.path.join(self.t.build, "tests", "cluster", "machine_faults.so"))
+        library = os.path.join(self.t.build, "tests", "cluster", "machine_faults.so")
+        env = dict(self.cluster.env, MACHINE_FAULTS=node.dir, LD_PRELOAD=library)
         return subprocess.run([os.path.join(self.t.build, "maild"), *words, "--config", node.conf], env=env, input=text, text=True,
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=120)
 

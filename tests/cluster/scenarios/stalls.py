@@ -36,7 +36,8 @@ def start_stalled(t, node):
     fill(other)
     fill(stderr)
     env = dict(node.cluster.env, NOTIFY_SOCKET=manager.getsockname(), WATCHDOG_USEC="60000000")
-    process = subprocess.Popen([os.path.join(t.build, "maild"), "--config", node.conf], env=env, stdin=subprocess.DEVNULL, stdout=stderr, stderr=stderr)
+    process = subprocess.Popen([os.path.join(t.build, "maild"), "--config", node.conf], env=env, stdin=subprocess.DEVNULL,
+                               stdout=stderr, stderr=stderr)
     with open(os.path.join(node.dir, "pid"), "w") as f:
         f.write(str(process.pid))
     wait_for(node.ready, 60, "the node does not start while nothing reads its log")
