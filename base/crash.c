@@ -2,6 +2,7 @@
 #include "base/crash.h"
 
 #include "base/buf.h"
+#include "base/crash_generation.h"
 #include "base/err.h"
 #include "base/mem.h"
 
@@ -122,14 +123,17 @@ uint64_t crash_key(const struct crash_context *c, enum crash_scope scope)
 static pthread_rwlock_t lock = PTHREAD_RWLOCK_WRITER_NONRECURSIVE_INITIALIZER_NP;
 static struct number_map blocked;
 static _Atomic bool has_blocks;
+_Atomic uint64_t crash_generation;
 
+/* The signal handler takes the lock, so nothing that could wait for a crashed thread, such as free, happens under it. */
 void crash_blocks_set(struct number_map *keys)
 {
     pthread_rwlock_wrlock(&lock);
-    number_map_close(&blocked);
+    struct number_map old = blocked;
     blocked = *keys;
     has_blocks = blocked.n > 0;
     pthread_rwlock_unlock(&lock);
+    number_map_close(&old);
     *keys = (struct number_map){0};
 }
 

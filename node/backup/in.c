@@ -1,5 +1,6 @@
 #include "node/backup/in.h"
 
+#include "base/crash.h"
 #include "node/backup/account_identity.h"
 #include "node/backup/attributes.h"
 #include "node/backup/jmap_settings.h"
@@ -11,6 +12,7 @@
 #include "node/runtime/body_source.h"
 #include "protocol/backend.h"
 #include "protocol/imap/text.h"
+#include "protocol/mime/opaque.h"
 #include "protocol/mime/summary.h"
 #include "protocol/mime/verdict.h"
 
@@ -264,14 +266,19 @@ static int body_read(struct restoring *r, const struct body_hash *hash, struct b
                                                                                                                 : rc;
 }
 
+static bool is_named(const struct copied *c, const char *message_id)
+{
+    CRASH_MESSAGE(.hash = c->message.hash);
+    return mime_guarded_message_id_is(c->summary, slice_str(message_id));
+}
+
 static int message_take(struct restoring *r, const struct store_message *m)
 {
     struct copied *c = &r->batch[r->n];
     *c = (struct copied){.message = *m};
     if (m->save_ms < r->o->since_ms || m->save_ms >= r->o->until_ms)
         return 0;
-    if (store_summary(r->view, m->email_id, &c->summary) != 0 ||
-        (r->o->message && !mime_message_id_is(c->summary, slice_str(r->o->message))))
+    if (store_summary(r->view, m->email_id, &c->summary) != 0 || (r->o->message && !is_named(c, r->o->message)))
         return 0;
     uint64_t email_id = live_email_id(r, &m->hash);
     if (message_index_take(&r->present, email_id, 0)) {

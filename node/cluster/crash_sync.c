@@ -44,6 +44,7 @@ static void asked(void *arg, struct asked *a)
     if (a->member != 0) {
         crashes_merge(json_loadb((const char *)a->bytes, a->n, 0, NULL));
         crashes_refresh(sync->services->store);
+        (void)crashes_save(NULL); /* the next broadcast retries, and logs a failure */
     }
     asked_answer(&a, SLICE_LITERAL(""));
 }

@@ -2,6 +2,7 @@
 #include "node/crash/blocks.h"
 
 #include "base/clock.h"
+#include "base/crash_generation.h"
 #include "base/log.h"
 #include "node/crash/handler.h"
 #include "node/crash/records.h"
@@ -32,6 +33,7 @@ static void change_end(bool has_changed)
     struct number_map blocks = crash_set_blocks(records, clock_wall_ms());
     crash_blocks_set(&blocks);
     version += has_changed;
+    crash_generation += has_changed;
     pthread_mutex_unlock(&lock);
 }
 
@@ -90,7 +92,7 @@ static bool content_take(void *out, const struct store_content *content)
     return false;
 }
 
-/* The hash decides, because a message that is deleted and saved again gets another number. True: the record gained its hash. */
+/* The hash decides, because a message that is deleted and saved again gets another number. True: the record has changed. */
 static bool message_resolve(struct store_view *v, json_t *record)
 {
     const struct crash_message m = crash_record_context(record).message;
@@ -99,7 +101,7 @@ static bool message_resolve(struct store_view *v, json_t *record)
     if (json_object_get(record, "hash")) {
         (void)store_content_get(v, &m.hash, &content);
         json_object_set_new(record, "content", json_integer((json_int_t)content.email_id));
-        return false;
+        return content.email_id != m.content;
     }
     if (m.content)
         store_content_each(v, m.content - 1, content_take, &content);

@@ -1,4 +1,5 @@
-/* The handler of fatal signals. On the thread that crashes, which must neither allocate nor take locks. */
+/* The handler of fatal signals. On the thread that crashes, which must neither allocate nor take locks, except that
+ * of the blocks. */
 #include "node/crash/handler.h"
 
 #include "base/buf.h"
@@ -93,7 +94,7 @@ static void put_hex64(struct line *l, const char *key, uint64_t value)
     put_hex(l, key, bytes, sizeof bytes);
 }
 
-static void record_write(struct line *l, const struct crash_context *c, const char *cause)
+static void record_write(struct line *l, const struct crash_context *c, const char *cause, bool was_blocked)
 {
     char thread[17] = "";
     uint8_t id[8];
@@ -113,6 +114,7 @@ static void record_write(struct line *l, const struct crash_context *c, const ch
     put_hex64(l, "fingerprint", c->request.fingerprint);
     put_number(l, "content", c->message.content);
     put_hex(l, "hash", c->message.hash.b, BODY_HASH_SIZE);
+    put_number(l, "was_blocked", was_blocked);
     put_number(l, "script", c->script);
     put_hex64(l, "peer", c->peer);
     put(l, "}\n");
@@ -121,7 +123,7 @@ static void record_write(struct line *l, const struct crash_context *c, const ch
 json_t *crash_record_new(const struct crash_context *c, const char *cause)
 {
     struct line l = {0};
-    record_write(&l, c, cause);
+    record_write(&l, c, cause, false);
     return json_loadb(l.text, l.n, 0, NULL);
 }
 
@@ -219,7 +221,7 @@ static void crashed(int number, siginfo_t *info, void *unused)
             crash_hook(info);
         (void)poll(NULL, 0, 2 * CRASH_FAREWELL_MS); /* the first thread ends the process */
     } else {
-        record_write(&own_record, &crash_context, signals[i].name);
+        record_write(&own_record, &crash_context, signals[i].name, crash_message_is_blocked());
         file_write(info);
         farewell_run();
         log_flush();

@@ -110,7 +110,7 @@ static const struct {
 } policy[CRASH_SCOPES] = {
     [CRASH_CONTENT] = {0, false},
     [CRASH_HASH] = {0, false},
-    [CRASH_STRUCTURE] = {2 * WEIGHT_MESSAGE, false},
+    [CRASH_STRUCTURE] = {0, false},
     [CRASH_REQUEST] = {WEIGHT_REQUEST, false},
     [CRASH_COMMAND] = {2 * WEIGHT_REQUEST, true},
     [CRASH_CLIENT] = {4 * WEIGHT_REQUEST, true},
@@ -154,6 +154,9 @@ static void record_count(struct tally *t, const json_t *record, int64_t now_ms)
     for (enum crash_scope scope = 0; scope < CRASH_SCOPES; scope++) {
         uint64_t key = crash_key(&c, scope), place = t->places.n;
         if (!key || (policy[scope].is_temporary && age_ms >= CRASH_COUNTED_MS))
+            continue;
+        /* Several nodes may crash on a message at once. That does not show that blocking it is not enough. */
+        if (scope == CRASH_STRUCTURE && !crash_record_number(record, "was_blocked"))
             continue;
         if (!number_map_add(&t->places, key, place))
             (void)number_map_get(&t->places, key, &place);

@@ -4,6 +4,7 @@
 #include "node/delivery/notes.h"
 #include "node/delivery/stage.h"
 #include "node/import/keywords.h"
+#include "protocol/mime/opaque.h"
 #include "protocol/mime/repair.h"
 #include "store/bodies.h"
 
@@ -161,6 +162,14 @@ static bool is_present(struct importing *i, const struct incoming *m)
            (hex_decode(hex, earlier.b, sizeof earlier.b) == 0 && present_match(i, &earlier));
 }
 
+/* Sets the crash context for a message of which only the size is known yet. False: it is blocked. */
+static bool request_begin(const struct importing *i, uint64_t size)
+{
+    crash_context_set(&(struct crash_context){.request = {.command = "import", .account = i->account}});
+    crash_context.request.fingerprint = crash_fingerprint(&crash_context.request, slice_make(&size, sizeof size));
+    return !crash_request_is_blocked();
+}
+
 static int message_take(struct batch *b, unsigned at)
 {
     struct importing *i = b->i;
@@ -175,9 +184,7 @@ static int message_take(struct batch *b, unsigned at)
         return message_skip(i, m->size);
     }
     CRASH_SCOPE;
-    crash_context_set(&(struct crash_context){.request = {.command = "import", .account = i->account}});
-    crash_context.request.fingerprint = crash_fingerprint(&crash_context.request, slice_make(&size, sizeof size));
-    if (crash_request_is_blocked()) {
+    if (!request_begin(i, m->size)) {
         refuse(b, at, "a message of this size has crashed a node: see mailctl crash list", false);
         return message_skip(i, m->size);
     }
@@ -254,7 +261,10 @@ static void stored_note(const struct batch *b, unsigned first, unsigned n, const
         if (!b->at[k].taken)
             continue;
         one.uid = one.uid < r->uids[range]->first ? r->uids[range]->first : one.uid + 1;
-        one.summary = buf_slice(&b->at[k].stage.summary);
+        CRASH_SCOPE;
+        crash_context_set(&(struct crash_context){.request = {.command = "import", .account = i->account},
+                                                  .message.hash = b->at[k].stage.name});
+        one.summary = crash_message_is_blocked() ? mime_opaque_empty() : buf_slice(&b->at[k].stage.summary);
         notes_imported(i->services->trace, &one);
         range += one.uid == r->uids[range]->last;
     }
@@ -342,6 +352,13 @@ static int sample_compare(struct importing *i, json_t *told, json_t **answer_r)
     struct incoming m = {.size = (uint64_t)json_integer_value(json_object_get(told, "size"))};
     if (m.size == 0 || m.size > i->message_max)
         return err_set(&i->e, ERR_PROTOCOL, "the sample is empty or too large");
+    CRASH_SCOPE;
+    if (!request_begin(i, m.size)) {
+        int skipped = message_skip(i, m.size);
+        if (skipped == 0)
+            *answer_r = json_pack("{s:s}", "verdict", "unknown");
+        return skipped;
+    }
     const struct slice line_end = SLICE_LITERAL("\r\n");
     const uint32_t uid = (uint32_t)json_integer_value(json_object_get(told, "uid"));
     const uint64_t stored = import_sample_stored_size(i, uid);

@@ -1,6 +1,7 @@
 /* Email/query and Email/queryChanges (RFC 8621 sections 4.4 and 4.5). On the request's coroutine.
  *
  * A query by receivedAt is *streamed*: it follows the JMAP index, and ends with its window. Any other is sorted as a whole. */
+#include "base/crash_generation.h"
 #include "node/jmap/email.h"
 #include "node/jmap/email_scan.h"
 #include "node/jmap/sorter.h"
@@ -191,6 +192,7 @@ static void cache_name(const struct query *q, struct buf *name)
     json_t *what = json_pack("[O?, O?, b]", q->frame->filter, jmap_arg(q->call, "sort"), q->collapses);
     buf_printf(name, "Email/query %llx %llx ", (unsigned long long)jmap_user(q->call),
                (unsigned long long)jmap_account(q->call));
+    buf_put_u64(name, crash_generation);
     jmap_json_write(what, name);
     json_decref(what);
 }

@@ -4,10 +4,12 @@
 #ifndef PROTOCOL_IMAP_ORDER_H
 #define PROTOCOL_IMAP_ORDER_H
 
+#include "base/crash_generation.h"
 #include "protocol/backend.h"
 
 struct order_name {
     uint64_t mailbox;
+    uint64_t blocks; /* crash_generation: a blocked message sorts as its stand-in */
     uint32_t uidvalidity;
     uint8_t thread;   /* 1 + the algorithm; 0: SORT */
     uint8_t sort[11]; /* an octet a criterion */

@@ -304,7 +304,7 @@ void sort_found(struct imap *im)
     const struct search_answer *a = im->data;
     const struct sort_program *p = a->s->program;
     _Static_assert(sizeof s->name.sort >= SORT_KEYS, "all criteria are in the name");
-    s->name = (struct order_name){.mailbox = a->box->id, .uidvalidity = a->uidvalidity};
+    s->name = (struct order_name){.mailbox = a->box->id, .blocks = crash_generation, .uidvalidity = a->uidvalidity};
     s->gather.no_summaries = true;
     for (unsigned i = 0; i < p->n; i++) {
         s->name.sort[i] = (uint8_t)(1 + 2 * p->terms[i].by + p->terms[i].reverse);

@@ -122,7 +122,9 @@ void thread_found(struct imap *im)
         .begin = begin, .each = each, .step = step, .held = held, .answer = answer, .close = close};
     struct search_answer *a = im->data;
     struct thread *t = arena_alloc(&im->arena, sizeof *t);
-    t->name =
-        (struct order_name){.mailbox = a->box->id, .uidvalidity = a->uidvalidity, .thread = by_references(a) ? 2 : 1};
+    t->name = (struct order_name){.mailbox = a->box->id,
+                                  .blocks = crash_generation,
+                                  .uidvalidity = a->uidvalidity,
+                                  .thread = by_references(a) ? 2 : 1};
     gather_begin(im, &t->gather, &ops);
 }

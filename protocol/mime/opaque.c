@@ -3,6 +3,7 @@
 
 #include "base/crash.h"
 #include "protocol/mime/record.h"
+#include "protocol/mime/summary.h"
 
 #include <pthread.h>
 
@@ -58,6 +59,14 @@ struct slice mime_summary_guarded(struct arena *a, struct slice stored, uint64_t
         return stored;
     struct slice id = crash_is_blocked(CRASH_STRUCTURE) ? none : mime_summary_message_id(stored);
     return mime_opaque_summary(a, size, is_plain(id) ? id : none);
+}
+
+bool mime_guarded_message_id_is(struct slice stored, struct slice id)
+{
+    struct arena a = {0};
+    bool is_same = mime_message_id_is(mime_summary_guarded(&a, stored, 0), id);
+    arena_close(&a);
+    return is_same;
 }
 
 static struct slice empty;

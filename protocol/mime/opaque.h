@@ -9,6 +9,8 @@ struct slice mime_opaque_summary(struct arena *a, uint64_t size, struct slice me
 /* The summary to use for the message of the crash context: `stored`, unless the message is blocked. The stand-in keeps the
  * Message-ID, by which the operator finds the message. */
 struct slice mime_summary_guarded(struct arena *a, struct slice stored, uint64_t size);
+/* mime_message_id_is, on that summary. */
+bool mime_guarded_message_id_is(struct slice stored, struct slice id);
 /* A stand-in of size 0, which is never freed. */
 struct slice mime_opaque_empty(void);
 

@@ -86,8 +86,8 @@ static bool is_wanted(struct deleted *d, struct store_view *v, const struct stor
     if (!there || k->deleted_ms < d->since_ms || k->deleted_ms >= d->until_ms)
         return false;
     CRASH_MESSAGE(.content = k->email_id);
-    return !d->message || (!crash_message_is_blocked() && store_summary(v, k->email_id, &summary) == 0 &&
-                           mime_message_id_is(summary, slice_str(d->message)));
+    return !d->message ||
+           (store_summary(v, k->email_id, &summary) == 0 && mime_guarded_message_id_is(summary, slice_str(d->message)));
 }
 
 static json_t *field_text(struct slice summary, enum mime_field field)
@@ -105,13 +105,14 @@ static void row_list(struct deleted *d, struct store_view *v, const struct store
     if (d->matched++ >= d->limit || store_summary(v, k->email_id, &summary) != 0)
         return;
     CRASH_MESSAGE(.content = k->email_id);
-    if (crash_message_is_blocked())
-        summary = mime_opaque_empty();
+    struct arena arena = {0};
+    summary = mime_summary_guarded(&arena, summary, k->size);
     json_array_append_new(
         d->rows, json_pack("{s:I, s:o, s:I, s:I, s:o, s:o, s:o}", "deleted_ms", (json_int_t)k->deleted_ms, "mailbox",
                            admin_text(k->mailbox), "size", (json_int_t)k->size, "received_ms",
                            (json_int_t)k->internal_ms, "from", field_text(summary, MIME_FROM), "subject",
                            field_text(summary, MIME_SUBJECT), "message_id", field_text(summary, MIME_MESSAGE_ID)));
+    arena_close(&arena);
 }
 
 static json_t *row_of(struct deleted *d, struct slice mailbox)

@@ -64,7 +64,7 @@ class World:
         env = {"MERLION_LAUNCHER": shlex.join(["env", f"LD_PRELOAD={library}", f"CHARSET_CRASH={self.bug}"]),
                "ASAN_OPTIONS": "abort_on_error=1:verify_asan_link_order=0:handle_segv=0", "TSAN_OPTIONS": "handle_segv=0"}
         self.t, self.cluster = t, t.cluster(settings=["limits.password_cost=1"], env=env)
-        self.users = self.cluster.add_users(7)
+        self.users = self.cluster.add_users(8)
         self.other = self.cluster.leader()
         self.victim, self.third = (n for n in self.cluster.nodes if n is not self.other)
 
@@ -138,8 +138,39 @@ def header(w):
     check(imap(w.other, user, "SEARCH", "HEADER Subject x") == ("OK", [b""]), "search")
     check(emails(w.other, user, properties=["subject", "header:Subject:asText"])[0]["subject"].startswith("This message"), "JMAP")
     check(len(Jmap(w.other, user).call("Email/query", sort=[{"property": "from"}])["ids"]) == 1, "JMAP sort")
-    w.other.ctl("mail", "purge", "--message-id", ask(w.other, "crash", "show", row["id"])["message_id"], "--yes")
+    message_id = ask(w.other, "crash", "show", row["id"])["message_id"]
+    w.other.ctl("mail", "purge", "--message-id", message_id, "--yes")
     check(emails(w.other, user) == [], "it cannot be deleted")
+    check(message_id in str(ask(w.other, "undelete", "list", user)), "undelete list lacks the Message-ID")
+    w.other.ctl("undelete", user, "--message", message_id)
+    check(len(emails(w.other, user)) == 1, "it cannot be undeleted")
+
+
+def imported(w):
+    """An import finds the bug. A restore avoids it, and no cached order outlasts the block."""
+    user, node, source = w.users[7], w.other, Path(w.t.folder("import"), "inbox")
+    source.write_bytes(b"From bob Thu Jan  1 00:00:00 2026\n" + message("=?koi8-u?q?=D0?=", subject="a"))
+    row = w.crash(lambda n: n.ctl("import", str(source), "--user", user, ok=False))
+    check((row["command"], row["user"], row["blocks"]) == ("import", user, ["message"]), row)
+    for owner in user, w.users[6]:
+        node.ctl("import", str(source), "--user", owner)
+    for subject in "b", "Re: a":
+        Imap(node, user).append("INBOX", message(subject[0], "koi8-r", subject))
+    backup = w.t.folder("backup")
+    node.ctl("backup", backup)
+    node.ctl("restore", backup, "--user", user, "--message", "<b@remote.example>")
+
+    def orders():
+        found = Jmap(node, user).call("Email/query", filter={"subject": "a"}, sort=[{"property": "subject"}])["ids"]
+        return (imap(node, user, "SORT", "(SUBJECT) UTF-8 ALL")[1][0], len(found),
+                imap(node, user, "THREAD", "ORDEREDSUBJECT UTF-8 ALL")[1][0].count(b"("))
+    check(orders() == (b"3 2 1", 1, 3), orders())
+    w.bug.unlink()
+    node.ctl("crash", "clear", row["id"])
+    check(orders() == (b"1 3 2", 2, 2), orders())
+    for owner in user, w.users[6]:
+        node.ctl("mail", "purge", "--user", owner, "--subject", "a", "--yes")
+    w.bug.touch()
 
 
 def queued(w):
@@ -218,7 +249,7 @@ def idle(w):
 
 def run(t):
     w = World(t)
-    for part in stored, header, queued, request, arriving, campaign, idle:
+    for part in stored, header, imported, queued, request, arriving, campaign, idle:
         part(w)
         t.say(part.__name__)
     w.cluster.wait_well()

@@ -83,7 +83,8 @@ static void test_clearing_lifts_the_whole_block(void **state)
     const struct crash_context c = {.message.content = 5};
     json_t *set = json_object(), *other = add(set, &search, "SIGSEGV", 0), *last = NULL;
     for (unsigned i = 0; i < 5; i++) {
-        last = add(set, &c, i < 3 ? CRASH_CAUSE_PARSER : "SIGSEGV", 0);
+        last = add(set, &c, i < 2 ? CRASH_CAUSE_PARSER : "SIGSEGV", 0);
+        json_object_set_new(last, "was_blocked", json_integer(i == 4));
         assert_int_equal(blocks_at(set, last, 0), BIT(CONTENT) | (i == 4 ? BIT(STRUCTURE) : 0));
     }
     json_t *stale = json_deep_copy(set);
