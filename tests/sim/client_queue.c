@@ -350,7 +350,7 @@ static struct outcome *outcome_new(struct client *c, const struct store_queue_le
     o->leg.leg = l->leg;
     o->leg.attempt = l->attempts;
     o->leg.how = &o->how;
-    o->how.at_ms = replication_clock_ms(c->node->r);
+    o->how.at_ms = replication_trusted_ms(c->node->r);
     o->how.host = o->how.address = o->how.tls = "";
     o->leg.replies = o->reply_list;
     o->leg.notices = o->notice_list;
