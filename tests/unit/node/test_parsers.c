@@ -223,7 +223,7 @@ static void test_the_message_is_not_always_blamed(void **state)
     struct parser_job job = index_job("koi8-kill", 1);
     assert_int_equal(parsers_run(parsers, &job, &result), PARSER_KILLED);
     assert_int_equal(parsers_run(parsers, &job, &result), PARSER_KILLED);
-    job = index_job("koi8-sleep", 1);
+    job = index_job("koi8-sleep", 2); /* the one with one line is blocked by now */
     parsers_stop(parsers);
     assert_int_equal(parsers_run(parsers, &job, &result), ERR_CANCELED);
 }
