@@ -76,6 +76,19 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.instance }} completes no writes"
           description: "The node waits, and continues by itself when the disk responds. Check its storage: journalctl -k. See guide/failover.md."
+      - alert: MerlionWorkerHung
+        expr: merlion_workers_hung > 0
+        for: 1m
+        labels: { severity: page }
+        annotations:
+          summary: "A worker thread of {{ $labels.instance }} does not answer"
+          description: "Its clients get no reply. Unless the disk is stalled, restart the node. See guide/failover.md."
+      - alert: MerlionLogLinesDropped
+        expr: increase(merlion_log_dropped_lines_total[15m]) > 0
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} drops log lines"
+          description: "Mail is not affected. Check journald, or what else takes the node's standard error. See guide/monitoring.md."
       - alert: MerlionNodeSlow
         expr: merlion_slow == 1
         for: 2m

@@ -62,6 +62,18 @@ tests:
           - { labels: '{alertname="MerlionBodyLinkStalled"}', value: 1 }
           - { labels: '{alertname="MerlionPeerLags"}', value: 1 }
 
+  - name: a worker hangs, and the log is not read
+    interval: 30s
+    input_series:
+      - { series: 'merlion_workers_hung{job="merlion",instance="n1"}', values: 1x10 }
+      - { series: 'merlion_log_dropped_lines_total{job="merlion",instance="n1"}', values: 0+5x10 }
+    promql_expr_test:
+      - eval_time: 3m
+        expr: *firing
+        exp_samples:
+          - { labels: '{alertname="MerlionWorkerHung"}', value: 1 }
+          - { labels: '{alertname="MerlionLogLinesDropped"}', value: 1 }
+
   - name: the second zone is away, and after ten minutes one zone acknowledges mail
     interval: 30s
     input_series:
