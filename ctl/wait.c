@@ -51,7 +51,7 @@ bool wait_reached(const struct admin_verb *verb, const json_t *args, const char 
     if (strcmp(verb->name, "member add") == 0 || strcmp(verb->name, "member replace") == 0)
         return committed && is_well(member_find(status, name));
     if (strcmp(verb->name, "member remove") == 0)
-        return (committed && !member_find(status, name)) || is_rejected(member_find(status, name));
+        return committed && (!member_find(status, name) || is_rejected(member_find(status, name)));
     if (strcmp(verb->name, "member role") == 0) /* a spare was a standby before, and may never hear of the commit */
         return (committed || strcmp(text(args, "role"), "spare") == 0) &&
                strcmp(text(member_find(status, name), "role"), text(args, "role")) == 0;

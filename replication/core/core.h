@@ -148,6 +148,7 @@ struct peer {
     int role;                 /* raft's; -1: not in the configuration */
     int64_t one_way_ms;       /* steady; since when it connects to us, and we not to it; 0: never mind */
     bool asked;               /* our first connection to it came about, or did not */
+    bool rejects;             /* it has denied this node a link, and none has been up since */
     bool gave_up;             /* lost.c: it said that this node was */
     bool checks_us;           /* duplicate.c: it has a link to another incarnation of this node, which may be dead */
     struct rivalry confirmed; /* duplicate.c: incarnations of it that ran at the same time */

@@ -234,6 +234,7 @@ static void peer_up(struct peer *p, struct link *l, const struct link_hello *hel
     p->hello = *hello;
     p->seen_ms = clock_steady_ms();
     p->r->refused = 0;
+    p->rejects = false;
     contact_heard(p->r, p);
     kept_tell(p->r, p, l);
     core_roster_greet(p->r, l);
@@ -289,6 +290,7 @@ static void out_failed(void *arg, struct link *l, int status, const char *why)
     struct replication *r = p->r;
     (void)l, (void)why;
     p->asked = true;
+    p->rejects |= status == ERR_DENIED;
     refusal_note(r, status);
     duplicate_dialled(r, p, status);
     if (status == ERR_STALE)

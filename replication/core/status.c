@@ -585,10 +585,24 @@ static void status_done(struct status_wait *w)
     mem_free(w);
 }
 
+/* A node rejects a removed one as soon as its own log has the new configuration, which may be before the commit. */
+static bool is_rejected_by_quorum(const struct replication *r)
+{
+    unsigned voters = 0, rejecting = 0;
+    for (unsigned i = 0; i < r->n_peers; i++) {
+        const struct peer *p = r->peers[i];
+        voters += p->role == RAFT_VOTER;
+        rejecting += p->role == RAFT_VOTER && p->rejects;
+    }
+    return rejecting > voters / 2;
+}
+
 /* A member's record is removed first, and Raft's configuration follows (membership.c). */
 static bool is_reconfiguring(struct replication *r, struct store_view *v)
 {
     struct store_member m;
+    if (r->refused == ERR_DENIED)
+        return core_is_voter(r, r->identity.node_id) && !is_rejected_by_quorum(r);
     for (unsigned i = 0; i < r->raft.configuration.n; i++)
         if (store_member_get(v, r->raft.configuration.servers[i].id, &m) != 0)
             return true;

@@ -1,7 +1,7 @@
 """A node can be switched off as soon as `member remove` has reported its removal, down to the last node."""
 import json
 
-from support.cluster import check, wait_for
+from support.cluster import UNAVAILABLE, check, wait_for
 from support.health import lead
 
 
@@ -20,7 +20,27 @@ def serves_without(node, survivor):
              f"no quorum without {node.name}", every=0.3)
 
 
+def uncommitted(t):
+    """The leader rejects the removed node, but cannot commit the new configuration without the paused one."""
+    cluster = t.cluster()
+    leader, paused, leaving = cluster.nodes
+
+    def attempt():
+        paused.resume()
+        cluster.wait_well()
+        lead(leader)
+        paused.pause()
+        r = leaving.ctl("member", "remove", leaving.name, "--yes", "--force", "--wait", "--timeout", "10", ok=False)
+        return "lose its quorum" not in r.stderr and "try again" not in r.stderr and r
+    r = wait_for(attempt, 90, "the leader always notices the pause first")
+    check(r.returncode == UNAVAILABLE and "Removed" not in r.stdout, f"before the commit: {r.stdout}{r.stderr}")
+    for node in cluster.nodes:
+        node.kill()
+    t.say("--wait on the removed node does not take one rejection for the commit")
+
+
 def run(t):
+    uncommitted(t)
     first, second, third = t.cluster().nodes
     for asked, node in (third, third), (first, second):
         lead(node)
