@@ -326,6 +326,9 @@ static enum ctl_exit planned(struct talk *t)
 
     if (number(t, "wrong") > 0)
         return wrong(t, ERR_INVALID, "invalid: nothing was changed");
+    if (json_is_true(json_object_get(t->answer.data, "one_zone")) && !flag(t->o, "dry_run"))
+        return ctl_fail(t->o, ERR_TIMEOUT, "the cluster matches the file, but a second zone has not confirmed that",
+                        "Repeat the command later. See: mailctl status");
     kept_passwords_note(t);
     char *question = asked ? mem_strdup(asked) : NULL;
     json_t *preview = json_incref(json_object_get(t->answer.data, "preview"));

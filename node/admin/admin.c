@@ -72,7 +72,7 @@ struct held_result {
     struct zone_barrier barrier;
     struct admin_call *call;
     json_t *data;
-    bool one_zone_suffices;
+    enum zone_need need;
 };
 
 enum { ONE_ZONE_WAIT_MS = 3000 };
@@ -93,13 +93,14 @@ static void result_release(struct task *t)
     struct held_result *h = container_of(t, struct held_result, barrier.task);
     if (h->barrier.status == 0) {
         call_succeed(h->call, h->data);
-    } else if (h->one_zone_suffices) {
+    } else if (h->need == ZONE_NEED_FLAG) {
+        json_object_set_new(h->data, "one_zone", json_true());
+        call_succeed(h->call, h->data);
+    } else if (h->need == ZONE_NEED_ONE) {
         call_succeed_in_one_zone(h->call, h->data ? h->data : json_object());
     } else {
         json_decref(h->data);
-        admin_fail(
-            h->call, ERR_TIMEOUT, "see: mailctl status",
-            "nothing is left to change here, but a second zone has not confirmed that: repeat the command later");
+        admin_fail(h->call, ERR_TIMEOUT, "see: mailctl status", ZONE_UNCONFIRMED_TEXT);
     }
     mem_free(h);
 }
@@ -116,11 +117,12 @@ void admin_ok(struct admin_call *c, json_t *data)
         return;
     }
     struct held_result *h = mem_alloc(sizeof *h);
-    *h = (struct held_result){.call = c, .data = data, .one_zone_suffices = applied || need == ZONE_NEED_ONE};
-    h->barrier = (struct zone_barrier){.task.run = result_release,
-                                       .home = &c->host->loop->queue,
-                                       .index = applied ? c->index : 0,
-                                       .deadline_ms = h->one_zone_suffices ? clock_steady_ms() + ONE_ZONE_WAIT_MS : 0};
+    *h = (struct held_result){.call = c, .data = data, .need = applied ? ZONE_NEED_ONE : need};
+    h->barrier =
+        (struct zone_barrier){.task.run = result_release,
+                              .home = &c->host->loop->queue,
+                              .index = applied ? c->index : 0,
+                              .deadline_ms = h->need != ZONE_NEED_TWO ? clock_steady_ms() + ONE_ZONE_WAIT_MS : 0};
     replication_zone_wait(r, &h->barrier);
 }
 

@@ -28,6 +28,7 @@ static const char *const without_change[] = {"backup",
 
 /* They take access away, or keep the cluster and its backups running. */
 static const char *const urgent[] = {"alias revoke",
+                                     "cluster confirm-time",
                                      "cluster renew",
                                      "directory sync",
                                      "domain protocols",
@@ -61,7 +62,8 @@ enum zone_need zone_need_of_request(const struct admin_request *r)
     return admin_request_is_listed(urgent, r) ? ZONE_NEED_ONE : ZONE_NEED_TWO;
 }
 
-/* A client of `apply` does not run such a plan, but reports that the cluster matches its file. */
+/* A client of `apply` does not run such a plan, but reports that the cluster matches its file. Only the client knows
+ * whether that is a dry run. */
 static bool is_empty_plan(const struct admin_request *r, const json_t *data)
 {
     const char *step = admin_arg_string(r, "step");
@@ -71,5 +73,5 @@ static bool is_empty_plan(const struct admin_request *r, const json_t *data)
 
 enum zone_need zone_need_of_result(const struct admin_request *r, const json_t *data)
 {
-    return is_empty_plan(r, data) ? ZONE_NEED_TWO : zone_need_of_request(r);
+    return is_empty_plan(r, data) ? ZONE_NEED_FLAG : zone_need_of_request(r);
 }

@@ -25,7 +25,7 @@ enum {
     "'properties':{'changes':" LINES ",'errors':" LINES ",'notes':" LINES ",'to_make':" COUNT ","                      \
     "'made':{'type':['integer','null']},'error_count':" COUNT ",'question':" OPTIONAL_STRING ","                       \
     "'error_code':" OPTIONAL_STRING ",'error_details':" ERROR_DETAILS ",'passwords_kept':" COUNT more ","              \
-    "'preview':{'type':'object','description':'As the result of the operation `preview`'},"                            \
+    "'preview':{'type':'object','description':'As the result of the operation `preview`'},'one_zone':" BOOLEAN ","     \
     "'generates_passwords':" BOOLEAN ",'passwords':{'type':'array','items':{'type':'object',"                          \
     "'required':['address','password'],'properties':{'address':" STRING ",'password':" STRING "}}}}}"
 #define ERROR_DETAILS OBJECTS("'line':{'type':['integer','null']},'code':" OPTIONAL_STRING ",'name':" OPTIONAL_STRING)

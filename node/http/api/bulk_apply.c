@@ -2,6 +2,7 @@
  * a pool.
  *
  *   decode ──► text... ──► plan ──► lines... ──► passwords, lines... ──► run ──► lines... */
+#include "node/admin/zone_rules.h"
 #include "node/http/api/bulk_sequence.h"
 
 #include "base/base64.h"
@@ -274,6 +275,13 @@ static void planned(struct sequence *s, json_t *data)
         else
             step_call(u, "lines", json_object(), invalid_refuse);
         return;
+    }
+    if (json_is_true(json_object_get(data, "one_zone"))) {
+        if (!u->dry_run) {
+            sequence_fail(s, ERR_TIMEOUT, ZONE_UNCONFIRMED_TEXT, "see: mailctl status");
+            return;
+        }
+        json_object_set_new(u->result, "one_zone", json_true());
     }
     json_object_set(u->result, "to_make", json_object_get(data, "changes"));
     json_object_set(u->result, "question", json_object_get(data, "question"));

@@ -1,6 +1,7 @@
 """While a zone is away, no repeated request succeeds for what one zone has; reading, revoking and backups work."""
 import json
 import os
+import subprocess
 
 from scenarios.two_zones import ACKNOWLEDGED, DOMAIN, READ_ONLY, READY, Sites, data, imap_outcome, message, with_message
 from support import s3_memory
@@ -9,6 +10,9 @@ from support.cluster import PASSWORD, UNAVAILABLE, check, wait_for
 from support.health import wait_readiness
 from support.jmap import Jmap, MethodError
 from support.mail import Imap
+from support.web import origin
+
+NEW_DOMAIN = json.dumps({"domain": "new.example"})
 
 
 def scheduled(client, user):
@@ -32,6 +36,7 @@ class Requests:
         self.node.ctl("backup", f"{self.dir}/backup")
         self.expunge(self.restored)
         self.old_email, _ = scheduled(Jmap(self.node, self.sender), self.sender)
+        self.token = data(self.node, "token", "add", "provisioning", "--role", "administrator")["token"]
         _, self.submission = scheduled(Jmap(self.node, self.canceler), self.canceler)
 
     def expunge(self, user):
@@ -60,6 +65,11 @@ class Requests:
     def mailctl(self, *words):
         self.all[" ".join(words)] = lambda: self.node.ctl(*words, ok=False).returncode == 0
 
+    def remote(self, *words):
+        cluster = self.node.cluster
+        return subprocess.run([f"{cluster.build}/mailctl", "--server", origin(self.node), "--ca-file", cluster.ca, *words],
+                              env={**os.environ, "MERLION_TOKEN": self.token}, capture_output=True, timeout=120).returncode == 0
+
     def file(self, name, content):
         os.makedirs(os.path.dirname(f"{self.dir}/{name}"), exist_ok=True)
         with open(f"{self.dir}/{name}", "wb") as f:
@@ -81,7 +91,11 @@ class Requests:
             self.file(f"Maildir/{part}/1700000000.{part}", message(part))
         self.mailctl("import", f"{self.dir}/Maildir", "--user", self.sender)
         self.mailctl("restore", f"{self.dir}/backup", "--user", self.restored)
-        self.mailctl("apply", self.file("domains.jsonl", json.dumps({"domain": "new.example"}).encode()))
+        self.plans = [("apply", self.file("domains.jsonl", NEW_DOMAIN.encode())),
+                      ("user", "import", self.file("users.csv", f"user,name\n{self.owner},Owner\n".encode()))]
+        for words in self.plans:
+            self.mailctl(*words)
+            self.all[f"--server {words}"] = lambda words=words: self.remote(*words)
         self.expect(True, "without the rule")
 
     def expect(self, success, when):
@@ -103,6 +117,15 @@ def reading_works(sites, requests):
     check(imap_outcome(reader, "CLOSE") == ACKNOWLEDGED, "a reader cannot close a mailbox")
     for words in ("export",), ("trace", sites.user), ("undelete", "list", requests.owner), ("user", "forward", sites.user):
         node.ctl(*words)
+
+
+def dry_runs_work(requests):
+    for words in requests.plans:
+        check(data(requests.node, *words, "--dry-run")["to_make"] == 0, f"{words} has changes left")
+        check(requests.remote(*words, "--dry-run"), f"a dry run of {words} fails with --server")
+    api = Api(requests.node, requests.token, strict=True)
+    check(api.call("apply", text=NEW_DOMAIN, dry_run=True)["one_zone"], "the plan does not say that it is unconfirmed")
+    check("second zone" in str(api.refused("apply", text=NEW_DOMAIN)), "the API gives another reason")
 
 
 def account_is_stolen(sites):
@@ -167,6 +190,7 @@ def outage(t, bucket_url):
     wait_for(lambda: all(sites.zones(node)["away"] for node in sites.a), 60, "zone B is not reported as away", every=0.3)
     wait_readiness(sites.a, READ_ONLY)
     reading_works(sites, requests)
+    dry_runs_work(requests)
     revoking_works(sites, *stolen)
     backups_work(sites)
     t.say("reading, revoking and backups work, also after a restart of the remaining zone")
