@@ -4,13 +4,13 @@
 static void session_show(struct api_request *r)
 {
     if (r->principal.account == 0) {
-        session_respond(r, 0, NULL);
+        session_respond(r, NULL);
         return;
     }
     struct session_flow *f = session_flow_of_login(r, NULL);
     if (!f)
         return;
-    session_respond(r, f->write.account, &f->write.login);
+    session_respond(r, f);
     session_flow_free(f);
 }
 
@@ -81,7 +81,7 @@ static const char session_schema[] =
     "{'type':'object','required':['name','role','domains','fresh','login','operations'],'properties':{"
     "'id':" STRING ",'address':" STRING ",'name':" STRING ",'role':" STRING ",'csrf':" STRING ","
     "'domains':{'type':['array','null'],'items':" STRING "},'fresh':{'type':'boolean'},'totp':{'type':'boolean'},"
-    "'totp_required':{'type':'boolean'},'must_enroll':{'type':'boolean'},"
+    "'totp_required':{'type':'boolean'},'must_enroll':{'type':'boolean'},'one_zone':{'type':'boolean'},"
     "'password':{'enum':['local','directory']},'login':{'enum':['password','oidc','token']},"
     "'operations':{'type':'object','additionalProperties':{'type':'object','required':['method','path'],"
     "'properties':{'method':" STRING ",'path':" STRING ",'preview':{'type':'boolean'}}}}}}";
@@ -145,7 +145,8 @@ const struct api_endpoint api_session_endpoints[] = {
      .takes_form = true,
      .request_schema = "{'type':'object','required':['address','current','password'],'properties':{"
                        "'address':" STRING ",'current':" SECRET ",'password':" SECRET "," CODE "}}",
-     .response_schema = "{'type':'object','required':['address'],'properties':{'address':" STRING "}}",
+     .response_schema =
+         "{'type':'object','required':['address'],'properties':{'address':" STRING ",'one_zone':{'type':'boolean'}}}",
      .run = session_password_form},
     {0},
 };

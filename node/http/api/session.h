@@ -42,7 +42,8 @@ struct session_flow {
         may_enroll; /* the result is a login that is confined to the enrollment, if its user lacks a required second factor */
     bool second_factor; /* for web_login.second_factor, once the credentials are accepted */
     bool password_changed;
-    uint8_t page; /* to which the browser returns after an OIDC login (session_oidc.c) */
+    bool one_zone; /* only one zone has the new password */
+    uint8_t page;  /* to which the browser returns after an OIDC login (session_oidc.c) */
     struct login_request check;
     struct totp_request totp;
     struct web_login_write write; /* write.account and write.login: the request's login, if it has one */
@@ -70,8 +71,8 @@ void session_commit(struct session_flow *f);
 void session_finish(struct session_flow *f);
 /* Ends the request with the problem for the status of a write. */
 void session_write_failed(struct api_request *r, int status);
-/* Ends the request with the answer of "session show". login: NULL for a token. */
-void session_respond(struct api_request *r, uint64_t account, const struct web_login *login);
+/* Ends the request with the answer of "session show". f: NULL for a token. */
+void session_respond(struct api_request *r, const struct session_flow *f);
 
 /* ---- handlers of api_session_endpoints ---- */
 

@@ -262,7 +262,7 @@ void session_finish(struct session_flow *f)
         session_write_failed(f->request, f->write.status);
     } else {
         session_commit(f);
-        session_respond(f->request, f->write.account, &f->write.login);
+        session_respond(f->request, f);
     }
     session_flow_free(f);
 }
@@ -302,10 +302,10 @@ static json_t *login_describe(const struct api_request *r, struct store_view *v,
     return data;
 }
 
-void session_respond(struct api_request *r, uint64_t account, const struct web_login *login)
+void session_respond(struct api_request *r, const struct session_flow *f)
 {
     struct store_view *v = NULL;
-    if (!login) {
+    if (!f) {
         json_t *data = json_pack("{s:o, s:s}", "name", admin_text(slice_str(r->principal.name)), "login", "token");
         json_object_update_new(data, principal_describe(&r->principal));
         api_respond(r, 200, data);
@@ -315,8 +315,10 @@ void session_respond(struct api_request *r, uint64_t account, const struct web_l
         session_unavailable(r);
         return;
     }
-    json_t *data = login_describe(r, v, account, login);
+    json_t *data = login_describe(r, v, f->write.account, &f->write.login);
     store_view_close(&v);
+    if (data && f->one_zone)
+        json_object_set_new(data, "one_zone", json_true());
     if (data)
         api_respond(r, 200, data);
     else

@@ -35,13 +35,15 @@ static void login_carry_over(struct session_flow *f)
 static void changed(struct admin_client *client, json_t *data)
 {
     struct session_flow *f = change_free(client);
-    (void)data;
+    f->one_zone = json_is_true(json_object_get(data, "one_zone"));
     f->password_changed = true;
     if (f->write.account) {
         session_credentials_check(f, f->request->principal.name, "password", false, login_carry_over);
         return;
     }
     json_t *answer = json_pack("{s:o}", "address", admin_text(slice_str(f->check.address)));
+    if (f->one_zone)
+        json_object_set_new(answer, "one_zone", json_true());
     api_respond(session_flow_free(f), 200, answer);
 }
 

@@ -59,10 +59,11 @@ export function reword(texts) {
   };
 }
 
-/** What the shell does when the user must be asked. `reauthenticate` and `approve` resolve to false if the user declines. */
+/** What the shell does when the user must be asked or told. `reauthenticate` and `approve` resolve to false if the user declines. */
 export const hooks = {
   sessionEnded: () => {},
   enrollmentRequired: () => {},
+  changedInOneZone: () => {},
   reauthenticate: () => Promise.resolve(false),
   approve: (/** @type {() => Promise<Data>} */ _preview) => Promise.resolve(true),
 };
@@ -209,7 +210,10 @@ export async function request(route, args = {}, { onProgress, signal, read } = {
     await request({ method: "GET", path: "/session" }, {}, { signal });
   for (let attempt = 0; ; attempt++) {
     try {
-      return await send(route, args, signal, onProgress && ((_, data) => onProgress(data)), read);
+      const result = await send(route, args, signal, onProgress && ((_, data) => onProgress(data)), read);
+      if (result?.one_zone && !args.dry_run)
+        hooks.changedInOneZone();
+      return result;
     } catch (error) {
       const unreachable = error instanceof Problem && [0, 502, 504].includes(error.status);
       if (!unreachable || !isRead(route) || attempt === RETRY_DELAYS_MS.length)

@@ -662,6 +662,7 @@ const ACCOUNT = {
   "New password": "新密码",
   "Repeat the new password": "再次输入新密码",
   "Change password": "更改密码",
+  "This change is in effect, but only one data center has it so far. If that one fails, you may have to make the change again.": "此更改已生效，但目前只保存在一个数据中心。如果该数据中心发生故障，可能需要重新更改。",
   "Your password has been changed.": "密码已更改。",
   "Enter the new one in your mail apps. If someone else knew the old one, also check your {forwarding} and {filters}.": "请在邮件应用中输入新密码。如果旧密码曾被他人知道，还请检查{forwarding}和{filters}。",
   "forwarding": "自动转发",

@@ -130,10 +130,10 @@ export function notesOf(result) {
   return lines.length > 0 && notice("warning", lines.map(line => h("p", {}, withCode(sentence(line)))));
 }
 
-/** @param {HTMLElement} item replaces the others, except those of the class `timed` */
+/** @param {HTMLElement} item replaces the others, except warnings and those of the class `timed` */
 function showToast(item) {
   const area = /** @type {HTMLElement} */ (document.getElementById("toasts"));
-  for (const old of area.querySelectorAll(":scope > :not(.timed)"))
+  for (const old of area.querySelectorAll(":scope > :not(.timed, .warning)"))
     old.remove();
   area.append(item);
 }
@@ -154,6 +154,16 @@ export function toast(text) {
  */
 export function showError(error) {
   const item = errorNotice(error, button(t("Dismiss"), () => item.remove(), { small: true }));
+  showToast(item);
+}
+
+/**
+ * Shows a warning until the user dismisses it, or another warning replaces it.
+ * @param {string} text
+ */
+export function showWarning(text) {
+  const item = notice("warning", h("p", {}, text), button(t("Dismiss"), () => item.remove(), { small: true }));
+  document.querySelector("#toasts > .warning")?.remove();
   showToast(item);
 }
 

@@ -2,7 +2,7 @@
 // refuses it.
 
 import { emit } from "./events.js";
-import { batches, call, problemOf } from "./jmap.js";
+import { batches, call, problemOf, retrying } from "./jmap.js";
 
 /** @typedef {import("../lib/api.js").Data} Data */
 /** @typedef {Record<string, true | null>} Patch keys such as "keywords/$seen" and "mailboxIds/M1" */
@@ -103,16 +103,17 @@ export function remember(accountId, { emails: list = [], threads: threadList = [
  * @param {string} accountId
  * @param {Record<string, Patch>} patches by Email id
  * @param {(count: number) => void} [onProgress] after each batch, with its size
+ * @param {(args: Data) => Promise<Data>} [set] makes one attempt of Email/set
  * @returns {Promise<void>} rejects if any Email that still exists was not changed
  */
-export function updateEmails(accountId, patches, onProgress) {
+export function updateEmails(accountId, patches, onProgress, set = args => call("Email/set", args)) {
   const change = { accountId, patches };
   pending.add(change);
   emit("emails", { accountId });
   const done = lastWrite.then(async () => {
     for (const batch of batches(Object.entries(patches))) {
       const update = Object.fromEntries(batch);
-      const { updated, notUpdated } = await call("Email/set", { accountId, update }, { idempotent: true });
+      const { updated, notUpdated } = await retrying(() => set({ accountId, update }));
       for (const id of Object.keys(updated ?? {})) {
         const item = emails.get(`${accountId}/${id}`);
         if (item)
@@ -141,4 +142,16 @@ export function updateEmails(accountId, patches, onProgress) {
  */
 export function setKeyword(accountId, ids, keyword, value) {
   return updateEmails(accountId, Object.fromEntries(ids.map(id => [id, { [`keywords/${keyword}`]: value || null }])));
+}
+
+/**
+ * Marks Emails as seen because they were opened. While the cluster refuses writes they stay unread, as in IMAP: retries would
+ * hold up later changes and the sign-out.
+ * @param {string} accountId
+ * @param {string[]} ids
+ * @returns {Promise<void>}
+ */
+export function markOpened(accountId, ids) {
+  return updateEmails(accountId, Object.fromEntries(ids.map(id => [id, { "keywords/$seen": true }])), undefined,
+    args => call("Email/set", args).catch(error => error.code === "serverUnavailable" ? {} : Promise.reject(error)));
 }

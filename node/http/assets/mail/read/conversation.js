@@ -3,7 +3,7 @@
 import { button, showError } from "../../lib/components.js";
 import { h } from "../../lib/dom.js";
 import { t } from "../../lib/i18n.js";
-import { email, readCurrent, remember, setKeyword, SUMMARY, thread } from "../cache.js";
+import { email, markOpened, readCurrent, remember, SUMMARY, thread } from "../cache.js";
 import { call, getEmails } from "../jmap.js";
 import { mailbox } from "../mailboxes.js";
 import { messageCard } from "./card.js";
@@ -179,7 +179,7 @@ export class Conversation {
     if (this.#toMarkRead.add(id).size > 1)
       return;
     setTimeout(() => {
-      setKeyword(this.#target.accountId, [...this.#toMarkRead], "$seen", true).catch(showError);
+      markOpened(this.#target.accountId, [...this.#toMarkRead]).catch(showError);
       this.#toMarkRead.clear();
     });
   }
