@@ -4,6 +4,11 @@
 #include "node/crash/handler.h"
 #include "node/crash/records.h"
 
+#include <fcntl.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
 #define BIT(scope) (1U << CRASH_##scope)
 
 static const struct crash_context search = {
@@ -114,6 +119,42 @@ static void test_set_is_bounded(void **state)
     json_decref(set);
 }
 
+/* The record of a child process that has the set's blocks, and crashes on a message. The set owns it. */
+static json_t *child_crash(json_t *set)
+{
+    char path[] = "/tmp/merlion-crash-XXXXXX";
+    assert_non_null(mkdtemp(path));
+    int directory = open(path, O_RDONLY | O_CLOEXEC);
+    pid_t child = fork();
+    if (child == 0) {
+        struct number_map blocks = crash_set_blocks(set, 0);
+        crash_blocks_set(&blocks);
+        (void)prctl(PR_SET_DUMPABLE, 0);
+        (void)signal(SIGABRT, SIG_DFL);
+        crash_handler_install(directory, "node");
+        crash_context.message.content = 5;
+        abort();
+    }
+    assert_int_equal(waitpid(child, NULL, 0), child);
+    int fd = openat(directory, "crash", O_RDONLY | O_CLOEXEC);
+    json_t *record = json_loadfd(fd, JSON_DISABLE_EOF_CHECK, NULL);
+    assert_int_equal(json_object_set_new(set, crash_record_text(record, "id"), record), 0);
+    assert_int_equal(unlinkat(directory, "crash", 0), 0);
+    assert_int_equal(rmdir(path), 0);
+    close(fd);
+    close(directory);
+    return record;
+}
+
+static void test_crash_despite_block_hides_structure(void **state)
+{
+    (void)state;
+    json_t *set = json_object();
+    assert_int_equal(blocks_at(set, child_crash(set), 0), BIT(CONTENT));
+    assert_int_equal(blocks_at(set, child_crash(set), 0), BIT(CONTENT) | BIT(STRUCTURE));
+    json_decref(set);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -123,6 +164,7 @@ int main(void)
         cmocka_unit_test(test_storage_crashes_need_two_nodes),
         cmocka_unit_test(test_clearing_lifts_the_whole_block),
         cmocka_unit_test(test_set_is_bounded),
+        cmocka_unit_test(test_crash_despite_block_hides_structure),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
