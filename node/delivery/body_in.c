@@ -20,6 +20,7 @@ struct body_in {
     struct compute_job job;
     struct worker_backend *worker;
     struct body_in_config c;
+    struct crash_context crash; /* the work also resumes after a disk write, or when another message ends */
     struct budget_claim claim;
     struct task revoked; /* posted home when the claim is */
     uint64_t size;       /* octets fed */
@@ -353,6 +354,8 @@ static struct stage *stage_begin(struct body_in *in)
 
 static void submit(struct body_in *in)
 {
+    CRASH_SCOPE;
+    crash_context_set(&in->crash);
     if (!in->stage && !only_read(in))
         in->stage = stage_begin(in);
     else if (!in->stage && is_large(in, (uint64_t)in->read.n * BLOB_BLOCK))
@@ -426,6 +429,8 @@ static bool is_full(const struct body_in *in)
 /* Neither runs the job, nor is its end in sight before this. */
 static void go_on(struct body_in *in)
 {
+    CRASH_SCOPE;
+    crash_context_set(&in->crash);
     if (in->status == 0 && write_due(in))
         write_begin(in);
     if (in->queue.n > 0 || in->spool || has_left(in)) {
@@ -496,6 +501,7 @@ struct body_in *backend_body_begin(struct backend *b, const struct body_in_confi
     in->worker = worker_of(b);
     list_init(&in->second);
     in->c = *c;
+    in->crash = crash_context;
     in->format = format_active(in->worker->services);
     in->job = (struct compute_job){
         .task.run = came_home, .home = home_of(in->worker), .work = work, .account = c->client->account};

@@ -54,7 +54,9 @@ static void flow_end(struct check_flow *f, int status)
 
 static void checked(struct task *t)
 {
-    flow_end(container_of(t, struct check_flow, check.task), 0);
+    struct check_flow *f = container_of(t, struct check_flow, check.task);
+    crash_context_set(&f->check.crash);
+    flow_end(f, 0);
 }
 
 static void looked(struct body_look *l, struct bytes *octets)

@@ -10,6 +10,7 @@ import subprocess
 from pathlib import Path
 
 from support.cluster import PASSWORD, check, wait_for
+from support.dns import Dns
 from support.jmap import Jmap
 from support.mail import Imap, Pop3
 from support.sink import Behaviour, Sink
@@ -63,7 +64,9 @@ class World:
         library = os.path.join(t.build, "tests/cluster/charset_crash.so")
         env = {"MERLION_LAUNCHER": shlex.join(["env", f"LD_PRELOAD={library}", f"CHARSET_CRASH={self.bug}"]),
                "ASAN_OPTIONS": "abort_on_error=1:verify_asan_link_order=0:handle_segv=0", "TSAN_OPTIONS": "handle_segv=0"}
-        self.t, self.cluster = t, t.cluster(settings=["limits.password_cost=1"], env=env)
+        dns = Dns({})
+        t.cleanups.append(dns.end)
+        self.t, self.cluster = t, t.cluster(settings=["limits.password_cost=1", f"queue.resolvers={dns.address}"], env=env)
         self.users = self.cluster.add_users(8)
         self.other = self.cluster.leader()
         self.victim, self.third = (n for n in self.cluster.nodes if n is not self.other)
@@ -225,6 +228,21 @@ def arriving(w):
     w.bug.touch()
 
 
+def checked(w):
+    """A small message and one that is spooled to disk crash the inbound checks."""
+    w.other.ctl("settings", "set", "check.trusted", "none")
+    for lines in 0, 300_000:
+        mail, sender = message(f"checked{lines}", "koi8-r", author="=?koi8-u?q?=D0?=", lines=lines), f"{lines}{SENDER}"
+        w.revive()
+        wait_for(lambda: "none" in w.victim.ctl("settings", "get", "check.trusted").stdout, 30, "the setting has not arrived")
+        row = w.crash(lambda n: deliver(n, w.users[6], mail, sender))
+        check((row["sender"], row["blocks"]) == (sender, ["request"]), row)
+        check(deliver(w.other, w.users[6], mail, sender) == 451, "the retry")
+    w.other.ctl("settings", "set", "check.trusted", "private")
+    w.revive()
+    w.other.ctl("crash", "clear", "all")
+
+
 def campaign(w):
     """Different messages stop a recipient's scripts after three crashes, and the client after four."""
     user = w.users[4]
@@ -249,7 +267,7 @@ def idle(w):
 
 def run(t):
     w = World(t)
-    for part in stored, header, imported, queued, request, arriving, campaign, idle:
+    for part in stored, header, imported, queued, request, arriving, checked, campaign, idle:
         part(w)
         t.say(part.__name__)
     w.cluster.wait_well()
