@@ -1,7 +1,7 @@
 #include "node/delivery/notes.h"
 
 #include "node/delivery/reject_log.h"
-#include "protocol/mime/summary.h"
+#include "protocol/mime/record.h"
 #include "protocol/mime/text.h"
 #include "protocol/session.h"
 
@@ -19,12 +19,12 @@ static void client_note(struct note *n, const struct backend_client *c)
     note_text(n, NOTE_USER, slice_str(s->user));
 }
 
+/* Not decoded, as in a refusal: a crash between the commit and the reply would defer a message that is already stored. */
 static void message_id_note(struct note *n, struct slice summary)
 {
-    struct buf id = {0};
-    if (summary.n && mime_summary_field(summary, MIME_MESSAGE_ID, &id))
-        note_text(n, NOTE_MESSAGE_ID, buf_slice(&id));
-    buf_close(&id);
+    struct slice id = summary.n ? mime_summary_message_id(summary) : summary;
+    if (id.n)
+        note_text(n, NOTE_MESSAGE_ID, id);
 }
 
 /* ---- refusals ---- */

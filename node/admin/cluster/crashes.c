@@ -67,8 +67,9 @@ static void clearing_reply(const struct clearing *k, struct store_view *v)
         if (k->question.answers[i].heard)
             continue;
         json_t *name = admin_node_name(v, k->question.answers[i].node);
-        json_array_append_new(notes, json_sprintf("%s has not answered. It lifts its blocks when it reconnects.",
-                                                  json_string_value(name)));
+        json_array_append_new(
+            notes, json_sprintf("%s has not answered. If it has these blocks, it lifts them when it reconnects.",
+                                json_string_value(name)));
         json_array_append_new(unreached, name);
     }
     store_view_close(&v);

@@ -131,6 +131,7 @@ def stored(w):
 def header(w):
     """On the compute pool, by a stack overflow."""
     user = w.users[1]
+    check(deliver(w.other, w.users[6], b"Message-ID: =?koi8-u?q?=D0?=\r\n\r\n") == 250, "nothing may be decoded after the commit")
     w.bug.unlink()
     Imap(w.other, user).append("INBOX", message("header", "koi8-r", "=?koi8-t?q?=D0?=", "=?koi8-t?q?=D0?= <a@b.example>"))
     w.bug.touch()
