@@ -41,6 +41,7 @@ def deliver(cluster, ledger):
     wanted = len(ledger.acked) + 10
     with Load(cluster, ledger, smtp=2, append=1, pause=0.01) as load:
         wait_for(lambda: len(ledger.acked) >= wanted, 60, "no mail is accepted")
+        load.end()
 
 
 def serves_once_it_is_needed(cluster, ledger):
