@@ -13,6 +13,8 @@
 void crash_handler_install(int directory, const char *node);
 /* Called in the handler, on each thread that crashes. It may use backtrace(3). Main thread, before other threads start. */
 void crash_hook_set(void (*hook)(const siginfo_t *info));
+/* Whether this thread serves a request or message that can be blocked. Async-signal-safe. */
+bool crash_has_subject(void);
 
 /* The record in DIR/crash, or NULL. */
 json_t *crash_file_read(void);

@@ -26,9 +26,12 @@ void suspect_mark(void)
     (void)fsync(directory);
 }
 
-/* Only the size changes, which works on a full disk too. */
+/* Only the size changes, which works on a full disk too. Crashes that a request or message explains count as one, or a
+ * sender could force the full check on all nodes. */
 static bool crash_count(void)
 {
+    if (crash_has_subject() && suspect_crashes() > 0)
+        return true;
     int fd = openat(directory, crashes_name, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
     if (fd < 0)
         return false;
