@@ -173,7 +173,7 @@ static void call_describe(const struct admin_call *c, const char *command, const
 static struct note_view note_view_of(const struct admin_call *c, struct note *n)
 {
     struct note_view view;
-    struct slice whole = note_end(n, replication_clock_ms(c->host->services->replication));
+    struct slice whole = note_end(n, replication_trusted_ms(c->host->services->replication));
     ENSURE(note_read(&whole, &view));
     return view;
 }

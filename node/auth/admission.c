@@ -12,6 +12,7 @@
 #include "node/directory/credential.h"
 #include "store/address.h"
 #include "store/domain_limits.h"
+#include "store/clock_gap.h"
 
 /* ---- versions ---- */
 
@@ -95,9 +96,14 @@ enum admission account_admit(struct store_view *v, const struct store_account *a
     return protocol && protocol_is_off(v, a, protocol) ? DENIED_PROTOCOL_OFF : ADMITTED;
 }
 
-static bool has_expired(const struct credential *c, int64_t now_ms)
+/* A clock jump that now_ms ignores may be real. It counts, unless the cluster has issued the credential since. */
+static bool has_expired(struct store_view *v, const struct credential *c, int64_t now_ms)
 {
-    return c->expires_ms && now_ms >= c->expires_ms;
+    if (c->expires_ms == 0)
+        return false;
+    const struct clock_gaps gaps = clock_gaps_get(v);
+    const int64_t stamp_ms = c->kind == CREDENTIAL_OAUTH_TOKEN ? 0 : c->issued_ms;
+    return now_ms + clock_gaps_ignored_ms(&gaps, stamp_ms, now_ms) >= c->expires_ms;
 }
 
 static enum admission password_admit(struct store_view *v, const struct store_account *a, const struct credential *c,
@@ -116,15 +122,17 @@ static enum admission app_password_admit(struct store_view *v, struct credential
     const struct app_password *p = app_passwords_find_id(&all, c->version);
     if (!p)
         return DENIED_REVOKED;
+    c->issued_ms = (int64_t)p->created * 1000;
     c->expires_ms = (int64_t)p->expires * 1000;
-    if (has_expired(c, now_ms))
+    if (has_expired(v, c, now_ms))
         return DENIED_EXPIRED;
     return protocol && (p->protocols & login_protocol_scopes(protocol)) ? ADMITTED : DENIED_OTHER_PROTOCOL;
 }
 
 static enum admission oauth_token_admit(struct store_view *v, const struct credential *c)
 {
-    return c->issued_ms && c->issued_ms <= credentials_revoked_ms(v, c->account) ? DENIED_REVOKED : ADMITTED;
+    const int64_t revoked_ms = store_latest_ms(v, credentials_revoked_ms(v, c->account));
+    return c->issued_ms && c->issued_ms <= revoked_ms ? DENIED_REVOKED : ADMITTED;
 }
 
 /* A user who has yet to enroll a required second factor is admitted, for that alone (principal.must_enroll). */
@@ -165,7 +173,7 @@ static enum admission kind_admit(struct store_view *v, const struct store_accoun
         return app_password_admit(v, c, protocol, now_ms);
     if (c->version && c->version != credential_version(v, a, c->kind))
         return DENIED_SUPERSEDED;
-    if (has_expired(c, now_ms))
+    if (has_expired(v, c, now_ms))
         return DENIED_EXPIRED;
     if (c->kind == CREDENTIAL_API_TOKEN)
         return api_token_admit(v, c);

@@ -217,6 +217,7 @@ void web_logins_get(struct store_view *v, uint64_t account, int64_t now_ms, stru
                                .login = l,
                                .account = account,
                                .version = l->stamp,
+                               .issued_ms = l->created_ms,
                                .expires_ms = web_login_expires_ms(l)};
         if (credential_admit(v, &c, NULL, now_ms) == ADMITTED)
             list_r->all[kept++] = *l;

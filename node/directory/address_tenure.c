@@ -1,6 +1,7 @@
 #include "node/directory/address_tenure.h"
 
 #include "store/address_release.h"
+#include "store/clock_gap.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -31,12 +32,12 @@ int64_t address_tenure_start(struct store_view *v, const struct store_account *a
 bool address_tenure_covers_token(struct store_view *v, const struct store_account *account, struct slice named,
                                  double issued)
 {
-    int64_t after_creation = account->created_ms / 1000 - TENURE_CLOCK_SKEW_S;
-    int64_t after_rename = renamed_get(v, account->id) + 1;
+    int64_t after_creation = store_latest_ms(v, account->created_ms) / 1000 - TENURE_CLOCK_SKEW_S;
+    int64_t after_rename = store_latest_s(v, renamed_get(v, account->id) + 1);
     if (issued >= (double)after_creation && issued >= (double)after_rename)
         return true;
     int64_t start = address_tenure_start(v, account);
-    return issued >= (double)(start - TENURE_BACKDATING_S - TENURE_CLOCK_SKEW_S) &&
-           store_address_released(v, account->address) < start - TENURE_VACANCY_S &&
-           store_address_released(v, named) < start - TENURE_VACANCY_S;
+    return issued >= (double)(store_latest_s(v, start) - TENURE_BACKDATING_S - TENURE_CLOCK_SKEW_S) &&
+           store_latest_s(v, store_address_released(v, account->address)) < start - TENURE_VACANCY_S &&
+           store_latest_s(v, store_address_released(v, named)) < start - TENURE_VACANCY_S;
 }

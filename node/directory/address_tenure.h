@@ -17,7 +17,7 @@ enum {
 
 /* Adds the change that must be committed before each UserRename, so that no account has a new address with an old time. */
 void address_tenure_restart(struct arena *a, struct Merlion__AttributesSet *set, uint64_t account, int64_t now_ms);
-/* The time of the account's creation or last rename. */
+/* The trusted time of the account's creation or last rename. Compare another clock's time with store_latest_s of it. */
 int64_t address_tenure_start(struct store_view *v, const struct store_account *account);
 /* May a token with this iat open the account? It must be from a later second than a rename, but may be TENURE_CLOCK_SKEW_S older
  * than a new account, because scripts fetch one right after mailctl user add. It may be TENURE_BACKDATING_S older still, if

@@ -90,7 +90,7 @@ static void round_run(void *arg)
     uint64_t written = trace_audit_written(u->services->trace);
     if (written == u->written || !is_possible(u->services))
         return;
-    int64_t begun_ms = replication_clock_ms(u->services->replication);
+    int64_t begun_ms = replication_trusted_ms(u->services->replication);
     if (begun_ms - OVERLAP_MS < u->since_ms) /* the clock was set back */
         u->since_ms = begun_ms - OVERLAP_MS;
     if (pass_run(u) != 0)

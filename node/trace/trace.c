@@ -150,7 +150,7 @@ static void lose(struct trace *t, unsigned n)
     if (n == 0)
         return;
     counter_add(t->unwritten, n);
-    t->gap_last_ms = replication_clock_ms(t->services->replication);
+    t->gap_last_ms = replication_trusted_ms(t->services->replication);
     if (t->gap_first_ms == 0)
         t->gap_first_ms = t->gap_last_ms;
 }
@@ -166,7 +166,8 @@ static struct slice gap_write(const struct trace *t, struct note *n)
 static void gap_keep(struct trace *t, bool at_once)
 {
     struct note n;
-    if (t->gap_first_ms == 0 || (!at_once && replication_clock_ms(t->services->replication) - t->gap_last_ms < GAP_MS))
+    if (t->gap_first_ms == 0 ||
+        (!at_once && replication_trusted_ms(t->services->replication) - t->gap_last_ms < GAP_MS))
         return;
     files_add(t->files[TRACE_GAPS], gap_write(t, &n), t->gap_last_ms);
     if (files_write(t->files[TRACE_GAPS]) == 0)
@@ -200,7 +201,7 @@ void trace_add_always(struct trace *t, struct note *n)
     enum trace_stream stream = stream_of(n->kind);
     if (!t || days_of(t, stream) == 0)
         return;
-    int64_t now = replication_clock_ms(t->services->replication);
+    int64_t now = replication_trusted_ms(t->services->replication);
     struct slice whole = note_end(n, now);
     size_t size = sizeof(struct waiting) + whole.n;
     if (atomic_fetch_add(&t->waiting, size) + size > WAITING_MAX) {
@@ -387,7 +388,7 @@ static void commit_write(struct task *task)
     struct trace_commit *c = container_of(task, struct trace_commit, write);
     struct trace *t = c->trace;
     struct files *f = t->files[TRACE_ADMIN];
-    int64_t now = replication_clock_ms(t->services->replication);
+    int64_t now = replication_trusted_ms(t->services->replication);
     if (days_of(t, TRACE_ADMIN) > 0) {
         lose(t, files_write(f));
         files_add(f, note_end(c->note, now), now);

@@ -2,6 +2,7 @@
 
 #include "replication/core/core.h"
 #include "replication/core/membership.h"
+#include "store/clock_gap.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -33,20 +34,43 @@ static int64_t trusted_get(struct store_view *v)
     return number_of(slice_word(&text)) == number_of(value_of(v, RENEWED_SETTING)) ? trusted_ms : 0;
 }
 
+/* Trusted time must not resume before what has been stamped since the record. */
+static int64_t last_trusted_get(struct replication *r, struct store_view *v)
+{
+    struct store_position p;
+    store_position(r->store, &p);
+    const int64_t recorded_ms = trusted_get(v), since_ms = p.time_ms - recorded_ms;
+    return recorded_ms && since_ms > 0 && since_ms <= INT64_C(2) * RECORD_EVERY_MS ? p.time_ms : recorded_ms;
+}
+
 struct clock_record clock_record_read(struct replication *r)
 {
     struct store_view *v;
     if (store_view_open(r->store, &v) != 0)
         return (struct clock_record){0};
-    const struct clock_record record = {trusted_get(v), number_of(value_of(v, CLOCK_CONFIRMED_SETTING))};
+    const struct clock_record record = {last_trusted_get(r, v), number_of(value_of(v, CLOCK_CONFIRMED_SETTING))};
     store_view_close(&v);
     return record;
 }
 
-bool clock_record_update(struct replication *r, struct store_view *v)
+/* In any format, because access checks depend on it. Earlier releases store the setting without reading it. */
+static bool gaps_update(struct replication *r, struct store_view *v)
+{
+    struct buf text = {0};
+    struct clock_gaps gaps = clock_gaps_get(v);
+    if (!clock_gaps_update(&gaps, replication_trusted_ms(r), replication_clock_jump_ms(r)))
+        return false;
+    clock_gaps_write(&gaps, &text);
+    buf_put_u8(&text, 0);
+    membership_record(r, CLOCK_GAPS_SETTING, (const char *)buf_slice(&text).p);
+    buf_close(&text);
+    return true;
+}
+
+static bool trusted_update(struct replication *r, struct store_view *v)
 {
     char text[48];
-    if (r->c.clock_jump_s == 0 || !atomic_load(&r->clock_known) || store_view_format(v) < FORMAT_CLOCK_RECORD)
+    if (r->c.clock_jump_s == 0 || store_view_format(v) < FORMAT_CLOCK_RECORD)
         return false;
     const int64_t now_ms = replication_trusted_ms(r);
     if (llabs(now_ms - trusted_get(v)) < RECORD_EVERY_MS)
@@ -54,4 +78,9 @@ bool clock_record_update(struct replication *r, struct store_view *v)
     (void)snprintf(text, sizeof text, "%" PRId64 " %" PRId64, now_ms, number_of(value_of(v, RENEWED_SETTING)));
     membership_record(r, TRUSTED_SETTING, text);
     return true;
+}
+
+bool clock_record_update(struct replication *r, struct store_view *v)
+{
+    return atomic_load(&r->clock_known) && (gaps_update(r, v) || trusted_update(r, v));
 }

@@ -1,5 +1,5 @@
-/* What the replicated state holds about trusted time: its last value, for a restart of all nodes, and the operator's
- * confirmation of a jump. Core thread. */
+/* What the replicated state holds about trusted time: its last value, for a restart of all nodes, the operator's
+ * confirmation of a jump, and clock gaps (store/clock_gap.h). Core thread. */
 #ifndef REPLICATION_CORE_CLOCK_RECORD_H
 #define REPLICATION_CORE_CLOCK_RECORD_H
 

@@ -55,7 +55,7 @@ STEPS_OF = {
     "node/delivery/": "equal-mails lists sender-policy",
     "node/delivery/sieve/": "sieve-*",
     "node/directory/": "directory-*",
-    "node/directory/oidc/": "oidc *-sso",
+    "node/directory/oidc/": "oidc *-sso clock-access",
     "node/domain/": "hosted rename",
     "node/http/": "api-streams page web-ports webmail-access",
     "node/http/api/": "api-* http-api mail-download totp-required web-logins*",
@@ -116,7 +116,7 @@ STEPS_OF = {
     "protocol/smtp/": "bad-input binary-mime differential queue-bounces queue-forwards",
     "protocol/spf/": "mail-checks",
     "replication/": "+sim-mutants +jepsen-like apart catch-up disk-full heal-body outage transfer",
-    "replication/core/clock_": "+sim-mutants clock-jump operator queue-clocks",
+    "replication/core/clock_": "+sim-mutants clock-* operator queue-clocks",
     "replication/core/cluster_time": "+sim-mutants +jepsen-like clock-jump operator queue-clocks",
     "replication/core/": "+sim-mutants +jepsen-like apart catch-up disk-full heal-body outage transfer sole-voter slow-nodes two-zones tiebreaker-* "
                          "zone-outage member-removal",

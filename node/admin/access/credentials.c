@@ -14,6 +14,7 @@ static bool token_is_admitted(struct store_view *v, const struct token_record *r
     for (unsigned i = 0; i < grant->domain_n; i++)
         domains[i] = slice_str(grant->domains[i].name);
     struct credential c = {.kind = CREDENTIAL_API_TOKEN,
+                           .issued_ms = record->created_ms,
                            .expires_ms = record->expires_ms,
                            .domains = domains,
                            .domain_n = grant->domain_n,

@@ -33,13 +33,6 @@ static struct body_hash link_hash(struct store_view *v, struct slice secret, con
     return hash;
 }
 
-/* A link has trusted time, so that it cannot escape a later revocation. An earlier one may have the time of a clock jump. */
-static int64_t issued_ms(struct store_view *v, uint64_t maker, int64_t now_ms)
-{
-    const int64_t revoked_ms = maker ? credentials_revoked_ms(v, maker) : 0;
-    return now_ms > revoked_ms ? now_ms : revoked_ms + 1;
-}
-
 void link_generate(struct store_view *v, const struct link_request *r, char secret_r[LINK_SECRET_SIZE],
                    struct buf *record)
 {
@@ -63,7 +56,7 @@ void link_generate(struct store_view *v, const struct link_request *r, char secr
     buf_append(record, hash.b, sizeof hash.b);
     if (bound) {
         buf_put_u64(record, credential_version(v, r->account, CREDENTIAL_LINK));
-        buf_put_u64(record, (uint64_t)issued_ms(v, by_token ? token.maker : r->maker, r->now_ms));
+        buf_put_u64(record, (uint64_t)r->now_ms);
         buf_put_u64(record, r->maker);
     }
     if (by_token)

@@ -89,7 +89,7 @@ static void old_login_set(struct admin_call *c, struct store_view *v, struct sli
 {
     struct arena arena = {0};
     struct store_account a;
-    struct old_login login = {.since_s = replication_clock_ms(c->host->services->replication) / 1000};
+    struct old_login login = {.since_s = replication_trusted_ms(c->host->services->replication) / 1000};
     Merlion__Command command;
     alias = store_address_primary(v, &arena, alias);
     if (alias_user_find(v, alias, &a) && access_manages(v, &c->principal, &a)) {

@@ -148,7 +148,7 @@ void user_credentials_revoke(const struct admin_call *c, struct store_view *v, u
                              Merlion__AttributesSet *set)
 {
     char now[24];
-    snprintf(now, sizeof now, "%" PRId64, now_ms(c));
+    snprintf(now, sizeof now, "%" PRId64, replication_trusted_ms(c->host->services->replication));
     set->notify = true;
     attributes_command_add(a, set, owner_account(account), SLICE_LITERAL(APP_PASSWORDS_ATTRIBUTE), SLICE_LITERAL(""));
     if (store_view_format(v) >= STORE_FORMAT_ADMISSION)

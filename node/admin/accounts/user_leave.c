@@ -194,9 +194,10 @@ static void warnings_prepare(struct admin_call *c, const struct leaver *l)
 static void record_prepare(struct admin_call *c, struct leaver *l, json_t *lists, Merlion__AttributesSet *set)
 {
     if (!l->record)
-        l->record = json_pack("{s:I, s:O, s:[], s:o, s:{s:b, s:b, s:{}, s:{}}}", "since_ms", (json_int_t)now_ms(c),
-                              "lists", lists, "handed", "was", leaver_snapshot(l, set), "todo", "script", true, "lists",
-                              true, "forward", "reply");
+        l->record =
+            json_pack("{s:I, s:O, s:[], s:o, s:{s:b, s:b, s:{}, s:{}}}", "since_ms",
+                      (json_int_t)replication_trusted_ms(c->host->services->replication), "lists", lists, "handed",
+                      "was", leaver_snapshot(l, set), "todo", "script", true, "lists", true, "forward", "reply");
     if (!todo_of(l))
         json_object_set_new(l->record, "todo", json_object());
     if (c->principal.role == ROLE_ADMINISTRATOR)

@@ -269,7 +269,7 @@ static void rename_prepare(struct admin_call *c, json_t *referrers)
                    rename_argument(c, "old"));
     } else if (valid) {
         Merlion__AttributesSet *set = attributes_command(&a, &command);
-        address_tenure_restart(&a, set, account.id, replication_clock_ms(c->host->services->replication));
+        address_tenure_restart(&a, set, account.id, replication_trusted_ms(c->host->services->replication));
         if (leaves)
             admin_directory_user_detach(&a, set, account.id);
         admin_propose_first(c, &command, "old", rename_propose);

@@ -141,7 +141,7 @@ static void trace_synced(struct admin_call *c)
     f->call = c;
     f->trail = trail_new(&tc);
     f->context = (struct steps_context){.store = c->host->services->store,
-                                        .now_ms = replication_clock_ms(c->host->services->replication),
+                                        .now_ms = replication_trusted_ms(c->host->services->replication),
                                         .principal = &c->principal};
     for (size_t i = 0; i < n; i++) {
         word_add(f, v, words[i], trail_word(f->trail));

@@ -60,8 +60,10 @@ ADMIN_OPERATION(clock_confirm, 56, clock_confirm,
              "retained mail and old audit records are deleted, scheduled mail is sent, and expired mail in the queue "
              "bounces if its next attempt fails. Without a jump, the command changes nothing.",
     .manual = "runbooks/clock-jump.md",
-    .examples = "mailctl cluster confirm-time\n",
-    .confirm = "Trust the clocks, and delete, bounce or send whatever is due by them?",
+    .examples = "mailctl cluster confirm-time --preview\n"
+                "mailctl cluster confirm-time\n",
+    .confirm = "Trust the clocks?",
+    .preview = PREVIEW(clock_jump),
     .columns = {{"time_ms", "TIME", ADMIN_MOMENT}},
     .route = {"POST", "/cluster/confirm-time", "{time_ms:int}"},
     .access = {.flags = RULE_SENSITIVE})

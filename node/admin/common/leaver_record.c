@@ -7,6 +7,7 @@
 #include "node/auth/admission.h"
 #include "node/auth/session_credential.h"
 #include "node/directory/sync/attributes.h"
+#include "store/clock_gap.h"
 
 enum { RESTORE_MS = 60 * 1000 }; /* within which a restored account has its forward back */
 
@@ -79,7 +80,9 @@ static bool is_restored_late(struct store_view *v, const struct store_account *a
 {
     struct slice renewed = {0};
     (void)store_setting_get(v, SLICE_LITERAL(SETTING_RENEWED), &renewed);
-    return a->created_ms >= delete_ms || (stored_number(renewed) + 1) * 1000 > delete_ms;
+    const struct clock_gaps gaps = clock_gaps_get(v);
+    const int64_t restored_ms = a->created_ms + clock_gaps_credit_ms(&gaps, a->created_ms, INT64_MAX);
+    return restored_ms >= delete_ms || (stored_number(renewed) + 1) * 1000 > delete_ms;
 }
 
 const char *leaver_deletion_obstacle(struct store_view *v, const struct store_account *a, const json_t *record)

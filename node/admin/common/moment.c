@@ -22,7 +22,7 @@ int moment_parse(const char *text, int64_t now_ms, int64_t *ms_r)
 bool admin_time(struct admin_call *c, const char *name, int64_t *ms_r)
 {
     const char *text = admin_arg_string(&c->request, name);
-    if (!text || moment_parse(text, replication_clock_ms(c->host->services->replication), ms_r) == 0)
+    if (!text || moment_parse(text, replication_trusted_ms(c->host->services->replication), ms_r) == 0)
         return true;
     char option[32];
     snprintf(option, sizeof option, "%s", name);

@@ -3,6 +3,7 @@
 #include "node/auth/protocols.h"
 #include "node/auth/session_credential.h"
 #include "node/directory/address_tenure.h"
+#include "store/clock_gap.h"
 
 #define HASH_PREFIX "sha256:"
 
@@ -121,7 +122,7 @@ const char *app_passwords_field_objection(struct store_view *v, const struct sto
         return NULL;
     (void)app_passwords_decode(value, &given);
     app_passwords_get(v, account->id, &present);
-    int64_t start = address_tenure_start(v, account);
+    int64_t start = store_latest_s(v, address_tenure_start(v, account));
     for (const struct app_password *p = given.all; p < given.all + given.n; p++)
         if (p->created <= start && !app_passwords_find_id(&present, app_password_id(p)))
             return "they may have been made for an earlier holder of the address";

@@ -183,8 +183,9 @@ static int entry_found(void *arg, const struct ldap_entry *entry)
     struct ldap_record record;
     if (l->entry_n++)
         return 0;
-    ldap_record_read(&l->connection->config, entry, replication_clock_ms(l->service->services->replication), &l->arena,
-                     &record);
+    struct replication *r = l->service->services->replication;
+    const int64_t latest_ms = replication_clock_jump_ms(r) > 0 ? replication_median_ms(r) : replication_trusted_ms(r);
+    ldap_record_read(&l->connection->config, entry, latest_ms, &l->arena, &record);
     l->dn = arena_str(&l->arena, slice_str(entry->dn));
     l->disabled = record.status != LDAP_ENABLED;
     l->enabled_missing = record.enabled_missing;

@@ -5,6 +5,7 @@
 #include "node/directory/old_login.h"
 #include "store/attributes.h"
 #include "store/domains.h"
+#include "store/clock_gap.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -24,9 +25,11 @@ void token_check_open(struct token_check *c)
     c->is_jwt = jwt_parse(c->credential->secret, &c->jwt) == 0;
 }
 
+/* During a clock jump either time may be the provider's, and only the later one admits no expired token. */
 static int64_t now_ms(const struct token_check *c)
 {
-    return replication_clock_ms(c->provider->context->services->replication);
+    struct replication *r = c->provider->context->services->replication;
+    return replication_clock_jump_ms(r) > 0 ? replication_median_ms(r) : replication_trusted_ms(r);
 }
 
 void token_check_end(struct token_check *c, int status, const char *reason)
@@ -133,7 +136,7 @@ static const char *account_match(struct token_check *c, struct store_view *v, co
     if (c->credential->account && c->credential->account != account.id)
         return "the token is for another user";
     double issued_s = json_number_value(issued);
-    bool covered = old.account ? issued_s >= (double)old.since_s
+    bool covered = old.account ? issued_s >= (double)store_latest_s(v, old.since_s)
                                : address_tenure_covers_token(v, &account, slice_str(c->address), issued_s);
     if (json_is_number(issued) && !covered) {
         result->claim = "iat";
@@ -171,8 +174,9 @@ static const char *id_token_claims_check(const struct token_check *c, int64_t no
         return "the ID token was issued to another client";
     if (!slice_eq(slice_str(json_string_value(json_object_get(claims, "nonce"))), slice_str(c->nonce)))
         return "the ID token belongs to another login";
+    const int64_t ignored_s = (now_ms(c) - replication_clock_ms(c->provider->context->services->replication)) / 1000;
     if (c->authenticated_since_s && json_number_value(json_object_get(claims, "auth_time")) <
-                                        (double)(c->authenticated_since_s - CLAIMS_CLOCK_SKEW_S))
+                                        (double)(c->authenticated_since_s + ignored_s - CLAIMS_CLOCK_SKEW_S))
         return "the provider has not authenticated the user again";
     return NULL;
 }

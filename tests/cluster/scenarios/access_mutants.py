@@ -22,7 +22,7 @@ MUTANTS = {
                                   "get_le32(key.bytes)"),
     "app password": ("protocols off", ADMISSION, "    return of_kind != ADMITTED ?",
                      "    return of_kind != ADMITTED || c->kind == CREDENTIAL_APP_PASSWORD ?"),
-    "oauth token": ("credentials revoked", ADMISSION, "c->issued_ms && c->issued_ms <= credentials_revoked_ms(v, c->account)", "false"),
+    "oauth token": ("credentials revoked", ADMISSION, "c->issued_ms && c->issued_ms <= revoked_ms", "revoked_ms < 0"),
     "cached oauth token": ("credentials revoked", ADMISSION, " + (uint64_t)credentials_revoked_ms(v, a->id)", ""),
     "web login": ("new password", ADMISSION, "put_le64(parts + 8, account_password_version(v, a));", "put_le64(parts + 8, 0);"),
     "api token": ("secured", "node/admin/accounts/user_credentials.c", "token_maker(s->v, &t) != s->maker", "true"),

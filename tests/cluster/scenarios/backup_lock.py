@@ -5,7 +5,9 @@ import time
 from scenarios.object_storage import expunge_all
 from support import s3
 from support.backups import TAMPERED, Backups
+from support.clock import Clock
 from support.cluster import check
+from support.health import wait_metric
 from support.s3_mail import KB
 
 DAY = 86400
@@ -41,9 +43,28 @@ def unlockable_bucket(t, server):
     b.node.kill()
 
 
+def clock_jump(t, server):
+    """A clock that is years ahead neither locks objects for years nor prunes restore points."""
+    clock = Clock(t.folder("clock"), t.preset)
+    b = Backups(t, server.bucket("jump", lock=True), env=clock.env, settings=["peer.clock_jump_s=3600"])
+    b.set("backup.lock_mode", "compliance")
+    b.set("backup.lock_days", "1")
+    points = b.ask(*RUN)["points"]
+    clock.advance(1800 * DAY)
+    wait_metric(b.node, "clock_jump_seconds", lambda value: value > DAY, 60)
+    b.deliver(b.ann, 1, 10 * KB)
+    check(b.ask(*RUN)["points"] == points + 1, "a restore point was pruned")
+    for name in b.bucket.objects("backup-"):
+        check(time.time() < b.bucket.retention(name)[1] < time.time() + 2 * DAY, f"{name} has the lock {b.bucket.retention(name)}")
+    newest_ms = max(point["time_ms"] for point in b.ask("storage", "backup", "list")["points"])
+    check(newest_ms / 1000 < time.time() + DAY, "a restore point is dated by the wrong clock, and would displace later ones")
+    b.node.kill()
+
+
 def run(t):
     server = s3.start(t, "seaweedfs")
     unlockable_bucket(t, server)
+    clock_jump(t, server)
     b = Backups(t, server.bucket("backup", lock=True))
     b.set("backup.keep", "2")
     b.set("backup.lock_mode", "compliance")

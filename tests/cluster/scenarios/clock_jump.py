@@ -119,6 +119,8 @@ class Scenario:
         self.wait_jump(7 * DAY)
         self.check_unharmed()
         self.check_date(7 * DAY)
+        effects = {e["code"]: e for e in self.ask("cluster", "confirm-time", "--preview")["effects"]}
+        check(effects["leaver-deleted"]["names"] == [self.leaver] and effects["queue-expired"]["messages"] == 1, f"the preview: {effects}")
 
     def confirm(self, ahead_s, jump_s):
         self.set_clocks(ahead_s)

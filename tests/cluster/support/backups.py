@@ -12,9 +12,9 @@ INCOMPLETE, TAMPERED = 3, 4  # exit statuses of maild restore
 
 
 class Backups:
-    def __init__(self, t, bucket, env=None):
+    def __init__(self, t, bucket, env=None, settings=()):
         self.t, self.bucket = t, bucket
-        self.cluster = t.cluster(nodes=1, env=env, settings=["limits.password_cost=1"])
+        self.cluster = t.cluster(nodes=1, env=env, settings=["limits.password_cost=1", *settings])
         self.node = self.cluster.nodes[0]
         self.ann, self.bob = self.cluster.add_users(2)
         self.mail, self.key_file = Mail(), os.path.join(self.cluster.dir, "storage.key")

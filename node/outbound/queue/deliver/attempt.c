@@ -9,6 +9,7 @@
 #include "protocol/smtp/old_server.h"
 #include "store/domains.h"
 #include "store/old_server.h"
+#include "store/clock_gap.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -90,9 +91,19 @@ static bool recipient_take(void *arg, unsigned place, const struct store_queue_r
     return true;
 }
 
-static void item_copy(struct attempt *a, const struct store_queue_item *i)
+/* Mail that was queued during a clock jump keeps its lifetime when the jump is confirmed. Not in the quarantine, whose timer goes by
+ * the stored time, and not after the operator has bounced it. */
+static void lifetime_correct(struct attempt *a, struct store_view *v)
+{
+    const struct clock_gaps gaps = clock_gaps_get(v);
+    if (a->i.expires_ms > a->i.received_ms && !(a->i.flags & (QUEUE_QUARANTINED | QUEUE_DELAYED)))
+        a->i.expires_ms += clock_gaps_credit_ms(&gaps, a->i.received_ms, ground_clock_ms(a->ground));
+}
+
+static void item_copy(struct attempt *a, struct store_view *v, const struct store_queue_item *i)
 {
     a->i = *i;
+    lifetime_correct(a, v);
     a->i.place = (struct queue_place){0};
     a->i.sender = arena_copy(&a->arena, i->sender);
     a->i.envid = arena_copy(&a->arena, i->envid);
@@ -197,7 +208,7 @@ enum attempt_lease attempt_load(struct attempt *a)
         return ATTEMPT_LOST;
     if (leg_find(a, v, &l) && store_queue_item(v, a->item, &i) == 0) {
         queue_plan_refresh(&a->ground->plan, v);
-        item_copy(a, &i);
+        item_copy(a, v, &i);
         leg_copy(a, v, &l);
         old_server_load(a, v);
         sender_rewrite(a, v);
