@@ -4,6 +4,7 @@
 #include "node/cluster/problems.h"
 #include "base/clock.h"
 #include "base/log_output.h"
+#include "base/spin_guard.h"
 #include "node/tls/acme/acme.h"
 #include "node/tls/acme/served.h"
 #include "node/admin/cluster/drain.h"
@@ -748,6 +749,14 @@ static int start_failed(const struct node *n, int status)
     return status;
 }
 
+/* Some steps read a whole message, so their time grows with the size limit. */
+static unsigned spin_tick_ms(const struct config *c)
+{
+    enum { MIN_MS = 1000, MS_PER_MB = 20 };
+    unsigned ms = (unsigned)(c->message_size_max >> 20) * MS_PER_MB;
+    return ms > MIN_MS ? ms : MIN_MS;
+}
+
 static int data_open(struct node *n, struct err_detail *e)
 {
     const struct config *c = n->config;
@@ -768,6 +777,7 @@ static int data_open(struct node *n, struct err_detail *e)
     int r = store_format_check(c->data, e); /* before anything is taken for damaged */
     if (r == 0)
         r = crashes_open(c->data, c->name, e);
+    spin_guard_enable(spin_tick_ms(c));
     const struct blob_options bo = {.segment_bytes = disk_segment_bytes(c->data)};
     if (r == 0)
         r = check_and_open(c, &so, &bo, &n->services.store, &n->services.blobs, &n->check_deferred, e);

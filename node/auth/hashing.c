@@ -2,6 +2,7 @@
 
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/spin_guard.h"
 #include "node/runtime/metrics.h"
 
 #include <pthread.h>
@@ -84,6 +85,7 @@ static void work(struct compute_job *job)
 {
     struct hashing_job *j = container_of(job, struct hashing_job, job);
     struct hashing *h = j->hashing;
+    spin_guard_exempt(); /* the stored hash sets the cost */
     j->work(job);
     counter_add(h->hashed, 1);
     pthread_mutex_lock(&h->lock);

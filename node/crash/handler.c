@@ -5,6 +5,7 @@
 #include "base/buf.h"
 #include "base/clock.h"
 #include "base/log_output.h"
+#include "base/spin_guard.h"
 
 #include <execinfo.h>
 #include <fcntl.h>
@@ -221,7 +222,8 @@ static void crashed(int number, siginfo_t *info, void *unused)
             crash_hook(info);
         (void)poll(NULL, 0, 2 * CRASH_FAREWELL_MS); /* the first thread ends the process */
     } else {
-        record_write(&own_record, &crash_context, signals[i].name, crash_message_is_blocked());
+        const char *cause = spin_guard_has_fired() ? "endless loop" : signals[i].name;
+        record_write(&own_record, &crash_context, cause, crash_message_is_blocked());
         file_write(info);
         farewell_run();
         log_flush();

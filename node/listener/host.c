@@ -3,6 +3,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/spin_guard.h"
 #include "node/listener/compress.h"
 #include "protocol/backend_delivery.h"
 
@@ -30,6 +31,7 @@ static int64_t now_ms(struct session_host *h)
 
 static void turn_begin(struct conn *c)
 {
+    spin_guard_step();
     c->worker->turn_ends_us = clock_steady_us() + TURN_US;
 }
 

@@ -4,6 +4,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/spin_guard.h"
 #include "node/listener/compress.h"
 #include "node/listener/internal.h"
 
@@ -25,6 +26,7 @@ struct stop_task {
 
 static void step_count(struct worker *w)
 {
+    spin_guard_step();
     atomic_store_explicit(&w->steps, atomic_load_explicit(&w->steps, memory_order_relaxed) + 1, memory_order_relaxed);
 }
 

@@ -4,6 +4,7 @@
 #include "base/err.h"
 #include "base/list.h"
 #include "base/mem.h"
+#include "base/spin_guard.h"
 
 #include <pthread.h>
 #include <sys/resource.h>
@@ -97,6 +98,7 @@ static struct compute_job *job_take(struct compute *c)
 static void piece_run(struct compute_job *job)
 {
     CRASH_SCOPE;
+    spin_guard_step();
     crash_context_set(&job->crash);
     int64_t begun = clock_thread_us();
     job->more = false;

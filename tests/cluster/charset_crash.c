@@ -1,5 +1,5 @@
 /* A library for LD_PRELOAD that stands in for parser bugs in maild. While the file $CHARSET_CRASH exists, opening the charset
- * KOI8-U raises SIGSEGV, and opening KOI8-T overflows the stack. */
+ * KOI8-U raises SIGSEGV, opening KOI8-T overflows the stack, and opening KOI8-RU never ends. */
 #include <alloca.h>
 #include <dlfcn.h>
 #include <iconv.h>
@@ -7,7 +7,30 @@
 #include <stdbool.h>
 #include <stdlib.h>
 #include <strings.h>
+#include <time.h>
 #include <unistd.h>
+
+static _Thread_local timer_t *cpu_timer;
+
+int timer_create(clockid_t clock, struct sigevent *event, timer_t *timer)
+{
+    int (*real)(clockid_t, struct sigevent *, timer_t *);
+    *(void **)&real = dlsym(RTLD_NEXT, "timer_create");
+    if (clock == CLOCK_THREAD_CPUTIME_ID)
+        cpu_timer = timer;
+    return real(clock, event, timer);
+}
+
+/* Speeds up the thread's timer (base/spin_guard.c), if that runs. ThreadSanitizer delivers signals only in calls of libc. */
+static void spin(void)
+{
+    struct itimerspec set;
+    const struct timespec every = {.tv_nsec = 5000000};
+    if (cpu_timer && timer_gettime(*cpu_timer, &set) == 0 && set.it_interval.tv_sec > 0)
+        timer_settime(*cpu_timer, 0, &(struct itimerspec){every, every}, NULL);
+    for (;;)
+        (void)time(NULL);
+}
 
 iconv_t iconv_open(const char *tocode, const char *fromcode)
 {
@@ -19,5 +42,7 @@ iconv_t iconv_open(const char *tocode, const char *fromcode)
         raise(SIGSEGV);
     while (is_buggy && strcasecmp(fromcode, "koi8-t") == 0)
         *(volatile char *)alloca(1024) = 0;
+    if (is_buggy && strcasecmp(fromcode, "koi8-ru") == 0)
+        spin();
     return real(tocode, fromcode);
 }

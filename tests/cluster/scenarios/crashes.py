@@ -257,6 +257,23 @@ def campaign(w):
     w.other.ctl("crash", "clear", "all")
 
 
+def endless(w):
+    """An endless loop on a worker, and one on the compute pool."""
+    user, search, sort = w.users[3], "CHARSET KOI8-RU SUBJECT one", "(SUBJECT) UTF-8 ALL"
+    row = w.crash(lambda n: imap(n, user, "SEARCH", search))
+    check((row["cause"], row["thread"][:6], row["blocks"]) == ("endless loop", "worker", ["request"]), row)
+    check(any("charset_crash" in frame for frame in row["backtrace"]), row)
+    check(b"[UNAVAILABLE]" in imap(w.other, user, "SEARCH", search)[1][0], "the retry")
+    w.bug.unlink()
+    Imap(w.other, user).append("INBOX", message("endless", "koi8-r", "=?koi8-ru?q?=D0?="))
+    w.bug.touch()
+    row = w.crash(lambda n: imap(n, user, "SORT", sort))
+    check((row["cause"], row["thread"], row["blocks"]) == ("endless loop", "compute", ["message"]), row)
+    check(imap(w.other, user, "SORT", sort) == ("OK", [b"1"]), "the retry")
+    w.revive()
+    w.other.ctl("crash", "clear", "all")
+
+
 def idle(w):
     w.victim.signal(signal.SIGABRT)
     wait_for(lambda: not w.victim.pid(), 30, "the node survives SIGABRT")
@@ -268,7 +285,7 @@ def idle(w):
 
 def run(t):
     w = World(t)
-    for part in stored, header, imported, queued, request, arriving, checked, campaign, idle:
+    for part in stored, header, imported, queued, request, arriving, checked, campaign, endless, idle:
         part(w)
         t.say(part.__name__)
     w.cluster.wait_well()
