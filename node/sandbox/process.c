@@ -28,7 +28,7 @@ enum {
 static void limit_set(struct parser_process *p, int64_t cpu_ms)
 {
     p->limit_ms = cpu_ms;
-    p->ticks = 0;
+    p->ticks = p->idle_ticks = 0;
     p->next_tick_ms = clock_steady_ms() + CHANNEL_TICK_MS;
 }
 
@@ -46,7 +46,10 @@ static int limit_check(struct channel *c)
         p->first_cpu_ms = cpu_ms;
     if (p->ticks > STOP_TICKS && atomic_load(p->stopping))
         return ERR_CANCELED;
-    bool exceeded = cpu_ms - p->first_cpu_ms > p->limit_ms || p->ticks * CHANNEL_TICK_MS > WAIT_FACTOR * p->limit_ms;
+    p->idle_ticks = cpu_ms == p->last_cpu_ms ? p->idle_ticks + 1 : 0;
+    p->last_cpu_ms = cpu_ms;
+    bool exceeded =
+        cpu_ms - p->first_cpu_ms > p->limit_ms || p->idle_ticks * CHANNEL_TICK_MS > WAIT_FACTOR * p->limit_ms;
     return exceeded ? ERR_TIMEOUT : 0;
 }
 

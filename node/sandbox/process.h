@@ -27,7 +27,7 @@ struct parser_process {
     /* Private. */
     struct channel channel;
     clockid_t cpu_clock;
-    int64_t limit_ms, ticks, next_tick_ms, first_cpu_ms;
+    int64_t limit_ms, ticks, idle_ticks, next_tick_ms, first_cpu_ms, last_cpu_ms;
 };
 
 /* Returns 0, ERR_CANCELED, or ERR_UNAVAILABLE with the reason in e. */

@@ -1,10 +1,12 @@
 /* The parser processes. This program is also the child, and its iconv_open misbehaves for some invented charsets. */
 #include "node/sandbox/parsers.h"
 
+#include "base/clock.h"
 #include "base/log.h"
 #include "node/crash/blocks.h"
 #include "node/sandbox/channel.h"
 #include "node/sandbox/child.h"
+#include "node/sandbox/process.h"
 #include "node/sandbox/report_job.h"
 #include "node/sandbox/sandbox.h"
 #include "protocol/mime/grams.h"
@@ -214,6 +216,27 @@ static void test_a_failure_costs_one_job(void **state)
     }
 }
 
+/* Takes the place of a process that gets 1 ms of CPU time in each tick. */
+static void test_a_starved_process_is_not_hung(void **state)
+{
+    const _Atomic bool stopping = false;
+    struct parser_process p = {.stopping = &stopping};
+    struct parser_job job = index_job("utf-8", 1);
+    struct err_detail e;
+    (void)state;
+    job.cpu_ms = 500; /* or 150 ticks of waiting */
+    assert_int_equal(parser_process_start(&p, &e), 0);
+    assert_int_equal(parser_process_run(&p, &job, &result), 0);
+    parser_process_end(&p);
+    p.cpu_clock = CLOCK_THREAD_CPUTIME_ID;
+    for (p.ticks = 0; p.ticks < 160;) {
+        for (int64_t end = clock_thread_us() + 1000; clock_thread_us() < end;)
+            continue;
+        p.next_tick_ms = 0;
+        assert_int_equal(p.channel.before_wait(&p.channel), 0);
+    }
+}
+
 static void test_the_message_is_not_always_blamed(void **state)
 {
     (void)state;
@@ -292,6 +315,7 @@ int main(int argc, char **argv)
         TEST(test_confined),
         TEST(test_input_in_pieces),
         TEST(test_a_failure_costs_one_job),
+        TEST(test_a_starved_process_is_not_hung),
         TEST(test_the_message_is_not_always_blamed),
         TEST(test_corrupt_report_results),
     };
