@@ -148,6 +148,14 @@ static void advertise_validate(struct config *c, unsigned listen_port)
                key, c->peer_advertise);
 }
 
+static const char *override_conflict(const struct config *c, struct slice name, struct slice address)
+{
+    const char *own = c->peer_advertise ? c->peer_advertise : c->peer_listen;
+    if (c->name && !slice_eq(name, slice_str(c->name)) && slice_eq(address, slice_str(own)))
+        return "this node's address, but not its name";
+    return slice_eq(peer_address(c->peer_addresses, name, address), address) ? NULL : "two addresses";
+}
+
 static void overrides_validate(struct config *c)
 {
     struct slice rest = slice_str(c->peer_addresses), name, address;
@@ -156,6 +164,12 @@ static void overrides_validate(struct config *c)
         if (name.n == 0 || address.n > 127 || at.port == 0 || at.port == 65535 || !is_host(at.host)) {
             REPORT(c, CONFIG_ERROR, "peer", "addresses",
                    "[peer] addresses: expected NAME=HOST:PORT for each node, separated by spaces");
+            return;
+        }
+        const char *conflict = override_conflict(c, name, address);
+        if (conflict) {
+            REPORT(c, CONFIG_ERROR, "peer", "addresses", "[peer] addresses: %.*s has %s", (int)name.n,
+                   (const char *)name.p, conflict);
             return;
         }
     }

@@ -120,12 +120,43 @@ static void pass_run(void *arg)
     buf_close(&pass.text);
 }
 
+struct member_search {
+    struct slice name;
+    bool found;
+};
+
+static bool member_match(void *arg, const struct store_member *m)
+{
+    struct member_search *search = arg;
+    search->found = slice_eq(m->name, search->name);
+    return !search->found;
+}
+
+static void overrides_check(struct store *store, struct slice overrides)
+{
+    struct slice name, address;
+    struct store_view *v;
+    if (store_view_open(store, &v) != 0)
+        return;
+    while (peer_override_next(&overrides, &name, &address)) {
+        struct member_search search = {.name = name};
+        char *text = mem_strndup(name);
+        store_member_each(v, member_match, &search);
+        if (!search.found)
+            log_event(LOG_WARN, "unknown member in peer addresses", LOG_S("member", text));
+        mem_free(text);
+    }
+    store_view_close(&v);
+}
+
 struct peer_names *peer_names_start(struct services *s, const struct config *c)
 {
     struct peer_names *p = mem_alloc(sizeof *p);
     *p = (struct peer_names){
         .rounds = {.name = "peer-names", .rest_s = 1, .work = pass_run, .arg = p}, .services = s, .config = c};
     pthread_mutex_init(&p->lock, NULL);
+    if (c->peer_addresses)
+        overrides_check(s->store, slice_str(c->peer_addresses));
     rounds_start(&p->rounds);
     return p;
 }

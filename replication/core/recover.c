@@ -86,13 +86,20 @@ static bool member_list(void *arg, const struct store_member *m)
     return true;
 }
 
-static void overrides_apply(struct recovery *r, const char *overrides)
+/* In addition to the recorded addresses, because an outdated override must not hide a running member. */
+static void overrides_dial(struct recovery *r, const char *overrides)
 {
-    for (struct recovery_member *o = r->others; o < r->others + r->n; o++) {
+    struct recovery moved = *r;
+    for (struct recovery_member *o = moved.others; o < moved.others + moved.n; o++) {
+        o->answers = false;
         struct slice address = peer_address(overrides, slice_str(o->name), (struct slice){0});
         if (address.n)
             snprintf(o->address, sizeof o->address, "%.*s", (int)address.n, (const char *)address.p);
     }
+    others_dial(&moved);
+    for (unsigned i = 0; i < r->n; i++)
+        if (moved.others[i].answers || !r->others[i].answers)
+            r->others[i] = moved.others[i];
 }
 
 static int mark_read(const char *data_dir, struct mark *m, struct err_detail *e)
@@ -122,9 +129,10 @@ int replication_recovery_probe(const char *data_dir, const char *overrides, stru
         return err_set(e, rc, "cannot read the metadata store: %s", err_text(rc));
     store_member_each(v, member_list, r);
     store_view_close(&v);
-    overrides_apply(r, overrides);
     peer_addresses_load(data_dir);
     others_dial(r);
+    if (overrides)
+        overrides_dial(r, overrides);
     return 0;
 }
 

@@ -127,13 +127,17 @@ def not_remembered(site):
 def renumbered(site):
     """As in "Change all addresses at once" of docs/runbooks/replace-a-node.md."""
     new = {node.name: f"127.0.0.3:{node.port['peer']}" for node in site.nodes}
-    overrides = " ".join(f"{name}={address}" for name, address in new.items())
+    overrides = " ".join(f"{name}={address}" for name, address in new.items()) + " typo=127.0.0.4:1"
     site.restart(lambda node: node.configure("peer", listen=new[node.name], advertise=new[node.name], addresses=overrides))
     site.check_mail()
     site.wait_announced("127.0.0.3:")
+    unknown = [line.split()[-1] for line in site.nodes[0].log_text().splitlines() if "unknown member in peer addresses" in line]
+    check(unknown == ["member=typo"], f"the log names {unknown}")
     site.restart(lambda node: node.configure("peer", addresses=None))
     site.check_mail()
     site.cluster.verify()
+    site.nodes[2].configure("peer", addresses=overrides.replace("127.0.0.3", "127.0.0.4"))
+    site.check_recovery_refused()
     site.t.say("all IP addresses change at once, and UIDVALIDITY stays")
 
 

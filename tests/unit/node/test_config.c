@@ -352,13 +352,21 @@ static void test_mistakes(void **state)
 static void test_bad_overrides(void **state)
 {
     (void)state;
-    static const char *const texts[] = {MINIMAL "addresses = h:1\n", MINIMAL "addresses = =h:1\n",
-                                        MINIMAL "addresses = n2=h:1 n3=h\n", MINIMAL "addresses = n2=h:1,n3=h:2\n"};
-    for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
+    static const struct {
+        const char *text, *says;
+    } rows[] = {
+        {MINIMAL "addresses = h:1\n", "expected NAME=HOST:PORT"},
+        {MINIMAL "addresses = =h:1\n", "expected NAME=HOST:PORT"},
+        {MINIMAL "addresses = n2=h:1 n3=h\n", "expected NAME=HOST:PORT"},
+        {MINIMAL "addresses = n2=h:1,n3=h:2\n", "expected NAME=HOST:PORT"},
+        {MINIMAL "addresses = n2=a:1 n2=b:1\n", "n2 has two addresses"},
+        {MINIMAL "advertise = a:1\naddresses = n2=a:1\n", "n2 has this node's address"},
+    };
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         struct config *c;
         struct err_detail e;
-        assert_int_equal(load(texts[i], &c, &e), ERR_INVALID);
-        assert_non_null(strstr(e.text, "expected NAME=HOST:PORT"));
+        assert_int_equal(load(rows[i].text, &c, &e), ERR_INVALID);
+        assert_non_null(strstr(e.text, rows[i].says));
         config_free(&c);
     }
 }
