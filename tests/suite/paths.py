@@ -45,6 +45,7 @@ STEPS_OF = {
     "node/backup/": "backup backup-damage bucket-backup restore",
     "node/cluster/": "cut-off operator reconnect",
     "base/crash": "crashes",
+    "base/spin_guard": "crashes",
     "node/crash/": "crashes",
     "node/cluster/crash": "crashes",
     "tests/cluster/charset_crash.c": "crashes",
