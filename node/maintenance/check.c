@@ -2,6 +2,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/log_output.h"
 #include "base/mem.h"
 #include "node/cluster/problems.h"
 #include "node/maintenance/suspect.h"
@@ -47,6 +48,7 @@ static int check_at_start(const char *data, uint64_t check_max, bool *deferred_r
         return err_set(e, rc, "cannot check the metadata store in %s: %s", data, found.text);
     log_event(LOG_ERROR, "the state is damaged: it is set aside and made anew", LOG_S("why", found.text),
               LOG_S("kept", "state.damaged"));
+    log_flush(); /* no later start repeats this line */
     *deferred_r = false;
     return store_set_aside(data, e);
 }

@@ -7,6 +7,7 @@
 #include "base/buf.h"
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/log_output.h"
 #include "base/wait.h"
 
 #include <errno.h>
@@ -102,6 +103,7 @@ static int set_aside(const char *dir, const char *why, struct err_detail *e)
     if (rename(from, to))
         return err_set(e, ERR_IO, "rename %s to %s: %s", from, to, strerror(errno));
     log_event(LOG_ERROR, "index of bodies damaged, is built anew", LOG_S("why", why), LOG_S("kept", to));
+    log_flush(); /* no later start repeats this line */
     return store_files_sync(dir, e);
 }
 
