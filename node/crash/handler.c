@@ -196,13 +196,18 @@ void crash_farewell_end(void)
     farewell_has_ended = true;
 }
 
-static void farewell_run(void)
+bool crash_has_subject(void)
 {
-    struct task_queue *home = farewell_home;
     bool has_subject = false;
     for (enum crash_scope scope = 0; scope < CRASH_SCOPES; scope++)
         has_subject |= crash_key(&crash_context, scope) != 0;
-    if (!home || !has_subject || gettid() == getpid())
+    return has_subject;
+}
+
+static void farewell_run(void)
+{
+    struct task_queue *home = farewell_home;
+    if (!home || !crash_has_subject() || gettid() == getpid())
         return;
     task_post(home, farewell);
     for (int64_t end = clock_steady_ms() + CRASH_FAREWELL_MS; !farewell_has_ended && clock_steady_ms() < end;)
