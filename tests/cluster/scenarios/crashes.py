@@ -143,7 +143,7 @@ def header(w):
     check(emails(w.other, user, properties=["subject", "header:Subject:asText"])[0]["subject"].startswith("This message"), "JMAP")
     check(len(Jmap(w.other, user).call("Email/query", sort=[{"property": "from"}])["ids"]) == 1, "JMAP sort")
     message_id = ask(w.other, "crash", "show", row["id"])["message_id"]
-    w.other.ctl("mail", "purge", "--message-id", message_id, "--yes")
+    w.other.ctl("mail", "purge", "--user", user, "--message-id", message_id, "--yes")
     check(emails(w.other, user) == [], "it cannot be deleted")
     check(message_id in str(ask(w.other, "undelete", "list", user)), "undelete list lacks the Message-ID")
     w.other.ctl("undelete", user, "--message", message_id)
