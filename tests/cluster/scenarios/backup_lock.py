@@ -44,20 +44,20 @@ def unlockable_bucket(t, server):
 
 
 def clock_jump(t, server):
-    """A clock that is years ahead neither locks objects for years nor prunes restore points."""
+    """A jump lengthens no lock. It ends at the real time, because the server refuses requests from a wrong clock."""
     clock = Clock(t.folder("clock"), t.preset)
     b = Backups(t, server.bucket("jump", lock=True), env=clock.env, settings=["peer.clock_jump_s=3600"])
     b.set("backup.lock_mode", "compliance")
-    b.set("backup.lock_days", "1")
-    points = b.ask(*RUN)["points"]
-    clock.advance(1800 * DAY)
-    wait_metric(b.node, "clock_jump_seconds", lambda value: value > DAY, 60)
-    b.deliver(b.ann, 1, 10 * KB)
-    check(b.ask(*RUN)["points"] == points + 1, "a restore point was pruned")
-    for name in b.bucket.objects("backup-"):
-        check(time.time() < b.bucket.retention(name)[1] < time.time() + 2 * DAY, f"{name} has the lock {b.bucket.retention(name)}")
-    newest_ms = max(point["time_ms"] for point in b.ask("storage", "backup", "list")["points"])
-    check(newest_ms / 1000 < time.time() + DAY, "a restore point is dated by the wrong clock, and would displace later ones")
+    b.set("backup.lock_days", "60")  # locks last 60 to 90 days
+    for trusted, least, most in (-40, 20, 50), (400, 60, 90):
+        clock.advance(trusted * DAY)
+        wait_metric(b.node, "clock_jump_seconds", lambda value: value / (trusted * DAY) > 0.9, 60)
+        b.node.ctl("cluster", "confirm-time", "--yes")
+        clock.advance(-trusted * DAY)
+        wait_metric(b.node, "clock_jump_seconds", lambda value: abs(value + trusted * DAY) < DAY, 60)
+        b.ask(*RUN)
+        days = [(b.bucket.retention(name)[1] - time.time()) / DAY for name in b.bucket.objects("backup-")]
+        check(least - 1 < min(days) and max(days) < most + 1, f"with trusted time {trusted} days ahead, locks last {days} days")
     b.node.kill()
 
 

@@ -81,6 +81,14 @@ class Scenario:
         wait_for(lambda: attempts() != before, 60, "the queue stands still", every=0.2)
         holds_for(lambda: all(self.survivors().values()), 1, lambda: f"after the jump: {self.survivors()}")
 
+    def check_backup(self):
+        """A restore point with the clocks' date would make all others look old."""
+        before = self.ask("storage", "backup", "list")["points"]
+        self.ask("storage", "backup", "run")
+        self.point = self.next_point(self.point)
+        points = self.ask("storage", "backup", "list")["points"]
+        check(len(points) > len(before) and all(p["time_ms"] / 1000 < time.time() + HOUR for p in points), f"restore points: {points}")
+
     def one_wrong_clock(self):
         api = Api.with_token(self.node, "--role", "auditor", "--expires", "1h")
         self.set_clocks(5 * YEAR, [self.node])
@@ -111,6 +119,7 @@ class Scenario:
         self.restart_all(5 * YEAR)
         self.wait_jump(5 * YEAR)
         self.check_unharmed()
+        self.check_backup()
         self.set_clocks(0)
         self.wait_jump(0)
 
