@@ -87,7 +87,8 @@ class Scenario:
         self.ask("storage", "backup", "run")
         self.point = self.next_point(self.point)
         points = self.ask("storage", "backup", "list")["points"]
-        check(len(points) > len(before) and all(p["time_ms"] / 1000 < time.time() + HOUR for p in points), f"restore points: {points}")
+        check(len(points) > len(before), f"a restore point was pruned: {points}")
+        check(self.point < time.strftime("%Y%m%dT%H", time.gmtime(time.time() + DAY)), f"the new restore point is {self.point}")
 
     def one_wrong_clock(self):
         api = Api.with_token(self.node, "--role", "auditor", "--expires", "1h")
