@@ -12,7 +12,7 @@
 #define TRUSTED_SETTING "member.time"
 #define RENEWED_SETTING "renewed.time"
 
-enum { FORMAT_CLOCK_RECORD = 5, RECORD_EVERY_MS = 10 * 60 * 1000 };
+enum { RECORD_EVERY_MS = 10 * 60 * 1000 };
 
 static struct slice value_of(struct store_view *v, const char *name)
 {
@@ -53,7 +53,6 @@ struct clock_record clock_record_read(struct replication *r)
     return record;
 }
 
-/* In any format, because access checks depend on it. Earlier releases store the setting without reading it. */
 static bool gaps_update(struct replication *r, struct store_view *v)
 {
     struct buf text = {0};
@@ -70,7 +69,7 @@ static bool gaps_update(struct replication *r, struct store_view *v)
 static bool trusted_update(struct replication *r, struct store_view *v)
 {
     char text[48];
-    if (r->c.clock_jump_s == 0 || store_view_format(v) < FORMAT_CLOCK_RECORD)
+    if (r->c.clock_jump_s == 0)
         return false;
     const int64_t now_ms = replication_trusted_ms(r);
     if (llabs(now_ms - trusted_get(v)) < RECORD_EVERY_MS)
@@ -82,5 +81,6 @@ static bool trusted_update(struct replication *r, struct store_view *v)
 
 bool clock_record_update(struct replication *r, struct store_view *v)
 {
-    return atomic_load(&r->clock_known) && (gaps_update(r, v) || trusted_update(r, v));
+    return atomic_load(&r->clock_known) && store_view_format(v) >= FORMAT_CLOCK_RECORD &&
+           (gaps_update(r, v) || trusted_update(r, v));
 }

@@ -1,12 +1,13 @@
 """Clock jumps destroy nothing and stop no schedule, across failovers and restarts, until the operator confirms one."""
 import imaplib
 import json
+import shutil
 import time
 
 from scenarios.queue_clocks import DAY, clocks_give, queue, start
 from support import s3_memory
 from support.api import Api
-from support.cluster import check, wait_for
+from support.cluster import TOP, check, wait_for
 from support.health import holds_for, lead, wait_metric, wait_no_problem, wait_problem
 from support.mail import Imap, until
 from support.sink import Behaviour, Sink
@@ -149,7 +150,23 @@ class Scenario:
         self.check_date(0)
 
 
+def before_finalize(t):
+    """A rollback to 0.5.0 must find neither an open jump nor a record of one."""
+    folder = t.folder("0.5.0")
+    shutil.unpack_archive(f"{TOP}/tests/cluster/releases/0.5.0.tar.xz", folder)
+    cluster = t.woken(folder)
+    node = cluster.nodes[0]
+    clock = clocks_give(t, cluster)[node.name]
+    clock.advance(2 * DAY)
+    node.ctl("domain", "add", "ahead.example")
+    node.ctl("upgrade", "finalize", "--yes")
+    clock.advance(DAY)
+    wait_metric(node, "clock_jump_seconds", lambda value: abs(value - DAY) < HOUR, 60)  # only the second jump is held back
+    node.stop()
+
+
 def run(t):
+    before_finalize(t)
     with s3_memory.endpoint() as url:
         s = Scenario(t, url)
         for step in (s.one_wrong_clock, s.deadlines_set_while_behind, s.majority_ahead, s.off_for_a_week, s.wrong_time_confirmed):
