@@ -99,5 +99,6 @@ class Checkout:
         return {*config_entries(self.build / "maild", self.source("/config"), self.read("docs/man/maild.conf.5")),
                 *log_entries(self.source()),
                 *(f"metric {name}" for name in re.findall(r'"((?:merlion|process)_[a-z0-9_]+)"', self.source())),
-                *(f"problem {code}" for code in re.findall(r'(?:#define PROBLEM_\w+|\.code =) "(.*?)"', self.source("/problems."))),
+                *(f"problem {code}" for code in re.findall(r'(?:#define PROBLEM_\w+|\.code =) "(.*?)"',
+                                                           self.source("/problems.") + self.source("node/crash/"))),
                 *(f"alert {name}" for name in re.findall(r"- alert: (\S+)", self.read("deploy/alerts.yml")))}

@@ -119,7 +119,8 @@ STEPS_OF = {
     "replication/": "+sim-mutants +jepsen-like apart catch-up disk-full heal-body outage transfer",
     "replication/core/clock_": "+sim-mutants clock-* operator queue-clocks",
     "replication/core/cluster_time": "+sim-mutants +jepsen-like clock-jump operator queue-clocks",
-    "replication/core/": "+sim-mutants +jepsen-like apart catch-up disk-full heal-body outage transfer sole-voter slow-nodes two-zones tiebreaker-* "
+    "replication/core/": "+sim-mutants +jepsen-like apart catch-up disk-full heal-body outage transfer sole-voter "
+                         "slow-nodes two-zones tiebreaker-* "
                          "zone-outage member-removal",
     "replication/health": "+sim-mutants slow-nodes two-zones tiebreaker-standby",
     "replication/identity/addresses": "peer-names",
