@@ -5,6 +5,10 @@
 #include "protocol/mime/text.h"
 
 #include <errno.h>
+#include <strings.h>
+
+/* Bytes for one call. AddressSanitizer checks them all again after each invalid one. */
+enum { ICONV_PIECE_MAX = 1024 };
 
 int charset_open(struct charset *c, struct slice name)
 {
@@ -17,6 +21,7 @@ int charset_open(struct charset *c, struct slice name)
         return ERR_NOTFOUND;
     if (c->is_utf8)
         return 0;
+    c->is_cp949 = strcasecmp(known, "CP949") == 0 || strcasecmp(known, "UHC") == 0;
     c->iconv = iconv_open("UTF-8", known);
     return c->iconv == (iconv_t)-1 ? ERR_NOTFOUND : 0; /* NOLINT(performance-no-int-to-ptr) iconv's own error value */
 }
@@ -66,26 +71,34 @@ static size_t utf8_clean(struct charset *c, struct slice in, struct buf *out)
     return at;
 }
 
+/* iconv should stop before an invalid sequence, but glibc's CP949 converter stops after A2 E8. */
+static bool has_skipped_error(const struct charset *c, struct slice used)
+{
+    return c->is_cp949 && used.n >= 2 && slice_eq(slice_from(used, used.n - 2), SLICE_LITERAL("\xa2\xe8"));
+}
+
 static size_t iconv_clean(struct charset *c, struct slice in, struct buf *out)
 {
-    char *from = (char *)(uintptr_t)in.p; /* iconv does not write there */
-    size_t left = in.n;
-    while (left > 0) {
-        size_t room = left * 2 + 64, n = room;
+    struct slice rest = in;
+    while (rest.n > 0) {
+        struct slice piece = slice_first(rest, ICONV_PIECE_MAX);
+        char *from = (char *)(uintptr_t)piece.p; /* iconv does not write there */
+        size_t left = piece.n, room = left * 4 + 64, n = room;
         char *to = (char *)buf_reserve(out, room);
-        size_t result = iconv(c->iconv, &from, &left, &to, &n);
-        int error = errno;
+        int error = iconv(c->iconv, &from, &left, &to, &n) == (size_t)-1 ? errno : 0;
+        bool is_incomplete = error == EINVAL && left < 16;
         buf_commit(out, room - n);
-        if (result != (size_t)-1 || error == E2BIG)
-            continue;
-        if (error == EINVAL && left < 16)
+        rest = slice_from(rest, piece.n - left);
+        if (is_incomplete && left == rest.n)
             break;
+        if (error == 0 || error == E2BIG || is_incomplete)
+            continue;
         c->had_errors = true;
         utf8_append_replacement(out);
-        from++;
-        left--;
+        if (left > 0 && !has_skipped_error(c, slice_first(piece, piece.n - left)))
+            rest = slice_from(rest, 1);
     }
-    return in.n - left;
+    return in.n - rest.n;
 }
 
 static size_t clean(struct charset *c, struct slice in, struct buf *out)

@@ -8,7 +8,7 @@
 #include <iconv.h>
 
 struct charset {
-    bool is_utf8, is_jis;
+    bool is_utf8, is_jis, is_cp949;
     bool is_ascii;   /* is_utf8, and bytes that are not UTF-8 are windows-1252 */
     bool had_errors; /* some bytes were not of this charset */
     struct jis jis;

@@ -232,7 +232,28 @@ static const struct {
     {"csISO2022JP", "\x1b$B-!\x1b(B", "①"},
     {"unicode", "\xfe\xff\x20\xac", "€"},
     {"cp850", "\x81", "ü"},
+    {"euc-kr", "\xa2\xe8", "\ufffd"}, /* glibc consumes this sequence before it reports it */
+    {"uhc", "\xa2\xe8\xb0\xa1\xa2\xe8\xffx", "\ufffd가\ufffd\ufffdx"},
 };
+
+/* A long text is converted in pieces, which end within characters. */
+static void test_long_text(void **state)
+{
+    struct charset c;
+    struct buf in = {0}, out = {0}, expected = {0};
+    (void)state;
+    for (unsigned i = 0; i < 3000; i++) {
+        buf_append_str(&in, "x\xb0\xa1\xb0\xa1");
+        buf_append_str(&expected, "x가가");
+    }
+    assert_int_equal(charset_open(&c, SLICE_LITERAL("euc-kr")), 0);
+    charset_feed(&c, buf_slice(&in), &out);
+    assert_true(slice_eq(buf_slice(&out), buf_slice(&expected)));
+    charset_close(&c);
+    buf_close(&in);
+    buf_close(&out);
+    buf_close(&expected);
+}
 
 static void test_charsets(void **state)
 {
@@ -563,13 +584,11 @@ static void test_utf8(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_header),         cmocka_unit_test(test_words),
-        cmocka_unit_test(test_words_charsets), cmocka_unit_test(test_transfers),
-        cmocka_unit_test(test_charsets),       cmocka_unit_test(test_matches),
-        cmocka_unit_test(test_matches_many),   cmocka_unit_test(test_search_message),
-        cmocka_unit_test(test_html),           cmocka_unit_test(test_search_portions),
-        cmocka_unit_test(test_search_header),  cmocka_unit_test(test_utf8),
-        cmocka_unit_test(test_search_reports),
+        cmocka_unit_test(test_header),    cmocka_unit_test(test_words),           cmocka_unit_test(test_words_charsets),
+        cmocka_unit_test(test_transfers), cmocka_unit_test(test_charsets),        cmocka_unit_test(test_long_text),
+        cmocka_unit_test(test_matches),   cmocka_unit_test(test_matches_many),    cmocka_unit_test(test_search_message),
+        cmocka_unit_test(test_html),      cmocka_unit_test(test_search_portions), cmocka_unit_test(test_search_header),
+        cmocka_unit_test(test_utf8),      cmocka_unit_test(test_search_reports),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
