@@ -8,7 +8,8 @@
 
 #define HEADING "merlion backup"
 
-enum { CHECKSUM_LINE = 9 + 16 + 1 }; /* "checksum ", digits, LF */
+enum { CHECKSUM_LINE = 9 + 16 + 1 };          /* "checksum ", digits, LF */
+static const uint64_t COUNT_MAX = 1ULL << 56; /* so that sizes computed from the counts do not overflow */
 
 /* In this order, each once. */
 static const struct {
@@ -131,7 +132,7 @@ int manifest_read(struct slice text, struct manifest *m_r)
                             (uint64_t *)(void *)((char *)&m + fields[i].place));
     while (right && rest.n)
         right = pack_take(line_take(&rest), &m);
-    if (!right) {
+    if (!right || m.state > COUNT_MAX || m.bodies > COUNT_MAX || m.chunks > COUNT_MAX) {
         manifest_close(&m);
         return ERR_CORRUPT;
     }
