@@ -7,6 +7,9 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
 
+/* Ends the declaration of a function that replaces this one. CMakeLists.txt must name it after --wrap. */
+#define FUZZ_WRAP(name) __asm__("__wrap_" #name)
+
 /* Choices made by an input's first octets: small and repeatable. */
 struct fuzz_dice {
     uint32_t state;

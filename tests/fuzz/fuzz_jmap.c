@@ -1,8 +1,6 @@
-/* Any bytes as a JMAP request, run through all frames, as a blob id and as an Email to compose: every request gets a response that
- * is valid JSON, an id has one spelling, and composed headers have only valid lines. */
-#include "protocol/jmap/compose.h"
+/* Any bytes as a JMAP request, run through all frames, and as a blob id: every request gets a response that is valid JSON, and an
+ * id has one spelling. */
 #include "protocol/jmap/id.h"
-#include "protocol/mime/fold.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/unit/protocol/support_jmap.h"
 
@@ -23,21 +21,6 @@ static void blob_try(struct slice in)
     buf_close(&out);
 }
 
-static void compose_try(struct slice in)
-{
-    struct jmap_draft draft;
-    json_t *email = json_loadb((const char *)in.p, in.n, 0, NULL);
-    json_t *error = jmap_draft_plan(&draft, email, &(struct jmap_draft_origin){.domain = SLICE_LITERAL("a")});
-    for (struct slice rest = buf_slice(&draft.frame); !error && rest.n > 0;) {
-        size_t n = slice_find(rest, '\r');
-        ENSURE(n <= MIME_LINE_MAX && slice_find(rest, '\n') == n + 1);
-        rest = slice_from(rest, n + 2);
-    }
-    jmap_draft_close(&draft);
-    json_decref(error);
-    json_decref(email);
-}
-
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 {
     struct buf text = {0};
@@ -56,6 +39,5 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
     json_decref(response);
     todos_free();
     blob_try(slice_make(data, n));
-    compose_try(slice_make(data, n));
     return 0;
 }

@@ -6,9 +6,11 @@
 #include "tests/fuzz/fuzz.h"
 #include "tests/unit/protocol/support_search.h"
 
-static const char *const charsets[] = {"utf-8",       "iso-8859-1", "iso-2022-jp",  "utf-7",  "utf-16",       "gb18030",
-                                       "big5",        "euc-jp",     "shift_jis",    "euc-kr", "windows-1255", "utf-32",
-                                       "iso-2022-kr", "big5-hkscs", "windows-1258", "tcvn"};
+static const char *const charsets[] = {
+    "utf-8",        "iso-8859-1", "iso-2022-jp", "utf-7",        "utf-16",       "gb18030",       "big5",
+    "euc-jp",       "shift_jis",  "euc-kr",      "windows-1255", "utf-32",       "iso-2022-kr",   "big5-hkscs",
+    "windows-1258", "tcvn",       "johab",       "euc-tw",       "euc-jisx0213", "iso-2022-jp-2", "iso-2022-jp-3",
+    "cp930",        "cp933",      "cp935",       "cp937",        "cp939",        "cp950",         "utf-16be"};
 static const char *const encodings[] = {"base64", "quoted-printable", "8bit"};
 
 /* Both steps, cut as the dice say; seed 0: at once. */
