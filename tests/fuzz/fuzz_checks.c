@@ -41,7 +41,7 @@ struct reply {
     struct dns_answer answer;
 };
 
-static void record_add(struct dns_answer *a, char type, struct slice value)
+static void record_add(struct dns_answer *a, uint8_t type, struct slice value)
 {
     if (type == 'T' && value.n < sizeof a->texts - a->texts_n) {
         memcpy(a->texts + a->texts_n, value.p, value.n);
@@ -65,7 +65,7 @@ static void reply_give(struct task *t)
     mem_free(r);
 }
 
-static void zone_ask(char type, const char *name, struct dns_lookup *l)
+static void zone_ask(uint8_t type, const char *name, struct dns_lookup *l)
 {
     struct reply *r = mem_alloc(sizeof *r);
     *r = (struct reply){.task.run = reply_give, .lookup = l, .answer = {.result = DNS_NO_NAME, .why = "failed"}};
