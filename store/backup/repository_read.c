@@ -139,6 +139,8 @@ static int block_read(struct repository *r, const struct extent *x, uint32_t at,
         rc = window_fetch(r, x, block, (uint32_t)((at % CIPHER_BLOCK + wanted - 1) / CIPHER_BLOCK + 1), &w, e);
     if (rc == 0 && (buf_len(&w->plain) == 0 || w->plain_block != block))
         rc = block_decrypt(r, x, w, block, e);
+    if (rc == 0 && buf_len(&w->plain) <= at % CIPHER_BLOCK) /* it was cached for another extent */
+        rc = err_set(e, ERR_CORRUPT, "the catalog has conflicting sizes for a part of %s", x->path);
     if (rc == 0)
         *plain_r = slice_from(buf_slice(&w->plain), at % CIPHER_BLOCK);
     return rc;
