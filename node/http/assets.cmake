@@ -1,4 +1,4 @@
-# The web interface is built into maild: assets.def lists its files for assets.c. They are those in assets/, and webmail's libraries.
+# The web interface is built into maild: assets.def lists its files for assets.c. They are those in web/, and webmail's libraries.
 
 set(MERLION_NPM_ARCHIVES ${CMAKE_BINARY_DIR}/npm CACHE PATH "Directory with the npm archives (NAME-VERSION.tgz); missing ones are fetched")
 set(npm_folder ${CMAKE_BINARY_DIR}/generated/npm)
@@ -51,7 +51,7 @@ npm_asset(squire.d.ts "import Squire from './squire-rte/package/dist/types/Squir
 export type { Squire };
 export default function (window: Window): typeof Squire;\n")
 
-set(assets_folder ${CMAKE_SOURCE_DIR}/node/http/assets)
+set(assets_folder ${CMAKE_SOURCE_DIR}/web)
 set(patterns *.html *.js *.css *.svg *.png *.json)
 list(TRANSFORM patterns PREPEND ${assets_folder}/)
 file(GLOB_RECURSE assets CONFIGURE_DEPENDS ${patterns})

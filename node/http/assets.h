@@ -1,4 +1,4 @@
-/* The files of the admin console, self-service, webmail and the status page (node/http/assets/), built into the program. Any thread.
+/* The files of the admin console, self-service, webmail and the status page (web/), built into the program. Any thread.
  *
  *   /admin/              admin/index.html, on ports with the admin surface
  *   /account/            account/index.html, on ports with the account surface

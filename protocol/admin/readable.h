@@ -1,5 +1,5 @@
 /* Internationalized domain names as people read them: with U-labels (RFC 5890). The web interface follows the same rules in
- * node/http/assets/lib/idn.js. Pure. */
+ * web/lib/idn.js. Pure. */
 #ifndef ADMIN_READABLE_H
 #define ADMIN_READABLE_H
 

@@ -1,4 +1,4 @@
-/* /status.json on the operator port: the data (node/cluster/health_report.h) of the status page (node/http/assets/status).
+/* /status.json on the operator port: the data (node/cluster/health_report.h) of the status page (web/status).
  * It names nodes and counts; no users, no addresses, no subjects. Main loop. */
 #ifndef NODE_HTTP_PAGE_PAGE_H
 #define NODE_HTTP_PAGE_PAGE_H
