@@ -1,0 +1,49 @@
+/* The built-in probe: it uses the mail service as a user does, and calls the heartbeat URL while that works.
+ *
+ * While the setting `probe` is set, every member probes once in every interval, with or without a quorum. There is no election,
+ * so the loss of a node leaves no gap. Intervals begin at multiples of their length in the cluster's time, and every node's sample
+ * of an interval has the same time_ms. A node that is not running gives no samples.
+ *
+ * One node's failure may be that of its own network. So a protocol was up in an interval if any node found it up; otherwise down
+ * if any found it down; otherwise it was not measured. That is the maximum of enum probe_state.
+ *
+ * Main thread, including all callbacks. */
+#ifndef NODE_MONITOR_PROBE_H
+#define NODE_MONITOR_PROBE_H
+
+#include "node/runtime/services.h"
+
+enum probe_protocol { PROBE_SUBMISSION, PROBE_IMAP, PROBE_POP3, PROBE_HTTPS, PROBE_PROTOCOLS };
+enum probe_state { PROBE_NOT_MEASURED, PROBE_DOWN, PROBE_UP };
+enum { PROBE_REASON_MAX = 200 };
+
+static inline const char *probe_protocol_name(enum probe_protocol p)
+{
+    return (const char *const[]){"submission", "imap", "pop3", "https"}[p];
+}
+
+struct probe_sample {
+    int64_t time_ms;     /* the start of the interval (replication_clock_ms) */
+    int64_t interval_ms; /* whole seconds */
+    bool public_address; /* false: through an inner address or the node's own listeners; a report must say so */
+    bool cut_off;        /* this node had no contact with a majority */
+    struct probe_result {
+        enum probe_state state;
+        char reason[PROBE_REASON_MAX]; /* printable ASCII; empty if the protocol is up, or is not probed at all */
+    } results[PROBE_PROTOCOLS];
+};
+
+struct probe;
+
+/* Gets this node's samples, at most one for each interval, and in order unless the clock is set back. A sample comes when its
+ * round has ended, up to 30 seconds after time_ms. A round that outlasts its interval also gives the samples of the intervals
+ * that it has used. */
+typedef void probe_observer(void *arg, const struct probe_sample *sample);
+void probe_observe(struct probe *p, probe_observer *observer, void *arg); /* one observer; NULL: none */
+
+/* Calls the heartbeat URL now, unless the probe is off or failing, which is an error. Returns false, and does not call `done`,
+ * if no URL is set. error: NULL on success; it never contains the URL. `done` may be called before this returns. */
+typedef void probe_heartbeat_done(void *arg, const char *error);
+bool probe_heartbeat_test(struct probe *p, probe_heartbeat_done *done, void *arg);
+
+#endif
