@@ -7,6 +7,7 @@
 #include "base/escape.h"
 #include "base/utf8.h"
 #include "node/admin/refusal.h"
+#include "node/admin/steps.h"
 #include "node/admin/transport.h"
 #include "node/admin/zone_rules.h"
 #include "node/runtime/address.h"
@@ -22,6 +23,12 @@
 
 static void call_free(struct admin_call *c)
 {
+    if (c->coroutine) {
+        admin_coroutine_call_ended(c, call_free);
+        return;
+    }
+    json_decref(c->result);
+    json_decref(c->audit.words);
     admin_request_close(&c->request);
     mem_wipe(c->password, sizeof c->password);
     mem_free(c);
@@ -124,6 +131,18 @@ void admin_ok(struct admin_call *c, json_t *data)
                               .index = applied ? c->index : 0,
                               .deadline_ms = h->need != ZONE_NEED_TWO ? clock_steady_ms() + ONE_ZONE_WAIT_MS : 0};
     replication_zone_wait(r, &h->barrier);
+}
+
+json_t *admin_result(struct admin_call *c)
+{
+    if (!c->result)
+        c->result = json_object();
+    return c->result;
+}
+
+void admin_done(struct admin_call *c)
+{
+    admin_ok(c, json_incref(admin_result(c)));
 }
 
 bool admin_progress(struct admin_call *c, json_t *progress)
@@ -486,6 +505,7 @@ static void call_proposed(struct proposal *proposal, int status, const Merlion__
         if (r->id)
             json_object_set_new(data, "id", json_integer((json_int_t)r->id));
         arguments_show(c, data);
+        json_object_update(data, c->result);
         if (c->after)
             c->after(c, data);
         log_event(LOG_INFO, "admin", LOG_S("verb", c->request.verb->name), LOG_S("object", name),

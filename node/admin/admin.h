@@ -57,7 +57,10 @@ struct admin_call {
         enum { AUDIT_OPEN, AUDIT_PROPOSED, AUDIT_APPLIED } state;
         bool more_follows; /* admin_propose_first: the next proposal does not complete the call */
         bool self_service; /* admin_client */
+        json_t *words;     /* that the handler adds to the record, which is then written in any case; owned */
     } audit;
+    struct admin_coroutine *coroutine; /* steps.h */
+    json_t *result;                    /* admin_result */
     /* Carriers: a call uses one at a time. */
     union {
         struct read_barrier barrier;
@@ -80,6 +83,9 @@ struct admin_call {
 
 /* Takes the reference; NULL is fine. The result may wait for a second zone, and become an error (zone_rules.h). */
 void admin_ok(struct admin_call *c, json_t *data);
+/* An object that the call owns, in which a handler can collect its result. admin_propose adds its members to the answer. */
+json_t *admin_result(struct admin_call *c);
+void admin_done(struct admin_call *c);       /* admin_ok with that object */
 void admin_note(json_t *data, json_t *note); /* appends to its "notes"; takes the reference to the note */
 void admin_fail(struct admin_call *c, int code, const char *hint, const char *format, ...)
     __attribute__((format(printf, 4, 5)));

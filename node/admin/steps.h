@@ -1,0 +1,66 @@
+/* Runs an operation as a coroutine: one function with local variables, whose steps return when they are done. Main loop.
+ *
+ * The function ends the call as any handler does, but the call stays valid until the function returns. A step that returns
+ * `bool` has failed the call if it returns false. A step that returns `int` leaves that to its caller, and returns ERR_CANCELED
+ * if the node is stopping. CONTRIBUTING.md has an example. */
+#ifndef NODE_ADMIN_STEPS_H
+#define NODE_ADMIN_STEPS_H
+
+#include "node/admin/admin.h"
+
+/* Defines the handler `name`. The block that follows is its coroutine, with the call in `c`. */
+#define ADMIN_COROUTINE(name)                                                                                          \
+    static void name##_steps(struct admin_call *c);                                                                    \
+    static void name(struct admin_call *c)                                                                             \
+    {                                                                                                                  \
+        admin_coroutine_start(c, name##_steps);                                                                        \
+    }                                                                                                                  \
+    static void name##_steps(struct admin_call *c)
+void admin_coroutine_start(struct admin_call *c, admin_handler *body);
+
+/* ---- what is freed when the coroutine returns ---- */
+
+struct arena *admin_arena(struct admin_call *c);
+/* Takes the reference, which may be NULL, and returns it borrowed. */
+json_t *admin_own(struct admin_call *c, json_t *value);
+/* A view that is valid until the next step. NULL: the call has failed. The node may stop during any step; after a view,
+ * services->replication is known to be there. */
+struct store_view *admin_view(struct admin_call *c);
+
+/* ---- steps ---- */
+
+/* A read barrier. */
+bool admin_sync(struct admin_call *c);
+/* Commits a command that does not complete the operation; the audit log then has it as started. hint: may be NULL. */
+bool admin_commit_step(struct admin_call *c, const admin_command *command, const char *hint);
+/* Commits the operation's main command with its audit record. admin_result then has what admin_propose would answer. */
+bool admin_commit(struct admin_call *c, const admin_command *command, const char *name_key, const char *hint);
+
+struct admin_outcome {
+    bool refused; /* by the store. After another error, the command may or may not take effect */
+    uint64_t id;  /* Result.id */
+    struct err_detail why;
+};
+/* Commits a command without an audit record. */
+int admin_try(struct admin_call *c, const admin_command *command, struct admin_outcome *outcome_r);
+
+/* Runs another operation, with its own access check and audit record. Takes the reference to args. *data_r is as from admin_own. */
+int admin_invoke(struct admin_call *c, const struct principal *actor, const char *verb, json_t *args, json_t **data_r,
+                 struct err_detail *e);
+/* Asks all nodes. The caller sets kind, ask and wait_ms, and calls question_close in any case. */
+int admin_ask(struct admin_call *c, struct question *q);
+int admin_sleep(struct admin_call *c, unsigned ms);
+/* Runs `scan` on the thread for bulk work. Its result is as from admin_own, and NULL if the node is stopping. */
+json_t *admin_scan(struct admin_call *c, json_t *(*scan)(const struct admin_call *c));
+
+/* ---- for making further steps ---- */
+
+/* Suspends the coroutine until admin_wake, which may come first, or until the call ends. So a function that takes a handler is a
+ * step: admin_synced(c, admin_wake), then admin_wait(c). False: the call has ended. */
+bool admin_wait(struct admin_call *c);
+void admin_wake(struct admin_call *c);
+
+/* For admin.c: the call has ended. The coroutine passes it to `release` when it returns. */
+void admin_coroutine_call_ended(struct admin_call *c, admin_handler *release);
+
+#endif
