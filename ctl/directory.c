@@ -2,11 +2,6 @@
 
 #include "ctl/prompt.h"
 
-bool directory_takes_password(const struct admin_verb *verb)
-{
-    return strcmp(verb->name, "directory set") == 0 || strcmp(verb->name, "directory test") == 0;
-}
-
 int directory_password_take(struct options *o, struct err_detail *detail)
 {
     bool service = json_string_length(json_object_get(o->args, "bind_dn")) > 0;

@@ -4,7 +4,6 @@
 
 #include "ctl/options.h"
 
-bool directory_takes_password(const struct admin_verb *verb);
 /* Adds it to o->args. */
 int directory_password_take(struct options *o, struct err_detail *detail);
 

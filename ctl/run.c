@@ -2,24 +2,18 @@
 
 #include "base/escape.h"
 #include "base/mem.h"
-#include "ctl/apply.h"
-#include "ctl/audit_dump.h"
 #include "ctl/bucket_secret.h"
+#include "ctl/commands.h"
 #include "ctl/complete.h"
 #include "ctl/connection.h"
 #include "ctl/file_arguments.h"
-#include "ctl/directory.h"
 #include "ctl/help.h"
-#include "ctl/import.h"
 #include "ctl/preview.h"
 #include "ctl/prompt.h"
-#include "ctl/purge.h"
 #include "ctl/remote_options.h"
 #include "ctl/show.h"
 #include "ctl/sieve.h"
-#include "ctl/text_file.h"
 #include "ctl/time_zone.h"
-#include "ctl/user_export.h"
 #include "ctl/wait.h"
 
 #include <ctype.h>
@@ -91,8 +85,7 @@ static const char *hint_of(const struct options *o, int code)
 {
     if (exit_of_error(code) == CTL_UNAVAILABLE)
         return "See mailctl status: a quorum (a majority of the voters) must be reachable.";
-    if (code == ERR_NOTFOUND && !strstr(o->verb->name, "backup") &&
-        !json_object_get(o->args, "folder")) /* errors about a backup say what is missing */
+    if (code == ERR_NOTFOUND && !command_is_about_backup(o)) /* those errors say what is missing */
         return "Check the name with mailctl domain list, user list, alias list or member list.";
     return NULL;
 }
@@ -194,51 +187,16 @@ static void fill_in(const char *text, const char *value, struct buf *out)
     buf_append_str(out, at + 2);
 }
 
-/* One setting takes effect on mail at once. NULL: nothing is to be asked. */
-static const char *question_of(const struct options *o, const char **value_r)
-{
-    const char *value = json_string_value(json_object_get(o->args, "value"));
-
-    *value_r = first_arg(o);
-    if (strcmp(o->verb->name, "settings set") != 0 || strcmp(*value_r, "deleted.days") != 0 || !value || !*value)
-        return o->verb->confirm;
-    *value_r = value;
-    return "Mail that was deleted more than %s days ago will be permanently purged now. Continue?";
-}
-
-static int confirmed(const struct options *o, struct err_detail *detail)
+static int confirmed(struct options *o, struct err_detail *detail)
 {
     struct buf question = {0};
-    const char *value, *text = question_of(o, &value);
 
-    if (strcmp(o->verb->name, "mail purge") == 0) /* it counts first: purge_confirm */
-        return 0;
-    if (!text || (o->verb->unasked && json_object_get(o->args, o->verb->unasked)))
+    if (!o->verb->confirm || (o->verb->unasked && json_object_get(o->args, o->verb->unasked)))
         return preview_confirm(o, NULL, detail);
-    fill_in(text, value, &question);
+    fill_in(o->verb->confirm, first_arg(o), &question);
     buf_append_byte(&question, '\0');
     int rv = preview_confirm(o, (const char *)buf_slice(&question).p, detail);
     buf_close(&question);
-    return rv;
-}
-
-/* "-": passwords of smarthosts are not for the command line. */
-static int value_take(struct options *o, struct err_detail *detail)
-{
-    const char *value = json_string_value(json_object_get(o->args, "value"));
-    struct buf text = {0};
-
-    if (strcmp(o->verb->name, "settings set") != 0 || !value || strcmp(value, "-") != 0)
-        return 0;
-    int rv = text_file_read("-", (size_t)2 * ADMIN_LINE_MAX /* UTF-16 */, &text, detail);
-    if (rv == 0)
-        rv = text_utf8_check(buf_slice(&text), detail);
-    struct slice all = buf_slice(&text);
-    while (all.n > 0 && (all.p[all.n - 1] == '\n' || all.p[all.n - 1] == '\r'))
-        all.n--;
-    if (rv == 0)
-        json_object_set_new(o->args, "value", json_stringn((const char *)all.p, all.n));
-    buf_wipe(&text);
     return rv;
 }
 
@@ -297,11 +255,6 @@ void ctl_data_print(const struct options *o, const json_t *data)
         show_data(o->verb, data, &out);
         if (o->verb->done)
             fill_in(o->verb->done, first_arg(o), &out);
-        if (strcmp(o->verb->name, "backup") == 0)
-            fill_in(json_is_true(json_object_get(data, "encrypted"))
-                        ? "%s is encrypted. A restore needs the keys: mailctl storage key export\n"
-                        : "Anyone who can read %s can read all mail: encrypt off-site copies.\n",
-                    first_arg(o), &out);
         struct buf notes = {0};
         show_notes(data, &notes);
         show_message(o->verb, buf_slice(&notes), &out);
@@ -309,57 +262,32 @@ void ctl_data_print(const struct options *o, const json_t *data)
     }
     ctl_print_escaped(stdout, buf_slice(&out));
     buf_close(&out);
-    if (!o->json && strcmp(o->verb->name, "user vacation") == 0 && json_is_string(json_object_get(data, "text"))) {
-        putchar('\n');
-        ctl_print_lines(stdout, slice_str(json_string_value(json_object_get(data, "text"))));
-    }
+    if (!o->json && command_of(o)->epilogue)
+        command_of(o)->epilogue(o, data);
 }
 
 /* What was shown may be bad news, which a script is to see from the exit code. */
 static enum ctl_exit exit_of_data(const struct options *o, const json_t *data)
 {
-    bool lost = json_integer_value(json_object_get(data, "lost")) > 0;
-
-    if (strcmp(o->verb->name, "status") == 0)
-        return !json_string_value(json_object_get(data, "leader"))      ? CTL_UNAVAILABLE
-               : json_array_size(json_object_get(data, "problems")) > 0 ? CTL_FAILED
-                                                                        : CTL_OK;
-    if (strcmp(o->verb->name, "backup verify") == 0 || strcmp(o->verb->name, "storage backup verify") == 0)
-        return json_integer_value(json_object_get(data, "damaged")) || lost ? CTL_FAILED : CTL_OK;
-    if (strcmp(o->verb->name, "verify") == 0 && lost)
+    for (struct slice rest = slice_str(o->verb->fails_if); rest.n > 0;) {
+        size_t n = slice_find(rest, ' ');
+        if (json_integer_value(json_object_getn(data, (const char *)rest.p, n)) > 0)
+            return CTL_FAILED;
+        rest = slice_from(rest, n + 1);
+    }
+    if (o->verb->fails_unless && !json_is_true(json_object_get(data, o->verb->fails_unless)))
         return CTL_FAILED;
-    if ((strcmp(o->verb->name, "user export") == 0 || strcmp(o->verb->name, "restore") == 0 ||
-         strcmp(o->verb->name, "storage backup restore") == 0) &&
-        (lost || json_integer_value(json_object_get(data, "over_quota_users")) > 0))
-        return CTL_FAILED;
-    if (strcmp(o->verb->name, "domain check") == 0)
-        return json_integer_value(json_object_get(data, "missing")) ||
-                       json_integer_value(json_object_get(data, "wrong"))
-                   ? CTL_FAILED
-               : json_integer_value(json_object_get(data, "unknown")) ? CTL_UNAVAILABLE
-                                                                      : CTL_OK;
-    if (strcmp(o->verb->name, "oidc test") == 0 || strcmp(o->verb->name, "storage test") == 0 ||
-        strcmp(o->verb->name, "backup drill") == 0)
-        return json_is_true(json_object_get(data, "passed")) ? CTL_OK : CTL_FAILED;
-    if (strcmp(o->verb->name, "directory test") == 0)
-        return json_integer_value(json_object_get(data, "failed")) ? CTL_FAILED : CTL_OK;
-    if (strcmp(o->verb->name, "import") == 0)
-        return json_is_true(json_object_get(data, "whole")) ? CTL_OK : CTL_FAILED;
-    if (strcmp(o->verb->name, "verify") != 0 || json_is_true(json_object_get(data, "same")))
-        return CTL_OK;
-    return json_is_false(json_object_get(data, "differ")) ? CTL_UNAVAILABLE : CTL_FAILED;
+    return command_of(o)->exit ? command_of(o)->exit(data) : CTL_OK;
 }
 
-/* Who leads next is known when it does. */
 static bool is_known_later(const struct options *o)
 {
-    return o->wait && strcmp(o->verb->name, "leader transfer") == 0 && !json_object_get(o->args, "to");
+    return o->wait && command_of(o)->prints_new_leader && !json_object_get(o->args, "to");
 }
 
-/* "Removed" is printed only when it is true. */
 static bool waits_before_printing(const struct options *o)
 {
-    return o->wait && strcmp(o->verb->name, "member remove") == 0;
+    return o->wait && command_of(o)->prints_after_wait;
 }
 
 /* The warning that comes with `reconfiguring` is outdated after the wait. Only that of `one_zone` follows it. */
@@ -370,6 +298,21 @@ static int removal_wait(const struct options *o, json_t *data, struct err_detail
     if (json_object_del(data, "reconfiguring") == 0)
         json_array_remove(notes, json_array_size(notes) - (json_object_get(data, "one_zone") ? 2 : 1));
     return wait_for(o, NULL, detail);
+}
+
+/* mailctl's own work: it may read and write files that maild may not. */
+static enum ctl_exit work(const struct options *o)
+{
+    struct err_detail detail = {0};
+    json_t *data = NULL;
+    int rv = command_of(o)->work(o, &data, &detail);
+
+    if (rv != 0)
+        return fail(o, rv, detail.text, rv == ERR_INVALID ? command_of(o)->invalid_hint : NULL);
+    ctl_data_print(o, data);
+    enum ctl_exit code = exit_of_data(o, data);
+    json_decref(data);
+    return code;
 }
 
 static enum ctl_exit answer_take(const struct options *o, const struct admin_answer *a)
@@ -445,7 +388,7 @@ static enum ctl_exit ask(const struct options *o)
         c.progress = progress_show;
     rv = connection_ask(&c, o->verb->name, o->args, &answer, &detail);
     bool answered = rv == 0;
-    bool one_page = strcmp(o->verb->name, "user list") == 0 && json_object_get(o->args, "limit");
+    bool one_page = command_of(o)->limit_is_one_page && json_object_get(o->args, "limit");
     if (answered && o->verb->rows && !one_page)
         rv = rest_ask(&c, o->verb, o->args, &answer, &detail);
     if (c.told)
@@ -520,52 +463,10 @@ static enum ctl_exit ask_and_wait(const struct options *o)
     return code;
 }
 
-/* That is mailctl's own work: it may read what maild may not. */
-static enum ctl_exit import(const struct options *o)
-{
-    struct err_detail detail = {0};
-    json_t *data = NULL;
-    int rv = import_run(o, &data, &detail);
-
-    if (rv != 0)
-        return fail(o, rv, detail.text, rv == ERR_INVALID ? "See mailctl import --help" : NULL);
-    ctl_data_print(o, data);
-    enum ctl_exit code = exit_of_data(o, data);
-    json_decref(data);
-    return code;
-}
-
-static enum ctl_exit user_export(const struct options *o)
-{
-    struct err_detail detail = {0};
-    json_t *data = NULL;
-    int rv = user_export_run(o, &data, &detail);
-
-    if (rv != 0)
-        return fail(o, rv, detail.text, NULL);
-    ctl_data_print(o, data);
-    enum ctl_exit code = exit_of_data(o, data);
-    json_decref(data);
-    return code;
-}
-
-/* Commands that are not a single request to the node. */
-static const struct {
-    const char *verb;
-    enum ctl_exit (*run)(const struct options *o);
-} own_work[] = {
-    {"import", import},
-    {"sieve check", ctl_sieve_check},
-    {"sieve get", ctl_sieve_get},
-    {"sieve put", ctl_sieve_put},
-    {"sieve test", ctl_sieve_test},
-    {"user export", user_export},
-    {"audit dump", ctl_audit_dump},
-};
-
 static enum ctl_exit verb_run(struct options *o)
 {
     struct err_detail detail = {0};
+    const struct command *command = command_of(o);
     int rv = options_check(o, &detail);
 
     if (rv != 0)
@@ -575,19 +476,15 @@ static enum ctl_exit verb_run(struct options *o)
         return fail(o, rv, detail.text, NULL);
     if (time_zone_begin(o, &detail) != 0)
         return fail(o, ERR_INVALID, detail.text, NULL);
-    if (strcmp(o->verb->name, "apply") == 0 || strcmp(o->verb->name, "user import") == 0)
-        return apply_file(o);
-    if (strcmp(o->verb->name, "export") == 0)
-        return apply_export(o);
-    if (strcmp(o->verb->name, "user vacation") == 0 && (rv = vacation_file_take(o, &detail)) != 0)
+    if (command->dialog)
+        return command->dialog(o);
+    if (command->file && (rv = command->file(o, &detail)) != 0)
         return ctl_file_fail(o, rv, detail.text);
     rv = file_arguments_read(o->verb, o->args, &detail);
     if (rv == 0)
-        rv = directory_takes_password(o->verb) ? directory_password_take(o, &detail)
+        rv = command->secret                   ? command->secret(o, &detail)
              : bucket_secret_is_taken(o->verb) ? bucket_secret_take(o, &detail)
                                                : secret_take(o, &detail);
-    if (rv == 0)
-        rv = value_take(o, &detail);
     if (rv != 0)
         return fail(o, rv, detail.text, NULL);
     rv = admin_args_check(o->verb, o->args, &detail);
@@ -595,14 +492,13 @@ static enum ctl_exit verb_run(struct options *o)
         return usage(o, detail.text);
     if (o->preview)
         return preview_show(o);
-    rv = confirmed(o, &detail);
+    rv = (command->confirm ? command->confirm : confirmed)(o, &detail);
     if (rv != 0)
         return fail(o, rv, detail.text, NULL);
-    for (size_t i = 0; i < sizeof own_work / sizeof own_work[0]; i++)
-        if (strcmp(o->verb->name, own_work[i].verb) == 0)
-            return own_work[i].run(o);
-    if (strcmp(o->verb->name, "mail purge") == 0 && (rv = purge_confirm(o, &detail)) != 0)
-        return fail(o, rv, detail.text, NULL);
+    if (command->run)
+        return command->run(o);
+    if (command->work)
+        return work(o);
     if (o->watch)
         return watch(o);
     return o->wait ? ask_and_wait(o) : ask(o);

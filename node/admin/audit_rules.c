@@ -2,36 +2,9 @@
 
 #include <string.h>
 
-/* Operations that give access to mail or keys, or that change something without admin_propose. */
-static const char *const recorded_first[] = {"backup",         "certificate renew",
-                                             "cluster renew",  "directory remove",
-                                             "directory set",  "expire run",
-                                             "export",         "import",
-                                             "leader",         "mail",
-                                             "member",         "oidc remove",
-                                             "oidc set",       "queue",
-                                             "restore",        "session",
-                                             "storage",        "undelete",
-                                             "user export",    "user restore",
-                                             "junk list",      "user totp",
-                                             "user web-login", NULL};
-static const char *const emergencies[] = {"user lock", "user secure", "session kick", NULL};
-static const char *const imports[] = {"user import", "apply", NULL};
-
-bool admin_request_is_listed(const char *const *names, const struct admin_request *r)
+static bool has(const struct admin_request *r, enum audit_rule rule)
 {
-    const char *verb = r->verb->name;
-    for (; *names; names++) {
-        size_t n = strlen(*names);
-        if (strncmp(verb, *names, n) == 0 && (verb[n] == '\0' || verb[n] == ' '))
-            return true;
-    }
-    return false;
-}
-
-static bool verb_is(const struct admin_request *r, const char *name)
-{
-    return strcmp(r->verb->name, name) == 0;
+    return (r->verb->audit & rule) != 0;
 }
 
 static bool step_is(const struct admin_request *r, const char *name)
@@ -48,34 +21,34 @@ bool audit_is_wanted(const struct admin_request *r)
 
 bool audit_comes_first(const struct admin_request *r)
 {
-    return audit_is_wanted(r) && admin_request_is_listed(recorded_first, r);
+    return audit_is_wanted(r) && has(r, AUDIT_FIRST);
 }
 
 bool audit_has_steps(const struct admin_request *r)
 {
-    return verb_is(r, "user secure");
+    return has(r, AUDIT_AT_END);
 }
 
 const char *audit_share_name(const struct admin_request *r)
 {
-    if (admin_request_is_listed(imports, r)) /* a refusal of the plan still has a status of its own in HTTP */
+    if (has(r, AUDIT_IMPORT)) /* a refusal of the plan still has a status of its own in HTTP */
         return step_is(r, "run") || step_is(r, "plan") ? "imports" : NULL;
     if (!audit_is_wanted(r))
         return NULL;
-    return admin_request_is_listed(emergencies, r) ? "locks" : "changes";
+    return has(r, AUDIT_EMERGENCY) ? "locks" : "changes";
 }
 
 bool audit_is_transfer(const struct admin_request *r)
 {
-    return verb_is(r, "export") || verb_is(r, "user export");
+    return has(r, AUDIT_PAGED) || has(r, AUDIT_STEPPED);
 }
 
 bool audit_transfer_continues(const struct admin_request *r)
 {
-    return verb_is(r, "export") ? admin_arg_bool(r, "more") : !step_is(r, "run");
+    return has(r, AUDIT_PAGED) ? admin_arg_bool(r, "more") : !step_is(r, "run");
 }
 
 bool audit_transfer_has_more(const struct admin_request *r, const json_t *data)
 {
-    return verb_is(r, "export") ? json_is_true(json_object_get(data, "more")) : !step_is(r, "end");
+    return has(r, AUDIT_PAGED) ? json_is_true(json_object_get(data, "more")) : !step_is(r, "end");
 }

@@ -4,9 +4,6 @@
 
 #include "protocol/admin/codec.h"
 
-/* names ends with NULL. A name also stands for the operations below it. */
-bool admin_request_is_listed(const char *const *names, const struct admin_request *r);
-
 /* Does it get a record, even if it is not denied? */
 bool audit_is_wanted(const struct admin_request *r);
 /* Must its start be recorded before it runs? */

@@ -4,62 +4,9 @@
 
 #include <string.h>
 
-/* Audited, although they only read, or act on something other than the replicated state. */
-static const char *const without_change[] = {"backup",
-                                             "cluster init",
-                                             "cluster join",
-                                             "crash",
-                                             "directory test",
-                                             "domain reports",
-                                             "export",
-                                             "junk list",
-                                             "leader",
-                                             "mail search",
-                                             "node",
-                                             "oidc test",
-                                             "session",
-                                             "storage backup run",
-                                             "storage key export",
-                                             "storage test",
-                                             "trace",
-                                             "undelete list",
-                                             "user export",
-                                             NULL};
-
-/* They take access away, or keep the cluster and its backups running. */
-static const char *const urgent[] = {"alias revoke",
-                                     "cluster confirm-time",
-                                     "cluster renew",
-                                     "directory sync",
-                                     "domain protocols",
-                                     "domain suspend",
-                                     "member",
-                                     "oidc remove",
-                                     "queue hold",
-                                     "role revoke",
-                                     "share remove",
-                                     "storage backup remove",
-                                     "storage backup resume",
-                                     "storage backup set",
-                                     "token remove",
-                                     "user app-password policy",
-                                     "user app-password remove",
-                                     "user credentials revoke",
-                                     "user hold",
-                                     "user lock",
-                                     "user old-login",
-                                     "user passwd",
-                                     "user protocols",
-                                     "user secure",
-                                     "user totp",
-                                     "user web-login remove",
-                                     NULL};
-
 enum zone_need zone_need_of_request(const struct admin_request *r)
 {
-    if (!audit_is_wanted(r) || admin_arg_bool(r, "dry_run") || admin_request_is_listed(without_change, r))
-        return ZONE_NEED_NONE;
-    return admin_request_is_listed(urgent, r) ? ZONE_NEED_ONE : ZONE_NEED_TWO;
+    return !audit_is_wanted(r) || admin_arg_bool(r, "dry_run") ? ZONE_NEED_NONE : r->verb->zones;
 }
 
 /* A client of `apply` does not run such a plan, but reports that the cluster matches its file. Only the client knows

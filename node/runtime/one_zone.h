@@ -7,7 +7,7 @@
 #include <stdbool.h>
 
 /* True for what an operator needs while a zone is away (the setting itself, membership, locks, logins and backups), and for
- * the bookkeeping of the queue, the store and JMAP reads, which acknowledges nothing. node/admin/zone_rules.h exempts whole operations. */
+ * the bookkeeping of the queue, the store and JMAP reads, which acknowledges nothing. A declaration can exempt a whole operation. */
 bool one_zone_suffices(const Merlion__Command *command);
 
 #endif

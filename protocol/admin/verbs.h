@@ -74,6 +74,24 @@ struct admin_route {
     const char *response;
 };
 
+/* How the audit log records an operation. Without a flag, the record is committed with the change (admin_propose). */
+enum audit_rule {
+    AUDIT_FIRST = 1 << 0,     /* before it runs: it gives access to mail or keys, or bypasses admin_propose */
+    AUDIT_AT_END = 1 << 1,    /* no proposal is known to be its last, so only its end is recorded as done */
+    AUDIT_EMERGENCY = 1 << 2, /* counts in the caller's share for locks, so it works when that for changes is used up */
+    AUDIT_IMPORT = 1 << 3,    /* counts in the caller's share for imports */
+    AUDIT_PAGED = 1 << 4,     /* one record for several calls, which continue while "more" is true */
+    AUDIT_STEPPED = 1 << 5,   /* one record for the calls from the step "run" to the step "end" */
+};
+
+/* What acknowledge.zones means for an operation (docs/guide/sites.md). */
+enum zone_need {
+    ZONE_NEED_TWO,
+    ZONE_NEED_ONE,  /* it takes access away or keeps the cluster running, and must work while a zone is away */
+    ZONE_NEED_NONE, /* its result acknowledges no replicated change */
+    ZONE_NEED_FLAG, /* for results only: a client may take the read as an acknowledgement, unless it has "one_zone" */
+};
+
 enum { ADMIN_SCRIPT_CHUNK = 384 * 1024 }; /* bytes of a Sieve script in one request or answer */
 
 enum { ADMIN_ARGS_MAX = 21, ADMIN_COLUMNS_MAX = 20 };
@@ -92,11 +110,15 @@ struct admin_verb {
     struct admin_column columns[ADMIN_COLUMNS_MAX];
     bool looks; /* changes nothing, and tells nothing of what people write: mailctl audit has no line of it */
     bool looks_without_options; /* the same if only the first argument is given */
-    const char *confirm; /* what is asked before it is done unless --yes; %s is the first argument; NULL: nothing is */
-    const char *unasked; /* an argument with which it is done without asking */
-    const char *preview; /* PREVIEW(name) if it can destroy mail or lock users out (node/admin/common/preview.h) */
-    const char *done;    /* said after success; %s is the first argument */
-    const char *wait;    /* what --wait waits for; NULL: the verb is done when it answers */
+    const char *confirm;  /* what is asked before it is done unless --yes; %s is the first argument; NULL: nothing is */
+    const char *unasked;  /* an argument with which it is done without asking */
+    const char *preview;  /* PREVIEW(name) if it can destroy mail or lock users out (node/admin/common/preview.h) */
+    const char *done;     /* said after success; %s is the first argument */
+    const char *wait;     /* what --wait waits for; NULL: the verb is done when it answers */
+    unsigned audit;       /* enum audit_rule */
+    enum zone_need zones; /* irrelevant with `looks` */
+    const char *fails_if; /* members of data, space separated: mailctl exits with 1 if one of them is above 0 */
+    const char *fails_unless; /* a member of data: mailctl exits with 1 unless it is true */
     struct admin_route route;
     struct access_rule access;
 };

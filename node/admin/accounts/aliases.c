@@ -396,6 +396,7 @@ ADMIN_OPERATION(alias_permit, 874, permission_change,
 
 ADMIN_OPERATION(alias_revoke, 876, permission_change,
     .name = "alias revoke",
+    .zones = ZONE_NEED_ONE,
     .summary = "Take back the permission to send to a list, or as it",
     .about = "Keeps the other entries. Without the last one, the option is `none`.",
     .manual = "guide/aliases.md",

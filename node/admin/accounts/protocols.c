@@ -123,6 +123,7 @@ static void protocols(struct admin_call *c)
 
 ADMIN_OPERATION(domain_protocols, 180, protocols,
     .name = "domain protocols",
+    .zones = ZONE_NEED_ONE,
     .preview = PREVIEW(protocols),
     .looks_without_options = true,
     .summary = "Turn IMAP, POP3, JMAP, webmail, submission or ManageSieve off or on for a domain",
@@ -139,6 +140,7 @@ ADMIN_OPERATION(domain_protocols, 180, protocols,
 
 ADMIN_OPERATION(user_protocols, 390, protocols,
     .name = "user protocols",
+    .zones = ZONE_NEED_ONE,
     .preview = PREVIEW(protocols),
     .looks_without_options = true,
     .summary = "Turn IMAP, POP3, JMAP, webmail, submission or ManageSieve off or on for a user",

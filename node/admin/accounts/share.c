@@ -275,6 +275,7 @@ ADMIN_OPERATION(share_list, 940, share_list,
 
 ADMIN_OPERATION(share_remove, 950, share_remove,
     .name = "share remove",
+    .zones = ZONE_NEED_ONE,
     .summary = "Stop sharing a user's mailboxes",
     .about = "Takes effect immediately, even if a member has one of the mailboxes open. If no members are named, all "
              "members lose access.",

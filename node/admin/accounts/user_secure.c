@@ -322,6 +322,7 @@ static void secure_begin(struct admin_call *c)
 
 ADMIN_OPERATION(user_credentials_revoke, 402, revoke_begin,
     .name = "user credentials revoke",
+    .zones = ZONE_NEED_ONE,
     .preview = PREVIEW(app_passwords),
     .summary = "Revoke a user's app passwords, OAuth tokens and API tokens",
     .about = "Revokes all that `mailctl user credentials list` shows, and the links that the user has made for others. "
@@ -338,6 +339,8 @@ ADMIN_OPERATION(user_credentials_revoke, 402, revoke_begin,
 
 ADMIN_OPERATION(user_secure, 475, secure_begin,
     .name = "user secure",
+    .audit = AUDIT_AT_END | AUDIT_EMERGENCY,
+    .zones = ZONE_NEED_ONE,
     .preview = PREVIEW(lock),
     .summary = "Secure a stolen account: lock it, end all its credentials, and stop its outgoing mail",
     .about = "Locks the user, and closes their sessions on all nodes. Replaces the password with one that nobody knows. "

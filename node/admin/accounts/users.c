@@ -436,6 +436,7 @@ ADMIN_OPERATION(user_name, 380, user_name,
 /* Users change their own password with their web login, which asks for the present one. */
 ADMIN_OPERATION(user_passwd, 400, user_passwd,
     .name = "user passwd",
+    .zones = ZONE_NEED_ONE,
     .summary = "Change a user's password",
     .about = "Takes effect on all nodes immediately, and closes the user's sessions. App passwords, OAuth "
              "tokens and the user's API tokens keep working: the output names them (JSON: `still_valid`), and `mailctl "
@@ -473,6 +474,8 @@ ADMIN_OPERATION(user_remove, 430, user_remove_begin,
 
 ADMIN_OPERATION(user_lock, 470, user_lock,
     .name = "user lock",
+    .audit = AUDIT_EMERGENCY,
+    .zones = ZONE_NEED_ONE,
     .preview = PREVIEW(lock),
     .summary = "Lock a user: disable logins, or only sending",
     .about = "Immediately closes the user's sessions on all nodes; a message that is being submitted is not accepted. "

@@ -172,6 +172,7 @@ static void trace(struct admin_call *c)
 
 ADMIN_OPERATION(trace, 1500, trace,
     .name = "trace",
+    .zones = ZONE_NEED_NONE,
     .summary = "Track a message: delivery, rejection, bounce, deletion",
     .about = "Message tracking shows one line per step: received or rejected, and why; SPF, DKIM and DMARC results; "
              "delivered to which mailbox; relayed with which reply, or failed, and who was notified; read (or fetched "

@@ -327,6 +327,7 @@ static void export(struct admin_call *c)
  * `records` returns a piece of the changes as {records, more}: see apply_record.h. */
 ADMIN_OPERATION(user_import, 550, apply,
     .name = "user import",
+    .audit = AUDIT_IMPORT,
     .summary = "Add and update users and aliases from a CSV file",
     .about = "Works like `mailctl apply` with a CSV table, but can change only users and aliases, so domain "
              "administrators may run it for their domains. The header line names the columns: `user`, `name`, "
@@ -351,6 +352,7 @@ ADMIN_OPERATION(user_import, 550, apply,
  * or its errors. */
 ADMIN_OPERATION(apply, 1630, apply,
     .name = "apply",
+    .audit = AUDIT_IMPORT,
     .summary = "Provision domains, users, aliases and settings from a file",
     .about =
         "The file has one JSON object per line. Empty lines and lines that start with # are ignored. `mailctl export` "
@@ -421,6 +423,8 @@ ADMIN_OPERATION(apply, 1630, apply,
 /* Result: {text, more}. With `more`, the next piece. */
 ADMIN_OPERATION(export, 1640, export,
     .name = "export",
+    .audit = AUDIT_FIRST | AUDIT_PAGED,
+    .zones = ZONE_NEED_NONE,
     .looks = true,
     .summary = "Export domains, users, aliases and settings for apply",
     .about = "Writes the current state of everything that `mailctl apply` manages to standard output, including "

@@ -211,6 +211,7 @@ ADMIN_OPERATION(certificate_list, 1150, certificate_list,
 
 ADMIN_OPERATION(certificate_renew, 1160, certificate_renew,
     .name = "certificate renew",
+    .audit = AUDIT_FIRST,
     .summary = "Renew ACME (Let's Encrypt) certificates now",
     .about = "Certificates are renewed automatically when a third of their lifetime is left. Run this command after "
              "fixing the cause of a failed renewal, or when keys may be compromised. If a node's disk or a backup is "

@@ -52,6 +52,7 @@ static void clock_confirm(struct admin_call *c)
 
 ADMIN_OPERATION(clock_confirm, 56, clock_confirm,
     .name = "cluster confirm-time",
+    .zones = ZONE_NEED_ONE,
     .summary = "Confirm that the clocks are right after a jump",
     .about = "When the nodes' clocks jump, or all nodes were off for more than a day, `mailctl status` reports it, and "
              "the cluster does not count the skipped time. If the clocks are wrong, correct them instead of running "

@@ -536,6 +536,7 @@ static void member_role(struct admin_call *c)
 /* Result: {cluster, name}. */
 ADMIN_OPERATION(cluster_init, 10, cluster_init,
     .name = "cluster init",
+    .zones = ZONE_NEED_NONE,
     .summary = "Create a new cluster with this node as its only member",
     .about = "Creates this node's certificate and starts serving clients. Run it once, on the first node. All other "
              "nodes join with a token: see `mailctl member add`.",
@@ -547,6 +548,7 @@ ADMIN_OPERATION(cluster_init, 10, cluster_init,
 /* Result: {cluster, name}. */
 ADMIN_OPERATION(cluster_join, 20, cluster_join,
     .name = "cluster join",
+    .zones = ZONE_NEED_NONE,
     .summary = "Join this node to a cluster with a join token",
     .about = "Run it on the new node, with maild running. It prompts for the token that `mailctl member add` printed "
              "on an existing member, or reads it from standard input. The node then copies all metadata and mail; "
@@ -564,6 +566,8 @@ ADMIN_OPERATION(cluster_join, 20, cluster_join,
 
 ADMIN_OPERATION(cluster_renew, 30, cluster_renew,
     .name = "cluster renew",
+    .audit = AUDIT_FIRST,
+    .zones = ZONE_NEED_ONE,
     .summary = "Rotate node certificates and the key that encrypts secrets",
     .about = "Every node creates a new certificate, as it does automatically once a month, and secrets that are set "
              "from then on are encrypted with a new key. This takes a few seconds.\n\n"
@@ -624,6 +628,8 @@ ADMIN_OPERATION(member_list, 80, status,
 
 ADMIN_OPERATION(member_add, 90, member_add,
     .name = "member add",
+    .audit = AUDIT_FIRST,
+    .zones = ZONE_NEED_ONE,
     .summary = "Invite a new node and print its join token",
     .about = "The token can be used once and expires after a day. On the new node, run `merlion-setup --join` "
              "and enter the token. It configures and starts maild, and then runs `mailctl cluster join`. Where maild "
@@ -643,6 +649,8 @@ ADMIN_OPERATION(member_add, 90, member_add,
 
 ADMIN_OPERATION(member_remove, 100, member_remove,
     .name = "member remove",
+    .audit = AUDIT_FIRST,
+    .zones = ZONE_NEED_ONE,
     .summary = "Permanently remove a node from the cluster",
     .about = "Refused if any message would be left on fewer than a majority of the nodes. --force overrides this "
              "check and can lose mail. A removed node can return only as a new node, with a new token.\n\n"
@@ -668,6 +676,8 @@ ADMIN_OPERATION(member_remove, 100, member_remove,
 
 ADMIN_OPERATION(member_replace, 110, member_replace,
     .name = "member replace",
+    .audit = AUDIT_FIRST,
+    .zones = ZONE_NEED_ONE,
     .summary = "Replace a failed node with a new machine",
     .about = "Removes the failed node and invites the new one, which can have the same name and address. The other "
              "nodes keep serving meanwhile: a node that is down does not contribute to the quorum anyway. On the new "
@@ -692,6 +702,8 @@ ADMIN_OPERATION(member_replace, 110, member_replace,
 
 ADMIN_OPERATION(member_readdress, 120, member_readdress,
     .name = "member readdress",
+    .audit = AUDIT_FIRST,
+    .zones = ZONE_NEED_ONE,
     .summary = "Change a node's peer address",
     .about = "A node that can reach the others announces its new address itself, when it restarts with a different "
              "`[peer] advertise`. Use this command for a node that cannot.",
@@ -705,6 +717,8 @@ ADMIN_OPERATION(member_readdress, 120, member_readdress,
 
 ADMIN_OPERATION(member_role, 130, member_role,
     .name = "member role",
+    .audit = AUDIT_FIRST,
+    .zones = ZONE_NEED_ONE,
     .summary = "Make a node a voter, standby or spare",
     .about = "  voter    counts toward the quorum\n"
              "  standby  replicates and serves clients, but does not vote\n"
@@ -722,6 +736,7 @@ ADMIN_OPERATION(member_role, 130, member_role,
 
 ADMIN_OPERATION(verify, 1110, verify,
     .name = "verify",
+    .fails_if = "lost",
     .looks = true,
     .summary = "Check that all replicas are consistent",
     .about = "Every node computes a digest of its replica at the same log index. The digests must be equal.\n\n"

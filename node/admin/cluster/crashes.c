@@ -148,6 +148,7 @@ ADMIN_OPERATION(crash_show, 1625, crash_show,
 
 ADMIN_OPERATION(crash_clear, 1626, crash_clear,
     .name = "crash clear",
+    .zones = ZONE_NEED_NONE,
     .summary = "Clear a crash, and unblock its message or request",
     .about = "Lifts the blocks on all nodes. Other crashes that share one of these blocks are cleared too. If the cause "
              "is still there, one node crashes again and the block returns.",

@@ -77,6 +77,7 @@ static void undrain(struct admin_call *c)
 
 ADMIN_OPERATION(node_drain, 1610, drain,
     .name = "node drain",
+    .zones = ZONE_NEED_NONE,
     .preview = PREVIEW(drain),
     .summary = "Drain a node of clients before maintenance",
     .about = "Transfers leadership, reports the node as not ready to load balancers, and closes sessions as they "
@@ -90,6 +91,7 @@ ADMIN_OPERATION(node_drain, 1610, drain,
 
 ADMIN_OPERATION(node_undrain, 1620, undrain,
     .name = "node undrain",
+    .zones = ZONE_NEED_NONE,
     .summary = "Return a drained node to service",
     .about = "The node serves clients and delivers mail again, and can become the leader. Right after a drain, it "
              "first waits up to 10 seconds for the sessions that are being closed.",

@@ -106,6 +106,8 @@ void admin_preferred_leaders_check(struct admin_call *c)
 
 ADMIN_OPERATION(leader_transfer, 140, leader_transfer,
     .name = "leader transfer",
+    .audit = AUDIT_FIRST,
+    .zones = ZONE_NEED_NONE,
     .summary = "Transfer leadership to another node (manual failover)",
     .about = "Without a name, the most suitable voter is chosen. Clients see only a pause of a few milliseconds.",
     .manual = "guide/failover.md",

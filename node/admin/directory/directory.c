@@ -410,6 +410,7 @@ static void directory_test(struct admin_call *c)
 
 ADMIN_OPERATION(directory_set, 790, directory_set,
     .name = "directory set",
+    .audit = AUDIT_FIRST,
     .preview = PREVIEW(directory_change),
     .summary = "Connect a domain to LDAP or Active Directory",
     .about = "The domain's users, aliases and groups are then synchronized from the directory, and the directory checks "
@@ -493,6 +494,8 @@ ADMIN_OPERATION(directory_show, 800, directory_show,
 
 ADMIN_OPERATION(directory_test, 810, directory_test,
     .name = "directory test",
+    .zones = ZONE_NEED_NONE,
+    .fails_if = "failed",
     .summary = "Check a domain's directory step by step",
     .about = "From this node, connects to each server, starts TLS, binds as the service account, and searches for users "
              "and groups. With USER, it also shows how that entry is mapped. With `--login` or `--password-stdin`, it "
@@ -513,6 +516,7 @@ ADMIN_OPERATION(directory_test, 810, directory_test,
 
 ADMIN_OPERATION(directory_remove, 820, directory_remove,
     .name = "directory remove",
+    .audit = AUDIT_FIRST,
     .preview = PREVIEW(directory_removal),
     .summary = "Disconnect a domain from its directory",
     .about = "The sync stops, and directory passwords are no longer accepted. Accounts, aliases and mail stay. Give the "

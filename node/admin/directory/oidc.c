@@ -255,6 +255,7 @@ static void oidc_remove(struct admin_call *c)
 
 ADMIN_OPERATION(oidc_set, 980, oidc_set,
     .name = "oidc set",
+    .audit = AUDIT_FIRST,
     .preview = PREVIEW(oidc_change),
     .summary = "Let a domain's users log in with tokens of an OpenID provider",
     .about = "Offers OAUTHBEARER and XOAUTH2 on IMAP, POP3, submission and ManageSieve, and accepts "
@@ -309,6 +310,8 @@ ADMIN_OPERATION(oidc_show, 990, oidc_show,
 
 ADMIN_OPERATION(oidc_test, 1000, oidc_test,
     .name = "oidc test",
+    .zones = ZONE_NEED_NONE,
+    .fails_unless = "passed",
     .summary = "Check a domain's OpenID provider, and explain a token",
     .about = "This node fetches the discovery document and the signing keys, and tries the introspection client. "
              "Nothing cached is used. With `--token-file`, it also says why that access token is accepted or "
@@ -328,6 +331,8 @@ ADMIN_OPERATION(oidc_test, 1000, oidc_test,
 
 ADMIN_OPERATION(oidc_remove, 1010, oidc_remove,
     .name = "oidc remove",
+    .audit = AUDIT_FIRST,
+    .zones = ZONE_NEED_ONE,
     .preview = PREVIEW(oidc_removal),
     .summary = "Stop accepting tokens for a domain",
     .about = "Removes the provider's configuration and its client secret. Users and their mail stay.",

@@ -287,6 +287,7 @@ ADMIN_OPERATION(domain_postmaster, 260, domain_postmaster,
 
 ADMIN_OPERATION(domain_suspend, 270, domain_suspend,
     .name = "domain suspend",
+    .zones = ZONE_NEED_ONE,
     .preview = PREVIEW(suspension),
     .summary = "Stop all logins and sending for a domain",
     .about = "Closes the sessions of the domain's users on all nodes. Inbound mail is still delivered. With --defer-mail it "

@@ -253,6 +253,7 @@ ADMIN_OPERATION(domain_dns, 210, domain_dns,
 
 ADMIN_OPERATION(domain_check, 220, domain_check,
     .name = "domain check",
+    .fails_if = "missing wrong",
     .looks = true,
     .summary = "Check a domain's published DNS records",
     .about = "Looks up every record that `mailctl domain dns` prints, reports whether it is right, missing or wrong, "

@@ -349,6 +349,7 @@ static void domain_reports(struct admin_call *c)
 
 ADMIN_OPERATION(domain_reports, 300, domain_reports,
     .name = "domain reports",
+    .zones = ZONE_NEED_NONE,
     .summary = "Summarize the DMARC and TLS reports that a domain has received",
     .about = "Reads the DMARC aggregate reports and TLS reports in the mailboxes of the domain's postmaster, where the "
              "records of `mailctl domain dns` direct them. It shows how much mail in the domain's name passed or "

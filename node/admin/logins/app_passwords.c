@@ -330,6 +330,7 @@ ADMIN_OPERATION(user_app_password_list, 510, list_begin,
 
 ADMIN_OPERATION(user_app_password_remove, 520, remove_begin,
     .name = "user app-password remove",
+    .zones = ZONE_NEED_ONE,
     .preview = PREVIEW(app_passwords),
     .summary = "Revoke an app password",
     .about = "Closes the sessions that logged in with it, on all nodes. The user's other sessions stay open.\n\n"
@@ -347,6 +348,7 @@ ADMIN_OPERATION(user_app_password_remove, 520, remove_begin,
 
 ADMIN_OPERATION(user_app_password_policy, 530, policy_begin,
     .name = "user app-password policy",
+    .zones = ZONE_NEED_ONE,
     .preview = PREVIEW(app_password_policy),
     .looks_without_options = true,
     .summary = "Make mail protocols accept only app passwords and tokens",

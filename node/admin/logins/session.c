@@ -287,6 +287,8 @@ ADMIN_OPERATION(session_list, 960, sessions,
 /* The result lists the sessions that were ended. */
 ADMIN_OPERATION(session_kick, 970, kick,
     .name = "session kick",
+    .audit = AUDIT_FIRST | AUDIT_EMERGENCY,
+    .zones = ZONE_NEED_NONE,
     .summary = "Disconnect client sessions on all nodes",
     .about = "Naming a user also ends their web logins.\n\n"
              "A client that has the password can reconnect immediately. To keep it out, use `mailctl user lock` or "

@@ -185,6 +185,8 @@ static void totp_run(struct admin_call *c)
 
 ADMIN_OPERATION(user_totp_enroll, 570, totp_run,
     .name = "user totp enroll",
+    .audit = AUDIT_FIRST,
+    .zones = ZONE_NEED_ONE,
     .summary = "Start setting up a user's second factor (TOTP)",
     .about = "Generates a secret for an authenticator app, and shows it once: as text, as an `otpauth://` URI, and on a "
              "terminal as a QR code (JSON: `qr`, rows of `0` and `1`). It takes effect after `mailctl user totp confirm`. Until then, a second factor that the user "
@@ -201,6 +203,8 @@ ADMIN_OPERATION(user_totp_enroll, 570, totp_run,
 
 ADMIN_OPERATION(user_totp_confirm, 580, totp_run,
     .name = "user totp confirm",
+    .audit = AUDIT_FIRST,
+    .zones = ZONE_NEED_ONE,
     .summary = "Finish the enrollment with a code, and show the recovery codes",
     .about = "Puts the secret from `mailctl user totp enroll` into effect, and shows ten recovery codes once. Each "
              "can be used once instead of a code. An earlier secret and its recovery codes stop working.",
@@ -216,6 +220,8 @@ ADMIN_OPERATION(user_totp_confirm, 580, totp_run,
 
 ADMIN_OPERATION(user_totp_verify, 590, totp_run,
     .name = "user totp verify",
+    .audit = AUDIT_FIRST,
+    .zones = ZONE_NEED_ONE,
     .summary = "Check a user's code or recovery code, and use it up",
     .about = "A code is accepted once in the whole cluster. The exit status is 0 only if it was accepted.\n\n"
              "After five wrong codes in a row, the next code is checked only after a wait. The wait starts at 30 "
@@ -257,6 +263,8 @@ ADMIN_OPERATION(user_totp_show, 600, totp_run,
 
 ADMIN_OPERATION(user_totp_recovery_codes, 610, totp_run,
     .name = "user totp recovery-codes",
+    .audit = AUDIT_FIRST,
+    .zones = ZONE_NEED_ONE,
     .summary = "Replace a user's recovery codes",
     .about = "Generates ten new recovery codes and shows them once. The previous ones stop working.",
     .manual = "guide/web-logins.md",
@@ -271,6 +279,8 @@ ADMIN_OPERATION(user_totp_recovery_codes, 610, totp_run,
 
 ADMIN_OPERATION(user_totp_remove, 620, totp_run,
     .name = "user totp remove",
+    .audit = AUDIT_FIRST,
+    .zones = ZONE_NEED_ONE,
     .summary = "Remove a user's second factor",
     .about = "Deletes the secret, the recovery codes, an unconfirmed enrollment and the count of wrong codes. It "
              "succeeds also if the user has none of these.\n\n"

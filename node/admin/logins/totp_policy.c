@@ -112,6 +112,8 @@ static void policy_begin(struct admin_call *c)
 
 ADMIN_OPERATION(user_totp_policy, 625, policy_begin,
     .name = "user totp policy",
+    .audit = AUDIT_FIRST,
+    .zones = ZONE_NEED_ONE,
     .preview = PREVIEW(second_factor_policy),
     .looks_without_options = true,
     .summary = "Require a second factor of some roles, or of all users",

@@ -208,6 +208,8 @@ ADMIN_OPERATION(user_web_login_list, 630, web_login_list,
 
 ADMIN_OPERATION(user_web_login_remove, 640, web_login_remove,
     .name = "user web-login remove",
+    .audit = AUDIT_FIRST,
+    .zones = ZONE_NEED_ONE,
     .summary = "End one or all of a user's web logins",
     .about = "It takes effect on all nodes at once. Mail sessions stay connected; `mailctl session kick` ends both.",
     .manual = "guide/web-logins.md",

@@ -494,6 +494,7 @@ static void user_retention(struct admin_call *c)
 
 ADMIN_OPERATION(user_hold, 440, user_hold,
     .name = "user hold",
+    .zones = ZONE_NEED_ONE,
     .summary = "Place a user on legal hold",
     .about = "Until `mailctl user release`, everything that is deleted from the account or moved out of it is "
              "retained, and the user cannot be removed.\n\n"
@@ -538,6 +539,7 @@ ADMIN_OPERATION(user_retention, 460, user_retention,
 
 ADMIN_OPERATION(undelete, 1580, undelete,
     .name = "undelete",
+    .audit = AUDIT_FIRST,
     .summary = "Restore deleted mail",
     .about = "Each message returns to its original mailbox with its flags and date, and clients see it as new mail. A "
              "deleted mailbox is recreated.\n\n"
@@ -564,6 +566,8 @@ ADMIN_OPERATION(undelete, 1580, undelete,
 
 ADMIN_OPERATION(undelete_list, 1590, list,
     .name = "undelete list",
+    .audit = AUDIT_FIRST,
+    .zones = ZONE_NEED_NONE,
     .summary = "List deleted mail that can be restored",
     .about = "The most recently deleted message is listed first.",
     .manual = "runbooks/undelete-and-legal-hold.md",

@@ -66,6 +66,8 @@ static void import(struct admin_call *c)
  * waiting, error}]}. */
 ADMIN_OPERATION(import, 1490, import,
     .name = "import",
+    .audit = AUDIT_FIRST,
+    .fails_unless = "whole",
     .summary = "Migrate mail from Maildir, mbox or an IMAP server",
     .about =
         "FROM is a Maildir (plain, or Dovecot's with its UIDs and subscriptions), an mbox file (including Google "

@@ -507,6 +507,7 @@ static void expire(struct admin_call *c)
 
 ADMIN_OPERATION(mail_purge, 1530, purge,
     .name = "mail purge",
+    .audit = AUDIT_FIRST,
     .summary = "Remove matching messages from all or some accounts",
     .about = "Takes the criteria of `mailctl mail search`, and needs at least one besides --user, --domain and "
              "--mailbox. It shows how many messages match and asks for confirmation, unless --yes is given.\n\n"
@@ -529,6 +530,7 @@ ADMIN_OPERATION(mail_purge, 1530, purge,
 
 ADMIN_OPERATION(expire_run, 1570, expire,
     .name = "expire run",
+    .audit = AUDIT_FIRST,
     .preview = PREVIEW(expiry_run),
     .summary = "Apply the expiry rules now",
     .about = "The leader does this once an hour.",
@@ -544,6 +546,7 @@ ADMIN_OPERATION(expire_run, 1570, expire,
 
 ADMIN_OPERATION(undelete_matching, 1600, undelete,
     .name = "undelete matching",
+    .audit = AUDIT_FIRST,
     .summary = "Restore matching deleted mail of many users, such as a purge",
     .about = "`mailctl mail purge` prints this command with the right options. If that output is lost, repeat the "
              "purge's criteria with --deleted-since. That also restores matching mail that users deleted themselves "

@@ -183,6 +183,8 @@ static void search(struct admin_call *c)
 
 ADMIN_OPERATION(mail_search, 1520, search,
     .name = "mail search",
+    .audit = AUDIT_FIRST,
+    .zones = ZONE_NEED_NONE,
     .summary = "Find messages in all or some accounts",
     .about = "A message must match all given criteria. Headers and bodies are decoded, and text is compared without "
              "regard to case and accents. The search runs at low priority, and is recorded in the audit log.\n\n"
@@ -206,6 +208,8 @@ ADMIN_OPERATION(mail_search, 1520, search,
 
 ADMIN_OPERATION(junk_list, 1524, search,
     .name = "junk list",
+    .audit = AUDIT_FIRST,
+    .zones = ZONE_NEED_NONE,
     .summary = "List the mail in users' Junk folders, and why it is there",
     .about = "Messages are listed user by user. The listing is recorded in the audit log. WHY comes from the trace records of "
              "the delivery, and is empty if there are none:\n\n"

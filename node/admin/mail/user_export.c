@@ -399,6 +399,9 @@ static void user_export(struct admin_call *c)
 
 ADMIN_OPERATION(user_export, 540, user_export,
     .name = "user export",
+    .audit = AUDIT_FIRST | AUDIT_STEPPED,
+    .zones = ZONE_NEED_NONE,
+    .fails_if = "lost",
     .summary = "Write a user's mail and Sieve scripts to a directory",
     .about = "DIR must be new, empty, or an earlier export of the same user in the same format. It gets the layout of "
              "a Dovecot home directory: the mail in `Maildir` (or `mail` for mbox), and the scripts in `sieve`. "

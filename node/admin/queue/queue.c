@@ -490,6 +490,7 @@ ADMIN_OPERATION(queue_stats, 1190, queue_stats,
 
 ADMIN_OPERATION(queue_flush, 1200, queue_flush,
     .name = "queue flush",
+    .audit = AUDIT_FIRST,
     .summary = "Retry all deferred mail now",
     .about = "With a domain, retries only the mail for that domain. Held messages stay on hold.",
     .manual = "guide/outbound-queue.md",
@@ -501,6 +502,8 @@ ADMIN_OPERATION(queue_flush, 1200, queue_flush,
 
 ADMIN_OPERATION(queue_hold, 1210, queue_control,
     .name = "queue hold",
+    .audit = AUDIT_FIRST,
+    .zones = ZONE_NEED_ONE,
     .summary = "Put queued messages on hold",
     .about = "Delivery is not attempted until `mailctl queue release`. An attempt that is in progress finishes first. "
              "Select messages by queue ID, with the filters, or with --all.",
@@ -513,6 +516,7 @@ ADMIN_OPERATION(queue_hold, 1210, queue_control,
 
 ADMIN_OPERATION(queue_release, 1220, queue_control,
     .name = "queue release",
+    .audit = AUDIT_FIRST,
     .summary = "Release queued messages from hold",
     .about = "They are retried at their next scheduled time; `mailctl queue retry` retries them immediately. Select "
              "messages by queue ID, with the filters, or with --all. Quarantined messages are released only by their "
@@ -526,6 +530,7 @@ ADMIN_OPERATION(queue_release, 1220, queue_control,
 
 ADMIN_OPERATION(queue_retry, 1230, queue_control,
     .name = "queue retry",
+    .audit = AUDIT_FIRST,
     .summary = "Retry selected messages now",
     .about = "Select messages by queue ID, with the filters, or with --all.",
     .manual = "guide/outbound-queue.md",
@@ -537,6 +542,7 @@ ADMIN_OPERATION(queue_retry, 1230, queue_control,
 
 ADMIN_OPERATION(queue_cancel, 1240, queue_control,
     .name = "queue cancel",
+    .audit = AUDIT_FIRST,
     .preview = PREVIEW(queue_cancel),
     .summary = "Delete messages from the queue, without a bounce",
     .about = "The messages are permanently deleted, and their senders are not notified. A message whose delivery is "

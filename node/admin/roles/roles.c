@@ -227,6 +227,7 @@ ADMIN_OPERATION(role_grant, 1050, grant_begin,
 
 ADMIN_OPERATION(role_revoke, 1060, revoke_begin,
     .name = "role revoke",
+    .zones = ZONE_NEED_ONE,
     .preview = PREVIEW(role_removal),
     .summary = "Take a user's role away",
     .about = "The user keeps self-service. Tokens that the user created stay valid: see `mailctl token list`.",

@@ -224,6 +224,7 @@ ADMIN_OPERATION(token_list, 1030, list_begin,
 
 ADMIN_OPERATION(token_remove, 1040, remove_begin,
     .name = "token remove",
+    .zones = ZONE_NEED_ONE,
     .preview = PREVIEW(token_removal),
     .summary = "Revoke an API token",
     .about = "Every node refuses the token from then on.",

@@ -170,6 +170,8 @@ static void bucket(struct admin_call *c)
 /* Result: {point, messages, added, added_bytes, state_bytes, lost, removed}. */
 ADMIN_OPERATION(backup, 1250, backup,
     .name = "backup",
+    .audit = AUDIT_FIRST,
+    .zones = ZONE_NEED_NONE,
     .summary = "Back up the whole cluster into a directory",
     .about = "Writes a consistent snapshot of the cluster: users and their passwords, domains, aliases, settings, "
              "mailboxes with UIDs and flags, the queue, and all mail.\n\n"
@@ -243,6 +245,7 @@ ADMIN_OPERATION(backup_points, 1264, points,
 /* Result: {point, messages, damaged, lost, pack}. */
 ADMIN_OPERATION(backup_verify, 1270, verify,
     .name = "backup verify",
+    .fails_if = "damaged lost",
     .looks = true,
     .summary = "Check a backup for corruption",
     .about = "The exit status is 1 if anything in the backup is corrupt, or if messages were already lost when it was "
@@ -261,6 +264,8 @@ ADMIN_OPERATION(backup_verify, 1270, verify,
 
 ADMIN_OPERATION(storage_backup_run, 1430, bucket,
     .name = "storage backup run",
+    .audit = AUDIT_FIRST,
+    .zones = ZONE_NEED_NONE,
     .summary = "Back up to the bucket now",
     .about = "This node writes a restore point with all mail that was acknowledged before. A backup that is under way "
              "elsewhere is stopped. If the command is interrupted, the next backup resumes its work.\n\n"
@@ -300,6 +305,7 @@ ADMIN_OPERATION(storage_backup_list, 1440, bucket,
 
 ADMIN_OPERATION(storage_backup_verify, 1450, bucket,
     .name = "storage backup verify",
+    .fails_if = "damaged lost",
     .looks = true,
     .summary = "Download and check a restore point in the backup bucket",
     .about = "The exit status is 1 if anything is missing or corrupt, or if messages were already lost when the point "

@@ -46,6 +46,7 @@ static void drill(struct admin_call *c)
 /* Result: {point, passed, messages, bytes, lost, salvaged, restore_ms, losses_file, notes}. */
 ADMIN_OPERATION(backup_drill, 1275, drill,
     .name = "backup drill",
+    .fails_unless = "passed",
     .looks = true,
     .summary = "Prove that a backup can be restored",
     .about = "Restores a restore point's metadata into a temporary directory, and reads and checks every message without "

@@ -181,6 +181,8 @@ static void restore(struct admin_call *c)
  * losses_file, notes}. */
 ADMIN_OPERATION(restore, 1290, restore,
     .name = "restore",
+    .audit = AUDIT_FIRST,
+    .fails_if = "lost over_quota_users",
     .summary = "Restore users, a mailbox or a message from a backup",
     .about = "Adds missing mail to the running cluster and changes nothing that exists. Messages that are already in "
              "the mailbox are not duplicated. Removed users and mailboxes are recreated. During the restore, the node "
@@ -206,6 +208,7 @@ ADMIN_OPERATION(restore, 1290, restore,
 
 ADMIN_OPERATION(user_restore, 545, restore,
     .name = "user restore",
+    .audit = AUDIT_FIRST,
     .summary = "Restore an existing user's mail from one of the backup sources",
     .about = "This is the form of `mailctl restore` that the console and the API have. It reads only a backup that the "
              "cluster has written, and adds only mailboxes and mail. It never re-creates a user, and refuses the mail of "
@@ -221,6 +224,8 @@ ADMIN_OPERATION(user_restore, 545, restore,
 
 ADMIN_OPERATION(storage_backup_restore, 1460, restore,
     .name = "storage backup restore",
+    .audit = AUDIT_FIRST,
+    .fails_if = "lost over_quota_users",
     .summary = "Restore users, a mailbox or a message from the backup bucket",
     .about = "The same as `mailctl restore`, but from the bucket: it adds missing mail to the running cluster, and "
              "changes nothing that exists. The exit status is 1 if a message could not be restored.\n\n"

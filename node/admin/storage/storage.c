@@ -178,6 +178,7 @@ STORAGE_HANDLER(compact_begin, admin_synced, compact_work)
 
 ADMIN_OPERATION(storage_off, 1330, off_begin,
     .name = "storage off",
+    .audit = AUDIT_FIRST,
     .summary = "Bring all cold mail back to the nodes",
     .about = "No more mail moves to the bucket, and the leader copies the cold mail back to all nodes. Each node needs "
              "disk space for it; the copy pauses while one has none. All mail stays readable meanwhile.\n\n"
@@ -191,6 +192,7 @@ ADMIN_OPERATION(storage_off, 1330, off_begin,
 
 ADMIN_OPERATION(storage_on, 1340, on_begin,
     .name = "storage on",
+    .audit = AUDIT_FIRST,
     .summary = "Resume moving old mail to the bucket",
     .about = "Undoes `mailctl storage off`.",
     .manual = "guide/object-storage.md",
@@ -201,6 +203,7 @@ ADMIN_OPERATION(storage_on, 1340, on_begin,
 
 ADMIN_OPERATION(storage_remove, 1350, remove_begin,
     .name = "storage remove",
+    .audit = AUDIT_FIRST,
     .summary = "Forget the bucket and its credentials",
     .about = "Refused while the bucket holds packs: run `mailctl storage off`, and wait until they are deleted. The "
              "storage keys are kept.",
@@ -212,6 +215,7 @@ ADMIN_OPERATION(storage_remove, 1350, remove_begin,
 
 ADMIN_OPERATION(storage_compact, 1360, compact_begin,
     .name = "storage compact",
+    .audit = AUDIT_FIRST,
     .summary = "Rewrite all packs, without deleted mail and with the newest key",
     .about = "Packs that are less than half full are compacted automatically. This command rewrites every pack: use it "
              "after `mailctl storage key rotate`, or when purged mail must leave the bucket.\n\n"

@@ -234,6 +234,8 @@ STORAGE_HANDLER(remove_begin, admin_synced, remove_work)
 
 ADMIN_OPERATION(storage_backup_set, 1410, set_begin,
     .name = "storage backup set",
+    .audit = AUDIT_FIRST,
+    .zones = ZONE_NEED_ONE,
     .summary = "Back up the cluster to an S3-compatible bucket",
     .about = "The first call needs `--endpoint`, `--region`, `--bucket` and `--access-key`. It tests the bucket, and the "
              "leader starts the first backup. Later ones are incremental, and follow the settings `backup.every_hours`, "
@@ -280,6 +282,8 @@ ADMIN_OPERATION(storage_backup_status, 1420, status_begin,
 
 ADMIN_OPERATION(storage_backup_resume, 1470, resume_begin,
     .name = "storage backup resume",
+    .audit = AUDIT_FIRST,
+    .zones = ZONE_NEED_ONE,
     .summary = "Continue backups after a restore, a recovery or a clone",
     .about = "Two clusters must not write to one backup, because each removes the other's restore points. So a restored "
              "or recovered cluster pauses its backups, and so does one that finds another's writes.\n\n"
@@ -294,6 +298,8 @@ ADMIN_OPERATION(storage_backup_resume, 1470, resume_begin,
 
 ADMIN_OPERATION(storage_backup_remove, 1480, remove_begin,
     .name = "storage backup remove",
+    .audit = AUDIT_FIRST,
+    .zones = ZONE_NEED_ONE,
     .summary = "Stop backing up to the bucket",
     .about = "The objects stay in the bucket, and `maild restore` can still read them. Restore points that only refer "
              "to cold mail no longer keep its packs from being deleted.",

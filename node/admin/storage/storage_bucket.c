@@ -271,6 +271,7 @@ STORAGE_HANDLER(test_begin, admin_synced_if_possible, test_work)
 
 ADMIN_OPERATION(storage_set, 1300, set_begin,
     .name = "storage set",
+    .audit = AUDIT_FIRST,
     .summary = "Move old mail to an S3-compatible bucket",
     .about = "The first call needs `--endpoint`, `--region`, `--bucket` and `--access-key`. It tests the bucket, creates "
              "the encryption key and turns tiering on. Mail then moves to the bucket after `storage.after_days`, or "
@@ -297,6 +298,9 @@ ADMIN_OPERATION(storage_set, 1300, set_begin,
 
 ADMIN_OPERATION(storage_test, 1320, test_begin,
     .name = "storage test",
+    .audit = AUDIT_FIRST,
+    .zones = ZONE_NEED_NONE,
+    .fails_unless = "passed",
     .summary = "Check the bucket from this node",
     .about = "Writes an object of 4 MiB, reads it back whole and by range, deletes it, and shows how long each step "
              "took. Every node reads from the bucket, so run it on each.\n\n"

@@ -82,6 +82,7 @@ STORAGE_HANDLER(claim_begin, admin_synced, claim_work)
 
 ADMIN_OPERATION(storage_claim, 1370, claim_begin,
     .name = "storage claim",
+    .audit = AUDIT_FIRST,
     .summary = "Declare that no other cluster uses the packs",
     .about = "After a restore, a recovery or the discovery of a clone, two clusters may refer to the same packs, so "
              "neither deletes them. Run this on the cluster that remains, once the other one is permanently gone.\n\n"

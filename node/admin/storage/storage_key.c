@@ -128,6 +128,8 @@ STORAGE_HANDLER(key_rotate_begin, admin_synced, rotate_work)
 
 ADMIN_OPERATION(storage_key_export, 1380, key_export_begin,
     .name = "storage key export",
+    .audit = AUDIT_FIRST,
+    .zones = ZONE_NEED_NONE,
     .summary = "Print the keys that encrypt cold mail and backups",
     .about = "Keep the output secret, and outside the cluster and its bucket. If all nodes are lost, nothing in the "
              "bucket can be decrypted without it. Export again after each `mailctl storage key rotate`.\n\n"
@@ -140,6 +142,7 @@ ADMIN_OPERATION(storage_key_export, 1380, key_export_begin,
 
 ADMIN_OPERATION(storage_key_import, 1390, key_import_begin,
     .name = "storage key import",
+    .audit = AUDIT_FIRST,
     .summary = "Add exported keys to the cluster",
     .about = "For a cluster that was restored from a backup made with `--no-keys`, and so cannot decrypt its storage "
              "keys. The file must contain every key that cold mail needs. Keys that the cluster has are kept.",
@@ -153,6 +156,7 @@ ADMIN_OPERATION(storage_key_import, 1390, key_import_begin,
 
 ADMIN_OPERATION(storage_key_rotate, 1400, key_rotate_begin,
     .name = "storage key rotate",
+    .audit = AUDIT_FIRST,
     .summary = "Encrypt new packs and backups with a new key",
     .about = "The older keys are kept, and existing packs stay readable. `mailctl storage compact` rewrites them with "
              "the new key.\n\n"

@@ -1,0 +1,135 @@
+#include "ctl/commands.h"
+
+#include "ctl/apply.h"
+#include "ctl/audit_dump.h"
+#include "ctl/directory.h"
+#include "ctl/import.h"
+#include "ctl/preview.h"
+#include "ctl/purge.h"
+#include "ctl/run.h"
+#include "ctl/sieve.h"
+#include "ctl/text_file.h"
+#include "ctl/user_export.h"
+#include "protocol/admin/codec.h"
+
+#include <assert.h>
+
+/* "-": passwords of smarthosts are not for the command line. */
+static int setting_value_read(struct options *o, struct err_detail *detail)
+{
+    const char *value = json_string_value(json_object_get(o->args, "value"));
+    struct buf text = {0};
+
+    if (!value || strcmp(value, "-") != 0)
+        return 0;
+    int rv = text_file_read("-", (size_t)2 * ADMIN_LINE_MAX /* UTF-16 */, &text, detail);
+    if (rv == 0)
+        rv = text_utf8_check(buf_slice(&text), detail);
+    struct slice all = buf_slice(&text);
+    while (all.n > 0 && (all.p[all.n - 1] == '\n' || all.p[all.n - 1] == '\r'))
+        all.n--;
+    if (rv == 0)
+        json_object_set_new(o->args, "value", json_stringn((const char *)all.p, all.n));
+    buf_wipe(&text);
+    return rv;
+}
+
+/* One setting takes effect on mail at once. */
+static int setting_confirm(struct options *o, struct err_detail *e)
+{
+    const char *name = json_string_value(json_object_get(o->args, "name"));
+    const char *value = json_string_value(json_object_get(o->args, "value"));
+    char question[200];
+
+    if (!name || strcmp(name, "deleted.days") != 0 || !value || !*value)
+        return preview_confirm(o, NULL, e);
+    (void)snprintf(question, sizeof question,
+                   "Mail that was deleted more than %.40s days ago will be permanently purged now. Continue?", value);
+    return preview_confirm(o, question, e);
+}
+
+static void backup_epilogue(const struct options *o, const json_t *data)
+{
+    const char *folder = json_string_value(json_object_get(o->args, "folder"));
+    struct buf out = {0};
+
+    if (json_is_true(json_object_get(data, "encrypted")))
+        buf_printf(&out, "%s is encrypted. A restore needs the keys: mailctl storage key export\n", folder);
+    else
+        buf_printf(&out, "Anyone who can read %s can read all mail: encrypt off-site copies.\n", folder);
+    ctl_print_escaped(stdout, buf_slice(&out));
+    buf_close(&out);
+}
+
+static void vacation_epilogue(const struct options *o, const json_t *data)
+{
+    const char *text = json_string_value(json_object_get(data, "text"));
+
+    (void)o;
+    if (!text)
+        return;
+    putchar('\n');
+    ctl_print_lines(stdout, slice_str(text));
+}
+
+static enum ctl_exit status_exit(const json_t *data)
+{
+    if (!json_is_string(json_object_get(data, "leader")))
+        return CTL_UNAVAILABLE;
+    return json_array_size(json_object_get(data, "problems")) > 0 ? CTL_FAILED : CTL_OK;
+}
+
+static enum ctl_exit verify_exit(const json_t *data)
+{
+    if (json_is_true(json_object_get(data, "same")))
+        return CTL_OK;
+    return json_is_false(json_object_get(data, "differ")) ? CTL_UNAVAILABLE : CTL_FAILED;
+}
+
+static enum ctl_exit domain_check_exit(const json_t *data)
+{
+    return json_integer_value(json_object_get(data, "unknown")) ? CTL_UNAVAILABLE : CTL_OK;
+}
+
+static const struct command commands[] = {
+    {"apply", .dialog = apply_file},
+    {"audit dump", .run = ctl_audit_dump},
+    {"backup", .epilogue = backup_epilogue},
+    {"directory set", .secret = directory_password_take},
+    {"directory test", .secret = directory_password_take},
+    {"domain check", .exit = domain_check_exit},
+    {"export", .dialog = apply_export},
+    {"import", .work = import_run, .invalid_hint = "See mailctl import --help"},
+    {"leader transfer", .prints_new_leader = true},
+    {"mail purge", .confirm = purge_confirm},
+    {"member remove", .prints_after_wait = true},
+    {"settings set", .secret = setting_value_read, .confirm = setting_confirm},
+    {"sieve check", .run = ctl_sieve_check},
+    {"sieve get", .run = ctl_sieve_get},
+    {"sieve put", .run = ctl_sieve_put},
+    {"sieve test", .run = ctl_sieve_test},
+    {"status", .exit = status_exit},
+    {"user export", .work = user_export_run},
+    {"user import", .dialog = apply_file},
+    {"user list", .limit_is_one_page = true},
+    {"user vacation", .file = vacation_file_take, .epilogue = vacation_epilogue},
+    {"verify", .exit = verify_exit},
+};
+
+const struct command *command_of(const struct options *o)
+{
+    static const struct command plain;
+
+    for (size_t i = 0; i < sizeof commands / sizeof commands[0]; i++) {
+        const struct admin_verb *verb = admin_verb_find(commands[i].verb);
+        assert(verb); /* a misspelled row fails every command */
+        if (verb == o->verb)
+            return &commands[i];
+    }
+    return &plain;
+}
+
+bool command_is_about_backup(const struct options *o)
+{
+    return strstr(o->verb->name, "backup") || json_object_get(o->args, "folder");
+}
