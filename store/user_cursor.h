@@ -9,7 +9,7 @@ struct store_user_cursor;
 
 struct store_user_summary {
     enum account_state state;
-    uint64_t quota_bytes, inbox;
+    uint64_t id, quota_bytes, inbox;
     int64_t created_ms;
 };
 

@@ -1,3 +1,4 @@
+#include "store/account_parts.h"
 #include "store/apply/email_state.h"
 #include "store/apply/audit_state.h"
 #include "store/apply/removal_state.h"
@@ -9,7 +10,7 @@
  *   CHORE_PURGE    a part that no mailbox has any more: messages, indexes, references to bodies; a share that is over;
  *                  the attributes of an owner that is gone
  *   CHORE_EXPUNGED what an account that is gone had noted of expunges; UIDLs of a mailbox that is
- *   CHORE_ACCOUNT  the mailboxes of a removed account; each leaves its parts behind
+ *   CHORE_ACCOUNT  what is left of a removed account (store/account_parts.h)
  *   CHORE_JOIN     a mailbox that many copies were shown in: the second part's messages into the first
  *   CHORE_RELEASE  references of expunged messages to a body: nobody waits for the freeing, and done together it
  *                  changes far fewer pages
@@ -160,30 +161,6 @@ void mailbox_parts_drop(struct store *s, struct mailbox *m)
     m->r.part_n = 0;
 }
 
-/* The account's record is gone: its mailboxes answer nobody (batch_mailbox). */
-static void account_purge(struct store *s, uint64_t account)
-{
-    struct key k, found;
-    struct slice key, v;
-    struct name_record r;
-    unsigned left = s->step;
-    if (!account_shares_end(s, account, &left))
-        return;
-    for (; batch_seek(s, TABLE_NAME, key_u64(&k, account), &key, &v) && get_be64(key.p) == account; left--) {
-        if (left == 0)
-            return;
-        size_t n = key.n;
-        memcpy(found.b, key.p, n);
-        if (!record_name_read(v, &r))
-            batch_fail(s, ERR_CORRUPT, "name", 0);
-        struct mailbox *m = r.mailbox ? batch_mailbox_any(s, r.mailbox) : NULL;
-        if (m)
-            batch_mailbox_drop(s, m);
-        batch_del(s, TABLE_NAME, slice_make(found.b, n));
-    }
-    chore_done(s, CHORE_ACCOUNT, account);
-}
-
 /* ---- bodies of expunged messages ---- */
 
 static uint64_t released(struct store *s, struct slice value)
@@ -311,7 +288,8 @@ static bool chore_run(struct store *s, enum chore kind, uint64_t id)
         expunged_forget(s, id);
         return true;
     case CHORE_ACCOUNT:
-        account_purge(s, id);
+        if (account_parts_purge(s, id))
+            chore_done(s, CHORE_ACCOUNT, id);
         return true;
     case CHORE_JOIN:
         parts_join(s, id);

@@ -1,9 +1,8 @@
+#include "store/account_parts.h"
 #include "store/apply/email_state.h"
 #include "store/apply/attribute_state.h"
 #include "store/apply/domain_limits.h"
 #include "store/apply/removal_state.h"
-#include "store/apply/sieve_state.h"
-#include "store/apply/address_release.h"
 #include "store/conditions.h"
 #include "store/tables/attribute_schema.h"
 
@@ -150,8 +149,10 @@ void op_user_set(struct store *s, const Merlion__Command *c, Merlion__Result *r)
     a->dirty = true;
     if ((u->has_quota || u->has_quota_messages) && email_index_of(s, a->id))
         email_wake(s, a->id);
-    if (u->has_held || u->has_keep_days)
-        kept_account_set(s, a, u->has_held ? u->held : a->r.held, u->has_keep_days ? keep_days_of(u) : a->r.keep_days);
+    if (u->has_held && (bool)u->held != a->r.held)
+        account_parts_hold(s, a, u->held);
+    if (u->has_keep_days)
+        kept_account_set(s, a, a->r.held, keep_days_of(u));
     kept_trim(s, a);
     r->id = a->id;
 }
@@ -162,7 +163,8 @@ static bool removal_conditions_hold(struct store *s, const Merlion__UserRemove *
     const Merlion__Attribute *expected = m->if_attribute;
     if (m->if_account && m->if_account != a->id)
         return false;
-    if (m->has_if_usage && (m->if_messages != a->usage.messages || m->if_bytes != a->usage.bytes))
+    struct account_usage used = batch_account_usage(s, a);
+    if (m->has_if_usage && (m->if_messages != used.messages || m->if_bytes != used.bytes))
         return false;
     if (!expected)
         return true;
@@ -173,13 +175,9 @@ static bool removal_conditions_hold(struct store *s, const Merlion__UserRemove *
     return slice_eq(value, slice_make(expected->value.data, expected->value.len));
 }
 
-/* Address, record, scripts, attributes and others' rights go at once; mailboxes and mail follow (chore.c), and so do
- * the references to the address (removal_sweep.c). */
 void op_user_remove(struct store *s, const Merlion__Command *c, Merlion__Result *r)
 {
     struct account *a = account_named(s, c->user_remove->address, r);
-    struct key k;
-    struct slice v;
     const char *why;
     if (!a)
         return;
@@ -195,23 +193,11 @@ void op_user_remove(struct store *s, const Merlion__Command *c, Merlion__Result 
         op_refuse(r, ERR_DENIED, "the user is on hold: nothing of theirs may go");
         return;
     }
-    if (batch_get(s, TABLE_QUEUE_RATE, key_u64(&k, a->id), &v))
-        batch_del(s, TABLE_QUEUE_RATE, key_u64(&k, a->id));
     r->id = a->id;
     state_set(s, a, ACCOUNT_LOCKED);
-    chore_add(s, CHORE_ACCOUNT, a->id);
-    members_end(s, a->id);
     a->barred = true;
-    if (a->usage.expunges)
-        chore_add(s, CHORE_EXPUNGED, a->r.inbox);
-    kept_account_gone(s, a);
-    email_account_gone(s, a->id);
-    scripts_drop(s, (struct script_owner){.kind = SCRIPT_OWNER_ACCOUNT, .account = a->id});
-    sieve_keys_abandon(s, a->id);
+    account_parts_drop(s, a);
     attributes_drop(s, owner_account(a->id));
-    quota_weigh(s, a);
-    domain_users_remove(s, a->r.address);
-    address_release(s, a->r.address);
     struct slice address = a->r.address;
     batch_account_del(s, a);
     removal_begin(s, address);

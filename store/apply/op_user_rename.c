@@ -1,5 +1,6 @@
 /* The command that changes a user's address. Mail, rights and scripts belong to the account's id and are not touched.
  * Applier thread. */
+#include "store/account_parts.h"
 #include "store/apply/attribute_state.h"
 #include "store/apply/domain_limits.h"
 #include "store/apply/removal_state.h"
@@ -8,21 +9,6 @@
 enum {
     RETARGET_WORK_MAX = 50 * 1000
 }; /* addresses read: some milliseconds. The proposer reports the aliases left over */
-
-/* To its members, the account's mailboxes have other names now. */
-static size_t members_notify(struct store *s, uint64_t account)
-{
-    struct key k;
-    struct slice key;
-    struct slice value;
-    uint64_t members[STORE_SHARES_MAX];
-    size_t n = 0;
-    for (bool has = batch_seek(s, TABLE_SHARE, key_u64(&k, account), &key, &value);
-         has && get_be64(key.p) == account && n < STORE_SHARES_MAX; has = batch_next(s, TABLE_SHARE, &key, &value))
-        members[n++] = get_be64(key.p + 8);
-    news_many(s, account, members, n);
-    return n;
-}
 
 static void address_put(struct store *s, struct slice address, struct address_record record)
 {
@@ -34,12 +20,10 @@ static void address_put(struct store *s, struct slice address, struct address_re
 
 size_t account_readdress(struct store *s, struct account *a, struct slice address)
 {
-    struct key k;
-    batch_del(s, TABLE_ADDRESS, key_address(&k, a->r.address));
-    address_put(s, address, (struct address_record){.kind = ADDRESS_USER, .account = a->id});
+    struct slice old_address = a->r.address;
     a->r.address = arena_copy(&s->batch_arena, address);
     a->dirty = true;
-    return members_notify(s, a->id);
+    return account_parts_rename(s, a, old_address);
 }
 
 /* The user may take over an alias that has no other target. */

@@ -1,3 +1,4 @@
+#include "store/account_parts.h"
 #include "store/apply/domain_limits.h"
 #include "store/apply/state.h"
 #include "store/waiting.h"
@@ -39,26 +40,29 @@ static bool fits(uint64_t has, uint64_t more, uint64_t max)
 
 int quota_check(struct store *s, const struct account *a, uint64_t bytes, uint64_t n, const char **why_r)
 {
+    struct account_usage used = batch_account_usage(s, a);
     *why_r = "over quota";
-    if (!fits(a->usage.bytes, bytes, a->r.quota))
+    if (!fits(used.bytes, bytes, a->r.quota))
         return ERR_QUOTA;
     *why_r = "more messages than the account may have";
-    if (!fits(a->usage.messages, n, account_messages_max(s, a)))
+    if (!fits(used.messages, n, account_messages_max(s, a)))
         return ERR_MESSAGES;
     return bytes || n ? domain_storage_check(s, a->r.address, why_r) : 0;
 }
 
 bool quota_trash_fits(struct store *s, const struct account *a, uint64_t bytes, uint64_t n)
 {
-    return s->st.format >= STORE_FORMAT_WAITING && fits(a->usage.bytes, bytes, allowance_trash(a->r.quota)) &&
-           fits(a->usage.messages, n, allowance_trash(account_messages_max(s, a))) &&
+    struct account_usage used = batch_account_usage(s, a);
+    return s->st.format >= STORE_FORMAT_WAITING && fits(used.bytes, bytes, allowance_trash(a->r.quota)) &&
+           fits(used.messages, n, allowance_trash(account_messages_max(s, a))) &&
            fits(domain_measured(s, a->r.address), bytes, allowance_trash(domain_quota(s, a->r.address)));
 }
 
 bool quota_within_allowance(struct store *s, const struct account *a)
 {
-    return fits(a->usage.bytes, 1, allowance_bytes(a->r.quota)) &&
-           fits(a->usage.messages, 1, allowance_messages(account_messages_max(s, a))) &&
+    struct account_usage used = batch_account_usage(s, a);
+    return fits(used.bytes, 1, allowance_bytes(a->r.quota)) &&
+           fits(used.messages, 1, allowance_messages(account_messages_max(s, a))) &&
            fits(domain_measured(s, a->r.address), 1, allowance_bytes(domain_quota(s, a->r.address)));
 }
 
@@ -94,8 +98,9 @@ static void mark_set(struct store *s, struct account *a)
 {
     struct slice value;
     uint64_t most = account_messages_max(s, a);
+    struct account_usage used = batch_account_usage(s, a);
     uint8_t was = a->usage.warned, is = was;
-#define IS_AT(percent) (is_at(a->usage.bytes, a->r.quota, percent) || is_at(a->usage.messages, most, percent))
+#define IS_AT(percent) (is_at(used.bytes, a->r.quota, percent) || is_at(used.messages, most, percent))
     while (is < MARKS && IS_AT(marks[is + 1]))
         is++;
     while (is > 0 && !IS_AT(marks[is] - SWING))

@@ -1,4 +1,5 @@
 #include "base/log.h"
+#include "store/account_parts.h"
 #include "store/check/scrub.h"
 #include "store/check/scrub_domain.h"
 #include "store/tables/parts.h"
@@ -301,6 +302,12 @@ static void chores_check(struct scrub *c)
     view_cursor_close(cursor);
 }
 
+void scrub_mail(struct scrub *c)
+{
+    accounts_check(c);
+    chores_check(c);
+}
+
 /* ---- contents, totals ---- */
 
 static bool content_check(void *arg, const struct store_content *content)
@@ -331,22 +338,10 @@ static void totals_check(struct scrub *c)
     scrub_expect(c, c->references == 0, "references to contents", 0);
     scrub_expect(c, st.accounts == c->accounts && st.mailboxes == c->mailboxes && st.messages == c->messages, "totals",
                  0);
-    scrub_expect(c, c->count[TABLE_USAGE] == c->accounts, "usage without account", 0);
     scrub_expect(c, st.bodies == c->bodies && st.body_bytes == c->body_bytes, "totals of bodies", 0);
-    scrub_expect(c, c->count[TABLE_MAILBOX] == c->named, "mailbox without name", 0);
-    scrub_expect(c, c->count[TABLE_MESSAGE] == c->messages, "message without mailbox", 0);
-    scrub_expect(c, c->count[TABLE_CHANGE] == c->expected_changes, "stray change index", 0);
-    scrub_expect(c, c->count[TABLE_MARK] == c->expected_marks, "stray mark", 0);
-    scrub_expect(c, c->keyword_uses == 0, "keyword counters", 0);
-    scrub_expect(c, c->count[TABLE_EXPUNGED] == c->expected_expunges, "expunge records", 0);
     scrub_expect(c, c->count[TABLE_SUMMARY] == c->bodies, "summary without content", 0);
     scrub_expect(c, c->count[TABLE_RECENT] == st.recent, "recent deliveries", 0);
     scrub_expect(c, c->count[TABLE_HASH] == st.hashes, "number of hashes", 0);
-    scrub_expect(c, c->count[TABLE_KEPT] == c->kept, "kept message without account", 0);
-    scrub_expect(c, c->count[TABLE_OLDEST] == c->oldest, "oldest without account", 0);
-    scrub_expect(c, c->count[TABLE_READER] == c->readers, "reader without share", 0);
-    scrub_expect(c, c->count[TABLE_NOTE] == c->notes, "annotation without mailbox", 0);
-    scrub_expect(c, c->count[TABLE_RIGHTS] == c->rights, "rights without mailbox", 0);
 }
 
 int store_scrub(struct store *s, struct sum128 *digest_r)
@@ -361,15 +356,11 @@ int store_scrub(struct store *s, struct sum128 *digest_r)
     if (view_get(c.v, TABLE_POSITION, key_position(), &value))
         scrub_expect(&c, record_position_read(value, &p), "position", 0);
     scrub_expect(&c, sum128_eq(c.digest, p.digest), "digest", 0);
-    accounts_check(&c);
-    chores_check(&c);
-    scrub_shares(&c);
+    account_parts_check(&c);
     scrub_queue(&c);
     scrub_domains(&c);
-    scrub_sieve(&c);
     scrub_attributes(&c);
     scrub_audit(&c);
-    scrub_email(&c);
     scrub_tiering(&c);
     store_content_each(c.v, 0, content_check, &c);
     totals_check(&c);

@@ -24,6 +24,8 @@ void scrub_expect(struct scrub *c, bool holds, const char *what, uint64_t id);
 /* One reference to a body of that size, as a number to add up. */
 uint64_t scrub_reference(struct scrub *c, const struct body_hash *hash, uint64_t size);
 
+/* Walks all accounts and mailboxes, also those that wait to be purged, and counts the records that it reaches. */
+void scrub_mail(struct scrub *c);
 /* scrub_kept.c */
 void scrub_kept(struct scrub *c, const struct account_record *a, const struct usage_record *usage);
 void scrub_kept_rows(struct scrub *c, uint64_t inbox, struct usage_record *sum);

@@ -1,3 +1,4 @@
+#include "store/account_parts.h"
 #include "store/tables/text.h"
 #include "store/user_addresses.h"
 #include "store/views/address.h"
@@ -20,6 +21,7 @@ int store_account_get(struct store_view *v, uint64_t id, struct store_account *a
         return ERR_CORRUPT;
     if (r.quota_messages == MESSAGES_AS_ALL)
         store_setting_get(v, SLICE_LITERAL(MESSAGES_SETTING), &setting);
+    struct account_usage used = account_parts_usage(&(struct usage_source){.account = id, .record = &usage, .view = v});
     *a_r = (struct store_account){
         .id = id,
         .address = r.address,
@@ -28,8 +30,8 @@ int store_account_get(struct store_view *v, uint64_t id, struct store_account *a
         .quota_bytes = r.quota,
         .quota_messages = messages_max(&r, setting, MESSAGES_LEAST),
         .own_messages = r.quota_messages,
-        .used_bytes = usage.bytes,
-        .messages = usage.messages,
+        .used_bytes = used.bytes,
+        .messages = used.messages,
         .created_ms = r.created_ms,
         .kept_bytes = usage.kept_bytes,
         .kept_messages = usage.kept_messages,

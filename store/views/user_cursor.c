@@ -1,4 +1,5 @@
 /* Sequential reads of users' accounts and attributes (store/user_cursor.h, store/user_addresses.h). Any thread. */
+#include "store/account_parts.h"
 #include "store/user_cursor.h"
 
 #include "store/tables/attribute_schema.h"
@@ -64,6 +65,7 @@ bool store_user_cursor_summary(struct store_user_cursor *c, uint64_t account, st
         !view_whole(c->view, TABLE_ACCOUNT, record_account_read(c->account.record, &r)))
         return false;
     *summary_r = (struct store_user_summary){
+        .id = account,
         .state = r.state < ACCOUNT_STATES ? (enum account_state)r.state : ACCOUNT_LOCKED,
         .quota_bytes = r.quota,
         .inbox = r.inbox,
@@ -92,7 +94,7 @@ uint64_t store_user_cursor_used(struct store_user_cursor *c, const struct store_
                position_seek(&c->usage, key_u64(&k, summary->inbox)) && record_usage_read(c->usage.record, &usage));
     if (c->usage.key.n > 0)
         page_prefetch(c, c->usage.record.p);
-    return usage.bytes;
+    return account_parts_usage(&(struct usage_source){.account = summary->id, .record = &usage, .view = c->view}).bytes;
 }
 
 /* Of the holder at which the cursor stands. */

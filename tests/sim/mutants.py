@@ -234,7 +234,7 @@ MUTANTS = {
     "user-rename-keeps-declined-alias": [("store/apply/op_user_rename.c", "if (!c->user_rename->no_alias)", "if (true)")],
     "removal-of-another-account": [("store/apply/op_account.c", "m->if_account && m->if_account != a->id", "false")],
     "removal-ignores-attribute": [("store/apply/op_account.c", "    if (!expected)\n", "    if (true)\n")],
-    "removal-not-recorded-as-release": [("store/apply/op_account.c", "    address_release(s, a->r.address);\n", "")],
+    "removal-not-recorded-as-release": [("store/account/addresses.c", "    address_release(s, a->r.address);\n", "")],
     "rename-keeps-old-list-senders": [("store/apply/retarget.c", "if (value.n == 0 || !retarget_list(s, t, value, &value))",
                                        "if (value.n == 0 || !retarget_list(s, t, value, &value) || work)")],
     "domain-with-old-server-renamed": [("store/apply/op_domain_rename.c", "if (batch_attribute_get(s, owner_domain(t_r->from),",

@@ -1,0 +1,12 @@
+/* Account part: app passwords, the second factor, one-time links and web logins. */
+#include "store/account/part.h"
+
+// clang-format off
+ACCOUNT_PART(credentials,
+    .usage = NOTHING("small and bounded"),
+    .check = NOTHING("only attributes"),
+    .drop = NOTHING("only attributes"),
+    .purge = NOTHING("nothing is left"),
+    .hold = NOTHING("not mail"),
+    .rename = NOTHING("keyed by the account's id"),
+    .stream = NULL);

@@ -1,0 +1,12 @@
+/* Account part: the user's role, and the API tokens that the user has made. Both are stored as attributes of the cluster. */
+#include "store/account/part.h"
+
+// clang-format off
+ACCOUNT_PART(roles,
+    .usage = NOTHING("small and bounded"),
+    .check = NOTHING("only attributes"),
+    .drop = NOTHING("ids are never reused, so a grant is void without its account"),
+    .purge = NOTHING("nothing is left"),
+    .hold = NOTHING("not mail"),
+    .rename = NOTHING("keyed by the account's id"),
+    .stream = NULL);
