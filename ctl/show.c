@@ -332,11 +332,17 @@ static void status_foot(const json_t *data, struct buf *out)
     json_array_foreach(problems, i, problem)
     {
         const json_t *advice = json_array_get(json_object_get(data, "advice"), i);
+        const json_t *fix = json_array_get(json_object_get(data, "fixes"), i);
+        const json_t *runbook = json_array_get(json_object_get(data, "runbooks"), i);
         buf_append_str(out, "! ");
         show_message(NULL, slice_str(json_string_value(problem) ? json_string_value(problem) : "?"), out);
         buf_append_byte(out, '\n');
         if (json_string_length(advice) > 0)
             buf_printf(out, "  %s\n", json_string_value(advice));
+        if (json_string_length(fix) > 0)
+            buf_printf(out, "  Fix: %s\n", json_string_value(fix));
+        if (json_string_length(runbook) > 0)
+            buf_printf(out, "  See /usr/share/doc/merlion/%s\n", json_string_value(runbook));
     }
     if (json_string_length(json_object_get(data, "upgrade")) > 0)
         buf_printf(out, "\n%s\n", json_string_value(json_object_get(data, "upgrade")));

@@ -58,9 +58,9 @@ static void problem_add(void *arg, const char *node, const char *code, struct sl
     struct problem_advice a;
     if (problem_explain(node, code, what, json_object_get(root, "leader") != NULL, &a))
         json_array_append_new(json_object_get(root, "problems"),
-                              json_pack("{s:s, s:[s], s:s, s:s, s:s, s:s, s:b, s:b}", "node", node, "nodes", node,
-                                        "code", code, "title", a.title, "advice", a.advice, "command", a.command,
-                                        "anywhere", a.here, "grave", a.grave));
+                              json_pack("{s:s, s:[s], s:s, s:s, s:s, s:s, s:s, s:s, s:b, s:b}", "node", node, "nodes",
+                                        node, "code", code, "title", a.title, "advice", a.advice, "command", a.command,
+                                        "fix", a.fix, "runbook", a.runbook, "anywhere", a.here, "grave", a.grave));
 }
 
 static const char *text_of(const json_t *problem, const char *key)

@@ -50,9 +50,12 @@ void problems_find_limits(const struct replication_status *s, problem_each *each
 struct problem_advice {
     char title[400];  /* "node3 is unreachable" */
     char advice[600]; /* sentences, commands in them between backquotes; "": none */
-    char command[96]; /* the fix, with placeholders in capitals, or else one that shows more; "": none */
-    bool here;        /* the command may be given on any node; else on that one */
-    bool grave;       /* mail stands still, or is in danger */
+    /* Static texts. A released `command` never changes, since scripts run it; that of a new code must only look. */
+    const char *command; /* shows more; "": none */
+    const char *fix;     /* the command that repairs, with placeholders in capitals; "": none */
+    const char *runbook; /* page and anchor, relative to docs/: "runbooks/disk-full.md#free-disk-space" */
+    bool here;           /* the commands may be given on any node; else on that one */
+    bool grave;          /* mail stands still, or is in danger */
 };
 /* led: there is a leader. False: nothing to show, as another problem says more. */
 bool problem_explain(const char *node, const char *code, struct slice what, bool led, struct problem_advice *a_r);

@@ -60,11 +60,13 @@ function verdictCard([tone, title, text]) {
  * @param {Data} problem
  * @returns {HTMLElement}
  */
-function problemNotice({ grave, title, advice, command, anywhere, node, nodes }) {
+function problemNotice({ grave, title, advice, command: look, fix, runbook, anywhere, node, nodes }) {
+  const command = fix || look;
   const where = anywhere ? "On any node:" : `On ${nodes?.join(", ") ?? node}:`;
   const placeholders = command?.match(/\b[A-Z]{4,}\b/g);
   return notice(grave ? "danger" : "warning", h("h3", {}, title), advice && h("p", {}, withCode(advice)),
-    command && [h("p", { class: "help" }, placeholders ? `${where.slice(0, -1)}, after replacing ${placeholders.join(" and ")}:` : where), copyable(command, "command")]);
+    command && [h("p", { class: "help" }, placeholders ? `${where.slice(0, -1)}, after replacing ${placeholders.join(" and ")}:` : where), copyable(command, "command")],
+    runbook && h("p", { class: "help" }, `Runbook: /usr/share/doc/merlion/${runbook}`));
 }
 
 /**

@@ -212,13 +212,14 @@ static json_t *member_json(const struct replication_status *s, const struct memb
 static void problem_add(void *arg, const char *node, const char *code, struct slice what)
 {
     char text[1200];
-    struct problem_advice a = {.advice = ""};
+    struct problem_advice a;
     snprintf(text, sizeof text, "%s: %.*s", node, (int)what.n, (const char *)what.p);
     json_array_append_new(json_object_get(arg, "problems"), json_string(text));
     json_array_append_new(json_object_get(arg, "codes"), json_string(code));
-    if (!memchr(what.p, ' ', what.n))
-        problem_explain(node, code, what, json_object_get(arg, "led") != NULL, &a);
-    json_array_append_new(json_object_get(arg, "advice"), json_string(a.advice));
+    problem_explain(node, code, what, json_object_get(arg, "led") != NULL, &a);
+    json_array_append_new(json_object_get(arg, "advice"), json_string(memchr(what.p, ' ', what.n) ? "" : a.advice));
+    json_array_append_new(json_object_get(arg, "fixes"), json_string(a.fix));
+    json_array_append_new(json_object_get(arg, "runbooks"), json_string(a.runbook));
 }
 
 static void status_got(struct task *t)
@@ -227,7 +228,8 @@ static void status_got(struct task *t)
     struct replication_status *s = &c->status;
     char id[17];
     snprintf(id, sizeof id, "%016llx", (unsigned long long)s->cluster_id);
-    json_t *members = json_array(), *wrong = json_pack("{s:[], s:[], s:[]}", "problems", "advice", "codes");
+    json_t *members = json_array(),
+           *wrong = json_pack("{s:[], s:[], s:[], s:[], s:[]}", "problems", "advice", "codes", "fixes", "runbooks");
     const char *leader = NULL;
     for (unsigned i = 0; i < s->n; i++) {
         if (!member_row(&s->members[i]))
@@ -245,7 +247,8 @@ static void status_got(struct task *t)
                              (json_int_t)s->term, "commit", (json_int_t)s->commit, "format", (json_int_t)s->format,
                              "leader", leader, "members", members, "problems", json_object_get(wrong, "problems"),
                              "advice", json_object_get(wrong, "advice"), "upgrade", upgrade);
-    json_object_set(data, "codes", json_object_get(wrong, "codes"));
+    json_object_del(wrong, "led");
+    json_object_update(data, wrong);
     json_object_set_new(data, "reconfiguring", json_boolean(s->reconfiguring));
     backup_summary_add(c->host->services, data);
     json_object_set_new(data, "storage", admin_storage_summary(c->host->services));
@@ -528,7 +531,8 @@ static void member_role(struct admin_call *c)
     "leader:bool, self:bool, term:int, version, address, zone, applied:int|null, lag:int|null, " \
     "missing:int|null, lost:int|null, uptime_ms:int|null, scrub:{checked:int, total:int, " \
     "age_ms:int|null}|null, lag_ms:int, lag_bytes:int, duties:{clients:bool, deliveries:bool, lead:bool}|null}], " \
-    "problems:[string], advice:[string], codes:[string], upgrade, zones:{count:int, required:int, away:bool, " \
+    "problems:[string], advice:[string], codes:[string], fixes:[string], runbooks:[string], " \
+    "upgrade, zones:{count:int, required:int, away:bool, " \
     "degraded:bool, one_zone:{messages:int, bytes:int, age_ms:int, since_ms:int|null, at_least:bool}}, " \
     "reconfiguring:bool, backup_age_ms:int|null, drill_age_ms:int|null, drill_error:string|null, backup_damage:string|null, " \
     "storage:{enabled:bool, endpoint, region, bucket}|null"

@@ -39,12 +39,13 @@ ADMIN_OPERATION(cluster_health, 50, cluster_health,
              {"reachable", "REACHABLE", ADMIN_NUMBER},
              {"messages", "MESSAGES", ADMIN_NUMBER}},
     .rows = "problems",
-    .columns = {{"code", "CODE", ADMIN_TEXT}, {"title", "PROBLEM", ADMIN_TEXT}, {"advice", "ADVICE", ADMIN_TEXT}},
+    .columns = {{"code", "CODE", ADMIN_TEXT}, {"title", "PROBLEM", ADMIN_TEXT}, {"advice", "ADVICE", ADMIN_TEXT},
+                {"fix", "FIX", ADMIN_TEXT}},
     .route = {"GET", "/health",
               "{node, member:bool, given_up:bool, not_ready:string|null, voters:int, reachable:int, leader?, "
               "members?:[{name, role, state, leads:bool, answers:bool, zone, lag_ms:int, lag_bytes:int, serves_clients?:bool, "
               "version?, behind?:int, missing?:int, "
               "uptime_s?:int, connections?:int, taken?:int, sent?:int, disk_free?:int, disk_size?:int}], "
-              "problems?:[{node, nodes:[string], code, title, advice, command, anywhere:bool, grave:bool}], "
+              "problems?:[{node, nodes:[string], code, title, advice, command, fix, runbook, anywhere:bool, grave:bool}], "
               "messages?:int, queue?:{messages:int, held:int, oldest_s:int}}"},
     .access = {.roles = AUDITOR})

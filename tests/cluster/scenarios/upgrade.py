@@ -277,7 +277,7 @@ def problems_cross_versions(t, old, new):
     shown = wait_for(lambda: page(old_node), 30, "the old node does not show both problems")
     check("is self-signed" in shown[new_node.name]["title"], f"the old node shows {shown}")
     shown = wait_for(lambda: page(new_node), 30, "the new node does not show both problems")
-    check(all(p["code"] == "certificate-self-signed" and p["command"].startswith("mailctl settings set certificates") for p in shown.values()),
+    check(all(p["code"] == "certificate-self-signed" and p["fix"].startswith("mailctl settings set certificates") for p in shown.values()),
           f"the new node shows {shown}")
     status = cluster.status(new_node)
     check(status["codes"] == ["certificate-self-signed"] * 2 and len(status["problems"]) == 2, f"mailctl status: {status}")

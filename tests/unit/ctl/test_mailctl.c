@@ -182,11 +182,13 @@ static void exit_codes(void **state)
         {"user list", "{\"ok\":true,\"data\":{\"users\":[]}}\n", 0, "ADDRESS  STATE", ""},
         {"status",
          "{\"ok\":true,\"data\":{\"cluster\":\"c\",\"term\":1,\"commit\":2,\"leader\":\"n1\",\"members\":[],"
-         "\"problems\":[\"n2: its clock is 90 s ahead\",\"n3: unreachable\"],\"advice\":[\"\",\"Start it.\"]}}\n",
+         "\"problems\":[\"n2: its clock is 90 s ahead\",\"n3: unreachable\"],\"advice\":[\"\",\"Start it.\"],"
+         "\"fixes\":[\"\",\"start\"],\"runbooks\":[\"\",\"README.md\"]}}\n",
          1,
          "Cluster c, term 1, commit 2, leader n1\n\nNODE  ROLE  STATE  TERM  APPLIED  LAG  MISSING  LOST  VERSION  "
          "UPTIME\n"
-         "\n! n2: its clock is 90 s ahead\n! n3: unreachable\n  Start it.\n",
+         "\n! n2: its clock is 90 s ahead\n! n3: unreachable\n  Start it.\n  Fix: start\n"
+         "  See /usr/share/doc/merlion/README.md\n",
          ""},
         {"user lock a@b", "{\"ok\":true,\"data\":{\"address\":\"a@b\"}}\n", 0, "Locked user a@b.\n", ""},
         {"user quota a@b 0", "{\"ok\":true,\"data\":{\"address\":\"a@b\",\"quota\":0,\"quota_messages\":500}}\n", 0,

@@ -79,7 +79,7 @@ static void old_node_with_several_problems(void **state)
     (void)state;
     expect(&m, "disk-full|n2 is out of disk space|df -h /var/lib/merlion\n"
                "unknown|n2: something else|\n"
-               "sending-suspended|n2 reports users whose sending is suspended|mailctl user unlock ADDRESS\n");
+               "sending-suspended|n2 reports users whose sending is suspended|mailctl user list\n");
 }
 
 static void code_decides_over_text(void **state)

@@ -1,6 +1,8 @@
 /* What the status page says of each problem, and which command it shows. */
 #include "node/cluster/problems.h"
 
+#include "node/cluster/problem_table.h"
+
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -60,11 +62,31 @@ static void explained(void **state)
             continue;
         assert_string_equal(a.title, rows[i].title);
         assert_true(strncmp(a.advice, rows[i].advice, strlen(rows[i].advice)) == 0);
-        assert_string_equal(a.command, rows[i].command);
+        assert_string_equal(a.fix[0] ? a.fix : a.command, rows[i].command);
         assert_int_equal(a.here, rows[i].here);
         assert_int_equal(a.grave, rows[i].grave);
         assert_null(strstr(a.title, "192.0.2.7"));
         assert_null(strstr(a.advice, "192.0.2.7"));
+    }
+}
+
+/* Scripts run `command` as it is. */
+static void command_looks_and_fix_acts(void **state)
+{
+    struct problem_advice a;
+    (void)state;
+    problem_explain("n2", PROBLEM_DIRECTORY_HELD, SLICE_LITERAL("held"), true, &a);
+    assert_string_equal(a.command, "mailctl directory status");
+    assert_string_equal(a.fix, "mailctl directory sync DOMAIN --allow-removals");
+}
+
+/* tests/links checks that the pages and anchors exist. */
+static void every_code_has_one_row_and_a_runbook(void **state)
+{
+    (void)state;
+    for (const struct problem_kind *k = problem_kinds; k < problem_kinds + problem_kind_count; k++) {
+        assert_ptr_equal(problem_kind_find(k->code), k);
+        assert_true(k->runbook && strstr(k->runbook, ".md#"));
     }
 }
 
@@ -98,6 +120,8 @@ static void limits_that_differ(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(explained), cmocka_unit_test(limits_that_differ)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(explained), cmocka_unit_test(limits_that_differ),
+                                       cmocka_unit_test(command_looks_and_fix_acts),
+                                       cmocka_unit_test(every_code_has_one_row_and_a_runbook)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
