@@ -1,16 +1,8 @@
-/* What happens to the references to a removed user, from STORE_FORMAT_REMOVAL on. Any thread.
+/* What happens to the references to a removed user, from STORE_FORMAT_REMOVAL on, and to those to a removed alias, from
+ * STORE_FORMAT_ALIAS_REMOVAL on. Any thread.
  *
- * UserRemove records the address and starts a sweep, which removes it in every spelling from the places below. None of them admits
- * more than before when its last entry goes.
- *
- *   place                        without its last entry
- *   an alias's targets           the alias stays and has no recipient, so its mail does not fall to the catch-all
- *   list senders and send-as     NOBODY
- *   a catch-all, a forward       none
- *   allow and trust entries      none; block entries stay
- *   postmaster, queue.sources    unset
- *   journal.to, journal.of       NOBODY
- *   the senders of relay.*       NOBODY
+ * The command records the address and starts a sweep, which removes it in every spelling from the places of store/address_places.h.
+ * An alias without targets stays and has no recipient, so its mail does not fall to the catch-all.
  *
  * An alias that loses its last target was another address of the user. It is recorded too, and the next pass removes it from the
  * same places, so whoever becomes its target later inherits nothing. Until then it cannot get a target.
@@ -23,7 +15,7 @@
 
 #include "store/store.h"
 
-enum { STORE_FORMAT_REMOVAL = 4 };
+enum { STORE_FORMAT_REMOVAL = 4, STORE_FORMAT_ALIAS_REMOVAL = 5 };
 
 #define NOBODY "none"
 

@@ -1,7 +1,7 @@
 /* The command that renames a domain, and the steps of Upkeep that complete it (store/domains.h). Applier thread. */
 #include "store/apply/attribute_state.h"
 #include "store/apply/removal_state.h"
-#include "store/lists.h"
+#include "store/address_places.h"
 #include "store/old_server.h"
 #include "store/tables/sieve_schema.h"
 #include "store/apply/address_release.h"
@@ -40,9 +40,8 @@ struct slice targets_renamed(struct store *s, struct slice targets)
 struct slice attribute_renamed(struct store *s, struct slice name, struct slice value)
 {
     struct store_domain_rename r;
-    bool is_list =
-        slice_eq(name, SLICE_LITERAL(ATTRIBUTE_LIST_SENDERS)) || slice_eq(name, SLICE_LITERAL(ATTRIBUTE_LIST_SEND_AS));
-    if (is_list && domain_rename_get(batch_reader(s), &r) &&
+    const struct address_place *place = address_place_find(PLACE_ATTRIBUTE, name);
+    if (place && place->on_rename == ON_RENAME_FOLLOWS && domain_rename_get(batch_reader(s), &r) &&
         retarget_list(s, &(struct retarget){r.from, r.to}, value, &value))
         value.n--; /* the last NUL */
     return value;

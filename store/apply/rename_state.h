@@ -66,7 +66,7 @@ struct slice address_of_key(struct store *s, struct slice key, struct slice doma
  * addresses read. */
 size_t retarget_alias(struct store *s, const struct retarget *t, struct slice key);
 void retarget_catch_all(struct store *s, const struct retarget *t, struct slice domain);
-/* postmaster, journal.to, journal.of, logins.domain and queue.sources. Idempotent. */
+/* Those of store/address_places.h, and logins.domain. Idempotent. */
 void retarget_settings(struct store *s, const struct retarget *t);
 /* queue.srs, for a domain that ceases to be local. */
 void retarget_srs(struct store *s, const struct retarget *t);

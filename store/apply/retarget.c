@@ -1,7 +1,7 @@
-/* Rewrites references to a renamed user or domain: alias targets, list senders, catch-alls and settings. Applier thread. */
+/* Rewrites references to a renamed user or domain (store/address_places.h). Applier thread. */
+#include "store/address_places.h"
 #include "store/apply/attribute_state.h"
 #include "store/apply/rename_state.h"
-#include "store/lists.h"
 
 enum { WRITE_WORK = 16 }; /* writing a record, in addresses read */
 
@@ -153,8 +153,10 @@ size_t retarget_alias(struct store *s, const struct retarget *t, struct slice ke
         return 1;
     size_t work = 1 + targets_retarget(s, t, key, r);
     struct slice alias = address_of_key(s, key, slice_first(key, slice_find(key, 0)));
-    work += senders_retarget(s, t, alias, ATTRIBUTE_LIST_SENDERS);
-    return work + senders_retarget(s, t, alias, ATTRIBUTE_LIST_SEND_AS);
+    for (const struct address_place *p = address_places; p->kind; p++)
+        if (place_has_owner(p, OWNER_ALIAS) && p->on_rename == ON_RENAME_FOLLOWS)
+            work += senders_retarget(s, t, alias, p->name);
+    return work;
 }
 
 /* A domain's record, or a setting, that is one address. */
@@ -182,9 +184,8 @@ static void word_append(struct buf *out, struct slice word)
 }
 
 /* A user who is journaled stays so, also after leaving a journaled domain. */
-static void journal_retarget(struct store *s, const struct retarget *t)
+static void journal_retarget(struct store *s, const struct retarget *t, struct slice name)
 {
-    const struct slice name = SLICE_LITERAL("journal.of");
     struct buf out = {0};
     bool changed = false;
     bool by_old_domain = false;
@@ -216,9 +217,8 @@ static bool source_names(struct slice line, struct slice name)
 }
 
 /* The old lines stay, for queued mail and for the alias. If the new name has lines of its own, those apply. */
-static void sources_retarget(struct store *s, const struct retarget *t)
+static void sources_retarget(struct store *s, const struct retarget *t, struct slice name)
 {
-    const struct slice name = SLICE_LITERAL("queue.sources");
     struct slice sources = batch_string(s, TABLE_SETTING, name);
     struct buf added = {0};
     bool configured = false;
@@ -248,10 +248,16 @@ static void first_word_retarget(struct store *s, const struct retarget *t, struc
 
 void retarget_settings(struct store *s, const struct retarget *t)
 {
-    string_retarget(s, t, TABLE_SETTING, SLICE_LITERAL("postmaster"));
-    string_retarget(s, t, TABLE_SETTING, SLICE_LITERAL("journal.to"));
-    journal_retarget(s, t);
-    sources_retarget(s, t);
+    for (const struct address_place *p = address_places; p->kind; p++) {
+        if (p->storage != PLACE_SETTING)
+            continue;
+        if (p->on_rename == ON_RENAME_FOLLOWS)
+            string_retarget(s, t, TABLE_SETTING, slice_str(p->name));
+        else if (p->on_rename == ON_RENAME_STAYS_COVERED)
+            journal_retarget(s, t, slice_str(p->name));
+        else if (p->on_rename == ON_RENAME_LINE_COPIED)
+            sources_retarget(s, t, slice_str(p->name));
+    }
     first_word_retarget(s, t, SLICE_LITERAL("logins.domain"));
     s->cluster_changed = true;
 }

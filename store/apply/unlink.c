@@ -1,15 +1,11 @@
-/* Removes the references to removed users from aliases, attributes, catch-alls, forwards and settings. Applier thread. */
+/* Takes removed addresses out of the places that refer to them (store/address_places.h). Applier thread. */
+#include "store/address_places.h"
 #include "store/apply/attribute_state.h"
 #include "store/apply/removal_state.h"
-#include "store/lists.h"
 #include "store/tables/attribute_schema.h"
 #include "store/tables/sieve_schema.h"
 
 enum { ENTRY_WORK = 2, WRITE_WORK = 16 };
-
-/* As node/senders/entry.h stores them. */
-#define SENDER_ENTRY SLICE_LITERAL("sender.")
-#define SENDER_BLOCKED SLICE_LITERAL("block")
 
 bool names_removed(struct store *s, struct slice text)
 {
@@ -29,24 +25,20 @@ bool names_removed(struct store *s, struct slice text)
     return address_is_removed(batch_reader(s), slice_make(k.b, plus + lower.n - at));
 }
 
-/* The entries that stay, with the separator between them. False: all stay. A line also ends at a semicolon, and its
- * first word counts. */
-static bool list_filter(struct store *s, struct slice list, uint8_t separator, struct slice *left_r, size_t *work)
+/* The entries that stay, with the separator between them. False: all stay. */
+static bool list_filter(struct store *s, struct slice list, enum place_syntax syntax, struct slice *left_r,
+                        size_t *work)
 {
     struct buf left = {0};
     bool changed = false;
     while (list.n > 0) {
-        struct slice entry = slice_first(list, slice_find(list, separator));
-        if (separator == '\n')
-            entry = slice_first(entry, slice_find(entry, ';'));
-        struct slice words = entry;
-        list = slice_from(list, entry.n + 1);
+        struct slice entry;
         *work += ENTRY_WORK;
-        if (names_removed(s, separator == '\n' ? slice_word(&words) : entry)) {
+        if (names_removed(s, place_entry_next(syntax, &list, &entry))) {
             changed = true;
         } else if (entry.n > 0) {
             if (buf_len(&left) > 0)
-                buf_append_byte(&left, separator);
+                buf_append_byte(&left, place_separator(syntax));
             buf_append_slice(&left, slice_trim(entry));
         }
     }
@@ -62,7 +54,8 @@ size_t unlink_alias(struct store *s, struct slice key, struct slice value, bool 
 {
     struct address_record r;
     size_t work = 0;
-    if (record_address_read(value, &r) && r.kind == ADDRESS_ALIAS && list_filter(s, r.targets, 0, &r.targets, &work)) {
+    if (record_address_read(value, &r) && r.kind == ADDRESS_ALIAS &&
+        list_filter(s, r.targets, SYNTAX_LIST, &r.targets, &work)) {
         struct buf *b = batch_value(s);
         record_address_write(b, &r);
         batch_put(s, TABLE_ADDRESS, key, buf_slice(b));
@@ -71,28 +64,34 @@ size_t unlink_alias(struct store *s, struct slice key, struct slice value, bool 
     return work;
 }
 
-static size_t list_option_unlink(struct store *s, struct attribute_owner alias, const char *name)
+static struct slice or_emptied(const struct address_place *p, struct slice left)
+{
+    return left.n == 0 && p->emptied ? slice_str(p->emptied) : left;
+}
+
+static size_t attribute_unlink(struct store *s, const struct address_place *p, struct attribute_owner owner)
 {
     struct slice words;
     size_t work = 1;
-    if (batch_attribute_get(s, alias, slice_str(name), &words) && list_filter(s, words, 0, &words, &work))
-        batch_attribute_set(s, alias, slice_str(name), words.n > 0 ? words : SLICE_LITERAL(NOBODY));
+    if (batch_attribute_get(s, owner, slice_str(p->name), &words) && list_filter(s, words, p->syntax, &words, &work))
+        batch_attribute_set(s, owner, slice_str(p->name), or_emptied(p, words));
     return work;
 }
 
-static size_t sender_entries_unlink(struct store *s, struct attribute_owner owner, uint64_t holder)
+static size_t sender_entries_unlink(struct store *s, const struct address_place *p, struct attribute_owner owner,
+                                    uint64_t holder)
 {
     struct key k;
     struct slice key;
     struct slice record;
     struct slice action;
     size_t work = 1;
-    struct slice prefix = key_attribute(&k, holder, SENDER_ENTRY);
+    struct slice prefix = key_attribute(&k, holder, slice_str(p->name));
     for (struct slice at = prefix; batch_seek(s, TABLE_ATTRIBUTE, at, &key, &record) && key_starts(key, prefix);) {
         at = slice_make(arena_str(&s->command_arena, key), key.n + 1); /* with the NUL: the least greater key */
-        struct slice name = slice_from(slice_first(at, key.n), prefix.n - SENDER_ENTRY.n);
-        if (record_opaque_read(record, &action) && !slice_istarts(action, SENDER_BLOCKED) &&
-            names_removed(s, slice_from(name, SENDER_ENTRY.n)))
+        struct slice name = slice_from(slice_first(at, key.n), prefix.n - strlen(p->name));
+        if (record_opaque_read(record, &action) && place_has_sender_entry(p, action) &&
+            names_removed(s, slice_from(name, strlen(p->name))))
             batch_attribute_set(s, owner, name, SLICE_LITERAL(""));
         work += ENTRY_WORK;
     }
@@ -106,10 +105,12 @@ size_t unlink_attributes(struct store *s, struct slice key, struct slice value)
     struct holder_record holder;
     if (!key_holder_read(key, &k, &owner) || !record_holder_read(value, &holder))
         return 0;
-    if (owner.kind != OWNER_ALIAS)
-        return sender_entries_unlink(s, owner, holder.id);
-    size_t work = list_option_unlink(s, owner, ATTRIBUTE_LIST_SENDERS);
-    return work + list_option_unlink(s, owner, ATTRIBUTE_LIST_SEND_AS);
+    size_t work = 0;
+    for (const struct address_place *p = address_places; p->kind; p++)
+        if (place_has_owner(p, owner.kind) && place_is_swept(p, s->st.format))
+            work += p->storage == PLACE_ATTRIBUTE ? attribute_unlink(s, p, owner)
+                                                  : sender_entries_unlink(s, p, owner, holder.id);
+    return work;
 }
 
 size_t unlink_catch_all(struct store *s, struct slice key, struct slice value)
@@ -131,7 +132,7 @@ size_t unlink_forward(struct store *s, struct slice key, struct slice value)
     size_t work = 0;
     if (!key_sieve_read(key, &sieve.owner) || !record_sieve_read(value, &sieve) || !sieve.forward ||
         !batch_get(s, TABLE_SCRIPT, key_u64(&k, sieve.forward), &value) || !record_forward_read(value, &forward) ||
-        !list_filter(s, forward.targets, 0, &left, &work))
+        !list_filter(s, forward.targets, SYNTAX_LIST, &left, &work))
         return work;
     forward_targets_put(s, sieve.owner.account, slice_make(left.p, left.n + (left.n > 0)));
     return left.n > 0 ? SIZE_MAX : work;
@@ -181,43 +182,24 @@ static bool relay_networks_filter(struct store *s, struct slice text, struct buf
     return changed;
 }
 
-static void relay_settings_unlink(struct store *s)
+static void setting_unlink(struct store *s, const struct address_place *p)
 {
-    const struct slice senders = SLICE_LITERAL("relay.senders");
-    const struct slice networks = SLICE_LITERAL("relay.networks");
-    struct buf left = {0};
-    if (relay_senders_filter(s, batch_string(s, TABLE_SETTING, senders), ' ', &left)) {
-        batch_setting_put(s, senders, buf_slice(&left));
+    struct slice text = batch_string(s, TABLE_SETTING, slice_str(p->name));
+    struct buf relay = {0};
+    size_t work = 0;
+    bool changed = p->syntax == SYNTAX_RELAY_SENDERS    ? relay_senders_filter(s, text, ' ', &relay)
+                   : p->syntax == SYNTAX_RELAY_NETWORKS ? relay_networks_filter(s, text, &relay)
+                                                        : list_filter(s, text, p->syntax, &text, &work);
+    if (changed) {
+        batch_setting_put(s, slice_str(p->name), buf_len(&relay) > 0 ? buf_slice(&relay) : or_emptied(p, text));
         s->cluster_changed = true;
     }
-    buf_clear(&left);
-    if (relay_networks_filter(s, batch_string(s, TABLE_SETTING, networks), &left)) {
-        batch_setting_put(s, networks, buf_slice(&left));
-        s->cluster_changed = true;
-    }
-    buf_close(&left);
+    buf_close(&relay);
 }
 
 void unlink_settings(struct store *s)
 {
-    /* Unset, journal.of would mean everyone, and journal.to would end the journal without a problem in the status. */
-    static const struct {
-        const char *name, *emptied;
-        uint8_t separator;
-    } settings[] = {
-        {"postmaster", "", '\n'},
-        {"queue.sources", "", '\n'},
-        {"journal.to", NOBODY, '\n'},
-        {"journal.of", NOBODY, ' '},
-    };
-    size_t work = 0;
-    relay_settings_unlink(s);
-    for (size_t i = 0; i < sizeof settings / sizeof *settings; i++) {
-        struct slice name = slice_str(settings[i].name);
-        struct slice left;
-        if (list_filter(s, batch_string(s, TABLE_SETTING, name), settings[i].separator, &left, &work)) {
-            batch_setting_put(s, name, left.n > 0 ? left : slice_str(settings[i].emptied));
-            s->cluster_changed = true;
-        }
-    }
+    for (const struct address_place *p = address_places; p->kind; p++)
+        if (p->storage == PLACE_SETTING && place_is_swept(p, s->st.format))
+            setting_unlink(s, p);
 }

@@ -1,4 +1,4 @@
-/* Collects what refers to one account. It names the places that store/apply/unlink.c changes when the account is removed. */
+/* Collects what refers to one account: the places of store/address_places.h, and the rights of its id. */
 #include "node/admin/accounts/references.h"
 
 #include "node/admin/access/access_walk.h"
@@ -6,17 +6,13 @@
 #include "node/admin/access/token_record.h"
 #include "node/admin/accounts/share.h"
 #include "node/admin/admin.h"
+#include "node/admin/common/places.h"
 #include "node/admin/common/mentions.h"
 #include "node/admin/common/referrers.h"
 #include "node/auth/account_role.h"
-#include "node/senders/entry.h"
-#include "node/settings/settings.h"
 #include "store/account_names.h"
 #include "store/domains.h"
 #include "store/everyone.h"
-#include "store/lists.h"
-#include "store/removal.h"
-#include "store/sieve.h"
 
 enum { NESTING_MAX = 10 };
 
@@ -25,10 +21,9 @@ struct search {
     const struct principal *p;
     struct store_account account;
     json_t *found;
-    json_t *addresses;  /* the account's, and the aliases that lead only to it */
-    json_t *lists;      /* as a set: the aliases that lead to the account */
-    bool nested;        /* the aliases that name it have been found */
-    struct slice owner; /* of the attributes that are being read; empty: the cluster */
+    json_t *addresses; /* the account's, and the aliases that lead only to it */
+    json_t *lists;     /* as a set: the aliases that lead to the account */
+    bool nested;       /* the aliases that name it have been found */
 };
 
 #define NO_DETAIL SLICE_LITERAL("")
@@ -41,12 +36,6 @@ static bool may_run(const struct search *s, const char *operation)
     return access_may_run(&role, admin_verb_find(operation));
 }
 
-/* An empty name is the cluster's. */
-static bool may_see(const struct search *s, struct slice name)
-{
-    return name.n > 0 ? access_reaches(s->v, s->p, name) : !access_is_confined(s->p);
-}
-
 /* False: the list is full. */
 static bool add(struct search *s, const char *kind, struct slice name, struct slice detail, const char *on_removal)
 {
@@ -57,29 +46,28 @@ static bool add(struct search *s, const char *kind, struct slice name, struct sl
     return true;
 }
 
-static const char *fate(const struct search *s, bool is_last)
+static void value_add(struct search *s, const struct place_value *value, struct slice detail, bool is_last)
 {
-    return store_view_format(s->v) < STORE_FORMAT_REMOVAL ? "stays" : is_last ? "emptied" : "removed";
+    const struct address_place *place = value->place;
+    const char *fate = !place_is_swept(place, store_view_format(s->v)) ? "stays" : is_last ? "emptied" : "removed";
+    (void)add(s, place->storage == PLACE_TARGETS && !is_last ? "list" : place->kind,
+              value->owner.n > 0 ? value->owner : SLICE_LITERAL("cluster"), detail, fate);
 }
 
-/* Adds a reference if an entry names the account. Of a line, the first word counts. kind NULL: an alias's targets. */
-static bool list_check(struct search *s, const char *kind, struct slice name, struct slice list, uint8_t separator)
+/* Adds a reference if an entry names the account. */
+static bool list_check(struct search *s, const struct place_value *value)
 {
     struct slice named = {0};
-    bool others = false;
-    for (struct slice entry; list.n > 0; list = slice_from(list, entry.n + 1)) {
-        entry = slice_first(list, slice_find(list, separator));
-        if (separator == '\n')
-            entry = slice_first(entry, slice_find(entry, ';'));
-        struct slice words = entry;
-        struct slice first = separator == '\n' ? slice_word(&words) : entry;
-        if (store_text_leads_only_to(s->v, first, &s->account))
-            named = first;
+    bool others = value->place->storage == PLACE_SENDER_ENTRY; /* each is a value of its own */
+    for (struct slice rest = value->text; rest.n > 0;) {
+        struct slice address = place_entry_next(value->place->syntax, &rest, NULL);
+        if (store_text_leads_only_to(s->v, address, &s->account))
+            named = address;
         else
-            others = others || first.n > 0;
+            others = others || address.n > 0;
     }
     if (named.n > 0)
-        (void)add(s, kind ? kind : others ? "list" : "alias", name, named, fate(s, !others));
+        value_add(s, value, named, !others);
     return named.n > 0;
 }
 
@@ -127,113 +115,56 @@ static bool indirect_check(struct search *s, struct slice alias, struct slice ta
     return false;
 }
 
-static bool alias_visit(void *arg, struct slice alias, struct slice targets)
+static bool alias_visit(void *arg, const struct place_value *value)
 {
+    struct slice alias = value->owner;
     struct search *s = arg;
     if (!json_object_getn(s->lists, (const char *)alias.p, alias.n) &&
-        (s->nested ? indirect_check(s, alias, targets) : list_check(s, NULL, alias, targets, 0)))
+        (s->nested ? indirect_check(s, alias, value->text) : list_check(s, value)))
         json_object_setn_new_nocheck(s->lists, (const char *)alias.p, alias.n, json_true());
     return json_array_size(s->found) < REFERRERS_MAX;
 }
 
-static void aliases_search(struct search *s)
+static void aliases_search(struct search *s, const struct address_place *place)
 {
     for (unsigned level = 0; level < NESTING_MAX; level++) {
         size_t before = json_object_size(s->lists);
         s->nested = level > 0;
-        access_alias_each(s->v, s->p, SLICE_LITERAL(""), alias_visit, s);
+        place_each(s->v, s->p, place, alias_visit, s);
         if (s->nested && json_object_size(s->lists) == before)
             break;
     }
 }
 
-static bool list_options_visit(void *arg, struct attribute_owner alias)
-{
-    struct search *s = arg;
-    if (may_see(s, alias.name)) {
-        (void)list_check(s, "list-sender", alias.name, store_list_senders(s->v, alias.name), 0);
-        (void)list_check(s, "list-send-as", alias.name, store_list_send_as(s->v, alias.name), 0);
-    }
-    return true;
-}
-
 /* ---- what others have configured ---- */
 
-static bool domain_visit(void *arg, const struct store_domain *d)
+static void text_check(struct search *s, const struct place_value *value)
 {
-    if (!store_domain_is_alias(((struct search *)arg)->v, d->name))
-        (void)list_check(arg, "catch-all", d->name, d->catch_all, 0);
-    return true;
+    struct store_account owner;
+    struct slice mentioned = address_mentioned(s, value->text);
+    if (mentioned.n > 0 && (!value->account || (store_account_get(s->v, value->account, &owner) == 0 &&
+                                                access_manages(s->v, s->p, &owner))))
+        value_add(s, value, value->script.n > 0 ? value->script : mentioned, false);
 }
 
-static bool forward_visit(void *arg, const struct store_sieve *sieve)
+static bool value_visit(void *arg, const struct place_value *value)
 {
     struct search *s = arg;
-    struct store_forward forward;
-    struct store_account a;
-    if (sieve->forward && store_forward_get(s->v, sieve->forward, &forward) == 0 &&
-        store_account_get(s->v, sieve->owner.account, &a) == 0 && a.id != s->account.id && may_see(s, a.address))
-        (void)list_check(s, "forward", a.address, forward.targets, 0);
-    return true;
-}
-
-static bool sender_entry_visit(void *arg, struct slice name, struct slice value)
-{
-    struct search *s = arg;
-    struct slice pattern = slice_from(name, strlen(SENDER_ENTRY_PREFIX));
-    bool blocks = sender_entry_read(value).action == ENTRY_BLOCK;
-    return !store_text_leads_only_to(s->v, pattern, &s->account) ||
-           add(s, blocks ? "blocked-sender" : "allowed-sender", s->owner.n ? s->owner : SLICE_LITERAL("cluster"),
-               pattern, blocks ? "stays" : fate(s, false));
-}
-
-static bool sender_entries_visit(void *arg, struct attribute_owner owner)
-{
-    struct search *s = arg;
-    struct store_account a;
-    if (owner.kind == OWNER_ACCOUNT && (owner.account == s->account.id || store_account_get(s->v, owner.account, &a)))
+    if (value->account == s->account.id)
         return true;
-    s->owner = owner.kind == OWNER_ACCOUNT ? a.address : owner.name;
-    if (may_see(s, s->owner))
-        store_attribute_each(s->v, owner, SLICE_LITERAL(SENDER_ENTRY_PREFIX), SLICE_LITERAL(""), sender_entry_visit, s);
-    return true;
+    if (value->place->syntax >= SYNTAX_TEXT)
+        text_check(s, value);
+    else
+        (void)list_check(s, value);
+    return json_array_size(s->found) < REFERRERS_MAX;
 }
 
-static bool script_visit(void *arg, const struct store_sieve *sieve)
+static void place_search(struct search *s, const struct address_place *place)
 {
-    struct search *s = arg;
-    struct store_account a;
-    struct store_script script;
-    struct slice text;
-    struct slice owner = sieve->owner.kind == SCRIPT_OWNER_DOMAIN ? sieve->owner.domain : slice_make(NULL, 0);
-    if (sieve->owner.kind == SCRIPT_OWNER_ACCOUNT) {
-        if (sieve->owner.account == s->account.id || store_account_get(s->v, sieve->owner.account, &a) != 0 ||
-            !access_manages(s->v, s->p, &a))
-            return true;
-        owner = a.address;
-    }
-    for (struct slice rest = sieve->scripts; may_see(s, owner) && store_script_next(&rest, &script);)
-        if (store_script_text(s->v, script.version, &text) == 0 && address_mentioned(s, text).n > 0)
-            (void)add(s, "script", owner.n ? owner : SLICE_LITERAL("cluster"), script.name, "stays");
-    return true;
-}
-
-static void settings_search(struct search *s)
-{
-    if (!may_run(s, "settings list") || access_is_confined(s->p))
-        return;
-    for (enum setting_id id = 0; id < SETTING_COUNT; id++) {
-        struct slice name = slice_str(setting_name(id));
-        struct slice value = setting_value(s->v, id);
-        struct slice mentioned = address_mentioned(s, value);
-        if (id == SETTING_POSTMASTER || id == SETTING_JOURNAL_TO || id == SETTING_QUEUE_SOURCES)
-            (void)list_check(s, "setting", name, value, '\n');
-        else if (id == SETTING_JOURNAL_OF)
-            (void)list_check(s, "setting", name, value, ' ');
-        else if (mentioned.n > 0)
-            (void)add(s, "setting", name, mentioned,
-                      id == SETTING_RELAY_SENDERS || id == SETTING_RELAY_NETWORKS ? fate(s, false) : "stays");
-    }
+    if (place->storage == PLACE_TARGETS)
+        aliases_search(s, place);
+    else if (!place->listed_by || may_run(s, place->listed_by))
+        place_each(s->v, s->p, place, value_visit, s);
 }
 
 /* ---- what belongs to the account's id ---- */
@@ -244,7 +175,7 @@ static bool share_visit(void *arg, struct slice owner, const struct store_sharin
     char letters[16];
     bool owns = share->account == s->account.id;
     struct slice other = owns ? share->member : owner;
-    if (!may_see(s, other))
+    if (!access_reaches(s->v, s->p, other))
         return true;
     return add(s, owns ? "share-given" : "share-received", other, slice_str(share_rights_text(share, letters)),
                "removed") &&
@@ -292,25 +223,17 @@ json_t *references_find(struct store_view *v, const struct principal *p, const s
     struct search s = search_begin(v, p, account);
     access_alias_each(v, p, SLICE_LITERAL(""), other_address_visit, &s);
     rights_search(&s);
-    settings_search(&s);
-    access_domain_each(v, p, SLICE_LITERAL(""), domain_visit, &s);
-    aliases_search(&s);
-    store_attribute_owner_each(v, OWNER_ALIAS, NULL, list_options_visit, &s);
-    store_sieve_each(v, NULL, forward_visit, &s);
-    for (enum attribute_owner_kind kind = OWNER_CLUSTER; kind < OWNER_ALIAS && may_run(&s, "sender list"); kind++)
-        store_attribute_owner_each(v, kind, NULL, sender_entries_visit, &s);
-    if (may_run(&s, "sieve get"))
-        store_sieve_each(v, NULL, script_visit, &s);
+    for (const struct address_place *place = address_places; place->kind; place++)
+        place_search(&s, place);
     return search_end(&s);
 }
 
 json_t *references_find_in_options(struct store_view *v, const struct principal *p, const struct store_account *account)
 {
     struct search s = search_begin(v, p, account);
-    settings_search(&s);
-    store_attribute_owner_each(v, OWNER_ALIAS, NULL, list_options_visit, &s);
-    if (may_run(&s, "sieve get"))
-        store_sieve_each(v, NULL, script_visit, &s);
+    for (const struct address_place *place = address_places; place->kind; place++)
+        if (!place->routes_mail && !place_has_owner(place, OWNER_ACCOUNT))
+            place_search(&s, place);
     return search_end(&s);
 }
 

@@ -1,8 +1,8 @@
 /* Finds the lists that name a user. */
 #include "node/admin/common/memberships.h"
 
-#include "node/admin/access/access_walk.h"
 #include "node/admin/admin.h"
+#include "node/admin/common/places.h"
 #include "node/directory/old_login.h"
 #include "store/account_names.h"
 
@@ -19,16 +19,16 @@ bool membership_names(struct store_view *v, struct slice target, const struct st
            (alias_user_find(v, target, &behind) && behind.id == account->id);
 }
 
-static bool alias_visit(void *arg, struct slice alias, struct slice targets)
+static bool alias_visit(void *arg, const struct place_value *list)
 {
     struct search *s = arg;
     size_t before = json_array_size(s->found);
     bool others = false;
-    for (struct slice target; targets.n > 0; targets = slice_from(targets, target.n + 1)) {
-        target = slice_first(targets, slice_find(targets, 0));
+    for (struct slice rest = list->text; rest.n > 0;) {
+        struct slice target = place_entry_next(list->place->syntax, &rest, NULL);
         if (membership_names(s->v, target, &s->account))
-            json_array_append_new(s->found,
-                                  json_pack("{s:o, s:o}", "alias", admin_text(alias), "target", admin_text(target)));
+            json_array_append_new(
+                s->found, json_pack("{s:o, s:o}", "alias", admin_text(list->owner), "target", admin_text(target)));
         else
             others = true;
     }
@@ -39,14 +39,15 @@ static bool alias_visit(void *arg, struct slice alias, struct slice targets)
 
 json_t *memberships_find(struct store *store, const struct principal *p, const char *address)
 {
-    static const struct principal everywhere = {.role = ROLE_ADMINISTRATOR};
     char lower[ADMIN_ADDRESS_MAX];
     struct search s = {0};
     if (store_view_open(store, &s.v) != 0)
         return NULL;
     s.found = json_array();
     if (store_account_find(s.v, admin_lower(address, lower), &s.account) == 0)
-        access_alias_each(s.v, p ? p : &everywhere, SLICE_LITERAL(""), alias_visit, &s);
+        for (const struct address_place *place = address_places; place->kind; place++)
+            if (place->drops_leavers)
+                place_each(s.v, p, place, alias_visit, &s);
     store_view_close(&s.v);
     return s.found;
 }

@@ -4,10 +4,8 @@
 #include "node/admin/access/role_grant.h"
 #include "node/admin/access/token_record.h"
 #include "node/admin/admin.h"
+#include "node/admin/common/places.h"
 #include "node/admin/common/referrers.h"
-#include "node/settings/settings.h"
-#include "store/attributes.h"
-#include "store/sieve.h"
 
 #include <ctype.h>
 
@@ -62,44 +60,21 @@ static json_t *account_name(struct store_view *v, uint64_t id)
     return store_account_get(v, id, &a) == 0 ? admin_text(a.address) : json_string("a removed user");
 }
 
-static bool alias_visit(void *arg, struct slice address, struct slice targets)
+static json_t *script_name(const struct place_value *value)
 {
-    struct search *s = arg;
-    return !mentions_in(targets, s->name) || found_add(s, "alias", admin_text(address));
-}
-
-static bool domain_visit(void *arg, const struct store_domain *d)
-{
-    struct search *s = arg;
-    return !mentions_in(d->catch_all, s->name) || found_add(s, "catch-all", admin_text(d->name));
-}
-
-static json_t *script_name(struct store_view *v, const struct script_owner *owner, struct slice name)
-{
-    json_t *of = owner->kind == SCRIPT_OWNER_ACCOUNT  ? account_name(v, owner->account)
-                 : owner->kind == SCRIPT_OWNER_DOMAIN ? admin_text(owner->domain)
-                                                      : json_string("the cluster");
-    json_t *script = admin_text(name);
+    json_t *of = value->owner.n > 0 ? admin_text(value->owner) : json_string("the cluster");
+    json_t *script = admin_text(value->script);
     json_t *both = json_sprintf("%s of %s", json_string_value(script), json_string_value(of));
     json_decref(script);
     json_decref(of);
     return both;
 }
 
-static bool sieve_visit(void *arg, const struct store_sieve *sieve)
+static bool value_visit(void *arg, const struct place_value *value)
 {
     struct search *s = arg;
-    struct store_forward forward;
-    struct store_script script;
-    struct slice text;
-    bool room = true;
-    if (s->is_domain && sieve->forward && store_forward_get(s->v, sieve->forward, &forward) == 0 &&
-        mentions_in(forward.targets, s->name))
-        room = found_add(s, "forward", account_name(s->v, sieve->owner.account));
-    for (struct slice rest = sieve->scripts; room && store_script_next(&rest, &script);)
-        if (store_script_text(s->v, script.version, &text) == 0 && mentions_in(text, s->name))
-            room = found_add(s, "script", script_name(s->v, &sieve->owner, script.name));
-    return room;
+    return !mentions_in(value->text, s->name) ||
+           found_add(s, value->place->kind, value->script.n > 0 ? script_name(value) : admin_text(value->owner));
 }
 
 /* Roles and tokens find their domains by id, and so follow a rename. The names in them are only hints. */
@@ -135,14 +110,10 @@ void mentions_find(struct store *store, const char *name, json_t *found)
     struct search s = {.name = slice_str(name), .is_domain = !strchr(name, '@'), .found = found};
     if (store_view_open(store, &s.v))
         return;
-    for (enum setting_id id = 0; id < SETTING_COUNT; id++)
-        if (mentions_in(setting_value(s.v, id), s.name))
-            found_add(&s, "setting", json_string(setting_name(id)));
-    if (s.is_domain) {
-        store_alias_each(s.v, slice_make(NULL, 0), alias_visit, &s);
-        store_domain_each(s.v, slice_make(NULL, 0), domain_visit, &s);
-    }
-    store_sieve_each(s.v, NULL, sieve_visit, &s);
+    /* referrers_find has what sends mail to an address. All attributes are searched below, also those that are no place. */
+    for (const struct address_place *place = address_places; place->kind; place++)
+        if (!place->owners && (s.is_domain || !place->routes_mail))
+            place_each(s.v, NULL, place, value_visit, &s);
     for (enum attribute_owner_kind kind = OWNER_CLUSTER; kind <= OWNER_ALIAS; kind++)
         store_attribute_owner_each(s.v, kind, NULL, owner_visit, &s);
     store_view_close(&s.v);

@@ -1,11 +1,9 @@
 #include "node/admin/common/referrers.h"
 
-#include "node/admin/access/access_walk.h"
+#include "node/admin/access/access.h"
 #include "node/admin/admin.h"
-#include "store/attributes.h"
+#include "node/admin/common/places.h"
 #include "store/domains.h"
-#include "store/lists.h"
-#include "store/sieve.h"
 
 #include <ctype.h>
 
@@ -13,7 +11,7 @@ enum { NOTES_MAX = 20, NESTING_MAX = 10 };
 
 struct search {
     struct store_view *view;
-    const struct principal *confined; /* NULL: the whole cluster */
+    const struct principal *p; /* NULL: the whole cluster */
     json_t *found;
     json_t *addresses; /* as a set: the address, and the aliases that were found */
 };
@@ -54,107 +52,73 @@ static bool leads_there(const struct search *s, struct slice target)
     return is_found(s, slice_make(lower, target.n - (at - plus)));
 }
 
-/* False: the list is full. */
-static bool found_add(struct search *s, const char *kind, struct slice name)
+static bool any_leads_there(const struct search *s, const struct place_value *value)
 {
-    if (json_array_size(s->found) == REFERRERS_MAX)
-        return false;
-    json_array_append_new(s->found, json_pack("{s:s, s:o}", "kind", kind, "name", admin_text(name)));
-    return true;
-}
-
-static bool any_leads_there(const struct search *s, struct slice targets)
-{
-    while (targets.n) {
-        size_t n = slice_find(targets, 0);
-        if (leads_there(s, slice_first(targets, n)))
+    for (struct slice rest = value->text; rest.n > 0;)
+        if (leads_there(s, place_entry_next(value->place->syntax, &rest, NULL)))
             return true;
-        targets = slice_from(targets, n + 1);
-    }
     return false;
 }
 
-static bool alias_check(void *arg, struct slice address, struct slice targets)
+static bool value_check(void *arg, const struct place_value *value)
 {
     struct search *s = arg;
-    if (is_found(s, address) || !any_leads_there(s, targets))
-        return true;
-    address_add(s, address);
-    return found_add(s, "alias", address);
-}
-
-static bool forward_check(void *arg, const struct store_sieve *sieve)
-{
-    struct search *s = arg;
-    struct store_forward forward;
-    struct store_account a;
-    if (!sieve->forward || store_forward_get(s->view, sieve->forward, &forward) ||
-        !any_leads_there(s, forward.targets) || store_account_get(s->view, sieve->owner.account, &a))
-        return true;
-    if (!found_add(s, "forward", a.address))
+    bool is_alias = value->place->storage == PLACE_TARGETS;
+    if (json_array_size(s->found) == REFERRERS_MAX)
         return false;
-    json_object_set_new(json_array_get(s->found, json_array_size(s->found) - 1), "id", json_integer((json_int_t)a.id));
+    if ((is_alias && is_found(s, value->owner)) || !any_leads_there(s, value))
+        return true;
+    if (is_alias)
+        address_add(s, value->owner);
+    json_t *referrer = json_pack("{s:s, s:o}", "kind", value->place->kind, "name", admin_text(value->owner));
+    if (value->account)
+        json_object_set_new(referrer, "id", json_integer((json_int_t)value->account));
+    json_array_append_new(s->found, referrer);
     return true;
 }
 
-static bool owner_check(void *arg, struct attribute_owner owner, struct slice name)
+static void routes_search(struct search *s, bool aliases)
 {
-    struct search *s = arg;
-    struct script_owner user = {.kind = SCRIPT_OWNER_ACCOUNT, .account = owner.account};
-    struct store_sieve sieve;
-    (void)name;
-    return owner.kind != OWNER_ACCOUNT || store_sieve_get(s->view, &user, &sieve) != 0 || forward_check(s, &sieve);
+    for (const struct address_place *place = address_places; place->kind; place++)
+        if (place->routes_mail && (place->storage == PLACE_TARGETS) == aliases)
+            place_each(s->view, s->p, place, value_check, s);
 }
 
-static bool domain_check(void *arg, const struct store_domain *d)
+static void mail_search(struct search *s)
 {
-    return !leads_there(arg, d->catch_all) || found_add(arg, "catch-all", d->name);
-}
-
-static void search_run(struct search *s, struct store_view *v)
-{
-    static const char *const settings[] = {"postmaster", "journal.to"};
-    struct slice value;
     for (unsigned level = 0; level < NESTING_MAX; level++) {
         size_t before = json_array_size(s->found);
-        if (s->confined)
-            access_alias_each(v, s->confined, SLICE_LITERAL(""), alias_check, s);
-        else
-            store_alias_each(v, slice_make(NULL, 0), alias_check, s);
+        routes_search(s, true);
         if (json_array_size(s->found) == before)
             break;
     }
-    if (s->confined) {
-        access_domain_each(v, s->confined, SLICE_LITERAL(""), domain_check, s);
-        if (store_sieve_in_use(v))
-            access_owner_each(v, s->confined, SLICE_LITERAL(""), owner_check, s);
-        return;
-    }
-    store_domain_each(v, slice_make(NULL, 0), domain_check, s);
-    store_sieve_each(v, NULL, forward_check, s);
-    for (size_t i = 0; i < sizeof settings / sizeof settings[0]; i++)
-        if (store_setting_get(v, slice_str(settings[i]), &value) == 0 && leads_there(s, value))
-            found_add(s, "setting", slice_str(settings[i]));
+    routes_search(s, false);
 }
 
-static bool list_check(void *arg, struct attribute_owner owner)
+static void permissions_search(struct search *s)
 {
-    struct search *s = arg;
-    bool named = any_leads_there(s, store_list_senders(s->view, owner.name)) ||
-                 any_leads_there(s, store_list_send_as(s->view, owner.name));
-    return !named || found_add(s, "alias", owner.name);
+    for (const struct address_place *place = address_places; place->kind; place++)
+        if (place_has_owner(place, OWNER_ALIAS))
+            place_each(s->view, s->p, place, value_check, s);
 }
 
-/* The lists come first, while the set has only the address itself. */
-static json_t *find(struct store *store, const struct principal *confined, const char *address, bool with_lists)
+/* The permissions come first, while the set has only the address itself. */
+static void both_search(struct search *s)
+{
+    permissions_search(s);
+    for (size_t i = 0; i < json_array_size(s->found); i++)
+        json_object_set_new(json_array_get(s->found, i), "kind", json_string("alias"));
+    mail_search(s);
+}
+
+static json_t *find(struct store *store, const struct principal *p, const char *address,
+                    void (*search)(struct search *s))
 {
     char lower[ADMIN_ADDRESS_MAX];
-    struct search s = {.confined = confined, .found = json_array(), .addresses = json_object()};
+    struct search s = {.p = p, .found = json_array(), .addresses = json_object()};
     if (store_view_open(store, &s.view) == 0) {
         address_add(&s, admin_lower(address, lower));
-        if (with_lists)
-            store_attribute_owner_each(s.view, OWNER_ALIAS, NULL, list_check, &s);
-        search_run(&s, s.view);
+        search(&s);
         store_view_close(&s.view);
     }
     json_decref(s.addresses);
@@ -163,34 +127,17 @@ static json_t *find(struct store *store, const struct principal *confined, const
 
 json_t *referrers_find(struct store *store, const struct principal *p, const char *address)
 {
-    return find(store, access_is_confined(p) ? p : NULL, address, false);
+    return find(store, p, address, mail_search);
 }
 
 json_t *referrers_find_with_lists(struct store *store, const char *address)
 {
-    return find(store, NULL, address, true);
-}
-
-static bool permission_check(void *arg, struct attribute_owner list)
-{
-    struct search *s = arg;
-    if (any_leads_there(s, store_list_senders(s->view, list.name)))
-        (void)found_add(s, "list-sender", list.name);
-    return !any_leads_there(s, store_list_send_as(s->view, list.name)) || found_add(s, "list-send-as", list.name);
+    return find(store, NULL, address, both_search);
 }
 
 json_t *referrers_find_permissions(struct store *store, const struct principal *p, const char *address)
 {
-    char lower[ADMIN_ADDRESS_MAX];
-    struct search s = {.found = json_array(), .addresses = json_object()};
-    if (store_view_open(store, &s.view) == 0) {
-        address_add(&s, admin_lower(address, lower));
-        store_attribute_owner_each(s.view, OWNER_ALIAS, NULL, permission_check, &s);
-        store_view_close(&s.view);
-    }
-    json_decref(s.addresses);
-    referrers_confine(store, p, s.found);
-    return s.found;
+    return find(store, p, address, permissions_search);
 }
 
 void referrers_confine(struct store *store, const struct principal *p, json_t *referrers)
@@ -218,6 +165,7 @@ static const char *subject_of(const char *kind)
         {"script", "Sieve script"},
         {"list-sender", "option --senders of"},
         {"list-send-as", "option --send-as of"},
+        {"spoofing-exception", "spoofing exception of"},
         {"options", "configuration of"},
     };
     for (size_t i = 0; i < sizeof subjects / sizeof subjects[0]; i++)
