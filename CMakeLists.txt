@@ -132,6 +132,7 @@ add_executable(mailctl ctl/main.c)
 target_link_libraries(mailctl PRIVATE ctl)
 
 enable_testing()
+include(store/account/attributes.cmake)
 # mold links the hundreds of test programs several times faster. maild and mailctl keep the system's linker.
 find_program(MOLD mold)
 add_library(test_program INTERFACE)

@@ -29,6 +29,7 @@ const KINDS = {
   "token": ["Made the API token"],
   "allowed-sender": ["On the allow list of"],
   "blocked-sender": ["On the block list of"],
+  "spoofing-exception": ["A spoofing exception of"],
   "script": ["In a Sieve script of"],
   "setting": ["In the setting"],
 };
