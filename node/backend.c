@@ -1,5 +1,6 @@
 #include "node/backend.h"
 
+#include "base/probe_account.h"
 #include "node/domain/access.h"
 #include "node/delivery/body_in.h"
 #include "node/runtime/worker_backend.h"
@@ -112,6 +113,8 @@ static bool is_sender(struct backend *b, uint64_t account, struct slice address,
 {
     struct store_view *v;
     char text[ADDRESS_TEXT_MAX];
+    if (account == PROBE_ACCOUNT)
+        return slice_eq(address, SLICE_LITERAL(PROBE_ADDRESS));
     if (store_view_open(worker_of(b)->services->store, &v))
         return false;
     bool any = !only_own && slice_ieq(setting_value(v, SETTING_QUEUE_SENDER), SLICE_LITERAL("any"));
@@ -130,11 +133,27 @@ static bool backend_sender_owned(struct backend *b, uint64_t account, struct sli
     return is_sender(b, account, address, true);
 }
 
+/* The probe can send only to itself. For everyone else, its address means nothing special. */
+static void recipient_find(struct backend *b, struct slice address, struct recipient *r)
+{
+    if (!r->sender || r->sender->account != PROBE_ACCOUNT) {
+        backend_recipient(b, address, r);
+    } else if (slice_eq(address, SLICE_LITERAL(PROBE_ADDRESS))) {
+        r->kind = RECIPIENT_LOCAL;
+        r->crossed = false;
+        r->accounts = mem_alloc(sizeof *r->accounts);
+        r->accounts[0] = PROBE_ACCOUNT;
+        r->n = 1;
+    } else {
+        r->kind = RECIPIENT_UNKNOWN;
+    }
+}
+
 static bool backend_journaled(struct backend *b, uint64_t account, struct slice sender)
 {
     struct store_view *v;
     char text[ADDRESS_TEXT_MAX];
-    if (store_view_open(worker_of(b)->services->store, &v))
+    if (account == PROBE_ACCOUNT || store_view_open(worker_of(b)->services->store, &v))
         return false;
     bool yes = store_journal_has(v, account, slice_str(address_to_find(v, sender, text)));
     store_view_close(&v);
@@ -293,7 +312,7 @@ static const struct backend_delivery_ops delivery_ops = {
     .checks = backend_checks,
     .check = backend_check,
     .body_front = backend_body_front,
-    .recipient = backend_recipient,
+    .recipient = recipient_find,
     .refused = backend_refused,
     .list = backend_list,
     .screen = backend_screen,

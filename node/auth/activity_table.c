@@ -2,6 +2,7 @@
 
 #include "base/list.h"
 #include "base/mem.h"
+#include "base/probe_account.h"
 #include "base/task.h"
 
 #include <pthread.h>
@@ -138,7 +139,8 @@ void activity_table_volume(struct activity_table *t, uint64_t account, enum volu
 {
     struct activity_pending p = {.account = account, .volumes_since = now};
     p.volumes[kind] = amount;
-    put(t, &p, 0);
+    if (account != PROBE_ACCOUNT)
+        put(t, &p, 0);
 }
 
 void activity_table_retry(struct activity_table *t, const struct activity_pending *p)

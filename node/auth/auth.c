@@ -5,6 +5,7 @@
 #include "node/auth/activity_table.h"
 #include "node/auth/internal.h"
 #include "node/auth/known.h"
+#include "node/auth/probe_login.h"
 #include "protocol/session.h"
 
 #include <stdio.h>
@@ -131,6 +132,8 @@ static void session_login_done(struct login_request *r)
 
 void backend_auth(struct backend *b, struct backend_auth *op)
 {
+    if (probe_login(b, op))
+        return;
     struct session_login *login = mem_alloc(sizeof *login);
     const struct session *session = op->op.client->session;
     login->op = op;

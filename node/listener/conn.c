@@ -4,6 +4,7 @@
 #include "base/log.h"
 #include "base/task.h"
 #include "node/listener/compress.h"
+#include "node/listener/probe_sockets.h"
 #include "node/runtime/client.h"
 #include "protocol/backend_auth.h"
 #include "protocol/http/session.h"
@@ -42,8 +43,10 @@ static void conn_account(struct conn *c)
     uint64_t in, out;
     enum listener_protocol p = c->listener->config.protocol;
     stream_traffic(c->stream, &in, &out);
-    counter_add(c->all->bytes_in[p], in - c->seen_in);
-    counter_add(c->all->bytes_out[p], out - c->seen_out);
+    if (!conn_is_probe(c)) {
+        counter_add(c->all->bytes_in[p], in - c->seen_in);
+        counter_add(c->all->bytes_out[p], out - c->seen_out);
+    }
     c->seen_in = in;
     c->seen_out = out;
 }
@@ -80,9 +83,10 @@ static void conn_log(const struct conn *c, const char *why)
 {
     const char *protocol = listener_protocol_name(c->listener->config.protocol);
     if (c->session)
-        log_event(LOG_INFO, "session closed", LOG_S("session", c->session->peer.id), LOG_S("protocol", protocol),
-                  LOG_S("client", c->address), LOG_S("user", c->session->user), LOG_S("why", why),
-                  LOG_I("ms", now(c) - c->opened_ms), LOG_U("in", c->seen_in), LOG_U("out", c->seen_out));
+        log_event(c->marked ? LOG_DEBUG : LOG_INFO, "session closed", LOG_S("session", c->session->peer.id),
+                  LOG_S("protocol", protocol), LOG_S("client", c->address), LOG_S("user", c->session->user),
+                  LOG_S("why", why), LOG_I("ms", now(c) - c->opened_ms), LOG_U("in", c->seen_in),
+                  LOG_U("out", c->seen_out));
     else
         log_event(LOG_INFO, "connection refused", LOG_S("protocol", protocol), LOG_S("client", c->address),
                   LOG_S("why", why));
@@ -92,6 +96,8 @@ void conn_close(struct conn *c, unsigned linger_ms, const char *why)
 {
     if (c->state == CONN_CLOSED)
         return;
+    if (c->state == CONN_TLS) /* others are counted when their session begins */
+        counter_add(c->all->total[c->listener->config.protocol], 1);
     c->state = CONN_CLOSED;
     conn_account(c);
     conn_log(c, why);
@@ -365,7 +371,12 @@ bool conn_login_check(struct conn *c)
     uncount(c);
     if (account == 0)
         return !address_count(c);
-    if (conn_counts_add(c->all->users, account, c->all->options.connections_per_user_max)) {
+    if (c->marked && account != PROBE_ACCOUNT) { /* an eavesdropper can copy the mark */
+        c->marked = false;
+        host_session_announce(c, &c->session->peer);
+    }
+    if (conn_counts_add(c->all->users, account,
+                        account == PROBE_ACCOUNT ? 0 : c->all->options.connections_per_user_max)) {
         c->counted_account = account;
         return false;
     }
@@ -402,7 +413,6 @@ static void conn_begin(struct conn *c)
 {
     if (crash_check(c) || !address_count(c))
         return;
-    counter_add(c->all->total[c->listener->config.protocol], 1);
     if (c->listener->config.tls != LISTENER_TLS_IMPLICIT) {
         host_session_start(c);
         return;
@@ -502,7 +512,7 @@ void conn_open(struct worker *w, struct listener *l, int fd)
         close(fd); /* the stream will find out */
     c->stream = stream_accept(&w->loop.uv, tcp, &events, c);
     stream_peer_address(c->stream, c->address, sizeof c->address, &c->port);
-    if (!l->config.proxy) {
+    if (!l->config.proxy || probe_socket_is_peer(fd)) {
         conn_begin(c);
     } else if (!trusted(&l->config, c->address)) {
         counter_add(l->all->refused_proxy, 1);

@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "base/spin_guard.h"
 #include "node/listener/compress.h"
+#include "node/tls/tls_mark.h"
 #include "protocol/backend_delivery.h"
 
 #include <stdio.h>
@@ -70,6 +71,15 @@ static struct session *session_make(enum listener_protocol p, struct session_hos
     }
 }
 
+void host_session_announce(const struct conn *c, const struct session_peer *peer)
+{
+    enum listener_protocol p = c->listener->config.protocol;
+    counter_add(c->all->total[p], 1);
+    log_event(LOG_INFO, "session opened", LOG_S("session", peer->id), LOG_S("protocol", listener_protocol_name(p)),
+              LOG_S("client", peer->address), LOG_U("port", peer->port),
+              LOG_S("tls", peer->tls ? peer->tls_version : "none"));
+}
+
 void host_session_start(struct conn *c)
 {
     struct listeners *l = c->all;
@@ -80,9 +90,10 @@ void host_session_start(struct conn *c)
     snprintf(peer.id, sizeof peer.id, "%08x-%llx", l->boot, (unsigned long long)atomic_fetch_add(&l->next_id, 1));
     if (stream_ssl(c->stream))
         peer_tls(&peer, stream_ssl(c->stream));
-    log_event(LOG_INFO, "session opened", LOG_S("session", peer.id),
-              LOG_S("protocol", listener_protocol_name(config->protocol)), LOG_S("client", peer.address),
-              LOG_U("port", peer.port), LOG_S("tls", peer.tls ? peer.tls_version : "none"));
+    c->marked = peer.tls && l->options.is_probe_mark &&
+                l->options.is_probe_mark(l->options.arg, tls_mark_get(stream_ssl(c->stream)));
+    if (!c->marked)
+        host_session_announce(c, &peer);
     c->host = (struct session_host){.wake = wake, .released = released, .now_ms = now_ms, .turn_over = turn_over};
     c->state = CONN_SESSION;
     c->limit_ms = 0;
@@ -153,7 +164,8 @@ static void events_count(struct conn *c)
 {
     struct session *s = c->session;
     for (unsigned i = 0; s->eventful && i < SESSION_EVENTS; i++) {
-        if (s->events[i] > 0) /* a protocol has counters for its own kinds alone */
+        if (s->events[i] > 0 &&
+            s->client.account != PROBE_ACCOUNT) /* a protocol has counters for its own kinds alone */
             counter_add(c->all->events[c->listener->config.protocol][i], s->events[i]);
         s->events[i] = 0;
     }

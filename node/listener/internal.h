@@ -3,6 +3,7 @@
 #define NODE_LISTENER_INTERNAL_H
 
 #include "io/stream.h"
+#include "base/probe_account.h"
 #include "node/listener/limit.h"
 #include "node/listener/listener.h"
 
@@ -76,12 +77,18 @@ struct conn {
     char address[64];
     uint16_t port;
     bool counted;   /* in the address counts */
+    bool marked;    /* as the probe's, in the TLS handshake: it is neither logged nor counted */
     bool kept_back; /* an octet was taken that the stream still has (host.c) */
     bool stalled;   /* input was left because the session could not take it */
     bool eof;       /* the client sends no more */
     bool timed_out; /* said so */
     bool released;  /* to be freed at the next turn */
 };
+
+static inline bool conn_is_probe(const struct conn *c)
+{
+    return c->marked || c->counted_account == PROBE_ACCOUNT;
+}
 
 /* Takes an accepted socket over, on the worker's thread. */
 void conn_open(struct worker *w, struct listener *l, int fd);
@@ -105,6 +112,8 @@ struct slice refusal_text(enum listener_protocol p);
 void conn_download_flush(struct conn *c);
 
 /* host.c */
+/* Logs and counts a new session. */
+void host_session_announce(const struct conn *c, const struct session_peer *peer);
 void host_session_start(struct conn *c);
 size_t host_read(struct conn *c, struct slice in);
 void host_pump(struct conn *c);

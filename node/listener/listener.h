@@ -60,6 +60,8 @@ struct listeners_options {
     /* As replication_contact_epoch, called on the workers. A connection of a protocol with logins is closed when the result is 0,
      * or differs from the one at its start: the node may have missed that the account was locked. NULL: none is closed. */
     uint64_t (*contact_epoch)(void *arg);
+    /* Is this the probe's mark (node/tls/tls_mark.h)? Called on the workers. May be NULL. */
+    bool (*is_probe_mark)(void *arg, struct slice mark);
     void *arg;
     /* Makes the session of a web listener, on the worker. NULL: one that serves autoconfiguration only. */
     struct session *(*web_session_new)(void *web_arg, const struct listener_config *c, struct worker *w,

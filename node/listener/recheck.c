@@ -45,7 +45,7 @@ static void first_recheck(struct worker *w, const struct services *services, str
     const struct session *s = c->session;
     list_remove(&c->link);
     list_append(&w->connections, &c->link);
-    if (!s || !s->user[0])
+    if (!s || !s->user[0] || s->client.account == PROBE_ACCOUNT)
         return;
     struct credential credential = session_credential_unpack(&s->proof, s->client.account);
     enum admission verdict = session_credential_admit(v, &credential, s->ops->protocol, now_ms);

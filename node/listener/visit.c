@@ -44,7 +44,7 @@ static void worker_visit(struct worker *w, struct session_visit *v)
 {
     LIST_EACH(it, tmp, &w->connections) {
         struct conn *c = container_of(it, struct conn, link);
-        if (!c->session || c->state == CONN_CLOSED || !chosen(&v->choice, c->session))
+        if (!c->session || c->state == CONN_CLOSED || conn_is_probe(c) || !chosen(&v->choice, c->session))
             continue;
         if (v->n++ < SESSION_ROWS_MAX)
             row_add(v, c);

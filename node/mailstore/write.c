@@ -8,6 +8,7 @@
  *
  * All steps of one write run on its worker's loop. */
 #include "base/clock.h"
+#include "base/probe_account.h"
 #include "node/auth/auth.h"
 #include "node/delivery/answers.h"
 #include "node/delivery/body_in.h"
@@ -279,7 +280,7 @@ static void delivery_begin(struct write_flow *f)
     crash_context.request = f->request;
     struct delivery *d = f->delivery;
     struct services *s = f->worker->services;
-    if (!d->sieve && sieve_delivery_wanted(s->store, f->w, &d->sieve_as_of))
+    if (!d->sieve && f->w->submitter != PROBE_ACCOUNT && sieve_delivery_wanted(s->store, f->w, &d->sieve_as_of))
         d->sieve = sieve_delivery_new(&(struct sieve_delivery_config){.worker = f->worker,
                                                                       .write = f->w,
                                                                       .message = &f->prepared[0].ending,
@@ -668,9 +669,20 @@ static void flow_begin(struct write_flow *f)
         flow_propose(f);
 }
 
+/* The probe only submits small messages, and reads them. */
+static bool probe_may_write(const struct write *w)
+{
+    if (w->kind == WRITE_DELIVER)
+        return body_in_size(w->messages[0].in) <= PROBE_MESSAGE_BYTES_MAX;
+    return w->kind == WRITE_STORE && w->flags == FLAG_SEEN;
+}
+
 void backend_write(struct backend *b, struct write *w)
 {
-    flow_begin(flow_new(b, w));
+    struct write_flow *f = flow_new(b, w);
+    if (w->op.client && w->op.client->account == PROBE_ACCOUNT && !probe_may_write(w))
+        f->status = ERR_DENIED;
+    flow_begin(f);
 }
 
 void mailstore_write(struct backend *b, struct mailstore_write *w)

@@ -6,6 +6,7 @@
 #include "io/pem.h"
 #include "node/tls/tls_groups.h"
 #include "node/tls/tls_identity.h"
+#include "node/tls/tls_mark.h"
 #include "node/tls/tls_names.h"
 #include "node/tls/tls_ticket.h"
 
@@ -69,6 +70,7 @@ static SSL_CTX *context_new(struct secrets *secrets)
     SSL_CTX_set_mode(ctx, SSL_MODE_RELEASE_BUFFERS);
     SSL_CTX_set_dh_auto(ctx, 1);
     tls_groups_set(ctx);
+    tls_mark_receive(ctx);
     /* Sessions are resumed by tickets: nothing is kept here a client. */
     SSL_CTX_set_session_cache_mode(ctx, SSL_SESS_CACHE_OFF);
     SSL_CTX_set_session_id_context(ctx, (const unsigned char *)"merlion", 7);

@@ -2,6 +2,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/probe_account.h"
 #include "base/wait.h"
 #include "node/trace/audit_event.h"
 #include "node/trace/files.h"
@@ -234,6 +235,8 @@ static bool minor_mark(struct trace *t, struct note *n)
 
 void trace_add(struct trace *t, struct note *n)
 {
+    if (n->source == PROBE_ACCOUNT)
+        return;
     if (trace_has_share(t, n->kind, n->source) && minor_mark(t, n))
         trace_add_always(t, n);
     else

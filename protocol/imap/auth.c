@@ -2,6 +2,7 @@
 #include "protocol/imap/internal.h"
 
 #include "base/log.h"
+#include "base/probe_account.h"
 #include "protocol/backend_auth.h"
 #include "protocol/sasl/sasl.h"
 
@@ -91,8 +92,8 @@ static void auth_done(struct backend_op *op)
     im->covered = r->received;
     im->state = IMAP_AUTHENTICATED;
     memcpy(im->s.user, r->auth.address, sizeof im->s.user);
-    log_event(LOG_INFO, "login", LOG_S("session", im->s.peer.id), LOG_S("client", im->s.peer.address),
-              LOG_S("user", im->s.user));
+    log_event(account_log_level(im->account, LOG_INFO), "login", LOG_S("session", im->s.peer.id),
+              LOG_S("client", im->s.peer.address), LOG_S("user", im->s.user));
     struct buf text = {0};
     imap_capability_write(im, &text);
     imap_finish(im, "OK [%.*s] Logged in", (int)buf_len(&text), (const char *)buf_slice(&text).p);

@@ -2,6 +2,7 @@
 #include "protocol/pop3/internal.h"
 
 #include "base/log.h"
+#include "base/probe_account.h"
 #include "base/utf8.h"
 
 #include <stdio.h>
@@ -101,8 +102,8 @@ static void logged_in(struct pop3 *p)
     p->account = p->session.client.account = p->auth.account;
     p->session.proof = p->auth.proof;
     snprintf(p->session.user, sizeof(p->session.user), "%s", p->auth.address);
-    log_event(LOG_INFO, "login", LOG_S("session", p->session.peer.id), LOG_S("user", p->session.user),
-              LOG_S("client", p->session.peer.address));
+    log_event(account_log_level(p->account, LOG_INFO), "login", LOG_S("session", p->session.peer.id),
+              LOG_S("user", p->session.user), LOG_S("client", p->session.peer.address));
     maildrop_open(p);
 }
 

@@ -2,6 +2,7 @@
 #include "protocol/smtp/internal.h"
 
 #include "base/log.h"
+#include "base/probe_account.h"
 
 #include <stdio.h>
 
@@ -21,8 +22,8 @@ static void auth_succeeded(struct smtp *m)
     m->account = m->session.client.account = m->auth.account;
     m->session.proof = m->auth.proof;
     snprintf(m->session.user, sizeof(m->session.user), "%s", m->auth.address);
-    log_event(LOG_INFO, "login", LOG_S("session", m->session.peer.id), LOG_S("user", m->session.user),
-              LOG_S("client", m->session.peer.address));
+    log_event(account_log_level(m->account, LOG_INFO), "login", LOG_S("session", m->session.peer.id),
+              LOG_S("user", m->session.user), LOG_S("client", m->session.peer.address));
     smtp_reply(m, 235, "2.7.0", "Authentication successful");
 }
 

@@ -2,6 +2,7 @@
  * and says whether and where it is delivered. */
 #include "protocol/smtp/internal.h"
 
+#include "base/probe_account.h"
 #include "protocol/mime/results.h"
 #include "protocol/mime/text.h"
 
@@ -9,7 +10,7 @@ bool smtp_is_checked(struct smtp *m)
 {
     const struct backend_delivery_ops *ops = m->session.backend->delivery;
 
-    return (m->kind == SMTP_RELAY || smtp_submits(m)) && ops->checks &&
+    return (m->kind == SMTP_RELAY || smtp_submits(m)) && m->session.client.account != PROBE_ACCOUNT && ops->checks &&
            ops->checks(m->session.backend, smtp_submits(m) ? NULL : m->session.peer.address);
 }
 

@@ -2,6 +2,7 @@
 #include "protocol/smtp/internal.h"
 
 #include "base/log.h"
+#include "base/probe_account.h"
 #include "protocol/smtp/submit.h"
 
 #include <stdarg.h>
@@ -316,11 +317,11 @@ static void message_log(const struct smtp *m, int status)
 
     if (smtp_is_submission(m) && !facts.message_id) /* the completed header has one */
         smtp_header_look(buf_slice(&m->passage.begun), &facts);
-    log_event(status == 0 ? LOG_INFO : LOG_WARN, "message in", LOG_S("session", m->session.peer.id),
-              LOG_S("id", m->tx.id), LOG_S("from", m->tx.sender), LOG_S("to", m->tx.recipients[0].address),
-              LOG_U("recipients", m->tx.recipient_n), LOG_U("foreign", m->tx.foreign_n),
-              LOG_U("size", m->ours + m->content.repair.size), LOG_E("status", status),
-              LOG_S("message_id", facts.logged_id));
+    log_event(account_log_level(m->session.client.account, status == 0 ? LOG_INFO : LOG_WARN), "message in",
+              LOG_S("session", m->session.peer.id), LOG_S("id", m->tx.id), LOG_S("from", m->tx.sender),
+              LOG_S("to", m->tx.recipients[0].address), LOG_U("recipients", m->tx.recipient_n),
+              LOG_U("foreign", m->tx.foreign_n), LOG_U("size", m->ours + m->content.repair.size),
+              LOG_E("status", status), LOG_S("message_id", facts.logged_id));
 }
 
 static void deliver_done(struct backend_op *op)

@@ -1,0 +1,75 @@
+#include "node/auth/probe_login.h"
+
+#include "base/probe_account.h"
+#include "node/runtime/worker_backend.h"
+#include "protocol/session.h"
+
+#include <inttypes.h>
+#include <openssl/crypto.h>
+#include <stdio.h>
+
+enum { HOUR_MS = 3600 * 1000 };
+
+/* Empty without a key. */
+static struct probe_token token_derive(struct replication *r, enum probe_token_use use, int hours_from_now)
+{
+    struct probe_token token = {""};
+    struct body_hash key;
+    char purpose[48];
+    (void)snprintf(purpose, sizeof purpose, "probe %u %" PRId64, (unsigned)use,
+                   replication_clock_ms(r) / HOUR_MS + hours_from_now);
+    if (r && replication_key_derive(r, purpose, &key))
+        (void)snprintf(token.text, sizeof token.text, "%016" PRIx64 "%016" PRIx64, get_be64(key.b),
+                       get_be64(key.b + 8));
+    return token;
+}
+
+struct probe_token probe_token_make(struct replication *r, enum probe_token_use use)
+{
+    return token_derive(r, use, 0);
+}
+
+bool probe_token_is_valid(struct replication *r, enum probe_token_use use, struct slice token)
+{
+    for (int hours = -1; hours <= 1 && token.n > 0; hours++) {
+        struct probe_token valid = token_derive(r, use, hours);
+        if (token.n == strlen(valid.text) && CRYPTO_memcmp(token.p, valid.text, token.n) == 0)
+            return true;
+    }
+    return false;
+}
+
+struct pending_login {
+    struct backend_sync sync;
+    struct backend_auth *op;
+};
+
+static void login_synced(struct backend_op *sync)
+{
+    struct pending_login *l = container_of(sync, struct pending_login, sync.op);
+    struct backend_auth *op = l->op;
+    op->op.status = sync->status;
+    op->protocol_off = false;
+    op->account = PROBE_ACCOUNT;
+    op->proof = (struct login_proof){0};
+    memcpy(op->address, PROBE_ADDRESS, sizeof PROBE_ADDRESS);
+    mem_free(l);
+    op->op.done(&op->op);
+}
+
+static bool is_probed(const char *protocol)
+{
+    return strcmp(protocol, "submission") == 0 || strcmp(protocol, "imap") == 0 || strcmp(protocol, "pop3") == 0;
+}
+
+bool probe_login(struct backend *b, struct backend_auth *op)
+{
+    const struct session *s = op->op.client->session;
+    if (!slice_eq(op->user, SLICE_LITERAL(PROBE_ADDRESS)) || !s || !is_probed(s->ops->protocol) ||
+        !probe_token_is_valid(worker_of(b)->services->replication, PROBE_TOKEN_PASSWORD, op->password))
+        return false;
+    struct pending_login *l = mem_alloc(sizeof *l);
+    *l = (struct pending_login){.sync.op = {.done = login_synced, .client = op->op.client}, .op = op};
+    b->ops->sync(b, &l->sync);
+    return true;
+}
