@@ -290,7 +290,15 @@ void store_account_each(struct store_view *v, struct slice domain, struct slice 
 
 /* Recipient resolution: aliases (of aliases, at any depth; circles are cut), subaddress (user+detail), catch-all, postmaster@
  * any domain of ours and bare postmaster (settings "postmaster", else the first account of the domain that exists). */
-enum resolve { RESOLVE_LOCAL, RESOLVE_UNKNOWN, RESOLVE_FOREIGN, RESOLVE_LOCKED, RESOLVE_OVERQUOTA, RESOLVE_MANY };
+enum resolve {
+    RESOLVE_LOCAL,
+    RESOLVE_UNKNOWN,
+    RESOLVE_FOREIGN,
+    RESOLVE_LOCKED,
+    RESOLVE_OVERQUOTA,
+    RESOLVE_MANY,
+    RESOLVE_HIDDEN /* temporary: a recipient is still being loaded (store/hidden.h) */
+};
 /* Targets of aliases in domains that are not ours: each address with a NUL after it. */
 struct resolve_foreign {
     char text[96 * 1024];

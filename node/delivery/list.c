@@ -25,6 +25,7 @@ static const enum recipient_kind recipient_kinds[] = {
     [RESOLVE_LOCAL] = RECIPIENT_LOCAL,         [RESOLVE_UNKNOWN] = RECIPIENT_UNKNOWN,
     [RESOLVE_FOREIGN] = RECIPIENT_FOREIGN,     [RESOLVE_LOCKED] = RECIPIENT_LOCKED,
     [RESOLVE_OVERQUOTA] = RECIPIENT_OVERQUOTA, [RESOLVE_MANY] = RECIPIENT_MANY,
+    [RESOLVE_HIDDEN] = RECIPIENT_UNSURE,
 };
 
 static void found(struct store_list **l, const struct resolve_foreign *elsewhere, struct recipient *r)

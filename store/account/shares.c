@@ -16,19 +16,10 @@ static void drop(struct store *s, struct account *a)
 }
 
 /* To its members, the account's mailboxes have other names now. */
-static size_t members_notify(struct store *s, struct account *a, struct slice old_address)
+static size_t renamed(struct store *s, struct account *a, struct slice old_address)
 {
     (void)old_address;
-    struct key k;
-    struct slice key;
-    struct slice value;
-    uint64_t members[STORE_SHARES_MAX];
-    size_t n = 0;
-    for (bool has = batch_seek(s, TABLE_SHARE, key_u64(&k, a->id), &key, &value);
-         has && get_be64(key.p) == a->id && n < STORE_SHARES_MAX; has = batch_next(s, TABLE_SHARE, &key, &value))
-        members[n++] = get_be64(key.p + 8);
-    news_many(s, a->id, members, n);
-    return n;
+    return members_notify(s, a->id);
 }
 
 // clang-format off
@@ -38,5 +29,5 @@ ACCOUNT_PART(shares,
     .drop = drop,
     .purge = account_shares_end,
     .hold = NOTHING("not mail"),
-    .rename = members_notify,
+    .rename = renamed,
     .stream = NULL);

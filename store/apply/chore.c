@@ -20,6 +20,7 @@
  *   CHORE_FORGET   what a removed account had expunged
  *   CHORE_STAGED   a copy under way; one that nobody went on with for an hour is purged
  *   CHORE_WARN     none of these: a user is to be told something (quota.c)
+ *   CHORE_HIDDEN   nor this: an account waits for its activation (store/hidden.h)
  *
  * Upkeep also does the steps of a domain rename (op_domain_rename.c) and of JMAP indexes (email_build.c). */
 
@@ -312,6 +313,7 @@ static bool chore_run(struct store *s, enum chore kind, uint64_t id)
     case CHORE_STAGED:
         return staged_drop(s, id, STAGED_KEEP_MS);
     case CHORE_WARN:
+    case CHORE_HIDDEN:
         return false;
     }
     batch_fail(s, ERR_CORRUPT, "chore", 0);

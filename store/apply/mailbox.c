@@ -76,7 +76,7 @@ struct account *batch_account(struct store *s, uint64_t id)
     return a;
 }
 
-struct account *batch_account_find(struct store *s, struct slice address)
+struct account *batch_account_find_any(struct store *s, struct slice address)
 {
     struct slice v;
     struct address_record r;
@@ -87,6 +87,19 @@ struct account *batch_account_find(struct store *s, struct slice address)
         return NULL;
     }
     return r.kind == ADDRESS_USER ? batch_account(s, r.account) : NULL;
+}
+
+bool account_hidden(struct store *s, uint64_t account)
+{
+    struct key k;
+    struct slice v;
+    return batch_get(s, TABLE_CHORE, key_chore(&k, CHORE_HIDDEN, account), &v);
+}
+
+struct account *batch_account_find(struct store *s, struct slice address)
+{
+    struct account *a = batch_account_find_any(s, address);
+    return a && !account_hidden(s, a->id) ? a : NULL;
 }
 
 struct account *batch_account_new(struct store *s, struct slice address)
@@ -119,6 +132,8 @@ void batch_account_del(struct store *s, struct account *a)
 {
     struct key k;
     batch_del(s, TABLE_ADDRESS, key_address(&k, a->r.address));
+    if (account_hidden(s, a->id))
+        chore_done(s, CHORE_HIDDEN, a->id);
     record_drop(s, TABLE_ACCOUNT, a->id);
     record_drop(s, TABLE_USAGE, a->r.inbox);
     a->gone = true;

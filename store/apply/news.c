@@ -53,7 +53,7 @@ void news_name(struct store *s, const struct mailbox *m, struct slice was)
 
 void news_rights(struct store *s, const struct mailbox *m, const uint64_t *to, size_t n)
 {
-    if (!s->events.changed || n == 0)
+    if (!s->events.changed || n == 0 || account_hidden(s, m->r.account))
         return;
     struct store_change *c = mailbox_add(s, STORE_CHANGE_NAME, m);
     c->rights = true;

@@ -4,6 +4,7 @@
 #include "store/apply/domain_limits.h"
 #include "store/apply/removal_state.h"
 #include "store/conditions.h"
+#include "store/hidden.h"
 #include "store/tables/attribute_schema.h"
 
 #include <stdio.h>
@@ -29,7 +30,9 @@ static int user_add_check(struct store *s, const Merlion__UserAdd *u, struct sli
     int rc = domain_primary_check(s, address_domain(*address_r), why_r);
     if (rc)
         return rc;
-    *why_r = "a user or alias of that address exists";
+    const struct account *present = batch_account_find_any(s, *address_r);
+    *why_r = present && account_hidden(s, present->id) ? "an unfinished restore has reserved that address"
+                                                       : "a user or alias of that address exists";
     if (address_lookup(batch_reader(s), *address_r, &v))
         return ERR_EXISTS;
     if (removal_address_check(s, *address_r, why_r))
@@ -77,7 +80,10 @@ void op_user_add(struct store *s, const Merlion__Command *c, Merlion__Result *r)
     a->r.password = arena_copy(&s->batch_arena, slice_str(u->password));
     a->r.quota = u->quota_bytes;
     a->r.quota_messages = u->has_quota_messages ? u->quota_messages : MESSAGES_AS_ALL;
-    state_set(s, a, state_of(u->locked, u->keep_mail, u->keep_login));
+    bool hidden = u->hidden && s->st.format >= STORE_FORMAT_HIDDEN;
+    state_set(s, a, hidden ? ACCOUNT_LOCKED : state_of(u->locked, u->keep_mail, u->keep_login));
+    if (hidden)
+        chore_add(s, CHORE_HIDDEN, a->id);
     a->r.keep_days = KEEP_DAYS_ALL;
     for (size_t i = 0; i < sizeof first_mailboxes / sizeof *first_mailboxes; i++) {
         struct mailbox *m = batch_mailbox_new(s, a, slice_str(first_mailboxes[i].name), first_mailboxes[i].use, true);
@@ -95,7 +101,7 @@ static struct account *account_named(struct store *s, const char *given, Merlion
     struct account *a = NULL;
     if (!address_check(&s->command_arena, slice_str(given), &address))
         op_refuse(r, ERR_INVALID, "not a mail address");
-    else if (!(a = batch_account_find(s, address)))
+    else if (!(a = batch_account_find_any(s, address)))
         op_refuse(r, ERR_NOTFOUND, "no such user");
     return a;
 }
@@ -121,12 +127,23 @@ static uint32_t keep_days_of(const Merlion__UserSet *u)
     return u->keep_as_all || u->keep_days > KEEP_DAYS_MAX ? KEEP_DAYS_ALL : u->keep_days;
 }
 
+static void account_activate(struct store *s, struct account *a)
+{
+    chore_done(s, CHORE_HIDDEN, a->id);
+    members_notify(s, a->id);
+}
+
 void op_user_set(struct store *s, const Merlion__Command *c, Merlion__Result *r)
 {
     const Merlion__UserSet *u = c->user_set;
     struct account *a = account_named(s, u->address, r);
     if (!a)
         return;
+    uint64_t hidden = account_hidden(s, a->id) ? a->id : 0;
+    if (s->st.format >= STORE_FORMAT_HIDDEN && u->activate != hidden) {
+        op_refuse(r, ERR_NOTFOUND, "no such user");
+        return;
+    }
     if (strlen(u->password) > PASSWORD_MAX) {
         op_refuse(r, ERR_TOOBIG, "the password's hash is too long");
         return;
@@ -139,6 +156,8 @@ void op_user_set(struct store *s, const Merlion__Command *c, Merlion__Result *r)
         op_refuse(r, ERR_CONFLICT, "the user is locked already");
         return;
     }
+    if (hidden)
+        account_activate(s, a);
     password_set(s, a, u);
     lock_set(s, a, u);
     if (u->has_quota)

@@ -53,7 +53,9 @@ static int room_check(struct store *s, uint64_t account, uint64_t member, unsign
 static struct account *user_named(struct store *s, const char *given)
 {
     struct slice address;
-    return address_check(&s->command_arena, slice_str(given), &address) ? batch_account_find(s, address) : NULL;
+    if (!address_check(&s->command_arena, slice_str(given), &address))
+        return NULL;
+    return s->actor ? batch_account_find(s, address) : batch_account_find_any(s, address);
 }
 
 enum { MEMBERS_AT_ONCE = 100 };

@@ -185,7 +185,7 @@ void access_read(struct store *s, uint64_t member, const struct mailbox *m, stru
     if (member == 0 || member == m->r.account)
         return;
     a->rights = 0;
-    if (!share_get(s, m->r.account, member, &a->share))
+    if ((s->actor && account_hidden(s, m->r.account)) || !share_get(s, m->r.account, member, &a->share))
         return;
     reader_get(s, a->share.id, m->id, &a->reader);
     struct mailbox_right own;
@@ -265,6 +265,20 @@ bool account_shared(struct store *s, uint64_t account)
     return batch_seek(s, TABLE_SHARE, key_u64(&k, account), &key, &v) && get_be64(key.p) == account;
 }
 
+size_t members_notify(struct store *s, uint64_t account)
+{
+    struct key k;
+    struct slice key;
+    struct slice value;
+    uint64_t members[STORE_SHARES_MAX];
+    size_t n = 0;
+    for (bool has = batch_seek(s, TABLE_SHARE, key_u64(&k, account), &key, &value);
+         has && get_be64(key.p) == account && n < STORE_SHARES_MAX; has = batch_next(s, TABLE_SHARE, &key, &value))
+        members[n++] = get_be64(key.p + 8);
+    news_many(s, account, members, n);
+    return n;
+}
+
 /* Ids of its shares, in the command's arena: STORE_SHARES_MAX at most. */
 static size_t shares_of(struct store *s, uint64_t account, uint64_t **ids_r)
 {
@@ -310,6 +324,8 @@ size_t mailbox_viewers(struct store *s, const struct mailbox *m, uint64_t *to)
     struct mailbox_right own = {0};
     size_t n = 0;
     to[n++] = m->r.account;
+    if (account_hidden(s, m->r.account))
+        return n;
     bool more = record_rights_read(rights_of(s, m->r.account, m->id), &rest) && record_right_next(&rest, &own);
     for (bool has = batch_seek(s, TABLE_SHARE, key_u64(&k, m->r.account), &key, &v);
          has && get_be64(key.p) == m->r.account && n < VIEWERS_MAX; has = batch_next(s, TABLE_SHARE, &key, &v)) {

@@ -147,6 +147,10 @@ struct mailbox *batch_mailbox_any(struct store *s, uint64_t id); /* its account 
 struct account *batch_account(struct store *s, uint64_t id);
 struct account *batch_account_new(struct store *s, struct slice address);
 struct account *batch_account_find(struct store *s, struct slice address);
+struct account *batch_account_find_any(struct store *s, struct slice address); /* also a hidden one (store/hidden.h) */
+bool account_hidden(struct store *s, uint64_t account);
+/* Tells the account's members to list its mailboxes again. Returns their number. */
+size_t members_notify(struct store *s, uint64_t account);
 void batch_account_del(struct store *s, struct account *a);
 /* Marks a mailbox as changed for those who watch it, and raises HIGHESTMODSEQ. */
 void mailbox_touch(struct store *s, struct mailbox *m);

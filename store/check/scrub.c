@@ -2,6 +2,7 @@
 #include "store/account_parts.h"
 #include "store/check/scrub.h"
 #include "store/check/scrub_domain.h"
+#include "store/hidden.h"
 #include "store/tables/parts.h"
 
 /* Reads all records in one view and checks them against each other and against the incremental digest. Memory does not
@@ -197,6 +198,7 @@ static void account_check(struct scrub *c, uint64_t id, const struct account_rec
     struct address_record ar;
     found = view_get(c->v, TABLE_ADDRESS, key_address(&k, a->address), &value) && record_address_read(value, &ar);
     scrub_expect(c, found && ar.kind == ADDRESS_USER && ar.account == id, "address", id);
+    scrub_expect(c, a->state == ACCOUNT_LOCKED || !store_account_is_hidden(c->v, id), "hidden account", id);
     c->accounts++;
 }
 

@@ -161,7 +161,8 @@ enum chore {
     CHORE_TRIM,
     CHORE_FORGET,
     CHORE_STAGED,
-    CHORE_WARN /* not for Upkeep: the leader's node tells a user that there is little room left (store/apply/quota.c) */
+    CHORE_WARN, /* not for Upkeep: the leader's node tells a user that there is little room left (store/apply/quota.c) */
+    CHORE_HIDDEN /* not for Upkeep: an account that waits for its activation (store/hidden.h) */
 };
 
 /* ---- keys: written into k, the slice points there ---- */

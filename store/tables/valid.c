@@ -53,7 +53,7 @@ static bool chore_valid(struct slice key, struct slice value)
         return record_u64_read(value, &n) && n > 0;
     if (key.p[0] == CHORE_KEEP)
         return left_valid(value);
-    return key.p[0] && key.p[0] <= CHORE_WARN && value.n == 1 && record_opaque_read(value, &rest);
+    return key.p[0] && key.p[0] <= CHORE_HIDDEN && value.n == 1 && record_opaque_read(value, &rest);
 }
 
 static bool mark_valid(struct slice key, struct slice value)

@@ -1,4 +1,5 @@
 #include "store/account_parts.h"
+#include "store/hidden.h"
 #include "store/tables/text.h"
 #include "store/user_addresses.h"
 #include "store/views/address.h"
@@ -6,7 +7,7 @@
 /* Reads of accounts, domains, aliases, settings and members. What a read meets of damage ends the process
  * (store_options.damaged); until then it is left out. */
 
-int store_account_get(struct store_view *v, uint64_t id, struct store_account *a_r)
+int store_account_get_any(struct store_view *v, uint64_t id, struct store_account *a_r)
 {
     struct key k;
     struct slice value;
@@ -42,13 +43,39 @@ int store_account_get(struct store_view *v, uint64_t id, struct store_account *a
     return 0;
 }
 
-int store_account_find(struct store_view *v, struct slice address, struct store_account *a_r)
+int store_account_find_any(struct store_view *v, struct slice address, struct store_account *a_r)
 {
     struct address_record r;
     int rc = address_get(v, address, &r);
     if (rc)
         return rc;
-    return r.kind == ADDRESS_USER ? store_account_get(v, r.account, a_r) : ERR_NOTFOUND;
+    return r.kind == ADDRESS_USER ? store_account_get_any(v, r.account, a_r) : ERR_NOTFOUND;
+}
+
+bool store_account_is_hidden(struct store_view *v, uint64_t account)
+{
+    struct key k;
+    struct slice value;
+    return view_get(v, TABLE_CHORE, key_chore(&k, CHORE_HIDDEN, account), &value);
+}
+
+/* A hidden account is always locked, which saves the others a lookup. */
+static int unless_hidden(struct store_view *v, int rc, struct store_account *a)
+{
+    if (rc || a->state != ACCOUNT_LOCKED || !store_account_is_hidden(v, a->id))
+        return rc;
+    *a = (struct store_account){0};
+    return ERR_NOTFOUND;
+}
+
+int store_account_get(struct store_view *v, uint64_t id, struct store_account *a_r)
+{
+    return unless_hidden(v, store_account_get_any(v, id, a_r), a_r);
+}
+
+int store_account_find(struct store_view *v, struct slice address, struct store_account *a_r)
+{
+    return unless_hidden(v, store_account_find_any(v, address, a_r), a_r);
 }
 
 uint64_t store_account_next(struct store_view *v, uint64_t after)
@@ -124,12 +151,14 @@ static void address_each(struct store_view *v, struct slice domain, struct slice
     struct slice prefix = domain_prefix(&k, domain), first = key_behind(&behind, after, prefix);
     if (prefix.n > 0 && memcmp(first.p, prefix.p, first.n < prefix.n ? first.n : prefix.n) < 0)
         first = prefix;
+    bool any_hidden = store_hidden_next(v, 0) != 0;
     struct table_cursor *c = view_cursor(v, TABLE_ADDRESS);
     for (bool has = cursor_seek(c, first, &key, &value); has && key_starts(key, prefix);
          has = cursor_next(c, &key, &value)) {
         size_t domain_n = slice_find(key, 0);
         if (view_whole(v, TABLE_ADDRESS, record_address_read(value, &r)) &&
             (r.kind == ADDRESS_USER || (with_aliases && r.kind == ADDRESS_ALIAS)) && domain_n < key.n &&
+            !(any_hidden && store_account_is_hidden(v, r.account)) &&
             !each(arg, key_as_address(key, domain_n, address), r.kind == ADDRESS_USER ? r.account : 0))
             break;
     }

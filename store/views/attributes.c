@@ -1,4 +1,5 @@
 /* Reads of attributes (store/attributes.h). Any thread. */
+#include "store/hidden.h"
 #include "store/tables/attribute_schema.h"
 #include "store/views/address.h"
 
@@ -96,7 +97,9 @@ void store_attribute_owner_each(struct store_view *v, enum attribute_owner_kind 
     for (bool has = cursor_seek(c, from, &key, &value); has && key.p[0] == first; has = cursor_next(c, &key, &value)) {
         if (after && slice_eq(key, from))
             continue;
-        if (!view_whole(v, TABLE_HOLDER, key_holder_read(key, &name, &owner)) || !each(arg, owner))
+        if (!view_whole(v, TABLE_HOLDER, key_holder_read(key, &name, &owner)))
+            break;
+        if (!(kind == OWNER_ACCOUNT && store_account_is_hidden(v, owner.account)) && !each(arg, owner))
             break;
     }
     view_cursor_close(c);

@@ -1,6 +1,7 @@
 /* Reads of a domain's limits, suspension and usage (store/domain_limits.h). Any thread. */
 #include "store/domain_limits.h"
 
+#include "store/hidden.h"
 #include "store/tables/text.h"
 #include "store/views/address.h"
 
@@ -52,7 +53,7 @@ static void address_add(struct store_view *v, struct slice value, struct store_d
         return;
     if (r.kind == ADDRESS_ALIAS) {
         u->aliases++;
-    } else if (store_account_get(v, r.account, &a) == 0) {
+    } else if (store_account_get_any(v, r.account, &a) == 0) {
         u->users++;
         u->messages += a.messages;
         u->bytes += a.used_bytes;

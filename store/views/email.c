@@ -1,6 +1,7 @@
 /* Emails and threads of the JMAP index (store/email.h). Any thread, in a view. */
 #include "store/views/email.h"
 
+#include "store/hidden.h"
 #include "store/tables/email_keywords.h"
 
 #include <stdlib.h>
@@ -35,7 +36,8 @@ int store_email_ready(struct store_view *v, uint64_t account)
     struct slice value;
     struct head_record head;
     if (!view_get(v, TABLE_ACCOUNT, key_u64(&k, account), &value) ||
-        (!view_owns(v, account) && !view_get(v, TABLE_SHARE, key_pair(&k, account, v->viewer), &value)))
+        (!view_owns(v, account) &&
+         (!view_get(v, TABLE_SHARE, key_pair(&k, account, v->viewer), &value) || store_account_is_hidden(v, account))))
         return ERR_NOTFOUND;
     if (view_head(v, account, &head))
         return head.work ? ERR_BUSY : 0;

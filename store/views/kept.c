@@ -1,6 +1,7 @@
 #include "store/email.h"
 #include "store/audit.h"
 #include "store/domains.h"
+#include "store/hidden.h"
 #include "store/removal.h"
 #include "store/tables/env.h"
 
@@ -81,15 +82,28 @@ unsigned store_keep_days(struct store_view *v)
 
 /* ---- what is to be done ---- */
 
-uint64_t store_warning_due(struct store_view *v, uint64_t after)
+static uint64_t chore_next(struct store_view *v, enum chore kind, uint64_t after)
 {
     struct key k;
     struct slice key, value;
     struct table_cursor *c = view_cursor(v, TABLE_CHORE);
-    bool has = cursor_seek(c, key_chore(&k, CHORE_WARN, after + 1), &key, &value) && key.p[0] == CHORE_WARN;
+    bool has = cursor_seek(c, key_chore(&k, kind, after + 1), &key, &value) && key.p[0] == kind;
     uint64_t account = has ? get_be64(key.p + 1) : 0;
     view_cursor_close(c);
     return account;
+}
+
+uint64_t store_warning_due(struct store_view *v, uint64_t after)
+{
+    do
+        after = chore_next(v, CHORE_WARN, after);
+    while (after && store_account_is_hidden(v, after));
+    return after;
+}
+
+uint64_t store_hidden_next(struct store_view *v, uint64_t after)
+{
+    return chore_next(v, CHORE_HIDDEN, after);
 }
 
 static bool oldest_over(struct store_view *v, bool own, int64_t time_ms)
@@ -130,7 +144,7 @@ bool store_has_chores(struct store_view *v, bool early)
     if (has && key.p[0] == CHORE_STAGED)
         has = view_whole(v, TABLE_CHORE, record_staged_read(value, &staged)) &&
               st.time_ms - staged.touched_ms >= STAGED_KEEP_MS;
-    else if (has && key.p[0] == CHORE_WARN)
+    else if (has && key.p[0] >= CHORE_WARN)
         has = false;
     view_cursor_close(c);
     struct store_domain_rename rename;

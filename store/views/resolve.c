@@ -1,5 +1,6 @@
 #include "store/domain_limits.h"
 #include "store/everyone.h"
+#include "store/hidden.h"
 #include "store/old_server.h"
 #include "store/tables/text.h"
 #include "store/views/address.h"
@@ -51,6 +52,7 @@ struct store_list {
     struct journal_scope journal; /* while steps run */
     bool journaled;               /* mail of some that were met is copied */
     bool locked;                  /* a locked account was met */
+    bool hidden;                  /* a hidden account was met */
     bool room;                    /* somebody can take it: not all are full */
     bool allowance;               /* somebody can take it as postmaster */
     bool jammed;                  /* a full account was met, for which no more copies can wait or be bounced */
@@ -103,8 +105,10 @@ static void account_keep(struct store_list *l, uint64_t id, struct slice address
 static void account_add(struct store_list *l, struct store_view *v, uint64_t id)
 {
     struct store_account a;
-    if (store_account_get(v, id, &a))
+    if (store_account_get(v, id, &a)) {
+        l->hidden |= store_account_is_hidden(v, id);
         return;
+    }
     if (a.state == ACCOUNT_LOCKED) {
         l->locked = true;
         return;
@@ -469,6 +473,7 @@ static enum resolve verdict(struct store_list *l)
     /* Nobody's copy is lost silently: the sender tries again, and somebody sees it. */
     enum resolve r = l->elsewhere   ? RESOLVE_FOREIGN
                      : l->truncated ? RESOLVE_MANY
+                     : l->hidden    ? RESOLVE_HIDDEN
                      : l->found > 0 ? l->room && !l->jammed ? RESOLVE_LOCAL : RESOLVE_OVERQUOTA
                      : l->locked    ? RESOLVE_LOCKED
                                     : RESOLVE_UNKNOWN;

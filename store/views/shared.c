@@ -1,5 +1,6 @@
 #include "store/views/shared.h"
 
+#include "store/hidden.h"
 #include "store/tables/text.h"
 #include "store/views/names.h"
 
@@ -20,7 +21,7 @@ static bool share_read(struct store_view *v, uint64_t account, uint64_t member, 
     struct key k;
     struct slice value;
     return view_get(v, TABLE_SHARE, key_pair(&k, account, member), &value) &&
-           view_whole(v, TABLE_SHARE, record_share_read(value, r));
+           view_whole(v, TABLE_SHARE, record_share_read(value, r)) && !store_account_is_hidden(v, account);
 }
 
 static void access_make(struct store_view *v, uint64_t account, uint64_t member, const struct share_record *share,

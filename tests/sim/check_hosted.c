@@ -1,7 +1,10 @@
 /* Domain limits and suspension in the model (plan.hosted). It keeps no counter of users: it counts them each time. */
 #include "base/err.h"
 #include "store/domain_limits.h"
+#include "store/hidden.h"
 #include "tests/sim/hosted.h"
+
+#include <stdio.h>
 
 enum { SIM = HOSTED_DOMAINS, HOUR_MS = 3600 * 1000 };
 static const char *const names[] = {"h0.test", "h1.test", "sim.test"};
@@ -12,6 +15,7 @@ static struct domain {
     uint64_t sent;
     int64_t hour;
     uint64_t accounts[HOSTED_LOCALS];
+    bool hidden[HOSTED_LOCALS];
 } domains[HOSTED_DOMAINS + 1];
 
 /* Of a name or an address; NULL: none of ours. */
@@ -27,6 +31,11 @@ static struct domain *domain_of(const char *text)
 static uint64_t *account_at(const char *address)
 {
     return &domain_of(address)->accounts[address[1] - '0'];
+}
+
+static bool *hidden_at(const char *address)
+{
+    return &domain_of(address)->hidden[address[1] - '0'];
 }
 
 static uint64_t users_of(const struct domain *d)
@@ -84,7 +93,7 @@ static int domain_add(struct domain *d)
     return status;
 }
 
-static int user_add(const char *address, uint64_t id)
+static int user_add(const char *address, uint64_t id, bool hidden)
 {
     if (!domain_of(address)->exists)
         return ERR_NOTFOUND;
@@ -93,6 +102,16 @@ static int user_add(const char *address, uint64_t id)
     if (!has_room(domain_of(address)))
         return ERR_QUOTA;
     *account_at(address) = id;
+    *hidden_at(address) = hidden && check_format() >= STORE_FORMAT_HIDDEN;
+    return 0;
+}
+
+static int user_set(const Merlion__UserSet *u)
+{
+    uint64_t id = *account_at(u->address);
+    if (!id || (check_format() >= STORE_FORMAT_HIDDEN && u->activate != (*hidden_at(u->address) ? id : 0)))
+        return ERR_NOTFOUND;
+    *hidden_at(u->address) = false;
     return 0;
 }
 
@@ -100,6 +119,7 @@ static int user_remove(const char *address)
 {
     int status = *account_at(address) ? 0 : ERR_NOTFOUND;
     *account_at(address) = 0;
+    *hidden_at(address) = false;
     return status;
 }
 
@@ -107,7 +127,7 @@ static int user_rename(const char *from, const char *to)
 {
     if (check_format() < STORE_FORMAT_ATTRIBUTES)
         return ERR_VERSION;
-    if (!*account_at(from) || !domain_of(to)->exists)
+    if (!*account_at(from) || *hidden_at(from) || !domain_of(to)->exists)
         return ERR_NOTFOUND;
     if (strcmp(from, to) == 0)
         return ERR_INVALID;
@@ -124,7 +144,7 @@ static struct domain *domain_of_account(uint64_t id)
 {
     for (unsigned d = 0; d < HOSTED_DOMAINS; d++)
         for (unsigned l = 0; l < HOSTED_LOCALS; l++)
-            if (domains[d].accounts[l] == id)
+            if (domains[d].accounts[l] == id && !domains[d].hidden[l])
                 return &domains[d];
     return NULL;
 }
@@ -160,7 +180,9 @@ bool model_hosted_run(const struct run *run)
     else if (c->op_case == MERLION__COMMAND__OP_DOMAIN_ADD && domain_of(c->domain_add->name))
         status = domain_add(domain_of(c->domain_add->name));
     else if (c->op_case == MERLION__COMMAND__OP_USER_ADD && domain_of(c->user_add->address))
-        status = user_add(c->user_add->address, run->r->id);
+        status = user_add(c->user_add->address, run->r->id, c->user_add->hidden);
+    else if (c->op_case == MERLION__COMMAND__OP_USER_SET && domain_of(c->user_set->address))
+        status = user_set(c->user_set);
     else if (c->op_case == MERLION__COMMAND__OP_USER_REMOVE && domain_of(c->user_remove->address))
         status = user_remove(c->user_remove->address);
     else if (c->op_case == MERLION__COMMAND__OP_USER_RENAME)
@@ -173,9 +195,26 @@ bool model_hosted_run(const struct run *run)
     return status || c->op_case != MERLION__COMMAND__OP_DELIVER;
 }
 
+static void hidden_same(struct store_view *v, unsigned d)
+{
+    for (unsigned l = 0; l < HOSTED_LOCALS; l++) {
+        char address[32];
+        struct store_account a;
+        uint64_t id;
+        unsigned found;
+        bool hidden = domains[d].hidden[l];
+        (void)snprintf(address, sizeof address, "p%u@%s", l, names[d]);
+        if ((store_account_find(v, slice_str(address), &a) == 0) != (domains[d].accounts[l] && !hidden) ||
+            (store_resolve(v, slice_str(address), &id, 1, &found, NULL) == RESOLVE_HIDDEN) != hidden)
+            sim_fail(&sim_counts.lost, "host %u: by the log, %s is %s", sim_host_index(sim_host_now()), address,
+                     hidden ? "hidden" : "not hidden");
+    }
+}
+
 void check_hosted_same(struct store_view *v)
 {
     for (unsigned d = 0; d < HOSTED_DOMAINS; d++) {
+        hidden_same(v, d);
         struct store_domain_usage usage = {0};
         struct slice name = slice_str(names[d]);
         uint64_t counter = store_domain_number(v, name, DOMAIN_USER_COUNT);

@@ -51,8 +51,23 @@ static void user_add(struct client *c)
     Merlion__Command command = MERLION__COMMAND__INIT;
     Merlion__UserAdd op = MERLION__USER_ADD__INIT;
     op.address = address_draw();
+    op.hidden = hosted_hides() && sim_chance(600000);
     command.op_case = MERLION__COMMAND__OP_USER_ADD;
     command.user_add = &op;
+    client_propose(c, &command, NULL);
+}
+
+/* Unlocks the user, mostly as an activation. */
+static void user_activate(struct client *c)
+{
+    Merlion__Command command = MERLION__COMMAND__INIT;
+    Merlion__UserSet op = MERLION__USER_SET__INIT;
+    op.address = address_draw();
+    op.has_locked = true;
+    if (sim_chance(600000))
+        op.activate = model_hosted_account((unsigned)(op.address[4] - '0'), (unsigned)(op.address[1] - '0'));
+    command.op_case = MERLION__COMMAND__OP_USER_SET;
+    command.user_set = &op;
     client_propose(c, &command, NULL);
 }
 
@@ -127,7 +142,10 @@ void client_hosted(struct client *c)
     static void (*const acts[])(struct client *) = {attribute_set, attribute_set,   attribute_set,  domain_add,
                                                     user_add,      user_add,        user_add,       user_remove,
                                                     user_rename,   waiting_deliver, waiting_deliver};
-    acts[sim_below(sizeof acts / sizeof *acts)](c);
+    if (hosted_hides() && sim_chance(200000))
+        user_activate(c);
+    else
+        acts[sim_below(sizeof acts / sizeof *acts)](c);
 }
 
 void client_hosted_submit(Merlion__Deliver *d)

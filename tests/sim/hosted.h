@@ -9,6 +9,12 @@
 
 enum { HOSTED_DOMAINS = 2, HOSTED_LOCALS = 4, HOSTED_PPM = 400000 };
 
+/* Are users also created hidden, and activated (store/hidden.h)? */
+static inline bool hosted_hides(void)
+{
+    return sim_seed % 100000 >= 790;
+}
+
 struct client;
 void client_hosted(struct client *c);
 /* Makes one of those users the submitter of a message with remote recipients. */

@@ -70,6 +70,8 @@ static const char *recipient_add(struct sieve_delivery *d, struct slice address)
         return gate.denied[0] ? "the recipient is a list with restricted senders" : "no such user";
     case RESOLVE_LOCKED:
         return "the recipient is locked";
+    case RESOLVE_HIDDEN:
+        return "the recipient is being restored";
     case RESOLVE_OVERQUOTA:
         return "the recipient's mailbox is full";
     case RESOLVE_MANY:
