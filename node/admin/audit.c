@@ -5,6 +5,7 @@
 #include "node/admin/audit_rules.h"
 #include "node/admin/transport.h"
 #include "node/admin/zone_rules.h"
+#include "node/settings/settings.h"
 #include "node/trace/audit_event.h"
 #include "node/trace/keys.h"
 #include "node/trace/trace.h"
@@ -153,6 +154,15 @@ static void domain_note(void *arg, struct slice domain)
         note_text(d->note, NOTE_DOMAIN, domain);
 }
 
+/* The name of a setting with secret URLs may be mistyped, so an unknown one counts too. */
+static bool is_secret_url(const struct admin_request *r, const struct admin_arg *a)
+{
+    enum setting_id id;
+    const char *name = json_string_value(json_object_get(r->args, "name"));
+    return strncmp(r->verb->name, "settings ", strlen("settings ")) == 0 && strcmp(a->name, "name") != 0 &&
+           (setting_has_secret_urls(name) || !setting_lookup(slice_str(name), &id));
+}
+
 static void call_describe(const struct admin_call *c, const char *command, const char *why, struct note *n)
 {
     const struct admin_request *r = &c->request;
@@ -165,7 +175,8 @@ static void call_describe(const struct admin_call *c, const char *command, const
     keys_close(&domains.seen);
     size_t end = c->denied ? n->n + DENIED_ARGS_MAX : NOTE_MAX;
     for (const struct admin_arg *a = r->verb->args; a < r->verb->args + ADMIN_ARGS_MAX && a->name; a++)
-        arg_note(n, a, json_object_get(r->args, a->name), end);
+        if (!is_secret_url(r, a))
+            arg_note(n, a, json_object_get(r->args, a->name), end);
     for (size_t i = 0; i < json_array_size(result); i++)
         note_text(n, NOTE_OPTION, slice_str(json_string_value(json_array_get(result, i))));
 }

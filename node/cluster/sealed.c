@@ -93,3 +93,21 @@ int secret_open_words(struct replication *r, const char *setting, const char *ke
 {
     return words_change(r, setting, key, text, open_if_sealed, out);
 }
+
+bool secret_is_url(struct slice word)
+{
+    return slice_istarts(word, SLICE_LITERAL("https://")) || slice_istarts(word, SLICE_LITERAL("http://"));
+}
+
+static int seal_if_url(struct replication *r, const char *setting, struct slice word, struct buf *out)
+{
+    if (secret_is_url(word))
+        return seal(r, setting, word, out);
+    buf_append_slice(out, word);
+    return 0;
+}
+
+void secret_seal_urls(struct replication *r, const char *setting, struct slice text, struct buf *out)
+{
+    words_change(r, setting, "", text, seal_if_url, out);
+}

@@ -23,6 +23,12 @@ bool setting_lookup(struct slice name, enum setting_id *id_r)
     return false;
 }
 
+bool setting_has_secret_urls(const char *name)
+{
+    enum setting_id id;
+    return setting_lookup(slice_str(name), &id) && id == SETTING_ALERT_WEBHOOKS;
+}
+
 struct slice setting_default(enum setting_id id)
 {
     return slice_str(table[id].default_value);

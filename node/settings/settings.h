@@ -21,6 +21,8 @@ int setting_format_check(struct store_view *v, const char *name, uint32_t format
 const char *setting_name(enum setting_id id);
 /* Returns false if no setting has this name. */
 bool setting_lookup(struct slice name, enum setting_id *id_r);
+/* Its URLs are credentials: they are stored encrypted, and its value is neither logged nor audited. */
+bool setting_has_secret_urls(const char *name);
 
 /* Empty if the setting has no default. */
 struct slice setting_default(enum setting_id id);

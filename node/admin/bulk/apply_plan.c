@@ -583,7 +583,7 @@ static void setting_plan(struct planning *p, struct apply_item *i)
         return;
     preview_setting(&p->a->preview, slice_str(i->name), slice_str(i->value));
     change_add(p, APPLY_SETTING_SET, i);
-    bool plain = !strstr(i->value, "password=") && !strchr(i->value, '\n');
+    bool plain = !strstr(i->value, "password=") && !strchr(i->value, '\n') && !setting_has_secret_urls(i->name);
     buf_printf(&p->a->shown, "~ setting %s%s%.200s\n", i->name, plain ? ": " : "",
                !plain        ? ""
                : i->value[0] ? i->value

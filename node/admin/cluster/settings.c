@@ -12,6 +12,7 @@
 #include "node/auth/unusual.h"
 #include "node/domain/access.h"
 #include "node/inbound/checks/checks.h"
+#include "node/monitor/alert_channel.h"
 #include "node/outbound/queue/plan/settings.h"
 #include "node/relay/networks.h"
 #include "node/runtime/address.h"
@@ -247,7 +248,7 @@ unsigned setting_password_length(struct store_view *v)
 static bool has_secrets(const struct setting *known)
 {
     return known == &settings[SETTING_QUEUE_ROUTES] || known == &settings[SETTING_QUEUE_SRS] ||
-           known == &settings[SETTING_CERTIFICATES_EAB];
+           known == &settings[SETTING_CERTIFICATES_EAB] || setting_has_secret_urls(known->name);
 }
 
 void setting_keep(struct replication *r, const struct setting *known, struct slice value, struct buf *out)
@@ -257,7 +258,9 @@ void setting_keep(struct replication *r, const struct setting *known, struct sli
         forward_setting_write(value, &whole);
     else
         buf_append_slice(&whole, value);
-    if (has_secrets(known))
+    if (setting_has_secret_urls(known->name))
+        secret_seal_urls(r, known->name, buf_slice(&whole), out);
+    else if (has_secrets(known))
         secret_seal_words(r, known->name, "password=", buf_slice(&whole), out);
     else
         buf_append_slice(out, buf_slice(&whole));
@@ -267,9 +270,9 @@ void setting_keep(struct replication *r, const struct setting *known, struct sli
 /* Whether a word of this setting is an address or a host name. is_first: of its line. */
 static bool word_is_name(const struct setting *known, struct slice word, bool is_first)
 {
-    static const enum setting_id lists[] = {SETTING_POSTMASTER, SETTING_JOURNAL_TO,    SETTING_JOURNAL_OF,
-                                            SETTING_QUEUE_SRS,  SETTING_LOGINS_DOMAIN, SETTING_CERTIFICATES,
-                                            SETTING_MTA_STS,    SETTING_CLIENTS_SERVER};
+    static const enum setting_id lists[] = {SETTING_POSTMASTER, SETTING_JOURNAL_TO,     SETTING_JOURNAL_OF,
+                                            SETTING_QUEUE_SRS,  SETTING_LOGINS_DOMAIN,  SETTING_CERTIFICATES,
+                                            SETTING_MTA_STS,    SETTING_CLIENTS_SERVER, SETTING_ALERT_TO};
     if (idn_is_ascii(word) || word.n >= ADDRESS_TEXT_MAX || slice_find(word, '=') < word.n)
         return false;
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
@@ -300,9 +303,9 @@ bool setting_same(struct replication *r, const struct setting *known, struct sli
         return true; /* the domain alone: the secret stays */
     if (slice_eq(kept, value) || !has_secrets(known))
         return slice_eq(kept, value);
-    bool same = secret_open_words(r, known->name, "password=", kept, &a) == 0 &&
-                secret_open_words(r, known->name, "password=", value, &b) == 0 &&
-                slice_eq(buf_slice(&a), buf_slice(&b));
+    const char *key = setting_has_secret_urls(known->name) ? "" : "password=";
+    bool same = secret_open_words(r, known->name, key, kept, &a) == 0 &&
+                secret_open_words(r, known->name, key, value, &b) == 0 && slice_eq(buf_slice(&a), buf_slice(&b));
     buf_wipe(&a);
     buf_wipe(&b);
     return same;
