@@ -44,7 +44,8 @@ struct entry {
 
 struct dns {
     struct dns_channel *channel;
-    uv_idle_t idle; /* while lookups wait for an answer that is there */
+    struct dns_watch *watch; /* may be NULL */
+    uv_idle_t idle;          /* while lookups wait for an answer that is there */
     struct list ready;
     struct list buckets[BUCKETS], age;
     unsigned entries;
@@ -149,6 +150,8 @@ static void entry_answered(struct entry *e)
     struct dns *d = e->dns;
     if (d->closing)
         return;
+    if (d->watch)
+        dns_watch_note(d->watch, e->name, e->answer->result);
     bool temporary = e->answer->result == DNS_TEMPORARY;
     e->answer = mem_realloc(e->answer, answer_size(e));
     e->until_ms = clock_steady_ms() + (temporary ? DNS_KEEP_FAILED_MS : DNS_KEEP_MS);
@@ -329,6 +332,7 @@ int dns_new(uv_loop_t *loop, const struct dns_config *c, struct dns **d_r, struc
         mem_free(d);
         return r;
     }
+    d->watch = c->watched ? dns_watch_new(loop, d->channel) : NULL;
     uv_idle_init(loop, &d->idle);
     d->idle.data = d;
     *d_r = d;
@@ -343,6 +347,7 @@ void dns_free(struct dns **dp)
         return;
     d->closing = true;
     dns_channel_free(&d->channel); /* answers what is open, closes the sockets */
+    dns_watch_free(&d->watch);
     for (unsigned i = 0; i < BUCKETS; i++)
         LIST_EACH(it, tmp, &d->buckets[i]) {
             struct entry *e = container_of(it, struct entry, bucket);

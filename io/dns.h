@@ -34,6 +34,7 @@ struct dns_config {
     unsigned timeout_ms;  /* before a query is first repeated; c-ares may repeat it sooner. 0: 3000 */
     unsigned deadline_ms; /* of a query, over all servers; at most 16 s. 0: three times timeout_ms */
     bool validates;       /* the servers do (DNSSEC), and nobody can change what they say on the way here */
+    bool watched;         /* for dns_resolvers_are_down: a failed lookup causes test queries */
 };
 
 enum dns_result {
@@ -85,6 +86,9 @@ struct dns_lookup {
 int dns_new(uv_loop_t *loop, const struct dns_config *c, struct dns **d_r, struct err_detail *e);
 /* Lookups under way are forgotten. The memory goes when the loop has closed the handles. */
 void dns_free(struct dns **d);
+
+/* Does some watched instance get no answer to its test queries? Any thread. */
+bool dns_resolvers_are_down(void);
 
 void dns_mx(struct dns *d, const char *domain, struct dns_lookup *l);
 void dns_addresses(struct dns *d, const char *host, struct dns_lookup *l);

@@ -23,6 +23,11 @@ struct dns_direct *dns_direct_new(uv_loop_t *loop, ares_channel ares, struct sli
                                   ares_callback done, void *arg);
 void dns_direct_free(struct dns_direct **d); /* NULL is fine; `done` is not called afterwards */
 
+struct dns_watch;
+struct dns_watch *dns_watch_new(uv_loop_t *loop, struct dns_channel *channel);
+void dns_watch_note(struct dns_watch *w, const char *name, enum dns_result result); /* of each lookup */
+void dns_watch_free(struct dns_watch **w); /* after dns_channel_free; NULL is fine */
+
 /* What the answer's code says, as ares_query would tell it. */
 int dns_answer_status(int status, const unsigned char *in, int n);
 /* Fills `a` from the answer to an MX query. */

@@ -517,6 +517,8 @@ static void problems_tell(struct node *n, const struct replication_now *now)
     struct err_detail why;
     if (parsers_are_down(n->services.parsers, &why))
         member_problems_add(&found, PROBLEM_PARSER, "cannot start the parser process: %s", why.text);
+    ldap_service_tick(n->services.ldap, &found);
+    oidc_service_problems(n->services.oidc, &found);
     directory_sync_problems(n->directory_sync, &found);
     storage_monitor_tick(n->storage_monitor, now->is_leader, &found);
     backup_schedule_tick(n->backup_schedule, now, &found);
@@ -908,6 +910,7 @@ static int http_start(struct node *n, struct err_detail *e)
                                                                         .now = &n->health.now});
     if (!n->config->http_listen)
         return 0;
+    health_report_metrics(n->health_report, n->metrics);
     backup_age_metrics(n->metrics, &n->services);
     backup_records_metrics(n->metrics, &n->services);
     n->page = page_new(n->health_report, &n->http);

@@ -3,6 +3,7 @@
 #include "base/log.h"
 #include "node/backup/age.h"
 #include "node/backup/bucket_state.h"
+#include "node/cluster/problems.h"
 
 #include <math.h>
 
@@ -76,10 +77,14 @@ static int directory_record(struct services *s, const struct backup_destination 
                             struct err_detail *e)
 {
     json_t *all = backup_record_get(s, BACKUP_DIRECTORIES);
+    struct replication_now now;
+    replication_now(s->replication, &now);
     if (!all)
         all = json_array();
     json_array_remove(all, directory_index(all, d));
-    json_array_insert_new(all, 0, json_pack("{s:s, s:s, s:s}", "node", d->node, "folder", d->folder, "point", point));
+    json_array_insert_new(all, 0,
+                          json_pack("{s:s, s:s, s:s, s:I}", "node", d->node, "folder", d->folder, "point", point,
+                                    "member", (json_int_t)now.id));
     json_array_remove(all, DIRECTORIES_MAX);
     const int rc = backup_record_set(s, BACKUP_DIRECTORIES, all, e);
     json_decref(all);
@@ -186,6 +191,54 @@ json_t *backup_damage_get(const struct services *s, const char *name)
         return record;
     json_decref(record);
     return NULL;
+}
+
+/* ---- problems ---- */
+
+struct member_search {
+    const json_t *record;
+    bool found;
+};
+
+/* A replacement may have the name of the old node, but not its id. */
+static bool member_match(void *arg, const struct store_member *m)
+{
+    struct member_search *search = arg;
+    const uint64_t id = (uint64_t)backup_record_number(search->record, "member");
+    search->found = id ? id == m->id : slice_eq(m->name, slice_str(backup_record_text(search->record, "node")));
+    return !search->found;
+}
+
+static bool node_is_member(const struct services *s, const json_t *record)
+{
+    struct store_view *v;
+    struct member_search search = {.record = record};
+    if (store_view_open(s->store, &v) != 0)
+        return true;
+    store_member_each(v, member_match, &search);
+    store_view_close(&v);
+    return search.found;
+}
+
+void backup_records_problems(const struct services *s, bool has_bucket, struct member_problems *out)
+{
+    json_t *drill = backup_record_get(s, BACKUP_DRILL);
+    json_t *damage = backup_damage_get(s, BACKUP_DIRECTORY_DAMAGE);
+    json_t *directories = has_bucket ? NULL : backup_record_get(s, BACKUP_DIRECTORIES);
+    const json_t *newest = json_array_get(directories, 0);
+    if (backup_record_text(drill, "error") &&
+        (backup_record_text(drill, "folder") ? node_is_member(s, drill) : has_bucket))
+        member_problems_add(out, PROBLEM_BACKUP_DRILL, "the last restore drill failed: see mailctl backup status");
+    else if (damage && node_is_member(s, damage))
+        member_problems_add(out, PROBLEM_BACKUP_DIRECTORY, "the backup directory on %s was damaged",
+                            backup_record_text(damage, "node"));
+    if (newest && !node_is_member(s, newest))
+        member_problems_add(out, PROBLEM_BACKUP_NODE,
+                            "the newest backup is on %s, which was removed or replaced: back up on another node",
+                            backup_record_text(newest, "node"));
+    json_decref(directories);
+    json_decref(damage);
+    json_decref(drill);
 }
 
 /* ---- the summary ---- */

@@ -9,7 +9,8 @@
 
 #include <jansson.h>
 
-/* [{node, folder, point, suspect}], the most recently written first. suspect: the next run is to read everything. */
+/* [{node, folder, point, member, suspect}], the most recently written first. member: the id of the node, since 0.6.0.
+ * suspect: the next run is to read everything. */
 #define BACKUP_DIRECTORIES "backup.directories"
 /* {time_ms, node, folder, text}: what a run has last found missing or corrupt. */
 #define BACKUP_BUCKET_DAMAGE "backup.damage.bucket"
@@ -50,6 +51,8 @@ json_t *backup_damage_get(const struct services *s, const char *name);
 
 /* Adds backup_age_ms, drill_age_ms, drill_error and backup_damage to a result. */
 void backup_summary_add(const struct services *s, json_t *result);
+/* Adds the problems of drills and of directory backups. */
+void backup_records_problems(const struct services *s, bool has_bucket, struct member_problems *out);
 void backup_records_metrics(struct metrics *m, struct services *s);
 
 #endif

@@ -135,6 +135,7 @@ static void problems_add(const struct services *s, const struct bucket_state *st
     json_decref(damage);
     if (!st->paused && bucket_key_is_unexported(s, st))
         member_problems_add(problems, PROBLEM_BACKUP_KEY, "a restore would need a storage key that was never exported");
+    backup_records_problems(s, buf_len(&st->bucket) > 0, problems);
 }
 
 void backup_schedule_tick(struct backup_schedule *b, const struct replication_now *now,

@@ -1,6 +1,8 @@
 #include "node/cluster/health_report.h"
 
 #include "base/clock.h"
+#include "node/cluster/notices.h"
+#include "node/cluster/problem_table.h"
 #include "node/cluster/problems.h"
 #include "store/queue.h"
 
@@ -15,6 +17,7 @@ struct health_report {
     struct list waiting;
     int64_t made_ms; /* steady clock; 0: never */
     json_t *data;
+    unsigned counts[]; /* of the problems in `data`, by row of problem_kinds */
 };
 
 static json_t *number(uint64_t n)
@@ -54,8 +57,10 @@ static json_t *member_json(const struct replication_status *s, const struct memb
 
 static void problem_add(void *arg, const char *node, const char *code, struct slice what)
 {
-    json_t *root = arg;
+    struct health_report *r = arg;
+    json_t *root = r->data;
     struct problem_advice a;
+    r->counts[problem_kind_find(code) - problem_kinds]++;
     if (problem_explain(node, code, what, json_object_get(root, "leader") != NULL, &a))
         json_array_append_new(json_object_get(root, "problems"),
                               json_pack("{s:s, s:[s], s:s, s:s, s:s, s:s, s:s, s:s, s:b, s:b}", "node", node, "nodes",
@@ -120,7 +125,7 @@ static void members_write(struct health_report *r, json_t *root)
     }
     json_object_set_new(root, "members", members);
     json_object_set_new(root, "problems", json_array());
-    problems_find(s, r->source.services, problem_add, root);
+    problems_find(s, r->source.services, problem_add, r);
     health_report_group(json_object_get(root, "problems"), answering);
 }
 
@@ -137,8 +142,9 @@ static void mail_write(struct health_report *r, json_t *root)
     int64_t age = t.oldest_ms ? (replication_trusted_ms(r->source.services->replication) - t.oldest_ms) / 1000 : 0;
     json_object_set_new(root, "messages", number(stats.messages));
     json_object_set_new(root, "queue",
-                        json_pack("{s:I, s:I, s:I}", "messages", (json_int_t)t.items, "held", (json_int_t)t.held,
-                                  "oldest_s", (json_int_t)(age > 0 ? age : 0)));
+                        json_pack("{s:I, s:I, s:I, s:I}", "messages", (json_int_t)t.items, "quarantined",
+                                  (json_int_t)notices_quarantined(r->source.services->store), "held",
+                                  (json_int_t)t.held, "oldest_s", (json_int_t)(age > 0 ? age : 0)));
 }
 
 static void report_write(struct health_report *r)
@@ -147,12 +153,13 @@ static void report_write(struct health_report *r)
                              r->source.services->replication != NULL, "given_up", r->source.services->given_up != 0,
                              "not_ready", *r->source.not_ready, "voters", (int)r->source.now->voters, "reachable",
                              (int)r->source.now->voters_reachable);
+    json_decref(r->data);
+    r->data = root;
+    memset(r->counts, 0, problem_kind_count * sizeof r->counts[0]);
     if (r->source.services->replication) {
         members_write(r, root);
         mail_write(r, root);
     }
-    json_decref(r->data);
-    r->data = root;
 }
 
 static void status_got(struct task *t)
@@ -168,26 +175,63 @@ static void status_got(struct task *t)
     r->asking = false;
 }
 
+static bool is_fresh(const struct health_report *r)
+{
+    return r->made_ms && clock_steady_ms() - r->made_ms < FRESH_MS;
+}
+
+static void members_ask(struct health_report *r)
+{
+    if (r->asking)
+        return;
+    r->asking = true;
+    r->status = (struct replication_status){.task.run = status_got, .home = r->source.home, .timeout_ms = ASK_MS};
+    replication_status(r->source.services->replication, &r->status);
+}
+
 void health_report_get(struct health_report *r, struct health_report_request *request)
 {
     struct replication *replication = r->source.services->replication;
     if (!replication)
         report_write(r);
-    if (!replication || (r->made_ms && clock_steady_ms() - r->made_ms < FRESH_MS)) {
+    if (!replication || is_fresh(r)) {
         request->done(request, r->data);
         return;
     }
     list_append(&r->waiting, &request->link);
-    if (r->asking)
-        return;
-    r->asking = true;
-    r->status = (struct replication_status){.task.run = status_got, .home = r->source.home, .timeout_ms = ASK_MS};
-    replication_status(replication, &r->status);
+    members_ask(r);
+}
+
+/* A scrape never waits for other nodes: it gets the last report, and starts the next one. */
+static void problems_write(void *arg, const char *name, struct buf *out)
+{
+    struct health_report *r = arg;
+    for (size_t i = 0; i < problem_kind_count; i++)
+        buf_printf(out, "%s{code=\"%s\",grave=\"%s\"} %u\n", name, problem_kinds[i].code,
+                   problem_kinds[i].grave ? "yes" : "no", r->counts[i]);
+    if (r->source.services->replication && !is_fresh(r))
+        members_ask(r);
+}
+
+static double quarantined_read(void *store)
+{
+    return notices_quarantined(store);
+}
+
+void health_report_metrics(struct health_report *r, struct metrics *m)
+{
+    metrics_gauge_family(
+        m, "merlion_problems",
+        "Problems of the whole cluster, as mailctl status on this node lists them; up to one scrape old",
+        problems_write, r);
+    metrics_gauge(m, "merlion_queue_quarantined",
+                  "Quarantined messages; a lower bound if more than 5,000 messages are queued", NULL, quarantined_read,
+                  r->source.services->store);
 }
 
 struct health_report *health_report_new(const struct health_report_source *source)
 {
-    struct health_report *r = mem_zalloc(sizeof *r);
+    struct health_report *r = mem_zalloc(sizeof *r + problem_kind_count * sizeof r->counts[0]);
     r->source = *source;
     list_init(&r->waiting);
     return r;

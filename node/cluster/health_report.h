@@ -5,6 +5,7 @@
 #define NODE_CLUSTER_HEALTH_REPORT_H
 
 #include "base/list.h"
+#include "node/runtime/metrics.h"
 #include "node/runtime/services.h"
 
 #include <jansson.h>
@@ -29,6 +30,8 @@ struct health_report_request {
 struct health_report *health_report_new(const struct health_report_source *source);
 /* Calls request->done exactly once, within about a second, and possibly before it returns. */
 void health_report_get(struct health_report *r, struct health_report_request *request);
+/* Registers merlion_problems and merlion_queue_quarantined. */
+void health_report_metrics(struct health_report *r, struct metrics *m);
 /* After the loop has ended. */
 void health_report_free(struct health_report **r);
 

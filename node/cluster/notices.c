@@ -3,8 +3,10 @@
 #include "node/crash/report.h"
 #include "node/settings/settings.h"
 #include "store/dead_targets.h"
+#include "store/queue.h"
 
 #include <pthread.h>
+#include <stdatomic.h>
 
 static bool is_filter_expected(struct store *store)
 {
@@ -119,10 +121,55 @@ static json_t *crashes_notice(struct store *store)
     return notice;
 }
 
+/* ---- the quarantine ---- */
+
+enum { QUEUE_STEPS = 5000 };
+
+struct quarantine_count {
+    unsigned seen, found;
+    uint64_t last;
+};
+
+static bool item_count(void *arg, const struct store_queue_item *item)
+{
+    struct quarantine_count *c = arg;
+    c->found += (item->flags & QUEUE_QUARANTINED) && item->held;
+    c->last = item->id;
+    return ++c->seen < QUEUE_STEPS;
+}
+
+unsigned notices_quarantined(struct store *store)
+{
+    static _Atomic uint64_t after; /* the search stays at a part of the queue that has some */
+    struct quarantine_count c = {0};
+    struct store_queue_totals totals;
+    struct store_view *v;
+    if (store_view_open(store, &v) != 0)
+        return 0;
+    store_queue_totals(v, &totals);
+    if (totals.held > 0)
+        store_queue_item_each(v, atomic_load(&after), item_count, &c);
+    store_view_close(&v);
+    if (c.found == 0)
+        atomic_store(&after, c.seen == QUEUE_STEPS ? c.last : 0);
+    return c.found;
+}
+
+static json_t *quarantine_notice(struct store *store)
+{
+    const unsigned n = notices_quarantined(store);
+    if (n == 0)
+        return NULL;
+    return json_pack(
+        "{s:s, s:[], s:o}", "code", "mail-quarantined", "nodes", "text",
+        json_sprintf("quarantined messages: %u. See mailctl queue list --quarantined, then release or cancel them", n));
+}
+
 void notices_add(const struct replication_status *s, struct store *store, json_t *status)
 {
     json_t *notices = json_pack(
-        "[o*, o*, o*, o*]", crashes_notice(store), is_filter_expected(store) ? no_filter_notice(s) : NULL,
+        "[o*, o*, o*, o*, o*]", crashes_notice(store), quarantine_notice(store),
+        is_filter_expected(store) ? no_filter_notice(s) : NULL,
         aliases_notice(
             aliases_find(store, false), "alias-leads-nowhere", "aliases that lead nowhere",
             "Their mail is rejected, but postmaster's goes to the setting postmaster, or else to an ordinary "

@@ -200,9 +200,11 @@ export function healthView(nodeActions = () => null) {
   const interruption = stack(spinner());
   const verdict = area(h("div", { role: "status", class: "stack" }), verdictCard);
   const problems = area(stack(), (/** @type {Data[]} */ list) => list.map(problemNotice));
+  const quarantine = area(stack(), (/** @type {number} */ n) => n > 0 &&
+    notice("neutral", `${count(n, "message is", "messages are")} in the quarantine of the outbound queue, to be released or canceled.`));
   const nodes = nodeList(nodeActions);
   const traffic = trafficCharts();
-  const details = stack(problems.element, h("h2", {}, "Mail"), traffic.element, h("h2", {}, "Nodes"), nodes.element);
+  const details = stack(problems.element, quarantine.element, h("h2", {}, "Mail"), traffic.element, h("h2", {}, "Nodes"), nodes.element);
   const body = stack(verdict.element, details);
   body.hidden = true;
   return {
@@ -217,6 +219,7 @@ export function healthView(nodeActions = () => null) {
       if (details.hidden)
         return;
       problems.show([...health.problems].sort((a, b) => b.grave - a.grave));
+      quarantine.show(health.queue?.quarantined ?? 0);
       nodes.show(health.members);
       traffic.show(health);
     },

@@ -47,5 +47,5 @@ ADMIN_OPERATION(cluster_health, 50, cluster_health,
               "version?, behind?:int, missing?:int, "
               "uptime_s?:int, connections?:int, taken?:int, sent?:int, disk_free?:int, disk_size?:int}], "
               "problems?:[{node, nodes:[string], code, title, advice, command, fix, runbook, anywhere:bool, grave:bool}], "
-              "messages?:int, queue?:{messages:int, held:int, oldest_s:int}}"},
+              "messages?:int, queue?:{messages:int, held:int, quarantined:int, oldest_s:int}}"},
     .access = {.roles = AUDITOR})

@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/hash.h"
 #include "base/log.h"
+#include "node/cluster/problems.h"
 #include "node/directory/ldap/mapping.h"
 #include "store/attributes.h"
 
@@ -14,12 +15,23 @@ enum {
     CHECK_TIMEOUTS = 3, /* a check takes at most this many times the timeout, and one more for each further server */
     RETRY_MS = 2000,    /* until a failed server is tried again, if no other server works */
     RETRY_PREFERRED_MS = 60000, /* the same while another server works */
+    OUTAGES_MAX = 16,
+    OUTAGE_TEST_MS = 5000,
+};
+
+/* A domain for which no server has answered a login. Tests look up that user's entry, without a password, until one does. */
+struct outage {
+    uint64_t domain_hash, account; /* account 0: unused */
+    int64_t due_ms;
+    bool testing, confirmed;
+    struct credential_check test;
 };
 
 struct ldap_service {
     struct services *services;
     struct ldap_pool *pool;
-    pthread_mutex_t lock; /* for every struct health */
+    pthread_mutex_t lock; /* for every struct health, and the outages */
+    struct outage outages[OUTAGES_MAX];
     struct counter *accepted, *denied, *unavailable;
 };
 
@@ -45,6 +57,8 @@ struct login {
     struct ldap_job job;
     struct ldap_service *service;
     struct credential_check *check;
+    struct outage *outage; /* that it tests; NULL: it is a real login */
+    uint64_t domain_hash;
     struct ldap_worker *worker;
     struct connection *connection;
     int64_t queued_ms, deadline_ms;
@@ -103,6 +117,8 @@ static void server_report(const struct login *l, unsigned server, int status, co
     bool changed = conclusive && h->down != (status != 0);
     *h = (struct server_health){.down = h->down != changed, .failed_ms = now_ms};
     pthread_mutex_unlock(&l->service->lock);
+    if (l->outage)
+        return;
     if (changed && status)
         log_event(LOG_WARN, "directory server failed", LOG_S("server", url), LOG_S("why", e->text));
     else if (changed)
@@ -288,7 +304,8 @@ static bool server_ask(struct login *l, unsigned server)
     return rc == 0 || (rc != ERR_PROTOCOL && !l->check->repeatable);
 }
 
-static void servers_ask(struct login *l)
+/* False: every server has failed. */
+static bool servers_ask(struct login *l)
 {
     static const int64_t pauses_ms[] = {RETRY_PREFERRED_MS, RETRY_MS};
     bool tried[LDAP_SERVERS_MAX] = {false};
@@ -299,8 +316,35 @@ static void servers_ask(struct login *l)
                 continue;
             tried[i] = true;
             if (server_ask(l, i))
-                return;
+                return true;
         }
+    return false;
+}
+
+static void outage_suspect(const struct login *l)
+{
+    struct ldap_service *s = l->service;
+    struct outage *unused = NULL;
+    bool known = false;
+    pthread_mutex_lock(&s->lock);
+    for (struct outage *o = s->outages; o < s->outages + OUTAGES_MAX; o++) {
+        known |= o->account && o->domain_hash == l->domain_hash;
+        unused = o->account ? unused : o;
+    }
+    if (unused && !known)
+        *unused = (struct outage){
+            .domain_hash = l->domain_hash, .account = l->check->account, .due_ms = clock_steady_ms() + OUTAGE_TEST_MS};
+    pthread_mutex_unlock(&s->lock);
+}
+
+static void outage_tested(const struct login *l, bool failed)
+{
+    pthread_mutex_lock(&l->service->lock);
+    *l->outage = (struct outage){.domain_hash = l->outage->domain_hash,
+                                 .account = failed ? l->outage->account : 0,
+                                 .due_ms = clock_steady_ms() + OUTAGE_TEST_MS,
+                                 .confirmed = failed};
+    pthread_mutex_unlock(&l->service->lock);
 }
 
 static void login_run(struct ldap_job *job, struct ldap_worker *worker)
@@ -312,9 +356,15 @@ static void login_run(struct ldap_job *job, struct ldap_worker *worker)
     }
     l->worker = worker;
     l->connection = worker->kept;
-    if (login_prepare(l) == 0)
-        servers_ask(l);
-    finish(l->service, l->check);
+    const int rc = login_prepare(l);
+    const bool failed = rc == 0 ? !servers_ask(l) : rc == ERR_UNAVAILABLE;
+    if (l->outage) {
+        outage_tested(l, failed);
+    } else {
+        if (failed)
+            outage_suspect(l);
+        finish(l->service, l->check);
+    }
     buf_close(&l->filter);
     arena_close(&l->arena);
     mem_free(l);
@@ -331,7 +381,9 @@ static int login_submit(struct ldap_service *service, struct credential_check *c
         return fail(check, ERR_UNAVAILABLE, "the node is not serving");
     struct login *l = mem_alloc(sizeof *l);
     *l = (struct login){.job.run = login_run, .service = service, .check = check, .queued_ms = clock_steady_ms()};
-    int rc = ldap_pool_submit(service->pool, account_domain(v, check->account), &l->job);
+    const struct slice domain = account_domain(v, check->account);
+    l->domain_hash = checksum64(domain);
+    int rc = ldap_pool_submit(service->pool, domain, &l->job);
     store_view_close(&v);
     if (rc == 0)
         return 0;
@@ -349,6 +401,34 @@ void ldap_password_check(struct ldap_service *service, struct credential_check *
     check->password_stamp = 0;
     if (login_submit(service, check) != 0)
         finish(service, check);
+}
+
+/* In a queue of its own, so that it neither delays logins nor takes their turn at a server. */
+static void outage_test(struct ldap_service *s, struct outage *o)
+{
+    const char key[] = {'@', (char)('a' + (o - s->outages))};
+    struct login *l = mem_alloc(sizeof *l);
+    o->test = (struct credential_check){.account = o->account, .lookup_only = true};
+    *l = (struct login){
+        .job.run = login_run, .service = s, .check = &o->test, .outage = o, .queued_ms = clock_steady_ms()};
+    o->testing = ldap_pool_submit(s->pool, slice_make(key, sizeof key), &l->job) == 0;
+    if (!o->testing)
+        mem_free(l);
+}
+
+void ldap_service_tick(struct ldap_service *service, struct member_problems *out)
+{
+    bool confirmed = false;
+    pthread_mutex_lock(&service->lock);
+    for (struct outage *o = service->outages; o < service->outages + OUTAGES_MAX; o++) {
+        if (o->account && !o->testing && clock_steady_ms() >= o->due_ms)
+            outage_test(service, o);
+        confirmed |= o->confirmed;
+    }
+    pthread_mutex_unlock(&service->lock);
+    if (confirmed)
+        member_problems_add(out, PROBLEM_DIRECTORY_UNAVAILABLE,
+                            "it cannot check passwords with a directory: run mailctl directory test on that node");
 }
 
 int ldap_service_submit(struct ldap_service *service, struct ldap_job *job)

@@ -12,6 +12,9 @@ struct ldap_service *ldap_service_new(struct services *services, struct metrics 
 void ldap_service_stop(struct ldap_service *service);
 void ldap_service_free(struct ldap_service **service);
 
+/* Main thread, several times a second. Tests the directories that have failed a login, and reports those that still fail. */
+void ldap_service_tick(struct ldap_service *service, struct member_problems *out);
+
 /* Runs an administrator's job on threads that logins do not use. Results as ldap_pool_submit. */
 int ldap_service_submit(struct ldap_service *service, struct ldap_job *job);
 

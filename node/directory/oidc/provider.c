@@ -134,6 +134,8 @@ void provider_record(struct provider *p, enum provider_request kind, const char 
     p->failure[kind].text[0] = 0;
     if (why)
         err_set(&p->failure[kind], 0, "%.200s%s%s", url ? url : "", url ? ": " : "", why);
+    if (why)
+        p->failed_ms = clock_steady_ms();
     if (why && !was_failing)
         log_event(LOG_WARN, "OIDC request failed", LOG_S("domain", p->domain), LOG_S("request", name),
                   LOG_S("why", p->failure[kind].text));

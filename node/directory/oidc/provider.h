@@ -50,6 +50,7 @@ struct provider {
     struct endpoint keys_endpoint, introspection_endpoint, authorization_endpoint, token_endpoint, userinfo_endpoint;
     struct jwks *keys;
     struct err_detail failure[PROVIDER_REQUESTS]; /* of the last request of each kind; "" if it succeeded */
+    int64_t failed_ms;                            /* steady time of the last failed request */
     /* The refresh. */
     uv_timer_t timer;
     struct fetch fetch;

@@ -1,9 +1,11 @@
 #include "node/directory/oidc/service.h"
 
+#include "base/clock.h"
 #include "base/hash.h"
 #include "base/mem.h"
 #include "io/dns.h"
 #include "io/loop.h"
+#include "node/cluster/problems.h"
 #include "node/directory/oidc/authorization.h"
 #include "node/directory/oidc/check.h"
 #include "node/directory/oidc/probe.h"
@@ -14,8 +16,10 @@
 
 enum {
     BUCKETS = 1024,
-    SWEEP_MS = 30000,
-    SCAN_STEP = 1000, /* domains that one turn of the loop looks at */
+    SWEEP_MS = 3000,
+    MAINTAIN_SWEEPS = 10,
+    REPORTED_MS = 5 * 60 * 1000, /* only a login can show that introspection works again */
+    SCAN_STEP = 1000,            /* domains that one turn of the loop looks at */
 };
 
 struct provider_entry {
@@ -28,7 +32,7 @@ struct oidc_service {
     struct loop loop;
     pthread_mutex_t lock;
     bool stopped; /* under the lock: nothing more may be posted */
-    _Atomic bool in_use, change_posted;
+    _Atomic bool in_use, change_posted, has_problem;
     _Atomic unsigned failing;
     struct counter *accepted, *refused, *unavailable;
     struct task change, stop;
@@ -36,6 +40,7 @@ struct oidc_service {
     struct provider_context context;
     struct provider_entry *providers[BUCKETS]; /* by domain; created by the first login */
     struct list probes;
+    unsigned sweeps;
     uv_timer_t sweep_timer, scan_timer;
     char used_by[ADDRESS_TEXT_MAX]; /* a domain that had a provider when last seen */
     char scanned[ADDRESS_TEXT_MAX]; /* the last domain that the scan has seen; "": none yet */
@@ -162,6 +167,8 @@ static void sweep(uv_timer_t *timer)
     struct oidc_service *s = timer->data;
     struct store_view *v;
     unsigned failing = 0;
+    bool has_problem = false;
+    const bool maintains = ++s->sweeps % MAINTAIN_SWEEPS == 0;
     loop_timer_beat(timer, sweep, SWEEP_MS);
     if (store_view_open(s->context.services->store, &v) != 0)
         return;
@@ -172,14 +179,25 @@ static void sweep(uv_timer_t *timer)
                 entry_remove(at);
                 continue;
             }
-            provider_maintain(p);
+            if (maintains)
+                provider_maintain(p);
+            has_problem |= provider_is_failing(p) && clock_steady_ms() - p->failed_ms < REPORTED_MS;
             failing += provider_is_failing(p);
             at = &(*at)->next;
         }
     store_view_close(&v);
     atomic_store(&s->failing, failing);
-    if (!uv_is_active((uv_handle_t *)&s->scan_timer)) /* a restore writes attributes without a notification */
+    atomic_store(&s->has_problem, has_problem);
+    if (maintains &&
+        !uv_is_active((uv_handle_t *)&s->scan_timer)) /* a restore writes attributes without a notification */
         scan_begin(s);
+}
+
+void oidc_service_problems(struct oidc_service *s, struct member_problems *out)
+{
+    if (atomic_load(&s->has_problem))
+        member_problems_add(out, PROBLEM_OIDC,
+                            "requests to an OpenID provider fail: run mailctl oidc test on that node");
 }
 
 /* ---- checks ---- */

@@ -230,10 +230,13 @@ void checks_problem(const struct checks *c, struct member_problems *out)
         milter_silent = milter_silent || milter_is_silent(c->milters[i]);
     if (c->filter && filter_is_silent(c->filter))
         member_problems_add(out, PROBLEM_FILTER, "the spam filter is not responding");
-    else if (milter_silent)
-        member_problems_add(out, PROBLEM_MILTER, "a milter is not responding");
     else if (c->teacher && teacher_is_silent(c->teacher))
         member_problems_add(out, PROBLEM_FILTER_CONTROLLER, "the spam filter's controller is not responding");
+    if (milter_silent)
+        member_problems_add(out, PROBLEM_MILTER, "a milter is not responding");
+    if (dns_resolvers_are_down()) /* the queue's lookups count too */
+        member_problems_add(out, PROBLEM_RESOLVER,
+                            "no DNS resolver answers: check [queue] resolvers in maild.conf, or /etc/resolv.conf");
     else if (lists_are_silent(c))
         member_problems_add(out, PROBLEM_BLOCKLIST, "a DNS blocklist gives this node's resolver no valid response");
 }
@@ -269,7 +272,7 @@ int checks_start(struct services *s, const struct checks_config *config, struct 
     c->services = s;
     list_init(&c->runs);
     ENSURE(loop_init(&c->loop, "checks") == 0 && uv_sem_init(&c->drained, 0) == 0);
-    int rc = dns_new(&c->loop.uv, &(struct dns_config){.servers = config->resolvers}, &c->dns, e);
+    int rc = dns_new(&c->loop.uv, &(struct dns_config){.servers = config->resolvers, .watched = true}, &c->dns, e);
     if (rc) {
         loop_close(&c->loop);
         mem_free(c);

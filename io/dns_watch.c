@@ -1,0 +1,91 @@
+/* Tells a dead resolver from a broken domain. After a failed lookup, it asks for the root zone and for the last name that was
+ * found, in turn, until an answer comes. The thread of its loop. */
+#include "io/dns_internal.h"
+
+#include "base/mem.h"
+
+#include <arpa/nameser.h>
+#include <stdatomic.h>
+#include <stdio.h>
+
+enum { PAUSE_MS = 2000, FAILURES_MIN = 2 };
+
+struct dns_watch {
+    struct dns_channel *channel;
+    uv_timer_t timer;
+    bool asking;
+    uint64_t failures;            /* of checks, in a row */
+    char found[DNS_NAME_MAX + 1]; /* an internal resolver may refuse the root zone */
+};
+
+static _Atomic unsigned watches_down;
+
+bool dns_resolvers_are_down(void)
+{
+    return atomic_load(&watches_down) > 0;
+}
+
+static void suspicion_end(struct dns_watch *w)
+{
+    if (w->failures >= FAILURES_MIN)
+        atomic_fetch_sub(&watches_down, 1);
+    w->failures = 0;
+    uv_timer_stop(&w->timer);
+}
+
+static void check_begin(uv_timer_t *timer);
+
+static void check_done(void *arg, int status, int timeouts, unsigned char *in, int n)
+{
+    struct dns_watch *w = arg;
+    (void)timeouts;
+    w->asking = false;
+    status = dns_answer_status(status, in, n);
+    if (status == ARES_SUCCESS || status == ARES_ENODATA || status == ARES_ENOTFOUND) {
+        suspicion_end(w);
+        return;
+    }
+    if (++w->failures == FAILURES_MIN)
+        atomic_fetch_add(&watches_down, 1);
+    uv_timer_start(&w->timer, check_begin, PAUSE_MS, 0);
+}
+
+static void check_begin(uv_timer_t *timer)
+{
+    struct dns_watch *w = timer->data;
+    w->asking = true;
+    dns_channel_ask(w->channel, w->failures % 2 ? w->found : ".", ns_t_mx, check_done, w);
+}
+
+void dns_watch_note(struct dns_watch *w, const char *name, enum dns_result result)
+{
+    if (result == DNS_FOUND) {
+        snprintf(w->found, sizeof w->found, "%s", name);
+        suspicion_end(w);
+    } else if (result == DNS_TEMPORARY && !w->asking && !uv_is_active((uv_handle_t *)&w->timer)) {
+        uv_timer_start(&w->timer, check_begin, PAUSE_MS, 0);
+    }
+}
+
+struct dns_watch *dns_watch_new(uv_loop_t *loop, struct dns_channel *channel)
+{
+    struct dns_watch *w = mem_alloc(sizeof *w);
+    *w = (struct dns_watch){.channel = channel, .found = "."};
+    uv_timer_init(loop, &w->timer);
+    w->timer.data = w;
+    return w;
+}
+
+static void timer_closed(uv_handle_t *timer)
+{
+    mem_free(timer->data);
+}
+
+void dns_watch_free(struct dns_watch **w)
+{
+    if (!*w)
+        return;
+    suspicion_end(*w);
+    uv_close((uv_handle_t *)&(*w)->timer, timer_closed);
+    *w = NULL;
+}
