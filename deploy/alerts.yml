@@ -68,6 +68,22 @@ groups:
           summary: "The cluster's clocks have jumped by {{ $value | humanizeDuration }}"
           description: "Correct the clocks. If they are right, run: mailctl cluster confirm-time"
 
+      # ---- every problem of mailctl status, except for the codes that other rules cover ----
+      - alert: MerlionGraveProblem
+        expr: max by (job, code) (merlion_problems{grave="yes",code!~"disk-stalled|worker-hung|second-zone-away|mail-in-one-zone|replicas-differ|bodies-lost|(disk|state|memory)-full|storage-packs-damaged"}) > 0
+        for: 2m
+        labels: { severity: page }
+        annotations:
+          summary: "The cluster reports the problem {{ $labels.code }}"
+          description: "mailctl status shows the nodes, the cause and the runbook. guide/monitoring.md lists the codes."
+      - alert: MerlionProblem
+        expr: max by (job, code) (merlion_problems{grave="no",code!~"no-leader|unreachable|clock-(skew|jump)|log-dropping|body-link-stalled|backup-(drill-failed|directory-damaged)|outbound-rate-limited|(filter|milter)-unreachable|parser-unavailable|(message|request)-blocked|sending-suspended|storage-(failing|packs-shared|recall-blocked)|directory-sync-(stale|held)|oidc-provider-failing"}) > 0
+        for: 10m
+        labels: { severity: ticket }
+        annotations:
+          summary: "The cluster reports the problem {{ $labels.code }}"
+          description: "mailctl status shows the nodes, the cause and the runbook. guide/monitoring.md lists the codes."
+
       # ---- slow nodes and links ----
       - alert: MerlionDiskStalled
         expr: merlion_disk_stalled == 1

@@ -41,6 +41,22 @@ tests:
       - { series: 'process_max_fds{job="merlion",instance="n1"}', values: 262144x600 }
     promql_expr_test: [{ eval_time: 100m, expr: &firing 'count by (alertname) (ALERTS{alertstate="firing"})', exp_samples: [] }]
 
+  - name: problems without a rule of their own, once for the cluster
+    interval: 30s
+    input_series:
+      - { series: 'merlion_problems{job="merlion",instance="n1",code="resolver-unavailable",grave="yes"}', values: 2x60 }
+      - { series: 'merlion_problems{job="merlion",instance="n2",code="resolver-unavailable",grave="yes"}', values: 2x60 }
+      - { series: 'merlion_problems{job="merlion",instance="n1",code="connection-limit",grave="yes"}', values: 0x60 }
+      - { series: 'merlion_problems{job="merlion",instance="n1",code="disk-full",grave="yes"}', values: 1x60 }
+      - { series: 'merlion_problems{job="merlion",instance="n1",code="backup-node-removed",grave="no"}', values: 1x60 }
+      - { series: 'merlion_problems{job="merlion",instance="n1",code="unreachable",grave="no"}', values: 1x60 }
+    promql_expr_test:
+      - eval_time: 20m
+        expr: *firing
+        exp_samples:
+          - { labels: '{alertname="MerlionGraveProblem"}', value: 1 }
+          - { labels: '{alertname="MerlionProblem"}', value: 1 }
+
   - name: a tiebreaker is never ready, and a slow node, a bad link and a stalled disk are named
     interval: 30s
     input_series:

@@ -34,6 +34,8 @@ def quarantined(w, *addresses):
     def rows():
         return sorted((r["recipients"], r["state"], r["quarantined"]) for r in w.queue())
     wait_for(lambda: rows() == [([a], "held", True) for a in sorted(addresses)], 30, lambda: f"queued: {rows()}")
+    notices = [notice["code"] for notice in w.cluster.status(w.node)["notices"]]
+    check(("mail-quarantined" in notices) == bool(addresses) == bool(w.node.metric("merlion_queue_quarantined")), f"notices: {notices}")
 
 
 def recipients(w, name):
