@@ -12,8 +12,6 @@
 #include "ctl/user_export.h"
 #include "protocol/admin/codec.h"
 
-#include <assert.h>
-
 /* "-": passwords of smarthosts are not for the command line. */
 static int setting_value_read(struct options *o, struct err_detail *detail)
 {
@@ -122,7 +120,7 @@ const struct command *command_of(const struct options *o)
 
     for (size_t i = 0; i < sizeof commands / sizeof commands[0]; i++) {
         const struct admin_verb *verb = admin_verb_find(commands[i].verb);
-        assert(verb); /* a misspelled row fails every command */
+        ENSURE(verb); /* a misspelled row fails every command */
         if (verb == o->verb)
             return &commands[i];
     }

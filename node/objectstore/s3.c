@@ -31,7 +31,6 @@ struct s3 {
     struct storage_config config;
     struct s3_options options;
     struct s3_counters own_counters;
-    _Atomic bool canceled;
     _Atomic bool omits_md5;
 
     pthread_mutex_t lock; /* what follows */
@@ -42,7 +41,7 @@ struct s3 {
 
 static bool is_canceled(const struct s3 *s)
 {
-    return s->canceled || (s->options.canceled && *s->options.canceled);
+    return s->options.canceled && *s->options.canceled;
 }
 
 /* ---- connections ---- */
@@ -65,7 +64,7 @@ static int attempt(struct s3 *s, struct s3_request *r, struct err_detail *e)
 {
     struct s3_connection *c = idle_take(s);
     if (!c)
-        c = s3_connection_new(&s->config, &s->options, &s->canceled);
+        c = s3_connection_new(&s->config, &s->options);
     const int rc = s3_connection_run(c, r, e);
     pthread_mutex_lock(&s->lock);
     const bool keep = s->idle_n < IDLE_MAX;
@@ -328,11 +327,6 @@ struct bucket *s3_bucket(struct s3 *s)
 struct s3_caller *s3_caller(struct s3 *s)
 {
     return &s->caller;
-}
-
-void s3_cancel(struct s3 *s)
-{
-    s->canceled = true;
 }
 
 void s3_health(struct s3 *s, struct s3_health *h_r)

@@ -25,7 +25,7 @@ enum { S3_PATIENCE_MS = 5 * 60 * 1000 };
 /* What it points to must outlive the client. All zero is fine. */
 struct s3_options {
     struct s3_counters *counters;
-    const _Atomic bool *canceled; /* once true, it acts as s3_cancel */
+    const _Atomic bool *canceled; /* once true, calls return ERR_CANCELED within a tenth of a second */
     unsigned stall_ms; /* a read fails after this long without progress, a write after three times that; 0: 10 s */
     /* For background work and restores. While the server throttles or reports its own failure (408, 429, 5xx), a call backs off
      * with jitter for up to this long. Timeouts are then retried like broken connections, and there is no circuit
@@ -46,8 +46,6 @@ void s3_free(struct s3 **s);
 struct bucket *s3_bucket(struct s3 *s);
 /* For requests that struct bucket does not offer (node/objectstore/s3_lock.h). */
 struct s3_caller *s3_caller(struct s3 *s);
-/* Running calls return ERR_CANCELED within a tenth of a second, and later ones at once. */
-void s3_cancel(struct s3 *s);
 
 struct s3_health {
     int64_t failing_since_ms, failed_ms; /* wall clock: the first and the last of the present failures; 0: none */

@@ -26,7 +26,6 @@ static const char *const method_names[S3_METHODS] = {"GET", "PUT", "DELETE"};
 struct s3_connection {
     const struct storage_config *config;
     const struct s3_options *options;
-    const _Atomic bool *canceled;
     CURLM *multi; /* keeps the connection between requests */
     struct libcurl_request curl;
 
@@ -232,7 +231,7 @@ static int transfer(struct s3_connection *c, int64_t stall_ms, CURLcode *result_
     const int64_t began_ms = clock_steady_ms();
     int64_t progress_ms = began_ms;
     curl_off_t moved = 0;
-    while (!*c->canceled && !(c->options->canceled && *c->options->canceled)) {
+    while (!(c->options->canceled && *c->options->canceled)) {
         int count;
         if (curl_multi_perform(c->multi, &count) != CURLM_OK)
             return err_set(e, ERR_UNAVAILABLE, "libcurl cannot run the request");
@@ -303,13 +302,11 @@ int s3_connection_run(struct s3_connection *c, struct s3_request *r, struct err_
     return rc;
 }
 
-struct s3_connection *s3_connection_new(const struct storage_config *config, const struct s3_options *o,
-                                        const _Atomic bool *canceled)
+struct s3_connection *s3_connection_new(const struct storage_config *config, const struct s3_options *o)
 {
     struct s3_connection *c = mem_zalloc(sizeof *c);
     c->config = config;
     c->options = o;
-    c->canceled = canceled;
     c->multi = curl_multi_init();
     if (!c->multi)
         mem_lacking(0);

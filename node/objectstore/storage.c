@@ -351,8 +351,3 @@ const struct s3_counters *storage_counters(struct storage *st)
 {
     return &st->counters;
 }
-
-const _Atomic bool *storage_canceled(struct storage *st)
-{
-    return &st->canceled;
-}

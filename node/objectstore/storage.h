@@ -51,9 +51,6 @@ struct storage_job {
 /* Main thread, which is also `home`. ERR_BUSY: too many are running. ERR_CANCELED. */
 int storage_job_start(struct storage *st, struct storage_job *j);
 
-/* For s3_options.canceled of other clients: true after storage_cancel. */
-const _Atomic bool *storage_canceled(struct storage *st);
-
 /* Of the requests through storage_access, since the node started. */
 const struct s3_counters *storage_counters(struct storage *st);
 /* All zero without a bucket. Makes no request. */

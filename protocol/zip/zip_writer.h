@@ -2,7 +2,9 @@
  *
  *   (zip_entry_begin, zip_entry_write..., zip_entry_end)...  the collected directory records  zip_end
  *
- * A reader finds the entries by the records at the end, so it rejects an archive that was cut off. */
+ * A reader finds the entries by the records at the end, so it rejects an archive that was cut off.
+ *
+ * libarchive does not stream these records: it keeps them in memory (93 MB for a million messages), and writes them in one call. */
 #ifndef PROTOCOL_ZIP_ZIP_WRITER_H
 #define PROTOCOL_ZIP_ZIP_WRITER_H
 

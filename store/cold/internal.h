@@ -97,7 +97,6 @@ int engine_propose(struct cold_engine *g, const Merlion__Command *c);
 /* upload.c */
 int upload_begin(struct cold_engine *g, size_t expected);
 void upload_add(struct cold_engine *g, uint64_t email_id, struct slice record);
-uint64_t upload_bytes(const struct cold_engine *g);
 /* Commits the pack's name, uploads it, reads it back, and commits its locations. Call it again after an error. */
 int upload_finish(struct cold_engine *g);
 void upload_drop(struct cold_engine *g);

@@ -32,11 +32,6 @@ void upload_add(struct cold_engine *g, uint64_t email_id, struct slice record)
     buf_put_u64(&g->upload.email_ids, email_id);
 }
 
-uint64_t upload_bytes(const struct cold_engine *g)
-{
-    return buf_len(&g->upload.writer.data);
-}
-
 void upload_drop(struct cold_engine *g)
 {
     pack_writer_close(&g->upload.writer);

@@ -271,15 +271,6 @@ int ldap_config_parse(struct slice stored, struct ldap_config *config_r, struct 
     return rc;
 }
 
-int ldap_config_load(struct store_view *v, struct slice domain, struct ldap_config *config_r, struct err_detail *e)
-{
-    struct slice stored;
-    *config_r = (struct ldap_config){0};
-    if (store_attribute_get(v, owner_domain(domain), SLICE_LITERAL(ATTRIBUTE_LDAP), &stored) != 0)
-        return err_set(e, ERR_NOTFOUND, "%.*s has no directory", (int)domain.n, (const char *)domain.p);
-    return ldap_config_parse(stored, config_r, e);
-}
-
 void ldap_config_close(struct ldap_config *config)
 {
     buf_wipe(&config->unsealed_password);

@@ -68,8 +68,6 @@ struct ldap_config {
 int ldap_config_from_json(const json_t *object, struct ldap_config *config_r, struct err_detail *e);
 /* The same for the text of the attribute. */
 int ldap_config_parse(struct slice stored, struct ldap_config *config_r, struct err_detail *e);
-/* The same for a canonical domain name; ERR_NOTFOUND if the domain has no directory. The result outlives the view. */
-int ldap_config_load(struct store_view *v, struct slice domain, struct ldap_config *config_r, struct err_detail *e);
 void ldap_config_close(struct ldap_config *config);
 
 /* The data format from which all nodes understand the configuration. */
