@@ -29,6 +29,8 @@ struct clock_gaps clock_gaps_parse(struct slice text);
 void clock_gaps_write(const struct clock_gaps *g, struct buf *out);
 /* Opens, refreshes or ends the newest gap. True: g has changed. */
 bool clock_gaps_update(struct clock_gaps *g, int64_t trusted_ms, int64_t jump_ms);
+/* False between a forward jump and its record: stamps cannot be compared with outside times then. */
+bool clock_gaps_cover(const struct clock_gaps *g, int64_t jump_ms);
 
 /* The latest time that an outside clock may have shown at this trusted time or state time. */
 int64_t clock_gaps_latest_ms(const struct clock_gaps *g, int64_t stamp_ms);

@@ -70,6 +70,12 @@ bool clock_gaps_update(struct clock_gaps *g, int64_t trusted_ms, int64_t jump_ms
     return true;
 }
 
+/* Nodes measure a jump slightly differently from the leader that recorded it. */
+bool clock_gaps_cover(const struct clock_gaps *g, int64_t jump_ms)
+{
+    return jump_ms <= 0 || (g->n > 0 && jump_ms <= g->all->jump_ms + INT64_C(2) * PRECISION_MS && g->all->end_ms == 0);
+}
+
 /* Nothing in a gap happened after its end. That also bounds the effect of clocks that were wrong by years. */
 static int64_t lag_of(const struct clock_gap *gap, int64_t stamp_ms)
 {

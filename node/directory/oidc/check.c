@@ -205,6 +205,12 @@ static bool claims_accept(struct token_check *c, const json_t *claims)
             token_check_end(c, ERR_UNAVAILABLE, "cannot read the metadata store");
             return false;
         }
+        const struct clock_gaps gaps = clock_gaps_get(v);
+        if (!clock_gaps_cover(&gaps, replication_clock_jump_ms(c->provider->context->services->replication))) {
+            store_view_close(&v);
+            token_check_end(c, ERR_UNAVAILABLE, "the clocks have jumped, and the leader has not recorded that yet");
+            return false;
+        }
         refusal = account_match(c, v, claims, &result);
         store_view_close(&v);
     }

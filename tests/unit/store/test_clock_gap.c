@@ -41,6 +41,19 @@ static void test_stamps(void **state)
     }
 }
 
+static void test_cover(void **state)
+{
+    struct clock_gaps g = {0};
+    (void)state;
+    assert_true(clock_gaps_cover(&g, 0) && clock_gaps_cover(&g, -JUMP));
+    assert_false(clock_gaps_cover(&g, JUMP));
+    clock_gaps_update(&g, START, JUMP);
+    assert_true(clock_gaps_cover(&g, JUMP));
+    assert_false(clock_gaps_cover(&g, JUMP + HOUR));
+    clock_gaps_update(&g, START + HOUR, 0);
+    assert_false(clock_gaps_cover(&g, JUMP));
+}
+
 static void test_record(void **state)
 {
     struct clock_gaps g = clock_gaps_parse(SLICE_LITERAL("1 2 3 4 5 6 x"));
@@ -62,6 +75,7 @@ static void test_record(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_stamps), cmocka_unit_test(test_record)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_stamps), cmocka_unit_test(test_cover),
+                                       cmocka_unit_test(test_record)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
