@@ -79,6 +79,7 @@ class Network:
         self.hosts = [Host(f"198.18.0.{i + 1}") for i in range(count)]  # the range for benchmarks, RFC 2544
         self.round_trip_ms = 0.0  # added by the relay; may be changed at any time
         self.megabits = 0  # a second, from each host to each other one; 0: no limit. The queue is not limited
+        self.cut: set[frozenset[int]] = set()  # pairs of devices between which all packets are lost
         self.stopping = False
         self.thread = threading.Thread(target=self.relay, daemon=True)
         self.thread.start()
@@ -93,12 +94,16 @@ class Network:
             for source in select.select(devices.values(), [], [], timeout)[0]:
                 packet = os.read(source, PACKET_MAX)
                 destination = devices.get(packet[IP_HEADER + 16:IP_HEADER + 20])
-                if packet[IP_HEADER] >> 4 == 4 and destination is not None:
+                if packet[IP_HEADER] >> 4 == 4 and destination is not None and {source, destination} not in self.cut:
                     sending_s = 8e-6 * len(packet) / self.megabits if self.megabits else 0
                     sent = busy_until[source, destination] = max(time.monotonic(), busy_until[source, destination]) + sending_s
                     heapq.heappush(waiting, (sent + self.round_trip_ms / 2000, next(numbers), destination, packet))
             while waiting and waiting[0][0] <= time.monotonic():
                 os.write(*heapq.heappop(waiting)[2:])
+
+    def separate(self, host: Host, others: list[Host]) -> None:
+        """Replaces any earlier separation."""
+        self.cut = {frozenset((host.device, other.device)) for other in others}
 
     def ping(self) -> float:
         """The median round-trip time between the first two hosts, in ms."""

@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
 """A working day on a local three-node cluster: connected IMAP and JMAP users, deliveries, searches, backups and a failover.
 
-Prints p50 and p99 of each operation in each phase, and the nodes' memory over time. Fails if an acknowledged message is lost or an
-operation never succeeds. docs/benchmarks.md has the rates and the method. Needs maild and mailctl of the release preset, and
+Prints p50 and p99 of each operation in each phase, and the nodes' memory over time. Fails if an acknowledged message is lost, an
+operation never succeeds, or Raft or the health checks of the shipped HAProxy give up a node that was not killed.
+docs/benchmarks.md has the rates and the method. Needs maild and mailctl of the release preset, and
 about 25 GB of disk with the default options."""
 import argparse
 import asyncio
@@ -23,7 +24,7 @@ from collections import Counter, defaultdict
 from typing import Any, Awaitable, Callable, Coroutine, Iterable
 
 sys.dont_write_bytecode = True
-clients, failover, servers, tables = (importlib.import_module(name) for name in ("workday_clients", "failover", "servers", "tables"))
+clients, failover, haproxy, servers, tables = map(importlib.import_module, ("workday_clients", "failover", "haproxy", "servers", "tables"))
 
 RATES = {"delivery": 12, "open": 10, "flag": 10, "folders": 6, "move": 4, "save": 2, "search": 1, "login": 1}  # per user and hour
 PHASES = {"before": 1 / 3, "backup": 2 / 3, "between": 3 / 4, "failover": 5 / 6, "after": 1}  # each ends at this share of the run
@@ -56,8 +57,10 @@ async def each(items: Iterable[Any], work: Callable[[Any], Awaitable[Any]]) -> N
 
 
 class Day:
-    def __init__(self, a: argparse.Namespace, cluster: Any, directory: str) -> None:
-        self.a, self.cluster, self.directory = a, cluster, directory
+    def __init__(self, a: argparse.Namespace, cluster: Any, checks: Any, directory: str) -> None:
+        self.a, self.cluster, self.checks, self.directory = a, cluster, checks, directory
+        self.killed: int | None = None  # in this phase
+        self.false_failovers: list[str] = []
         self.mail, self.balancer = clients.Mail(), clients.Balancer(cluster)
         self.gateway = clients.Gateway(self.balancer)
         self.users = [(clients.JmapUser if i < a.users * a.jmap / 100 else clients.ImapUser)(f"u{i + 1}@{servers.DOMAIN}", self.balancer,
@@ -191,6 +194,7 @@ class Day:
     async def fail_over(self) -> None:
         leader = await asyncio.to_thread(self.cluster.leader)
         os.kill(self.cluster.nodes[leader]["pid"], signal.SIGKILL)
+        self.killed = leader
         self.balancer.up.remove(leader)
         await asyncio.sleep(DOWN_SHARE * 60 * self.a.minutes)
         await asyncio.to_thread(self.cluster.cluster, "start", str(leader + 1))
@@ -200,12 +204,19 @@ class Day:
     async def run_phase(self, name: str, event: Callable[[], Coroutine[Any, Any, None]] | None) -> None:
         self.phase, before, nodes_before = name, own_times(), dict(zip(self.cluster.pids(), self.cluster.cpu()))
         self.say(name)
+        self.killed, elections = None, await asyncio.to_thread(self.elections)
         if event:
             await event()
         await self.until(PHASES[name])
         seconds, *spent = (now - then for now, then in zip(own_times(), before))
         nodes = sum(used - nodes_before.get(pid, 0) for pid, used in zip(self.cluster.pids(), self.cluster.cpu()))
         self.cpu[name] = [seconds, *(100 * s / seconds for s in (*spent, nodes))]
+        self.false_failovers += [f"{name}: HAProxy gave up node{node + 1}" for node in self.checks.marked_down() - {self.killed}]
+        if max(now - then for now, then in zip(await asyncio.to_thread(self.elections), elections)) > (self.killed is not None):
+            self.false_failovers.append(f"{name}: the leader changed")
+
+    def elections(self) -> list[float]:
+        return [self.cluster.metric(node, "merlion_elections_total") for node in range(len(self.cluster.nodes))]
 
     async def set_up(self) -> None:
         self.cluster.users("u", 1)  # the others get its password hash
@@ -238,6 +249,7 @@ class Day:
         """Returns the acknowledged messages that are lost."""
         async with self.tasks:
             await self.set_up()
+            self.checks.marked_down()  # the set-up overloads the machine
             first, self.began = self.mail.count + 1, time.monotonic()
             self.tasks.create_task(self.load())
             self.tasks.create_task(self.watch_memory())
@@ -277,14 +289,18 @@ class Day:
 
 
 async def measure(a: argparse.Namespace, cluster: Any, directory: str) -> None:
-    day = Day(a, cluster, directory)
-    lost = await day.run()
+    with contextlib.closing(haproxy.health_checks(directory, cluster.nodes)) as checks:
+        day = Day(a, cluster, checks, directory)
+        lost = await day.run()
     day.say("checked")
     if lost or day.given_up:
         raise SystemExit(f"bench: {len(lost)} acknowledged messages are lost: {lost[:5]}; operations given up: {dict(day.given_up)}")
     print(f"All {sum(len(user.acknowledged) for user in day.users):,} acknowledged messages are there.", flush=True)
     cluster.ctl(0, "verify")
     print("The replicas are equal.")
+    if day.false_failovers:
+        raise SystemExit("bench: false failovers: " + "; ".join(day.false_failovers))
+    print("There was no false failover.")
 
 
 def main() -> None:

@@ -39,6 +39,7 @@ struct replication_health {
     bool unfit;            /* and they can do without it: it gives up leadership, the queue and its clients */
     bool unresponsive;     /* the replication thread is blocked */
     bool disk_stalled;
+    bool expects_leader;      /* it hears a majority and had a leader a moment ago, so an election should soon end */
     uint32_t disk_ms, cpu_ms; /* sustained latency of a durable write, and of waking a thread */
 
     unsigned zones;      /* that have a replica */
@@ -51,7 +52,7 @@ struct replication_health {
     unsigned peer_n;
     struct peer_health peers[REPLICATION_MEMBERS_MAX];
 };
-/* At most 0.6 s old, apart from `unresponsive` and `disk_stalled`. r may be NULL. */
+/* At most 0.6 s old, apart from `unresponsive`, `expects_leader` and `disk_stalled`. r may be NULL. */
 void replication_health(struct replication *r, struct replication_health *h_r);
 
 /* Writes are refused because acknowledge.zones cannot be met. r may be NULL. */

@@ -102,6 +102,8 @@ void health_set(struct health *h, bool member, const struct replication_now *now
     h->had_leader |= member && now->has_leader;
     if (member && !h->member_ms)
         h->member_ms = clock_steady_ms();
+    /* Otherwise a load balancer would end the sessions of every node during an election. */
+    bool rides_out = !h->not_read_ready && h->replication.expects_leader;
     h->not_read_ready = !member               ? h->services->given_up ? REPLICATION_FENCED : "belongs to no cluster"
                         : draining            ? "draining"
                         : now->healing        ? "healing: rebuilding the corrupt metadata store"
@@ -110,8 +112,8 @@ void health_set(struct health *h, bool member, const struct replication_now *now
                         : h->all_workers_hung ? "no worker thread answers"
                         : slow                ? slow
                         : now->stuck          ? "disk full: cannot apply changes from other nodes"
-                        : !now->has_leader    ? leaderless_reason(h)
-                        : !now->writable
+                        : !now->has_leader && !rides_out ? leaderless_reason(h)
+                        : !now->writable && !rides_out
                             ? "no contact with the leader (or, on the leader, with a majority): writes would fail"
                         : !serving    ? "not serving yet"
                         : !h->clients ? "serves no clients (clients = no)"

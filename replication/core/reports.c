@@ -140,6 +140,7 @@ static void publish(struct replication *r, int64_t now)
         if (peer_is_replica(r->peers[i]))
             peer_publish(r, r->peers[i], now, &h.peers[h.peer_n++]);
     pthread_mutex_lock(&r->now_lock);
+    h.expects_leader = r->health.expects_leader; /* status_now_update */
     r->health = h;
     pthread_mutex_unlock(&r->now_lock);
 }

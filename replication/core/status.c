@@ -708,6 +708,18 @@ static unsigned voters_reachable(struct replication *r)
     return n;
 }
 
+static bool hears_majority(struct replication *r, int64_t now)
+{
+    const int64_t timeout_ms = 2 * (int64_t)r->c.election_ms;
+    unsigned n = core_is_voter(r, r->identity.node_id);
+    for (unsigned i = 0; i < r->n_peers; i++) {
+        const struct peer *p = r->peers[i];
+        n += p->up && p->role == RAFT_VOTER &&
+             now - p->heard_ms <= (timeout_ms > r->c.dead_after_ms ? timeout_ms : r->c.dead_after_ms);
+    }
+    return n > core_voters(r) / 2;
+}
+
 /* Under now_lock. Nothing can be committed without the only voter, so that one misses nothing however long it is paused. */
 static bool contact_lapsed(const struct replication *r, int64_t now)
 {
@@ -729,6 +741,8 @@ void status_now_update(struct replication *r)
     }
     n->ms = now;
     n->writable = writable;
+    /* Long enough for a split vote. */
+    r->health.expects_leader = now - n->contact_ms <= 3 * (int64_t)r->c.election_ms && hears_majority(r, now);
     n->is_leader = core_is_leader(r);
     n->leader = core_leader(r);
     n->has_leader = n->leader != 0 && !lost_asks(r);

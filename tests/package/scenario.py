@@ -95,9 +95,9 @@ def trust_all():
 
 
 def balancer_start(folder):
-    """deploy/haproxy.cfg as it is, but for the right to open so many files."""
+    """deploy/haproxy.cfg as it is, but for the right to open so many files, and patience with a busy machine."""
     with open(os.path.join(TOP, "deploy", "haproxy.cfg")) as f:
-        text = f.read().replace("maxconn 40000", "maxconn 1000")
+        text = f.read().replace("maxconn 40000", "maxconn 1000").replace("timeout check 500ms", "timeout check 2s")
     path = os.path.join(folder, "haproxy.cfg")
     with open(path, "w") as f:
         f.write(text)

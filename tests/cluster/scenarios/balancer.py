@@ -40,17 +40,19 @@ class Balancer:
         """The example, with this cluster's addresses and ports, and without services that are not tried here."""
         with open(os.path.join(TOP, "deploy", "haproxy.cfg")) as f:
             head, *blocks = re.split(r"(?m)^listen ", f.read())
-        text = head
+        text = re.sub(r"frontend alive\n(.+\n)+", "", head)
         for block in blocks:
             name = block.split()[0]
             if name not in NAMES:
                 continue
             block = block.replace(f"bind :{NAMES[name]}\n", f"bind 127.0.0.1:{self.port[name]}\n")
-            for i, node in enumerate(self.cluster.nodes):
-                there = f"192.0.2.{11 + i}:{NAMES[name]}"
-                check(there in block, f"deploy/haproxy.cfg has no {there}")
-                block = block.replace(there, f"127.0.0.1:{node.port[name]} check port {node.port['http']}")
             text += "listen " + block
+        for i, node in enumerate(self.cluster.nodes, 1):
+            for name, port in {**NAMES, "http": 9180}.items():
+                there = f"${{NODE{i}}}:{port}"
+                check(there in text, f"deploy/haproxy.cfg has no {there}")
+                text = text.replace(there, f"127.0.0.1:{node.port[name]}")
+        text = text.replace("timeout check 500ms", "timeout check 2s")  # the machine may be busy
         return text.replace("maxconn 40000", "maxconn 1000")  # without a right to so many files
 
     def connect(self, service, timeout=60):

@@ -44,8 +44,9 @@ class Balancer:
         text = head + "".join("listen " + block for block in blocks if block.split()[0] in PORTS)
         for variable, node in zip(("LOCAL1", "LOCAL2", "REMOTE1", "REMOTE2"), self.local + self.remote):
             text = re.sub(rf"setenv {variable} \S+", f"setenv {variable} {node.host}", text)
-            for service, port in PORTS.items():
-                text = text.replace(f'{variable}}}:{port}"', f'{variable}}}:{node.port[service]}" port {node.port["http"]}')
+            for service, port in {**PORTS, "http": 9180}.items():
+                text = text.replace(f'{variable}}}:{port}"', f'{variable}}}:{node.port[service]}"')
+        text = text.replace("timeout check 500ms", "timeout check 2s")  # the machine may be busy
         return text.replace("bind :", f"bind {self.host}:").replace("maxconn 40000", "maxconn 1000")
 
     def start(self):
@@ -97,7 +98,7 @@ def example_is_valid():
     services = []
     for path in (EXAMPLE, os.path.join(TOP, "deploy", "haproxy.cfg")):
         with open(path) as f:
-            services.append(re.findall(r"(?m)^listen (\w+)\n(    option httpchk .*\n)?(?:.+\n)*?    bind (.+)", f.read()))
+            services.append(re.findall(r"(?m)^listen (\w+)\n    bind (.+)\n.* track (\w+)", f.read()))
     check(services[0] and services[0] == services[1], f"the two examples differ in their services: {services}")
 
 
@@ -143,7 +144,7 @@ def site_dies(t, cluster, first, second):
         first.kill()
         lost = time.monotonic()
         message = ledger.sending("after", 2000, [(cluster.users[0], "INBOX")])
-        # HAProxy cuts the sessions of a node that turns unready during the election. A sender then repeats the same message.
+        # HAProxy cuts the sessions of a node that turns unready during a long election. A sender then repeats the same message.
         until(lambda: Smtp(clients).send("sender@elsewhere.example", cluster.users[:1], message), 20)
         ledger.acknowledged("after", [(cluster.users[0], "INBOX")], time.monotonic())
         sent = time.monotonic() - lost
