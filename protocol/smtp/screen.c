@@ -178,11 +178,27 @@ static void junk_quarantine(struct smtp_transaction *t, const struct sender_scre
     smtp_forwards_quarantine(t, spared);
 }
 
+/* A remote target of several aliases is forwarded in the name of the first one that lets the message through. */
+static void forwarders_set(struct smtp_transaction *t, const struct sender_screening *s)
+{
+    for (size_t i = s->recipient_n; i-- > 0;) {
+        const struct smtp_recipient *r = &t->recipients[i];
+        const struct screened_recipient *screened = &s->recipients[i];
+        for (size_t k = 0; k < screened->remote_n; k++) {
+            struct foreign_recipient *target = &t->foreign[r->foreign_all[k]];
+            uint8_t outcome = screened->outcomes[screened->account_n + k];
+            if (target->alias.n > 0 && (t->allowed ? outcome == SENDER_ALLOWED : !is_dropped(outcome)))
+                target->alias = slice_str(r->address);
+        }
+    }
+}
+
 /* LMTP keeps a recipient without targets, because it gets a reply of its own. */
 static void targets_filter(struct smtp *m, const struct sender_screening *s)
 {
     struct smtp_transaction *t = &m->tx;
     struct foreign_recipient *old = arena_alloc(&t->arena, (t->foreign_n + 1) * sizeof *old);
+    forwarders_set(t, s);
     for (size_t i = 0; i < t->foreign_n; i++)
         old[i] = t->foreign[i];
     t->recipient_n = t->account_n = t->foreign_n = 0;

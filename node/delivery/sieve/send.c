@@ -7,6 +7,7 @@
 #include "node/delivery/sieve/operator.h"
 #include "node/directory/directory.h"
 #include "node/mailstore/command/command_queue.h"
+#include "node/outbound/forward.h"
 #include "node/outbound/from_domain.h"
 #include "node/runtime/address.h"
 #include "node/senders/match.h"
@@ -297,6 +298,50 @@ static bool other_domains_trust(struct sieve_delivery *d, const struct visit *v)
     return all;
 }
 
+/* Has this script, or one that redirected the message here, changed what a reader sees? Only then is *author_r set. */
+static bool is_altered(struct sieve_delivery *d, const struct visit *v, const struct sieve_action *a,
+                       struct author_domain *author_r)
+{
+    const struct visit *first = v;
+    while (first->redirected)
+        first = first->parent;
+    if (!a->edits && v->body == first->body)
+        return false;
+    struct buf edited = {0};
+    struct sender_verdict verdict = {.result = VERDICT_LOCAL};
+    if (a->edits)
+        sieve_view_header_write(d->evaluation.view, a->edits, &edited);
+    struct slice header = a->edits ? buf_slice(&edited) : sieve_message_header(v->body->blob.message);
+    verdict_header_edited(&verdict, sieve_message_header(first->body->blob.message), header);
+    author_domain_read(header, author_r);
+    buf_close(&edited);
+    return verdict.result != VERDICT_LOCAL;
+}
+
+/* A redirect bypasses the inbound checks, and the recipient's own forward would then vouch for From. */
+static bool spoofs_recipient(struct sieve_delivery *d, const struct visit *v, const struct sieve_action *a)
+{
+    const struct recipients *r = d->recipients;
+    struct author_domain author;
+    if (r->account_n == 0 || !is_altered(d, v, a, &author))
+        return false;
+    const struct slice own = account_domain(d->store, v->account);
+    for (unsigned i = 0; i < r->account_n; i++) {
+        struct slice domain = account_domain(d->store, r->accounts[i]);
+        if (!slice_eq(domain, own) && author_domain_aligns(&author, domain))
+            return true;
+    }
+    return false;
+}
+
+/* Mail between local users has no DKIM signature, so it passes DMARC elsewhere only with its own envelope sender. */
+static bool keeps_sender(struct sieve_delivery *d, const struct visit *v, const struct sieve_action *a)
+{
+    struct author_domain author;
+    bool is_local = v->from.n > 0 ? forward_sender_is_local(d->store, v->from) : v->generated != NULL;
+    return is_local && v->sender_verified && !is_altered(d, v, a, &author);
+}
+
 /* Finds the recipients. Returns NULL, or why the message is not sent. */
 static const char *redirect_check(struct sieve_delivery *d, const struct visit *v, const struct sieve_action *a,
                                   bool by_operator, bool *self_r)
@@ -313,6 +358,8 @@ static const char *redirect_check(struct sieve_delivery *d, const struct visit *
         refusal = recipient_add(d, a->redirect.address);
     if (!refusal && d->config.write->envelope->trusted && !v->generated && !other_domains_trust(d, v))
         refusal = "From may be forged, and the recipient does not trust the sender";
+    if (!refusal && spoofs_recipient(d, v, a))
+        refusal = "the header was edited, and From is in the recipient's domain";
     if (refusal)
         return refusal;
     *self_r = loops_cut(r, v);
@@ -355,6 +402,7 @@ const char *send_redirect(struct sieve_delivery *d, struct visit *v, const struc
                                     .sender = v->from,
                                     .alias = v->user,
                                     .notify = QUEUE_NOTIFY_FAILURE,
+                                    .flags = keeps_sender(d, v, a) ? QUEUE_RELAYED : 0,
                                     .redirect = true,
                                     .by_operator = by_operator});
     return self ? "the user is a member of this list" : NULL;

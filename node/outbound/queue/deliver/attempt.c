@@ -4,6 +4,8 @@
 #include "node/outbound/forward.h"
 #include "node/outbound/queue/deliver/notice_route.h"
 #include "node/outbound/queue/plan/destination.h"
+#include "protocol/backend.h"
+#include "protocol/mime/text.h"
 #include "protocol/sieve/compose.h"
 #include "protocol/smtp/loop.h"
 #include "protocol/smtp/old_server.h"
@@ -68,8 +70,8 @@ static uint32_t notify_of(const struct store_queue_recipient *r, const struct at
 /* Before format 4, the alias is known only for mail without a submitter. */
 static void loop_mark(struct recipients_take *t, const struct store_queue_recipient *r)
 {
-    bool is_forward = t->a->i.account == 0 && !notice_is_own(&t->a->i);
-    struct slice alias = r->via.n == 0 && is_forward ? r->alias : r->via;
+    bool is_inbound = t->a->i.account == 0 && !notice_is_own(&t->a->i);
+    struct slice alias = r->via.n == 0 && is_inbound ? r->alias : r->via;
     if (alias.n > 0 && !slice_ieq(alias, r->address))
         smtp_loop_marks_add(&t->marks, t->cluster, alias);
 }
@@ -102,6 +104,10 @@ static void lifetime_correct(struct attempt *a, struct store_view *v)
 
 static void item_copy(struct attempt *a, struct store_view *v, const struct store_queue_item *i)
 {
+    struct store_mailbox place;
+    a->is_junk =
+        (i->flags & QUEUE_QUARANTINED) ||
+        ((i->flags & QUEUE_LOCAL) && store_mailbox_get(v, i->place.mailbox, &place) == 0 && place.use == USE_JUNK);
     a->i = *i;
     lifetime_correct(a, v);
     a->i.place = (struct queue_place){0};
@@ -146,9 +152,25 @@ bool attempt_is_redirect(const struct attempt *a)
     return is_from_sieve(a) && !(a->i.flags & QUEUE_NOTICE);
 }
 
-struct slice attempt_source_sender(const struct attempt *a)
+static bool is_forward(const struct attempt *a)
 {
-    return is_from_sieve(a) ? a->aliases[0] : a->i.sender;
+    bool is_own = a->i.account != 0 || (a->i.flags & (QUEUE_RELAYED | QUEUE_NOTICE | QUEUE_REPORT | QUEUE_JOURNAL));
+    return attempt_is_redirect(a) || (!is_own && a->mail.n > 0);
+}
+
+/* Of a forward. An alias permits bounces only to an authenticated sender. */
+static bool is_sender_authenticated(const struct attempt *a)
+{
+    if (attempt_is_redirect(a))
+        return a->i.flags & QUEUE_RELAYED;
+    return !(a->mail.recipients[0].notify & QUEUE_NOTIFY_NEVER);
+}
+
+/* A forged sender must not select its domain's IP address. */
+static struct slice source_sender_of(const struct attempt *a, struct store_view *v)
+{
+    bool may_be_forged = is_forward(a) && !is_sender_authenticated(a) && forward_sender_is_local(v, a->i.sender);
+    return is_from_sieve(a) || may_be_forged ? a->aliases[0] : a->i.sender;
 }
 
 bool attempt_is_for_old_server(const struct attempt *a)
@@ -171,15 +193,39 @@ static void old_server_load(struct attempt *a, struct store_view *v)
     buf_close(&field);
 }
 
-/* What an alias sends on for a stranger: SPF would hold his address against us. */
-static void sender_rewrite(struct attempt *a, struct store_view *v)
+/* A domain's own mail reaches its old server as it arrived. */
+static bool stays_in_domain(const struct attempt *a, struct store_view *v)
+{
+    char text[ADDRESS_TEXT_MAX];
+    bool stays = attempt_is_for_old_server(a);
+    for (size_t i = 0; stays && i < a->mail.n; i++)
+        stays = slice_eq(primary_of(v, a->aliases[i], text), a->destination);
+    return stays;
+}
+
+int attempt_sender_rewrite(struct attempt *a, struct slice message)
 {
     char sender[SRS_ADDRESS_MAX];
-    if ((a->i.flags & QUEUE_RELAYED) || attempt_is_for_old_server(a))
-        return;
-    if ((a->i.account == 0 || attempt_is_redirect(a)) && a->mail.n > 0 &&
-        forward_sender(a->ground->services->replication, v, a->i.sender, a->aliases[0], sender))
+    struct store_view *v;
+    if (!is_forward(a))
+        return 0;
+    int rc = store_view_open(a->ground->services->store, &v);
+    if (rc)
+        return rc;
+    struct forward f = {.sender = a->i.sender,
+                        .aliases = a->aliases,
+                        .alias_n = a->mail.n,
+                        .host = a->ground->hostname,
+                        .is_authenticated = is_sender_authenticated(a),
+                        .is_redirect = attempt_is_redirect(a),
+                        .is_for_old_server = attempt_is_for_old_server(a)};
+    size_t header_n = header_length(message);
+    author_domain_read(slice_first(message, header_n), &f.author);
+    f.author.is_ambiguous |= header_n == message.n && message.n < a->i.size;
+    if (!stays_in_domain(a, v) && forward_sender(a->ground->services->replication, v, &f, sender))
         a->mail.sender = arena_copy(&a->arena, slice_str(sender));
+    store_view_close(&v);
+    return 0;
 }
 
 static void redirect_mark(struct attempt *a)
@@ -211,7 +257,7 @@ enum attempt_lease attempt_load(struct attempt *a)
         item_copy(a, v, &i);
         leg_copy(a, v, &l);
         old_server_load(a, v);
-        sender_rewrite(a, v);
+        a->source_sender = source_sender_of(a, v);
         if (attempt_is_redirect(a))
             redirect_mark(a);
     }

@@ -28,10 +28,12 @@ struct attempt {
     struct store_queue_item i;
     struct slice destination;
     bool warned;                   /* there was a notice of delay */
+    bool is_junk;                  /* quarantined, or waiting for a Junk mailbox */
     struct smtp_client_mail mail;  /* each recipient has its outcome */
     uint32_t *places;              /* of its recipients in the leg */
     struct slice *aliases;         /* of its recipients: store_queue_recipient.alias */
     struct attempt_mask *masks;    /* of its recipients */
+    struct slice source_sender;    /* selects the local IP address (queue.sources) */
     struct slice redirect_field;   /* of a redirect: the header field that goes before the message */
     struct slice loop_fields;      /* the same for the aliases that forward it (protocol/smtp/loop.h) */
     struct old_server old_server;  /* of the destination, which is then a local domain */
@@ -56,11 +58,12 @@ enum attempt_lease attempt_load(struct attempt *a);
 bool attempt_is_ours(const struct attempt *a); /* as a view shows it now */
 /* Mail from Sieve is charged to an account and has the user's address as its alias. With QUEUE_NOTICE it is an automatic message,
  * signed and routed as mail from that address. Without, it is a redirect: it gets SRS and the loop detection field, is not signed,
- * and returns to the account if it fails. */
+ * and returns to the account if it fails. A redirect with QUEUE_RELAYED keeps its sender, who is local and authenticated. */
 bool attempt_is_redirect(const struct attempt *a);
 bool attempt_is_for_old_server(const struct attempt *a);
-/* The address that selects the local IP address (queue.sources). */
-struct slice attempt_source_sender(const struct attempt *a);
+/* Sets the envelope sender of forwarded mail (node/outbound/forward.h). message: its beginning, with the header. 0, or an error of
+ * the store. */
+int attempt_sender_rewrite(struct attempt *a, struct slice message);
 bool attempt_is_overdue(const struct attempt *a);
 struct attempt_hop attempt_hop(const struct attempt *a, size_t recipient); /* by default the last one tried */
 

@@ -209,6 +209,11 @@ static void send_now(struct delivery *d)
 {
     CRASH_MESSAGE(.hash = d->attempt.i.hash);
     struct queue_body *out = queue_body_outgoing(&d->body);
+    if (!d->attempt.mail.body && attempt_sender_rewrite(&d->attempt, bytes_slice(d->body.bytes)) != 0) {
+        pool_release(&d->user);
+        interrupt(d);
+        return;
+    }
     d->state = DELIVERY_SENDING;
     d->attempt.mail.body = out->bytes;
     d->attempt.mail.rest = out->rest.n ? &out->rest : NULL;
@@ -507,7 +512,7 @@ static void cap_reached(struct delivery *d)
 static bool cap_take(struct delivery *d, const struct route *r)
 {
     struct ground *g = d->all->ground;
-    const char *source = route_source(g->plan.settings.routes, attempt_source_sender(&d->attempt));
+    const char *source = route_source(g->plan.settings.routes, d->attempt.source_sender);
     caps_find(&d->caps, g, r, source ? source : r->source ? r->source : g->hostname);
     return caps_take(&d->caps, g);
 }

@@ -493,7 +493,7 @@ static void route_take(struct target *t)
 {
     const struct routes *routes = t->attempt->ground->plan.settings.routes;
     const struct route *r = route_find(routes, t->attempt->destination);
-    const char *source = route_source(routes, attempt_source_sender(t->attempt));
+    const char *source = route_source(routes, t->attempt->source_sender);
     struct old_server *old = &t->attempt->old_server;
     if (attempt_is_for_old_server(t->attempt)) { /* reached as by the probes, and never with a smarthost's password */
         t->route = (struct route){.host = old->host, .port = old->port, .direct = true, .tls = old->tls};
