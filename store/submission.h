@@ -14,6 +14,9 @@
 
 #include "store/queue.h"
 
+/* From this format on, delayed messages count against the quota, and apply sends none for a removed or locked account. */
+enum { STORE_FORMAT_SCHEDULED = 5 };
+
 #define DELAYED_PREFIX "delayed:"
 enum {
     DELAYED_MAX = 1000,          /* messages of one account, */
@@ -53,6 +56,8 @@ bool submission_read(struct slice value, struct arena *a, struct submission *s_r
 
 /* The slice points into text_r. */
 struct slice delayed_destination(uint64_t account, char text_r[DELAYED_DESTINATION_SIZE]);
+/* The size of the account's delayed messages. */
+uint64_t store_delayed_bytes(struct store_view *v, uint64_t account);
 static inline bool destination_is_delayed(struct slice destination)
 {
     return slice_istarts(destination, SLICE_LITERAL(DELAYED_PREFIX));

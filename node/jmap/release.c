@@ -30,22 +30,23 @@ static void release_serve(struct jmap_context *x)
 {
     struct release *r = container_of(x->session, struct release, session);
     struct delayed_job *job = r->job;
-    struct store_account account = {.address = job->mail.sender};
-    struct jmap_sending s = {
-        .smtp = {.mail = &job->mail, .is_release = true, .is_sender_vouched = job->is_sender_vouched},
-        .blob = {.id.hash = job->hash, .body.size = job->size},
-        .item = job->item,
-        .attempt = job->attempt};
+    struct store_account account;
+    struct jmap_sending s = {.smtp.mail = &job->mail,
+                             .blob = {.id.hash = job->hash, .body.size = job->size},
+                             .item = job->item,
+                             .attempt = job->attempt};
     x->credential.account = x->account = job->account;
     (void)jmap_view_renew(x);
-    bool exists = store_account_get(x->view, job->account, &account) == 0;
-    bool is_off = exists && protocol_is_off(x->view, &account, "submission");
-    if (!exists)
-        account.address = job->mail.sender;
-    snprintf(x->address, sizeof x->address, "%.*s", (int)account.address.n, (const char *)account.address.p);
-    snprintf(r->session.user, sizeof r->session.user, "%s", x->address);
-    if (is_off || !jmap_send(&x->call, &s))
+    /* The queue has put the mail of users with any other lock on hold (store/apply/op_queue_lease.c). */
+    if (store_account_get(x->view, job->account, &account) != 0 || account.state == ACCOUNT_LOCKED) {
+        outcome_set(&s.smtp.outcome, SMTP_FAILED, "5.7.1", "not sent: the user who scheduled it is removed or locked");
         outcomes_complete(&s);
+    } else {
+        snprintf(x->address, sizeof x->address, "%.*s", (int)account.address.n, (const char *)account.address.p);
+        snprintf(r->session.user, sizeof r->session.user, "%s", x->address);
+        if (protocol_is_off(x->view, &account, "submission") || !jmap_send(&x->call, &s))
+            outcomes_complete(&s);
+    }
     job->is_unsure = s.status == ERR_TIMEOUT || s.status == ERR_UNAVAILABLE;
     r->session.closed = true; /* `released` follows when the request has ended */
 }

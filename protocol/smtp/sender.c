@@ -28,8 +28,6 @@ bool smtp_sender_allowed(struct smtp *m, struct slice address)
 
     if (smtp_sender_suspended(m, address))
         return false;
-    if (m->submit && m->submit->is_sender_vouched && slice_ieq(address, m->submit->mail->sender))
-        return true;
     if (smtp_is_relayed(m))
         return b->delivery->relay_sender(b, m->session.peer.address, address);
     return !smtp_submits(m) || address.n == 0 || b->delivery->sender_allowed(b, m->account, address);
@@ -48,8 +46,6 @@ bool smtp_may_send(struct smtp *m)
 {
     struct backend *b = m->session.backend;
 
-    if (m->submit && m->submit->is_release)
-        return true;
     return !smtp_submits(m) || !m->authenticated || !b->delivery->may_send || b->delivery->may_send(b, m->account);
 }
 

@@ -32,8 +32,6 @@ struct smtp_submit {
     int (*write)(struct smtp_submit *s, struct write *w);
     struct smtp_client_mail *mail; /* the envelope; each recipient gets the outcome of its RCPT */
     bool is_trial;                 /* ends before the content is filtered or stored */
-    bool is_release;               /* of a delayed message: the write alone decides whether the account may send */
-    bool is_sender_vouched;        /* mail->sender is allowed, although the account is gone */
 
     /* Results. */
     struct smtp_outcome outcome; /* of the last command */

@@ -96,8 +96,9 @@ int deliver_check(struct store *s, const Merlion__Deliver *d, bool metered, cons
         return rc;
     *why_r = "who sends it may not log in any more";
     const struct account *submitter = d->submitter ? batch_account(s, d->submitter) : NULL;
-    /* The queue does not hold the mail of a removed user, or of one who refuses mail (op_queue_lease.c). */
-    bool is_exempt = deliver_is_release(s, d) && (!submitter || submitter->r.state == ACCOUNT_LOCKED);
+    /* In the earlier format, only the proposer refuses this (node/jmap/release.c). */
+    bool is_exempt = s->st.format < STORE_FORMAT_SCHEDULED && deliver_is_release(s, d) &&
+                     (!submitter || submitter->r.state == ACCOUNT_LOCKED);
     if (d->submitter && !is_exempt && (!submitter || submitter->r.state != ACCOUNT_ACTIVE))
         return ERR_DENIED;
     *why_r = "the domain is suspended";

@@ -28,6 +28,10 @@ static int delay_check(struct store *s, const Merlion__Command *c, Merlion__Body
         rc = envelope_check(s, &(Merlion__Deliver){.sender = p->sender, .body = body_r}, p->enqueue, why_r);
     if (rc)
         return rc;
+    /* As with a delivery, the last message may exceed the quota: a draft that fits can be sent. */
+    const struct account *a = batch_account(s, c->object->account);
+    if (s->st.format >= STORE_FORMAT_SCHEDULED && a && quota_check(s, a, 1, 0, why_r) != 0)
+        return ERR_QUOTA;
     *why_r = "the account has too many delayed messages";
     const struct store_queue_destination *d = &batch_destination(s, delayed_destination(c->object->account, name))->r;
     bool fits = d->waiting + d->leased + d->held < DELAYED_MAX && d->local_bytes + content.size <= DELAYED_BYTES_MAX;

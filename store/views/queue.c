@@ -1,3 +1,4 @@
+#include "store/submission.h"
 #include "store/tables/env.h"
 #include "store/tables/queue_schema.h"
 
@@ -299,6 +300,13 @@ static bool oldest_take(void *arg, const struct store_queue_item *i)
     if (i->release_ms <= o->now_ms && (!o->ms || i->release_ms < o->ms))
         o->ms = i->release_ms;
     return ++o->delayed < OLDEST_DELAYED_MAX;
+}
+
+uint64_t store_delayed_bytes(struct store_view *v, uint64_t account)
+{
+    char name[DELAYED_DESTINATION_SIZE];
+    struct store_queue_destination d;
+    return store_queue_destination(v, delayed_destination(account, name), &d) == 0 ? d.local_bytes : 0;
 }
 
 void store_queue_totals(struct store_view *v, struct store_queue_totals *t_r)

@@ -113,6 +113,8 @@ struct model_result {
 void model_apply(uint64_t index, struct slice entry, const struct model_result *results, unsigned n);
 struct model_mailbox *model_mailbox(uint64_t id); /* NULL: none such, or gone */
 struct model_account *model_account(uint64_t id);
+/* The bytes that count against its quota. */
+uint64_t model_used(const struct model_account *a);
 /* May it have so much more? 0, ERR_QUOTA or ERR_MESSAGES. */
 int model_quota(const struct model_account *a, uint64_t bytes, uint64_t n);
 struct model_mailbox *model_mailbox_add(uint64_t id, uint64_t account, const char *name, uint32_t uidvalidity);

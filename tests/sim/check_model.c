@@ -64,7 +64,7 @@ static struct model_message message_of(const Merlion__Body *b, int64_t internal_
 
 int model_quota(const struct model_account *a, uint64_t bytes, uint64_t n)
 {
-    return a->quota && a->used + bytes > a->quota                     ? ERR_QUOTA
+    return a->quota && model_used(a) + bytes > a->quota               ? ERR_QUOTA
            : a->quota_messages && a->messages + n > a->quota_messages ? ERR_MESSAGES
            : (bytes || n) && model_hosted_full()                      ? ERR_QUOTA
                                                                       : 0;
@@ -447,7 +447,7 @@ static bool fits_trash(const struct run *run, const struct model_mailbox *to, ui
 {
     enum { TRASH = 6 };
     const struct model_account *a = model_account(to->account);
-    bool fits = (!a->quota || a->used + bytes <= 2 * a->quota) &&
+    bool fits = (!a->quota || model_used(a) + bytes <= 2 * a->quota) &&
                 (!a->quota_messages || a->messages + n <= 2 * a->quota_messages) && model_hosted_fits_twice(bytes);
     return check_format() >= STORE_FORMAT_WAITING && fits &&
            (to->use_known ? to->use == TRASH : run->r->status != over);

@@ -328,13 +328,24 @@ bool model_submission_find(uint64_t item, uint64_t *account_r, uint64_t *id_r)
     return false;
 }
 
+uint64_t model_used(const struct model_account *a)
+{
+    uint64_t bytes = a->used;
+    for (unsigned i = 0; i < leg_n && check_format() >= STORE_FORMAT_SCHEDULED; i++)
+        if (legs[i].submitter == a->id && legs[i].left > 0)
+            bytes += legs[i].size;
+    return bytes;
+}
+
 void model_submission_delay(const struct run *run)
 {
     const Merlion__SubmissionDelay *p = run->c->submission_delay;
+    const struct model_account *a = model_account(p->enqueue->account);
+    bool is_full = check_format() >= STORE_FORMAT_SCHEDULED && a && model_quota(a, 1, 0);
     if (check_format() < STORE_FORMAT_EMAIL)
         model_expect(run, ERR_VERSION, "delay");
     else if (run->r->status != ERR_NOTFOUND) /* the body or the account is gone */
-        model_expect(run, 0, "delay");
+        model_expect(run, is_full ? ERR_QUOTA : 0, "delay");
     if (run->r->status)
         return;
     struct leg *l = leg_add(++item_last, 1, p->enqueue->legs[0]);
@@ -385,8 +396,10 @@ void model_submission_release(const struct run *run)
     bool may = l && l->undo != SUBMISSION_CANCELED && l->state == QUEUE_LEASED && l->attempts == p->attempt;
     for (size_t k = 0; may && k < p->n_recipients; k++)
         may = recipient_left(l, slice_str(p->recipients[k]->address));
-    model_expect(run, may ? 0 : ERR_STALE, "sending a delayed message");
-    if (!may)
+    const struct model_account *a = model_account(d->submitter);
+    bool is_denied = check_format() >= STORE_FORMAT_SCHEDULED && (!a || a->locked);
+    model_expect(run, !may ? ERR_STALE : is_denied ? ERR_DENIED : 0, "sending a delayed message");
+    if (!may || is_denied)
         return;
     for (size_t k = 0; k < p->n_recipients; k++, l->left--)
         recipient_left(l, slice_str(p->recipients[k]->address))->gone = true;

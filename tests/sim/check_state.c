@@ -119,13 +119,13 @@ static void account_same(struct store_view *v, const struct model_account *a)
     struct store_account have;
     if (store_account_get(v, a->id, &have) != 0)
         sim_fail(&sim_counts.lost, "account %llu is gone", (unsigned long long)a->id);
-    if (have.used_bytes != a->used || have.messages != a->messages || have.quota_bytes != a->quota)
+    if (have.used_bytes != model_used(a) || have.messages != a->messages || have.quota_bytes != a->quota)
         sim_fail(&sim_counts.other,
                  "host %u at %llu: account %llu uses %llu bytes, %llu messages of %llu; by the log %llu, %llu of %llu",
                  sim_host_index(sim_host_now()), (unsigned long long)store_view_index(v), (unsigned long long)a->id,
                  (unsigned long long)have.used_bytes, (unsigned long long)have.messages,
-                 (unsigned long long)have.quota_bytes, (unsigned long long)a->used, (unsigned long long)a->messages,
-                 (unsigned long long)a->quota);
+                 (unsigned long long)have.quota_bytes, (unsigned long long)model_used(a),
+                 (unsigned long long)a->messages, (unsigned long long)a->quota);
 }
 
 void check_touched(struct store_view *v)

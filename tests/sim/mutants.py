@@ -287,6 +287,8 @@ MUTANTS = {
                                       "op_submission_delay, STORE_FORMAT_FIRST")],
     "submission-sent-after-cancel": [("store/apply/op_submission.c", "if (i.canceled || l.l.state", "if (l.l.state")],
     "submission-sent-after-restore": [("store/apply/renew.c", "(i.flags & QUEUE_DELAYED))", "(i.flags & QUEUE_LOCAL))")],
+    "submission-sent-for-locked-user": [("store/apply/op_mail.c", "s->st.format < STORE_FORMAT_SCHEDULED && ", "")],
+    "submission-skips-quota": [("store/apply/op_submission.c", "quota_check(s, a, 1, 0, why_r) != 0", "false")],
     "submission-sent-twice": [("store/apply/op_submission.c", "found > 0 && found == p->n_recipients ?", "found <= p->n_recipients ?")],
     "submission-canceled-after-sending": [("store/apply/op_submission.c", "    e.r.undo = SUBMISSION_FINAL;\n", "")],
     "submission-misses-outcome": [("store/apply/op_queue_outcome.c", "if (i->flags & QUEUE_TRACKED)", "if (i->flags & QUEUE_DELAYED)")],

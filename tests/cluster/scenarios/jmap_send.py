@@ -249,10 +249,36 @@ def locks_and_removals(w, dee):
     same(dee.wait(submission, {BOB: "yes", TEAM: "no", FAR: "unknown"})["undoStatus"], "final", "after the release")
     bounces = wait_for(lambda: w.mail(DEE, dee.name), 90, "there is no bounce", every=0.3)
     same([TEAM.encode() in bounce for bounce in bounces], [True], "the bounce for the removed recipient")
-    _, item = w.held(dee, FAR)
-    w.ctl("user", "remove", DEE, "--yes")
+    w.ctl("settings", "set", "postmaster", EVE)
+    submission, item = w.held(dee, BOB, FAR)
+    w.ctl("user", "lock", DEE, "--refuse-mail")
     w.ctl("queue", "release", item)
-    same(w.arrived(dee.name)[0].sender, DEE, "a removed user's message")
+    wait_for(lambda: w.mail(EVE, dee.name), 90, "the postmaster is not told", every=0.3)
+    w.ctl("settings", "set", "postmaster", "")
+    w.ctl("user", "unlock", DEE)
+    dee.wait(submission, {BOB: "no", FAR: "no"})
+    _, item = w.held(dee, BOB, FAR)
+    w.ctl("user", "remove", DEE, "--yes")
+    w.ctl("queue", "release", item, ok=False)
+    wait_for(lambda: not w.delayed(), 90, w.delayed, every=0.2)
+    same(w.mail(BOB, dee.name), [], "a removed user's message")
+
+
+def delayed_quota(w, dee):
+    def used():
+        return ask(w.node, "user", "show", DEE)["used"]
+    before = used()
+    w.ctl("user", "quota", DEE, "1M")
+    email = dee.draft(f"To: {BOB}", text=("x" * 98 + "\r\n") * 6000)
+    size = used() - before
+    record = {"identityId": dee.identity, "emailId": email, "envelope": envelope(DEE, BOB, HOLDFOR="7200")}
+    first, second = (one(dee.jmap, "EmailSubmission/set", record) for _ in range(2))
+    same((first.get("undoStatus"), second.get("type")), ("pending", "overQuota"), "two messages of which one fits")
+    dee.jmap.call("Email/set", destroy=[email])
+    check(used() >= before + size, "a delayed message without its Email is not counted")
+    same(refusal(dee.jmap, "EmailSubmission/set", first["id"], {"undoStatus": "canceled"}), None, "the cancel")
+    check(used() < before + size, "a canceled message is still counted")
+    w.ctl("user", "quota", DEE, "0")
 
 
 def switched_off(w, ann):
@@ -371,8 +397,8 @@ def run(t):
     w = World(t)
     ann, dee = User(w.node, ANN), User(w.node, DEE)
     check(ann.jmap.session()["accounts"][ann.jmap.account]["accountCapabilities"][SUBMISSION]["maxDelayedSend"] > 0, "maxDelayedSend")
-    for part, user in ((identities, ann), (sending, ann), (refusals, ann), (retries, dee), (canceling, dee), (locks_and_removals, dee),
-                       (vacation, Jmap(w.node, BOB)), (quotas, Jmap(w.node, EVE)), (switched_off, ann), (long_list, ann), (failover, ann),
-                       (renames_and_restores, ann)):
+    for part, user in ((identities, ann), (sending, ann), (refusals, ann), (retries, dee), (canceling, dee), (delayed_quota, dee),
+                       (locks_and_removals, dee), (vacation, Jmap(w.node, BOB)), (quotas, Jmap(w.node, EVE)), (switched_off, ann),
+                       (long_list, ann), (failover, ann), (renames_and_restores, ann)):
         part(w, user)
         t.say(part.__name__)

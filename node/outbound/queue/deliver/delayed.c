@@ -1,8 +1,6 @@
 /* Hands a delayed message that is due to a worker, and turns the result into outcomes. The queue's thread. */
 #include "node/outbound/queue/deliver/delayed.h"
 
-#include "node/directory/domain_tenure.h"
-
 /* A recipient that was accepted and is still in the leg has not got the message. */
 static void outcomes_copy(const struct delayed_job *job, struct attempt *a)
 {
@@ -28,20 +26,6 @@ static void job_done(struct task *t)
     mem_free(job);
     if (a)
         done(a, has_outcomes);
-}
-
-/* The address was checked when the message was delayed. It must not have passed to another user or customer since. */
-static bool is_sender_vouched(const struct attempt *a)
-{
-    struct store_view *v;
-    struct store_account account;
-    if (store_view_open(a->ground->services->store, &v))
-        return false;
-    bool is_vouched = store_account_get(v, a->i.account, &account) != 0 &&
-                      store_account_find(v, a->i.sender, &account) != 0 &&
-                      domain_tenure_start_ms(v, a->i.sender) <= a->i.received_ms;
-    store_view_close(&v);
-    return is_vouched;
 }
 
 static void mail_copy(struct delayed_job *job, const struct smtp_client_mail *from)
@@ -71,7 +55,6 @@ struct delayed_job *delayed_begin(struct attempt *a, void (*done)(struct attempt
                                 .size = a->i.size,
                                 .attempt = a->number,
                                 .hash = a->i.hash,
-                                .is_sender_vouched = is_sender_vouched(a),
                                 .of = a,
                                 .ground = g,
                                 .done = done};

@@ -13,7 +13,6 @@ struct delayed_job {
     uint64_t item, account, size;
     uint32_t attempt;
     struct body_hash hash;
-    bool is_sender_vouched;       /* as in struct smtp_submit */
     struct smtp_client_mail mail; /* result: the outcomes of the recipients that were not sent to */
     bool is_unsure;               /* result: it may have been sent, or be about to */
 
