@@ -87,12 +87,23 @@ static enum csv_name_part name_part_parse(struct slice title)
     return CSV_NOT_A_NAME;
 }
 
+static bool is_alias_title(struct slice title)
+{
+    struct slice starts = SLICE_LITERAL("alias forward redirect target dest goto recipient member deliverto goesto "
+                                        "sendto pointsto source groupemail weiterleitung ziel");
+    while (starts.n > 0)
+        if (slice_istarts(title, slice_word(&starts)))
+            return true;
+    return slice_eq(title, SLICE_LITERAL("to"));
+}
+
 static struct csv_column column_parse(const struct csv_field *f, enum csv_use use)
 {
     uint8_t buffer[TITLE_MAX];
     struct csv_column c = {.key = CSV_IGNORED, .title = invisible_trim(f->text), .padding = slice_first(f->text, 0)};
     struct slice title = title_fold(c.title, buffer);
 
+    c.of_aliases = use == CSV_APPLY && is_alias_title(title);
     while (!f->quoted && c.padding.n < f->text.n && f->text.p[c.padding.n] == ' ')
         c.padding.n++;
     for (enum csv_key key = 0; key < CSV_KEYS; key++) {
@@ -134,6 +145,7 @@ struct search {
     struct slice separators;
     struct csv_record record;
     unsigned title_line;
+    unsigned alias_line; /* the last one before a header line that has a column of aliases, or 0 */
 };
 
 bool csv_is_address(struct slice text)
@@ -200,6 +212,16 @@ static bool is_blank(struct slice line)
     return true;
 }
 
+static bool names_aliases(const struct search *s)
+{
+    for (size_t i = 0; i < s->record.n; i++) {
+        enum csv_key key = column_parse(&s->record.fields[i], s->use).key;
+        if (key == CSV_ALIAS || key == CSV_ALIASES || key == CSV_TARGETS)
+            return true;
+    }
+    return false;
+}
+
 /* Tries a line with each separator. Of two lines that fit equally well, the first is a title. Returns false at the first
  * row of data. */
 static bool line_try(struct search *s, struct csv_cursor at, bool comment)
@@ -208,6 +230,8 @@ static bool line_try(struct search *s, struct csv_cursor at, bool comment)
         struct csv_cursor rows = at;
         if (csv_record_read(&rows, s->separators.p[i], &s->record, NULL) != 0)
             continue;
+        if (!s->best->columns && names_aliases(s))
+            s->alias_line = at.line;
         size_t fit = score(s, comment);
         bool same_line = s->best->line == at.line;
         if (fit > s->best_score || (fit > 0 && fit == s->best_score && (!same_line || s->record.n > s->best->n))) {
@@ -277,6 +301,9 @@ int csv_header_find(struct csv_header *h, struct slice text, enum csv_use use, s
     if (h->columns)
         street_address_ignore(h, &s.record);
     csv_record_close(&s.record);
+    if (s.alias_line > 0 && (!h->columns || h->assumed))
+        return err_set(e, ERR_INVALID, "line %u: a table of aliases needs the columns \"alias\" and \"targets\"",
+                       s.alias_line);
     if (h->columns)
         return 0;
     if (s.title_line == 0)

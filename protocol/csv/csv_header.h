@@ -33,6 +33,7 @@ struct csv_column {
     struct slice title;   /* as written, in the input; may be empty */
     struct slice padding; /* the spaces before the title, as in "user, password" */
     char unit;            /* of a title such as "Quota (GB)": B, K, M, G or T; otherwise 0 */
+    bool of_aliases;      /* the title is typical of a table of aliases */
     bool synonym;         /* the title is not the documented name */
 };
 

@@ -399,6 +399,22 @@ static bool lacks_targets(const struct csv_header *h, const struct csv_row *row)
     return targets && row->value[CSV_USER];
 }
 
+/* In a table such as "address,forward to", the rows are aliases too. Returns the ignored column that shows it, or NULL. */
+static const struct csv_column *unread_alias_column(const struct reading *r, const struct csv_row *row)
+{
+    const struct csv_column *found = NULL;
+
+    for (size_t i = 0; i < r->header.n; i++) {
+        const struct csv_column *c = &r->header.columns[i];
+        struct slice text = i < r->record.n ? r->record.fields[i].text : SLICE_LITERAL("");
+        if (c->key == CSV_USER ? !c->synonym : c->key != CSV_IGNORED)
+            return NULL;
+        if (c->of_aliases && slice_find(text, '@') < text.n)
+            found = c;
+    }
+    return row->value[CSV_USER] ? found : NULL;
+}
+
 static bool has_values(const struct csv_row *row)
 {
     for (size_t key = 0; key < CSV_KEYS; key++)
@@ -431,6 +447,12 @@ static int fields_take(struct reading *r, struct csv_row *row)
         return err_set(r->error, ERR_INVALID,
                        "line %u: the alias has no targets; if the row is a user, name the address column \"user\"",
                        r->line);
+    const struct csv_column *unread = unread_alias_column(r, row);
+    if (unread)
+        return err_set(r->error, ERR_INVALID,
+                       "line %u: column %s suggests aliases: name the columns \"alias\" and \"targets\", or for users "
+                       "name the address column \"user\"",
+                       r->line, quoted(r, unread->title));
     if (password_interpret(r, row) != 0)
         return ERR_INVALID;
     if (has_values(row) && !row->value[CSV_USER] && !row->value[CSV_ALIAS])
