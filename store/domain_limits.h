@@ -72,5 +72,7 @@ struct store_domain_usage {
 /* Reads up to `addresses` of a primary domain. True: there are more. */
 bool store_domain_usage_step(struct store_view *v, struct slice domain, struct store_domain_usage *u,
                              unsigned addresses);
+/* Is it a customer's: does it have a limit, a suspension or an administrator? */
+bool store_domain_is_hosted(struct store_view *v, struct slice domain);
 
 #endif

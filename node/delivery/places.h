@@ -18,7 +18,4 @@ struct places {
 void places_find(struct places *p, struct compute *c);
 void places_close(struct places *p);
 
-/* The name of the account's mailbox with that use, in the arena; NULL: it has none. */
-char *places_existing(struct store_view *v, struct arena *a, uint64_t account, enum special_use use);
-
 #endif

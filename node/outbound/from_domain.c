@@ -58,18 +58,6 @@ void from_domain_for_journal(struct store_view *v, struct slice address, const c
         from_domain_for_notice(v, address, host, out);
 }
 
-static bool is_hosted(struct store_view *v, struct slice domain)
-{
-    static const char *const marks[] = {DOMAIN_ID_ATTRIBUTE, DOMAIN_QUOTA, DOMAIN_USER_QUOTA,
-                                        DOMAIN_MAX_USERS,    DOMAIN_RATE,  DOMAIN_SUSPENDED};
-    struct attribute_owner owner = owner_domain(store_domain_primary(v, domain));
-    struct slice value;
-    for (size_t i = 0; i < sizeof marks / sizeof *marks; i++)
-        if (store_attribute_get(v, owner, slice_str(marks[i]), &value) == 0)
-            return true;
-    return false;
-}
-
 struct search {
     struct store_view *view;
     char *out;
@@ -78,7 +66,7 @@ struct search {
 static bool domain_look(void *arg, const struct store_domain *d)
 {
     const struct search *s = arg;
-    return is_hosted(s->view, d->name) || !take_if_signed(s->view, d->name, s->out);
+    return store_domain_is_hosted(s->view, d->name) || !take_if_signed(s->view, d->name, s->out);
 }
 
 void from_domain_for_reports(struct store_view *v, const char *host, char out[FROM_DOMAIN_SIZE])

@@ -247,7 +247,7 @@ static void person_part_put(const struct writer *w)
                 person_recipient_put(w, &d->recipients[i]);
     }
     if (d->separate)
-        buf_append_str(w->out, "\r\nThe message is delivered to you separately.");
+        buf_printf(w->out, "\r\nThe message is delivered to %s separately.", d->is_junk ? "your Junk folder" : "you");
     buf_printf(w->out, "\r\n%s attached.\r\n\r\n", w->full ? "The message is" : "The header of the message is");
 }
 

@@ -33,6 +33,7 @@ struct dsn {
 
     /* A report for the postmaster: a sentence that says why the sender does not get it. NULL: it is for the sender. */
     const char *postmaster_reason;
+    bool is_junk;  /* a separate message goes to the Junk mailbox */
     bool separate; /* the message is delivered next to the report, as it is not attached */
 };
 /* The value for `utf8`, once the rest is filled in. smtputf8: the original was sent with that parameter. */

@@ -32,6 +32,17 @@ bool store_account_suspended(struct store_view *v, uint64_t account)
            store_domain_suspension(v, address_domain(a.address)) != DOMAIN_ACTIVE;
 }
 
+bool store_domain_is_hosted(struct store_view *v, struct slice domain)
+{
+    static const char *const marks[] = {DOMAIN_ID_ATTRIBUTE, DOMAIN_QUOTA, DOMAIN_USER_QUOTA,
+                                        DOMAIN_MAX_USERS,    DOMAIN_RATE,  DOMAIN_SUSPENDED};
+    domain = store_domain_primary(v, domain);
+    for (size_t i = 0; i < sizeof marks / sizeof *marks; i++)
+        if (value_of(v, domain, marks[i]).n > 0)
+            return true;
+    return false;
+}
+
 bool store_domain_full(struct store_view *v, struct slice domain)
 {
     uint64_t quota = store_domain_number(v, domain, DOMAIN_QUOTA);

@@ -2,6 +2,7 @@
 #include "store/everyone.h"
 #include "store/hidden.h"
 #include "store/old_server.h"
+#include "store/sieve.h"
 #include "store/tables/text.h"
 #include "store/views/address.h"
 #include "store/views/journal.h"
@@ -102,6 +103,16 @@ static void account_keep(struct store_list *l, uint64_t id, struct slice address
     l->found++;
 }
 
+/* An operator's forward for a user who cannot log in, and so cannot make room. The copy that it keeps waits in the queue. */
+static bool forwards_when_full(struct store_view *v, const struct store_account *a)
+{
+    struct store_sieve sieve;
+    struct store_forward forward;
+    return !account_logs_in(a->state) && store_view_format(v) >= STORE_FORMAT_WAITING &&
+           store_sieve_get(v, &(struct script_owner){.kind = SCRIPT_OWNER_ACCOUNT, .account = a->id}, &sieve) == 0 &&
+           sieve.forward && store_forward_get(v, sieve.forward, &forward) == 0 && !forward.by_user;
+}
+
 static void account_add(struct store_list *l, struct store_view *v, uint64_t id)
 {
     struct store_account a;
@@ -114,7 +125,7 @@ static void account_add(struct store_list *l, struct store_view *v, uint64_t id)
         return;
     }
     bool has_room = store_account_has_room(v, &a);
-    l->room |= has_room;
+    l->room = l->room || has_room || forwards_when_full(v, &a);
     l->allowance |= has_room || (!l->allowance && store_account_within_allowance(v, &a));
     l->jammed |= !has_room && store_waiting_jammed(v, id);
     account_keep(l, id, a.address);
@@ -340,15 +351,26 @@ static void look_up(struct store_list *l, struct store_view *v, struct slice add
 
 /* Whom postmaster's mail goes to when nobody is named for it. */
 struct pick {
+    struct store_view *view;
+    bool is_for_cluster; /* a customer's users are left out */
     uint64_t id;
-    unsigned rank; /* 0: active and within its quotas; 1: active; 2: locked; 3: nobody */
+    unsigned rank; /* 0: active and within its quotas; 1: active; 2: locked, or a leaver; 3: nobody */
     unsigned seen;
 };
+
+static unsigned pick_rank(const struct pick *p, const struct store_account *a)
+{
+    if (p->is_for_cluster && store_domain_is_hosted(p->view, address_domain(a->address)))
+        return 3;
+    if (a->state == ACCOUNT_LOCKED || (!account_logs_in(a->state) && !store_everyone_has(p->view, a->id)))
+        return 2;
+    return store_account_full(a) ? 1 : 0;
+}
 
 static bool pick_see(void *arg, const struct store_account *a)
 {
     struct pick *p = arg;
-    unsigned rank = a->state == ACCOUNT_LOCKED ? 2 : store_account_full(a) ? 1 : 0;
+    unsigned rank = pick_rank(p, a);
     if (rank < p->rank) {
         p->rank = rank;
         p->id = a->id;
@@ -356,18 +378,15 @@ static bool pick_see(void *arg, const struct store_account *a)
     return p->rank > 0 && ++p->seen < LOOKUPS_MAX;
 }
 
+/* Never a user of another domain: whoever reads this mail can obtain certificates. */
 static bool anybody(struct store_list *l, struct store_view *v, struct slice domain)
 {
-    struct pick p = {.rank = 3};
+    struct pick p = {.view = v, .is_for_cluster = domain.n == 0, .rank = 3};
     struct store_account a;
     struct store_domain_rename rename;
     store_account_each(v, domain, slice_make(NULL, 0), pick_see, &p);
     if (p.rank > 0 && store_domain_rename_get(v, &rename) && slice_eq(domain, rename.to))
         store_account_each(v, rename.from, slice_make(NULL, 0), pick_see, &p);
-    if (p.rank > 1 && domain.n) {
-        p.seen = 0;
-        store_account_each(v, slice_make(NULL, 0), slice_make(NULL, 0), pick_see, &p);
-    }
     if (p.rank == 3 || store_account_get(v, p.id, &a))
         return false;
     l->allowance |= store_account_within_allowance(v, &a);

@@ -54,7 +54,7 @@ STEPS_OF = {
     "node/admin/common/list_edit": "references",
     "node/admin/cluster/setting_entries": "references",
     "node/delivery/": "equal-mails lists sender-policy",
-    "node/delivery/sieve/": "sieve-*",
+    "node/delivery/sieve/": "queue-tenants sieve-*",
     "node/directory/": "directory-*",
     "node/directory/oidc/": "oidc *-sso clock-access",
     "node/domain/": "hosted rename",

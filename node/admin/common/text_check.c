@@ -3,6 +3,7 @@
 #include "node/settings/settings.h"
 #include "protocol/admin/invisible.h"
 #include "protocol/mime/idn.h"
+#include "store/everyone.h"
 
 static bool name_exists(struct store_view *v, const char *name)
 {
@@ -42,7 +43,14 @@ bool text_check_argument(struct admin_call *c, const char *argument)
         rc = text_check_name(v, json_string_value(value), &why);
     for (size_t i = 0; rc == 0 && i < json_array_size(value); i++)
         rc = text_check_name(v, json_string_value(json_array_get(value, i)), &why);
+    const char *name = json_string_value(value);
+    bool is_wildcard = name && target_is_wildcard(slice_str(name)) && !name_exists(v, name);
     store_view_close(&v);
+    if (rc == 0 && is_wildcard) { /* it would take the mail of the lists of everyone */
+        admin_fail(c, ERR_INVALID, "for all unknown addresses of a domain, use: mailctl domain add --catch-all",
+                   "%s is not a single address", name);
+        return false;
+    }
     if (rc != 0)
         admin_fail(c, rc, "type it instead of pasting it", "%s", why.text);
     return rc == 0;

@@ -1,7 +1,7 @@
 /* Mailboxes as scripts name them. */
 #include "node/delivery/sieve/internal.h"
 
-#include "node/delivery/places.h"
+#include "node/runtime/special_mailbox.h"
 #include "node/delivery/sieve/operator.h"
 #include "protocol/imap/text.h"
 
@@ -25,7 +25,7 @@ enum special_use mailbox_use_parse(struct slice attribute)
 
 struct slice mailbox_with_use(struct store_view *v, struct arena *a, uint64_t account, enum special_use use)
 {
-    return use == USE_NONE ? (struct slice){0} : slice_str(places_existing(v, a, account, use));
+    return use == USE_NONE ? (struct slice){0} : slice_str(special_mailbox_find(v, a, account, use));
 }
 
 bool mailbox_accepts(struct store_view *v, struct slice name, enum special_use *use_r)

@@ -5,6 +5,7 @@
 #include "node/runtime/address.h"
 #include "protocol/admin/invisible.h"
 #include "store/domains.h"
+#include "store/everyone.h"
 
 #include <ctype.h>
 
@@ -28,7 +29,8 @@ struct entry_address planner_address(struct planner *p, struct slice given)
     struct err_detail e;
     struct entry_address a = {.given = given, .class = ADDRESS_BAD};
     if (slice_find(given, 0) < given.n || invisible_check(given, INVISIBLE_LINE, "the address", &e) ||
-        !store_address_form(p->arena, slice_str(address_to_store(p->view, given, ascii)), &a.canonical))
+        !store_address_form(p->arena, slice_str(address_to_store(p->view, given, ascii)), &a.canonical) ||
+        target_is_wildcard(a.canonical))
         return a;
     a.canonical = store_address_primary(p->view, p->arena, a.canonical);
     if (!slice_eq(address_domain(a.canonical), slice_str(p->options->domain)))

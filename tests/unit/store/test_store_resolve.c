@@ -125,9 +125,8 @@ static void test_postmaster(void **state)
         {NOTHING, "", "postmaster@y.org", "c@y.org"},
         {NOTHING, "", "postmaster@other.org", "elsewhere"},
         {LOCK, "a@x.org", "postmaster@x.org", "full@x.org"}, /* taken over quota */
-        {LOCK, "full@x.org", "postmaster@x.org", "c@y.org"}, /* another domain's */
-        {LOCK, "c@y.org", "postmaster@x.org", "a@x.org"},    /* a locked account, when there are no others */
-        {UNLOCK, "c@y.org", "postmaster@x.org", "c@y.org"},
+        {LOCK, "full@x.org", "postmaster@x.org", "a@x.org"}, /* a locked account, and not another domain's */
+        {NOTHING, "", "postmaster", "c@y.org"},
         {SETTING, "a@x.org", "postmaster@y.org", "c@y.org"}, /* who is named for it is locked: the next one */
         {UNLOCK, "a@x.org", "postmaster@y.org", "a@x.org"},
         {SETTING, "a+pm@x.org", "postmaster@y.org", "a@x.org"},

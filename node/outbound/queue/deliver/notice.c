@@ -6,6 +6,7 @@
 #include "node/outbound/from_domain.h"
 #include "node/outbound/queue/deliver/letter.h"
 #include "node/outbound/queue/deliver/notice_route.h"
+#include "node/runtime/special_mailbox.h"
 #include "node/trace/trace.h"
 #include "protocol/smtp/dsn.h"
 #include "store/waiting.h"
@@ -26,9 +27,10 @@ struct notice {
     char from[320], id[64];
 
     struct letter letter;
-    bool spans_domains; /* as in struct notice_route */
-    bool ready;         /* to go along */
-    bool bounded;       /* the state machine checks the allowance, which parallel attempts could exceed together */
+    Merlion__Place **junk; /* for a message that is junk: its place in each of the letter's accounts */
+    bool spans_domains;    /* as in struct notice_route */
+    bool ready;            /* to go along */
+    bool bounded;          /* the state machine checks the allowance, which parallel attempts could exceed together */
 };
 
 void notice_free(struct notice **np)
@@ -110,6 +112,11 @@ void notice_pack(struct notice *n, Merlion__QueueLegOutcome *o)
     o->n_notices = 1;
     if (n->dsn.separate)
         o->notices[o->n_notices++] = letter_pack_original(l, &n->attempt->i, a);
+    if (n->dsn.separate && n->junk) { /* it must not reach an INBOX or another server in this way */
+        o->notices[1]->places = n->junk;
+        o->notices[1]->n_places = l->account_n;
+        o->notices[1]->enqueue = NULL;
+    }
     for (size_t i = 0; n->bounded && i < o->n_notices; i++) {
         o->notices[i]->waiting = arena_alloc(a, sizeof *o->notices[i]->waiting);
         merlion__waiting__init(o->notices[i]->waiting);
@@ -119,6 +126,18 @@ void notice_pack(struct notice *n, Merlion__QueueLegOutcome *o)
 }
 
 /* ---- to whom ---- */
+
+static Merlion__Place **junk_places(struct store_view *v, struct arena *a, const struct letter *l)
+{
+    Merlion__Place **places = (Merlion__Place **)arena_alloc(a, (l->account_n + 1) * sizeof(void *));
+    for (unsigned i = 0; i < l->account_n; i++) {
+        places[i] = arena_alloc(a, sizeof *places[i]);
+        merlion__place__init(places[i]);
+        places[i]->mailbox = special_mailbox_name(v, a, l->accounts[i], USE_JUNK);
+        places[i]->use = USE_JUNK;
+    }
+    return places;
+}
 
 /* False: nobody can be told. */
 static bool recipients_find(struct notice *n, const int *kinds)
@@ -130,6 +149,8 @@ static bool recipients_find(struct notice *n, const int *kinds)
         return false;
     bool found = notice_route(v, n->attempt, kinds, n->dsn.original, &n->letter, &route);
     from_domain_for_notice(v, route.spans_domains ? SLICE_LITERAL("") : n->letter.alias, n->ground->hostname, domain);
+    if (n->attempt->is_junk)
+        n->junk = junk_places(v, &n->attempt->arena, &n->letter);
     store_view_close(&v);
     snprintf(n->from, sizeof n->from, "mailer-daemon@%s", domain);
     n->spans_domains = route.spans_domains;
@@ -209,7 +230,9 @@ static void dsn_fill(struct notice *n, const int *kinds, int64_t now_ms, bool du
     n->dsn.full = failed && n->dsn.original.n == i->size - i->skip &&
                   ((i->flags & QUEUE_RET_FULL) || i->account == 0 || is_last_copy);
     n->dsn.full_max = FULL_MAX;
-    n->dsn.separate = durable && failed && is_last_copy && !dsn_is_full(&n->dsn);
+    n->dsn.separate =
+        durable && failed && is_last_copy && !dsn_is_full(&n->dsn) && (!n->junk || n->letter.account_n > 0);
+    n->dsn.is_junk = n->junk != NULL;
     n->dsn.utf8 = dsn_needs_utf8(&n->dsn, i->flags & QUEUE_UTF8);
     random_id(n);
 }

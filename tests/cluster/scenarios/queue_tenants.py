@@ -1,0 +1,150 @@
+"""A forward never borrows another domain's name, and mail does not fall to users who were not meant to get it."""
+import json
+import re
+
+from scenarios.queue_bounces import LARGE, World
+from scenarios.queue_forwards import count, quarantined, transmit
+from support.cluster import PASSWORD, check
+from support.mail import Smtp
+from support.submit import message
+
+ANN, BOSS, PAT = "ann@a.example", "boss@bank.example", "pat@spf.example"
+LIST, BANK_LIST = "out@a.example", "out@bank.example"
+BANK, TRUSTED, STRANGER = "127.0.0.4", "127.0.0.5", "127.0.0.6"
+SRS = r"SRS0=\w+=.*@a\.example"
+
+
+def inbound(w, name, sender, to, author=BOSS, source=TRUSTED, size=1000):
+    """The refusal, or None."""
+    return transmit(Smtp(w.node, source=source), sender, to, message(name, author, "them", size))
+
+
+def left_as(w, name, envelope):
+    w.settle()
+    senders = [a.sender for a in w.sent(name)]
+    check(senders and all(re.fullmatch(envelope, s) for s in senders), f"{name} left as {senders}, not as {envelope}")
+
+
+def forwarded(w, envelope, sender, to, **more):
+    name = f"m{len(w.remote.arrivals)}"
+    refusal = inbound(w, name, sender, to, **more)
+    check(refusal is None, f"{sender} to {to}: {refusal}")
+    left_as(w, name, envelope)
+    return w.sent(name)[0].sender
+
+
+def forged_senders(w):
+    for to, fallback in (ANN, ANN), (LIST, "postmaster@a.example"):
+        forwarded(w, BOSS, BOSS, to, source=BANK)
+        for sender in BOSS, BOSS.upper(), "x@news.bank.example":
+            forwarded(w, SRS, sender, to)
+        forwarded(w, fallback, '"a@ b"@bank.example', to)
+        for srs, sender in ("off", BOSS), ("bank.example", BOSS), ("bank.example", PAT):
+            w.set("queue.srs", srs)
+            forwarded(w, fallback, sender, to)
+        forwarded(w, "SRS0=.*@bank.example", PAT, to, author=PAT)
+        w.set("queue.srs", "auto")
+    forwarded(w, SRS, BOSS, f"{BANK_LIST} {LIST}")  # they have the same target
+    check(inbound(w, "released", BOSS, f"{LIST} boss@a.example", source=STRANGER) is None, "junk is refused")
+    quarantined(w, "client@far.example")
+    w.ctl("queue", "release", "--quarantined")
+    left_as(w, "released", SRS)
+
+
+def empty_senders_and_returns(w):
+    forwarded(w, "", "", ANN, author=PAT)
+    sender = forwarded(w, "SRS0=none@a.example", "", ANN, author="billing@provider.example")
+    check("550" in (inbound(w, "loop", "", sender) or ""), "the stand-in for an empty sender accepts mail")
+    back = forwarded(w, SRS, PAT, ANN, author=PAT)
+    w.ctl("domain", "spoofing", "bank.example", "off")
+    forwarded(w, "", BOSS, back.replace("@a.example", "@bank.example"))
+    forwarded(w, SRS, BOSS, f"{BANK_LIST} other@a.example")
+    w.ctl("domain", "spoofing", "bank.example", "junk")
+
+
+def scripts(w):
+    def run_script(name, script):
+        w.ctl("sieve", "put", ANN, "main", "-", "--activate", text='require ["editheader", "enotify"];' + script)
+        w.send(name, BOSS, ANN, user=BOSS)
+
+    w.ctl("user", "forward", ANN, "--off")
+    w.ctl("user", "forward", "boss@a.example", "client@far.example")
+    edit = 'addheader "Reply-To" "ann@far.example";'
+    for name, script, envelope in (("tagged", 'addheader "X-Seen" "yes"; redirect "client@far.example";', BOSS),
+                                   ("edited", edit + 'redirect "client@far.example";', SRS),
+                                   ("chained", edit + 'redirect "boss@a.example";', SRS)):
+        run_script(name, script)
+        left_as(w, name, envelope)
+    w.ctl("user", "forward", "boss@a.example", "--off")
+    run_script("local", edit + f'redirect "{BOSS}";')
+    check((count(w, BOSS, "local"), count(w, ANN, "local")) == (0, 1), "an edited message reaches its author's domain")
+    run_script("notified", f'notify :from "{BOSS}" "mailto:client@far.example";')
+    w.settle()
+    last = w.remote.arrivals[-1]
+    check(last.sender == ANN and BOSS.encode() not in last.data, f"a notification from {last.sender}: {last.data}")
+
+
+def postmasters(w):
+    def missing():
+        status = json.loads(w.ctl("status", "--json", ok=False).stdout)
+        return [a for notice in status["notices"] if notice["code"] == "postmaster-missing" for a in notice["aliases"]]
+
+    w.ctl("domain", "add", "bare.example")
+    w.ctl("alias", "add", "info@bare.example", "owner@far.example")
+    refusal = inbound(w, "nobody", PAT, "postmaster@bare.example", PAT)
+    check("550" in (refusal or "") and missing() == ["postmaster@bare.example"], f"{refusal}; status names {missing()}")
+    w.ctl("domain", "limit", "a.example", "--max-users", "10")
+    w.send("cluster", PAT, "postmaster")
+    check((count(w, ANN, "cluster"), count(w, BOSS, "cluster")) == (0, 1), "a customer is the cluster's postmaster")
+    w.set("postmaster", BOSS)
+    w.send("named", PAT, "postmaster@bare.example")
+    check(count(w, BOSS, "named") == 1 and not missing(), "the setting has no effect")
+
+
+def wildcards(w):
+    star = "*@a.example"
+    for words, text in ((["user", "import", "-"], f"alias,targets\n{star},{ANN}\n"),
+                        (["user", "import", "-"], f"user,aliases\n{ANN},{star}\n"),
+                        (["apply", "-"], json.dumps({"user": star, "password": PASSWORD})),
+                        (["user", "add", star], ""), (["user", "rename", ANN, star, "--yes"], "")):
+        result = w.ctl(*words, text=text, ok=False)
+        check(result.returncode != 0 and "catch-all" in result.stdout + result.stderr, f"{words}: {result}")
+
+
+def full_leaver(w):
+    leaver = w.user("lee@a.example")
+    w.send("filling", PAT, leaver, LARGE)
+    w.ctl("user", "quota", leaver, "100K", "--yes")
+    check("452" in (inbound(w, "full", PAT, leaver, PAT) or ""), "the mailbox is not full")
+    w.ctl("user", "leave", leaver, "--forward", "boss@a.example", "--yes")
+    w.send("handed", PAT, leaver)
+    check(count(w, "boss@a.example", "handed") == 1 and len(w.queue()) == 1, f"not forwarded, or no copy waits: {w.queue()}")
+    w.ctl("user", "quota", leaver, "0")
+    w.settle()
+
+
+def expired_quarantine(w):
+    w.ctl("alias", "add", "postmaster@a.example", "admin@far.example")
+    w.set("queue.lifetime", "1s")
+    forwarded(w, SRS, PAT, LIST, author=PAT)  # nodes reload the setting with their next delivery
+    check(inbound(w, "expired", BOSS, f"{LIST} {BOSS}", source=STRANGER, size=LARGE) is None, "junk is refused")
+    quarantined(w)
+    w.report("boss@a.example", "expired", b"your Junk folder")
+    check(count(w, "boss@a.example", "expired", "Junk") == 1, "the postmaster lacks the message")
+    check([len(a.data) < LARGE for a in w.sent("expired")] == [True], "a remote postmaster gets more than the report")
+
+
+def run(t):
+    w = World(t, nodes=1, settings=["node.hostname=mx.provider.example"])
+    w.dns.records["bank.example"] = [("TXT", f"v=spf1 ip4:{BANK} -all")]
+    w.domain("a.example")
+    w.domain("bank.example")
+    w.ctl("domain", "spoofing", "cluster", "junk")
+    w.ctl("sender", "trust", TRUSTED, "--for", "a.example")
+    w.ctl("user", "forward", w.user(ANN), "client@far.example")
+    for alias, target in (LIST, "client"), (BANK_LIST, "client"), ("other@a.example", "other"):
+        w.ctl("alias", "add", alias, f"{target}@far.example")
+    for part in forged_senders, empty_senders_and_returns, scripts, postmasters, wildcards, full_leaver, expired_quarantine:
+        part(w)
+        t.say(f"{part.__name__}: ok")
+    w.cluster.verify()
