@@ -1,10 +1,12 @@
 #include "node/node.h"
 
 #include "node/admin/accounts/leaver_timer.h"
+#include "node/auth/probe_login.h"
 #include "node/cluster/problems.h"
 #include "base/clock.h"
 #include "base/log_output.h"
 #include "base/spin_guard.h"
+#include "node/monitor/probe.h"
 #include "node/tls/acme/acme.h"
 #include "node/tls/acme/served.h"
 #include "node/admin/cluster/drain.h"
@@ -154,6 +156,7 @@ struct node {
     struct health health;
     struct health_report *health_report;
     struct page *page;
+    struct probe *probe;
     struct http_route routes[HEALTH_ROUTES + 1];
     uv_timer_t check;
     uv_signal_t signals[3];
@@ -411,6 +414,7 @@ static void replication_end(struct node *n)
 static void node_end(struct node *n)
 {
     uv_timer_stop(&n->check);
+    probe_stop(n->probe);
     http_server_stop(n->http_server);
     tiering_stop(&n->services); /* first: others may be waiting for the bucket */
     admin_close(&n->admin);
@@ -511,6 +515,7 @@ static void problems_tell(struct node *n, const struct replication_now *now)
         member_problems_add(&found, code, "%s", certificate);
     checker_problem(n->checker, replication_in_reserve(n->services.replication), &found);
     stall_problems(n, &found);
+    probe_tick(n->probe, now, n->serving == SERVING_OPEN, &found);
     peer_names_problems(n->peer_names, &found);
     checks_problem(n->services.checks, &found);
     relay_problem(n->services.relay, &found);
@@ -849,6 +854,12 @@ static uint64_t contact_epoch(void *arg)
     return replication_contact_epoch(s->replication);
 }
 
+static bool is_probe_mark(void *arg, struct slice mark)
+{
+    const struct services *s = arg;
+    return probe_token_is_valid(s->replication, PROBE_TOKEN_MARK, mark);
+}
+
 static int64_t cluster_now_ms(void *arg)
 {
     const struct services *s = arg;
@@ -871,6 +882,7 @@ static int workers_open(struct node *n)
                                          .metrics = n->metrics,
                                          .connections_max = connections_max(n->config),
                                          .contact_epoch = contact_epoch,
+                                         .is_probe_mark = is_probe_mark,
                                          .arg = &n->services,
                                          .web_session_new = http_server_web_session,
                                          .web_arg = n->http_server,
@@ -1025,6 +1037,7 @@ int node_start(struct config *c, struct node **n_r, struct err_detail *e)
     http_server_open(n);
     if ((r = data_open(n, e)) || (r = services_open(n, e)) || (r = workers_open(n)) || (r = http_start(n, e)))
         return r;
+    n->probe = probe_new(&n->services, c, n->tls, &n->loop, n->metrics);
     n->services.parsers = parsers_new(n->metrics);
     n->services.cold_index = cold_index_open(&n->services, c->data, c->disk_reserve, n->metrics);
     n->watchdog = watchdog_start(&(struct watchdog_config){c->data, c->disk_timeout_s, disk_timed_out});
@@ -1053,6 +1066,7 @@ int node_start(struct config *c, struct node **n_r, struct err_detail *e)
                                     .undrain = undrain_asked,
                                     .questions = n->questions,
                                     .health_report = n->health_report,
+                                    .probe = n->probe,
                                     .tls = n->tls};
     n->admin_host = host;
     n->expiry = expiry_timer_start(&n->admin_host);
@@ -1095,6 +1109,7 @@ void node_free(struct node **np)
     directory_sync_free(&n->directory_sync);
     storage_monitor_free(&n->storage_monitor);
     page_free(&n->page);
+    probe_free(&n->probe);
     http_server_free(&n->http_server);
     jmap_server_free(&n->jmap);
     health_report_free(&n->health_report);

@@ -31,6 +31,7 @@ struct admin_host {
     struct questions *questions; /* to all nodes */
     struct tls *tls;             /* what clients see of this node */
     struct health_report *health_report;
+    struct probe *probe;
 };
 static inline bool admin_is_member(const struct admin_host *h)
 {

@@ -18,7 +18,7 @@ static struct probe_token token_derive(struct replication *r, enum probe_token_u
     char purpose[48];
     (void)snprintf(purpose, sizeof purpose, "probe %u %" PRId64, (unsigned)use,
                    replication_clock_ms(r) / HOUR_MS + hours_from_now);
-    if (r && replication_key_derive(r, purpose, &key))
+    if (replication_key_derive(r, purpose, &key))
         (void)snprintf(token.text, sizeof token.text, "%016" PRIx64 "%016" PRIx64, get_be64(key.b),
                        get_be64(key.b + 8));
     return token;

@@ -272,6 +272,8 @@ const struct problem_kind problem_kinds[] = {
                "After an upgrade of the system, restart maild.",
      .command = "journalctl -u maild",
      .runbook = "guide/full-text-search.md#when-the-parser-process-fails"},
+    {.code = PROBLEM_PROBE_FAILING, .command = "mailctl probe", .runbook = "guide/monitoring.md#when-the-probe-fails"},
+    {.code = PROBLEM_HEARTBEAT_FAILING, .command = "mailctl alert test", .runbook = "guide/monitoring.md#heartbeat"},
     {.code = PROBLEM_SENDING_SUSPENDED,
      .old_prefix = "users who may send",
      .says = "reports users whose sending is suspended",

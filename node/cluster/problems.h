@@ -24,6 +24,8 @@
 #define PROBLEM_OUTBOUND_LIMITED "outbound-rate-limited"
 #define PROBLEM_RELAY_BALANCER "relay-from-balancer"
 #define PROBLEM_PARSER "parser-unavailable"
+#define PROBLEM_PROBE_FAILING "probe-failing"
+#define PROBLEM_HEARTBEAT_FAILING "heartbeat-failing"
 #define PROBLEM_SENDING_SUSPENDED "sending-suspended"
 #define PROBLEM_DIRECTORY_STALE "directory-sync-stale"
 #define PROBLEM_DIRECTORY_HELD "directory-sync-held"

@@ -1,8 +1,8 @@
 /* The built-in probe: it uses the mail service as a user does, and calls the heartbeat URL while that works.
  *
- * While the setting `probe` is set, every member probes once in every interval, with or without a quorum. There is no election,
- * so the loss of a node leaves no gap. Intervals begin at multiples of their length in the cluster's time, and every node's sample
- * of an interval has the same time_ms. A node that is not running gives no samples.
+ * While the setting `probe` is on, every member that serves clients and is not in probe.except probes once in every interval, with
+ * or without a quorum. There is no election, so the loss of a node leaves no gap. Intervals begin at multiples of their length in
+ * the cluster's time, and every node's sample of an interval has the same time_ms.
  *
  * One node's failure may be that of its own network. So a protocol was up in an interval if any node found it up; otherwise down
  * if any found it down; otherwise it was not measured. That is the maximum of enum probe_state.
@@ -33,11 +33,39 @@ struct probe_sample {
     } results[PROBE_PROTOCOLS];
 };
 
+struct config;
+struct loop;
+struct metrics;
 struct probe;
+struct tls;
+
+struct probe *probe_new(struct services *s, const struct config *c, struct tls *tls, struct loop *loop,
+                        struct metrics *m);
+/* A few times a second, on a member. serving: this node's listeners are open. */
+void probe_tick(struct probe *p, const struct replication_now *now, bool serving, struct member_problems *problems);
+void probe_stop(struct probe *p);  /* before replication stops; no tick may follow */
+void probe_free(struct probe **p); /* after the loop has ended */
+
+/* Has this node's last round submitted a message and read it? False while the node does not probe. */
+bool probe_works(const struct probe *p);
+/* At least one protocol is up, and none has failed. */
+bool probe_sample_is_good(const struct probe_sample *sample);
+
+struct probe_report {
+    struct probe_sample sample;
+    bool accepts_self_signed;
+    struct {
+        char server[600]; /* for people; empty if the protocol was not probed */
+        int64_t ms;
+    } details[PROBE_PROTOCOLS];
+};
+/* Asks for a round now, and returns its number. */
+uint64_t probe_request(struct probe *p);
+/* That round's report or a later one, valid until the next tick. NULL: it has not ended yet. */
+const struct probe_report *probe_report(const struct probe *p, uint64_t round);
 
 /* Gets this node's samples, at most one for each interval, and in order unless the clock is set back. A sample comes when its
- * round has ended, up to 30 seconds after time_ms. A round that outlasts its interval also gives the samples of the intervals
- * that it has used. */
+ * round has ended, up to 30 seconds after it began. A slow round does not delay the start of the next one. */
 typedef void probe_observer(void *arg, const struct probe_sample *sample);
 void probe_observe(struct probe *p, probe_observer *observer, void *arg); /* one observer; NULL: none */
 

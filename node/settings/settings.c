@@ -26,7 +26,7 @@ bool setting_lookup(struct slice name, enum setting_id *id_r)
 bool setting_has_secret_urls(const char *name)
 {
     enum setting_id id;
-    return setting_lookup(slice_str(name), &id) && id == SETTING_ALERT_WEBHOOKS;
+    return setting_lookup(slice_str(name), &id) && (id == SETTING_ALERT_WEBHOOKS || id == SETTING_HEARTBEAT_URL);
 }
 
 struct slice setting_default(enum setting_id id)

@@ -102,16 +102,22 @@ struct account *batch_account_find(struct store *s, struct slice address)
     return a && !account_hidden(s, a->id) ? a : NULL;
 }
 
-struct account *batch_account_new(struct store *s, struct slice address)
+struct account *batch_account_new_unlisted(struct store *s, uint64_t id, struct slice address)
 {
-    struct key k;
     struct account *a = arena_alloc(&s->batch_arena, sizeof *a);
-    a->id = s->st.next_account++;
+    a->id = id;
     a->r.address = address;
     a->r.created_ms = s->st.time_ms;
     a->dirty = a->usage_dirty = true;
     account_keep(s, a);
     s->st.accounts++;
+    return a;
+}
+
+struct account *batch_account_new(struct store *s, struct slice address)
+{
+    struct key k;
+    struct account *a = batch_account_new_unlisted(s, s->st.next_account++, address);
     struct address_record r = {.kind = ADDRESS_USER, .account = a->id};
     struct buf *b = batch_value(s);
     record_address_write(b, &r);

@@ -1,5 +1,7 @@
 #include "store/apply/email_state.h"
 
+#include "base/probe_account.h"
+
 /* Messages of a mailbox, each in one of its parts (store/tables/schema.h), with the indexes that follow it. */
 
 enum { FLAG_BIT_SEEN = 1, FLAG_BIT_DELETED = 8 }; /* protocol/backend.h enum message_flag */
@@ -209,7 +211,8 @@ static void expunge_prune(struct store *s, struct account *a)
     struct key k;
     struct slice key, v;
     uint64_t inbox = a->r.inbox, modseq;
-    while (a->usage.expunges > s->expunge_records_max && batch_seek(s, TABLE_EXPUNGED, key_u64(&k, inbox), &key, &v) &&
+    uint32_t max = a->id == PROBE_ACCOUNT ? 0 : s->expunge_records_max;
+    while (a->usage.expunges > max && batch_seek(s, TABLE_EXPUNGED, key_u64(&k, inbox), &key, &v) &&
            get_be64(key.p) == inbox) {
         modseq = get_be64(key.p + 8);
         if (a->usage.expunge_floor < modseq) /* it is far ahead in a state that was restored */

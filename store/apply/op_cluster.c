@@ -1,4 +1,5 @@
 #include "base/log.h"
+#include "store/apply/probe.h"
 #include "store/apply/state.h"
 #include "store/conditions.h"
 #include "store/apply/address_release.h"
@@ -73,6 +74,7 @@ void op_settings(struct store *s, const Merlion__Command *c, Merlion__Result *r)
     }
     for (size_t i = 0; i < c->settings->n_set; i++)
         setting_put(s, c->settings->set[i]);
+    probe_account_ensure(s);
     s->cluster_changed = true;
 }
 

@@ -1,4 +1,5 @@
 #include "store/apply/domain_limits.h"
+#include "store/apply/probe.h"
 #include "store/apply/sieve_state.h"
 #include "store/apply/submission_state.h"
 
@@ -59,6 +60,8 @@ static int deliver_one(struct store *s, const Merlion__Deliver *d, size_t at, st
         copy_wait(s, d, at, d->body, &(struct queue_place){.mailbox = m->id, .internal_ms = msg.internal_ms});
     else
         message_deliver(s, m, &msg);
+    if (a->id == PROBE_ACCOUNT)
+        probe_inbox_trim(s, m);
     *given = (struct given){m->id, msg.uid, admission == COPY_WAITS};
     return 0;
 }

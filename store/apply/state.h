@@ -151,6 +151,8 @@ struct account *batch_account_find_any(struct store *s, struct slice address); /
 bool account_hidden(struct store *s, uint64_t account);
 /* Tells the account's members to list its mailboxes again. Returns their number. */
 size_t members_notify(struct store *s, uint64_t account);
+/* Without an address record. */
+struct account *batch_account_new_unlisted(struct store *s, uint64_t id, struct slice address);
 void batch_account_del(struct store *s, struct account *a);
 /* Marks a mailbox as changed for those who watch it, and raises HIGHESTMODSEQ. */
 void mailbox_touch(struct store *s, struct mailbox *m);

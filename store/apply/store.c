@@ -1,4 +1,5 @@
 #include "store/apply/checkpoints.h"
+#include "base/probe_account.h"
 #include "store/apply/email_state.h"
 #include "store/sieve.h"
 
@@ -209,6 +210,12 @@ void store_stats(struct store *s, struct store_stats *st_r)
         st_r->messages = st.messages;
         st_r->bodies = st.bodies;
         st_r->body_bytes = st.body_bytes;
+    }
+    struct store_account probe;
+    if (store_account_get(v, PROBE_ACCOUNT, &probe) == 0) {
+        st_r->accounts--;
+        st_r->mailboxes--;
+        st_r->messages -= probe.messages;
     }
     st_r->stopped_users = store_stopped_users(v);
     MDB_envinfo info;

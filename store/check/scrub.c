@@ -1,4 +1,5 @@
 #include "base/log.h"
+#include "base/probe_account.h"
 #include "store/account_parts.h"
 #include "store/check/scrub.h"
 #include "store/check/scrub_domain.h"
@@ -197,7 +198,7 @@ static void account_check(struct scrub *c, uint64_t id, const struct account_rec
     scrub_kept(c, a, &usage);
     struct address_record ar;
     found = view_get(c->v, TABLE_ADDRESS, key_address(&k, a->address), &value) && record_address_read(value, &ar);
-    scrub_expect(c, found && ar.kind == ADDRESS_USER && ar.account == id, "address", id);
+    scrub_expect(c, id == PROBE_ACCOUNT || (found && ar.kind == ADDRESS_USER && ar.account == id), "address", id);
     scrub_expect(c, a->state == ACCOUNT_LOCKED || !store_account_is_hidden(c->v, id), "hidden account", id);
     c->accounts++;
 }

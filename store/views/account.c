@@ -1,4 +1,5 @@
 #include "store/account_parts.h"
+#include "base/probe_account.h"
 #include "store/hidden.h"
 #include "store/tables/text.h"
 #include "store/user_addresses.h"
@@ -85,7 +86,7 @@ uint64_t store_account_next(struct store_view *v, uint64_t after)
     struct table_cursor *c = view_cursor(v, TABLE_ACCOUNT);
     uint64_t id = cursor_seek(c, key_u64(&k, after + 1), &key, &value) ? get_be64(key.p) : 0;
     view_cursor_close(c);
-    return id;
+    return id == PROBE_ACCOUNT ? 0 : id;
 }
 
 /* "domain NUL", or empty for all domains. */

@@ -13,6 +13,8 @@
 #include "node/domain/access.h"
 #include "node/inbound/checks/checks.h"
 #include "node/monitor/alert_channel.h"
+#include "node/monitor/probe_heartbeat.h"
+#include "node/monitor/probe_plan.h"
 #include "node/outbound/queue/plan/settings.h"
 #include "node/relay/networks.h"
 #include "node/runtime/address.h"
@@ -158,8 +160,7 @@ static int names_check(struct store_view *v, const char *name, struct slice valu
     (void)v;
     for (size_t i = 0; i < value.n; i++)
         if (value.p[i] < ' ' || value.p[i] == ',' || value.p[i] == ';')
-            return err_set(e, ERR_INVALID, "%s: expected node and zone names separated by spaces, most preferred first",
-                           name);
+            return err_set(e, ERR_INVALID, "%s: expected node and zone names separated by spaces", name);
     return 0;
 }
 
