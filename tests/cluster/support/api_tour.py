@@ -241,6 +241,7 @@ def members(t, api, cluster):
     check(api.call("cluster time")["time_zone"] == "UTC", "the default time zone is not UTC")
     for operation in ("status", "cluster health"):
         api.call(operation)
+    check(not api.call("probe")["success"], "the probe succeeds while it is off")
     api.call("member remove", name="node5")
     api.call("leader transfer", to=cluster.follower().name)
     cluster.wait_well()

@@ -1,0 +1,114 @@
+"""The built-in probe's account: it appears nowhere, policies and guesses do not stop it, and its password is good for nothing else."""
+import base64
+import contextlib
+import json
+import os
+import socket
+import ssl
+
+from support.cluster import check, wait_for
+from support.health import get
+from support.mail import Imap, ImapNo, Refused, Smtp
+from support.probe import probe_start, server_setting, trusting_cluster, wait_probe
+from support.submit import Submit, message
+
+ADDRESS = "probe@merlion.invalid"
+COUNTS = ("accounts", "mailboxes", "messages", "messages_taken_total", "logins_total")
+
+
+def counts(node):
+    return [line for line in get(node, "/metrics")[1].splitlines() if line.replace("{", " ").split(" ")[0].removeprefix("merlion_") in COUNTS]
+
+
+def refused(what, action):
+    with contextlib.suppress(Refused, ImapNo):
+        action()
+        check(False, f"accepted: {what}")
+
+
+def policies_set(t, node, journal):
+    script = os.path.join(t.folder("sieve"), "discard.sieve")
+    with open(script, "w") as f:
+        f.write("discard;\n")
+    node.ctl("sieve", "put", "cluster", "discard", script, "--before")
+    for name, value in (("journal.to", journal), ("quota.messages", "1"), ("queue.rate", "1"), ("queue.sender", "any")):
+        node.ctl("settings", "set", name, value, "--yes")
+
+
+def invisible(t, cluster, node):
+    before, logged = counts(node), len(node.log_text())
+    probe_start(cluster, node)
+    for _ in range(3):
+        wait_probe(node, "up")
+    check(before and counts(node) == before, f"the counts were {before}, and are {counts(node)}")
+    for command in ("user list", "domain list", "export", "audit", "session list", "queue list"):
+        check("merlion.invalid" not in node.ctl(*command.split(), "--json").stdout, f"mailctl {command} shows the probe")
+    check(not json.loads(node.ctl("trace", ADDRESS, "--json", ok=False).stdout).get("steps"), "the probe is traced")
+    lines = [line for line in node.log_text()[logged:].splitlines() if "session=" in line]
+    check(not lines, f"the probe is logged: {lines[:5]}")
+    check(node.ctl("user", "lock", ADDRESS, "--yes", ok=False).returncode, "the probe can be locked")
+    t.say("the probe leaves no trace")
+
+
+def password_received(cluster, node):
+    """Points the probe at a POP3 server of the test, which has the cluster's certificate."""
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    tls.load_cert_chain(*(os.path.join(cluster.dir, "tls", name) for name in ("cert.pem", "key.pem")))
+
+    def login():
+        with contextlib.suppress(OSError), tls.wrap_socket(server.accept()[0], server_side=True) as s, s.makefile("rb") as lines:
+            for reply in (b"+OK\r\n", b"+OK\r\nSASL PLAIN\r\n.\r\n", b"+ \r\n"):
+                s.sendall(reply)
+                line = lines.readline()
+            return base64.b64decode(line).split(b"\0")[-1].decode()
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        server.settimeout(10)
+        node.ctl("settings", "set", "clients.server", server_setting(node), f"pop3s:{server.getsockname()[1]}")
+        return wait_for(login, 60, "the probe does not log in")
+
+
+def confined(t, cluster, node, user):
+    password = password_received(cluster, node)
+
+    def send(sender, to, size=500):
+        Submit(node, ADDRESS, password).send(sender, [to], message("confined", sender, to, size))
+    send(ADDRESS, ADDRESS)
+    refused("relaying", lambda: send(ADDRESS, "far@elsewhere.example"))
+    refused("mail to a user", lambda: send(ADDRESS, user))
+    refused("another sender", lambda: send(user, ADDRESS))
+    refused("a large message", lambda: send(ADDRESS, ADDRESS, 10000))
+    imap = Imap(node, ADDRESS, password)
+    check(imap.fetch_all("INBOX")[1], "the probe's INBOX is empty")
+    check(ADDRESS not in node.ctl("session", "list").stdout, "the probe's session is listed")
+    imap.select("INBOX")
+    for command in ("CREATE more", "RENAME INBOX old", f"SETACL INBOX {user} lr", "STORE 1 +FLAGS (\\Deleted)"):
+        refused(command, lambda: imap.do(command))
+    refused("APPEND", lambda: imap.append("INBOX", message("appended", user, user)))
+    t.say("its password is good for nothing else")
+
+
+def outsiders(t, node, user):
+    refused("outside mail to the probe", lambda: Smtp(node).send("far@elsewhere.example", [ADDRESS], message("in", "far@elsewhere.example", ADDRESS)))
+    Submit(node, user).send(ADDRESS, [user], message("imitated", ADDRESS, user))
+    wait_for(lambda: user in node.ctl("trace", "imitated@submit", ok=False).stdout, 30, "mail with the probe's address is not traced")
+    guessers = [Imap(node) for _ in range(40)]
+    for number, imap in enumerate(guessers):
+        imap.begin(f"LOGIN {ADDRESS} {number:032}")
+    wait_for(lambda: f'"login failed" account={ADDRESS}' in node.log_text(), 60, "wrong passwords for the probe are not logged")
+    node.ctl("settings", "set", "clients.server", server_setting(node, services=("submission", "imap", "pop3")))
+    wait_probe(node, "up", https="not-measured")
+    t.say("guesses do not stop it, and it works with STARTTLS")
+
+
+def run(t):
+    cluster = trusting_cluster(t, ["limits.connections_per_user=1"], nodes=1)
+    node = cluster.nodes[0]
+    user, journal = cluster.add_users(2)
+    policies_set(t, node, journal)
+    invisible(t, cluster, node)
+    confined(t, cluster, node, user)
+    outsiders(t, node, user)
+    node.ctl("cluster", "renew")
+    wait_probe(node, "up", https="not-measured")
+    node.ctl("backup", t.folder("backup"))
+    node.ctl("backup", "drill", os.path.join(t.dir, "backup"))
