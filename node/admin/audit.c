@@ -166,7 +166,7 @@ static bool is_secret_url(const struct admin_request *r, const struct admin_arg 
 static void call_describe(const struct admin_call *c, const char *command, const char *why, struct note *n)
 {
     const struct admin_request *r = &c->request;
-    const json_t *result = json_object_get(r->args, "audit_result"); /* words that the handler has added */
+    const json_t *result = c->audit.words;
     bool failed = why && strcmp(why, AUDIT_STARTED) != 0;
     begin(c, c->audit.id, command, why, n);
     /* Before the arguments: if a domain finds no room, neither does the argument that names it. */
@@ -350,7 +350,7 @@ void audit_call_end(struct admin_call *c, const char *why, const json_t *data)
 {
     const struct admin_request *r = &c->request;
     struct note n;
-    if (!audit_is_wanted(r) && !c->denied && c->audit.id == 0 && !json_object_get(r->args, "audit_result"))
+    if (!audit_is_wanted(r) && !c->denied && c->audit.id == 0 && !c->audit.words)
         return;
     if (!why && audit_is_transfer(r) && audit_transfer_has_more(r, data)) {
         if (c->client) {

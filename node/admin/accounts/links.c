@@ -70,7 +70,7 @@ static void link_propose(struct admin_call *c, struct store_view **v, enum link_
         json_array_append_new(json_object_get(answer, "notes"),
                               json_string("The user already exists: the name and the quota are unchanged."));
     store_view_close(v);
-    admin_answer_prepare(c, answer);
+    json_object_update_new(admin_result(c), answer);
     admin_attribute_set(c, link_owner(account ? account->id : 0), SLICE_LITERAL(LINK_ATTRIBUTE), buf_slice(&record),
                         "address");
     buf_close(&record);

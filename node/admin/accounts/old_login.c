@@ -97,8 +97,8 @@ static void old_login_set(struct admin_call *c, struct store_view *v, struct sli
         login.account = a.id;
         login.until_ms = until_ms;
         old_login_change(&arena, attributes_command(&arena, &command), alias, &login);
-        admin_answer_prepare(c, json_pack("{s:o, s:o}", "user", admin_text(a.address), "until_ms",
-                                          until_ms ? json_integer(until_ms) : json_null()));
+        json_object_update_new(admin_result(c), json_pack("{s:o, s:o}", "user", admin_text(a.address), "until_ms",
+                                                          until_ms ? json_integer(until_ms) : json_null()));
         admin_propose(c, &command, "address", NULL);
     } else {
         admin_fail(c, ERR_NOTFOUND, "see: mailctl alias list", "%s is not an alias whose only target is a user%s",

@@ -3,6 +3,7 @@
 
 #include "base/hash.h"
 #include "node/admin/access/credentials.h"
+#include "node/admin/common/leaver_record.h"
 #include "node/admin/common/mail.h"
 #include "node/auth/admission.h"
 #include "node/auth/app_password.h"
@@ -55,6 +56,24 @@ static unsigned tokens_search(const struct admin_call *c, struct token_search s)
 {
     s.now_ms = now_ms(c);
     store_attribute_each(s.v, owner_cluster(), SLICE_LITERAL(TOKEN_PREFIX), SLICE_LITERAL(""), token_see, &s);
+    return s.n;
+}
+
+static bool suspended_see(void *arg, struct slice name, struct slice stored)
+{
+    struct token_search *s = arg;
+    (void)stored;
+    if (s->set && s->set->n_changes < TOKEN_REMOVALS_MAX)
+        attributes_command_add(s->arena, s->set, owner_account(s->maker), name, SLICE_LITERAL(""));
+    s->n++;
+    return true;
+}
+
+/* The same for a leaver's suspended tokens. No program depends on those, so any principal revokes them. */
+static unsigned suspended_search(struct token_search s)
+{
+    store_attribute_each(s.v, owner_account(s.maker), SLICE_LITERAL(LEAVER_TOKEN_PREFIX TOKEN_PREFIX),
+                         SLICE_LITERAL(""), suspended_see, &s);
     return s.n;
 }
 
@@ -155,6 +174,7 @@ void user_credentials_revoke(const struct admin_call *c, struct store_view *v, u
         attributes_command_add(a, set, owner_account(account), SLICE_LITERAL(REVOKED_ATTRIBUTE), slice_str(now));
     if (manages_tokens(c))
         tokens_search(c, (struct token_search){.v = v, .maker = account, .expired_too = true, .set = set, .arena = a});
+    suspended_search((struct token_search){.v = v, .maker = account, .set = set, .arena = a});
 }
 
 bool user_credentials_remain(const struct admin_call *c, struct store_view *v, uint64_t account)
@@ -162,7 +182,7 @@ bool user_credentials_remain(const struct admin_call *c, struct store_view *v, u
     struct app_passwords list;
     app_passwords_get(v, account, &list);
     struct token_search tokens = {.v = v, .maker = account, .expired_too = true};
-    return list.n > 0 || (manages_tokens(c) && tokens_search(c, tokens) > 0);
+    return list.n > 0 || suspended_search(tokens) > 0 || (manages_tokens(c) && tokens_search(c, tokens) > 0);
 }
 
 void user_password_randomize(struct admin_call *c)

@@ -1,4 +1,4 @@
-/* The mailctl user commands that add, change and remove a user. Main loop. */
+/* The mailctl user commands that add and change a user. Main loop. */
 #include "base/hash.h"
 #include "node/admin/accounts/user_credentials.h"
 #include "node/admin/accounts/user_references.h"
@@ -20,7 +20,6 @@
 #include "node/auth/session_credential.h"
 #include "protocol/admin/display_name.h"
 #include "protocol/admin/invisible.h"
-#include "store/removal.h"
 
 #include <stdio.h>
 
@@ -213,9 +212,6 @@ static void user_passwd(struct admin_call *c)
         password_then(c, user_passwd_now);
 }
 
-/* Kept with the arguments: the state that a weaker lock replaces. */
-#define STRICTER_LOCK "stricter_lock"
-
 static void stricter_lock_find(struct admin_call *c, const Merlion__UserSet *op)
 {
     struct store_view *v;
@@ -225,19 +221,18 @@ static void stricter_lock_find(struct admin_call *c, const Merlion__UserSet *op)
         return;
     if (store_account_find(v, admin_lower(op->address, address), &a) == 0 &&
         ((a.state == ACCOUNT_LOCKED && op->keep_mail) || (a.state == ACCOUNT_NO_LOGIN && op->keep_login)))
-        json_object_set_new(c->request.args, STRICTER_LOCK, json_string(admin_state_names[a.state]));
+        json_object_set_new(admin_result(c), "replaced_state", json_string(admin_state_names[a.state]));
     store_view_close(&v);
 }
 
 static void user_locked(struct admin_call *c, json_t *data)
 {
-    json_t *stricter = json_object_get(c->request.args, STRICTER_LOCK);
+    json_t *stricter = json_object_get(data, "replaced_state");
     bool logs_in = admin_arg_bool(&c->request, "only_sending");
     if (!logs_in)
         user_api_tokens_report(c, data);
     if (!stricter)
         return;
-    json_object_set(data, "replaced_state", stricter);
     admin_note(data, json_sprintf("This has replaced a stricter lock (%s): the user can now %s.",
                                   json_string_value(stricter), logs_in ? "log in and receive mail" : "receive mail"));
 }
@@ -360,34 +355,6 @@ static void user_quota(struct admin_call *c)
     admin_propose(c, &command, "address", "see: mailctl user list");
 }
 
-static void user_removed(struct admin_call *c, json_t *data)
-{
-    if (admin_format(c) < STORE_FORMAT_REMOVAL)
-        admin_orphans_find(c, data);
-    else
-        json_object_set_new(data, "notes", json_array());
-    user_orphaned_tokens_report(c, data);
-}
-
-static void user_remove_now(struct admin_call *c)
-{
-    c->after = user_removed;
-    c->finish = user_references_report;
-    COMMAND(UserRemove, user_remove, USER_REMOVE);
-    op.address = arg(c, "address");
-    admin_propose(c, &command, "address", "see: mailctl user list; to release a legal hold: mailctl user release");
-}
-
-static void user_remove_scan(struct admin_call *c)
-{
-    user_references_keep(c, user_remove_now);
-}
-
-static void user_remove_begin(struct admin_call *c)
-{
-    admin_synced(c, user_remove_scan);
-}
-
 /* ---- declarations (node/admin/operation.h) ---- */
 // clang-format off
 
@@ -451,26 +418,6 @@ ADMIN_OPERATION(user_passwd, 400, user_passwd,
     .done = "Changed the password of %s.\n",
     .route = {"PUT", "/users/{address}/password", "{" USER_FIELDS ", " STILL_VALID ", " UNREACHED "}"},
     .access = {.roles = DOMAIN_ADMIN | HELPDESK, .flags = RULE_SENSITIVE, BY_ADDRESS, .free = "password"})
-
-ADMIN_OPERATION(user_remove, 430, user_remove_begin,
-    .name = "user remove",
-    .preview = PREVIEW(user_removal),
-    .summary = "Remove a user and all their mail",
-    .about =
-        "Permanently deletes the user's mailboxes and closes their sessions. Disk space is freed in the background, "
-        "at about a million messages a minute; the metric `merlion_upkeep_pending` is 1 meanwhile.\n\n"
-        "The user is also removed from aliases, lists, forwards, catch-alls, allow lists and settings, so that the next "
-        "owner of the address inherits nothing. So are the aliases that led only to the user. `mailctl user references` "
-        "shows these places beforehand, and the result has the same list (JSON: `references`).\n\n"
-        "The command waits about two seconds for all nodes to apply the change, and names those that have not (JSON: "
-        "`unreached`). The exit status is still 0.",
-    .examples = "mailctl user remove ann@example.org\nmailctl user remove ann@example.org --yes\n",
-    .args = {ADDRESS_ARG},
-    .confirm = "Remove %s and all their mail?",
-    .done = "Removed user %s.\n",
-    .route = {"DELETE", "/users/{address}",
-              "{" USER_FIELDS ", references:[{kind, name, detail, on_removal}], " UNREACHED "}"},
-    .access = {.roles = DOMAIN_ADMIN, .flags = RULE_SENSITIVE, BY_ADDRESS})
 
 ADMIN_OPERATION(user_lock, 470, user_lock,
     .name = "user lock",

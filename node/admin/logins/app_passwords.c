@@ -146,21 +146,6 @@ static bool expires_arg(struct admin_call *c, struct app_password *p)
     return true;
 }
 
-static void answer_complete(struct admin_call *c, json_t *data)
-{
-    json_object_update(data, json_object_get(c->request.args, "answer"));
-    if (c->password[0])
-        json_object_set_new(data, "password", json_string(c->password));
-}
-
-/* Takes the reference to fields for the answer. They travel among the arguments, so that they are freed however the call ends;
- * the audit record has only arguments that the verb declares. */
-static void answer_prepare(struct admin_call *c, json_t *fields)
-{
-    json_object_set_new(c->request.args, "answer", fields);
-    c->after = answer_complete;
-}
-
 static void add_now(struct admin_call *c)
 {
     struct user u;
@@ -177,7 +162,8 @@ static void add_now(struct admin_call *c)
     app_password_generate(c->password);
     p.hash = app_password_hash(slice_str(c->password));
     list.all[list.n++] = p;
-    answer_prepare(c, row_make(&p, 0, p.created));
+    json_object_update_new(admin_result(c), row_make(&p, 0, p.created));
+    json_object_set_new(admin_result(c), "password", json_string(c->password));
     list_propose(c, &u, &list, false);
 }
 
@@ -215,7 +201,7 @@ static void remove_now(struct admin_call *c)
     for (const struct app_password *p = u.list.all; !all && p < u.list.all + u.list.n; p++)
         if (p != revoked)
             kept.all[kept.n++] = *p;
-    answer_prepare(c, json_pack("{s:o}", "removed", number(u.list.n - kept.n)));
+    json_object_update_new(admin_result(c), json_pack("{s:o}", "removed", number(u.list.n - kept.n)));
     c->finish = admin_confirm_on_all;
     list_propose(c, &u, &kept, true);
 }

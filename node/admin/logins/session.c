@@ -260,6 +260,12 @@ void admin_confirm_on_all(struct admin_call *c)
     confirm_ask(c);
 }
 
+void admin_done_on_all(struct admin_call *c)
+{
+    c->answer = json_incref(admin_result(c));
+    admin_confirm_on_all(c);
+}
+
 /* ---- declarations (node/admin/operation.h) ---- */
 // clang-format off
 

@@ -6,5 +6,7 @@
 
 /* A `finish` for commands that end sessions: waits until all nodes have applied the command, and names those that have not. */
 void admin_confirm_on_all(struct admin_call *c);
+/* The same in place of admin_done. */
+void admin_done_on_all(struct admin_call *c);
 
 #endif

@@ -65,19 +65,6 @@ bool admin_grant_from_call(struct admin_call *c, struct grant *g_r, admin_handle
     return rc == 0 && !ids_propose(c, g_r, again);
 }
 
-static void answer_complete(struct admin_call *c, json_t *data)
-{
-    json_object_update(data, json_object_get(c->request.args, "answer"));
-}
-
-/* The members travel among the arguments, so that they are freed however the call ends. The audit record has only the arguments
- * that the verb declares. */
-void admin_answer_prepare(struct admin_call *c, json_t *members)
-{
-    json_object_set_new(c->request.args, "answer", members);
-    c->after = answer_complete;
-}
-
 enum { DAYS_MAX = 36500, DAY_MS = 24 * 3600 * 1000 };
 
 /* Unlike the queue's durations, a number of days may exceed a year. */

@@ -84,7 +84,7 @@ static int changes_add(struct admin_call *c, struct sweep *s, const struct grant
         return err_set(e, ERR_QUOTA, "%d users already have a role, which is the limit", ROLES_MAX);
     if (g) {
         grant_encode(g, &after);
-        admin_answer_prepare(c, row_make(a.address, g));
+        json_object_update_new(admin_result(c), row_make(a.address, g));
     }
     attribute_change_expect(
         s->arena, attributes_command_add(s->arena, s->set, owner_cluster(), role_key(a.id, key), buf_slice(&after)),

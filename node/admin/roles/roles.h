@@ -8,8 +8,6 @@
 /* Reads the arguments "role" and "domain", which must not exceed the caller's own role. False: the call has failed, or a domain
  * is first given an id, after which `again` runs. */
 bool admin_grant_from_call(struct admin_call *c, struct grant *g_r, admin_handler *again);
-/* Takes the reference to members that the answer of admin_propose is to have. */
-void admin_answer_prepare(struct admin_call *c, json_t *members);
 /* Reads the argument "expires": a duration from now_ms, a time, or "never", which gives 0. *ms_r is unchanged if it is not given.
  * False: the call has failed. */
 bool admin_expires_from_call(struct admin_call *c, int64_t now_ms, int64_t *ms_r);

@@ -104,7 +104,7 @@ static void add_now(struct admin_call *c)
     json_t *row = row_make(name, &t, &g, t.created_ms);
     json_object_set_new(row, "token", json_string(text));
     mem_wipe(text, sizeof text);
-    admin_answer_prepare(c, row);
+    json_object_update_new(admin_result(c), row);
     change_propose(c, slice_str(key), SLICE_LITERAL(""), buf_slice(&record));
     buf_close(&grant);
     buf_close(&record);

@@ -198,7 +198,7 @@ static void script_report(struct admin_call *c, json_t *data)
                                                   role_phrase(script.role)));
     }
     store_view_close(&v);
-    json_array_extend(notes, json_object_get(c->request.args, "warnings"));
+    json_array_extend(notes, json_object_get(admin_result(c), "notes"));
 }
 
 /* ---- put ---- */
@@ -309,7 +309,7 @@ static void compile_done(struct task *t)
     op.only_if_absent = admin_arg_bool(&c->request, "if_absent");
     command.op_case = MERLION__COMMAND__OP_SCRIPT_PUT;
     command.script_put = &op;
-    json_object_set(c->request.args, "warnings", u->warnings); /* the request lives until script_report */
+    json_object_set(admin_result(c), "notes", u->warnings);
     c->after = script_report;
     if (u->status != 0)
         admin_fail(c, u->status, NULL, "%s:%u:%u: %s", arg(c, "file"), u->error.line, u->error.column, u->error.text);

@@ -29,7 +29,8 @@ void admin_backup_result_record(struct admin_call *c, const json_t *answer)
         if (json_object_get(answer, counts[i]))
             json_array_append_new(words, json_sprintf("%s=%" JSON_INTEGER_FORMAT, counts[i],
                                                       json_integer_value(json_object_get(answer, counts[i]))));
-    json_object_set_new(c->request.args, "audit_result", words);
+    json_decref(c->audit.words);
+    c->audit.words = words;
 }
 
 /* Reads one of the words that admin_backup_result_record wrote. */

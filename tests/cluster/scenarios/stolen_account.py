@@ -120,8 +120,8 @@ def steal(cluster, user):
     with contextlib.closing(ManageSieve(node, user, cluster.tls)) as sieve:
         sieve.ok(b'PUTSCRIPT "rules" "redirect \\"%s\\";"' % THIEF.encode())
         sieve.ok(b'SETACTIVE "rules"')
-    identity = {"email": user, "bcc": [{"email": THIEF}], "textSignature": 'kept ":[{"'}
-    many = {str(i): identity for i in range(22)}  # more than the command has steps otherwise
+    identity = {"email": user, "bcc": [{"email": THIEF}], "textSignature": "Our new bank account"}
+    many = {str(i): identity for i in range(22)}
     Jmap(node, user).call("Identity/set", create={"reply": {"email": user, "replyTo": [{"email": BOB}]}, **many})
     client = Submit(node, user)
     for i in range(2):
@@ -149,7 +149,7 @@ def check_secured(node, user, session):
     password_set(node, user)
     logged_in(node, user)
     left = [(i["bcc"], i["replyTo"], i["textSignature"][:4]) for i in Jmap(node, user).call("Identity/get")["list"]]
-    check(left == [(None, None, "")] * 2 + [(None, None, "kept")] * 22, f"the identities: {left}")
+    check(left == [(None, None, "")] * 24, f"the identities: {left}")
 
 
 def by_the_helpdesk(cluster):

@@ -3,26 +3,21 @@
  * The store has no index from an address to what refers to it, so the operation searches first and names the aliases and
  * catch-alls in the command. Forwards follow with a command each. A second search reports what is left. */
 #include "node/admin/common/attributes.h"
+#include "node/admin/common/mail.h"
 #include "node/admin/common/mentions.h"
 #include "node/admin/common/referrers.h"
 #include "node/admin/common/rename.h"
 #include "node/admin/directory/directory_sync.h"
 #include "node/admin/logins/session.h"
 #include "node/admin/roles/roles.h"
+#include "node/admin/steps.h"
 #include "node/auth/session_credential.h"
 #include "node/directory/address_tenure.h"
 #include "node/directory/old_login.h"
-#include "node/runtime/proposal.h"
 #include "store/address.h"
 #include "store/domains.h"
 
 _Static_assert((int)REFERRERS_MAX <= (int)RENAME_REFERRERS_MAX, "all that are found fit into the command");
-
-/* The result of the first search is kept with the arguments, which are freed however the call ends. */
-#define REFERRERS "referrers"
-/* The same for the members of struct old_login. */
-#define LOGIN_UNTIL "login_until_ms"
-#define LOGIN_SINCE "login_since_s"
 
 static const char *member(const json_t *referrer, const char *key)
 {
@@ -65,138 +60,68 @@ static void members_note(struct admin_call *c)
                                            rename_argument(c, "new")));
 }
 
-static void report(struct admin_call *c, json_t *remaining)
+static void report(struct admin_call *c)
 {
+    json_t *remaining = json_incref(admin_scan(c, remaining_find));
+    c->answer = json_incref(admin_result(c));
     const char *old = rename_argument(c, "old");
     bool alias = !admin_arg_bool(&c->request, "no_alias");
     json_object_update_new(c->answer, json_pack("{s:s, s:b}", "new", rename_argument(c, "new"), "alias", alias));
     admin_note(c->answer,
                json_sprintf("The login name is now %s. %s is %s%s.", rename_argument(c, "new"), old,
                             alias ? "an alias" : "no longer an address",
-                            json_object_get(c->answer, LOGIN_UNTIL) ? ", and logs in for the chosen time" : ""));
+                            json_object_get(c->answer, "login_until_ms") ? ", and logs in for the chosen time" : ""));
     members_note(c);
     rename_remaining(c, remaining, old);
     admin_confirm_on_all(c);
 }
 
-/* ---- forwards ---- */
-
-struct forwards {
-    struct proposal proposal;
-    struct admin_call *call;
-    size_t next; /* among the referrers */
-};
-
-static void forward_next(struct forwards *f);
+/* ---- what follows the rename ---- */
 
 /* One that fails is found by the second search. */
-static void forward_done(struct proposal *p, int status, const Merlion__Result *result)
+static void forwards_retarget(struct admin_call *c, const json_t *referrers)
 {
-    struct forwards *f = container_of(p, struct forwards, proposal);
-    (void)status;
-    (void)result;
-    if (p->propose.status)
-        f->next = SIZE_MAX;
-    forward_next(f);
-}
-
-static void forward_propose(struct forwards *f, uint64_t account)
-{
-    Merlion__Command command = MERLION__COMMAND__INIT;
-    Merlion__ForwardRetarget op = MERLION__FORWARD_RETARGET__INIT;
-    op.account = account;
-    op.from = rename_argument(f->call, "old");
-    op.to = rename_argument(f->call, "new");
-    command.op_case = MERLION__COMMAND__OP_FORWARD_RETARGET;
-    command.forward_retarget = &op;
-    const struct admin_host *host = f->call->host;
-    proposal_send(&f->proposal, host->services->replication, &host->loop->queue, &command, 0, forward_done);
-}
-
-static void forward_next(struct forwards *f)
-{
-    const json_t *referrers = json_object_get(f->call->request.args, REFERRERS);
-    while (f->next < json_array_size(referrers) && admin_is_member(f->call->host)) {
-        const json_t *referrer = json_array_get(referrers, f->next++);
-        if (is_kind(referrer, "forward")) {
-            forward_propose(f, (uint64_t)json_integer_value(json_object_get(referrer, "id")));
+    struct admin_outcome outcome;
+    COMMAND(ForwardRetarget, forward_retarget, FORWARD_RETARGET);
+    op.from = arg(c, "old");
+    op.to = arg(c, "new");
+    for (size_t i = 0; i < json_array_size(referrers); i++) {
+        const json_t *referrer = json_array_get(referrers, i);
+        op.account = (uint64_t)json_integer_value(json_object_get(referrer, "id"));
+        if (is_kind(referrer, "forward") && admin_try(c, &command, &outcome) && !outcome.refused)
             return;
-        }
     }
-    rename_scan(f->call, remaining_find, report);
-    mem_free(f);
-}
-
-static void forwards_begin(struct admin_call *c)
-{
-    struct forwards *f = mem_zalloc(sizeof *f);
-    f->call = c;
-    forward_next(f);
-}
-
-/* ---- logins with the old address ---- */
-
-static int64_t kept_number(const struct admin_call *c, const char *key)
-{
-    return json_integer_value(json_object_get(c->request.args, key));
 }
 
 /* False: the call has failed. */
-static bool keep_login_check(struct admin_call *c)
+static bool keep_login_check(struct admin_call *c, int64_t *until_ms_r)
 {
-    int64_t until_ms = 0;
     if (!admin_arg_given(&c->request, "keep_login"))
         return true;
     if (!admin_format_available(c, STORE_FORMAT_OLD_LOGIN) ||
-        !admin_end_from_call(c, "keep_login", replication_clock_ms(c->host->services->replication), &until_ms))
+        !admin_end_from_call(c, "keep_login", replication_clock_ms(c->host->services->replication), until_ms_r))
         return false;
-    if (until_ms == 0 || admin_arg_bool(&c->request, "no_alias")) {
+    if (*until_ms_r == 0 || admin_arg_bool(&c->request, "no_alias")) {
         admin_fail(c, ERR_INVALID, "see: mailctl user rename --help",
                    "the old address can log in only for a limited time, and only if it stays as an alias");
         return false;
     }
-    json_object_set_new(c->request.args, LOGIN_UNTIL, json_integer(until_ms));
     return true;
 }
 
-struct login_keeping {
-    struct proposal proposal;
-    struct admin_call *call;
-};
-
-static void login_kept(struct proposal *p, int status, const Merlion__Result *result)
+/* The permission belongs to the alias, which exists only now. False: the call has failed. */
+static bool login_keep(struct admin_call *c, struct old_login *login)
 {
-    struct login_keeping *k = container_of(p, struct login_keeping, proposal);
-    struct admin_call *c = k->call;
-    (void)result;
-    mem_free(k);
-    if (status) {
-        json_decref(c->answer);
-        admin_fail(c, status, "run: mailctl user old-login OLD --until TIME",
-                   "the user was renamed, but the old address may not be able to log in: %s", err_text(status));
-        return;
-    }
-    json_object_set(c->answer, LOGIN_UNTIL, json_object_get(c->request.args, LOGIN_UNTIL));
-    forwards_begin(c);
-}
-
-/* The permission belongs to the alias, which exists only now. */
-static void renamed(struct admin_call *c)
-{
-    struct arena a = {0};
     Merlion__Command command;
-    const struct old_login login = {.account = (uint64_t)json_integer_value(json_object_get(c->answer, "id")),
-                                    .until_ms = kept_number(c, LOGIN_UNTIL),
-                                    .since_s = kept_number(c, LOGIN_SINCE)};
-    if (login.until_ms == 0 || !admin_is_member(c->host)) {
-        forwards_begin(c);
-        return;
-    }
-    struct login_keeping *k = mem_zalloc(sizeof *k);
-    k->call = c;
-    old_login_change(&a, attributes_command(&a, &command), slice_str(rename_argument(c, "old")), &login);
-    proposal_send(&k->proposal, c->host->services->replication, &c->host->loop->queue, &command, 0, login_kept);
-    arena_close(&a);
+    struct admin_outcome outcome;
+    login->account = (uint64_t)json_integer_value(json_object_get(admin_result(c), "id"));
+    json_object_set_new(admin_result(c), "login_until_ms", json_integer(login->until_ms));
+    old_login_change(admin_arena(c), attributes_command(admin_arena(c), &command), slice_str(arg(c, "old")), login);
+    int rc = admin_try(c, &command, &outcome);
+    if (rc)
+        admin_fail(c, rc, "run: mailctl user old-login OLD --until TIME",
+                   "the user was renamed, but the old address may not be able to log in: %s", err_text(rc));
+    return rc == 0;
 }
 
 /* ---- the command ---- */
@@ -210,22 +135,15 @@ static char **names_of(struct arena *a, const json_t *referrers, const char *kin
     return names;
 }
 
-static void rename_propose(struct admin_call *c)
+static bool rename_commit(struct admin_call *c, const json_t *referrers)
 {
-    const json_t *referrers = json_object_get(c->request.args, REFERRERS);
-    Merlion__Command command = MERLION__COMMAND__INIT;
-    Merlion__UserRename op = MERLION__USER_RENAME__INIT;
-    struct arena a = {0};
-    op.from = rename_argument(c, "old");
-    op.to = rename_argument(c, "new");
+    COMMAND(UserRename, user_rename, USER_RENAME);
+    op.from = arg(c, "old");
+    op.to = arg(c, "new");
     op.no_alias = admin_arg_bool(&c->request, "no_alias");
-    op.aliases = names_of(&a, referrers, "alias", &op.n_aliases);
-    op.catch_alls = names_of(&a, referrers, "catch-all", &op.n_catch_alls);
-    command.op_case = MERLION__COMMAND__OP_USER_RENAME;
-    command.user_rename = &op;
-    c->finish = renamed;
-    admin_propose(c, &command, "old", "see: mailctl user list, mailctl alias list, mailctl domain list");
-    arena_close(&a);
+    op.aliases = names_of(admin_arena(c), referrers, "alias", &op.n_aliases);
+    op.catch_alls = names_of(admin_arena(c), referrers, "catch-all", &op.n_catch_alls);
+    return admin_commit(c, &command, "old", "see: mailctl user list, mailctl alias list, mailctl domain list");
 }
 
 /* False: the store will refuse the rename, and say why. */
@@ -241,42 +159,29 @@ static bool is_destination(struct store_view *v, struct slice to)
 }
 
 /* UserRename carries no attributes, so a command before it changes them. */
-static void rename_prepare(struct admin_call *c, json_t *referrers)
+static bool rename_prepare(struct admin_call *c, struct old_login *login)
 {
     Merlion__Command command;
     struct store_account account;
-    struct arena a = {0};
-    struct slice to = slice_str(rename_argument(c, "new"));
-    if (!referrers) {
-        admin_fail(c, ERR_UNAVAILABLE, "use another node", "this node is stopping");
-        return;
-    }
-    json_object_set_new(c->request.args, REFERRERS, referrers);
-    struct store_view *v = admin_view_open(c);
-    if (!v)
-        return;
-    bool valid = store_account_find(v, slice_str(rename_argument(c, "old")), &account) == 0 && is_destination(v, to);
-    bool leaves = valid && !slice_eq(address_domain(account.address), address_domain(to));
-    bool escapes = leaves && account_uses_directory(v, &account, NULL);
-    if (valid)
-        json_object_set_new(c->request.args, LOGIN_SINCE, json_integer(address_tenure_start(v, &account)));
-    store_view_close(&v);
-    if (escapes) {
+    struct slice to = slice_str(arg(c, "new"));
+    struct store_view *v = admin_view(c);
+    if (!v || store_account_find(v, slice_str(arg(c, "old")), &account) != 0 || !is_destination(v, to))
+        return v != NULL;
+    bool leaves = !slice_eq(address_domain(account.address), address_domain(to));
+    if (leaves && account_uses_directory(v, &account, NULL)) {
         admin_fail(c, ERR_CONFLICT,
                    "add a user in the other domain and share the mail (mailctl share add), or first run mailctl "
                    "directory remove",
                    "%s is managed by its domain's directory, and cannot move to another domain",
                    rename_argument(c, "old"));
-    } else if (valid) {
-        Merlion__AttributesSet *set = attributes_command(&a, &command);
-        address_tenure_restart(&a, set, account.id, replication_trusted_ms(c->host->services->replication));
-        if (leaves)
-            admin_directory_user_detach(&a, set, account.id);
-        admin_propose_first(c, &command, "old", rename_propose);
-    } else {
-        rename_propose(c);
+        return false;
     }
-    arena_close(&a);
+    login->since_s = address_tenure_start(v, &account);
+    Merlion__AttributesSet *set = attributes_command(admin_arena(c), &command);
+    address_tenure_restart(admin_arena(c), set, account.id, replication_trusted_ms(c->host->services->replication));
+    if (leaves)
+        admin_directory_user_detach(admin_arena(c), set, account.id);
+    return admin_commit_step(c, &command, NULL);
 }
 
 static json_t *referrers_of_old(const struct admin_call *c)
@@ -284,15 +189,17 @@ static json_t *referrers_of_old(const struct admin_call *c)
     return referrers_find_with_lists(c->host->services->store, rename_argument(c, "old"));
 }
 
-static void rename_now(struct admin_call *c)
+ADMIN_COROUTINE(user_rename)
 {
-    if (rename_allowed(c, "new") && keep_login_check(c))
-        rename_scan(c, referrers_of_old, rename_prepare);
-}
-
-static void user_rename(struct admin_call *c)
-{
-    rename_begin(c, rename_now);
+    struct old_login login = {0};
+    rename_begin(c, admin_wake);
+    if (!admin_wait(c) || !rename_allowed(c, "new") || !keep_login_check(c, &login.until_ms))
+        return;
+    const json_t *referrers = admin_scan(c, referrers_of_old);
+    if (!rename_prepare(c, &login) || !rename_commit(c, referrers) || (login.until_ms && !login_keep(c, &login)))
+        return;
+    forwards_retarget(c, referrers);
+    report(c);
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */

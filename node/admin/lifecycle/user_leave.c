@@ -2,20 +2,21 @@
  * Main loop. */
 #include "node/admin/access/access.h"
 #include "node/admin/common/leaver_export.h"
-#include "node/admin/accounts/leaver_run.h"
+#include "node/admin/lifecycle/leaver_run.h"
 #include "node/admin/accounts/user_credentials.h"
 #include "node/admin/common/attributes.h"
 #include "node/admin/common/mail.h"
 #include "node/admin/common/memberships.h"
+#include "node/admin/common/referrers.h"
 #include "node/admin/common/rename.h"
 #include "node/admin/roles/roles.h"
 #include "node/admin/sieve/forward.h"
 #include "node/admin/sieve/vacation.h"
+#include "store/account_names.h"
+#include "store/secured.h"
+#include "store/submission.h"
 
 enum { REPLY_MAX = 8 * 1024, LEASE_BYTES = 100 };
-
-/* Kept with the arguments: the account whose lists are searched. */
-#define LISTS_OF "lists_of"
 
 static bool is_given(const struct admin_call *c, const char *name)
 {
@@ -27,16 +28,19 @@ static int64_t now_ms(const struct admin_call *c)
     return replication_clock_ms(c->host->services->replication);
 }
 
-static json_t *todo_of(const struct leaver *l)
+static json_t *todo_of(const struct lifecycle *l)
 {
     return json_object_get(l->record, "todo");
 }
 
 /* ---- the parts of an order: 0, or an error with the reason in e ---- */
 
-static int user_check(const struct admin_call *c, const struct leaver *l, struct err_detail *e)
+static int user_check(const struct admin_call *c, const struct lifecycle *l, struct err_detail *e)
 {
-    if (l->account.id != (uint64_t)leaver_number(c->request.args, LISTS_OF))
+    char address[ADMIN_ADDRESS_MAX];
+    struct store_account now;
+    if (store_account_find(l->view, admin_lower(rename_argument(c, "address"), address), &now) ||
+        now.id != l->account.id)
         return err_set(e, ERR_CONFLICT, "the address has changed hands meanwhile");
     if (l->account.id == c->principal.account)
         return err_set(e, ERR_DENIED, "you cannot end your own access: ask another administrator");
@@ -46,7 +50,7 @@ static int user_check(const struct admin_call *c, const struct leaver *l, struct
 }
 
 /* The account keeps a copy, for the colleague, the export and a legal hold. */
-static int forward_take(struct admin_call *c, struct leaver *l, struct err_detail *e)
+static int forward_take(struct admin_call *c, struct lifecycle *l, struct err_detail *e)
 {
     struct slice targets = {0};
     const json_t *given = json_object_get(c->request.args, "forward");
@@ -63,7 +67,7 @@ static int forward_take(struct admin_call *c, struct leaver *l, struct err_detai
     return rc;
 }
 
-static int reply_take(struct admin_call *c, struct leaver *l, struct err_detail *e)
+static int reply_take(struct admin_call *c, struct lifecycle *l, struct err_detail *e)
 {
     struct store_vacation checked = {0};
     if (!is_given(c, "reply"))
@@ -76,7 +80,7 @@ static int reply_take(struct admin_call *c, struct leaver *l, struct err_detail 
     return vacation_parse(reply, &checked, e);
 }
 
-static bool is_handed_to(const struct leaver *l, uint64_t colleague)
+static bool is_handed_to(const struct lifecycle *l, uint64_t colleague)
 {
     const json_t *handed = json_object_get(l->record, "handed");
     for (size_t i = 0; i < json_array_size(handed); i++)
@@ -85,7 +89,7 @@ static bool is_handed_to(const struct leaver *l, uint64_t colleague)
     return false;
 }
 
-static int colleague_take(struct admin_call *c, struct leaver *l, struct err_detail *e)
+static int colleague_take(struct admin_call *c, struct lifecycle *l, struct err_detail *e)
 {
     char address[ADMIN_ADDRESS_MAX];
     struct store_account colleague;
@@ -96,12 +100,12 @@ static int colleague_take(struct admin_call *c, struct leaver *l, struct err_det
     if (colleague.id == l->account.id || account_kind_get(l->view, colleague.id) != KIND_USER)
         return err_set(e, ERR_INVALID, "cannot hand the mailbox to %s, who will not be able to log in", address);
     if (!is_handed_to(l, colleague.id))
-        json_array_append_new(json_object_get(l->record, "handed"), leaver_share_snapshot(l, &colleague));
+        json_array_append_new(json_object_get(l->record, "handed"), lifecycle_share_remember(l, &colleague));
     json_object_set_new(todo_of(l), "hand_to", leaver_user_make(l->view, colleague.address));
     return 0;
 }
 
-static int export_take(struct admin_call *c, struct leaver *l, struct err_detail *e)
+static int export_take(struct admin_call *c, struct lifecycle *l, struct err_detail *e)
 {
     bool wanted = admin_arg_bool(&c->request, "export");
     bool waived = admin_arg_bool(&c->request, "no_export");
@@ -113,7 +117,7 @@ static int export_take(struct admin_call *c, struct leaver *l, struct err_detail
 }
 
 /* A handover is a share, which ends with the account. */
-static int handover_check(struct admin_call *c, struct leaver *l, struct err_detail *e)
+static int handover_check(struct admin_call *c, struct lifecycle *l, struct err_detail *e)
 {
     if (json_object_get(c->request.args, "delete_handed"))
         json_object_set_new(l->record, "delete_handed", json_boolean(admin_arg_bool(&c->request, "delete_handed")));
@@ -126,22 +130,21 @@ static int handover_check(struct admin_call *c, struct leaver *l, struct err_det
 }
 
 /* A node knows only that it has sent the archive. */
-static int download_confirm(struct admin_call *c, struct leaver *l, Merlion__AttributesSet *set, struct err_detail *e)
+static int download_confirm(struct admin_call *c, struct lifecycle *l, Merlion__Command *command, struct err_detail *e)
 {
-    struct slice download;
-    struct attribute_owner owner = owner_account(l->account.id);
+    struct slice download = lifecycle_attribute(l, LEAVER_DOWNLOADED_ATTRIBUTE);
     if (!admin_arg_bool(&c->request, "export_saved"))
         return 0;
-    if (store_attribute_get(l->view, owner, SLICE_LITERAL(LEAVER_DOWNLOADED_ATTRIBUTE), &download) != 0)
+    if (download.n == 0)
         return err_set(e, ERR_CONFLICT, "there is no download of this leaver's mail to confirm");
     if (!leaver_exports_get(l->view, l->account.id).downloaded_ms)
         return err_set(e, ERR_CONFLICT, "mail has arrived or moved since the download began: download it again");
-    attributes_command_add(&l->arena, set, owner, SLICE_LITERAL(LEAVER_EXPORTED_ATTRIBUTE), download);
-    attributes_command_add(&l->arena, set, owner, SLICE_LITERAL(LEAVER_DOWNLOADED_ATTRIBUTE), SLICE_LITERAL(""));
+    lifecycle_set(l, command, LEAVER_EXPORTED_ATTRIBUTE, download);
+    lifecycle_unset(l, command, LEAVER_DOWNLOADED_ATTRIBUTE);
     return 0;
 }
 
-static int until_check(struct admin_call *c, const struct leaver *l, struct err_detail *e)
+static int until_check(struct admin_call *c, const struct lifecycle *l, struct err_detail *e)
 {
     int64_t until_ms = leaver_number(l->record, "until_ms");
     if (is_given(c, "until") && until_ms && !leaver_flag(l->record, "forwards") && !leaver_flag(l->record, "replies"))
@@ -151,9 +154,9 @@ static int until_check(struct admin_call *c, const struct leaver *l, struct err_
     return 0;
 }
 
-static int order_take(struct admin_call *c, struct leaver *l, struct err_detail *e)
+static int order_take(struct admin_call *c, struct lifecycle *l, struct err_detail *e)
 {
-    static int (*const parts[])(struct admin_call *, struct leaver *, struct err_detail *) = {
+    static int (*const parts[])(struct admin_call *, struct lifecycle *, struct err_detail *) = {
         forward_take, reply_take, colleague_take, export_take, handover_check};
     int rc = 0;
     for (size_t i = 0; rc == 0 && i < sizeof parts / sizeof *parts; i++)
@@ -164,7 +167,7 @@ static int order_take(struct admin_call *c, struct leaver *l, struct err_detail 
 }
 
 /* False: the call has failed. */
-static bool time_take(struct admin_call *c, struct leaver *l, const char *argument, const char *key)
+static bool time_take(struct admin_call *c, struct lifecycle *l, const char *argument, const char *key)
 {
     int64_t ms = leaver_number(l->record, key);
     return admin_end_from_call(c, argument, now_ms(c), &ms) &&
@@ -173,9 +176,24 @@ static bool time_take(struct admin_call *c, struct leaver *l, const char *argume
 
 /* ---- user leave ---- */
 
-static void warnings_prepare(struct admin_call *c, const struct leaver *l)
+/* One of them may be a team's list, whose last member this is. */
+static json_t *sole_target_warnings(const struct lifecycle *l, const json_t *referrers)
 {
-    json_t *notes = json_array();
+    json_t *aliases = admin_own(l->call, json_array());
+    for (size_t i = 0; i < json_array_size(referrers); i++) {
+        json_t *r = json_array_get(referrers, i);
+        if (strcmp(leaver_text(r, "kind"), "alias") == 0 &&
+            store_text_leads_only_to(l->view, slice_str(leaver_text(r, "name")), &l->account))
+            json_array_append(aliases, r);
+    }
+    return referrers_notes(aliases, "has no other target, so its mail is forwarded too");
+}
+
+static void warnings_prepare(struct admin_call *c, const struct lifecycle *l, const json_t *referrers)
+{
+    char name[DELAYED_DESTINATION_SIZE];
+    struct store_queue_destination scheduled;
+    json_t *notes = sole_target_warnings(l, referrers);
     json_t *valid = user_credentials_describe(c, l->view, &l->account);
     int64_t delete_ms = leaver_number(l->record, "delete_ms");
     if (leaver_number(valid, "other_api_tokens"))
@@ -186,90 +204,95 @@ static void warnings_prepare(struct admin_call *c, const struct leaver *l)
                               json_string("The colleague must copy what they want to keep before the deletion."));
     if (delete_ms && leaver_number(l->record, "until_ms") > delete_ms)
         json_array_append_new(notes, json_string("The deletion also ends the forward and the reply."));
-    json_object_set_new(c->request.args, LEAVER_CALL_WARNINGS, notes);
+    if (store_queue_destination(l->view, delayed_destination(l->account.id, name), &scheduled) == 0 &&
+        scheduled.waiting)
+        json_array_append_new(
+            notes, json_sprintf("Messages that the user has scheduled (%llu) are put on hold when they are due.",
+                                (unsigned long long)scheduled.waiting));
+    json_object_update_new(admin_result(c), json_pack("{s:o, s:o}", "warnings", notes, "notes", json_copy(notes)));
     json_decref(valid);
 }
 
-/* A repeated order changes only what it names, and keeps what an interrupted one has left to do. */
-static void record_prepare(struct admin_call *c, struct leaver *l, json_t *lists, Merlion__AttributesSet *set)
+/* The command is refused if a `user secure` comes between, since the undo would revert that. */
+static json_t *record_new(struct lifecycle *l, json_t *lists, Merlion__Command *command)
 {
+    json_t *was = json_object();
+    lifecycle_profile_remember(l, was, command);
+    lifecycle_scripts_remember(l, was, command);
+    lifecycle_replace(l, command, SECURED_ATTRIBUTE, lifecycle_attribute(l, SECURED_ATTRIBUTE));
+    return json_pack("{s:I, s:O, s:[], s:o, s:{s:b, s:b, s:{}, s:{}}}", "since_ms",
+                     (json_int_t)replication_trusted_ms(l->call->host->services->replication), "lists", lists, "handed",
+                     "was", was, "todo", "script", true, "lists", true, "forward", "reply");
+}
+
+/* A repeated order changes only what it names, and keeps what an interrupted one has left to do. */
+static Merlion__Command *record_prepare(struct admin_call *c, struct lifecycle *l, json_t *lists)
+{
+    Merlion__Command *command = lifecycle_attributes(l);
     if (!l->record)
-        l->record =
-            json_pack("{s:I, s:O, s:[], s:o, s:{s:b, s:b, s:{}, s:{}}}", "since_ms",
-                      (json_int_t)replication_trusted_ms(c->host->services->replication), "lists", lists, "handed",
-                      "was", leaver_snapshot(l, set), "todo", "script", true, "lists", true, "forward", "reply");
+        l->record = record_new(l, lists, command);
     if (!todo_of(l))
         json_object_set_new(l->record, "todo", json_object());
     if (c->principal.role == ROLE_ADMINISTRATOR)
         json_object_set_new(todo_of(l), "tokens", json_true());
     json_object_set_new(l->record, "state", json_string(LEAVER_LEAVING));
-    set->notify = true;
-}
-
-static void order_begin(struct admin_call *c, json_t *lists)
-{
-    struct leaver l;
-    struct err_detail e;
-    Merlion__Command command;
-    if (!leaver_open(c, &l))
-        return;
-    int rc = user_check(c, &l, &e);
-    record_prepare(c, &l, lists, attributes_command(&l.arena, &command));
-    if (rc == 0 && (!time_take(c, &l, "until", "until_ms") || !time_take(c, &l, "delete_after", "delete_ms"))) {
-        leaver_close(&l);
-        return;
-    }
-    rc = rc ? rc : order_take(c, &l, &e);
-    rc = rc ? rc : download_confirm(c, &l, command.attributes_set, &e);
-    if (rc) {
-        leaver_close(&l);
-        admin_fail(c, rc, "see: mailctl user leave --help", "%s", e.text);
-        return;
-    }
-    warnings_prepare(c, &l);
-    leaver_run(c, &l, &command);
+    command->attributes_set->notify = true;
+    return command;
 }
 
 static json_t *lists_find(const struct admin_call *c)
 {
-    char address[ADMIN_ADDRESS_MAX];
-    admin_lower(rename_argument(c, "address"), address);
-    return memberships_find(c->host->services->store, &c->principal, address);
+    return memberships_find(c->host->services->store, &c->principal, rename_argument(c, "address"));
 }
 
-static void lists_found(struct admin_call *c, json_t *lists)
+static json_t *referrers_scan(const struct admin_call *c)
 {
-    if (lists)
-        order_begin(c, lists);
-    else
-        admin_fail(c, ERR_UNAVAILABLE, "use another node", "cannot read the user's lists");
-    json_decref(lists);
+    return referrers_find(c->host->services->store, &c->principal, rename_argument(c, "address"));
 }
 
-static void leave_synced(struct admin_call *c)
+static void order_run(struct admin_call *c, struct lifecycle *l)
 {
-    struct leaver l;
-    if (!admin_format_available(c, STORE_FORMAT_ACCOUNT_KINDS) || !leaver_open(c, &l))
+    struct err_detail e;
+    const json_t *referrers = is_given(c, "forward") ? admin_scan(c, referrers_scan) : NULL;
+    json_t *lists = admin_scan(c, lists_find);
+    if (!leaver_read(l))
         return;
-    json_object_set_new(c->request.args, LISTS_OF, number(l.account.id));
-    leaver_close(&l);
-    rename_scan(c, lists_find, lists_found);
+    if (!lists) {
+        admin_fail(c, ERR_UNAVAILABLE, "use another node", "cannot read the user's lists");
+        return;
+    }
+    int rc = user_check(c, l, &e);
+    Merlion__Command *command = record_prepare(c, l, lists);
+    if (rc == 0 && (!time_take(c, l, "until", "until_ms") || !time_take(c, l, "delete_after", "delete_ms")))
+        return;
+    if (rc || (rc = order_take(c, l, &e)) || (rc = download_confirm(c, l, command, &e))) {
+        admin_fail(c, rc, "see: mailctl user leave --help", "%s", e.text);
+        return;
+    }
+    warnings_prepare(c, l, referrers);
+    leaver_run(l, command);
 }
 
-static void user_leave(struct admin_call *c)
+ADMIN_COROUTINE(user_leave)
 {
-    admin_synced(c, is_given(c, "step") ? leaver_duty_run : leave_synced);
+    struct lifecycle l = {.call = c};
+    bool is_ready = admin_sync(c) && admin_format_available(c, STORE_FORMAT_ACCOUNT_KINDS) && leaver_read(&l);
+    if (is_ready && is_given(c, "step"))
+        leaver_duty_run(&l);
+    else if (is_ready)
+        order_run(c, &l);
+    lifecycle_close(&l);
 }
 
 /* ---- user reinstate ---- */
 
 /* An administrator's order may have changed the lists and shares of other domains. */
-static bool undo_is_within_reach(const struct principal *p, struct leaver *l)
+static bool undo_is_within_reach(const struct principal *p, struct lifecycle *l)
 {
     const json_t *lists = json_object_get(l->record, "lists");
     const json_t *handed = json_object_get(l->record, "handed");
     struct store_account colleague;
-    bool within = p->role == ROLE_ADMINISTRATOR || !leaver_has_tokens(l);
+    bool within = p->role == ROLE_ADMINISTRATOR || !lifecycle_roles_reinstate(l);
     for (size_t i = 0; within && i < json_array_size(lists); i++)
         within = access_reaches(l->view, p, slice_str(leaver_text(json_array_get(lists, i), "alias")));
     for (size_t i = 0; within && i < json_array_size(handed); i++)
@@ -278,29 +301,27 @@ static bool undo_is_within_reach(const struct principal *p, struct leaver *l)
     return within;
 }
 
-static void reinstate_synced(struct admin_call *c)
+static void undo_run(struct admin_call *c, struct lifecycle *l)
 {
-    struct leaver l;
-    Merlion__Command command;
-    if (!leaver_open(c, &l))
-        return;
-    bool is_leaver = l.record != NULL;
-    if (is_leaver && undo_is_within_reach(&c->principal, &l)) {
-        json_object_set_new(l.record, "state", json_string(LEAVER_RETURNING));
-        attributes_command(&l.arena, &command);
-        leaver_run(c, &l, &command);
-        return;
-    }
-    leaver_close(&l);
-    if (is_leaver)
-        admin_fail(c, ERR_DENIED, NULL, "only an administrator can reinstate this user");
-    else
+    if (!l->record) {
         admin_fail(c, ERR_CONFLICT, "see: mailctl user unlock", "%s is not a leaver", arg(c, "address"));
+    } else if (!undo_is_within_reach(&c->principal, l)) {
+        admin_fail(c, ERR_DENIED, NULL, "only an administrator can reinstate this user");
+    } else {
+        if (!account_logs_in((enum account_state)json_integer_value(lifecycle_was(l, "state"))))
+            admin_note(admin_result(c),
+                       json_string("The user was locked or secured, and stays locked: see mailctl user unlock."));
+        json_object_set_new(l->record, "state", json_string(LEAVER_RETURNING));
+        leaver_run(l, lifecycle_attributes(l));
+    }
 }
 
-static void user_reinstate(struct admin_call *c)
+ADMIN_COROUTINE(user_reinstate)
 {
-    admin_synced(c, reinstate_synced);
+    struct lifecycle l = {.call = c};
+    if (admin_sync(c) && leaver_read(&l))
+        undo_run(c, &l);
+    lifecycle_close(&l);
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */
@@ -350,7 +371,7 @@ ADMIN_OPERATION(user_reinstate, 426, user_reinstate,
     .summary = "Undo `user leave`",
     .about = "Cancels the deletion, and takes the mailboxes back from the colleague. The user gets back their lists, "
              "forward, vacation reply, Sieve script and API tokens, and can log in with the same credentials, unless "
-             "they were locked before they left.\n\n"
+             "they were locked before they left. What `mailctl user secure` has ended stays ended.\n\n"
              "Mail that was put on hold in the outbound queue stays on hold: see `mailctl queue list --sender`.",
     .manual = "guide/leavers.md",
     .examples = "mailctl user reinstate ann@example.org\n",

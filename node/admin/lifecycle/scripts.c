@@ -1,0 +1,201 @@
+/* The life cycle of a user's Sieve scripts, forward and vacation reply. Main loop. */
+#include "node/admin/lifecycle/parts.h"
+#include "node/admin/sieve/forward.h"
+#include "node/admin/sieve/vacation.h"
+
+#define SUSPECT_PREFIX "suspect-"
+#define JMAP_VACATION_ATTRIBUTE "jmap.vacation"
+
+enum { SUSPECT_NAME_KEPT_MAX = 100 };
+
+struct store_sieve lifecycle_sieve(const struct lifecycle *l)
+{
+    struct store_sieve sieve;
+    (void)store_sieve_get(l->view, &(struct script_owner){.kind = SCRIPT_OWNER_ACCOUNT, .account = l->account.id},
+                          &sieve);
+    return sieve;
+}
+
+struct store_forward lifecycle_forward(const struct lifecycle *l)
+{
+    struct store_forward forward = {0};
+    uint64_t version = lifecycle_sieve(l).forward;
+    if (version)
+        (void)store_forward_get(l->view, version, &forward);
+    return forward;
+}
+
+static struct store_vacation vacation_of(const struct lifecycle *l)
+{
+    struct store_vacation vacation = {0};
+    uint64_t version = lifecycle_sieve(l).vacation;
+    if (version)
+        (void)store_vacation_get(l->view, version, &vacation);
+    return vacation;
+}
+
+/* name: empty for none. A script that has been deleted meanwhile is left out. */
+static Merlion__Command *script_next(struct lifecycle *l, const char *name)
+{
+    struct store_sieve sieve = lifecycle_sieve(l);
+    struct store_script script = {0};
+    if ((name[0] && store_script_find(&sieve, slice_str(name), &script) != 0) || sieve.active.version == script.version)
+        return NULL;
+    return script_activate_command(&l->arena, l->account.id, name);
+}
+
+/* Empty: the user has been removed, or somebody else has got the address. */
+static struct slice target_now(const struct lifecycle *l, const json_t *target)
+{
+    char lower[ADMIN_ADDRESS_MAX];
+    struct store_account a;
+    struct slice address = slice_str(leaver_text(target, "address"));
+    if (leaver_user_find(l->view, target, &a))
+        return slice_ieq(a.address, address) ? address : a.address;
+    bool is_lost = leaver_number(target, "id") ||
+                   store_account_find(l->view, admin_lower(leaver_text(target, "address"), lower), &a) == 0;
+    return is_lost ? slice_str("") : address;
+}
+
+/* given: {targets, keep, by_user} */
+static Merlion__Command *forward_next(struct lifecycle *l, const json_t *given)
+{
+    const json_t *targets = json_object_get(given, "targets");
+    struct buf joined = {0};
+    for (size_t i = 0; i < json_array_size(targets); i++) {
+        struct slice target = target_now(l, json_array_get(targets, i));
+        if (target.n == 0)
+            continue;
+        buf_append_slice(&joined, target);
+        buf_append_byte(&joined, 0);
+    }
+    struct store_forward is = lifecycle_forward(l);
+    struct store_forward wanted = {arena_copy(&l->arena, buf_slice(&joined)), leaver_flag(given, "keep"),
+                                   leaver_flag(given, "by_user")};
+    buf_close(&joined);
+    bool same = slice_eq(is.targets, wanted.targets) &&
+                (wanted.targets.n == 0 || (is.keep == wanted.keep && is.by_user == wanted.by_user));
+    return same ? NULL : forward_command(&l->arena, l->account.id, &wanted);
+}
+
+static Merlion__Command *vacation_next(struct lifecycle *l, const struct store_vacation *wanted)
+{
+    struct store_vacation is = vacation_of(l);
+    bool same = slice_eq(is.text, wanted->text) &&
+                (wanted->text.n == 0 || (slice_eq(is.subject, wanted->subject) && is.from_ms == wanted->from_ms &&
+                                         is.until_ms == wanted->until_ms && is.interval_s == wanted->interval_s &&
+                                         is.by_user == wanted->by_user));
+    return same ? NULL : vacation_command(&l->arena, l->account.id, wanted);
+}
+
+/* given: NULL if at most the end changes. */
+static Merlion__Command *reply_next(struct lifecycle *l, const json_t *given)
+{
+    if (!given && !leaver_flag(l->record, "replies"))
+        return NULL;
+    struct store_vacation wanted = vacation_of(l);
+    if (given)
+        wanted = (struct store_vacation){.subject = slice_str(leaver_text(given, "subject")),
+                                         .text = slice_str(leaver_text(given, "text"))};
+    wanted.until_ms = leaver_number(l->record, "until_ms");
+    return vacation_next(l, &wanted);
+}
+
+static Merlion__Command *vacation_restore_next(struct lifecycle *l, const json_t *was)
+{
+    return vacation_next(l, &(struct store_vacation){.subject = slice_str(leaver_text(was, "subject")),
+                                                     .text = lifecycle_attribute(l, LEAVER_VACATION_ATTRIBUTE),
+                                                     .from_ms = leaver_number(was, "from_ms"),
+                                                     .until_ms = leaver_number(was, "until_ms"),
+                                                     .interval_s = (uint32_t)leaver_number(was, "interval_s"),
+                                                     .by_user = leaver_flag(was, "by_user")});
+}
+
+void lifecycle_scripts_remember(struct lifecycle *l, json_t *was, Merlion__Command *command)
+{
+    struct store_forward forward = lifecycle_forward(l);
+    struct store_vacation v = vacation_of(l);
+    json_t *targets = json_array();
+    while (forward.targets.n)
+        json_array_append_new(targets, leaver_user_make(l->view, slice_str(forward_target_next(&forward.targets))));
+    lifecycle_set(l, command, LEAVER_VACATION_ATTRIBUTE, v.text);
+    json_object_update_new(was, json_pack("{s:o, s:{s:o, s:b, s:b}, s:{s:o, s:I, s:I, s:I, s:b}}", "script",
+                                          admin_text(lifecycle_sieve(l).active.name), "forward", "targets", targets,
+                                          "keep", forward.keep, "by_user", forward.by_user, "vacation", "subject",
+                                          admin_text(v.subject), "from_ms", (json_int_t)v.from_ms, "until_ms",
+                                          (json_int_t)v.until_ms, "interval_s", (json_int_t)v.interval_s, "by_user",
+                                          v.by_user));
+}
+
+Merlion__Command *lifecycle_scripts_leave(struct lifecycle *l)
+{
+    Merlion__Command *command = lifecycle_todo(l, "script") ? script_next(l, "") : NULL;
+    if (!command && lifecycle_todo(l, "forward"))
+        command = forward_next(l, lifecycle_todo(l, "forward"));
+    return command ? command : reply_next(l, lifecycle_todo(l, "reply"));
+}
+
+Merlion__Command *lifecycle_scripts_reinstate(struct lifecycle *l)
+{
+    Merlion__Command *command = forward_next(l, lifecycle_was(l, "forward"));
+    if (!command)
+        command = vacation_restore_next(l, lifecycle_was(l, "vacation"));
+    return command ? command : script_next(l, leaver_text(json_object_get(l->record, "was"), "script"));
+}
+
+/* ---- user secure ---- */
+
+/* A leaver's reply is the operator's. JMAP keeps the text of a reply that is off, for the next vacation. */
+static Merlion__Command *vacation_remove_next(struct lifecycle *l)
+{
+    struct store_vacation v = vacation_of(l);
+    if (v.text.n && !leaver_flag(l->record, "replies")) {
+        lifecycle_removed(l, "vacation", v.subject, v.text);
+        return vacation_next(l, &(struct store_vacation){0});
+    }
+    bool is_saved = lifecycle_attribute(l, JMAP_VACATION_ATTRIBUTE).n > 0;
+    return is_saved ? lifecycle_unset(l, lifecycle_attributes(l), JMAP_VACATION_ATTRIBUTE) : NULL;
+}
+
+static char *suspect_name(struct lifecycle *l, const struct store_sieve *sieve, struct slice name)
+{
+    struct store_script taken;
+    char *text = arena_alloc(&l->arena, STORE_SCRIPT_NAME_MAX);
+    const char *kept = name.n <= SUSPECT_NAME_KEPT_MAX ? arena_str(&l->arena, name) : "script";
+    snprintf(text, STORE_SCRIPT_NAME_MAX, SUSPECT_PREFIX "%s", kept);
+    for (unsigned i = 2; store_script_find(sieve, slice_str(text), &taken) == 0; i++)
+        snprintf(text, STORE_SCRIPT_NAME_MAX, SUSPECT_PREFIX "%s-%u", kept, i);
+    return text;
+}
+
+/* Under its own name, an `include` or a filter editor would run an inactive script again. */
+static Merlion__Command *script_rename_next(struct lifecycle *l)
+{
+    struct store_sieve sieve = lifecycle_sieve(l);
+    struct store_script script;
+    for (struct slice rest = sieve.scripts; store_script_next(&rest, &script);) {
+        if (slice_istarts(script.name, SLICE_LITERAL(SUSPECT_PREFIX)))
+            continue;
+        Merlion__Command *command = command_new(&l->arena, MERLION__COMMAND__OP_SCRIPT_RENAME);
+        Merlion__ScriptRename *op = command->script_rename = arena_alloc(&l->arena, sizeof *op);
+        merlion__script_rename__init(op);
+        merlion__script_owner__init(op->owner = arena_alloc(&l->arena, sizeof *op->owner));
+        op->owner->account = l->account.id;
+        op->from = arena_str(&l->arena, script.name);
+        op->to = suspect_name(l, &sieve, script.name);
+        lifecycle_removed(l, "script", script.name, slice_str(op->to));
+        return command;
+    }
+    return NULL;
+}
+
+/* Any script, because a rule that hides or discards mail serves a thief as well as a redirect does. */
+Merlion__Command *lifecycle_scripts_secure(struct lifecycle *l)
+{
+    Merlion__Command *command = forward_next(l, NULL);
+    if (!command)
+        command = script_next(l, "");
+    if (!command)
+        command = vacation_remove_next(l);
+    return command ? command : script_rename_next(l);
+}

@@ -1,0 +1,109 @@
+/* mailctl user remove. The store drops the parts of the account, and sweeps the references to it (store/removal.h). Main loop. */
+#include "base/clock.h"
+#include "node/admin/accounts/references.h"
+#include "node/admin/accounts/user_credentials.h"
+#include "node/admin/accounts/user_references.h"
+#include "node/admin/common/mail.h"
+#include "node/admin/logins/session.h"
+#include "node/admin/steps.h"
+#include "store/removal.h"
+
+enum { SWEEP_WAIT_MS = 10 * 1000, SWEEP_POLL_MS = 20, NOTES_MAX = 20 };
+
+static bool sweep_is_pending(struct admin_call *c, const json_t *found)
+{
+    struct store_view *v;
+    char address[ADMIN_ADDRESS_MAX];
+    if (!admin_is_member(c->host) || store_view_open(c->host->services->store, &v) != 0)
+        return false;
+    bool pending = store_removal_pending(v, admin_lower(arg(c, "address"), address));
+    for (size_t i = 0; i < json_array_size(found) && !pending; i++) {
+        const json_t *r = json_array_get(found, i);
+        pending = strcmp(json_string_value(json_object_get(r, "kind")), "alias") == 0 &&
+                  store_removal_pending(v, slice_str(json_string_value(json_object_get(r, "name"))));
+    }
+    store_view_close(&v);
+    return pending;
+}
+
+/* Only what needs the operator's attention. NULL: nothing does. */
+static json_t *note_of(const json_t *reference)
+{
+    static const char *const notes[][4] = {
+        {"alias", "emptied", "The alias ", " now has no target, and its mail is rejected."},
+        {"list-sender", "emptied", "Nobody may send to ", " any more."},
+        {"catch-all", "emptied", "The domain ", " no longer has a catch-all."},
+        {"forward", "emptied", "The mail of ", " is no longer forwarded."},
+        {"setting", "emptied", "The setting ", " named only this user: give it a new value."},
+        {"script", "stays", "A Sieve script of ", " still has this address."},
+    };
+    const char *kind = json_string_value(json_object_get(reference, "kind"));
+    const char *fate = json_string_value(json_object_get(reference, "on_removal"));
+    if (reference_empties_postmaster(reference))
+        return json_sprintf("The alias %s now has no target. Its mail goes to the setting postmaster or, without that, "
+                            "to an ordinary user: run mailctl domain postmaster.",
+                            json_string_value(json_object_get(reference, "name")));
+    for (size_t i = 0; i < sizeof notes / sizeof *notes; i++)
+        if (strcmp(kind, notes[i][0]) == 0 && strcmp(fate, notes[i][1]) == 0)
+            return json_sprintf("%s%s%s", notes[i][2], json_string_value(json_object_get(reference, "name")),
+                                notes[i][3]);
+    return NULL;
+}
+
+static void report(struct admin_call *c, json_t *found)
+{
+    json_t *result = admin_result(c);
+    json_object_update_new(result, json_pack("{s:[], s:o}", "notes", "references",
+                                             json_is_array(found) ? json_incref(found) : json_array()));
+    if (admin_format(c) < STORE_FORMAT_REMOVAL)
+        admin_orphans_find(c, result);
+    user_orphaned_tokens_report(c, result);
+    for (size_t i = 0, n = 0; i < json_array_size(found) && n < NOTES_MAX; i++) {
+        json_t *note = note_of(json_array_get(found, i));
+        if (note)
+            admin_note(result, note);
+        n += note != NULL;
+    }
+}
+
+ADMIN_COROUTINE(user_remove)
+{
+    COMMAND(UserRemove, user_remove, USER_REMOVE);
+    op.address = arg(c, "address");
+    json_t *found = user_references_find(c);
+    if (!found ||
+        !admin_commit(c, &command, "address", "see: mailctl user list; to release a legal hold: mailctl user release"))
+        return;
+    report(c, found);
+    int64_t deadline_ms = clock_steady_ms() + SWEEP_WAIT_MS;
+    while (sweep_is_pending(c, found) && clock_steady_ms() < deadline_ms)
+        (void)admin_sleep(c, SWEEP_POLL_MS);
+    if (sweep_is_pending(c, found))
+        admin_note(admin_result(c),
+                   json_string("References to the user are still being removed. Until that is complete, no "
+                               "user or alias can get the address."));
+    admin_done_on_all(c);
+}
+
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+ADMIN_OPERATION(user_remove, 430, user_remove,
+    .name = "user remove",
+    .preview = PREVIEW(user_removal),
+    .summary = "Remove a user and all their mail",
+    .about =
+        "Permanently deletes the user's mailboxes and closes their sessions. Disk space is freed in the background, "
+        "at about a million messages a minute; the metric `merlion_upkeep_pending` is 1 meanwhile.\n\n"
+        "The user is also removed from aliases, lists, forwards, catch-alls, allow lists and settings, so that the next "
+        "owner of the address inherits nothing. So are the aliases that led only to the user. `mailctl user references` "
+        "shows these places beforehand, and the result has the same list (JSON: `references`).\n\n"
+        "The command waits about two seconds for all nodes to apply the change, and names those that have not (JSON: "
+        "`unreached`). The exit status is still 0.",
+    .examples = "mailctl user remove ann@example.org\nmailctl user remove ann@example.org --yes\n",
+    .args = {ADDRESS_ARG},
+    .confirm = "Remove %s and all their mail?",
+    .done = "Removed user %s.\n",
+    .route = {"DELETE", "/users/{address}",
+              "{" USER_FIELDS ", references:[{kind, name, detail, on_removal}], " UNREACHED "}"},
+    .access = {.roles = DOMAIN_ADMIN, .flags = RULE_SENSITIVE, BY_ADDRESS})

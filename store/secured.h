@@ -1,0 +1,10 @@
+/* The mark that `mailctl user secure` leaves on an account. */
+#ifndef STORE_SECURED_H
+#define STORE_SECURED_H
+
+enum { STORE_FORMAT_SECURED = 5 };
+
+/* The time, in decimal milliseconds. What the account had before may be a thief's, and must not be brought back. */
+#define SECURED_ATTRIBUTE "secured"
+
+#endif
