@@ -9,4 +9,4 @@ ACCOUNT_PART(credentials,
     .purge = NOTHING("nothing is left"),
     .hold = NOTHING("not mail"),
     .rename = NOTHING("keyed by the account's id"),
-    .stream = NULL);
+    .stream = NOTHING("only attributes"));

@@ -1,5 +1,6 @@
 /* Account part: the JMAP index, and JMAP's own objects such as identities and submissions (store/email.h). */
 #include "store/account/part.h"
+#include "store/account/stream.h"
 #include "store/apply/email_state.h"
 #include "store/check/scrub.h"
 
@@ -7,6 +8,84 @@ static void drop(struct store *s, struct account *a)
 {
     email_account_gone(s, a->id);
 }
+
+/* ---- the stream has identities and sort orders. The index is rebuilt; the other objects expire ---- */
+
+struct identity {
+    uint64_t id;     /* 0 if the store gave it, because another cluster may give it again */
+    uint32_t number; /* among those, from 1 */
+    struct slice value;
+};
+struct order {
+    uint32_t sort_order;
+};
+#define T struct identity
+static const struct stream_type identity_type =
+    STREAM_TYPE("jmap.identity", U64(T, id), U32(T, number), TEXT(T, value));
+static const struct stream_type order_type = STREAM_TYPE("jmap.order", U32(struct order, sort_order));
+
+struct identity_walk {
+    struct account_dump *dump; /* NULL: it only counts */
+    uint32_t numbered;
+};
+
+static bool identity_visit(void *arg, const struct store_object *o)
+{
+    struct identity_walk *w = arg;
+    uint64_t id = o->id & OBJECT_CHOSEN_BIT ? o->id : 0;
+    w->numbered += id == 0;
+    return !w->dump || dump_record(w->dump, &identity_type, &(struct identity){id, w->numbered, o->value});
+}
+
+static void dump(struct account_dump *d)
+{
+    store_object_each(d->view, d->account->id, EMAIL_TYPE_IDENTITY, 0, identity_visit, &(struct identity_walk){d, 0});
+}
+
+static void dump_mailbox(struct account_dump *d)
+{
+    struct email_mailbox m;
+    if (store_email_mailbox_get(d->view, d->account->id, d->mailbox->id, &m) == 0 && m.sort_order)
+        dump_record(d, &order_type, &(struct order){m.sort_order});
+}
+
+static int identity_load(struct account_load *l, const struct identity *identity)
+{
+    Merlion__ObjectSet object = MERLION__OBJECT_SET__INIT;
+    Merlion__ObjectOnly only = MERLION__OBJECT_ONLY__INIT;
+    Merlion__Command *c = LOAD_COMMAND(OBJECT_ONLY, object_only, &only);
+    struct identity_walk loaded = {0};
+    if (!load_view(l))
+        return ERR_UNAVAILABLE;
+    store_object_each(l->view, l->account, EMAIL_TYPE_IDENTITY, 0, identity_visit, &loaded);
+    if (identity->id == 0 && identity->number <= loaded.numbered)
+        return 0;
+    object.account = l->account;
+    object.type = EMAIL_TYPE_IDENTITY;
+    object.id = identity->id;
+    object.value = command_bytes(identity->value);
+    c->object = &object;
+    return load_commit(l, c, NULL);
+}
+
+/* A cluster whose format has no JMAP still gets the mail. */
+static int load(struct account_load *l, struct stream_record record)
+{
+    Merlion__MailboxOrder op = MERLION__MAILBOX_ORDER__INIT;
+    struct identity identity;
+    struct order order;
+    if (store_format(l->target->store) < STORE_FORMAT_EMAIL)
+        return 0;
+    if (stream_record_read(record, &identity_type, &identity))
+        return l->is_new ? identity_load(l, &identity) : 0;
+    if (!stream_record_read(record, &order_type, &order))
+        return load_reject(l, record);
+    op.mailbox = l->mailbox;
+    op.sort_order = order.sort_order;
+    return l->mailbox ? load_commit(l, LOAD_COMMAND(MAILBOX_ORDER, mailbox_order, &op), NULL) : 0;
+}
+
+static const struct part_stream stream = {.dump = dump, .dump_mailbox = dump_mailbox, .load = load};
 
 // clang-format off
 ACCOUNT_PART(jmap,
@@ -16,4 +95,4 @@ ACCOUNT_PART(jmap,
     .purge = NOTHING("email_upkeep does it"),
     .hold = NOTHING("not mail"),
     .rename = NOTHING("keyed by the account's id"),
-    .stream = NULL);
+    .stream = &stream);

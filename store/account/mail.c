@@ -1,5 +1,6 @@
 /* Account part: mailboxes, subscriptions, messages, the state of imports, and expiry rules. */
 #include "store/account/part.h"
+#include "store/account/stream.h"
 #include "store/apply/state.h"
 #include "store/check/scrub.h"
 
@@ -47,6 +48,9 @@ static bool purge(struct store *s, uint64_t account, unsigned *left)
     return true;
 }
 
+static const struct part_stream stream = {
+    .dump = mail_dump_names, .dump_mailbox = mail_dump_messages, .load = mail_load};
+
 // clang-format off
 ACCOUNT_PART(mail,
     .usage = usage,
@@ -55,4 +59,4 @@ ACCOUNT_PART(mail,
     .purge = purge,
     .hold = NOTHING("what is deleted passes to the part `retained`"),
     .rename = NOTHING("keyed by the account's id"),
-    .stream = NULL);
+    .stream = &stream);

@@ -22,4 +22,4 @@ ACCOUNT_PART(retained,
     .purge = NOTHING("CHORE_FORGET does it"),
     .hold = hold,
     .rename = NOTHING("keyed by the account's id"),
-    .stream = NULL);
+    .stream = NOTHING("the user has deleted it"));

@@ -21,4 +21,4 @@ ACCOUNT_PART(scheduled,
     .purge = NOTHING("nothing is left"),
     .hold = NOTHING("the user's copy is in a mailbox"),
     .rename = NOTHING("keyed by the account's id"),
-    .stream = NULL);
+    .stream = NOTHING("it may have been sent or canceled since the dump"));

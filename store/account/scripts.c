@@ -1,5 +1,6 @@
 /* Account part: Sieve scripts, the forward, the vacation reply, and the keys that suppress repeated replies. */
 #include "store/account/part.h"
+#include "store/account/stream.h"
 #include "store/apply/sieve_state.h"
 #include "store/check/scrub.h"
 
@@ -9,6 +10,108 @@ static void drop(struct store *s, struct account *a)
     sieve_keys_abandon(s, a->id);
 }
 
+#define S struct stream_script
+#define V struct store_vacation
+#define F struct store_forward
+const struct stream_type stream_type_script =
+    STREAM_TYPE("scripts.script", TEXT(S, name), TEXT(S, text), U64(S, version), BOOL(S, active));
+static const struct stream_type vacation_type =
+    STREAM_TYPE("scripts.vacation", TEXT(V, subject), TEXT(V, text), U64(V, from_ms), U64(V, until_ms),
+                U32(V, interval_s), BOOL(V, by_user));
+static const struct stream_type forward_type =
+    STREAM_TYPE("scripts.forward", TEXT(F, targets), BOOL(F, keep), BOOL(F, by_user));
+
+static void dump(struct account_dump *d)
+{
+    struct store_sieve all;
+    struct store_script s;
+    struct store_vacation vacation;
+    struct store_forward forward;
+    if (store_sieve_get(d->view, &(struct script_owner){.kind = SCRIPT_OWNER_ACCOUNT, .account = d->account->id}, &all))
+        return;
+    while (d->status == 0 && store_script_next(&all.scripts, &s)) {
+        struct stream_script script = {.name = s.name, .version = s.version, .active = s.role == SCRIPT_ACTIVE};
+        if (store_script_text(d->view, s.version, &script.text))
+            d->status = ERR_CORRUPT;
+        dump_record(d, &stream_type_script, &script);
+    }
+    if (store_vacation_get(d->view, all.vacation, &vacation) == 0)
+        dump_record(d, &vacation_type, &vacation);
+    if (store_forward_get(d->view, all.forward, &forward) == 0)
+        dump_record(d, &forward_type, &forward);
+}
+
+static int commit_if_absent(struct account_load *l, const Merlion__Command *c)
+{
+    int rc = load_commit(l, c, NULL);
+    if (rc == ERR_VERSION)
+        l->deferred = err_set(&l->deferred_why, rc, "cannot restore Sieve scripts before mailctl upgrade finalize");
+    return rc == ERR_EXISTS || rc == ERR_VERSION ? 0 : rc;
+}
+
+static int script_load(struct account_load *l, const struct stream_script *s)
+{
+    Merlion__ScriptOwner owner = MERLION__SCRIPT_OWNER__INIT;
+    Merlion__ScriptPut op = MERLION__SCRIPT_PUT__INIT;
+    owner.account = l->account;
+    op.owner = &owner;
+    op.name = arena_str(&l->arena, s->name);
+    op.text = command_bytes(s->text);
+    op.role = (Merlion__ScriptRole)(l->is_new && s->active ? SCRIPT_ACTIVE : SCRIPT_INACTIVE);
+    op.only_if_absent = true;
+    int rc = commit_if_absent(l, LOAD_COMMAND(SCRIPT_PUT, script_put, &op));
+    if (rc != ERR_MESSAGES && rc != ERR_QUOTA)
+        return rc;
+    l->deferred = err_set(&l->deferred_why, rc,
+                          "the mail is restored, but the user has no room for the Sieve script \"%s\"", op.name);
+    return 0;
+}
+
+static int vacation_load(struct account_load *l, const struct store_vacation *v)
+{
+    Merlion__VacationSet op = MERLION__VACATION_SET__INIT;
+    op.account = l->account;
+    op.subject = arena_str(&l->arena, v->subject);
+    op.text = arena_str(&l->arena, v->text);
+    op.from_ms = v->from_ms;
+    op.until_ms = v->until_ms;
+    op.interval_s = v->interval_s;
+    op.by_user = v->by_user;
+    op.only_if_absent = true;
+    return commit_if_absent(l, LOAD_COMMAND(VACATION_SET, vacation_set, &op));
+}
+
+static int forward_load(struct account_load *l, const struct store_forward *f)
+{
+    Merlion__ForwardSet op = MERLION__FORWARD_SET__INIT;
+    char *targets[STORE_FORWARD_TARGETS_MAX];
+    for (struct slice rest = f->targets; rest.n > 0 && op.n_targets < STORE_FORWARD_TARGETS_MAX;
+         rest = slice_from(rest, slice_find(rest, 0) + 1))
+        targets[op.n_targets++] = arena_str(&l->arena, slice_first(rest, slice_find(rest, 0)));
+    op.account = l->account;
+    op.targets = targets;
+    op.keep = f->keep;
+    op.by_user = f->by_user;
+    op.only_if_absent = true;
+    return commit_if_absent(l, LOAD_COMMAND(FORWARD_SET, forward_set, &op));
+}
+
+static int load(struct account_load *l, struct stream_record record)
+{
+    struct stream_script script;
+    struct store_vacation vacation;
+    struct store_forward forward;
+    if (stream_record_read(record, &stream_type_script, &script))
+        return l->is_new || l->with_scripts ? script_load(l, &script) : 0;
+    if (stream_record_read(record, &vacation_type, &vacation))
+        return l->is_new ? vacation_load(l, &vacation) : 0;
+    if (stream_record_read(record, &forward_type, &forward))
+        return l->is_new ? forward_load(l, &forward) : 0;
+    return load_reject(l, record);
+}
+
+static const struct part_stream stream = {.dump = dump, .load = load};
+
 // clang-format off
 ACCOUNT_PART(scripts,
     .usage = NOTHING("small and bounded"),
@@ -17,4 +120,4 @@ ACCOUNT_PART(scripts,
     .purge = NOTHING("sieve_keys_purge does it"),
     .hold = NOTHING("not mail"),
     .rename = NOTHING("keyed by the account's id"),
-    .stream = NULL);
+    .stream = &stream);

@@ -1,5 +1,6 @@
 /* Reads of Sieve scripts, settings and keys (store/sieve.h). Any thread. */
 #include "store/domains.h"
+#include "store/hidden.h"
 #include "store/tables/env.h"
 #include "store/tables/sieve_schema.h"
 #include "store/tables/text.h"
@@ -70,8 +71,9 @@ void store_sieve_each(struct store_view *v, const struct script_owner *after,
     for (bool has = cursor_seek(c, from, &key, &value); has; has = cursor_next(c, &key, &value)) {
         if (slice_eq(key, from))
             continue;
-        if (!view_whole(v, TABLE_SIEVE, key_sieve_read(key, &s.owner) && record_sieve_read(value, &s)) ||
-            !each(arg, &s))
+        if (!view_whole(v, TABLE_SIEVE, key_sieve_read(key, &s.owner) && record_sieve_read(value, &s)))
+            break;
+        if (!(s.owner.kind == SCRIPT_OWNER_ACCOUNT && store_account_is_hidden(v, s.owner.account)) && !each(arg, &s))
             break;
     }
     view_cursor_close(c);

@@ -8,10 +8,10 @@
  *
  * What came back is not there any more, so who runs it again goes on where it ended. */
 #include "base/clock.h"
+#include "base/message_index.h"
 #include "node/admin/admin.h"
 #include "node/admin/common/moment.h"
 #include "node/admin/refusal.h"
-#include "node/backup/message_index.h"
 #include "node/runtime/proposal.h"
 #include "node/trace/trace.h"
 #include "protocol/mime/opaque.h"
@@ -59,7 +59,7 @@ static bool target_add(void *arg, const struct store_message *m)
     return true;
 }
 
-/* A restore consumes the retained copies of mail that it puts back where it was (node/backup/retained.h), but not of mail that it
+/* A restore consumes the retained copies of mail that it puts back where it was (store/account/retained_copies.h), but not of mail that it
  * puts elsewhere with --to. So the target may hold that mail already. */
 static void target_index(struct compute_job *job)
 {

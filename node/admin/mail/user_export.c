@@ -1,4 +1,4 @@
-/* The node's side of mailctl user export: bounded reads, which mailctl (ctl/user_export.c) turns into files, and the API
+/* The node's side of mailctl user export: pages of the account stream, which mailctl (ctl/user_export.c) turns into files, and the API
  * (node/http/api/bulk_download.c) into an archive. The node keeps no state between them, and never opens `dir`.
  * Each runs on the low-priority pool with one view.
  *
@@ -24,10 +24,9 @@
 #include "node/admin/mail/body_range.h"
 #include "node/admin/mail/mail_tools.h"
 #include "node/auth/account_kind.h"
-#include "store/sieve.h"
+#include "store/account_stream.h"
 
 #include <inttypes.h>
-#include <stdlib.h>
 
 enum {
     DATA_MAX = 192 * 1024 /* bytes in one result */,
@@ -50,8 +49,6 @@ struct export_step {
     /* messages */
     struct body_hash hash[MESSAGES_MAX];
     size_t planned_bytes, keyword_n;
-    uint64_t mailbox;
-    struct store_view *view;
     size_t row, data_bytes; /* of the bodies that are in the result */
     struct buf body;
     struct body_range range;
@@ -82,128 +79,103 @@ static json_t *base64_text(struct slice bytes)
     return text;
 }
 
+static int excerpt_read(struct export_step *x, struct store_view *v, struct dump_order order)
+{
+    order.arg = x;
+    int rc = account_dump(v, &x->account, &order);
+    return rc ? err_set(&x->error, rc, "cannot read the metadata store") : 0;
+}
+
 /* ---- the account and its scripts ---- */
 
-static struct slice scripts_of(const struct export_step *x, struct store_view *v)
+static int script_list(void *arg, struct stream_record record)
 {
-    struct store_sieve sieve;
-    store_sieve_get(v, &(struct script_owner){.kind = SCRIPT_OWNER_ACCOUNT, .account = x->account.id}, &sieve);
-    return sieve.scripts;
+    struct export_step *x = arg;
+    struct stream_script s;
+    if (stream_record_read(record, &stream_type_script, &s))
+        json_array_append_new(json_object_get(x->data, "scripts"),
+                              json_pack("{s:o, s:I, s:I, s:b}", "name", admin_text(s.name), "version",
+                                        (json_int_t)s.version, "size", (json_int_t)s.text.n, "active", s.active));
+    return 0;
 }
 
 static int account_read(struct export_step *x, struct store_view *v)
 {
     const struct store_account *a = &x->account;
-    struct store_script s;
-    json_t *scripts = json_array();
-    for (struct slice rest = scripts_of(x, v); store_script_next(&rest, &s);)
-        json_array_append_new(scripts, json_pack("{s:o, s:I, s:I, s:b}", "name", admin_text(s.name), "version",
-                                                 (json_int_t)s.version, "size", (json_int_t)s.size, "active",
-                                                 s.role == SCRIPT_ACTIVE));
-    x->data = json_pack("{s:o, s:I, s:I, s:o, s:I, s:I, s:o}", "address", admin_text(a->address), "account",
+    x->data = json_pack("{s:o, s:I, s:I, s:o, s:I, s:I, s:[]}", "address", admin_text(a->address), "account",
                         (json_int_t)a->id, "created_ms", (json_int_t)a->created_ms, "ticket",
                         json_sprintf("%s%" PRIu64, x->ticket, leaver_mail_mark(v, a->id)), "messages",
-                        (json_int_t)a->messages, "size", (json_int_t)a->used_bytes, "scripts", scripts);
-    return 0;
+                        (json_int_t)a->messages, "size", (json_int_t)a->used_bytes, "scripts");
+    return excerpt_read(x, v, (struct dump_order){.read = script_list, .part = "scripts"});
+}
+
+static int script_copy(void *arg, struct stream_record record)
+{
+    struct export_step *x = arg;
+    struct stream_script s;
+    if (!stream_record_read(record, &stream_type_script, &s) || s.version != number(x, "id"))
+        return 0;
+    x->data = json_pack("{s:o}", "data", base64_text(slice_first(slice_from(s.text, number(x, "offset")), DATA_MAX)));
+    return STREAM_STOP;
 }
 
 static int script_read(struct export_step *x, struct store_view *v)
 {
-    struct store_script s;
-    struct slice text;
-    for (struct slice rest = scripts_of(x, v); store_script_next(&rest, &s);)
-        if (s.version == number(x, "id") && store_script_text(v, s.version, &text) == 0) {
-            x->data =
-                json_pack("{s:o}", "data", base64_text(slice_first(slice_from(text, number(x, "offset")), DATA_MAX)));
-            return 0;
-        }
-    return err_set(&x->error, ERR_BUSY, "a Sieve script changed during the export");
+    int rc = excerpt_read(x, v, (struct dump_order){.read = script_copy, .part = "scripts"});
+    return rc || x->data ? rc : err_set(&x->error, ERR_BUSY, "a Sieve script changed during the export");
 }
 
 /* ---- mailboxes ---- */
 
-struct name_list {
-    struct slice after, *name;
-    size_t n, cap;
-    struct arena arena;
-};
-
-static bool name_collect(void *arg, const struct store_mailbox *m)
+static struct slice row_name(const json_t *rows, size_t i)
 {
-    struct name_list *l = arg;
-    if (slice_cmp(m->name, l->after) <= 0)
-        return true;
-    if (l->n == l->cap) {
-        l->cap = l->cap ? 2 * l->cap : 64;
-        l->name = mem_realloc(l->name, l->cap * sizeof *l->name);
-    }
-    l->name[l->n++] = arena_copy(&l->arena, m->name);
-    return true;
+    return slice_str(json_string_value(json_object_get(json_array_get(rows, i), "name")));
 }
 
-static int by_name(const void *a, const void *b)
+/* Keeps the page sorted. The stream nearly is, except for INBOX and very long names. */
+static int mailbox_add(void *arg, struct stream_record record)
 {
-    return slice_cmp(*(const struct slice *)a, *(const struct slice *)b);
-}
-
-struct mailbox_page {
-    const struct name_list *names;
-    size_t n; /* of the sorted names */
-    json_t *rows;
-};
-
-static bool mailbox_add(void *arg, const struct store_mailbox *m)
-{
-    struct mailbox_page *page = arg;
-    const struct slice *name = bsearch(&m->name, page->names->name, page->n, sizeof *name, by_name);
-    if (name)
-        json_array_set_new(page->rows, (size_t)(name - page->names->name),
-                           json_pack("{s:I, s:o, s:b, s:b, s:I, s:I, s:I}", "id", (json_int_t)m->id, "name",
-                                     admin_text(m->name), "selectable", m->selectable, "subscribed", m->subscribed,
-                                     "use", (json_int_t)m->use, "uidvalidity", (json_int_t)m->uidvalidity, "uidnext",
-                                     (json_int_t)m->uidnext));
-    return true;
+    struct export_step *x = arg;
+    struct stream_mailbox m;
+    json_t *rows = json_object_get(x->data, "mailboxes");
+    if (!stream_record_read(record, &stream_type_name, &m) ||
+        slice_cmp(m.name, slice_str(admin_arg_string(&x->call->request, "after"))) <= 0)
+        return 0;
+    size_t at = json_array_size(rows);
+    if (at == MAILBOXES_MAX)
+        json_object_set_new(x->data, "more", json_true());
+    while (at > 0 && slice_cmp(row_name(rows, at - 1), m.name) > 0)
+        at--;
+    if (at < MAILBOXES_MAX)
+        json_array_insert_new(rows, at,
+                              json_pack("{s:I, s:o, s:b, s:b, s:I, s:I, s:I}", "id", (json_int_t)m.id, "name",
+                                        admin_text(m.name), "selectable", m.selectable, "subscribed", m.subscribed,
+                                        "use", (json_int_t)m.use, "uidvalidity", (json_int_t)m.uidvalidity, "uidnext",
+                                        (json_int_t)m.uidnext));
+    json_array_remove(rows, MAILBOXES_MAX);
+    return 0;
 }
 
 static int mailboxes_read(struct export_step *x, struct store_view *v)
 {
-    struct name_list names = {.after = slice_str(admin_arg_string(&x->call->request, "after"))};
-    store_mailbox_each(v, x->account.id, name_collect, &names);
-    struct mailbox_page page = {&names, names.n < MAILBOXES_MAX ? names.n : MAILBOXES_MAX, json_array()};
-    for (size_t i = 0; i < page.n; i++)
-        json_array_append_new(page.rows, json_null());
-    if (names.n) {
-        qsort(names.name, names.n, sizeof *names.name, by_name);
-        store_mailbox_each(v, x->account.id, mailbox_add, &page);
-    }
-    x->data = json_pack("{s:o, s:b}", "mailboxes", page.rows, "more", page.n < names.n);
-    mem_free(names.name);
-    arena_close(&names.arena);
-    return 0;
+    x->data = json_pack("{s:[], s:b}", "mailboxes", "more", false);
+    return excerpt_read(x, v, (struct dump_order){.read = mailbox_add, .part = "mail"});
 }
 
 /* ---- messages ---- */
 
-static bool uidl_add(void *row, uint32_t uid, struct slice uidl)
+static int message_add(struct export_step *x, const struct stream_message *m)
 {
-    (void)uid;
-    json_object_set_new(row, "uidl", admin_text(uidl));
-    return false;
-}
-
-static bool message_add(void *arg, const struct store_message *m)
-{
-    struct export_step *x = arg;
     json_t *rows = json_object_get(x->data, "messages");
     char sha256[2 * BODY_HASH_SIZE + 1];
     size_t n = json_array_size(rows);
     if (n == MESSAGES_MAX || x->planned_bytes >= DATA_MAX || x->keyword_n >= KEYWORDS_IN_PAGE) {
         json_object_set_new(x->data, "more", json_true());
-        return false;
+        return STREAM_STOP;
     }
     json_t *keywords = json_array();
-    KEYWORD_SET_EACH(slot, &m->keywords)
-        json_array_append_new(keywords, json_integer(slot));
+    for (struct reader in = {.in = m->keywords}; in.in.n > 0;)
+        json_array_append_new(keywords, json_integer(read_u16(&in)));
     uint64_t offset = m->uid == number(x, "uid") && number(x, "offset") < m->size ? number(x, "offset") : 0;
     hex_encode(slice_make(m->hash.b, sizeof m->hash.b), sha256);
     x->hash[n] = m->hash;
@@ -212,30 +184,40 @@ static bool message_add(void *arg, const struct store_message *m)
     json_t *row = json_pack("{s:I, s:I, s:o, s:I, s:I, s:s, s:I}", "uid", (json_int_t)m->uid, "flags",
                             (json_int_t)m->flags, "keywords", keywords, "received_ms", (json_int_t)m->internal_ms,
                             "size", (json_int_t)m->size, "sha256", sha256, "offset", (json_int_t)offset);
-    store_uidl_each(x->view, x->mailbox, m->uid, m->uid, uidl_add, row);
+    if (m->uidl.n > 0)
+        json_object_set_new(row, "uidl", admin_text(m->uidl));
     json_array_append_new(rows, row);
-    return true;
+    return 0;
+}
+
+static int contents_add(void *arg, struct stream_record record)
+{
+    struct export_step *x = arg;
+    struct stream_message message;
+    struct stream_mailbox m;
+    struct keyword_table keywords;
+    if (stream_record_read(record, &stream_type_message, &message))
+        return message.uid < number(x, "end") ? message_add(x, &message) : STREAM_STOP;
+    if (stream_record_read(record, &stream_type_open, &m) && keyword_table_init(&keywords, m.keywords)) {
+        json_object_set_new(x->data, "uidvalidity", json_integer(m.uidvalidity));
+        for (unsigned slot = 0; slot < keywords.n; slot++)
+            json_array_append_new(json_object_get(x->data, "keywords"),
+                                  admin_text(keyword_table_name(&keywords, slot)));
+    }
+    return 0;
 }
 
 /* A mailbox that is gone has UIDVALIDITY 0 and no messages. */
 static int messages_read(struct export_step *x, struct store_view *v)
 {
-    struct store_mailbox m;
     uint64_t first = number(x, "uid"), end = number(x, "end");
     if (first == 0 || end == 0 || first > UINT32_MAX || end > UINT32_MAX)
         return err_set(&x->error, ERR_INVALID, "\"uid\" and \"end\" must be UIDs");
-    if (store_mailbox_get(v, number(x, "id"), &m) || m.account != x->account.id || !m.selectable)
-        m = (struct store_mailbox){0};
-    json_t *keywords = json_array();
-    for (unsigned slot = 0; slot < m.keywords.n; slot++)
-        json_array_append_new(keywords, admin_text(keyword_table_name(&m.keywords, slot)));
-    x->data = json_pack("{s:I, s:o, s:[], s:b}", "uidvalidity", (json_int_t)m.uidvalidity, "keywords", keywords,
-                        "messages", "more", false);
-    x->mailbox = m.id;
-    x->view = v;
-    if (m.id && first < end)
-        store_message_each(v, m.id, (uint32_t)first, (uint32_t)end - 1, message_add, x);
-    return 0;
+    x->data = json_pack("{s:i, s:[], s:[], s:b}", "uidvalidity", 0, "keywords", "messages", "more", false);
+    return excerpt_read(
+        x, v,
+        (struct dump_order){
+            .read = contents_add, .part = "mail", .mailbox = number(x, "id"), .after_uid = (uint32_t)first - 1});
 }
 
 static int body_copy(struct export_step *x, uint64_t from, size_t count)

@@ -1,7 +1,7 @@
 /* The commands that restore mail from a backup into the running cluster. */
 #include "node/admin/common/mail.h"
 #include "node/admin/storage/backup_sources.h"
-#include "node/backup/in.h"
+#include "node/transfer/restore.h"
 
 enum { SKIPPED_LISTED_MAX = 200 }; /* keeps the answer below ADMIN_LINE_MAX */
 
@@ -29,6 +29,8 @@ static void over_quota_add(void *context, struct slice address, const char *why)
 }
 
 static const char quota_hint[] = "Raise the quota or limit of the user or the domain, and run the restore again.";
+static const char unfinished_hint[] = "A re-created user cannot be used until their restore is complete. Run it again, "
+                                      "or discard the user with mailctl user remove.";
 static const char reused_hint[] = "If the user was removed and added again, and is the same person, restore with "
                                   "--user ADDRESS --into-new-account. An alias must be removed first.";
 
@@ -43,6 +45,10 @@ static void result_explain(struct flow *f, const struct restore_order *o, const 
                 "Re-created %s. The password, app passwords, forward and JMAP identities from the time of the backup "
                 "are in effect again, even if they were changed or revoked later.",
                 o->account ? o->account : "removed users"));
+    if (r->unfinished) {
+        flow_note(f, json_string(unfinished_hint));
+        f->hint = unfinished_hint;
+    }
     if (s->over_quota)
         flow_note(f, json_string(quota_hint));
     if (f->status == ERR_QUOTA || f->status == ERR_MESSAGES)
@@ -52,9 +58,9 @@ static void result_explain(struct flow *f, const struct restore_order *o, const 
     if (r->subfolders_left)
         flow_note(f, json_sprintf("Subfolders that were not restored: %llu. To include them, add --subfolders.",
                                   (unsigned long long)r->subfolders_left));
-    if (r->lists_left.n)
+    if (r->loaded.lists_left)
         flow_note(f, json_sprintf("The user has not been put back on their lists (%u): %s. See: mailctl alias add",
-                                  r->lists_left.n, r->lists_left.names));
+                                  r->loaded.lists_left, r->loaded.list_names));
     if (r->salvaged)
         flow_note(f,
                   json_string("The restore point is damaged. Other copies were used: older versions of objects, other "
@@ -64,8 +70,8 @@ static void result_explain(struct flow *f, const struct restore_order *o, const 
     if (r->lost && r->refers_to_cold)
         flow_note(f, json_string("This restore point only refers to cold mail, and packs may be missing. See: mailctl "
                                  "storage test --packs"));
-    if (!o->point && r->restored + r->present + r->lost + r->repaired + r->subfolders_left == 0 && !r->account_made &&
-        !skipped)
+    if (!o->point && r->loaded.added + r->loaded.present + r->lost + r->repaired + r->subfolders_left == 0 &&
+        !r->account_made && !skipped)
         flow_note(f, json_string("The newest restore point has no such mail. Select an earlier one with --point."));
     if (f->status == ERR_CONFLICT)
         f->hint = reused_hint;
@@ -97,13 +103,13 @@ static void restore_run(struct flow *f, bool mail_only)
     struct restore_result r;
     f->place.place.salvage = &f->place.reading;
     f->status = restore_in(f->services, &o, &f->place.reading, &r, &f->e);
-    log_event(LOG_INFO, "restored from a backup", LOG_S("user", address), LOG_U("messages", r.restored),
+    log_event(LOG_INFO, "restored from a backup", LOG_S("user", address), LOG_U("messages", r.loaded.added),
               LOG_E("status", f->status));
-    f->answer =
-        json_pack("{s:I, s:I, s:I, s:I, s:b, s:I, s:I, s:s?, s:o}", "restored", (json_int_t)r.restored, "present",
-                  (json_int_t)r.present, "repaired", (json_int_t)r.repaired, "lost", (json_int_t)r.lost, "account_made",
-                  r.account_made, "skipped_users", skipped.n, "subfolders_left_out", (json_int_t)r.subfolders_left,
-                  "losses_file", r.losses.messages ? r.losses.path : NULL, "notes", skipped.notes);
+    f->answer = json_pack("{s:I, s:I, s:I, s:I, s:b, s:I, s:I, s:s?, s:o}", "restored", (json_int_t)r.loaded.added,
+                          "present", (json_int_t)r.loaded.present, "repaired", (json_int_t)r.repaired, "lost",
+                          (json_int_t)r.lost, "account_made", r.account_made, "skipped_users", skipped.n,
+                          "subfolders_left_out", (json_int_t)r.subfolders_left, "losses_file",
+                          r.losses.messages ? r.losses.path : NULL, "notes", skipped.notes);
     json_object_set_new(f->answer, "over_quota_users", json_integer(skipped.over_quota));
     result_explain(f, &o, &r, &skipped);
 }
@@ -187,6 +193,7 @@ ADMIN_OPERATION(restore, 1290, restore,
     .about = "Adds missing mail to the running cluster and changes nothing that exists. Messages that are already in "
              "the mailbox are not duplicated. Removed users and mailboxes are recreated. During the restore, the node "
              "needs free disk space for the backup's metadata (STATE in `mailctl backup list`).\n\n"
+             "A recreated user stays hidden until they are complete. If the restore is interrupted, run it again.\n\n"
              "--since and --until select by the time a message was saved to its mailbox, not by its date. "
              "--mailbox leaves out subfolders, and says so, unless --subfolders is given.\n\n"
              "The exit status is 1 if a message could not be restored. `restore-losses.csv` in the node's data directory "

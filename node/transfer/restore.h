@@ -1,19 +1,18 @@
-/* Mail out of a backup into the running cluster: of all accounts or one, a mailbox, or a message. It adds what is not there,
- * in commands as small as clients' own, and changes nothing that is. Done twice it does nothing the second time.
- * Sieve scripts come back with an account that is re-created or restored whole (node/backup/scripts.h). */
-#ifndef NODE_BACKUP_IN_H
-#define NODE_BACKUP_IN_H
+/* Restores from a backup into the running cluster: all accounts or one, a mailbox, or a message. It adds what is missing and changes
+ * nothing that exists, so it can be repeated. Runs on the thread of a job (node/backup/job.h). */
+#ifndef NODE_TRANSFER_RESTORE_H
+#define NODE_TRANSFER_RESTORE_H
 
-#include "node/backup/aliases.h"
 #include "node/backup/losses.h"
 #include "node/backup/scratch.h"
 #include "node/runtime/services.h"
+#include "store/account_load.h"
 #include "store/backup.h"
 
 struct restore_order {
     const struct backup_place *place;
     const char *point;          /* NULL: the newest */
-    const char *account;        /* is made as it was if it is gone; NULL: all */
+    const char *account;        /* re-created if it was removed; NULL: all */
     const char *mailbox;        /* NULL: all */
     bool subfolders;            /* also the mailboxes below that one */
     const char *message;        /* its Message-ID; NULL: all */
@@ -29,17 +28,18 @@ struct restore_order {
     void *arg;
 };
 struct restore_result {
-    uint64_t restored, present, lost; /* messages; present: they were in the mailbox already */
-    uint64_t repaired;                /* bodies that were missing or corrupt in the cluster */
-    uint64_t subfolders_left;         /* mailboxes below o->mailbox that were not asked for */
+    struct load_totals loaded;
+    uint64_t lost;            /* messages */
+    uint64_t repaired;        /* bodies that were missing or corrupt in the cluster */
+    uint64_t subfolders_left; /* mailboxes below o->mailbox that were not asked for */
     struct losses losses;
-    struct lists_left lists_left;
     bool account_made;
+    bool unfinished;     /* an account was created, and not activated */
     bool salvaged;       /* something was not at its place in the backup, but elsewhere */
     bool refers_to_cold; /* the restore point leaves cold mail in its bucket */
 };
 /* Blocks. ERR_CONFLICT: the address o->account now belongs to a different account or to an alias. */
 int restore_in(struct services *s, const struct restore_order *o, const struct backup_watch *w,
-               struct restore_result *r, struct err_detail *e);
+               struct restore_result *result, struct err_detail *e);
 
 #endif

@@ -1,7 +1,7 @@
 /* A sorted multiset of messages, for pairing the messages of one source with those of another. Each entry is matched at most
  * once, so identical copies are counted correctly. One thread at a time. */
-#ifndef NODE_BACKUP_MESSAGE_INDEX_H
-#define NODE_BACKUP_MESSAGE_INDEX_H
+#ifndef BASE_MESSAGE_INDEX_H
+#define BASE_MESSAGE_INDEX_H
 
 #include <stddef.h>
 #include <stdint.h>

@@ -1,4 +1,4 @@
-#include "node/backup/message_index.h"
+#include "base/message_index.h"
 
 #include "base/mem.h"
 
