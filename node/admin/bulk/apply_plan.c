@@ -145,6 +145,16 @@ static bool domain_checked(struct planning *p, const struct apply_item *i)
     return false;
 }
 
+/* Other servers write the catch-all so. Here it would take the mail of the lists of everyone (store/everyone.h). */
+static bool wildcard_refuse(struct planning *p, const struct apply_item *i)
+{
+    if (!target_is_wildcard(slice_str(i->name)))
+        return false;
+    apply_wrong(p->a, i->line, "%s is not a single address: set a catch-all with mailctl domain add --catch-all",
+                i->name);
+    return true;
+}
+
 /* ---- domains ---- */
 
 static void domain_plan(struct planning *p, struct apply_item *i)
@@ -288,7 +298,7 @@ static void user_plan(struct planning *p, struct apply_item *i)
         user_is_alias(p, i, targets);
     else if (store_account_find(p->v, slice_str(i->name), &account) == 0)
         user_set_plan(p, i, &account);
-    else
+    else if (!wildcard_refuse(p, i))
         user_add_plan(p, i);
 }
 
@@ -364,6 +374,8 @@ static void alias_plan(struct planning *p, struct apply_item *i)
         return;
     }
     bool is_new = store_alias_find(p->v, slice_str(i->name), &is) != 0;
+    if (is_new && wildcard_refuse(p, i))
+        return;
     unsigned n = targets_differ(p, i, is, false);
     if (i->of_user && is.n && n > 0) {
         apply_wrong(p->a, i->line, "%s is already an alias with other targets, and cannot become an address of %s",

@@ -1,7 +1,7 @@
 """Junk and looping mail that aliases must not forward is quarantined, and costs no other recipient the message."""
 from scenarios.queue_bounces import World
 from support.cluster import Failure, check, wait_for
-from support.mail import Imap, Smtp
+from support.mail import Imap, Refused, Smtp
 from support.submit import Submit, message
 
 ANN, BOB = "ann@a.example", "bob@b.example"
@@ -19,7 +19,7 @@ def transmit(s, sender, recipients, data):
     """The refusal, or None."""
     try:
         return s.send(sender, recipients.split(), data)
-    except Failure as e:
+    except (Failure, Refused) as e:
         return str(e)
     finally:
         s.quit()
