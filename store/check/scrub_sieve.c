@@ -1,5 +1,6 @@
 /* The Sieve tables in a scrub: every script has an owner that exists, and the indexes and counts of keys agree. */
 #include "store/check/scrub.h"
+#include "store/hidden.h"
 #include "store/tables/sieve_schema.h"
 
 struct owners {
@@ -68,6 +69,10 @@ void scrub_sieve(struct scrub *c)
     struct slice value;
     uint64_t keys = 0;
     store_sieve_each(c->v, NULL, owner_check, &owners);
+    struct store_sieve hidden;
+    for (uint64_t id = 0; (id = store_hidden_next(c->v, id));)
+        if (store_sieve_get(c->v, &(struct script_owner){.kind = SCRIPT_OWNER_ACCOUNT, .account = id}, &hidden) == 0)
+            owner_check(&owners, &hidden);
     scrub_expect(c, c->count[TABLE_SCRIPT] == owners.versions, "stray script", 0);
 
     struct table_cursor *cursor = view_cursor(c->v, TABLE_SIEVE_COUNT);
