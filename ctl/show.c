@@ -3,6 +3,7 @@
 #include "base/err.h"
 #include "base/escape.h"
 #include "ctl/show_reports.h"
+#include "ctl/show_uptime.h"
 #include "ctl/table.h"
 #include "ctl/time_zone.h"
 #include "protocol/admin/readable.h"
@@ -443,6 +444,8 @@ void show_data(const struct admin_verb *verb, const json_t *data, struct buf *ou
         backup_foot(data, out);
     if (strcmp(verb->name, "domain reports") == 0)
         show_reports(data, out);
+    if (strcmp(verb->name, "uptime") == 0)
+        show_uptime(data, out);
     if (strcmp(verb->name, "storage key export") == 0)
         show_any(json_object_get(data, "text"), out);
     more_foot(data, out);

@@ -4,6 +4,7 @@
 #include "protocol/admin/date.h"
 
 #include <ctype.h>
+#include <limits.h>
 #include <stdlib.h>
 #include <time.h>
 
@@ -162,6 +163,20 @@ static void date_take(struct options *o, const struct admin_arg *a)
                      "add an offset, or --time-zone";
 }
 
+/* The node needs a name for "local": that in TZ, or else that of the file to which /etc/localtime points. */
+static json_t *zone_name(const char *given)
+{
+    char path[PATH_MAX];
+
+    if (strcmp(given, "local") != 0)
+        return json_string(given);
+    const char *name = getenv("TZ");
+    name = name ? name + (name[0] == ':') : "/etc/localtime";
+    if (name[0] == '/' && realpath(name, path) && strstr(path, "zoneinfo/"))
+        name = strstr(path, "zoneinfo/") + strlen("zoneinfo/");
+    return json_string(name[0] ? name : "UTC");
+}
+
 int time_zone_begin(struct options *o, struct err_detail *e)
 {
     unasked = o->time_zone ? NULL : o;
@@ -175,6 +190,8 @@ int time_zone_begin(struct options *o, struct err_detail *e)
     for (const struct admin_arg *a = o->verb->args; a < o->verb->args + ADMIN_ARGS_MAX && a->name; a++)
         if (a->time)
             date_take(o, a);
+        else if (o->time_zone && strcmp(a->name, "time_zone") == 0)
+            json_object_set_new(o->args, a->name, zone_name(o->time_zone));
     return 0;
 }
 

@@ -44,7 +44,8 @@ bool admin_route_accepts(const struct admin_verb *verb, const struct admin_arg *
     if (!arg->inner)
         return arg->type != ADMIN_PATH && !names_client_file(arg->name);
     snprintf(file_option, sizeof file_option, "%s_file", arg->name);
-    return strcmp(arg->name, "after") == 0 || admin_route_arg(verb, file_option) != NULL;
+    return strcmp(arg->name, "after") == 0 || strcmp(arg->name, "time_zone") == 0 ||
+           admin_route_arg(verb, file_option) != NULL;
 }
 
 /* RFC 3986 section 2.1. "@" may stand in a path segment and in a query. */

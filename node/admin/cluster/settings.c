@@ -15,6 +15,7 @@
 #include "node/monitor/alert_channel.h"
 #include "node/monitor/probe_heartbeat.h"
 #include "node/monitor/probe_plan.h"
+#include "node/monitor/uptime_store.h"
 #include "node/outbound/queue/plan/settings.h"
 #include "node/relay/networks.h"
 #include "node/runtime/address.h"

@@ -1,0 +1,65 @@
+#include "ctl/show_uptime.h"
+
+#include "ctl/show.h"
+
+#include <stdlib.h>
+
+/* Each is shown like the result of a command; `name` is its heading. */
+static const struct admin_verb tables[] = {
+    {.name = "",
+     .head = {{"from_ms", "FROM", ADMIN_MOMENT}, {"to_ms", "TO", ADMIN_MOMENT}, {"target", "TARGET %", ADMIN_TEXT}},
+     .rows = "protocols",
+     .columns = {{"protocol", "PROTOCOL", ADMIN_TEXT},
+                 {"availability", "AVAILABLE %", ADMIN_NUMBER},
+                 {"met", "TARGET MET", ADMIN_TEXT},
+                 {"down_ms", "DOWN", ADMIN_DURATION},
+                 {"unmeasured_ms", "UNMEASURED", ADMIN_DURATION},
+                 {"budget_ms", "ERROR BUDGET", ADMIN_DURATION},
+                 {"budget_left_ms", "LEFT", ADMIN_DURATION}}},
+    {.name = "\nIncidents:\n",
+     .rows = "incidents",
+     .columns = {{"start_ms", "START", ADMIN_MOMENT},
+                 {"duration_ms", "LENGTH", ADMIN_DURATION},
+                 {"kind", "KIND", ADMIN_TEXT},
+                 {"protocols", "PROTOCOLS", ADMIN_JOINED},
+                 {"cause", "CAUSE", ADMIN_TEXT}}},
+    {.name = "\nFailovers, upgrades and drills:\n",
+     .rows = "events",
+     .columns = {{"time_ms", "TIME", ADMIN_MOMENT}, {"kind", "KIND", ADMIN_TEXT}, {"text", "EVENT", ADMIN_TEXT}}},
+};
+
+static void duration_reword(json_t *row, const char *key, const char *suffix)
+{
+    struct buf text = {0};
+    show_duration(llabs(json_integer_value(json_object_get(row, key))), &text);
+    buf_append_str(&text, suffix);
+    json_object_set_new(row, key, json_stringn((const char *)buf_slice(&text).p, buf_len(&text)));
+    buf_close(&text);
+}
+
+static void table_show(const struct admin_verb *table, json_t *data, struct buf *out)
+{
+    const json_t *rows = json_object_get(data, table->rows);
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        json_t *row = json_array_get(rows, i);
+        if (json_integer_value(json_object_get(row, "budget_left_ms")) < 0)
+            duration_reword(row, "budget_left_ms", " over");
+        if (json_is_true(json_object_get(row, "ongoing")))
+            duration_reword(row, "duration_ms", " so far");
+    }
+    if (json_array_size(rows)) {
+        buf_append_str(out, table->name);
+        show_data(table, data, out);
+    }
+}
+
+void show_uptime(const json_t *data, struct buf *out)
+{
+    json_t *copy = json_deep_copy(data);
+    buf_append_slice(out, slice_str(json_string_value(json_object_get(data, "csv"))));
+    for (size_t i = 0; i < sizeof tables / sizeof tables[0]; i++)
+        table_show(&tables[i], copy, out);
+    if (buf_len(out) && json_array_size(json_object_get(data, "notes")))
+        buf_append_byte(out, '\n');
+    json_decref(copy);
+}

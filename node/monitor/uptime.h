@@ -1,0 +1,25 @@
+/* Records the probe's samples for the availability report. Main thread; a thread of its own does the writing.
+ *
+ *   sample ─► pending records ─► DIR/uptime, within a second
+ *                   ├──────────► the replicated state, every few minutes and after any change of members or leader
+ *                   └──────────► the answer to QUESTION_UPTIME, so that a report is current */
+#ifndef NODE_MONITOR_UPTIME_H
+#define NODE_MONITOR_UPTIME_H
+
+#include "node/cluster/health_report.h"
+#include "node/cluster/questions.h"
+#include "node/monitor/probe.h"
+
+struct uptime;
+
+/* The arguments must stay until uptime_stop. */
+struct uptime *uptime_new(struct services *s, const char *data_dir, struct probe *probe, struct health_report *health,
+                          struct questions *questions);
+/* Once the node is a member. */
+void uptime_start(struct uptime *u);
+/* Before replication stops. NULL is fine. */
+void uptime_stop(struct uptime *u);
+/* After the loop has ended. */
+void uptime_free(struct uptime **u);
+
+#endif

@@ -1,0 +1,76 @@
+/* The format of uptime records. A record describes one hour, second by second. Merging takes the greater state of each protocol in
+ * each second, so it can be repeated, and done in any order. Pure.
+ *
+ *   record = u8 version (1), u8 count, causes, u16 count, runs, u8 count, events
+ *   cause  = u8 length, text
+ *   run    = u16 end (seconds into the hour; the last is 3600), u16 states, u8 cause (from 1; 0: none)
+ *   event  = u16 second, u8 kind, u8 length, text
+ *   series = any number of: u32 hour (since the epoch, ascending), u32 length, record
+ *
+ * An hour without trouble takes 10 bytes. States are always exact; only causes and events are dropped at their limits. */
+#ifndef NODE_MONITOR_UPTIME_RECORD_H
+#define NODE_MONITOR_UPTIME_RECORD_H
+
+#include "base/buf.h"
+
+enum {
+    UPTIME_HOUR_S = 3600,
+    UPTIME_KEEP_DAYS = 400, /* 13 months */
+    UPTIME_PROTOCOLS = 4,   /* in the order of enum probe_protocol */
+    UPTIME_TEXT_MAX = 255,
+    UPTIME_CAUSES_MAX = 32, /* in an hour */
+    UPTIME_EVENTS_MAX = 20, /* of one kind in an hour */
+};
+
+/* The numbers of these two are stored. */
+enum uptime_state {
+    UPTIME_UNMEASURED,
+    UPTIME_NOT_PROBED,   /* the probe ran, and is configured to leave this protocol out */
+    UPTIME_DOWN_CUT_OFF, /* as seen by a node without a quorum */
+    UPTIME_DOWN,
+    UPTIME_UP_INTERNAL, /* not through the public address */
+    UPTIME_UP,
+};
+enum uptime_event_kind { UPTIME_FAILOVER, UPTIME_UPGRADE, UPTIME_DRILL, UPTIME_EVENT_KINDS };
+
+/* `states` has four bits for each protocol. */
+static inline enum uptime_state uptime_state_of(uint16_t states, unsigned protocol)
+{
+    return (enum uptime_state)((states >> (4 * protocol)) & 15);
+}
+static inline uint16_t uptime_states_make(enum uptime_state state, unsigned protocol)
+{
+    return (uint16_t)((unsigned)state << (4 * protocol));
+}
+/* A bit for each protocol whose state is from `low` to `high`. */
+unsigned uptime_protocols_in(uint16_t states, enum uptime_state low, enum uptime_state high);
+
+/* A decoded record, too large for the stack. Its texts are UTF-8, and point into the input. */
+struct uptime_record {
+    unsigned run_n, event_n;
+    struct uptime_run {
+        uint16_t end, states;
+        struct slice cause;
+    } runs[UPTIME_HOUR_S];
+    struct uptime_event {
+        uint16_t second;
+        uint8_t kind;
+        struct slice text;
+    } events[UPTIME_EVENT_KINDS * UPTIME_EVENTS_MAX];
+};
+
+/* What is empty or malformed reads as an hour without a measurement. */
+void uptime_record_read(struct slice bytes, struct uptime_record *record_r);
+bool uptime_record_has_measurement(struct slice bytes);
+/* Appends the merged record. */
+void uptime_record_merge(struct slice a, struct slice b, struct buf *out);
+
+/* Takes the next record off the series. False at its end, or where it is malformed. */
+bool uptime_series_next(struct slice *series, uint32_t *hour_r, struct slice *record_r);
+void uptime_series_append(struct buf *series, uint32_t hour, struct slice record);
+void uptime_series_merge(struct buf *series, struct slice other);
+/* These two merge too. Times are seconds since the epoch. Texts are escaped (base/escape.h) and shortened. */
+void uptime_series_add_run(struct buf *series, int64_t start_s, int64_t end_s, uint16_t states, const char *cause);
+void uptime_series_add_event(struct buf *series, int64_t time_s, enum uptime_event_kind kind, const char *text);
+
+#endif

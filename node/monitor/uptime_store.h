@@ -1,0 +1,21 @@
+/* Uptime records in the replicated state: the cluster attribute "uptime.HOUR" for each hour. Any thread. */
+#ifndef NODE_MONITOR_UPTIME_STORE_H
+#define NODE_MONITOR_UPTIME_STORE_H
+
+#include "node/monitor/uptime_report.h"
+#include "node/settings/settings.h"
+#include "store/attributes.h"
+
+enum { STORE_FORMAT_UPTIME = 5 };
+
+/* Appends the stored records that uptime_report needs to an empty series. */
+void uptime_store_read(struct store_view *v, const struct uptime_query *q, struct buf *series);
+/* Adds the conditional changes that merge a first part of the series into the stored records, and returns that part. */
+struct slice uptime_store_merge(struct store_view *v, struct slice series, struct arena *a,
+                                struct Merlion__AttributesSet *set);
+/* Adds the removal of some expired records. The first measurement ever stays, since gaps count from there. */
+void uptime_store_prune(struct store_view *v, int64_t now_s, struct arena *a, struct Merlion__AttributesSet *set);
+
+setting_validator uptime_target_check;
+
+#endif
