@@ -16,6 +16,7 @@ import { queueScreen } from "./queue.js";
 import { sendersScreen } from "./senders.js";
 import { settingsScreen } from "./settings.js";
 import { traceScreen } from "./trace.js";
+import { uptimeScreen } from "./uptime.js";
 import { usersScreen } from "./users.js";
 
 start({
@@ -23,7 +24,7 @@ start({
   needsRole: true,
   link: { label: "My account", href: "/account/" },
   groups: [
-    { screens: [healthScreen] },
+    { screens: [healthScreen, uptimeScreen] },
     { title: "Accounts", screens: [usersScreen, aliasesScreen, domainsScreen, importScreen, directoryScreen] },
     { title: "Mail", screens: [queueScreen, traceScreen, junkScreen, sendersScreen, deletedScreen, purgeScreen] },
     { title: "System", screens: [backupsScreen, accessScreen, settingsScreen, auditScreen] },

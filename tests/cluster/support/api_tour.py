@@ -238,6 +238,7 @@ def members(t, api, cluster):
     api.call("member readdress", name=last["name"], address=last["address"])
     api.call("member add", name="node4", address=unused)
     api.call("member replace", old="node4", name="node5", address=unused)
+    check(api.call("uptime", month="last", time_zone="+08:00")["since"].endswith("-01T00:00:00+08:00"), "the month ignores the zone")
     check(api.call("cluster time")["time_zone"] == "UTC", "the default time zone is not UTC")
     for operation in ("status", "cluster health"):
         api.call(operation)
