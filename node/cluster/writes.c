@@ -80,9 +80,7 @@ void write_body(struct services *s, struct waiter *w, struct write_body *b, uint
 {
     if (voters && b->put.voters == voters)
         return;
-    struct store_position position;
-    store_position(s->store, &position);
-    blob_record_downgrade(&b->record, position.format); /* a backup may be of a cluster with a newer format */
+    blob_record_downgrade(&b->record, store_format(s->store)); /* a backup may be of a cluster with a newer format */
     b->waiter = w;
     b->put.task.run = put_back;
     b->put.home = &w->home;

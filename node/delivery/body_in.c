@@ -487,14 +487,6 @@ static void signatures_begin(struct body_in *in)
     arena_close(&a);
 }
 
-static uint32_t format_active(const struct services *s)
-{
-    struct store_position position = {.format = STORE_FORMAT_FIRST};
-    if (s->store)
-        store_position(s->store, &position);
-    return position.format;
-}
-
 struct body_in *backend_body_begin(struct backend *b, const struct body_in_config *c)
 {
     struct body_in *in = mem_zalloc(sizeof *in);
@@ -502,7 +494,7 @@ struct body_in *backend_body_begin(struct backend *b, const struct body_in_confi
     list_init(&in->second);
     in->c = *c;
     in->crash = crash_context;
-    in->format = format_active(in->worker->services);
+    in->format = in->worker->services->store ? store_format(in->worker->services->store) : STORE_FORMAT_FIRST;
     in->job = (struct compute_job){
         .task.run = came_home, .home = home_of(in->worker), .work = work, .account = c->client->account};
     in->revoked.run = revoke_came;

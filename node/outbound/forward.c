@@ -3,6 +3,7 @@
 #include "base/hash.h"
 #include "base/log.h"
 #include "protocol/mime/compose.h"
+#include "store/address.h"
 #include "store/domains.h"
 
 #include <ctype.h>
@@ -13,18 +14,10 @@
 
 static const char name[] = "queue.srs", key[] = SRS_SETTING_SECRET;
 
-static struct slice domain_of(struct slice address)
-{
-    size_t at = address.n;
-    while (at > 0 && address.p[at - 1] != '@')
-        at--;
-    return slice_from(address, at > 0 ? at : address.n);
-}
-
 /* As A-labels in lower case. */
 static struct slice canonical_domain_of(struct slice address, char text[ADDRESS_TEXT_MAX])
 {
-    address_ascii(domain_of(address), text);
+    address_ascii(address_domain(address), text);
     for (char *c = text; *c; c++)
         *c = (char)tolower((unsigned char)*c);
     return slice_str(text);
@@ -41,7 +34,7 @@ static struct slice owner_of(struct store_view *v, struct slice address, char te
 
 bool forward_sender_is_local(struct store_view *v, struct slice sender)
 {
-    return srs_domain_is_local(v, domain_of(sender));
+    return srs_domain_is_local(v, address_domain(sender));
 }
 
 /* With its secret in the open: buf_wipe it. False: there is none, or it does not open now. */
@@ -82,7 +75,8 @@ static struct forwarder forwarder_choose(struct store_view *v, const struct forw
 {
     struct forwarder best = forwarder_of(v, f, f->aliases[0]);
     for (size_t i = 1; i < f->alias_n; i++) {
-        if (domain_of(f->aliases[i]).n == 0 || slice_eq(domain_of(f->aliases[i]), domain_of(f->aliases[i - 1])))
+        if (address_domain(f->aliases[i]).n == 0 ||
+            slice_eq(address_domain(f->aliases[i]), address_domain(f->aliases[i - 1])))
             continue;
         struct forwarder by = forwarder_of(v, f, f->aliases[i]);
         if (!best.domain[0] || by.is_author < best.is_author ||
@@ -171,7 +165,7 @@ enum srs forward_back(struct replication *r, struct store_view *v, struct slice 
     if (slice_istarts(address, SLICE_LITERAL(NO_RETURN)) && forward_sender_is_local(v, address))
         return SRS_WRONG;
     if (slice_istarts(address, SLICE_LITERAL("SRS0=")) && setting_open(r, v, &s)) {
-        struct slice domain = s.domain.n > 0 ? s.domain : domain_of(address);
+        struct slice domain = s.domain.n > 0 ? s.domain : address_domain(address);
         if (srs_domain_is_local(v, domain))
             found = srs_read(address, domain, s.secret, replication_trusted_ms(r), out);
     }

@@ -1,5 +1,6 @@
 #include "node/relay/networks.h"
 
+#include "base/domain_part.h"
 #include "node/runtime/address.h"
 #include "protocol/mime/idn.h"
 #include "store/removal.h"
@@ -27,14 +28,6 @@ static struct slice word_next(struct slice *rest, bool at_commas)
 
 /* ---- senders ---- */
 
-static struct slice domain_of(struct slice address)
-{
-    size_t at = address.n;
-    while (at > 0 && address.p[at - 1] != '@')
-        at--;
-    return slice_from(address, at);
-}
-
 static bool is_keyword(struct slice word)
 {
     return slice_eq(word, SLICE_LITERAL("local")) || slice_eq(word, SLICE_LITERAL("any")) ||
@@ -43,14 +36,14 @@ static bool is_keyword(struct slice word)
 
 static bool names_address(struct slice word)
 {
-    return word.n - domain_of(word).n > 1;
+    return word.n - domain_part_or_all(word).n > 1;
 }
 
 static bool sender_is_valid(struct slice word)
 {
     char text[ADDRESS_TEXT_MAX];
     struct arena arena = {0};
-    struct slice ascii = slice_str(address_ascii(word, text)), domain = domain_of(ascii), form;
+    struct slice ascii = slice_str(address_ascii(word, text)), domain = domain_part_or_all(ascii), form;
     bool valid =
         slice_find(word, '*') == word.n && slice_find(domain, '.') < domain.n &&
         (names_address(ascii) ? store_address_form(&arena, ascii, &form) : store_domain_form(&arena, domain, &form));
@@ -78,7 +71,7 @@ static bool sender_matches(struct slice word, struct slice sender, bool is_local
     word = slice_str(address_ascii(word, text));
     if (names_address(word))
         return idn_is_same(word, sender);
-    return names_address(sender) && slice_ieq(domain_of(word), domain_of(sender));
+    return names_address(sender) && slice_ieq(domain_part_or_all(word), domain_part_or_all(sender));
 }
 
 bool relay_senders_match(struct slice senders, struct slice sender, bool is_local)

@@ -1,6 +1,7 @@
 #include "node/trace/note.h"
 
 #include "base/buf.h"
+#include "base/domain_part.h"
 #include "base/hash.h"
 #include "protocol/mime/idn.h"
 
@@ -230,14 +231,6 @@ uint64_t note_key_by_command(void)
 }
 
 /* What follows the last "@"; empty if there is none. */
-static struct slice domain_of(struct slice address)
-{
-    size_t at = address.n;
-    while (at > 0 && address.p[at - 1] != '@')
-        at--;
-    return at ? slice_from(address, at) : (struct slice){0};
-}
-
 /* The same address without what is between "+" and "@"; empty when nothing is. */
 static struct slice detail_cut(struct slice address, uint8_t out[NOTE_TEXT_MAX])
 {
@@ -257,7 +250,7 @@ unsigned note_field_keys(const struct note_field *f, uint64_t keys_r[NOTE_KEYS_M
         return 0;
     keys_r[0] = f->text.p ? key_of(c, f->text) : note_key_number(f->tag, f->number);
     struct slice cut = c == KEY_ADDRESS ? detail_cut(f->text, plain) : (struct slice){0};
-    struct slice domain = f->tag == NOTE_FROM || f->tag == NOTE_TO ? domain_of(f->text) : (struct slice){0};
+    struct slice domain = f->tag == NOTE_FROM || f->tag == NOTE_TO ? domain_part(f->text) : (struct slice){0};
     unsigned n = 1;
     if (cut.n)
         keys_r[n++] = key_of(c, cut);

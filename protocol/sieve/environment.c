@@ -1,14 +1,9 @@
 /* The tests environment (RFC 5183) and spamtest (RFC 5235), which show what the server knows about a delivery. */
 #include "protocol/sieve/compiler.h"
+#include "base/domain_part.h"
 #include "protocol/sieve/run.h"
 
 enum { SLOT_PERCENT = SLOT_OWN };
-
-static struct slice domain_of(struct slice address)
-{
-    const uint8_t *at = address.n ? memrchr(address.p, '@', address.n) : NULL;
-    return at ? slice_from(address, (size_t)(at - address.p) + 1) : (struct slice){0};
-}
 
 /* An item without a value does not exist, and the test is false. */
 static enum sieve_outcome environment_run(struct sieve_run *run, const struct sieve_op *op)
@@ -18,7 +13,7 @@ static enum sieve_outcome environment_run(struct sieve_run *run, const struct si
         const char *name;
         struct slice value;
     } items[] = {
-        {"domain", domain_of(env->user)},   {"host", env->host},
+        {"domain", domain_part(env->user)}, {"host", env->host},
         {"location", SLICE_LITERAL("MDA")}, {"name", SLICE_LITERAL("Merlion")},
         {"phase", SLICE_LITERAL("during")}, {"remote-host", env->remote_host},
         {"remote-ip", env->remote_ip},      {"version", SLICE_LITERAL(MERLION_VERSION)},

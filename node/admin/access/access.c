@@ -1,5 +1,6 @@
 #include "node/admin/access/access.h"
 
+#include "base/domain_part.h"
 #include "node/admin/access/credentials.h"
 #include "node/admin/access/quota_bound.h"
 #include "node/directory/domain_tenure.h"
@@ -14,18 +15,10 @@
 
 /* ---- domains and accounts ---- */
 
-static struct slice domain_of(struct slice address_or_domain)
-{
-    size_t at = address_or_domain.n;
-    while (at > 0 && address_or_domain.p[at - 1] != '@')
-        at--;
-    return slice_from(address_or_domain, at);
-}
-
 /* Empty if the name is too long for a domain. Valid as long as the view and `text`. */
 static struct slice primary_domain_of(struct store_view *v, struct slice address_or_domain, char text[ADDRESS_TEXT_MAX])
 {
-    struct slice domain = domain_of(address_or_domain);
+    struct slice domain = domain_part_or_all(address_or_domain);
     if (domain.n == 0 || domain.n >= ADDRESS_TEXT_MAX || slice_find(domain, 0) < domain.n)
         return SLICE_LITERAL("");
     address_ascii(domain, text);
@@ -39,7 +32,7 @@ bool access_covers(const struct principal *p, struct slice address_or_domain)
     if (!access_is_confined(p))
         return true;
     for (unsigned i = 0; p->role > ROLE_USER && i < p->domain_n; i++)
-        if (slice_ieq(domain_of(address_or_domain), slice_str(p->domains[i])))
+        if (slice_ieq(domain_part_or_all(address_or_domain), slice_str(p->domains[i])))
             return true;
     return false;
 }
@@ -429,7 +422,7 @@ static unsigned value_domains(const struct access_arg *a, const json_t *value,
         const char *name = json_string_value(json_is_array(value) ? json_array_get(value, i) : value);
         if (!name || (a->kind == ARG_SESSION && !strchr(name, '@')))
             continue;
-        struct slice domain = domain_of(slice_str(address_ascii(slice_str(name), ascii)));
+        struct slice domain = domain_part_or_all(slice_str(address_ascii(slice_str(name), ascii)));
         each(arg, domain.n > 0 ? domain : SLICE_LITERAL("."));
         n++;
     }
@@ -448,7 +441,7 @@ void access_request_domains(const struct principal *p, const struct admin_reques
     if (n > 0 || !access_is_confined(p))
         return;
     if (p->role == ROLE_USER)
-        each(arg, domain_of(slice_str(p->name)));
+        each(arg, domain_part_or_all(slice_str(p->name)));
     for (unsigned i = 0; i < p->domain_n; i++)
         each(arg, slice_str(p->domains[i]));
 }

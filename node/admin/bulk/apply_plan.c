@@ -11,6 +11,7 @@
 #include "node/admin/cluster/settings.h"
 #include "node/admin/common/text_check.h"
 #include "protocol/admin/size.h"
+#include "store/address.h"
 #include "store/domains.h"
 #include "store/everyone.h"
 #include "store/removal.h"
@@ -32,11 +33,6 @@ static void change_add(struct planning *p, enum apply_step step, struct apply_it
 }
 
 /* ---- who gets mail, once all is as declared ---- */
-
-static struct slice domain_of(struct slice address)
-{
-    return slice_from(address, slice_find(address, '@') + 1);
-}
 
 /* To an importer, the domains beyond its reach are remote ones. */
 static bool is_hidden(struct planning *p, struct slice domain)
@@ -62,7 +58,7 @@ static bool primary_form(struct planning *p, const char *address, struct slice *
     struct slice full;
     if (!store_address_form(&p->scratch, slice_str(address), &full))
         return false;
-    struct slice domain = domain_of(full), primary = apply_domain_primary(p->a, p->v, domain);
+    struct slice domain = address_domain(full), primary = apply_domain_primary(p->a, p->v, domain);
     size_t local_n = full.n - domain.n;
     uint8_t *text = arena_alloc(&p->scratch, local_n + primary.n);
     memcpy(text, full.p, local_n);
@@ -103,7 +99,7 @@ static bool is_known(struct planning *p, struct slice full)
     struct buf b = {0}; /* user+detail */
     buf_append_slice(&b, slice_first(local, plain));
     buf_append_byte(&b, '@');
-    buf_append_slice(&b, domain_of(full));
+    buf_append_slice(&b, address_domain(full));
     bool there = is_there(p, buf_slice(&b));
     buf_close(&b);
     return there;
@@ -113,9 +109,9 @@ static bool is_known(struct planning *p, struct slice full)
 static bool is_delivered(struct planning *p, const char *address, bool by_catch_all)
 {
     struct slice full;
-    if (!primary_form(p, address, &full) || !is_ours(p, domain_of(full)))
+    if (!primary_form(p, address, &full) || !is_ours(p, address_domain(full)))
         return false;
-    return is_known(p, full) || (by_catch_all && has_catch_all(p, domain_of(full)));
+    return is_known(p, full) || (by_catch_all && has_catch_all(p, address_domain(full)));
 }
 
 /* What stays as it is may be wrong since long, and is no reason to refuse the rest; who is removed may be needed by it. */
@@ -127,12 +123,12 @@ static bool is_checked(const struct planning *p, bool changed)
 static bool is_elsewhere(struct planning *p, const char *address)
 {
     struct slice full;
-    return store_address_form(&p->scratch, slice_str(address), &full) && !is_ours(p, domain_of(full));
+    return store_address_form(&p->scratch, slice_str(address), &full) && !is_ours(p, address_domain(full));
 }
 
 static bool domain_checked(struct planning *p, const struct apply_item *i)
 {
-    struct slice domain = domain_of(slice_str(i->name));
+    struct slice domain = address_domain(slice_str(i->name));
     if (is_domain_alias(p, domain)) {
         apply_wrong(p->a, i->line, "%s: the domain is an alias; use its primary domain", i->name);
         return false;
@@ -345,7 +341,7 @@ static unsigned targets_differ(struct planning *p, const struct apply_item *i, s
 static bool is_everyone(struct planning *p, const struct apply_item *i, struct slice target)
 {
     return store_view_format(p->v) >= STORE_FORMAT_EVERYONE && target_is_wildcard(target) &&
-           slice_ieq(domain_of(target), domain_of(slice_str(i->name)));
+           slice_ieq(address_domain(target), address_domain(slice_str(i->name)));
 }
 
 static bool targets_checked(struct planning *p, const struct apply_item *i)
@@ -533,7 +529,8 @@ static bool users_and_domains(struct planning *p, const char *words)
     for (struct slice rest = slice_trim(slice_str(words)); rest.n;) {
         struct slice word = slice_first(rest, slice_find(rest, ' '));
         bool is_user = slice_find(word, '@') < word.n;
-        if (is_domain_alias(p, is_user ? domain_of(word) : word) || !(is_user ? is_known(p, word) : is_ours(p, word)))
+        if (is_domain_alias(p, is_user ? address_domain(word) : word) ||
+            !(is_user ? is_known(p, word) : is_ours(p, word)))
             return false;
         rest = slice_trim(slice_from(rest, word.n));
     }
@@ -622,7 +619,7 @@ static bool user_prune(void *arg, const struct store_account *account)
 {
     struct planning *p = arg;
     if (apply_find(p->a, APPLY_USER, account->address) || !p->a->prune_users) {
-        domain_keep(p, domain_of(account->address));
+        domain_keep(p, address_domain(account->address));
         return true;
     }
     change_add(p, APPLY_USER_REMOVE, gone_new(p, APPLY_USER, account->address));
@@ -637,7 +634,7 @@ static bool alias_prune(void *arg, struct slice address, struct slice targets)
     struct planning *p = arg;
     (void)targets;
     if (apply_find(p->a, APPLY_ALIAS, address)) {
-        domain_keep(p, domain_of(address));
+        domain_keep(p, address_domain(address));
         return true;
     }
     change_add(p, APPLY_ALIAS_REMOVE, gone_new(p, APPLY_ALIAS, address));
@@ -665,7 +662,7 @@ static void prune(struct planning *p)
     }
     for (size_t n = 0; n < p->declared; n++)
         if (a->items.at[n]->kind == APPLY_USER || a->items.at[n]->kind == APPLY_ALIAS)
-            domain_keep(p, domain_of(slice_str(a->items.at[n]->name)));
+            domain_keep(p, address_domain(slice_str(a->items.at[n]->name)));
         else if (a->items.at[n]->kind == APPLY_DOMAIN)
             domain_keep(p, apply_domain_primary(a, p->v, slice_str(a->items.at[n]->name)));
     store_account_each(p->v, slice_make(NULL, 0), slice_make(NULL, 0), user_prune, p);

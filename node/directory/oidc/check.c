@@ -1,6 +1,7 @@
 #include "node/directory/oidc/check.h"
 
 #include "base/base64.h"
+#include "base/domain_part.h"
 #include "node/directory/address_tenure.h"
 #include "node/directory/old_login.h"
 #include "store/attributes.h"
@@ -72,10 +73,7 @@ static bool address_make(struct store_view *v, const char *name, const char *bar
 
 static struct slice primary_domain_of(struct store_view *v, struct slice address)
 {
-    size_t start = address.n;
-    while (start > 0 && address.p[start - 1] != '@')
-        start--;
-    return store_domain_primary(v, slice_from(address, start));
+    return store_domain_primary(v, domain_part_or_all(address));
 }
 
 static bool is_user_claim(struct store_view *v, struct slice domain, const char *claim)
