@@ -35,6 +35,7 @@
 #include "node/inbound/checks/checks.h"
 #include "node/http/api/endpoint.h"
 #include "node/http/health.h"
+#include "node/listener/capacity.h"
 #include "node/listener/downloads.h"
 #include "node/listener/listener.h"
 #include "node/tls/tls.h"
@@ -516,6 +517,7 @@ static void problems_tell(struct node *n, const struct replication_now *now)
     checker_problem(n->checker, replication_in_reserve(n->services.replication), &found);
     stall_problems(n, &found);
     probe_tick(n->probe, now, n->serving == SERVING_OPEN, &found);
+    listeners_problems(n->listeners, &found);
     peer_names_problems(n->peer_names, &found);
     checks_problem(n->services.checks, &found);
     relay_problem(n->services.relay, &found);
@@ -528,7 +530,7 @@ static void problems_tell(struct node *n, const struct replication_now *now)
     storage_monitor_tick(n->storage_monitor, now->is_leader, &found);
     backup_schedule_tick(n->backup_schedule, now, &found);
     if (n->services.queue)
-        member_problems_add(&found, PROBLEM_OUTBOUND_LIMITED, "%s", queue_problem(n->services.queue));
+        queue_problems(n->services.queue, &found);
     if (now->is_leader && n->stopped_users)
         member_problems_add(&found, PROBLEM_SENDING_SUSPENDED, "users whose sending is suspended: %llu",
                             (unsigned long long)n->stopped_users);

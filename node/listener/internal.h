@@ -34,6 +34,8 @@ struct listeners {
     _Atomic uint64_t next_id;
     uint32_t boot; /* random, in the ids of sessions: all nodes may start in the same second */
     struct drain *drain;
+    uint64_t refused_seen; /* these three: capacity.c */
+    int64_t full_until_ms, scarce_until_ms;
     _Atomic unsigned open_by[LISTENER_PROTOCOLS];
     struct counter *total[LISTENER_PROTOCOLS], *bytes_in[LISTENER_PROTOCOLS], *bytes_out[LISTENER_PROTOCOLS];
     struct counter *events[LISTENER_PROTOCOLS][SESSION_EVENTS];

@@ -391,6 +391,7 @@ def queue(s, node):
             s.ctl(line, ID=row["id"])
     poll(lambda: node.request("/metrics")[2], lambda text: "destination=" in text)
     metrics(s, node, label_values=False)
+    s.ctl("settings set queue.routes ROUTES", ROUTES="* hold=yes")  # a dead smarthost is a problem in mailctl status
 
 
 def web(s, node):

@@ -1,8 +1,10 @@
 #include "node/outbound/queue/queue.h"
 
 #include "base/clock.h"
+#include "node/cluster/problems.h"
 #include "node/outbound/queue/deliver/callout.h"
 #include "node/outbound/queue/deliver/caps.h"
+#include "node/outbound/queue/deliver/outages.h"
 #include "node/outbound/queue/pledges.h"
 #include "node/outbound/queue/quarantine.h"
 #include "node/outbound/queue/release.h"
@@ -174,11 +176,12 @@ void queue_undrain(struct queue *q)
     queue_wake(q);
 }
 
-const char *queue_problem(const struct queue *q)
+void queue_problems(const struct queue *q, struct member_problems *out)
 {
-    return caps_hold_long(&q->ground)
-               ? "outbound mail is delayed by a rate limit: see queue.warmup, and rate= in queue.routes"
-               : "";
+    outages_problems(q->dispatch.deliveries.outages, out);
+    if (caps_hold_long(&q->ground))
+        member_problems_add(out, PROBLEM_OUTBOUND_LIMITED,
+                            "outbound mail is delayed by a rate limit: see queue.warmup, and rate= in queue.routes");
 }
 
 static double limited_read(void *arg)
@@ -235,7 +238,8 @@ static int parts_open(struct queue *q, const struct queue_config *c, struct err_
     reports_open(&q->dmarc_reports, &report_kind_dmarc, &q->ground, &q->dispatch.deliveries);
     rotation_open(&q->rotation, &q->ground, q->dispatch.deliveries.dns);
     pledges_open(&q->pledges, &q->ground, &q->dispatch.deliveries.policies);
-    callouts_open(&q->callouts, &q->ground, q->dispatch.deliveries.dns, &q->dispatch.deliveries.pool, c->metrics);
+    callouts_open(&q->callouts, &q->ground, q->dispatch.deliveries.dns, &q->dispatch.deliveries.pool,
+                  q->dispatch.deliveries.outages, c->metrics);
     q->warnings.ground = q->release.ground = q->quarantine.ground = &q->ground;
     uv_timer_init(&q->ground.loop.uv, &q->tick);
     q->tick.data = q;

@@ -87,8 +87,8 @@ int64_t queue_lifetime_ms(struct queue *q);
 
 /* ---- for the operator ---- */
 
-/* What is wrong, in words for mailctl status; "": nothing. Any thread. */
-const char *queue_problem(const struct queue *q);
+/* Adds what is wrong, for mailctl status. Any thread. */
+void queue_problems(const struct queue *q, struct member_problems *out);
 /* Hosts that did not answer are tried again at once, broken TLS is offered again, DNS and old servers are asked afresh. Any thread. */
 void queue_flush_host_marks(struct queue *q);
 

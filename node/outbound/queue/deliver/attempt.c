@@ -178,7 +178,7 @@ bool attempt_is_for_old_server(const struct attempt *a)
     return a->old_server.host[0] != '\0';
 }
 
-static void old_server_load(struct attempt *a, struct store_view *v)
+void attempt_old_server_load(struct attempt *a, struct store_view *v)
 {
     struct slice value = store_old_server(v, a->destination);
     struct err_detail ignored;
@@ -256,7 +256,7 @@ enum attempt_lease attempt_load(struct attempt *a)
         queue_plan_refresh(&a->ground->plan, v);
         item_copy(a, v, &i);
         leg_copy(a, v, &l);
-        old_server_load(a, v);
+        attempt_old_server_load(a, v);
         a->source_sender = source_sender_of(a, v);
         if (attempt_is_redirect(a))
             redirect_mark(a);

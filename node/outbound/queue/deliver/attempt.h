@@ -55,6 +55,8 @@ enum attempt_lease {
 };
 /* Begins it: reads all from a view, and has the plan refreshed. */
 enum attempt_lease attempt_load(struct attempt *a);
+/* The part of it that reads the old server of the destination. */
+void attempt_old_server_load(struct attempt *a, struct store_view *v);
 bool attempt_is_ours(const struct attempt *a); /* as a view shows it now */
 /* Mail from Sieve is charged to an account and has the user's address as its alias. With QUEUE_NOTICE it is an automatic message,
  * signed and routed as mail from that address. Without, it is a redirect: it gets SRS and the loop detection field, is not signed,

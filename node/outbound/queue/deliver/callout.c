@@ -2,6 +2,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "node/outbound/queue/deliver/outages.h"
 #include "node/runtime/inside.h"
 #include "protocol/smtp/old_server.h"
 
@@ -71,6 +72,8 @@ static void probe_settle(struct probe *p, const struct body_hash *key, enum call
 {
     if (result == CALLOUT_DEFERRED)
         failure_log(p->all, p->request, why);
+    if (p->recipient.address.n == 0) /* no session became ready */
+        outages_callout_failed(p->all->outages, &p->request->server, p->request->recipient);
     callout_cache_put(&p->all->cache, key, result, clock_steady_ms());
     schedule_soon(p->all);
     probe_end(p, result);
@@ -329,11 +332,12 @@ void callouts_submit(struct callouts *all, struct callout *c)
         task_post(ground_home(all->ground), &all->wake);
 }
 
-void callouts_open(struct callouts *all, struct ground *g, struct dns *dns, const struct pool *pool, struct metrics *m)
+void callouts_open(struct callouts *all, struct ground *g, struct dns *dns, const struct pool *pool,
+                   struct outages *outages, struct metrics *m)
 {
     static const char *const labels[CALLOUT_RESULTS] = {"result=\"exists\"", "result=\"unknown\"",
                                                         "result=\"deferred\"", "result=\"returned\""};
-    *all = (struct callouts){.ground = g, .dns = dns, .pool = pool, .wake.run = woken};
+    *all = (struct callouts){.ground = g, .dns = dns, .pool = pool, .outages = outages, .wake.run = woken};
     list_init(&all->probes);
     list_init(&all->submitted);
     pthread_mutex_init(&all->lock, NULL);

@@ -38,6 +38,7 @@ struct callout {
 struct callouts {
     struct ground *ground;
     struct dns *dns;
+    struct outages *outages;
     const struct pool *pool; /* for its TLS contexts */
     struct callout_cache cache;
     struct list probes; /* oldest first */
@@ -52,7 +53,8 @@ struct callouts {
     bool wake_posted, closed;
 };
 
-void callouts_open(struct callouts *all, struct ground *g, struct dns *dns, const struct pool *pool, struct metrics *m);
+void callouts_open(struct callouts *all, struct ground *g, struct dns *dns, const struct pool *pool,
+                   struct outages *outages, struct metrics *m);
 /* Defers all requests, also later ones. Before the resolver is freed. */
 void callouts_close(struct callouts *all);
 void callouts_free(struct callouts *all); /* when nobody submits any more */

@@ -6,6 +6,7 @@
 #include "node/outbound/queue/deliver/caps.h"
 #include "node/outbound/queue/deliver/delayed.h"
 #include "node/outbound/queue/deliver/notice.h"
+#include "node/outbound/queue/deliver/outages.h"
 #include "node/outbound/queue/deliver/rcpt_batch.h"
 #include "node/outbound/queue/deliver/refusal.h"
 #include "node/outbound/queue/deliver/sign.h"
@@ -36,7 +37,7 @@ struct delivery {
     struct attempt attempt;
     struct target target;
     struct pool_user user;
-    bool reused;
+    bool reused, had_session;
     struct rcpt_batch batch;
     uint64_t backoff_key;
     int64_t commit_by_ms; /* steady; valid if batch.sent */
@@ -94,6 +95,7 @@ static void notice_body_got(struct queue_body *b, int status)
 /* Outcomes are in the recipients. */
 static void settle(struct delivery *d)
 {
+    outages_settled(d->all->outages, &d->attempt);
     d->verdict = verdict_reach(&d->attempt, d->all->metrics);
     d->state = DELIVERY_OVER;
     if (!d->verdict.notices) {
@@ -196,6 +198,8 @@ static void target_end(struct target *t, const struct smtp_outcome *o)
         interrupt(d);
         return;
     }
+    if (!d->had_session)
+        outages_unreachable(d->all->outages, t);
     if (!d->batch.sent)
         backoff_count(d, &d->batch.busy);
     settle_all(d, o);
@@ -305,6 +309,8 @@ static void connected(struct pool_user *u, bool reused)
 {
     struct delivery *d = container_of(u, struct delivery, user);
     const char *fault, *why;
+    d->had_session = true;
+    outages_connected(d->all->outages, &d->target);
     if (backoff_settle(d)) /* the pause began while it waited for the connection */
         return;
     d->reused = reused;
@@ -656,12 +662,14 @@ int deliveries_open(struct deliveries *all, struct ground *g, const struct deliv
     *all = (struct deliveries){.ground = g, .events = c->events, .touch = {.ground = g, .came = touched}};
     list_init(&all->confirming);
     queue_bodies_init(&all->bodies, g);
+    all->outages = outages_new(all);
     all->keys = keyring_new();
     policies_open(&all->policies, g);
     tally_open(&all->tally);
     int r = pool_open(&all->pool, g, &pool_events, c->ca_file, e);
     if (r == 0)
-        r = dns_new(&g->loop.uv, &(struct dns_config){.servers = c->resolvers, .validates = c->dnssec}, &all->dns, e);
+        r = dns_new(&g->loop.uv, &(struct dns_config){.servers = c->resolvers, .validates = c->dnssec, .watched = true},
+                    &all->dns, e);
     all->policies.dns = all->tally.dns = all->dns;
     all->policies.tls = all->pool.tls_verify;
     if (r == 0)
@@ -671,6 +679,7 @@ int deliveries_open(struct deliveries *all, struct ground *g, const struct deliv
 
 void deliveries_close(struct deliveries *all)
 {
+    outages_clear(all->outages);
     pool_close(&all->pool);
     policies_close(&all->policies);
     tally_close(&all->tally);
@@ -679,6 +688,7 @@ void deliveries_close(struct deliveries *all)
 
 void deliveries_free(struct deliveries *all)
 {
+    outages_free(&all->outages);
     pool_free(&all->pool);
     queue_metrics_free(&all->metrics);
     keyring_free(&all->keys);
@@ -687,6 +697,7 @@ void deliveries_free(struct deliveries *all)
 void deliveries_tick_slow(struct deliveries *all)
 {
     struct store_view *v;
+    outages_tick(all->outages);
     pool_tick(&all->pool);
     if (all->capped &&
         clock_steady_ms() - all->opened_ms > CAPPED_MS) { /* those that are held still are found out again */
@@ -703,6 +714,7 @@ void deliveries_tick_slow(struct deliveries *all)
 
 void deliveries_flush(struct deliveries *all)
 {
+    outages_retest(all->outages);
     pool_flush(&all->pool);
     memset(&all->backoffs, 0, sizeof all->backoffs);
     policies_flush(&all->policies);

@@ -40,6 +40,7 @@ struct deliveries {
     struct tally tally;
     struct pool pool;
     struct backoffs backoffs;
+    struct outages *outages;
     struct queue_bodies bodies;
     struct touch touch;
     struct queue_metrics *metrics;

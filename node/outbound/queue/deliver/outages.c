@@ -1,0 +1,329 @@
+#include "node/outbound/queue/deliver/outages.h"
+
+#include "base/clock.h"
+#include "base/hash.h"
+#include "node/cluster/problems.h"
+#include "node/outbound/queue/deliver/route_check.h"
+#include "node/outbound/queue/plan/destination.h"
+
+#include <pthread.h>
+#include <stdio.h>
+
+enum {
+    RELAYS_MAX = 16,       /* suspects among smarthosts, and as many among old servers */
+    SAMPLES = 5,           /* different destinations that must fail before the fault is taken to be ours */
+    ATTEMPTS_MIN = 3,      /* fewer deferrals may be greylisting */
+    PAUSE_FIRST_MS = 2000, /* between tests; it doubles */
+    PAUSE_MAX_MS = 30000,
+    PAUSE_LOGIN_MAX_MS = 600000, /* providers lock an account after too many wrong passwords */
+    TEXT_MAX = 240,
+};
+
+enum outage { OUTAGE_LOGIN, OUTAGE_SMARTHOST, OUTAGE_OLD_SERVER, OUTAGE_BLOCKED, OUTAGE_DEFERRED, OUTAGES };
+
+/* What selects a route and a source address. */
+struct path {
+    char destination[ADDRESS_TEXT_MAX], sender[ADDRESS_TEXT_MAX];
+};
+
+struct suspect {
+    uint64_t key; /* 0: unused */
+    struct path path;
+    struct route_check *check;
+    uint64_t settings;        /* checksum of the settings that the last test used */
+    int64_t due_ms, pause_ms; /* steady */
+    enum outage outage;
+    char text[TEXT_MAX]; /* "": not confirmed */
+};
+
+/* Failed deliveries to different destinations. */
+struct samples {
+    struct sample {
+        uint64_t key, item;
+        uint32_t leg;
+        struct path path;
+    } all[SAMPLES];
+    unsigned n;
+};
+
+enum { SMARTHOSTS = 0, OLD_SERVERS = RELAYS_MAX, DIRECT = 2 * RELAYS_MAX, SUSPECTS };
+
+struct outages {
+    struct deliveries *deliveries;
+    struct suspect suspects[SUSPECTS];
+
+    struct path reached;   /* by the last direct connection */
+    struct samples silent; /* since then */
+    unsigned turn;
+
+    int64_t delivered_ms;    /* state time of the last delivery, or of the start */
+    struct samples deferred; /* of messages that are newer */
+
+    pthread_mutex_t lock;
+    char texts[OUTAGES][TEXT_MAX]; /* under the lock */
+};
+
+static struct path path_of(const struct attempt *a)
+{
+    struct path p;
+    struct slice sender = a->source_sender;
+    snprintf(p.destination, sizeof p.destination, "%.*s", (int)a->destination.n, (const char *)a->destination.p);
+    snprintf(p.sender, sizeof p.sender, "%.*s", (int)sender.n, sender.n ? (const char *)sender.p : "");
+    return p;
+}
+
+static void samples_add(struct samples *s, const struct attempt *a)
+{
+    uint64_t key = checksum64(a->destination);
+    for (unsigned i = 0; i < s->n; i++)
+        if (s->all[i].key == key)
+            return;
+    if (s->n < SAMPLES)
+        s->all[s->n++] = (struct sample){key, a->item, a->leg, path_of(a)};
+}
+
+/* Drops those that have left the queue. */
+static void samples_prune(struct samples *s, struct store *store)
+{
+    struct store_view *v;
+    struct store_queue_leg leg;
+    if (s->n == 0 || store_view_open(store, &v) != 0)
+        return;
+    for (unsigned i = s->n; i-- > 0;)
+        if (store_queue_leg(v, s->all[i].item, s->all[i].leg, &leg) != 0)
+            s->all[i] = s->all[--s->n];
+    store_view_close(&v);
+}
+
+/* ---- suspects ---- */
+
+static uint64_t relay_key(const struct route *r, const char *source)
+{
+    return (backoff_key(r->host, r->port, source) ^ checksum64(slice_str(r->user)) ^ ((uint64_t)r->tls << 1)) | 1;
+}
+
+static struct suspect *relay_find(struct suspect *group, uint64_t key)
+{
+    for (unsigned i = 0; i < RELAYS_MAX; i++)
+        if (group[i].key == key)
+            return &group[i];
+    return NULL;
+}
+
+static struct suspect *group_of(struct outages *o, const struct target *t)
+{
+    return &o->suspects[attempt_is_for_old_server(t->attempt) ? OLD_SERVERS : SMARTHOSTS];
+}
+
+static void suspect_begin(struct suspect *s, uint64_t key, const struct path *p)
+{
+    if (s && !s->key)
+        *s = (struct suspect){
+            .key = key, .path = *p, .due_ms = clock_steady_ms() + PAUSE_FIRST_MS, .pause_ms = PAUSE_FIRST_MS};
+}
+
+static void suspect_end(struct suspect *s)
+{
+    route_check_free(&s->check);
+    s->key = 0;
+    s->text[0] = 0;
+}
+
+static void relay_suspect(struct suspect *group, uint64_t key, const struct path *p)
+{
+    if (!relay_find(group, key))
+        suspect_begin(relay_find(group, 0), key, p);
+}
+
+static void direct_end(struct outages *o)
+{
+    suspect_end(&o->suspects[DIRECT]);
+    o->silent.n = 0;
+    o->turn = 0;
+}
+
+/* ---- what deliveries find ---- */
+
+void outages_connected(struct outages *o, const struct target *t)
+{
+    if (!t->route.host) {
+        o->reached = path_of(t->attempt);
+        direct_end(o);
+        return;
+    }
+    struct suspect *s = relay_find(group_of(o, t), relay_key(&t->route, t->source));
+    if (s)
+        suspect_end(s);
+}
+
+void outages_unreachable(struct outages *o, const struct target *t)
+{
+    const struct path path = path_of(t->attempt);
+    if (t->route.host) {
+        relay_suspect(group_of(o, t), relay_key(&t->route, t->source), &path);
+    } else if (t->attempt->address[0] && t->trouble.code == 0) {
+        samples_add(&o->silent, t->attempt);
+        if (o->silent.n == SAMPLES)
+            suspect_begin(&o->suspects[DIRECT], 1, o->reached.destination[0] ? &o->reached : &path);
+    }
+}
+
+void outages_callout_failed(struct outages *o, const struct old_server *server, const char *recipient)
+{
+    struct old_server copy = *server;
+    struct path path = {.sender = ""};
+    queue_destination(slice_str(recipient), path.destination);
+    relay_suspect(&o->suspects[OLD_SERVERS],
+                  relay_key(&(struct route){.host = copy.host, .port = copy.port, .tls = copy.tls}, NULL), &path);
+}
+
+void outages_settled(struct outages *o, const struct attempt *a)
+{
+    for (size_t i = 0; i < a->mail.n; i++) {
+        const struct smtp_outcome *outcome = &a->mail.recipients[i].outcome;
+        if (outcome->code == 0)
+            continue;
+        if (outcome->kind == SMTP_DELIVERED) {
+            o->delivered_ms = ground_time_ms(a->ground);
+            o->deferred.n = 0;
+            return;
+        }
+        if (outcome->kind == SMTP_DEFERRED && a->number >= ATTEMPTS_MIN && a->i.received_ms >= o->delivered_ms)
+            samples_add(&o->deferred, a);
+    }
+}
+
+/* ---- tests ---- */
+
+static void test_schedule(struct suspect *s)
+{
+    const int64_t max_ms = s->outage == OUTAGE_LOGIN ? PAUSE_LOGIN_MAX_MS : PAUSE_MAX_MS;
+    route_check_free(&s->check);
+    s->pause_ms = 2 * s->pause_ms < max_ms ? 2 * s->pause_ms : max_ms;
+    s->due_ms = clock_steady_ms() + s->pause_ms;
+}
+
+static void relay_judge(struct suspect *s)
+{
+    const struct route_check *c = s->check;
+    const bool is_old = attempt_is_for_old_server(&c->attempt);
+    if (c->passed || !c->target.route.host) {
+        suspect_end(s);
+        return;
+    }
+    s->outage = is_old                                      ? OUTAGE_OLD_SERVER
+                : strcmp(c->failure.enhanced, "4.7.8") == 0 ? OUTAGE_LOGIN
+                                                            : OUTAGE_SMARTHOST;
+    snprintf(s->text, sizeof s->text, "cannot use %s: %.60s: %.140s", is_old ? "an old server" : "a smarthost",
+             c->target.route.host, c->failure.text);
+    for (char *at = s->text; *at; at++) /* a character may have been cut in two */
+        if ((unsigned char)*at > '~')
+            *at = '?';
+    test_schedule(s);
+}
+
+/* The first test goes to the last destination that worked, so that a few dead domains prove nothing. Later ones take turns. */
+static void direct_judge(struct outages *o, struct suspect *s)
+{
+    if (s->check->answered || s->check->target.route.host) {
+        direct_end(o);
+        return;
+    }
+    s->outage = OUTAGE_BLOCKED;
+    snprintf(s->text, sizeof s->text, "no remote mail server answers: check that outbound port 25 is open");
+    o->turn++;
+    s->path = o->turn % 2 == 0 && o->reached.destination[0] ? o->reached : o->silent.all[o->turn % SAMPLES].path;
+    test_schedule(s);
+}
+
+void outages_retest(struct outages *o)
+{
+    for (unsigned i = 0; i < SUSPECTS; i++)
+        if (o->suspects[i].text[0])
+            o->suspects[i].due_ms = 0;
+}
+
+static void suspect_tick(struct outages *o, struct suspect *s)
+{
+    const uint64_t settings = checksum64(buf_slice(&o->deliveries->ground->plan.settings.seen));
+    if (s->text[0] && s->settings != settings) { /* the operator may have corrected the route */
+        route_check_free(&s->check);
+        s->due_ms = 0;
+    }
+    if (!s->check && clock_steady_ms() >= s->due_ms) {
+        s->settings = settings;
+        s->check = route_check_new(o->deliveries, s->path.destination, s->path.sender);
+    }
+    if (!s->check || !route_check_poll(s->check))
+        return;
+    if (s == &o->suspects[DIRECT])
+        direct_judge(o, s);
+    else
+        relay_judge(s);
+}
+
+/* One text for each kind of outage. */
+static void publish(struct outages *o)
+{
+    pthread_mutex_lock(&o->lock);
+    memset(o->texts, 0, sizeof o->texts);
+    for (unsigned i = SUSPECTS; i-- > 0;)
+        if (o->suspects[i].text[0])
+            memcpy(o->texts[o->suspects[i].outage], o->suspects[i].text, TEXT_MAX);
+    if (o->deferred.n == SAMPLES && !o->texts[OUTAGE_LOGIN][0] && !o->texts[OUTAGE_SMARTHOST][0])
+        snprintf(o->texts[OUTAGE_DEFERRED], TEXT_MAX,
+                 "remote servers keep deferring all new mail: mailctl queue list shows their replies");
+    pthread_mutex_unlock(&o->lock);
+}
+
+void outages_tick(struct outages *o)
+{
+    const struct ground *g = o->deliveries->ground;
+    if (g->draining)
+        outages_clear(o);
+    if (!o->delivered_ms)
+        o->delivered_ms = ground_time_ms(g);
+    samples_prune(&o->deferred, g->services->store);
+    if (!o->reached.destination[0]) /* the queued mail is the only evidence */
+        samples_prune(&o->silent, g->services->store);
+    if (o->silent.n == 0)
+        direct_end(o);
+    for (unsigned i = 0; i < SUSPECTS; i++)
+        if (o->suspects[i].key)
+            suspect_tick(o, &o->suspects[i]);
+    publish(o);
+}
+
+void outages_problems(struct outages *o, struct member_problems *out)
+{
+    static const char *const codes[OUTAGES] = {PROBLEM_SMARTHOST_LOGIN, PROBLEM_SMARTHOST, PROBLEM_OLD_SERVER,
+                                               PROBLEM_OUTBOUND_BLOCKED, PROBLEM_OUTBOUND_DEFERRED};
+    pthread_mutex_lock(&o->lock);
+    for (unsigned i = 0; i < OUTAGES; i++)
+        member_problems_add(out, codes[i], "%s", o->texts[i]);
+    pthread_mutex_unlock(&o->lock);
+}
+
+/* ---- life cycle ---- */
+
+struct outages *outages_new(struct deliveries *all)
+{
+    struct outages *o = mem_zalloc(sizeof *o);
+    o->deliveries = all;
+    pthread_mutex_init(&o->lock, NULL);
+    return o;
+}
+
+void outages_clear(struct outages *o)
+{
+    for (unsigned i = 0; i < SUSPECTS; i++)
+        suspect_end(&o->suspects[i]);
+    o->silent.n = o->deferred.n = 0;
+}
+
+void outages_free(struct outages **o)
+{
+    pthread_mutex_destroy(&(*o)->lock);
+    mem_free(*o);
+    *o = NULL;
+}

@@ -1,0 +1,233 @@
+"""Breaks what the cluster depends on. Status, the status page and the metrics name each fault, and drop it after the repair.
+
+Each fault is a generator, which breaks something, yields, and repairs it without sending mail or logging in. Other scenarios break
+the disk (disk-full), filters (filters), the bucket (storage-commands), ACME (certificates) and the journal (accounts)."""
+import contextlib
+import functools
+import itertools
+import os
+import pathlib
+import resource
+import smtplib
+import time
+
+from support.cluster import PASSWORD, check, wait_for
+from support.credentials import Provider
+from support.dns import Dns
+from support.health import holds_for, problems, side_by_side, wait_metric, wait_no_problem, wait_page_problem, wait_problem
+from support.ldap import Slapd
+from support.mail import Imap, ImapNo
+from support.oidc import token_login
+from support.sink import Sink, certificate
+from support.submit import Submit, message
+
+DOMAIN, RELAY = "example.org", "relay.example"
+FAR = [f"far{i}.example" for i in range(5)]
+CONNECTIONS = 40
+
+
+class World:
+    def __init__(self, t, cert):
+        self.t, self.cert, self.numbers = t, cert, itertools.count()
+        self.dns = self.keep(Dns())
+        cluster = t.cluster(nodes=1, settings=[f"queue.resolvers={self.dns.address}", f"queue.ca_file={cert[0]}",
+                                               f"limits.connections={CONNECTIONS}", "limits.password_cost=1"])
+        self.node, self.user = cluster.nodes[0], cluster.add_users(1, DOMAIN)[0]
+        self.ctl = self.node.ctl
+
+    def keep(self, server):
+        self.t.cleanups.append(server.end)
+        return server
+
+    def set(self, name, value):
+        self.ctl("settings", "set", name, value)
+
+    def send(self, *domains):
+        client, recipients = Submit(self.node, self.user), [f"pat@{domain}" for domain in domains]
+        client.send(self.user, recipients, message(f"m{next(self.numbers)}", self.user, recipients[0]))
+        client.quit()
+
+    def route(self, sink, options=""):
+        self.set("queue.hosts", f"{RELAY} 127.0.0.1")
+        self.set("queue.routes", f"* host=[{RELAY}]:{sink.port} {options}")
+
+    def offer(self, recipient):
+        """Returns the reply code that a remote sender gets for RCPT."""
+        with smtplib.SMTP(self.node.host, self.node.port["smtp"], "mx.far.example", timeout=60) as client:
+            client.mail("sam@far.example")
+            return client.rcpt(recipient)[0]
+
+    def stays_without(self, code):
+        holds_for(lambda: code not in dict(problems(self.node)), 6, f"broken recipient domains cause {code}")
+
+
+def resolver_fails(w):
+    w.dns.failing = set(FAR)
+    w.send(*FAR)
+    wait_for(lambda: ("", "MX") in w.dns.asked, 60, "the resolver is not tested")
+    w.stays_without("resolver-unavailable")
+    w.dns.failing = {"", "other.example"}
+    w.send("other.example")
+    yield
+    w.dns.failing = set()
+
+
+def smarthost_refuses_login(w):
+    sink = w.keep(Sink(RELAY, cert=w.cert, login=("us", "new")))
+    w.route(sink, "user=us password=old")
+    w.send(FAR[0])
+    yield "535"
+    w.route(sink, "user=us password=new")
+
+
+def smarthost_is_down(w):
+    sink = Sink(RELAY)
+    sink.end()
+    w.route(sink)
+    w.send(FAR[0])
+    yield RELAY
+    w.keep(Sink(RELAY, port=sink.port))
+
+
+def smarthost_has_wrong_certificate(w):
+    w.route(w.keep(Sink(RELAY, cert=certificate(w.t.folder("wrong"), "wrong.example"))), "tls=verify")
+    w.send(FAR[0])
+    yield "certificate"
+    w.set("queue.routes", "* tls=may")
+
+
+def old_server_refuses(w):
+    sink = w.keep(Sink())
+    sink.behaviour.greeting = "421 4.3.2 shutting down"
+    w.ctl("domain", "old-server", DOMAIN, f"127.0.0.1:{sink.port}")
+    check(w.offer(f"unmoved@{DOMAIN}") // 100 == 4, "the recipient is not deferred")
+    yield "shutting down"
+    sink.behaviour.greeting = None
+
+
+def port_is_blocked(w):
+    good, dead = w.keep(Sink()), Sink()
+    dead.end()
+    w.set("queue.hosts", ";".join([f"good.example 127.0.0.1:{good.port}", *(f"{d} 127.0.0.1:{dead.port}" for d in FAR)]))
+    w.send("good.example")
+    wait_for(good.count, 60, "no mail arrives")
+    w.send(*FAR)
+    w.stays_without("outbound-blocked")
+    good.end()
+    w.send(*FAR)
+    yield
+    w.keep(Sink(port=good.port))
+
+
+def all_mail_is_deferred(w):
+    sink = w.keep(Sink(RELAY))
+    sink.behaviour.rcpt = "450 4.2.0 not now"
+    w.set("queue.schedule", "1s")
+    w.route(sink)
+    w.send(*FAR)
+    yield
+    sink.behaviour.rcpt = None
+
+
+def directory_is_down(w):
+    slapd = Slapd(w.t.folder("slapd"))
+    slapd.start()
+    w.t.cleanups.append(slapd.stop)
+    slapd.add_user("ann", "ann@example.net")
+    w.ctl("domain", "add", "example.net")
+    slapd.configure(w.node, "example.net", "--sync-interval", "0", "--server-timeout", "30")
+    w.ctl("directory", "sync", "example.net")
+    slapd.stop()
+    with contextlib.suppress(ImapNo):
+        Imap(w.node, "ann@example.net", PASSWORD)
+    yield
+    slapd.start()
+
+
+def provider_has_no_keys(w):
+    provider = Provider(w.t)
+    answer, provider.answer = provider.answer, lambda path, form: {}
+    w.ctl("oidc", "set", DOMAIN, "--issuer", provider.issuer, "--audience", "mail")
+    wait_for(lambda: token_login(w.node, w.user, provider.token(w.user, int(time.time()))) == "temporary", 30, "no temporary error")
+    yield
+    provider.answer = answer
+
+
+def connections_run_out(w):
+    with contextlib.ExitStack() as clients:
+        for i in range(CONNECTIONS):
+            clients.enter_context(w.node.connect("imap", source=f"127.0.1.{i + 1}"))
+        yield str(CONNECTIONS)
+
+
+def files_run_out(w):
+    pid = w.node.pid()
+    limits = resource.prlimit(pid, resource.RLIMIT_NOFILE)
+    used = set(map(int, os.listdir(f"/proc/{pid}/fd")))
+    resource.prlimit(pid, resource.RLIMIT_NOFILE, (next(fd for fd in itertools.count() if fd not in used) + 28, limits[1]))
+    yield
+    resource.prlimit(pid, resource.RLIMIT_NOFILE, limits)
+
+
+def backup_is_damaged(finder, w):
+    directory = w.t.folder(finder)
+    w.ctl("backup", directory)
+    for path in pathlib.Path(directory).rglob("*"):
+        if path.is_file() and "points" not in path.parts and path.stat().st_size > 1000:
+            path.unlink()
+    check(w.ctl("backup", finder, directory, ok=False).returncode, f"{finder} finds no damage")
+    yield
+    w.ctl("backup", directory)
+    w.ctl("backup", "drill", directory)
+
+
+# (fault, code, grave). The faults of a group follow each other on one cluster, and the groups run side by side.
+GROUPS = [
+    [(resolver_fails, "resolver-unavailable", True),
+     (directory_is_down, "directory-unavailable", True)],
+    [(smarthost_refuses_login, "smarthost-login-refused", True),
+     (smarthost_is_down, "smarthost-unavailable", True),
+     (smarthost_has_wrong_certificate, "smarthost-unavailable", True),
+     (old_server_refuses, "old-server-unavailable", False)],
+    [(port_is_blocked, "outbound-blocked", True),
+     (all_mail_is_deferred, "outbound-deferred", False)],
+    [(provider_has_no_keys, "oidc-provider-failing", False)],
+    [(files_run_out, "file-limit", True),
+     (connections_run_out, "connection-limit", True),
+     (functools.partial(backup_is_damaged, "drill"), "backup-drill-failed", False),
+     (functools.partial(backup_is_damaged, "verify"), "backup-directory-damaged", False)],
+]
+
+
+def faults_check(w, group):
+    for fault, code, grave in group:
+        metric = f'problems{{code="{code}",grave="{"yes" if grave else "no"}"}}'
+        check(code not in dict(problems(w.node)), f"{code} is there before the fault")
+        with contextlib.contextmanager(fault)(w) as detail:
+            text = wait_problem(w.node, code)[0]
+            check((detail or "") in text, f"mailctl status says: {text}")
+            shown = wait_page_problem(w.node, code)
+            check(shown["advice"] and not any(name in str(shown) for name in ("example", "127.0.0.1")), f"the public page shows {shown}")
+            wait_metric(w.node, metric, lambda n: n == 1)
+        wait_no_problem(w.node, code, seconds=90)
+        wait_metric(w.node, metric, lambda n: n == 0)
+        w.t.say(text)
+
+
+def backup_node_is_removed(t, cluster):
+    leader, gone = cluster.leader(), cluster.follower()
+    gone.ctl("backup", t.folder("lost"))
+    holds_for(lambda: "backup-node-removed" not in dict(problems(leader)), 1, "a member counts as removed")
+    leader.ctl("member", "remove", gone.name, "--yes")
+    gone.stop()
+    t.say(wait_problem(leader, "backup-node-removed")[0])
+    leader.ctl("backup", t.folder("new"))
+    wait_no_problem(leader, "backup-node-removed")
+
+
+def run(t):
+    cert = certificate(t.folder("relay"), RELAY)
+    worlds = [World(t, cert) for _ in GROUPS]
+    cluster = t.cluster(settings=[f"queue.resolvers={worlds[-1].dns.address}"])
+    side_by_side(functools.partial(backup_node_is_removed, t, cluster),
+                 *(functools.partial(faults_check, w, group) for w, group in zip(worlds, GROUPS)))
