@@ -7,6 +7,7 @@
 #include "base/log_output.h"
 #include "base/spin_guard.h"
 #include "node/monitor/probe.h"
+#include "node/monitor/uptime.h"
 #include "node/tls/acme/acme.h"
 #include "node/tls/acme/served.h"
 #include "node/admin/cluster/drain.h"
@@ -158,6 +159,7 @@ struct node {
     struct health_report *health_report;
     struct page *page;
     struct probe *probe;
+    struct uptime *uptime;
     struct http_route routes[HEALTH_ROUTES + 1];
     uv_timer_t check;
     uv_signal_t signals[3];
@@ -373,6 +375,7 @@ static int become_member(void *node, struct err_detail *e)
         n->refresher = refresher_start(&n->services);
         n->peer_names = peer_names_start(&n->services, c);
         n->domain_meter = domain_meter_start(&n->services);
+        uptime_start(n->uptime);
         directory_sync_start(n->directory_sync);
         n->acme = acme_start(&n->services, c->queue_resolvers, c->queue_ca_file);
     }
@@ -405,6 +408,7 @@ static void replication_end(struct node *n)
     refresher_stop(&n->refresher);
     peer_names_stop(&n->peer_names);
     domain_meter_stop(&n->domain_meter);
+    uptime_stop(n->uptime);
     directory_sync_stop(n->directory_sync);
     acme_stop(&n->acme);
     watchdog_stop(&n->watchdog);
@@ -1040,6 +1044,7 @@ int node_start(struct config *c, struct node **n_r, struct err_detail *e)
     if ((r = data_open(n, e)) || (r = services_open(n, e)) || (r = workers_open(n)) || (r = http_start(n, e)))
         return r;
     n->probe = probe_new(&n->services, c, n->tls, &n->loop, n->metrics);
+    n->uptime = uptime_new(&n->services, c->data, n->probe, n->health_report, n->questions);
     n->services.parsers = parsers_new(n->metrics);
     n->services.cold_index = cold_index_open(&n->services, c->data, c->disk_reserve, n->metrics);
     n->watchdog = watchdog_start(&(struct watchdog_config){c->data, c->disk_timeout_s, disk_timed_out});
@@ -1112,6 +1117,7 @@ void node_free(struct node **np)
     storage_monitor_free(&n->storage_monitor);
     page_free(&n->page);
     probe_free(&n->probe);
+    uptime_free(&n->uptime);
     http_server_free(&n->http_server);
     jmap_server_free(&n->jmap);
     health_report_free(&n->health_report);

@@ -422,7 +422,8 @@ def members(s, n1, n2, n3, n4):
         s.execute("maild", ["join", "--config", "n3.conf"], token)
     n3.start()
     s.ctl("status", when="three voters", until=all_voters)
-    for line in ("member list", "cluster health", "cluster time", "upgrade", "upgrade finalize --yes", "verify", "member role n3 voter"):
+    for line in ("member list", "cluster health", "cluster time", "uptime", "uptime --csv",
+                 "upgrade", "upgrade finalize --yes", "verify", "member role n3 voter"):
         s.ctl(line)
     s.ctl("probe")
     routes(s, n1, [entry.split()[-1] for entry in s.declared if entry.startswith("route http")])

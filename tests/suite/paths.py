@@ -87,6 +87,8 @@ STEPS_OF = {
     "node/admin/zone_rules": "two-zones zone-outage",
     "node/mailstore/durable": "zone-outage",
     "protocol/imap/unchanged": "zone-outage",
+    "node/monitor/uptime": "console-uptime uptime",
+    "node/admin/monitor/uptime": "console-uptime uptime",
     "node/monitor/probe": "probe probe-account",
     "node/sandbox/": "cold-mail confined dmarc-reports parser-process",
     "node/runtime/systemd_notify": "+package stalls",
