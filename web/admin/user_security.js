@@ -60,7 +60,8 @@ async function secure(address, reload) {
   const result = await confirmAction({
     title: `Secure ${address}?`,
     description: "This locks the user, and revokes the password, two-step verification and all other credentials. " +
-      "It also removes the forward, deactivates the filter script and holds queued mail. No mail is deleted.",
+      "It also removes the forward, the out-of-office reply, signatures, sender rules and the mailbox rights that the user gave, " +
+      "deactivates the filter scripts and holds queued mail. No mail is deleted.",
     submit: "Secure",
     action: () => call("user secure", { address }),
   });
@@ -75,6 +76,9 @@ async function secure(address, reload) {
     result.forward.length > 0 && `Removed the forward to ${result.forward.join(", ")}`,
     result.identity_targets?.length > 0 && `Removed ${result.identity_targets.join(", ")} from the Bcc and Reply-To of identities`,
     result.script && `Deactivated the filter script ${result.script}`,
+    ...(result.removed ?? []).map((/** @type {Data} */ { kind, name, value }) =>
+      `${kind === "script" ? "Renamed" : "Removed"} the ${kind.replace("-", " ")} ${name}${value && `: ${value}`}`),
+    result.truncated && "Removed more than is listed here",
     `Put ${count(result.held_messages, "queued message")} on hold`,
   ];
   await inform(`Secured ${address}`, bullets(done.filter(Boolean)),

@@ -63,6 +63,8 @@ static bool suspended_see(void *arg, struct slice name, struct slice stored)
 {
     struct token_search *s = arg;
     (void)stored;
+    if (s->names)
+        json_array_append_new(s->names, admin_text(slice_from(name, strlen(LEAVER_TOKEN_PREFIX TOKEN_PREFIX))));
     if (s->set && s->set->n_changes < TOKEN_REMOVALS_MAX)
         attributes_command_add(s->arena, s->set, owner_account(s->maker), name, SLICE_LITERAL(""));
     s->n++;
@@ -92,6 +94,14 @@ json_t *user_credentials_describe(const struct admin_call *c, struct store_view 
         tokens_search(c, (struct token_search){.v = v, .maker = a->id, .names = manages_tokens(c) ? tokens : NULL});
     return json_pack("{s:o, s:b, s:o, s:o}", "app_passwords", passwords, "oauth_tokens", account_has_provider(v, a),
                      "api_tokens", tokens, "other_api_tokens", number(manages_tokens(c) ? 0 : n));
+}
+
+json_t *user_credentials_revocable(const struct admin_call *c, struct store_view *v, const struct store_account *a)
+{
+    json_t *all = user_credentials_describe(c, v, a);
+    if (manages_tokens(c))
+        suspended_search((struct token_search){.v = v, .maker = a->id, .names = json_object_get(all, "api_tokens")});
+    return all;
 }
 
 static void names_append(struct buf *out, const char *what, const json_t *names)

@@ -8,6 +8,8 @@
 
 /* Those that have not expired, as CREDENTIALS_FIELDS (protocol/admin/verbs_shared.h). A new reference. */
 json_t *user_credentials_describe(const struct admin_call *c, struct store_view *v, const struct store_account *a);
+/* The same with the suspended API tokens of a leaver. */
+json_t *user_credentials_revocable(const struct admin_call *c, struct store_view *v, const struct store_account *a);
 /* An admin_call.after for a new password of the argument "address": sets "still_valid", with a note if there are any. */
 void user_credentials_report(struct admin_call *c, json_t *data);
 /* The same for commands after which only the API tokens still work. */

@@ -3,7 +3,7 @@
 #include "node/admin/lifecycle/parts.h"
 #include "store/email.h"
 
-enum { TARGETS_LISTED_MAX = 100 };
+enum { TARGETS_LISTED_MAX = 100, TARGET_BYTES_MAX = 254 };
 
 struct search {
     struct lifecycle *l;
@@ -29,7 +29,7 @@ static json_t *object_parse(const struct store_object *o)
 
 static void target_list(json_t *listed, const char *address)
 {
-    json_t *text = admin_text(slice_first(slice_str(address), ADMIN_ADDRESS_MAX / 2));
+    json_t *text = admin_text(slice_first(slice_str(address), TARGET_BYTES_MAX));
     bool is_wanted = json_array_size(listed) < TARGETS_LISTED_MAX;
     for (size_t i = 0; is_wanted && i < json_array_size(listed); i++)
         is_wanted = !json_equal(json_array_get(listed, i), text);

@@ -7,7 +7,8 @@
 
 #include <stdlib.h>
 
-enum { REPORT_BYTES_MAX = ADMIN_LINE_MAX / 8, REPORT_ENTRY_BYTES = 16 }; /* JSON may take six bytes for one */
+/* JSON may take six bytes for one, and the notes repeat them. */
+enum { REPORT_BYTES_MAX = ADMIN_LINE_MAX / 16, REPORT_ENTRY_BYTES = 16 };
 
 bool lifecycle_read(struct lifecycle *l)
 {

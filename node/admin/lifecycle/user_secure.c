@@ -15,7 +15,7 @@
 #include "protocol/admin/display_name.h"
 #include "store/secured.h"
 
-enum { STEPS_MAX = 5000, LEASE_POLL_MS = 100, NOTES_MAX = 20 };
+enum { STEPS_MAX = 5000, LEASE_POLL_MS = 100 };
 #define REPEAT_HINT "run the command again: it continues where it has stopped"
 
 /* ---- the report ---- */
@@ -106,18 +106,18 @@ static void recovery_todos_add(json_t *report, const struct lifecycle *l)
     todo_add(report, "unlock", "Then unlock the user.", "user unlock");
 }
 
+/* In full, since this is the only copy. */
 static void removals_note(json_t *report)
 {
     const json_t *removed = json_object_get(report, "removed");
-    for (size_t i = 0; i < json_array_size(removed) && i < NOTES_MAX; i++) {
+    for (size_t i = 0; i < json_array_size(removed); i++) {
         const json_t *r = json_array_get(removed, i);
-        if (strcmp(leaver_text(r, "kind"), "script") == 0)
-            admin_note(report,
-                       json_sprintf("Renamed the script %s to %s.", leaver_text(r, "name"), leaver_text(r, "value")));
-        else if (strlen(leaver_text(r, "name")) < ADMIN_ADDRESS_MAX)
-            admin_note(report, json_sprintf("Removed: %s %s", leaver_text(r, "kind"), leaver_text(r, "name")));
+        bool is_renamed = strcmp(leaver_text(r, "kind"), "script") == 0;
+        admin_note(report, json_sprintf("%s %s %s%s%s", is_renamed ? "Renamed" : "Removed", leaver_text(r, "kind"),
+                                        leaver_text(r, "name"), leaver_text(r, "value")[0] ? ": " : "",
+                                        leaver_text(r, "value")));
     }
-    if (json_array_size(removed) > NOTES_MAX || leaver_flag(report, "truncated"))
+    if (leaver_flag(report, "truncated"))
         admin_note(report, json_string("More was removed than is listed here."));
 }
 
@@ -151,7 +151,7 @@ static bool revocation_begin(struct admin_call *c, struct lifecycle *l)
 {
     if (!admin_attributes_available(c) || !lifecycle_read(l))
         return false;
-    json_object_update_new(admin_result(c), user_credentials_describe(c, l->view, &l->account));
+    json_object_update_new(admin_result(c), user_credentials_revocable(c, l->view, &l->account));
     json_object_update_new(admin_result(c),
                            json_pack("{s:o, s:o, s:[], s:[]}", "address", admin_text(l->account.address), "id",
                                      number(l->account.id), "todo", "notes"));
