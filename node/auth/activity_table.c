@@ -124,7 +124,8 @@ static void put(struct activity_table *t, const struct activity_pending *p, uint
 void activity_table_login(struct activity_table *t, uint64_t account, const struct activity_login *login)
 {
     struct activity_pending p = {.account = account};
-    p.logins[login->protocol] = *login;
+    if (login->protocol != ACTIVITY_WEB)
+        p.logins[login->protocol] = *login;
     network_add(&p, login);
     put(t, &p, 0);
 }

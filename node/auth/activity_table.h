@@ -26,6 +26,7 @@ struct activity_table;
 struct activity_table *activity_table_new(size_t accounts_max);
 void activity_table_free(struct activity_table **t);
 
+enum { ACTIVITY_WEB = ACTIVITY_PROTOCOLS }; /* as a login's protocol: only its network counts */
 void activity_table_login(struct activity_table *t, uint64_t account, const struct activity_login *login);
 /* id: app_password_id. */
 void activity_table_use(struct activity_table *t, uint64_t account, uint64_t id, uint32_t now);

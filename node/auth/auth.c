@@ -78,6 +78,12 @@ struct activity_table *logins_activity(const struct services *s)
     return s->login_counts->activity;
 }
 
+void logins_count_web(const struct services *s, uint64_t account, struct slice client)
+{
+    struct activity_login login = activity_login_make(cluster_now_s(s), ACTIVITY_WEB, client);
+    activity_table_login(logins_activity(s), account, &login);
+}
+
 void logins_count_sent(const struct services *s, uint64_t account, unsigned recipients)
 {
     activity_table_volume(logins_activity(s), account, VOLUME_SENT, recipients, cluster_now_s(s));

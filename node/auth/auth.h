@@ -17,6 +17,7 @@ void logins_close(struct services *s);
 struct activity_table *logins_activity(const struct services *s);
 /* A user has submitted a message to so many recipients. Any thread. */
 void logins_count_sent(const struct services *s, uint64_t account, unsigned recipients);
+void logins_count_web(const struct services *s, uint64_t account, struct slice client);
 /* For listeners_count_downloads, with the services as its argument. Any thread. */
 void logins_count_download(void *services, uint64_t account, uint64_t bytes);
 

@@ -250,30 +250,10 @@ static void replaced(struct trace *t, const struct write *w)
     change_add(t, &gone, CHANGE_EXPUNGED, &(struct uid_set){.ranges = &uid, .n = 1});
 }
 
-/* Beside what operators do, as it outlives a new password. Found by either user. */
-static void rights_given(struct trace *t, const struct write *w)
-{
-    const struct session *s = w->op.client ? w->op.client->session : NULL;
-    bool none = w->mode == STORE_REMOVE || (w->mode == STORE_REPLACE && w->flags == 0);
-    struct note n;
-    if (!s)
-        return;
-    note_begin(&n, NOTE_ADMIN);
-    n.source = w->op.client->account;
-    note_text(&n, NOTE_BY, slice_str(s->peer.address));
-    note_text(&n, NOTE_WORD, slice_str(s->user));
-    note_text(&n, NOTE_COMMAND,
-              none ? SLICE_LITERAL("reduces the mailbox rights of") : SLICE_LITERAL("shares a mailbox with"));
-    note_text(&n, NOTE_WORD, w->name);
-    trace_add(t, &n);
-}
-
 void notes_changed(struct trace *t, const struct write *w, int status)
 {
     if (!trace_wants(t))
         return;
-    if (w->kind == WRITE_RIGHTS && status == 0)
-        rights_given(t, w);
     if (w->kind == WRITE_STORE && status == 0)
         flags_changed(t, w);
     else if (w->kind == WRITE_COPY && w->uids_r.n && (status == 0 || w->move))

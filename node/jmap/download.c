@@ -1,6 +1,7 @@
 /* Downloads (RFC 8620 section 6.2). On the request's coroutine. */
 #include "base/percent.h"
 #include "node/jmap/blob.h"
+#include "node/auth/auth.h"
 #include "node/jmap/internal.h"
 
 enum { TYPE_BYTES_MAX = 255, NAME_BYTES_MAX = 1024 };
@@ -68,6 +69,7 @@ static bool piece_send(void *arg, struct slice piece)
     if (!d->has_begun)
         response_begin(d);
     counter_add(d->context->server->downloaded, piece.n);
+    logins_count_download(d->context->worker->services, d->context->client.account, piece.n);
     d->is_cut = !http_call_stream_write(d->context->http, piece) || !jmap_room_wait(d->context);
     return !d->is_cut;
 }

@@ -1,6 +1,7 @@
 /* The HTTP side of a JMAP request: its body, and responses in JSON. On the request's coroutine. */
 #include "base/log.h"
 #include "node/jmap/internal.h"
+#include "node/auth/auth.h"
 
 enum { INLINE_BYTES_MAX = 256 * 1024, PIECE_BYTES = 256 * 1024 };
 
@@ -31,6 +32,8 @@ void jmap_reply_abort(struct jmap_context *x)
 /* A large text goes out in pieces, so that it stays within the request's memory budget until the client has it. */
 static void text_send(struct jmap_context *x, int status, const char *type, struct slice text)
 {
+    if (status < 400 && x->client.account)
+        logins_count_download(x->worker->services, x->client.account, text.n);
     if (text.n <= PIECE_BYTES) {
         http_call_respond(x->http, status, type, text);
         x->http = NULL;

@@ -2,6 +2,7 @@
 #include "node/jmap/internal.h"
 #include "node/mailstore/mailstore.h"
 #include "node/runtime/proposal.h"
+#include "node/trace/user_audit.h"
 
 void jmap_write_begin(struct jmap_call *c)
 {
@@ -82,7 +83,9 @@ int jmap_propose(struct jmap_call *c, const Merlion__Command *command)
     struct command_write w = {.call = c};
     if (!jmap_yield(c))
         return ERR_CANCELED;
-    proposal_send(&w.proposal, worker->services->replication, home_of(worker), command, backend_deadline(worker),
+    Merlion__Command recorded = *command;
+    user_audit_attach(worker->services, jmap_client(c), &c->arena, &recorded);
+    proposal_send(&w.proposal, worker->services->replication, home_of(worker), &recorded, backend_deadline(worker),
                   proposed);
     jmap_write_begin(c);
     jmap_wait(c);

@@ -5,6 +5,7 @@
 #include "node/mailstore/pace.h"
 #include "node/runtime/proposal.h"
 #include "node/runtime/worker_backend.h"
+#include "node/trace/user_audit.h"
 #include "store/sieve.h"
 
 #include <stdio.h>
@@ -139,8 +140,9 @@ static void command_prepare(struct script_proposal *p, struct worker_backend *wo
     Merlion__ScriptActivate activate = MERLION__SCRIPT_ACTIVATE__INIT;
     Merlion__ScriptDelete deletion = MERLION__SCRIPT_DELETE__INIT;
     Merlion__ScriptRename renaming = MERLION__SCRIPT_RENAME__INIT;
-    char *name = mem_strndup(w->name);
-    char *new_name = mem_strndup(w->new_name);
+    struct arena a = {0};
+    char *name = arena_str(&a, w->name);
+    char *new_name = arena_str(&a, w->new_name);
 
     c.actor = owner.account = w->op.client->account;
     switch (w->kind) {
@@ -172,9 +174,9 @@ static void command_prepare(struct script_proposal *p, struct worker_backend *wo
         c.script_rename = &renaming;
         break;
     }
+    user_audit_attach(worker->services, w->op.client, &a, &c);
     proposal_prepare(&p->proposal, home_of(worker), &c, backend_deadline(worker), proposed);
-    mem_free(name);
-    mem_free(new_name);
+    arena_close(&a);
 }
 
 void backend_script_write(struct backend *b, struct script_write *op)

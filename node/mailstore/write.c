@@ -27,6 +27,7 @@
 #include "node/outbound/queue/queue.h"
 #include "node/runtime/address.h"
 #include "node/runtime/proposal.h"
+#include "node/trace/user_audit.h"
 #include "store/quarantine.h"
 
 enum {
@@ -492,6 +493,7 @@ static void flow_propose(struct write_flow *f)
     command_make(&a, subject(f), &parts, &command);
     if (f->jmap)
         email_write_pack(f->jmap, &a, bodies, &command);
+    user_audit_attach(f->worker->services, w->op.client, &a, &command);
     proposal_prepare(&f->proposal, home_of(f->worker), &command, backend_deadline(f->worker), flow_proposed);
     arena_close(&a);
     mem_free(bodies);

@@ -49,7 +49,8 @@ static void login_describe(const struct activity_login *login, struct event *e)
     struct tm tm = {0};
     gmtime_r(&(time_t){login->time}, &tm);
     strftime(when, sizeof when, "%Y-%m-%d %H:%M UTC", &tm);
-    snprintf(e->detail, sizeof e->detail, "%s login from %s at %s", login_protocols[login->protocol].name,
+    snprintf(e->detail, sizeof e->detail, "%s login from %s at %s",
+             login->protocol == ACTIVITY_WEB ? "web" : login_protocols[login->protocol].name,
              activity_login_address(login, e->client), when);
 }
 

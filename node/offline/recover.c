@@ -2,6 +2,7 @@
 
 #include "base/utc.h"
 #include "node/listener/socket.h"
+#include "node/offline/audit.h"
 #include "node/offline/folder.h"
 #include "replication/health.h"
 #include "replication/offline.h"
@@ -201,8 +202,10 @@ static int take_over(const struct config *c)
         rc = marker_set(c->data, true, &e);
     if (rc == 0)
         rc = replication_recover(c->data, c->peer_advertise, s, &e);
-    if (rc == 0)
+    if (rc == 0) {
+        offline_audit(c, "maild recover", "--lead");
         outcome_tell(c, s);
+    }
     store_close(&s);
     if (rc || marker_set(c->data, false, &e))
         return refuse(e.text);

@@ -10,6 +10,7 @@
 #include "node/backup/losses.h"
 #include "node/backup/sources.h"
 #include "node/offline/appender.h"
+#include "node/offline/audit.h"
 #include "node/offline/folder.h"
 #include "node/runtime/disk_space.h"
 #include "node/settings/settings.h"
@@ -354,6 +355,8 @@ static int restore(struct restoring *r, const struct backup_place *place, const 
         rc = state_restore(r, &w);
     if (rc == 0 && (rc = keys_read(r)) == 0 && (rc = bodies_complete(r)) == 0)
         rc = cluster_restore(r);
+    if (rc == 0)
+        offline_audit(r->c, "maild restore", backup_point(r->backup)->name);
     return rc;
 }
 

@@ -2,6 +2,7 @@
  * can be skipped: no replica has applied it, and replicas stay equal. The trial runs in a child process, because the command
  * may crash it. */
 #include "node/offline/skip.h"
+#include "node/offline/audit.h"
 
 #include "node/offline/folder.h"
 #include "replication/offline.h"
@@ -125,6 +126,8 @@ int skip_command(const struct config *c, const char *which)
     int rc = skip(c, which, o);
     if (rc)
         fprintf(stderr, "maild: %s\n", o->e.text);
+    else if (which)
+        offline_audit(c, "maild skip", which);
     munmap(o, sizeof *o);
     return rc != 0;
 }

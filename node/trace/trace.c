@@ -134,6 +134,14 @@ int64_t trace_audit_wait_ms(struct trace *t, uint64_t source, bool daily)
     return (left > 0 ? left : 0) + SETTINGS_MS + WRITE_MS; /* the thread may sleep so long */
 }
 
+bool trace_audit_charge(struct trace *t, const struct note *n)
+{
+    if (!t || atomic_load(&t->audit_spent[source_slot(n->source)]) >= MINOR_DAILY_MAX)
+        return false;
+    atomic_fetch_add(&t->audit_spent[source_slot(n->source)], (uint32_t)n->n);
+    return true;
+}
+
 /* ---- what finds no room ---- */
 
 static bool has_room(struct trace *t, size_t octets)
@@ -410,6 +418,18 @@ void trace_commit(struct trace *t, struct trace_commit *c)
     c->write.run = commit_write;
     task_post(&t->queue, &c->write);
     tell(t, &t->hurry);
+}
+
+bool trace_commit_offline(const char *data_dir, uint64_t bytes, struct note *n)
+{
+    char folder[sizeof((struct trace *)NULL)->folder];
+    int64_t now = clock_wall_ms();
+    snprintf(folder, sizeof folder, "%s/trace", data_dir);
+    struct files *f = files_open(folder, trace_stream_names[TRACE_ADMIN], bytes / 32 * shares[TRACE_ADMIN]);
+    files_add(f, note_end(n, now), now);
+    bool is_durable = files_write(f) == 0 && files_sync(f);
+    files_close(&f);
+    return is_durable;
 }
 
 uint64_t trace_audit_written(const struct trace *t)

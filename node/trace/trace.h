@@ -37,6 +37,8 @@ void trace_add_always(struct trace *t, struct note *n);
 
 /* 0, or how long it is until that source has a share of the audit log again. daily: the share is for a day, not an hour. */
 int64_t trace_audit_wait_ms(struct trace *t, uint64_t source, bool daily);
+/* For a note that its caller replicates: counts it towards its source's daily share. False: that is used up. */
+bool trace_audit_charge(struct trace *t, const struct note *n);
 
 /* Writes an audit note, and syncs it to disk. Any thread. */
 struct trace_commit {
@@ -48,6 +50,8 @@ struct trace_commit {
     struct task write;
 };
 void trace_commit(struct trace *t, struct trace_commit *c);
+/* The same while the node is stopped, with the arguments of trace_start. False: it has failed. */
+bool trace_commit_offline(const char *data_dir, uint64_t bytes, struct note *n);
 /* A number that changes after audit notes have reached their files, and a reader of those (files.h). Any thread. */
 uint64_t trace_audit_written(const struct trace *t);
 struct files_reader *trace_audit_read(const struct trace *t);

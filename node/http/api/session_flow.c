@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "node/admin/access/credentials.h"
 #include "node/admin/audit.h"
+#include "node/auth/auth.h"
 #include "node/auth/second_factor.h"
 #include "node/auth/session_credential.h"
 #include "node/http/api/session.h"
@@ -234,6 +235,7 @@ void session_commit(struct session_flow *f)
     struct store_account account;
     if (f->cookie.account) {
         char text[WEB_COOKIE_TEXT_SIZE];
+        logins_count_web(f->request->host->services, f->cookie.account, slice_str(f->request->call->client));
         web_cookie_format(&f->cookie, text);
         http_call_add_header(f->request->call, "Set-Cookie", SESSION_COOKIE "=%s" SESSION_COOKIE_ATTRIBUTES, text);
         mem_wipe(text, sizeof text);

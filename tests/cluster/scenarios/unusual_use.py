@@ -6,7 +6,9 @@ import time
 from pathlib import Path
 
 from scenarios.user_settings import LOGINS, ask
+from support.api import Api
 from support.cluster import PASSWORD, TOP, check, wait_for
+from support.jmap import Jmap
 from support.mail import Imap, Pop3, Smtp
 from support.manual import mailctl_lines
 from support.submit import Submit, message
@@ -72,6 +74,17 @@ def no_write_per_login(cluster, bob):
     check(any(entries() == 0 for _ in range(5)), "repeated logins are written to the log")
 
 
+def on_the_web(cluster, bob):
+    node = cluster.nodes[0]
+    Api(node, source="127.0.11.1").login(bob, PASSWORD)
+    events_wait(cluster, [2, 1, 1])
+    check("web login from 127.0.11.1" in node.ctl("audit", "unusual", bob).stdout, "the web login is not reported")
+    jmap = Jmap(node, bob, source="127.0.5.1")
+    jmap.download(jmap.upload(bytes(700_000))["blobId"])
+    jmap.call("Core/echo", text="x" * 700_000)
+    events_wait(cluster, [2, 1, 2])
+
+
 def run(t):
     cluster = t.cluster()
     a, b, c = cluster.nodes
@@ -115,4 +128,5 @@ def run(t):
     check("9 recipients today" in shown and "127.0.9.1" in shown, shown)
     check(sum(len(re.findall("unusual use.*account=" + ann, n.log_text())) for n in cluster.nodes) == 3, "not one log line for each event")
     check(events(cluster) == [1, 1, 1], "an event was repeated")
+    on_the_web(cluster, bob)
     cluster.verify()
