@@ -183,12 +183,15 @@ static int targets_drop(struct store *s, const Merlion__AliasRemove *m, struct s
     return rc;
 }
 
-static void alias_del(struct store *s, struct slice address)
+/* Mail for postmaster@ is accepted without the alias too, so what refers to it stays valid. */
+static void alias_del(struct store *s, struct slice address, bool keep_references)
 {
     struct key k;
     batch_del(s, TABLE_ADDRESS, key_address(&k, address));
     attributes_drop(s, owner_alias(address));
     address_release(s, address);
+    if (s->st.format >= STORE_FORMAT_ALIAS_REMOVAL && !keep_references && !address_is_postmaster(address))
+        removal_begin(s, address);
 }
 
 void op_alias_remove(struct store *s, const Merlion__Command *c, Merlion__Result *r)
@@ -204,7 +207,7 @@ void op_alias_remove(struct store *s, const Merlion__Command *c, Merlion__Result
     else if (alias_find(s, address = batch_address_stored(s, address), &old) != 0)
         op_refuse(r, ERR_NOTFOUND, "no such alias");
     else if (c->alias_remove->n_targets == 0)
-        alias_del(s, address);
+        alias_del(s, address, c->alias_remove->keep_references);
     else if ((rc = targets_drop(s, c->alias_remove, old, &left, &why)) != 0)
         op_refuse(r, rc, why);
     else

@@ -7,7 +7,7 @@
 #include "store/tables/removal_schema.h"
 
 /* ---- removal_sweep.c ---- */
-/* After the account has lost its address. Does nothing below STORE_FORMAT_REMOVAL. */
+/* After a user or an alias has been removed. Does nothing below STORE_FORMAT_REMOVAL. */
 void removal_begin(struct store *s, struct slice address);
 /* False: there is nothing to do now. */
 bool removal_step(struct store *s);

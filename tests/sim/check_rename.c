@@ -254,6 +254,15 @@ static bool user_remove(const Merlion__UserRemove *c)
     return true;
 }
 
+static bool alias_remove(const Merlion__AliasRemove *c)
+{
+    if (!entry_remove(place_of(c->address), false))
+        return false;
+    if (check_format() >= STORE_FORMAT_ALIAS_REMOVAL && !c->keep_references)
+        references_remove(place_of(c->address));
+    return true;
+}
+
 static bool user_rename(const Merlion__UserRename *c)
 {
     struct place from = place_of(c->from);
@@ -321,7 +330,7 @@ static int is_accepted(const struct run *run)
     case MERLION__COMMAND__OP_ALIAS_ADD:
         return place_of(c->alias_add->address).domain ? alias_add(c->alias_add) : -1;
     case MERLION__COMMAND__OP_ALIAS_REMOVE:
-        return place_of(c->alias_remove->address).domain ? entry_remove(place_of(c->alias_remove->address), false) : -1;
+        return place_of(c->alias_remove->address).domain ? alias_remove(c->alias_remove) : -1;
     case MERLION__COMMAND__OP_USER_RENAME:
         return active && user_rename(c->user_rename);
     case MERLION__COMMAND__OP_DOMAIN_ALIAS_ADD:

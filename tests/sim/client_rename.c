@@ -98,6 +98,7 @@ static void alias_remove(struct client *c)
 {
     COMMAND(AliasRemove, alias_remove, ALIAS_REMOVE);
     op.address = address_any();
+    op.keep_references = op.address[1] == '2';
     client_propose(c, &command, NULL);
 }
 

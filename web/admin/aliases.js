@@ -58,7 +58,7 @@ function addAlias() {
 function removeAlias({ address, targets }, reload) {
   return destroy({
     title: `Remove ${address}?`,
-    description: `Mail for this address no longer reaches its ${count(targets.length, "member")}.`,
+    description: `Mail for this address no longer reaches its ${count(targets.length, "member")}. The address is also removed from lists, forwards and settings.`,
     submit: "Remove alias",
     action: () => call("alias remove", { address }),
     done: `Removed ${address}.`,

@@ -1,15 +1,23 @@
 /* mailctl alias. Main loop. */
 #include "node/admin/access/access_walk.h"
 #include "node/admin/accounts/sender_policy.h"
+#include "node/admin/accounts/user_references.h"
 #include "node/admin/common/account_fields.h"
 #include "node/admin/common/mail.h"
+#include "node/admin/common/mentions.h"
+#include "node/admin/common/referrers.h"
 #include "node/admin/common/rename.h"
 #include "node/admin/common/text_check.h"
+#include "node/admin/steps.h"
+#include "node/auth/account_kind.h"
 #include "node/directory/directory.h"
+#include "node/directory/old_login.h"
 #include "protocol/admin/display_name.h"
 #include "protocol/mime/idn.h"
 #include "store/dead_targets.h"
 #include "store/everyone.h"
+#include "store/removal.h"
+#include "store/sieve.h"
 
 #include <stdio.h>
 
@@ -75,6 +83,25 @@ static void open_to_all_warn(struct store_view *v, struct slice alias, struct sl
     }
 }
 
+/* `user leave` takes nobody off an alias that has no other target, so the leaver is still there when a successor is added. */
+static void leavers_warn(struct store_view *v, const struct principal *p, struct slice targets, json_t *data)
+{
+    for (struct slice target; targets.n > 0; targets = slice_from(targets, target.n + 1)) {
+        struct store_account a;
+        struct store_sieve sieve;
+        target = slice_first(targets, slice_find(targets, 0));
+        if ((store_account_find(v, target, &a) != 0 && !alias_user_find(v, target, &a)) ||
+            account_kind_get(v, a.id) != KIND_LEAVER || !access_reaches(v, p, target) ||
+            !access_reaches(v, p, a.address))
+            continue;
+        (void)store_sieve_get(v, &(struct script_owner){.kind = SCRIPT_OWNER_ACCOUNT, .account = a.id}, &sieve);
+        admin_note(data,
+                   json_sprintf("Warning: %.*s is a leaver, and %s until you remove that target.", (int)target.n,
+                                (const char *)target.p,
+                                sieve.forward ? "this alias's mail follows their forward" : "gets this alias's mail"));
+    }
+}
+
 /* What it is now: others may add and remove targets at the same time. */
 static void alias_changed(struct admin_call *c, json_t *data)
 {
@@ -89,6 +116,7 @@ static void alias_changed(struct admin_call *c, json_t *data)
         admin_list_options_show(v, lower, data);
         admin_list_options_warn(c, v, lower, data);
         open_to_all_warn(v, lower, targets, data);
+        leavers_warn(v, &c->principal, targets, data);
     }
     store_view_close(&v);
 }
@@ -139,12 +167,47 @@ static void alias_add_begin(struct admin_call *c)
     admin_synced(c, alias_add_now);
 }
 
-static void alias_removed(struct admin_call *c, json_t *data)
+static json_t *references_scan(const struct admin_call *c)
 {
-    char note[ADMIN_ADDRESS_MAX + 20];
-    admin_orphans_find(c, data);
-    snprintf(note, sizeof note, "Removed alias %s.", arg(c, "address"));
-    json_array_insert_new(json_object_get(data, "notes"), 0, json_string(note));
+    return mentions_find_with_referrers(c->host->services->store, &c->principal, rename_argument(c, "address"));
+}
+
+static void notes_add(struct admin_call *c, const json_t *referrers, const char *predicate)
+{
+    json_array_extend(json_object_get(admin_result(c), "notes"), admin_own(c, referrers_notes(referrers, predicate)));
+}
+
+static void sweep_report(struct admin_call *c, json_t *before)
+{
+    if (!user_references_sweep_wait(c, before) || json_array_size(before) == 0)
+        return;
+    const json_t *after = admin_scan(c, references_scan);
+    for (size_t i = json_array_size(before); i-- > 0;)
+        if (!after || referrers_have(after, json_array_get(before, i)))
+            json_array_remove(before, i);
+    notes_add(c, before, "no longer refers to this address");
+    notes_add(c, after, "still refers to this address");
+}
+
+ADMIN_COROUTINE(alias_delete)
+{
+    COMMAND(AliasRemove, alias_remove, ALIAS_REMOVE);
+    op.address = arg(c, "address");
+    op.keep_references = admin_arg_bool(&c->request, "keep_references");
+    if (!admin_sync(c))
+        return;
+    bool sweeps = !op.keep_references && admin_format(c) >= STORE_FORMAT_ALIAS_REMOVAL;
+    json_t *before = sweeps ? admin_scan(c, references_scan) : NULL;
+    if (!admin_commit(c, &command, "address", "see: mailctl alias list"))
+        return;
+    json_t *result = admin_result(c);
+    json_object_set_new(result, "notes", json_array());
+    if (sweeps)
+        sweep_report(c, before);
+    else
+        admin_orphans_find(c, result);
+    json_array_insert_new(json_object_get(result, "notes"), 0, json_sprintf("Removed alias %s.", op.address));
+    admin_done(c);
 }
 
 /* A target that is no user or alias is stored as it was typed. */
@@ -167,7 +230,7 @@ static void targets_respell(struct admin_call *c, const char **targets, size_t n
     char address[ADMIN_ADDRESS_MAX];
     struct store_view *v;
     struct slice stored;
-    if (n == 0 || !admin_is_member(c->host) || store_view_open(c->host->services->store, &v))
+    if (!admin_is_member(c->host) || store_view_open(c->host->services->store, &v))
         return;
     if (store_alias_find(v, admin_lower(arg(c, "address"), address), &stored) == 0)
         for (size_t i = 0; i < n; i++)
@@ -183,7 +246,11 @@ static void alias_remove_begin(struct admin_call *c)
     op.address = arg(c, "address");
     op.n_targets = admin_arg_list(&c->request, "targets", targets, TARGETS_MAX);
     op.targets = (char **)targets;
-    c->after = op.n_targets ? alias_changed : alias_removed;
+    if (op.n_targets == 0) {
+        alias_delete(c);
+        return;
+    }
+    c->after = alias_changed;
     struct arena arena = {0};
     targets_respell(c, targets, op.n_targets, &arena);
     admin_propose(c, &command, "address", "see: mailctl alias list");
@@ -410,13 +477,15 @@ ADMIN_OPERATION(alias_remove, 880, alias_remove_begin,
     .name = "alias remove",
     .summary = "Remove an alias, or some of its targets",
     .about = "With targets, removes only those from the alias. Without targets, removes the alias itself.\n\n"
-             "Lists, their permissions, forwards and settings that name a removed alias stay, so that a user or a shared "
-             "mailbox can take its place. The output names them.",
+             "A removed alias is also taken out of lists, their permissions, forwards, catch-alls, allow lists and settings, so "
+             "that the next owner of the address inherits nothing. To let a user or a shared mailbox take its place there, "
+             "give --keep-references.",
     .examples = "mailctl alias remove info@example.org bob@example.org\nmailctl alias remove info@example.org\n",
     .args = {{"address", ADMIN_STRING, REQUIRED, .idn = true, .help = "the alias"},
-             {"targets", ADMIN_LIST, .positional = true, .idn = true, .help = "targets to remove from the alias"}},
+             {"targets", ADMIN_LIST, .positional = true, .idn = true, .help = "targets to remove from the alias"},
+             {"keep_references", ADMIN_BOOL, .help = "leave what refers to the alias to the next owner of the address"}},
     .columns = ALIAS_COLUMNS,
     .confirm = "Remove alias %s?",
     .unasked = "targets",
     .route = {"DELETE", "/aliases/{address}", "{address, targets?:[string], senders?:[string], send_as?:[string]}"},
-    .access = {.roles = DOMAIN_ADMIN, BY_ADDRESS, .free = "targets"})
+    .access = {.roles = DOMAIN_ADMIN, BY_ADDRESS, .free = "targets keep_references"})

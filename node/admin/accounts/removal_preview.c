@@ -29,6 +29,9 @@ static const struct {
     {"catch-all", NULL, {"catch-all-removed", "The catch-all is removed", "domain", "domains"}},
     {"forward", NULL, {"forward-changed", "Forwards to the user end", "user", "users"}},
     {"allowed-sender", NULL, {"allow-entry-removed", "The user leaves allow lists", "owner", "owners"}},
+    {"spoofing-exception",
+     NULL,
+     {"spoofing-exception-removed", "Spoofing exceptions for the address end", "owner", "owners"}},
     {"setting", NULL, {"setting-changed", "Settings no longer name the user", "setting", "settings"}},
 };
 

@@ -1,11 +1,13 @@
 /* mailctl user references, and the same list in the answer of user add. Handlers run on the main loop. */
 #include "node/admin/accounts/user_references.h"
 
+#include "base/clock.h"
 #include "node/admin/common/mail.h"
 #include "node/admin/accounts/references.h"
 #include "node/admin/common/referrers.h"
 #include "node/admin/common/rename.h"
 #include "node/admin/steps.h"
+#include "store/removal.h"
 
 /* JSON null: there is no such user. */
 static json_t *scan_with(const struct admin_call *c,
@@ -63,14 +65,6 @@ static json_t *options_scan(const struct admin_call *c)
     return scan_with(c, references_find_in_options);
 }
 
-static bool is_among(const json_t *array, const json_t *element)
-{
-    for (size_t i = 0; i < json_array_size(array); i++)
-        if (json_equal(json_array_get(array, i), element))
-            return true;
-    return false;
-}
-
 static void options_scanned(struct admin_call *c, json_t *found)
 {
     json_t *inherits = json_object_get(c->answer, "inherits");
@@ -82,7 +76,7 @@ static void options_scanned(struct admin_call *c, json_t *found)
         const char *detail = json_string_value(json_object_get(r, "detail"));
         json_t *entry = json_pack("{s:s, s:o}", "kind", kind, "name",
                                   strcmp(kind, "script") ? json_string(name) : json_sprintf("%s of %s", detail, name));
-        if (!is_among(inherits, entry)) {
+        if (!referrers_have(inherits, entry)) {
             json_array_append(inherits, entry);
             json_array_append(added, entry);
         }
@@ -102,6 +96,38 @@ static void options_scanned(struct admin_call *c, json_t *found)
 void user_references_inherited(struct admin_call *c)
 {
     rename_scan_short(c, options_scan, options_scanned);
+}
+
+/* ---- user remove and alias remove ---- */
+
+enum { SWEEP_WAIT_MS = 10 * 1000, SWEEP_POLL_MS = 20 };
+
+static bool sweep_is_pending(struct admin_call *c, const json_t *found)
+{
+    struct store_view *v;
+    char address[ADMIN_ADDRESS_MAX];
+    if (!admin_is_member(c->host) || store_view_open(c->host->services->store, &v) != 0)
+        return false;
+    bool pending = store_removal_pending(v, admin_lower(arg(c, "address"), address));
+    for (size_t i = 0; i < json_array_size(found) && !pending; i++) {
+        const json_t *r = json_array_get(found, i);
+        pending = strcmp(json_string_value(json_object_get(r, "kind")), "alias") == 0 &&
+                  store_removal_pending(v, slice_str(json_string_value(json_object_get(r, "name"))));
+    }
+    store_view_close(&v);
+    return pending;
+}
+
+bool user_references_sweep_wait(struct admin_call *c, const json_t *found)
+{
+    int64_t deadline_ms = clock_steady_ms() + SWEEP_WAIT_MS;
+    while (sweep_is_pending(c, found))
+        if (clock_steady_ms() >= deadline_ms || admin_sleep(c, SWEEP_POLL_MS) != 0) {
+            admin_note(admin_result(c), json_string("References to the address are still being removed. Until that is "
+                                                    "complete, no user or alias can get it."));
+            return false;
+        }
+    return true;
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */

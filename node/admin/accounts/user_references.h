@@ -9,5 +9,8 @@
 json_t *user_references_find(struct admin_call *c);
 /* An admin_call.finish for UserAdd: extends "inherits" and "notes" with references_find_in_options, and ends the call. */
 void user_references_inherited(struct admin_call *c);
+/* A step after the argument "address" has been removed: waits until it and the aliases in `found` are free (store/removal.h).
+ * False: that takes too long, and the result has a note. */
+bool user_references_sweep_wait(struct admin_call *c, const json_t *found);
 
 #endif

@@ -45,10 +45,7 @@ bool mentions_in(struct slice text, struct slice name)
 static bool found_add(struct search *s, const char *kind, json_t *name)
 {
     json_t *entry = json_pack("{s:s, s:o}", "kind", kind, "name", name);
-    bool wanted = json_array_size(s->found) < REFERRERS_MAX;
-    for (size_t i = 0; wanted && i < json_array_size(s->found); i++)
-        wanted = !json_equal(json_array_get(s->found, i), entry);
-    if (wanted)
+    if (json_array_size(s->found) < REFERRERS_MAX && !referrers_have(s->found, entry))
         json_array_append(s->found, entry);
     json_decref(entry);
     return json_array_size(s->found) < REFERRERS_MAX;
@@ -117,4 +114,12 @@ void mentions_find(struct store *store, const char *name, json_t *found)
     for (enum attribute_owner_kind kind = OWNER_CLUSTER; kind <= OWNER_ALIAS; kind++)
         store_attribute_owner_each(s.v, kind, NULL, owner_visit, &s);
     store_view_close(&s.v);
+}
+
+json_t *mentions_find_with_referrers(struct store *store, const struct principal *p, const char *address)
+{
+    json_t *found = referrers_find(store, p, address);
+    mentions_find(store, address, found);
+    referrers_confine(store, p, found);
+    return found;
 }

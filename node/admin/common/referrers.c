@@ -140,6 +140,14 @@ json_t *referrers_find_permissions(struct store *store, const struct principal *
     return find(store, p, address, permissions_search);
 }
 
+bool referrers_have(const json_t *referrers, const json_t *referrer)
+{
+    for (size_t i = 0; i < json_array_size(referrers); i++)
+        if (json_equal(json_array_get(referrers, i), referrer))
+            return true;
+    return false;
+}
+
 void referrers_confine(struct store *store, const struct principal *p, json_t *referrers)
 {
     struct store_view *v;

@@ -1,5 +1,4 @@
 /* mailctl user remove. The store drops the parts of the account, and sweeps the references to it (store/removal.h). Main loop. */
-#include "base/clock.h"
 #include "node/admin/accounts/references.h"
 #include "node/admin/accounts/user_credentials.h"
 #include "node/admin/accounts/user_references.h"
@@ -8,23 +7,7 @@
 #include "node/admin/steps.h"
 #include "store/removal.h"
 
-enum { SWEEP_WAIT_MS = 10 * 1000, SWEEP_POLL_MS = 20, NOTES_MAX = 20 };
-
-static bool sweep_is_pending(struct admin_call *c, const json_t *found)
-{
-    struct store_view *v;
-    char address[ADMIN_ADDRESS_MAX];
-    if (!admin_is_member(c->host) || store_view_open(c->host->services->store, &v) != 0)
-        return false;
-    bool pending = store_removal_pending(v, admin_lower(arg(c, "address"), address));
-    for (size_t i = 0; i < json_array_size(found) && !pending; i++) {
-        const json_t *r = json_array_get(found, i);
-        pending = strcmp(json_string_value(json_object_get(r, "kind")), "alias") == 0 &&
-                  store_removal_pending(v, slice_str(json_string_value(json_object_get(r, "name"))));
-    }
-    store_view_close(&v);
-    return pending;
-}
+enum { NOTES_MAX = 20 };
 
 /* Only what needs the operator's attention. NULL: nothing does. */
 static json_t *note_of(const json_t *reference)
@@ -75,13 +58,7 @@ ADMIN_COROUTINE(user_remove)
         !admin_commit(c, &command, "address", "see: mailctl user list; to release a legal hold: mailctl user release"))
         return;
     report(c, found);
-    int64_t deadline_ms = clock_steady_ms() + SWEEP_WAIT_MS;
-    while (sweep_is_pending(c, found) && clock_steady_ms() < deadline_ms)
-        (void)admin_sleep(c, SWEEP_POLL_MS);
-    if (sweep_is_pending(c, found))
-        admin_note(admin_result(c),
-                   json_string("References to the user are still being removed. Until that is complete, no "
-                               "user or alias can get the address."));
+    (void)user_references_sweep_wait(c, found);
     admin_done_on_all(c);
 }
 

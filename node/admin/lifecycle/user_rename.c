@@ -33,10 +33,7 @@ static bool is_kind(const json_t *referrer, const char *kind)
 
 static json_t *remaining_find(const struct admin_call *c)
 {
-    json_t *found = referrers_find(c->host->services->store, &c->principal, rename_argument(c, "old"));
-    mentions_find(c->host->services->store, rename_argument(c, "old"), found);
-    referrers_confine(c->host->services->store, &c->principal, found);
-    return found;
+    return mentions_find_with_referrers(c->host->services->store, &c->principal, rename_argument(c, "old"));
 }
 
 static bool member_count(void *arg, const struct store_sharing *s)

@@ -318,7 +318,7 @@ def inheritance(w):
     for address, target in (f"near@{OWN}", heir), (f"hop@{OTHER}", heir), (f"far@{OWN}", f"hop@{OTHER}"):
         w.admin.call("alias add", address=address, targets=[target])
     w.admin.call("user forward", address=VICTIM, targets=[heir])
-    w.boss.call("alias remove", address=heir)
+    w.boss.call("alias remove", address=heir, keep_references=True)
     found = {row["name"] for row in w.boss.call("user add", address=heir, password=PASSWORD)["inherits"]}
     check(found == {f"near@{OWN}", VICTIM}, f"the search leaves the domain, or misses a part of it: {found}")
 

@@ -78,7 +78,7 @@ def removal(t, node):
 
 
 def other_addresses(node):
-    """An old and a second address count as the user. A removed alias leaves its references, with warnings."""
+    """An old and a second address count as the user. A removed alias can leave its references, with warnings."""
     old, new, second, board, postmaster = (f"{name}@other.example" for name in ("old", "new", "second", "board", "postmaster"))
     add_user(node, old)
     for words in [("user", "rename", old, new), ("alias", "add", second, old), ("domain", "postmaster", "other.example", new),
@@ -97,7 +97,7 @@ def other_addresses(node):
     node.ctl("alias", "set", second, BOB)
     node.ctl("alias", "set", board, "--senders", second, "--send-as", second)
     node.ctl("settings", "set", "relay.senders", second)
-    said = node.ctl("alias", "remove", second, "--yes").stdout
+    said = node.ctl("alias", "remove", second, "--keep-references", "--yes").stdout
     check(f"--senders of {board}" in said and f"--send-as of {board}" in said, said)
     equal({(r["kind"], r["name"]) for r in add_user(node, second)["inherits"]},
           {("list-sender", board), ("list-send-as", board), ("setting", "relay.senders")})
@@ -107,12 +107,43 @@ def other_addresses(node):
         node.ctl("alias", "remove", alias, "--yes")
 
 
+def reuse(node):
+    """However the address of a removed alias gets a new owner, that owner inherits nothing."""
+    old, board, spare = (f"{name}@other.example" for name in ("sales", "board", "spare"))
+    add_user(node, spare)
+    for kind, take in [("user", lambda: add_user(node, old)),
+                       ("user", lambda: node.ctl("share", "create", old, BOB)),
+                       ("user", lambda: apply(node, [{"user": old, "password": PASSWORD}])),
+                       ("alias", lambda: node.ctl("alias", "add", old, spare)),
+                       ("alias", lambda: node.ctl("alias", "set", old, spare)),
+                       ("alias", lambda: apply(node, [{"alias": old, "targets": [spare]}])),
+                       ("user", lambda: node.ctl("user", "rename", spare, old, "--no-alias"))]:
+        for words in [("alias", "add", old, ANN), ("alias", "set", board, old, BOB, "--senders", old, "--send-as", old),
+                      ("user", "forward", CY, old, "far@far.example"), ("settings", "set", "postmaster", old),
+                      ("domain", "spoofing", "other.example", "--add-except", old)]:
+            node.ctl(*words)
+        said = node.ctl("alias", "remove", old, "--yes").stdout
+        check(f"alias {board} no longer" in said and "setting postmaster no longer" in said and "still" not in said, said)
+        take()
+        found = ask(node, "user", "references", old if kind == "user" else spare)["references"]
+        equal([r for r in found if r["name"] not in (old, BOB)], [])
+        node.ctl(kind, "remove", old, "--yes")
+    node.ctl("user", "forward", CY, "--off")
+
+    add_user(node, spare)
+    node.ctl("alias", "set", board, spare)
+    node.ctl("user", "leave", spare, "--forward", "home@far.example", "--yes")
+    said = node.ctl("alias", "add", board, BOB).stdout
+    check(f"{spare} is a leaver, and this alias's mail follows their forward" in said, said)
+    node.ctl("user", "remove", spare, "--yes")
+
+
 def dead_target(node):
     """As earlier releases left them."""
     gone = "gone@example.sg"
     node.ctl("alias", "add", gone, BOB)
     node.ctl("alias", "add", PAYROLL, gone)
-    node.ctl("alias", "remove", gone, "--yes")
+    node.ctl("alias", "remove", gone, "--keep-references", "--yes")
     wait_for_notice(node, "alias-target-unknown", [PAYROLL])
     node.ctl("alias", "set", PAYROLL, BOB, gone, CY)
     equal(aliases(node)[PAYROLL]["dead"], [gone])
@@ -183,6 +214,7 @@ def run(t):
     node = cluster.nodes[0]
     removal(t, node)
     other_addresses(node)
+    reuse(node)
     dead_target(node)
     everyone(node)
     entries(cluster.nodes)

@@ -21,7 +21,7 @@ def invite(member, new):
 
 
 def inherited(node, other):
-    """The references to an alias outlive it, unlike those to a user."""
+    """The references to an alias can outlive it, unlike those to a user."""
     def add(*words):
         return node.ctl("user", "add", *words, "--password-stdin", text=PASSWORD + "\n").stdout
     user = "former@example.sg"
@@ -32,7 +32,7 @@ def inherited(node, other):
     node.ctl("alias", "add", "unrelated@example.sg", "user2@example.sg")
     node.ctl("domain", "add", "other.example", "--catch-all", user)
     node.ctl("settings", "set", "postmaster", "all@example.sg")
-    check("The alias sales@example.sg still points to this address." in node.ctl("alias", "remove", user, "--yes").stdout,
+    check("The alias sales@example.sg still points to this address." in node.ctl("alias", "remove", user, "--keep-references", "--yes").stdout,
           "alias remove names no alias")
     found = sorted((r["kind"], r["name"]) for r in json.loads(add(user.upper(), "--json"))["inherits"])
     check(found == [("alias", "all@example.sg"), ("alias", "sales@example.sg"), ("alias", "tagged@example.sg"),
@@ -40,7 +40,7 @@ def inherited(node, other):
     check("The alias sales@example.sg now has no target" in node.ctl("user", "remove", user, "--yes").stdout, "user remove names no alias")
     node.ctl("alias", "add", user, other)
     node.ctl("alias", "add", "sales@example.sg", user)
-    node.ctl("alias", "remove", user, "--yes")
+    node.ctl("alias", "remove", user, "--keep-references", "--yes")
     check("The alias sales@example.sg already points to this address" in add(user), "user add names no alias")
     check(json.loads(add("new@example.sg", "--json"))["inherits"] == [], "an unused address inherits something")
 

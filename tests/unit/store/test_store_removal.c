@@ -28,6 +28,15 @@ static int user_remove(struct fx *f, const char *address)
     return fx_run(f, &c);
 }
 
+static int alias_remove(struct fx *f, const char *address, bool keep_references)
+{
+    Merlion__AliasRemove m = MERLION__ALIAS_REMOVE__INIT;
+    COMMAND(c, alias_remove, ALIAS_REMOVE, m);
+    m.address = text(address);
+    m.keep_references = keep_references;
+    return fx_run(f, &c);
+}
+
 static int user_rename(struct fx *f, const char *from, const char *to)
 {
     Merlion__UserRename m = MERLION__USER_RENAME__INIT;
@@ -158,13 +167,16 @@ static void references_make(struct fx *f)
     fx_setting(f, "queue.sources", "ann@x.org 192.0.2.1; @x.org 192.0.2.2\nbob@x.org 192.0.2.3", false);
 }
 
-static void test_references_go(void **state)
+static void references_go(uint32_t format, bool is_alias)
 {
     struct fx f;
-    (void)state;
-    setup(&f, STORE_FORMAT_REMOVAL);
+    setup(&f, format);
+    if (is_alias)
+        assert_int_equal(user_rename(&f, "ann@x.org", "lee@x.org"), 0);
     references_make(&f);
-    assert_int_equal(user_remove(&f, "ann@x.org"), 0);
+    fx_attribute_set(&f, "x.org", "spoofing-except", "away.org ann@x.org");
+    assert_int_equal(is_alias ? alias_remove(&f, "ann@x.org", false) : user_remove(&f, "ann@x.org"), 0);
+    assert_int_equal(fx_alias(&f, "ann@x.org", "eve@y.org", NULL), ERR_BUSY);
     fx_upkeep(&f);
     assert_true(fx_user(&f, "ann@x.org", 0));
     assert_string_equal(targets(&f, "team@x.org"), "bob@x.org");
@@ -174,6 +186,9 @@ static void test_references_go(void **state)
     assert_string_equal(fx_attributes(&f, "2", "", ""), "");
     assert_string_equal(fx_attributes(&f, "", "", ""), "");
     assert_string_equal(fx_attributes(&f, "y.org", "", ""), "sender.ann@x.org=block");
+    assert_string_equal(fx_attributes(&f, "x.org", "", ""), format < STORE_FORMAT_ALIAS_REMOVAL
+                                                                ? "spoofing-except=away.org ann@x.org"
+                                                                : "spoofing-except=away.org");
     assert_string_equal(forward(&f, BOB), "far@away.org,");
     assert_string_equal(forward(&f, EVE), "");
     assert_string_equal(setting(&f, "postmaster"), "(unset)");
@@ -185,6 +200,36 @@ static void test_references_go(void **state)
     assert_int_equal(reached(&f, "unknown@y.org", 0) + reached(&f, "team@x.org", 0) + reached(&f, "team@x.org", BOB),
                      0);
     fx_close(&f);
+}
+
+static void test_references_go(void **state)
+{
+    (void)state;
+    references_go(STORE_FORMAT_REMOVAL, false);
+    references_go(STORE_FORMAT_ALIAS_REMOVAL, false);
+    references_go(STORE_FORMAT_ALIAS_REMOVAL, true);
+}
+
+static void test_references_to_an_alias_stay(void **state)
+{
+    static const struct {
+        uint32_t format;
+        const char *alias;
+        bool keep;
+    } cases[] = {{STORE_FORMAT_ALIAS_REMOVAL - 1, "old@x.org", false},
+                 {STORE_FORMAT_ALIAS_REMOVAL, "old@x.org", true},
+                 {STORE_FORMAT_ALIAS_REMOVAL, "postmaster@x.org", false}};
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct fx f;
+        setup(&f, cases[i].format);
+        fx_alias(&f, cases[i].alias, "ann@x.org", NULL);
+        fx_alias(&f, "team@x.org", cases[i].alias, NULL);
+        assert_int_equal(alias_remove(&f, cases[i].alias, cases[i].keep), 0);
+        fx_upkeep(&f);
+        assert_string_equal(targets(&f, "team@x.org"), cases[i].alias);
+        fx_close(&f);
+    }
 }
 
 /* Each condition alone refuses the removal, but only from format 4. */
@@ -441,6 +486,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_references_go),
+        cmocka_unit_test(test_references_to_an_alias_stay),
         cmocka_unit_test(test_older_format_is_unchanged),
         cmocka_unit_test(test_address_waits_for_the_sweep),
         cmocka_unit_test(test_other_addresses_go),
