@@ -2,6 +2,7 @@
 #include "tests/sim/check_model.h"
 
 #include "base/err.h"
+#include "tests/sim/probe.h"
 
 struct walk {
     uint64_t index;
@@ -67,6 +68,8 @@ static void run_new(struct walk *w, const Merlion__Command *c, const struct mode
     op_executed(c, modseq, r, sum);
     if (plan.audit)
         model_audit_run(c, r);
+    if (plan.probe && model_probe_run(c, r))
+        return;
     if (!too_late(c))
         model_run(c, r, modseq);
     else if (r->status != ERR_STALE)

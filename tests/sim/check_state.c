@@ -5,6 +5,7 @@
 #include "store/tables/env.h"
 #include "tests/sim/email.h"
 #include "tests/sim/hosted.h"
+#include "tests/sim/probe.h"
 #include "tests/sim/rename.h"
 #include "tests/sim/tiering.h"
 
@@ -236,6 +237,8 @@ static void contents_same(struct store_view *v)
     }
     model_queue_bodies(content_add, c);
     check_kept_same(v, content_add, c);
+    if (plan.probe)
+        check_probe_same(v, content_add, c);
     if (plan.email)
         check_email_uploads(v, content_add, c);
     c->v = v;

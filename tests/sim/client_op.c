@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "tests/sim/email.h"
 #include "tests/sim/hosted.h"
+#include "tests/sim/probe.h"
 #include "tests/sim/rename.h"
 #include "tests/sim/tiering.h"
 
@@ -759,6 +760,10 @@ void client_act(struct client *c)
     }
     if (plan.email && model.account_n > 0 && sim_chance(EMAIL_PPM)) {
         client_email(c);
+        return;
+    }
+    if (plan.probe && sim_chance(PROBE_PPM)) {
+        client_probe(c);
         return;
     }
     if (plan.audit && sim_chance(AUDIT_PPM)) {

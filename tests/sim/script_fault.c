@@ -420,6 +420,7 @@ void plan_draw(void)
         (sim_seed % 100000 >= 900 && sim_seed % 100000 < 950) || (sim_seed % 100000 >= 375 && sim_seed % 100000 < 400);
     plan.sieve = sim_seed % 100000 >= 850 && sim_seed % 100000 < 900;
     plan.attributes = sim_seed % 100000 >= 825 && sim_seed % 100000 < 850;
+    plan.probe = sim_seed % 100000 >= 275 && sim_seed % 100000 < 300;
     plan.clock_jumps = sim_seed % 100000 >= 300 && sim_seed % 100000 < 325;
     plan.reads = sim_seed % 100000 >= 325 && sim_seed % 100000 < 350;
     plan.email = sim_seed % 100000 >= 350 && sim_seed % 100000 < 400;
