@@ -63,7 +63,7 @@ static uint64_t content_new(struct store *s, const Merlion__Body *body, const st
     return id;
 }
 
-void batch_content_add(struct store *s, const Merlion__Body *body, uint64_t refs)
+void batch_content_add_uncounted(struct store *s, const Merlion__Body *body, uint64_t refs)
 {
     struct store_content c = {.refs = refs, .size = body->size};
     memcpy(c.hash.b, body->hash.data, BODY_HASH_SIZE);
@@ -74,10 +74,15 @@ void batch_content_add(struct store *s, const Merlion__Body *body, uint64_t refs
         c.refs += refs;
         content_put(s, known, &c);
     }
-    atomic_fetch_add_explicit(&s->arrived, 1, memory_order_relaxed);
-    atomic_fetch_add_explicit(&s->arrived_bytes, body->size, memory_order_relaxed);
     if (s->events.body_referenced && !location_get(s, known, &(struct location_record){0}) && !s->failed)
         s->events.body_referenced(s->events.arg, &c.hash, s->st.time_ms, bytes_of(body->record));
+}
+
+void batch_content_add(struct store *s, const Merlion__Body *body, uint64_t refs)
+{
+    atomic_fetch_add_explicit(&s->arrived, 1, memory_order_relaxed);
+    atomic_fetch_add_explicit(&s->arrived_bytes, body->size, memory_order_relaxed);
+    batch_content_add_uncounted(s, body, refs);
 }
 
 void batch_content_ref(struct store *s, uint64_t email_id)

@@ -167,7 +167,9 @@ uint64_t deliver_run(struct store *s, Merlion__Deliver *d, int32_t *status, Merl
     uint64_t references = accounts_deliver(s, d, have, have_n, status, told);
     retry_remember(s, d, status);
     uint64_t item = d->enqueue ? enqueue_run(s, d, r, &references) : 0;
-    if (references)
+    if (references && has_account(d->accounts, d->n_accounts, PROBE_ACCOUNT))
+        batch_content_add_uncounted(s, d->body, references);
+    else if (references)
         batch_content_add(s, d->body, references);
     return item;
 }

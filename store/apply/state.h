@@ -313,6 +313,8 @@ void news_tell(struct store *s);
 /* 0, or why the body may not be used (a forged size, a bad hash, over a limit). */
 int body_check(struct store *s, const Merlion__Body *body, const char **why_r);
 void batch_content_add(struct store *s, const Merlion__Body *body, uint64_t refs);
+/* The same, but store_arrivals does not count it as mail. */
+void batch_content_add_uncounted(struct store *s, const Merlion__Body *body, uint64_t refs);
 bool batch_content_get(struct store *s, uint64_t email_id, struct store_content *c);
 /* What batch_content_add will know this body as. */
 uint64_t batch_email_id(struct store *s, const Merlion__Body *body);

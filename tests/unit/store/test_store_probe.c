@@ -41,6 +41,8 @@ static void unlisted(void **state)
     assert_int_equal(fx_deliver(&f, 1, &probe, 1), 0);
     store_stats(f.s, &stats);
     assert_int_equal(stats.accounts | stats.mailboxes | stats.messages, 0);
+    store_arrivals(f.s, &stats.messages, &stats.body_bytes);
+    assert_int_equal(stats.messages, 0);
     assert_int_equal(fx_records(&f, TABLE_ADDRESS), 0);
 
     /* A user of the same address is somebody else. */
