@@ -176,6 +176,15 @@ def first_cluster(operator, folder, zone):
         check("\nmerlion_parser_unavailable 0" in http(address, "/metrics"), f"{address} cannot start a parser process under its unit")
 
 
+def probe(m):
+    """Later steps give the nodes certificates that nobody trusts, so it is turned off at the end."""
+    check('"yes"' in m.feed("mailctl settings get probe --json", ""), "a new cluster has no probe")
+    for via in OWN, "local":
+        m.feed(f"mailctl settings set probe.via {via} && (mailctl probe || mailctl probe)", "")
+    m.feed("mailctl settings set probe no", "")
+    say("the probe works under the unit, through the balancer and locally")
+
+
 def twice(machines):
     policy = "mailctl user totp policy cluster"
     said = machines["mail1"].feed(f"{policy} --json", "")
@@ -386,6 +395,7 @@ def main(below, folder, much, *debs):
         operator.buy(name)
     say("three machines run")
     first_cluster(operator, folder, zone)
+    probe(operator.machines["mail1"])
     twice(operator.machines)
     certificate(operator.machines["mail1"])
     undelete(operator)

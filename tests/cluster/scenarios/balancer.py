@@ -1,73 +1,28 @@
 """Behind HAProxy, as deploy/haproxy.cfg has it: every node is restarted, and whoever comes is served, whoever is amid
 something ends it. With all disks full, readers are still served."""
 import json
-import os
 import random
-import re
-import shutil
-import socket
-import subprocess
 import threading
 import time
 
-from support.cluster import TOP, check, free_base, wait_for
+from support.cluster import check, wait_for
 from support.dns import Dns, zone_line
 from support.forward import Forward
+from support.haproxy import Balancer, proxy_settings
 from support.mail import Imap, Refused, Smtp, until
 from support.sink import Sink
 
 AMID = 6       # clients in the middle of DATA: some on every node
 SLOW_S = 4     # longer than the balancer takes to see that a node is not ready
-NAMES = {"imaps": 993, "smtp": 25}
+NAMES = ("imaps", "smtp")
 
 
-class Balancer:
-    """Like a node, for clients."""
-
-    def __init__(self, t, cluster):
-        self.cluster, self.host, self.name = cluster, "127.0.0.1", "balancer"
-        base = free_base(len(NAMES))
-        self.port = {name: base + 1 + i for i, name in enumerate(NAMES)}
-        path = os.path.join(t.folder("haproxy"), "haproxy.cfg")
-        with open(path, "w") as f:
-            f.write(self.config())
-        program = shutil.which("haproxy") or "/usr/sbin/haproxy"
-        self.process = subprocess.Popen([program, "-db", "-f", path], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-        t.cleanups.append(self.end)
-        wait_for(self.serves, 20, "HAProxy does not serve")
-
-    def config(self):
-        """The example, with this cluster's addresses and ports, and without services that are not tried here."""
-        with open(os.path.join(TOP, "deploy", "haproxy.cfg")) as f:
-            head, *blocks = re.split(r"(?m)^listen ", f.read())
-        text = re.sub(r"frontend alive\n(.+\n)+", "", head)
-        for block in blocks:
-            name = block.split()[0]
-            if name not in NAMES:
-                continue
-            block = block.replace(f"bind :{NAMES[name]}\n", f"bind 127.0.0.1:{self.port[name]}\n")
-            text += "listen " + block
-        for i, node in enumerate(self.cluster.nodes, 1):
-            for name, port in {**NAMES, "http": 9180}.items():
-                there = f"${{NODE{i}}}:{port}"
-                check(there in text, f"deploy/haproxy.cfg has no {there}")
-                text = text.replace(there, f"127.0.0.1:{node.port[name]}")
-        text = text.replace("timeout check 500ms", "timeout check 2s")  # the machine may be busy
-        return text.replace("maxconn 40000", "maxconn 1000")  # without a right to so many files
-
-    def connect(self, service, timeout=60):
-        return socket.create_connection((self.host, self.port[service]), timeout=timeout)
-
-    def serves(self):
-        try:
-            Smtp(self).quit()
-            return True
-        except (OSError, Refused):
-            return False
-
-    def end(self):
-        self.process.kill()
-        self.process.wait()
+def serves(balancer):
+    try:
+        Smtp(balancer).quit()
+        return True
+    except (OSError, Refused):
+        return False
 
 
 class Client(threading.Thread):
@@ -158,7 +113,7 @@ def readers_outlast_full_disks(t, cluster, balancer, user):
         node.start()
         wait_for(lambda: node.read_ready() and not node.ready(), 30, f"{node.name} is not ready for reads only")
     reader = until(lambda: Imap(balancer, user), 20)
-    wait_for(lambda: not balancer.serves(), 20, "HAProxy sends mail to nodes that refuse it")
+    wait_for(lambda: not serves(balancer), 20, "HAProxy sends mail to nodes that refuse it")
     time.sleep(SLOW_S)  # a failed check would have cut the reader
     for c in reader, Imap(balancer, user):
         check(c.fetch_all("INBOX")[1], "no mail can be read")
@@ -228,13 +183,12 @@ def records_fit(t, dns, node, balancer):
 
 
 def run(t):
-    settings = [f"listener {name}.{line}" for name in NAMES
-                for line in ("proxy_protocol=yes", "proxy_trusted=127.0.0.0/8")]
     dns = Dns()
     t.cleanups.append(dns.end)
-    cluster = t.cluster(settings=settings + [f"queue.resolvers={dns.address}"])
+    cluster = t.cluster(settings=proxy_settings(NAMES) + [f"queue.resolvers={dns.address}"])
     users = cluster.add_users(4)
-    balancer = Balancer(t, cluster)
+    balancer = Balancer(t, cluster, NAMES)
+    wait_for(lambda: serves(balancer), 20, "HAProxy does not serve")
     records_fit(t, dns, cluster.nodes[0], balancer)
     clients = [Sender(balancer, users[i % 2], i) for i in range(4)] + [Reader(balancer, users[2], i) for i in range(4)]
     for c in clients:

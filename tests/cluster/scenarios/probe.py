@@ -7,6 +7,7 @@ import subprocess
 from support.cluster import TOP, check, free_base, wait_for
 from support.health import holds_for, wait_metric, wait_no_problem, wait_problem
 from support.https import Https
+from support.network import Network
 from support.probe import probe_start, probed_cluster, server_setting, wait_probe
 
 SECRET = "/ping/5ecret-t0ken"
@@ -65,18 +66,20 @@ def wrong_name_and_silence(t, cluster, balancer):
     t.say("a wrong name and a silent port are noticed")
 
 
-def nodes_lost(t, cluster):
+def nodes_lost(t, cluster, network):
     first = cluster.leader()
     second, last = (n for n in cluster.nodes if n is not first)
-    first.kill()
-    wait_probe(second, "up")
+    network.shape(first, cut=True)
+    wait_for(lambda: not first.read_ready(), 60, "the cut-off node stays ready")
+    for node in (first, second):
+        wait_probe(node, "up")
     second.kill()
     wait_probe(last, "down")
-    first.start()
+    network.shape(first)
     second.start()
     cluster.wait_well()
     wait_probe(last, "up")
-    t.say("it measures without a node, and without a quorum")
+    t.say("it measures on a cut-off node, and without a quorum")
 
 
 def balancer_dead(t, cluster, balancer, heartbeat):
@@ -120,6 +123,8 @@ def certificates(t, cluster):
 
 def run(t):
     cluster, balancer = probed_cluster(t)
+    network = Network(t, cluster)
+    network.start()
     turned_on(t, cluster, balancer)
     heartbeat = heartbeat_start(t, cluster)
     wrong_name_and_silence(t, cluster, balancer)
