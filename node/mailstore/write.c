@@ -105,7 +105,7 @@ static void end_note(struct write_flow *f, int status)
 {
     struct trace *t = f->worker->services->trace;
     const struct write *w = f->w;
-    if (f->delivery && status) {
+    if (f->delivery && status && f->prepared[0].in) { /* flow_refuse leaves no body */
         const struct notes_delivery all = delivery_notes(f);
         notes_undelivered(t, &all, status);
     }

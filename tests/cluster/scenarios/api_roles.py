@@ -29,6 +29,7 @@ VICTIM, OPERATOR = f"victim@{OWN}", f"operator@{OTHER}"
 USER, DOMAIN, NAME, OWNER = {"address": "$user"}, {"domain": "$domain"}, {"name": "$domain"}, {"owner": "$user"}
 GONE, NO_DOMAIN, NO_NODE = {"address": "$gone"}, {"name": "none.example"}, {"name": "n9"}
 EXPECTED = {
+    "probe": ("A", {}),
     "status": ("A", {}), "cluster health": ("A", {}), "health events": ("A", {}), "verify": ("A", {}), "upgrade": ("A", {}),
     "cluster time": ("DHA*", {}), "cluster confirm-time": ("", {}),
     "member list": ("A", {}), "backup status": ("A", {}), "certificate list": ("A", {}), "token list": ("A", {}),
