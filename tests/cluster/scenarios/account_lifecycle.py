@@ -1,5 +1,6 @@
-"""Every part of an account (store/account_parts.def) through each life-cycle event and each pair of them, and then through a backup, a
-removal and an interrupted restore. tests/unit/node/test_transfer.c interrupts the load at every command."""
+"""Every part of an account through each pair of life-cycle events, and then through a removal and an interrupted restore.
+
+The parts are those of store/account_parts.def. tests/unit/node/test_transfer.c interrupts the load at every command."""
 import collections
 import concurrent.futures
 import contextlib
@@ -178,6 +179,8 @@ def interrupt(node, folder, address):
 def crossings(t, cluster, folder):
     node = cluster.nodes[0]
     histories = [events for n in range(3) for events in itertools.permutations(EVENTS, n)]
+    if t.quick:
+        histories = [events for events in histories if len(events) < 2 or not {"hold", "lock"} & set(events)]
     users = [User(node, *numbered) for numbered in enumerate(histories)]
     for u in users:
         user_add(node, u.address)
