@@ -43,6 +43,8 @@ STEPS_OF = {
     "node/admin/sieve/": "sieve-admin",
     "node/admin/storage/": "restore storage-claim storage-commands",
     "node/auth/": "access-matrix app-passwords attack totp* unusual-use web-logins* webmail-access",
+    "node/transfer/": "account-lifecycle backup backup-damage restore",
+    "store/account": "account-lifecycle restore",
     "node/backup/": "backup backup-damage bucket-backup restore",
     "node/cluster/": "cut-off dependencies operator reconnect",
     "base/crash": "crashes",
