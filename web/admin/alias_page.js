@@ -2,10 +2,11 @@
 
 import { call, can } from "../lib/api.js";
 import { badge, button, card, columns, empty, loaded, page, stack } from "../lib/components.js";
+import { inform } from "../lib/dialogs.js";
 import { h } from "../lib/dom.js";
 import { href } from "../lib/shell.js";
 import { addressesOf, entryList } from "./entries.js";
-import { destroy, edit, muted, twoLines } from "./shared.js";
+import { consoleNotes, destroy, edit, muted, twoLines } from "./shared.js";
 
 /** @typedef {import("../lib/api.js").Data} Data */
 /** @typedef {import("../lib/dom.js").Content} Content */
@@ -45,9 +46,19 @@ function membersCard(address) {
     columns: [{ title: "Member", cell: memberCell }],
     whenEmpty: empty("No members", "Mail for this address is rejected."),
     add: can("alias add") &&
-      { label: "New member", submit: "Add member", domain: domainOf(address), run: text => call("alias add", { address, targets: addressesOf(text) }) },
+      { label: "New member", submit: "Add member", domain: domainOf(address), run: text => addMembers(address, text) },
     remove: can("alias remove") && (({ text }) => call("alias remove", { address, targets: [text] })),
   }));
+}
+
+/**
+ * @param {string} address
+ * @param {string} text
+ */
+async function addMembers(address, text) {
+  const notes = consoleNotes(await call("alias add", { address, targets: addressesOf(text) }));
+  if (notes)
+    await inform(`Changed ${address}.`, notes);
 }
 
 /**
