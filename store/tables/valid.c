@@ -51,6 +51,8 @@ static bool chore_valid(struct slice key, struct slice value)
         return record_staged_read(value, &staged);
     if (key.p[0] == CHORE_RELEASE)
         return record_u64_read(value, &n) && n > 0;
+    if (key.p[0] == CHORE_ACCOUNT && value.n > 1) /* store/account/scheduled.c */
+        return record_u64_read(value, &n);
     if (key.p[0] == CHORE_KEEP)
         return left_valid(value);
     return key.p[0] && key.p[0] <= CHORE_HIDDEN && value.n == 1 && record_opaque_read(value, &rest);

@@ -1,8 +1,10 @@
 /* The preview of `user remove`: the user's mail, and what refers to the user. */
 #include "node/admin/common/preview.h"
 #include "node/admin/accounts/references.h"
+#include "store/submission.h"
 
 static const struct effect deleted = {"user-removed", "All mail is deleted", "user", "users"};
+static const struct effect scheduled = {"scheduled-mail-canceled", "Scheduled mail is not sent", "user", "users"};
 static const struct effect postmaster = {
     "postmaster-emptied", "Postmaster's mail goes to the setting postmaster, or else to an ordinary user", "alias",
     "aliases"};
@@ -60,6 +62,10 @@ static void removal_count(struct preview *p)
     if (!preview_account(p, "address", &a))
         return;
     preview_add(p, &deleted, a.address, a.messages, a.used_bytes);
+    char name[DELAYED_DESTINATION_SIZE];
+    struct store_queue_destination d;
+    if (store_queue_destination(p->view, delayed_destination(a.id, name), &d) == 0)
+        preview_add(p, &scheduled, a.address, d.waiting + d.leased + d.held, d.local_bytes);
     json_t *found = references_find(p->view, p->principal, &a);
     for (size_t i = 0; i < json_array_size(found); i++)
         reference_add(p, json_array_get(found, i));

@@ -132,12 +132,44 @@ static void their_number_is_bounded_and_old_records_make_room(void **state)
     fx_close(&u.q.f);
 }
 
+/* Another user's mail is ahead in the queue, so that the walk takes several steps. */
+static void it_goes_with_its_account(void **state)
+{
+    (void)state;
+    static struct user u;
+    for (uint32_t format = STORE_FORMAT_SCHEDULED - 1; format <= STORE_FORMAT_SCHEDULED; format++) {
+        Merlion__UserRemove m = MERLION__USER_REMOVE__INIT;
+        Merlion__Upkeep step = MERLION__UPKEEP__INIT;
+        COMMAND(removal, user_remove, USER_REMOVE, m);
+        COMMAND(upkeep, upkeep, UPKEEP, step);
+        struct sum128 digest;
+        start(&u, format);
+        uint64_t bob = fx_user(&u.q.f, "bob@x.org", 0);
+        for (unsigned i = 0; i < DELAYED_MAX; i++)
+            assert_int_equal(qx_delay(&u.q, bob, BODY, DELAY_MS), 0);
+        assert_int_equal(delay(&u, BODY), 0);
+        assert_int_equal(qx_control(&u.q, HOLD, &u.item, 1), 1);
+        assert_int_equal(delay(&u, BODY), 0);
+        m.address = text("ann@x.org");
+        assert_int_equal(fx_run(&u.q.f, &removal), 0);
+        unsigned steps = 0;
+        do {
+            assert_int_equal(fx_run(&u.q.f, &upkeep), 0);
+            assert_int_equal(store_scrub(u.q.f.s, &digest), 0);
+            assert_true(++steps < DELAYED_MAX);
+        } while (u.q.f.result->id);
+        assert_int_equal(qx_totals(&u.q).items, DELAYED_MAX + (format < STORE_FORMAT_SCHEDULED ? 2 : 0));
+        fx_close(&u.q.f);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(record_has_golden_bytes),
         cmocka_unit_test(nothing_before_format_4),
         cmocka_unit_test(it_is_not_late_and_cannot_be_hurried),
+        cmocka_unit_test(it_goes_with_its_account),
         cmocka_unit_test(a_restore_puts_it_on_hold),
         cmocka_unit_test(their_number_is_bounded_and_old_records_make_room),
     };
