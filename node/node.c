@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "base/log_output.h"
 #include "base/spin_guard.h"
+#include "node/monitor/alerts.h"
 #include "node/monitor/probe.h"
 #include "node/monitor/uptime.h"
 #include "node/tls/acme/acme.h"
@@ -159,6 +160,7 @@ struct node {
     struct health_report *health_report;
     struct page *page;
     struct probe *probe;
+    struct alerts *alerts;
     struct uptime *uptime;
     struct http_route routes[HEALTH_ROUTES + 1];
     uv_timer_t check;
@@ -420,6 +422,7 @@ static void node_end(struct node *n)
 {
     uv_timer_stop(&n->check);
     probe_stop(n->probe);
+    alerts_stop(n->alerts);
     http_server_stop(n->http_server);
     tiering_stop(&n->services); /* first: others may be waiting for the bucket */
     admin_close(&n->admin);
@@ -540,6 +543,7 @@ static void problems_tell(struct node *n, const struct replication_now *now)
                             (unsigned long long)n->stopped_users);
     if (now->is_leader)
         member_problems_add(&found, PROBLEM_ACME_FAILED, "%s", served_problem(n->served));
+    alerts_tick(n->alerts, &(struct alerts_node){n->draining, n->stopping, probe_works(n->probe)}, &found);
     replication_problems(n->services.replication, &found);
 }
 
@@ -1045,6 +1049,7 @@ int node_start(struct config *c, struct node **n_r, struct err_detail *e)
         return r;
     n->probe = probe_new(&n->services, c, n->tls, &n->loop, n->metrics);
     n->uptime = uptime_new(&n->services, c->data, n->probe, n->health_report, n->questions);
+    n->alerts = alerts_new(&n->services, &n->loop, c, n->questions, n->metrics);
     n->services.parsers = parsers_new(n->metrics);
     n->services.cold_index = cold_index_open(&n->services, c->data, c->disk_reserve, n->metrics);
     n->watchdog = watchdog_start(&(struct watchdog_config){c->data, c->disk_timeout_s, disk_timed_out});
@@ -1074,6 +1079,7 @@ int node_start(struct config *c, struct node **n_r, struct err_detail *e)
                                     .questions = n->questions,
                                     .health_report = n->health_report,
                                     .probe = n->probe,
+                                    .alerts = n->alerts,
                                     .tls = n->tls};
     n->admin_host = host;
     n->expiry = expiry_timer_start(&n->admin_host);
@@ -1117,6 +1123,7 @@ void node_free(struct node **np)
     storage_monitor_free(&n->storage_monitor);
     page_free(&n->page);
     probe_free(&n->probe);
+    alerts_free(&n->alerts);
     uptime_free(&n->uptime);
     http_server_free(&n->http_server);
     jmap_server_free(&n->jmap);

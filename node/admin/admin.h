@@ -32,6 +32,7 @@ struct admin_host {
     struct tls *tls;             /* what clients see of this node */
     struct health_report *health_report;
     struct probe *probe;
+    struct alerts *alerts;
 };
 static inline bool admin_is_member(const struct admin_host *h)
 {

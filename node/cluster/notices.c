@@ -165,7 +165,7 @@ static json_t *quarantine_notice(struct store *store)
         json_sprintf("quarantined messages: %u. See mailctl queue list --quarantined, then release or cancel them", n));
 }
 
-void notices_add(const struct replication_status *s, struct store *store, json_t *status)
+void notices_add(const struct replication_status *s, struct store *store, json_t *other, json_t *status)
 {
     json_t *notices = json_pack(
         "[o*, o*, o*, o*, o*]", crashes_notice(store), quarantine_notice(store),
@@ -177,6 +177,7 @@ void notices_add(const struct replication_status *s, struct store *store, json_t
         aliases_notice(aliases_find(store, true), "alias-target-unknown", "aliases with a target that has no recipient",
                        "A new user of that address would get their mail. See mailctl alias show, and run mailctl alias "
                        "remove ALIAS TARGET"));
+    json_array_append_new(notices, other);
     json_t *notes = json_array();
     for (size_t i = 0; i < json_array_size(notices); i++)
         json_array_append_new(

@@ -93,6 +93,11 @@ const struct problem_kind problem_kinds[] = {
     {.code = PROBLEM_LOG_DROPPING,
      .command = "systemctl status systemd-journald",
      .runbook = "guide/monitoring.md#dropped-lines"},
+    {.code = PROBLEM_ALERT_CHANNEL,
+     .advice = "`mailctl alert list` shows the channel and its error. Repair the receiver, or correct the setting "
+               "`alert.to` or `alert.webhooks`. Then run `mailctl alert test`.",
+     .command = "mailctl alert list",
+     .runbook = "guide/monitoring.md#channels"},
     {.code = PROBLEM_WORKER_HUNG,
      .advice = "The clients of a hung worker get no reply. New clients go to the other workers, or to other nodes. "
                "Unless its disk is stalled, restart the node.",

@@ -12,6 +12,7 @@
 #define PROBLEM_INTEGRITY_CHECK "integrity-check"
 #define PROBLEM_PEER_NAME "peer-name-lookup"
 #define PROBLEM_LOG_DROPPING "log-dropping"
+#define PROBLEM_ALERT_CHANNEL "alert-channel-failing"
 #define PROBLEM_WORKER_HUNG "worker-hung"
 #define PROBLEM_REPLICAS_DIFFER "replicas-differ"
 #define PROBLEM_CERTIFICATE_SELF_SIGNED "certificate-self-signed"

@@ -146,12 +146,9 @@ static void subject_write(struct slice text, struct buf *out)
         buf_append_str(out, "\r\n");
 }
 
-void warning_write(const struct quota_info *q, struct slice address, const char *host, int64_t now_ms,
-                   struct slice text, struct buf *out)
+void warning_message_write(struct slice address, const char *host, int64_t now_ms, struct slice text, struct buf *out)
 {
-    struct buf filled = {0};
-    text_fill(text.n ? text : slice_str(our_words), q, address, &filled);
-    struct slice rest = buf_slice(&filled), line = slice_first(rest, line_length(rest));
+    struct slice rest = text, line = slice_first(rest, line_length(rest));
     smtp_date_field_write(now_ms, out);
     smtp_message_id_write(now_ms, host, out);
     buf_printf(out, "From: Mail server <mailer-daemon@%s>\r\nTo: <%.*s>\r\n", host, (int)address.n,
@@ -164,5 +161,13 @@ void warning_write(const struct quota_info *q, struct slice address, const char 
         buf_append_slice(out, line_trim(line));
         buf_append_str(out, "\r\n");
     }
+}
+
+void warning_write(const struct quota_info *q, struct slice address, const char *host, int64_t now_ms,
+                   struct slice text, struct buf *out)
+{
+    struct buf filled = {0};
+    text_fill(text.n ? text : slice_str(our_words), q, address, &filled);
+    warning_message_write(address, host, now_ms, buf_slice(&filled), out);
     buf_close(&filled);
 }

@@ -10,5 +10,7 @@ int warning_text_check(struct slice text, struct err_detail *e);
 /* The whole message, but for its Return-Path. text: as above, or empty. host: whose server it is. */
 void warning_write(const struct quota_info *q, struct slice address, const char *host, int64_t now_ms,
                    struct slice text, struct buf *out);
+/* The same for any notification: `text` has no placeholders. */
+void warning_message_write(struct slice address, const char *host, int64_t now_ms, struct slice text, struct buf *out);
 
 #endif

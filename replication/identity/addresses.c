@@ -4,6 +4,7 @@
 
 #include "io/resolver.h"
 #include "replication/identity/internal.h"
+#include "replication/node_file.h"
 
 #include <unistd.h>
 
@@ -64,10 +65,5 @@ void peer_addresses_add(struct buf *text, const char *host, const struct resolve
 
 int peer_addresses_save(const char *data_dir, struct slice text, struct err_detail *e)
 {
-    int dir = identity_dir_open(data_dir, false, e);
-    if (dir < 0)
-        return dir;
-    int rc = identity_dir_write(dir, file_name, text, e);
-    close(dir);
-    return rc;
+    return node_file_replace(data_dir, file_name, text, e);
 }

@@ -3,6 +3,7 @@
 #include "base/hash.h"
 #include "base/mem.h"
 #include "replication/identity/internal.h"
+#include "replication/node_file.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -116,4 +117,14 @@ bool identity_hex_read(struct slice s, uint64_t *v_r)
         return false;
     *v_r = get_be64(raw);
     return true;
+}
+
+int node_file_replace(const char *data_dir, const char *name, struct slice text, struct err_detail *e)
+{
+    int dir = identity_dir_open(data_dir, false, e);
+    if (dir < 0)
+        return dir;
+    int rc = identity_dir_write(dir, name, text, e);
+    close(dir);
+    return rc;
 }

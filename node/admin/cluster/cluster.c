@@ -7,6 +7,7 @@
 #include "node/backup/records.h"
 #include "node/cluster/notices.h"
 #include "node/cluster/problems.h"
+#include "node/monitor/alerts.h"
 #include "node/cluster/srs_setting.h"
 #include "node/cluster/upgrade.h"
 #include "node/cluster/zones.h"
@@ -254,7 +255,7 @@ static void status_got(struct task *t)
     json_object_set_new(data, "storage", admin_storage_summary(c->host->services));
     json_object_set_new(data, "zones", zones_json(c->host->services->replication));
     if (strcmp(c->request.verb->name, "status") == 0)
-        notices_add(s, c->host->services->store, data);
+        notices_add(s, c->host->services->store, alerts_notice(c->host->alerts), data);
     admin_ok(c, data);
     json_decref(wrong);
 }

@@ -5,6 +5,7 @@
 #include "node/outbound/queue/deliver/callout.h"
 #include "node/outbound/queue/deliver/caps.h"
 #include "node/outbound/queue/deliver/outages.h"
+#include "node/outbound/queue/deliver/direct.h"
 #include "node/outbound/queue/pledges.h"
 #include "node/outbound/queue/quarantine.h"
 #include "node/outbound/queue/release.h"
@@ -122,6 +123,7 @@ static void tick(uv_timer_t *t)
     dispatch_tick(&q->dispatch);
     /* Who stops waits for a moment without commands. Without a majority, those that are tried again would leave none. */
     bool stops = atomic_load(&q->stop_wanted);
+    direct_tick(&q->dispatch.deliveries, stops);
     if (atomic_load(&q->ground.ready) && !stops)
         voids_tick(&q->voids, &now);
     if (clock_steady_ms() >= q->slow_ms) {
@@ -197,6 +199,11 @@ void queue_flush_host_marks(struct queue *q)
 void queue_callout(struct queue *q, struct callout *c)
 {
     callouts_submit(&q->callouts, c);
+}
+
+void queue_send_direct(struct queue *q, struct direct_mail *m)
+{
+    direct_submit(&q->dispatch.deliveries, m);
 }
 
 int64_t queue_lifetime_ms(struct queue *q)

@@ -82,6 +82,10 @@ struct callout;
 /* Verifies a recipient at an old server (deliver/callout.h). Any thread; also after queue_stop. */
 void queue_callout(struct queue *q, struct callout *c);
 
+struct direct_mail;
+/* Sends a message without queueing it (deliver/direct.h). Any thread, before queue_stop. */
+void queue_send_direct(struct queue *q, struct direct_mail *m);
+
 /* How long mail is tried (setting queue.lifetime, as the queue's thread saw it last). Any thread. */
 int64_t queue_lifetime_ms(struct queue *q);
 

@@ -6,6 +6,7 @@
 #include "node/outbound/queue/plan/destination.h"
 #include "protocol/backend.h"
 #include "protocol/mime/text.h"
+#include "protocol/mime/idn.h"
 #include "protocol/sieve/compose.h"
 #include "protocol/smtp/loop.h"
 #include "protocol/smtp/old_server.h"
@@ -265,6 +266,32 @@ enum attempt_lease attempt_load(struct attempt *a)
     if (a->mail.n == 0)
         return ATTEMPT_LOST;
     return l.until_ms - ground_time_ms(a->ground) < QUEUE_ATTEMPT_MS + LEASE_SLACK_MS ? ATTEMPT_SHORT : ATTEMPT_OURS;
+}
+
+void attempt_load_direct(struct attempt *a, struct slice recipient, struct slice message)
+{
+    char destination[ADDRESS_TEXT_MAX];
+    struct store_view *v;
+    queue_destination(recipient, destination);
+    a->is_direct = true;
+    a->destination = arena_copy(&a->arena, slice_str(destination));
+    a->i = (struct store_queue_item){.flags = QUEUE_NOTICE | (idn_is_ascii(message) ? 0 : QUEUE_8BIT),
+                                     .sender = SLICE_LITERAL(""),
+                                     .hash = body_hash_of(message),
+                                     .size = message.n};
+    a->mail = (struct smtp_client_mail){.sender = a->i.sender, .utf8 = !idn_is_ascii(recipient), .n = 1};
+    a->mail.recipients = arena_alloc(&a->arena, sizeof a->mail.recipients[0]);
+    a->mail.recipients[0] = (struct smtp_client_recipient){.address = arena_copy(&a->arena, recipient)};
+    if (store_view_open(a->ground->services->store, &v) == 0) {
+        queue_plan_refresh(&a->ground->plan, v);
+        attempt_old_server_load(a, v);
+        store_view_close(&v);
+    }
+}
+
+bool attempt_must_stop(const struct attempt *a)
+{
+    return a->is_direct ? a->is_cut : a->ground->draining;
 }
 
 bool attempt_is_ours(const struct attempt *a)

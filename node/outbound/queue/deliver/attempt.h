@@ -21,7 +21,8 @@ struct attempt_mask {
 struct attempt {
     struct ground *ground;
     uint64_t item;
-    uint32_t leg, number; /* number: the lease's */
+    uint32_t leg, number;   /* number: the lease's */
+    bool is_direct, is_cut; /* it has no item (direct.h); such a one is to end now */
     int64_t begun_ms, begun_steady_ms;
 
     struct arena arena; /* all below, and what others add while it lives */
@@ -57,6 +58,9 @@ enum attempt_lease {
 enum attempt_lease attempt_load(struct attempt *a);
 /* The part of it that reads the old server of the destination. */
 void attempt_old_server_load(struct attempt *a, struct store_view *v);
+void attempt_load_direct(struct attempt *a, struct slice recipient,
+                         struct slice message); /* the same, without an item */
+bool attempt_must_stop(const struct attempt *a);
 bool attempt_is_ours(const struct attempt *a); /* as a view shows it now */
 /* Mail from Sieve is charged to an account and has the user's address as its alias. With QUEUE_NOTICE it is an automatic message,
  * signed and routed as mail from that address. Without, it is a redirect: it gets SRS and the loop detection field, is not signed,

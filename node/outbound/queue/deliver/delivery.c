@@ -33,6 +33,7 @@ enum state {
 struct delivery {
     struct deliveries *all;
     void *owner;
+    delivery_direct_ended *direct_ended; /* NULL: it is a leg of the queue */
     enum state state;
     struct attempt attempt;
     struct target target;
@@ -60,7 +61,10 @@ struct delivery {
 static void give_back_for(struct delivery *d, int64_t wait_ms)
 {
     d->state = DELIVERY_OVER;
-    d->all->events->untried(d->owner, wait_ms);
+    if (d->direct_ended)
+        d->direct_ended(d->owner, NULL);
+    else
+        d->all->events->untried(d->owner, wait_ms);
 }
 
 static void give_back(struct delivery *d)
@@ -95,6 +99,10 @@ static void notice_body_got(struct queue_body *b, int status)
 /* Outcomes are in the recipients. */
 static void settle(struct delivery *d)
 {
+    if (d->direct_ended) {
+        d->direct_ended(d->owner, &d->attempt.mail.recipients[0].outcome);
+        return;
+    }
     outages_settled(d->all->outages, &d->attempt);
     d->verdict = verdict_reach(&d->attempt, d->all->metrics);
     d->state = DELIVERY_OVER;
@@ -119,7 +127,7 @@ static void settle_all(struct delivery *d, const struct smtp_outcome *o)
 
 static bool must_stop(const struct delivery *d)
 {
-    return d->all->ground->draining || (d->batch.sent && clock_steady_ms() > d->commit_by_ms);
+    return attempt_must_stop(&d->attempt) || (d->batch.sent && clock_steady_ms() > d->commit_by_ms);
 }
 
 /* Ends the attempt although recipients are left, which are due again at once. What was delivered must be committed. */
@@ -330,7 +338,8 @@ static void connected(struct pool_user *u, bool reused)
 static void parked(struct pool_user *u)
 {
     struct delivery *d = container_of(u, struct delivery, user);
-    d->all->events->yields(d->owner);
+    if (!d->direct_ended)
+        d->all->events->yields(d->owner);
 }
 
 static void failed(struct pool_user *u, enum queue_conn_trouble t, const struct smtp_outcome *o)
@@ -380,6 +389,10 @@ static bool confirm_try(struct delivery *d)
 static void confirm(struct pool_user *u)
 {
     struct delivery *d = container_of(u, struct delivery, user);
+    if (d->direct_ended) { /* it has no lease to lose */
+        queue_conn_commit(pool_conn(u));
+        return;
+    }
     d->state = DELIVERY_CONFIRM;
     d->confirm_until_ms = clock_steady_ms() + TOUCH_WAIT_MS;
     if (!confirm_try(d))
@@ -462,6 +475,7 @@ void delivery_cut(struct delivery *d)
     struct queue_conn *c = pool_conn(&d->user);
     if (d->state == DELIVERY_OVER)
         return;
+    d->attempt.is_cut = true;
     if (c) {
         queue_conn_cut(c, ERR_CANCELED, "the node is shutting down");
     } else if (d->state != DELIVERY_BODY) {
@@ -627,6 +641,20 @@ void delivery_begin(struct delivery *d)
     target_start(&d->target);
 }
 
+void delivery_begin_direct(struct delivery *d, struct slice recipient, delivery_direct_ended *ended)
+{
+    struct smtp_outcome o;
+    d->direct_ended = ended;
+    attempt_load_direct(&d->attempt, recipient, bytes_slice(d->body.bytes));
+    rcpt_batch_init(&d->batch, &d->attempt);
+    if (route_find(d->all->ground->plan.settings.routes, d->attempt.destination)->hold) {
+        outcome_set(&o, SMTP_DEFERRED, "4.3.2", "the route is on hold (queue.routes)");
+        settle_all(d, &o);
+    } else {
+        target_start(&d->target);
+    }
+}
+
 bool delivery_renew(struct delivery *d)
 {
     return d->notice && notice_renew(d->notice);
@@ -661,6 +689,7 @@ int deliveries_open(struct deliveries *all, struct ground *g, const struct deliv
 {
     *all = (struct deliveries){.ground = g, .events = c->events, .touch = {.ground = g, .came = touched}};
     list_init(&all->confirming);
+    list_init(&all->direct);
     queue_bodies_init(&all->bodies, g);
     all->outages = outages_new(all);
     all->keys = keyring_new();

@@ -46,6 +46,7 @@ struct deliveries {
     struct queue_metrics *metrics;
     struct keyring *keys;
     struct list confirming; /* wait for touch */
+    struct list direct;     /* direct.h, oldest first */
     bool capped;            /* somewhere there is no room for leases, as no more may go out (caps.h) */
     int64_t opened_ms;      /* steady: when that was last undone */
 };
@@ -70,6 +71,9 @@ void delivery_begin(struct delivery *d);           /* once */
 bool delivery_is_parked(const struct delivery *d); /* waits for a connection that others have */
 void delivery_cut(struct delivery *d);             /* the node stops: ends it soon */
 bool delivery_cut_overdue(struct delivery *d);     /* true: it took too long, and is cut */
+/* Instead of delivery_begin, for direct.h. `ended` replaces the events; its outcome is NULL if the delivery was cut. */
+typedef void delivery_direct_ended(void *owner, const struct smtp_outcome *o);
+void delivery_begin_direct(struct delivery *d, struct slice recipient, delivery_direct_ended *ended);
 /* Its outcome was refused as too late. True: it makes another, and is `over` once more. */
 bool delivery_renew(struct delivery *d);
 /* Its outcome is committed, and these vote by now (propose.voters). */

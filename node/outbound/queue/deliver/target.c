@@ -353,7 +353,7 @@ void target_next(struct target *t)
 {
     for (; t->address < t->address_n && !family_is_open(t, route_family_of(t->addresses[t->address])); t->address++)
         t->skipped = true;
-    if (t->attempt->ground->draining)
+    if (attempt_must_stop(t->attempt))
         t->events->end(t, NULL);
     else if (t->address < t->address_n)
         address_use(t);

@@ -1,0 +1,23 @@
+/* Turns the cluster's problems (node/cluster/problems.h) into the conditions of alert_incidents.h. Pure. */
+#ifndef NODE_MONITOR_ALERT_PROBLEMS_H
+#define NODE_MONITOR_ALERT_PROBLEMS_H
+
+#include "node/cluster/problems.h"
+#include "node/monitor/alert_incidents.h"
+
+struct alert_problems {
+    const struct replication_status *status;
+    const struct alert_ledger *ledger;
+    struct alert_observation *observation; /* `quorum` and `node` are read; `problems` and `away` are added to */
+};
+
+/* Adds the loss of the quorum, and drained nodes. */
+void alert_problems_begin(struct alert_problems *p);
+/* For problems_find, afterwards. Its argument is the struct. */
+problem_each alert_problems_add;
+
+bool alert_member_is_away(const struct member_status *m);
+/* A new string: valid UTF-8 without control characters, whatever the text. */
+json_t *alert_line(const char *text);
+
+#endif

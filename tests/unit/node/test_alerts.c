@@ -1,0 +1,372 @@
+/* Alerts in simulated time: from the members' status to the notifications of one channel, and their forms. */
+#include "node/monitor/alert_format.h"
+#include "node/monitor/alert_problems.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdio.h>
+
+#include <cmocka.h>
+
+enum { STEP_S = 5, NODES = 5, HOUR_S = 3600 };
+
+/* One node's view. */
+struct world {
+    struct replication_status status;
+    struct alert_ledger ledger;
+    struct alert_observation seen;
+    json_t *conditions;
+    bool channel_down, follows;
+    struct buf told; /* a subject on each line */
+};
+
+static void state_set(struct world *w, unsigned node, const char *state)
+{
+    struct member_status *m = &w->status.members[node - 1];
+    *m = (struct member_status){.role = 1, .reachable = strcmp(state, "unreachable") != 0};
+    snprintf(m->name, sizeof m->name, "n%u", node);
+    snprintf(m->state, sizeof m->state, "%s", state);
+}
+
+static int worlds_new(void **state)
+{
+    struct world *all = *state = mem_zalloc(2 * sizeof *all);
+    for (struct world *w = all; w < all + 2; w++) {
+        w->ledger.records = json_object();
+        w->conditions = json_object();
+        w->seen = (struct alert_observation){.problems = json_object(),
+                                             .away = json_object(),
+                                             .quorum = true,
+                                             .elapsed_ms = STEP_S * 1000LL,
+                                             .delay_ms = 60000,
+                                             .drain_ms = HOUR_S * 1000LL,
+                                             .clock_ms = 1800000000000,
+                                             .node = w == all ? "n1" : "n2",
+                                             .channels = json_pack("{s:b}", "hook", true)};
+        while (w->status.n < NODES)
+            state_set(w, ++w->status.n, "ok");
+    }
+    return 0;
+}
+
+static int worlds_free(void **state)
+{
+    struct world *all = *state;
+    for (struct world *w = all; w < all + 2; w++) {
+        json_decref(w->ledger.records);
+        json_decref(w->conditions);
+        json_decref(w->seen.problems);
+        json_decref(w->seen.away);
+        json_decref(w->seen.channels);
+        buf_close(&w->told);
+    }
+    mem_free(all);
+    return 0;
+}
+
+static void deliver(struct world *w)
+{
+    json_t *incidents = alert_ledger_list(&w->ledger, "incident"), *incident;
+    const char *group;
+    json_object_foreach(incidents, group, incident)
+    {
+        json_int_t rev = alert_incident_owed(&w->ledger, incident, "hook");
+        if (rev == 0)
+            continue;
+        struct buf mail = {0};
+        json_t *n = alert_notification(incident, rev, "c", "h");
+        alert_format_mail(n, &mail);
+        struct slice text = slice_from(buf_slice(&mail), strlen("[Merlion] "));
+        buf_append_slice(&w->told, slice_first(text, slice_find(text, '\n') + 1));
+        alert_incident_sent(&w->ledger, incident, "hook", rev);
+        json_decref(n);
+        buf_close(&mail);
+    }
+    json_decref(incidents);
+}
+
+static void assert_text(struct buf *text, const char *expected)
+{
+    buf_append_byte(text, 0);
+    assert_string_equal((const char *)buf_slice(text).p, expected);
+    buf_close(text);
+}
+
+static void pass(struct world *w, int seconds, const char *expected)
+{
+    struct alert_problems p = {&w->status, &w->ledger, &w->seen};
+    for (; seconds > 0; seconds -= STEP_S) {
+        w->seen.clock_ms += w->seen.elapsed_ms;
+        json_object_clear(w->seen.problems);
+        json_object_clear(w->seen.away);
+        alert_problems_begin(&p);
+        for (unsigned i = 0; i < NODES; i++)
+            problems_find_member(&w->status.members[i], alert_problems_add, &p);
+        alert_conditions_advance(w->conditions, &w->ledger, &w->seen);
+        if (!w->follows)
+            alert_incidents_decide(w->conditions, &w->ledger, &w->seen);
+        if (!w->follows && !w->channel_down)
+            deliver(w);
+    }
+    assert_text(&w->told, expected);
+}
+
+static void spend(struct world *w, unsigned node, const char *state, int seconds, const char *expected)
+{
+    state_set(w, node, state);
+    pass(w, seconds, expected);
+}
+
+static void exchange(struct world *w)
+{
+    for (int i = 0; i < 2; i++) {
+        json_t *packed = alert_ledger_pack(&w[i].ledger);
+        alert_ledger_merge(&w[1 - i].ledger, packed);
+        json_decref(packed);
+    }
+    assert_true(json_equal(w[0].ledger.records, w[1].ledger.records));
+}
+
+static void drain(struct world *w, unsigned node, bool on)
+{
+    alert_ledger_put(&w->ledger, "drain", w->status.members[node - 1].name, json_pack("{s:b}", "on", on));
+}
+
+static void silence(struct world *w, bool all)
+{
+    json_int_t now = w->seen.clock_ms;
+    alert_ledger_put(&w->ledger, "silence", NULL,
+                     json_pack("{s:I, s:I, s:b}", "from_ms", now, "until_ms", now + HOUR_S * 1000LL, "all", all));
+}
+
+#define LOST "WARNING: n3 is unreachable\n"
+#define BACK "RESOLVED: n3 is unreachable\n"
+#define NO_QUORUM(node) ": Quorum lost: " node " has no contact with a majority of the nodes"
+
+static void alerts_after_the_delay_and_ends_after_it(void **state)
+{
+    struct world *w = *state;
+    spend(w, 3, "unreachable", 60, "");
+    pass(w, STEP_S, LOST);
+    pass(w, HOUR_S, "");
+    spend(w, 3, "ok", 55, "");
+    spend(w, 3, "no-answer", 120, "");
+    spend(w, 3, "ok", 60, "");
+    pass(w, STEP_S, BACK);
+    const json_t *incident = alert_ledger_get(&w->ledger, "incident", "service");
+    assert_int_equal(alert_number(incident, "ended_ms") - alert_number(incident, "since_ms"), (HOUR_S + 240) * 1000);
+    pass(w, HOUR_S, "");
+    assert_int_equal(json_object_size(w->conditions), 0);
+}
+
+static void flapping_is_quiet_but_a_crash_loop_is_not(void **state)
+{
+    for (int i = 0; i < 50; i++) {
+        spend(*state, 3, "unreachable", 40, "");
+        spend(*state, 3, "ok", 30, "");
+    }
+    for (int i = 0; i < 50; i++) {
+        spend(*state, 3, "unreachable", 50, i == 1 ? LOST : "");
+        spend(*state, 3, "ok", 5, "");
+    }
+}
+
+static void slow_flapping_becomes_one_incident(void **state)
+{
+    for (int i = 0; i < 20; i++) {
+        spend(*state, 3, "unreachable", 120, i < 3 ? LOST : "");
+        spend(*state, 3, "ok", 300, i < 2 ? BACK : "");
+    }
+    pass(*state, 900, BACK);
+}
+
+static void rolling_restarts_do_not_add_up(void **state)
+{
+    for (unsigned node = 1; node <= NODES; node++) {
+        spend(*state, node, "unreachable", 55, "");
+        state_set(*state, node, "ok");
+    }
+}
+
+static void a_drain_is_quiet_until_it_is_forgotten(void **state)
+{
+    drain(*state, 3, true);
+    spend(*state, 3, "unreachable", HOUR_S / 2, "");
+    drain(*state, 3, false);
+    spend(*state, 3, "ok", 120, "");
+    drain(*state, 3, true);
+    spend(*state, 3, "draining", HOUR_S, "");
+    pass(*state, STEP_S, "WARNING: n3 is still drained\n");
+}
+
+static void draining_all_nodes_is_grave(void **state)
+{
+    for (unsigned node = 1; node <= NODES; node++)
+        drain(*state, node, true);
+    pass(*state, 65, "CRITICAL: n1 is still drained, and no node serves clients\n");
+}
+
+static void grave_trouble_breaks_through_maintenance(void **state)
+{
+    drain(*state, 2, true);
+    silence(*state, false);
+    spend(*state, 3, "unreachable", 600, "");
+    spend(*state, 2, "disk-full", 65, "CRITICAL: n2 is out of disk space\n");
+}
+
+static void a_silence_ends_even_if_the_clock_goes_back(void **state)
+{
+    struct world *w = *state;
+    for (int i = 0; i < 2; i++) {
+        silence(&w[i], true);
+        spend(&w[i], 3, "disk-full", HOUR_S - 60, "");
+        w[i].seen.clock_ms -= i * 86400000LL;
+        pass(&w[i], 60, "CRITICAL: n3 is out of disk space\n");
+    }
+}
+
+static void a_quorum_loss_is_one_incident(void **state)
+{
+    struct world *w = *state;
+    spend(w, 3, "unreachable", 10, "");
+    spend(w, 4, "no-answer", 10, "");
+    w->seen.quorum = false;
+    state_set(w, 1, "no-leader");
+    spend(w, 5, "unreachable", 600, "CRITICAL" NO_QUORUM("n1") " (and 3 more)\n");
+    w->seen.quorum = true;
+    for (unsigned node = 1; node <= NODES; node++)
+        spend(w, node, "ok", 10, "");
+    pass(w, 600, "RESOLVED" NO_QUORUM("n1") " (and 3 more)\n");
+}
+
+static void an_open_incident_hides_no_new_trouble(void **state)
+{
+    struct world *w = *state;
+    spend(w, 3, "unreachable", 600, LOST);
+    for (int i = 0; i < 2; i++) {
+        spend(w, 4, "unreachable", 600, "WARNING (update): n3 is unreachable (and 1 more)\n");
+        spend(w, 4, "ok", 600, "");
+    }
+    w->seen.quorum = false;
+    pass(w, 600, "CRITICAL (update)" NO_QUORUM("n1") " (and 1 more)\n");
+    w->seen.quorum = true;
+    pass(w, 600, "WARNING (update): n3 is unreachable\n");
+}
+
+static void a_shared_problem_is_one_alert_and_outlasts_its_nodes(void **state)
+{
+    struct world *w = *state;
+    for (unsigned i = 1; i < 3; i++)
+        member_problems_add(&w->status.members[i].problems, "future-code", "it is odd: look");
+    pass(w, 600, "WARNING: n2: it is odd\n");
+    state_set(w, 2, "ok");
+    spend(w, 3, "unreachable", 600, LOST);
+    spend(w, 3, "ok", 600, "RESOLVED: n2: it is odd\n" BACK);
+}
+
+static void another_node_takes_over(void **state)
+{
+    struct world *w = *state;
+    w[1].follows = true;
+    spend(&w[0], 3, "unreachable", 65, LOST);
+    spend(&w[1], 3, "unreachable", 65, "");
+    exchange(w);
+    w[1].follows = false;
+    pass(&w[1], 600, "");
+    json_object_clear(w[1].conditions); /* a restart */
+    pass(&w[1], 600, "");
+    spend(&w[1], 3, "ok", 600, BACK);
+    exchange(w);
+    spend(&w[0], 3, "ok", 600, "");
+}
+
+static void both_sides_of_a_partition_end_one_incident(void **state)
+{
+    struct world *w = *state;
+    spend(&w[0], 2, "unreachable", 600, "WARNING: n2 is unreachable\n");
+    w[1].seen.quorum = false;
+    pass(&w[1], 600, "CRITICAL" NO_QUORUM("n2") "\n");
+    exchange(w);
+    spend(&w[0], 2, "ok", 600, "RESOLVED: n2 is unreachable\n");
+}
+
+static void a_channel_catches_up_but_a_new_one_gets_no_history(void **state)
+{
+    struct world *w = *state;
+    w->channel_down = true;
+    spend(w, 3, "unreachable", 600, "");
+    assert_int_equal(alert_incident_owed(&w->ledger, alert_ledger_get(&w->ledger, "incident", "service"), "new"), 2);
+    spend(w, 3, "ok", 600, "");
+    assert_int_equal(alert_incident_owed(&w->ledger, alert_ledger_get(&w->ledger, "incident", "service"), "new"), 0);
+    w->channel_down = false;
+    pass(w, 600, LOST BACK);
+}
+
+static void assert_json(json_t *value, const char *part)
+{
+    struct buf text = {0};
+    alert_json_write(value, &text);
+    buf_append_byte(&text, 0);
+    if (!strstr((const char *)buf_slice(&text).p, part))
+        fail_msg("%s lacks %s", (const char *)buf_slice(&text).p, part);
+    buf_close(&text);
+    json_decref(value);
+}
+
+static void version_1_of_the_ledger_is_read(void **state)
+{
+    static const char golden[] =
+        "{\"version\":1,\"records\":{\"incident/service\":{\"group\":\"service\",\"id\":\"service-1\",\"first_rev\":2,"
+        "\"rev\":2,\"problems\":{\"away n3\":{\"group\":\"service\",\"title\":\"n3 is unreachable\"}}},"
+        "\"sent/service/hook\":{\"rev\":2},\"future\":{\"rev\":1}}}";
+    struct world *w = *state;
+    json_t *packed = json_loads(golden, 0, NULL);
+    alert_ledger_merge(&w->ledger, NULL);
+    alert_ledger_merge(&w->ledger, packed);
+    assert_json(alert_ledger_pack(&w->ledger), golden);
+    pass(w, 600, BACK);
+    json_decref(packed);
+}
+
+static void texts_stay_text(void **state)
+{
+    struct world *w = *state;
+    member_problems_add(&w->status.members[0].problems, "x", "<!channel> & [a](b)\r\nBcc \xff{{TIME(1)}}");
+    pass(w, 65, "WARNING: n1: <!channel> & [a](b)  Bcc ?{{TIME(1)}}\n");
+    json_t *n = alert_notification(alert_ledger_get(&w->ledger, "incident", "x"), 2, "c", "h");
+    assert_json(alert_format_slack(n), "{\"text\":\"[Merlion] WARNING: n1: &lt;!channel&gt; &amp; [a](b)");
+    assert_json(alert_format_slack(n), "{\"type\":\"plain_text\",\"text\":\"n1: &lt;!channel&gt; &amp; ");
+    assert_json(alert_format_teams(n), "{\"type\":\"TextRun\",\"text\":\"n1: <!channel> & [a](b)  Bcc ?{\"},"
+                                       "{\"type\":\"TextRun\",\"text\":\"{TIME(1)}}\"}");
+    assert_json(
+        alert_format_alertmanager(n, false, 0),
+        "[{\"labels\":{\"alertname\":\"MerlionIncident\",\"cluster\":\"c\",\"group\":\"x\",\"incident\":\"x-1\","
+        "\"severity\":\"ticket\"},");
+    json_decref(n);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, worlds_new, worlds_free)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(alerts_after_the_delay_and_ends_after_it),
+        TEST(flapping_is_quiet_but_a_crash_loop_is_not),
+        TEST(slow_flapping_becomes_one_incident),
+        TEST(rolling_restarts_do_not_add_up),
+        TEST(a_drain_is_quiet_until_it_is_forgotten),
+        TEST(draining_all_nodes_is_grave),
+        TEST(grave_trouble_breaks_through_maintenance),
+        TEST(a_silence_ends_even_if_the_clock_goes_back),
+        TEST(a_quorum_loss_is_one_incident),
+        TEST(an_open_incident_hides_no_new_trouble),
+        TEST(a_shared_problem_is_one_alert_and_outlasts_its_nodes),
+        TEST(another_node_takes_over),
+        TEST(both_sides_of_a_partition_end_one_incident),
+        TEST(a_channel_catches_up_but_a_new_one_gets_no_history),
+        TEST(version_1_of_the_ledger_is_read),
+        TEST(texts_stay_text),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
