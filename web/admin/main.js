@@ -2,6 +2,7 @@
 
 import { start } from "../lib/shell.js";
 import { accessScreen } from "./access.js";
+import { alertsScreen } from "./alerts.js";
 import { aliasesScreen } from "./aliases.js";
 import { auditScreen } from "./audit.js";
 import { backupsScreen } from "./backups.js";
@@ -24,7 +25,7 @@ start({
   needsRole: true,
   link: { label: "My account", href: "/account/" },
   groups: [
-    { screens: [healthScreen, uptimeScreen] },
+    { screens: [healthScreen, alertsScreen, uptimeScreen] },
     { title: "Accounts", screens: [usersScreen, aliasesScreen, domainsScreen, importScreen, directoryScreen] },
     { title: "Mail", screens: [queueScreen, traceScreen, junkScreen, sendersScreen, deletedScreen, purgeScreen] },
     { title: "System", screens: [backupsScreen, accessScreen, settingsScreen, auditScreen] },

@@ -31,6 +31,7 @@ GONE, NO_DOMAIN, NO_NODE = {"address": "$gone"}, {"name": "none.example"}, {"nam
 EXPECTED = {
     "probe": ("A", {}),
     "status": ("A", {}), "cluster health": ("A", {}), "health events": ("A", {}), "verify": ("A", {}), "upgrade": ("A", {}),
+    "alert list": ("A", {}), "alert test": ("", {}), "alert silence": ("", {"duration": "0"}),
     "cluster time": ("DHA*", {}), "cluster confirm-time": ("", {}),
     "member list": ("A", {}), "backup status": ("A", {}), "certificate list": ("A", {}), "token list": ("A", {}),
     "settings list": ("A", {}), "settings get": ("A", {"name": "postmaster"}),

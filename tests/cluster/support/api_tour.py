@@ -239,6 +239,10 @@ def members(t, api, cluster):
     api.call("member add", name="node4", address=unused)
     api.call("member replace", old="node4", name="node5", address=unused)
     check(api.call("uptime", month="last", time_zone="+08:00")["since"].endswith("-01T00:00:00+08:00"), "the month ignores the zone")
+    api.call("settings set", name="alert.webhooks", value=f"json http://{unused}/")
+    check(api.call("alert test")["failed"], "a webhook without a server passes the test")
+    check(api.call("alert silence", duration="1m")["silenced_until_ms"] == api.call("alert list")["silenced_until_ms"], "no silence")
+    api.call("settings set", name="alert.webhooks", value="")
     check(api.call("cluster time")["time_zone"] == "UTC", "the default time zone is not UTC")
     for operation in ("status", "cluster health"):
         api.call(operation)

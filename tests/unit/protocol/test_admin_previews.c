@@ -13,6 +13,7 @@
 
 /* They destroy no mail, and lock out no user. */
 static const char *const harmless[] = {
+    "alert silence", "alert test",
     "alias add", "alias permit", "alias revoke", "alias set",
     "backup", "restore", "user restore", "storage backup restore", "storage backup run", "storage backup set",
     "certificate renew", "cluster init", "cluster join", "cluster renew",
