@@ -16,6 +16,7 @@ enum {
     LEAST_PAUSE_MS = 2000,
     WRITE_WAIT_MS = 2000,
     CLOCK_STEP_MS = 2000,
+    FAILURES_MAX = 16,
 };
 
 struct uptime {
@@ -27,7 +28,8 @@ struct uptime {
     int64_t clock_offset_ms; /* at the last sample */
     struct health_report *health;
     struct health_report_request request;
-    struct buf failures; /* struct probe_sample; they wait for that request */
+    struct probe_sample failures[FAILURES_MAX]; /* wait for that request, to be added again with a fuller cause */
+    unsigned failure_n;
 
     /* The writer's. */
     struct rounds rounds;
@@ -205,10 +207,9 @@ static void health_got(struct health_report_request *request, json_t *health)
 {
     struct uptime *u = container_of(request, struct uptime, request);
     struct buf series = {0};
-    for (struct probe_sample s; buf_len(&u->failures); buf_consume(&u->failures, sizeof s)) {
-        memcpy(&s, buf_slice(&u->failures).p, sizeof s);
-        uptime_sample_add(&s, health, &series);
-    }
+    for (unsigned i = 0; i < u->failure_n; i++)
+        uptime_sample_add(&u->failures[i], health, &series);
+    u->failure_n = 0;
     pending_add(u, &series);
 }
 
@@ -242,10 +243,10 @@ static void sampled(void *arg, const struct probe_sample *s)
     pthread_mutex_unlock(&u->lock);
     uptime_sample_add(s, NULL, &series);
     pending_add(u, &series);
-    if (!uptime_sample_has(s, PROBE_DOWN))
+    if (!uptime_sample_has(s, PROBE_DOWN) || u->failure_n == FAILURES_MAX)
         return;
-    buf_append(&u->failures, s, sizeof *s);
-    if (buf_len(&u->failures) == sizeof *s)
+    u->failures[u->failure_n++] = *s;
+    if (u->failure_n == 1)
         health_report_get(u->health, &u->request);
 }
 
@@ -300,7 +301,6 @@ void uptime_free(struct uptime **u)
 {
     if (!*u)
         return;
-    buf_close(&(*u)->failures);
     buf_close(&(*u)->pending.series);
     pthread_mutex_destroy(&(*u)->lock);
     mem_free(*u);

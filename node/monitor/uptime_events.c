@@ -11,6 +11,7 @@ __attribute__((format(printf, 4, 5))) static void event_add(struct buf *series, 
     char text[2 * UPTIME_TEXT_MAX];
     va_list args;
     va_start(args, format);
+    // NOLINTNEXTLINE(clang-analyzer-valist.Uninitialized): a false positive
     (void)vsnprintf(text, sizeof text, format, args);
     va_end(args);
     uptime_series_add_event(series, time_ms / 1000, kind, text);

@@ -215,6 +215,8 @@ void uptime_record_merge(struct slice a, struct slice b, struct buf *out)
 bool uptime_series_next(struct slice *series, uint32_t *hour_r, struct slice *record_r)
 {
     struct reader in = {.in = *series};
+    if (series->n == 0)
+        return false;
     *hour_r = read_u32(&in);
     *record_r = read_bytes(&in, RECORD_MAX);
     if (!in.failed)

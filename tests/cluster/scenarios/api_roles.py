@@ -32,7 +32,7 @@ EXPECTED = {
     "probe": ("A", {}),
     "status": ("A", {}), "cluster health": ("A", {}), "health events": ("A", {}), "verify": ("A", {}), "upgrade": ("A", {}),
     "alert list": ("A", {}), "alert test": ("", {}), "alert silence": ("", {"duration": "0"}),
-    "cluster time": ("DHA*", {}), "cluster confirm-time": ("", {}),
+    "uptime": ("A", {}), "cluster time": ("DHA*", {}), "cluster confirm-time": ("", {}),
     "member list": ("A", {}), "backup status": ("A", {}), "certificate list": ("A", {}), "token list": ("A", {}),
     "settings list": ("A", {}), "settings get": ("A", {"name": "postmaster"}),
     "settings add": ("", {"name": "unknown", "entries": ["1"]}), "settings remove": ("", {"name": "unknown", "entries": ["1"]}),

@@ -67,13 +67,15 @@ def crashes(cluster):
 
 def replace_all(cluster):
     cluster.machines_add(3)
-    for old, new in zip(cluster.nodes[:3], cluster.nodes[3:]):
+    pairs = list(zip(cluster.nodes[:3], cluster.nodes[3:]))
+    for old, new in pairs:
         token = json.loads(old.ctl("member", "add", new.name, f"{new.host}:{new.port['peer']}", "--json").stdout)["token"]
         new.start()
         new.ctl("cluster", "join", text=token + "\n")
+    for old, new in pairs:
         wait_for(new.ready, 60, f"{new.name} does not serve")
-        wait_for(lambda: new.ctl("member", "remove", old.name, "--yes", "--wait", ok=False).returncode == 0, 60, f"{old.name} stays", every=0.3)
-        old.stop()
+        wait_for(lambda: new.ctl("member", "remove", old.name, "--yes", "--wait", ok=False).returncode == 0, 60, f"{old.name} stays")
+        old.kill()
     del cluster.nodes[:3]
 
 

@@ -256,7 +256,7 @@ static void test_csv_keeps_text(void **state)
     uptime_report_csv(report, &csv);
     buf_append_byte(&csv, 0);
     assert_non_null(
-        strstr((const char *)buf_slice(&csv).p,
+        strstr((const char *)csv.base,
                "\nincident,\"outage\",imap,\"2026-11-01T00:00:00+00:00\",10,,,,,,,,\"'=1,\"\"2\"\"\\u000a\"\n"));
     buf_close(&csv);
 }
