@@ -2,6 +2,7 @@
 
 Each fault is a generator, which breaks something, yields, and repairs it without sending mail or logging in. Other scenarios break
 the disk (disk-full), filters (filters), the bucket (storage-commands), ACME (certificates) and the journal (accounts)."""
+import base64
 import contextlib
 import functools
 import itertools
@@ -53,7 +54,7 @@ class World:
 
     def offer(self, recipient):
         """Returns the reply code that a remote sender gets for RCPT."""
-        with smtplib.SMTP(self.node.host, self.node.port["smtp"], "mx.far.example", timeout=60) as client:
+        with smtplib.SMTP(self.node.host, self.node.port["smtp"], "mx.far.example", timeout=60, source_address=("127.0.0.2", 0)) as client:
             client.mail("sam@far.example")
             return client.rcpt(recipient)[0]
 
@@ -170,7 +171,9 @@ def files_run_out(w):
 
 
 def backup_is_damaged(finder, w):
-    directory = w.t.folder(finder)
+    directory, client = w.t.folder(finder), Submit(w.node, w.user)
+    client.send(w.user, [w.user], message(finder, w.user, w.user) + base64.encodebytes(os.urandom(9000)).replace(b"\n", b"\r\n"))
+    client.quit()
     w.ctl("backup", directory)
     for path in pathlib.Path(directory).rglob("*"):
         if path.is_file() and "points" not in path.parts and path.stat().st_size > 1000:
@@ -187,13 +190,13 @@ GROUPS = [
      (directory_is_down, "directory-unavailable", True)],
     [(smarthost_refuses_login, "smarthost-login-refused", True),
      (smarthost_is_down, "smarthost-unavailable", True),
-     (smarthost_has_wrong_certificate, "smarthost-unavailable", True),
-     (old_server_refuses, "old-server-unavailable", False)],
+     (smarthost_has_wrong_certificate, "smarthost-unavailable", True)],
     [(port_is_blocked, "outbound-blocked", True),
      (all_mail_is_deferred, "outbound-deferred", False)],
     [(provider_has_no_keys, "oidc-provider-failing", False)],
     [(files_run_out, "file-limit", True),
-     (connections_run_out, "connection-limit", True),
+     (connections_run_out, "connection-limit", True)],
+    [(old_server_refuses, "old-server-unavailable", False),
      (functools.partial(backup_is_damaged, "drill"), "backup-drill-failed", False),
      (functools.partial(backup_is_damaged, "verify"), "backup-directory-damaged", False)],
 ]
