@@ -228,7 +228,9 @@ MUTANTS = {
     "removed-user-stays-a-target": [("store/apply/unlink.c", "r.kind == ADDRESS_ALIAS && list_filter(", "false && list_filter(")],
     "emptied-alias-stays-a-target": [("store/apply/removal_sweep.c", "if (emptied) {", "if (false) {")],
     "old-login-survives-a-new-target": [("store/apply/op_alias.c", "&& !slice_eq(old, targets) &&", "&& false &&")],
-    "emptied-senders-become-the-default": [("store/apply/unlink.c", "words.n > 0 ? words : SLICE_LITERAL(NOBODY)", "words")],
+    "emptied-senders-become-the-default": [("store/apply/unlink.c", "or_emptied(p, words)", "words")],
+    # Format 5: the references to a removed alias (plan.rename).
+    "removed-alias-stays-a-target": [("store/apply/op_alias.c", "&& !keep_references &&", "&& !keep_references && false &&")],
     # Format 3: renames and domain aliases (plan.rename).
     "unmoved-address-not-found": [("store/tables/domain_record.c", "if (exact_get(t, unmoved, &value))",
                                    "if (false && exact_get(t, unmoved, &value))")],
