@@ -1,9 +1,9 @@
 #include "node/outbound/forward.h"
 
+#include "base/domain_part.h"
 #include "base/hash.h"
 #include "base/log.h"
 #include "protocol/mime/compose.h"
-#include "store/address.h"
 #include "store/domains.h"
 
 #include <ctype.h>
@@ -17,7 +17,7 @@ static const char name[] = "queue.srs", key[] = SRS_SETTING_SECRET;
 /* As A-labels in lower case. */
 static struct slice canonical_domain_of(struct slice address, char text[ADDRESS_TEXT_MAX])
 {
-    address_ascii(address_domain(address), text);
+    address_ascii(domain_part(address), text);
     for (char *c = text; *c; c++)
         *c = (char)tolower((unsigned char)*c);
     return slice_str(text);
@@ -34,7 +34,7 @@ static struct slice owner_of(struct store_view *v, struct slice address, char te
 
 bool forward_sender_is_local(struct store_view *v, struct slice sender)
 {
-    return srs_domain_is_local(v, address_domain(sender));
+    return srs_domain_is_local(v, domain_part(sender));
 }
 
 /* With its secret in the open: buf_wipe it. False: there is none, or it does not open now. */
@@ -75,8 +75,7 @@ static struct forwarder forwarder_choose(struct store_view *v, const struct forw
 {
     struct forwarder best = forwarder_of(v, f, f->aliases[0]);
     for (size_t i = 1; i < f->alias_n; i++) {
-        if (address_domain(f->aliases[i]).n == 0 ||
-            slice_eq(address_domain(f->aliases[i]), address_domain(f->aliases[i - 1])))
+        if (domain_part(f->aliases[i]).n == 0 || slice_eq(domain_part(f->aliases[i]), domain_part(f->aliases[i - 1])))
             continue;
         struct forwarder by = forwarder_of(v, f, f->aliases[i]);
         if (!best.domain[0] || by.is_author < best.is_author ||
@@ -165,7 +164,7 @@ enum srs forward_back(struct replication *r, struct store_view *v, struct slice 
     if (slice_istarts(address, SLICE_LITERAL(NO_RETURN)) && forward_sender_is_local(v, address))
         return SRS_WRONG;
     if (slice_istarts(address, SLICE_LITERAL("SRS0=")) && setting_open(r, v, &s)) {
-        struct slice domain = s.domain.n > 0 ? s.domain : address_domain(address);
+        struct slice domain = s.domain.n > 0 ? s.domain : domain_part(address);
         if (srs_domain_is_local(v, domain))
             found = srs_read(address, domain, s.secret, replication_trusted_ms(r), out);
     }
