@@ -295,10 +295,12 @@ static enum ctl_exit run(struct talk *t)
 static bool agreed(struct talk *t, const char *question, const json_t *preview)
 {
     struct err_detail detail = {{0}};
-    if (preview_is_wanted(t->o) && preview_print(preview) && !question)
-        question = "Continue?";
-    int rv = question && !t->o->yes ? confirm(question, &detail) : 0;
+    int rv = preview_wanted(t->o, question != NULL, &detail);
 
+    if (rv > 0 && preview_print(preview) && !question)
+        question = "Continue?";
+    if (rv >= 0)
+        rv = question && !t->o->yes ? confirm(question, &detail) : 0;
     if (rv != 0)
         t->code = ctl_fail(t->o, rv, detail.text, NULL);
     return rv == 0;

@@ -5,6 +5,8 @@
 #include "ctl/run.h"
 #include "ctl/show.h"
 
+#include <stdlib.h>
+
 static long long number(const json_t *effect, const char *key)
 {
     return json_integer_value(json_object_get(effect, key));
@@ -71,9 +73,36 @@ bool preview_print(const json_t *preview)
     return warns;
 }
 
-bool preview_is_wanted(const struct options *o)
+/* `cluster time` needs no quorum. Releases before 0.5.0 lack it, and 0.5.0 lacks the field. */
+static int cluster_wants_questions(const struct options *o, struct err_detail *e)
 {
-    return !o->yes && !o->json && prompt_is_interactive();
+    struct connection c;
+    struct admin_answer answer = {0};
+    int rc = connection_open(&c, o, o->timeout_s, e);
+
+    if (rc)
+        return rc;
+    rc = connection_ask(&c, "cluster time", NULL, &answer, e);
+    if (rc == 0 && answer.kind == ADMIN_OK)
+        rc = !json_is_false(json_object_get(answer.data, "confirm"));
+    else if (rc == 0 && exit_of_error(answer.code) == CTL_UNAVAILABLE)
+        rc = err_set(e, answer.code, "%s", answer.text);
+    admin_answer_close(&answer);
+    connection_close(&c);
+    return rc;
+}
+
+int preview_wanted(const struct options *o, bool asks_anyway, struct err_detail *e)
+{
+    const char *choice = getenv("MERLION_CONFIRM");
+
+    if (o->yes || o->json || !prompt_is_interactive())
+        return 0;
+    if (!choice || !*choice)
+        return asks_anyway ? 1 : cluster_wants_questions(o, e);
+    if (strcmp(choice, "yes") != 0 && strcmp(choice, "no") != 0)
+        return err_set(e, ERR_INVALID, "MERLION_CONFIRM must be yes or no");
+    return asks_anyway || strcmp(choice, "yes") == 0;
 }
 
 static int preview_ask(const struct options *o, struct admin_answer *answer_r, struct err_detail *e)
@@ -119,7 +148,11 @@ static bool warning_print(const struct options *o)
 
 int preview_confirm(const struct options *o, const char *question, struct err_detail *e)
 {
-    if (preview_is_wanted(o) && has_preview(o) && warning_print(o) && !question)
+    int wanted = has_preview(o) ? preview_wanted(o, question != NULL, e) : 0;
+
+    if (wanted < 0)
+        return wanted;
+    if (wanted && warning_print(o) && !question)
         question = "Continue?";
     return question && !o->yes ? confirm(question, e) : 0;
 }

@@ -6,8 +6,10 @@
 
 /* Appends a line for each effect. Returns false if the preview has nothing to warn of. */
 bool preview_write(const json_t *preview, struct buf *out);
-/* Whether questions that scripts do not expect may be asked: input and output are a terminal, without --json and --yes. */
-bool preview_is_wanted(const struct options *o);
+/* Whether questions that scripts do not expect may be asked: input and output are a terminal, without --json and --yes.
+ * Unless the command asks anyway, MERLION_CONFIRM or else the setting mailctl.confirm must allow it.
+ * Returns 1, 0, or an error if the node cannot be asked: the command must then fail. */
+int preview_wanted(const struct options *o, bool asks_anyway, struct err_detail *e);
 /* Prints a preview. Returns false if it has nothing to warn of. */
 bool preview_print(const json_t *preview);
 

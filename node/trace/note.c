@@ -230,7 +230,6 @@ uint64_t note_key_by_command(void)
     return key_of(KEY_COMMAND, (struct slice){0});
 }
 
-/* What follows the last "@"; empty if there is none. */
 /* The same address without what is between "+" and "@"; empty when nothing is. */
 static struct slice detail_cut(struct slice address, uint8_t out[NOTE_TEXT_MAX])
 {

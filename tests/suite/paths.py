@@ -18,6 +18,8 @@ STEPS_OF = {
     "ctl/source/": "import-files migrate*",
     "ctl/wait": "member-removal operator",
     "deploy/": "+package balancer confined probe",
+    "deploy/haproxy.cfg": "balancer balancer-pair",
+    "deploy/keepalived.conf": "balancer-pair",
     "deploy/haproxy-sites.cfg": "site-balancers",
     "dev/package": "+package",
     "docs/guide/installation.md": "+package",

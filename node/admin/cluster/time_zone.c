@@ -2,6 +2,7 @@
 #include "node/admin/cluster/time_zone.h"
 
 #include "node/admin/admin.h"
+#include "node/cluster/notices.h"
 #include "protocol/admin/date.h"
 
 enum { FORMAT_TIME_ZONE = 4 };
@@ -24,6 +25,7 @@ static void cluster_time(struct admin_call *c)
         return;
     json_t *data = json_pack("{s:I, s:o}", "time_ms", (json_int_t)replication_clock_ms(c->host->services->replication),
                              "time_zone", admin_text(setting_value(v, SETTING_TIME_ZONE)));
+    json_object_set_new(data, "confirm", json_boolean(confirmations_are_on(v)));
     store_view_close(&v);
     admin_ok(c, data);
 }
@@ -35,9 +37,10 @@ ADMIN_OPERATION(cluster_time, 55, cluster_time,
     .name = "cluster time",
     .looks = true,
     .summary = "Show the cluster's time and time zone",
-    .about = "mailctl prints times in the zone of the setting `time_zone`, unless --time-zone names another.",
+    .about = "mailctl prints times in the zone of the setting `time_zone`, unless --time-zone names another. With --json, "
+             "`confirm` is the effect of the setting `mailctl.confirm`.",
     .manual = "guide/mailctl.md",
     .examples = "mailctl cluster time\nmailctl cluster time --time-zone Europe/Berlin\n",
     .columns = {{"time_ms", "TIME", ADMIN_MOMENT}, {"time_zone", "TIME ZONE", ADMIN_TEXT}},
-    .route = {"GET", "/cluster/time", "{time_ms:int, time_zone}"},
+    .route = {"GET", "/cluster/time", "{time_ms:int, time_zone, confirm?:bool}"},
     .access = {.roles = STAFF, .flags = RULE_FILTERED})

@@ -109,6 +109,11 @@ def questions(t, node, ann):
     node.ctl("user", "retention", ann, "60")
     status, shown = at_terminal(node, "y", "user", "retention", ann, "50")
     check(status == 0 and "Continue?" in shown and ask(node, "user", "show", ann)["retention_days"] == 50, f"{status}: {shown}")
+    for days, (setting, variable, asks) in enumerate((("no", "", False), ("no", "yes", True), ("yes", "no", False), ("yes", "", True))):
+        node.ctl("settings", "set", "mailctl.confirm", setting)
+        status, shown = at_terminal(node, "no", "user", "retention", ann, str(40 - days), MERLION_CONFIRM=variable)
+        check((status, "Continue?" in shown) == (5 * asks, asks), f"setting {setting}, variable {variable}: {status}: {shown}")
+    check(at_terminal(node, "no", "user", "remove", ann, MERLION_CONFIRM="no")[0] == 5, "a removal does not ask")
     check("in bytes" in node.ctl("user", "quota", ann, "5").stderr, "five bytes get no warning")
     check(node.ctl("user", "quota", ann, "5G").stderr == "", "five gigabytes get a warning")
 

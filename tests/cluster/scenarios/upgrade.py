@@ -19,6 +19,7 @@ from support.ledger import Ledger
 from support.load import Load
 from support.mail import Imap, Smtp, Uncertain
 from support.sink import Sink
+from support.terminal import at_terminal
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 
@@ -213,6 +214,15 @@ def quarantine_deferred(t, node, user):
     node.ctl("alias", "remove", alias, "--yes")
 
 
+def questions_follow_age(node, user, asks):
+    """Scripts for releases before format 4 expect no question on a terminal."""
+    status, shown = at_terminal(node, "no", "user", "lock", user)
+    check((status, "Continue?" in shown) == (5 * asks, asks), f"user lock: {status}: {shown}")
+    node.ctl("user", "unlock", user)
+    notices = json.loads(node.ctl("status", "--json", ok=False).stdout)["notices"]
+    check(("confirmations-off" in str(notices)) != asks, f"notices: {notices}")
+
+
 def releases_live_on(t):
     """What nodes of earlier releases left behind: this build has the same users, mail, UIDs, flags and secrets, and reads their backups."""
     archives = sorted(glob.glob(os.path.join(os.path.dirname(HERE), "releases", "*.tar.xz")))
@@ -243,7 +253,9 @@ def releases_live_on(t):
         deprecated_metrics_agree(node)
         before, attachments = upgrade(node), []
         attachments_follow_format(node, users[0], attachments)
+        questions_follow_age(node, users[0], before["format"] >= 4)
         node.ctl("upgrade", "finalize", "--yes")
+        questions_follow_age(node, users[0], before["format"] >= 4)
         attachments_follow_format(node, users[0], attachments)
         if before["format"] < 4:
             audit_is_replicated(node, "audited.example")
