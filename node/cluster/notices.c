@@ -4,6 +4,7 @@
 #include "node/settings/settings.h"
 #include "store/address_release.h"
 #include "store/dead_targets.h"
+#include "store/hidden.h"
 #include "store/queue.h"
 
 #include <pthread.h>
@@ -77,21 +78,40 @@ static json_t *aliases_find(struct store *store, bool wants_live)
     return f.aliases;
 }
 
-/* Takes the reference. NULL if there are no aliases. */
-static json_t *aliases_notice(json_t *aliases, const char *code, const char *subject, const char *advice)
+/* Takes the reference. NULL if there are no addresses. */
+static json_t *addresses_notice(const char *field, json_t *addresses, const char *code, const char *subject,
+                                const char *advice)
 {
     struct buf names = {0};
     json_t *notice = NULL;
-    bool more = json_array_remove(aliases, ALIASES_NAMED) == 0;
-    for (size_t i = 0; i < json_array_size(aliases); i++)
-        buf_printf(&names, "%s%s", i ? ", " : "", json_string_value(json_array_get(aliases, i)));
-    if (json_array_size(aliases) > 0)
-        notice = json_pack("{s:s, s:[], s:O, s:o}", "code", code, "nodes", "aliases", aliases, "text",
+    bool more = json_array_remove(addresses, ALIASES_NAMED) == 0;
+    for (size_t i = 0; i < json_array_size(addresses); i++)
+        buf_printf(&names, "%s%s", i ? ", " : "", json_string_value(json_array_get(addresses, i)));
+    if (json_array_size(addresses) > 0)
+        notice = json_pack("{s:s, s:[], s:O, s:o}", "code", code, "nodes", field, addresses, "text",
                            json_sprintf("%s: %.*s%s. %s", subject, (int)buf_len(&names),
                                         (const char *)buf_slice(&names).p, more ? " and more" : "", advice));
-    json_decref(aliases);
+    json_decref(addresses);
     buf_close(&names);
     return notice;
+}
+
+/* ---- restores ---- */
+
+static json_t *unfinished_restores_notice(struct store *store)
+{
+    struct store_view *v;
+    struct store_account a;
+    if (store_view_open(store, &v) != 0)
+        return NULL;
+    json_t *users = json_array();
+    for (uint64_t id = 0; json_array_size(users) <= ALIASES_NAMED && (id = store_hidden_next(v, id));)
+        if (store_account_get_any(v, id, &a) == 0)
+            json_array_append_new(users, json_stringn((const char *)a.address.p, a.address.n));
+    store_view_close(&v);
+    return addresses_notice("users", users, "restore-unfinished", "users whose restore is not complete",
+                            "They are hidden, and their mail is deferred. Unless the restore is still running, run it "
+                            "again, or discard them with mailctl user remove");
 }
 
 /* ---- crashes ---- */
@@ -193,15 +213,16 @@ static json_t *confirmations_notice(struct store *store)
 void notices_add(const struct replication_status *s, struct store *store, json_t *other, json_t *status)
 {
     json_t *notices = json_pack(
-        "[o*, o*, o*, o*, o*]", crashes_notice(store), quarantine_notice(store),
+        "[o*, o*, o*, o*, o*, o*]", crashes_notice(store), unfinished_restores_notice(store), quarantine_notice(store),
         is_filter_expected(store) ? no_filter_notice(s) : NULL,
-        aliases_notice(
-            aliases_find(store, false), "alias-leads-nowhere", "aliases that lead nowhere",
+        addresses_notice(
+            "aliases", aliases_find(store, false), "alias-leads-nowhere", "aliases that lead nowhere",
             "Their mail is rejected, but postmaster's goes to the setting postmaster, or else to an ordinary "
             "user. Add a target with mailctl alias add, or run mailctl alias remove"),
-        aliases_notice(aliases_find(store, true), "alias-target-unknown", "aliases with a target that has no recipient",
-                       "A new user of that address would get their mail. See mailctl alias show, and run mailctl alias "
-                       "remove ALIAS TARGET"));
+        addresses_notice(
+            "aliases", aliases_find(store, true), "alias-target-unknown", "aliases with a target that has no recipient",
+            "A new user of that address would get their mail. See mailctl alias show, and run mailctl alias "
+            "remove ALIAS TARGET"));
     json_array_append_new(notices, other);
     json_array_append_new(notices, confirmations_notice(store));
     json_t *notes = json_array();
