@@ -18,14 +18,16 @@ def setup_says(node):
     with open(os.path.join(TOP, "deploy", "merlion-setup")) as f:
         step = re.search(r"(?ms)^probe_tell\(\) \{.*?^\}$", f.read())[0]
     script = f'set -euo pipefail\nname=$1\nctl=("$2" --socket "$3")\nmailctl() {{ "${{ctl[@]}}" "$@"; }}\n{step}\nprobe_tell'
-    return subprocess.check_output(["bash", "-c", script, "bash", node.name, os.path.join(node.cluster.build, "mailctl"), node.admin], text=True)
+    mailctl = os.path.join(node.cluster.build, "mailctl")
+    return subprocess.check_output(["bash", "-c", script, "bash", node.name, mailctl, node.admin], text=True)
 
 
 def turned_on(t, cluster, balancer):
     node = cluster.nodes[0]
     check(wait_probe(node, "not-measured", "probe is off")["exit"] == 1, "mailctl probe succeeds while it is off")
     check("probe is off" in setup_says(node), "merlion-setup does not say that the probe is off")
-    for name, value in (("probe.via", "local 127.0.0.1"), ("probe.via", "127.0.0.1:993"), ("probe.interval_s", "0"), ("heartbeat.url", "ping")):
+    for name, value in (("probe.via", "local 127.0.0.1"), ("probe.via", "127.0.0.1:993"), ("probe.interval_s", "0"),
+                        ("heartbeat.url", "ping")):
         check(node.ctl("settings", "set", name, value, ok=False).returncode, f"{name} = {value} is accepted")
     node.ctl("settings", "set", "probe.interval_s", "1")
     node.ctl("settings", "set", "probe", "yes")
@@ -42,7 +44,8 @@ def turned_on(t, cluster, balancer):
 
 def heartbeat_start(t, cluster):
     node, port = cluster.nodes[0], free_base(2) + 1
-    server = Https("127.0.0.1", [os.path.join(cluster.dir, "tls", name) for name in ("cert.pem", "key.pem")], "OK", SECRET, port, status=500)
+    identity = [os.path.join(cluster.dir, "tls", name) for name in ("cert.pem", "key.pem")]
+    server = Https("127.0.0.1", identity, "OK", SECRET, port, status=500)
     t.cleanups.append(server.end)
     node.ctl("settings", "set", "heartbeat.url", f"https://127.0.0.1:{port}{SECRET}")
     problem = wait_problem(node, "heartbeat-failing")[0]
@@ -110,8 +113,10 @@ def balancer_dead(t, cluster, balancer, heartbeat):
 
 def certificates(t, cluster):
     node, tls = cluster.nodes[0], os.path.join(cluster.dir, "tls")
-    for name, signer, days, reason in (("expired.pem", "-CA ca.pem -CAkey ca.key", -1, "has expired"), ("own.pem", "-key key.pem", 30, "self-signed")):
-        subprocess.run(f"openssl x509 -req -in cert.csr {signer} -days {days} -extfile ext -out {name}".split(), cwd=tls, check=True, capture_output=True)
+    for name, signer, days, reason in (("expired.pem", "-CA ca.pem -CAkey ca.key", -1, "has expired"),
+                                       ("own.pem", "-key key.pem", 30, "self-signed")):
+        subprocess.run(f"openssl x509 -req -in cert.csr {signer} -days {days} -extfile ext -out {name}".split(),
+                       cwd=tls, check=True, capture_output=True)
         node.configure("tls", certificate=os.path.join(tls, name))
         node.reload()
         wait_probe(node, "down", reason)
@@ -128,7 +133,7 @@ def run(t):
     turned_on(t, cluster, balancer)
     heartbeat = heartbeat_start(t, cluster)
     wrong_name_and_silence(t, cluster, balancer)
-    nodes_lost(t, cluster)
+    nodes_lost(t, cluster, network)
     balancer_dead(t, cluster, balancer, heartbeat)
     certificates(t, cluster)
     cluster.verify()

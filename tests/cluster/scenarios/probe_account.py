@@ -6,24 +6,28 @@ import os
 import socket
 import ssl
 
-from support.cluster import check, wait_for
+from support.cluster import Failure, check, wait_for
 from support.health import get
 from support.mail import Imap, ImapNo, Refused, Smtp
 from support.probe import probe_start, server_setting, trusting_cluster, wait_probe
 from support.submit import Submit, message
 
 ADDRESS = "probe@merlion.invalid"
+FAR = "far@elsewhere.example"
 COUNTS = ("accounts", "mailboxes", "messages", "messages_taken_total", "logins_total")
 
 
 def counts(node):
-    return [line for line in get(node, "/metrics")[1].splitlines() if line.replace("{", " ").split(" ")[0].removeprefix("merlion_") in COUNTS]
+    lines = get(node, "/metrics")[1].splitlines()
+    return [line for line in lines if line.replace("{", " ").split(" ")[0].removeprefix("merlion_") in COUNTS]
 
 
 def refused(what, action):
-    with contextlib.suppress(Refused, ImapNo):
+    try:
         action()
-        check(False, f"accepted: {what}")
+    except (Refused, ImapNo, Failure):  # the last is a permanent refusal after DATA
+        return
+    raise Failure(f"accepted: {what}")
 
 
 def policies_set(t, node, journal):
@@ -73,7 +77,7 @@ def confined(t, cluster, node, user):
     def send(sender, to, size=500):
         Submit(node, ADDRESS, password).send(sender, [to], message("confined", sender, to, size))
     send(ADDRESS, ADDRESS)
-    refused("relaying", lambda: send(ADDRESS, "far@elsewhere.example"))
+    refused("relaying", lambda: send(ADDRESS, FAR))
     refused("mail to a user", lambda: send(ADDRESS, user))
     refused("another sender", lambda: send(user, ADDRESS))
     refused("a large message", lambda: send(ADDRESS, ADDRESS, 10000))
@@ -88,7 +92,7 @@ def confined(t, cluster, node, user):
 
 
 def outsiders(t, node, user):
-    refused("outside mail to the probe", lambda: Smtp(node).send("far@elsewhere.example", [ADDRESS], message("in", "far@elsewhere.example", ADDRESS)))
+    refused("outside mail to the probe", lambda: Smtp(node).send(FAR, [ADDRESS], message("in", FAR, ADDRESS)))
     Submit(node, user).send(ADDRESS, [user], message("imitated", ADDRESS, user))
     wait_for(lambda: user in node.ctl("trace", "imitated@submit", ok=False).stdout, 30, "mail with the probe's address is not traced")
     guessers = [Imap(node) for _ in range(40)]

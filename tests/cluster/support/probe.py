@@ -1,6 +1,5 @@
 """The built-in probe in a test cluster, behind HAProxy."""
 import json
-import os
 
 from support.cluster import wait_for
 from support.dns import Dns
@@ -14,7 +13,7 @@ def trusting_cluster(t, settings=(), **options):
     dns = Dns()
     t.cleanups.append(dns.end)
     settings = [f"queue.resolvers={dns.address}", *settings]
-    return t.cluster(settings=settings, prepare=lambda folder: settings.append(f"queue.ca_file={os.path.join(folder, 'tls', 'ca.pem')}"), **options)
+    return t.cluster(settings=settings, prepare=lambda folder: settings.append(f"queue.ca_file={folder}/tls/ca.pem"), **options)
 
 
 def probed_cluster(t, settings=()):
