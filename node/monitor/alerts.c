@@ -131,6 +131,8 @@ static void asked(void *arg, struct asked *question)
     struct alerts *a = arg;
     struct buf answer = {0};
     json_decref(ledger_merge(a, slice_make(question->bytes, question->n)));
+    if (!a->outbox.closed)
+        ledger_flush(a);
     if (question->n == 0 && !a->outbox.closed)
         ledger_write(
             a, json_pack("{s:s, s:i, s:O}", "node", a->config->name, "rank", (int)own_rank(a), "busy", a->outbox.busy),

@@ -40,7 +40,7 @@ STEPS_OF = {
     "node/admin/logins/": "app-passwords cut-off totp* web-logins",
     "node/admin/mail/": "expiry junk mail-download mail-tools undelete",
     "node/admin/monitor/alerts": "alert*",
-    "node/monitor/alert": "alert*",
+    "node/monitor/alert": "alert* incidents",
     "node/outbound/queue/deliver/direct": "alert*",
     "node/admin/preview/": "previews",
     "node/admin/queue/": "customers queue-rules",

@@ -47,9 +47,14 @@ def saved_cursors(node):
     return sum(key.startswith("sent/service/") and r["rev"] == records["incident/service"]["rev"] for key, r in records.items())
 
 
+def wait_saved(node, channels):
+    wait_for(lambda: saved_cursors(node) == channels, 60, "what was sent is not saved")
+
+
 def quorum_loss(w, hooks):
     """After a power cut, only one node starts."""
     survivor, *others = w.cluster.nodes
+    wait_saved(survivor, 3)
     for node in w.cluster.nodes:
         node.kill()
     survivor.start()
@@ -61,7 +66,7 @@ def quorum_loss(w, hooks):
     check(b"runbooks/quorum-loss.md" in mail and b"systemctl start maild" in mail, mail)
     said = survivor.ctl("alert", "test", ok=False)
     check(said.returncode == 1 and said.stdout.count("accepted") == 2 and "needs a quorum" in said.stdout, said)
-    wait_for(lambda: saved_cursors(survivor) == 2, 60, "what was sent is not saved")
+    wait_saved(survivor, 2)
     survivor.kill()
     survivor.start()
     stays_quiet(hooks)

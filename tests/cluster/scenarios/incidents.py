@@ -1,0 +1,143 @@
+"""Behind HAProxy, a lost node, a cut-off leader, a lost quorum, a dead balancer and a stop of all nodes each give one alert or a missed
+heartbeat, and `mailctl uptime` agrees with an outside client within two probe intervals an incident."""
+import threading
+import time
+
+from support.alerts import Hooks, wait_sent
+from support.cluster import Failure, check, wait_for
+from support.mail import Imap, ImapNo
+from support.network import Network
+from support.probe import probe_start, probed_cluster
+from support.uptime import report
+
+INTERVAL_S, DELAY_S = 2, 6
+OUTAGE_S = 6 * INTERVAL_S  # well above the tolerance
+PATIENCE_S = INTERVAL_S + 2  # as the probe's
+
+
+class Client(threading.Thread):
+    """Stores and reads a message twice a second. A slow attempt does not delay the next one."""
+
+    def __init__(self, t, balancer, user):
+        super().__init__(daemon=True)
+        self.balancer, self.user, self.record, self.ending = balancer, user, [], threading.Event()
+        t.cleanups.append(self.ending.set)
+        self.start()
+
+    def run(self):
+        while not self.ending.wait(0.5):
+            threading.Thread(target=self.attempt, daemon=True).start()
+
+    def attempt(self):
+        began = time.time()
+        try:
+            c = Imap(self.balancer, self.user, timeout=PATIENCE_S)
+            _, uid = c.append("INBOX", b"Subject: test\r\n\r\ntext\r\n")
+            c.select("INBOX")
+            c.do(f"UID FETCH {uid} BODY.PEEK[]")
+            c.close()
+            self.record.append((began, time.time() - began < PATIENCE_S))
+        except (OSError, ImapNo, Failure):
+            self.record.append((began, False))
+
+    def outages(self):
+        record = sorted(self.record)
+        return [(began, following) for (began, worked), (following, _) in zip(record, record[1:]) if not worked]
+
+
+def seconds_within(spans, start, end):
+    return sum(max(0, min(end, b) - max(start, a)) for a, b in spans)
+
+
+class World:
+    def __init__(self, t):
+        self.hooks = Hooks(t)
+        self.cluster, self.balancer = probed_cluster(t)
+        self.network = Network(t, self.cluster)
+        self.network.start()
+        self.client = Client(t, self.balancer, self.cluster.add_users(1)[0])
+        probe_start(self.cluster, self.balancer)
+        for name, value in (("probe.interval_s", INTERVAL_S), ("alert.delay_s", DELAY_S), ("heartbeat.url", f"{self.hooks.url}/beat"),
+                            ("alert.webhooks", f"json {self.hooks.url}/json")):
+            self.cluster.nodes[0].ctl("settings", "set", name, str(value))
+
+    def wait_heartbeat(self):
+        now = time.time()
+        wait_for(lambda: any(r.time > now for r in self.hooks.at("/beat")), 90, "no heartbeat")
+
+    def outage(self, code=None):
+        began = time.time()
+        if code:
+            check(self.hooks.expect("firing", code)["severity"] == "page", f"{code} is not critical")
+        time.sleep(max(0, began + OUTAGE_S - time.time()))
+        check(self.hooks.at("/beat")[-1].time < began + PATIENCE_S, "a heartbeat during the outage")
+
+
+def node_loss(w):
+    leader = w.cluster.leader()
+    leader.kill()
+    check(w.hooks.expect("firing", "unreachable")["title"] == f"{leader.name} is unreachable", "the alert names another cause")
+    w.wait_heartbeat()
+    leader.start()
+    w.hooks.expect("resolved")
+
+
+def partition(w):
+    leader = w.cluster.leader()
+    w.network.shape(leader, cut=True)
+    alert = w.hooks.expect("firing")
+    check(alert["title"].startswith(leader.name) and alert["severity"] == "ticket", alert)
+    time.sleep(INTERVAL_S)
+    w.network.shape(leader)
+    w.hooks.expect("resolved")
+
+
+def quorum_loss(w):
+    lost = w.cluster.leader(), w.cluster.follower()
+    for node in lost:
+        node.kill()
+    w.outage("no-leader")
+    for node in lost:
+        node.start()
+    w.hooks.expect("resolved")
+
+
+def dead_balancer(w):
+    w.balancer.end()
+    w.outage("probe-failing")
+    said = w.cluster.nodes[0].ctl("alert", "test", ok=False)
+    check(said.returncode == 1 and said.stdout.count("accepted") == 1, f"the heartbeat passes its test: {said}")
+    w.balancer.start()
+    w.hooks.expect("resolved")
+
+
+def all_stopped(w):
+    for node in w.cluster.nodes:
+        node.kill()
+    w.outage()
+    for node in w.cluster.nodes:
+        node.start()
+    w.cluster.wait_well()
+
+
+def run(t):
+    w, periods = World(t), {}
+    w.wait_heartbeat()
+    check(w.cluster.nodes[0].ctl("alert", "test").stdout.count("accepted") == 2, "the test lacks the heartbeat")
+    for incident in node_loss, partition, quorum_loss, dead_balancer, all_stopped:
+        began = time.time()
+        incident(w)
+        w.wait_heartbeat()
+        wait_sent(*w.cluster.nodes)
+        periods[incident] = began, time.time()
+        t.say(f"{incident.__name__}: told")
+    end, node = time.time(), w.cluster.nodes[0]
+    time.sleep(PATIENCE_S)
+    result = wait_for(lambda: (r := report(node, "--since", "1h"))["to_ms"] >= end * 1000 and r, 90, "the report ends too early", every=1)
+    check(not w.hooks.news(), f"further notifications: {w.hooks.news()}")
+    spans = [(i["start_ms"] / 1000, (i["start_ms"] + i["duration_ms"]) / 1000) for i in result["incidents"]]
+    for incident, period in periods.items():
+        reported, felt = seconds_within(spans, *period), seconds_within(w.client.outages(), *period)
+        t.say(f"{incident.__name__}: not up for {reported:.1f} s by the report, and {felt:.1f} s by the client")
+        check(abs(reported - felt) <= 2 * INTERVAL_S, f"the report disagrees about {period}: {result['incidents']}")
+        check(incident in (node_loss, partition) or felt > 2 * INTERVAL_S, "the client has noticed no outage")
