@@ -225,7 +225,7 @@ MUTANTS = {
     "trash-is-unbounded": [("store/apply/op_copy.c", "is_deletion(c) && quota_trash_fits(s, a, bytes, n)", "is_deletion(c)")],
     "alias-name-keeps-tenure": [("store/apply/op_domain_alias.c", "    domain_tenure_begin(s, alias);\n", "")],
     "other-customer-follows-rename": [("store/apply/op_user_rename.c", "s->st.format < STORE_FORMAT_TENURE", "s->st.format > 0")],
-    "removed-user-stays-a-target": [("store/apply/unlink.c", "r.kind == ADDRESS_ALIAS && list_filter(", "false && list_filter(")],
+    "removed-user-stays-a-target": [("store/apply/unlink.c", "r.kind == ADDRESS_ALIAS &&", "false &&")],
     "emptied-alias-stays-a-target": [("store/apply/removal_sweep.c", "if (emptied) {", "if (false) {")],
     "old-login-survives-a-new-target": [("store/apply/op_alias.c", "&& !slice_eq(old, targets) &&", "&& false &&")],
     "emptied-senders-become-the-default": [("store/apply/unlink.c", "or_emptied(p, words)", "words")],
