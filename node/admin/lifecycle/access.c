@@ -113,17 +113,26 @@ static bool token_suspend(void *arg, struct slice key, struct slice stored)
     return false;
 }
 
+bool lifecycle_is_revoked_since_leaving(const struct lifecycle *l)
+{
+    uint64_t ms;
+    return slice_u64(lifecycle_attribute(l, REVOKED_ATTRIBUTE), INT64_MAX, &ms) == 0 &&
+           (int64_t)ms > leaver_number(l->record, "since_ms");
+}
+
 /* A new token that has taken the name stays. */
 static bool token_resume(void *arg, struct slice name, struct slice stored)
 {
     struct token_move *m = arg;
     struct lifecycle *l = m->leaver;
     Merlion__AttributesSet *set = token_command(m);
+    lifecycle_replace(l, m->command, arena_str(&l->arena, name), slice_str("")); /* unless it is revoked meanwhile */
+    if (lifecycle_is_revoked_since_leaving(l))
+        return false;
     Merlion__AttributeChange *change =
         attributes_command_add(&l->arena, set, owner_cluster(), slice_from(name, strlen(LEAVER_TOKEN_PREFIX)), stored);
     attribute_change_expect(&l->arena, change, slice_str(""));
     change->optional = true;
-    lifecycle_replace(l, m->command, arena_str(&l->arena, name), slice_str("")); /* unless it is revoked meanwhile */
     return false;
 }
 

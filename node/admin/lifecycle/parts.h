@@ -83,5 +83,7 @@ void lifecycle_profile_remember(struct lifecycle *l, json_t *was, Merlion__Comma
 void lifecycle_scripts_remember(struct lifecycle *l, json_t *was, Merlion__Command *command);
 /* An element of the record's "handed", as a new reference. */
 json_t *lifecycle_share_remember(struct lifecycle *l, const struct store_account *colleague);
+/* Release 0.5.0 did not erase any of it in `user secure` or `user credentials revoke`. */
+bool lifecycle_is_revoked_since_leaving(const struct lifecycle *l);
 
 #endif

@@ -311,6 +311,10 @@ static void undo_run(struct admin_call *c, struct lifecycle *l)
         if (!account_logs_in((enum account_state)json_integer_value(lifecycle_was(l, "state"))))
             admin_note(admin_result(c),
                        json_string("The user was locked or secured, and stays locked: see mailctl user unlock."));
+        if (lifecycle_was(l, "forward") && lifecycle_is_revoked_since_leaving(l))
+            admin_note(admin_result(c),
+                       json_string("Credentials were revoked after the user had left. If the account was stolen, run "
+                                   "mailctl user secure now: the user's forward and script are back."));
         json_object_set_new(l->record, "state", json_string(LEAVER_RETURNING));
         leaver_run(l, lifecycle_attributes(l));
     }
