@@ -65,7 +65,7 @@ static bool events_read(struct reader *in, struct uptime_record *r)
 void uptime_record_read(struct slice bytes, struct uptime_record *record_r)
 {
     struct reader in = {.in = bytes};
-    if (read_u8(&in) == VERSION && runs_read(&in, record_r) && events_read(&in, record_r) && !in.failed)
+    if (bytes.p && read_u8(&in) == VERSION && runs_read(&in, record_r) && events_read(&in, record_r) && !in.failed)
         return;
     record_r->runs[0] = (struct uptime_run){.end = UPTIME_HOUR_S};
     record_r->run_n = 1;
@@ -215,8 +215,6 @@ void uptime_record_merge(struct slice a, struct slice b, struct buf *out)
 bool uptime_series_next(struct slice *series, uint32_t *hour_r, struct slice *record_r)
 {
     struct reader in = {.in = *series};
-    if (series->n == 0)
-        return false;
     *hour_r = read_u32(&in);
     *record_r = read_bytes(&in, RECORD_MAX);
     if (!in.failed)

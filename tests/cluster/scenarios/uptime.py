@@ -9,7 +9,7 @@ from support.clock import Clock
 from support.cluster import check, wait_for
 from support.probe import server_setting, trusting_cluster
 from support.restore import restored_node
-from support.uptime import report, restart_with_history
+from support.uptime import report, restart_with_history, saved_until
 
 
 def date(seconds):
@@ -48,7 +48,7 @@ def crashes(cluster):
     for node in others:
         node.kill()
     lost = time.time() + 1
-    wait_for(lambda: b"no quorum; " in pathlib.Path(witness.data, "uptime").read_bytes(), 60, "the outage is not saved")
+    wait_for(lambda: saved_until(witness) > lost + 3, 60, "the outage is not saved")
     check(wait_listed(witness, "incidents", "outage", "no quorum")[-1]["ongoing"], "the outage is not reported as ongoing")
     witness.kill()
     time.sleep(3)

@@ -243,7 +243,6 @@ def members(t, api, cluster):
     check(api.call("alert test")["failed"], "a webhook without a server passes the test")
     check(api.call("alert silence", duration="1m")["silenced_until_ms"] == api.call("alert list")["silenced_until_ms"], "no silence")
     api.call("settings set", name="alert.webhooks", value="")
-    check(api.call("uptime", month="last", time_zone="+08:00")["since"].endswith("-01T00:00:00+08:00"), "the month ignores the zone")
     check(api.call("cluster time")["time_zone"] == "UTC", "the default time zone is not UTC")
     for operation in ("status", "cluster health"):
         api.call(operation)

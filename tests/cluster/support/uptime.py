@@ -12,6 +12,12 @@ def report(node, *words):
     return json.loads(node.ctl("uptime", "--json", *words).stdout)
 
 
+def saved_until(node):
+    """The end of the last sample on the node's disk."""
+    with open(os.path.join(node.data, "uptime"), "rb") as f:
+        return struct.unpack_from("<BQQ", f.read())[2]
+
+
 def text(value):
     return bytes([len(value.encode())]) + value.encode()
 
