@@ -1,13 +1,16 @@
 #include "node/cluster/notices.h"
 
 #include "node/crash/report.h"
+#include "node/runtime/address.h"
 #include "node/settings/settings.h"
 #include "store/address_release.h"
+#include "store/address.h"
 #include "store/dead_targets.h"
 #include "store/hidden.h"
 #include "store/queue.h"
 
 #include <pthread.h>
+#include <stdio.h>
 #include <stdatomic.h>
 
 static bool is_filter_expected(struct store *store)
@@ -46,35 +49,56 @@ static json_t *no_filter_notice(const struct replication_status *s)
 
 /* ---- aliases ---- */
 
-enum { SEARCH_STEPS = 20 * 1000, ALIASES_NAMED = 10 };
+enum { SEARCH_STEPS = 20 * 1000, POSTMASTER_STEPS = 2000, ALIASES_NAMED = 10 };
+
+enum finding_kind { LEADS_NOWHERE, HAS_DEAD_TARGET, LACKS_POSTMASTER, FINDING_KINDS };
 
 struct findings {
-    bool wants_live; /* aliases that still have some recipient */
+    enum finding_kind kind;
     json_t *aliases;
+    struct store_view *view;
+    char postmaster[ADDRESS_TEXT_MAX]; /* of the previous alias's domain */
 };
+
+/* True for the first alias of such a domain. */
+static bool lacks_postmaster(struct findings *f, struct slice alias)
+{
+    struct slice domain = address_domain(alias);
+    uint64_t account;
+    unsigned n;
+    if (slice_eq(domain, address_domain(slice_str(f->postmaster))))
+        return false;
+    snprintf(f->postmaster, sizeof f->postmaster, "postmaster@%.*s", (int)domain.n, (const char *)domain.p);
+    enum resolve found = store_resolve(f->view, slice_str(f->postmaster), &account, 1, &n, NULL);
+    return found == RESOLVE_UNKNOWN || found == RESOLVE_LOCKED;
+}
 
 static bool alias_see(void *arg, struct slice alias, unsigned live, unsigned dead)
 {
     struct findings *f = arg;
-    bool found = f->wants_live ? live > 0 && dead > 0 : live == 0;
+    bool found = f->kind == HAS_DEAD_TARGET ? live > 0 && dead > 0 : live == 0;
+    if (f->kind == LACKS_POSTMASTER) {
+        found = lacks_postmaster(f, alias);
+        alias = slice_str(f->postmaster);
+    }
     if (found && json_array_size(f->aliases) <= ALIASES_NAMED)
         json_array_append_new(f->aliases, json_stringn((const char *)alias.p, alias.n));
     return found;
 }
 
 /* Each call continues the search of the previous one, so a large directory takes several. A finding stays until it is repaired. */
-static json_t *aliases_find(struct store *store, bool wants_live)
+static json_t *aliases_find(struct store *store, enum finding_kind kind)
 {
     static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
-    static struct store_forward_search searches[2];
-    struct findings f = {wants_live, json_array()};
-    struct store_view *v;
-    if (store_view_open(store, &v) != 0)
+    static struct store_forward_search searches[FINDING_KINDS];
+    struct findings f = {.kind = kind, .aliases = json_array()};
+    if (store_view_open(store, &f.view) != 0)
         return f.aliases;
     pthread_mutex_lock(&lock);
-    store_dead_targets_search(v, &searches[wants_live], SEARCH_STEPS, alias_see, &f);
+    store_dead_targets_search(f.view, &searches[kind], kind == LACKS_POSTMASTER ? POSTMASTER_STEPS : SEARCH_STEPS,
+                              alias_see, &f);
     pthread_mutex_unlock(&lock);
-    store_view_close(&v);
+    store_view_close(&f.view);
     return f.aliases;
 }
 
@@ -212,17 +236,21 @@ static json_t *confirmations_notice(struct store *store)
 
 void notices_add(const struct replication_status *s, struct store *store, json_t *other, json_t *status)
 {
-    json_t *notices = json_pack(
-        "[o*, o*, o*, o*, o*, o*]", crashes_notice(store), unfinished_restores_notice(store), quarantine_notice(store),
-        is_filter_expected(store) ? no_filter_notice(s) : NULL,
-        addresses_notice(
-            "aliases", aliases_find(store, false), "alias-leads-nowhere", "aliases that lead nowhere",
-            "Their mail is rejected, but postmaster's goes to the setting postmaster, or else to an ordinary "
-            "user. Add a target with mailctl alias add, or run mailctl alias remove"),
-        addresses_notice(
-            "aliases", aliases_find(store, true), "alias-target-unknown", "aliases with a target that has no recipient",
-            "A new user of that address would get their mail. See mailctl alias show, and run mailctl alias "
-            "remove ALIAS TARGET"));
+    json_t *notices =
+        json_pack("[o*, o*, o*, o*, o*, o*, o*]", crashes_notice(store), unfinished_restores_notice(store),
+                  quarantine_notice(store), is_filter_expected(store) ? no_filter_notice(s) : NULL,
+                  addresses_notice(
+                      "aliases", aliases_find(store, LEADS_NOWHERE), "alias-leads-nowhere", "aliases that lead nowhere",
+                      "Their mail is rejected, but postmaster's goes to the setting postmaster, or else to an ordinary "
+                      "user. Add a target with mailctl alias add, or run mailctl alias remove"),
+                  addresses_notice("aliases", aliases_find(store, LACKS_POSTMASTER), "postmaster-missing",
+                                   "postmasters whose mail is rejected",
+                                   "Run mailctl domain postmaster, or mailctl settings set postmaster ADDRESS"),
+                  addresses_notice(
+                      "aliases", aliases_find(store, HAS_DEAD_TARGET), "alias-target-unknown",
+                      "aliases with a target that has no recipient",
+                      "A new user of that address would get their mail. See mailctl alias show, and run mailctl alias "
+                      "remove ALIAS TARGET"));
     json_array_append_new(notices, other);
     json_array_append_new(notices, confirmations_notice(store));
     json_t *notes = json_array();
