@@ -28,11 +28,12 @@ bool account_is_loading(const struct store_account *a)
 
 struct account_ref account_ref_make(struct store_view *v, const struct store_account *a, char text[IDENTITY_TEXT_SIZE])
 {
+    char name[IDENTITY_TEXT_SIZE];
     struct account_ref ref = {.id = a->id, .address = a->address};
     if (account_is_loading(a)) {
         struct slice rest = slice_from(a->password, strlen(LOADING));
         ref.identity = slice_first(rest, slice_find(rest, '/'));
-    } else if (store_setting_get(v, slice_str(account_identity_setting(a->id, text)), &ref.identity) != 0) {
+    } else if (store_setting_get(v, slice_str(account_identity_setting(a->id, name)), &ref.identity) != 0) {
         (void)snprintf(text, IDENTITY_TEXT_SIZE, "%" PRIu64 " %" PRId64, a->id, a->created_ms);
         ref.identity = slice_str(text);
     }

@@ -50,8 +50,9 @@ def mail_fill(u):
 
 
 def mail_show(u):
-    emails = u.jmap.call("Email/get", ids=u.jmap.call("Email/query")["ids"], properties=["subject", "keywords", "receivedAt", "size"])["list"]
-    return [row for row in pick(emails, "subject", "keywords", "receivedAt", "size") if row[0] == "kept"], u.imap.do('LIST "" *')
+    keys = "subject", "keywords", "receivedAt", "size"
+    emails = u.jmap.call("Email/get", ids=u.jmap.call("Email/query")["ids"], properties=keys)["list"]
+    return [row for row in pick(emails, *keys) if row[0] == "kept"], u.imap.do('LIST "" *')
 
 
 def retained_fill(u):
@@ -99,7 +100,8 @@ PARTS = {
     "scripts": Part(scripts_fill, lambda u: exported(u, "owner", "forward", "vacation"), secured=True),
     "sender_rules": Part(lambda u: u.ctl("sender block spam.example --for"),
                          lambda u: "spam.example" in str(u.ctl("sender list --for")), secured=True),
-    "addresses": Part(lambda u: u.ctl(f"alias add {u.alias}"), lambda u: [line["targets"] for line in u.exported if line.get("alias") == u.alias]),
+    "addresses": Part(lambda u: u.ctl(f"alias add {u.alias}"),
+                      lambda u: [line["targets"] for line in u.exported if line.get("alias") == u.alias]),
     "leaver": "the event leave fills it",
 }
 FILLED = {name: part for name, part in PARTS.items() if isinstance(part, Part)}
