@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 enum {
-    FLAP_EPISODES = 3,  /* a condition that has returned this often */
+    FLAP_EPISODES = 3,  /* a condition that was in this many alerts */
     FLAP_DELAYS = 15,   /* ends only after so many delays */
     MEMORY_DELAYS = 30, /* and is forgotten after so many */
     CLOCK_SLACK_MS = 10 * 60 * 1000,
@@ -62,10 +62,6 @@ static void rise(json_t *c, json_t *problem, const struct alert_observation *o)
     number_set(c, "level_ms", level);
     number_set(c, "age_ms", before > 0 ? alert_number(c, "age_ms") + o->elapsed_ms : elapsed);
     number_set(c, "absent_ms", 0);
-    if (level == top && !alert_flag(c, "counted")) {
-        number_set(c, "episodes", alert_number(c, "episodes") + 1);
-        json_object_set_new(c, "counted", json_true());
-    }
     json_object_set(c, "problem", problem);
 }
 
@@ -78,6 +74,15 @@ static void fall(json_t *c, const struct alert_observation *o)
     number_set(c, "absent_ms", absent);
     if (absent >= o->delay_ms)
         json_object_del(c, "counted");
+}
+
+static void episode_count(json_t *c, const char *key, const json_t *incident)
+{
+    if (!alert_flag(c, "present") || alert_flag(c, "counted") || !alert_incident_is_open(incident) ||
+        !json_object_get(json_object_get(incident, "problems"), key))
+        return;
+    number_set(c, "episodes", alert_number(c, "episodes") + 1);
+    json_object_set_new(c, "counted", json_true());
 }
 
 static bool has_ended(const json_t *c, const struct alert_observation *o)
@@ -116,6 +121,7 @@ void alert_conditions_advance(json_t *conditions, const struct alert_ledger *l, 
             fall(c, o);
         json_object_set_new(c, "present", json_boolean(problem));
         incident = json_object_get(incidents, alert_text(json_object_get(c, "problem"), "group"));
+        episode_count(c, key, incident);
         if (has_ended(c, o)) /* its return is news, even if the incident is still open */
             number_set(c, "ended_rev", alert_number(incident, "rev"));
         if (alert_number(c, "absent_ms") > MEMORY_DELAYS * o->delay_ms && !alert_incident_is_open(incident))

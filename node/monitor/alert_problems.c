@@ -145,7 +145,9 @@ void alert_problems_add(void *arg, const char *node, const char *code, struct sl
     char key[KEY_SIZE];
     if (!problem_explain(node, code, what, p->observation->quorum, &a))
         return;
-    if (is_drained(p, node) && (is_absence(code) || strcmp(code, "probe-failing") == 0))
+    bool is_probe = strcmp(code, PROBLEM_PROBE_FAILING) == 0;
+    a.grave |= is_probe && !p->probe_passes;
+    if (is_drained(p, node) && (is_absence(code) || is_probe))
         return;
     if (is_absence(code)) { /* each further node is news, and the restarts of an upgrade must not add up */
         a.grave = false;    /* the loss of the quorum is a condition of its own */

@@ -9,6 +9,7 @@ struct alert_problems {
     const struct replication_status *status;
     const struct alert_ledger *ledger;
     struct alert_observation *observation; /* `quorum` and `node` are read; `problems` and `away` are added to */
+    bool probe_passes;                     /* on any node: a failing probe is grave only if mail works for none */
 };
 
 /* Adds the loss of the quorum, and drained nodes. */

@@ -1,5 +1,5 @@
 /* QUESTION_ALERTS is empty, or announces a packed ledger. The answer to an empty one is the node's packed ledger, with "node",
- * "rank" (enum rank) and "busy". DIR/node/alerts has the packed ledger too. */
+ * "rank" (enum rank), "probe" and "busy". DIR/node/alerts has the packed ledger too. */
 #include "node/monitor/alerts.h"
 
 #include "base/clock.h"
@@ -134,9 +134,10 @@ static void asked(void *arg, struct asked *question)
     if (!a->outbox.closed)
         ledger_flush(a);
     if (question->n == 0 && !a->outbox.closed)
-        ledger_write(
-            a, json_pack("{s:s, s:i, s:O}", "node", a->config->name, "rank", (int)own_rank(a), "busy", a->outbox.busy),
-            &answer);
+        ledger_write(a,
+                     json_pack("{s:b, s:s, s:i, s:O}", "probe", a->node.probe_passes, "node", a->config->name, "rank",
+                               (int)own_rank(a), "busy", a->outbox.busy),
+                     &answer);
     asked_answer(&question, buf_slice(&answer));
     buf_close(&answer);
 }
@@ -167,7 +168,7 @@ static int64_t period_ms(const struct alerts *a)
     return ms < ROUND_MAX_MS ? ms : ROUND_MAX_MS;
 }
 
-static void observe(struct alerts *a)
+static void observe(struct alerts *a, json_t *const *answers, unsigned n)
 {
     struct alert_problems p = {.status = &a->status, .ledger = &a->ledger, .observation = &a->seen};
     int64_t now = clock_steady_ms(), most = period_ms(a) + ANSWER_MS; /* a frozen process has observed nothing */
@@ -176,6 +177,8 @@ static void observe(struct alerts *a)
     a->seen.clock_ms = replication_clock_ms(a->services->replication);
     json_object_clear(a->seen.problems);
     json_object_clear(a->seen.away);
+    for (unsigned i = 0; i < n; i++)
+        p.probe_passes |= alert_flag(answers[i], "probe");
     alert_problems_begin(&p);
     problems_find(&a->status, a->services, alert_problems_add, &p);
     alert_conditions_advance(a->conditions, &a->ledger, &a->seen);
@@ -212,7 +215,7 @@ static void act(struct alerts *a, json_t **answers, unsigned n)
 static void answers_got(struct task *t)
 {
     struct alerts *a = container_of(t, struct alerts, question.task);
-    json_t *answers[REPLICATION_MEMBERS_MAX];
+    json_t *answers[REPLICATION_MEMBERS_MAX] = {0};
     unsigned n = a->question.answer_n;
     if (a->outbox.closed)
         return;
@@ -220,7 +223,7 @@ static void answers_got(struct task *t)
         answers[i] = ledger_merge(a, buf_slice(&a->question.answers[i].bytes));
     question_close(&a->question);
     settings_read(a);
-    observe(a);
+    observe(a, answers, n);
     if (a->observed_ms - a->round_ms < ROUND_MAX_MS) /* else the process was frozen, and the answers are old */
         act(a, answers, n);
     ledger_flush(a);

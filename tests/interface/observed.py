@@ -231,7 +231,8 @@ def accounts(s):
                  f"user app-password add {BOB} Phone --protocols imap --expires 90d", f"user app-password list {BOB}",
                  f"user app-password remove {BOB} Phone", f"user app-password policy {BOB} optional",
                  f"alias add info@example.org {ANN} {BOB}", f"alias set info@example.org {ANN} {BOB}", "alias list",
-                 f"share add {ANN} {BOB} --send-as", "share list", f"settings set postmaster {ANN}", "settings get postmaster"):
+                 f"share add {ANN} {BOB} --send-as", "share list", f"settings set postmaster {ANN}", "settings get postmaster",
+                 "alert test", "alert silence 1h"):
         s.ctl(line)
     for line in ("token add ci --domain example.org", "token list", "token remove ci", f"role grant {BOB} helpdesk --domain example.org",
                  "role list", f"role revoke {BOB}", "console link", f"user invite {BOB}", f"user reset-link {BOB}",
@@ -434,6 +435,7 @@ def members(s, n1, n2, n3, n4):
     s.ctl("member remove n5 --yes")
     s.ctl("leader transfer n2 --wait")
     s.ctl("node drain", node="n3")
+    s.ctl("alert list", until=lambda data: data["alerts"])
     poll(lambda: n3.request("/readyz")[0], lambda status: status != 200)
     routes(s, n3, ["/healthz", "/readyz"], "draining")
     s.ctl("node undrain", node="n3")

@@ -665,6 +665,7 @@ ADMIN_OPERATION(member_remove, 100, member_remove,
              "  Smarthosts  set their passwords again: `mailctl settings set queue.routes`\n"
              "  SRS         set `queue.srs` again, to `auto` or its domain\n"
              "  ACME EAB    set `certificates.eab` again\n"
+             "  Webhooks    set new URLs in `alert.webhooks` and `heartbeat.url`\n"
              "  DKIM        `mailctl domain sign --rotate`\n"
              "  TLS         `mailctl certificate renew --new-account`",
     .manual = "runbooks/replace-a-node.md",

@@ -98,6 +98,6 @@ def run(t):
     sign(w, "a.example")
     w.set("alert.to", f"{BOSS} oncall@far.example")
     w.set("alert.webhooks", f"json {hooks.url}/json")
-    for part in maintenance, quorum_loss, frozen_sender:
+    for part in maintenance, quorum_loss, *([] if t.quick else [frozen_sender]):
         part(w, hooks)
         t.say(f"{part.__name__}: ok")

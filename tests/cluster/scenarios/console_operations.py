@@ -56,6 +56,27 @@ def health(page, cluster):
     check(refused.returncode and "nosuch" in refused.stderr, refused)
 
 
+def alerts(page, node, user):
+    open_screen(page, "Alerts")
+    page.see("Nobody gets alerts")
+    node.ctl("settings", "set", "alert.to", user)
+    page.click("button", "Send a test")
+    page.see("Check that each message has arrived")
+    page.click("button", "Close")
+    page.click("button", "Silence…")
+    page.click("button", "Silence", within="Silence alerts")
+    page.see("Warnings are silenced until")
+    other = node.cluster.nodes[2]
+    other.ctl("node", "drain")
+    wait_for(lambda: "drained" in node.ctl("alert", "list").stdout, 60, "the drain is not listed")
+    page.click("button", "Refresh")
+    page.see(f"{other.name} is still drained")
+    page.audit("alerts")
+    other.ctl("node", "undrain")
+    page.click("button", "End the silence")
+    wait_for(lambda: not data(node, "alert", "list")["silenced_until_ms"], 30, "the silence goes on")
+
+
 def queue(t, page, node, sender):
     open_screen(page, "Queue")
     page.see("The queue is empty")
@@ -270,6 +291,7 @@ def run(t):
     records(t, page, node, users[0])
     false_positives(page, node, users[1])
     restore_and_download(t, page, node, users[1])
+    alerts(page, node, users[0])
 
     open_screen(page, "Health")
     page.see("Clients connected")

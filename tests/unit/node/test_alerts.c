@@ -17,7 +17,7 @@ struct world {
     struct alert_ledger ledger;
     struct alert_observation seen;
     json_t *conditions;
-    bool channel_down, follows;
+    bool channel_down, follows, probe_passes;
     struct buf told; /* a subject on each line */
 };
 
@@ -95,7 +95,7 @@ static void assert_text(struct buf *text, const char *expected)
 
 static void pass(struct world *w, int seconds, const char *expected)
 {
-    struct alert_problems p = {&w->status, &w->ledger, &w->seen};
+    struct alert_problems p = {&w->status, &w->ledger, &w->seen, w->probe_passes};
     for (; seconds > 0; seconds -= STEP_S) {
         w->seen.clock_ms += w->seen.elapsed_ms;
         json_object_clear(w->seen.problems);
@@ -265,6 +265,16 @@ static void a_shared_problem_is_one_alert_and_outlasts_its_nodes(void **state)
     spend(w, 3, "ok", 600, "RESOLVED: n2: it is odd\n" BACK);
 }
 
+static void a_probe_that_passes_nowhere_is_grave(void **state)
+{
+    struct world *w = *state;
+    member_problems_add(&w->status.members[1].problems, PROBLEM_PROBE_FAILING, "the probe fails: no answer");
+    w->probe_passes = true;
+    pass(w, 600, "WARNING: n2: the probe fails\n");
+    w->probe_passes = false;
+    pass(w, 600, "CRITICAL (update): n2: the probe fails\n");
+}
+
 static void another_node_takes_over(void **state)
 {
     struct world *w = *state;
@@ -362,6 +372,7 @@ int main(void)
         TEST(a_quorum_loss_is_one_incident),
         TEST(an_open_incident_hides_no_new_trouble),
         TEST(a_shared_problem_is_one_alert_and_outlasts_its_nodes),
+        TEST(a_probe_that_passes_nowhere_is_grave),
         TEST(another_node_takes_over),
         TEST(both_sides_of_a_partition_end_one_incident),
         TEST(a_channel_catches_up_but_a_new_one_gets_no_history),
