@@ -109,7 +109,7 @@ def wildcards(w):
     for words, text in ((["user", "import", "-"], f"alias,targets\n{star},{ANN}\n"),
                         (["user", "import", "-"], f"user,aliases\n{ANN},{star}\n"),
                         (["apply", "-"], json.dumps({"user": star, "password": PASSWORD})),
-                        (["user", "add", star], ""), (["user", "rename", ANN, star, "--yes"], "")):
+                        (["user", "add", star, "--password-stdin"], PASSWORD), (["user", "rename", ANN, star, "--yes"], "")):
         result = w.ctl(*words, text=text, ok=False)
         check(result.returncode != 0 and "catch-all" in result.stdout + result.stderr, f"{words}: {result}")
 
