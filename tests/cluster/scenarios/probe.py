@@ -53,6 +53,7 @@ def heartbeat_start(t, cluster):
     for text in (problem, node.log_text(), *(node.ctl(*words.split()).stdout for words in ("settings list", "audit", "export"))):
         check(SECRET not in text, f"the heartbeat URL is shown: {text}")
     server.status = 200
+    check(node.ctl("alert", "test", ok=False).stdout.count("heartbeat"), "mailctl alert test leaves out the heartbeat")
     return server
 
 
@@ -95,6 +96,8 @@ def balancer_dead(t, cluster, balancer, heartbeat):
     wait_metric(node, 'probe_success{protocol="https"}', lambda value: value == 0)
     check("probe.via local" in setup_says(node), "merlion-setup offers no other way")
     node.ctl("settings", "set", "heartbeat.url", f"https://127.0.0.1:{heartbeat.server.server_port}/new")  # due at once
+    test = node.ctl("alert", "test", ok=False)
+    check(test.returncode and "the probe fails" in test.stdout, f"mailctl alert test while the probe fails: {test.stdout}")
     holds_for(lambda: "/new" not in heartbeat.asked, 2, "the heartbeat goes on while the probe fails")
     node.ctl("settings", "set", "probe.except", "node2")
     wait_probe(cluster.nodes[1], "not-measured", "probe.except")

@@ -328,6 +328,9 @@ def run(t):
         newer = mixed["newest"] > mixed["format"]
         if newer:
             finalize_refused(n1, f"is running version {re.escape(old.version)}, which does not support format {mixed['newest']}")
+            if mixed["format"] < 5:
+                r = n1.ctl("settings", "set", "probe", "yes", ok=False)
+                check(r.returncode and "requires a finalized upgrade" in r.stderr, f"the probe before format 5: {r.stdout}{r.stderr}")
         if t.args.old:
             old_nodes_look_healthy(n1)
         rolling.change(n2, new)
