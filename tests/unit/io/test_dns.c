@@ -206,14 +206,16 @@ static void server_open(struct server *s, const struct record *records, size_t n
     snprintf(s->address, sizeof s->address, " 127.0.0.1:%d ", ntohs(a.sin_port));
     uv_udp_recv_start(&s->udp, give_buffer, asked);
     struct err_detail e;
-    assert_int_equal(dns_new(&s->loop, &(struct dns_config){s->address, 1000, 9000, true}, &s->dns, &e), 0);
+    assert_int_equal(dns_new(&s->loop, &(struct dns_config){s->address, 1000, 9000, .validates = true}, &s->dns, &e),
+                     0);
 }
 
 static void resolver_set(struct server *s, unsigned timeout_ms, unsigned deadline_ms)
 {
     dns_free(&s->dns);
-    assert_int_equal(dns_new(&s->loop, &(struct dns_config){s->address, timeout_ms, deadline_ms, true}, &s->dns, NULL),
-                     0);
+    assert_int_equal(
+        dns_new(&s->loop, &(struct dns_config){s->address, timeout_ms, deadline_ms, .validates = true}, &s->dns, NULL),
+        0);
 }
 
 static void server_close(struct server *s)
