@@ -227,8 +227,19 @@ static void heartbeat_follow(struct probe *p, const struct probe_sample *s)
     heartbeat_call(&p->heartbeat, trust_get(p), NULL, NULL);
 }
 
+/* Nodes serve pages without a quorum, but nobody can log in. Another protocol's login shows a quorum that this node cannot see. */
+static void https_require_quorum(struct probe_sample *s)
+{
+    bool has_quorum = !s->cut_off;
+    for (unsigned i = 0; i < PROBE_PROTOCOLS; i++)
+        has_quorum = has_quorum || (i != PROBE_HTTPS && s->results[i].state == PROBE_UP);
+    if (!has_quorum && s->results[PROBE_HTTPS].state == PROBE_UP)
+        s->results[PROBE_HTTPS] = (struct probe_result){PROBE_DOWN, "pages load, but logins need a quorum"};
+}
+
 static void round_end(struct probe *p, struct round *r)
 {
+    https_require_quorum(&r->report.sample);
     p->ended++;
     p->last = r->report;
     failures_count(p, r);

@@ -77,11 +77,13 @@ def nodes_lost(t, cluster, network):
     wait_for(lambda: not first.read_ready(), 60, "the cut-off node stays ready")
     for node in (first, second):
         wait_probe(node, "up")
+    last.ctl("settings", "set", "probe.via", "local")  # no load balancer hides that pages still load
     second.kill()
     wait_probe(last, "down")
     network.shape(first)
     second.start()
     cluster.wait_well()
+    last.ctl("settings", "set", "probe.via", "")
     wait_probe(last, "up")
     t.say("it measures on a cut-off node, and without a quorum")
 
