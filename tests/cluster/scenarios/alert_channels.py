@@ -2,6 +2,7 @@
 import base64
 import json
 import re
+import socket
 
 from scenarios.queue_bounces import World
 from scenarios.queue_notices import aligned, sign
@@ -77,6 +78,24 @@ def secrets(w, hooks):
         check(SECRET not in shown + f.read(), f"a URL is revealed: {re.findall(f'.*{SECRET}.*', shown)}")
 
 
+def stop_while_sending(w, hooks):
+    """Silent servers hold up neither the other channels nor the node's stop, and the mail follows after the restart."""
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        silent.settimeout(60)
+        port = silent.getsockname()[1]
+        w.set("queue.routes", f"* host=[127.0.0.1]:{port}")
+        w.set("alert.to", "second@far.example")
+        with silent.accept()[0]:
+            w.set("alert.webhooks", f"json http://127.0.0.1:{port}/ json {hooks.url}/new")
+            wait_for(lambda: hooks.at("/new"), 60, "a new channel does not get the open incident")
+            w.node.stop()
+    check("event=stopped" in w.node.log_text(), "the node did not stop cleanly")
+    w.node.start()
+    w.cluster.wait_well()
+    w.set("queue.routes", "")
+    wait_for(lambda: any("second@far.example" in a.recipients and b"CRITICAL" in a.data for a in w.remote.arrivals), 60, "the alert is lost")
+
+
 def alertmanager(t, w):
     needs("prometheus-alertmanager")
     hooks, clock = Hooks(t), Clock(t.folder("clock"), t.preset)
@@ -100,7 +119,7 @@ def run(t):
     cert = certificate(t.folder("hooks"), "localhost")
     hooks, w = Hooks(t, cert), World(t, nodes=1, settings=[f"queue.ca_file={cert[0]}"])
     mail(w)
-    for part in webhooks, failing, secrets:
+    for part in webhooks, failing, secrets, stop_while_sending:
         part(w, hooks)
         t.say(f"{part.__name__}: ok")
     with t.part("Alertmanager"):

@@ -1,5 +1,4 @@
-"""Behind HAProxy, a lost node, a cut-off leader, a lost quorum, a dead balancer and a stop of all nodes each give one alert or a missed
-heartbeat, and `mailctl uptime` agrees with an outside client within two probe intervals an incident."""
+"""Five kinds of incident behind HAProxy: each gives one alert or a missed heartbeat, and `mailctl uptime` agrees with a client."""
 import threading
 import time
 
@@ -61,9 +60,9 @@ class World:
                             ("alert.webhooks", f"json {self.hooks.url}/json")):
             self.cluster.nodes[0].ctl("settings", "set", name, str(value))
 
-    def wait_heartbeat(self):
-        now = time.time()
-        wait_for(lambda: any(r.time > now for r in self.hooks.at("/beat")), 90, "no heartbeat")
+    def wait_heartbeat(self, since=None):
+        since = since or time.time()
+        wait_for(lambda: any(r.time > since for r in self.hooks.at("/beat")), 90, "no heartbeat")
 
     def outage(self, code=None):
         began = time.time()
@@ -76,8 +75,9 @@ class World:
 def node_loss(w):
     leader = w.cluster.leader()
     leader.kill()
+    killed = time.time()
     check(w.hooks.expect("firing", "unreachable")["title"] == f"{leader.name} is unreachable", "the alert names another cause")
-    w.wait_heartbeat()
+    w.wait_heartbeat(since=killed + INTERVAL_S)
     leader.start()
     w.hooks.expect("resolved")
 
@@ -118,6 +118,7 @@ def all_stopped(w):
     for node in w.cluster.nodes:
         node.start()
     w.cluster.wait_well()
+    w.wait_heartbeat()
 
 
 def run(t):
@@ -127,7 +128,6 @@ def run(t):
     for incident in node_loss, partition, quorum_loss, dead_balancer, all_stopped:
         began = time.time()
         incident(w)
-        w.wait_heartbeat()
         wait_sent(*w.cluster.nodes)
         periods[incident] = began, time.time()
         t.say(f"{incident.__name__}: told")
