@@ -129,7 +129,7 @@ static json_t *string_of(struct slice text)
 
 static struct slice cut(struct slice *rest, const char *separator)
 {
-    const uint8_t *end = memmem(rest->p, rest->n, separator, strlen(separator));
+    const uint8_t *end = rest->p ? memmem(rest->p, rest->n, separator, strlen(separator)) : NULL;
     struct slice piece = slice_first(*rest, end ? (size_t)(end - rest->p) : rest->n);
     *rest = slice_from(*rest, piece.n + strlen(separator));
     return piece;

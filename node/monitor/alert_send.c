@@ -180,15 +180,17 @@ static void remote_send(struct sending *s, struct store_view *v)
     queue_send_direct(s->sender->services->queue, &s->mail);
 }
 
-/* One mailbox is enough: a retry would give the others a copy each time. */
+/* A test needs all mailboxes. For an alert one is enough: a retry would give the others a copy each time. */
 static void local_answered(struct proposal *p, int status, const Merlion__Result *result)
 {
+    struct sending *s = container_of(p, struct sending, proposal);
+    bool needs_all = strcmp(alert_text(s->notification, "status"), "test") == 0;
     char error[128];
     size_t n = status == 0 ? result->n_account_status : 0;
-    for (size_t i = 0; i < n && (i == 0 || status != 0); i++)
+    for (size_t i = 0; i < n && (i == 0 || (status == 0) == needs_all); i++)
         status = result->account_status[i];
     snprintf(error, sizeof error, "cannot store the message: %s", err_text(status));
-    finish(container_of(p, struct sending, proposal), status ? error : NULL);
+    finish(s, status ? error : NULL);
 }
 
 /* Returns the error, if it did not begin. */

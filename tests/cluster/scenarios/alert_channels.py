@@ -70,7 +70,8 @@ def failing(w, hooks):
 
 
 def secrets(w, hooks):
-    for name, value in ("alert.webhooks", f"{hooks.url}/{SECRET}"), ("alert.webhooks", f"json {SECRET}"), ("alert.hook", f"json {hooks.url}/{SECRET}"):
+    url = f"{hooks.url}/{SECRET}"
+    for name, value in ("alert.webhooks", url), ("alert.webhooks", f"json {SECRET}"), ("alert.hook", f"json {url}"):
         check(w.ctl("settings", "set", name, value, ok=False).returncode, f"{name} accepts {value}")
     wait_for(lambda: "alert.hook" in w.ctl("audit").stdout, 30, "no audit record")
     shown = w.node.log_text() + "".join(w.ctl(*words.split()).stdout for words in ("audit --json", "settings list", "export", "alert list"))
@@ -93,7 +94,7 @@ def stop_while_sending(w, hooks):
     w.node.start()
     w.cluster.wait_well()
     w.set("queue.routes", "")
-    wait_for(lambda: any("second@far.example" in a.recipients and b"CRITICAL" in a.data for a in w.remote.arrivals), 60, "the alert is lost")
+    wait_for(lambda: any("second@far.example" in a.recipients and b"CRITICAL" in a.data for a in w.remote.arrivals), 60, "it is lost")
 
 
 def alertmanager(t, w):

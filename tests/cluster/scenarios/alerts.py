@@ -66,6 +66,7 @@ def quorum_loss(w, hooks):
     check(b"runbooks/quorum-loss.md" in mail and b"systemctl start maild" in mail, mail)
     said = survivor.ctl("alert", "test", ok=False)
     check(said.returncode == 1 and said.stdout.count("accepted") == 2 and "needs a quorum" in said.stdout, said)
+    survivor.ctl("alert", "silence", "0")
     wait_saved(survivor, 2)
     survivor.kill()
     survivor.start()
@@ -76,7 +77,7 @@ def quorum_loss(w, hooks):
     wait_sent(*w.cluster.nodes)
     for messages in [a.data for a in w.remote.arrivals], [body for _, body in Imap(survivor, BOSS).fetch_all("INBOX")[1]]:
         subjects = re.findall(rb"Subject: \[Merlion\] (\w+)", b"".join(m for m in messages if f"Incident {alert['id']} ".encode() in m))
-        check(subjects[0] != b"RESOLVED" and subjects.count(b"CRITICAL") <= subjects.count(b"RESOLVED") == 1, f"mail about the quorum: {subjects}")
+        check(subjects[0] != b"RESOLVED" and subjects.count(b"CRITICAL") <= subjects.count(b"RESOLVED") == 1, f"mail: {subjects}")
 
 
 def frozen_sender(w, hooks):

@@ -318,8 +318,9 @@ static void assert_json(json_t *value, const char *part)
     struct buf text = {0};
     alert_json_write(value, &text);
     buf_append_byte(&text, 0);
-    if (!strstr((const char *)buf_slice(&text).p, part))
-        fail_msg("%s lacks %s", (const char *)buf_slice(&text).p, part);
+    const char *written = text.base ? (const char *)text.base + text.start : "";
+    if (!strstr(written, part))
+        fail_msg("%s lacks %s", written, part);
     buf_close(&text);
     json_decref(value);
 }
