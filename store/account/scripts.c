@@ -2,7 +2,11 @@
 #include "store/account/part.h"
 #include "store/account/stream.h"
 #include "store/apply/sieve_state.h"
+#include "store/attributes.h"
 #include "store/check/scrub.h"
+#include "store/secured.h"
+
+#include <stdio.h>
 
 static void drop(struct store *s, struct account *a)
 {
@@ -49,13 +53,35 @@ static int commit_if_absent(struct account_load *l, const Merlion__Command *c)
     return rc == ERR_EXISTS || rc == ERR_VERSION ? 0 : rc;
 }
 
+/* A script that a secured account lacks may be a thief's, so it does not get its name back. */
+static char *script_name(struct account_load *l, struct store_view *v, const struct stream_script *s)
+{
+    struct slice mark;
+    struct store_sieve all;
+    struct store_script present;
+    char *name = arena_str(&l->arena, s->name);
+    (void)store_sieve_get(v, &(struct script_owner){.kind = SCRIPT_OWNER_ACCOUNT, .account = l->account}, &all);
+    if (l->is_new || store_attribute_get(v, owner_account(l->account), SLICE_LITERAL(SECURED_ATTRIBUTE), &mark) != 0 ||
+        slice_istarts(s->name, SLICE_LITERAL(SUSPECT_PREFIX)) || store_script_find(&all, s->name, &present) == 0)
+        return name;
+    char *suspect = arena_alloc(&l->arena, STORE_SCRIPT_NAME_MAX);
+    if (s->name.n <= SUSPECT_NAME_KEPT_MAX)
+        snprintf(suspect, STORE_SCRIPT_NAME_MAX, SUSPECT_PREFIX "%s", name);
+    else
+        snprintf(suspect, STORE_SCRIPT_NAME_MAX, SUSPECT_PREFIX "%llu", (unsigned long long)s->version);
+    return suspect;
+}
+
 static int script_load(struct account_load *l, const struct stream_script *s)
 {
     Merlion__ScriptOwner owner = MERLION__SCRIPT_OWNER__INIT;
     Merlion__ScriptPut op = MERLION__SCRIPT_PUT__INIT;
+    struct store_view *v = load_view(l);
+    if (!v)
+        return ERR_UNAVAILABLE;
     owner.account = l->account;
     op.owner = &owner;
-    op.name = arena_str(&l->arena, s->name);
+    op.name = script_name(l, v, s);
     op.text = command_bytes(s->text);
     op.role = (Merlion__ScriptRole)(l->is_new && s->active ? SCRIPT_ACTIVE : SCRIPT_INACTIVE);
     op.only_if_absent = true;

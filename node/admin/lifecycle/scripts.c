@@ -2,11 +2,9 @@
 #include "node/admin/lifecycle/parts.h"
 #include "node/admin/sieve/forward.h"
 #include "node/admin/sieve/vacation.h"
+#include "store/secured.h"
 
-#define SUSPECT_PREFIX "suspect-"
 #define JMAP_VACATION_ATTRIBUTE "jmap.vacation"
-
-enum { SUSPECT_NAME_KEPT_MAX = 100 };
 
 struct store_sieve lifecycle_sieve(const struct lifecycle *l)
 {

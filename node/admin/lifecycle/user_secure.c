@@ -127,6 +127,17 @@ static bool sender_rule_report(void *l, struct slice name, struct slice value)
     return true;
 }
 
+/* What a leaver's undo would have restored. */
+static void saved_report(json_t *report, struct lifecycle *l)
+{
+    const json_t *targets = json_object_get(lifecycle_was(l, "forward"), "targets");
+    struct slice reply = lifecycle_attribute(l, LEAVER_VACATION_ATTRIBUTE);
+    for (size_t i = 0; i < json_array_size(targets); i++)
+        json_array_append(json_object_get(report, "forward"), json_object_get(json_array_get(targets, i), "address"));
+    if (reply.n)
+        lifecycle_removed(l, "vacation", slice_str(leaver_text(lifecycle_was(l, "vacation"), "subject")), reply);
+}
+
 /* What is about to end. Hooks add to "removed" and "identity_targets". */
 static void findings_report(json_t *report, struct lifecycle *l)
 {
@@ -235,6 +246,7 @@ static bool account_secure(struct admin_call *c, struct lifecycle *l)
     json_t *report = admin_result(c);
     bool had_vacation = lifecycle_sieve(l).vacation != 0;
     findings_report(report, l);
+    saved_report(report, l);
     if (!parts_secure(c, l) || !mark_set(c, l))
         return false;
     removals_note(report);

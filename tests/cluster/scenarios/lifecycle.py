@@ -130,7 +130,7 @@ def replicated_audit(node):
 
 
 def reports(t, node):
-    """What the user has set up is in the audit log and in the report."""
+    """What the user has set up is in the audit log and in the report, and a restore does not bring it back."""
     account, backup = Account(node, "ann"), os.path.join(t.folder("backups"), "all")
     ann = account.address
     node.ctl("settings", "set", "jmap.push", "yes")
@@ -145,7 +145,11 @@ def reports(t, node):
     same({(r["kind"], r["name"], r["value"]) for r in account.secure()["removed"]},
          {("sender-rule", "bank.example", "block"), ("sender-rule", "it.example", "block"), ("mailbox-rights", BOB, ""),
           ("mailbox-rights", CY, "Sent"), ("push-subscription", "tablet", ""), ("signature", ann, "Pay here"),
-          ("vacation", "", "Write to me elsewhere"), ("script", "rules", "suspect-rules"), ("script", "spare", "suspect-spare-2")}, "removed")
+          ("vacation", "", "Write to me elsewhere"), ("script", "rules", "suspect-rules"), ("script", "spare", "suspect-spare-2")},
+         "what was removed")
+    before = account.seen_by_operator()
+    node.ctl("restore", backup, "--user", ann)
+    same((account.seen_by_operator(), account.secure()["removed"]), (before, []), "after a restore")
     account.ctl("unlock")
     password_set(node, ann)
     same(Jmap(node, ann).call("VacationResponse/get")["list"][0]["textBody"], None, "the text for the next vacation")
@@ -168,6 +172,7 @@ def last_member(node):
     warnings = " ".join(account.ctl("leave", "--forward", FAR)["warnings"])
     check(account.list in warnings and "scheduled (1)" in warnings, warnings)
     same(data(node, "user", "credentials", "revoke", account.address, "--yes")["api_tokens"], ["last"], "a suspended token")
+    check("Write to me elsewhere" in [r["value"] for r in account.secure()["removed"]], "a leaver's saved reply is not reported")
 
 
 def offline_commands(cluster, backup):
