@@ -26,6 +26,7 @@ struct uptime {
     /* The main thread's. */
     bool is_running;
     int64_t clock_offset_ms; /* at the last sample */
+    int64_t stepped_s;       /* the time to which trusted time last stepped forward */
     struct health_report *health;
     struct health_report_request request;
     struct probe_sample failures[FAILURES_MAX]; /* wait for that request, to be added again with a fuller cause */
@@ -35,7 +36,7 @@ struct uptime {
     struct rounds rounds;
     struct uptime_events events;
     uint64_t situation; /* at the last complete replication */
-    int64_t replicated_ms, tried_ms;
+    int64_t replicated_ms;
     int save_status;
 
     pthread_mutex_t lock; /* for the rest */
@@ -118,8 +119,8 @@ static void pending_save(struct uptime *u)
     buf_close(&encoded);
 }
 
-/* Writes a part of the pending records, or if there are none, removes expired ones. False: there is more to do. */
-static bool store_update(struct uptime *u, struct slice pending)
+/* Writes a part of the pending records, or if there are none, removes expired ones. ERR_BUSY: there are more. */
+static int store_update(struct uptime *u, struct slice pending)
 {
     struct store_view *v;
     struct arena arena = {0};
@@ -127,7 +128,7 @@ static bool store_update(struct uptime *u, struct slice pending)
     struct err_detail e;
     Merlion__Command command;
     if (store_view_open(u->services->store, &v))
-        return false;
+        return ERR_UNAVAILABLE;
     Merlion__AttributesSet *set = attributes_command(&arena, &command);
     struct slice part = uptime_store_merge(v, pending, &arena, set);
     if (pending.n == 0)
@@ -140,7 +141,7 @@ static bool store_update(struct uptime *u, struct slice pending)
     arena_close(&arena);
     if (rc == 0)
         pending_remove(u, part);
-    return rc == 0 && part.n == pending.n;
+    return rc == 0 && part.n < pending.n ? ERR_BUSY : rc;
 }
 
 static void replicate_if_due(struct uptime *u, bool is_leader, uint64_t situation)
@@ -148,11 +149,13 @@ static void replicate_if_due(struct uptime *u, bool is_leader, uint64_t situatio
     int64_t steady_ms = clock_steady_ms();
     bool is_due =
         situation != u->situation || steady_ms - u->replicated_ms >= (is_leader ? LEADER_PAUSE_MS : FOLLOWER_PAUSE_MS);
-    if (!is_due || steady_ms - u->tried_ms < LEAST_PAUSE_MS)
+    if (!is_due || steady_ms - u->replicated_ms < LEAST_PAUSE_MS)
         return;
-    u->tried_ms = steady_ms;
     struct buf pending = pending_copy(u);
-    if (buf_len(&pending) == 0 || store_update(u, buf_slice(&pending))) {
+    int rc = buf_len(&pending) ? ERR_CONFLICT : 0;
+    for (unsigned i = 0; rc == ERR_CONFLICT && i < REPLICATION_MEMBERS_MAX; i++) /* all nodes write at once */
+        rc = store_update(u, buf_slice(&pending));
+    if (rc == 0) {
         u->situation = situation;
         u->replicated_ms = steady_ms;
         if (is_leader)
@@ -225,7 +228,10 @@ static bool is_dated_reliably(struct uptime *u, const struct probe_sample *s)
     int64_t trusted_ms = replication_trusted_ms(r);
     int64_t offset_ms = trusted_ms - clock_steady_ms();
     bool has_jumped = replication_clock_jump_ms(r) != 0 || s->time_ms > trusted_ms + CLOCK_STEP_MS;
-    if (has_jumped || (u->clock_offset_ms && offset_ms - u->clock_offset_ms > CLOCK_STEP_MS))
+    if (u->clock_offset_ms && offset_ms - u->clock_offset_ms > CLOCK_STEP_MS)
+        u->stepped_s = trusted_ms / 1000;
+    /* Samples from before a step may still come, so the gap is known only with the first one after it. */
+    if (has_jumped || (u->pending.measured_s < u->stepped_s && u->pending.measured_s < s->time_ms / 1000))
         gap_explain(u, "the clocks jumped");
     u->clock_offset_ms = offset_ms;
     return !has_jumped;

@@ -194,6 +194,7 @@ ADMIN_OPERATION(uptime, 52, uptime,
              {"until", ADMIN_STRING, .help = "its end, in the same format; a day is included (default: now)"},
              {"csv", ADMIN_BOOL, .help = "give the report as CSV"},
              {"time_zone", ADMIN_STRING, .inner = true, .help = "the time zone of months and days (default: the cluster's)"}},
+    .done = "", /* ctl/show_uptime.c has the tables */
     .route = {"GET", "/uptime",
               "{csv?, server?, time_zone?, target?, since?, since_ms?:int, until?, until_ms?:int, from?, from_ms?:int, to?, to_ms?:int, "
               "internal_ms?:int, protocols?:[{protocol, " UPTIME_TOTALS ", not_probed_ms:int, budget_ms:int, budget_left_ms:int}], "

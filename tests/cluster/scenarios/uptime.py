@@ -86,8 +86,12 @@ def gaps(node, clock):
     time.sleep(2)
     node.ctl("settings", "set", "probe", "yes")
     wait_listed(node, "incidents", "unmeasured", "the probe was off")
-    clock.advance(7200)
+    clock.advance(600)  # trusted at once
+    wait_up(node, clock)
     wait_listed(node, "incidents", "unmeasured", "the clocks jumped")
+    clock.advance(7200)
+    wait_for(lambda: "clock jump detected" in node.log_text(), 60, "the jump is trusted")
+    wait_for(lambda: wait_listed(node, "incidents", "unmeasured", "the clocks jumped")[-1]["ongoing"], 60, "the jump is not reported")
     node.ctl("cluster", "confirm-time", "--yes")
     wait_up(node, clock)
     check(wait_listed(node, "incidents", "unmeasured", "the clocks jumped")[-1]["duration_ms"] >= 7199000, "skipped time is counted")
@@ -95,7 +99,7 @@ def gaps(node, clock):
 
 def run(t):
     clock = Clock(t.dir, t.preset)
-    cluster = trusting_cluster(t, env=clock.env)
+    cluster = trusting_cluster(t, ["peer.clock_jump_s=3600"], env=clock.env)
     node = cluster.nodes[0]
     check("The probe is off" in node.ctl("uptime").stdout and not report(node)["protocols"], "a report without measurements")
     for name, value in (("clients.server", server_setting(node)), ("probe.via", "local"), ("probe.interval_s", "1"), ("probe", "yes")):
