@@ -33,8 +33,8 @@ enum place_rename {
     ON_RENAME_LINE_COPIED,
 };
 
-struct address_place {
-    const char *kind; /* as `user references` shows it */
+struct address_place { // NOLINT(clang-analyzer-optin.performance.Padding): a few constant rows
+    const char *kind;  /* as `user references` shows it */
     enum place_storage storage;
     const char *name;
     unsigned owners; /* of attributes: bits by enum attribute_owner_kind */

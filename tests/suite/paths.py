@@ -60,6 +60,8 @@ STEPS_OF = {
     "node/cluster/notices": "references warnings",
     "node/admin/lifecycle/": "lifecycle leavers references rename stolen-account",
     "node/admin/accounts/references": "references",
+    "node/admin/common/places": "leavers references rename warnings",
+    "store/tables/address_places": "+sim-mutants references rename upgrade",
     "node/admin/common/list_edit": "references",
     "node/admin/cluster/setting_entries": "references",
     "node/delivery/": "equal-mails lists sender-policy",

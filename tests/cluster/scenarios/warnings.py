@@ -32,8 +32,8 @@ def inherited(node, other):
     node.ctl("alias", "add", "unrelated@example.sg", "user2@example.sg")
     node.ctl("domain", "add", "other.example", "--catch-all", user)
     node.ctl("settings", "set", "postmaster", "all@example.sg")
-    check("The alias sales@example.sg still points to this address." in node.ctl("alias", "remove", user, "--keep-references", "--yes").stdout,
-          "alias remove names no alias")
+    said = node.ctl("alias", "remove", user, "--keep-references", "--yes").stdout
+    check("The alias sales@example.sg still points to this address." in said, "alias remove names no alias")
     found = sorted((r["kind"], r["name"]) for r in json.loads(add(user.upper(), "--json"))["inherits"])
     check(found == [("alias", "all@example.sg"), ("alias", "sales@example.sg"), ("alias", "tagged@example.sg"),
                     ("catch-all", "other.example"), ("setting", "postmaster")], f"inherits: {found}")
