@@ -8,6 +8,9 @@
 #include "node/auth/session_credential.h"
 #include "node/directory/sync/attributes.h"
 #include "store/clock_gap.h"
+#include "store/address_release.h"
+#include "store/domains.h"
+#include "store/removal.h"
 
 enum { RESTORE_MS = 60 * 1000 }; /* within which a restored account has its forward back */
 
@@ -40,6 +43,29 @@ json_t *leaver_record_get(struct store_view *v, uint64_t account)
 
 /* ---- other users ---- */
 
+/* The later of the times with and without a +detail. -1: the address is remote, or removals leave their references. */
+static int64_t released_s(struct store_view *v, const json_t *user)
+{
+    char lower[ADMIN_ADDRESS_MAX];
+    struct arena arena = {0};
+    struct slice address = admin_lower(leaver_text(user, "address"), lower);
+    size_t at = slice_find(address, '@');
+    size_t plus = slice_find(slice_first(address, at), '+');
+    if (store_view_format(v) < STORE_FORMAT_ALIAS_REMOVAL || !store_domain_is_ours(v, slice_from(address, at + 1)))
+        return -1;
+    int64_t exact = store_address_released(v, store_address_primary(v, &arena, address));
+    memmove(lower + plus, lower + at, address.n - at);
+    int64_t plain =
+        store_address_released(v, store_address_primary(v, &arena, slice_make(lower, plus + address.n - at)));
+    arena_close(&arena);
+    return exact > plain ? exact : plain;
+}
+
+bool leaver_user_is_released(struct store_view *v, const json_t *user)
+{
+    return json_object_get(user, "released_s") && leaver_number(user, "released_s") != released_s(v, user);
+}
+
 json_t *leaver_user_make(struct store_view *v, struct slice address)
 {
     char lower[ADMIN_ADDRESS_MAX];
@@ -48,6 +74,8 @@ json_t *leaver_user_make(struct store_view *v, struct slice address)
     if (store_account_find(v, admin_lower(leaver_text(user, "address"), lower), &a) == 0)
         json_object_update_new(user,
                                json_pack("{s:I, s:I}", "id", (json_int_t)a.id, "created_ms", (json_int_t)a.created_ms));
+    else if (released_s(v, user) >= 0)
+        json_object_set_new(user, "released_s", json_integer(released_s(v, user)));
     return user;
 }
 

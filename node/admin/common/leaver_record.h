@@ -19,7 +19,7 @@
  *   handed                 [USER with the earlier share: rights, send_as, common_seen, acl [[mailbox, rights]]]
  *   was                    state, script, forward {targets [USER], keep, by_user}, vacation {without its text}
  *
- * USER is {address, id, created_ms}, or only {address} if that is no user's. */
+ * USER is {address, id, created_ms}, or {address} if that is no user's; a local one then has released_s (store/address_release.h). */
 #ifndef NODE_ADMIN_LEAVER_RECORD_H
 #define NODE_ADMIN_LEAVER_RECORD_H
 
@@ -51,6 +51,8 @@ json_t *leaver_record_get(struct store_view *v, uint64_t account);
 
 /* A new USER. */
 json_t *leaver_user_make(struct store_view *v, struct slice address);
+/* For a USER that is no account: may its alias have been removed since? The sweep does not see this record. */
+bool leaver_user_is_released(struct store_view *v, const json_t *user);
 /* The same account at its present address. False: it has been removed, or the address was no user's. */
 bool leaver_user_find(struct store_view *v, const json_t *user, struct store_account *account_r);
 

@@ -50,7 +50,7 @@ static struct slice target_now(const struct lifecycle *l, const json_t *target)
     struct slice address = slice_str(leaver_text(target, "address"));
     if (leaver_user_find(l->view, target, &a))
         return slice_ieq(a.address, address) ? address : a.address;
-    bool is_lost = leaver_number(target, "id") ||
+    bool is_lost = leaver_number(target, "id") || leaver_user_is_released(l->view, target) ||
                    store_account_find(l->view, admin_lower(leaver_text(target, "address"), lower), &a) == 0;
     return is_lost ? slice_str("") : address;
 }

@@ -139,18 +139,21 @@ def changes_meanwhile(node):
     for user in di, gone:
         user_add(node, user)
     node.ctl("alias", "add", TEAM, di)
-    node.ctl("user", "forward", di, gone, BOB)
+    for alias in "passed-on", "lasting":
+        node.ctl("alias", "add", f"{alias}@{OWN}", BOB)
+    node.ctl("user", "forward", di, gone, BOB, f"passed-on+di@{OWN}", f"lasting@{OWN}")
     node.ctl("alias", "add", f"reused@{OWN}", di, BOB)
     node.ctl("user", "leave", di)
-    node.ctl("alias", "remove", f"reused@{OWN}", "--yes")
-    node.ctl("alias", "add", f"reused@{OWN}", CY)
+    for alias in "reused", "passed-on":
+        node.ctl("alias", "remove", f"{alias}@{OWN}", "--yes")
+        node.ctl("alias", "add", f"{alias}@{OWN}", CY)
     node.ctl("alias", "set", TEAM, CY, ANN)
     node.ctl("user", "rename", di, moved, "--no-alias")
     node.ctl("user", "remove", gone, "--yes")
     for user in di, gone:
         user_add(node, user)
     node.ctl("user", "reinstate", moved)
-    check(targets(node, TEAM) == [ANN, CY, moved] and shown(node, moved)["forward"] == [BOB], exported(node))
+    check(targets(node, TEAM) == [ANN, CY, moved] and shown(node, moved)["forward"] == [BOB, f"lasting@{OWN}"], exported(node))
     check(targets(node, f"reused@{OWN}") == [CY], "the undo joins a new list with the name of a removed one")
 
 
