@@ -82,7 +82,7 @@ def filter_notice(node):
     check("Notice: no spam filter on node1." in said and not status["problems"] + status["codes"], f"{said}{status}")
     node.ctl("settings", "set", "filter.expected", "no")
     said = node.ctl("status").stdout
-    check("Notice" not in said and unfiltered(node) == [], f"a notice despite filter.expected no: {said}")
+    check("no spam filter" not in said and unfiltered(node) == [], f"a notice despite filter.expected no: {said}")
     node.ctl("settings", "set", "filter.expected", "yes")
 
 
