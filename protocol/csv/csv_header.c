@@ -89,12 +89,22 @@ static enum csv_name_part name_part_parse(struct slice title)
 
 static bool is_alias_title(struct slice title)
 {
-    struct slice starts = SLICE_LITERAL("alias forward redirect target dest goto recipient member deliverto goesto "
+    struct slice starts = SLICE_LITERAL("alias forward redirect targ dest goto recipient member deliverto goesto "
                                         "sendto pointsto source groupemail weiterleitung ziel");
     while (starts.n > 0)
         if (slice_istarts(title, slice_word(&starts)))
             return true;
     return slice_eq(title, SLICE_LITERAL("to"));
+}
+
+static bool is_targets_title(struct slice title)
+{
+    struct slice titles =
+        SLICE_LITERAL("members recipients forwardto forwardsto redirectto deliverto goesto sendto pointsto");
+    while (titles.n > 0)
+        if (slice_eq(title, slice_word(&titles)))
+            return true;
+    return false;
 }
 
 static struct csv_column column_parse(const struct csv_field *f, enum csv_use use)
@@ -104,6 +114,7 @@ static struct csv_column column_parse(const struct csv_field *f, enum csv_use us
     struct slice title = title_fold(c.title, buffer);
 
     c.of_aliases = use == CSV_APPLY && is_alias_title(title);
+    c.of_targets = use == CSV_APPLY && is_targets_title(title);
     while (!f->quoted && c.padding.n < f->text.n && f->text.p[c.padding.n] == ' ')
         c.padding.n++;
     for (enum csv_key key = 0; key < CSV_KEYS; key++) {

@@ -34,6 +34,7 @@ struct csv_column {
     struct slice padding; /* the spaces before the title, as in "user, password" */
     char unit;            /* of a title such as "Quota (GB)": B, K, M, G or T; otherwise 0 */
     bool of_aliases;      /* the title is typical of a table of aliases */
+    bool of_targets;      /* it names their targets, although it is no synonym of "targets" */
     bool synonym;         /* the title is not the documented name */
 };
 

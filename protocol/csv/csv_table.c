@@ -409,7 +409,12 @@ static const struct csv_column *unread_alias_column(const struct reading *r, con
         struct slice text = i < r->record.n ? r->record.fields[i].text : SLICE_LITERAL("");
         if (c->key == CSV_USER ? !c->synonym : c->key != CSV_IGNORED)
             return NULL;
-        if (c->of_aliases && slice_find(text, '@') < text.n)
+        if (c->name_part == CSV_FIRST_NAME || c->name_part == CSV_LAST_NAME)
+            return NULL; /* a table of people */
+        /* Beside further columns, an empty "forward to" may be a property of users. */
+        bool is_list =
+            c->of_targets && (r->header.n == 2 || text.n > 0 || slice_ieq(c->title, SLICE_LITERAL("members")));
+        if (is_list || (c->of_aliases && slice_find(text, '@') < text.n))
             found = c;
     }
     return row->value[CSV_USER] ? found : NULL;
