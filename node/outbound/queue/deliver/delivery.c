@@ -542,7 +542,8 @@ static void local_settle(struct delivery *d)
 {
     struct smtp_outcome o;
     const struct store_queue_item *i = &d->attempt.i;
-    static const char text[] = "a mailbox of this address is full; any others have received the message";
+    static const char text[] =
+        "a mailbox of this address is full; copies for any other mailboxes or forwarding addresses are not affected";
     if (i->expires_ms <= i->received_ms || queue_is_expired(ground_time_ms(d->all->ground), i->expires_ms))
         outcome_set(&o, SMTP_FAILED, "5.2.2", "%s", text);
     else
