@@ -5,7 +5,7 @@
 #include "protocol/mime/address.h"
 #include "protocol/mime/text.h"
 
-enum { FROM_BYTES_MAX = 8192, COUNTRY_CODE_BYTES = 2, REGISTRY_LABEL_MAX = 3 };
+enum { FROM_BYTES_MAX = 8192, COUNTRY_CODE_BYTES = 2 };
 
 static struct slice last_labels(struct slice name, unsigned n)
 {
@@ -15,11 +15,21 @@ static struct slice last_labels(struct slice name, unsigned n)
     return name;
 }
 
+/* A label that is missing here makes more domains align, which is the safe error. */
+static bool is_registry_label(struct slice label)
+{
+    for (struct slice known = SLICE_LITERAL("ac co com edu go gob gov gv ltd mil ne net or org plc sch"); known.n > 0;)
+        if (slice_ieq(label, slice_word(&known)))
+            return true;
+    return false;
+}
+
 /* The last two labels, or three below a registry's name such as co.uk or com.sg. */
 static struct slice organization_of(struct slice name)
 {
     struct slice two = last_labels(name, 2);
-    bool is_registry = last_labels(name, 1).n == COUNTRY_CODE_BYTES && slice_find(two, '.') <= REGISTRY_LABEL_MAX;
+    bool is_registry =
+        last_labels(name, 1).n == COUNTRY_CODE_BYTES && is_registry_label(slice_first(two, slice_find(two, '.')));
     return is_registry ? last_labels(name, 3) : two;
 }
 
@@ -56,6 +66,15 @@ void author_domain_read(struct slice header, struct author_domain *author_r)
         (has_address && (!mime_address_each(from, address_take, author_r) || !author_r->name[0])))
         author_r->is_ambiguous = true;
     buf_close(&line);
+}
+
+bool author_is_unchecked(struct slice header)
+{
+    struct header_field field;
+    for (size_t at = 0; header_next(header, &at, &field);)
+        if (slice_istarts(field.name, SLICE_LITERAL("Resent-")))
+            return true;
+    return false;
 }
 
 bool author_domain_aligns(const struct author_domain *author, struct slice domain)

@@ -12,6 +12,8 @@ struct author_domain {
 };
 
 void author_domain_read(struct slice header, struct author_domain *author_r);
+/* Of a submission: with Resent- fields, the user answers for those alone, and nobody for From (protocol/smtp/sender.c). */
+bool author_is_unchecked(struct slice header);
 /* Domains are A-labels in any case. */
 bool author_domain_aligns(const struct author_domain *author, struct slice domain);
 bool domains_align(struct slice a, struct slice b);

@@ -3,6 +3,7 @@
 #include "base/domain_part.h"
 #include "base/hash.h"
 #include "base/log.h"
+#include "node/settings/settings.h"
 #include "protocol/mime/compose.h"
 #include "store/domains.h"
 
@@ -11,25 +12,42 @@
 
 /* Stands in for an empty sender. Mail to it is rejected, so bounces cannot loop. */
 #define NO_RETURN "SRS0=none@"
+/* Passes SPF nowhere (RFC 6761 6.4). */
+#define UNVERIFIED NO_RETURN "unverified.invalid"
 
 static const char name[] = "queue.srs", key[] = SRS_SETTING_SECRET;
 
 /* As A-labels in lower case. */
-static struct slice canonical_domain_of(struct slice address, char text[ADDRESS_TEXT_MAX])
+static struct slice canonical_domain(struct slice domain, char text[ADDRESS_TEXT_MAX])
 {
-    address_ascii(domain_part(address), text);
+    address_ascii(domain, text);
     for (char *c = text; *c; c++)
         *c = (char)tolower((unsigned char)*c);
     return slice_str(text);
 }
 
-/* The primary name of the local domain that the address is in or below; empty if there is none. */
-static struct slice owner_of(struct store_view *v, struct slice address, char text[ADDRESS_TEXT_MAX])
+static struct slice canonical_domain_of(struct slice address, char text[ADDRESS_TEXT_MAX])
 {
-    struct slice domain = canonical_domain_of(address, text);
+    return canonical_domain(domain_part(address), text);
+}
+
+/* The primary name of the local domain that this one is, or is below; empty if there is none. */
+static struct slice domain_owner(struct store_view *v, struct slice domain)
+{
     while (domain.n > 0 && !store_domain_is_ours(v, domain))
         domain = slice_from(domain, slice_find(domain, '.') + 1);
     return domain.n > 0 ? store_domain_primary(v, domain) : domain;
+}
+
+static struct slice owner_of(struct store_view *v, struct slice address, char text[ADDRESS_TEXT_MAX])
+{
+    return domain_owner(v, canonical_domain_of(address, text));
+}
+
+/* Any user with a forward can obtain an SRS address, and it is valid in every domain. */
+static bool is_return(struct slice alias)
+{
+    return slice_istarts(alias, SLICE_LITERAL("SRS0="));
 }
 
 bool forward_sender_is_local(struct store_view *v, struct slice sender)
@@ -57,7 +75,7 @@ struct forwarder {
     struct slice address;
     char domain[ADDRESS_TEXT_MAX]; /* empty if unknown */
     bool is_author;                /* From is in that domain */
-    bool borrows_sender;           /* the sender is unauthenticated, and belongs to another local domain */
+    bool borrows_sender;           /* the sender is unauthenticated, and belongs to another local domain or the node */
 };
 
 static struct forwarder forwarder_of(struct store_view *v, const struct forward *f, struct slice alias)
@@ -67,6 +85,8 @@ static struct forwarder forwarder_of(struct store_view *v, const struct forward 
     struct slice owner = owner_of(v, f->sender, sender_text);
     by.is_author = author_domain_aligns(&f->author, canonical_domain_of(alias, by.domain));
     by.borrows_sender = !f->is_authenticated && owner.n > 0 && !slice_eq(owner, owner_of(v, alias, alias_text));
+    if (!f->is_authenticated && slice_ieq(domain_part(f->sender), slice_str(f->host)))
+        by.borrows_sender |= !domains_align(slice_str(by.domain), slice_str(f->host));
     return by;
 }
 
@@ -140,15 +160,14 @@ static bool sender_rewrite(struct replication *r, struct store_view *v, const st
     return true;
 }
 
-bool forward_sender(struct replication *r, struct store_view *v, const struct forward *f, char out[SRS_ADDRESS_MAX])
+static bool sender_choose(struct replication *r, struct store_view *v, const struct forward *f,
+                          char out[SRS_ADDRESS_MAX])
 {
     bool is_local = forward_sender_is_local(v, f->sender);
-    if (f->is_authenticated && (is_local || f->sender.n == 0))
+    if (f->is_authenticated && is_local)
         return false;
     struct forwarder by = forwarder_choose(v, f);
-    /* Any user with a forward can obtain an SRS address, and it is valid in every domain. */
-    bool is_return = slice_istarts(by.address, SLICE_LITERAL("SRS0="));
-    if (f->sender.n == 0 || (is_return && (is_local || by.is_author))) {
+    if (f->sender.n == 0 || (is_return(by.address) && (is_local || by.is_author))) {
         empty_sender_write(f, &by, out);
         return true;
     }
@@ -156,6 +175,91 @@ bool forward_sender(struct replication *r, struct store_view *v, const struct fo
         return false;
     return sender_rewrite(r, v, f, &by, out);
 }
+
+/* ---- local domains that align with each other, such as a.host.example and b.host.example ---- */
+
+struct relative_search {
+    struct store_view *view;
+    struct slice checked; /* the domain that SPF checks */
+    struct slice own;     /* the local domain that answers for the message; may be empty */
+    bool found;
+};
+
+static bool relative_look(void *arg, const struct store_domain *d)
+{
+    struct relative_search *s = arg;
+    s->found = domains_align(d->name, s->checked) && !slice_eq(store_domain_primary(s->view, d->name), s->own);
+    return !s->found;
+}
+
+/* Could this envelope sender authenticate a From in a local domain other than that of the address `by`? */
+static bool vouches_for_other(struct store_view *v, const struct forward *f, struct slice sender, struct slice by)
+{
+    char checked[ADDRESS_TEXT_MAX], own[ADDRESS_TEXT_MAX], author[ADDRESS_TEXT_MAX];
+    struct relative_search s = {.view = v,
+                                .checked = sender.n > 0 ? canonical_domain_of(sender, checked) : slice_str(f->host)};
+    if (!author_domain_aligns(&f->author, s.checked))
+        return false;
+    s.own = is_return(by) ? SLICE_LITERAL("") : owner_of(v, by, own);
+    if (f->author.is_ambiguous) {
+        store_domain_each(v, SLICE_LITERAL(""), relative_look, &s);
+        return s.found;
+    }
+    struct slice owner = domain_owner(v, canonical_domain(slice_str(f->author.name), author));
+    return owner.n > 0 && !slice_eq(owner, s.own);
+}
+
+/* A local sender that stays answers for the message. Otherwise, each forwarder does. */
+static bool is_safe_sender(struct store_view *v, const struct forward *f, struct slice sender)
+{
+    char text[ADDRESS_TEXT_MAX];
+    if (slice_eq(sender, f->sender) && owner_of(v, sender, text).n > 0)
+        return !vouches_for_other(v, f, sender, sender);
+    for (size_t i = 0; i < f->alias_n; i++) {
+        struct slice by = f->aliases[i];
+        bool is_repeated = i > 0 && slice_eq(by, f->aliases[i - 1]);
+        if (domain_part(by).n > 0 && !is_repeated && vouches_for_other(v, f, sender, by))
+            return false;
+    }
+    return true;
+}
+
+/* Replaces the chosen sender, which is in `out` if is_changed, by one that does not align. The message can then pass DMARC only by its
+ * own signature. Returns as forward_sender does. */
+static bool sender_confine(struct store_view *v, const struct forward *f, bool is_changed, char out[SRS_ADDRESS_MAX])
+{
+    char text[ADDRESS_TEXT_MAX];
+    if (is_safe_sender(v, f, is_changed ? slice_str(out) : f->sender))
+        return is_changed;
+    struct slice domain = canonical_domain_of(f->sender, text), host = slice_str(f->host);
+    if (domain.n > 0 && domain_owner(v, domain).n == 0 && !domains_align(domain, host) &&
+        is_safe_sender(v, f, f->sender))
+        return false;
+    snprintf(out, SRS_ADDRESS_MAX, "%s", author_domain_aligns(&f->author, host) ? UNVERIFIED : "");
+    return true;
+}
+
+bool forward_sender(struct replication *r, struct store_view *v, const struct forward *f, char out[SRS_ADDRESS_MAX])
+{
+    bool is_generated = f->is_authenticated && f->sender.n == 0;
+    return !is_generated && sender_confine(v, f, sender_choose(r, v, f, out), out);
+}
+
+bool forward_sender_on_behalf(struct store_view *v, const struct forward *f, uint64_t account,
+                              char out[SRS_ADDRESS_MAX])
+{
+    struct store_account a;
+    if (slice_ieq(setting_value(v, SETTING_QUEUE_SENDER), SLICE_LITERAL("any")))
+        return false;
+    const struct slice user = store_account_get(v, account, &a) == 0 ? a.address : SLICE_LITERAL(UNVERIFIED);
+    const struct forward own = {
+        .sender = f->sender, .author = f->author, .host = f->host, .aliases = &user, .alias_n = 1};
+    const struct forwarder by = forwarder_of(v, &own, user);
+    empty_sender_write(&own, &by, out);
+    return sender_confine(v, &own, f->sender.n == 0, out);
+}
+
+/* ---- returns, and the setting ---- */
 
 enum srs forward_back(struct replication *r, struct store_view *v, struct slice address, char out[SRS_ADDRESS_MAX])
 {

@@ -24,6 +24,9 @@ struct forward {
 };
 /* False: the sender stays as it is. */
 bool forward_sender(struct replication *r, struct store_view *v, const struct forward *f, char out[SRS_ADDRESS_MAX]);
+/* The same for mail that this account has submitted on behalf of another author. Reads only sender, author and host. */
+bool forward_sender_on_behalf(struct store_view *v, const struct forward *f, uint64_t account,
+                              char out[SRS_ADDRESS_MAX]);
 /* Is the address in a local domain? */
 bool forward_sender_is_local(struct store_view *v, struct slice sender);
 /* Does that address lead back to a sender? */

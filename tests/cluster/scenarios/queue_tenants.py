@@ -9,7 +9,7 @@ from scenarios.queue_bounces import LARGE, World
 from scenarios.queue_forwards import count, quarantined, transmit
 from support.cluster import PASSWORD, TOP, check, wait_for
 from support.mail import Smtp
-from support.submit import message
+from support.submit import Submit, message
 
 ANN, BOSS, PAT = "ann@a.example", "boss@bank.example", "pat@spf.example"
 LIST, BANK_LIST = "out@a.example", "out@bank.example"
@@ -63,6 +63,51 @@ def empty_senders_and_returns(w):
     forwarded(w, "", BOSS, back.replace("@a.example", "@bank.example"))
     forwarded(w, SRS, BOSS, f"{BANK_LIST} other@a.example")
     w.ctl("domain", "spoofing", "bank.example", "junk")
+
+
+def on_behalf(w, envelope, user, sender, author, to="client@far.example"):
+    for field in "Sender", "Resent-From":
+        name = f"m{len(w.remote.arrivals)}"
+        refusal = transmit(Submit(w.node, user), sender, to, f"{field}: {user}\r\n".encode() + message(name, author, "them", 1000))
+        check(refusal is None, f"{user} on behalf of {author}: {refusal}")
+        left_as(w, name, envelope)
+
+
+def host_name(w):
+    billing = "billing@provider.example"
+    on_behalf(w, "SRS0=none@a.example", ANN, "", billing)
+    on_behalf(w, ANN, ANN, ANN, billing)
+    on_behalf(w, "", ANN, "", PAT)
+    w.set("queue.srs", "off")
+    forwarded(w, ANN, "x@mx.provider.example", ANN, author=billing)
+    w.set("queue.srs", "auto")
+
+
+def sibling_domains(w):
+    """The first parent resembles a registry such as co.uk. The second is that of the host name."""
+    for parent, neutral in ("isp.zz", ""), ("provider.example", "SRS0=none@unverified.invalid"):
+        one, two = w.domain(f"one.{parent}"), w.domain(f"two.{parent}")
+        lists = f"out@two.{parent} out@one.{parent}"
+        for alias, target in zip(lists.split(), ("client", "other")):
+            w.ctl("alias", "add", alias, f"{target}@far.example")
+            w.ctl("domain", "spoofing", alias.split("@")[1], "off")
+        w.ctl("user", "forward", one, "client@far.example")
+        for sender in one, "":
+            on_behalf(w, neutral, one, sender, two.upper())
+        on_behalf(w, neutral, one, one, two, to=one)
+        on_behalf(w, "SRS0=none@unverified.invalid", one, one, f"{PAT}>, <{two}")  # two authors
+        on_behalf(w, one, one, one, f"colleague@one.{parent}")
+        for sender in one, two, "":
+            forwarded(w, neutral, sender, one, author=two)
+        forwarded(w, neutral, two, lists, author=two)
+        forwarded(w, PAT, PAT, one, author=two)
+        back = forwarded(w, f"SRS0=.*@one.{parent}", PAT, one, author=PAT)
+        forwarded(w, neutral, "", back.replace("@one.", "@two."), author=two)
+        w.send(f"genuine-{parent}", two, one, user=two)
+        left_as(w, f"genuine-{parent}", two)
+    w.set("queue.sender", "any")
+    on_behalf(w, one, one, one, two)
+    w.set("queue.sender", "own")
 
 
 def scripts(w):
@@ -177,7 +222,8 @@ def run(t):
     w.ctl("user", "forward", w.user(ANN), "client@far.example")
     for alias, target in (LIST, "client"), (BANK_LIST, "client"), ("other@a.example", "other"):
         w.ctl("alias", "add", alias, f"{target}@far.example")
-    for part in forged_senders, empty_senders_and_returns, scripts, postmasters, wildcards, full_leaver, expired_quarantine:
+    for part in (forged_senders, empty_senders_and_returns, host_name, scripts, postmasters, sibling_domains, wildcards, full_leaver,
+                 expired_quarantine):
         part(w)
         t.say(f"{part.__name__}: ok")
     w.cluster.verify()

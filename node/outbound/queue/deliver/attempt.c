@@ -208,7 +208,10 @@ int attempt_sender_rewrite(struct attempt *a, struct slice message)
 {
     char sender[SRS_ADDRESS_MAX];
     struct store_view *v;
-    if (!is_forward(a))
+    const struct slice header = slice_first(message, header_length(message));
+    bool is_cut = header.n == message.n && message.n < a->i.size;
+    bool is_on_behalf = a->i.account != 0 && !is_from_sieve(a) && (is_cut || author_is_unchecked(header));
+    if (!is_forward(a) && !is_on_behalf)
         return 0;
     int rc = store_view_open(a->ground->services->store, &v);
     if (rc)
@@ -220,10 +223,10 @@ int attempt_sender_rewrite(struct attempt *a, struct slice message)
                         .is_authenticated = is_sender_authenticated(a),
                         .is_redirect = attempt_is_redirect(a),
                         .is_for_old_server = attempt_is_for_old_server(a)};
-    size_t header_n = header_length(message);
-    author_domain_read(slice_first(message, header_n), &f.author);
-    f.author.is_ambiguous |= header_n == message.n && message.n < a->i.size;
-    if (!stays_in_domain(a, v) && forward_sender(a->ground->services->replication, v, &f, sender))
+    author_domain_read(header, &f.author);
+    f.author.is_ambiguous |= is_cut;
+    if (is_on_behalf ? forward_sender_on_behalf(v, &f, a->i.account, sender)
+                     : !stays_in_domain(a, v) && forward_sender(a->ground->services->replication, v, &f, sender))
         a->mail.sender = arena_copy(&a->arena, slice_str(sender));
     store_view_close(&v);
     return 0;

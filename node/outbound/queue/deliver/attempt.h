@@ -67,8 +67,8 @@ bool attempt_is_ours(const struct attempt *a); /* as a view shows it now */
  * and returns to the account if it fails. A redirect with QUEUE_RELAYED keeps its sender, who is local and authenticated. */
 bool attempt_is_redirect(const struct attempt *a);
 bool attempt_is_for_old_server(const struct attempt *a);
-/* Sets the envelope sender of forwarded mail (node/outbound/forward.h). message: its beginning, with the header. 0, or an error of
- * the store. */
+/* Sets the envelope sender of mail that is forwarded, or sent on behalf of another author (node/outbound/forward.h). message: its
+ * beginning, with the header. 0, or an error of the store. */
 int attempt_sender_rewrite(struct attempt *a, struct slice message);
 bool attempt_is_overdue(const struct attempt *a);
 struct attempt_hop attempt_hop(const struct attempt *a, size_t recipient); /* by default the last one tried */

@@ -2,6 +2,7 @@
 
 #include "base/log.h"
 #include "node/cluster/sealed.h"
+#include "node/outbound/alignment.h"
 #include "protocol/mime/address.h"
 #include "protocol/mime/text.h"
 
@@ -17,17 +18,6 @@ static bool host_take(void *arg, const struct mime_address *a)
     if (a->kind != MIME_ADDRESS_MAILBOX || a->host.n == 0)
         return true;
     snprintf(s->domain, sizeof s->domain, "%.*s", (int)a->host.n, (const char *)a->host.p);
-    return false;
-}
-
-/* Who sends a message on answers for the Resent- fields alone, and nobody for From (protocol/smtp/sender.c). */
-static bool is_resent(const struct signing *s)
-{
-    struct header_field f;
-    struct slice header = slice_first(s->message, header_length(s->message));
-    for (size_t at = 0; header_next(header, &at, &f);)
-        if (slice_istarts(f.name, SLICE_LITERAL("resent-")))
-            return true;
     return false;
 }
 
@@ -197,7 +187,7 @@ int signing_begin(struct signing *s, struct slice message, const uint8_t *hash, 
     s->status = 0;
     buf_clear(&s->fields);
     memset(s->chosen, 0, sizeof s->chosen);
-    if (is_resent(s) || !keys_find(s, sender))
+    if (author_is_unchecked(slice_first(message, header_length(message))) || !keys_find(s, sender))
         return 0;
     s->at = s->keys.n;
     key_next(s);
