@@ -866,8 +866,7 @@ static uint64_t contact_epoch(void *arg)
 
 static bool is_probe_mark(void *arg, struct slice mark)
 {
-    const struct services *s = arg;
-    return probe_token_is_valid(s->replication, PROBE_TOKEN_MARK, mark);
+    return probe_token_is_valid(arg, PROBE_TOKEN_MARK, mark);
 }
 
 static int64_t cluster_now_ms(void *arg)

@@ -183,6 +183,8 @@ int store_skip_add(struct store *s, const struct store_command_id *c, struct err
  * moves ids, MODSEQs and the log index beyond all that clients may have seen (store/apply/renew.c). now_s: the wall clock,
  * later at each call. One transaction, on the only replica, outside a batch. */
 int store_renew(struct store *s, int64_t now_s, uint32_t random);
+/* Offline, on the only replica. ERR_NOTFOUND: it is not set. */
+int store_setting_remove(struct store *s, const char *name);
 
 struct store_position {
     uint64_t index, term;

@@ -1,6 +1,7 @@
 #include "node/auth/probe_login.h"
 
 #include "base/probe_account.h"
+#include "node/auth/admission.h"
 #include "node/runtime/worker_backend.h"
 #include "protocol/session.h"
 
@@ -10,29 +11,37 @@
 
 enum { HOUR_MS = 3600 * 1000 };
 
-/* Empty without a key. */
-static struct probe_token token_derive(struct replication *r, enum probe_token_use use, int hours_from_now)
+/* Empty without a key. A restored copy has the original's key, but must not take the original's service for its own. */
+static struct probe_token token_derive(const struct services *s, enum probe_token_use use, int hours_from_now)
 {
     struct probe_token token = {""};
     struct body_hash key;
-    char purpose[48];
-    (void)snprintf(purpose, sizeof purpose, "probe %u %" PRId64, (unsigned)use,
-                   replication_clock_ms(r) / HOUR_MS + hours_from_now);
-    if (replication_key_derive(r, purpose, &key))
+    struct store_view *v;
+    struct slice renewed;
+    char purpose[64];
+    if (store_view_open(s->store, &v))
+        return token;
+    if (store_setting_get(v, SLICE_LITERAL(SETTING_RENEWED), &renewed))
+        renewed = SLICE_LITERAL("0");
+    (void)snprintf(purpose, sizeof purpose, "probe %u %" PRId64 " %.*s", (unsigned)use,
+                   replication_clock_ms(s->replication) / HOUR_MS + hours_from_now, (int)renewed.n,
+                   (const char *)renewed.p);
+    store_view_close(&v);
+    if (replication_key_derive(s->replication, purpose, &key))
         (void)snprintf(token.text, sizeof token.text, "%016" PRIx64 "%016" PRIx64, get_be64(key.b),
                        get_be64(key.b + 8));
     return token;
 }
 
-struct probe_token probe_token_make(struct replication *r, enum probe_token_use use)
+struct probe_token probe_token_make(const struct services *s, enum probe_token_use use)
 {
-    return token_derive(r, use, 0);
+    return token_derive(s, use, 0);
 }
 
-bool probe_token_is_valid(struct replication *r, enum probe_token_use use, struct slice token)
+bool probe_token_is_valid(const struct services *s, enum probe_token_use use, struct slice token)
 {
     for (int hours = -1; hours <= 1 && token.n > 0; hours++) {
-        struct probe_token valid = token_derive(r, use, hours);
+        struct probe_token valid = token_derive(s, use, hours);
         if (token.n == strlen(valid.text) && CRYPTO_memcmp(token.p, valid.text, token.n) == 0)
             return true;
     }
@@ -66,7 +75,7 @@ bool probe_login(struct backend *b, struct backend_auth *op)
 {
     const struct session *s = op->op.client->session;
     if (!slice_eq(op->user, SLICE_LITERAL(PROBE_ADDRESS)) || !s || !is_probed(s->ops->protocol) ||
-        !probe_token_is_valid(worker_of(b)->services->replication, PROBE_TOKEN_PASSWORD, op->password))
+        !probe_token_is_valid(worker_of(b)->services, PROBE_TOKEN_PASSWORD, op->password))
         return false;
     struct pending_login *l = mem_alloc(sizeof *l);
     *l = (struct pending_login){.sync.op = {.done = login_synced, .client = op->op.client}, .op = op};

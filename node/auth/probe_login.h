@@ -1,9 +1,10 @@
-/* The credentials of the built-in probe. They are derived from the cluster's key and the hour, and are stored nowhere. */
+/* The credentials of the built-in probe. They are derived from the cluster's key, the hour and the time of the last
+ * restore or recovery, and are stored nowhere. */
 #ifndef NODE_AUTH_PROBE_LOGIN_H
 #define NODE_AUTH_PROBE_LOGIN_H
 
+#include "node/runtime/services.h"
 #include "protocol/backend_auth.h"
-#include "replication/replication.h"
 
 enum probe_token_use {
     PROBE_TOKEN_PASSWORD,
@@ -14,8 +15,8 @@ struct probe_token {
 };
 
 /* Any thread of a member. A token is valid for one to two hours. */
-struct probe_token probe_token_make(struct replication *r, enum probe_token_use use);
-bool probe_token_is_valid(struct replication *r, enum probe_token_use use, struct slice token);
+struct probe_token probe_token_make(const struct services *s, enum probe_token_use use);
+bool probe_token_is_valid(const struct services *s, enum probe_token_use use, struct slice token);
 
 /* Completes the login if it has the probe's password. Login throttling does not apply, so guesses cannot lock the probe out.
  * False: the operation is untouched, and is an ordinary login. On a worker. */

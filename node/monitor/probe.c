@@ -153,8 +153,8 @@ static void client_prepare(struct probe *p, struct probe_client *c)
     random_bytes(&random, sizeof random);
     (void)snprintf(c->subject, sizeof c->subject, "%016" PRIx64, random);
     c->plan = p->plan;
-    c->password = probe_token_make(p->services->replication, PROBE_TOKEN_PASSWORD);
-    c->mark = probe_token_make(p->services->replication, PROBE_TOKEN_MARK);
+    c->password = probe_token_make(p->services, PROBE_TOKEN_PASSWORD);
+    c->mark = probe_token_make(p->services, PROBE_TOKEN_MARK);
     c->timeout_ms = p->plan.interval_ms + TIMEOUT_EXTRA_MS;
     if (c->timeout_ms > TIMEOUT_MAX_MS)
         c->timeout_ms = TIMEOUT_MAX_MS;

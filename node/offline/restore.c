@@ -221,6 +221,16 @@ static int cold_settle(struct restoring *r, int64_t backup_ms)
     return 0;
 }
 
+/* The calls of a copy would hide an outage of the original. */
+static int heartbeat_remove(struct restoring *r)
+{
+    int rc = store_setting_remove(r->store, setting_name(SETTING_HEARTBEAT_URL));
+    if (rc == 0)
+        buf_append_str(&r->notes,
+                       "The heartbeat is off. If this cluster replaces the old one, set heartbeat.url again.\n");
+    return rc && rc != ERR_NOTFOUND ? failed(r, rc, "cannot turn off the heartbeat") : 0;
+}
+
 static int state_restore(struct restoring *r, const struct backup_watch *w)
 {
     struct store_import *i;
@@ -353,7 +363,7 @@ static int restore(struct restoring *r, const struct backup_place *place, const 
         rc = bodies_restore(r, &w);
     if (rc == 0 && !r->keep_cold)
         rc = state_restore(r, &w);
-    if (rc == 0 && (rc = keys_read(r)) == 0 && (rc = bodies_complete(r)) == 0)
+    if (rc == 0 && (rc = keys_read(r)) == 0 && (rc = bodies_complete(r)) == 0 && (rc = heartbeat_remove(r)) == 0)
         rc = cluster_restore(r);
     if (rc == 0)
         offline_audit(r->c, "maild restore", backup_point(r->backup)->name);

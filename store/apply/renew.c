@@ -128,6 +128,20 @@ static uint64_t id_renewed(const struct renewal *r, uint64_t next)
     return base > next ? base : next + ID_GAP + ((uint64_t)r->skip << ID_SECOND_BITS);
 }
 
+int store_setting_remove(struct store *s, const char *name)
+{
+    struct slice value;
+    int rc = store_batch_begin(s);
+    if (rc)
+        return rc;
+    if (!batch_setting(s, name, &value)) {
+        store_batch_abort(s);
+        return ERR_NOTFOUND;
+    }
+    batch_del(s, TABLE_SETTING, slice_str(name));
+    return store_batch_commit(s);
+}
+
 int store_renew(struct store *s, int64_t now_s, uint32_t random)
 {
     int rc = store_batch_begin(s);

@@ -6,10 +6,12 @@ import os
 import socket
 import ssl
 
+from support.alerts import Hooks
 from support.cluster import Failure, check, wait_for
-from support.health import get
+from support.health import get, holds_for
 from support.mail import Imap, ImapNo, Refused, Smtp
 from support.probe import probe_start, server_setting, trusting_cluster, wait_probe
+from support.restore import restored_node
 from support.submit import Submit, message
 
 ADDRESS = "probe@merlion.invalid"
@@ -104,6 +106,22 @@ def outsiders(t, node, user):
     t.say("guesses do not stop it, and it works with STARTTLS")
 
 
+def restored(t, cluster, node):
+    heartbeat, backup = Hooks(t), t.folder("backup")
+    node.ctl("settings", "set", "heartbeat.url", heartbeat.url)
+    wait_for(lambda: heartbeat.requests, 60, "the heartbeat URL is not called")
+    node.ctl("backup", backup)
+    node.ctl("backup", "drill", backup)
+    password = password_received(cluster, node)
+    restored_node(cluster, backup)
+    calls = len(heartbeat.requests)
+    wait_probe(node, "up", https="not-measured")
+    check(not json.loads(node.ctl("settings", "get", "heartbeat.url", "--json").stdout)["value"], "a copy keeps the heartbeat URL")
+    holds_for(lambda: len(heartbeat.requests) == calls, 2, "a copy calls the original's heartbeat URL")
+    check(password_received(cluster, node) != password, "a copy's probe can log in to the original")
+    t.say("a restored copy has another password, and no heartbeat")
+
+
 def run(t):
     cluster = trusting_cluster(t, ["limits.connections_per_user=1"], nodes=1)
     node = cluster.nodes[0]
@@ -114,5 +132,4 @@ def run(t):
     outsiders(t, node, user)
     node.ctl("cluster", "renew")
     wait_probe(node, "up", https="not-measured")
-    node.ctl("backup", t.folder("backup"))
-    node.ctl("backup", "drill", os.path.join(t.dir, "backup"))
+    restored(t, cluster, node)
