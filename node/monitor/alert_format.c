@@ -80,19 +80,29 @@ static void line_write(const char *label, const json_t *object, const char *key,
         buf_printf(out, "%s%s\n", label, alert_text(object, key));
 }
 
+static void nodes_write(const char *before, const json_t *nodes, const char *after, struct buf *out)
+{
+    for (size_t i = 0; i < json_array_size(nodes); i++) {
+        buf_append_str(out, i ? ", " : before);
+        buf_append_slice(out, slice_str(json_string_value(json_array_get(nodes, i))));
+    }
+    buf_append_str(out, after);
+}
+
 static void problem_write(const json_t *problem, struct buf *out)
 {
     const json_t *nodes = json_object_get(problem, "nodes");
     line_write("", problem, "title", out);
-    for (size_t i = 1; i < json_array_size(nodes); i++) {
-        buf_append_str(out, "Also on: ");
-        buf_append_slice(out, slice_str(json_string_value(json_array_get(nodes, i))));
-        buf_append_byte(out, '\n');
-    }
+    if (json_array_size(nodes) > 1)
+        nodes_write("Nodes: ", nodes, "\n", out);
     line_write("", problem, "advice", out);
     if (!has(problem, "command", alert_text(problem, "fix")))
         line_write("Next step: ", problem, "command", out);
-    line_write("Fix: ", problem, "fix", out);
+    const char *fix = alert_text(problem, "fix");
+    bool is_local = fix[0] && !slice_istarts(slice_str(fix), SLICE_LITERAL("mailctl "));
+    if (is_local)
+        nodes_write("Fix on ", nodes, ": ", out);
+    line_write(is_local ? "" : "Fix: ", problem, "fix", out);
     line_write("Runbook: " MANUAL, problem, "runbook", out);
 }
 

@@ -67,7 +67,8 @@ static void rise(json_t *c, json_t *problem, const struct alert_observation *o)
 
 static void fall(json_t *c, const struct alert_observation *o)
 {
-    int64_t level = alert_number(c, "level_ms") - 2 * o->elapsed_ms, absent = alert_number(c, "absent_ms");
+    int64_t drop = alert_flag(json_object_get(c, "problem"), "grave") ? o->elapsed_ms / 4 : 2 * o->elapsed_ms;
+    int64_t level = alert_number(c, "level_ms") - drop, absent = alert_number(c, "absent_ms");
     if (!alert_flag(c, "present") && !is_unknown(json_object_get(c, "problem"), o))
         absent += o->elapsed_ms;
     number_set(c, "level_ms", level > 0 && absent < o->delay_ms ? level : 0);

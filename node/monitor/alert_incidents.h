@@ -5,7 +5,8 @@
  *                                   └──┘
  *
  * A condition is a problem, whichever nodes have it. Its level rises with the time for which it is present, and falls twice as
- * fast while it is absent. It is due when the level reaches the delay, and has ended when it has been absent for the delay.
+ * fast while it is absent, or a quarter as fast if it is grave. It is due when the level reaches the delay,
+ * and has ended when it has been absent for the delay.
  * Conditions of one group share an incident. Every node keeps its own levels, by elapsed time, so that any can take over and
  * no wall clock matters.
  *

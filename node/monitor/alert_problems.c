@@ -138,6 +138,17 @@ void alert_problems_begin(struct alert_problems *p)
     }
 }
 
+/* The node that reports it is only a witness, so the title does not name it. */
+static void outage_explain(struct slice what, struct problem_advice *a)
+{
+    a->grave = true;
+    snprintf(a->title, sizeof a->title, "Mail service appears to be down: the probe passes on no node");
+    snprintf(
+        a->advice, sizeof a->advice,
+        "If the nodes have no other problem, check the load balancers, DNS and the TLS certificate. Reported: %.*s",
+        (int)what.n, (const char *)what.p);
+}
+
 void alert_problems_add(void *arg, const char *node, const char *code, struct slice what)
 {
     struct alert_problems *p = arg;
@@ -146,7 +157,8 @@ void alert_problems_add(void *arg, const char *node, const char *code, struct sl
     if (!problem_explain(node, code, what, p->observation->quorum, &a))
         return;
     bool is_probe = strcmp(code, PROBLEM_PROBE_FAILING) == 0;
-    a.grave |= is_probe && !p->probe_passes;
+    if (is_probe && !p->probe_passes)
+        outage_explain(what, &a);
     if (is_drained(p, node) && (is_absence(code) || is_probe))
         return;
     if (is_absence(code)) { /* each further node is news, and the restarts of an upgrade must not add up */

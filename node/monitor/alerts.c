@@ -400,7 +400,8 @@ void alerts_free(struct alerts **ap)
     *ap = NULL;
     if (!a)
         return;
-    if (a->ledger.unsaved) {
+    if (a->ledger.unsaved || buf_len(&a->save.text) > 0) { /* the last job may not have come home */
+        buf_clear(&a->save.text);
         ledger_write(a, NULL, &a->save.text);
         save_work(&a->save.job);
     }

@@ -172,6 +172,17 @@ static void flapping_is_quiet_but_a_crash_loop_is_not(void **state)
     }
 }
 
+static void repeated_short_outages_are_one_alert(void **state)
+{
+    struct world *w = *state;
+    for (int i = 0; i < 50; i++) {
+        w->seen.quorum = false;
+        pass(w, 30, i == 2 ? "CRITICAL" NO_QUORUM("n1") "\n" : "");
+        w->seen.quorum = true;
+        pass(w, 30, "");
+    }
+}
+
 static void slow_flapping_becomes_one_incident(void **state)
 {
     for (int i = 0; i < 20; i++) {
@@ -272,7 +283,7 @@ static void a_probe_that_passes_nowhere_is_grave(void **state)
     w->probe_passes = true;
     pass(w, 600, "WARNING: n2: the probe fails\n");
     w->probe_passes = false;
-    pass(w, 600, "CRITICAL (update): n2: the probe fails\n");
+    pass(w, 600, "CRITICAL (update): Mail service appears to be down: the probe passes on no node\n");
 }
 
 static void another_node_takes_over(void **state)
@@ -340,6 +351,15 @@ static void version_1_of_the_ledger_is_read(void **state)
     json_decref(packed);
 }
 
+static void a_fix_names_its_machine(void **state)
+{
+    struct world *w = *state;
+    spend(w, 3, "unreachable", 65, LOST);
+    json_t *n = alert_notification(alert_ledger_get(&w->ledger, "incident", "service"), 2, "c", "h");
+    assert_json(alert_format_slack(n), "Fix on n3: systemctl start maild");
+    json_decref(n);
+}
+
 static void texts_stay_text(void **state)
 {
     struct world *w = *state;
@@ -364,6 +384,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(alerts_after_the_delay_and_ends_after_it),
         TEST(flapping_is_quiet_but_a_crash_loop_is_not),
+        TEST(repeated_short_outages_are_one_alert),
         TEST(slow_flapping_becomes_one_incident),
         TEST(rolling_restarts_do_not_add_up),
         TEST(a_drain_is_quiet_until_it_is_forgotten),
@@ -378,6 +399,7 @@ int main(void)
         TEST(both_sides_of_a_partition_end_one_incident),
         TEST(a_channel_catches_up_but_a_new_one_gets_no_history),
         TEST(version_1_of_the_ledger_is_read),
+        TEST(a_fix_names_its_machine),
         TEST(texts_stay_text),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
