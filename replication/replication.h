@@ -329,6 +329,7 @@ void replication_status(struct replication *r, struct replication_status *s);
 struct replication_now {
     int64_t ms; /* when it was so (clock_steady_ms); some tenths of a second ago, unless replication stands still */
     bool is_leader, has_leader, syncing, draining;
+    bool leads_by_transfer;     /* as leader: the previous one handed over */
     bool writable;              /* in touch with a majority as leader, with the leader else: a write would get there */
     int64_t contact_ms;         /* when it was last writable and not stuck (clock_steady_ms) */
     uint64_t contact_lapses;    /* how often that was interrupted for longer than quorum_timeout_ms */

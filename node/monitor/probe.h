@@ -27,6 +27,7 @@ struct probe_sample {
     int64_t interval_ms; /* whole seconds */
     bool public_address; /* false: through an inner address or the node's own listeners; a report must say so */
     bool cut_off;        /* this node had no contact with a majority */
+    bool is_repeat;      /* set by the uptime recorder: the clocks were set back, and this time has passed before */
     struct probe_result {
         enum probe_state state;
         char reason[PROBE_REASON_MAX]; /* printable ASCII; empty if the protocol is up, or is not probed at all */

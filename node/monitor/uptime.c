@@ -218,12 +218,10 @@ static void health_got(struct health_report_request *request, json_t *health)
 
 /* A success under a wrong date would hide what really happened then. A node that has started without a quorum has only its own
  * clock, which is good enough for failures, unless it has gone back. */
-static bool is_dated_reliably(struct uptime *u, const struct probe_sample *s)
+static bool is_dated_reliably(struct uptime *u, const struct probe_sample *s, bool clock_known)
 {
     struct replication *r = u->services->replication;
-    struct replication_now now;
-    replication_now(r, &now);
-    if (!now.clock_known)
+    if (!clock_known)
         return uptime_sample_has(s, PROBE_DOWN) && u->pending.measured_s && s->time_ms / 1000 >= u->pending.measured_s;
     int64_t trusted_ms = replication_trusted_ms(r);
     int64_t offset_ms = trusted_ms - clock_steady_ms();
@@ -237,21 +235,27 @@ static bool is_dated_reliably(struct uptime *u, const struct probe_sample *s)
     return !has_jumped;
 }
 
-static void sampled(void *arg, const struct probe_sample *s)
+static void sampled(void *arg, const struct probe_sample *sample)
 {
     struct uptime *u = arg;
+    struct probe_sample s = *sample;
+    struct replication_now now;
     struct buf series = {0};
-    if (!u->is_running || !is_dated_reliably(u, s))
+    int64_t end_s = (s.time_ms + s.interval_ms) / 1000;
+    replication_now(u->services->replication, &now);
+    if (!u->is_running || !is_dated_reliably(u, &s, now.clock_known))
         return;
     pthread_mutex_lock(&u->lock);
-    u->pending.measured_s = (s->time_ms + s->interval_ms) / 1000;
+    s.is_repeat = end_s < u->pending.measured_s;
+    if (now.clock_known && !s.is_repeat)
+        u->pending.measured_s = end_s;
     u->pending.is_gap_explained = false;
     pthread_mutex_unlock(&u->lock);
-    uptime_sample_add(s, NULL, &series);
+    uptime_sample_add(&s, NULL, &series);
     pending_add(u, &series);
-    if (!uptime_sample_has(s, PROBE_DOWN) || u->failure_n == FAILURES_MAX)
+    if (!uptime_sample_has(&s, PROBE_DOWN) || u->failure_n == FAILURES_MAX)
         return;
-    u->failures[u->failure_n++] = *s;
+    u->failures[u->failure_n++] = s;
     if (u->failure_n == 1)
         health_report_get(u->health, &u->request);
 }

@@ -24,8 +24,8 @@ static void cluster_poll(struct uptime_events *seen, struct store_view *v, const
     struct store_member m;
     if (now->leader != seen->leader && store_member_get(v, now->leader, &m) == 0) {
         if (now->is_leader && seen->leader)
-            event_add(series, now_ms, UPTIME_FAILOVER, "%.*s took over as leader from %s", (int)m.name.n, m.name.p,
-                      seen->leader_name);
+            event_add(series, now_ms, now->leads_by_transfer ? UPTIME_TRANSFER : UPTIME_FAILOVER,
+                      "%.*s took over as leader from %s", (int)m.name.n, m.name.p, seen->leader_name);
         seen->leader = now->leader;
         (void)snprintf(seen->leader_name, sizeof seen->leader_name, "%.*s", (int)m.name.n, m.name.p);
     }

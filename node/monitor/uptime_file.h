@@ -10,7 +10,7 @@ enum { UPTIME_PENDING_MAX = 400 * 1024 }; /* bytes of the series */
 
 struct uptime_file {
     uint64_t cluster_id;
-    int64_t measured_s;    /* the end of the node's last sample; 0: none yet */
+    int64_t measured_s;    /* the latest end of a sample, by the cluster's time; 0: none yet */
     bool is_gap_explained; /* it is on record why no sample followed */
     char release[32];      /* that the node ran */
     struct buf series;     /* uptime_record.h */

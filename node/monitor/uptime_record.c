@@ -6,11 +6,57 @@
 
 enum { VERSION = 1, RECORD_MAX = 64 * 1024 };
 
+/* ---- states ---- */
+
+enum { CODE_REPEATED = 6, CODE_INVALID = 15 };
+
+struct passes {
+    unsigned first, second; /* enum uptime_state; the second is UPTIME_UNMEASURED, or at least UPTIME_DOWN */
+};
+
+static unsigned greater(unsigned a, unsigned b)
+{
+    return a > b ? a : b;
+}
+
+static struct passes passes_of(uint16_t states, unsigned protocol)
+{
+    static const unsigned firsts[] = {UPTIME_UNMEASURED, UPTIME_DOWN, UPTIME_UP};
+    unsigned code = (states >> (4 * protocol)) & 15;
+    if (code < CODE_REPEATED || code == CODE_INVALID)
+        return (struct passes){.first = code};
+    return (struct passes){firsts[(code - CODE_REPEATED) / 3], UPTIME_DOWN + (code - CODE_REPEATED) % 3};
+}
+
+static uint16_t passes_encode(struct passes p, unsigned protocol)
+{
+    unsigned code = p.second ? CODE_REPEATED + 3 * (p.first / 2) + p.second - UPTIME_DOWN : p.first;
+    return (uint16_t)(code << (4 * protocol));
+}
+
+static unsigned state_of(uint16_t states, unsigned protocol)
+{
+    struct passes p = passes_of(states, protocol);
+    return p.second && p.first != UPTIME_DOWN ? p.second : p.first;
+}
+
+uint16_t uptime_states_repeat(uint16_t states)
+{
+    uint16_t repeated = 0;
+    for (unsigned p = 0; p < UPTIME_PROTOCOLS; p++) {
+        struct passes passes = passes_of(states, p);
+        if (passes.first >= UPTIME_DOWN_CUT_OFF)
+            passes = (struct passes){.second = greater(passes.first, UPTIME_DOWN)};
+        repeated |= passes_encode(passes, p);
+    }
+    return repeated;
+}
+
 unsigned uptime_protocols_in(uint16_t states, enum uptime_state low, enum uptime_state high)
 {
     unsigned protocols = 0;
     for (unsigned p = 0; p < UPTIME_PROTOCOLS; p++)
-        if (uptime_state_of(states, p) >= low && uptime_state_of(states, p) <= high)
+        if (state_of(states, p) >= low && state_of(states, p) <= high)
             protocols |= 1U << p;
     return protocols;
 }
@@ -166,10 +212,11 @@ static struct uptime_run run_merge(const struct uptime_run *a, const struct upti
     struct uptime_run run = {.end = a->end < b->end ? a->end : b->end};
     int order = 0;
     for (unsigned p = 0; p < UPTIME_PROTOCOLS; p++) {
-        enum uptime_state x = uptime_state_of(a->states, p);
-        enum uptime_state y = uptime_state_of(b->states, p);
-        run.states |= uptime_states_make(x > y ? x : y, p);
-        order += (int)x - (int)y;
+        struct passes x = passes_of(a->states, p);
+        struct passes y = passes_of(b->states, p);
+        run.states |= passes_encode((struct passes){greater(x.first, y.first), greater(x.second, y.second)}, p);
+        if (!x.second && !y.second)
+            order += (int)x.first - (int)y.first;
     }
     if (order == 0)
         order = a->cause.n == b->cause.n ? slice_cmp(a->cause, b->cause) : (int)a->cause.n - (int)b->cause.n;

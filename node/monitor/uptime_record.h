@@ -7,6 +7,9 @@
  *   event  = u16 second, u8 kind, u8 length, text
  *   series = any number of: u32 hour (since the epoch, ascending), u32 length, record
  *
+ * After the clocks were set back, a second is measured twice. Each pass merges by itself, and the second is down if either is.
+ * Its four bits are then 6 + 3 * first pass (none, down, up) + second pass (down, up internally, up).
+ *
  * An hour without trouble takes 10 bytes. States are always exact; only causes and events are dropped at their limits. */
 #ifndef NODE_MONITOR_UPTIME_RECORD_H
 #define NODE_MONITOR_UPTIME_RECORD_H
@@ -31,17 +34,15 @@ enum uptime_state {
     UPTIME_UP_INTERNAL, /* not through the public address */
     UPTIME_UP,
 };
-enum uptime_event_kind { UPTIME_FAILOVER, UPTIME_UPGRADE, UPTIME_DRILL, UPTIME_EVENT_KINDS };
+enum uptime_event_kind { UPTIME_FAILOVER, UPTIME_UPGRADE, UPTIME_DRILL, UPTIME_TRANSFER, UPTIME_EVENT_KINDS };
 
 /* `states` has four bits for each protocol. */
-static inline enum uptime_state uptime_state_of(uint16_t states, unsigned protocol)
-{
-    return (enum uptime_state)((states >> (4 * protocol)) & 15);
-}
 static inline uint16_t uptime_states_make(enum uptime_state state, unsigned protocol)
 {
     return (uint16_t)((unsigned)state << (4 * protocol));
 }
+/* The same measurements, as those of the second pass. */
+uint16_t uptime_states_repeat(uint16_t states);
 /* A bit for each protocol whose state is from `low` to `high`. */
 unsigned uptime_protocols_in(uint16_t states, enum uptime_state low, enum uptime_state high);
 

@@ -228,7 +228,7 @@ static void advance(struct report *r, int64_t end_s, uint16_t states, struct sli
 
 static void event_add(struct report *r, int64_t time_s, const struct uptime_event *e)
 {
-    static const char *const kinds[UPTIME_EVENT_KINDS] = {"failover", "upgrade", "drill"};
+    static const char *const kinds[UPTIME_EVENT_KINDS] = {"failover", "upgrade", "drill", "transfer"};
     if (time_s < r->from_s || time_s >= r->query->until_s || time_s > r->query->now_s ||
         ++r->event_count > UPTIME_LIST_MAX)
         return;

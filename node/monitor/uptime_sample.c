@@ -58,6 +58,8 @@ void uptime_sample_add(const struct probe_sample *s, const json_t *health, struc
     uint16_t states = 0;
     for (unsigned p = 0; p < PROBE_PROTOCOLS; p++)
         states |= uptime_states_make(state_of(s, &s->results[p]), p);
+    if (s->is_repeat)
+        states = uptime_states_repeat(states);
     cause_write(s, health, &cause);
     buf_append_byte(&cause, 0);
     uptime_series_add_run(series, s->time_ms / 1000, (s->time_ms + s->interval_ms) / 1000, states,

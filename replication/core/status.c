@@ -751,6 +751,7 @@ void status_now_update(struct replication *r)
     n->healing = r->healing && !n->level;
     n->refused = n->is_leader ? 0 : r->refused; /* a restored node is refused by the members that it removes */
     n->term = raft_current_term(&r->raft);
+    n->leads_by_transfer = n->term == r->lease.told_term + 1;
     n->commit = raft_commit_index(&r->raft);
     n->role = raft_role(&r->raft);
     n->voters = voters;

@@ -14,7 +14,7 @@ import { dayOf, exactDuration, uptimeChart } from "./uptime_chart.js";
 
 const MONTHS = 14; // the records last 13 months
 /** @type {Record<string, string>} */
-const NAMES = { ...PROTOCOLS, https: "HTTPS", all: "All protocols", failover: "Failover", upgrade: "Upgrade", drill: "Drill" };
+const NAMES = { ...PROTOCOLS, https: "HTTPS", all: "All protocols", failover: "Failover", transfer: "Transfer", upgrade: "Upgrade", drill: "Drill" };
 
 const moment = (/** @type {string} */ time) => `${dayOf(time, { dateStyle: "medium" })}, ${time.slice(11, 19)}`;
 const monthName = (/** @type {string} */ time) => dayOf(time, { month: "long", year: "numeric" });

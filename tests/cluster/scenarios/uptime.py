@@ -34,7 +34,12 @@ def events(t, cluster):
     wait_up(cluster.leader())
     old, new = cluster.leader(), cluster.follower()
     old.ctl("leader", "transfer", new.name, "--wait")
-    wait_listed(old, "events", "failover", f"{new.name} took over as leader from {old.name}")
+    wait_listed(old, "events", "transfer", f"{new.name} took over as leader from {old.name}")
+    wait_up(new)  # the others have seen the new leader
+    new.kill()
+    wait_listed(old, "events", "failover", f"as leader from {new.name}")
+    new.start()
+    wait_for(new.ready, 60, "the old leader does not return")
     restart_with_history(old, 0, 0, release=b"0.0.1")
     wait_listed(new, "events", "upgrade", f"{old.name} changed from version 0.0.1 to")
     new.ctl("backup", os.path.join(t.dir, "backup"))
@@ -97,6 +102,20 @@ def gaps(node, clock):
     check(wait_listed(node, "incidents", "unmeasured", "the clocks jumped")[-1]["duration_ms"] >= 7199000, "skipped time is counted")
 
 
+def set_back(node, clock):
+    """Successes after the clock was set back do not erase an outage."""
+    node.ctl("settings", "set", "probe.via", "127.0.0.2")
+    start = wait_listed(node, "incidents", "outage", "127.0.0.2")[0]["start_ms"] / 1000
+    node.ctl("settings", "set", "probe.via", "local")
+    wait_up(node, clock)
+    end = time.time() + clock.offset / 1e9
+    period = "--since", date(start), "--until", date(end - 1)
+    down = report(node, *period)["protocols"][0]["down_ms"]
+    clock.advance(start - end - 3)
+    wait_for(lambda: saved_until(node) > end + 2, 120, "the measurements do not go on")
+    check(report(node, *period)["protocols"][0]["down_ms"] >= down > 0, "the outage is erased")
+
+
 def run(t):
     clock = Clock(t.dir, t.preset)
     cluster = trusting_cluster(t, ["peer.clock_jump_s=3600"], env=clock.env)
@@ -120,3 +139,4 @@ def run(t):
     check_kept(node, "after a restore")
     t.say("the records survived new nodes and a restore")
     gaps(node, clock)
+    set_back(node, clock)

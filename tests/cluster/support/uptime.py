@@ -5,7 +5,7 @@ import struct
 import zlib
 
 UP, DOWN, UNMEASURED = 0x5555, 0x3333, 0
-KINDS = ("failover", "upgrade", "drill")
+KINDS = ("failover", "upgrade", "drill", "transfer")
 
 
 def report(node, *words):

@@ -145,7 +145,7 @@ static void test_flapping_is_bounded_and_exact(void **state)
         (void)snprintf(text, sizeof text, "%-254d\u00e9", s);
         add(s, s + 1, s % 2 ? DOWN : UP, text);
         if (s >= 3500)
-            uptime_series_add_event(&series, START + s, (enum uptime_event_kind)(s % 3), text);
+            uptime_series_add_event(&series, START + s, (enum uptime_event_kind)(s % UPTIME_EVENT_KINDS), text);
     }
     assert_true(buf_len(&series) < ATTRIBUTE_VALUE_MAX);
     query.since_s -= 60;
@@ -153,7 +153,7 @@ static void test_flapping_is_bounded_and_exact(void **state)
     assert_seconds("protocols", 0, "down_ms", 1860);
     assert_int_equal(json_integer_value(json_object_get(report, "incident_count")), 1801);
     assert_rows("incidents", UPTIME_LIST_MAX);
-    assert_rows("events", 3 * UPTIME_EVENTS_MAX);
+    assert_rows("events", UPTIME_EVENT_KINDS * UPTIME_EVENTS_MAX);
     assert_text("incidents", 0, "cause", "the longest");
 }
 
@@ -228,7 +228,7 @@ static void test_days_follow_the_zone(void **state)
 
 static void test_causes(void **state)
 {
-    struct probe_sample s = {1000 * START, 10000, true, true, {{PROBE_DOWN, "refused"}}};
+    struct probe_sample s = {1000 * START, 10000, true, true, false, {{PROBE_DOWN, "refused"}}};
     json_t *health =
         json_pack("{s:[{s:s}, {s:s, s:b}]}", "problems", "title", "a warning", "title", "n2 is full", "grave", true);
     (void)state;
@@ -245,6 +245,28 @@ static void test_causes(void **state)
     report_at(10);
     assert_rows("incidents", 0);
     json_decref(health);
+}
+
+/* Two nodes measure a time twice, and their results arrive in any order. */
+static void test_repeated_time_keeps_outages(void **state)
+{
+    static const uint16_t results[] = {CUT_OFF, DOWN, INTERNAL, UP};
+    (void)state;
+    assert_int_equal(uptime_states_repeat(0x5431), 0x8761); /* stored */
+    for (unsigned choice = 0; choice < 4 * 256; choice++) {
+        bool is_up[2] = {false, false};
+        buf_clear(&series);
+        for (unsigned i = 0; i < 4; i++) {
+            unsigned pass = (i + choice / 256) % 4 / 2;
+            uint16_t states = results[(choice >> (2 * i)) & 3];
+            is_up[pass] |= states > DOWN;
+            add(0, 10, pass ? uptime_states_repeat(states) : states, states > DOWN ? "" : "refused");
+        }
+        report_at(10);
+        assert_seconds("protocols", 0, "down_ms", is_up[0] && is_up[1] ? 0 : 10);
+        if (!is_up[0] || !is_up[1])
+            assert_text("incidents", 0, "cause", "refused");
+    }
 }
 
 static void test_csv_keeps_text(void **state)
@@ -284,6 +306,7 @@ int main(void)
         cmocka_unit_test_teardown(test_limits_of_the_probe_are_stated, reset),
         cmocka_unit_test_teardown(test_days_follow_the_zone, reset),
         cmocka_unit_test_teardown(test_causes, reset),
+        cmocka_unit_test_teardown(test_repeated_time_keeps_outages, reset),
         cmocka_unit_test_teardown(test_csv_keeps_text, reset),
         cmocka_unit_test_teardown(test_targets, reset),
     };
