@@ -17,5 +17,6 @@ static inline bool target_is_wildcard(struct slice target)
 bool store_target_is_everyone(struct store_view *v, struct slice alias, struct slice target);
 /* Is the account among everyone in its domain? */
 bool store_everyone_has(struct store_view *v, uint64_t account);
+bool store_account_is_leaver(struct store_view *v, uint64_t account);
 
 #endif

@@ -346,6 +346,11 @@ struct sieve_run *sieve_run_new(const struct sieve_stage *stages, size_t count, 
     return run;
 }
 
+bool sieve_run_by_operator(const struct sieve_run *run)
+{
+    return sieve_by_operator(run);
+}
+
 const struct sieve_result *sieve_run_result(const struct sieve_run *run)
 {
     ENSURE(run->done);

@@ -281,6 +281,8 @@ struct sieve_run *sieve_run_new(const struct sieve_stage *stages, size_t count, 
 /* Runs for about `steps` steps, and always makes progress. For a time budget, call it in a loop with a fraction of
  * SIEVE_STEPS_PER_MS and read the clock in between. The result does not depend on how a run is divided. */
 enum sieve_run_status sieve_run_continue(struct sieve_run *run, uint64_t steps);
+/* For the callbacks of sieve_env: whether the running stage has by_operator. */
+bool sieve_run_by_operator(const struct sieve_run *run);
 /* After SIEVE_RUN_DONE. Valid until the run is freed. */
 const struct sieve_result *sieve_run_result(const struct sieve_run *run);
 void sieve_run_free(struct sieve_run **run); /* at any time; NULL is fine */

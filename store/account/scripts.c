@@ -19,26 +19,38 @@ static void drop(struct store *s, struct account *a)
 #define F struct store_forward
 const struct stream_type stream_type_script =
     STREAM_TYPE("scripts.script", TEXT(S, name), TEXT(S, text), U64(S, version), BOOL(S, active));
+/* Follows a script for which script_is_suspect is true. */
+static const struct stream_type suspect_type = STREAM_TYPE("scripts.suspect", TEXT(S, name));
 static const struct stream_type vacation_type =
     STREAM_TYPE("scripts.vacation", TEXT(V, subject), TEXT(V, text), U64(V, from_ms), U64(V, until_ms),
                 U32(V, interval_s), BOOL(V, by_user));
 static const struct stream_type forward_type =
     STREAM_TYPE("scripts.forward", TEXT(F, targets), BOOL(F, keep), BOOL(F, by_user));
 
+static void scripts_dump(struct account_dump *d, struct slice scripts, bool suspect)
+{
+    struct store_script s;
+    while (d->status == 0 && store_script_next(&scripts, &s)) {
+        struct stream_script script = {.name = s.name, .version = s.version, .active = s.role == SCRIPT_ACTIVE};
+        if (script_is_suspect(d->view, d->account->id, &s) != suspect)
+            continue;
+        if (store_script_text(d->view, s.version, &script.text))
+            d->status = ERR_CORRUPT;
+        dump_record(d, &stream_type_script, &script);
+        if (suspect)
+            dump_record(d, &suspect_type, &script);
+    }
+}
+
 static void dump(struct account_dump *d)
 {
     struct store_sieve all;
-    struct store_script s;
     struct store_vacation vacation;
     struct store_forward forward;
     if (store_sieve_get(d->view, &(struct script_owner){.kind = SCRIPT_OWNER_ACCOUNT, .account = d->account->id}, &all))
         return;
-    while (d->status == 0 && store_script_next(&all.scripts, &s)) {
-        struct stream_script script = {.name = s.name, .version = s.version, .active = s.role == SCRIPT_ACTIVE};
-        if (store_script_text(d->view, s.version, &script.text))
-            d->status = ERR_CORRUPT;
-        dump_record(d, &stream_type_script, &script);
-    }
+    scripts_dump(d, all.scripts, true); /* first, so that the others are newer after a load too */
+    scripts_dump(d, all.scripts, false);
     if (store_vacation_get(d->view, all.vacation, &vacation) == 0)
         dump_record(d, &vacation_type, &vacation);
     if (store_forward_get(d->view, all.forward, &forward) == 0)
@@ -93,6 +105,24 @@ static int script_load(struct account_load *l, const struct stream_script *s)
     return 0;
 }
 
+/* A loaded script has a new date, to which the account's mark advances. */
+static int suspect_load(struct account_load *l, struct slice name)
+{
+    char ms[24];
+    struct store_sieve all;
+    struct store_script script;
+    Merlion__Command command;
+    if (!load_view(l))
+        return ERR_UNAVAILABLE;
+    (void)store_sieve_get(l->view, &(struct script_owner){.kind = SCRIPT_OWNER_ACCOUNT, .account = l->account}, &all);
+    if (store_script_find(&all, name, &script) != 0 || script_is_suspect(l->view, l->account, &script))
+        return 0;
+    snprintf(ms, sizeof ms, "%lld", (long long)script.modified_ms);
+    attributes_command_add(&l->arena, attributes_command(&l->arena, &command), owner_account(l->account),
+                           SLICE_LITERAL(SECURED_ATTRIBUTE), slice_str(ms));
+    return load_commit(l, &command, NULL);
+}
+
 static int vacation_load(struct account_load *l, const struct store_vacation *v)
 {
     Merlion__VacationSet op = MERLION__VACATION_SET__INIT;
@@ -129,6 +159,8 @@ static int load(struct account_load *l, struct stream_record record)
     struct store_forward forward;
     if (stream_record_read(record, &stream_type_script, &script))
         return l->is_new || l->with_scripts ? script_load(l, &script) : 0;
+    if (stream_record_read(record, &suspect_type, &script))
+        return l->is_new ? suspect_load(l, script.name) : 0;
     if (stream_record_read(record, &vacation_type, &vacation))
         return l->is_new ? vacation_load(l, &vacation) : 0;
     if (stream_record_read(record, &forward_type, &forward))

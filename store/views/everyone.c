@@ -14,9 +14,15 @@ bool store_target_is_everyone(struct store_view *v, struct slice alias, struct s
 }
 
 /* node/auth/account_kind.h defines these attributes. */
+bool store_account_is_leaver(struct store_view *v, uint64_t account)
+{
+    struct slice value;
+    return store_attribute_get(v, owner_account(account), SLICE_LITERAL("leaver"), &value) == 0;
+}
+
 bool store_everyone_has(struct store_view *v, uint64_t account)
 {
     struct slice value;
-    return store_attribute_get(v, owner_account(account), SLICE_LITERAL("leaver"), &value) != 0 &&
+    return !store_account_is_leaver(v, account) &&
            store_attribute_get(v, owner_account(account), SLICE_LITERAL("shared-mailbox"), &value) != 0;
 }

@@ -77,7 +77,9 @@ async function secure(address, reload) {
     result.identity_targets?.length > 0 && `Removed ${result.identity_targets.join(", ")} from the Bcc and Reply-To of identities`,
     result.script && `Deactivated the filter script ${result.script}`,
     ...(result.removed ?? []).map((/** @type {Data} */ { kind, name, value }) =>
-      `${kind === "script" ? "Renamed" : "Removed"} the ${kind.replace("-", " ")} ${name}${value && `: ${value}`}`),
+      `Removed the ${kind.replace("-", " ")} ${name}${value && `: ${value}`}`),
+    ...(result.found_earlier ?? []).map((/** @type {Data} */ { kind, name, value }) =>
+      `An earlier run found the ${kind.replace("-", " ")} ${name}${value && `: ${value}`}`),
     result.truncated && "Removed more than is listed here",
     `Put ${count(result.held_messages, "queued message")} on hold`,
   ];

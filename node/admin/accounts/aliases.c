@@ -86,6 +86,7 @@ static void open_to_all_warn(struct store_view *v, struct slice alias, struct sl
 /* `user leave` takes nobody off an alias that has no other target, so the leaver is still there when a successor is added. */
 static void leavers_warn(struct store_view *v, const struct principal *p, struct slice targets, json_t *data)
 {
+    bool is_sole = slice_find(targets, 0) + 1 >= targets.n;
     for (struct slice target; targets.n > 0; targets = slice_from(targets, target.n + 1)) {
         struct store_account a;
         struct store_sieve sieve;
@@ -95,10 +96,10 @@ static void leavers_warn(struct store_view *v, const struct principal *p, struct
             !access_reaches(v, p, a.address))
             continue;
         (void)store_sieve_get(v, &(struct script_owner){.kind = SCRIPT_OWNER_ACCOUNT, .account = a.id}, &sieve);
-        admin_note(data,
-                   json_sprintf("Warning: %.*s is a leaver, and %s until you remove that target.", (int)target.n,
-                                (const char *)target.p,
-                                sieve.forward ? "this alias's mail follows their forward" : "gets this alias's mail"));
+        admin_note(data, json_sprintf("Warning: %.*s is a leaver, and %s until you remove that target.", (int)target.n,
+                                      (const char *)target.p,
+                                      sieve.forward && is_sole ? "this alias's mail follows their forward"
+                                                               : "gets this alias's mail"));
     }
 }
 

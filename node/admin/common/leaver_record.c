@@ -7,6 +7,7 @@
 #include "node/auth/admission.h"
 #include "node/auth/session_credential.h"
 #include "node/directory/sync/attributes.h"
+#include "store/account_identity.h"
 #include "store/clock_gap.h"
 #include "store/address_release.h"
 #include "store/domains.h"
@@ -82,8 +83,15 @@ json_t *leaver_user_make(struct store_view *v, struct slice address)
 /* The record may have been restored into another cluster, where the id is another user's. */
 bool leaver_user_find(struct store_view *v, const json_t *user, struct store_account *account_r)
 {
-    return store_account_get(v, (uint64_t)leaver_number(user, "id"), account_r) == 0 &&
-           account_r->created_ms == leaver_number(user, "created_ms");
+    char identity[IDENTITY_TEXT_SIZE];
+    char lower[ADMIN_ADDRESS_MAX];
+    uint64_t id = (uint64_t)leaver_number(user, "id");
+    int64_t created_ms = leaver_number(user, "created_ms");
+    if (store_account_get(v, id, account_r) == 0 && account_r->created_ms == created_ms)
+        return true;
+    snprintf(identity, sizeof identity, "%llu %lld", (unsigned long long)id, (long long)created_ms);
+    const struct account_ref restored = {id, admin_lower(leaver_text(user, "address"), lower), slice_str(identity)};
+    return id && account_ref_find(v, &restored, account_r) == 0 && !account_is_loading(account_r);
 }
 
 /* ---- what is due ---- */

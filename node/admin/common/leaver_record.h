@@ -8,6 +8,7 @@
  *
  *   state                  one of the three above
  *   since_ms               when the user left
+ *   revoked_ms             a revocation of credentials up to this time is known not to be from `user secure`
  *   lease, lease_ms        which call carries out steps, and until when (leaver_run.h)
  *   retry_ms               when the leader tries a refused step again
  *   until_ms, delete_ms    the end of forward and reply; the deletion. 0: never
@@ -16,7 +17,7 @@
  *   delete_handed          the deletion may destroy mail that was handed over, without an export
  *   todo                   while leaving: forward {as in "was"}, reply {text, subject}, hand_to USER, tokens, script, lists
  *   lists                  [{alias, target}], as memberships_find returned them
- *   handed                 [USER with the earlier share: rights, send_as, common_seen, acl [[mailbox, rights]]]
+ *   handed                 [USER with the earlier share: rights, send_as, common_seen, acl [[mailbox, rights, optional name]]]
  *   was                    state, script, forward {targets [USER], keep, by_user}, vacation {without its text}
  *
  * USER is {address, id, created_ms}, or {address} if that is no user's; a local one then has released_s (store/address_release.h). */
@@ -53,7 +54,7 @@ json_t *leaver_record_get(struct store_view *v, uint64_t account);
 json_t *leaver_user_make(struct store_view *v, struct slice address);
 /* For a USER that is no account: may its alias have been removed since? The sweep does not see this record. */
 bool leaver_user_is_released(struct store_view *v, const json_t *user);
-/* The same account at its present address. False: it has been removed, or the address was no user's. */
+/* The same account at its present address, also if it was restored. False: it has been removed, or the address was no user's. */
 bool leaver_user_find(struct store_view *v, const json_t *user, struct store_account *account_r);
 
 /* Why the deletion must not happen even when its time has come: "hold", "export", "confirmation", "new-mail", "directory" or

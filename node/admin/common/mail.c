@@ -4,6 +4,7 @@
 #include "node/admin/access/access.h"
 #include "node/admin/common/referrers.h"
 #include "node/directory/old_login.h"
+#include "store/hidden.h"
 
 enum { PIECE_OCTETS = 256 << 10 };
 
@@ -57,6 +58,9 @@ static void unknown_user_fail(struct admin_call *c, struct store_view *v, const 
     if (alias_user_find(v, slice_str(address), &a) && access_reaches(v, &c->principal, a.address))
         admin_fail(c, ERR_NOTFOUND, "use that address", "no such user: %s is an alias of the user %.*s", address,
                    (int)a.address.n, (const char *)a.address.p);
+    else if (store_account_find_any(v, slice_str(address), &a) == 0 && access_reaches(v, &c->principal, a.address))
+        admin_fail(c, ERR_NOTFOUND, "let the restore finish, or run it again",
+                   "no such user: the restore of %s is not complete", address);
     else
         admin_fail(c, ERR_NOTFOUND, "see: mailctl user list", "no such user: %s", address);
 }

@@ -113,11 +113,10 @@ static bool token_suspend(void *arg, struct slice key, struct slice stored)
     return false;
 }
 
-bool lifecycle_is_revoked_since_leaving(const struct lifecycle *l)
+bool lifecycle_may_be_secured(const struct lifecycle *l)
 {
-    uint64_t ms;
-    return slice_u64(lifecycle_attribute(l, REVOKED_ATTRIBUTE), INT64_MAX, &ms) == 0 &&
-           (int64_t)ms > leaver_number(l->record, "since_ms");
+    int64_t ms = credentials_revoked_ms(l->view, l->account.id);
+    return ms > leaver_number(l->record, "since_ms") && ms > leaver_number(l->record, "revoked_ms");
 }
 
 /* A new token that has taken the name stays. */
@@ -127,7 +126,7 @@ static bool token_resume(void *arg, struct slice name, struct slice stored)
     struct lifecycle *l = m->leaver;
     Merlion__AttributesSet *set = token_command(m);
     lifecycle_replace(l, m->command, arena_str(&l->arena, name), slice_str("")); /* unless it is revoked meanwhile */
-    if (lifecycle_is_revoked_since_leaving(l))
+    if (lifecycle_may_be_secured(l))
         return false;
     Merlion__AttributeChange *change =
         attributes_command_add(&l->arena, set, owner_cluster(), slice_from(name, strlen(LEAVER_TOKEN_PREFIX)), stored);

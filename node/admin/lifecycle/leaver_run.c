@@ -135,23 +135,29 @@ void leaver_run(struct lifecycle *l, Merlion__Command *command)
         finish(l);
 }
 
-/* Leaves an undo nothing to bring back, not even the right to log in. */
+void leaver_saved_erase(struct lifecycle *l, Merlion__Command *command, bool lock)
+{
+    const json_t *handed = json_object_get(l->record, "handed");
+    json_int_t state = json_integer_value(lifecycle_was(l, "state"));
+    json_object_set_new(l->record, "was",
+                        json_pack("{s:I}", "state", lock && state != ACCOUNT_LOCKED ? ACCOUNT_NO_LOGIN : state));
+    for (size_t i = 0; i < json_array_size(handed); i++)
+        json_object_del(json_array_get(handed, i), "acl");
+    lifecycle_unset(l, command, LEAVER_VACATION_ATTRIBUTE);
+}
+
 Merlion__Command *lifecycle_leaver_secure(struct lifecycle *l)
 {
     if (!l->record)
         return NULL;
     json_t *before = json_deep_copy(l->record);
-    const json_t *handed = json_object_get(l->record, "handed");
-    bool refused_mail = json_integer_value(lifecycle_was(l, "state")) == ACCOUNT_LOCKED;
-    json_object_update_new(l->record, json_pack("{s:{s:i}, s:b}", "was", "state",
-                                                refused_mail ? ACCOUNT_LOCKED : ACCOUNT_NO_LOGIN, "forwards", false));
+    Merlion__Command *command = lifecycle_attributes(l);
+    leaver_saved_erase(l, command, true);
+    json_object_set_new(l->record, "forwards", json_false());
     json_object_del(json_object_get(l->record, "todo"), "forward");
-    for (size_t i = 0; i < json_array_size(handed); i++)
-        json_object_del(json_array_get(handed, i), "acl");
     bool is_same = json_equal(before, l->record);
     json_decref(before);
-    return is_same ? NULL
-                   : lifecycle_record_write(l, lifecycle_unset(l, lifecycle_attributes(l), LEAVER_VACATION_ATTRIBUTE));
+    return is_same ? NULL : lifecycle_record_write(l, command);
 }
 
 /* ---- the leader's duties ---- */

@@ -15,5 +15,8 @@ bool leaver_read(struct lifecycle *l);
 void leaver_run(struct lifecycle *l, Merlion__Command *command);
 /* Does the account's leaver_duty, and ends the call. */
 void leaver_duty_run(struct lifecycle *l);
+/* Leaves an undo nothing of the user's to bring back, and with `lock` not even the right to log in. The caller writes the record with
+ * this AttributesSet. */
+void leaver_saved_erase(struct lifecycle *l, Merlion__Command *command, bool lock);
 
 #endif

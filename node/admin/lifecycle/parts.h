@@ -36,7 +36,8 @@ struct lifecycle {
         unsigned refusals; /* the part is passed over at LIFECYCLE_REFUSALS_MAX */
     } parts[LIFECYCLE_PARTS];
     size_t reported_bytes;
-    bool has_sender_name; /* of an identity */
+    size_t findings_saved; /* secure_findings.c: 1 + their number; 0: not yet */
+    bool has_sender_name;  /* of an identity */
 };
 
 /* Reads the account in the argument "address", and later the same account at whatever address. False: the call has failed. */
@@ -83,7 +84,7 @@ void lifecycle_profile_remember(struct lifecycle *l, json_t *was, Merlion__Comma
 void lifecycle_scripts_remember(struct lifecycle *l, json_t *was, Merlion__Command *command);
 /* An element of the record's "handed", as a new reference. */
 json_t *lifecycle_share_remember(struct lifecycle *l, const struct store_account *colleague);
-/* Release 0.5.0 did not erase any of it in `user secure` or `user credentials revoke`. */
-bool lifecycle_is_revoked_since_leaving(const struct lifecycle *l);
+/* Release 0.5.0 did not erase any of it in `user secure`, whose only trace is the same as that of `user credentials revoke`. */
+bool lifecycle_may_be_secured(const struct lifecycle *l);
 
 #endif

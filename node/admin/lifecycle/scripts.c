@@ -2,7 +2,6 @@
 #include "node/admin/lifecycle/parts.h"
 #include "node/admin/sieve/forward.h"
 #include "node/admin/sieve/vacation.h"
-#include "store/secured.h"
 
 #define JMAP_VACATION_ATTRIBUTE "jmap.vacation"
 
@@ -155,45 +154,11 @@ static Merlion__Command *vacation_remove_next(struct lifecycle *l)
     return is_saved ? lifecycle_unset(l, lifecycle_attributes(l), JMAP_VACATION_ATTRIBUTE) : NULL;
 }
 
-static char *suspect_name(struct lifecycle *l, const struct store_sieve *sieve, struct slice name)
-{
-    struct store_script taken;
-    char *text = arena_alloc(&l->arena, STORE_SCRIPT_NAME_MAX);
-    const char *kept = name.n <= SUSPECT_NAME_KEPT_MAX ? arena_str(&l->arena, name) : "script";
-    snprintf(text, STORE_SCRIPT_NAME_MAX, SUSPECT_PREFIX "%s", kept);
-    for (unsigned i = 2; store_script_find(sieve, slice_str(text), &taken) == 0; i++)
-        snprintf(text, STORE_SCRIPT_NAME_MAX, SUSPECT_PREFIX "%s-%u", kept, i);
-    return text;
-}
-
-/* Under its own name, an `include` or a filter editor would run an inactive script again. */
-static Merlion__Command *script_rename_next(struct lifecycle *l)
-{
-    struct store_sieve sieve = lifecycle_sieve(l);
-    struct store_script script;
-    for (struct slice rest = sieve.scripts; store_script_next(&rest, &script);) {
-        if (slice_istarts(script.name, SLICE_LITERAL(SUSPECT_PREFIX)))
-            continue;
-        Merlion__Command *command = command_new(&l->arena, MERLION__COMMAND__OP_SCRIPT_RENAME);
-        Merlion__ScriptRename *op = command->script_rename = arena_alloc(&l->arena, sizeof *op);
-        merlion__script_rename__init(op);
-        merlion__script_owner__init(op->owner = arena_alloc(&l->arena, sizeof *op->owner));
-        op->owner->account = l->account.id;
-        op->from = arena_str(&l->arena, script.name);
-        op->to = suspect_name(l, &sieve, script.name);
-        lifecycle_removed(l, "script", script.name, slice_str(op->to));
-        return command;
-    }
-    return NULL;
-}
-
 /* Any script, because a rule that hides or discards mail serves a thief as well as a redirect does. */
 Merlion__Command *lifecycle_scripts_secure(struct lifecycle *l)
 {
     Merlion__Command *command = forward_next(l, NULL);
     if (!command)
         command = script_next(l, "");
-    if (!command)
-        command = vacation_remove_next(l);
-    return command ? command : script_rename_next(l);
+    return command ? command : vacation_remove_next(l);
 }

@@ -1,7 +1,11 @@
 /* The life cycle of the rights that others have in a user's mailboxes. Main loop. */
 #include "node/admin/accounts/share.h"
 #include "node/admin/lifecycle/parts.h"
+#include "store/account_identity.h"
 #include "store/address.h"
+#include "store/hidden.h"
+
+enum { NAME_BYTES_MAX = 8 * 1024 }; /* of the mailboxes that are remembered for one colleague */
 
 static bool sharing_match(void *arg, const struct store_sharing *s)
 {
@@ -23,21 +27,26 @@ struct acl_search {
     struct lifecycle *leaver;
     uint64_t colleague;
     json_t *acl;
+    size_t name_bytes;
 };
 
 static bool acl_see(void *arg, const struct store_mailbox *m)
 {
     struct acl_search *s = arg;
     uint32_t rights = sharing_of(s->leaver, s->colleague, m->id).rights;
-    if (m->id && rights)
-        json_array_append_new(s->acl, json_pack("[I, I]", (json_int_t)m->id, (json_int_t)rights));
+    if (!m->id || !rights)
+        return true;
+    s->name_bytes += m->name.n;
+    bool is_named = s->name_bytes <= NAME_BYTES_MAX && store_view_format(s->leaver->view) >= STORE_FORMAT_HIDDEN;
+    json_array_append_new(
+        s->acl, json_pack("[I, I, o*]", (json_int_t)m->id, (json_int_t)rights, is_named ? admin_text(m->name) : NULL));
     return true;
 }
 
 json_t *lifecycle_share_remember(struct lifecycle *l, const struct store_account *colleague)
 {
     struct store_sharing s = sharing_of(l, colleague->id, 0);
-    struct acl_search search = {l, colleague->id, json_array()};
+    struct acl_search search = {l, colleague->id, json_array(), 0};
     json_t *handed = leaver_user_make(l->view, colleague->address);
     if (s.account && s.rights == 0)
         store_mailbox_each(l->view, l->account.id, acl_see, &search);
@@ -84,6 +93,19 @@ Merlion__Command *lifecycle_shares_leave(struct lifecycle *l)
     return s.rights == before ? NULL : share_command(l, colleague.address, &s);
 }
 
+/* An id follows renames, but in a re-created account it may be that of another mailbox. */
+static bool acl_mailbox_find(const struct lifecycle *l, const json_t *entry, struct store_mailbox *m_r)
+{
+    const char *name = json_string_value(json_array_get(entry, 2));
+    char text[IDENTITY_TEXT_SIZE];
+    struct slice identity;
+    if (l->account.created_ms > leaver_number(l->record, "since_ms") &&
+        store_setting_get(l->view, slice_str(account_identity_setting(l->account.id, text)), &identity) == 0)
+        return name && store_mailbox_find(l->view, l->account.id, slice_str(name), m_r) == 0 && m_r->id;
+    return store_mailbox_get(l->view, (uint64_t)json_integer_value(json_array_get(entry, 0)), m_r) == 0 &&
+           m_r->account == l->account.id;
+}
+
 /* Ending a share also ends the rights in single mailboxes. */
 static Merlion__Command *acl_next(struct lifecycle *l, const struct store_account *colleague, const json_t *acl)
 {
@@ -92,8 +114,7 @@ static Merlion__Command *acl_next(struct lifecycle *l, const struct store_accoun
         return NULL;
     for (size_t i = 0; i < json_array_size(acl); i++) {
         const json_t *entry = json_array_get(acl, i);
-        if (store_mailbox_get(l->view, (uint64_t)json_integer_value(json_array_get(entry, 0)), &m) != 0 ||
-            m.account != l->account.id || sharing_of(l, colleague->id, m.id).rights != 0)
+        if (!acl_mailbox_find(l, entry, &m) || sharing_of(l, colleague->id, m.id).rights != 0)
             continue;
         return rights_command(l, m.id, colleague->address, (uint32_t)json_integer_value(json_array_get(entry, 1)));
     }

@@ -12,6 +12,8 @@
 #include "node/admin/roles/roles.h"
 #include "node/admin/sieve/forward.h"
 #include "node/admin/sieve/vacation.h"
+#include "node/auth/admission.h"
+#include "node/auth/session_credential.h"
 #include "store/account_names.h"
 #include "store/secured.h"
 #include "store/submission.h"
@@ -301,6 +303,24 @@ static bool undo_is_within_reach(const struct principal *p, struct lifecycle *l)
     return within;
 }
 
+/* `user secure` has replaced a local password. With any other, only the lock keeps the thief out. */
+static void saved_withhold(struct lifecycle *l, Merlion__Command *command)
+{
+    json_t *result = admin_result(l->call);
+    const json_t *targets = json_object_get(lifecycle_was(l, "forward"), "targets");
+    struct slice reply = lifecycle_attribute(l, LEAVER_VACATION_ATTRIBUTE);
+    admin_note(result, json_string("The account may have been secured after the user had left, so the user's forward, "
+                                   "script, vacation reply and rights in single mailboxes are not restored."));
+    for (size_t i = 0; i < json_array_size(targets); i++)
+        admin_note(result, json_sprintf("The forward was to %s", leaver_text(json_array_get(targets, i), "address")));
+    if (json_string_length(lifecycle_was(l, "script")))
+        admin_note(result, json_sprintf("The active script was %s", json_string_value(lifecycle_was(l, "script"))));
+    if (reply.n)
+        admin_note(result, json_sprintf("The reply was: %s", json_string_value(admin_own(l->call, admin_text(reply)))));
+    leaver_saved_erase(
+        l, command, account_uses_directory(l->view, &l->account, NULL) || account_has_provider(l->view, &l->account));
+}
+
 static void undo_run(struct admin_call *c, struct lifecycle *l)
 {
     if (!l->record) {
@@ -308,15 +328,14 @@ static void undo_run(struct admin_call *c, struct lifecycle *l)
     } else if (!undo_is_within_reach(&c->principal, l)) {
         admin_fail(c, ERR_DENIED, NULL, "only an administrator can reinstate this user");
     } else {
+        Merlion__Command *command = lifecycle_attributes(l);
+        if (lifecycle_was(l, "forward") && lifecycle_may_be_secured(l))
+            saved_withhold(l, command);
         if (!account_logs_in((enum account_state)json_integer_value(lifecycle_was(l, "state"))))
             admin_note(admin_result(c),
                        json_string("The user was locked or secured, and stays locked: see mailctl user unlock."));
-        if (lifecycle_was(l, "forward") && lifecycle_is_revoked_since_leaving(l))
-            admin_note(admin_result(c),
-                       json_string("Credentials were revoked after the user had left. If the account was stolen, run "
-                                   "mailctl user secure now: the user's forward and script are back."));
         json_object_set_new(l->record, "state", json_string(LEAVER_RETURNING));
-        leaver_run(l, lifecycle_attributes(l));
+        leaver_run(l, command);
     }
 }
 

@@ -7,6 +7,7 @@
 #include "node/admin/common/mail.h"
 #include "node/admin/directory/directory_sync.h"
 #include "node/admin/lifecycle/leaver_run.h"
+#include "node/admin/lifecycle/secure_findings.h"
 #include "node/admin/logins/session.h"
 #include "node/auth/admission.h"
 #include "node/auth/second_factor.h"
@@ -106,19 +107,14 @@ static void recovery_todos_add(json_t *report, const struct lifecycle *l)
     todo_add(report, "unlock", "Then unlock the user.", "user unlock");
 }
 
-/* In full, since this is the only copy. */
-static void removals_note(json_t *report)
+static void removals_note(json_t *report, const char *key, const char *verb)
 {
-    const json_t *removed = json_object_get(report, "removed");
+    const json_t *removed = json_object_get(report, key);
     for (size_t i = 0; i < json_array_size(removed); i++) {
         const json_t *r = json_array_get(removed, i);
-        bool is_renamed = strcmp(leaver_text(r, "kind"), "script") == 0;
-        admin_note(report, json_sprintf("%s %s %s%s%s", is_renamed ? "Renamed" : "Removed", leaver_text(r, "kind"),
-                                        leaver_text(r, "name"), leaver_text(r, "value")[0] ? ": " : "",
-                                        leaver_text(r, "value")));
+        admin_note(report, json_sprintf("%s %s %s%s%s", verb, leaver_text(r, "kind"), leaver_text(r, "name"),
+                                        leaver_text(r, "value")[0] ? ": " : "", leaver_text(r, "value")));
     }
-    if (leaver_flag(report, "truncated"))
-        admin_note(report, json_string("More was removed than is listed here."));
 }
 
 static bool sender_rule_report(void *l, struct slice name, struct slice value)
@@ -182,6 +178,12 @@ static bool credentials_revoke(struct admin_call *c, struct lifecycle *l)
     do {
         Merlion__Command *command = lifecycle_attributes(l);
         user_credentials_revoke(c, l->view, l->account.id, &l->arena, command->attributes_set);
+        if (leaver_state_is(l->record, LEAVER_LEFT) && !lifecycle_may_be_secured(l) &&
+            store_view_format(l->view) >= STORE_FORMAT_SECURED) {
+            json_object_set_new(l->record, "revoked_ms",
+                                json_integer(replication_trusted_ms(c->host->services->replication)));
+            lifecycle_record_write(l, command);
+        }
         if (!admin_commit(c, command, "address", REPEAT_HINT) || !step_end(c, l))
             return false;
     } while (user_credentials_remain(c, l->view, l->account.id));
@@ -198,6 +200,13 @@ ADMIN_COROUTINE(user_revoke)
     lifecycle_close(&l);
 }
 
+/* What a command removes is stored first. Only the lock does not wait for that. */
+static bool step_commit(struct admin_call *c, struct lifecycle *l, const Merlion__Command *command)
+{
+    const Merlion__Command *save = l->part == LIFECYCLE_PART_profile ? NULL : secure_findings_save(l);
+    return (!save || admin_commit_step(c, save, REPEAT_HINT)) && admin_commit_step(c, command, REPEAT_HINT);
+}
+
 /* An undo that is under way may have a command in flight, so it has to end first. */
 static bool parts_secure(struct admin_call *c, struct lifecycle *l)
 {
@@ -207,7 +216,7 @@ static bool parts_secure(struct admin_call *c, struct lifecycle *l)
             return true;
         if (!command)
             (void)admin_sleep(c, LEASE_POLL_MS);
-        else if (!admin_commit_step(c, command, REPEAT_HINT))
+        else if (!step_commit(c, l, command))
             return false;
     } while (step_end(c, l));
     return false;
@@ -219,7 +228,11 @@ static bool mark_set(struct admin_call *c, struct lifecycle *l)
     char now[24];
     if (store_view_format(l->view) < STORE_FORMAT_SECURED)
         return true;
-    snprintf(now, sizeof now, "%lld", (long long)replication_trusted_ms(c->host->services->replication));
+    struct store_script script;
+    int64_t ms = replication_trusted_ms(c->host->services->replication);
+    for (struct slice rest = lifecycle_sieve(l).scripts; store_script_next(&rest, &script);)
+        ms = script.modified_ms > ms ? script.modified_ms : ms; /* dated by another clock */
+    snprintf(now, sizeof now, "%lld", (long long)ms);
     return admin_commit_step(c, lifecycle_set(l, lifecycle_attributes(l), SECURED_ATTRIBUTE, slice_str(now)),
                              REPEAT_HINT) &&
            lifecycle_read(l) && parts_secure(c, l);
@@ -247,9 +260,13 @@ static bool account_secure(struct admin_call *c, struct lifecycle *l)
     bool had_vacation = lifecycle_sieve(l).vacation != 0;
     findings_report(report, l);
     saved_report(report, l);
+    secure_findings_load(l);
     if (!parts_secure(c, l) || !mark_set(c, l))
         return false;
-    removals_note(report);
+    removals_note(report, "removed", "Removed");
+    removals_note(report, "found_earlier", "An earlier run found the");
+    if (leaver_flag(report, "truncated"))
+        admin_note(report, json_string("More was removed than is listed here."));
     revocation_todos_add(report, l->view, &l->account);
     reviews_add(report, l, had_vacation);
     recovery_todos_add(report, l);
@@ -304,12 +321,12 @@ ADMIN_OPERATION(user_secure, 475, user_secure,
              "Revokes app passwords, OAuth tokens, web logins, links, the API tokens that the user has made, and the "
              "second factor. Removes the forward, the vacation reply, sender rules, push subscriptions, mailbox rights "
              "that were given through IMAP, and the Bcc, Reply-To and signatures of JMAP identities. Deactivates the "
-             "Sieve scripts and renames them to suspect-NAME. Puts queued and scheduled mail on hold. No mail "
+             "Sieve script. Puts queued and scheduled mail on hold. No mail "
              "and no script is deleted, and the account keeps receiving mail.\n\n"
              "The output says what was done, and what is left to do before `mailctl user unlock` (JSON: `todo`), such "
              "as changing the password in a directory or at an OpenID provider.\n\n"
              "An old address that still logs in after a rename stands for its user. If the command fails or is "
-             "interrupted, run it again on any node.",
+             "interrupted, run it again on any node: it also lists what the earlier run found.",
     .manual = "guide/security.md",
     .examples = "mailctl user secure ann@example.org\n",
     .args = {ADDRESS_ARG},
@@ -322,5 +339,5 @@ ADMIN_OPERATION(user_secure, 475, user_secure,
     .route = {"POST", "/users/{address}/secure",
               "{" REVOKED_FIELDS ", password:bool, web_logins:int, link:bool, second_factor:bool, forward:[string], "
               "identity_targets:[string], script:string|null, held_messages:int, removed:[{kind, name, value}], "
-              "truncated:bool}"},
+              "found_earlier:[{kind, name, value}], truncated:bool}"},
     .access = {.roles = DOMAIN_ADMIN | HELPDESK, .flags = RULE_SENSITIVE, BY_ADDRESS})

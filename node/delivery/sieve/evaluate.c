@@ -3,13 +3,16 @@
 #include "node/delivery/sieve/internal.h"
 
 #include "base/clock.h"
+#include "node/directory/directory.h"
 #include "protocol/backend_delivery.h"
+#include "store/everyone.h"
 
 enum {
     STEPS_AT_ONCE = SIEVE_STEPS_PER_MS / 10,
     /* The recipients of a message share this many times SIEVE_STEPS_MAX, which is a few minutes. Beyond that the
      * sender would give up waiting, and retry for ever. */
     FULL_RUNS_MAX = 200,
+    LEAVERS_MAX = 8, /* an address with more recipients is taken to have others */
     /* With these, a single step may decode a MIME part, compile a script, list all mailboxes, or backtrack. */
     NEEDS_POOL =
         SIEVE_NEEDS_BODY | SIEVE_NEEDS_PARTS | SIEVE_NEEDS_INCLUDES | SIEVE_NEEDS_MAILBOXES | SIEVE_NEEDS_REGEX,
@@ -60,7 +63,8 @@ static int include(void *arg, struct slice name, bool global, struct sieve_scrip
     struct sieve_delivery *d = arg;
     if (must_yield(d))
         return ERR_BUSY;
-    int rc = sieve_script_load(&d->services->sieve->cache, d->store, global ? 0 : current(d)->account, name, script_r);
+    int rc = sieve_script_load(&d->services->sieve->cache, d->store, global ? 0 : current(d)->account, name,
+                               sieve_run_by_operator(d->evaluation.run), script_r);
     d->evaluation.included_personal |= rc == 0 && !global;
     return rc;
 }
@@ -126,6 +130,26 @@ static void run_begin(struct sieve_delivery *d, struct visit *v)
     e->run = sieve_run_new(e->sequence.stages, e->sequence.count, e->view, &env);
 }
 
+static bool leads_only_to_leavers(struct store_view *store, struct slice address)
+{
+    uint64_t accounts[LEAVERS_MAX];
+    unsigned n = 0;
+    bool only = directory_resolve(store, address, accounts, LEAVERS_MAX, &n, NULL) != RESOLVE_MANY;
+    for (unsigned i = 0; only && i < n; i++)
+        only = store_account_is_leaver(store, accounts[i]);
+    return only;
+}
+
+/* The last member of a list stays on it as a leaver. Once it has a successor, its mail is not for the leaver's forward. */
+static bool is_list_mail(const struct sieve_delivery *d, const struct visit *v)
+{
+    const struct delivery_target *t = &d->config.write->envelope->targets[v->target];
+    for (unsigned i = 1; !v->parent && i < t->address_n; i++)
+        if (leads_only_to_leavers(d->store, slice_str(t->addresses[i].text)))
+            return false;
+    return !leads_only_to_leavers(d->store, v->to);
+}
+
 /* True: the visit is over without a run. */
 static bool prepare(struct sieve_delivery *d, struct visit *v)
 {
@@ -133,6 +157,12 @@ static bool prepare(struct sieve_delivery *d, struct visit *v)
     struct store_account account;
     if (store_account_get(d->store, v->account, &account) != 0)
         return true;
+    if (!account_logs_in(account.state) && store_account_is_leaver(d->store, account.id)) {
+        d->needs_pool = d->on_loop;
+        if (d->needs_pool)
+            return false;
+        s->without_forward = is_list_mail(d, v);
+    }
     bool loaded =
         sieve_sequence_load(s, &d->services->sieve->cache, d->store, &d->arena, &account, d->now_ms, !d->on_loop);
     d->needs_pool = d->on_loop && (!loaded || (sieve_sequence_needs(s) & NEEDS_POOL));

@@ -1,6 +1,7 @@
 #include "node/delivery/sieve/internal.h"
 
 #include "protocol/backend_delivery.h"
+#include "store/everyone.h"
 
 #include <stdlib.h>
 
@@ -68,7 +69,7 @@ static bool tests_envelope(struct sieve_delivery *d, uint64_t id)
     bool loaded = false;
     if (!store_sieve_applies(d->store, id))
         return false;
-    if (store_account_get(d->store, id, &account) != 0)
+    if (store_account_get(d->store, id, &account) != 0 || store_account_is_leaver(d->store, id))
         return true;
     for (bool compile = false; !loaded && d->overlap.checks < CHECKS_MAX; compile = true) {
         loaded = sieve_sequence_load(&s, &d->services->sieve->cache, d->store, &d->arena, &account, d->now_ms, compile);

@@ -1,6 +1,7 @@
 #include "node/delivery/sieve/sequence.h"
 
 #include "node/delivery/sieve/operator.h"
+#include "store/secured.h"
 
 /* A script in the store, before it is compiled. */
 struct source {
@@ -126,7 +127,7 @@ bool sieve_sequence_load(struct sieve_sequence *s, struct lru *cache, struct sto
     owners_get(v, account, &owners);
     for (; s->next < SIEVE_POSITIONS; s->next++) {
         struct source source = source_at(v, &owners, s->next, now_ms);
-        if (source.version == 0)
+        if (source.version == 0 || (s->next == SIEVE_OPERATOR_FORWARD && s->without_forward))
             continue;
         struct sieve_stage stage = {.script = sieve_cache_get(cache, source.version), .by_operator = !source.by_user};
         if (!stage.script && !may_compile)
@@ -158,7 +159,7 @@ void sieve_sequence_close(struct sieve_sequence *s)
     *s = (struct sieve_sequence){0};
 }
 
-int sieve_script_load(struct lru *cache, struct store_view *v, uint64_t account, struct slice name,
+int sieve_script_load(struct lru *cache, struct store_view *v, uint64_t account, struct slice name, bool by_operator,
                       struct sieve_script **script_r)
 {
     const struct script_owner owner = {.kind = account ? SCRIPT_OWNER_ACCOUNT : SCRIPT_OWNER_CLUSTER,
@@ -166,7 +167,8 @@ int sieve_script_load(struct lru *cache, struct store_view *v, uint64_t account,
     struct store_sieve all;
     struct store_script found;
     struct sieve_error error;
-    if (store_sieve_get(v, &owner, &all) != 0 || store_script_find(&all, name, &found) != 0)
+    if (store_sieve_get(v, &owner, &all) != 0 || store_script_find(&all, name, &found) != 0 ||
+        (by_operator && account && script_is_suspect(v, account, &found)))
         return ERR_NOTFOUND;
     *script_r = sieve_cache_get(cache, found.version);
     return *script_r ? 0 : compile(cache, v, SIEVE_USER, found.version, script_r, &error);

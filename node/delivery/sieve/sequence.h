@@ -20,6 +20,7 @@ enum sieve_position {
 struct sieve_sequence {
     struct sieve_stage stages[SIEVE_POSITIONS];
     size_t count;
+    bool without_forward;     /* set before loading */
     unsigned redirects_max;   /* for sieve_env: the operator's forward may have more targets than a script */
     enum sieve_position next; /* to be loaded */
     enum sieve_position positions[SIEVE_POSITIONS]; /* of the stages */
@@ -34,8 +35,8 @@ unsigned sieve_sequence_needs(const struct sieve_sequence *s);
 void sieve_sequence_close(struct sieve_sequence *s);
 
 /* For `include`: a script of the account, or of the cluster if account is 0. Returns 0 and a reference, ERR_NOTFOUND, or the
- * compiler's error. */
-int sieve_script_load(struct lru *cache, struct store_view *v, uint64_t account, struct slice name,
+ * compiler's error. by_operator: a script from before `user secure` is not found, because no deactivation stops it there. */
+int sieve_script_load(struct lru *cache, struct store_view *v, uint64_t account, struct slice name, bool by_operator,
                       struct sieve_script **script_r);
 
 #endif

@@ -3,6 +3,7 @@ import contextlib
 import itertools
 import os
 import re
+import shutil
 import subprocess
 from pathlib import Path
 
@@ -13,9 +14,10 @@ from support.api import Api
 from support.cluster import TOP, check, wait_for
 from support.dns import Dns
 from support.jmap import Jmap
-from support.mail import Imap
+from support.mail import Imap, Smtp
 from support.managesieve import ManageSieve
 from support.restore import restored_node
+from support.submit import message
 
 BOB, CY, FAR = "bob@example.org", "cy@example.org", "far@far.example"
 
@@ -25,7 +27,7 @@ FILLED = {"profile": "active", "credentials": ["Phone"], "roles": True, "shares"
           "leaver": False, "mail": 1, "annotations": True}
 LEFT = {"profile": "no-login", "roles": False, "scripts": (None, None, False, ["rules", "spare"]), "addresses": False, "leaver": True}
 SECURED = {"profile": "no-login", "credentials": [], "roles": False, "shares": {CY: "lr"}, "scheduled": ["held"], "jmap": ([], ""),
-           "scripts": (None, None, False, ["suspect-rules", "suspect-spare"]), "sender_rules": 0}
+           "scripts": (None, None, False, ["rules", "spare"]), "sender_rules": 0}
 NEW = {"credentials": [], "roles": False, "shares": {}, "scheduled": [], "jmap": ([], ""), "scripts": (None, None, False, []),
        "sender_rules": 0, "addresses": False, "mail": 0, "annotations": False}
 
@@ -141,18 +143,20 @@ def reports(t, node):
     rows = boss.call("audit", who=ann)["commands"]
     same(acts - {r["command"] for r in rows if r["outcome"] == "done" and r["client"].startswith("127.")}, set(), f"missing in {rows}")
     node.ctl("backup", backup)
-    node.ctl("sieve", "put", ann, "suspect-spare", "-", text="keep;")
     same({(r["kind"], r["name"], r["value"]) for r in account.secure()["removed"]},
          {("sender-rule", "bank.example", "block"), ("sender-rule", "it.example", "block"), ("mailbox-rights", BOB, ""),
           ("mailbox-rights", CY, "Sent"), ("push-subscription", "tablet", ""), ("signature", ann, "Pay here"),
-          ("vacation", "", "Write to me elsewhere"), ("script", "rules", "suspect-rules"), ("script", "spare", "suspect-spare-2")},
+          ("vacation", "", "Write to me elsewhere")},
          "what was removed")
+    earlier = [(r["kind"], r["name"]) for r in account.secure()["found_earlier"]]
+    check(len(earlier) == 10 and {("forward", FAR), ("active-script", "rules"), ("identity-target", FAR)} < set(earlier), earlier)
     before = account.seen_by_operator()
     node.ctl("restore", backup, "--user", ann)
     same((account.seen_by_operator(), account.secure()["removed"]), (before, []), "after a restore")
     account.ctl("unlock")
     password_set(node, ann)
     same(Jmap(node, ann).call("VacationResponse/get")["list"][0]["textBody"], None, "the text for the next vacation")
+    same(account.secure()["found_earlier"], [], "the findings of the previous incident")
     return backup
 
 
@@ -175,6 +179,91 @@ def last_member(node):
     check("Write to me elsewhere" in [r["value"] for r in account.secure()["removed"]], "a leaver's saved reply is not reported")
 
 
+def arrivals(node, user, *recipients):
+    """Sends a message, and returns how many copies the user gets."""
+    before = data(node, "user", "show", user)["messages"]
+    with contextlib.closing(Smtp(node)) as client:
+        client.send(FAR, list(recipients), message("test", FAR, recipients[0]))
+    return data(node, "user", "show", user)["messages"] - before
+
+
+def successor(node):
+    """A list's mail follows the forward of its last member only until it has another."""
+    leaver, team = "gone@example.org", "hr@example.org"
+    user_add(node, leaver)
+    node.ctl("alias", "add", team, leaver)
+    node.ctl("user", "leave", leaver, "--forward", BOB)
+    same(arrivals(node, BOB, team), 1, "without a successor")
+    node.ctl("alias", "add", team, CY)
+    same([arrivals(node, user, team) for user in (BOB, CY, leaver)], [0, 1, 1], "with a successor")
+    same([arrivals(node, BOB, *to) for to in ([leaver], ["Gone+x@example.org"], [team, leaver])], [1, 1, 1], "the leaver's own mail")
+
+
+def recreate(t, node, *users):
+    backup = os.path.join(t.folder(users[0].split("@")[0]), "backup")
+    node.ctl("backup", backup)
+    for user in users:
+        node.ctl("user", "remove", user, "--yes")
+    for user in users:
+        node.ctl("restore", backup, "--user", user)
+
+
+def included_script(t, node):
+    """A script keeps its name, but the operator's scripts no longer run it."""
+    user, text = "included@example.org", f'redirect "{BOB}";'
+    user_add(node, user)
+    node.ctl("sieve", "put", "cluster", "hook", "-", "--before", text='require "include"; include :personal :optional "own";')
+    node.ctl("sieve", "put", user, "own", "-", "--activate", text=text)
+    name = data(node, "user", "secure", user, "--yes")["script"]
+    same(data(node, "sieve", "get", user, name)["text"], text, "the deactivated script")
+    node.ctl("user", "unlock", user)
+    same(arrivals(node, BOB, user), 0, "after user secure")
+    recreate(t, node, user)
+    same(arrivals(node, BOB, user), 0, "after a restore")
+    same(data(node, "user", "export", user, t.folder("export"))["scripts"], 1, "exported scripts")
+    node.ctl("sieve", "put", user, "own", "-", text=text)
+    same(arrivals(node, BOB, user), 1, "after it was stored again")
+    node.ctl("sieve", "deactivate", "cluster", "--before")
+
+
+def restored_leaver(t, node):
+    """An undo finds mailboxes and colleagues that have new ids."""
+    user, colleague = "restored@example.org", "colleague@example.org"
+    for address in user, colleague:
+        user_add(node, address)
+    with contextlib.closing(Imap(node, user)) as imap:
+        imap.do(f"SETACL Sent {colleague} lr")
+    node.ctl("user", "forward", user, colleague)
+    node.ctl("user", "leave", user, "--hand-to", colleague)
+    recreate(t, node, user, colleague)
+    node.ctl("user", "reinstate", user)
+    with contextlib.closing(Imap(node, user)) as imap:
+        same([re.findall(rf'{colleague}"? "?(\w+)', str(imap.do(f"GETACL {name}"))) for name in ("Sent", "INBOX")], [["lr"], []], "rights")
+    same(data(node, "user", "show", user)["forward"], [colleague], "the forward")
+
+
+def secured_by_old_release(t):
+    """In format 4, a revocation leaves the same trace as `user secure` of 0.5.0."""
+    folder = t.folder("0.5.0")
+    shutil.unpack_archive(os.path.join(TOP, "tests", "cluster", "releases", "0.5.0.tar.xz"), folder)
+    cluster = t.woken(folder)
+    cluster.wait_well()
+    node, doubtful, revoked = cluster.nodes[0], "ann@gate.example", "bob@gate.example"
+    node.ctl("domain", "add", "gate.example")
+    for user in doubtful, revoked:
+        user_add(node, user)
+        node.ctl("user", "forward", user, FAR)
+        node.ctl("sieve", "put", user, "rules", "-", "--activate", text="keep;")
+        node.ctl("user", "leave", user)
+    node.ctl("user", "credentials", "revoke", doubtful, "--yes")
+    node.ctl("upgrade", "finalize", "--yes")
+    for user, wanted in (doubtful, (None, None, True)), (revoked, ([FAR], "rules", False)):
+        node.ctl("user", "credentials", "revoke", user, "--yes")
+        said = node.ctl("user", "reinstate", user).stdout
+        shown = data(node, "user", "show", user)
+        same((shown["forward"], shown["script"], FAR in said), wanted, user)
+
+
 def offline_commands(cluster, backup):
     node = restored_node(cluster, backup)
     wait_for(lambda: "maild restore " in replicated_audit(node), 60, "the restore is not audited", every=0.3)
@@ -194,9 +283,13 @@ def run(t):
         user_add(node, user)
     flood(node)
     last_member(node)
+    successor(node)
+    included_script(t, node)
+    restored_leaver(t, node)
     backup = reports(t, node)
     t.say("reports")
     pairs(node)
     t.say("pairs")
     cluster.verify()
     offline_commands(cluster, backup)
+    secured_by_old_release(t)

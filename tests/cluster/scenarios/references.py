@@ -134,7 +134,7 @@ def reuse(node):
     node.ctl("alias", "set", board, spare)
     node.ctl("user", "leave", spare, "--forward", "home@far.example", "--yes")
     said = node.ctl("alias", "add", board, BOB).stdout
-    check(f"{spare} is a leaver, and this alias's mail follows their forward" in said, said)
+    check(f"{spare} is a leaver, and gets this alias's mail" in said, said)
     node.ctl("user", "remove", spare, "--yes")
 
 

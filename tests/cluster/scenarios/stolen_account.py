@@ -170,6 +170,8 @@ def through_a_death(cluster):
         wait_for(lambda: f'verb="user secure" object={CY}' in dying.log_text(), 60, "the command does not begin", every=0.001)
         dying.kill()
     wait_for(lambda: node.ctl("user", "secure", CY, "--yes", ok=False).returncode == 0, 120, "the command cannot be repeated")
+    found = {(r["kind"], r["name"]) for r in data(node, "user", "secure", CY, "--yes")["found_earlier"]}
+    check({("active-script", "rules"), ("identity-target", BOB), ("signature", CY)} <= found, f"the death has lost findings: {found}")
     check_secured(node, CY, session)
     dying.start()
     cluster.wait_well()
