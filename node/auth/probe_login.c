@@ -4,6 +4,7 @@
 #include "node/auth/admission.h"
 #include "node/runtime/worker_backend.h"
 #include "protocol/session.h"
+#include "replication/replication.h"
 
 #include <inttypes.h>
 #include <openssl/crypto.h>
