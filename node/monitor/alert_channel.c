@@ -92,6 +92,9 @@ int alert_to_check(struct store_view *v, const char *name, struct slice value, s
 {
     struct slice address;
     bool is_off = slice_eq(value, SLICE_LITERAL("none"));
+    for (size_t i = 0; i < value.n; i++)
+        if (value.p[i] < ' ') /* renames and removals know no other separator */
+            return err_set(e, ERR_INVALID, "%s: write the addresses on one line, separated by spaces", name);
     for (unsigned n = 0; !is_off && (address = word_next(&value)).n > 0; n++) {
         if (n == ADDRESSES_MAX)
             return err_set(e, ERR_INVALID, "%s: at most %d addresses are allowed", name, ADDRESSES_MAX);

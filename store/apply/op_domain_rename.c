@@ -227,6 +227,8 @@ static void rename_finish(struct step *st)
         domain_alias_drop(st->s, st->rename.from);
     }
     batch_setting_put(st->s, RENAME_SETTING, slice_make(NULL, 0));
+    if (st->rename.no_alias && st->s->st.format >= STORE_FORMAT_ALIAS_REMOVAL)
+        removal_begin(st->s, st->rename.from);
 }
 
 bool domain_rename_step(struct store *s, Merlion__Result *r)

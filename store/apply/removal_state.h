@@ -7,7 +7,7 @@
 #include "store/tables/removal_schema.h"
 
 /* ---- removal_sweep.c ---- */
-/* After a user or an alias has been removed. Does nothing below STORE_FORMAT_REMOVAL. */
+/* After a user, an alias or the old name of a domain has been removed. Does nothing below STORE_FORMAT_REMOVAL. */
 void removal_begin(struct store *s, struct slice address);
 /* False: there is nothing to do now. */
 bool removal_step(struct store *s);
@@ -16,7 +16,7 @@ bool removal_running(struct store *s);
 int removal_address_check(struct store *s, struct slice address, const char **why_r);
 
 /* ---- unlink.c: removes the recorded addresses from one place. A result of type size_t is the work, in records read ---- */
-/* Does this text, in any letter case and with or without a +detail, name a removed user or an alias that led only to such? */
+/* Does this text, in any letter case and with or without a +detail, name a recorded address or domain? */
 bool names_removed(struct store *s, struct slice text);
 /* Each takes the key and the value of a row of its table. Only the value lies in the map. */
 size_t unlink_alias(struct store *s, struct slice key, struct slice value, bool *emptied_r);

@@ -38,7 +38,8 @@ static void removed_record(struct store *s, struct slice address, uint64_t pass)
     struct key primary;
     struct buf text = {0};
     buf_put_u64(&text, pass);
-    address = address_at(&primary, address, domain_primary(batch_reader(s), address_domain(address)));
+    if (slice_find(address, '@') < address.n)
+        address = address_at(&primary, address, domain_primary(batch_reader(s), address_domain(address)));
     batch_setting_put(s, key_domain_setting(&k, REMOVED_PREFIX, address), buf_slice(&text));
     buf_close(&text);
 }

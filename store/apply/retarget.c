@@ -2,6 +2,7 @@
 #include "store/address_places.h"
 #include "store/apply/attribute_state.h"
 #include "store/apply/rename_state.h"
+#include "store/removal.h"
 
 enum { WRITE_WORK = 16 }; /* writing a record, in addresses read */
 
@@ -183,6 +184,22 @@ static void word_append(struct buf *out, struct slice word)
     buf_append_byte(out, ' ');
 }
 
+static void words_retarget(struct store *s, const struct retarget *t, struct slice name)
+{
+    struct buf out = {0};
+    bool changed = false;
+    struct slice rest = batch_string(s, TABLE_SETTING, name);
+    for (struct slice word = slice_word(&rest); word.n > 0; word = slice_word(&rest)) {
+        struct slice renamed;
+        bool affected = retarget_address(s, t, word, &renamed);
+        changed |= affected;
+        word_append(&out, affected ? renamed : word);
+    }
+    if (changed)
+        batch_setting_put(s, name, slice_trim(buf_slice(&out)));
+    buf_close(&out);
+}
+
 /* A user who is journaled stays so, also after leaving a journaled domain. */
 static void journal_retarget(struct store *s, const struct retarget *t, struct slice name)
 {
@@ -249,9 +266,13 @@ static void first_word_retarget(struct store *s, const struct retarget *t, struc
 void retarget_settings(struct store *s, const struct retarget *t)
 {
     for (const struct address_place *p = address_places; p->kind; p++) {
-        if (p->storage != PLACE_SETTING)
+        /* A place that was added after removals follows from the format in which it is swept. */
+        bool is_too_new = p->removed_since > STORE_FORMAT_REMOVAL && !place_is_swept(p, s->st.format);
+        if (p->storage != PLACE_SETTING || is_too_new)
             continue;
-        if (p->on_rename == ON_RENAME_FOLLOWS)
+        if (p->on_rename == ON_RENAME_FOLLOWS && p->syntax == SYNTAX_WORDS)
+            words_retarget(s, t, slice_str(p->name));
+        else if (p->on_rename == ON_RENAME_FOLLOWS)
             string_retarget(s, t, TABLE_SETTING, slice_str(p->name));
         else if (p->on_rename == ON_RENAME_STAYS_COVERED)
             journal_retarget(s, t, slice_str(p->name));

@@ -13,12 +13,13 @@ bool names_removed(struct store *s, struct slice text)
     struct slice value;
     size_t at = slice_find(text, '@');
     size_t plus = slice_find(text, '+');
-    if (at == text.n || text.n >= KEY_MAX)
+    bool is_keyword = at == text.n && slice_find(text, '.') == text.n;
+    if (is_keyword || text.n >= KEY_MAX)
         return false;
     struct slice lower = ascii_lower(&s->command_arena, text);
     if (address_is_removed(batch_reader(s), lower))
         return true;
-    if (plus == 0 || plus > at || address_lookup(batch_reader(s), lower, &value))
+    if (at == text.n || plus == 0 || plus > at || address_lookup(batch_reader(s), lower, &value))
         return false;
     memcpy(k.b, lower.p, plus);
     memcpy(k.b + plus, lower.p + at, lower.n - at);

@@ -25,6 +25,7 @@ const struct address_place address_places[] = {
     {SETTING("journal.to", SYNTAX_LINES), .routes_mail = true, REMOVED, .emptied = NOBODY, FOLLOWS},
     {SETTING("journal.of", SYNTAX_WORDS), REMOVED, .emptied = NOBODY, .on_rename = ON_RENAME_STAYS_COVERED},
     {SETTING("queue.sources", SYNTAX_LINES), REMOVED, .on_rename = ON_RENAME_LINE_COPIED},
+    {SETTING("alert.to", SYNTAX_WORDS), .routes_mail = true, .removed_since = STORE_FORMAT_ALIAS_REMOVAL, FOLLOWS},
     /* After a rename, these clients still send with the old address. */
     {SETTING("relay.senders", SYNTAX_RELAY_SENDERS), REMOVED},
     {SETTING("relay.networks", SYNTAX_RELAY_NETWORKS), REMOVED},

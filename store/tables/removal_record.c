@@ -16,6 +16,10 @@ bool address_is_removed(struct table_reader t, struct slice address)
     if (is_recorded(t, address))
         return true;
     struct slice domain = address_domain(address);
+    if (domain.n == 0)
+        return false;
+    if (is_recorded(t, domain))
+        return true;
     struct slice primary = domain_primary(t, domain);
     return !slice_eq(primary, domain) && is_recorded(t, address_at(&k, address, primary));
 }

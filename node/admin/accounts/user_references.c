@@ -102,13 +102,13 @@ void user_references_inherited(struct admin_call *c)
 
 enum { SWEEP_WAIT_MS = 10 * 1000, SWEEP_POLL_MS = 20 };
 
-static bool sweep_is_pending(struct admin_call *c, const json_t *found)
+static bool sweep_is_pending(struct admin_call *c, const char *removed, const json_t *found)
 {
     struct store_view *v;
     char address[ADMIN_ADDRESS_MAX];
     if (!admin_is_member(c->host) || store_view_open(c->host->services->store, &v) != 0)
         return false;
-    bool pending = store_removal_pending(v, admin_lower(arg(c, "address"), address));
+    bool pending = store_removal_pending(v, admin_lower(removed, address));
     for (size_t i = 0; i < json_array_size(found) && !pending; i++) {
         const json_t *r = json_array_get(found, i);
         pending = strcmp(json_string_value(json_object_get(r, "kind")), "alias") == 0 &&
@@ -120,8 +120,13 @@ static bool sweep_is_pending(struct admin_call *c, const json_t *found)
 
 bool user_references_sweep_wait(struct admin_call *c, const json_t *found)
 {
+    return user_references_sweep_wait_for(c, arg(c, "address"), found);
+}
+
+bool user_references_sweep_wait_for(struct admin_call *c, const char *address, const json_t *found)
+{
     int64_t deadline_ms = clock_steady_ms() + SWEEP_WAIT_MS;
-    while (sweep_is_pending(c, found))
+    while (sweep_is_pending(c, address, found))
         if (clock_steady_ms() >= deadline_ms || admin_sleep(c, SWEEP_POLL_MS) != 0) {
             admin_note(admin_result(c), json_string("References to the address are still being removed. Until that is "
                                                     "complete, no user or alias can get it."));

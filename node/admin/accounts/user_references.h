@@ -12,5 +12,7 @@ void user_references_inherited(struct admin_call *c);
 /* A step after the argument "address" has been removed: waits until it and the aliases in `found` are free (store/removal.h).
  * False: that takes too long, and the result has a note. */
 bool user_references_sweep_wait(struct admin_call *c, const json_t *found);
+/* The same for another address. */
+bool user_references_sweep_wait_for(struct admin_call *c, const char *address, const json_t *found);
 
 #endif

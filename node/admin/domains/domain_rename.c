@@ -7,6 +7,7 @@
 #include "node/outbound/dkim_keys.h"
 #include "store/command.pb-c.h"
 #include "store/domains.h"
+#include "store/removal.h"
 
 enum {
     POLL_MS = 100,
@@ -37,6 +38,9 @@ static void report(struct admin_call *c, json_t *remaining)
     json_object_update_new(c->answer, json_pack("{s:s, s:b}", "new", new, "alias", alias));
     admin_note(c->answer, alias ? json_sprintf("%s is now an alias of %s.", old, new)
                                 : json_sprintf("Mail for %s is no longer accepted.", old));
+    if (!alias && remaining && admin_format(c) >= STORE_FORMAT_ALIAS_REMOVAL)
+        admin_note(c->answer,
+                   json_sprintf("Any allow entries, spoofing exceptions and relay senders for %s were removed.", old));
     admin_note(c->answer, json_sprintf("Publish the records that mailctl domain dns %s prints.", new));
     if (!alias && rename_has_identity_service(c, new))
         rename_identity_note(c->answer, old);
@@ -63,6 +67,8 @@ static void wait_poll(struct admin_call *c)
         return;
     }
     json_t *progress = is_running(c, v, &r) ? progress_of(&r) : NULL;
+    if (!progress && store_removal_pending(v, slice_str(rename_argument(c, "old"))))
+        progress = json_pack("{s:s}", "what", "removing references to the old name");
     if (store_view_index(v) > c->index) {
         c->index = store_view_index(v);
         c->deadline_ms = clock_steady_ms() + STALL_MS;

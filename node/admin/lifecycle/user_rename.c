@@ -2,6 +2,7 @@
  *
  * The store has no index from an address to what refers to it, so the operation searches first and names the aliases and
  * catch-alls in the command. Forwards follow with a command each. A second search reports what is left. */
+#include "node/admin/accounts/user_references.h"
 #include "node/admin/common/attributes.h"
 #include "node/admin/common/mail.h"
 #include "node/admin/common/mentions.h"
@@ -16,6 +17,7 @@
 #include "node/directory/old_login.h"
 #include "store/address.h"
 #include "store/domains.h"
+#include "store/removal.h"
 
 _Static_assert((int)REFERRERS_MAX <= (int)RENAME_REFERRERS_MAX, "all that are found fit into the command");
 
@@ -57,7 +59,20 @@ static void members_note(struct admin_call *c)
                                            rename_argument(c, "new")));
 }
 
-static void report(struct admin_call *c)
+static void ended_note(struct admin_call *c, const json_t *before, const json_t *remaining)
+{
+    json_t *ended = json_array();
+    for (size_t i = 0; remaining && i < json_array_size(before); i++)
+        if (!referrers_have(remaining, json_array_get(before, i)))
+            json_array_append(ended, json_array_get(before, i));
+    json_t *notes = referrers_notes(ended, "did not follow, and no longer refers to the user");
+    json_array_extend(json_object_get(c->answer, "notes"), notes);
+    json_decref(notes);
+    json_decref(ended);
+}
+
+/* unfollowed: what referred to the old address before it was freed, or NULL. */
+static void report(struct admin_call *c, const json_t *unfollowed)
 {
     json_t *remaining = json_incref(admin_scan(c, remaining_find));
     c->answer = json_incref(admin_result(c));
@@ -69,14 +84,15 @@ static void report(struct admin_call *c)
                             alias ? "an alias" : "no longer an address",
                             json_object_get(c->answer, "login_until_ms") ? ", and logs in for the chosen time" : ""));
     members_note(c);
+    ended_note(c, unfollowed, remaining);
     rename_remaining(c, remaining, old);
     admin_confirm_on_all(c);
 }
 
 /* ---- what follows the rename ---- */
 
-/* One that fails is found by the second search. */
-static void forwards_retarget(struct admin_call *c, const json_t *referrers)
+/* One that fails is found by the second search. Returns the error that has ended the attempts, or 0. */
+static int forwards_retarget(struct admin_call *c, const json_t *referrers)
 {
     struct admin_outcome outcome;
     COMMAND(ForwardRetarget, forward_retarget, FORWARD_RETARGET);
@@ -85,9 +101,30 @@ static void forwards_retarget(struct admin_call *c, const json_t *referrers)
     for (size_t i = 0; i < json_array_size(referrers); i++) {
         const json_t *referrer = json_array_get(referrers, i);
         op.account = (uint64_t)json_integer_value(json_object_get(referrer, "id"));
-        if (is_kind(referrer, "forward") && admin_try(c, &command, &outcome) && !outcome.refused)
-            return;
+        int rc = is_kind(referrer, "forward") ? admin_try(c, &command, &outcome) : 0;
+        if (rc && !outcome.refused)
+            return rc;
     }
+    return 0;
+}
+
+/* The removal of the alias ends the references that have not followed, so it must come after the forwards. Ends the call. */
+static void old_address_free(struct admin_call *c, const json_t *referrers)
+{
+    struct admin_outcome outcome;
+    COMMAND(AliasRemove, alias_remove, ALIAS_REMOVE);
+    op.address = arg(c, "old");
+    int rc = forwards_retarget(c, referrers);
+    const json_t *unfollowed = admin_scan(c, remaining_find);
+    if (rc == 0)
+        rc = admin_try(c, &command, &outcome);
+    if (rc) {
+        admin_fail(c, rc, "see mailctl user references NEW, then run: mailctl alias remove OLD",
+                   "the user was renamed, but the old address may still be an alias: %s", err_text(rc));
+        return;
+    }
+    (void)user_references_sweep_wait_for(c, op.address, unfollowed);
+    report(c, unfollowed);
 }
 
 /* False: the call has failed. */
@@ -132,12 +169,12 @@ static char **names_of(struct arena *a, const json_t *referrers, const char *kin
     return names;
 }
 
-static bool rename_commit(struct admin_call *c, const json_t *referrers)
+static bool rename_commit(struct admin_call *c, const json_t *referrers, bool no_alias)
 {
     COMMAND(UserRename, user_rename, USER_RENAME);
     op.from = arg(c, "old");
     op.to = arg(c, "new");
-    op.no_alias = admin_arg_bool(&c->request, "no_alias");
+    op.no_alias = no_alias;
     op.aliases = names_of(admin_arena(c), referrers, "alias", &op.n_aliases);
     op.catch_alls = names_of(admin_arena(c), referrers, "catch-all", &op.n_catch_alls);
     return admin_commit(c, &command, "old", "see: mailctl user list, mailctl alias list, mailctl domain list");
@@ -192,11 +229,18 @@ ADMIN_COROUTINE(user_rename)
     rename_begin(c, admin_wake);
     if (!admin_wait(c) || !rename_allowed(c, "new") || !keep_login_check(c, &login.until_ms))
         return;
+    bool no_alias = admin_arg_bool(&c->request, "no_alias");
+    bool sweeps = no_alias && admin_format(c) >= STORE_FORMAT_ALIAS_REMOVAL;
     const json_t *referrers = admin_scan(c, referrers_of_old);
-    if (!rename_prepare(c, &login) || !rename_commit(c, referrers) || (login.until_ms && !login_keep(c, &login)))
+    if (!rename_prepare(c, &login) || !rename_commit(c, referrers, no_alias && !sweeps) ||
+        (login.until_ms && !login_keep(c, &login)))
         return;
-    forwards_retarget(c, referrers);
-    report(c);
+    if (sweeps) {
+        old_address_free(c, referrers);
+        return;
+    }
+    (void)forwards_retarget(c, referrers);
+    report(c, NULL);
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */

@@ -78,7 +78,10 @@ def user_rename(w):
     session = Imap(w.cluster.nodes[1], ann)
     before = session.fetch_all("INBOX")
 
+    w.set("relay.senders", ann)
     done = answer(w, "user", "rename", ann, lee, "--no-alias")
+    check(any("relay.senders did not follow" in note for note in done["notes"]), str(done))
+    w.set("relay.senders", "")
     check(done["remaining"] == [{"kind": "script", "name": f"rules of cy@{DOMAIN}"}], str(done))
     staff, = answer(w, "alias", "list", OTHER)["aliases"]
     check((staff["senders"], staff["send_as"]) == (["members", lee], [lee]), str(staff))

@@ -391,6 +391,60 @@ static void test_removal_during_a_domain_rename(void **state)
     fx_close(&f);
 }
 
+static void test_freed_domain_name(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i < 4; i++) {
+        struct fx f;
+        Merlion__DomainRename m = MERLION__DOMAIN_RENAME__INIT;
+        COMMAND(c, domain_rename, DOMAIN_RENAME, m);
+        uint32_t format = STORE_FORMAT_ALIAS_REMOVAL - i / 2;
+        setup(&f, format);
+        directory_enlarge(&f);
+        references_make(&f);
+        fx_attribute_set(&f, "x.org", "spoofing-except", "sub.x.org X.org");
+        m.from = text("x.org");
+        m.to = text("a.org");
+        m.no_alias = i % 2 == 0;
+        assert_int_equal(fx_run(&f, &c), 0);
+        fx_upkeep(&f);
+        bool ended = m.no_alias && format == STORE_FORMAT_ALIAS_REMOVAL;
+        assert_string_equal(fx_attributes(&f, "2", "", ""), ended ? "" : "sender.ann@x.org=allow");
+        assert_string_equal(fx_attributes(&f, "a.org", "", ""),
+                            ended ? "spoofing-except=sub.x.org" : "spoofing-except=sub.x.org X.org");
+        assert_string_equal(setting(&f, "relay.senders"), ended ? "none" : "Ann@x.org");
+        assert_int_equal(strstr(setting(&f, "relay.networks"), "x.org") == NULL, ended);
+        assert_string_equal(fx_attributes(&f, "y.org", "", ""), "sender.ann@x.org=block");
+        assert_string_equal(targets(&f, "own@y.org"), "ann@a.org");
+        assert_string_equal(forward(&f, EVE), "ann@a.org,");
+        if (m.no_alias) {
+            fx_domain(&f, "x.org", NULL);
+            assert_true(fx_user(&f, "ann@x.org", 0));
+        }
+        fx_close(&f);
+    }
+}
+
+static void test_alert_recipients(void **state)
+{
+    static const char before[] = "Ann+pager@x.org eve@y.org bob@x.org";
+    (void)state;
+    for (uint32_t format = STORE_FORMAT_ALIAS_REMOVAL - 1; format <= STORE_FORMAT_ALIAS_REMOVAL; format++) {
+        struct fx f;
+        bool is_place = format == STORE_FORMAT_ALIAS_REMOVAL;
+        setup(&f, format);
+        fx_setting(&f, "alert.to", before, false);
+        assert_int_equal(user_rename(&f, "ann@x.org", "lee@x.org"), 0);
+        assert_int_equal(user_remove(&f, "bob@x.org"), 0);
+        assert_int_equal(domain_rename(&f, "y.org", "z.org"), 0);
+        fx_upkeep(&f);
+        assert_string_equal(setting(&f, "alert.to"), is_place ? "lee+pager@x.org eve@z.org" : before);
+        assert_int_equal(user_remove(&f, "lee@x.org") | user_remove(&f, "eve@z.org"), 0);
+        assert_string_equal(setting(&f, "alert.to"), is_place ? "(unset)" : before);
+        fx_close(&f);
+    }
+}
+
 static void test_conditions(void **state)
 {
     struct fx f;
@@ -492,6 +546,8 @@ int main(void)
         cmocka_unit_test(test_other_addresses_go),
         cmocka_unit_test(test_new_target_ends_old_login),
         cmocka_unit_test(test_removal_during_a_domain_rename),
+        cmocka_unit_test(test_freed_domain_name),
+        cmocka_unit_test(test_alert_recipients),
         cmocka_unit_test(test_conditions),
         cmocka_unit_test(test_conditional_removal),
         cmocka_unit_test(test_everyone),
