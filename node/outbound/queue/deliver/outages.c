@@ -10,8 +10,10 @@
 #include <stdio.h>
 
 enum {
-    RELAYS_MAX = 16,       /* suspects among smarthosts, and as many among old servers */
-    SAMPLES = 5,           /* different destinations that must fail before the fault is taken to be ours */
+    RELAYS_MAX = 16,    /* suspects among smarthosts, and as many among old servers */
+    SAMPLES = 5,        /* different destinations that must fail before the fault is taken to be ours */
+    SENDER_SAMPLES = 2, /* of them from one account; all mail without an account counts as one more */
+    SENDERS_MIN = (SAMPLES + SENDER_SAMPLES - 1) / SENDER_SAMPLES,
     ATTEMPTS_MIN = 3,      /* fewer deferrals may be greylisting */
     PAUSE_FIRST_MS = 2000, /* between tests; it doubles */
     PAUSE_MAX_MS = 30000,
@@ -39,7 +41,7 @@ struct suspect {
 /* Failed deliveries to different destinations. */
 struct samples {
     struct sample {
-        uint64_t key, item;
+        uint64_t key, account, item;
         uint32_t leg;
         struct path path;
     } all[SAMPLES];
@@ -51,6 +53,7 @@ enum { SMARTHOSTS = 0, OLD_SERVERS = RELAYS_MAX, DIRECT = 2 * RELAYS_MAX, SUSPEC
 struct outages {
     struct deliveries *deliveries;
     struct suspect suspects[SUSPECTS];
+    bool has_few_accounts; /* too few for SENDERS_MIN */
 
     struct path reached;   /* by the last direct connection */
     struct samples silent; /* since then */
@@ -72,14 +75,17 @@ static struct path path_of(const struct attempt *a)
     return p;
 }
 
-static void samples_add(struct samples *s, const struct attempt *a)
+static void samples_add(const struct outages *o, struct samples *s, const struct attempt *a)
 {
     uint64_t key = checksum64(a->destination);
-    for (unsigned i = 0; i < s->n; i++)
+    unsigned own = 0;
+    for (unsigned i = 0; i < s->n; i++) {
         if (s->all[i].key == key)
             return;
-    if (s->n < SAMPLES)
-        s->all[s->n++] = (struct sample){key, a->item, a->leg, path_of(a)};
+        own += s->all[i].account == a->i.account;
+    }
+    if (s->n < SAMPLES && (own < SENDER_SAMPLES || o->has_few_accounts))
+        s->all[s->n++] = (struct sample){key, a->i.account, a->item, a->leg, path_of(a)};
 }
 
 /* Drops those that have left the queue. */
@@ -162,7 +168,7 @@ void outages_unreachable(struct outages *o, const struct target *t)
     if (t->route.host) {
         relay_suspect(group_of(o, t), relay_key(&t->route, t->source), &path);
     } else if (t->attempt->address[0] && t->trouble.code == 0) {
-        samples_add(&o->silent, t->attempt);
+        samples_add(o, &o->silent, t->attempt);
         if (o->silent.n == SAMPLES)
             suspect_begin(&o->suspects[DIRECT], 1, o->reached.destination[0] ? &o->reached : &path);
     }
@@ -189,7 +195,7 @@ void outages_settled(struct outages *o, const struct attempt *a)
             return;
         }
         if (outcome->kind == SMTP_DEFERRED && a->number >= ATTEMPTS_MIN && a->i.received_ms >= o->delivered_ms)
-            samples_add(&o->deferred, a);
+            samples_add(o, &o->deferred, a);
     }
 }
 
@@ -279,6 +285,11 @@ static void publish(struct outages *o)
 void outages_tick(struct outages *o)
 {
     const struct ground *g = o->deliveries->ground;
+    struct store_stats stats;
+    store_stats(g->services->store, &stats);
+    if (o->has_few_accounts && stats.accounts >= SENDERS_MIN) /* the samples may all be of one sender */
+        o->silent.n = o->deferred.n = 0;
+    o->has_few_accounts = stats.accounts < SENDERS_MIN;
     if (g->draining)
         outages_clear(o);
     if (!o->delivered_ms)
