@@ -7,6 +7,7 @@
 #include "base/log_output.h"
 #include "base/spin_guard.h"
 #include "node/monitor/alerts.h"
+#include "node/monitor/disk_watch.h"
 #include "node/monitor/probe.h"
 #include "node/monitor/uptime.h"
 #include "node/tls/acme/acme.h"
@@ -161,6 +162,8 @@ struct node {
     struct page *page;
     struct probe *probe;
     struct alerts *alerts;
+    bool any_probe_passes;
+    struct disk_watch disk_watch;
     struct uptime *uptime;
     struct http_route routes[HEALTH_ROUTES + 1];
     uv_timer_t check;
@@ -510,6 +513,14 @@ static void stall_problems(const struct node *n, struct member_problems *out)
                             "it drops log lines: check journald, or the program or file that takes its standard error");
 }
 
+static void disk_problems(struct node *n, struct member_problems *out)
+{
+    struct blob_stats st;
+    blob_stats(n->services.blobs, &st);
+    uint64_t usable = st.free_bytes > n->config->disk_reserve ? st.free_bytes - n->config->disk_reserve : 0;
+    disk_watch_tick(&n->disk_watch, clock_steady_ms(), st.corrupt, usable, out);
+}
+
 /* What only the node itself knows, for mailctl status; what all know the leader says. */
 static void problems_tell(struct node *n, const struct replication_now *now)
 {
@@ -523,6 +534,7 @@ static void problems_tell(struct node *n, const struct replication_now *now)
         member_problems_add(&found, code, "%s", certificate);
     checker_problem(n->checker, replication_in_reserve(n->services.replication), &found);
     stall_problems(n, &found);
+    disk_problems(n, &found);
     probe_tick(n->probe, now, n->serving == SERVING_OPEN, &found);
     listeners_problems(n->listeners, &found);
     peer_names_problems(n->peer_names, &found);
@@ -544,6 +556,7 @@ static void problems_tell(struct node *n, const struct replication_now *now)
     if (now->is_leader)
         member_problems_add(&found, PROBLEM_ACME_FAILED, "%s", served_problem(n->served));
     alerts_tick(n->alerts, &(struct alerts_node){n->draining, n->stopping, probe_works(n->probe)}, &found);
+    n->any_probe_passes = alerts_probe_passes(n->alerts);
     replication_problems(n->services.replication, &found);
 }
 
@@ -928,7 +941,8 @@ static int http_start(struct node *n, struct err_detail *e)
                                                                         .home = &n->loop.queue,
                                                                         .node = n->config->name,
                                                                         .not_ready = &n->health.not_ready,
-                                                                        .now = &n->health.now});
+                                                                        .now = &n->health.now,
+                                                                        .probe_passes = &n->any_probe_passes});
     if (!n->config->http_listen)
         return 0;
     health_report_metrics(n->health_report, n->metrics);

@@ -8,6 +8,9 @@
 #include <math.h>
 
 enum { DIRECTORIES_MAX = 16, DAMAGE_REPORTED_MS = 7 * 24 * 3600 * 1000 };
+/* Directory backups are scheduled outside the server. A series has no gap of GAP_MAX_MS, and counts as scheduled once it spans
+ * SERIES_MIN_MS, which takes three nightly runs. */
+enum { GAP_MAX_MS = 36 * 3600 * 1000, SERIES_MIN_MS = 40 * 3600 * 1000 };
 
 /* ---- any record ---- */
 
@@ -73,6 +76,19 @@ json_t *backup_directory_get(const struct services *s, const struct backup_desti
     return entry;
 }
 
+static int64_t series_start_ms(const json_t *previous, int64_t now_ms)
+{
+    const int64_t last_ms = backup_record_number(previous, "time_ms");
+    const bool continues = now_ms - last_ms < GAP_MAX_MS && !backup_time_is_future(last_ms, now_ms);
+    return continues ? backup_record_number(previous, "series_ms") : now_ms;
+}
+
+static bool series_has_stopped(const json_t *newest, int64_t now_ms)
+{
+    const int64_t last_ms = backup_record_number(newest, "time_ms");
+    return last_ms - backup_record_number(newest, "series_ms") >= SERIES_MIN_MS && now_ms - last_ms >= GAP_MAX_MS;
+}
+
 static int directory_record(struct services *s, const struct backup_destination *d, const char *point,
                             struct err_detail *e)
 {
@@ -81,10 +97,12 @@ static int directory_record(struct services *s, const struct backup_destination 
     replication_now(s->replication, &now);
     if (!all)
         all = json_array();
+    const json_int_t time_ms = replication_trusted_ms(s->replication);
+    const json_int_t series_ms = series_start_ms(json_array_get(all, 0), time_ms);
     json_array_remove(all, directory_index(all, d));
     json_array_insert_new(all, 0,
-                          json_pack("{s:s, s:s, s:s, s:I}", "node", d->node, "folder", d->folder, "point", point,
-                                    "member", (json_int_t)now.id));
+                          json_pack("{s:s, s:s, s:s, s:I, s:I, s:I}", "node", d->node, "folder", d->folder, "point",
+                                    point, "member", (json_int_t)now.id, "time_ms", time_ms, "series_ms", series_ms));
     json_array_remove(all, DIRECTORIES_MAX);
     const int rc = backup_record_set(s, BACKUP_DIRECTORIES, all, e);
     json_decref(all);
@@ -235,6 +253,10 @@ void backup_records_problems(const struct services *s, bool has_bucket, struct m
     if (newest && !node_is_member(s, newest))
         member_problems_add(out, PROBLEM_BACKUP_NODE,
                             "the newest backup is on %s, which was removed or replaced: back up on another node",
+                            backup_record_text(newest, "node"));
+    else if (newest && series_has_stopped(newest, replication_trusted_ms(s->replication)))
+        member_problems_add(out, "backup-stale",
+                            "the daily backups on %s have stopped: see journalctl -u merlion-backup there",
                             backup_record_text(newest, "node"));
     json_decref(directories);
     json_decref(damage);

@@ -9,8 +9,8 @@
 
 #include <jansson.h>
 
-/* [{node, folder, point, member, suspect}], the most recently written first. member: the id of the node, since 0.6.0.
- * suspect: the next run is to read everything. */
+/* [{node, folder, point, member, time_ms, series_ms, suspect}], the most recently written first. Since 0.6.0: member, the id of the
+ * node; time_ms; and series_ms, since when backups to any directory had been made daily. suspect: the next run is to read everything. */
 #define BACKUP_DIRECTORIES "backup.directories"
 /* {time_ms, node, folder, text}: what a run has last found missing or corrupt. */
 #define BACKUP_BUCKET_DAMAGE "backup.damage.bucket"

@@ -61,11 +61,13 @@ static void problem_add(void *arg, const char *node, const char *code, struct sl
     json_t *root = r->data;
     struct problem_advice a;
     r->counts[problem_kind_find(code) - problem_kinds]++;
+    bool is_outage = strcmp(code, PROBLEM_PROBE_FAILING) == 0 && !*r->source.probe_passes;
     if (problem_explain(node, code, what, json_object_get(root, "leader") != NULL, &a))
         json_array_append_new(json_object_get(root, "problems"),
                               json_pack("{s:s, s:[s], s:s, s:s, s:s, s:s, s:s, s:s, s:b, s:b}", "node", node, "nodes",
                                         node, "code", code, "title", a.title, "advice", a.advice, "command", a.command,
-                                        "fix", a.fix, "runbook", a.runbook, "anywhere", a.here, "grave", a.grave));
+                                        "fix", a.fix, "runbook", a.runbook, "anywhere", a.here, "grave",
+                                        a.grave || is_outage));
 }
 
 static const char *text_of(const json_t *problem, const char *key)

@@ -19,6 +19,7 @@ struct health_report_source {
     const char *node;
     const char *const *not_ready; /* why this node cannot write; NULL there if it can */
     const struct replication_now *now;
+    const bool *probe_passes; /* on any node */
 };
 
 struct health_report_request {

@@ -416,6 +416,24 @@ const struct problem_kind problem_kinds[] = {
      .command = "mailctl backup sources",
      .fix = "mailctl backup DIRECTORY",
      .runbook = "runbooks/backup-and-restore.md#schedule-nightly-backups"},
+    {.code = "disk-corrupt",
+     .says = "has read corrupt mail from its disk",
+     .advice = "The node fetches intact copies from the others. Check its disk with `smartctl -a`, and replace it if "
+               "it is failing. This report ends after an hour without new damage.",
+     .command = "journalctl -u maild -p err",
+     .runbook = "runbooks/corruption.md#integrity-checks"},
+    {.code = "disk-filling",
+     .says = "will be out of disk space within three days",
+     .advice = "That is an estimate from the last day. Enlarge the file system or remove unrelated files.",
+     .command = "df -h /var/lib/merlion",
+     .runbook = "runbooks/disk-full.md#free-disk-space"},
+    {.code = "backup-stale",
+     .says = "reports that the daily backups have stopped",
+     .advice = "None has succeeded for 36 hours. On the node that makes them, check `systemctl status "
+               "merlion-backup.timer` and `journalctl -u merlion-backup`. The next backup ends this report, even if "
+               "the timer is still off.",
+     .command = "mailctl backup status",
+     .runbook = "runbooks/backup-and-restore.md#monitor-and-verify-backups"},
     {.code = PROBLEM_STORAGE_FAILING,
      .says = "cannot use the bucket",
      .advice = "New mail is still accepted, but cold mail gives a temporary error and no mail leaves the disks. Run "

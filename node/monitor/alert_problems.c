@@ -21,7 +21,7 @@ static const struct {
     {"outbound",
      "resolver-unavailable smarthost-unavailable smarthost-login-refused outbound-blocked outbound-deferred"},
     {"directory", "directory-unavailable directory-sync-stale"},
-    {"backup", "backup-failing backup-damaged backup-drill-failed backup-directory-damaged"},
+    {"backup", "backup-failing backup-damaged backup-drill-failed backup-directory-damaged backup-stale"},
 };
 
 static const char *group_of(const char *code)

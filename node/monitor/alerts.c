@@ -32,7 +32,7 @@ struct alerts {
     struct alert_outbox outbox;
     json_t *conditions;
     struct alert_observation seen; /* in the last round */
-    bool in_round, decides, is_off;
+    bool in_round, decides, is_off, any_probe_passes;
     int64_t round_ms, observed_ms; /* steady: when the last round began and ended */
     struct replication_status status;
     struct question question;
@@ -179,9 +179,15 @@ static void observe(struct alerts *a, json_t *const *answers, unsigned n)
     json_object_clear(a->seen.away);
     for (unsigned i = 0; i < n; i++)
         p.probe_passes |= alert_flag(answers[i], "probe");
+    a->any_probe_passes = p.probe_passes;
     alert_problems_begin(&p);
     problems_find(&a->status, a->services, alert_problems_add, &p);
     alert_conditions_advance(a->conditions, &a->ledger, &a->seen);
+}
+
+bool alerts_probe_passes(const struct alerts *a)
+{
+    return a->any_probe_passes;
 }
 
 static int by_rank(const void *left, const void *right)

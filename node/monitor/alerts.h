@@ -26,6 +26,9 @@ struct alerts_node {
 /* A few times a second, on a member. Adds a failing channel to `found`. */
 void alerts_tick(struct alerts *a, const struct alerts_node *node, struct member_problems *found);
 
+/* Did the probe of any node pass in the last round? */
+bool alerts_probe_passes(const struct alerts *a);
+
 /* ---- for operations, on a member ---- */
 
 /* With its channels read again; NULL if the node is stopping. */

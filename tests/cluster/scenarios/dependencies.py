@@ -12,6 +12,7 @@ import resource
 import smtplib
 import time
 
+from support.clock import Clock
 from support.cluster import PASSWORD, check, wait_for
 from support.credentials import Provider
 from support.dns import Dns
@@ -25,6 +26,7 @@ from support.submit import Submit, message
 DOMAIN, RELAY = "example.org", "relay.example"
 FAR = [f"far{i}.example" for i in range(5)]
 CONNECTIONS = 40
+NIGHT_S = 23 * 3600
 
 
 class World:
@@ -43,9 +45,10 @@ class World:
     def set(self, name, value):
         self.ctl("settings", "set", name, value)
 
-    def send(self, *domains):
-        client, recipients = Submit(self.node, self.user), [f"pat@{domain}" for domain in domains]
-        client.send(self.user, recipients, message(f"m{next(self.numbers)}", self.user, recipients[0]))
+    def send(self, *domains, user=None):
+        user = user or self.user
+        client, recipients = Submit(self.node, user), [f"pat@{domain}" for domain in domains]
+        client.send(user, recipients, message(f"m{next(self.numbers)}", user, recipients[0]))
         client.quit()
 
     def route(self, sink, options=""):
@@ -130,6 +133,27 @@ def all_mail_is_deferred(w):
     sink.behaviour.rcpt = None
 
 
+def several_senders_fail(code, w):
+    """With three accounts, the mail of one proves nothing."""
+    others = [f"{code}{i}@{DOMAIN}" for i in range(2)]
+    for user in others:
+        w.ctl("user", "add", user, "--password-stdin", text=PASSWORD + "\n")
+    sink = w.keep(Sink())
+    sink.behaviour.rcpt = "450 4.2.0 not now"
+    if code == "outbound-blocked":
+        sink.end()
+    w.set("queue.schedule", "1s")
+    w.set("queue.hosts", ";".join(f"{d} 127.0.0.1:{sink.port}" for d in FAR))
+    w.send(*FAR)
+    w.stays_without(code)
+    for user in others:
+        w.send(*FAR, user=user)
+    yield
+    sink.behaviour.rcpt = None
+    if code == "outbound-blocked":
+        w.keep(Sink(port=sink.port))
+
+
 def directory_is_down(w):
     slapd = Slapd(w.t.folder("slapd"))
     slapd.start()
@@ -193,6 +217,8 @@ GROUPS = [
      (smarthost_has_wrong_certificate, "smarthost-unavailable", True)],
     [(port_is_blocked, "outbound-blocked", True),
      (all_mail_is_deferred, "outbound-deferred", False)],
+    [(functools.partial(several_senders_fail, "outbound-blocked"), "outbound-blocked", True)],
+    [(functools.partial(several_senders_fail, "outbound-deferred"), "outbound-deferred", False)],
     [(provider_has_no_keys, "oidc-provider-failing", False)],
     [(files_run_out, "file-limit", True),
      (connections_run_out, "connection-limit", True)],
@@ -228,9 +254,29 @@ def backup_node_is_removed(t, cluster):
     wait_no_problem(leader, "backup-node-removed")
 
 
+def nightly_backups_stop(t, node, clock):
+    directory = t.folder("nightly")
+
+    def back_up_and_wait(nights):
+        node.ctl("backup", directory)
+        wait_no_problem(node, "backup-stale")
+        for night in range(1, nights + 1):
+            clock.advance(NIGHT_S)
+            wait_metric(node, "backup_age_seconds", lambda age, least=night * NIGHT_S: age >= least, 60)
+
+    for nights in 1, 1, 2:
+        back_up_and_wait(nights)
+    t.say(wait_problem(node, "backup-stale")[0])
+    back_up_and_wait(2)
+    holds_for(lambda: "backup-stale" not in dict(problems(node)), 3, "a single backup counts as a schedule")
+
+
 def run(t):
     cert = certificate(t.folder("relay"), RELAY)
     worlds = [World(t, cert) for _ in GROUPS]
     cluster = t.cluster(settings=[f"queue.resolvers={worlds[-1].dns.address}"])
+    clock = Clock(t.folder("clock"), t.preset)
+    shifted = t.cluster(nodes=1, settings=[f"queue.resolvers={worlds[-1].dns.address}"], env=clock.env)
     side_by_side(functools.partial(backup_node_is_removed, t, cluster),
+                 functools.partial(nightly_backups_stop, t, shifted.nodes[0], clock),
                  *(functools.partial(faults_check, w, group) for w, group in zip(worlds, GROUPS)))

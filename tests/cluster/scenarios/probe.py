@@ -5,7 +5,7 @@ import socket
 import subprocess
 
 from support.cluster import TOP, check, free_base, wait_for
-from support.health import holds_for, wait_metric, wait_no_problem, wait_problem
+from support.health import holds_for, wait_metric, wait_no_problem, wait_page_problem, wait_problem
 from support.https import Https
 from support.network import Network
 from support.probe import probe_start, probed_cluster, server_setting, wait_probe
@@ -94,7 +94,7 @@ def balancer_dead(t, cluster, balancer, heartbeat):
     balancer.end()
     for n in cluster.nodes:
         wait_probe(n, "down", "cannot connect")
-    wait_problem(node, "probe-failing")
+    wait_for(lambda: wait_page_problem(node, "probe-failing", 60)["grave"], 60, "a probe that passes nowhere is only a warning")
     wait_metric(node, 'probe_success{protocol="https"}', lambda value: value == 0)
     check("probe.via local" in setup_says(node), "merlion-setup offers no other way")
     node.ctl("settings", "set", "heartbeat.url", f"https://127.0.0.1:{heartbeat.server.server_port}/new")  # due at once
