@@ -515,10 +515,11 @@ static void stall_problems(const struct node *n, struct member_problems *out)
 
 static void disk_problems(struct node *n, struct member_problems *out)
 {
-    struct blob_stats st;
-    blob_stats(n->services.blobs, &st);
-    uint64_t usable = st.free_bytes > n->config->disk_reserve ? st.free_bytes - n->config->disk_reserve : 0;
-    disk_watch_tick(&n->disk_watch, clock_steady_ms(), st.corrupt, usable, out);
+    uint64_t corrupt, free_bytes;
+    if (!n->janitor || !janitor_disk_get(n->janitor, &corrupt, &free_bytes))
+        return;
+    uint64_t usable = free_bytes > n->config->disk_reserve ? free_bytes - n->config->disk_reserve : 0;
+    disk_watch_tick(&n->disk_watch, clock_steady_ms(), corrupt, usable, out);
 }
 
 /* What only the node itself knows, for mailctl status; what all know the leader says. */

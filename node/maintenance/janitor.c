@@ -8,6 +8,8 @@
 #include "node/search/cold/cold_index.h"
 #include "store/tiering.h"
 
+#include <stdatomic.h>
+
 /* Each look goes through the index of all bodies: it takes a hundredth of a processor at most, however many there are. */
 enum { REST_S = 30, SHARE = 100 };
 /* While bodies move to the bucket it looks more often, and may take more; as much as it needs if mail is about to be refused. */
@@ -21,6 +23,8 @@ struct janitor {
     int64_t looked_us, took_us;
     uint64_t cold_bodies;  /* at the last look */
     int64_t cold_index_us; /* steady; its next collection */
+    _Atomic uint64_t corrupt, free_bytes;
+    atomic_bool is_measured;
 };
 
 /* Saves what lists and searches need of a cold body. False: the node is stopping, so the body stays. */
@@ -89,9 +93,27 @@ static void cold_index_maintain(struct janitor *j)
         continue;
 }
 
+static void disk_measure(struct janitor *j)
+{
+    struct blob_stats st;
+    blob_stats(j->services->blobs, &st);
+    atomic_store(&j->corrupt, st.corrupt);
+    atomic_store(&j->free_bytes, st.free_bytes);
+    atomic_store(&j->is_measured, true);
+}
+
+bool janitor_disk_get(struct janitor *j, uint64_t *corrupt_r, uint64_t *free_bytes_r)
+{
+    bool is_measured = atomic_load(&j->is_measured);
+    *corrupt_r = atomic_load(&j->corrupt);
+    *free_bytes_r = atomic_load(&j->free_bytes);
+    return is_measured;
+}
+
 static void collect(void *arg)
 {
     struct janitor *j = arg;
+    disk_measure(j);
     cold_index_maintain(j);
     uint64_t freed = 0, part = 1;
     int64_t begun_us = clock_thread_us();

@@ -34,6 +34,7 @@ def mail(w):
     check(b"Subject: [Merlion] TEST" in Imap(w.node, boss).fetch_all("INBOX")[1][0][1], "no test message")
     for wrong in "nobody@a.example", "a@far.example,b@far.example", "far.example":
         check(w.ctl("settings", "set", "alert.to", wrong, ok=False).returncode, f"alert.to accepts {wrong}")
+    check("one line" in w.ctl("settings", "set", "alert.to", "a@far.example\nb@far.example", ok=False).stderr, "alert.to accepts lines")
     w.set("alert.to", "oncall@far.example later@far.example sales@a.example x@unknown.example")
     errors = test(w, 1)
     check(not errors["oncall@far.example"] and "450" in errors["later@far.example"] and "550" in errors["gone@far.example"]
