@@ -17,6 +17,7 @@ enum {
     WRITE_WAIT_MS = 2000,
     CLOCK_STEP_MS = 2000,
     FAILURES_MAX = 16,
+    MARK_SPAN_S = 31 * 24 * UPTIME_HOUR_S, /* bounds the work for one sample */
 };
 
 struct uptime {
@@ -27,6 +28,10 @@ struct uptime {
     bool is_running;
     int64_t clock_offset_ms; /* at the last sample */
     int64_t stepped_s;       /* the time to which trusted time last stepped forward */
+    int64_t sample_start_s;  /* of the last sample that had the cluster's time; INT64_MAX: none yet */
+    int64_t sampled_ms;      /* the steady clock then, or at the start */
+    int64_t repeat_end_s;    /* the time before this has passed before */
+    int64_t marked_s;        /* up to here, that is on record */
     struct health_report *health;
     struct health_report_request request;
     struct probe_sample failures[FAILURES_MAX]; /* wait for that request, to be added again with a fuller cause */
@@ -235,6 +240,22 @@ static bool is_dated_reliably(struct uptime *u, const struct probe_sample *s, bo
     return !has_jumped;
 }
 
+/* Is the sample in repeated time? That time is marked in advance, because all nodes may be stopped when it comes. */
+static bool repeat_mark(struct uptime *u, int64_t start_s, int64_t end_s, struct buf *series)
+{
+    if (start_s < u->sample_start_s && end_s < u->pending.measured_s) {
+        int64_t unseen_s = (clock_steady_ms() - u->sampled_ms) / 1000; /* the step may be this old */
+        u->marked_s = start_s - (unseen_s < MARK_SPAN_S ? unseen_s : MARK_SPAN_S);
+        u->repeat_end_s = u->pending.measured_s;
+    }
+    int64_t until_s = u->repeat_end_s < end_s + MARK_SPAN_S ? u->repeat_end_s : end_s + MARK_SPAN_S;
+    uptime_series_add_run(series, u->marked_s, until_s, UPTIME_REPEATED, "");
+    u->marked_s = until_s;
+    u->sample_start_s = start_s;
+    u->sampled_ms = clock_steady_ms();
+    return start_s < u->repeat_end_s;
+}
+
 static void sampled(void *arg, const struct probe_sample *sample)
 {
     struct uptime *u = arg;
@@ -245,9 +266,9 @@ static void sampled(void *arg, const struct probe_sample *sample)
     replication_now(u->services->replication, &now);
     if (!u->is_running || !is_dated_reliably(u, &s, now.clock_known))
         return;
+    s.is_repeat = now.clock_known && repeat_mark(u, s.time_ms / 1000, end_s, &series);
     pthread_mutex_lock(&u->lock);
-    s.is_repeat = end_s < u->pending.measured_s;
-    if (now.clock_known && !s.is_repeat)
+    if (now.clock_known && end_s > u->pending.measured_s)
         u->pending.measured_s = end_s;
     u->pending.is_gap_explained = false;
     pthread_mutex_unlock(&u->lock);
@@ -293,6 +314,8 @@ void uptime_start(struct uptime *u)
     }
     memcpy(u->events.release, u->pending.release, sizeof u->events.release);
     gap_explain(u, "all nodes were stopped");
+    u->sample_start_s = INT64_MAX;
+    u->sampled_ms = clock_steady_ms();
     u->rounds = (struct rounds){.name = "uptime", .rest_s = 1, .work = writer_work, .arg = u};
     rounds_start(&u->rounds);
     u->is_running = true;

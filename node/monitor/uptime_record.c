@@ -8,48 +8,32 @@ enum { VERSION = 1, RECORD_MAX = 64 * 1024 };
 
 /* ---- states ---- */
 
-enum { CODE_REPEATED = 6, CODE_INVALID = 15 };
+enum { CODE_DOWN_IN_REPEAT = 6 };
 
-struct passes {
-    unsigned first, second; /* enum uptime_state; the second is UPTIME_UNMEASURED, or at least UPTIME_DOWN */
-};
-
-static unsigned greater(unsigned a, unsigned b)
+static unsigned code_of(uint16_t states, unsigned protocol)
 {
-    return a > b ? a : b;
-}
-
-static struct passes passes_of(uint16_t states, unsigned protocol)
-{
-    static const unsigned firsts[] = {UPTIME_UNMEASURED, UPTIME_DOWN, UPTIME_UP};
-    unsigned code = (states >> (4 * protocol)) & 15;
-    if (code < CODE_REPEATED || code == CODE_INVALID)
-        return (struct passes){.first = code};
-    return (struct passes){firsts[(code - CODE_REPEATED) / 3], UPTIME_DOWN + (code - CODE_REPEATED) % 3};
-}
-
-static uint16_t passes_encode(struct passes p, unsigned protocol)
-{
-    unsigned code = p.second ? CODE_REPEATED + 3 * (p.first / 2) + p.second - UPTIME_DOWN : p.first;
-    return (uint16_t)(code << (4 * protocol));
+    return (states >> (4 * protocol)) & 7;
 }
 
 static unsigned state_of(uint16_t states, unsigned protocol)
 {
-    struct passes p = passes_of(states, protocol);
-    return p.second && p.first != UPTIME_DOWN ? p.second : p.first;
+    unsigned code = code_of(states, protocol);
+    if (!(states & UPTIME_REPEATED))
+        return code;
+    if (code == UPTIME_UP_INTERNAL || code == UPTIME_UP)
+        return UPTIME_UNMEASURED;
+    return code == CODE_DOWN_IN_REPEAT ? UPTIME_DOWN : code;
 }
 
 uint16_t uptime_states_repeat(uint16_t states)
 {
-    uint16_t repeated = 0;
+    unsigned repeated = UPTIME_REPEATED;
     for (unsigned p = 0; p < UPTIME_PROTOCOLS; p++) {
-        struct passes passes = passes_of(states, p);
-        if (passes.first >= UPTIME_DOWN_CUT_OFF)
-            passes = (struct passes){.second = greater(passes.first, UPTIME_DOWN)};
-        repeated |= passes_encode(passes, p);
+        unsigned code = code_of(states, p);
+        if (code <= UPTIME_DOWN)
+            repeated |= (code >= UPTIME_DOWN_CUT_OFF ? CODE_DOWN_IN_REPEAT : code) << (4 * p);
     }
-    return repeated;
+    return (uint16_t)repeated;
 }
 
 unsigned uptime_protocols_in(uint16_t states, enum uptime_state low, enum uptime_state high)
@@ -209,16 +193,16 @@ static void writer_finish(struct writer *w, struct buf *out)
 /* The cause is that of the node that saw more of the service working, or else the more detailed one. */
 static struct uptime_run run_merge(const struct uptime_run *a, const struct uptime_run *b)
 {
-    struct uptime_run run = {.end = a->end < b->end ? a->end : b->end};
+    struct uptime_run run = {.end = a->end < b->end ? a->end : b->end,
+                             .states = (a->states | b->states) & UPTIME_REPEATED};
     int order = 0;
     for (unsigned p = 0; p < UPTIME_PROTOCOLS; p++) {
-        struct passes x = passes_of(a->states, p);
-        struct passes y = passes_of(b->states, p);
-        run.states |= passes_encode((struct passes){greater(x.first, y.first), greater(x.second, y.second)}, p);
-        if (!x.second && !y.second)
-            order += (int)x.first - (int)y.first;
+        unsigned x = code_of(a->states, p);
+        unsigned y = code_of(b->states, p);
+        run.states |= (uint16_t)((x > y ? x : y) << (4 * p));
+        order += (int)x - (int)y;
     }
-    if (order == 0)
+    if (order == 0 || (run.states & UPTIME_REPEATED))
         order = a->cause.n == b->cause.n ? slice_cmp(a->cause, b->cause) : (int)a->cause.n - (int)b->cause.n;
     run.cause = order > 0 ? a->cause : b->cause;
     return run;

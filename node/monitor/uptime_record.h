@@ -7,8 +7,8 @@
  *   event  = u16 second, u8 kind, u8 length, text
  *   series = any number of: u32 hour (since the epoch, ascending), u32 length, record
  *
- * After the clocks were set back, a second is measured twice. Each pass merges by itself, and the second is down if either is.
- * Its four bits are then 6 + 3 * first pass (none, down, up) + second pass (down, up internally, up).
+ * A second that passes again after the clocks were set back has the flag UPTIME_REPEATED, which merging keeps. It never reads as up:
+ * it is down if it was down the first time or a node has failed in it since (state 6), and otherwise unmeasured.
  *
  * An hour without trouble takes 10 bytes. States are always exact; only causes and events are dropped at their limits. */
 #ifndef NODE_MONITOR_UPTIME_RECORD_H
@@ -21,8 +21,9 @@ enum {
     UPTIME_KEEP_DAYS = 400, /* 13 months */
     UPTIME_PROTOCOLS = 4,   /* in the order of enum probe_protocol */
     UPTIME_TEXT_MAX = 255,
-    UPTIME_CAUSES_MAX = 32, /* in an hour */
-    UPTIME_EVENTS_MAX = 20, /* of one kind in an hour */
+    UPTIME_CAUSES_MAX = 32,   /* in an hour */
+    UPTIME_EVENTS_MAX = 20,   /* of one kind in an hour */
+    UPTIME_REPEATED = 0x8888, /* in `states` */
 };
 
 /* The numbers of these two are stored. */
@@ -41,7 +42,7 @@ static inline uint16_t uptime_states_make(enum uptime_state state, unsigned prot
 {
     return (uint16_t)((unsigned)state << (4 * protocol));
 }
-/* The same measurements, as those of the second pass. */
+/* What to record for these measurements in repeated time. */
 uint16_t uptime_states_repeat(uint16_t states);
 /* A bit for each protocol whose state is from `low` to `high`. */
 unsigned uptime_protocols_in(uint16_t states, enum uptime_state low, enum uptime_state high);

@@ -217,6 +217,8 @@ static void span_count(struct report *r, int64_t end_s, uint16_t states, struct 
 /* Counts the time from reached_s on, so that every second is counted exactly once. */
 static void advance(struct report *r, int64_t end_s, uint16_t states, struct slice cause)
 {
+    if ((states & UPTIME_REPEATED) && !uptime_protocols_in(states, UPTIME_DOWN_CUT_OFF, UPTIME_DOWN))
+        cause = SLICE_LITERAL("the clocks were set back");
     if (!uptime_protocols_in(states, UPTIME_DOWN_CUT_OFF, UPTIME_UP))
         states = 0;
     while (r->reached_s < earlier(end_s, r->to_s)) {

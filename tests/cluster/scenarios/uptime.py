@@ -103,7 +103,7 @@ def gaps(node, clock):
 
 
 def set_back(node, clock):
-    """Successes after the clock was set back do not erase an outage."""
+    """Repeated time keeps its outages and is never up, even if the node is stopped in it."""
     node.ctl("settings", "set", "probe.via", "127.0.0.2")
     start = wait_listed(node, "incidents", "outage", "127.0.0.2")[0]["start_ms"] / 1000
     node.ctl("settings", "set", "probe.via", "local")
@@ -111,9 +111,15 @@ def set_back(node, clock):
     end = time.time() + clock.offset / 1e9
     period = "--since", date(start), "--until", date(end - 1)
     down = report(node, *period)["protocols"][0]["down_ms"]
-    clock.advance(start - end - 3)
+    clock.advance(start - end - 120)
+    wait_for(lambda: any("set back" in row["cause"] for row in report(node, "--since", date(time.time() + clock.offset / 1e9 - 5))["incidents"]),
+             60, "the repeated time is not reported", every=0.3)
+    node.stop()
+    clock.advance(end - start + 120)
+    node.start()
     wait_for(lambda: saved_until(node) > end + 2, 120, "the measurements do not go on")
     check(report(node, *period)["protocols"][0]["down_ms"] >= down > 0, "the outage is erased")
+    check(not any(day["up_ms"] for day in report(node, *period)["days"]), "repeated time counts as up")
 
 
 def run(t):

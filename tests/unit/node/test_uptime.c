@@ -247,25 +247,24 @@ static void test_causes(void **state)
     json_decref(health);
 }
 
-/* Two nodes measure a time twice, and their results arrive in any order. */
-static void test_repeated_time_keeps_outages(void **state)
+/* Three passes, whose results arrive in any order. */
+static void test_repeated_time_is_never_up(void **state)
 {
-    static const uint16_t results[] = {CUT_OFF, DOWN, INTERNAL, UP};
+    static const uint16_t results[] = {0, CUT_OFF, DOWN, UP};
     (void)state;
-    assert_int_equal(uptime_states_repeat(0x5431), 0x8761); /* stored */
-    for (unsigned choice = 0; choice < 4 * 256; choice++) {
-        bool is_up[2] = {false, false};
+    assert_int_equal(uptime_states_repeat(0x5431), 0x88e9); /* stored */
+    for (unsigned choice = 0; choice < 3 * 64; choice++) {
+        bool was_down = false;
         buf_clear(&series);
-        for (unsigned i = 0; i < 4; i++) {
-            unsigned pass = (i + choice / 256) % 4 / 2;
+        for (unsigned i = 0; i < 3; i++) {
             uint16_t states = results[(choice >> (2 * i)) & 3];
-            is_up[pass] |= states > DOWN;
-            add(0, 10, pass ? uptime_states_repeat(states) : states, states > DOWN ? "" : "refused");
+            bool is_down = states == CUT_OFF || states == DOWN;
+            was_down |= is_down;
+            add(0, 10, i == choice / 64 ? states : uptime_states_repeat(states), is_down ? "refused" : "");
         }
         report_at(10);
-        assert_seconds("protocols", 0, "down_ms", is_up[0] && is_up[1] ? 0 : 10);
-        if (!is_up[0] || !is_up[1])
-            assert_text("incidents", 0, "cause", "refused");
+        assert_seconds("protocols", 0, was_down ? "down_ms" : "unmeasured_ms", 10);
+        assert_text("incidents", 0, "cause", was_down ? "refused" : "the clocks were set back");
     }
 }
 
@@ -306,7 +305,7 @@ int main(void)
         cmocka_unit_test_teardown(test_limits_of_the_probe_are_stated, reset),
         cmocka_unit_test_teardown(test_days_follow_the_zone, reset),
         cmocka_unit_test_teardown(test_causes, reset),
-        cmocka_unit_test_teardown(test_repeated_time_keeps_outages, reset),
+        cmocka_unit_test_teardown(test_repeated_time_is_never_up, reset),
         cmocka_unit_test_teardown(test_csv_keeps_text, reset),
         cmocka_unit_test_teardown(test_targets, reset),
     };
