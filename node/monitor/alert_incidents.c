@@ -180,8 +180,8 @@ static json_t *firing_record(const char *group, json_t *last, const struct draft
     bool is_open = alert_incident_is_open(last);
     json_t *r = is_open ? json_copy(last)
                         : json_pack("{s:s, s:o, s:I, s:I}", "group", group, "id",
-                                    json_sprintf("%s-%lld", group, (long long)(rev / 2)), "first_rev", rev, "since_ms",
-                                    (json_int_t)(o->clock_ms - d->age_ms));
+                                    json_sprintf("%s-%lld%s", group, (long long)(rev / 2), o->id_suffix), "first_rev",
+                                    rev, "since_ms", (json_int_t)(o->clock_ms - d->age_ms));
     if (is_open && d->grave != alert_flag(last, "grave"))
         json_object_set_new(r, "regraded", json_true());
     json_object_update_new(r, json_pack("{s:I, s:O, s:b, s:s, s:b}", "rev", rev, "problems", d->problems, "grave",

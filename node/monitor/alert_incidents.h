@@ -30,7 +30,8 @@ struct alert_observation {
     int64_t elapsed_ms, delay_ms, drain_ms;
     int64_t clock_ms; /* for dates and the silence */
     const char *node;
-    json_t *channels; /* its keys are their ids */
+    json_t *channels;   /* its keys are their ids */
+    char id_suffix[24]; /* of new incidents: a restored copy has the cluster ID and the channels of the original */
 };
 
 /* conditions: an object that the caller keeps between observations, empty at first. On every node. */

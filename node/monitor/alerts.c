@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "node/auth/admission.h"
 #include "node/monitor/alert_format.h"
 #include "node/monitor/alert_problems.h"
 #include "replication/node_file.h"
@@ -154,6 +155,9 @@ static void settings_read(struct alerts *a)
         return;
     a->seen.delay_ms = (int64_t)setting_number(v, SETTING_ALERT_DELAY_S, SECONDS_MAX) * 1000;
     a->seen.drain_ms = (int64_t)setting_number(v, SETTING_ALERT_DRAIN_S, SECONDS_MAX) * 1000;
+    struct slice renewed;
+    if (store_setting_get(v, SLICE_LITERAL(SETTING_RENEWED), &renewed) == 0)
+        (void)snprintf(a->seen.id_suffix, sizeof a->seen.id_suffix, "-%.*s", (int)renewed.n, (const char *)renewed.p);
     a->is_off = setting_equals(v, SETTING_ALERT_TO, "none");
     alert_channels_read(&a->outbox.channels, a->services->replication, v, a->config->hostname);
     store_view_close(&v);

@@ -106,6 +106,14 @@ def outsiders(t, node, user):
     t.say("guesses do not stop it, and it works with STARTTLS")
 
 
+def incident_ids(node, hooks):
+    """Of the incidents that are reported while the probe lacks the public host name."""
+    for name, value in ("alert.delay_s", "1"), ("alert.webhooks", f"json {hooks.url}"), ("clients.server", ""), ("probe.via", ""):
+        node.ctl("settings", "set", name, value)
+    wait_for(lambda: any("probe-failing" in str(r.body) for r in hooks.requests), 60, "no incident is reported")
+    return {r.body["id"] for r in hooks.requests}
+
+
 def restored(t, cluster, node):
     heartbeat, backup = Hooks(t), t.folder("backup")
     node.ctl("settings", "set", "heartbeat.url", heartbeat.url)
@@ -113,13 +121,15 @@ def restored(t, cluster, node):
     node.ctl("backup", backup)
     node.ctl("backup", "drill", backup)
     password = password_received(cluster, node)
+    incidents = incident_ids(node, Hooks(t))
     restored_node(cluster, backup)
     calls = len(heartbeat.requests)
     wait_probe(node, "up", https="not-measured")
     check(not json.loads(node.ctl("settings", "get", "heartbeat.url", "--json").stdout)["value"], "a copy keeps the heartbeat URL")
     holds_for(lambda: len(heartbeat.requests) == calls, 2, "a copy calls the original's heartbeat URL")
     check(password_received(cluster, node) != password, "a copy's probe can log in to the original")
-    t.say("a restored copy has another password, and no heartbeat")
+    check(not incidents & incident_ids(node, Hooks(t)), "a copy can resolve the original's incidents")
+    t.say("a restored copy has another password, other incident IDs, and no heartbeat")
 
 
 def run(t):
