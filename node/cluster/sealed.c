@@ -5,7 +5,7 @@
 static const char prefix[] = "sealed:";
 enum { SECRET_MAX = 64 * 1024 };
 
-static bool is_sealed(struct slice s)
+bool secret_is_sealed(struct slice s)
 {
     return slice_eq(slice_first(s, sizeof prefix - 1), slice_str(prefix));
 }
@@ -13,7 +13,7 @@ static bool is_sealed(struct slice s)
 void secret_seal(struct replication *r, const char *setting, struct slice secret, struct buf *out)
 {
     struct buf sealed = {0};
-    if (is_sealed(secret)) {
+    if (secret_is_sealed(secret)) {
         buf_append_slice(out, secret);
         return;
     }
@@ -26,8 +26,8 @@ void secret_seal(struct replication *r, const char *setting, struct slice secret
 int secret_open(struct replication *r, const char *setting, struct slice sealed, struct buf *out)
 {
     struct buf raw = {0};
-    int rc =
-        is_sealed(sealed) ? base64url_decode(slice_from(sealed, sizeof prefix - 1), SECRET_MAX, &raw) : ERR_CORRUPT;
+    int rc = secret_is_sealed(sealed) ? base64url_decode(slice_from(sealed, sizeof prefix - 1), SECRET_MAX, &raw)
+                                      : ERR_CORRUPT;
     if (rc == 0)
         rc = replication_open(r, slice_str(setting), buf_slice(&raw), out);
     buf_close(&raw);
@@ -39,7 +39,8 @@ bool secret_has_current_key(struct replication *r, struct slice sealed)
     enum { KEY_ID_N = 5 }; /* the format and the key's number come first (replication/identity/seal.c) */
     struct buf raw = {0}, fresh = {0};
     replication_seal(r, SLICE_LITERAL("probe"), SLICE_LITERAL("probe"), &fresh);
-    bool same = is_sealed(sealed) && base64url_decode(slice_from(sealed, sizeof prefix - 1), SECRET_MAX, &raw) == 0 &&
+    bool same = secret_is_sealed(sealed) &&
+                base64url_decode(slice_from(sealed, sizeof prefix - 1), SECRET_MAX, &raw) == 0 &&
                 slice_eq(slice_first(buf_slice(&raw), KEY_ID_N), slice_first(buf_slice(&fresh), KEY_ID_N));
     buf_close(&raw);
     buf_close(&fresh);
@@ -83,7 +84,7 @@ void secret_seal_words(struct replication *r, const char *setting, const char *k
 
 static int open_if_sealed(struct replication *r, const char *setting, struct slice value, struct buf *out)
 {
-    if (is_sealed(value))
+    if (secret_is_sealed(value))
         return secret_open(r, setting, value, out);
     buf_append_slice(out, value);
     return 0;

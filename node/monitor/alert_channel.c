@@ -135,7 +135,7 @@ int alert_webhooks_check(struct store_view *v, const char *name, struct slice va
         struct slice url = word_next(&value);
         if (n > WEBHOOKS_MAX)
             return err_set(e, ERR_INVALID, "%s: at most %d webhooks are allowed", name, WEBHOOKS_MAX);
-        if (format_find(format) == ALERT_CHANNEL_KINDS || !(is_url(url) || slice_istarts(url, slice_str("sealed:"))))
+        if (format_find(format) == ALERT_CHANNEL_KINDS || !(is_url(url) || secret_is_sealed(url)))
             return err_set(e, ERR_INVALID,
                            "%s: webhook %u: expected json, slack, teams or alertmanager, and then an HTTP or HTTPS URL",
                            name, n);

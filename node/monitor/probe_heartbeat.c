@@ -17,7 +17,7 @@ struct call {
 int heartbeat_url_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
 {
     bool one_word = slice_find(value, ' ') == value.n;
-    if (!one_word || !(secret_is_url(value) || slice_istarts(value, SLICE_LITERAL("sealed:"))))
+    if (!one_word || !(secret_is_url(value) || secret_is_sealed(value)))
         return err_set(e, ERR_INVALID, "%s: expected one HTTP or HTTPS URL", name);
     return setting_format_check(v, name, STORE_FORMAT_PROBE, e);
 }

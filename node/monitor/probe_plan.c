@@ -3,6 +3,7 @@
 #include "io/resolver.h"
 #include "node/config/config.h"
 #include "node/domain/access.h"
+#include "replication/health.h"
 
 #include <stdio.h>
 
@@ -47,12 +48,47 @@ int probe_via_check(struct store_view *v, const char *name, struct slice value, 
     return 0;
 }
 
-static bool is_excepted(const struct config *c, struct slice names)
+static bool has_name(struct slice names, struct slice name)
 {
     for (struct slice word; (word = slice_word(&names)).n > 0;)
-        if (slice_eq(word, slice_str(c->name)) || (c->zone && slice_eq(word, slice_str(c->zone))))
+        if (slice_eq(word, name))
             return true;
     return false;
+}
+
+struct name_search {
+    struct store_view *view;
+    struct slice name;
+    bool is_found;
+};
+
+static bool member_match(void *arg, const struct store_member *m)
+{
+    struct name_search *s = arg;
+    char key[64];
+    struct slice zone;
+    (void)snprintf(key, sizeof key, MEMBER_ZONE_SETTING, (unsigned long long)m->id);
+    s->is_found |= slice_eq(m->name, s->name) ||
+                   (store_setting_get(s->view, slice_str(key), &zone) == 0 && slice_eq(zone, s->name));
+    return !s->is_found;
+}
+
+/* The name of a removed node may stay, so that an export can still be applied. */
+int probe_except_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
+{
+    for (struct slice word; (word = slice_word(&value)).n > 0;) {
+        struct name_search s = {v, word, has_name(setting_value(v, SETTING_PROBE_EXCEPT), word)};
+        store_member_each(v, member_match, &s);
+        if (!s.is_found)
+            return err_set(e, ERR_INVALID, "%s: no such node or zone: %.*s; see mailctl member list", name, (int)word.n,
+                           (const char *)word.p);
+    }
+    return 0;
+}
+
+static bool is_excepted(const struct config *c, struct slice names)
+{
+    return has_name(names, slice_str(c->name)) || (c->zone && has_name(names, slice_str(c->zone)));
 }
 
 static const struct listener_config *listener_find(const struct config *c, enum probe_protocol p, enum listener_tls tls)

@@ -24,6 +24,6 @@ struct probe_plan {
 
 void probe_plan_read(const struct services *s, const struct config *c, struct store_view *v, struct probe_plan *plan_r);
 
-setting_validator probe_via_check;
+setting_validator probe_via_check, probe_except_check;
 
 #endif

@@ -561,7 +561,7 @@ static bool setting_checked(struct planning *p, const struct setting *known, con
             wrong = naming[n].wrong;
         }
     if (!names && i->value[0])
-        right = known->check(p->v, i->name, slice_str(i->value), &why) == 0;
+        right = setting_check(p->r, p->v, known, slice_str(i->value), &why) == 0;
     if (!right)
         apply_wrong(p->a, i->line, "%s", wrong);
     return right;

@@ -155,14 +155,13 @@ static int srs_check(struct store_view *v, const char *name, struct slice value,
     return forward_setting_check(v, value, e);
 }
 
-/* Which nodes and zones there are, and when, is not for a setting to say. */
+/* leader.prefer may name nodes and zones that are yet to come. */
 static int names_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
 {
-    (void)v;
     for (size_t i = 0; i < value.n; i++)
         if (value.p[i] < ' ' || value.p[i] == ',' || value.p[i] == ';')
             return err_set(e, ERR_INVALID, "%s: expected node and zone names separated by spaces", name);
-    return 0;
+    return strcmp(name, setting_name(SETTING_PROBE_EXCEPT)) == 0 ? probe_except_check(v, name, value, e) : 0;
 }
 
 static bool has_quota(struct store_view *v, const struct journal *j)
@@ -251,6 +250,17 @@ static bool has_secrets(const struct setting *known)
 {
     return known == &settings[SETTING_QUEUE_ROUTES] || known == &settings[SETTING_QUEUE_SRS] ||
            known == &settings[SETTING_CERTIFICATES_EAB] || setting_has_secret_urls(known->name);
+}
+
+int setting_check(struct replication *r, struct store_view *v, const struct setting *known, struct slice value,
+                  struct err_detail *e)
+{
+    struct buf urls = {0};
+    int rc = known->check(v, known->name, value, e);
+    if (rc == 0 && setting_has_secret_urls(known->name) && secret_open_words(r, known->name, "", value, &urls) != 0)
+        rc = err_set(e, ERR_INVALID, "%s: cannot decrypt the sealed value; give the URL itself", known->name);
+    buf_wipe(&urls);
+    return rc;
 }
 
 void setting_keep(struct replication *r, const struct setting *known, struct slice value, struct buf *out)
@@ -463,7 +473,8 @@ static void settings_set_now(struct admin_call *c)
     if (buf_len(&value) > 0)
         json_object_set_new(c->request.args, "value", admin_text(buf_slice(&value)));
     buf_wipe(&value);
-    int r = arg(c, "value")[0] ? known->check(v, known->name, slice_str(arg(c, "value")), &why) : 0; /* "": removed */
+    struct slice given = slice_str(arg(c, "value")); /* empty: removed */
+    int r = given.n ? setting_check(c->host->services->replication, v, known, given, &why) : 0;
     bool stays =
         known->check == srs_check && srs_setting_stays(c->host->services->replication, v, slice_str(arg(c, "value")));
     store_view_close(&v);

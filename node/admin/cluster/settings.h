@@ -23,6 +23,9 @@ extern const size_t setting_n;
 const struct setting *setting_find(const char *name); /* NULL: no such one */
 /* Appends the value with its addresses and host names in the store's spelling (node/runtime/address.h). Any thread. */
 void setting_respell(struct store_view *v, const struct setting *known, struct slice value, struct buf *out);
+/* Runs the validator, and checks that sealed URLs can be decrypted. Any thread, of a member. */
+int setting_check(struct replication *r, struct store_view *v, const struct setting *known, struct slice value,
+                  struct err_detail *e);
 /* The value as the state keeps it: secrets are sealed. Appends; buf_wipe it. Any thread, of a member. */
 void setting_keep(struct replication *r, const struct setting *known, struct slice value, struct buf *out);
 /* Is that what the state keeps already? Secrets are compared open. */

@@ -27,7 +27,8 @@ def turned_on(t, cluster, balancer):
     check(wait_probe(node, "not-measured", "probe is off")["exit"] == 1, "mailctl probe succeeds while it is off")
     check("probe is off" in setup_says(node), "merlion-setup does not say that the probe is off")
     for name, value in (("probe.via", "local 127.0.0.1"), ("probe.via", "127.0.0.1:993"), ("probe.interval_s", "0"),
-                        ("heartbeat.url", "ping")):
+                        ("heartbeat.url", "ping"), ("heartbeat.url", "sealed:AAAA"), ("heartbeat.url", "SEALED:AAAA"),
+                        ("alert.webhooks", "json sealed:AAAA"), ("probe.except", "node1 node9")):
         check(node.ctl("settings", "set", name, value, ok=False).returncode, f"{name} = {value} is accepted")
     node.ctl("settings", "set", "probe.interval_s", "1")
     node.ctl("settings", "set", "probe", "yes")
