@@ -191,7 +191,9 @@ static int confirmed(struct options *o, struct err_detail *detail)
 {
     struct buf question = {0};
 
-    if (!o->verb->confirm || (o->verb->unasked && json_object_get(o->args, o->verb->unasked)))
+    if (o->verb->unasked && json_object_get(o->args, o->verb->unasked))
+        return 0;
+    if (!o->verb->confirm)
         return preview_confirm(o, NULL, detail);
     fill_in(o->verb->confirm, first_arg(o), &question);
     buf_append_byte(&question, '\0');

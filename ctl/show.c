@@ -434,7 +434,7 @@ void show_data(const struct admin_verb *verb, const json_t *data, struct buf *ou
     head_write(verb, data, out);
     if (verb->rows)
         rows_write(verb, json_object_get(data, verb->rows), out);
-    else if (verb->columns[0].key)
+    else if (verb->columns[0].key && (strcmp(verb->name, "alias remove") != 0 || json_object_get(data, "targets")))
         list_write(verb, verb->columns, data, out);
     if (strcmp(verb->name, "verify") == 0)
         verify_foot(data, out);

@@ -16,6 +16,13 @@ bool store_text_names_account(struct store_view *v, struct slice text, const str
     return names;
 }
 
+/* An alias can stand in for the account. In one view, all spellings of an address give the same stored bytes. */
+static bool is_record_of(struct store_view *v, const struct address_record *alias, struct slice address)
+{
+    struct address_record r;
+    return address_get(v, address, &r) == 0 && r.kind == ADDRESS_ALIAS && r.targets.p == alias->targets.p;
+}
+
 bool store_text_leads_only_to(struct store_view *v, struct slice text, const struct store_account *account)
 {
     struct arena a = {0};
@@ -28,8 +35,10 @@ bool store_text_leads_only_to(struct store_view *v, struct slice text, const str
         struct slice target = slice_first(pending[n - 1], slice_find(pending[n - 1], 0));
         pending[n - 1] = slice_from(pending[n - 1], target.n + 1);
         n -= pending[n - 1].n == 0;
-        leads = lookups < LOOKUPS_MAX && slice_find(target, '@') < target.n && address_find(v, &a, target, &r) &&
-                (r.kind == ADDRESS_USER ? r.account == account->id : r.targets.n > 0);
+        leads = lookups < LOOKUPS_MAX && slice_find(target, '@') < target.n && address_find(v, &a, target, &r);
+        if (leads && r.kind == ADDRESS_ALIAS && is_record_of(v, &r, account->address))
+            continue;
+        leads = leads && (r.kind == ADDRESS_USER ? r.account == account->id : r.targets.n > 0);
         if (leads && r.kind == ADDRESS_ALIAS)
             pending[n++] = r.targets;
     }

@@ -60,6 +60,7 @@ function removeAlias({ address, targets }, reload) {
     title: `Remove ${address}?`,
     description: `Mail for this address no longer reaches its ${count(targets.length, "member")}. The address is also removed from lists, forwards and settings.`,
     submit: "Remove alias",
+    preview: ["alias remove", { address }],
     action: () => call("alias remove", { address }),
     done: `Removed ${address}.`,
   }, reload);

@@ -488,5 +488,6 @@ ADMIN_OPERATION(alias_remove, 880, alias_remove_begin,
     .columns = ALIAS_COLUMNS,
     .confirm = "Remove alias %s?",
     .unasked = "targets",
+    .preview = PREVIEW(alias_removal),
     .route = {"DELETE", "/aliases/{address}", "{address, targets?:[string], senders?:[string], send_as?:[string]}"},
     .access = {.roles = DOMAIN_ADMIN, BY_ADDRESS, .free = "targets keep_references"})

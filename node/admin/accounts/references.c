@@ -228,6 +228,12 @@ json_t *references_find(struct store_view *v, const struct principal *p, const s
     return search_end(&s);
 }
 
+/* An alias is searched for as an account that owns nothing. */
+json_t *references_find_for_alias(struct store_view *v, const struct principal *p, struct slice alias)
+{
+    return references_find(v, p, &(struct store_account){.id = INT64_MAX, .address = alias});
+}
+
 json_t *references_find_in_options(struct store_view *v, const struct principal *p, const struct store_account *account)
 {
     struct search s = search_begin(v, p, account);

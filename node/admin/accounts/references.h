@@ -11,6 +11,7 @@
 /* A new array of {"kind", "name", "detail", "on_removal"}, REFERRERS_MAX at most. docs/guide/aliases.md has the kinds. on_removal is
  * "removed", "emptied" (removed, and it is the last entry) or "stays". The principal gets only what its role could list. */
 json_t *references_find(struct store_view *v, const struct principal *p, const struct store_account *account);
+json_t *references_find_for_alias(struct store_view *v, const struct principal *p, struct slice alias);
 /* The same, but only from settings, the options of lists, and scripts. It does not read all aliases. */
 json_t *references_find_in_options(struct store_view *v, const struct principal *p,
                                    const struct store_account *account);

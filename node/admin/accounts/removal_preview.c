@@ -1,6 +1,9 @@
-/* The preview of `user remove`: the user's mail, and what refers to the user. */
+/* The previews of `user remove` and `alias remove`: the user's mail, and what refers to the address. */
 #include "node/admin/common/preview.h"
 #include "node/admin/accounts/references.h"
+#include "node/admin/common/mail.h"
+#include "store/hidden.h"
+#include "store/removal.h"
 #include "store/submission.h"
 
 static const struct effect deleted = {"user-removed", "All mail is deleted", "user", "users"};
@@ -17,24 +20,24 @@ static const struct {
     {"share-given", NULL, {"share-given", "Others lose the user's shared mailboxes", "member", "members"}},
     {"share-received", NULL, {"share-received", "The user loses access to other mailboxes", "owner", "owners"}},
     {"send-as-given", NULL, {"send-as-given", "Others can no longer send as the user", "member", "members"}},
-    {"send-as-received", NULL, {"send-as-received", "The user's right to send as others ends", "address", "addresses"}},
+    {"send-as-received", NULL, {"send-as-received", "The right to send as others ends", "address", "addresses"}},
     {"role", NULL, {"role-revoked", "The user's role ends", "role", "roles"}},
     {"token", NULL, {"token-stays", "API tokens that the user has made stay valid", "token", "tokens"}},
     {"script", NULL, {"script-stays", "Sieve scripts keep the address", "owner", "owners"}},
     {NULL, "stays", {"reference-stays", "The address stays, and passes to its next owner", "place", "places"}},
     {"alias", NULL, {"alias-emptied", "Aliases lose their only target, and reject mail", "alias", "aliases"}},
-    {"list", NULL, {"list-left", "The user leaves lists", "list", "lists"}},
-    {"indirect-list", NULL, {"list-left", "The user leaves lists", "list", "lists"}},
+    {"list", NULL, {"list-left", "The address leaves lists", "list", "lists"}},
+    {"indirect-list", NULL, {"list-left", "The address leaves lists", "list", "lists"}},
     {"list-sender", "emptied", {"list-closed", "Lists lose their only permitted sender", "list", "lists"}},
-    {"list-sender", NULL, {"list-sender", "The user's right to send to lists ends", "list", "lists"}},
-    {"list-send-as", NULL, {"send-as-received", "The user's right to send as others ends", "address", "addresses"}},
+    {"list-sender", NULL, {"list-sender", "The right to send to lists ends", "list", "lists"}},
+    {"list-send-as", NULL, {"send-as-received", "The right to send as others ends", "address", "addresses"}},
     {"catch-all", NULL, {"catch-all-removed", "The catch-all is removed", "domain", "domains"}},
-    {"forward", NULL, {"forward-changed", "Forwards to the user end", "user", "users"}},
-    {"allowed-sender", NULL, {"allow-entry-removed", "The user leaves allow lists", "owner", "owners"}},
+    {"forward", NULL, {"forward-changed", "Forwards to the address end", "user", "users"}},
+    {"allowed-sender", NULL, {"allow-entry-removed", "The address leaves allow lists", "owner", "owners"}},
     {"spoofing-exception",
      NULL,
      {"spoofing-exception-removed", "Spoofing exceptions for the address end", "owner", "owners"}},
-    {"setting", NULL, {"setting-changed", "Settings no longer name the user", "setting", "settings"}},
+    {"setting", NULL, {"setting-changed", "Settings no longer name the address", "setting", "settings"}},
 };
 
 static const char *member(const json_t *reference, const char *key)
@@ -56,19 +59,42 @@ static void reference_add(struct preview *p, const json_t *reference)
         }
 }
 
+/* Frees `found`. */
+static void references_add(struct preview *p, json_t *found)
+{
+    for (size_t i = 0; i < json_array_size(found); i++)
+        reference_add(p, json_array_get(found, i));
+    json_decref(found);
+}
+
 static void removal_count(struct preview *p)
 {
     struct store_account a;
-    if (!preview_account(p, "address", &a))
+    char address[ADMIN_ADDRESS_MAX];
+    if (!preview_account(p, "address", &a) &&
+        store_account_find_any(p->view, admin_lower(admin_arg_string(p->request, "address"), address), &a) != 0)
         return;
     preview_add(p, &deleted, a.address, a.messages, a.used_bytes);
     char name[DELAYED_DESTINATION_SIZE];
     struct store_queue_destination d;
     if (store_queue_destination(p->view, delayed_destination(a.id, name), &d) == 0)
         preview_add(p, &scheduled, a.address, d.waiting + d.leased + d.held, d.local_bytes);
-    json_t *found = references_find(p->view, p->principal, &a);
-    for (size_t i = 0; i < json_array_size(found); i++)
-        reference_add(p, json_array_get(found, i));
-    json_decref(found);
+    references_add(p, references_find(p->view, p->principal, &a));
 }
 ADMIN_PREVIEW(user_removal, removal_count)
+
+static void alias_count(struct preview *p)
+{
+    static const struct effect removed = {"alias-removed", "Mail no longer reaches the targets", "alias", "aliases"};
+    char address[ADMIN_ADDRESS_MAX];
+    struct slice alias = admin_lower(admin_arg_string(p->request, "address"), address);
+    struct slice targets;
+    if (json_array_size(json_object_get(p->request->args, "targets")) > 0 ||
+        store_alias_find(p->view, alias, &targets) != 0)
+        return;
+    preview_add(p, &removed, alias, 0, 0);
+    if (store_view_format(p->view) >= STORE_FORMAT_ALIAS_REMOVAL && !admin_arg_bool(p->request, "keep_references") &&
+        !slice_istarts(alias, SLICE_LITERAL("postmaster@")))
+        references_add(p, references_find_for_alias(p->view, p->principal, alias));
+}
+ADMIN_PREVIEW(alias_removal, alias_count)

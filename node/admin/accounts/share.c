@@ -5,6 +5,7 @@
 #include "node/admin/common/attributes.h"
 #include "node/admin/common/mail.h"
 #include "store/command.pb-c.h"
+#include "store/hidden.h"
 
 #include <stdio.h>
 
@@ -175,6 +176,38 @@ void share_members_add(struct admin_call *c)
     share_propose(c, false);
 }
 
+/* The command also finds hidden accounts, because a restore needs that. False: the call has failed. */
+static bool users_check(struct admin_call *c)
+{
+    const char *users[1 + MEMBERS_MAX] = {arg(c, "address")};
+    size_t n = 1 + admin_arg_list(&c->request, "members", users + 1, MEMBERS_MAX);
+    char address[ADMIN_ADDRESS_MAX];
+    struct store_account a;
+    struct store_view *v = admin_view_open(c);
+    bool is_hidden = false;
+    if (!v)
+        return false;
+    for (size_t i = 0; i < n && !is_hidden; i++)
+        is_hidden =
+            store_account_find_any(v, admin_lower(users[i], address), &a) == 0 && store_account_is_hidden(v, a.id);
+    if (is_hidden)
+        admin_fail(c, ERR_NOTFOUND, "let the restore finish, or run it again",
+                   "no such user: the restore of %s is not complete", address);
+    store_view_close(&v);
+    return !is_hidden;
+}
+
+static void share_add_now(struct admin_call *c)
+{
+    if (users_check(c))
+        share_members_add(c);
+}
+
+static void share_add(struct admin_call *c)
+{
+    admin_synced(c, share_add_now);
+}
+
 /* The members of an account that the principal can see: as many as one command takes. */
 struct visible_members {
     struct store_view *view;
@@ -219,20 +252,27 @@ static void visible_members_remove(struct admin_call *c)
     arena_close(&m.arena);
 }
 
-static void share_remove(struct admin_call *c)
+static void share_remove_now(struct admin_call *c)
 {
+    if (!users_check(c))
+        return;
     if (access_is_confined(&c->principal) && json_array_size(json_object_get(c->request.args, "members")) == 0) {
-        admin_synced(c, visible_members_remove);
+        visible_members_remove(c);
         return;
     }
     c->after = share_changed;
     share_propose(c, true);
 }
 
+static void share_remove(struct admin_call *c)
+{
+    admin_synced(c, share_remove_now);
+}
+
 /* ---- declarations (node/admin/operation.h) ---- */
 // clang-format off
 
-ADMIN_OPERATION(share_add, 930, share_members_add,
+ADMIN_OPERATION(share_add, 930, share_add,
     .name = "share add",
     .summary = "Share a user's mailboxes with other users",
     .about = "Members see the mailboxes next to their own, as `Shared/info@example.org/INBOX`, including mailboxes "

@@ -245,6 +245,16 @@ def abandoned(cluster, folder):
     refused(node, "imap", PASSWORD, user=user)
     check(rcpt_code(node, user) == rcpt_code(node, "alias." + user) == 451, "mail for a hidden user is not deferred")
     fails(node, "no such user", "user", "unlock", user)
+    for command in (f"share add % {BOB}", f"share add {BOSS} {BOB} %", f"share remove {BOB} %", "share remove %", "share list %",
+                    f"share create new@{DOMAIN} %", f"share create % {BOB}", "user show %", "user references %", "user lock %",
+                    "user quota % 1G", "user hold %", "user release %", "user retention % 5", "user name % Ann", "user leave %",
+                    f"user leave {BOB} --hand-to %", "user reinstate %", "user secure %", f"user rename % new@{DOMAIN}",
+                    f"user forward % {BOB}", "user vacation % --off", "user protocols % --imap off", "user credentials revoke %",
+                    "user app-password add % phone", "user totp remove %", "user reset-link %", "role grant % helpdesk", "role revoke %",
+                    "expire set % INBOX 5", "session kick %", "sieve deactivate %", "undelete list %", f"alias add % {BOB}"):
+        r = node.ctl(*command.replace("%", user).split(), "--yes", ok=False)
+        check(r.returncode in (3, 5), f"{command}: {r}")
+    check("All mail is deleted" in node.ctl("user", "remove", user, "--preview").stdout, "the preview leaves out a hidden user")
     r = node.ctl("user", "add", user, "--password-stdin", text=PASSWORD + "\n", ok=False)
     check(r.returncode and "unfinished restore" in r.stderr, r)
     node.ctl("user", "remove", user, "--yes")

@@ -118,6 +118,21 @@ def questions(t, node, ann):
     check(node.ctl("user", "quota", ann, "5G").stderr == "", "five gigabytes get a warning")
 
 
+def aliases(node, ann, bob):
+    team = f"team@{DOMAIN}"
+    for words in (f"alias add {team} {ann} {bob}", f"alias add all@{DOMAIN} {team} {bob}", f"alias add crew@{DOMAIN} {team}",
+                  f"user forward {bob} {team}", f"domain add third.example --catch-all {team}"):
+        node.ctl(*words.split())
+    for more, wanted in (("", ["alias-removed", "alias-emptied", "list-left", "forward-changed", "catch-all-removed"]),
+                         ("--keep-references", ["alias-removed"]), (bob, [])):
+        found = effects(node, f"alias remove {team} {more}")
+        check(found == dict.fromkeys(wanted, (1, 0)), f"alias remove {more}: {found}")
+    status, shown = at_terminal(node, "no", "alias", "remove", team, bob)
+    check(status == 0 and "?" not in shown and ann in shown, f"{status}: {shown}")
+    status, shown = at_terminal(node, "y", "alias", "remove", team)
+    check(status == 0 and shown.count("?") == 1 and "The catch-all is removed" in shown and "TARGETS" not in shown, f"{status}: {shown}")
+
+
 def rights(node, ann, other):
     """A preview needs the rights of its operation."""
     api = Api.with_token(node, "--role", "helpdesk", "--domain", DOMAIN, strict=True)
@@ -146,3 +161,4 @@ def run(t):
     queue(node)
     questions(t, node, ann)
     rights(node, ann, other)
+    aliases(node, ann, bob)

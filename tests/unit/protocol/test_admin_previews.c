@@ -41,7 +41,7 @@ static const char *const harmless[] = {
 
 /* Their question (admin_verb.confirm) says all that there is to say. */
 static const char *const always_ask[] = {
-    "alias remove", "share remove",
+    "share remove",
     "domain unsign",
     "mail purge", /* mailctl counts with a dry run first */
     "member remove", "member replace", "upgrade finalize",
