@@ -112,7 +112,8 @@ def set_back(node, clock):
     period = "--since", date(start), "--until", date(end - 1)
     down = report(node, *period)["protocols"][0]["down_ms"]
     clock.advance(start - end - 120)
-    wait_for(lambda: any("set back" in row["cause"] for row in report(node, "--since", date(time.time() + clock.offset / 1e9 - 5))["incidents"]),
+    since = date(time.time() + clock.offset / 1e9 - 5)
+    wait_for(lambda: any("set back" in row["cause"] for row in report(node, "--since", since)["incidents"]),
              60, "the repeated time is not reported", every=0.3)
     node.stop()
     clock.advance(end - start + 120)
