@@ -65,7 +65,8 @@ def operations(node):
 
     def answer(name, args):
         try:
-            return api.call(name, **args)
+            result = api.call(name, **args)
+            return len(result) if name == "user download" else result  # the archive has the current time
         except Problem as problem:
             return problem.code
 
