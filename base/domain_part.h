@@ -17,7 +17,7 @@ static inline struct slice domain_part_or_all(struct slice address)
 static inline struct slice domain_part(struct slice address)
 {
     const struct slice domain = domain_part_or_all(address);
-    return domain.n < address.n ? domain : (struct slice){0};
+    return domain.n < address.n ? domain : slice_from(address, address.n);
 }
 
 #endif

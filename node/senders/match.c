@@ -1,5 +1,6 @@
 #include "node/senders/match.h"
 
+#include "base/domain_part.h"
 #include "node/runtime/address.h"
 #include "store/attributes.h"
 #include "store/domains.h"
@@ -31,14 +32,6 @@ struct slice sender_address_normalize(struct arena *a, struct slice address)
     return arena_copy(a, slice_make(text, n));
 }
 
-struct slice sender_address_domain(struct slice address)
-{
-    size_t at = address.n;
-    while (at > 0 && address.p[at - 1] != '@')
-        at--;
-    return slice_from(address, at > 0 ? at : address.n);
-}
-
 /* Returns the name of the attribute. */
 static struct slice candidate_add(struct sender_matcher *m, struct slice pattern, unsigned rank, enum origin origin)
 {
@@ -63,7 +56,7 @@ static void domains_add(struct sender_matcher *m, struct slice domain, enum orig
 static void address_add(struct sender_matcher *m, const char *given, enum origin origin)
 {
     struct slice address = sender_address_normalize(&m->arena, slice_str(given));
-    struct slice domain = sender_address_domain(address);
+    struct slice domain = domain_part(address);
     if (domain.n == 0)
         return;
     size_t at = address.n - domain.n - 1;
@@ -201,10 +194,10 @@ struct sender_match sender_match_find(struct sender_matcher *m, struct slice rec
     if (account != 0 && store_account_get(m->view, account, &user) == 0) {
         match = scope_match(m, owner_account(account), user.address);
         if (match.outcome == SENDER_NEUTRAL)
-            match_widen(&match, cached_match(m, &m->home, OWNER_DOMAIN, sender_address_domain(user.address)));
+            match_widen(&match, cached_match(m, &m->home, OWNER_DOMAIN, domain_part(user.address)));
     }
     if (match.outcome == SENDER_NEUTRAL) {
-        struct sender_match addressed = cached_match(m, &m->addressed, OWNER_DOMAIN, sender_address_domain(recipient));
+        struct sender_match addressed = cached_match(m, &m->addressed, OWNER_DOMAIN, domain_part(recipient));
         /* An alias does not lend its domain's trust to the users of another domain. */
         if (account == 0 || !m->sender->forged || addressed.outcome != SENDER_ALLOWED)
             match_widen(&match, addressed);

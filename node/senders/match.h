@@ -51,6 +51,5 @@ void sender_matcher_close(struct sender_matcher *m);
 
 /* An address in the form in which it is compared: lower case, with an A-label domain that has no trailing dot. */
 struct slice sender_address_normalize(struct arena *a, struct slice address);
-struct slice sender_address_domain(struct slice address);
 
 #endif

@@ -1,5 +1,6 @@
 #include "node/senders/policy.h"
 
+#include "base/domain_part.h"
 #include "node/directory/directory.h"
 #include "node/senders/match.h"
 
@@ -28,7 +29,7 @@ void sender_gate_init(struct list_gate *gate, struct store_view *v, struct arena
     } else if (sender->author_authenticated) {
         /* Local addresses need a login: a signature can be replayed, and SPF may list shared servers. */
         gate->address = sender_address_normalize(a, slice_str(sender->authors[0]));
-        if (!store_domain_is_ours(v, sender_address_domain(gate->address)))
+        if (!store_domain_is_ours(v, domain_part(gate->address)))
             gate->sender = LIST_SENDER_REMOTE;
     }
 }

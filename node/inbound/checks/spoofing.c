@@ -2,6 +2,7 @@
  * checks. */
 #include "node/inbound/checks/internal.h"
 
+#include "base/domain_part.h"
 #include "node/outbound/queue/plan/old_server.h"
 #include "node/runtime/address.h"
 #include "node/runtime/inside.h"
@@ -37,7 +38,7 @@ static bool exception_matches(void *arg, struct slice pattern)
 {
     struct run *r = arg;
     if (slice_find(pattern, '@') < pattern.n)
-        return is_authenticated_as(r, sender_address_domain(pattern)) &&
+        return is_authenticated_as(r, domain_part(pattern)) &&
                slice_eq(pattern, sender_address_normalize(&r->arena, slice_str(r->check->sender)));
     if (slice_find(pattern, '/') < pattern.n)
         return setting_networks_have(pattern, r->check->client);
@@ -125,10 +126,10 @@ static void header_judge(struct search *s)
     }
     buf_close(&line);
     if (!r->author[0])
-        name_judge(s, sender_address_domain(slice_str(r->check->sender)));
+        name_judge(s, domain_part(slice_str(r->check->sender)));
     /* The names that were not looked up may be those of the recipients' colleagues. */
     for (unsigned i = 0; s->name_n > NAMES_MAX && i < r->check->recipient_n; i++)
-        domain_judge(s, sender_address_domain(r->check->recipients[i]));
+        domain_judge(s, domain_part(r->check->recipients[i]));
 }
 
 /* ---- the domain's old server, whose users are colleagues ---- */
