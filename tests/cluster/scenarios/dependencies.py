@@ -217,7 +217,8 @@ GROUPS = [
      (smarthost_has_wrong_certificate, "smarthost-unavailable", True)],
     [(port_is_blocked, "outbound-blocked", True),
      (all_mail_is_deferred, "outbound-deferred", False)],
-    [(functools.partial(several_senders_fail, "outbound-blocked"), "outbound-blocked", True)],
+    [(functools.partial(several_senders_fail, "outbound-blocked"), "outbound-blocked", True),
+     (port_is_blocked, "outbound-blocked", True)],  # one sender of three suffices once a host has answered
     [(functools.partial(several_senders_fail, "outbound-deferred"), "outbound-deferred", False)],
     [(provider_has_no_keys, "oidc-provider-failing", False)],
     [(files_run_out, "file-limit", True),

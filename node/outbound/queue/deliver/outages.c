@@ -84,7 +84,8 @@ static void samples_add(const struct outages *o, struct samples *s, const struct
             return;
         own += s->all[i].account == a->i.account;
     }
-    if (s->n < SAMPLES && (own < SENDER_SAMPLES || o->has_few_accounts))
+    const bool has_control = s == &o->silent && o->reached.destination[0]; /* direct_judge */
+    if (s->n < SAMPLES && (own < SENDER_SAMPLES || o->has_few_accounts || has_control))
         s->all[s->n++] = (struct sample){key, a->i.account, a->item, a->leg, path_of(a)};
 }
 
