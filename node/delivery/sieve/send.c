@@ -4,6 +4,7 @@
  * sender when it sends it (node/outbound/queue/deliver/attempt.h). */
 #include "node/delivery/sieve/internal.h"
 
+#include "base/domain_part.h"
 #include "node/delivery/sieve/operator.h"
 #include "node/directory/directory.h"
 #include "node/mailstore/command/command_queue.h"
@@ -276,7 +277,7 @@ static bool is_active(struct sieve_delivery *d, uint64_t id)
 static struct slice account_domain(struct store_view *store, uint64_t id)
 {
     struct store_account account;
-    return store_account_get(store, id, &account) == 0 ? sender_address_domain(account.address) : SLICE_LITERAL("");
+    return store_account_get(store, id, &account) == 0 ? domain_part(account.address) : SLICE_LITERAL("");
 }
 
 /* A user's trust in a sender must not get forged mail past the checks of another local domain. */
