@@ -5,6 +5,7 @@
 #include "store/waiting.h"
 #include "tests/sim/email.h"
 #include "tests/sim/hosted.h"
+#include "tests/sim/leaver.h"
 #include "tests/sim/rename.h"
 
 const char *const model_keywords[MODEL_KEYWORDS] = {"$Sim0", "$Sim1", "$Sim2"};
@@ -604,6 +605,8 @@ void model_run(const Merlion__Command *c, const Merlion__Result *r, uint64_t mod
     struct run run = {c, r, modseq};
     size_t op = (size_t)c->op_case;
     if (plan.hosted && model_hosted_run(&run))
+        return;
+    if (plan.removal && model_leaver_run(&run))
         return;
     if (plan.rename && model_rename_run(&run))
         return;

@@ -2,8 +2,10 @@
  * here, and none is released. Only delayed messages are canceled. */
 #include "store/quarantine.h"
 #include "store/submission.h"
+#include "store/tables/env.h"
 #include "store/waiting.h"
 #include "tests/sim/email.h"
+#include "tests/sim/leaver.h"
 
 #include "base/err.h"
 
@@ -34,6 +36,7 @@ struct leg {
 
     uint64_t submitter, submission; /* of a delayed message; otherwise 0 */
     enum submission_undo undo;
+    uint32_t removal_format; /* in which the submitter was removed; 0: it was not */
 };
 static struct leg *legs; /* all there ever were */
 static unsigned leg_n, leg_cap;
@@ -47,12 +50,18 @@ static struct leg *leg_of(uint64_t item, uint32_t leg)
     return NULL;
 }
 
+/* Must it leave the queue before the history ends? A leaver's message is not due by then. */
+static bool is_pending(const struct leg *l)
+{
+    return l->left > 0 && l->state != QUEUE_HELD && (!l->submitter || model_account(l->submitter));
+}
+
 const char *model_queue_left(void)
 {
     static char text[160];
     for (unsigned i = 0; i < leg_n; i++) {
         const struct leg *l = &legs[i];
-        if (l->left == 0 || l->state == QUEUE_HELD)
+        if (!is_pending(l))
             continue;
         snprintf(text, sizeof text,
                  "item %llu, leg %u: state %d, attempt %u, holder %llu boot %llu, until %lld, due %lld, now %lld",
@@ -66,7 +75,7 @@ const char *model_queue_left(void)
 bool model_queue_empty(void)
 {
     for (unsigned i = 0; i < leg_n; i++)
-        if (legs[i].left > 0 && legs[i].state != QUEUE_HELD)
+        if (is_pending(&legs[i]))
             return false;
     return true;
 }
@@ -377,6 +386,30 @@ void model_submission_cancel(const struct run *run)
     l->undo = SUBMISSION_CANCELED;
     if (l->state != QUEUE_LEASED)
         l->left = 0;
+}
+
+void model_submitter_remove(uint64_t account)
+{
+    for (unsigned i = 0; i < leg_n; i++)
+        if (legs[i].submitter == account)
+            legs[i].removal_format = check_format();
+}
+
+void check_leavers_canceled(struct store_view *v)
+{
+    struct key k;
+    struct slice value;
+    struct store_queue_leg have;
+    for (unsigned i = 0; i < leg_n && check_format() >= STORE_FORMAT_SCHEDULED; i++) {
+        struct leg *l = &legs[i];
+        if (!l->removal_format)
+            continue;
+        if (store_queue_leg(v, l->item, l->leg, &have) != 0)
+            l->left = 0;
+        else if (l->removal_format >= STORE_FORMAT_SCHEDULED &&
+                 !view_get(v, TABLE_CHORE, key_chore(&k, CHORE_ACCOUNT, l->submitter), &value))
+            wrong("a delayed message outlasts the purge of its account", l->item, l->leg);
+    }
 }
 
 static struct recipient *recipient_left(struct leg *l, struct slice address)

@@ -44,6 +44,7 @@ static struct holder {
 } holders[NAMES][RENAME_LOCALS];
 
 static int64_t since_ms[NAMES]; /* of a name, while it is local */
+static bool has_relay_sender[NAMES];
 
 static const char *const names[NAMES] = {"", "r0.test", "r1.test", "r2.test", "sim.test", "sim2.test"};
 
@@ -310,6 +311,8 @@ static void rename_end(void)
         sim_fail(&sim_counts.other, "Upkeep completes a domain rename that is not running");
     if (running.no_alias)
         domains[running.from].primary = 0;
+    if (running.no_alias && check_format() >= STORE_FORMAT_ALIAS_REMOVAL)
+        has_relay_sender[running.from] = false;
     running.from = running.to = 0;
 }
 
@@ -362,6 +365,9 @@ bool model_rename_run(const struct run *run)
 {
     if (run->r->renamed)
         rename_end();
+    if (run->c->op_case == MERLION__COMMAND__OP_SETTINGS && strcmp(run->c->settings->set[0]->name, RELAY_SETTING) == 0)
+        for (unsigned d = 1; d <= RENAME_DOMAINS; d++)
+            has_relay_sender[d] = true;
     int accepted = is_accepted(run);
     if (accepted >= 0 && accepted != (run->r->status == 0))
         sim_fail(&sim_counts.other, "command %d at %llu must be %s: %s", (int)run->c->op_case,
@@ -421,6 +427,16 @@ static void entry_same(struct store_view *v, struct place p)
     }
 }
 
+static void relay_sender_same(struct store_view *v, unsigned d)
+{
+    struct slice senders = {0};
+    bool is_listed = false;
+    (void)store_setting_get(v, SLICE_LITERAL(RELAY_SETTING), &senders);
+    for (struct slice word = slice_word(&senders); word.n > 0; word = slice_word(&senders))
+        is_listed |= slice_eq(slice_from(word, slice_find(word, '@') + 1), slice_str(names[d]));
+    expect(is_listed == has_relay_sender[d], v, "relay sender", names[d]);
+}
+
 void check_rename_same(struct store_view *v)
 {
     struct store_domain_rename rename;
@@ -433,6 +449,8 @@ void check_rename_same(struct store_view *v)
                "primary domain", names[d]);
         expect(is_spelled(have.catch_all, domains[d].catch_all), v, "catch-all", names[d]);
         expect(store_domain_since_ms(v, name) == (local ? since_ms[d] : 0), v, "start of the tenure", names[d]);
+        if (plan.removal)
+            relay_sender_same(v, d);
         if (is_primary(d))
             expect((store_old_server(v, name).n > 0) == domains[d].has_old_server, v, "old server", names[d]);
         for (unsigned l = 0; l < RENAME_LOCALS; l++)

@@ -5,6 +5,7 @@
 #include "store/tables/env.h"
 #include "tests/sim/email.h"
 #include "tests/sim/hosted.h"
+#include "tests/sim/leaver.h"
 #include "tests/sim/probe.h"
 #include "tests/sim/rename.h"
 #include "tests/sim/tiering.h"
@@ -303,6 +304,8 @@ void check_whole(struct store_view *v)
         check_hosted_same(v);
     if (plan.rename)
         check_rename_same(v);
+    if (plan.removal)
+        check_leavers_canceled(v);
     contents_same(v);
     check_queue_same(v);
     if (plan.sieve)

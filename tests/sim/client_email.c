@@ -141,7 +141,7 @@ void client_email(struct client *c)
     else if (what == 10)
         client_submission_cancel(c, 0);
     else if (m)
-        client_submission_delay(c, account, &m->at[sim_below(m->n)]);
+        client_submission_delay(c, account, &m->at[sim_below(m->n)], 1);
     else
         emails_set(c, account);
 }

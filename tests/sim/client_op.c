@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "tests/sim/email.h"
 #include "tests/sim/hosted.h"
+#include "tests/sim/leaver.h"
 #include "tests/sim/probe.h"
 #include "tests/sim/rename.h"
 #include "tests/sim/tiering.h"
@@ -740,6 +741,10 @@ void client_act(struct client *c)
     }
     if (plan.hosted && model.account_n > 0 && sim_chance(HOSTED_PPM)) {
         client_hosted(c);
+        return;
+    }
+    if (plan.removal && sim_chance(LEAVER_PPM)) {
+        client_leaver(c);
         return;
     }
     if (plan.rename && model.account_n > 0 && sim_chance(RENAME_PPM)) {

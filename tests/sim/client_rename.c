@@ -161,5 +161,7 @@ void client_rename(struct client *c)
         domain_rename, domain_rename, upkeep,           upkeep,
         upkeep,        upkeep,        upkeep,           upkeep,
     };
+    if (plan.removal && sim_chance(100000))
+        client_setting(c, RELAY_SETTING, RELAY_SENDERS);
     acts[sim_below(sizeof acts / sizeof *acts)](c);
 }

@@ -4,7 +4,7 @@
 
 enum { DELAY_MAX_MS = 2500 };
 
-void client_submission_delay(struct client *c, uint64_t account, const struct model_message *message)
+void client_submission_delay(struct client *c, uint64_t account, const struct model_message *message, int64_t min_ms)
 {
     Merlion__Command command = MERLION__COMMAND__INIT;
     Merlion__SubmissionDelay op = MERLION__SUBMISSION_DELAY__INIT;
@@ -24,7 +24,7 @@ void client_submission_delay(struct client *c, uint64_t account, const struct mo
     object.value = (ProtobufCBinaryData){buf_len(&value), value.base};
     op.blob = (ProtobufCBinaryData){BODY_HASH_SIZE, hash.b};
     op.enqueue = &e->enqueue;
-    op.release_ms = replication_time_ms(c->node->r) + 1 + (int64_t)sim_below(DELAY_MAX_MS);
+    op.release_ms = replication_time_ms(c->node->r) + min_ms + (int64_t)sim_below(DELAY_MAX_MS);
     command.op_case = MERLION__COMMAND__OP_SUBMISSION_DELAY;
     command.submission_delay = &op;
     command.object = &object;

@@ -15,7 +15,7 @@ void client_email(struct client *c); /* needs an account */
 void client_email_summary(uint64_t serial, uint8_t summary_r[EMAIL_SUMMARY_SIZE]);
 
 /* ---- client_submission.c ---- */
-void client_submission_delay(struct client *c, uint64_t account, const struct model_message *message);
+void client_submission_delay(struct client *c, uint64_t account, const struct model_message *message, int64_t min_ms);
 void client_submission_cancel(struct client *c, uint64_t item); /* 0: one of the latest */
 void client_submission_release(struct client *c, const struct store_queue_item *item, uint32_t attempt,
                                char addresses[][40], unsigned n);

@@ -16,12 +16,16 @@ sys.dont_write_bytecode = True
 import mutation  # noqa: E402
 
 WITNESSES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "witnesses")
-PLAN_PERIOD, PLAN_BLOCK, PLANNED = 100000, 25, range(275, 1000)
+PLAN_PERIOD, PLAN_BLOCK, PLANNED = 100000, 25, range(250, 1000)
 CLOCK = "extern int64_t clock_wall_ms(void);"
 MUTANTS = {
     "candidacy-deferred-in-every-term": [("replication/core/raft.c", "    if (leader || r->leader_since_ms == 0)\n", "")],
     "candidacy-deferred-among-full-disks": [("replication/core/raft.c", "!atomic_load(&r->others_full) ||", "true ||")],
     "probe-inbox-grows": [("store/apply/probe.c", "    batch_messages_expunge(s, inbox, &list, false);\n", "")],
+    "delayed-mail-outlasts-account": [("store/account/scheduled.c", "queue_item_cancel(s, &item);", "continue;")],
+    "delayed-mail-of-others-canceled": [("store/account/scheduled.c", " && item.account == account", "")],
+    "freed-domain-not-swept": [("store/apply/op_domain_rename.c", "removal_begin(st->s, st->rename.from);", "return;")],
+    "aliased-domain-swept": [("store/apply/op_domain_rename.c", "st->rename.no_alias && st->s", "st->s")],
     "pack-not-read-back": [("store/cold/upload.c", "    if (rc == 0)\n        rc = bucket->compare(",
                             "    if (rc == 0)\n        return 0;\n    if (rc == 0)\n        rc = bucket->compare(")],
     "pack-placed-after-failed-upload": [("store/cold/upload.c", "        rc = send_and_verify(g);\n",

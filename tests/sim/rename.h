@@ -9,6 +9,10 @@
 
 enum { RENAME_DOMAINS = 3, RENAME_LOCALS = 3, RENAME_PPM = 700000 };
 
+/* With plan.removal. Relay senders keep their spelling in a rename, and go when it frees the old name. */
+#define RELAY_SETTING "relay.senders"
+#define RELAY_SENDERS "scanner@r0.test scanner@r1.test scanner@r2.test"
+
 struct client;
 void client_rename(struct client *c);
 /* The user who has this address at present, or 0. */

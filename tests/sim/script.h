@@ -91,6 +91,7 @@ struct plan {
     bool slow;        /* in the end, one disk, link or CPU is slow for a long time */
     bool two_zones;   /* acknowledge.zones is 2 */
     bool rename;      /* renames and domain aliases */
+    bool removal;     /* renames with relay senders, and removal of users who have delayed messages */
     bool wide;        /* more than 64 keywords, and mailbox names of up to 1,000 bytes */
     bool rights;      /* frequent changes of shares, ACLs and special use */
     bool attributes;  /* attributes, and owners that come and go */

@@ -415,7 +415,8 @@ void plan_draw(void)
     plan.low_disks = sim_seed % 100000 >= 625 && sim_seed % 100000 < 725;
     plan.base64 = sim_seed % 100000 >= 725 && sim_seed % 100000 < 750;
     plan.hosted = sim_seed % 100000 >= 775 && sim_seed % 100000 < 800;
-    plan.rename = sim_seed % 100000 >= 800 && sim_seed % 100000 < 825;
+    plan.removal = sim_seed % 100000 >= 250 && sim_seed % 100000 < 275;
+    plan.rename = plan.removal || (sim_seed % 100000 >= 800 && sim_seed % 100000 < 825);
     plan.rights =
         (sim_seed % 100000 >= 900 && sim_seed % 100000 < 950) || (sim_seed % 100000 >= 375 && sim_seed % 100000 < 400);
     plan.sieve = sim_seed % 100000 >= 850 && sim_seed % 100000 < 900;
