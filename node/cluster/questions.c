@@ -135,9 +135,10 @@ void questions_ask(struct questions *all, struct question *q)
     struct open *o = mem_zalloc(sizeof *o);
     struct replication_now self;
     int64_t now = clock_steady_ms();
+    const uint64_t serial = ++all->serial;
     *o = (struct open){.all = all,
                        .question = q,
-                       .serial = ++all->serial,
+                       .serial = serial,
                        .optional_ms = now + OPTIONAL_MS,
                        .lives_ms = now + LIVES_MS,
                        .deadline_ms = now + q->wait_ms};
@@ -146,9 +147,9 @@ void questions_ask(struct questions *all, struct question *q)
     if (q->about_users)
         optional_mark(all, q);
     replication_now(all->services->replication, &self);
-    answer_take(all, o->serial, self.id, NULL);
-    question_tell(all, o->serial, q->kind, buf_slice(&q->ask));
-    answerer_run(all, 0, o->serial, (uint8_t)q->kind, buf_slice(&q->ask));
+    answer_take(all, serial, self.id, NULL); /* frees o on a node that knows no members yet */
+    question_tell(all, serial, q->kind, buf_slice(&q->ask));
+    answerer_run(all, 0, serial, (uint8_t)q->kind, buf_slice(&q->ask));
 }
 
 /* ---- being asked, and answered ---- */
