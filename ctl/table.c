@@ -8,8 +8,11 @@
 /* The next character, one octet for what is not UTF-8. Returns its octets. */
 static size_t character(const char *text, utf8proc_int32_t *c_r)
 {
-    utf8proc_ssize_t n = utf8proc_iterate((const utf8proc_uint8_t *)text, (utf8proc_ssize_t)strlen(text), c_r);
+    utf8proc_ssize_t n = 0;
 
+    while (n < 4 && text[n] && text[n] != '\n') /* a cell that is being added has no NUL yet */
+        n++;
+    n = utf8proc_iterate((const utf8proc_uint8_t *)text, n, c_r);
     if (n > 0)
         return (size_t)n;
     *c_r = -1;
