@@ -169,7 +169,8 @@ def renames(w):
     w.ctl("user", "forward", ANN, BOB)
     staff(w, "b.example").call("user rename", old=BOB, new="unlisted@b.example", no_alias=True)
     targets = {row["address"]: row["targets"] for row in json.loads(w.ctl("alias", "list", "--json").stdout)["aliases"]}
-    check([targets[f"watch@{domain}.example"] for domain in ("a", "b", "own")] == [[], ["unlisted@b.example"], ["unlisted@b.example"]], targets)
+    check([targets[f"watch@{domain}.example"] for domain in ("a", "b",
+          "own")] == [[], ["unlisted@b.example"], ["unlisted@b.example"]], targets)
     check("@b.example" not in w.ctl("user", "forward", ANN).stdout, "another customer's forward follows, or waits for the next owner")
 
 
