@@ -13,7 +13,7 @@ import urllib.request
 TOP = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 BUILD = os.path.join(TOP, "build", "release")
 DOMAIN, PASSWORD = "example.sg", "a-bench-secret"
-INDEXER_PAUSE_S, INDEX_LEAST = 5, 64  # REST_S and INDEX_LEAST of node/search/indexer.c
+INDEXER_PAUSE_S, INDEX_LEAST = 5, 64  # more than REST_S, and INDEX_BATCH, of node/search
 
 
 def run(command, text=None, env=None):
@@ -35,13 +35,13 @@ def memory(pids, key):
     return total * 1024
 
 
-def processor(pids):
-    """Seconds of processor time that all threads of these processes have had."""
+def processor(pids, thread=None):
+    """Seconds of processor time that all threads of these processes have had, or those with one name."""
     total = 0
-    for task in (task for pid in pids for task in glob.glob(f"/proc/{pid}/task/*/schedstat")):
+    for task in (task for pid in pids for task in glob.glob(f"/proc/{pid}/task/*")):
         try:
-            with open(task) as f:
-                total += int(f.read().split()[0])
+            with open(f"{task}/comm") as name, open(f"{task}/schedstat") as f:
+                total += int(f.read().split()[0]) if thread in (None, name.read().strip()) else 0
         except OSError:
             pass  # it has exited
     return total / 1e9
@@ -150,6 +150,10 @@ class Merlion(Server):
     def cpu(self):
         """Seconds of CPU time so far, of each node."""
         return [process_cpu(pid) + reaped_cpu(pid) + processor(children(pid)) for pid in self.pids()]
+
+    def index_cpu(self):
+        """Seconds of CPU time so far of the indexer's thread and the parser processes: the mean of the nodes."""
+        return sum(processor([pid], "indexer") + reaped_cpu(pid) + processor(children(pid)) for pid in self.pids()) / len(self.pids())
 
     def metric(self, node, name):
         """The sum over its labels."""
