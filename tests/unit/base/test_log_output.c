@@ -45,7 +45,7 @@ static void output_read(FILE *in, struct output *out)
             out->numbered++;
         } else if (lines) {
             out->dropped += strtoul(lines + strlen(" lines="), NULL, 10);
-        } else {
+        } else if (strncmp(line, "qemu: ", strlen("qemu: ")) != 0) { /* qemu-user reports a fatal signal here */
             memcpy(out->other, line, sizeof line);
         }
     }
