@@ -13,6 +13,8 @@
  * A multipart without boundary parameter or without any delimiter is shown as text/plain: its text stays reachable. */
 #include "protocol/mime/build.h"
 
+#include "protocol/mime/line_scan.h"
+
 enum { HEAD_MAX = 2 + MIME_BOUNDARY_MAX + 2 }; /* octets of a line that tell whether it is a delimiter: "--b--" */
 
 struct open_part {
@@ -238,6 +240,24 @@ static size_t line_go_on(struct mime_summary *s, struct slice in)
     return n;
 }
 
+/* At the start of a line of a body: takes the whole lines before the next one that may be a delimiter. Returns their length. */
+static size_t body_lines_skip(struct mime_summary *s, struct slice in)
+{
+    if (s->in_header || s->in_line || s->lf_only || buf_len(&s->head) > 0 || in.p[0] == '-')
+        return 0;
+    size_t n = line_scan_start(in, '-');
+    size_t lines = line_scan_crlf_count(slice_first(in, n));
+    if (lines == 0)
+        return 0;
+    while (in.p[n - 2] != '\r' || in.p[n - 1] != '\n')
+        n--;
+    s->lines += lines;
+    s->at += n;
+    s->eol = 2;
+    s->last = '\n';
+    return n;
+}
+
 /* Keeps what may still tell whether the line is a delimiter. Returns the octets taken. */
 static size_t head_add(struct mime_summary *s, struct slice in)
 {
@@ -268,7 +288,10 @@ struct mime_summary *mime_summary_new(void)
 void mime_summary_feed(struct mime_summary *s, struct slice in)
 {
     while (in.n > 0) {
-        if (s->in_line) {
+        size_t skipped = body_lines_skip(s, in);
+        if (skipped > 0) {
+            in = slice_from(in, skipped);
+        } else if (s->in_line) {
             in = slice_from(in, line_go_on(s, in));
         } else if (buf_len(&s->head) > 0 || !line_begin(s, in, false)) {
             in = slice_from(in, head_add(s, in));

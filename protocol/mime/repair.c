@@ -3,8 +3,7 @@
 #include "protocol/mime/repair.h"
 
 #include "protocol/mime/build.h"
-
-#include <endian.h>
+#include "protocol/mime/line_scan.h"
 
 /* LF "--" boundary "--" padding CR LF */
 enum { DELIMITER_MAX = 1 + 2 + MIME_BOUNDARY_MAX + 2 + MIME_BINARY_PADDING_MAX + 2 };
@@ -119,40 +118,6 @@ static size_t lf_binary_feed(struct mime_repair *r, struct slice in, struct buf 
 
 /* ---- lines ---- */
 
-/* The first byte from p on that has the value of CR or less, or `end`. Tests eight bytes at a time. */
-static const uint8_t *control_find(const uint8_t *p, const uint8_t *end)
-{
-    const uint64_t ones = 0x0101010101010101;
-
-    for (size_t words = (size_t)(end - p) / sizeof ones; words > 0; words--, p += sizeof ones) {
-        uint64_t word;
-        memcpy(&word, p, sizeof word);
-        word = le64toh(word);
-        uint64_t found = (word - ones * ('\r' + 1)) & ~word & ones * 0x80; /* its lowest bit is exact */
-        if (found != 0)
-            return p + __builtin_ctzll(found) / 8;
-    }
-    while (p<end && * p> '\r')
-        p++;
-    return p;
-}
-
-/* The bytes before the first NUL, or the first CR or LF that is not part of a CRLF within `in`. */
-static size_t clean_length(struct slice in)
-{
-    const uint8_t *p = in.p, *end = in.p + in.n;
-
-    while ((p = control_find(p, end)) < end) {
-        if (*p == '\r' && end - p > 1 && p[1] == '\n')
-            p += 2;
-        else if (*p == '\r' || *p == '\n' || *p == 0)
-            break;
-        else
-            p++;
-    }
-    return (size_t)(p - in.p);
-}
-
 static void bare_cr_put(struct mime_repair *r, struct buf *out)
 {
     put(r, SLICE_LITERAL(" "), out);
@@ -214,7 +179,7 @@ static size_t lines_feed(struct mime_repair *r, struct slice in, struct buf *out
     } else if (c == 0) {
         n = nuls_put(r, in, out);
     } else {
-        n = clean_length(in);
+        n = line_scan_clean(in);
         put(r, slice_first(in, n), out);
     }
     return n;

@@ -1,5 +1,7 @@
 #include "protocol/smtp/content.h"
 
+#include "protocol/mime/line_scan.h"
+
 static void readers_close(struct smtp_content *c)
 {
     mime_repair_close(&c->repair);
@@ -27,21 +29,6 @@ static void fault(struct smtp_content *c, enum smtp_fault f)
     buf_clear(&c->body);
 }
 
-static bool has_eight(const uint8_t *p, size_t n)
-{
-    uint64_t word;
-    uint8_t bits = 0;
-
-    for (; n >= sizeof(word); p += sizeof(word), n -= sizeof(word)) {
-        memcpy(&word, p, sizeof(word));
-        if (word & 0x8080808080808080)
-            return true;
-    }
-    while (n > 0)
-        bits |= p[--n];
-    return bits & 0x80;
-}
-
 static void put(struct smtp_content *c, struct slice in)
 {
     if (c->faults != 0)
@@ -50,7 +37,7 @@ static void put(struct smtp_content *c, struct slice in)
         fault(c, SMTP_FAULT_TOOBIG);
         return;
     }
-    c->eight = c->eight || has_eight(in.p, in.n);
+    c->eight = c->eight || line_scan_has_8bit(in);
     c->size += in.n;
     mime_repair_feed(&c->repair, in, &c->body);
 }
@@ -58,12 +45,8 @@ static void put(struct smtp_content *c, struct slice in)
 /* Takes lines up to the next one that starts with a dot. Returns the bytes taken. */
 static size_t lines_take(struct smtp_content *c, struct slice in)
 {
-    size_t n = 0;
+    size_t n = line_scan_start(in, '.');
 
-    do {
-        const uint8_t *lf = memchr(in.p + n, '\n', in.n - n);
-        n = lf ? (size_t)(lf - in.p) + 1 : in.n;
-    } while (n < in.n && in.p[n] != '.');
     put(c, slice_first(in, n));
     c->state = in.p[n - 1] == '\n' ? CONTENT_LINE_START : CONTENT_LINE;
     if (c->state == CONTENT_LINE_START)
