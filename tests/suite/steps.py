@@ -21,6 +21,8 @@ TSAN_SCENARIOS = ["clients", "kill-leader", "queue-exchange", "http-api", "api-s
                   "jmap-model"]
 # These keep the CPUs busy, or compare latencies, so no two of them run together. Other scenarios take one slot.
 HEAVY_SCENARIOS = ["neighbours", "fair", "unfinished", "attachments", "reconnect", "queue-large", "lists", "attack", "object-storage"]
+# At full size these do too, or they write too much for the memory file system. They run alone, on the disk.
+LARGE_SCENARIOS = [*HEAVY_SCENARIOS, "backup", "catch-up", "outage", "queue-chaos", "transfer", "webmail-large"]
 JEPSEN_SHORT = {
     "two-sites": "--layout 2+1 --rounds 1 --fault zone-bodies-cut,zone-log-lag --workload set,reg --seed 1",
     "tiebreaker": "--layout 2+2+1 --rounds 1 --fault zone-cut --workload set --seed 1",
@@ -99,7 +101,7 @@ def long() -> list[Step]:
           for name in ("upgrade", "containers", "arm64")),
         Step("jepsen-like-mutants", "jepsen-like/mutants", RELEASE, slots=SLOTS, network=True, disk=True),
         Step("jepsen-like-explore", f"jepsen-like/run --smoke --seed {seed}", RELEASE, slots=SLOTS, network=True, disk=True),
-        *(Step(f"jepsen-like-full-{name}", jepsen(f"full-{name}", f"{options} --seed {seed}"), RELEASE, slots=SLOTS, network=True,
+        *(Step(f"jepsen-like-full-{name}", jepsen(f"full-{name}", f"{options} --seed {seed}"), RELEASE, slots=2, network=True,
                disk=True) for name, options in JEPSEN_LONG.items()),
         Step("fault-explore", f"tests/fault/run --quick --build build/release --seed {seed}", RELEASE, slots=2),
         Step("sim-explore", f"tests/sim/run --first-seed {seed} --seeds 4000", ("sim",)),
@@ -107,7 +109,9 @@ def long() -> list[Step]:
         Step("build-tsan", build("tsan"), RELEASE),
         Step("unit-tsan", "tests/suite/unit build/tsan 3 'io|store|replication|node'", TSAN, slots=SLOTS),
         *(Step(f"tsan-{name}", f"tests/cluster/run --tsan --quick {name}", TSAN, slots=2) for name in TSAN_SCENARIOS),
+        *(Step(f"full-{name}", f"tests/cluster/run --release {name}", RELEASE, slots=1)
+          for name in scenarios() if has_full_size(name) and name not in LARGE_SCENARIOS),
         *(Step(f"full-{name}", f"tests/cluster/run --release {name}", RELEASE, slots=SLOTS, disk=True)
-          for name in scenarios() if has_full_size(name)),
+          for name in LARGE_SCENARIOS if has_full_size(name)),
     ]
     return [dataclasses.replace(step, live_timeout_s=3600) for step in steps]
