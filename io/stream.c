@@ -95,6 +95,7 @@ struct stream *stream_make(uv_loop_t *loop, const struct stream_events *ev, void
     s->ev = ev;
     s->arg = arg;
     s->in_max = STREAM_READ_MAX;
+    s->wire_max = STREAM_WIRE_MAX;
     uv_idle_init(loop, &s->idle);
     s->idle.data = s;
     s->refs = 1;

@@ -69,6 +69,8 @@ void stream_resume(struct stream *s);             /* offers what was left over a
 void stream_stall(struct stream *s, bool stalls);
 /* Bytes that may be kept unconsumed, instead of STREAM_READ_MAX. */
 void stream_read_max_set(struct stream *s, size_t n);
+/* Encrypts more at a time, which saves system calls. Not for clients: a slow peer keeps that much in memory. */
+void stream_large_writes_enable(struct stream *s);
 /* Flushes what is queued (at most `linger_ms`), sends close_notify, closes. No event after the call. Frees.
  * The peer gets a second more (within linger_ms) to close first, so that what we sent last is not lost to a reset.
  * With linger_ms 0 only what the kernel takes at once is sent. */

@@ -32,7 +32,7 @@ struct stream {
     unsigned refs;     /* open handles and requests under way; 0 frees */
 
     struct buf in; /* offered and not consumed */
-    size_t in_max;
+    size_t in_max, wire_max;
     bool stalls;
 
     SSL *ssl;

@@ -8,7 +8,7 @@
 #include <pthread.h>
 #include <stdio.h>
 
-enum { RECORD_MAX = 16384 };
+enum { RECORD_MAX = 16384, LARGE_WRITE = 256 * 1024 };
 
 static _Thread_local _Alignas(64) uint8_t plain_buffer[STREAM_BATCH]; /* as read_buffer in stream.c */
 
@@ -263,11 +263,16 @@ void stream_tls_feed(struct stream *s, struct slice data)
     stream_arm(s); /* the SSL may have something to send */
 }
 
+void stream_large_writes_enable(struct stream *s)
+{
+    s->wire_max = LARGE_WRITE;
+}
+
 void stream_tls_encrypt(struct stream *s)
 {
     if (s->out_n >= STREAM_WIRE_MAX)
-        buf_reserve(&s->wire, STREAM_WIRE_MAX + 2 * RECORD_MAX); /* at once, not doubled on the way */
-    while (s->first && buf_len(&s->wire) < STREAM_WIRE_MAX) {
+        buf_reserve(&s->wire, s->wire_max + 2 * RECORD_MAX); /* at once, not doubled on the way */
+    while (s->first && buf_len(&s->wire) < s->wire_max) {
         struct slice p = slice_first(chunk_slice(s->first), RECORD_MAX);
         errors_clear();
         int rc = SSL_write(s->ssl, p.p, (int)p.n);

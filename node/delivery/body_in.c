@@ -423,7 +423,8 @@ static bool is_full(const struct body_in *in)
 {
     if (is_scarce(in))
         return in->queue.n > 0 || in->running || in->writing;
-    return in->queue.n >= FULL_BLOCKS;
+    /* Until it has a draft, all of it is in memory anyway, and longer jobs mean fewer switches between threads. */
+    return in->queue.n >= (in->draft ? FULL_BLOCKS : JOB_BLOCKS);
 }
 
 /* Neither runs the job, nor is its end in sight before this. */

@@ -2,7 +2,7 @@
  * stage (stage.h) on the compute pool, one a piece. What is small stays on the loop until its end.
  *
  *   feed ──► block ──full, and more comes──► queue ──job, a block a piece──► stage ──► packed blocks
- *                                              └── FULL_BLOCKS wait: feed says false, until room()
+ *                                              └── too many wait: feed says false, until room()
  *
  * What grows large has its packed blocks written to a draft (store/bodies.h), which goes to the members at the same time; so it
  * holds a few blocks, whatever its size, and little is left to be done at its end.

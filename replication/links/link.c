@@ -314,6 +314,7 @@ static void up(struct link *l, const struct link_greeting *g)
     l->alive_ms = l->sent_ms = clock_steady_ms();
     l->peer_incarnation = g->hello.incarnation;
     state_set(l, LINK_STATE_UP);
+    stream_large_writes_enable(l->stream);
     change_log(l, 0, g->hello.version);
     if (l->outgoing) {
         if (l->ev->up)

@@ -264,3 +264,8 @@ void stream_close(struct stream *s, unsigned linger_ms)
     buf_close(&s->in);
     mem_free(s);
 }
+
+void stream_large_writes_enable(struct stream *s)
+{
+    (void)s; /* simulated streams do not encrypt */
+}
