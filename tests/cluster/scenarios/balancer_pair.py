@@ -3,6 +3,7 @@ make the remaining nodes fail their health checks."""
 import os
 import signal
 import subprocess
+import sys
 from pathlib import Path
 
 from support.cluster import TOP, Skipped, check, wait_for
@@ -58,6 +59,14 @@ def address_moves(t):
     t.say("the address leaves a frozen HAProxy and a silent machine")
 
 
+def node_vanishes(t):
+    for name in "haproxy.cfg", "haproxy-sites.cfg":
+        command = [sys.executable, "-BP", Path(TOP, "tests/cluster/support/vanishing_node.py"), Path(TOP, "deploy", name)]
+        result = subprocess.run(command, capture_output=True, text=True, check=False)
+        check(result.returncode == 0, f"{name}: {result.stdout}{result.stderr[-1000:]}")
+        t.say(f"a node vanishes behind {name}: {result.stdout.strip()}")
+
+
 def election_keeps_readiness(t):
     """A paused voter prolongs the election. It counts as heard for two election timeouts."""
     cluster = t.cluster(settings=["peer.election_ms=3000"])
@@ -78,4 +87,5 @@ def run(t):
     if os.geteuid() != 0:
         raise Skipped("network namespaces need root")
     address_moves(t)
+    node_vanishes(t)
     election_keeps_readiness(t)
