@@ -259,7 +259,7 @@ ADMIN_OPERATION(oidc_set, 980, oidc_set,
     .preview = PREVIEW(oidc_change),
     .summary = "Let a domain's users log in with tokens of an OpenID provider",
     .about = "Offers OAUTHBEARER and XOAUTH2 on IMAP, POP3, submission and ManageSieve, and accepts "
-             "bearer tokens on JMAP. A token opens the existing "
+             "bearer tokens on JMAP and DAV. A token opens the existing "
              "account that its user claim names. Passwords keep working.\n\n"
              "The first call needs `--issuer` and `--audience`. Later calls change only the options that are given. "
              "An empty value removes `--scope`, `--client-id` or `--ca-file`. "

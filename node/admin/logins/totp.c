@@ -191,8 +191,8 @@ ADMIN_OPERATION(user_totp_enroll, 570, totp_run,
     .about = "Generates a secret for an authenticator app, and shows it once: as text, as an `otpauth://` URI, and on a "
              "terminal as a QR code (JSON: `qr`, rows of `0` and `1`). It takes effect after `mailctl user totp confirm`. Until then, a second factor that the user "
              "already has stays in effect.\n\n"
-             "Web logins and `mailctl user totp verify` check the second factor. IMAP, POP3, submission and "
-             "ManageSieve never ask for a code.",
+             "Web logins and `mailctl user totp verify` check the second factor. IMAP, POP3, submission, "
+             "ManageSieve, JMAP and DAV never ask for a code.",
     .manual = "guide/web-logins.md",
     .examples = "mailctl user totp enroll ann@example.org\n",
     .args = {ADDRESS_ARG},
