@@ -14,10 +14,8 @@ enum { STORE_FORMAT_ADDRESS_RELEASE = 4 };
 /* Seconds since the epoch, never earlier than the truth; 0: it never was. The activation of the format, a restore and a recovery
  * count for every address, because what preceded them is not known. INT64_MAX below that format. address: canonical. */
 int64_t store_address_released(struct store_view *v, struct slice address);
-/* The same without the events that count for a whole domain or for every address, so it may be earlier than the truth. */
-int64_t store_address_itself_released(struct store_view *v, struct slice address);
 
-/* A domain from another cluster brings both times for the addresses in use. They hold until this cluster records a later release.
+/* A domain from another cluster brings the times for the addresses in use. They hold until this cluster records a later release.
  * Any other address counts as released on arrival. */
 #define ARRIVED_ATTRIBUTE "move.arrived"   /* of the domain: seconds and the MODSEQ, each a u64 */
 #define RELEASED_ATTRIBUTE "move.released" /* of an account or alias: what the next function appends */

@@ -19,6 +19,7 @@ struct schedule_mail {
     bool is_forced, is_outside;
     uint64_t group; /* recipients in one group are invited to the same occurrences */
     struct slice to;
+    uint64_t mark; /* its store_address_mark when the job was created */
 };
 
 struct schedule_job {

@@ -1,12 +1,11 @@
-/* A binding is stored as "ATTENDEE;RELEASED=TIME;ID=ID:mailto:ADDRESS". TIME is the address's last release before it was bound. ID is
- * missing if it led to no single account. */
+/* A binding is stored as "ATTENDEE;MARK=MARK;ID=ID:mailto:ADDRESS", with the store_address_mark of its time. ID is missing if the
+ * address led to no single account. */
 #include "node/calendar/bindings.h"
 
-#include "node/directory/address_tenure.h"
 #include "node/sharing/colleagues.h"
 #include "protocol/ical/validate.h"
 #include "store/address.h"
-#include "store/address_release.h"
+#include "store/address_history.h"
 #include "store/domains.h"
 
 #include <inttypes.h>
@@ -15,7 +14,6 @@
 #define ID_OF_NOBODY "0"
 
 enum { LINE_BYTES_MAX = 1024 };
-enum { RENAME_MAX_S = 60 }; /* from the start of a tenure to the release of the old address */
 
 /* ---- reading ---- */
 
@@ -45,25 +43,20 @@ static struct slice primary_of(const struct bindings *b, struct slice address)
                                                              : address;
 }
 
-static int64_t number_of(struct slice text)
+static uint64_t number_of(struct slice text)
 {
     uint64_t n = 0;
-    return slice_u64(text, INT64_MAX, &n) == 0 ? (int64_t)n : 0;
+    return slice_u64(text, UINT64_MAX, &n) == 0 ? n : 0;
 }
 
-/* Whether the account itself released the address, and has it again: as the alias of a rename, or by a restore. */
-static bool has_regained(const struct bindings *b, const struct store_account *a, struct slice address,
-                         int64_t released_s)
+uint64_t binding_mark(struct store_view *v, struct arena *a, struct slice address)
 {
-    char text[DAV_ACCOUNT_ID_SIZE];
-    struct slice created_ms = store_dav_account_id(b->view, a, text); /* its last part, which a restore keeps */
-    while (slice_find(created_ms, '-') < created_ms.n)
-        (void)ical_split(&created_ms, '-');
-    int64_t created_s = number_of(created_ms) / 1000;
-    int64_t tenure_s = address_tenure_start(b->view, a);
-    if (!slice_eq(address, a->address))
-        return created_s < released_s && tenure_s >= released_s - RENAME_MAX_S;
-    return (tenure_s > a->created_ms / 1000 ? tenure_s : created_s) < released_s - 1; /* a release is rounded up */
+    return store_address_form(a, address, &address) ? store_address_mark(v, address) : 0;
+}
+
+bool binding_has_passed_on(struct store_view *v, struct arena *a, struct slice address, uint64_t mark)
+{
+    return store_address_form(a, address, &address) && store_address_has_passed_on(v, address, mark);
 }
 
 bool binding_is_lost(const struct bindings *b, struct slice address)
@@ -76,22 +69,10 @@ bool binding_is_lost(const struct bindings *b, struct slice address)
         (id.n > 0 && store_dav_account_find(b->view, id, &a) == 0 && calendar_address_is(b->view, &a, address)))
         return false;
     address = primary_of(b, address);
-    int64_t released_s = store_address_itself_released(b->view, address);
-    bool is_released = released_s > number_of(ical_param(line, "RELEASED"));
-    bool has_owner = colleague_find(b->view, b->user, address, &a);
-    if (id.n > 0) /* an alias may have grown into a list */
-        return is_released || has_owner || store_alias_find(b->view, address, &targets) != 0;
-    return is_released && !(has_owner && has_regained(b, &a, address, released_s));
-}
-
-bool binding_has_passed_on(const struct bindings *b, struct slice address, int64_t since_s)
-{
-    struct store_account a;
-    address = primary_of(b, address);
-    int64_t released_s = store_address_itself_released(b->view, address);
-    return released_s - 1 > since_s && /* a release is rounded up */
-           (store_account_find(b->view, address, &a) == 0 || colleague_find(b->view, b->user, address, &a)) &&
-           !has_regained(b, &a, address, released_s);
+    if (id.n > 0 &&
+        (colleague_find(b->view, b->user, address, &a) || store_alias_find(b->view, address, &targets) != 0))
+        return true; /* it is not an alias that has grown into a list */
+    return binding_has_passed_on(b->view, b->arena, address, number_of(ical_param(line, "MARK")));
 }
 
 struct slice binding_id(const struct bindings *b, struct slice address)
@@ -128,7 +109,7 @@ static void line_write(struct writer *w, struct slice address)
     struct slice primary = primary_of(b, address);
     if (id.n == 0 && !slice_eq(address_domain(primary), w->domain))
         return;
-    buf_printf(&w->out, "ATTENDEE;RELEASED=%" PRId64, store_address_itself_released(b->view, primary));
+    buf_printf(&w->out, "ATTENDEE;MARK=%" PRIu64, binding_mark(b->view, b->arena, address));
     if (id.n > 0)
         buf_printf(&w->out, ";ID=%.*s", (int)id.n, (const char *)id.p);
     buf_printf(&w->out, ":mailto:%.*s\r\n", (int)address.n, (const char *)address.p);

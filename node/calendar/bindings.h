@@ -24,8 +24,9 @@ struct slice bindings_append(const struct bindings *b, const struct ical_node *t
 bool binding_is_lost(const struct bindings *b, struct slice address);
 /* That colleague's store_dav_account_id, whose account may be gone. Empty: there is none. */
 struct slice binding_id(const struct bindings *b, struct slice address);
-/* Whether a hosted address has passed to another account since that time. */
-bool binding_has_passed_on(const struct bindings *b, struct slice address, int64_t since_s);
+/* As in store/address_history.h, for an address in any spelling. */
+uint64_t binding_mark(struct store_view *v, struct arena *a, struct slice address);
+bool binding_has_passed_on(struct store_view *v, struct arena *a, struct slice address, uint64_t mark);
 /* From now on the address means its present owner. */
 void binding_drop(const struct bindings *b, struct slice address);
 

@@ -177,6 +177,7 @@ static struct slice mails_list(struct invitees *v, const struct itip_edit *edit)
         bool is_listed = account && number_map_get(&v->listed[0], account, NULL);
         bool was_listed = account && number_map_get(&v->listed[1], account, NULL);
         bool is_served = is_listed && (is_resent || !was_listed || i < v->named_before);
+        mail.mark = binding_mark(v->scheduler->view, &v->scheduler->arena, mail.to);
         mail.is_forced |= was_listed && !is_listed;
         if (edit->after && (mail.is_forced || !is_served))
             mails[n++] = mail;

@@ -18,8 +18,9 @@ struct sending {
     const struct schedule_job *job;
     struct schedule_mail first;
     struct slice to[BATCH_MAX];
+    uint64_t marks[BATCH_MAX];
     const char *statuses[BATCH_MAX], *reasons[BATCH_MAX];
-    bool has_new_owner[BATCH_MAX]; /* since the job was created */
+    bool has_passed_on[BATCH_MAX]; /* since the job was created */
     bool is_last;                  /* no mail follows these recipients */
     struct itip_mail mail;
     uint64_t account; /* that submits it; 0: none may */
@@ -35,6 +36,7 @@ void outgoing_reply_add(struct scheduler *s, struct schedule_job *job, const str
     struct schedule_mail mail = {
         .method = ITIP_REPLY, .is_outside = is_outside, .to = itip_address(itip_organizer(reply))};
     struct buf list = {0};
+    mail.mark = binding_mark(s->view, &s->arena, mail.to);
     schedule_mail_write(&mail, &list);
     job->mails = plan_take(s, &list);
     job->from = itip_address(ical_property(reply->entries.slots[0].node, "ATTENDEE"));
@@ -50,12 +52,14 @@ static bool batch_take(struct sending *g, struct slice *list)
     if (!schedule_mail_next(list, &g->first))
         return false;
     g->to[0] = g->first.to;
+    g->marks[0] = g->first.mark;
     g->mail.to_n = 1;
     for (struct slice rest = *list;
          g->mail.to_n < BATCH_MAX && g->mail.to_n < g->scheduler->service->limits->recipients_max; *list = rest) {
         if (!schedule_mail_next(&rest, &next) || next.group != g->first.group || next.method != g->first.method ||
             next.is_outside != g->first.is_outside || next.is_forced != g->first.is_forced)
             break;
+        g->marks[g->mail.to_n] = next.mark;
         g->to[g->mail.to_n++] = next.to;
     }
     g->is_last = list->n == 0;
@@ -193,8 +197,8 @@ static size_t recipients_submit(struct sending *g)
     size_t accepted = 0;
     for (size_t i = 0; i < g->mail.to_n; i++) {
         struct smtp_client_recipient r = {.address = g->to[i]};
-        if (g->has_new_owner[i]) {
-            g->reasons[i] = "the address has a new owner";
+        if (g->has_passed_on[i]) {
+            g->reasons[i] = "the address has lost its owner";
             g->statuses[i] = STATUS_UNKNOWN_USER;
         } else if (smtp_submit_recipient(&g->smtp, &r)) {
             accepted++;
@@ -355,10 +359,9 @@ static int batch_send(struct sending *g, bool is_held, bool is_expired, struct s
 {
     struct scheduler *s = g->scheduler;
     struct store_account organizer;
-    const struct bindings b = bindings_read(s->view, &s->arena, g->job->owner, SLICE_LITERAL(""));
     for (size_t i = 0; i < g->mail.to_n; i++)
-        g->has_new_owner[i] = binding_has_passed_on(&b, g->to[i], g->job->created_s);
-    bool is_notice = g->first.method == ITIP_REPLY && !g->has_new_owner[0] && room_get(s->view, g->job->owner, NULL) &&
+        g->has_passed_on[i] = binding_has_passed_on(s->view, &s->arena, g->to[i], g->marks[i]);
+    bool is_notice = g->first.method == ITIP_REPLY && !g->has_passed_on[0] && room_get(s->view, g->job->owner, NULL) &&
                      colleague_find(s->view, g->job->owner, g->first.to, &organizer);
     if (!is_notice)
         sender_choose(g);

@@ -2,8 +2,10 @@
 #include "store/account/part.h"
 #include "store/account/stream.h"
 #include "store/account_names.h"
+#include "store/apply/address_history.h"
 #include "store/apply/address_release.h"
 #include "store/apply/domain_limits.h"
+#include "store/apply/ownership_state.h"
 #include "store/hidden.h"
 
 #include <stdio.h>
@@ -12,6 +14,8 @@ static void drop(struct store *s, struct account *a)
 {
     domain_users_remove(s, a->r.address);
     address_release(s, a->r.address);
+    if (account_is_writable(s, a->id) && !account_hidden(s, a->id)) /* otherwise only a copy goes */
+        address_history_end(s, a->r.address);
 }
 
 static size_t address_move(struct store *s, struct account *a, struct slice old_address)

@@ -6,6 +6,7 @@
 #include "store/apply/attribute_state.h"
 #include "store/apply/rename_state.h"
 #include "store/pair_route.h"
+#include "store/tables/address_history_schema.h"
 
 #include <stdlib.h>
 
@@ -279,7 +280,52 @@ static void releases_remove(const struct mirror_place *p, struct slice key)
 static const struct mirror_section releases = {
     .name = "releases", .scope = MIRROR_DOMAIN, .scan = releases_scan, .put = releases_put, .remove = releases_remove};
 
+/* ---- who has had each address (store/address_history.h) ---- */
+
+static bool history_convert(const struct mirror_place *p, struct mirror_scan *scan, struct mirror_item *item)
+{
+    (void)p;
+    (void)scan;
+    return record_bytes_read(item->value, &item->value);
+}
+
+static void history_scan(const struct mirror_place *p, struct mirror_scan *scan)
+{
+    struct key prefix;
+    mirror_rows_scan(p, scan, TABLE_SETTING, address_history_prefix(p->reader, &prefix, p->domain), history_convert);
+}
+
+static void history_put(const struct mirror_place *p, const struct mirror_item *item)
+{
+    struct key prefix;
+    struct key k;
+    if (item->key.n == ADDRESS_HISTORY_HASH_DIGITS && (item->value.n == 0 || address_history_is_valid(item->value)))
+        batch_setting_put(p->store,
+                          mirror_row_key(&k, address_history_prefix(p->reader, &prefix, p->domain), item->key),
+                          item->value);
+}
+
+static void history_remove(const struct mirror_place *p, struct slice key)
+{
+    history_put(p, &(struct mirror_item){.key = key});
+}
+
+static const struct mirror_section history = {.name = "address.history",
+                                              .scope = MIRROR_DOMAIN,
+                                              .scan = history_scan,
+                                              .put = history_put,
+                                              .remove = history_remove};
+
 const struct mirror_section *const mirror_domain_sections[] = {
-    &domain_names,  &tenures, &dkim_keys, &mirror_domain_attributes, &mirror_domain_scripts,
-    &mirror_tokens, &aliases, &releases,  &dav_job_section,          NULL,
+    &domain_names,
+    &tenures,
+    &dkim_keys,
+    &mirror_domain_attributes,
+    &mirror_domain_scripts,
+    &mirror_tokens,
+    &aliases,
+    &releases,
+    &history,
+    &dav_job_section,
+    NULL,
 };

@@ -56,11 +56,10 @@ static struct slice local_part(struct slice address)
 void store_address_releases_write(struct store_view *v, struct slice address, struct buf *out)
 {
     buf_put_u64(out, (uint64_t)store_address_released(v, address));
-    buf_put_u64(out, (uint64_t)store_address_itself_released(v, address));
     buf_append_slice(out, local_part(address)); /* the attribute follows a user's rename */
 }
 
-static int64_t or_brought(int64_t local, struct store_view *v, struct slice address, bool is_itself)
+static int64_t or_brought(int64_t local, struct store_view *v, struct slice address)
 {
     struct reader in = {0};
     struct store_account a;
@@ -70,9 +69,7 @@ static int64_t or_brought(int64_t local, struct store_view *v, struct slice addr
         return local;
     struct attribute_owner owner = store_account_find(v, address, &a) == 0 ? owner_account(a.id) : owner_alias(address);
     (void)store_attribute_get(v, owner, SLICE_LITERAL(RELEASED_ATTRIBUTE), &in.in);
-    uint64_t any = read_u64(&in);
-    uint64_t itself = read_u64(&in);
-    uint64_t brought = is_itself ? itself : any;
+    uint64_t brought = read_u64(&in);
     return !in.failed && slice_eq(in.in, local_part(address)) && brought <= UINT32_MAX ? (int64_t)brought : arrived;
 }
 
@@ -84,13 +81,7 @@ int64_t store_address_released(struct store_view *v, struct slice address)
     int64_t time = later_of(0, v, SLICE_LITERAL(RELEASED_ALL));
     time = later_of(time, v, SLICE_LITERAL(RENEWED_TIME));
     time = later_of(time, v, key_of(address_domain(address), key));
-    return or_brought(later_of(time, v, key_of(address, key)), v, address, false);
-}
-
-int64_t store_address_itself_released(struct store_view *v, struct slice address)
-{
-    char key[KEY_SIZE];
-    return or_brought(later_of(0, v, key_of(address, key)), v, address, true);
+    return or_brought(later_of(time, v, key_of(address, key)), v, address);
 }
 
 bool store_was_renewed(struct store_view *v)

@@ -1,6 +1,7 @@
 #include "store/account_names.h"
 #include "store/apply/attribute_state.h"
 #include "store/apply/removal_state.h"
+#include "store/apply/address_history.h"
 #include "store/apply/address_release.h"
 
 /* Aliases. Whoever adds or removes some targets says these alone, so that two operators at a time undo nothing of each other. */
@@ -135,6 +136,18 @@ static void old_login_end_if_changed(struct store *s, struct slice address, stru
         batch_attribute_set(s, owner_alias(address), SLICE_LITERAL(OLD_LOGIN_ATTRIBUTE), SLICE_LITERAL(""));
 }
 
+/* A list stays the same list whoever its members are. */
+static void history_record(struct store *s, struct slice address, struct slice targets)
+{
+    struct slice old;
+    if (alias_find(s, address, &old) != 0 || targets_count(old) != 1 || slice_eq(old, targets))
+        return;
+    if (targets_have(targets, old))
+        address_history_share(s, address);
+    else
+        address_history_end(s, address);
+}
+
 void op_alias_add(struct store *s, const Merlion__Command *c, Merlion__Result *r)
 {
     struct slice address;
@@ -145,6 +158,7 @@ void op_alias_add(struct store *s, const Merlion__Command *c, Merlion__Result *r
         op_refuse(r, rc, why);
     } else {
         old_login_end_if_changed(s, address, buf_slice(&targets));
+        history_record(s, address, buf_slice(&targets));
         alias_put(s, address, buf_slice(&targets));
         attributes_given_set(s, owner_alias(address), c->alias_add->attributes, c->alias_add->n_attributes);
     }
@@ -187,6 +201,7 @@ static int targets_drop(struct store *s, const Merlion__AliasRemove *m, struct s
 static void alias_del(struct store *s, struct slice address, bool keep_references)
 {
     struct key k;
+    address_history_end(s, address);
     batch_del(s, TABLE_ADDRESS, key_address(&k, address));
     attributes_drop(s, owner_alias(address));
     address_release(s, address);

@@ -5,6 +5,7 @@
 #include "store/address_places.h"
 #include "store/old_server.h"
 #include "store/tables/sieve_schema.h"
+#include "store/apply/address_history.h"
 #include "store/apply/address_release.h"
 
 /* The work of a step, in records or addresses read. */
@@ -129,6 +130,7 @@ void op_domain_rename(struct store *s, const Merlion__Command *c, Merlion__Resul
     scripts_domain_move(s, t.from, t.to);
     attributes_move(s, owner_domain(t.from), owner_domain(t.to));
     aliases_relink(s, &t);
+    address_history_rename(s, t.from, t.to);
     address_release(s, t.to); /* what was released under the old name is not recorded under this one */
     retarget_settings(s, &t);
     struct slice keys = key_domain_setting(&k, "dkim.", t.to);

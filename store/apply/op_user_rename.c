@@ -5,6 +5,7 @@
 #include "store/apply/domain_limits.h"
 #include "store/apply/migration_state.h"
 #include "store/apply/removal_state.h"
+#include "store/apply/address_history.h"
 #include "store/apply/address_release.h"
 #include "store/user_changes.h"
 
@@ -121,6 +122,7 @@ void op_user_rename(struct store *s, const Merlion__Command *c, Merlion__Result 
     t.from = a->r.address;
     migration_address_vacate(s, t.from);
     address_release(s, t.from);
+    address_history_end(s, t.from);
     if (batch_get(s, TABLE_ADDRESS, key_address(&k, t.to), &value)) {
         address_release(s, t.to);
         attributes_drop(s, owner_alias(t.to));

@@ -1,4 +1,5 @@
 /* The sweep that removes the references to removed users, in bounded steps (store/removal.h). Applier thread. */
+#include "store/apply/address_history.h"
 #include "store/apply/ownership_state.h"
 #include "store/apply/removal_state.h"
 
@@ -57,6 +58,7 @@ static size_t alias_sweep(struct store *s, const struct sweep *sweep, struct sli
         buf_append_byte(&address, '@');
         buf_append_slice(&address, slice_first(key, domain_n));
         removed_record(s, buf_slice(&address), sweep->pass + 1);
+        address_history_end(s, buf_slice(&address));
         buf_close(&address);
     }
     return work;

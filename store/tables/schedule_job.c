@@ -1,7 +1,7 @@
 /* The stored form of a scheduling job. Pure. */
 #include "store/schedule_job.h"
 
-enum { VERSION = 1, MAIL_FORCED = 1, MAIL_OUTSIDE = 2 };
+enum { VERSION = 1, MAIL_FORCED = 1, MAIL_OUTSIDE = 2, MAIL_MARKED = 4 };
 
 struct slice schedule_job_pack(struct arena *a, const struct schedule_job *job)
 {
@@ -41,9 +41,12 @@ bool schedule_job_unpack(struct slice value, struct schedule_job *job_r)
 void schedule_mail_write(const struct schedule_mail *mail, struct buf *out)
 {
     buf_put_u8(out, mail->method);
-    buf_put_u8(out, (uint8_t)((mail->is_forced ? MAIL_FORCED : 0) | (mail->is_outside ? MAIL_OUTSIDE : 0)));
+    buf_put_u8(out, (uint8_t)((mail->is_forced ? MAIL_FORCED : 0) | (mail->is_outside ? MAIL_OUTSIDE : 0) |
+                              (mail->mark ? MAIL_MARKED : 0)));
     buf_put_u64(out, mail->group);
     buf_put_bytes(out, mail->to);
+    if (mail->mark)
+        buf_put_u64(out, mail->mark);
 }
 
 bool schedule_mail_next(struct slice *list, struct schedule_mail *mail_r)
@@ -55,6 +58,7 @@ bool schedule_mail_next(struct slice *list, struct schedule_mail *mail_r)
     mail_r->is_outside = flags & MAIL_OUTSIDE;
     mail_r->group = read_u64(&r);
     mail_r->to = read_bytes(&r, list->n);
+    mail_r->mark = flags & MAIL_MARKED ? read_u64(&r) : 0;
     r.failed |= mail_r->method >= SCHEDULE_METHODS;
     *list = r.failed ? SLICE_LITERAL("") : r.in;
     return !r.failed;

@@ -4,7 +4,6 @@ import email.policy
 import email.utils
 import json
 import os
-import time
 
 from support.clock import Clock
 from support.cluster import PASSWORD, check
@@ -112,7 +111,6 @@ def reused_while_deferred(o):
     o.ctl("domain", "suspend", "example.net", "--defer-mail")
     o.ann.store(meeting("reused", ANN, [reused, renamed])).ok()
     becomes(lambda: params(o.ann.copy("reused"), reused, "SCHEDULE-STATUS"), ["1.0"], "a temporary refusal")
-    time.sleep(2)  # releases of addresses are recorded in seconds
     o.ctl("user", "remove", reused, "--yes")
     o.ctl("user", "add", reused, "--password-stdin", text=PASSWORD + "\n")
     o.ctl("user", "rename", renamed, "new." + renamed, "--yes")

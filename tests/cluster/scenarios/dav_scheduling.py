@@ -221,6 +221,32 @@ def reused_attendees(o):
         same(params(o.ann.copy("moved"), address), ["ACCEPTED"], "the answer to a new invitation")
 
 
+def later_owners(o):
+    """Of addresses that had no account at the import. Only the last one is still its first owner's."""
+    everybody = twice, revived, pointed, back = [f"{name}@example.org" for name in ("twice", "revived", "pointed", "back")]
+    backup = os.path.join(o.cluster.dir, "later")
+    load(o.node, "calendar", ANN, meeting("later", ANN, everybody), imported=1)
+    for address in twice, revived:
+        user_add(o, address)
+        o.ctl("user", "remove", address, "--yes")
+        user_add(o, address)
+    user_add(o, back)
+    o.ctl("user", "rename", twice, "new." + twice, "--yes")
+    o.ctl("backup", backup)
+    for address in revived, back:
+        o.ctl("user", "remove", address, "--yes")
+        o.ctl("restore", backup, "--user", address)
+    o.ctl("alias", "add", pointed, BOB)
+    o.ctl("alias", "add", pointed, CAT)
+    o.ctl("alias", "remove", pointed, BOB, "--yes")
+    o.ann.put(find(o.ann, "later")[0], meeting("later", ANN, everybody, summary="Secret")).ok()
+    o.settle()
+    same(params(find(o.ann, "later")[1], r"\S+", "SCHEDULE-STATUS"), ["3.7", "3.7", "3.7", "1.2"], "who is reached")
+    for address in "new." + twice, revived:
+        heir = Person(o.node, address)
+        same((heir.items(heir.calendar), o.mail(address)), ({}, []), "what a later owner has received")
+
+
 def removed_organizer(o):
     """Copies that were stored without scheduling, and the guide's ways to free a room."""
     boss, uids, times = "boss@example.org", ("early", "late", "plain"), [f"2033010{day}T120000Z" for day in (1, 2, 3)]
@@ -275,7 +301,7 @@ def large_meeting_and_failover(o):
 def run(t):
     office = Office(t, 3)
     for part in (life_of_a_meeting, unusual_edits, lists_and_collisions, delegates_and_calendars, rooms, reused_addresses,
-                 reused_attendees, removed_organizer, large_meeting_and_failover):
+                 reused_attendees, later_owners, removed_organizer, large_meeting_and_failover):
         part(office)
         t.say(part.__name__)
     office.cluster.wait_well()

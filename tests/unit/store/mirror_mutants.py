@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Plants one fault after the other in the mirror of a domain: test_store_mirror or test_store_mirror_model must fail for each.
+"""Plants one fault after the other in the mirror of a domain and in the history of its addresses: a unit test must fail for each.
 mirror_mutants.py BUILD_DIRECTORY"""
 import importlib
 import os
@@ -25,7 +25,13 @@ MODEL_MUTANTS = {
     "changes-missed": ("account/mirror_messages.c", "p->mailbox, since,", "p->mailbox, since + 99999,"),
     "uidls-lost": ("account/mirror_messages.c", "if (w->origin.uidls)", "if (false)"),
 }
+HISTORY_MUTANTS = {
+    "history-stays": ("account/mirror_domain.c", "p->domain), history_convert);", "SLICE_LITERAL(\"-\")), history_convert);"),
+    "earlier-holder-forgotten": ("apply/address_history.c", "h.other = h.last;", "h.other = 0;"),
+    "mark-follows-clock": ("apply/address_history.c", "if (mark < (uint64_t)s->st.time_ms)", ""),
+}
 
 if __name__ == "__main__":
     sys.exit(mutation.unit_main("test_store_mirror", "store", MUTANTS, __doc__)
-             or mutation.unit_main("test_store_mirror_model", "store", MODEL_MUTANTS, __doc__))
+             or mutation.unit_main("test_store_mirror_model", "store", MODEL_MUTANTS, __doc__)
+             or mutation.unit_main("test_mirror_parts", "store", HISTORY_MUTANTS, __doc__))

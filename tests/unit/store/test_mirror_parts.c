@@ -1,6 +1,7 @@
 /* Every part, table and attribute either moves with its domain or is declared here as staying; and no page grants too much. */
 #include "base/varint.h"
 #include "store/account_parts.h"
+#include "store/address_history.h"
 #include "store/address_release.h"
 #include "store/grants.h"
 #include "store/mirror/internal.h"
@@ -299,7 +300,7 @@ static void import_maps_follow_their_mailbox(void **state)
 static int64_t released(const char *address)
 {
     struct store_view *v = view_of(x.from);
-    int64_t seconds = store_address_itself_released(v, slice_str(address));
+    int64_t seconds = store_address_released(v, slice_str(address));
     store_view_close(&v);
     return seconds;
 }
@@ -326,6 +327,43 @@ static void releases_are_kept(void **state)
         mx_move(&x);
         assert_true(after > before && released("all@x.org") == after && released(ANN) == 0);
         assert_true(released("unused@x.org") > after);
+    }
+}
+
+static uint64_t mark_of(struct fx *f)
+{
+    struct store_view *v;
+    assert_int_equal(store_view_open(f->s, &v), 0);
+    uint64_t mark = store_address_mark(v, SLICE_LITERAL("any@x.org"));
+    store_view_close(&v);
+    return mark;
+}
+
+static bool has_passed_on(struct fx *f, const char *address, uint64_t mark)
+{
+    struct store_view *v;
+    assert_int_equal(store_view_open(f->s, &v), 0);
+    bool has = store_address_has_passed_on(v, slice_str(address), mark);
+    store_view_close(&v);
+    return has;
+}
+
+static void address_history_is_kept(void **state)
+{
+    (void)state;
+    OK(fx_alias(x.from, "all@x.org", ANN, NULL));
+    x.from->time_ms += 60000; /* the other cluster's clock is behind */
+    alias_reuse();
+    uint64_t mark = mark_of(x.from);
+    for (int i = 0; i < 2; i++) {
+        alias_reuse();
+        mx_move(&x);
+        assert_true(has_passed_on(x.from, "all@x.org", 0));
+        assert_false(has_passed_on(x.from, "all@x.org", mark) || has_passed_on(x.from, "unused@x.org", 0));
+        uint64_t arrived = mark_of(x.from);
+        OK(fx_alias(x.from, "desk@x.org", ANN, NULL));
+        OK(fx_alias(x.from, "desk@x.org", BOB, NULL));
+        assert_true(has_passed_on(x.from, "desk@x.org", arrived));
     }
 }
 
@@ -460,8 +498,13 @@ int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, stores_open, stores_close)
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(everything_is_declared), TEST(attributes_move_or_stay), TEST(tables_move),
-        TEST(import_maps_follow_their_mailbox),   TEST(releases_are_kept),       TEST(grants_only_narrow),
+        cmocka_unit_test(everything_is_declared),
+        TEST(attributes_move_or_stay),
+        TEST(tables_move),
+        TEST(import_maps_follow_their_mailbox),
+        TEST(releases_are_kept),
+        TEST(address_history_is_kept),
+        TEST(grants_only_narrow),
         TEST(pages_stay_within_the_domain),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

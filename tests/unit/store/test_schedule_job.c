@@ -11,7 +11,7 @@ static void version_1_is_read_and_written(void **state)
     const struct slice golden = SLICE_LITERAL("\1\1\2\0\0\0\0\0\0\0\3\0\0\0\0\0\0\0\4\0\0\0\0\0\0\0\5\0\0\0\0\0\0\0"
                                               "\11\0\0\0\0\0\0\0"
                                               "\1\0\0\0u\1\0\0\0f\1\0\0\0b\1\0\0\0a\10\0\0\0\6\0\0\0\0\0\0\0"
-                                              "\17\0\0\0\2\2\7\0\0\0\0\0\0\0\1\0\0\0t");
+                                              "\27\0\0\0\2\6\7\0\0\0\0\0\0\0\1\0\0\0t\10\0\0\0\0\0\0\0");
     struct schedule_job job;
     struct schedule_mail mail;
     struct arena a = {0};
@@ -24,7 +24,7 @@ static void version_1_is_read_and_written(void **state)
                 job.created_s == 5 && job.epoch == 9);
     assert_true(job.uid.p[0] == 'u' && job.from.p[0] == 'f' && job.before.p[0] == 'b' && job.after.p[0] == 'a');
     assert_true(schedule_mail_next(&job.mails, &mail));
-    assert_true(mail.method == 2 && mail.is_outside && !mail.is_forced && mail.group == 7);
+    assert_true(mail.method == 2 && mail.is_outside && !mail.is_forced && mail.group == 7 && mail.mark == 8);
     schedule_mail_write(&mail, &mails);
     job.mails = buf_slice(&mails);
     assert_true(slice_eq(schedule_job_pack(&a, &job), golden));

@@ -1,4 +1,5 @@
 /* Renaming users and domains, and domain aliases. fx_close also scrubs the store. */
+#include "store/address_history.h"
 #include "store/address_release.h"
 #include "store/attributes.h"
 #include "store/domains.h"
@@ -641,6 +642,87 @@ static void test_releases_before_the_format_are_unknown(void **state)
     fx_close(&f);
 }
 
+/* ---- the history of addresses ---- */
+
+static uint64_t mark_of(struct fx *f)
+{
+    struct store_view *v;
+    assert_int_equal(store_view_open(f->s, &v), 0);
+    uint64_t mark = store_address_mark(v, SLICE_LITERAL("any@x.org"));
+    store_view_close(&v);
+    return mark;
+}
+
+static bool has_passed_on(struct fx *f, const char *address, uint64_t mark)
+{
+    struct store_view *v;
+    assert_int_equal(store_view_open(f->s, &v), 0);
+    bool has = store_address_has_passed_on(v, slice_str(address), mark);
+    store_view_close(&v);
+    return has;
+}
+
+static void history_setup(struct fx *f)
+{
+    fx_open(f);
+    fx_format(f, STORE_FORMAT_ADDRESS_HISTORY);
+    fx_domain(f, "x.org", NULL);
+    fx_user(f, "ann@x.org", 0);
+    fx_user(f, "bob@x.org", 0);
+}
+
+static void test_history_of_users(void **state)
+{
+    struct fx f;
+    (void)state;
+    history_setup(&f);
+    assert_int_equal(user_rename(&f, "ann@x.org", "a@x.org", false), 0);
+    assert_false(has_passed_on(&f, "ann@x.org", 0));
+    assert_int_equal(user_rename(&f, "a@x.org", "ann@x.org", true), 0);
+    assert_false(has_passed_on(&f, "ann@x.org", 0));
+    assert_int_equal(user_rename(&f, "ann@x.org", "a@x.org", true), 0);
+    assert_true(has_passed_on(&f, "ann@x.org", 0));
+    uint64_t vacant = mark_of(&f);
+    assert_int_equal(user_rename(&f, "bob@x.org", "ann@x.org", true), 0);
+    for (int i = 0; i < 3; i++) { /* the second holder gives it up and regains it */
+        assert_true(has_passed_on(&f, "ann@x.org", 0) && has_passed_on(&f, "ann+detail@x.org", 0));
+        assert_false(has_passed_on(&f, "ann@x.org", vacant));
+        assert_int_equal(user_rename(&f, "ann@x.org", "bob@x.org", true), 0);
+        assert_int_equal(user_rename(&f, i < 2 ? "bob@x.org" : "a@x.org", "ann@x.org", true), 0);
+    }
+    assert_true(has_passed_on(&f, "ann@x.org", vacant));
+    assert_int_equal(domain_rename(&f, "x.org", "z.org", false), 0);
+    fx_upkeep(&f);
+    assert_true(has_passed_on(&f, "ann@x.org", vacant) && has_passed_on(&f, "ann@z.org", vacant));
+    assert_false(has_passed_on(&f, "bob@x.org", 0));
+    fx_close(&f);
+}
+
+static void test_history_of_aliases(void **state)
+{
+    struct fx f;
+    Merlion__UserRemove m = MERLION__USER_REMOVE__INIT;
+    COMMAND(removal, user_remove, USER_REMOVE, m);
+    (void)state;
+    history_setup(&f);
+    assert_int_equal(fx_alias(&f, "outer@x.org", "desk@x.org", NULL), 0);
+    assert_int_equal(fx_alias(&f, "desk@x.org", "ann@x.org", NULL), 0);
+    assert_int_equal(fx_alias(&f, "desk@x.org", "ann@x.org", "bob@x.org"), 0);
+    assert_false(has_passed_on(&f, "desk@x.org", 0));
+    assert_int_equal(fx_alias(&f, "desk@x.org", "bob@x.org", NULL), 0);
+    assert_true(has_passed_on(&f, "desk@x.org", 0) && has_passed_on(&f, "outer@x.org", 0));
+    uint64_t mark = mark_of(&f);
+    assert_int_equal(fx_alias(&f, "desk@x.org", "ann@x.org", NULL), 0);
+    assert_true(has_passed_on(&f, "desk@x.org", mark));
+    mark = mark_of(&f);
+    m.address = text("ann@x.org");
+    assert_int_equal(fx_run(&f, &removal), 0);
+    fx_upkeep(&f);
+    assert_int_equal(fx_alias(&f, "desk@x.org", "bob@x.org", NULL), 0);
+    assert_true(has_passed_on(&f, "desk@x.org", mark) && has_passed_on(&f, "ann@x.org", mark));
+    fx_close(&f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -656,6 +738,8 @@ int main(void)
         cmocka_unit_test(test_old_server_and_rename_exclude_each_other),
         cmocka_unit_test(test_list_senders_follow),
         cmocka_unit_test(test_releases_are_recorded),
+        cmocka_unit_test(test_history_of_users),
+        cmocka_unit_test(test_history_of_aliases),
         cmocka_unit_test(test_releases_before_the_format_are_unknown),
         cmocka_unit_test(test_scrub_finds_a_wrong_alias_list),
     };

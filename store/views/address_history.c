@@ -1,0 +1,30 @@
+#include "store/address_history.h"
+
+#include "store/tables/address_history_schema.h"
+#include "store/tables/text.h"
+#include "store/views/address.h"
+
+uint64_t store_address_mark(struct store_view *v, struct slice address)
+{
+    return address_history_get(view_reader(v), address_of_mark(address)).last;
+}
+
+bool store_address_has_passed_on(struct store_view *v, struct slice address, uint64_t mark)
+{
+    if (store_address_mark(v, address) <= mark)
+        return false;
+    struct arena arena = {0};
+    struct store_account a;
+    const struct table_reader t = view_reader(v);
+    const struct address_path p = address_path_find(t, &arena, address);
+    uint64_t holder = p.account && store_account_get(v, p.account, &a) == 0 ? address_holder(t, a.id, a.created_ms) : 0;
+    bool has_passed_on = false;
+    for (size_t i = 0; i < p.n; i++) {
+        if (!slice_eq(domain_primary(t, address_domain(p.hops[i])), domain_primary(t, address_domain(address))))
+            continue; /* its marks are not comparable */
+        const struct address_history h = address_history_get(t, p.hops[i]);
+        has_passed_on |= (!holder ? h.ended : holder == h.holder ? h.other : h.last) > mark;
+    }
+    arena_close(&arena);
+    return has_passed_on;
+}
