@@ -23,7 +23,7 @@ STEPS_OF = {
     "deploy/": "+package balancer confined probe",
     "deploy/haproxy.cfg": "balancer balancer-pair",
     "deploy/keepalived.conf": "balancer-pair",
-    "deploy/haproxy-sites.cfg": "site-balancers",
+    "deploy/haproxy-sites.cfg": "site-balancers balancer-pair",
     "dev/package": "+package",
     "docs/guide/installation.md": "+package",
     "docs/runbooks/": "+package",
