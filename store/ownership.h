@@ -44,7 +44,7 @@ enum ownership_action {
     OWNERSHIP_DISCARD,
     OWNERSHIP_PURGE,
     OWNERSHIP_YIELD,   /* another cluster turns out to be the owner */
-    OWNERSHIP_ADOPT,   /* only raises the epoch */
+    OWNERSHIP_ADOPT,   /* a restored owner raises its epoch, and clears `peer`: its data predates the last move */
     OWNERSHIP_CLAIM,   /* the operator takes back a domain that its owner has lost */
     OWNERSHIP_CONFIRM, /* of the whole cluster, without a domain */
     OWNERSHIP_ACTIONS

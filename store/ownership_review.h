@@ -24,7 +24,7 @@ enum ownership_verdict {
     OWNERSHIP_UNDECIDED, /* a peer has to answer or act first */
     OWNERSHIP_LOST,      /* no cluster has the domain */
     OWNERSHIP_DOUBLED,   /* two clusters have it */
-    OWNERSHIP_KEPT,      /* the copy is due, but only the operator may purge it */
+    OWNERSHIP_KEPT,      /* only the operator may purge the copy */
 };
 /* change_r->peer is the cluster that any other verdict than AGREED is about. An unconfirmed cluster may CONFIRM once all domains
  * that it owns are AGREED in two consecutive rounds with the same answers: a single round can miss a move between two peers. */
@@ -37,6 +37,11 @@ void ownership_restore(struct ownership *o);
 static inline bool ownership_is_owner(const struct ownership *o)
 {
     return o->state == OWNERSHIP_RENEWING || (o->state != OWNERSHIP_ABSENT && !ownership_is_elsewhere(o));
+}
+/* The retained copy may have writes that the owner lacks: no move is known to have taken them there. */
+static inline bool ownership_may_have_diverged(const struct ownership *o)
+{
+    return o->state == OWNERSHIP_RETAINED && !o->move;
 }
 
 #endif

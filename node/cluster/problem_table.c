@@ -515,10 +515,10 @@ const struct problem_kind problem_kinds[] = {
      .runbook = "guide/paired-clusters.md#restore-a-paired-cluster"},
     {.code = PROBLEM_DOMAIN_COPY_KEPT,
      .says = "keeps the old copy of a moved domain",
-     .advice = "Its owner is not paired, or may lack mail that is on legal hold here. Once that mail is safe, run "
-               "`mailctl domain purge DOMAIN --force`.",
+     .advice = "The owner may lack some of its mail. Back up this cluster, and restore that backup at the owner with "
+               "`--retained-domain DOMAIN`. Then, or to discard the mail, run `mailctl domain purge DOMAIN --force`.",
      .command = "mailctl domain purge --help",
-     .runbook = "guide/paired-clusters.md#restore-a-paired-cluster"},
+     .runbook = "guide/paired-clusters.md#merge-a-diverged-copy"},
     {.code = PROBLEM_PAIR_REJECTED,
      .says = "is rejected by a paired cluster",
      .advice =
@@ -529,8 +529,8 @@ const struct problem_kind problem_kinds[] = {
      .runbook = "guide/paired-clusters.md#restore-a-paired-cluster"},
     {.code = PROBLEM_DOMAIN_DOUBLED,
      .says = "serves a domain that a paired cluster serves too",
-     .advice = "The two copies are diverging. On the cluster with the outdated one, export the new mail and run "
-               "`mailctl domain release`.",
+     .advice = "The two copies are diverging. On the cluster with the outdated one, run `mailctl domain release`. "
+               "It keeps its mail, which you can then merge into the other.",
      .command = "mailctl domain release --help",
      .grave = true,
      .runbook = "guide/paired-clusters.md#restore-a-paired-cluster"},

@@ -4,7 +4,7 @@
 #include "node/move/record.h"
 #include "node/pairing/routes.h"
 #include "store/domain_limits.h"
-#include "store/ownership.h"
+#include "store/ownership_review.h"
 #include "store/tiering.h"
 
 #include <inttypes.h>
@@ -234,6 +234,9 @@ static int offer_judge(struct check *k, struct store_view *v)
     if (leaving)
         fit_finding(k, "earlier-move", "", FINDING_BLOCKS, json_string("The target has not finished moving it away"));
     json_decref(leaving);
+    if (ownership_may_have_diverged(&o))
+        fit_finding(k, "diverged-copy", "", FINDING_BLOCKS,
+                    json_string("The target's old copy may have mail that this cluster lacks: merge it, and purge it"));
     if (move_number(k->offer, "format") != store_view_format(v))
         fit_finding(k, "format", "", FINDING_BLOCKS, json_string("The data formats differ: upgrade the older cluster"));
     if (move_number(k->offer, "message_max") > k->config->message_size_max)

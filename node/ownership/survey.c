@@ -125,7 +125,7 @@ static struct ownership_review review_of(struct round *r, size_t i, struct owner
     review.is_expired =
         now.clock_known && replication_trusted_ms(replication) >= ownership_purge_ms(r->view, &review.local);
     store_view_show_copies(r->view);
-    if (review.local.state == OWNERSHIP_RETAINED && !review.local.move) /* a move takes held mail along */
+    if (ownership_may_have_diverged(&review.local)) /* a move takes held mail along */
         store_account_each(r->view, r->domains[i], SLICE_LITERAL(""), hold_find, &review.has_hold);
     for (unsigned p = 0; p < r->peer_count; p++) {
         const struct ownership *o = &r->remote[p][i];

@@ -86,8 +86,8 @@ static void problems_add(const struct ownership_survey *s, bool is_unconfirmed, 
                             s->doubled.domain, s->doubled.cluster);
     if (s->kept.count)
         member_problems_add(out, PROBLEM_DOMAIN_COPY_KEPT,
-                            "copies of moved domains that cannot be purged safely: %u, such as %s", s->kept.count,
-                            s->kept.domain);
+                            "copies of domains that may have mail which their owner lacks: %u, such as %s",
+                            s->kept.count, s->kept.domain);
 }
 
 void ownership_watch_tick(struct ownership_watch *w, struct services *s, bool is_leader,

@@ -25,7 +25,8 @@ struct restoring {
     struct scratch scratch;
     struct restore_target target;
     struct account_transfer transfer;
-    uint64_t mailbox; /* the open one, in the backup */
+    struct slice domain; /* the retained one; empty: all that the backup's cluster served */
+    uint64_t mailbox;    /* the open one, in the backup */
     struct buf record;
     int status;
 };
@@ -155,6 +156,11 @@ static bool is_over_quota(int rc)
     return rc == ERR_QUOTA || rc == ERR_MESSAGES;
 }
 
+static struct slice domain_of(const struct store_account *a)
+{
+    return slice_from(a->address, slice_find(a->address, '@') + 1);
+}
+
 static int live_view_open(struct restoring *r, struct store_view **v_r)
 {
     int rc = store_view_open(r->live, v_r);
@@ -171,7 +177,7 @@ static int destination_find(struct restoring *r, const struct store_account *was
     int rc = live_view_open(r, &v);
     if (rc)
         return rc;
-    if (store_domain_is_elsewhere(v, slice_from(was->address, slice_find(was->address, '@') + 1))) {
+    if (store_domain_is_elsewhere(v, domain_of(was))) {
         store_view_close(&v);
         return err_set(r->e, ERR_CONFLICT, "%.*s has moved to another cluster: restore it there", (int)was->address.n,
                        (const char *)was->address.p);
@@ -250,6 +256,8 @@ static int source_find(struct restoring *r, struct store_account *was_r, uint64_
     if (rc)
         rc = spelling_find(r, v, was_r);
     store_view_close(&v);
+    if (rc == 0 && r->domain.n && !slice_eq(domain_of(was_r), r->domain))
+        return err_set(r->e, ERR_INVALID, "%s is not a user of %s", r->o->account, r->o->retained_domain);
     if (rc == 0 && !store_account_is_hidden(r->scratch.view, was_r->id))
         return 0;
     return err_set(r->e, ERR_NOTFOUND, "restore point %s has no user %s; see mailctl %sbackup list",
@@ -295,10 +303,27 @@ static bool next_restore(void *arg, const struct store_account *was)
     }
     if (rc == 0 && (account || was->created_ms >= r->o->since_ms))
         rc = account_restore(r, was, account);
+    else if (rc == 0 && r->o->retained_domain)
+        r->o->removed(r->o->arg, was->address);
     if (is_over_quota(rc))
         r->o->over_quota(r->o->arg, was->address, r->e->text);
     r->status = is_over_quota(rc) ? 0 : rc;
     return r->status == 0;
+}
+
+/* A restore point in which the domain is still served lacks the mail that arrived until its release. */
+static int retained_copy_show(struct restoring *r)
+{
+    struct store_view *v = r->scratch.view;
+    const struct slice name = slice_str(r->o->retained_domain);
+    if (!name.n || store_ownership(v, name).state != OWNERSHIP_RETAINED)
+        return err_set(
+            r->e, ERR_NOTFOUND,
+            "restore point %s has no retained copy of %s: back up the cluster after it has given the domain up",
+            backup_point(r->backup)->name, r->o->retained_domain);
+    store_view_show_copies(v);
+    r->domain = store_domain_primary(v, name);
+    return 0;
 }
 
 static int accounts_restore(struct restoring *r, struct services *s)
@@ -317,7 +342,7 @@ static int accounts_restore(struct restoring *r, struct services *s)
     if (r->o->account)
         r->status = one_restore(r);
     else
-        store_account_each(r->scratch.view, (struct slice){0}, (struct slice){0}, next_restore, r);
+        store_account_each(r->scratch.view, r->domain, (struct slice){0}, next_restore, r);
     int rc = restore_target_close(&r->target, r->status);
     losses_end(&result->losses);
     result->salvaged = r->target.repair.sources.salvaged || backup_was_salvaged(r->backup);
@@ -334,6 +359,8 @@ int restore_in(struct services *s, const struct restore_order *o, const struct b
     *result = (struct restore_result){0};
     int rc = backup_open(o->place, o->point, &r->backup, e);
     rc = rc ? rc : scratch_open(&r->scratch, &o->scratch, r->backup, w, e);
+    if (rc == 0 && o->retained_domain)
+        rc = retained_copy_show(r);
     rc = rc ? rc : accounts_restore(r, s);
     scratch_close(&r->scratch);
     backup_close(&r->backup);

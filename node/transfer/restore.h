@@ -11,18 +11,21 @@
 
 struct restore_order {
     const struct backup_place *place;
-    const char *point;          /* NULL: the newest */
-    const char *account;        /* re-created if it was removed; NULL: all */
-    const char *mailbox;        /* NULL: all */
-    bool subfolders;            /* also the mailboxes below that one */
-    const char *message;        /* its Message-ID; NULL: all */
-    int64_t since_ms, until_ms; /* when it was saved to its mailbox (RFC 8514), not its INTERNALDATE */
+    const char *point;           /* NULL: the newest */
+    const char *account;         /* re-created if it was removed; NULL: all */
+    const char *retained_domain; /* only the backup's hidden copy of this domain (store/ownership.h), or NULL */
+    const char *mailbox;         /* NULL: all */
+    bool subfolders;             /* also the mailboxes below that one */
+    const char *message;         /* its Message-ID; NULL: all */
+    int64_t since_ms, until_ms;  /* when it was saved to its mailbox (RFC 8514), not its INTERNALDATE */
     const char *to; /* the mailbox that it goes into, or for a whole account one above all; NULL: as they were */
     struct scratch_order scratch;
     bool mail_only;        /* `account` must exist, and be the same as in the backup. Its scripts are not restored */
     bool into_new_account; /* also restore into a different account that now has the same address */
     /* Called, when all accounts are restored, for each address that now belongs to a different account or to an alias. */
     void (*skipped)(void *arg, struct slice address);
+    /* The same for each user of the retained domain who is missing here, and whom since_ms keeps from being re-created. */
+    void (*removed)(void *arg, struct slice address);
     /* The same for each account that a quota or a limit kept from being restored completely. */
     void (*over_quota)(void *arg, struct slice address, const char *why);
     /* Called for each booking that an existing room does not get back, because its time is taken. */

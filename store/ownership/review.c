@@ -72,7 +72,20 @@ static bool is_sending(const struct ownership_review *r, const struct ownership 
 static bool is_wanted(const struct ownership_review *r, const struct ownership *source)
 {
     return is_sending(r, source) && source->move == r->local.move &&
-           (source->state != OWNERSHIP_SWITCHED || source->copy == r->local.version);
+           (source->state == OWNERSHIP_SWITCHED ? source->copy == r->local.version : source->epoch == r->local.epoch);
+}
+
+/* An owner that has gone back to older data is recorded here, because its next move would hide that. */
+static enum ownership_verdict copy_review(const struct ownership_review *r, const struct ownership *owner,
+                                          struct ownership_change *change_r)
+{
+    if (ownership_may_have_diverged(&r->local))
+        return OWNERSHIP_KEPT;
+    if (owner->epoch < r->local.epoch || !owner->peer) {
+        change_r->move = 0;
+        return change(change_r, OWNERSHIP_YIELD);
+    }
+    return r->is_expired ? change(change_r, OWNERSHIP_PURGE) : OWNERSHIP_AGREED;
 }
 
 static enum ownership_verdict given_review(const struct ownership_review *r, const struct ownership_answer *owner,
@@ -84,15 +97,10 @@ static enum ownership_verdict given_review(const struct ownership_review *r, con
     if (r->local.state == OWNERSHIP_SWITCHED && theirs->epoch >= r->local.epoch)
         return change(change_r, OWNERSHIP_SETTLE);
     const bool is_older = theirs->epoch < r->local.epoch;
-    if (ownership_is_owner(theirs) && is_older && r->local.move && r->local.state <= OWNERSHIP_RETAINED)
+    if (ownership_is_owner(theirs) && r->local.state == OWNERSHIP_SWITCHED)
         return OWNERSHIP_LOST; /* what it has under that name is not what it was given */
-    if (ownership_is_owner(theirs) || (theirs->state == OWNERSHIP_ABSENT && !is_older)) {
-        bool is_in_the_way = !r->local.move && is_sending(r, theirs);
-        bool is_due = r->local.state == OWNERSHIP_RETAINED && (r->is_expired || is_in_the_way);
-        if (is_due && r->has_hold)
-            return OWNERSHIP_KEPT;
-        return is_due ? change(change_r, OWNERSHIP_PURGE) : OWNERSHIP_AGREED;
-    }
+    if (ownership_is_owner(theirs) || (theirs->state == OWNERSHIP_ABSENT && !is_older))
+        return r->local.state == OWNERSHIP_RETAINED ? copy_review(r, theirs, change_r) : OWNERSHIP_AGREED;
     if (theirs->epoch > r->local.epoch && theirs->peer != r->cluster)
         return follow(r, owner, change_r);
     const struct ownership_answer *other = ownership_claim(r, &(struct ownership_change){0});
@@ -124,7 +132,8 @@ enum ownership_verdict ownership_review(const struct ownership_review *r, struct
     /* The owner is not paired with this cluster, or no longer. It may have been destroyed. */
     if (local->state == OWNERSHIP_SWITCHED)
         return OWNERSHIP_LOST;
-    return local->state == OWNERSHIP_RETAINED && r->is_expired ? OWNERSHIP_KEPT : OWNERSHIP_AGREED;
+    const bool is_due = local->state == OWNERSHIP_RETAINED && r->is_expired;
+    return is_due || ownership_may_have_diverged(local) ? OWNERSHIP_KEPT : OWNERSHIP_AGREED;
 }
 
 const struct ownership_answer *ownership_claim(const struct ownership_review *r, struct ownership_change *change_r)

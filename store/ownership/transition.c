@@ -38,7 +38,7 @@ static bool condition_holds(const struct ownership *o, const struct ownership_ch
     switch (c->action) {
     case OWNERSHIP_RECEIVE:
         /* The sender gains control of a retained copy, so it must be the known owner. A copy that no move has left behind may
-         * have diverged, and is purged first. */
+         * have diverged, and the operator has to purge it first. */
         return c->peer && c->move && c->epoch > o->epoch &&
                (o->state != OWNERSHIP_RETAINED || (c->peer == o->peer && o->move));
     case OWNERSHIP_ACTIVATE:
@@ -61,6 +61,8 @@ int ownership_transition(struct ownership *o, const struct ownership_change *cha
         o->peer = change->peer;
         o->move = change->move;
     }
+    if (action == OWNERSHIP_ADOPT || action == OWNERSHIP_CLAIM) /* tells the peers that their copies may be newer */
+        o->peer = 0;
     if (change->epoch > o->epoch)
         o->epoch = change->epoch;
     o->epoch += action == OWNERSHIP_OFFER || action == OWNERSHIP_SWITCH || action == OWNERSHIP_ACTIVATE ||

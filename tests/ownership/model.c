@@ -185,7 +185,8 @@ static struct leader mover_run(struct world *w, struct leader l, unsigned down)
     return (struct leader){0};
 }
 
-/* The answers are a snapshot, as two equal rounds give. The operator claims a domain that is reported as lost. */
+/* The answers are a snapshot, as two equal rounds give. The operator claims a domain that is reported as lost, and
+ * purges a copy that is reported as kept. */
 static struct leader review_run(struct world *w, struct leader l, unsigned down)
 {
     struct ownership_answer answers[CLUSTERS_MAX];
@@ -196,7 +197,11 @@ static struct leader review_run(struct world *w, struct leader l, unsigned down)
             answers[r.answer_count++] =
                 (struct ownership_answer){c, c != down, record_of(c == down ? start.at[0] : w->at[c], CURRENT)};
     const enum ownership_verdict verdict = ownership_review(&r, &change);
-    if (verdict == OWNERSHIP_CHANGE)
+    require(change.action != OWNERSHIP_PURGE || l.read.move, w, "purges a copy that no move has compared");
+    require(verdict != OWNERSHIP_KEPT || w->restores, w, "keeps a copy without a restore");
+    if (verdict == OWNERSHIP_KEPT)
+        change.action = OWNERSHIP_PURGE;
+    if (verdict == OWNERSHIP_CHANGE || verdict == OWNERSHIP_KEPT)
         return message(l.cluster, change, l.version);
     if (l.version != CURRENT)
         return (struct leader){0};

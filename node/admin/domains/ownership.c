@@ -21,11 +21,11 @@ ADMIN_COROUTINE(domain_owner)
         return;
     }
     const struct pair_peer owner = ownership_cluster(v, route.place == PAIR_REMOTE ? route.cluster : o.peer);
+    const bool expires = o.state == OWNERSHIP_RETAINED && !ownership_may_have_diverged(&o);
     admin_ok(c, json_pack("{s:s, s:s, s:s, s:I, s:b, s:o}", "domain", text, "state", ownership_state_name(o.state),
                           "cluster", ownership_is_owner(&o) ? "" : owner.name, "epoch", (json_int_t)o.epoch, "writable",
                           ownership_is_owner(&o) && ownership_is_writable(&o), "purge_ms",
-                          o.state == OWNERSHIP_RETAINED ? json_integer((json_int_t)ownership_purge_ms(v, &o))
-                                                        : json_null()));
+                          expires ? json_integer((json_int_t)ownership_purge_ms(v, &o)) : json_null()));
 }
 
 static void change_propose(struct admin_call *c, const struct ownership_change *change)
@@ -82,13 +82,17 @@ static int purge_decide(struct decision *d)
 {
     const struct ownership *local = &d->review.local;
     d->review.is_expired = true;
-    const bool is_safe =
-        ownership_review(&d->review, &d->change) == OWNERSHIP_CHANGE && d->change.action == OWNERSHIP_PURGE;
+    const enum ownership_verdict verdict = ownership_review(&d->review, &d->change);
+    const bool is_safe = verdict == OWNERSHIP_CHANGE && d->change.action == OWNERSHIP_PURGE;
     d->change.action = OWNERSHIP_PURGE;
     if (is_safe || d->is_forced || local->state != OWNERSHIP_RETAINED)
         return 0;
     if (d->review.has_hold)
         return refuse_for(d, ERR_CONFLICT, local->peer, "may lack mail that is on legal hold in this copy");
+    if (verdict == OWNERSHIP_KEPT && ownership_may_have_diverged(local))
+        return refuse_for(d, ERR_CONFLICT, local->peer,
+                          "may lack mail that this copy has: merge it there with mailctl restore --retained-domain. "
+                          "Then, or to discard that mail, add --force");
     return refuse_for(d, ERR_CONFLICT, local->peer,
                       "does not confirm that it has the domain: this may be the last copy");
 }
@@ -176,10 +180,11 @@ ADMIN_OPERATION(domain_owner, 355, domain_owner,
 ADMIN_OPERATION(domain_purge, 355, domain_purge,
     .name = "domain purge",
     .summary = "Delete the retained copy of a domain that has moved",
-    .about = "Without this command, the copy is deleted after the retention period (deleted.days).",
+    .about = "Without this command, the copy is deleted after the retention period (deleted.days). A copy that may "
+             "have mail which the owner lacks, as after `mailctl domain release` or a restore, is deleted only with --force.",
     .manual = MANUAL,
     .examples = "mailctl domain purge example.org\n",
-    .args = {DOMAIN_ARGUMENT, {"force", ADMIN_BOOL, .help = "even if this may be the last copy of the domain, or of held mail"}},
+    .args = {DOMAIN_ARGUMENT, {"force", ADMIN_BOOL, .help = "even if this may be the last copy of the domain, or of some of its mail"}},
     .confirm = "Delete this cluster's copy of the domain?",
     .done = "The copy is being deleted.\n",
     .access = {.flags = RULE_LOCAL})
@@ -200,13 +205,14 @@ ADMIN_OPERATION(domain_claim, 355, domain_claim,
 ADMIN_OPERATION(domain_release, 355, domain_release,
     .name = "domain release",
     .summary = "Stop serving a domain that a paired cluster serves too",
-    .about = "This cluster's copy is hidden, and deleted after the retention period. It is not merged into the other: "
-             "first export the mail that only this cluster has.",
+    .about = "This cluster's copy is hidden, and kept until `mailctl domain purge --force`. To merge its mail into the "
+             "other, back up this cluster afterwards, and run `mailctl restore --retained-domain` there.",
     .manual = MANUAL,
     .examples = "mailctl domain release example.org\n",
     .args = {DOMAIN_ARGUMENT},
     .confirm = "Give up this cluster's copy of the domain?",
-    .done = "This cluster no longer serves the domain.\n",
+    .done = "This cluster no longer serves the domain, and keeps its copy. The owner lacks the mail that arrived here:\n"
+            "back up this cluster now, and run mailctl restore with --retained-domain at the owner.\n",
     .access = {.flags = RULE_LOCAL})
 
 ADMIN_OPERATION(pair_confirm, 145, pair_confirm,

@@ -9,7 +9,7 @@ enum { SKIPPED_LISTED_MAX = 200 }; /* keeps the answer below ADMIN_LINE_MAX */
 
 struct skipped {
     json_t *notes;
-    json_int_t n, over_quota, conflicts;
+    json_int_t n, removed, over_quota, conflicts;
 };
 
 static void skipped_add(void *context, struct slice address)
@@ -20,6 +20,14 @@ static void skipped_add(void *context, struct slice address)
             s->notes,
             json_pack("s+%+", "Skipped ", (const char *)address.p, address.n,
                       ": the address now belongs to a different account or to an alias, or its domain has moved."));
+}
+
+static void removed_add(void *context, struct slice address)
+{
+    struct skipped *s = context;
+    if (s->removed++ < SKIPPED_LISTED_MAX)
+        json_array_append_new(s->notes, json_sprintf("Skipped %.*s: no such user here. --user re-creates the user.",
+                                                     (int)address.n, (const char *)address.p));
 }
 
 static void over_quota_add(void *context, struct slice address, const char *why)
@@ -48,7 +56,7 @@ static const char reused_hint[] = "If the user was removed and added again, and 
 static void result_explain(struct flow *f, const struct restore_order *o, const struct restore_result *r,
                            const struct skipped *s)
 {
-    bool skipped = s->n + s->over_quota + s->conflicts + r->loaded.collections_left > 0;
+    bool skipped = s->n + s->removed + s->over_quota + s->conflicts + r->loaded.collections_left > 0;
     if (r->account_made)
         flow_note(
             f,
@@ -101,13 +109,17 @@ static void result_explain(struct flow *f, const struct restore_order *o, const 
 
 static void restore_run(struct flow *f, bool mail_only)
 {
-    char address[ADMIN_ADDRESS_MAX] = "";
+    char address[ADMIN_ADDRESS_MAX] = "", domain[ADMIN_ADDRESS_MAX] = "";
+    const char *retained = flow_arg(f, "retained_domain");
     struct skipped skipped = {.notes = json_array()};
     if (flow_arg(f, "user"))
         admin_lower(flow_arg(f, "user"), address);
+    if (retained)
+        admin_lower(retained, domain);
     const struct restore_order o = {.place = &f->place.place,
                                     .point = flow_arg(f, "point"),
                                     .account = address[0] ? address : NULL,
+                                    .retained_domain = retained ? domain : NULL,
                                     .mailbox = admin_mailbox(flow_arg(f, "mailbox")),
                                     .subfolders = flow_flag(f, "subfolders"),
                                     .message = flow_arg(f, "message"),
@@ -118,6 +130,7 @@ static void restore_run(struct flow *f, bool mail_only)
                                     .mail_only = mail_only,
                                     .into_new_account = flow_flag(f, "into_new_account"),
                                     .skipped = skipped_add,
+                                    .removed = removed_add,
                                     .over_quota = over_quota_add,
                                     .conflict = conflict_add,
                                     .arg = &skipped};
@@ -128,14 +141,16 @@ static void restore_run(struct flow *f, bool mail_only)
               LOG_E("status", f->status));
     f->answer = json_pack("{s:I, s:I, s:I, s:I, s:b, s:I, s:I, s:s?, s:o}", "restored", (json_int_t)r.loaded.added,
                           "present", (json_int_t)r.loaded.present, "repaired", (json_int_t)r.repaired, "lost",
-                          (json_int_t)r.lost, "account_made", r.account_made, "skipped_users", skipped.n,
-                          "subfolders_left_out", (json_int_t)r.subfolders_left, "losses_file",
-                          r.losses.messages ? r.losses.path : NULL, "notes", skipped.notes);
+                          (json_int_t)r.lost, "account_made", r.account_made, "skipped_users",
+                          skipped.n + skipped.removed, "subfolders_left_out", (json_int_t)r.subfolders_left,
+                          "losses_file", r.losses.messages ? r.losses.path : NULL, "notes", skipped.notes);
     json_object_set_new(f->answer, "over_quota_users", json_integer(skipped.over_quota));
     if (!mail_only)
         json_object_update_new(f->answer, json_pack("{s:I, s:I, s:I}", "item_count", (json_int_t)r.loaded.items,
                                                     "booking_conflicts", (json_int_t)skipped.conflicts,
                                                     "collections_left_out", (json_int_t)r.loaded.collections_left));
+    if (retained)
+        json_object_set_new(f->answer, "unmerged_users", json_integer(skipped.n + skipped.removed));
     result_explain(f, &o, &r, &skipped);
 }
 
@@ -199,7 +214,9 @@ static void restore(struct admin_call *c)
     {"user", ADMIN_STRING, .idn = true, .help = "the user's email address (default: all users)"}, \
     RESTORE_SELECTION, \
     {"into_new_account", ADMIN_BOOL, \
-    .help = "restore even if the address now belongs to a different account"}
+    .help = "restore even if the address now belongs to a different account"}, \
+    {"retained_domain", ADMIN_STRING, .idn = true, \
+    .help = "only the copy of this domain that the backup's cluster has given up; the exit status is 1 if a user is skipped"}
 #define RESTORE_COLUMNS \
     {"restored", "RESTORED", ADMIN_NUMBER}, \
     {"present", "THERE ALREADY", ADMIN_NUMBER}, \
@@ -209,11 +226,11 @@ static void restore(struct admin_call *c)
     {"over_quota_users", "USERS OVER QUOTA", ADMIN_NUMBER}
 
 /* Result: {restored, present, repaired, lost, account_made, skipped_users, over_quota_users, subfolders_left_out,
- * item_count, booking_conflicts, collections_left_out, losses_file, notes}. */
+ * item_count, booking_conflicts, collections_left_out, losses_file, notes}, and with --retained-domain unmerged_users. */
 ADMIN_OPERATION(restore, 1290, restore,
     .name = "restore",
     .audit = AUDIT_FIRST,
-    .fails_if = "lost over_quota_users booking_conflicts collections_left_out",
+    .fails_if = "lost over_quota_users booking_conflicts collections_left_out unmerged_users",
     .summary = "Restore users, a mailbox or a message from a backup",
     .about = "Adds missing mail, calendars and contacts to the running cluster and changes nothing that exists. Messages that are already in "
              "the mailbox are not duplicated. Removed users and mailboxes are recreated. During the restore, the node "
@@ -258,7 +275,7 @@ ADMIN_OPERATION(user_restore, 545, restore,
 ADMIN_OPERATION(storage_backup_restore, 1460, restore,
     .name = "storage backup restore",
     .audit = AUDIT_FIRST,
-    .fails_if = "lost over_quota_users booking_conflicts collections_left_out",
+    .fails_if = "lost over_quota_users booking_conflicts collections_left_out unmerged_users",
     .summary = "Restore users, a mailbox or a message from the backup bucket",
     .about = "The same as `mailctl restore`, but from the bucket: it adds missing mail to the running cluster, and "
              "changes nothing that exists. The exit status is 1 if a message could not be restored.\n\n"

@@ -3,17 +3,18 @@ import json
 import os
 import shutil
 import subprocess
+import time
 
 from scenarios.domain_move import DOMAIN, Gate, ask
 from support import dav, pairing
-from support.cluster import Failure, check, wait_for
+from support.cluster import PASSWORD, Failure, check, wait_for
 from support.jmap import MethodError
 from support.ledger import make_message
 from support.mail import Imap, ImapNo, Pop3, Refused, Smtp, Uncertain
 from support.health import wait_no_problem, wait_problem
 from support.managesieve import ManageSieve
 
-STAYS = "stays.example"
+STAYS, ADDED, REMOVED, TWICE = "stays.example", f"added@{DOMAIN}", f"removed@{DOMAIN}", f"twice@{DOMAIN}"
 
 
 def fails(text, action, *args, **options):
@@ -48,6 +49,10 @@ def offline(node, verb, *words, is_paired=True):
     wait_for(node.ready, 60, "the node does not serve")
 
 
+def bodies(node, user):
+    return sorted(body for _, body in Imap(node, user).fetch_all("INBOX")[1])
+
+
 def backup(node, folder):
     return folder, "--point", json.loads(node.ctl("--json", "backup", folder).stdout)["point"]
 
@@ -56,7 +61,8 @@ class Scenario:
     def __init__(self, t):
         a, b = (t.cluster(nodes=1, settings=["limits.password_cost=1"]) for _ in range(2))
         self.a, self.b, self.user = a.nodes[0], b.nodes[0], a.add_users(1, DOMAIN)[0]
-        self.a.ctl("domain", "add", STAYS)
+        a.add_users(1, STAYS)
+        self.user_add(REMOVED)
         self.deliver()
         web = dav.Dav(self.a, self.user)
         web.put(web.calendar + "event.ics", dav.event("event")).ok()
@@ -66,8 +72,11 @@ class Scenario:
         self.link = pairing.pair(a, b)
         self.source, self.target = backup(self.a, self.unpaired[0]), backup(self.b, t.folder("backup-b"))
 
-    def deliver(self, to=None):
-        Smtp(self.a).send("sender@remote.example", [to or self.user], make_message(os.urandom(4).hex(), 500))
+    def user_add(self, address, node=None):
+        (node or self.a).ctl("user", "add", address, "--password-stdin", text=PASSWORD + "\n")
+
+    def deliver(self, to=None, node=None):
+        Smtp(node or self.a).send("sender@remote.example", [to or self.user], make_message(os.urandom(4).hex(), 500))
 
     def move_ends_sessions(self):
         client = Imap(self.a, self.user)
@@ -147,9 +156,8 @@ class Scenario:
         self.a.ctl("user", "hold", self.user)
         self.a.ctl("domain", "release", DOMAIN, "--yes")
         pairing.wait_linked(self.b.cluster, "a")
-        self.b.ctl("domain", "move", DOMAIN, "--to", "a", "--yes", "--background")  # the copy is in its way
+        fails("diverged-copy", self.b.ctl, "domain", "move", DOMAIN, "--to", "a", "--yes", "--accept-losses")
         wait_problem(self.a, "domain-copy-kept")
-        self.b.ctl("domain", "move", "cancel", DOMAIN)
         fails("legal hold", self.a.ctl, "domain", "purge", DOMAIN, "--yes")
         self.a.ctl("domain", "purge", DOMAIN, "--yes", "--force")
         wait_state(self.a, "away")
@@ -168,14 +176,43 @@ class Scenario:
         check("served twice" in wait_problem(self.a, "pair-unreachable")[0], "the restored cluster gives no warning")
         pairing.pair(self.a.cluster, self.b.cluster)
         wait_no_problem(self.b, "pair-rejected")
+
+    def diverged_copy_is_merged(self):
+        since = "--since", time.strftime("%Y-%m-%d %H:%M:%S", time.gmtime(time.time() - 2))
+        self.b.ctl("user", "remove", REMOVED, "--yes")
+        for user, node in (ADDED, self.a), (TWICE, self.a), (TWICE, self.b):
+            self.user_add(user, node)
+        users = self.user, ADDED, REMOVED, TWICE
+        for user in users:
+            self.deliver(user)
+        self.deliver(node=self.b)
+        expected = {user: bodies(self.a, user) for user in users}
+        expected[self.user] = sorted({*expected[self.user], *bodies(self.b, self.user)})
+        early = backup(self.a, self.only_unpaired[0])
         self.a.ctl("domain", "release", DOMAIN, "--yes")
-        self.a.ctl("domain", "purge", DOMAIN, "--yes")
+        fails("may lack mail", self.a.ctl, "domain", "purge", DOMAIN, "--yes")
+        wait_problem(self.a, "domain-copy-kept")
+        check(owner(self.a)["purge_ms"] is None, "the copy has a purge time")
+
+        fails("no retained copy", self.b.ctl, "restore", *early, "--retained-domain", DOMAIN)
+        merge = "restore", *backup(self.a, early[0]), "--retained-domain", DOMAIN.upper()
+        r = self.b.ctl(*merge, *since, ok=False)
+        check(r.returncode == 1 and all(f"Skipped {user}" in r.stdout + r.stderr for user in (REMOVED, TWICE)), r)
+        check(bodies(self.b, self.user) == expected[self.user], "--since leaves out new mail")
+        fails("is not a user of", self.b.ctl, *merge, "--user", self.user.replace(DOMAIN, STAYS))
+        self.b.ctl(*merge, "--user", REMOVED)
+        self.b.ctl(*merge, "--into-new-account")
+        self.a.ctl("domain", "purge", DOMAIN, "--yes", "--force")
+        wait_no_problem(self.a, "domain-copy-kept")
+        check({user: bodies(self.b, user) for user in users} == expected, "the owner lacks mail, or has it twice")
+        check(STAYS not in self.b.ctl("user", "list").stdout, "another domain was restored")
 
 
 def run(t):
     s = Scenario(t)
     for step in (s.move_ends_sessions, s.restored_source_defers_writes, s.also_over_dav_and_managesieve, s.and_then_yields,
                  s.recovered_target_keeps_it, s.restored_target_loses_it, s.freeze_ends_on_a_silent_link,
-                 s.mistaken_override_is_reported, s.backup_predates_the_pairing, s.forgotten_pairing_is_reported):
+                 s.mistaken_override_is_reported, s.backup_predates_the_pairing, s.forgotten_pairing_is_reported,
+                 s.diverged_copy_is_merged):
         step()
         t.say(step.__name__.replace("_", " "))

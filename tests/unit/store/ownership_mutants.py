@@ -15,6 +15,10 @@ MUTANTS = {
     "snooze-returns": ("tables/due_scan.c", "is_snooze ? ownership_is_writable(&o)", "is_snooze ? true"),
     "sweep-skips-frozen": ("apply/ownership_lookup.c", "? TURN_WAIT", "? TURN_SKIP"),
     "restore-unnoticed": ("apply/renew.c", "ownership_renew(s);", ""),
+    "diverged-copy-expires": ("ownership/review.c", "if (ownership_may_have_diverged(&r->local))", "if (r->has_hold)"),
+    "older-owner-unnoticed": ("ownership/review.c", "owner->epoch < r->local.epoch || ", ""),
+    "adoption-unnoticed": ("ownership/transition.c", "action == OWNERSHIP_ADOPT || ", ""),
+    "claim-unnoticed": ("ownership/transition.c", "OWNERSHIP_ADOPT || action == OWNERSHIP_CLAIM", "OWNERSHIP_ADOPT"),
 }
 
 if __name__ == "__main__":

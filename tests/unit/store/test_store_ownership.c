@@ -1,6 +1,6 @@
 /* The fence, the hiding and the purge of domains that move (store/ownership.h). tests/ownership checks the protocol. */
 #include "store/attributes.h"
-#include "store/ownership.h"
+#include "store/ownership_review.h"
 #include "store/tables/schema.h"
 #include "tests/unit/store/support_email.h"
 
@@ -267,6 +267,41 @@ static void test_restore_fences_only_a_paired_cluster(void **state)
     arena_close(&a);
 }
 
+/* Makes the changes that the review of an expired copy asks for, and returns its last verdict. */
+static enum ownership_verdict expired_review(struct ownership *copy, struct ownership owner)
+{
+    const struct ownership_answer answer = {PEER, true, owner};
+    for (;;) {
+        struct ownership_change c;
+        const struct ownership_review r = {PEER + 1, *copy, &answer, 1, .is_expired = true};
+        const enum ownership_verdict verdict = ownership_review(&r, &c);
+        if (verdict != OWNERSHIP_CHANGE)
+            return verdict;
+        OK(ownership_transition(copy, &c));
+    }
+}
+
+static void test_only_a_copy_that_the_owner_has_expires(void **state)
+{
+    (void)state;
+    const struct ownership moved = {.state = OWNERSHIP_RETAINED, .epoch = 6, .peer = PEER, .move = MOVE};
+    const struct ownership owner = {.state = OWNERSHIP_HERE, .epoch = 6, .peer = PEER + 1, .move = MOVE};
+    struct ownership copy = moved, released = {.state = OWNERSHIP_HERE}, outdated[] = {owner, owner, moved};
+    assert_int_equal(expired_review(&copy, owner), OWNERSHIP_AGREED);
+    assert_int_equal(copy.state, OWNERSHIP_PURGING);
+    OK(ownership_transition(&released, &(struct ownership_change){OWNERSHIP_YIELD, .peer = PEER}));
+    assert_int_equal(expired_review(&released, owner), OWNERSHIP_KEPT);
+
+    outdated[0].epoch = outdated[1].epoch = outdated[2].epoch = 2;
+    OK(ownership_transition(&outdated[1], &(struct ownership_change){OWNERSHIP_ADOPT, .epoch = 6}));
+    OK(ownership_transition(&outdated[2], &(struct ownership_change){OWNERSHIP_CLAIM, .epoch = 6}));
+    for (unsigned i = 0; i < sizeof outdated / sizeof *outdated; i++) {
+        copy = moved;
+        assert_int_equal(expired_review(&copy, outdated[i]), OWNERSHIP_KEPT);
+        assert_int_equal(expired_review(&copy, owner), OWNERSHIP_KEPT);
+    }
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 int main(void)
 {
@@ -278,6 +313,7 @@ int main(void)
         TEST(test_timed_work_waits_only_in_that_domain),
         TEST(test_work_in_steps_and_the_freeze_wait_for_each_other),
         TEST(test_restore_fences_only_a_paired_cluster),
+        cmocka_unit_test(test_only_a_copy_that_the_owner_has_expires),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
