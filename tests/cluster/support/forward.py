@@ -45,6 +45,9 @@ class Forward(threading.Thread):
     def passes(self):
         """A portion is about to."""
 
+    def altered(self, data):
+        return data
+
     def pump(self, source, target):
         try:
             while True:
@@ -52,7 +55,7 @@ class Forward(threading.Thread):
                 if not data:
                     break
                 self.passes()
-                target.sendall(data)
+                target.sendall(self.altered(data))
         except OSError:
             pass
         try:

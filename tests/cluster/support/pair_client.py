@@ -43,6 +43,7 @@ class PairClient:
         command = ["openssl", "s_client", "-quiet", "-tls1_3", "-connect", f"127.0.0.1:{relay}", "-psk_session", session,
                    "-psk_identity", identity, "-groups", "X25519:P-256:P-384"]
         self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE, bufsize=0)
+        self.payload = b""  # of the last reply
         t.cleanups.append(self.process.kill)
 
     def read(self, n):
@@ -59,7 +60,9 @@ class PairClient:
         """The text of the error; "" after success."""
         self.process.stdin.write(counted(b"\0" + counted(method.encode()) + payload))
         reply = self.read(struct.unpack("<I", self.read(4))[0])
-        return reply[6:6 + struct.unpack_from("<I", reply, 2)[0]].decode()
+        end = 6 + struct.unpack_from("<I", reply, 2)[0]
+        self.payload = reply[end:]
+        return reply[6:end].decode()
 
     def wait_closed(self):
         """Returns OpenSSL's diagnostics."""

@@ -27,12 +27,16 @@ class Relay(Forward):
     def passes(self):
         self.link.flows.wait(600)
 
+    def altered(self, data):
+        return self.link.alter(data)
+
 
 class Link:
     """Both directions between two clusters. The traffic within each cluster is not affected."""
 
     def __init__(self):
         self.clients, self.is_cut, self.flows = set(), False, threading.Event()
+        self.alter = lambda data: data
         self.flows.set()
 
     def advertise(self, cluster):
