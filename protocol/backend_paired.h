@@ -26,7 +26,7 @@ struct backend_paired_ops {
     bool (*any)(struct backend *b);
     /* The cached result of `locate`. Immediate. */
     uint64_t (*owner)(struct backend *b, struct slice address);
-    /* Does this cluster or a paired one have the address's domain? Immediate. */
+    /* May this cluster or a paired one have the address's domain? Immediate. */
     bool (*is_hosted)(struct backend *b, struct slice address);
     void (*locate)(struct backend *b, struct backend_locate *op);
     /* The n-th other cluster that may have made this SRS address, or 0. Immediate. */

@@ -102,7 +102,7 @@ static int page_ask(struct round *r)
 {
     struct err_detail ignored; /* the pairing service reports an unreachable peer */
     store_view_close(&r->view);
-    for (unsigned p = 0; p < r->peer_count && r->count > 0; p++)
+    for (unsigned p = 0; p < r->peer_count && (r->count > 0 || r->result.unconfirmed); p++)
         if (!r->is_unreachable[p])
             r->is_unreachable[p] =
                 ownership_peer_get_many(r->job, r->peers[p].cluster, r->domains, r->count, r->remote[p], &ignored) != 0;
@@ -195,6 +195,14 @@ static int round_run(struct round *r)
     }
 }
 
+/* Even a restored cluster without domains waits for every peer: it may have received some since the backup. */
+static void unreachable_await(struct round *r)
+{
+    for (unsigned p = 0; p < r->peer_count; p++)
+        if (r->is_unreachable[p])
+            finding_add(r, &r->result.undecided, 0, r->peers[p].cluster);
+}
+
 int ownership_survey(struct pair_job *job, bool ignores_unreachable, struct ownership_survey *survey_r)
 {
     enum { ROUNDS_MAX = 4 };
@@ -204,6 +212,8 @@ int ownership_survey(struct pair_job *job, bool ignores_unreachable, struct owne
         int rc = round_new(job, &r);
         r->ignores_unreachable = ignores_unreachable && r->result.unconfirmed;
         rc = rc ? rc : round_run(r);
+        if (rc == 0 && r->result.unconfirmed && !r->ignores_unreachable)
+            unreachable_await(r);
         *survey_r = r->result;
         const bool may_confirm = rc == 0 && r->result.unconfirmed && r->result.undecided.count == 0;
         survey_r->is_agreed = may_confirm && n > 1 && r->digest == previous && !r->has_changed;

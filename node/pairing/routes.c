@@ -88,6 +88,15 @@ struct search {
     unsigned open_n;
 };
 
+/* Does the peer say that the domain has moved to this cluster, or to one of its peers? */
+static bool names_new_owner(struct pairing *p, const struct pair_call *call)
+{
+    struct reader in = {.in = buf_slice(&call->reply)};
+    const uint64_t owner = read_u64(&in);
+    return call->status == ERR_STALE && owner && read_u64(&in) > 0 && (owner == p->cluster || pair_peer_of(p, owner));
+}
+
+/* A restored owner may not know its domain. The peer that remembers the move then stands in, and defers the client. */
 static void search_one(struct pair_job *job, void *arg)
 {
     struct search *s = arg;
@@ -95,7 +104,10 @@ static void search_one(struct pair_job *job, void *arg)
     if (s->query->is_patient)
         call.timeout_ms = PAIR_TIMEOUT_MS;
     s->open_n++;
-    if (pair_job_call(job, &call) == 0)
+    pair_job_call(job, &call);
+    const bool stands_in =
+        !s->query->is_patient && !s->query->route.cluster && names_new_owner(pair_job_services(job)->pairing, &call);
+    if (call.status == 0 || stands_in)
         s->query->route = (struct pair_route){PAIR_REMOTE, call.cluster, 0};
     buf_close(&call.reply);
     s->open_n--;

@@ -29,7 +29,8 @@ int pair_claim_check(struct pair_request *r, struct slice domain);
 void pair_routes_refresh(struct services *s);
 
 /* Asks all reachable peers about a domain that the cache does not know, or has a stale route for.
- * If no peer claims the domain, or too many queries are open, the result is that of pair_route_find. */
+ * If no peer claims the domain, or too many queries are open, the result is that of pair_route_find. Unless the query is patient,
+ * a peer that remembers a move of an unclaimed domain counts as its owner. */
 struct pair_route_query {
     struct task task; /* the caller sets task.run, which runs on `home` at the end */
     struct task_queue *home;

@@ -36,9 +36,20 @@ static uint64_t owner(struct backend *b, struct slice address)
     return route.place == PAIR_REMOTE ? route.cluster : 0;
 }
 
+static bool is_unconfirmed(struct backend *b)
+{
+    struct store_view *v;
+    if (store_view_open(worker_of(b)->services->store, &v))
+        return true;
+    const bool is = store_unconfirmed(v) != 0;
+    store_view_close(&v);
+    return is;
+}
+
+/* The routes of a restored cluster are as old as its backup. */
 static bool is_hosted(struct backend *b, struct slice address)
 {
-    return route_of(b, address).place != PAIR_UNKNOWN;
+    return is_unconfirmed(b) || route_of(b, address).place != PAIR_UNKNOWN;
 }
 
 static void located(struct task *t)

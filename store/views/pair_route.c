@@ -37,8 +37,8 @@ static bool cached_get(struct store_view *v, struct slice domain, const struct o
 static bool may_be_lost(struct store_view *v, struct slice domain, const struct ownership *o)
 {
     struct pair_route primary;
-    return o->state == OWNERSHIP_RETAINED && (!cached_get(v, store_domain_primary(v, domain), o, &primary) ||
-                                              (!primary.cluster && primary.epoch < o->epoch));
+    return ownership_is_elsewhere(o) && (!cached_get(v, store_domain_primary(v, domain), o, &primary) ||
+                                         (!primary.cluster && primary.epoch < o->epoch));
 }
 
 struct pair_route pair_route_find(struct store_view *v, struct slice domain)

@@ -1,15 +1,21 @@
 """What the other clusters do with a domain's mail when it moves, is lost by a restore, or is removed."""
 from scenarios.pair_restore import backup, fails, offline, owner, wait_writable
+from scenarios.domain_move import ask
 from support.cluster import check, wait_for
 from support.ledger import make_message
 from support.mail import Imap, Smtp
 from support.pairing import pair, wait_linked, wait_route
 
 LOST, REMOVED, ALIAS = "lost.example", "removed.example", "alias.example"
+NEWER, PURGED = "newer.example", "purged.example"  # the backup of their owner has never heard of them
 
 
 def deliver(node, to):
     Smtp(node).send("sender@remote.example", [to], make_message("three", 500))
+
+
+def queue(node):
+    return str(ask(node.cluster, "queue list"))
 
 
 def wait_exchange(source, name, others, marker):
@@ -25,14 +31,17 @@ def run(t):
     a.ctl("domain", "add", REMOVED)
     a.ctl("domain", "alias", "add", ALIAS, REMOVED)
     a.ctl("token", "add", "billing", "--domain", LOST)
-    pair(a.cluster, b.cluster, direct=True)
+    link = pair(a.cluster, b.cluster)
     pair(a.cluster, c.cluster, ("a", "c"), direct=True)
     fails(f"unpaired ({LOST}, c)", a.ctl, "domain", "move", LOST, "--to", "b", "--yes")
     pair(b.cluster, c.cluster, ("b", "c"), direct=True)
     check(owner(a, LOST)["purge_ms"] is None, "a served domain has a purge time")
     wait_route(b.cluster, LOST, "a")
     before = backup(b, t.folder("backup"))
-    for domain in LOST, REMOVED:
+    newer, purged = (a.cluster.add_users(1, domain)[-1] for domain in (NEWER, PURGED))
+    a.ctl("domain", "add", "stays.example")
+    a.ctl("alias", "add", "forward@stays.example", newer, purged)
+    for domain in LOST, REMOVED, NEWER, PURGED:
         a.ctl("domain", "move", domain, "--to", "b", "--yes")
     wait_exchange(b, "b", (a, c), "z-moved.example")
     fails("revoke it there", a.ctl, "token", "remove", "billing", "--yes")
@@ -45,11 +54,21 @@ def run(t):
             fails("550 5.7.1", deliver, node, f"ann@{domain}")
     t.say("a removed domain is remote everywhere")
 
+    a.ctl("domain", "purge", PURGED, "--yes")
+    link.cut()
     offline(b, "restore", *before)
+    wait_for(lambda: "writes: waiting for a" in b.ctl("status", ok=False).stdout, 60, "b does not wait for a", every=0.2)
+    fails("451 4.", deliver, b, "ann@any.example")
+    link.heal()
     wait_for(lambda: b.ctl("domain", "add", "z-restored.example", ok=False).returncode == 0, 90, "b accepts no changes", every=0.3)
-    wait_route(c.cluster, "z-restored.example", "b")
+    wait_exchange(b, "b", (a, c), "z-settled.example")
+    wait_exchange(a, "a", (b, c), "z-heard.example")
     for node in a, b, c:
-        fails("451 4.", deliver, node, user)
+        for to in user, newer, purged:
+            fails("451 4.", deliver, node, to)
+        fails("550 5.7.1", deliver, node, "ann@any.example")
+    deliver(a, "forward@stays.example")
+    wait_for(lambda: queue(a).count("451 4.4.4") == 2, 60, lambda: f"the forwards do not wait: {queue(a)}", every=0.2)
     fails("belongs to the paired cluster", c.ctl, "domain", "add", LOST)
     wait_linked(a.cluster, "b")
     a.ctl("domain", "claim", LOST, "--yes")
@@ -57,4 +76,7 @@ def run(t):
     wait_route(c.cluster, LOST, "a")
     deliver(c, user)
     check(len(Imap(c, user).fetch_all("INBOX")[1]) == 1, "the claimed domain gets no mail")
+    a.ctl("domain", "claim", NEWER, "--yes")
+    wait_writable(a, NEWER)
+    wait_for(lambda: a.ctl("queue", "flush") and Imap(a, newer).fetch_all("INBOX")[1], 60, "the forward does not arrive", every=0.3)
     t.say("mail for a lost domain is deferred everywhere")

@@ -18,6 +18,7 @@ MUTANTS = {
     "diverged-copy-expires": ("ownership/review.c", "if (ownership_may_have_diverged(&r->local))", "if (r->has_hold)"),
     "older-owner-unnoticed": ("ownership/review.c", "owner->epoch < r->local.epoch || ", ""),
     "adoption-unnoticed": ("ownership/transition.c", "action == OWNERSHIP_ADOPT || ", ""),
+    "purged-domain-bounces": ("views/pair_route.c", "return ownership_is_elsewhere(o)", "return o->state == OWNERSHIP_RETAINED"),
     "claim-unnoticed": ("ownership/transition.c", "OWNERSHIP_ADOPT || action == OWNERSHIP_CLAIM", "OWNERSHIP_ADOPT"),
 }
 

@@ -1,6 +1,7 @@
 /* The fence, the hiding and the purge of domains that move (store/ownership.h). tests/ownership checks the protocol. */
 #include "store/attributes.h"
 #include "store/ownership_review.h"
+#include "store/pair_route.h"
 #include "store/tables/schema.h"
 #include "tests/unit/store/support_email.h"
 
@@ -267,6 +268,34 @@ static void test_restore_fences_only_a_paired_cluster(void **state)
     arena_close(&a);
 }
 
+/* The route after the owner has reported that it lacks the domain, at that epoch. */
+static uint64_t route_after_denial(uint64_t epoch)
+{
+    struct arena a = {0};
+    struct store_view *v;
+    Merlion__Command c = MERLION__COMMAND__INIT;
+    Merlion__AttributesSet *set = attributes_command(&a, &c);
+    attributes_command_add(&a, set, owner_cluster(), SLICE_LITERAL(PAIR_PEER_PREFIX "0000000000000007"), DOMAIN);
+    OK(store_view_open(f.s, &v));
+    pair_route_put(&a, set, v, DOMAIN, (struct pair_route){.epoch = epoch});
+    store_view_close(&v);
+    OK(fx_run(&f, &c) || store_view_open(f.s, &v));
+    const uint64_t cluster = pair_route_find(v, DOMAIN).cluster;
+    store_view_close(&v);
+    arena_close(&a);
+    return cluster;
+}
+
+static void test_lost_domain_keeps_its_route_after_the_purge(void **state)
+{
+    (void)state;
+    give_away();
+    OK(change(OWNERSHIP_PURGE));
+    fx_upkeep(&f);
+    assert_int_equal(route_after_denial(0), PEER);
+    assert_int_equal(route_after_denial(record().epoch), 0);
+}
+
 /* Makes the changes that the review of an expired copy asks for, and returns its last verdict. */
 static enum ownership_verdict expired_review(struct ownership *copy, struct ownership owner)
 {
@@ -313,6 +342,7 @@ int main(void)
         TEST(test_timed_work_waits_only_in_that_domain),
         TEST(test_work_in_steps_and_the_freeze_wait_for_each_other),
         TEST(test_restore_fences_only_a_paired_cluster),
+        TEST(test_lost_domain_keeps_its_route_after_the_purge),
         cmocka_unit_test(test_only_a_copy_that_the_owner_has_expires),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
