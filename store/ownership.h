@@ -44,7 +44,7 @@ enum ownership_action {
     OWNERSHIP_DISCARD,
     OWNERSHIP_PURGE,
     OWNERSHIP_YIELD,   /* another cluster turns out to be the owner */
-    OWNERSHIP_ADOPT,   /* a restored owner raises its epoch, and clears `peer`: its data predates the last move */
+    OWNERSHIP_ADOPT,   /* a restored owner raises its epoch, and ends its lineage: its data may predate a move */
     OWNERSHIP_CLAIM,   /* the operator takes back a domain that its owner has lost */
     OWNERSHIP_CONFIRM, /* of the whole cluster, without a domain */
     OWNERSHIP_ACTIONS
@@ -60,10 +60,12 @@ struct ownership {
     int64_t since_ms;    /* state time of the last change */
     uint32_t freeze_ms;  /* FROZEN: any node thaws it after this long */
     uint64_t copy; /* FROZEN, SWITCHED: `version` at the target, which a restore and a delayed RECEIVE would change */
+    /* The first move since the data last went back to before a move, or 0. It travels with the data and stays with a retained copy. */
+    uint64_t lineage;
 };
 struct ownership_change {
     enum ownership_action action;
-    uint64_t version;           /* the condition of all actions but RECEIVE and DISCARD */
+    uint64_t version;           /* the condition of all actions but DISCARD. RECEIVE: the source's lineage */
     uint64_t epoch, peer, move; /* the `move` of FREEZE becomes ownership.copy */
     uint32_t freeze_ms;         /* FREEZE; 0: OWNERSHIP_FREEZE_MS */
 };

@@ -16,7 +16,7 @@ struct ownership_review {
     const struct ownership_answer *answers; /* one for each paired cluster */
     size_t answer_count;
     bool is_expired; /* the retention period has passed since local.since_ms */
-    bool has_hold;   /* the copy may have diverged, and has a user on legal hold */
+    bool is_partial; /* the operator confirms a restore without the answers of some clusters */
 };
 enum ownership_verdict {
     OWNERSHIP_AGREED,

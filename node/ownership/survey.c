@@ -110,12 +110,6 @@ static int page_ask(struct round *r)
     return rc ? rc : view_open(r);
 }
 
-static bool hold_find(void *found, const struct store_account *a)
-{
-    *(bool *)found = a->held;
-    return !a->held;
-}
-
 static struct ownership_review review_of(struct round *r, size_t i, struct ownership_answer *answers)
 {
     struct replication *replication = pair_job_services(r->job)->replication;
@@ -124,9 +118,7 @@ static struct ownership_review review_of(struct round *r, size_t i, struct owner
     struct ownership_review review = {.cluster = now.cluster_id, .local = r->local[i], .answers = answers};
     review.is_expired =
         now.clock_known && replication_trusted_ms(replication) >= ownership_purge_ms(r->view, &review.local);
-    store_view_show_copies(r->view);
-    if (ownership_may_have_diverged(&review.local)) /* a move takes held mail along */
-        store_account_each(r->view, r->domains[i], SLICE_LITERAL(""), hold_find, &review.has_hold);
+    review.is_partial = r->ignores_unreachable;
     for (unsigned p = 0; p < r->peer_count; p++) {
         const struct ownership *o = &r->remote[p][i];
         const uint64_t seen[] = {r->digest, r->peers[p].cluster, o->version, o->state, o->is_unconfirmed};

@@ -124,7 +124,10 @@ void ownership_renew(struct store *s)
         if (!ownership_read(value, &o))
             batch_fail(s, ERR_CORRUPT, "ownership", 0);
         ownership_restore(&o);
-        ownership_put(s, slice_make(at.p + 1, key.n - 1), o);
+        const struct slice domain = slice_make(at.p + 1, key.n - 1);
+        if (!domain_known(s, domain)) /* no review follows, and it may have been added and moved since */
+            o.lineage = 0;
+        ownership_put(s, domain, o);
     }
     struct store_view *v;
     int rc = store_view_open(s, &v);

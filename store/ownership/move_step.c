@@ -18,6 +18,8 @@ static enum ownership_step at_target(const struct ownership_move *m, enum owners
 {
     *change_r = (struct ownership_change){
         .action = action, .version = m->target->version, .epoch = epoch, .peer = m->source_id, .move = m->id};
+    if (action == OWNERSHIP_RECEIVE)
+        change_r->version = m->source.lineage;
     return OWNERSHIP_STEP_TARGET;
 }
 

@@ -49,7 +49,9 @@ static enum ownership_verdict restored_review(const struct ownership_review *r, 
         change_r->peer = awaited->cluster;
         return OWNERSHIP_UNDECIDED;
     }
-    return newest ? follow(r, newest, change_r) : OWNERSHIP_AGREED;
+    if (newest)
+        return follow(r, newest, change_r);
+    return r->is_partial && r->local.lineage ? change(change_r, OWNERSHIP_ADOPT) : OWNERSHIP_AGREED;
 }
 
 /* A confirmed owner never yields by itself: no peer can take a domain by asserting that it has it. */
@@ -75,13 +77,13 @@ static bool is_wanted(const struct ownership_review *r, const struct ownership *
            (source->state == OWNERSHIP_SWITCHED ? source->copy == r->local.version : source->epoch == r->local.epoch);
 }
 
-/* An owner that has gone back to older data is recorded here, because its next move would hide that. */
+/* The owner has the copy's writes only if it continues the same lineage. */
 static enum ownership_verdict copy_review(const struct ownership_review *r, const struct ownership *owner,
                                           struct ownership_change *change_r)
 {
     if (ownership_may_have_diverged(&r->local))
         return OWNERSHIP_KEPT;
-    if (owner->epoch < r->local.epoch || !owner->peer) {
+    if (owner->epoch < r->local.epoch || owner->lineage != r->local.lineage) {
         change_r->move = 0;
         return change(change_r, OWNERSHIP_YIELD);
     }

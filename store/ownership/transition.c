@@ -37,10 +37,10 @@ static bool condition_holds(const struct ownership *o, const struct ownership_ch
 {
     switch (c->action) {
     case OWNERSHIP_RECEIVE:
-        /* The sender gains control of a retained copy, so it must be the known owner. A copy that no move has left behind may
-         * have diverged, and the operator has to purge it first. */
+        /* The sender gains control of a retained copy, so it must be the known owner. A copy that no move has left behind, or
+         * one of another lineage, may have diverged, and the operator has to purge it first. */
         return c->peer && c->move && c->epoch > o->epoch &&
-               (o->state != OWNERSHIP_RETAINED || (c->peer == o->peer && o->move));
+               (o->state != OWNERSHIP_RETAINED || (c->peer == o->peer && o->move && c->version == o->lineage));
     case OWNERSHIP_ACTIVATE:
         return c->peer == o->peer && c->move == o->move && c->version == o->version;
     case OWNERSHIP_DISCARD:
@@ -48,6 +48,16 @@ static bool condition_holds(const struct ownership *o, const struct ownership_ch
     default:
         return c->version == o->version;
     }
+}
+
+static uint64_t lineage_after(const struct ownership *o, const struct ownership_change *c)
+{
+    if (c->action == OWNERSHIP_ADOPT || c->action == OWNERSHIP_CLAIM)
+        return 0;
+    /* A target with a higher epoch remembers a move that the source has forgotten. */
+    if (c->action == OWNERSHIP_OFFER && (!o->lineage || c->epoch > o->epoch))
+        return c->move;
+    return c->action == OWNERSHIP_RECEIVE ? c->version : o->lineage;
 }
 
 int ownership_transition(struct ownership *o, const struct ownership_change *change)
@@ -61,8 +71,7 @@ int ownership_transition(struct ownership *o, const struct ownership_change *cha
         o->peer = change->peer;
         o->move = change->move;
     }
-    if (action == OWNERSHIP_ADOPT || action == OWNERSHIP_CLAIM) /* tells the peers that their copies may be newer */
-        o->peer = 0;
+    o->lineage = lineage_after(o, change);
     if (change->epoch > o->epoch)
         o->epoch = change->epoch;
     o->epoch += action == OWNERSHIP_OFFER || action == OWNERSHIP_SWITCH || action == OWNERSHIP_ACTIVATE ||

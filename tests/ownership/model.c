@@ -16,7 +16,8 @@ enum { CURRENT = 1, OUTDATED }; /* versions are only compared with the current o
 struct copy {
     uint8_t state, is_unconfirmed, epoch, peer, move;
     uint8_t is_complete; /* it has every acknowledged write */
-    uint8_t copy;
+    uint8_t copy, lineage;
+    uint8_t writes; /* a bit for each move: it has a write that was made just before that offer */
 };
 struct mover {
     uint8_t id, target, is_canceled, equal_version;
@@ -24,7 +25,7 @@ struct mover {
 /* What a leader has read, or the change that it has sent. */
 struct leader {
     uint8_t cluster, version, action, is_remote;
-    struct copy read; /* with an action: its epoch, peer and move */
+    struct copy read; /* with an action: its epoch, peer, move and lineage */
     struct mover mover;
 };
 struct world {
@@ -64,7 +65,7 @@ static void require(bool holds, const struct world *w, const char *violation)
 
 static struct ownership record_of(struct copy c, uint8_t version)
 {
-    return (struct ownership){c.state, c.is_unconfirmed, c.epoch, c.peer, c.move, version, 0, 0, c.copy};
+    return (struct ownership){c.state, c.is_unconfirmed, c.epoch, c.peer, c.move, version, 0, 0, c.copy, c.lineage};
 }
 
 static bool is_writer(struct copy c)
@@ -106,14 +107,15 @@ static void reach(const struct world *w)
 
 static void record_store(struct world *w, uint8_t at, struct ownership o)
 {
-    const bool is_complete = w->at[at].is_complete && o.state != OWNERSHIP_PURGING && o.state != OWNERSHIP_INCOMING;
+    const bool has_data = o.state != OWNERSHIP_PURGING && o.state != OWNERSHIP_INCOMING;
+    const bool is_complete = w->at[at].is_complete && has_data;
     w->at[at] = (struct copy){o.state,
                               o.is_unconfirmed,
                               (uint8_t)o.epoch,
                               (uint8_t)o.peer,
                               (uint8_t)o.move,
                               is_complete,
-                              o.state == OWNERSHIP_FROZEN || o.state == OWNERSHIP_SWITCHED ? (uint8_t)o.copy : 0};
+                              o.state == OWNERSHIP_FROZEN || o.state == OWNERSHIP_SWITCHED ? (uint8_t)o.copy : 0, (uint8_t)o.lineage, has_data ? w->at[at].writes : 0};
     if (w->movers[at].equal_version)
         w->movers[at].equal_version = o.state == OWNERSHIP_LEAVING || o.state == OWNERSHIP_FROZEN ? OUTDATED : 0;
     if (w->stalled.cluster == at)
@@ -129,12 +131,15 @@ static void record_store(struct world *w, uint8_t at, struct ownership o)
 static void deliver(struct world *w, struct leader m)
 {
     struct ownership o = record_of(w->at[m.cluster], CURRENT);
-    const struct ownership_change change = {m.action, m.version, m.read.epoch, m.read.peer, m.read.move, 0};
+    const uint8_t version = m.action == OWNERSHIP_RECEIVE ? m.read.lineage : m.version;
+    const struct ownership_change change = {m.action, version, m.read.epoch, m.read.peer, m.read.move, 0};
     if (m.action == OWNERSHIP_CONFIRM ? !o.is_unconfirmed : !m.action || ownership_transition(&o, &change))
         return;
     actions_seen |= 1U << m.action;
     o.is_unconfirmed &= m.action != OWNERSHIP_CONFIRM;
     record_store(w, m.cluster, o);
+    if (m.action == OWNERSHIP_OFFER)
+        w->at[m.cluster].writes |= (uint8_t)(1U << o.move);
     if (m.action == OWNERSHIP_RECEIVE) /* a finished mover that outlasted the way back would be one more move */
         w->movers[m.cluster] = (struct mover){0};
     /* The operator has chosen to continue from older data. */
@@ -149,7 +154,7 @@ static struct leader message(uint8_t to, struct ownership_change c, uint8_t vers
                            .version = version ? version : CURRENT,
                            .action = (uint8_t)c.action,
                            .is_remote = !version,
-                           .read = {.epoch = (uint8_t)c.epoch, .peer = (uint8_t)c.peer, .move = (uint8_t)c.move}};
+                           .read = {.epoch = (uint8_t)c.epoch, .peer = (uint8_t)c.peer, .move = (uint8_t)c.move, .lineage = c.action == OWNERSHIP_RECEIVE ? (uint8_t)c.version : 0}};
 }
 
 static struct leader leader_of(const struct world *w, uint8_t at)
@@ -174,10 +179,13 @@ static struct leader mover_run(struct world *w, struct leader l, unsigned down)
     const bool has_job = w->movers[l.cluster].id == l.mover.id;
     if (step == OWNERSHIP_STEP_SOURCE)
         return message(l.cluster, change, l.version);
+    if (step == OWNERSHIP_STEP_TARGET && change.action == OWNERSHIP_RECEIVE)
+        require(!(w->at[l.mover.target].writes & ~l.read.writes), w, "overwrites a copy that has more than the owner");
     if (step == OWNERSHIP_STEP_TARGET)
         return message(l.mover.target, change, 0);
     if (step == OWNERSHIP_STEP_COMPARE && has_job) {
         w->at[l.mover.target].is_complete = w->at[l.cluster].is_complete;
+        w->at[l.mover.target].writes = w->at[l.cluster].writes;
         w->movers[l.cluster].equal_version = l.version;
     }
     if (step >= OWNERSHIP_STEP_DONE && has_job && l.version == CURRENT)
@@ -198,6 +206,8 @@ static struct leader review_run(struct world *w, struct leader l, unsigned down)
                 (struct ownership_answer){c, c != down, record_of(c == down ? start.at[0] : w->at[c], CURRENT)};
     const enum ownership_verdict verdict = ownership_review(&r, &change);
     require(change.action != OWNERSHIP_PURGE || l.read.move, w, "purges a copy that no move has compared");
+    if (change.action == OWNERSHIP_PURGE)
+        require(!(l.read.writes & ~w->at[l.read.peer].writes), w, "purges a copy that has more than the owner");
     require(verdict != OWNERSHIP_KEPT || w->restores, w, "keeps a copy without a restore");
     if (verdict == OWNERSHIP_KEPT)
         change.action = OWNERSHIP_PURGE;

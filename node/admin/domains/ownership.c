@@ -41,6 +41,7 @@ static void change_propose(struct admin_call *c, const struct ownership_change *
 /* What an operation on one domain decides from. */
 struct decision {
     struct store_view *view;
+    struct slice domain;
     struct ownership_review review;
     bool is_forced;
     struct ownership_change change;
@@ -78,6 +79,20 @@ static int release_decide(struct decision *d)
     return 0;
 }
 
+static bool hold_find(void *found, const struct store_account *a)
+{
+    *(bool *)found = a->held;
+    return !a->held;
+}
+
+static bool copy_has_hold(struct decision *d)
+{
+    bool found = false;
+    store_view_show_copies(d->view);
+    store_account_each(d->view, d->domain, SLICE_LITERAL(""), hold_find, &found);
+    return found;
+}
+
 static int purge_decide(struct decision *d)
 {
     const struct ownership *local = &d->review.local;
@@ -87,7 +102,7 @@ static int purge_decide(struct decision *d)
     d->change.action = OWNERSHIP_PURGE;
     if (is_safe || d->is_forced || local->state != OWNERSHIP_RETAINED)
         return 0;
-    if (d->review.has_hold)
+    if (ownership_may_have_diverged(local) && copy_has_hold(d)) /* a move takes held mail along */
         return refuse_for(d, ERR_CONFLICT, local->peer, "may lack mail that is on legal hold in this copy");
     if (verdict == OWNERSHIP_KEPT && ownership_may_have_diverged(local))
         return refuse_for(d, ERR_CONFLICT, local->peer,
@@ -108,8 +123,8 @@ static void decision_run(struct pair_job *job, void *arg)
     struct admin_call *c = order.call;
     char text[ADMIN_ADDRESS_MAX];
     struct ownership_answer answers[PAIR_PEERS_MAX];
-    struct decision d = {.is_forced = json_is_true(json_object_get(c->request.args, "force"))};
-    int rc = ownership_ask(job, domain_of(c, text), answers, &d.review);
+    struct decision d = {.domain = domain_of(c, text), .is_forced = json_is_true(json_object_get(c->request.args, "force"))};
+    int rc = ownership_ask(job, d.domain, answers, &d.review);
     if (rc)
         admin_fail(c, rc, "see: mailctl status", "cannot read the domain's ownership: %s", err_text(rc));
     if (rc || !(d.view = admin_view_open(c)))

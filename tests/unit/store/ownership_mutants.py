@@ -15,11 +15,15 @@ MUTANTS = {
     "snooze-returns": ("tables/due_scan.c", "is_snooze ? ownership_is_writable(&o)", "is_snooze ? true"),
     "sweep-skips-frozen": ("apply/ownership_lookup.c", "? TURN_WAIT", "? TURN_SKIP"),
     "restore-unnoticed": ("apply/renew.c", "ownership_renew(s);", ""),
-    "diverged-copy-expires": ("ownership/review.c", "if (ownership_may_have_diverged(&r->local))", "if (r->has_hold)"),
+    "diverged-copy-expires": ("ownership/review.c", "if (ownership_may_have_diverged(&r->local))", "if (false)"),
     "older-owner-unnoticed": ("ownership/review.c", "owner->epoch < r->local.epoch || ", ""),
-    "adoption-unnoticed": ("ownership/transition.c", "action == OWNERSHIP_ADOPT || ", ""),
+    "adoption-unnoticed": ("ownership/transition.c", "c->action == OWNERSHIP_ADOPT || ", ""),
     "purged-domain-bounces": ("views/pair_route.c", "return ownership_is_elsewhere(o)", "return o->state == OWNERSHIP_RETAINED"),
-    "claim-unnoticed": ("ownership/transition.c", "OWNERSHIP_ADOPT || action == OWNERSHIP_CLAIM", "OWNERSHIP_ADOPT"),
+    "claim-unnoticed": ("ownership/transition.c", "OWNERSHIP_ADOPT || c->action == OWNERSHIP_CLAIM", "OWNERSHIP_ADOPT"),
+    "next-move-hides-rollback": ("ownership/review.c", "owner->lineage != r->local.lineage", "!owner->lineage"),
+    "offer-hides-older-epoch": ("ownership/transition.c", " || c->epoch > o->epoch", ""),
+    "override-keeps-lineage": ("ownership/review.c", "r->is_partial && ", "false && "),
+    "removed-domain-keeps-lineage": ("apply/op_ownership.c", "if (!domain_known(s, domain))", "if (false)"),
 }
 
 if __name__ == "__main__":

@@ -51,7 +51,8 @@ static int change_from(uint64_t peer, enum ownership_action action)
     struct arena a = {0};
     Merlion__Command c = MERLION__COMMAND__INIT;
     const uint64_t epoch = record().epoch + (action == OWNERSHIP_RECEIVE);
-    ownership_command(&a, &c, DOMAIN, &(struct ownership_change){action, record().version, epoch, peer, MOVE, 0});
+    const uint64_t version = action == OWNERSHIP_RECEIVE ? MOVE : record().version;
+    ownership_command(&a, &c, DOMAIN, &(struct ownership_change){action, version, epoch, peer, MOVE, 0});
     int rc = fx_run(&f, &c);
     arena_close(&a);
     return rc;
@@ -268,6 +269,18 @@ static void test_restore_fences_only_a_paired_cluster(void **state)
     arena_close(&a);
 }
 
+static void test_restore_ends_the_lineage_of_a_removed_domain(void **state)
+{
+    (void)state;
+    give_away();
+    OK(change(OWNERSHIP_PURGE));
+    fx_upkeep(&f);
+    OK(change(OWNERSHIP_RECEIVE) || change(OWNERSHIP_ACTIVATE)); /* without data, as after domain remove */
+    assert_int_equal(record().lineage, MOVE);
+    OK(store_renew(f.s, f.time_ms / 1000 + 1, 1));
+    assert_int_equal(record().lineage, 0);
+}
+
 /* The route after the owner has reported that it lacks the domain, at that epoch. */
 static uint64_t route_after_denial(uint64_t epoch)
 {
@@ -310,11 +323,23 @@ static enum ownership_verdict expired_review(struct ownership *copy, struct owne
     }
 }
 
+/* The outdated owner offers the domain before the copy has been reviewed. */
+static void next_move_check(struct ownership copy, struct ownership owner)
+{
+    struct ownership_change c;
+    struct ownership_move m = {MOVE + 1, PEER, PEER + 1, owner, .target = &copy};
+    m.source.state = OWNERSHIP_HERE;
+    assert_int_equal(ownership_move_next(&m, &c), OWNERSHIP_STEP_SOURCE);
+    OK(ownership_transition(&m.source, &c));
+    assert_int_equal(ownership_move_next(&m, &c), OWNERSHIP_STEP_WAIT);
+    assert_int_equal(expired_review(&copy, m.source), OWNERSHIP_KEPT);
+}
+
 static void test_only_a_copy_that_the_owner_has_expires(void **state)
 {
     (void)state;
-    const struct ownership moved = {.state = OWNERSHIP_RETAINED, .epoch = 6, .peer = PEER, .move = MOVE};
-    const struct ownership owner = {.state = OWNERSHIP_HERE, .epoch = 6, .peer = PEER + 1, .move = MOVE};
+    const struct ownership moved = {.state = OWNERSHIP_RETAINED, .epoch = 6, .peer = PEER, .move = MOVE, .lineage = MOVE};
+    const struct ownership owner = {.state = OWNERSHIP_HERE, .epoch = 6, .peer = PEER + 1, .move = MOVE, .lineage = MOVE};
     struct ownership copy = moved, released = {.state = OWNERSHIP_HERE}, outdated[] = {owner, owner, moved};
     assert_int_equal(expired_review(&copy, owner), OWNERSHIP_AGREED);
     assert_int_equal(copy.state, OWNERSHIP_PURGING);
@@ -328,7 +353,21 @@ static void test_only_a_copy_that_the_owner_has_expires(void **state)
         copy = moved;
         assert_int_equal(expired_review(&copy, outdated[i]), OWNERSHIP_KEPT);
         assert_int_equal(expired_review(&copy, owner), OWNERSHIP_KEPT);
+        next_move_check(moved, outdated[i]);
     }
+}
+
+static void test_confirmation_without_a_peer_ends_the_lineage(void **state)
+{
+    (void)state;
+    struct ownership_change c;
+    struct ownership_review r = {.local = {OWNERSHIP_HERE, .is_unconfirmed = true, .epoch = 2, .lineage = MOVE}};
+    assert_int_equal(ownership_review(&r, &c), OWNERSHIP_AGREED);
+    r.is_partial = true;
+    assert_int_equal(ownership_review(&r, &c), OWNERSHIP_CHANGE);
+    OK(ownership_transition(&r.local, &c));
+    assert_int_equal(r.local.lineage, 0);
+    assert_int_equal(ownership_review(&r, &c), OWNERSHIP_AGREED);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -342,8 +381,10 @@ int main(void)
         TEST(test_timed_work_waits_only_in_that_domain),
         TEST(test_work_in_steps_and_the_freeze_wait_for_each_other),
         TEST(test_restore_fences_only_a_paired_cluster),
+        TEST(test_restore_ends_the_lineage_of_a_removed_domain),
         TEST(test_lost_domain_keeps_its_route_after_the_purge),
         cmocka_unit_test(test_only_a_copy_that_the_owner_has_expires),
+        cmocka_unit_test(test_confirmation_without_a_peer_ends_the_lineage),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
