@@ -20,8 +20,11 @@ static void account_purge(struct store *s, struct account *a)
 static void domain_purge(struct store *s, struct slice domain)
 {
     struct key k;
-    for (struct slice aliases = domain_aliases(s, domain); aliases.n > 0;)
-        domain_alias_drop(s, slice_word(&aliases));
+    for (struct slice aliases = domain_aliases(s, domain); aliases.n > 0;) {
+        const struct slice alias = slice_word(&aliases);
+        batch_string_put(s, TABLE_OWNERSHIP, key_domain_setting(&k, OWNERSHIP_ALIAS, alias), domain);
+        domain_alias_drop(s, alias);
+    }
     if (domain_known(s, domain))
         domain_name_drop(s, domain);
     scripts_drop(s, (struct script_owner){.kind = SCRIPT_OWNER_DOMAIN, .domain = domain});

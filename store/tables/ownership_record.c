@@ -24,7 +24,8 @@ bool record_ownership_valid(struct slice key, struct slice value)
 {
     if (key.n <= 1)
         return slice_eq(key, SLICE_LITERAL(OWNERSHIP_UNCONFIRMED)) && record_u64_read(value, &(uint64_t){0});
-    if (key.p[0] == OWNERSHIP_WORK[0] || key.p[0] == OWNERSHIP_FREEZES[0] || key.p[0] == OWNERSHIP_PURGED[0])
+    if (key.p[0] == OWNERSHIP_WORK[0] || key.p[0] == OWNERSHIP_FREEZES[0] || key.p[0] == OWNERSHIP_PURGED[0] ||
+        key.p[0] == OWNERSHIP_ALIAS[0])
         return record_bytes_read(value, &value);
     return key.p[0] == OWNERSHIP_RECORD[0] && ownership_read(value, &(struct ownership){0});
 }

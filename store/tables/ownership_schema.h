@@ -2,6 +2,7 @@
  * STORE_FORMAT_OWNERSHIP on, and is empty in a cluster that has never been paired.
  *
  *   key           value
+ *   "a", domain   a string: it was an alias of this domain when that copy was purged
  *   "d", domain   struct ownership
  *   "f", domain   an empty string: it is frozen
  *   "p", account  an empty string: the account was purged with a copy of its domain
@@ -13,6 +14,7 @@
 #include "store/ownership.h"
 #include "store/tables/domain_schema.h"
 
+#define OWNERSHIP_ALIAS "a"
 #define OWNERSHIP_RECORD "d"
 #define OWNERSHIP_FREEZES "f"
 #define OWNERSHIP_PURGED "p"

@@ -3,7 +3,8 @@
 #include "store/pair_route.h"
 
 #include "store/domains.h"
-#include "store/ownership.h"
+#include "store/tables/ownership_schema.h"
+#include "store/views/address.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -41,6 +42,18 @@ static bool may_be_lost(struct store_view *v, struct slice domain, const struct 
                                          (!primary.cluster && primary.epoch < o->epoch));
 }
 
+/* An alias of a purged copy has no record of its own, and is lost with its primary domain. */
+static struct pair_route lost_alias_route(struct store_view *v, struct slice alias)
+{
+    struct key k;
+    struct slice primary;
+    if (!table_string(view_reader(v), TABLE_OWNERSHIP, key_domain_setting(&k, OWNERSHIP_ALIAS, alias), &primary))
+        return (struct pair_route){0};
+    const struct ownership o = store_ownership(v, primary);
+    const bool is_lost = o.state == OWNERSHIP_AWAY && may_be_lost(v, primary, &o);
+    return (struct pair_route){PAIR_REMOTE, is_lost ? o.peer : 0, o.epoch};
+}
+
 struct pair_route pair_route_find(struct store_view *v, struct slice domain)
 {
     if (domain.n == 0 || domain.n > PAIR_DOMAIN_MAX)
@@ -52,6 +65,8 @@ struct pair_route pair_route_find(struct store_view *v, struct slice domain)
     bool is_moving = o.state == OWNERSHIP_INCOMING || o.state == OWNERSHIP_SWITCHED;
     if (!cached_get(v, domain, &o, &route) || is_moving || (!route.cluster && may_be_lost(v, domain, &o)))
         route = (struct pair_route){PAIR_REMOTE, o.state == OWNERSHIP_ABSENT ? 0 : o.peer, o.epoch};
+    if (!route.cluster && store_ownership_in_use(v))
+        route = lost_alias_route(v, domain);
     return is_paired(v, route.cluster) ? route : (struct pair_route){0};
 }
 

@@ -39,6 +39,7 @@ def run(t):
     wait_route(b.cluster, LOST, "a")
     before = backup(b, t.folder("backup"))
     newer, purged = (a.cluster.add_users(1, domain)[-1] for domain in (NEWER, PURGED))
+    a.ctl("domain", "alias", "add", f"alias-{PURGED}", PURGED)
     a.ctl("domain", "add", "stays.example")
     a.ctl("alias", "add", "forward@stays.example", newer, purged)
     for domain in LOST, REMOVED, NEWER, PURGED:
@@ -64,7 +65,7 @@ def run(t):
     wait_exchange(b, "b", (a, c), "z-settled.example")
     wait_exchange(a, "a", (b, c), "z-heard.example")
     for node in a, b, c:
-        for to in user, newer, purged:
+        for to in user, newer, purged, purged.replace("@", "@alias-"):
             fails("451 4.", deliver, node, to)
         fails("550 5.7.1", deliver, node, "ann@any.example")
     deliver(a, "forward@stays.example")

@@ -19,6 +19,7 @@ MUTANTS = {
     "older-owner-unnoticed": ("ownership/review.c", "owner->epoch < r->local.epoch || ", ""),
     "adoption-unnoticed": ("ownership/transition.c", "c->action == OWNERSHIP_ADOPT || ", ""),
     "purged-domain-bounces": ("views/pair_route.c", "return ownership_is_elsewhere(o)", "return o->state == OWNERSHIP_RETAINED"),
+    "purged-alias-bounces": ("apply/ownership_upkeep.c", "OWNERSHIP_ALIAS, alias), domain", "OWNERSHIP_ALIAS, alias), alias"),
     "claim-unnoticed": ("ownership/transition.c", "OWNERSHIP_ADOPT || c->action == OWNERSHIP_CLAIM", "OWNERSHIP_ADOPT"),
     "next-move-hides-rollback": ("ownership/review.c", "owner->lineage != r->local.lineage", "!owner->lineage"),
     "offer-hides-older-epoch": ("ownership/transition.c", " || c->epoch > o->epoch", ""),

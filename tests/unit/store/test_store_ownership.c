@@ -294,6 +294,7 @@ static uint64_t route_after_denial(uint64_t epoch)
     store_view_close(&v);
     OK(fx_run(&f, &c) || store_view_open(f.s, &v));
     const uint64_t cluster = pair_route_find(v, DOMAIN).cluster;
+    assert_int_equal(pair_route_find(v, SLICE_LITERAL("alias.org")).cluster, cluster);
     store_view_close(&v);
     arena_close(&a);
     return cluster;
