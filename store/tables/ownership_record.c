@@ -4,9 +4,11 @@
 #include "store/tables/ownership_schema.h"
 
 static const struct field fields[] = {
-    U8(struct ownership, state),      U64(struct ownership, epoch),   U64(struct ownership, peer),
-    U64(struct ownership, move),      U64(struct ownership, version), U64(struct ownership, since_ms),
-    U32(struct ownership, freeze_ms), U64(struct ownership, copy), U64(struct ownership, lineage), FIELDS_END,
+    U8(struct ownership, state),      U64(struct ownership, epoch),
+    U64(struct ownership, peer),      U64(struct ownership, move),
+    U64(struct ownership, version),   U64(struct ownership, since_ms),
+    U32(struct ownership, freeze_ms), U64(struct ownership, copy),
+    U64(struct ownership, lineage),   FIELDS_END,
 };
 
 void ownership_write(struct buf *b, const struct ownership *o)

@@ -115,7 +115,9 @@ static void record_store(struct world *w, uint8_t at, struct ownership o)
                               (uint8_t)o.peer,
                               (uint8_t)o.move,
                               is_complete,
-                              o.state == OWNERSHIP_FROZEN || o.state == OWNERSHIP_SWITCHED ? (uint8_t)o.copy : 0, (uint8_t)o.lineage, has_data ? w->at[at].writes : 0};
+                              o.state == OWNERSHIP_FROZEN || o.state == OWNERSHIP_SWITCHED ? (uint8_t)o.copy : 0,
+                              (uint8_t)o.lineage,
+                              has_data ? w->at[at].writes : 0};
     if (w->movers[at].equal_version)
         w->movers[at].equal_version = o.state == OWNERSHIP_LEAVING || o.state == OWNERSHIP_FROZEN ? OUTDATED : 0;
     if (w->stalled.cluster == at)
@@ -154,7 +156,10 @@ static struct leader message(uint8_t to, struct ownership_change c, uint8_t vers
                            .version = version ? version : CURRENT,
                            .action = (uint8_t)c.action,
                            .is_remote = !version,
-                           .read = {.epoch = (uint8_t)c.epoch, .peer = (uint8_t)c.peer, .move = (uint8_t)c.move, .lineage = c.action == OWNERSHIP_RECEIVE ? (uint8_t)c.version : 0}};
+                           .read = {.epoch = (uint8_t)c.epoch,
+                                    .peer = (uint8_t)c.peer,
+                                    .move = (uint8_t)c.move,
+                                    .lineage = c.action == OWNERSHIP_RECEIVE ? (uint8_t)c.version : 0}};
 }
 
 static struct leader leader_of(const struct world *w, uint8_t at)

@@ -123,7 +123,8 @@ static void decision_run(struct pair_job *job, void *arg)
     struct admin_call *c = order.call;
     char text[ADMIN_ADDRESS_MAX];
     struct ownership_answer answers[PAIR_PEERS_MAX];
-    struct decision d = {.domain = domain_of(c, text), .is_forced = json_is_true(json_object_get(c->request.args, "force"))};
+    struct decision d = {.domain = domain_of(c, text),
+                         .is_forced = json_is_true(json_object_get(c->request.args, "force"))};
     int rc = ownership_ask(job, d.domain, answers, &d.review);
     if (rc)
         admin_fail(c, rc, "see: mailctl status", "cannot read the domain's ownership: %s", err_text(rc));

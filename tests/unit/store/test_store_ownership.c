@@ -339,8 +339,10 @@ static void next_move_check(struct ownership copy, struct ownership owner)
 static void test_only_a_copy_that_the_owner_has_expires(void **state)
 {
     (void)state;
-    const struct ownership moved = {.state = OWNERSHIP_RETAINED, .epoch = 6, .peer = PEER, .move = MOVE, .lineage = MOVE};
-    const struct ownership owner = {.state = OWNERSHIP_HERE, .epoch = 6, .peer = PEER + 1, .move = MOVE, .lineage = MOVE};
+    const struct ownership moved = {
+        .state = OWNERSHIP_RETAINED, .epoch = 6, .peer = PEER, .move = MOVE, .lineage = MOVE};
+    const struct ownership owner = {
+        .state = OWNERSHIP_HERE, .epoch = 6, .peer = PEER + 1, .move = MOVE, .lineage = MOVE};
     struct ownership copy = moved, released = {.state = OWNERSHIP_HERE}, outdated[] = {owner, owner, moved};
     assert_int_equal(expired_review(&copy, owner), OWNERSHIP_AGREED);
     assert_int_equal(copy.state, OWNERSHIP_PURGING);
