@@ -311,6 +311,19 @@ static bool next_restore(void *arg, const struct store_account *was)
     return r->status == 0;
 }
 
+static int owner_check(struct restoring *r)
+{
+    struct store_view *v;
+    int rc = live_view_open(r, &v);
+    if (rc)
+        return rc;
+    if (store_domain_is_elsewhere(v, r->domain))
+        rc = err_set(r->e, ERR_INVALID, "this cluster has given %s up: run the restore at its owner",
+                     r->o->retained_domain);
+    store_view_close(&v);
+    return rc;
+}
+
 /* A restore point in which the domain is still served lacks the mail that arrived until its release. */
 static int retained_copy_show(struct restoring *r)
 {
@@ -323,7 +336,7 @@ static int retained_copy_show(struct restoring *r)
             backup_point(r->backup)->name, r->o->retained_domain);
     store_view_show_copies(v);
     r->domain = store_domain_primary(v, name);
-    return 0;
+    return owner_check(r);
 }
 
 static int accounts_restore(struct restoring *r, struct services *s)

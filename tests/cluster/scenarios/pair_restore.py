@@ -196,6 +196,7 @@ class Scenario:
 
         fails("no retained copy", self.b.ctl, "restore", *early, "--retained-domain", DOMAIN)
         merge = "restore", *backup(self.a, early[0]), "--retained-domain", DOMAIN.upper()
+        fails("at its owner", self.a.ctl, *merge)
         r = self.b.ctl(*merge, *since, ok=False)
         check(r.returncode == 1 and all(f"Skipped {user}" in r.stdout + r.stderr for user in (REMOVED, TWICE)), r)
         check(bodies(self.b, self.user) == expected[self.user], "--since leaves out new mail")
