@@ -314,12 +314,13 @@ static void test_lost_domain_keeps_its_route_after_the_purge(void **state)
 static enum ownership_verdict expired_review(struct ownership *copy, struct ownership owner)
 {
     const struct ownership_answer answer = {PEER, true, owner};
-    for (;;) {
+    for (unsigned changes = 0;; changes++) {
         struct ownership_change c;
         const struct ownership_review r = {PEER + 1, *copy, &answer, 1, .is_expired = true};
         const enum ownership_verdict verdict = ownership_review(&r, &c);
         if (verdict != OWNERSHIP_CHANGE)
             return verdict;
+        assert_int_equal(changes, 0);
         OK(ownership_transition(copy, &c));
     }
 }
