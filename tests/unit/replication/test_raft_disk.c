@@ -50,7 +50,7 @@ int ftruncate64(int fd, off64_t size) /* libuv's */
 int unlink(const char *name)
 {
     if (!atomic_load(&unlink_fails) || !strstr(name, "/0000"))
-        return (int)syscall(SYS_unlink, name);
+        return (int)syscall(SYS_unlinkat, AT_FDCWD, name, 0);
     errno = EIO;
     return -1;
 }
