@@ -10,11 +10,12 @@ from systems import TOP, Builder, own_release
 
 # Each ends by comparing the replicas' digests.
 SCENARIOS = ["undelete", "sieve-delivery"]
-SHIM = "aarch64-linux-gnu-gcc -D_GNU_SOURCE -Wall -Werror -shared -fPIC -o build/aio_shim.so tests/package/aio_shim.c"
+SHIM = "aarch64-linux-gnu-gcc -D_GNU_SOURCE -Wall -Werror -shared -fPIC -o build/qemu_shim.so tests/package/qemu_shim.c"
 # qemu is slow with mappings as large as the disk, or fails them. The store adapts to a smaller address space.
-QEMU = "export QEMU_RESERVED_VA=24G QEMU_SET_ENV=LD_PRELOAD={source}/build/aio_shim.so\n"
+QEMU = "export QEMU_RESERVED_VA=24G QEMU_SET_ENV=LD_PRELOAD={source}/build/qemu_shim.so\n"
 # Tests start programs of their own. A new user namespace has its own binfmt_misc (Linux 6.7), so the machine's stays as it is.
 UNIT = r"""cmake --build build/arm64 --target $(ls tests/unit/*/test_*.c | xargs basename -s .c)
+echo 127.0.0.1 localhost >/etc/hosts
 unshare --map-root-user --mount --net sh -ec '
     ip link set lo up
     mount -t binfmt_misc none /mnt

@@ -3,6 +3,7 @@
 #include "node/sandbox/sandbox.h"
 
 #include "base/clock.h"
+#include "tests/unit/node/support_sandbox.h"
 #include "tests/unit/support_folder.h"
 
 #include <setjmp.h>
@@ -69,6 +70,7 @@ static int run(const char *ending, unsigned wait_ms, struct buf *out)
 
 static void test_can(void **state)
 {
+    sandbox_require();
     static const struct {
         const char *ending, *says;
     } rows[] = {
@@ -94,6 +96,7 @@ static void test_can(void **state)
 /* Nothing of what it wrote is kept. */
 static void test_stopped(void **state)
 {
+    sandbox_require();
     static const char *const endings[] = {"fail", "hang", "closed", "flood"};
     (void)state;
     for (size_t i = 0; i < sizeof endings / sizeof endings[0]; i++) {
@@ -114,6 +117,7 @@ static bool is_stopped(void *arg)
 /* The node does not wait for it when it ends. */
 static void test_canceled(void **state)
 {
+    sandbox_require();
     struct buf out = {0};
     struct convert c = {
         .program = path_in(dir, "convert"), .in = convert_open(), .end_ms = INT64_MAX, .stopped = is_stopped};

@@ -12,6 +12,7 @@
 #include "protocol/fts/document.h"
 #include "protocol/mime/summary.h"
 #include "protocol/report/summary.h"
+#include "tests/unit/node/support_sandbox.h"
 
 #include <dlfcn.h>
 #include <errno.h>
@@ -165,6 +166,7 @@ static void test_every_charset(void **state)
 
 static void test_confined(void **state)
 {
+    sandbox_require();
     (void)state;
     dup2(STDERR_FILENO, INHERITED_FD);
     expect_same_as_here("koi8-probe", 1);
@@ -195,6 +197,7 @@ static void test_input_in_pieces(void **state)
 
 static void test_a_failure_costs_one_job(void **state)
 {
+    sandbox_require();
     static const struct {
         const char *charset, *reason;
         unsigned cpu_ms;

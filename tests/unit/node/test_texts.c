@@ -12,6 +12,7 @@
 #include "node/search/indexer.h"
 #include "protocol/mime/summary.h"
 #include "store/tiering.h"
+#include "tests/unit/node/support_sandbox.h"
 #include "tests/unit/store/support_blob.h"
 #include "tests/unit/store/support_state.h"
 
@@ -364,6 +365,7 @@ static void convert(struct bench *b, const char *script, unsigned wait_ms)
 /* Each attachment once, whatever becomes of the converter; another program makes all anew; what is expunged goes. */
 static void test_attachments(void **state)
 {
+    sandbox_require();
     struct bench *b = *state;
     static const char loud[] =
         "#!/bin/sh\ncase $2 in txt) tr a-z A-Z;; hang) sleep 9;; bad) echo half; exit 1;; esac\n";
@@ -464,6 +466,7 @@ static void bucket_get(struct cold_source *c, struct body_get *g, uint64_t accou
 
 static void test_cold_attachments(void **state)
 {
+    sandbox_require();
     struct bench *b = *state;
     struct cold_source bucket = {.get = bucket_get};
     struct body_hash old = append_message(b, b->inbox, cold_message, false), new = attach(b, "b.txt", "new");

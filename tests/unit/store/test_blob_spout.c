@@ -1,10 +1,12 @@
 /* Writes around the page cache, and reads that take only what is in it. */
 #include "tests/unit/store/support_blob.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/vfs.h>
 #include <linux/magic.h>
 #include <signal.h>
@@ -149,6 +151,8 @@ static void what_is_damaged_is_not_at_hand(void **state)
 {
     struct blob_bench *t = *state;
     struct segment *s;
+    if (syscall(SYS_preadv2, -1, NULL, 0, 0, 0, 0) < 0 && errno == ENOSYS) /* as under qemu-user */
+        skip();
     blob_bench_open(t);
     assert_false(at_hand(t, 1));
     assert_int_equal(blob_bench_append(t, 1, 3), 0);

@@ -1,11 +1,9 @@
-/* Many appenders, readers, a collector and stats at the same time; run under the thread sanitizer too. Tells the speed.
- */
+/* Many appenders, readers, a collector and stats at the same time; run under the thread sanitizer too. */
 #include "tests/unit/store/support_blob.h"
-
-#include "base/clock.h"
 
 #include <stdatomic.h>
 #include <stdlib.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 enum { WRITERS = 3, READERS = 3, EACH = 300, OUTSTANDING = 64 };
@@ -150,25 +148,31 @@ static void flow_done(struct task *task)
         flow_next(f);
 }
 
+static atomic_uint sync_delay_us;
+
+int fdatasync(int fd)
+{
+    usleep(sync_delay_us);
+    return (int)syscall(SYS_fdatasync, fd);
+}
+
 static void many_share_a_sync(void **state)
 {
     struct blob_bench *t = *state;
-    const char *count = getenv("BLOB_TEST_APPENDS");
-    unsigned total = count ? (unsigned)atoi(count) : 2000, left = total, flying = 0;
+    unsigned total = 2000, left = total, flying = 0;
     uint64_t made = 0;
     t->o.segment_bytes = 0;
     blob_bench_open(t);
     struct flow flow[OUTSTANDING];
-    int64_t from = clock_steady_ms();
+    sync_delay_us = 20000; /* longer than several appends take, even on an emulated processor */
     for (unsigned i = 0; i < OUTSTANDING; i++) {
         flow[i] = (struct flow){{.task.run = flow_done, .home = &t->home}, t->log, &left, &flying, &made};
         flow_next(&flow[i]);
     }
     blob_bench_wait(t, &flying);
-    int64_t ms = clock_steady_ms() - from;
+    sync_delay_us = 0;
     struct blob_stats st;
     blob_stats(t->log, &st);
-    print_message("%u appends of 4 KB in %lld ms, %llu syncs\n", total, (long long)ms, (unsigned long long)st.syncs);
     assert_int_equal(st.appends, total);
     assert_true(st.syncs < total / 4);
 }

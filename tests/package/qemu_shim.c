@@ -6,6 +6,7 @@
 #include <linux/aio_abi.h>
 #include <stdarg.h>
 #include <sys/eventfd.h>
+#include <sys/prctl.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
 #include <unistd.h>
@@ -53,4 +54,16 @@ long syscall(long sysno, ...)
         return events_get(w[0], w[2].number, w[3].pointer);
     long (*real)(long, ...) = (long (*)(long, ...))dlsym(RTLD_NEXT, "syscall");
     return real(sysno, w[0].number, w[1].number, w[2].number, w[3].number, w[4].number, w[5].number);
+}
+
+/* qemu-user has no seccomp either. Filters are accepted without effect, so that the parsers run; tests of confinement are skipped. */
+int prctl(int option, ...)
+{
+    long w[4];
+    va_list arguments;
+    va_start(arguments, option);
+    for (size_t i = 0; i < sizeof w / sizeof *w; i++)
+        w[i] = va_arg(arguments, long);
+    va_end(arguments);
+    return option == PR_SET_SECCOMP ? 0 : (int)syscall(SYS_prctl, option, w[0], w[1], w[2], w[3], 0);
 }
