@@ -31,14 +31,14 @@ static void scans_check(const uint8_t *p, size_t n)
 static void pairs_check(const char *line, size_t n)
 {
     static const uint8_t special[] = {0, '\t', '\n', '\r', '.', 0x80};
-    const size_t width = strlen(line);
+    const size_t width = strlen(line), kinds = sizeof special;
     uint8_t *p = mem_alloc(n);
     for (size_t at = 0; at + 1 < n; at++) {
         for (size_t i = 0; i < n; i++)
             p[i] = (uint8_t)line[i % width];
-        for (size_t pair = 0; pair < sizeof special * sizeof special; pair++) {
-            p[at] = special[pair / sizeof special];
-            p[at + 1] = special[pair % sizeof special];
+        for (size_t pair = 0; pair < kinds * kinds; pair++) {
+            p[at] = special[pair / kinds];
+            p[at + 1] = special[pair % kinds];
             scans_check(p, n);
         }
     }
