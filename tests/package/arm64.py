@@ -14,13 +14,14 @@ SHIM = "aarch64-linux-gnu-gcc -D_GNU_SOURCE -Wall -Werror -shared -fPIC -o build
 # qemu is slow with mappings as large as the disk, or fails them. The store adapts to a smaller address space.
 QEMU = "export QEMU_RESERVED_VA=24G QEMU_SET_ENV=LD_PRELOAD={source}/build/qemu_shim.so\n"
 # Tests start programs of their own. A new user namespace has its own binfmt_misc (Linux 6.7), so the machine's stays as it is.
+# It has only one user, so the tests run as an ordinary one: as root they would try to switch users.
 UNIT = r"""cmake --build build/arm64 --target $(ls tests/unit/*/test_*.c | xargs basename -s .c)
 echo 127.0.0.1 localhost >/etc/hosts
 unshare --map-root-user --mount --net sh -ec '
     ip link set lo up
     mount -t binfmt_misc none /mnt
     grep ^: /usr/lib/binfmt.d/qemu-aarch64.conf >/mnt/register
-    tests/suite/unit build/arm64 $(nproc) "base|protocol|store|io|replication|node|ctl"' """
+    unshare --map-user=1000 --map-group=1000 tests/suite/unit build/arm64 $(nproc) "base|protocol|store|io|replication|node|ctl"' """
 LAUNCHER = """case $3 in
 */node3/maild.conf) shift; touch "$0.used"; exec qemu-aarch64 -L {layer}/upper/usr {source}/build/arm64/maild "$@" ;;
 *) exec "$@" ;;
@@ -41,7 +42,7 @@ def mixed_cluster(folder, builder):
 def main(folder):
     builder = Builder(own_release(), "arm64")
     print(*(path.name for path in builder.packages()), flush=True)
-    builder.run(f"apt-get install -y --no-install-recommends qemu-user-static; {SHIM}")
+    builder.run(f"apt-get install -y --no-install-recommends qemu-user-static lz4 zstd; {SHIM}")
     network_leave()
     mixed_cluster(folder, builder)
     print(builder.run(QEMU.format(source="/merlion") + UNIT))
