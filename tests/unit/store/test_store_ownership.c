@@ -366,6 +366,7 @@ static void test_confirmation_without_a_peer_ends_the_lineage(void **state)
     (void)state;
     struct ownership_change c;
     struct ownership_review r = {.local = {OWNERSHIP_HERE, .is_unconfirmed = true, .epoch = 2, .lineage = MOVE}};
+    r.answers = &(struct ownership_answer){0}; /* none, but not NULL */
     assert_int_equal(ownership_review(&r, &c), OWNERSHIP_AGREED);
     r.is_partial = true;
     assert_int_equal(ownership_review(&r, &c), OWNERSHIP_CHANGE);
