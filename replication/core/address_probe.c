@@ -22,7 +22,7 @@ struct probe {
     struct stream *stream;
     const struct link_identity *id;
     const char *address;
-    bool accepted, found;
+    bool accepted, found, timed_out;
 };
 
 static void finish(struct probe *p)
@@ -34,7 +34,9 @@ static void finish(struct probe *p)
 
 static void handshake_late(uv_timer_t *t)
 {
-    finish(t->data);
+    struct probe *p = t->data;
+    p->timed_out = true;
+    finish(p);
 }
 
 static void connect_late(uv_timer_t *t)
@@ -77,25 +79,33 @@ static void on_closed(void *arg, int status, const char *why)
     finish(arg);
 }
 
-static bool probe_once(const struct link_identity *id, const char *address)
+enum outcome { ABSENT, CLOSED, FOUND };
+
+static enum outcome probe_once(const struct link_identity *id, const char *address)
 {
     static const struct stream_events events = {.read = on_read, .tls_ready = on_tls_ready, .closed = on_closed};
     struct probe p = {.id = id, .address = address};
     if (loop_init(&p.loop, "probe") != 0)
-        return false; /* the core's loop fails next, and reports it */
+        return ABSENT; /* the core's loop fails next, and reports it */
     uv_timer_init(&p.loop.uv, &p.timer);
     p.timer.data = &p;
     uv_timer_start(&p.timer, connect_late, CONNECT_MS, 0);
     p.stream = stream_connect(&p.loop.uv, address, NULL, NULL, &events, &p, connected);
     loop_run(&p.loop);
     loop_close(&p.loop);
-    return p.found;
+    return p.found ? FOUND : p.accepted && !p.timed_out ? CLOSED : ABSENT;
 }
 
 bool address_probe(const struct link_identity *id, const char *address, bool moving)
 {
     int64_t until_ms = clock_steady_ms() + MOVE_MS;
-    while (!probe_once(id, address)) {
+    bool is_extended = false;
+    for (enum outcome last; (last = probe_once(id, address)) != FOUND;) {
+        /* A paused original may drop the connection when it resumes or is restarted, so the wait begins again. */
+        if (last == CLOSED && !is_extended) {
+            until_ms = clock_steady_ms() + MOVE_MS;
+            is_extended = true;
+        }
         if (!moving || clock_steady_ms() >= until_ms)
             return false;
         usleep(RETRY_MS * 1000);

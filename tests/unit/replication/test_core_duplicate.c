@@ -2,6 +2,7 @@
 #include "replication/identity/identity.h"
 #include "tests/unit/replication/support_nodes.h"
 
+#include <netinet/in.h>
 #include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
@@ -107,6 +108,34 @@ static void paused_member_is_not_displaced(void **state)
     original_is_unharmed(1, 3);
 }
 
+/* In place of the original, a listener drops the first connection after the wait of a node that moves. */
+static void late_close_is_probed_again(void **state)
+{
+    (void)state;
+    cluster_first(&c);
+    copy(0);
+    cluster_kill(&c, 0);
+    const struct sockaddr_in address = {
+        .sin_family = AF_INET, .sin_port = htons((uint16_t)c.port), .sin_addr = {htonl(INADDR_LOOPBACK)}};
+    const int listener = socket(AF_INET, SOCK_STREAM, 0);
+    assert_int_equal(setsockopt(listener, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int)), 0);
+    assert_int_equal(bind(listener, (const struct sockaddr *)&address, sizeof address), 0);
+    assert_int_equal(listen(listener, 1), 0);
+    const pid_t pid = fork();
+    if (pid == 0) {
+        alarm(30);
+        const int first = accept(listener, NULL, NULL);
+        nap(3500);
+        close(first);
+        _exit(accept(listener, NULL, NULL) < 0);
+    }
+    close(listener);
+    assert_true(cluster_start(&c, COPY));
+    int status;
+    assert_int_equal(waitpid(pid, &status, 0), pid);
+    assert_int_equal(status, 0);
+}
+
 static void stopped_member_moves(void **state)
 {
     (void)state;
@@ -126,9 +155,8 @@ static void stopped_member_moves(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        CLUSTER_TEST(members_reject_a_copy, &c),
-        CLUSTER_TEST(copy_of_the_only_member_finds_it, &c),
-        CLUSTER_TEST(paused_member_is_not_displaced, &c),
+        CLUSTER_TEST(members_reject_a_copy, &c),          CLUSTER_TEST(copy_of_the_only_member_finds_it, &c),
+        CLUSTER_TEST(paused_member_is_not_displaced, &c), CLUSTER_TEST(late_close_is_probed_again, &c),
         CLUSTER_TEST(stopped_member_moves, &c),
     };
     cluster_tests_filter();
