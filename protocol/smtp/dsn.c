@@ -25,14 +25,6 @@ struct writer {
     char boundary[192];
 };
 
-static bool is_ascii(struct slice s)
-{
-    for (size_t i = 0; i < s.n; i++)
-        if (s.p[i] >= 0x80)
-            return false;
-    return true;
-}
-
 /* ---- text that others wrote ---- */
 
 /* On one line, printable; octets above 127 only as valid UTF-8 and when the notice may hold it. */
@@ -269,7 +261,7 @@ static void recipient_field_put(const struct writer *w, const char *name, struct
 {
     struct buf typed = {0};
 
-    buf_append_str(&typed, is_ascii(address) ? "rfc822;" : "utf-8;");
+    buf_append_str(&typed, idn_is_ascii(address) ? "rfc822;" : "utf-8;");
     buf_append_slice(&typed, address);
     typed_address_put(w, name, buf_slice(&typed));
     buf_close(&typed);
@@ -392,10 +384,10 @@ bool dsn_is_full(const struct dsn *d)
 
 bool dsn_needs_utf8(const struct dsn *d, bool smtputf8)
 {
-    bool needs = !is_ascii(d->to) || (smtputf8 && !is_ascii(original_header(d)));
+    bool needs = !idn_is_ascii(d->to) || (smtputf8 && !idn_is_ascii(original_header(d)));
 
     for (size_t i = 0; i < d->n && !needs; i++)
-        needs = !is_ascii(d->recipients[i].address) || !is_ascii(d->recipients[i].alias);
+        needs = !idn_is_ascii(d->recipients[i].address) || !idn_is_ascii(d->recipients[i].alias);
     return needs;
 }
 
@@ -404,7 +396,7 @@ void dsn_write(const struct dsn *d, struct buf *out)
     struct writer w = {.dsn = d, .out = out};
 
     w.full = dsn_is_full(d);
-    w.eight_original = !is_ascii(w.full ? d->original : original_header(d));
+    w.eight_original = !idn_is_ascii(w.full ? d->original : original_header(d));
     boundary_make(&w);
     header_put(&w);
     person_part_put(&w);

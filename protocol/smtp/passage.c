@@ -9,6 +9,7 @@
 #include "protocol/smtp/internal.h"
 
 #include "protocol/backend_mailbox.h"
+#include "protocol/mime/line_scan.h"
 #include "protocol/mime/summary.h"
 #include "protocol/mime/text.h"
 
@@ -65,14 +66,6 @@ static void trace_add(struct smtp *m, struct slice results, struct buf *out)
     smtp_passage_received(m, out);
 }
 
-static bool has_eight(struct slice s)
-{
-    for (size_t i = 0; i < s.n; i++)
-        if (s.p[i] >= 0x80)
-            return true;
-    return false;
-}
-
 /* ---- handing on ---- */
 
 static void room(void *arg)
@@ -110,7 +103,7 @@ void smtp_passage_front(struct smtp *m, struct slice results)
         smtp_check_header(m, header, &front);
     m->passage.verdict = smtp_sender_verdict(m);
     verdict_header_filtered(&m->passage.verdict, smtp_passage_shown(m), buf_slice(&front));
-    m->eight = has_eight(slice_from(buf_slice(&front), m->skip)); /* a filter's fields may have some */
+    m->eight = line_scan_has_8bit(slice_from(buf_slice(&front), m->skip)); /* a filter's fields may have some */
     m->session.backend->delivery->body_front(m->passage.in, buf_slice(&front), came);
     smtp_passage_convert(m, m->passage.in, 0, buf_len(&front));
     if (smtp_is_submission(m)) {
@@ -163,7 +156,7 @@ static void body_begin(struct smtp *m)
     size_t trace = buf_len(&header);
     if (smtp_is_submission(m)) /* RFC 6409 8: nobody else completes a message */
         smtp_submission_complete(m, content, &header);
-    m->eight = has_eight(slice_from(buf_slice(&header), m->skip));
+    m->eight = line_scan_has_8bit(slice_from(buf_slice(&header), m->skip));
     m->ours = (unsigned)buf_len(&header);
     if (smtp_is_submission(m))
         buf_consume(&m->content.body, smtp_submission_header(m, content, &header));

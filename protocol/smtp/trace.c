@@ -2,6 +2,7 @@
 
 #include "base/hash.h"
 #include "protocol/mime/date.h"
+#include "protocol/mime/line_scan.h"
 #include "protocol/mime/text.h"
 
 #include <inttypes.h>
@@ -41,14 +42,6 @@ static void helo_write(const char *helo, struct buf *out)
     }
 }
 
-static bool is_ascii(const char *s)
-{
-    for (; *s; s++)
-        if ((uint8_t)*s >= 0x80)
-            return false;
-    return true;
-}
-
 void smtp_received_write(const struct smtp_trace *t, struct buf *out)
 {
     const struct session_peer *peer = t->peer;
@@ -60,7 +53,7 @@ void smtp_received_write(const struct smtp_trace *t, struct buf *out)
     if (peer->tls && peer->tls_version[0])
         buf_printf(out, "\r\n\t(using %s with cipher %s)", peer->tls_version, peer->tls_cipher);
     buf_printf(out, "\r\n\tby %s (Merlion) with %s id %s", peer->local_name, t->with, t->id);
-    if (t->for_only && is_ascii(t->for_only))
+    if (t->for_only && !line_scan_has_8bit(slice_str(t->for_only)))
         buf_printf(out, "\r\n\tfor <%s>", t->for_only);
     buf_append_str(out, ";\r\n\t");
     mime_date_write(t->now_ms, 0, out);
