@@ -102,8 +102,8 @@ static void options_write(struct buf *out)
                   "(default 300)\n"
                   "  --time-zone ZONE    print and take times in this zone: Asia/Singapore, +08:00, UTC or local "
                   "(default: print them in the zone of the setting time_zone, and take them in UTC)\n"
-                  "  --preview           show what the command would destroy and whom it would lock out, and change "
-                  "nothing\n"
+                  "  --preview           where a command supports it: show what it would destroy and whom it would "
+                  "lock out, and change nothing\n"
                   "  --yes, -y           do not ask for confirmation\n"
                   "  --help, -h          show help for the command, with examples\n"
                   "  --version           print mailctl's version\n"),
