@@ -11,6 +11,7 @@
 #include "protocol/mime/opaque.h"
 #include "protocol/mime/summary.h"
 #include "protocol/mime/verdict.h"
+#include "store/address.h"
 #include "store/domains.h"
 #include "store/hidden.h"
 #include "store/ownership.h"
@@ -156,11 +157,6 @@ static bool is_over_quota(int rc)
     return rc == ERR_QUOTA || rc == ERR_MESSAGES;
 }
 
-static struct slice domain_of(const struct store_account *a)
-{
-    return slice_from(a->address, slice_find(a->address, '@') + 1);
-}
-
 static int live_view_open(struct restoring *r, struct store_view **v_r)
 {
     int rc = store_view_open(r->live, v_r);
@@ -177,7 +173,7 @@ static int destination_find(struct restoring *r, const struct store_account *was
     int rc = live_view_open(r, &v);
     if (rc)
         return rc;
-    if (store_domain_is_elsewhere(v, domain_of(was))) {
+    if (store_domain_is_elsewhere(v, address_domain(was->address))) {
         store_view_close(&v);
         return err_set(r->e, ERR_CONFLICT, "%.*s has moved to another cluster: restore it there", (int)was->address.n,
                        (const char *)was->address.p);
@@ -191,6 +187,20 @@ static int destination_find(struct restoring *r, const struct store_account *was
                    *account_r ? "a different account than in the backup"
                    : now.id   ? "the unfinished restore of a different account"
                               : "an alias");
+}
+
+static int unmerged_count(struct restoring *r, const struct store_account *was, uint64_t account)
+{
+    struct store_view *v;
+    struct store_account now;
+    int rc = live_view_open(r, &v);
+    if (rc)
+        return rc;
+    rc = store_account_get(v, account, &now);
+    if (rc == 0)
+        merge_check(r->scratch.view, was, v, &now, &r->result->unmerged);
+    store_view_close(&v);
+    return rc ? err_set(r->e, rc, "%.*s was removed meanwhile", (int)was->address.n, (const char *)was->address.p) : 0;
 }
 
 static int account_restore(struct restoring *r, const struct store_account *was, uint64_t account)
@@ -212,8 +222,9 @@ static int account_restore(struct restoring *r, const struct store_account *was,
                 (const char *)was->address.p);
     r->result->account_made |= r->transfer.activated;
     r->result->unfinished |= !account && r->transfer.load.account && !r->transfer.activated;
+    account = r->transfer.load.account;
     account_transfer_close(&r->transfer);
-    return rc;
+    return rc || !o->retained_domain || o->mailbox || o->message ? rc : unmerged_count(r, was, account);
 }
 
 /* The backup may be older than the rename of the domain, which has left its old name as a domain alias. */
@@ -256,7 +267,7 @@ static int source_find(struct restoring *r, struct store_account *was_r, uint64_
     if (rc)
         rc = spelling_find(r, v, was_r);
     store_view_close(&v);
-    if (rc == 0 && r->domain.n && !slice_eq(domain_of(was_r), r->domain))
+    if (rc == 0 && r->domain.n && !slice_eq(address_domain(was_r->address), r->domain))
         return err_set(r->e, ERR_INVALID, "%s is not a user of %s", r->o->account, r->o->retained_domain);
     if (rc == 0 && !store_account_is_hidden(r->scratch.view, was_r->id))
         return 0;

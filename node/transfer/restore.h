@@ -6,6 +6,7 @@
 #include "node/backup/losses.h"
 #include "node/backup/scratch.h"
 #include "node/runtime/services.h"
+#include "node/transfer/merge_check.h"
 #include "store/account_load.h"
 #include "store/backup.h"
 
@@ -38,6 +39,7 @@ struct restore_result {
     uint64_t repaired;        /* bodies that were missing or corrupt in the cluster */
     uint64_t subfolders_left; /* mailboxes below o->mailbox that were not asked for */
     struct losses losses;
+    struct unmerged unmerged; /* with retained_domain, unless a mailbox or a message is selected */
     bool account_made;
     bool unfinished;     /* an account was created, and not activated */
     bool salvaged;       /* something was not at its place in the backup, but elsewhere */

@@ -177,9 +177,12 @@ static int booking_flush(struct account_load *l)
 static int item_load(struct account_load *l, const struct content *in)
 {
     struct dav_load *d = l->dav;
-    if ((!l->is_new && in->item.modified_ms < l->since_ms) ||
-        (d->existed && dav_restore_is_present(l->view, &d->to.collection, &in->item, !l->is_new)))
+    if (d->existed && dav_restore_is_present(l->view, &d->to.collection, &in->item, !l->is_new))
         return 0;
+    if (!l->is_new && in->item.modified_ms < l->since_ms) {
+        l->totals->older_items++;
+        return 0;
+    }
     int rc = collection_ensure(l);
     if (rc || !load_view(l))
         return rc ? rc : ERR_UNAVAILABLE;

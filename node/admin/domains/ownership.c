@@ -43,7 +43,7 @@ struct decision {
     struct store_view *view;
     struct slice domain;
     struct ownership_review review;
-    bool is_forced;
+    bool is_forced, ignores_hold;
     struct ownership_change change;
     struct err_detail why;
 };
@@ -100,10 +100,14 @@ static int purge_decide(struct decision *d)
     const enum ownership_verdict verdict = ownership_review(&d->review, &d->change);
     const bool is_safe = verdict == OWNERSHIP_CHANGE && d->change.action == OWNERSHIP_PURGE;
     d->change.action = OWNERSHIP_PURGE;
-    if (is_safe || d->is_forced || local->state != OWNERSHIP_RETAINED)
+    if (is_safe || local->state != OWNERSHIP_RETAINED)
         return 0;
-    if (ownership_may_have_diverged(local) && copy_has_hold(d)) /* a move takes held mail along */
-        return refuse_for(d, ERR_CONFLICT, local->peer, "may lack mail that is on legal hold in this copy");
+    if (!d->ignores_hold && (d->is_forced || ownership_may_have_diverged(local)) && copy_has_hold(d))
+        return refuse_for(
+            d, ERR_CONFLICT, local->peer,
+            "may lack mail that is on legal hold in this copy: keep a backup of it, and add --force --ignore-hold");
+    if (d->is_forced)
+        return 0;
     if (verdict == OWNERSHIP_KEPT && ownership_may_have_diverged(local))
         return refuse_for(d, ERR_CONFLICT, local->peer,
                           "may lack mail that this copy has: merge it there with mailctl restore --retained-domain. "
@@ -124,7 +128,8 @@ static void decision_run(struct pair_job *job, void *arg)
     char text[ADMIN_ADDRESS_MAX];
     struct ownership_answer answers[PAIR_PEERS_MAX];
     struct decision d = {.domain = domain_of(c, text),
-                         .is_forced = json_is_true(json_object_get(c->request.args, "force"))};
+                         .is_forced = json_is_true(json_object_get(c->request.args, "force")),
+                         .ignores_hold = json_is_true(json_object_get(c->request.args, "ignore_hold"))};
     int rc = ownership_ask(job, d.domain, answers, &d.review);
     if (rc)
         admin_fail(c, rc, "see: mailctl status", "cannot read the domain's ownership: %s", err_text(rc));
@@ -200,7 +205,8 @@ ADMIN_OPERATION(domain_purge, 355, domain_purge,
              "have mail which the owner lacks, as after `mailctl domain release` or a restore, is deleted only with --force.",
     .manual = MANUAL,
     .examples = "mailctl domain purge example.org\n",
-    .args = {DOMAIN_ARGUMENT, {"force", ADMIN_BOOL, .help = "even if this may be the last copy of the domain, or of some of its mail"}},
+    .args = {DOMAIN_ARGUMENT, {"force", ADMIN_BOOL, .help = "even if this may be the last copy of the domain, or of some of its mail"},
+             {"ignore_hold", ADMIN_BOOL, .help = "with --force: even if users of the copy are on legal hold"}},
     .confirm = "Delete this cluster's copy of the domain?",
     .done = "The copy is being deleted.\n",
     .access = {.flags = RULE_LOCAL})

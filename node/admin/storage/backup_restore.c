@@ -1,4 +1,5 @@
 /* The commands that restore mail from a backup into the running cluster. */
+#include "base/utc.h"
 #include "node/admin/common/mail.h"
 #include "node/admin/storage/backup_sources.h"
 #include "node/transfer/restore.h"
@@ -98,13 +99,37 @@ static void result_explain(struct flow *f, const struct restore_order *o, const 
     if (r->lost && r->refers_to_cold)
         flow_note(f, json_string("This restore point only refers to cold mail, and packs may be missing. See: mailctl "
                                  "storage test --packs"));
-    if (!o->point && r->loaded.added + r->loaded.present + r->lost + r->repaired + r->subfolders_left == 0 &&
-        !r->loaded.items && !r->account_made && !skipped)
+    if (!o->point && !o->retained_domain &&
+        r->loaded.added + r->loaded.present + r->lost + r->repaired + r->subfolders_left == 0 && !r->loaded.items &&
+        !r->account_made && !skipped)
         flow_note(f, json_string("The newest restore point has no such mail. Select an earlier one with --point."));
     if (f->status == ERR_CONFLICT)
         f->hint = reused_hint;
     if (f->status == ERR_UNAVAILABLE && r->refers_to_cold)
         f->hint = "this restore point also needs the bucket for cold mail; see: mailctl storage test";
+}
+
+static void unmerged_report(struct flow *f, const struct restore_result *r, const struct skipped *s)
+{
+    char newest[UTC_TEXT_SIZE];
+    const json_int_t messages = (json_int_t)r->unmerged.messages;
+    const json_int_t items = (json_int_t)r->loaded.older_items;
+    const json_int_t held = (json_int_t)r->unmerged.held;
+    json_object_update_new(f->answer,
+                           json_pack("{s:I, s:I, s:I, s:I}", "unmerged_users", s->n + s->removed, "unmerged_messages",
+                                     messages, "unmerged_items", items, "unmerged_held_messages", held));
+    if (messages)
+        flow_note(f, json_sprintf("Messages that only the copy has: %lld. The newest was saved at %s.", messages,
+                                  utc_text(r->unmerged.newest_ms, UTC_SECOND, newest)));
+    if (items)
+        flow_note(f, json_sprintf("Events, tasks and contacts that only the copy has: %lld.", items));
+    if (messages + items > (json_int_t)r->lost)
+        flow_note(
+            f, json_string("Unless users have deleted them here, restore a longer period before you purge the copy."));
+    if (held)
+        flow_note(f, json_sprintf("Deleted messages on legal hold that only the copy has: %lld. They cannot be merged: "
+                                  "keep this backup.",
+                                  held));
 }
 
 static void restore_run(struct flow *f, bool mail_only)
@@ -150,7 +175,7 @@ static void restore_run(struct flow *f, bool mail_only)
                                                     "booking_conflicts", (json_int_t)skipped.conflicts,
                                                     "collections_left_out", (json_int_t)r.loaded.collections_left));
     if (retained)
-        json_object_set_new(f->answer, "unmerged_users", json_integer(skipped.n + skipped.removed));
+        unmerged_report(f, &r, &skipped);
     result_explain(f, &o, &r, &skipped);
 }
 
@@ -216,7 +241,10 @@ static void restore(struct admin_call *c)
     {"into_new_account", ADMIN_BOOL, \
     .help = "restore even if the address now belongs to a different account"}, \
     {"retained_domain", ADMIN_STRING, .idn = true, \
-    .help = "only the copy of this domain that the backup's cluster has given up; the exit status is 1 if a user is skipped"}
+    .help = "only the copy of this domain that the backup's cluster has given up; the exit status is 1 if users or mail remain unmerged"}
+#define RESTORE_FAILURES \
+    "lost over_quota_users booking_conflicts collections_left_out " \
+    "unmerged_users unmerged_messages unmerged_items unmerged_held_messages"
 #define RESTORE_COLUMNS \
     {"restored", "RESTORED", ADMIN_NUMBER}, \
     {"present", "THERE ALREADY", ADMIN_NUMBER}, \
@@ -226,11 +254,11 @@ static void restore(struct admin_call *c)
     {"over_quota_users", "USERS OVER QUOTA", ADMIN_NUMBER}
 
 /* Result: {restored, present, repaired, lost, account_made, skipped_users, over_quota_users, subfolders_left_out,
- * item_count, booking_conflicts, collections_left_out, losses_file, notes}, and with --retained-domain unmerged_users. */
+ * item_count, booking_conflicts, collections_left_out, losses_file, notes}, and with --retained-domain the unmerged_* counts. */
 ADMIN_OPERATION(restore, 1290, restore,
     .name = "restore",
     .audit = AUDIT_FIRST,
-    .fails_if = "lost over_quota_users booking_conflicts collections_left_out unmerged_users",
+    .fails_if = RESTORE_FAILURES,
     .summary = "Restore users, a mailbox or a message from a backup",
     .about = "Adds missing mail, calendars and contacts to the running cluster and changes nothing that exists. Messages that are already in "
              "the mailbox are not duplicated. Removed users and mailboxes are recreated. During the restore, the node "
@@ -275,7 +303,7 @@ ADMIN_OPERATION(user_restore, 545, restore,
 ADMIN_OPERATION(storage_backup_restore, 1460, restore,
     .name = "storage backup restore",
     .audit = AUDIT_FIRST,
-    .fails_if = "lost over_quota_users booking_conflicts collections_left_out unmerged_users",
+    .fails_if = RESTORE_FAILURES,
     .summary = "Restore users, a mailbox or a message from the backup bucket",
     .about = "The same as `mailctl restore`, but from the bucket: it adds missing mail to the running cluster, and "
              "changes nothing that exists. The exit status is 1 if a message could not be restored.\n\n"

@@ -159,7 +159,8 @@ class Scenario:
         fails("diverged-copy", self.b.ctl, "domain", "move", DOMAIN, "--to", "a", "--yes", "--accept-losses")
         wait_problem(self.a, "domain-copy-kept")
         fails("legal hold", self.a.ctl, "domain", "purge", DOMAIN, "--yes")
-        self.a.ctl("domain", "purge", DOMAIN, "--yes", "--force")
+        fails("legal hold", self.a.ctl, "domain", "purge", DOMAIN, "--yes", "--force")
+        self.a.ctl("domain", "purge", DOMAIN, "--yes", "--force", "--ignore-hold")
         wait_state(self.a, "away")
 
     def backup_predates_the_pairing(self):
@@ -177,6 +178,11 @@ class Scenario:
         pairing.pair(self.a.cluster, self.b.cluster)
         wait_no_problem(self.b, "pair-rejected")
 
+    def unmerged_is(self, expected, *merge):
+        r = self.b.ctl("--json", *merge, "--user", self.user, ok=False)
+        counts = {name.removeprefix("unmerged_"): n for name, n in json.loads(r.stdout).items() if name.startswith("unmerged_") and n}
+        check(counts == expected and r.returncode == bool(expected), r)
+
     def diverged_copy_is_merged(self):
         since = "--since", time.strftime("%Y-%m-%d %H:%M:%S", time.gmtime(time.time() - 2))
         self.b.ctl("user", "remove", REMOVED, "--yes")
@@ -185,6 +191,11 @@ class Scenario:
         users = self.user, ADDED, REMOVED, TWICE
         for user in users:
             self.deliver(user)
+        web, imap = dav.Dav(self.a, self.user), Imap(self.a, self.user)
+        web.put(web.contacts + "new.vcf", dav.card("new", "New")).ok()
+        imap.append("Trash", make_message("deleted", 500))
+        for command in "SELECT INBOX", "COPY * Trash", "SELECT Trash", r"STORE 1:* +FLAGS (\Deleted)", "EXPUNGE":
+            imap.do(command)
         self.deliver(node=self.b)
         expected = {user: bodies(self.a, user) for user in users}
         expected[self.user] = sorted({*expected[self.user], *bodies(self.b, self.user)})
@@ -197,9 +208,14 @@ class Scenario:
         fails("no retained copy", self.b.ctl, "restore", *early, "--retained-domain", DOMAIN)
         merge = "restore", *backup(self.a, early[0]), "--retained-domain", DOMAIN.upper()
         fails("at its owner", self.a.ctl, *merge)
+        self.unmerged_is({"messages": 1, "items": 1}, *merge, "--since", time.strftime("%Y-%m-%d", time.gmtime(time.time() + 86400)))
         r = self.b.ctl(*merge, *since, ok=False)
         check(r.returncode == 1 and all(f"Skipped {user}" in r.stdout + r.stderr for user in (REMOVED, TWICE)), r)
         check(bodies(self.b, self.user) == expected[self.user], "--since leaves out new mail")
+        self.b.ctl("user", "hold", self.user)
+        self.unmerged_is({"held_messages": 1}, *merge)
+        self.b.ctl("user", "release", self.user, "--yes")
+        self.unmerged_is({}, *merge, *since)
         fails("is not a user of", self.b.ctl, *merge, "--user", self.user.replace(DOMAIN, STAYS))
         self.b.ctl(*merge, "--user", REMOVED)
         self.b.ctl(*merge, "--into-new-account")
