@@ -162,8 +162,6 @@ class Scenario:
         """Only the lack of disk space moves mail."""
         for _ in range(1 + len(FAILING + HARMLESS)):  # the oldest mail, with gaps that are wider than the read-ahead
             self.probes.append(self.mail.deliver(self.nodes, self.early, 64 * KB))
-            for _ in range(6):  # reading near neighbors in turn would prefetch the other probes
-                self.mail.deliver(self.nodes, self.early, 4 * KB)
             self.mail.deliver(self.nodes, self.early, 3 * MB)
         rounds = 1 if self.t.quick else 4
         with self.mail.flowing(self.nodes, self.users, self.total) as reach:
@@ -244,6 +242,10 @@ class Scenario:
         retries = 0
         for kind, number in zip(FAILING + HARMLESS, self.probes[1:]):
             position = self.probe_position(number)
+            node.stop()  # listing headers starts prefetches, which can outlast a fault and cache any of the probes
+            node.start()
+            wait_for(node.ready, self.patience, f"{node.name} does not serve")
+            check(node.metric("merlion_storage_cache_bytes") == 0, "cold mail is cached before it is read")
             with concurrent.futures.ThreadPoolExecutor() as pool, self.proxy.fault(kind, seconds=0.5) as fault:
                 if kind in FAILING:
                     readers = [pool.submit(defers, node, self.early, position) for defers in (imap_defers, pop3_defers)]
