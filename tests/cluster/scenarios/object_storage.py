@@ -218,11 +218,13 @@ class Scenario:
             return int(imap.do(f'SEARCH HEADER Message-ID "<{number}@"')[0][0].split()[2])
 
     def one_get(self, node):
-        position, before = self.probe_position(self.probes[0]), len(self.proxy.requests)
+        """By the node's own counters: the other nodes' indexers may be reading too."""
+        names = 'merlion_storage_requests_total{method="GET"}', 'merlion_storage_transferred_bytes_total{direction="received"}'
+        position, before = self.probe_position(self.probes[0]), [node.metric(name) for name in names]
         check(self.mail.identify(fetch(node, self.early, position)) == self.probes[0], "FETCH returns another message")
-        requests = [r for r in self.proxy.requests[before:] if PACKS in r.path]
-        check(len(requests) == 1 and requests[0].method == "GET" and requests[0].range, f"a cold 64 KB message costs {requests}")
-        self.t.say(f"a cold 64 KB message costs one GET ({requests[0].range})")
+        requests, size = (node.metric(name) - value for name, value in zip(names, before))
+        check(requests == 1 and 0 < size <= 64 * KB, f"a cold 64 KB message costs {requests} GETs and {size} bytes")
+        self.t.say(f"a cold 64 KB message costs one GET of {size:.0f} bytes")
 
     def others_work(self, node):
         """Delivery, hot mail and lists of cold mail."""
