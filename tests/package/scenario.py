@@ -189,7 +189,12 @@ def probe(m):
     say("the probe works under the unit, through the balancer and locally")
 
 
-def twice(machines):
+def setup_refuses(machine, options, reason):
+    *said, code = machine.output(f"merlion-setup {options}; echo $?")
+    check(code == "1" and reason in " ".join(said), f"merlion-setup {options}: {said}")
+
+
+def twice(machines, token):
     policy = "mailctl user totp policy cluster"
     said = machines["mail1"].feed(f"{policy} --json", "")
     check('"administrator"' in said, f"a new cluster requires no second factor of administrators:\n{said}")
@@ -203,6 +208,12 @@ def twice(machines):
     check('"administrator"' not in said, f"merlion-setup has changed the policy of an existing cluster:\n{said}")
     said = machines["mail1"].feed(f"{spoofing} --json", "")
     check(json.loads(said)["action"] == "reject", f"merlion-setup has changed the spoofing protection of an existing cluster:\n{said}")
+    join = f"merlion-setup --join --host mail3.example.org --name mail3 --balancer {NETWORK} --console 127.0.0.1:8443"
+    for repeated in token, "":
+        machines["mail3"].feed(join, repeated)
+    setup_refuses(machines["mail3"], f"--join <<<{token.replace('example.org', 'example.net')}", "another cluster")
+    for option in "--balancer none", "--balancer 198.51.100.7", "--host mail2.example.org", "--name mail2", "--console 0.0.0.0:8443":
+        setup_refuses(machines["mail3"], option, f"does not match {option}")
     say("merlion-setup again: nothing changes")
 
 
@@ -369,9 +380,8 @@ def tiebreaker(operator):
     """It joins the one node that is left, so the cluster has two zones."""
     mail1 = operator.machines["mail1"]
     for options, reason in (("--tiebreaker --zone sg3", "requires --join and --zone"), ("--zone sg2", "with another zone"),
-                            ("--join --tiebreaker --zone sg1", "lacks [node] clients = no")):
-        *said, code = mail1.output(f"merlion-setup {options}; echo $?")
-        check(code == "1" and reason in " ".join(said), f"merlion-setup {options}: {said}")
+                            ("--join --tiebreaker --zone sg1", "lacks [node] clients = no"), ("--join", "another cluster")):
+        setup_refuses(mail1, options, reason)
     operator.buy("mail4")
     *steps, enforce = recipe("Add a tiebreaker")
     said = [operator.do(operator.machines[name], command) for name, command in steps][-1]
@@ -388,6 +398,22 @@ def tiebreaker(operator):
     said = mail1.feed("merlion-setup", "")  # it may warn that the new node cannot store mail yet
     check("set acknowledge.zones 2" not in said, f"merlion-setup explains a choice that has been made:\n{said}")
     say("a tiebreaker has joined")
+
+
+def balancer_added(operator):
+    m = operator.machines["mail1"]
+    said = "".join(operator.do(m, command) for _, command in recipe("Add a load balancer later"))
+    check("not in use until maild is restarted" in said, f"merlion-setup does not ask for a restart:\n{said}")
+    check("directly" in subjects(m.address), "no mail is shown through the PROXY protocol")
+
+
+def reinstalled_and_purged(m):
+    m.feed("systemctl enable --now merlion-backup.timer && dpkg --remove merlion && dpkg --install ./*.deb && merlion-setup", "")
+    m.feed("systemctl is-enabled merlion-backup.timer && systemctl is-active merlion-backup.timer", "")
+    m.feed("dpkg --purge merlion", "")
+    left = m.output("ls /etc/merlion /etc/systemd/system/timers.target.wants")
+    check("maild.conf.old" in left and not {"maild.conf", "merlion-backup.timer"} & set(left), f"after the purge there are {left}")
+    say("a reinstallation keeps the nightly backup, and a purge the operator's files")
 
 
 def network_make(folder):
@@ -410,7 +436,7 @@ def main(below, folder, much, *debs):
     going_live.follow()
     probe(operator.machines["mail1"])
     going_live.undo()
-    twice(operator.machines)
+    twice(operator.machines, operator.token)
     certificate(operator.machines["mail1"])
     undelete(operator)
     operator.follow(recipe("Rotate the cluster's keys"))
@@ -427,6 +453,8 @@ def main(below, folder, much, *debs):
     records_without_balancer(operator, zone)
     spam_filter.added_later(operator)
     tiebreaker(operator)
+    balancer_added(operator)
+    reinstalled_and_purged(operator.machines["mail1"])
     if much == "all":
         spam_filter.new_cluster(operator)
     for m in operator.machines.values():
