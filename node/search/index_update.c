@@ -436,6 +436,10 @@ static int copy_install(struct update *u)
 
 static int documents_add(struct update *u)
 {
+    if (u->turn->only_removes) {
+        u->turn->next = u->todo_n > 0 ? INDEX_MORE : INDEX_IDLE;
+        return 0;
+    }
     int rc = locals_add(u);
     if (rc || u->turn->next == INDEX_MORE || todo_count(u, MAP_IN_BUCKET) == 0)
         return rc;

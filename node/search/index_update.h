@@ -53,10 +53,11 @@ enum index_next {
 
 struct index_turn {
     uint64_t account;
-    bool is_forced; /* write even less than a batch */
-    bool is_urgent; /* do not rest for other work */
-    bool sweeps;    /* remove the documents of purged mail */
-    bool purges;    /* erase their words too */
+    bool is_forced;    /* write even less than a batch */
+    bool is_urgent;    /* do not rest for other work */
+    bool sweeps;       /* remove the documents of purged mail */
+    bool purges;       /* erase their words too */
+    bool only_removes; /* the disk is short of space */
     /* Results: */
     enum index_next next;
     bool has_added;

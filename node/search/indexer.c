@@ -51,7 +51,9 @@ struct indexer {
     struct number_map places; /* in `accounts`, by id */
     uint64_t preferred;       /* an account whose user is waiting; it gets every second turn */
     int64_t offset_ms, survey_ms, bucket_retry_ms;
-    bool is_tiering, is_paused;
+    bool is_tiering;
+    bool is_paused;  /* nothing is added */
+    bool is_blocked; /* nor removed, which needs space for a journal */
 };
 
 static int64_t time_ms(const struct indexer *i)
@@ -217,7 +219,8 @@ static void space_check(struct indexer *i)
 {
     uint64_t free_bytes;
     uint64_t usable = space_usable(i, &free_bytes);
-    i->is_paused = usable < 2 * i->reserve || free_bytes < i->reserve / 2;
+    i->is_blocked = free_bytes < i->reserve / 2;
+    i->is_paused = usable < 2 * i->reserve || i->is_blocked;
     i->context.spare_bytes = free_bytes > 2 * i->reserve ? free_bytes - 2 * i->reserve : 0;
 }
 
@@ -242,16 +245,23 @@ static void space_release(struct indexer *i)
 
 /* ---- turns ---- */
 
+static bool is_removal_due(const struct indexed_account *a, int64_t now_ms)
+{
+    const struct index_status *s = &a->status;
+    return a->bytes > 0 &&
+           ((s->swept != s->totals.departures && now_ms >= a->sweep_ms) || (s->needs_purge && now_ms >= a->purge_ms));
+}
+
 static bool is_due(const struct indexer *i, const struct indexed_account *a, int64_t now_ms)
 {
     const struct index_status *s = &a->status;
+    if (i->is_paused) /* the index of deleted mail may be what fills the disk */
+        return !i->is_blocked && now_ms >= a->retry_ms && is_removal_due(a, now_ms);
     if (a->next == INDEX_MORE)
         return now_ms >= a->retry_ms;
     return a->is_forced || (a->next == INDEX_BUCKET && i->context.may_read_bucket) ||
            (a->next == INDEX_RETRY && now_ms >= a->retry_ms) || s->unmapped >= index_batch_size(s->totals.messages) ||
-           (s->oldest && s->oldest <= i->context.horizon) ||
-           (a->bytes > 0 && s->swept != s->totals.departures && now_ms >= a->sweep_ms) ||
-           (a->bytes > 0 && s->needs_purge && now_ms >= a->purge_ms);
+           (s->oldest && s->oldest <= i->context.horizon) || is_removal_due(a, now_ms);
 }
 
 /* When work of this cost is due again, so that all accounts together spend a hundredth of a CPU on it. */
@@ -301,14 +311,15 @@ static void turn_end(struct indexer *i, struct indexed_account *a, const struct 
 /* False: it had nothing to do, or must wait. */
 static bool turn_run(struct indexer *i, struct indexed_account *a, int64_t now_ms)
 {
-    if (!is_due(i, a, now_ms) || i->is_paused || !is_running(i) || parsers_are_down(i->services->parsers, NULL) ||
+    if (!is_due(i, a, now_ms) || !is_running(i) || parsers_are_down(i->services->parsers, NULL) ||
         !texts_write_begin(i->services->texts, a->id))
         return false;
     struct index_turn t = {.account = a->id,
                            .is_forced = a->is_forced,
                            .is_urgent = a->id == i->preferred,
                            .sweeps = now_ms >= a->sweep_ms,
-                           .purges = now_ms >= a->purge_ms};
+                           .purges = now_ms >= a->purge_ms,
+                           .only_removes = i->is_paused};
     int rc = index_turn_run(&i->context, &a->status, &t);
     texts_write_end(i->services->texts);
     size_update(i, a);
@@ -394,7 +405,7 @@ static bool turns_run(struct indexer *i)
     }
     if (may_read_bucket && i->context.is_bucket_failing)
         i->bucket_retry_ms = time_ms(i) + BUCKET_REST_MS;
-    return has_more || i->context.bucket_ms <= 0;
+    return !i->is_paused && (has_more || i->context.bucket_ms <= 0);
 }
 
 static bool round_run(struct indexer *i)

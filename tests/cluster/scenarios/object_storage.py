@@ -358,6 +358,10 @@ class Scenario:
     def turn_off(self):
         cold = self.wait_status(lambda s: s["cold_bodies"], "no mail is cold")["cold_bytes"]
         self.nodes[0].ctl("storage", "off")
+        for node in self.nodes:  # the index of the deleted mail may take the space, and its next sweep may be an hour away
+            node.stop()
+            node.start()
+            self.cluster.leader(120)
         self.wait_status(lambda s: not s["cold_bodies"], "mail stays in the bucket")
         self.cluster.wait_well(self.patience)
         self.server.kill()

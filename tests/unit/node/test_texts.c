@@ -1,4 +1,5 @@
 /* The index of texts: its files, and the rounds that make it of a state and a log of bodies. */
+#include "node/runtime/disk_space.h"
 #include "node/runtime/body_source.h"
 #include "base/clock.h"
 #include "node/search/texts/account_search.h"
@@ -327,6 +328,24 @@ static void test_gives_way(void **state)
     assert_int_equal(texts_size(b->services.texts, b->account) + b->services.texts_bytes, 0);
 }
 
+static void test_shrinks_while_paused(void **state)
+{
+    struct bench *b = *state;
+    fx_keep_days(&b->fx, 0);
+    fill(b, 0, 600);
+    const uint64_t before = b->services.texts_bytes;
+    indexer_restart(b, disk_space_without_bodies(b->fx.dir, 0).free * 5 / 8);
+    for (unsigned done = 0; done < 600; done += STORE_STEP)
+        assert_int_equal(fx_expunge(&b->fx, b->inbox, "11:600", true), 0);
+    fx_upkeep(&b->fx);
+    fill(b, 600, 700);
+    assert_int_equal(indexed(b), 10);
+    assert_true(b->services.texts_bytes < before);
+    indexer_restart(b, 0);
+    index_run(b);
+    assert_int_equal(indexed(b), 110);
+}
+
 /* ---- attachments ---- */
 
 static struct body_hash attach(struct bench *b, const char *name, const char *text)
@@ -526,6 +545,7 @@ int main(int argc, char **argv)
         ROUNDS(test_purged_mail_leaves),
         ROUNDS(test_recovery_keeps_documents),
         ROUNDS(test_gives_way),
+        ROUNDS(test_shrinks_while_paused),
         ROUNDS(test_attachments),
         ROUNDS(test_cold_bodies),
         ROUNDS(test_cold_attachments),
