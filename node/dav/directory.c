@@ -181,9 +181,11 @@ static struct slice token_find(struct dav_request *r, struct slice token)
 {
     char text[DAV_USER_TOKEN_SIZE];
     struct slice log = log_of(r);
-    for (size_t n = USER_CHANGE_BYTES; n <= log.n; n += USER_CHANGE_BYTES)
-        if (slice_eq(token, slice_str(token_write(r, slice_from(log, log.n - n), text))))
-            return slice_from(log, log.n - n);
+    for (size_t n = USER_CHANGE_BYTES; n <= log.n; n += USER_CHANGE_BYTES) {
+        const struct slice tail = slice_make(log.p + log.n - n, n);
+        if (slice_eq(token, slice_str(token_write(r, tail, text))))
+            return tail;
+    }
     return SLICE_LITERAL("");
 }
 
@@ -225,7 +227,7 @@ int dav_directory_changes(struct dav_request *r, struct slice token,
 {
     size_t slash = slice_find(token, '/');
     struct sync s = {each, arg, number_of(slice_from(token, slash + 1)), false};
-    struct slice log = token.n ? token_find(r, slice_first(token, slash)) : log_last(log_of(r));
+    struct slice log = token.p && token.n ? token_find(r, slice_first(token, slash)) : log_last(log_of(r));
     /* After a rename, the last account no longer tells where the listing has stopped. */
     if (log.n == 0 || (s.taken && log_has(slice_from(log, USER_CHANGE_BYTES), s.taken)))
         return ERR_STALE;

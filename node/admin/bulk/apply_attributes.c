@@ -178,7 +178,7 @@ static void edits_find(struct field_plan *p, struct store_view *v)
     for (void *at = json_object_iter(p->wanted); at; at = json_object_iter_next(p->wanted, at))
         edit_add(p, slice_str(json_object_iter_key(at)), stored_slice(json_object_iter_value(at)));
     const struct edit *edits = (const struct edit *)buf_slice(&p->edits).p;
-    for (size_t i = 0; exists && i < buf_len(&p->edits) / sizeof *edits; i++)
+    for (size_t i = 0; exists && i < buf_slice(&p->edits).n / sizeof *edits; i++)
         preview_attribute(&p->a->preview, &(struct attribute_edit){scope.owner, edits[i].name, edits[i].value});
 }
 
