@@ -96,12 +96,13 @@ static bool path_check(struct edit *e, const struct email_mailbox *m, struct sli
 {
     struct store_mailbox other;
     struct email_mailbox shown;
-    struct slice top = SLICE_LITERAL("Shared"), rest = slice_from(path, top.n + 1);
+    struct slice top = SLICE_LITERAL("Shared");
     if (m->inbox)
         return jmap_refuse(e->change, "forbidden", "the inbox cannot be renamed or moved");
     if (levels_count(path) > NAME_LEVELS_MAX || path.n > NAME_OCTETS_MAX)
         return jmap_refuse_property(e->change, "parentId", "the mailbox would be too deep, or its path too long");
-    if (is_within(path, top) && slice_find(rest, '@') < slice_find(rest, '/'))
+    struct slice rest = is_within(path, top) ? slice_from(path, top.n + 1) : SLICE_LITERAL("");
+    if (slice_find(rest, '@') < slice_find(rest, '/'))
         return jmap_refuse_property(e->change, "name", "IMAP uses this path for another user's mailboxes");
     if (store_mailbox_find(jmap_view(e->call), jmap_account(e->call), path, &other) != 0 ||
         !mailbox_read(e, other.id, &shown))
