@@ -56,6 +56,9 @@ void schedule_command_end(struct store *s, const Merlion__Command *c, Merlion__R
     const Merlion__ScheduleStep *step = c->schedule;
     if (!step || s->st.format < STORE_FORMAT_DAV || r->status)
         return;
+    /* The command itself may have raised the format, or dropped the job. */
+    if (step->job && !has_progress(s, step->job, step->if_progress))
+        return;
     if (step->job && step->finish)
         schedule_job_drop(s, step->job);
     else if (step->job)

@@ -341,6 +341,25 @@ static void retried_delivery_adds_one_job(void **state)
     }
 }
 
+static void step_of_a_missing_job_with_the_format_raise(void **state)
+{
+    struct fx old;
+    Merlion__Command c = MERLION__COMMAND__INIT;
+    Merlion__FormatRaise op = MERLION__FORMAT_RAISE__INIT;
+    Merlion__ScheduleStep step = MERLION__SCHEDULE_STEP__INIT;
+    (void)state;
+    op.format = STORE_FORMAT_DAV;
+    step.job = 7;
+    step.finish = true;
+    c.op_case = MERLION__COMMAND__OP_FORMAT_RAISE;
+    c.format_raise = &op;
+    c.schedule = &step;
+    fx_open(&old);
+    OK(fx_run(&old, &c));
+    assert_int_equal(fx_records(&old, TABLE_SCHEDULE), 0);
+    fx_close(&old);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
@@ -354,6 +373,7 @@ int main(void)
         TEST(removal_leaves_nothing),
         TEST(scrub_misses_no_row),
         TEST(retried_delivery_adds_one_job),
+        cmocka_unit_test(step_of_a_missing_job_with_the_format_raise),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
