@@ -34,7 +34,7 @@ static void text_add(struct imap_input *in, struct slice s)
 {
     tail_add(in, s);
     size_t room = in->text_max > in->text_n ? in->text_max - in->text_n : 0;
-    if (in->refused == NULL && memchr(s.p, 0, s.n) != NULL)
+    if (in->refused == NULL && memchr(s.p, 0, slice_first(s, room).n) != NULL)
         in->refused = "BAD NUL is not allowed";
     if (s.n > room && in->refused == NULL)
         in->refused = imap_input_too_long;

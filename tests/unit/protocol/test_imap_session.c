@@ -396,6 +396,7 @@ static void test_limits(void **state)
     buf_append_str(&line, "tag NOOP ");
     for (int i = 0; i < 5000; i++)
         buf_append_byte(&line, 'x');
+    buf_append_byte(&line, 0); /* beyond the limit, so it is not the reason */
     buf_append_str(&line, " {3+}\r\nabc\r\nu NOOP\r\n");
     imap_client_send(&c, buf_slice(&line));
     buf_close(&line);
