@@ -321,7 +321,7 @@ void admin_progress_write(json_t *progress, struct buf *out)
     (void)line_write(root, ADMIN_LINE_MAX, out);
 }
 
-void admin_error_write(int code, const char *text, const char *hint, struct buf *out)
+static int error_write(int code, const char *text, const char *hint, struct buf *out)
 {
     json_t *root = json_object();
 
@@ -330,7 +330,13 @@ void admin_error_write(int code, const char *text, const char *hint, struct buf 
     json_object_set_new(root, "error", text_json(text));
     if (hint)
         json_object_set_new(root, "hint", text_json(hint));
-    (void)line_write(root, ADMIN_LINE_MAX, out);
+    return line_write(root, ADMIN_LINE_MAX, out);
+}
+
+void admin_error_write(int code, const char *text, const char *hint, struct buf *out)
+{
+    if (error_write(code, text, hint, out) != 0)
+        (void)error_write(code, err_text(code), NULL, out);
 }
 
 /* ---- answers ---- */

@@ -1,5 +1,7 @@
 #include "protocol/admin/codec.h"
 
+#include "base/mem.h"
+
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdlib.h>
@@ -126,6 +128,15 @@ static void limits(void **state)
     assert_int_equal(admin_line_find(buf_slice(&line)), ERR_TOOBIG);
     buf_append_byte(&line, '\n');
     assert_int_equal(admin_line_find(buf_slice(&line)), ERR_TOOBIG);
+
+    /* An error whose text is too long keeps its code. */
+    char *text = mem_strndup(buf_slice(&line));
+    buf_clear(&line);
+    admin_error_write(ERR_DENIED, text, NULL, &line);
+    mem_free(text);
+    assert_int_equal(admin_answer_parse(buf_slice(&line), &a), 0);
+    assert_int_equal(a.code, ERR_DENIED);
+    admin_answer_close(&a);
 
     /* An answer may be longer than a request. One that would be too long becomes an error. */
     json_t *data = json_array();
