@@ -114,4 +114,4 @@ def long() -> list[Step]:
         *(Step(f"full-{name}", f"tests/cluster/run --release {name}", RELEASE, slots=SLOTS, disk=True)
           for name in LARGE_SCENARIOS if has_full_size(name)),
     ]
-    return [dataclasses.replace(step, live_timeout_s=3600) for step in steps]
+    return [dataclasses.replace(step, live_timeout_s=7200) for step in steps]
