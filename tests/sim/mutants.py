@@ -128,7 +128,7 @@ MUTANTS = {
     "duplicate-accepted": [("replication/core/duplicate.c", "if (!l || link_peer_incarnation(l) == hello->incarnation)",
                             "if (!l || link_peer_incarnation(l) != 0)")],
     "duplicate-not-marked": [("replication/core/duplicate.c", "if (identity_duplicate(r->data_dir))", "if (!r->data_dir)")],
-    "duplicate-not-probed": [("replication/core/address_probe.c", "    return p.found;", "    return false;")],
+    "duplicate-not-probed": [("replication/core/address_probe.c", "p.found ? FOUND", "p.found ? ABSENT")],
     "duplicate-admitted-early": [("replication/core/duplicate.c", "atomic_store(&r->admission_pending, true)",
                                   "atomic_store(&r->admission_pending, false)")],
     "restart-taken-for-duplicate": [("replication/core/duplicate.c", "    return ERR_BUSY;", "    return ERR_EXISTS;")],
