@@ -38,7 +38,7 @@ void message_index_sort(struct message_index *x)
         qsort(x->entries, x->n, sizeof *x->entries, entry_compare);
 }
 
-static size_t lower_bound(const struct message_index *x, uint64_t email_id, uint64_t tag)
+const struct message_entry *message_index_take(struct message_index *x, uint64_t email_id, uint64_t tag)
 {
     size_t first = 0;
     for (size_t end = x->n; first < end;) {
@@ -48,18 +48,6 @@ static size_t lower_bound(const struct message_index *x, uint64_t email_id, uint
         else
             end = middle;
     }
-    return first;
-}
-
-bool message_index_has(const struct message_index *x, uint64_t email_id, uint64_t tag)
-{
-    size_t first = lower_bound(x, email_id, tag);
-    return first < x->n && key_compare(&x->entries[first], email_id, tag) == 0;
-}
-
-const struct message_entry *message_index_take(struct message_index *x, uint64_t email_id, uint64_t tag)
-{
-    size_t first = lower_bound(x, email_id, tag);
     if (first == x->n)
         return NULL;
     size_t next = first + x->entries[first].taken;

@@ -3,7 +3,6 @@
 #ifndef BASE_MESSAGE_INDEX_H
 #define BASE_MESSAGE_INDEX_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -24,8 +23,6 @@ void message_index_add(struct message_index *x, struct message_entry entry);
 void message_index_sort(struct message_index *x);
 /* The next unmatched entry with this key, by ascending modseq and uid, or NULL. Valid until the index is closed. */
 const struct message_entry *message_index_take(struct message_index *x, uint64_t email_id, uint64_t tag);
-/* Has any entry this key, matched or not? */
-bool message_index_has(const struct message_index *x, uint64_t email_id, uint64_t tag);
 /* Leaves an empty index. */
 void message_index_close(struct message_index *x);
 

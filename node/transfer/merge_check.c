@@ -1,23 +1,23 @@
 /* merge_check.h. Email IDs differ between clusters, so messages are matched by the hash of their body. */
 #include "node/transfer/merge_check.h"
 
-#include "base/message_index.h"
+#include "base/number_map.h"
 
 struct comparison {
     struct store_view *copy, *owner;
-    struct message_index present; /* the owner's email IDs */
+    struct number_map present; /* the owner's email IDs */
     struct unmerged *total;
 };
 
 static bool message_add(void *present, const struct store_message *m)
 {
-    message_index_add(present, (struct message_entry){.email_id = m->email_id});
+    number_map_add(present, m->email_id, 0);
     return true;
 }
 
 static bool retained_add(void *present, const struct store_kept *k)
 {
-    message_index_add(present, (struct message_entry){.email_id = k->email_id});
+    number_map_add(present, k->email_id, 0);
     return true;
 }
 
@@ -32,7 +32,7 @@ static bool mailbox_add(void *arg, const struct store_mailbox *m)
 static bool is_missing(struct comparison *c, const struct body_hash *hash)
 {
     struct store_content content;
-    return store_content_get(c->owner, hash, &content) != 0 || !message_index_has(&c->present, content.email_id, 0);
+    return store_content_get(c->owner, hash, &content) != 0 || !number_map_get(&c->present, content.email_id, NULL);
 }
 
 static bool message_check(void *arg, const struct store_message *m)
@@ -73,9 +73,8 @@ void merge_check(struct store_view *copy, const struct store_account *in_copy, s
     struct comparison c = {.copy = copy, .owner = owner, .total = total};
     store_mailbox_each(owner, at_owner->id, mailbox_add, &c);
     store_kept_each(owner, at_owner, &(struct store_kept){0}, false, retained_add, &c.present);
-    message_index_sort(&c.present);
     store_mailbox_each(copy, in_copy->id, mailbox_check, &c);
     if (in_copy->held || at_owner->held)
         store_kept_each(copy, in_copy, &(struct store_kept){0}, false, held_check, &c);
-    message_index_close(&c.present);
+    number_map_close(&c.present);
 }

@@ -128,8 +128,8 @@ static void decision_run(struct pair_job *job, void *arg)
     char text[ADMIN_ADDRESS_MAX];
     struct ownership_answer answers[PAIR_PEERS_MAX];
     struct decision d = {.domain = domain_of(c, text),
-                         .is_forced = json_is_true(json_object_get(c->request.args, "force")),
-                         .ignores_hold = json_is_true(json_object_get(c->request.args, "ignore_hold"))};
+                         .is_forced = admin_arg_bool(&c->request, "force"),
+                         .ignores_hold = admin_arg_bool(&c->request, "ignore_hold")};
     int rc = ownership_ask(job, d.domain, answers, &d.review);
     if (rc)
         admin_fail(c, rc, "see: mailctl status", "cannot read the domain's ownership: %s", err_text(rc));

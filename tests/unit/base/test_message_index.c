@@ -29,8 +29,6 @@ static void each_copy_matches_once(void **state)
         const struct message_entry *e = message_index_take(&x, takes[i].email_id, takes[i].tag);
         assert_int_equal(e ? e->uid : 0, takes[i].uid);
     }
-    assert_true(message_index_has(&x, 7, 1));
-    assert_false(message_index_has(&x, 8, 1) || message_index_has(&x, 10, 1));
     message_index_close(&x);
     assert_null(message_index_take(&x, 7, 1));
 }
