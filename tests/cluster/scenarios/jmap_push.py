@@ -134,7 +134,11 @@ def services(t, cert):
         return Service(t, FAR, cert)
     with concurrent.futures.ThreadPoolExecutor(1) as pool:
         public = pool.submit(far_side).result()
+    # Chromium aborts its requests when a link or an address changes, and an IPv6 link-local address would appear up to 2 s later.
+    if os.path.exists("/proc/net/if_inet6"):
+        ip("link set near addrgenmode none")
     ip(f"address add {NEAR}/24 dev near", "address add 10.0.0.1/32 dev lo", "link set near up")
+    wait_for(lambda: b"state UP" in subprocess.check_output(["ip", "link", "show", "near"]), 10, "the link stays down")
     return public, Service(t, "0.0.0.0", cert)
 
 
