@@ -89,6 +89,13 @@ class Machine:
                 os.kill(pid, signal.SIGKILL)
         return self.done(command, os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]), re.sub("\r+\n", "\n", said))
 
+    def setup_refuses(self, options, reason):
+        show = "cat /etc/merlion/maild.conf"
+        before = self.output(show)
+        *said, code = self.output(f"merlion-setup {options}; echo $?")
+        check(code == "1" and reason in " ".join(said), f"merlion-setup {options} exits with {code}, not for the reason '{reason}': {said}")
+        check(self.output(show) == before, "a failed run has changed maild.conf")
+
     def done(self, command, code, said):
         if code != 0:
             log = "\n".join(self.output("journalctl -u maild -n 30 -o cat --no-pager"))

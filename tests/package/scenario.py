@@ -189,9 +189,21 @@ def probe(m):
     say("the probe works under the unit, through the balancer and locally")
 
 
-def setup_refuses(machine, options, reason):
-    *said, code = machine.output(f"merlion-setup {options}; echo $?")
-    check(code == "1" and reason in " ".join(said), f"merlion-setup {options}: {said}")
+def joined_twice(machine, token):
+    def warns(text):
+        options = f"--host mail3.example.org --name mail3 --balancer {NETWORK} --console 127.0.0.1:8443"
+        return "was already a member" in machine.feed(f"merlion-setup --join {options}", text)
+    addresses, secret = token.split("/")
+    other = "-".join(["22222"] * 5)
+    with socket.create_server((OWN, 0)) as stranger:
+        alive, gone = f"{OWN}:{stranger.getsockname()[1]}", f"{OWN}:1"
+        check(not warns(token) and not warns(f"{gone}/{secret}"), "the node does not know its own token")
+        check("was already a member" in machine.type("merlion-setup --join", {}) and warns(""), "no warning without a token")
+        for nodes in addresses, alive, gone:
+            machine.setup_refuses(f"--join <<<{nodes}/{other}", "another cluster")
+        machine.feed("sed -i 's|/|/f|' /etc/merlion/setup-joined", "")  # the record of another node ID counts as none
+        check(not warns(token) and warns(f"{gone}/{secret}"), "without a record, the token's addresses do not decide")
+        machine.setup_refuses(f"--join <<<{gone},{alive}/{other}", "another cluster")
 
 
 def twice(machines, token):
@@ -208,12 +220,9 @@ def twice(machines, token):
     check('"administrator"' not in said, f"merlion-setup has changed the policy of an existing cluster:\n{said}")
     said = machines["mail1"].feed(f"{spoofing} --json", "")
     check(json.loads(said)["action"] == "reject", f"merlion-setup has changed the spoofing protection of an existing cluster:\n{said}")
-    join = f"merlion-setup --join --host mail3.example.org --name mail3 --balancer {NETWORK} --console 127.0.0.1:8443"
-    for repeated in token, "":
-        machines["mail3"].feed(join, repeated)
-    setup_refuses(machines["mail3"], f"--join <<<{token.replace('example.org', 'example.net')}", "another cluster")
+    joined_twice(machines["mail3"], token)
     for option in "--balancer none", "--balancer 198.51.100.7", "--host mail2.example.org", "--name mail2", "--console 0.0.0.0:8443":
-        setup_refuses(machines["mail3"], option, f"does not match {option}")
+        machines["mail3"].setup_refuses(option, f"does not match {option}")
     say("merlion-setup again: nothing changes")
 
 
@@ -381,7 +390,7 @@ def tiebreaker(operator):
     mail1 = operator.machines["mail1"]
     for options, reason in (("--tiebreaker --zone sg3", "requires --join and --zone"), ("--zone sg2", "with another zone"),
                             ("--join --tiebreaker --zone sg1", "lacks [node] clients = no"), ("--join", "another cluster")):
-        setup_refuses(mail1, options, reason)
+        mail1.setup_refuses(options, reason)
     operator.buy("mail4")
     *steps, enforce = recipe("Add a tiebreaker")
     said = [operator.do(operator.machines[name], command) for name, command in steps][-1]

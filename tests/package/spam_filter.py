@@ -62,13 +62,6 @@ def learns(operator, machines):
                  lambda: f"{m.name} has learned nothing: {m.output('journalctl -u maild -o cat | grep filter')}")
 
 
-def refuses(machine, reason):
-    before = machine.output(f"cat {CONF}")
-    *said, code = machine.output("merlion-setup --spam-filter; echo $?")
-    check(code == "1" and reason in " ".join(said), f"merlion-setup --spam-filter ends with {code}, not for the reason '{reason}': {said}")
-    check(machine.output(f"cat {CONF}") == before, "a failed run has changed maild.conf")
-
-
 def hasten(machine):
     """rspamd spends most of its first start on compiling the list of top-level domains."""
     machine.feed("[ ! -d /usr/share/rspamd ] || cat >/usr/share/rspamd/effective_tld_names.dat", "com\norg\nexample\n")
@@ -95,13 +88,13 @@ def added_later(operator):
 def without_mirror(machine):
     machine.feed("dpkg --remove rspamd && rm -rf /etc/apt/sources.list.d/* /var/lib/apt/lists/* /var/cache/apt/archives/*.deb &&"
                  " cat >/etc/apt/sources.list", "deb http://mirror.invalid/debian stable main\n")
-    refuses(machine, "can reach a Debian mirror")
+    machine.setup_refuses("--spam-filter", "can reach a Debian mirror")
 
 
 def operators_own(machine):
     """A Redis that is in use, and an rspamd configuration, beside a milter."""
     machine.feed(f"apt-get install -y redis-server && rm -f {LOCAL}/* && systemctl start redis-server && redis-cli set shop 1", "")
-    refuses(machine, "Redis has data")
+    machine.setup_refuses("--spam-filter", "Redis has data")
     machine.feed(f"mkdir -p {LOCAL} && cat >{LOCAL}/actions.conf", "reject = 20;\n")
     machine.feed(f"cat >>{CONF}", "\n[filter]\nmilter = inet:127.0.0.1:7357\n")
     said = machine.feed("merlion-setup --spam-filter && merlion-setup --spam-filter", "")
