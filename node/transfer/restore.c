@@ -44,7 +44,7 @@ static bool is_whole(const struct restore_order *o)
     return !o->mailbox && !o->to && !selects_messages(o);
 }
 
-static bool selects_dav(const struct restore_order *o)
+bool restore_selects_dav(const struct restore_order *o)
 {
     return !o->mail_only && !o->mailbox && !o->to && !o->message && o->until_ms == INT64_MAX;
 }
@@ -212,7 +212,7 @@ static int account_restore(struct restoring *r, const struct store_account *was,
                                                      .totals = &r->result->loaded,
                                                      .account = account,
                                                      .with_scripts = o->account && !o->mail_only && is_whole(o),
-                                                     .with_dav = selects_dav(o),
+                                                     .with_dav = restore_selects_dav(o),
                                                      .some_messages = selects_messages(o),
                                                      .relocated = o->to != NULL,
                                                      .since_ms = o->since_ms}};
@@ -224,7 +224,7 @@ static int account_restore(struct restoring *r, const struct store_account *was,
     r->result->unfinished |= !account && r->transfer.load.account && !r->transfer.activated;
     account = r->transfer.load.account;
     account_transfer_close(&r->transfer);
-    return rc || !o->retained_domain || o->mailbox || o->message ? rc : unmerged_count(r, was, account);
+    return rc || !o->retained_domain ? rc : unmerged_count(r, was, account);
 }
 
 /* The backup may be older than the rename of the domain, which has left its old name as a domain alias. */

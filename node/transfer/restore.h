@@ -39,12 +39,14 @@ struct restore_result {
     uint64_t repaired;        /* bodies that were missing or corrupt in the cluster */
     uint64_t subfolders_left; /* mailboxes below o->mailbox that were not asked for */
     struct losses losses;
-    struct unmerged unmerged; /* with retained_domain, unless a mailbox or a message is selected */
+    struct unmerged unmerged; /* with retained_domain */
     bool account_made;
     bool unfinished;     /* an account was created, and not activated */
     bool salvaged;       /* something was not at its place in the backup, but elsewhere */
     bool refers_to_cold; /* the restore point leaves cold mail in its bucket */
 };
+/* Whether existing accounts get their missing events, tasks and contacts. */
+bool restore_selects_dav(const struct restore_order *o);
 /* Blocks. ERR_CONFLICT: the address o->account now belongs to a different account or to an alias. */
 int restore_in(struct services *s, const struct restore_order *o, const struct backup_watch *w,
                struct restore_result *result, struct err_detail *e);

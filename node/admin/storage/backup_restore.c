@@ -109,7 +109,8 @@ static void result_explain(struct flow *f, const struct restore_order *o, const 
         f->hint = "this restore point also needs the bucket for cold mail; see: mailctl storage test";
 }
 
-static void unmerged_report(struct flow *f, const struct restore_result *r, const struct skipped *s)
+static void unmerged_report(struct flow *f, const struct restore_order *o, const struct restore_result *r,
+                            const struct skipped *s)
 {
     char newest[UTC_TEXT_SIZE];
     const json_int_t messages = (json_int_t)r->unmerged.messages;
@@ -118,14 +119,20 @@ static void unmerged_report(struct flow *f, const struct restore_result *r, cons
     json_object_update_new(f->answer,
                            json_pack("{s:I, s:I, s:I, s:I}", "unmerged_users", s->n + s->removed, "unmerged_messages",
                                      messages, "unmerged_items", items, "unmerged_held_messages", held));
+    if (!restore_selects_dav(o)) {
+        json_object_del(f->answer, "unmerged_items");
+        flow_note(f,
+                  json_string("Events, tasks and contacts were not compared. To merge them, omit --mailbox, --message, "
+                              "--to and --until."));
+    }
     if (messages)
         flow_note(f, json_sprintf("Messages that only the copy has: %lld. The newest was saved at %s.", messages,
                                   utc_text(r->unmerged.newest_ms, UTC_SECOND, newest)));
     if (items)
         flow_note(f, json_sprintf("Events, tasks and contacts that only the copy has: %lld.", items));
     if (messages + items > (json_int_t)r->lost)
-        flow_note(
-            f, json_string("Unless users have deleted them here, restore a longer period before you purge the copy."));
+        flow_note(f, json_string(
+                         "Unless users have deleted them here, restore a wider selection before you purge the copy."));
     if (held)
         flow_note(f, json_sprintf("Deleted messages on legal hold that only the copy has: %lld. They cannot be merged: "
                                   "keep this backup.",
@@ -175,7 +182,7 @@ static void restore_run(struct flow *f, bool mail_only)
                                                     "booking_conflicts", (json_int_t)skipped.conflicts,
                                                     "collections_left_out", (json_int_t)r.loaded.collections_left));
     if (retained)
-        unmerged_report(f, &r, &skipped);
+        unmerged_report(f, &o, &r, &skipped);
     result_explain(f, &o, &r, &skipped);
 }
 

@@ -182,6 +182,7 @@ class Scenario:
         r = self.b.ctl("--json", *merge, "--user", self.user, ok=False)
         counts = {name.removeprefix("unmerged_"): n for name, n in json.loads(r.stdout).items() if name.startswith("unmerged_") and n}
         check(counts == expected and r.returncode == bool(expected), r)
+        return json.loads(r.stdout)
 
     def diverged_copy_is_merged(self):
         since = "--since", time.strftime("%Y-%m-%d %H:%M:%S", time.gmtime(time.time() - 2))
@@ -209,6 +210,9 @@ class Scenario:
         merge = "restore", *backup(self.a, early[0]), "--retained-domain", DOMAIN.upper()
         fails("at its owner", self.a.ctl, *merge)
         self.unmerged_is({"messages": 1, "items": 1}, *merge, "--since", time.strftime("%Y-%m-%d", time.gmtime(time.time() + 86400)))
+        for selection in ("--mailbox", "Trash"), ("--until", "2001-01-01"):
+            answer = self.unmerged_is({"messages": 1}, *merge, *selection)
+            check("unmerged_items" not in answer and "not compared" in str(answer["notes"]), answer)
         r = self.b.ctl(*merge, *since, ok=False)
         check(r.returncode == 1 and all(f"Skipped {user}" in r.stdout + r.stderr for user in (REMOVED, TWICE)), r)
         check(bodies(self.b, self.user) == expected[self.user], "--since leaves out new mail")
