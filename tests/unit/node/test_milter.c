@@ -175,6 +175,7 @@ struct rig {
     struct buf new_body;
     struct buf in, told; /* told: what came, with the letter of each packet, NULs as '|' */
     uv_pipe_t *peer;
+    bool has_waiting; /* another connection, which is accepted when this one closes */
 };
 static struct rig rig;
 
@@ -183,11 +184,15 @@ static void free_handle(uv_handle_t *h)
     mem_free(h);
 }
 
+static void accepted(uv_stream_t *listener, int status);
+
 static void peer_close(void)
 {
     if (rig.peer)
         uv_close((uv_handle_t *)rig.peer, free_handle);
     rig.peer = NULL;
+    if (rig.has_waiting)
+        accepted((uv_stream_t *)&rig.listener, 0);
 }
 
 static void say(struct slice s)
@@ -200,10 +205,7 @@ static void say(struct slice s)
 static void told(const struct milter_packet *p)
 {
     char answer[] = "\0\0\0\1c";
-    if (p->data.n > 65535) { /* as libmilter does it */
-        peer_close();
-        return;
-    }
+    assert_true(p->data.n <= 65535); /* libmilter would close the connection */
     buf_append_byte(&rig.told, (uint8_t)p->letter);
     for (size_t i = 0; i < p->data.n && p->letter != 'B' && p->letter != 'O'; i++)
         buf_append_byte(&rig.told, p->data.p[i] ? p->data.p[i] : '|');
@@ -248,7 +250,9 @@ static void came(uv_stream_t *s, ssize_t n, const uv_buf_t *b)
 static void accepted(uv_stream_t *listener, int status)
 {
     assert_int_equal(status, 0);
-    peer_close();
+    rig.has_waiting = rig.peer != NULL;
+    if (rig.has_waiting)
+        return;
     buf_clear(&rig.in);
     buf_clear(&rig.told);
     rig.connections++;
@@ -276,6 +280,7 @@ static int setup(void **state)
 static int teardown(void **state)
 {
     (void)state;
+    rig.has_waiting = false;
     peer_close();
     milter_cut(rig.milter);
     milter_free(&rig.milter);
@@ -490,6 +495,7 @@ static void odd_messages(void **state)
     (void)state;
     rig.end = SLICE_LITERAL("\0\0\0\1+");
     for (unsigned i = 0; i < 2 * FAILURES_MAX; i++) {
+        uv_sleep(i == 1 ? 300 : 0); /* the probe is due during the second message */
         assert_int_equal(ask_once(), ERR_PROTOCOL);
         assert_false(milter_is_silent(rig.milter));
     }
