@@ -4,7 +4,7 @@
 #include "base/hash.h"
 #include "base/log.h"
 #include "node/settings/settings.h"
-#include "protocol/mime/compose.h"
+#include "protocol/mime/idn.h"
 #include "store/domains.h"
 #include "store/ownership.h"
 
@@ -121,7 +121,7 @@ static void empty_sender_write(const struct forward *f, const struct forwarder *
 /* The address that the queue would report a failure to. */
 static void own_sender_write(const struct forward *f, const struct forwarder *by, char out[SRS_ADDRESS_MAX])
 {
-    if (f->is_redirect && mime_text_is_ascii(by->address))
+    if (f->is_redirect && idn_is_ascii(by->address))
         snprintf(out, SRS_ADDRESS_MAX, "%.*s", (int)by->address.n, (const char *)by->address.p);
     else
         snprintf(out, SRS_ADDRESS_MAX, "postmaster@%.253s", by->domain);

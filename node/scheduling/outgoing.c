@@ -4,7 +4,7 @@
 #include "node/auth/protocols.h"
 #include "node/mailstore/email.h"
 #include "node/scheduling/internal.h"
-#include "protocol/mime/compose.h"
+#include "protocol/mime/idn.h"
 #include "protocol/smtp/submit.h"
 
 #include <stdio.h>
@@ -232,7 +232,7 @@ static int submit(struct sending *g)
 {
     struct scheduler *s = g->scheduler;
     struct slice text = text_make(g);
-    struct smtp_client_mail envelope = {.sender = g->mail.from, .utf8 = !mime_text_is_ascii(text)};
+    struct smtp_client_mail envelope = {.sender = g->mail.from, .utf8 = !idn_is_ascii(text)};
     struct session_peer peer = peer_make(s, g->job->actor);
     memset((void *)g->statuses, 0, sizeof g->statuses);
     memset((void *)g->reasons, 0, sizeof g->reasons);

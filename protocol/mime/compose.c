@@ -22,14 +22,6 @@ static bool is_blank(uint8_t c)
     return c == ' ' || c == '\t';
 }
 
-bool mime_text_is_ascii(struct slice text)
-{
-    for (size_t i = 0; i < text.n; i++)
-        if (text.p[i] >= 0x80)
-            return false;
-    return true;
-}
-
 /* The length of the longest prefix of at most max bytes that does not end inside a character. */
 static size_t whole_characters(struct slice text, size_t max)
 {
@@ -139,7 +131,7 @@ static void encoded_words_write(struct slice text, struct buf *out)
 /* Text that looks like an encoded word is encoded too, so that it reads back as it was written. */
 static bool needs_encoding(struct slice s)
 {
-    return s.n >= TOKEN_MAX || !mime_text_is_ascii(s) || (s.n > 0 && memmem(s.p, s.n, "=?", 2));
+    return s.n >= TOKEN_MAX || !idn_is_ascii(s) || (s.n > 0 && memmem(s.p, s.n, "=?", 2));
 }
 
 /* Encodes from the first token that needs it to the last, which leaves the address of `Jö <a@b>` readable. */
@@ -260,8 +252,7 @@ static bool is_plain(struct slice lines)
 {
     for (size_t n; lines.n > 0; lines = slice_from(lines, n + 1)) {
         n = slice_find(lines, '\n');
-        if (n > MIME_LINE_MAX || !mime_text_is_ascii(slice_first(lines, n)) ||
-            slice_istarts(lines, SLICE_LITERAL("--")))
+        if (n > MIME_LINE_MAX || !idn_is_ascii(slice_first(lines, n)) || slice_istarts(lines, SLICE_LITERAL("--")))
             return false;
     }
     return true;

@@ -7,7 +7,6 @@
 
 enum { MIME_FIELD_NAME_MAX = 900 }; /* leaves room for the colon on a line */
 
-bool mime_text_is_ascii(struct slice text);
 /* Appends valid UTF-8 on one line, trimmed, from at most max bytes of text. A line break with the white space around it becomes one
  * space, as does any other control character except a tab. */
 void mime_line_write(struct slice text, size_t max, struct buf *out);

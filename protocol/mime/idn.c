@@ -1,6 +1,7 @@
 #include "protocol/mime/idn.h"
 
 #include "base/mem.h"
+#include "protocol/mime/line_scan.h"
 #include "protocol/mime/text.h"
 
 #include <ctype.h>
@@ -15,10 +16,7 @@ enum {
 
 bool idn_is_ascii(struct slice text)
 {
-    for (size_t i = 0; i < text.n; i++)
-        if (text.p[i] >= 0x80)
-            return false;
-    return true;
+    return !line_scan_has_8bit(text);
 }
 
 static bool is_convertible(struct slice text)

@@ -2,9 +2,10 @@
 #include "protocol/sieve/compose_policy.h"
 
 #include "base/hash.h"
+#include "protocol/mime/compose.h"
+#include "protocol/mime/idn.h"
 #include "protocol/mime/quote.h"
 #include "protocol/mime/text.h"
-#include "protocol/mime/compose.h"
 #include "protocol/sieve/message.h"
 #include "protocol/smtp/trace.h"
 
@@ -125,7 +126,7 @@ static void mail_end(struct sieve_mail *mail, bool null_sender)
     struct slice text = buf_slice(&mail->text);
 
     mail->null_sender = null_sender;
-    mail->utf8 = !mime_text_is_ascii(slice_first(text, header_length(text)));
+    mail->utf8 = !idn_is_ascii(slice_first(text, header_length(text)));
 }
 
 /* Fields for responders that do not know Auto-Submitted. */
@@ -150,7 +151,7 @@ static void entity_write(struct slice reason, struct buf *out)
         mime_raw_field_write(f.name, f.value, out);
     }
     if (has_type || has_encoding) {
-        buf_append_str(out, has_encoding || mime_text_is_ascii(body) ? "" : "Content-Transfer-Encoding: 8bit\r\n");
+        buf_append_str(out, has_encoding || idn_is_ascii(body) ? "" : "Content-Transfer-Encoding: 8bit\r\n");
         buf_append_str(out, "\r\n");
         buf_append_slice(out, body);
     } else {
@@ -238,7 +239,7 @@ static void explanation_write(const struct sieve_compose *c, struct slice reason
 static void disposition_write(const struct sieve_compose *c, struct buf *out)
 {
     struct slice id = original_id(c), address = rejecting_address(c);
-    bool ascii = mime_text_is_ascii(address);
+    bool ascii = idn_is_ascii(address);
     struct buf recipient = {0};
 
     buf_append_str(out, ascii ? "Content-Type: message/disposition-notification\r\n"
@@ -264,7 +265,7 @@ static void returned_header_write(const struct sieve_compose *c, struct buf *out
     for (size_t at = 0; header_next(header, &at, &f) && at <= RETURNED_HEADER_MAX;)
         if (f.name.n <= SIEVE_FIELD_NAME_MAX && f.name.p[0] != '-')
             mime_raw_field_write(f.name, f.value, &fields);
-    buf_append_str(out, mime_text_is_ascii(buf_slice(&fields))
+    buf_append_str(out, idn_is_ascii(buf_slice(&fields))
                             ? "Content-Type: text/rfc822-headers\r\n\r\n"
                             : "Content-Type: message/global-headers\r\nContent-Transfer-Encoding: 8bit\r\n\r\n");
     buf_append_slice(out, buf_slice(&fields));
@@ -303,7 +304,7 @@ void sieve_reject_reply_write(struct slice reason, size_t max, struct buf *out)
 
     mime_line_write(reason, max, &line);
     struct slice text = buf_slice(&line);
-    if (!text.p || text.n == 0 || !mime_text_is_ascii(text))
+    if (!text.p || text.n == 0 || !idn_is_ascii(text))
         text = SLICE_LITERAL("Message rejected by the recipient's mail filter");
     for (size_t i = 0; i < text.n; i++)
         buf_append_byte(out, text.p[i] == '\t' ? ' ' : text.p[i]);

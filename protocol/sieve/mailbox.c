@@ -1,10 +1,10 @@
 /* fileinto (RFC 5228 4.1) with :copy (RFC 3894), and the extensions mailbox, mboxmetadata (RFC 5490 3) and special-use
  * (RFC 8579). */
 #include "protocol/sieve/compiler.h"
-#include "protocol/mime/compose.h"
 #include "protocol/sieve/run.h"
 
 #include "base/utf8.h"
+#include "protocol/mime/idn.h"
 
 enum { SLOT_MAILBOX = SLOT_OWN, SLOT_USE, SLOT_COPY, SLOT_CREATE };
 enum { NAME_MAX_BYTES = 4096, USE_MAX_BYTES = 64 };
@@ -76,7 +76,7 @@ static struct slice name_repair(struct sieve_run *run, struct slice name)
 {
     struct buf *out = &run->unfolded;
     buf_clear(out);
-    size_t max = mime_text_is_ascii(name) ? REPAIRED_BYTES_MAX : REPAIRED_BYTES_MAX / 3; /* NFC can triple it */
+    size_t max = idn_is_ascii(name) ? REPAIRED_BYTES_MAX : REPAIRED_BYTES_MAX / 3; /* NFC can triple it */
     name = sieve_text_cut(name, max);
     sieve_charge(run, name.n / 4);
     for (unsigned depth = 1;; depth++) {

@@ -7,6 +7,7 @@
 #include "node/outbound/from_domain.h"
 #include "protocol/backend_delivery.h"
 #include "protocol/mime/compose.h"
+#include "protocol/mime/idn.h"
 #include "protocol/smtp/trace.h"
 #include "store/address.h"
 
@@ -82,7 +83,7 @@ static void mail_write(const struct sieve_delivery *d, enum owner owner, struct 
                mail->from, (int)to.n, (const char *)to.p, owner == OWNER_CLUSTER ? "@" : "",
                owner == OWNER_CLUSTER ? host : "");
     mail->null_sender = true;
-    mail->utf8 = !mime_text_is_ascii(buf_slice(&mail->text));
+    mail->utf8 = !idn_is_ascii(buf_slice(&mail->text));
     text_write(owner, fault, &text);
     mime_text_part_write(buf_slice(&text), &mail->text);
     buf_close(&text);

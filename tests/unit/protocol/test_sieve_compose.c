@@ -1,9 +1,10 @@
 /* The mail that Sieve actions send: refusals, text, addresses, and that no input adds a header field. */
+#include "protocol/mime/compose.h"
 #include "protocol/mime/fold.h"
+#include "protocol/mime/idn.h"
 #include "protocol/mime/summary.h"
 #include "protocol/mime/text.h"
 #include "protocol/sieve/compose.h"
-#include "protocol/mime/compose.h"
 #include "protocol/sieve/message.h"
 
 #include <setjmp.h>
@@ -198,7 +199,7 @@ static void test_any_text_is_one_field(void **state)
         buf_clear(&out);
         mime_text_field_write(S("A"), buf_slice(&text), &out);
         assert_one_field(buf_slice(&out), &field);
-        assert_true(mime_text_is_ascii(buf_slice(&out)));
+        assert_true(idn_is_ascii(buf_slice(&out)));
         header_unfold(field.value, &line);
         text_decode_words(buf_slice(&line), &decoded);
         buf_clear(&line);
