@@ -93,6 +93,18 @@ def conversation(w, reader):
     check(reader.in_frame("document.querySelector('details').open"), "the new reply has reloaded an open message")
 
 
+def reply_before_push(w, reader):
+    """A notification's link can name a reply that the cached thread does not have yet."""
+    page = reader.page
+    w.append([message("Lease", Message_ID="<0@lease>")])
+    page.ask("Network.setBlockedURLs", urls=["*/jmap/event*"])
+    page.reload()
+    reader.open("Lease")
+    w.append([message("Re: Lease", "Signed today.", References="<0@lease>")])
+    reader.open("Re: Lease")
+    page.until("document.querySelector('.message-card:nth-child(2) .text-body')?.innerText.includes('Signed')", "the reply is not open")
+
+
 def text(w, reader, remote):
     page = reader.page
     w.append([b"Subject: Flowed\r\nContent-Type: text/plain; charset=gb2312; format=flowed; delsp=yes\r\n\r\n" +
@@ -283,3 +295,4 @@ def run(t):
     reader.click_in_frame("a[href^=mailto]")
     reader.page.wait(lambda: reader.page.value("Subject") == "Order", "the link does not open the composer")
     reader.page.check_clean()
+    reply_before_push(w, reader)

@@ -78,11 +78,18 @@ export class Conversation {
     return (role === "trash" || role === "junk") && id !== this.#target.mailboxId;
   }
 
-  /** @returns {Promise<void> | undefined} a promise if the thread is long and has changed, so that its members are fetched */
-  #followThread() {
+  /** @returns {string[] | undefined} the cached thread, unless it predates the Email that was asked for */
+  #cachedThread() {
     const { accountId, emailId, conversation } = this.#target;
     this.#threadId ||= this.#summary(emailId)?.threadId ?? "";
     const cached = conversation ? thread(accountId, this.#threadId) : undefined;
+    return this.#hasThread || cached?.includes(emailId) || omittedCount(accountId, this.#threadId) > 0 ? cached : undefined;
+  }
+
+  /** @returns {Promise<void> | undefined} a promise if the thread is long and has changed, so that its members are fetched */
+  #followThread() {
+    const { accountId, emailId } = this.#target;
+    const cached = this.#cachedThread();
     const omitted = omittedCount(accountId, this.#threadId);
     const before = this.#version;
     const version = this.#version = cached && omitted > 0 ? `${cached.length + omitted} ${cached.at(-1)}` : "";
@@ -121,7 +128,7 @@ export class Conversation {
     prefetch(accountId, [emailId]);
     await this.sync();
     const threadId = this.#summary(emailId)?.threadId;
-    if (!conversation || !threadId || thread(accountId, threadId))
+    if (!conversation || !threadId || this.#cachedThread())
       return;
     const { list: threads } = await call("Thread/get", { accountId, ids: [threadId], ...sampling() }, { signal: this.#signal });
     await this.#fetchSummaries(threads[0]?.emailIds ?? []);
@@ -140,8 +147,6 @@ export class Conversation {
     fresh.forEach(id => this.#known.add(id));
     this.#listed.add(emailId);
     this.#draw();
-    if (fresh.includes(emailId))
-      this.#cards.get(emailId)?.setOpen(true);
     await this.#fetchSummaries(fresh);
     const ids = this.#ids();
     const isDraft = (/** @type {string} */ id) => this.#summary(id)?.keywords.$draft;
@@ -200,8 +205,10 @@ export class Conversation {
         place(this.#gap(ids.slice(start, i)));
       start = i + 1;
       const card = this.#cards.get(id) ?? messageCard(this.#target.accountId, /** @type {Jmap.Summary} */ (this.#summary(id)), { onShown: () => this.#markRead(id) });
-      this.#cards.set(id, card);
       place(card.element);
+      if (id === this.#target.emailId && !this.#cards.has(id))
+        card.setOpen(true);
+      this.#cards.set(id, card);
     });
     if (start < ids.length)
       place(this.#gap(ids.slice(start)));
