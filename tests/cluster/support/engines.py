@@ -158,18 +158,28 @@ class Firefox(DriverPage):
 
 class WebKit(DriverPage):
     def launch(self, port):
+        """On a busy machine, MiniBrowser can die while its driver connects to it. The driver then never answers."""
+        for timeout in 10, 10, 20, 20, 40, 120:
+            with contextlib.suppress(TimeoutError):
+                return self.launch_once(port, timeout)
+            print(f"  WebKit has not started within {timeout} s", flush=True)
+            self.end()
+            port = free_base(2) + 1
+        raise Failure("WebKit does not start")
+
+    def launch_once(self, port, timeout):
         with self.start("Xvfb", "-displayfd", "1", "-nolisten", "tcp", "-screen", "0", "1400x1000x24", stdout=subprocess.PIPE).stdout as f:
             self.env.update(DISPLAY=f":{int(f.readline())}", WEBKIT_DISABLE_COMPOSITING_MODE="1")
         self.start("WebKitWebDriver", f"--port={port}")
         wait_for(lambda: Balancer.accepts(port), 60, "WebKitWebDriver does not start")
         self.port, self.session, proxy = port, "", f"127.0.0.1:{dead_proxy_port()}"
-        self.session = self.command("", capabilities={"alwaysMatch": {
+        self.session = self.command("", timeout, capabilities={"alwaysMatch": {
             "acceptInsecureCerts": True, "timeouts": {"script": 100000},
             "webkitgtk:browserOptions": {"binary": glob.glob("/usr/lib/*/webkit*/MiniBrowser")[0], "args": ["--automation"]},
             "proxy": {"proxyType": "manual", "httpProxy": proxy, "sslProxy": proxy, "noProxy": ["localhost", "127.0.0.1"]}}})["sessionId"]
 
-    def command(self, path, **body):
-        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", self.port, timeout=120)) as connection:
+    def command(self, path, timeout=120, **body):
+        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", self.port, timeout=timeout)) as connection:
             connection.request("POST", f"/session/{self.session}/{path}".rstrip("/"), json.dumps(body))
             response = connection.getresponse()
             value = json.load(response)["value"]
