@@ -6,12 +6,14 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/magic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
-enum { OPEN_MAX_FILES = 256, NAME_SIZE = 24 };
+enum { OPEN_MAX_FILES = 256, NAME_SIZE = 24, TMPFS_RESERVED_MAX = 32 << 20 };
 
 static void name_of(uint32_t number, char *out)
 {
@@ -258,6 +260,10 @@ void segment_header_make(uint32_t number, uint8_t out[SEGMENT_HEADER_SIZE])
 
 static int file_prepare(const struct segment_set *set, int fd, uint32_t number, uint64_t bytes)
 {
+    /* On tmpfs a reservation allocates memory, which for a whole segment can take longer than a write may wait. */
+    struct statfs fs;
+    if (bytes > TMPFS_RESERVED_MAX && fstatfs(fd, &fs) == 0 && fs.f_type == TMPFS_MAGIC)
+        bytes = TMPFS_RESERVED_MAX;
     /* Reserved blocks lie past the end of the file, so a crash leaves no zeros to be told from records. Where there is
      * no room for all of it, or the file system cannot reserve, the writes themselves will tell. */
     if (fallocate(fd, FALLOC_FL_KEEP_SIZE, 0, (off_t)bytes) != 0 && errno == ENOSPC && ftruncate(fd, 0) != 0)

@@ -94,7 +94,6 @@ void bulk_up(struct cluster *c, unsigned i)
 void blobs_open(struct node *n)
 {
     struct err_detail e = {0};
-    /* On tmpfs, reserving the default 256 MiB takes a busy machine longer than a request waits. */
     struct blob_options o = {.segment_bytes = 4u << 20, .no_sync = true, .reserve_bytes = 1};
     assert_int_equal(blob_open(n->state.dir, &o, &n->blobs, &e), 0);
 }

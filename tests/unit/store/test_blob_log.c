@@ -1,5 +1,6 @@
 /* Appends, reopening, crashes, damage. */
 #include "base/buf.h"
+#include "store/bodies/segment.h"
 #include "tests/unit/store/support_blob.h"
 
 #include <stdlib.h>
@@ -368,6 +369,24 @@ static void unhurried_is_there_at_once_and_durable_by_itself(void **state)
         assert_int_equal(blob_bench_check(t, i), 0);
 }
 
+static void tmpfs_reserves_part_of_a_segment(void **state)
+{
+    char dir[] = "/dev/shm/merlion-test-XXXXXX";
+    struct segment_set set;
+    struct segment *s;
+    struct stat st;
+    (void)state;
+    assert_non_null(mkdtemp(dir));
+    assert_int_equal(segments_open(&set, dir, true, &(struct err_detail){0}), 0);
+    assert_int_equal(segment_create(&set, 1, 256 << 20, &s), 0);
+    assert_int_equal(fstat(s->fd, &st), 0);
+    segment_release(&set, &s);
+    segment_remove(&set, 1);
+    segments_close(&set);
+    assert_int_equal(rmdir(dir), 0);
+    assert_in_range(st.st_blocks * 512, 1, 32 << 20);
+}
+
 int main(void)
 {
     log_set_level(LOG_ERROR + 1);
@@ -387,6 +406,7 @@ int main(void)
         ON_BENCH(segment_headers),
         ON_BENCH(ranges_touch_their_blocks),
         ON_BENCH(not_a_record),
+        cmocka_unit_test(tmpfs_reserves_part_of_a_segment),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
