@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #ifndef STORE_FORMAT
-#define STORE_FORMAT 5 /* tests have a build with a higher one */
+#define STORE_FORMAT 6 /* tests have a build with a higher one */
 #endif
 const uint32_t store_format_newest = STORE_FORMAT;
 
