@@ -42,6 +42,8 @@ struct admin_arg {
     bool idn;            /* addresses or domains: the handler gets internationalized domain names in their ASCII form */
     bool time;           /* it may be a date (date.h), to which mailctl adds the offset of --time-zone */
     bool last_day;       /* of those: a day without a time stands for its end */
+    bool duration;       /* a duration (duration.h) */
+    unsigned unit_s;     /* a number of units of so many seconds, for which mailctl also takes a duration */
     const char *choices; /* space separated, NULL: anything */
     const char *help;
 };
