@@ -96,7 +96,10 @@ void node_problems_report(struct node *n, const struct replication_now *now)
                                            replication_contact_epoch(n->services.replication) != 0,
                                        oidc_in_use(n->services.oidc)},
                  &found);
-    alerts_tick(n->alerts, &(struct alerts_node){n->draining, n->stopping, probe_works(n->probe)}, &found);
+    alerts_tick(n->alerts,
+                &(struct alerts_node){n->draining, n->stopping, probe_works(n->probe), n->health.not_ready,
+                                      n->health.not_read_ready},
+                &found);
     n->any_probe_passes = alerts_probe_passes(n->alerts);
     replication_problems(n->services.replication, &found);
 }

@@ -41,6 +41,19 @@ int64_t backup_age_ms(const struct services *s)
     return age > 0 ? age : 0;
 }
 
+bool backup_is_missing(const struct services *s)
+{
+    struct store_view *v;
+    struct store_stats stats;
+    struct slice value;
+    store_stats(s->store, &stats);
+    if (stats.messages == 0 || store_view_open(s->store, &v) != 0)
+        return false;
+    const bool missing = store_setting_get(v, slice_str(setting), &value) == ERR_NOTFOUND;
+    store_view_close(&v);
+    return missing;
+}
+
 static double age_seconds(void *arg)
 {
     int64_t ms = backup_age_ms(arg);

@@ -115,6 +115,48 @@ struct backup_schedule *backup_schedule_new(struct services *s, struct loop *loo
     return b;
 }
 
+/* A drill needs a backup in the bucket, or without one in a directory. */
+static bool has_nothing_to_drill(const struct services *s, const struct bucket_state *st)
+{
+    if (buf_len(&st->bucket))
+        return !st->result && !st->next_ms && !st->paused && !st->alive;
+    json_t *directories = backup_record_get(s, BACKUP_DIRECTORIES);
+    const bool none = json_array_size(directories) == 0;
+    json_decref(directories);
+    return none;
+}
+
+static const char *obstacle_of(const struct services *s, const struct bucket_state *st)
+{
+    struct store_view *v;
+    struct slice value;
+    if (store_view_open(s->store, &v) != 0)
+        return NULL;
+    const bool minutes = setting_number(v, SETTING_BACKUP_EVERY_MINUTES, UINT16_MAX) > 0;
+    const bool hours = setting_number(v, SETTING_BACKUP_EVERY_HOURS, UINT16_MAX) > 0;
+    const bool drills = setting_number(v, SETTING_BACKUP_DRILL_DAYS, UINT16_MAX) > 0;
+    const bool hours_are_set = store_setting_get(v, slice_str(setting_name(SETTING_BACKUP_EVERY_HOURS)), &value) == 0;
+    store_view_close(&v);
+    if (buf_len(&st->bucket) == 0 && (minutes || (hours && hours_are_set)))
+        return "scheduled backups cannot run without a bucket: run mailctl storage backup set, or unset "
+               "backup.every_minutes and backup.every_hours";
+    if (minutes && !hours)
+        return "backups every few minutes do not run while backup.every_hours is 0: raise that setting, or unset "
+               "backup.every_minutes";
+    if (drills && has_nothing_to_drill(s, st))
+        return "scheduled restore drills cannot run without a backup: back up to a bucket or a directory, or unset "
+               "backup.drill_days";
+    return NULL;
+}
+
+const char *backup_schedule_obstacle(const struct services *s)
+{
+    struct bucket_state st;
+    const char *obstacle = bucket_state_read(s, &st, NULL) == 0 ? obstacle_of(s, &st) : NULL;
+    bucket_state_close(&st);
+    return obstacle;
+}
+
 static void problems_add(const struct services *s, const struct bucket_state *st, struct member_problems *problems)
 {
     const char *error = json_string_value(json_object_get(st->failure, "error"));
@@ -126,6 +168,9 @@ static void problems_add(const struct services *s, const struct bucket_state *st
     else if (lost)
         member_problems_add(problems, PROBLEM_BACKUP_FAILING, "message bodies that the last backup lacks: %lld",
                             (long long)lost);
+    const char *obstacle = obstacle_of(s, st);
+    if (obstacle)
+        member_problems_add(problems, PROBLEM_BACKUP_SCHEDULE, "%s", obstacle);
     json_t *damage = buf_len(&st->bucket) && !st->paused ? backup_damage_get(s, BACKUP_BUCKET_DAMAGE) : NULL;
     if (st->damaged && !st->paused)
         member_problems_add(problems, PROBLEM_BACKUP_DAMAGED, "the backup in the bucket is damaged");

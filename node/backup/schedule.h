@@ -13,6 +13,8 @@ struct backup_schedule *backup_schedule_new(struct services *s, struct loop *loo
  * bucket, the node that made the last directory backup drills that. */
 void backup_schedule_tick(struct backup_schedule *b, const struct replication_now *now,
                           struct member_problems *problems);
+/* Why a schedule that the operator has set cannot run, and after a colon what to do; NULL if all can. Any thread. */
+const char *backup_schedule_obstacle(const struct services *s);
 void backup_schedule_stop(struct backup_schedule *b);  /* as jobs_stop */
 void backup_schedule_free(struct backup_schedule **b); /* after the loop has ended; NULL is fine */
 

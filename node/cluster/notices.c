@@ -251,7 +251,8 @@ void notices_add(const struct replication_status *s, struct store *store, json_t
                       "aliases with a target that has no recipient",
                       "A new user of that address would get their mail. See mailctl alias show, and run mailctl alias "
                       "remove ALIAS TARGET"));
-    json_array_append_new(notices, other);
+    json_array_extend(notices, other);
+    json_decref(other);
     json_array_append_new(notices, confirmations_notice(store));
     json_t *notes = json_array();
     for (size_t i = 0; i < json_array_size(notices); i++)

@@ -8,7 +8,7 @@
 #include <jansson.h>
 
 /* Sets "notices" in `status` to a list of {code, nodes, aliases?, text}, and "notes" to a line for each. docs/guide/monitoring.md lists the
- * codes, which never change. Takes the reference to `other`: a notice of another module, or NULL. */
+ * codes, which never change. Takes the reference to `other`: an array of the notices of other modules. */
 void notices_add(const struct replication_status *s, struct store *store, json_t *other, json_t *status);
 
 /* Messages in the quarantine. In a long queue it is a lower bound, and the first one may take several calls to find. */

@@ -68,7 +68,10 @@ const struct problem_kind problem_kinds[] = {
     {.code = PROBLEM_DEGRADED,
      .command = "mailctl member list",
      .runbook = "guide/sites.md#availability-or-durability"},
-    {.code = "no-node-serves", .command = "mailctl status", .grave = true, .runbook = "guide/sites.md#tiebreaker"},
+    {.code = PROBLEM_NO_NODE_SERVES,
+     .command = "mailctl status",
+     .grave = true,
+     .runbook = "guide/monitoring.md#when-no-node-serves"},
     {.code = "no-node-sends", .command = "mailctl queue list", .grave = true, .runbook = "guide/sites.md#tiebreaker"},
     {.code = PROBLEM_DISK_STALLED,
      .says = "has a stalled disk",
@@ -354,6 +357,9 @@ const struct problem_kind problem_kinds[] = {
      .command = "mailctl storage backup resume --help",
      .fix = "mailctl storage backup resume",
      .runbook = "runbooks/backup-and-restore.md#back-up-to-a-bucket"},
+    {.code = PROBLEM_BACKUP_SCHEDULE,
+     .command = "mailctl backup status",
+     .runbook = "runbooks/backup-and-restore.md#monitor-and-verify-backups"},
     {.code = PROBLEM_BACKUP_DAMAGED,
      .says = "has found damage in the backup bucket",
      .advice = "Backups write again what is missing, but older restore points stay damaged. Find out what deletes or "
@@ -408,6 +414,15 @@ const struct problem_kind problem_kinds[] = {
                "DNS, or a smarthost's quota may be used up.",
      .command = "mailctl queue list",
      .runbook = "guide/monitoring.md#dependencies"},
+    {.code = PROBLEM_OUTBOUND_REJECTED,
+     .says = "has its outbound mail rejected",
+     .advice = "Several servers reject the mail of several users. `mailctl status` shows the last reply. Look the "
+               "node's address up in the blocklists, check reverse DNS, SPF and DKIM with `mailctl domain check "
+               "DOMAIN`, or ask the smarthost's provider. Until then, send through another smarthost or hold the "
+               "route in `queue.routes`.",
+     .command = "mailctl status",
+     .grave = true,
+     .runbook = "guide/monitoring.md#rejected-outbound-mail"},
     {.code = PROBLEM_DIRECTORY_UNAVAILABLE,
      .says = "cannot check passwords with a directory",
      .advice = "Logins that are not cached get a temporary error. The log names the server. Run `mailctl directory "

@@ -8,7 +8,13 @@ enum {
     MEMORY_DELAYS = 30, /* and is forgotten after so many */
     CLOCK_SLACK_MS = 10 * 60 * 1000,
     NAME_SIZE = 320,
+    ROUNDS_PER_DELAY = 12,
 };
+
+int64_t alert_round_ms(int64_t delay_ms)
+{
+    return delay_ms / ROUNDS_PER_DELAY < ALERT_ROUND_MAX_MS ? delay_ms / ROUNDS_PER_DELAY : ALERT_ROUND_MAX_MS;
+}
 
 bool alert_incident_is_open(const json_t *incident)
 {
@@ -37,6 +43,8 @@ static void number_set(json_t *object, const char *key, json_int_t value)
 
 static int64_t threshold_ms(const json_t *problem, const struct alert_observation *o)
 {
+    if (strcmp(alert_text(problem, "code"), ALERT_NO_BACKUP) == 0)
+        return o->no_backup_ms;
     return alert_flag(problem, "planned") ? o->drain_ms : o->delay_ms;
 }
 
@@ -174,14 +182,24 @@ static void draft_add_present(struct draft *d, const char *group, const json_t *
     }
 }
 
+static json_int_t next_firing_rev(const json_t *last)
+{
+    return (alert_number(last, "rev") | 1) + 1;
+}
+
+json_t *alert_incident_new(const char *group, const json_t *last, int64_t since_ms, const struct alert_observation *o)
+{
+    json_int_t rev = next_firing_rev(last);
+    return json_pack("{s:s, s:o, s:I, s:I, s:I, s:s, s:b}", "group", group, "id",
+                     json_sprintf("%s-%lld%s", group, (long long)(rev / 2), o->id_suffix), "first_rev", rev, "since_ms",
+                     (json_int_t)since_ms, "rev", rev, "by", o->node, "quorum", o->quorum);
+}
+
 static json_t *firing_record(const char *group, json_t *last, const struct draft *d, const struct alert_observation *o)
 {
-    json_int_t rev = (alert_number(last, "rev") | 1) + 1;
+    json_int_t rev = next_firing_rev(last);
     bool is_open = alert_incident_is_open(last);
-    json_t *r = is_open ? json_copy(last)
-                        : json_pack("{s:s, s:o, s:I, s:I}", "group", group, "id",
-                                    json_sprintf("%s-%lld%s", group, (long long)(rev / 2), o->id_suffix), "first_rev",
-                                    rev, "since_ms", (json_int_t)(o->clock_ms - d->age_ms));
+    json_t *r = is_open ? json_copy(last) : alert_incident_new(group, last, o->clock_ms - d->age_ms, o);
     if (is_open && d->grave != alert_flag(last, "grave"))
         json_object_set_new(r, "regraded", json_true());
     json_object_update_new(r, json_pack("{s:I, s:O, s:b, s:s, s:b}", "rev", rev, "problems", d->problems, "grave",
@@ -193,7 +211,7 @@ static json_t *resolved_record(json_t *last, int64_t absent_ms, const struct ale
 {
     json_t *r = json_copy(last);
     number_set(r, "rev", alert_number(last, "rev") + 1);
-    number_set(r, "ended_ms", o->clock_ms - absent_ms);
+    number_set(r, "ended_ms", alert_number(last, "over_ms") ? alert_number(last, "over_ms") : o->clock_ms - absent_ms);
     json_object_set_new(r, "channels", json_copy(o->channels));
     return r;
 }

@@ -105,6 +105,20 @@ static void dispatch_begin(struct alert_outbox *o, const struct alert_channel *c
     json_decref(n);
 }
 
+/* The report of a past outage is one message to a person. Programs expect an end to each alert. */
+static void needless_ends_skip(struct alert_outbox *o, const struct alert_channel *c, json_t *incidents)
+{
+    json_t *incident;
+    const char *group;
+    if (c->kind == ALERT_JSON || c->kind == ALERT_ALERTMANAGER)
+        return;
+    json_object_foreach(incidents, group, incident)
+    {
+        if (alert_number(incident, "over_ms") && alert_incident_owed(o->ledger, incident, c->id) % 2 == 1)
+            alert_incident_sent(o->ledger, incident, c->id, alert_number(incident, "rev"));
+    }
+}
+
 /* Grave ones go first. Otherwise the choice rotates with the failures, so that one refused text holds up no others. */
 static json_t *owed_find(const struct alert_outbox *o, const struct alert_channel *c, json_t *incidents)
 {
@@ -154,6 +168,7 @@ static void channel_run(struct alert_outbox *o, const struct alert_channel *c, j
     if (timer_age_ms(o, c->id, state) < wait_ms || strcmp(t->nodes[at], own_name(o)) != 0 ||
         json_object_get(t->busy, c->id) || c->error || (c->kind == ALERT_MAILBOX && !t->quorum))
         return;
+    needless_ends_skip(o, c, incidents);
     json_t *incident = owed_find(o, c, incidents);
     if (!incident && c->kind == ALERT_ALERTMANAGER)
         incident = refresh_take(o, c, incidents, pace_ms);

@@ -4,7 +4,9 @@
 
 #include <stdio.h>
 
-enum { KEY_SIZE = 400 };
+enum { KEY_SIZE = 400, REASONS_MAX = 3 };
+
+#define KEY_UNSERVED PROBLEM_NO_NODE_SERVES " grave"
 
 /* Problems that cause one another share an incident. Every other code is a group of its own. */
 static const struct {
@@ -19,9 +21,11 @@ static const struct {
     {"certificate", "certificate-self-signed certificate-validity acme-failed"},
     {"filter", "filter-unreachable filter-controller-unreachable milter-unreachable"},
     {"outbound",
-     "resolver-unavailable smarthost-unavailable smarthost-login-refused outbound-blocked outbound-deferred"},
+     "resolver-unavailable smarthost-unavailable smarthost-login-refused outbound-blocked outbound-deferred "
+     "outbound-rejected"},
     {"directory", "directory-unavailable directory-sync-stale"},
-    {"backup", "backup-failing backup-damaged backup-drill-failed backup-directory-damaged backup-stale"},
+    {"backup", "backup-failing backup-damaged backup-drill-failed backup-directory-damaged backup-stale "
+               "backup-schedule-blocked"},
 };
 
 static const char *group_of(const char *code)
@@ -98,12 +102,16 @@ static bool is_drained(const struct alert_problems *p, const char *node)
     return alert_flag(alert_ledger_get(p->ledger, "drain", node), "on");
 }
 
+static bool may_serve(const struct member_status *m)
+{
+    return (m->role == 0 || m->role == 1) && !alert_member_is_away(m) && !m->limits.no_clients;
+}
+
 static bool any_node_serves(const struct alert_problems *p)
 {
     for (unsigned i = 0; i < p->status->n; i++) {
         const struct member_status *m = &p->status->members[i];
-        if ((m->role == 0 || m->role == 1) && !alert_member_is_away(m) && !m->limits.no_clients &&
-            !is_drained(p, m->name))
+        if (may_serve(m) && !is_drained(p, m->name))
             return true;
     }
     return false;
@@ -125,8 +133,61 @@ static void drain_add(struct alert_problems *p, const struct member_status *m)
     json_object_set_new(condition_add(p, key, m->name, "node-drained", &a), "planned", json_boolean(!a.grave));
 }
 
+/* "" if it is ready. For a node of an earlier release, or one whose answer is late, its state has to do. */
+static const char *unready_reason(const struct alert_problems *p, const struct member_status *m, const char *route)
+{
+    const json_t *answer = json_object_get(p->observation->answers, m->name);
+    if (json_object_get(answer, route))
+        return alert_text(answer, route);
+    return strcmp(m->state, "ok") == 0 || strcmp(m->state, "catching-up") == 0 ? "" : m->state;
+}
+
+bool alert_no_node_serves(const struct alert_problems *p, char text_r[ALERT_UNSERVED_SIZE])
+{
+    char reasons[ALERT_UNSERVED_SIZE - 40] = "";
+    unsigned n = 0;
+    bool reads = false;
+    for (const struct member_status *m = p->status->members; m < p->status->members + p->status->n; m++) {
+        if (!m->name[0] || !may_serve(m))
+            continue;
+        const char *reason = unready_reason(p, m, "not_ready");
+        const size_t at = strlen(reasons);
+        if (!reason[0])
+            return false;
+        reads |= !unready_reason(p, m, "not_read_ready")[0];
+        if (n++ < REASONS_MAX)
+            (void)snprintf(reasons + at, sizeof reasons - at, " On %.30s: %.80s.", m->name, reason);
+    }
+    (void)snprintf(text_r, ALERT_UNSERVED_SIZE, "no node %s:%s", reads ? "accepts new mail" : "serves clients",
+                   reasons);
+    return n > 0 && p->observation->quorum;
+}
+
+static void unserved_add(struct alert_problems *p)
+{
+    char text[ALERT_UNSERVED_SIZE];
+    struct problem_advice a;
+    if (!any_node_serves(p) || !alert_no_node_serves(p, text)) /* drain_add and problems_find explain the first */
+        return;
+    problem_explain("cluster", PROBLEM_NO_NODE_SERVES, slice_str(text), true, &a);
+    condition_add(p, KEY_UNSERVED, "cluster", PROBLEM_NO_NODE_SERVES, &a);
+}
+
+void alert_problems_add_no_backup(struct alert_problems *p)
+{
+    const struct problem_advice a = {
+        .title = "The cluster has mail, but no backup",
+        .advice = "Replication does not protect against the loss of all nodes or a mistake. Back up to a bucket or a "
+                  "directory. If the cluster is backed up by other means, set `alert.no_backup_s` to 0.",
+        .command = "mailctl backup status",
+        .fix = "",
+        .runbook = "runbooks/backup-and-restore.md#back-up-to-a-bucket"};
+    condition_add(p, ALERT_NO_BACKUP, "cluster", ALERT_NO_BACKUP, &a);
+}
+
 void alert_problems_begin(struct alert_problems *p)
 {
+    unserved_add(p);
     if (!p->observation->quorum)
         quorum_loss_add(p);
     for (unsigned i = 0; i < p->status->n; i++) {
@@ -156,6 +217,8 @@ void alert_problems_add(void *arg, const char *node, const char *code, struct sl
     char key[KEY_SIZE];
     if (!problem_explain(node, code, what, p->observation->quorum, &a))
         return;
+    if (strcmp(code, PROBLEM_NO_NODE_SERVES) == 0 && strcmp(node, "cluster") != 0)
+        return; /* the deciding node's copy for mailctl status */
     bool is_probe = strcmp(code, PROBLEM_PROBE_FAILING) == 0;
     if (is_probe && !p->probe_passes)
         outage_explain(what, &a);

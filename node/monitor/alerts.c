@@ -1,21 +1,24 @@
 /* QUESTION_ALERTS is empty, or announces a packed ledger. The answer to an empty one is the node's packed ledger, with "node",
- * "rank" (enum rank), "probe" and "busy". DIR/node/alerts has the packed ledger too. */
+ * "rank" (enum rank), "probe", "busy", and since 0.7.0 "not_ready", "not_read_ready" and perhaps "absence" (alert_outage.h).
+ * DIR/node/alerts has the packed ledger too. */
 #include "node/monitor/alerts.h"
 
 #include "base/clock.h"
 #include "base/log.h"
 #include "node/auth/admission.h"
+#include "node/backup/age.h"
+#include "node/crash/report.h"
 #include "node/monitor/alert_format.h"
+#include "node/monitor/alert_outage.h"
 #include "node/monitor/alert_problems.h"
 #include "replication/node_file.h"
 
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <time.h>
 
 enum {
-    ROUNDS_PER_DELAY = 12,
-    ROUND_MAX_MS = 5000,
     ANSWER_MS = 1500,
     SAVE_RETRY_MS = 60000,
     SECONDS_MAX = 7 * 86400,
@@ -29,6 +32,7 @@ struct alerts {
     const struct config *config;
     struct questions *questions;
     struct alerts_node node;
+    char not_ready[200], not_read_ready[200]; /* copies of its texts */
     struct alert_ledger ledger;
     struct alert_outbox outbox;
     json_t *conditions;
@@ -42,6 +46,19 @@ struct alerts {
         struct buf text; /* empty: no job is running */
         int64_t next_ms;
     } save;
+    char unserved[ALERT_UNSERVED_SIZE]; /* the problem's text; "": some node serves */
+    int64_t served_ms;                  /* steady: when one last did */
+    struct {
+        struct compute_job job;
+        struct alert_alive record; /* the job's, while it runs */
+        bool is_writing;
+        int64_t stopped_ms;
+    } alive;
+    struct {
+        struct alert_alive last; /* all zero: there was none, or it has been judged */
+        int64_t silenced_until_ms;
+        int64_t started_ms, back_ms; /* steady */
+    } absence;
 };
 
 /* ---- the ledger on disk and between nodes ---- */
@@ -127,6 +144,81 @@ static enum rank own_rank(const struct alerts *a)
     return lasts && !a->node.probe_passes ? RANK_CUT_OFF : RANK_NONE;
 }
 
+/* ---- this node's absences ---- */
+
+static void absence_load(struct alerts *a)
+{
+    struct store_position position;
+    const json_t *silence = alert_ledger_get(&a->ledger, "silence", NULL);
+    a->absence.last = alert_alive_read(a->config->data);
+    a->absence.started_ms = a->served_ms = clock_steady_ms();
+    a->absence.silenced_until_ms = alert_flag(silence, "all") ? alert_number(silence, "until_ms") : 0;
+    store_position(a->services->store, &position);
+    if (a->absence.last.clock_ms && a->absence.last.clock_ms < position.time_ms) /* as after a rollback to 0.6.0 */
+        a->absence.last.clock_ms = position.time_ms;
+}
+
+static json_t *absence_json(const struct alerts *a)
+{
+    struct timespec up = {0};
+    const json_int_t from_ms = a->absence.last.clock_ms, now_ms = replication_clock_ms(a->services->replication);
+    const json_int_t offset_ms = now_ms - clock_steady_ms(), back_ms = a->absence.back_ms;
+    if (from_ms == 0)
+        return NULL;
+    clock_gettime(CLOCK_BOOTTIME, &up);
+    return json_pack("{s:I, s:I, s:I, s:I, s:b, s:b}", "from_ms", from_ms, "to_ms", a->absence.started_ms + offset_ms,
+                     "back_ms", back_ms ? back_ms + offset_ms : 0, "silenced_until_ms",
+                     (json_int_t)a->absence.silenced_until_ms, "stopped", a->absence.last.stopped, "rebooted",
+                     now_ms - up.tv_sec * 1000 > from_ms);
+}
+
+static void alive_work(struct compute_job *job)
+{
+    const struct alerts *a = container_of(job, struct alerts, alive.job);
+    alert_alive_write(a->config->data, a->alive.record);
+}
+
+static void alive_done(struct task *t)
+{
+    container_of(t, struct alerts, alive.job.task)->alive.is_writing = false;
+}
+
+/* A node that is too briefly up to send an alert stays absent, so that a crash loop is one outage. */
+static void alive_note(struct alerts *a)
+{
+    if (a->alive.is_writing || own_rank(a) == RANK_NONE)
+        return;
+    a->alive.is_writing = true;
+    a->alive.record.clock_ms = a->seen.clock_ms;
+    a->alive.job =
+        (struct compute_job){.task.run = alive_done, .home = questions_home(a->questions), .work = alive_work};
+    compute_submit(a->services->compute, &a->alive.job);
+}
+
+/* An absence is judged once. Later, the node that ran meanwhile may be the one that is away. */
+static void outage_judge(struct alerts *a, json_t *const *answers, unsigned n)
+{
+    if (!a->absence.last.clock_ms || !a->seen.quorum)
+        return;
+    for (const struct member_status *m = a->status.members; m < a->status.members + a->status.n; m++)
+        if (m->name[0] && m->role >= 0 && !alert_member_is_away(m) && !json_object_get(a->seen.answers, m->name))
+            return;
+    json_t *heard[REPLICATION_MEMBERS_MAX], *crashes = crash_report(a->services->store);
+    unsigned heard_n = 0;
+    for (unsigned i = 0; i < n; i++)
+        if (answers[i])
+            heard[heard_n++] = answers[i];
+    json_t *record = alert_outage_find(heard, heard_n, crashes, &a->ledger, &a->seen);
+    if (!record)
+        a->absence.last = (struct alert_alive){0};
+    else if (a->decides)
+        alert_ledger_put(&a->ledger, "incident", alert_text(record, "group"), json_incref(record));
+    json_decref(record);
+    json_decref(crashes);
+}
+
+/* ---- a round ---- */
+
 static void asked(void *arg, struct asked *question)
 {
     struct alerts *a = arg;
@@ -136,14 +228,14 @@ static void asked(void *arg, struct asked *question)
         ledger_flush(a);
     if (question->n == 0 && !a->outbox.closed)
         ledger_write(a,
-                     json_pack("{s:b, s:s, s:i, s:O}", "probe", a->node.probe_passes, "node", a->config->name, "rank",
-                               (int)own_rank(a), "busy", a->outbox.busy),
+                     json_pack("{s:b, s:s, s:i, s:O, s:o, s:o, s:o*}", "probe", a->node.probe_passes, "node",
+                               a->config->name, "rank", (int)own_rank(a), "busy", a->outbox.busy, "not_ready",
+                               alert_line(a->not_ready), "not_read_ready", alert_line(a->not_read_ready), "absence",
+                               absence_json(a)),
                      &answer);
     asked_answer(&question, buf_slice(&answer));
     buf_close(&answer);
 }
-
-/* ---- a round ---- */
 
 static void settings_read(struct alerts *a)
 {
@@ -155,6 +247,7 @@ static void settings_read(struct alerts *a)
         return;
     a->seen.delay_ms = (int64_t)setting_number(v, SETTING_ALERT_DELAY_S, SECONDS_MAX) * 1000;
     a->seen.drain_ms = (int64_t)setting_number(v, SETTING_ALERT_DRAIN_S, SECONDS_MAX) * 1000;
+    a->seen.no_backup_ms = (int64_t)setting_number(v, SETTING_ALERT_NO_BACKUP_S, SECONDS_MAX) * 1000;
     struct slice renewed;
     if (store_setting_get(v, SLICE_LITERAL(SETTING_RENEWED), &renewed) == 0)
         (void)snprintf(a->seen.id_suffix, sizeof a->seen.id_suffix, "-%.*s", (int)renewed.n, (const char *)renewed.p);
@@ -168,8 +261,12 @@ static void settings_read(struct alerts *a)
 
 static int64_t period_ms(const struct alerts *a)
 {
-    int64_t ms = a->seen.delay_ms / ROUNDS_PER_DELAY;
-    return ms < ROUND_MAX_MS ? ms : ROUND_MAX_MS;
+    return alert_round_ms(a->seen.delay_ms);
+}
+
+static bool lacks_backup(const struct alerts *a)
+{
+    return a->seen.no_backup_ms > 0 && backup_is_missing(a->services);
 }
 
 static void observe(struct alerts *a, json_t *const *answers, unsigned n)
@@ -181,11 +278,20 @@ static void observe(struct alerts *a, json_t *const *answers, unsigned n)
     a->seen.clock_ms = replication_clock_ms(a->services->replication);
     json_object_clear(a->seen.problems);
     json_object_clear(a->seen.away);
-    for (unsigned i = 0; i < n; i++)
+    json_object_clear(a->seen.answers);
+    for (unsigned i = 0; i < n; i++) {
         p.probe_passes |= alert_flag(answers[i], "probe");
+        json_object_set(a->seen.answers, alert_text(answers[i], "node"), answers[i]);
+    }
     a->any_probe_passes = p.probe_passes;
     alert_problems_begin(&p);
     problems_find(&a->status, a->services, alert_problems_add, &p);
+    if (lacks_backup(a))
+        alert_problems_add_no_backup(&p);
+    if (!alert_no_node_serves(&p, a->unserved)) {
+        a->unserved[0] = 0;
+        a->served_ms = now;
+    }
     alert_conditions_advance(a->conditions, &a->ledger, &a->seen);
 }
 
@@ -234,8 +340,11 @@ static void answers_got(struct task *t)
     question_close(&a->question);
     settings_read(a);
     observe(a, answers, n);
-    if (a->observed_ms - a->round_ms < ROUND_MAX_MS) /* else the process was frozen, and the answers are old */
+    if (a->observed_ms - a->round_ms < ALERT_ROUND_MAX_MS) { /* else the process was frozen, and the answers are old */
         act(a, answers, n);
+        outage_judge(a, answers, n);
+    }
+    alive_note(a);
     ledger_flush(a);
     for (unsigned i = 0; i < n; i++)
         json_decref(answers[i]);
@@ -274,11 +383,19 @@ static void channel_problem_add(const struct alerts *a, struct member_problems *
 
 void alerts_tick(struct alerts *a, const struct alerts_node *node, struct member_problems *found)
 {
+    struct replication_now now;
+    replication_now(a->services->replication, &now);
+    if (now.writable && !a->absence.back_ms)
+        a->absence.back_ms = clock_steady_ms();
     a->node = *node;
+    (void)snprintf(a->not_ready, sizeof a->not_ready, "%s", node->not_ready ? node->not_ready : "");
+    (void)snprintf(a->not_read_ready, sizeof a->not_read_ready, "%s", node->not_read_ready ? node->not_read_ready : "");
     if (!node->stopping && node->drained != alert_flag(alert_ledger_get(&a->ledger, "drain", a->config->name), "on"))
         alert_ledger_put(&a->ledger, "drain", a->config->name, json_pack("{s:b}", "on", node->drained));
     ledger_flush(a);
     channel_problem_add(a, found);
+    if (a->decides && node->not_ready && a->observed_ms - a->served_ms >= a->seen.delay_ms)
+        member_problems_add(found, PROBLEM_NO_NODE_SERVES, "%s", a->unserved);
     if (a->in_round || node->stopping || clock_steady_ms() - a->round_ms < period_ms(a))
         return;
     a->in_round = true;
@@ -334,7 +451,8 @@ json_t *alerts_report(struct alerts *a)
     settings_read(a);
     json_object_foreach(a->seen.problems, key, one)
     {
-        json_array_append_new(rows, waiting_row(a, key, one));
+        if (strcmp(key, ALERT_NO_BACKUP) != 0) /* until it is due, it is only a notice */
+            json_array_append_new(rows, waiting_row(a, key, one));
     }
     json_object_foreach(incidents, key, one)
     {
@@ -360,10 +478,10 @@ int64_t alerts_silence(struct alerts *a, int64_t duration_ms, bool all)
     return until;
 }
 
-json_t *alerts_notice(struct alerts *a)
+static json_t *channels_notice(const struct alerts *a)
 {
-    const struct alert_outbox *o = alerts_outbox(a);
-    if (!o || a->is_off)
+    const struct alert_outbox *o = &a->outbox;
+    if (a->is_off)
         return NULL;
     for (unsigned i = 0; i < o->channels.n; i++)
         if (o->channels.list[i].kind != ALERT_MAILBOX)
@@ -372,6 +490,20 @@ json_t *alerts_notice(struct alerts *a)
                      o->channels.n ? "alerts go only to local mailboxes, which an outage takes down too. "
                                    : "nobody gets alerts. ",
                      "Name an outside address with mailctl settings set alert.to ADDRESS, or set alert.webhooks");
+}
+
+static json_t *backup_notice(const struct alerts *a)
+{
+    if (!lacks_backup(a))
+        return NULL;
+    return json_pack("{s:s, s:[], s:s}", "code", ALERT_NO_BACKUP, "nodes", "text",
+                     "the cluster has mail, but no backup. Run mailctl storage backup set, or back up to a directory. "
+                     "If it is backed up by other means, run mailctl settings set alert.no_backup_s 0");
+}
+
+json_t *alerts_notices(struct alerts *a)
+{
+    return alerts_outbox(a) ? json_pack("[o*, o*]", channels_notice(a), backup_notice(a)) : json_array();
 }
 
 /* ---- life ---- */
@@ -388,6 +520,7 @@ struct alerts *alerts_new(struct services *s, struct loop *loop, const struct co
                          .conditions = json_object(),
                          .seen = {.problems = json_object(),
                                   .away = json_object(),
+                                  .answers = json_object(),
                                   .channels = json_object(),
                                   .delay_ms = (int64_t)setting_default_number(SETTING_ALERT_DELAY_S) * 1000,
                                   .drain_ms = (int64_t)setting_default_number(SETTING_ALERT_DRAIN_S) * 1000,
@@ -395,12 +528,15 @@ struct alerts *alerts_new(struct services *s, struct loop *loop, const struct co
     alert_sender_init(&a->outbox.sender, s, loop, c);
     alert_outbox_init(&a->outbox, m);
     ledger_load(a);
+    absence_load(a);
     questions_answerer_set(q, QUESTION_ALERTS, asked, a);
     return a;
 }
 
 void alerts_stop(struct alerts *a)
 {
+    if (a->alive.record.clock_ms)
+        a->alive.stopped_ms = replication_clock_ms(a->services->replication);
     alert_outbox_close(&a->outbox);
 }
 
@@ -415,12 +551,15 @@ void alerts_free(struct alerts **ap)
         ledger_write(a, NULL, &a->save.text);
         save_work(&a->save.job);
     }
+    if (a->alive.stopped_ms)
+        alert_alive_write(a->config->data, (struct alert_alive){a->alive.stopped_ms, true});
     question_close(&a->question);
     buf_close(&a->save.text);
     json_decref(a->ledger.records);
     json_decref(a->conditions);
     json_decref(a->seen.problems);
     json_decref(a->seen.away);
+    json_decref(a->seen.answers);
     json_decref(a->seen.channels);
     mem_free(a);
 }

@@ -22,8 +22,9 @@ struct alerts_node {
     bool drained;      /* not considered once it is stopping: a stop alone is no planned maintenance */
     bool stopping;     /* it leaves new notifications to the others */
     bool probe_passes; /* so a majority exists, even if this node is cut off from it */
+    const char *not_ready, *not_read_ready; /* the reasons of /readyz and /readyz/read; NULL: ready */
 };
-/* A few times a second, on a member. Adds a failing channel to `found`. */
+/* A few times a second, on a member. Adds a failing channel, and that no node serves, to `found`. */
 void alerts_tick(struct alerts *a, const struct alerts_node *node, struct member_problems *found);
 
 /* Did the probe of any node pass in the last round? */
@@ -37,7 +38,7 @@ struct alert_outbox *alerts_outbox(struct alerts *a);
 json_t *alerts_report(struct alerts *a);
 /* Replaces the silence; 0 ends it. Returns its end. */
 int64_t alerts_silence(struct alerts *a, int64_t duration_ms, bool all);
-/* A notice for `mailctl status`, or NULL. */
-json_t *alerts_notice(struct alerts *a);
+/* An array of notices for `mailctl status`. */
+json_t *alerts_notices(struct alerts *a);
 
 #endif

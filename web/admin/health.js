@@ -6,6 +6,8 @@ import { confirmAction } from "../lib/dialogs.js";
 import { h } from "../lib/dom.js";
 import { healthView } from "../lib/health.js";
 
+const NOTICES_MS = 10000;
+
 /**
  * @param {string} name
  * @param {boolean} isLast whether no other node serves clients
@@ -54,7 +56,15 @@ export const healthScreen = {
   needs: "cluster health",
   render(_, signal) {
     const view = healthView(nodeActions);
-    follow("health events", signal, view.show, error =>
+    let askedAt = -Infinity;
+    const show = (/** @type {Api.Health} */ health) => {
+      view.show(health);
+      if (!health.leader || !can("status") || performance.now() - askedAt < NOTICES_MS)
+        return;
+      askedAt = performance.now();
+      call("status").then(status => view.showNotices(status.notices), () => {}); // the stream reports an interruption
+    };
+    follow("health events", signal, show, error =>
       view.interrupt(isStale => errorNotice(error, h("p", {}, isStale ? "What you see is out of date. Trying again…" : "Trying again…"))));
     return view.element;
   },

@@ -1,6 +1,6 @@
 // The health screen of the status page and the console: a verdict, problems with advice, live charts and the nodes.
 
-import { badge, card, copyable, facts, figures, meter, notice, page, row, spinner, stack } from "./components.js";
+import { badge, card, copyable, facts, figures, meter, notice, page, row, sentence, spinner, stack } from "./components.js";
 import { fill, h, svg, withCode } from "./dom.js";
 import { bytes, count, duration, number } from "./format.js";
 
@@ -41,6 +41,8 @@ export function verdictOf({ given_up: isFenced, member, leader, voters, reachabl
   let margin = `${count(spare, "node")} can fail without stopping service.`;
   if (spare <= 0)
     margin = voters === 1 ? "Add two more nodes to tolerate the failure of one." : "If one more node fails, service stops until it is back.";
+  if (problems.some(problem => problem.code === "no-node-serves"))
+    return ["danger", "No node is ready", "The cluster has a quorum, but load balancers have no node for new mail."];
   if (problems.length === 0)
     return ["good", "The cluster is healthy", margin];
   const tone = problems.some(problem => problem.grave) ? "danger" : "warning";
@@ -193,8 +195,10 @@ function trafficCharts() {
 
 /**
  * `show` takes the result of `cluster health`. `interrupt` says why there is none; what was shown before stays until the next one.
+ * `showNotices` takes those of `status`, which may name users.
  * @param {NodeActions} [nodeActions] the buttons of a node
- * @returns {{element: HTMLElement, show: (health: Api.Health) => void, interrupt: (why: (isStale: boolean) => Content) => void}}
+ * @returns {{element: HTMLElement, show: (health: Api.Health) => void, showNotices: (list: Api.Row<"status", "notices">[]) => void,
+ *   interrupt: (why: (isStale: boolean) => Content) => void}}
  */
 export function healthView(nodeActions = () => null) {
   const source = h("span", {}, "The state of all nodes, updated live.");
@@ -203,9 +207,11 @@ export function healthView(nodeActions = () => null) {
   const problems = area(stack(), (/** @type {Api.Row<"cluster health", "problems">[]} */ list) => list.map(problemNotice));
   const quarantine = area(stack(), (/** @type {number} */ n) => n > 0 &&
     notice("neutral", `${count(n, "message is", "messages are")} in the quarantine of the outbound queue, to be released or canceled.`));
+  const notices = area(stack(), (/** @type {string[]} */ texts) => texts.length > 0 &&
+    [h("h2", {}, "Notices"), texts.map(text => notice("neutral", sentence(text)))]);
   const nodes = nodeList(nodeActions);
   const traffic = trafficCharts();
-  const details = stack(problems.element, quarantine.element, h("h2", {}, "Mail"), traffic.element, h("h2", {}, "Nodes"), nodes.element);
+  const details = stack(problems.element, quarantine.element, notices.element, h("h2", {}, "Mail"), traffic.element, h("h2", {}, "Nodes"), nodes.element);
   const body = stack(verdict.element, details);
   body.hidden = true;
   return {
@@ -223,6 +229,9 @@ export function healthView(nodeActions = () => null) {
       quarantine.show(health.queue?.quarantined ?? 0);
       nodes.show(health.members ?? []);
       traffic.show(health);
+    },
+    showNotices(list) {
+      notices.show(list.filter(item => item.code !== "mail-quarantined").map(item => item.text)); // the quarantine has its own line
     },
     interrupt(why) {
       fill(interruption, why(!body.hidden));

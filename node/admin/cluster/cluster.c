@@ -257,7 +257,7 @@ static void status_got(struct task *t)
     json_object_set_new(data, "storage", admin_storage_summary(c->host->services));
     json_object_set_new(data, "zones", zones_json(c->host->services->replication));
     if (strcmp(c->request.verb->name, "status") == 0)
-        notices_add(s, c->host->services->store, alerts_notice(c->host->alerts), data);
+        notices_add(s, c->host->services->store, alerts_notices(c->host->alerts), data);
     admin_ok(c, data);
     json_decref(wrong);
 }

@@ -10,6 +10,7 @@
 #include "node/auth/lockout.h"
 #include "node/auth/policy.h"
 #include "node/auth/unusual.h"
+#include "node/backup/schedule.h"
 #include "node/domain/access.h"
 #include "node/inbound/checks/checks.h"
 #include "node/monitor/alert_channel.h"
@@ -485,6 +486,14 @@ static void settings_get(struct admin_call *c)
         admin_synced(c, settings_get_now);
 }
 
+static void backup_schedule_warn(struct admin_call *c)
+{
+    const char *obstacle = backup_schedule_obstacle(c->host->services);
+    if (obstacle)
+        json_object_set_new(c->answer, "notes", json_pack("[s+]", "Warning: ", obstacle));
+    admin_ok(c, c->answer);
+}
+
 static void setting_propose(struct admin_call *c, const struct setting *known)
 {
     struct buf kept = {0};
@@ -493,6 +502,9 @@ static void setting_propose(struct admin_call *c, const struct setting *known)
     setting_command(&set, known->name, buf_slice(&kept));
     if (known == &settings[SETTING_LEADER_PREFER])
         c->finish = admin_preferred_leaders_check;
+    if (known == &settings[SETTING_BACKUP_EVERY_MINUTES] || known == &settings[SETTING_BACKUP_EVERY_HOURS] ||
+        known == &settings[SETTING_BACKUP_DRILL_DAYS])
+        c->finish = backup_schedule_warn;
     admin_propose(c, &set.command, "name", "see: mailctl settings list");
     buf_wipe(&kept);
 }

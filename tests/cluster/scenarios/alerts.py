@@ -1,12 +1,16 @@
-"""An incident is one alert and one end notice, whichever nodes die or restart, and without a quorum. Maintenance is quiet."""
+"""An incident is one alert and one end notice, whichever nodes die or restart, and without a quorum. Maintenance is quiet.
+A total outage is reported afterwards."""
 import json
 import re
+import shutil
 import time
+from datetime import datetime
 
 from scenarios.queue_bounces import World
 from scenarios.queue_notices import aligned, sign
 from support.alerts import Hooks, alert_list, wait_sent
 from support.cluster import check, wait_for
+from support.health import problems
 from support.mail import Imap
 
 DELAY_S, BOSS = 3, "boss@a.example"
@@ -41,14 +45,14 @@ def maintenance(w, hooks):
     wait_sent(*w.cluster.nodes)
 
 
-def saved_cursors(node):
+def saved_cursors(node, group):
     with open(f"{node.data}/node/alerts") as f:
         records = json.load(f)["records"]
-    return sum(key.startswith("sent/service/") and r["rev"] == records["incident/service"]["rev"] for key, r in records.items())
+    return sum(key.startswith(f"sent/{group}/") and r["rev"] == records[f"incident/{group}"]["rev"] for key, r in records.items())
 
 
-def wait_saved(node, channels):
-    wait_for(lambda: saved_cursors(node) == channels, 60, "what was sent is not saved")
+def wait_saved(node, channels, group="service"):
+    wait_for(lambda: saved_cursors(node, group) == channels, 60, "what was sent is not saved")
 
 
 def quorum_loss(w, hooks):
@@ -92,6 +96,70 @@ def frozen_sender(w, hooks):
     stays_quiet(hooks)
 
 
+def of_group(hooks, group, since=0):
+    return [r.body for r in hooks.at("/json") if r.body["group"] == group and r.time > since]
+
+
+def all_down(w):
+    stopped, *killed = w.cluster.nodes
+    stopped.stop()
+    for node in killed:
+        node.kill()
+    down = time.time()
+    time.sleep(DELAY_S + 1)
+    up = time.time()
+    for node in w.cluster.nodes:
+        node.start()
+    w.cluster.wait_well()
+    return down, up
+
+
+def total_outage(w, hooks):
+    """Mail without a backup is one alert, which no restart repeats."""
+    def notices():
+        return [n["code"] for n in w.cluster.status()["notices"]]
+    check("no-backup" in notices() and not of_group(hooks, "no-backup"), f"no notice, or an early alert: {notices()}")
+    w.set("alert.no_backup_s", "1")
+    wait_for(lambda: of_group(hooks, "no-backup"), 60, "no alert about the missing backup")
+    wait_sent(*w.cluster.nodes)
+    for node in w.cluster.nodes:
+        wait_saved(node, 3, "no-backup")
+    earlier = {n["id"] for n in of_group(hooks, "outage")}  # the power cut of quorum_loss may have been long enough
+    down, up = all_down(w)
+
+    def reports():
+        return [n for n in of_group(hooks, "outage", up) if n["id"] not in earlier]
+    wait_for(lambda: reports() and reports()[-1]["status"] == "resolved", 60, lambda: f"the outage is not reported: {reports()}")
+    alert, end = reports()
+    start_s, end_s = (datetime.fromisoformat(end[key]).timestamp() for key in ("started_at", "ended_at"))
+    check(alert["status"] == "firing" and start_s <= down and up - 1 <= end_s and end["ended_at"] in alert["title"], f"{down}: {end}")
+    check("node1 was stopped" in (advice := alert["problems"][0]["advice"]) and "ended without a shutdown" in advice, alert)
+    wait_sent(*w.cluster.nodes)
+    mail = [a.data for a in w.remote.arrivals if f"Incident {alert['id']} ".encode() in a.data]
+    check(len(mail) == 1 and b"All nodes were down" in mail[0], f"not one message: {mail}")
+    w.ctl("backup", w.node.cluster.dir + "/backup")
+    wait_for(lambda: of_group(hooks, "no-backup")[-1]["status"] == "resolved", 60, "a backup does not end the alert")
+    check(len(of_group(hooks, "no-backup")) == 2 and "no-backup" not in notices(), of_group(hooks, "no-backup"))
+
+
+def planned_outage(w, hooks):
+    """Afterwards no node has disk space."""
+    w.ctl("alert", "silence", "1h", "--all")
+    for node in w.cluster.nodes:
+        node.configure("store", disk_reserve_mb=shutil.disk_usage(node.data).total >> 20)
+        node.stop()
+    time.sleep(DELAY_S + 1)
+    up = time.time()
+    for node in w.cluster.nodes:
+        node.start()
+    wait_for(lambda: any(code == "no-node-serves" and "accepts new mail" in text for code, text in problems(w.node)), 60,
+             lambda: f"status: {problems(w.node)}")
+    w.ctl("alert", "silence", "0")
+    wait_for(lambda: any(n["severity"] == "page" and p["code"] == "no-node-serves" for n in of_group(hooks, "service", up) for p in n["problems"]),
+             60, "no page")
+    check(not of_group(hooks, "outage", up), f"a planned outage is reported: {of_group(hooks, 'outage', up)}")
+
+
 def run(t):
     hooks, w = Hooks(t), World(t)
     w.set("alert.delay_s", str(DELAY_S))
@@ -99,6 +167,6 @@ def run(t):
     sign(w, "a.example")
     w.set("alert.to", f"{BOSS} oncall@far.example")
     w.set("alert.webhooks", f"json {hooks.url}/json")
-    for part in maintenance, quorum_loss, *([] if t.quick else [frozen_sender]):
+    for part in maintenance, quorum_loss, *([] if t.quick else [frozen_sender]), total_outage, planned_outage:
         part(w, hooks)
         t.say(f"{part.__name__}: ok")

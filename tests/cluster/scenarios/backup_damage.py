@@ -184,6 +184,7 @@ def frequent_backups(b, clock):
         wait_for(lambda: (s := b.ask("storage", "backup", "status"))["last_ms"] > last and s["state"] == "idle", 60,
                  "no backup after 15 minutes", every=0.2)
     b.set("backup.every_hours", "0")
+    b.wait_code("backup-schedule-blocked")
     wait_for(lambda: b.ask("storage", "backup", "status")["state"] == "idle", 60, "a backup does not end", every=0.2)
     check(b.ask("storage", "backup", "run")["points"] >= 3, "recent restore points are thinned out")
 

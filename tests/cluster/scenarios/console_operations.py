@@ -40,6 +40,7 @@ def inbox_size(node, user):
 def health(page, cluster):
     serving, other = cluster.nodes[0], cluster.nodes[2]
     page.see("1 node can fail without stopping service")
+    page.see("Nobody gets alerts. Name an outside address")
     page.click("button", f"Drain {other.name}")
     page.click("button", "Drain", within=f"Drain {other.name}?")
     wait_for(lambda: not other.ready(), 30, "the node is not drained")

@@ -1,6 +1,6 @@
 """Breaks what the cluster depends on. Status, the status page and the metrics name each fault, and drop it after the repair.
 
-Each fault is a generator, which breaks something, yields, and repairs it without sending mail or logging in. Other scenarios break
+Each fault is a generator, which breaks something, yields, and repairs it, if possible without sending mail or logging in. Other scenarios break
 the disk (disk-full), filters (filters), the bucket (storage-commands), ACME (certificates) and the journal (accounts)."""
 import base64
 import contextlib
@@ -154,6 +154,42 @@ def several_senders_fail(code, w):
         w.keep(Sink(port=sink.port))
 
 
+def mail_is_rejected(stage, w):
+    """By the recipients' servers, or at the end of the data by a smarthost."""
+    other, sink = f"{stage}@{DOMAIN}", w.keep(Sink(RELAY))
+    w.ctl("user", "add", other, "--password-stdin", text=PASSWORD + "\n")
+    w.set("queue.hosts", ";".join(f"{d} 127.0.0.1:{sink.port}" for d in FAR))
+    w.set("queue.routes", "")
+    if stage == "data":
+        w.route(sink)
+    if stage == "rcpt":
+        sink.behaviour.rcpt = "550 5.1.1 no such user"
+        for user in w.user, other:
+            w.send(*FAR, user=user)
+        wait_for(lambda: w.node.log_text().count("status=failed") >= 2 * len(FAR), 60, "the mail does not bounce")
+    setattr(sink.behaviour, stage, "554 5.7.1 <pat@far0.example>: blocked using zen.example")
+    w.send(*FAR)
+    if stage == "rcpt":
+        for domain in FAR:
+            w.ctl("alias", "add", f"sales@{DOMAIN}", f"sales@{domain}")
+        with smtplib.SMTP(w.node.host, w.node.port["smtp"], "mx.far.example", timeout=60) as client:
+            client.sendmail(f"sam@{FAR[0]}", [f"sales@{DOMAIN}"], message("forwarded", f"sam@{FAR[0]}", f"sales@{DOMAIN}"))
+        wait_for(lambda: w.node.log_text().count("to=sales@far") >= len(FAR), 60, "the mail is not forwarded")
+        w.stays_without("outbound-rejected")
+    w.send(*FAR, user=other)
+    yield "554 5.7.1 blocked using"
+    setattr(sink.behaviour, stage, None)
+    w.ctl("queue", "flush")
+    w.send(FAR[0])
+
+
+def backup_schedule_is_blocked(name, missing, w):
+    said = w.ctl("settings", "set", name, "15").stdout
+    check(f"cannot run without a {missing}" in said, f"settings set says: {said}")
+    yield missing
+    check("Warning" not in w.ctl("settings", "set", name, "").stdout, "a warning without a schedule")
+
+
 def directory_is_down(w):
     slapd = Slapd(w.t.folder("slapd"))
     slapd.start()
@@ -220,7 +256,11 @@ GROUPS = [
     [(functools.partial(several_senders_fail, "outbound-blocked"), "outbound-blocked", True),
      (port_is_blocked, "outbound-blocked", True)],  # one sender of three suffices once a host has answered
     [(functools.partial(several_senders_fail, "outbound-deferred"), "outbound-deferred", False)],
-    [(provider_has_no_keys, "oidc-provider-failing", False)],
+    [(functools.partial(mail_is_rejected, stage), "outbound-rejected", True) for stage in ("rcpt", "data", "greeting")],
+    [(provider_has_no_keys, "oidc-provider-failing", False),
+     (functools.partial(backup_schedule_is_blocked, "backup.every_minutes", "bucket"), "backup-schedule-blocked", False),
+     (functools.partial(backup_schedule_is_blocked, "backup.every_hours", "bucket"), "backup-schedule-blocked", False),
+     (functools.partial(backup_schedule_is_blocked, "backup.drill_days", "backup"), "backup-schedule-blocked", False)],
     [(files_run_out, "file-limit", True),
      (connections_run_out, "connection-limit", True)],
     [(old_server_refuses, "old-server-unavailable", False),

@@ -1,11 +1,14 @@
 /* Alerts in simulated time: from the members' status to the notifications of one channel, and their forms. */
 #include "node/monitor/alert_format.h"
+#include "node/monitor/alert_outage.h"
 #include "node/monitor/alert_problems.h"
+#include "tests/unit/support_folder.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdio.h>
+#include <sys/stat.h>
 
 #include <cmocka.h>
 
@@ -17,7 +20,7 @@ struct world {
     struct alert_ledger ledger;
     struct alert_observation seen;
     json_t *conditions;
-    bool channel_down, follows, probe_passes;
+    bool channel_down, follows, probe_passes, lacks_backup;
     struct buf told; /* a subject on each line */
 };
 
@@ -37,6 +40,8 @@ static int worlds_new(void **state)
         w->conditions = json_object();
         w->seen = (struct alert_observation){.problems = json_object(),
                                              .away = json_object(),
+                                             .answers = json_object(),
+                                             .no_backup_ms = 36LL * HOUR_S * 1000,
                                              .quorum = true,
                                              .elapsed_ms = STEP_S * 1000LL,
                                              .delay_ms = 60000,
@@ -58,6 +63,7 @@ static int worlds_free(void **state)
         json_decref(w->conditions);
         json_decref(w->seen.problems);
         json_decref(w->seen.away);
+        json_decref(w->seen.answers);
         json_decref(w->seen.channels);
         buf_close(&w->told);
     }
@@ -101,6 +107,8 @@ static void pass(struct world *w, int seconds, const char *expected)
         json_object_clear(w->seen.problems);
         json_object_clear(w->seen.away);
         alert_problems_begin(&p);
+        if (w->lacks_backup)
+            alert_problems_add_no_backup(&p);
         for (unsigned i = 0; i < NODES; i++)
             problems_find_member(&w->status.members[i], alert_problems_add, &p);
         alert_conditions_advance(w->conditions, &w->ledger, &w->seen);
@@ -377,6 +385,127 @@ static void texts_stay_text(void **state)
     json_decref(n);
 }
 
+static void ready_set(struct world *w, unsigned first, unsigned last, const char *not_ready, const char *not_read_ready)
+{
+    for (unsigned node = first; node <= last; node++)
+        json_object_set_new(w->seen.answers, w->status.members[node - 1].name,
+                            json_pack("{s:s, s:s}", "not_ready", not_ready, "not_read_ready", not_read_ready));
+}
+
+static void no_ready_node_is_grave_whatever_the_reason(void **state)
+{
+    struct world *w = *state;
+    ready_set(w, 1, NODES - 1, "why", "why");
+    pass(w, 600, ""); /* the last one is of an earlier release, and "ok" */
+    spend(w, NODES, "starting", 20, "");
+    spend(w, NODES, "ok", 600, "");
+    w->status.members[NODES - 1].limits.no_clients = true;
+    pass(w, 65, "CRITICAL: cluster: no node serves clients\n");
+    ready_set(w, 2, 2, "", "");
+    pass(w, 65, "RESOLVED: cluster: no node serves clients\n");
+    ready_set(w, 2, 2, "full", "");
+    pass(w, 65, "CRITICAL: cluster: no node accepts new mail\n");
+    assert_json(json_incref(w->seen.problems), "On n1: why. On n2: full.");
+}
+
+static void a_known_cause_of_no_service_is_one_problem(void **state)
+{
+    struct world *w = *state;
+    for (unsigned node = 1; node <= NODES; node++) {
+        drain(w, node, true);
+        ready_set(w, node, node, "draining", "draining");
+        ready_set(w + 1, node, node, "no leader", "no leader");
+    }
+    pass(w, 600, "CRITICAL: n1 is still drained, and no node serves clients\n");
+    w[1].seen.quorum = false;
+    pass(w + 1, 600, "CRITICAL" NO_QUORUM("n2") "\n");
+}
+
+static void mail_without_a_backup_is_one_late_alert(void **state)
+{
+    struct world *w = *state;
+    w->lacks_backup = true;
+    pass(w, 36 * HOUR_S, "");
+    pass(w, STEP_S, "WARNING: The cluster has mail, but no backup\n");
+    json_object_clear(w->conditions); /* a restart */
+    pass(w, 40 * HOUR_S, "");
+    w->lacks_backup = false;
+    pass(w, 65, "RESOLVED: The cluster has mail, but no backup\n");
+}
+
+/* Times are seconds before now. */
+static json_t *absent(const struct world *w, const char *node, int from_s, int to_s, const char *flag)
+{
+    const json_int_t now = w->seen.clock_ms;
+    return json_pack("{s:s, s:{s:I, s:I, s:I, s:b}}", "node", node, "absence", "from_ms", now - from_s * 1000LL,
+                     "to_ms", now - to_s * 1000LL, "back_ms", now - 5000, flag, true);
+}
+
+/* Takes the answers. */
+static json_t *outage_find(struct world *w, json_t *first, json_t *second, json_t *third)
+{
+    json_t *answers[] = {first, second, third};
+    json_t *crashes =
+        json_pack("[{s:s, s:s, s:I}]", "node", "n3", "cause", "SIGSEGV", "time_ms", 1800000000000LL - 600000);
+    json_t *record = alert_outage_find(answers, third ? 3 : 2, crashes, &w->ledger, &w->seen);
+    json_decref(json_pack("[o, o, o*, o]", first, second, third, crashes));
+    return record;
+}
+
+#define OUTAGE ": All nodes were down: no mail service from 2027-01-15T07:50:00Z to 2027-01-15T07:59:55Z\n"
+
+static void a_total_outage_is_reported_once(void **state)
+{
+    struct world *w = *state;
+    json_t *record = outage_find(w, absent(w, "n1", 900, 30, "stopped"), absent(w, "n2", 610, 20, "rebooted"),
+                                 absent(w, "n3", 600, 10, "other"));
+    assert_json(json_incref(record),
+                "the first node started at 2027-01-15T07:59:30Z. n1 was stopped at 2027-01-15T07:45:00Z. ");
+    assert_json(json_incref(record),
+                "n2 ended without a shutdown at about 2027-01-15T07:49:50Z, and its machine restarted");
+    assert_json(json_incref(record), "n3 crashed at about 2027-01-15T07:50:00Z (SIGSEGV)");
+    alert_ledger_put(&w->ledger, "incident", "outage", record);
+    assert_null(outage_find(w, absent(w, "n1", 900, 30, "stopped"), absent(w, "n4", 500, 1, "stopped"), NULL));
+    pass(w, STEP_S, "WARNING" OUTAGE);
+    pass(w, HOUR_S, "RESOLVED" OUTAGE);
+    assert_json(alert_notification(alert_ledger_get(&w->ledger, "incident", "outage"), 3, "c", "h"),
+                "\"started_at\":\"2027-01-15T07:50:00Z\",\"ended_at\":\"2027-01-15T07:59:55Z\"");
+    assert_json(outage_find(w, absent(w, "n1", 70, 10, "stopped"), absent(w, "n2", 70, 10, "stopped"), NULL),
+                "outage-2");
+}
+
+static void other_absences_are_no_total_outage(void **state)
+{
+    struct world *w = *state;
+    assert_null(outage_find(w, absent(w, "n1", 900, 30, "stopped"), absent(w, "n2", 89, 20, "stopped"), NULL));
+    assert_null(outage_find(w, absent(w, "n1", 900, 30, "stopped"), absent(w, "n2", 94, 20, "killed"), NULL));
+    assert_null(outage_find(w, absent(w, "n1", 900, 600, "stopped"), absent(w, "n2", 500, 20, "stopped"), NULL));
+    assert_null(outage_find(w, absent(w, "n1", 900, 30, "stopped"), json_pack("{s:s}", "node", "n2"), NULL));
+    for (int until_s = 0; until_s <= 100; until_s += 100) { /* the second silence ends long before the outage */
+        json_t *silenced = absent(w, "n1", 900, 30, "stopped");
+        json_object_set_new(json_object_get(silenced, "absence"), "silenced_until_ms",
+                            json_integer(w->seen.clock_ms - until_s * 1000LL));
+        json_t *record = outage_find(w, silenced, absent(w, "n2", 900, 30, "stopped"), NULL);
+        assert_int_equal(record != NULL, until_s > 0);
+        json_decref(record);
+    }
+}
+
+static void version_1_of_the_alive_file_is_read(void **state)
+{
+    const char *folder = folder_make();
+    (void)state;
+    assert_int_equal(mkdir(path_in(folder, "node"), 0700), 0);
+    assert_int_equal(alert_alive_read(folder).clock_ms, 0);
+    file_write(path_in(folder, "node/alive"), "1 0001800000000000 stopped\n");
+    assert_true(alert_alive_read(folder).clock_ms == 1800000000000 && alert_alive_read(folder).stopped);
+    alert_alive_write(folder, (struct alert_alive){.clock_ms = 7});
+    assert_true(alert_alive_read(folder).clock_ms == 7 && !alert_alive_read(folder).stopped);
+    file_write(path_in(folder, "node/alive"), "1 00018");
+    assert_int_equal(alert_alive_read(folder).clock_ms, 0);
+    folder_remove(folder);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, worlds_new, worlds_free)
 
 int main(void)
@@ -401,6 +530,12 @@ int main(void)
         TEST(version_1_of_the_ledger_is_read),
         TEST(a_fix_names_its_machine),
         TEST(texts_stay_text),
+        TEST(no_ready_node_is_grave_whatever_the_reason),
+        TEST(a_known_cause_of_no_service_is_one_problem),
+        TEST(mail_without_a_backup_is_one_late_alert),
+        TEST(a_total_outage_is_reported_once),
+        TEST(other_absences_are_no_total_outage),
+        TEST(version_1_of_the_alive_file_is_read),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

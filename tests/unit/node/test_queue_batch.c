@@ -2,6 +2,7 @@
 #include "node/outbound/queue/deliver/backoff.h"
 #include "node/outbound/queue/deliver/rcpt_batch.h"
 #include "node/outbound/queue/deliver/refusal.h"
+#include "node/outbound/queue/deliver/rejections.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -272,6 +273,93 @@ static void test_backoff(void **state)
     assert_int_equal(backoff_refused(&b, key, &busy, now), BACKOFF_FIRST_MS);
 }
 
+static void test_refusal_of_sender(void **state)
+{
+    static const struct {
+        const char *line;
+        bool at_rcpt, elsewhere;
+    } cases[] = {
+        {"554 5.7.1 Your address is in a blocklist", true, true},
+        {"550 5.7.26 Unauthenticated email is not accepted", true, true},
+        {"550 5.7.606 Access denied, banned sending IP [192.0.2.1]", true, true},
+        {"550 5.7.23 <a@b>: Recipient address rejected: SPF fail", true, true},
+        {"550 5.1.8 <a@b>: Domain not found", true, true},
+        {"550 5.1.0 <a@b> sender rejected", true, true},
+        {"550 DKIM signature is invalid", true, true},
+        {"554 5.7.1 Relay access denied", true, true},
+        {"530 5.7.0 Authentication required", true, true},
+        {"450 4.7.25 Client host rejected: cannot find your reverse hostname", true, true},
+        {"554 No SMTP service here", false, true},
+        {"550 rejected", false, true},
+        {"550 5.1.1 <spf@b>: User unknown in relay recipient table", false, false},
+        {"550 5.1.10 Recipient is not listed", false, false},
+        {"550 5.4.1 Recipient address rejected: Access denied", false, false},
+        {"550 5.7.1 No such user", false, false},
+        {"552 5.2.2 Mailbox is full", false, false},
+        {"552 5.3.4 Message too big", false, false},
+        {"552 Message size exceeds fixed limit", false, false},
+        {"554 5.6.0 Invalid content", false, false},
+        {"550 5.5.3 Too many recipients", false, false},
+        {"535 5.7.8 Bad credentials", false, false},
+        {"451 4.7.1 Greylisted", false, false},
+        {"250 2.0.0 SPF passed", false, false},
+        {"", false, false},
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        const struct smtp_outcome o = reply(cases[i].line);
+        if (refusal_is_of_sender(&o, true) != cases[i].at_rcpt || refusal_is_of_sender(&o, false) != cases[i].elsewhere)
+            fail_msg("%s", cases[i].line);
+    }
+}
+
+/* Domain n has the server 100 + n. */
+static bool reject(struct rejections *r, uint64_t sender, uint64_t first, uint64_t last)
+{
+    const struct smtp_outcome o = reply("554 5.7.1 <pat@far.example>: list\xc3\xa9");
+    for (uint64_t domain = first; domain <= last; domain++)
+        rejections_add(r, (struct rejection){domain, 100 + domain, sender, 0}, &o);
+    return rejections_are_general(r);
+}
+
+static bool take(struct rejections *r, uint64_t domain, uint64_t server)
+{
+    rejections_accepted(r, (struct rejection){.domain = domain, .server = server});
+    return rejections_are_general(r);
+}
+
+static void test_rejections(void **state)
+{
+    struct rejections r = {0};
+    (void)state;
+    assert_false(reject(&r, 1, 1, 90)); /* one sender */
+    assert_true(reject(&r, 2, 1, 5));
+    assert_string_equal(r.reply, "554 5.7.1 list??");
+    assert_false(take(&r, 2, 0));
+    for (uint64_t sender = 1; sender < 50; sender++) /* few domains */
+        assert_false(reject(&r, sender, 1, 4));
+    assert_true(reject(&r, 50, 5, 5));
+    assert_false(take(&r, 0, 105));
+
+    for (uint64_t i = 1; i <= 5; i++) { /* half of the servers use the blocklist */
+        take(&r, 50 + i, 0);
+        assert_int_equal(reject(&r, i, i, i), i == 5);
+    }
+    assert_true(take(&r, 61, 0) && take(&r, 62, 0));
+    assert_false(take(&r, 63, 0));
+
+    for (uint64_t i = 1; i <= 50; i++) { /* a spammer, and a rare rejection of other mail */
+        assert_false(reject(&r, 100, 1, 20) || reject(&r, i, 30 + i, 30 + i));
+        for (int k = 0; k < 5; k++)
+            take(&r, 99, 0);
+    }
+    assert_true(reject(&r, 1, 1, 3) || reject(&r, 2, 4, 5));
+    rejections_expire(&r, 23LL * 3600 * 1000);
+    assert_true(rejections_are_general(&r));
+    rejections_expire(&r, 24LL * 3600 * 1000);
+    assert_false(rejections_are_general(&r));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -284,6 +372,8 @@ int main(void)
         cmocka_unit_test(test_unsure),
         cmocka_unit_test(test_source_refused),
         cmocka_unit_test(test_backoff),
+        cmocka_unit_test(test_refusal_of_sender),
+        cmocka_unit_test(test_rejections),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -119,7 +119,7 @@ static void settle(struct delivery *d)
     if (attempt_is_fenced(&d->attempt))
         failures_defer(&d->attempt);
     if (!d->attempt.cluster)
-        outages_settled(d->all->outages, &d->attempt);
+        outages_settled(d->all->outages, &d->target);
     d->verdict = verdict_reach(&d->attempt, d->all->metrics);
     d->state = DELIVERY_OVER;
     if (!d->verdict.notices) {

@@ -3,6 +3,8 @@
 #include "base/clock.h"
 #include "base/hash.h"
 #include "node/cluster/problems.h"
+#include "node/outbound/queue/deliver/refusal.h"
+#include "node/outbound/queue/deliver/rejections.h"
 #include "node/outbound/queue/deliver/route_check.h"
 #include "node/outbound/queue/plan/destination.h"
 
@@ -18,10 +20,19 @@ enum {
     PAUSE_FIRST_MS = 2000, /* between tests; it doubles */
     PAUSE_MAX_MS = 30000,
     PAUSE_LOGIN_MAX_MS = 600000, /* providers lock an account after too many wrong passwords */
+    EXITS_MAX = 16,
     TEXT_MAX = 240,
 };
 
-enum outage { OUTAGE_LOGIN, OUTAGE_SMARTHOST, OUTAGE_OLD_SERVER, OUTAGE_BLOCKED, OUTAGE_DEFERRED, OUTAGES };
+enum outage {
+    OUTAGE_LOGIN,
+    OUTAGE_SMARTHOST,
+    OUTAGE_OLD_SERVER,
+    OUTAGE_BLOCKED,
+    OUTAGE_DEFERRED,
+    OUTAGE_REJECTED,
+    OUTAGES
+};
 
 /* What selects a route and a source address. */
 struct path {
@@ -48,6 +59,12 @@ struct samples {
     unsigned n;
 };
 
+/* A source address with a smarthost, or without one. Each has a reputation of its own. */
+struct exit {
+    uint64_t key;
+    struct rejections rejections; /* none: unused */
+};
+
 enum { SMARTHOSTS = 0, OLD_SERVERS = RELAYS_MAX, DIRECT = 2 * RELAYS_MAX, SUSPECTS };
 
 struct outages {
@@ -61,6 +78,9 @@ struct outages {
 
     int64_t delivered_ms;    /* state time of the last delivery, or of the start */
     struct samples deferred; /* of messages that are newer */
+
+    struct exit exits[EXITS_MAX];
+    uint64_t settings; /* checksum of those that chose the exits */
 
     pthread_mutex_t lock;
     char texts[OUTAGES][TEXT_MAX]; /* under the lock */
@@ -186,8 +206,74 @@ void outages_callout_failed(struct outages *o, const struct old_server *server, 
                   relay_key(&(struct route){.host = copy.host, .port = copy.port, .tls = copy.tls}, NULL), &path);
 }
 
-void outages_settled(struct outages *o, const struct attempt *a)
+/* After a change of the settings, mail may never again take the exit that was rejected. */
+static void exits_refresh(struct outages *o)
 {
+    const uint64_t settings = checksum64(buf_slice(&o->deliveries->ground->plan.settings.seen));
+    if (o->settings != settings)
+        memset(o->exits, 0, sizeof o->exits);
+    o->settings = settings;
+    for (unsigned i = 0; i < EXITS_MAX; i++)
+        rejections_expire(&o->exits[i].rejections, clock_steady_ms());
+}
+
+/* Its own entry, or else the one with the least evidence. */
+static struct exit *exit_find(struct outages *o, uint64_t key)
+{
+    struct exit *least = &o->exits[0];
+    for (struct exit *e = o->exits; e < o->exits + EXITS_MAX; e++) {
+        if (e->key == key)
+            return e;
+        least = e->rejections.n < least->rejections.n ? e : least;
+    }
+    return least;
+}
+
+/* A remote sender can provoke all other mail, and choose the server that gets it. */
+static bool is_written_here(const struct attempt *a)
+{
+    return !(a->i.flags & (QUEUE_NOTICE | QUEUE_REPORT | QUEUE_JOURNAL)) && a->i.sender.n > 0 &&
+           !attempt_is_forward(a) && !attempt_is_for_old_server(a);
+}
+
+static void rejections_note(struct outages *o, const struct target *t, size_t recipient)
+{
+    const struct attempt *a = t->attempt;
+    const struct smtp_client_recipient *r = &a->mail.recipients[recipient];
+    const uint64_t key = backoff_key(t->route.host ? t->route.host : "", t->route.host ? t->route.port : 0, t->source);
+    const struct rejection what = {checksum64(a->destination), checksum64(slice_str(attempt_hop(a, recipient).address)),
+                                   a->i.account, clock_steady_ms()};
+    struct exit *e = exit_find(o, key);
+    if (r->outcome.kind == SMTP_DELIVERED) {
+        if (e->key == key)
+            rejections_accepted(&e->rejections, what);
+    } else if ((r->outcome.code >= 500 || a->number >= ATTEMPTS_MIN) && refusal_is_of_sender(&r->outcome, r->at_rcpt)) {
+        exits_refresh(o);
+        if (e->key != key)
+            *e = (struct exit){.key = key};
+        rejections_add(&e->rejections, what, &r->outcome);
+    }
+}
+
+/* The recipient that stands for the attempt: one that was delivered, or else one whose refusal may be ours. */
+static size_t recipient_choose(const struct attempt *a)
+{
+    size_t chosen = 0;
+    for (size_t i = 0; i < a->mail.n; i++) {
+        const struct smtp_client_recipient *r = &a->mail.recipients[i];
+        if (r->outcome.kind == SMTP_DELIVERED)
+            return i;
+        if (refusal_is_of_sender(&r->outcome, r->at_rcpt))
+            chosen = i;
+    }
+    return chosen;
+}
+
+void outages_settled(struct outages *o, const struct target *t)
+{
+    const struct attempt *a = t->attempt;
+    if (a->mail.n > 0 && a->address[0] && is_written_here(a))
+        rejections_note(o, t, recipient_choose(a));
     for (size_t i = 0; i < a->mail.n; i++) {
         const struct smtp_outcome *outcome = &a->mail.recipients[i].outcome;
         if (outcome->code == 0)
@@ -282,6 +368,10 @@ static void publish(struct outages *o)
     if (o->deferred.n == SAMPLES && !o->texts[OUTAGE_LOGIN][0] && !o->texts[OUTAGE_SMARTHOST][0])
         snprintf(o->texts[OUTAGE_DEFERRED], TEXT_MAX,
                  "remote servers keep deferring all new mail: mailctl queue list shows their replies");
+    for (unsigned i = 0; i < EXITS_MAX && !o->texts[OUTAGE_SMARTHOST][0]; i++)
+        if (rejections_are_general(&o->exits[i].rejections))
+            (void)snprintf(o->texts[OUTAGE_REJECTED], TEXT_MAX, "remote servers reject its mail: %s",
+                           o->exits[i].rejections.reply);
     pthread_mutex_unlock(&o->lock);
 }
 
@@ -305,13 +395,15 @@ void outages_tick(struct outages *o)
     for (unsigned i = 0; i < SUSPECTS; i++)
         if (o->suspects[i].key)
             suspect_tick(o, &o->suspects[i]);
+    exits_refresh(o);
     publish(o);
 }
 
 void outages_problems(struct outages *o, struct member_problems *out)
 {
-    static const char *const codes[OUTAGES] = {PROBLEM_SMARTHOST_LOGIN, PROBLEM_SMARTHOST, PROBLEM_OLD_SERVER,
-                                               PROBLEM_OUTBOUND_BLOCKED, PROBLEM_OUTBOUND_DEFERRED};
+    static const char *const codes[OUTAGES] = {PROBLEM_SMARTHOST_LOGIN,   PROBLEM_SMARTHOST,
+                                               PROBLEM_OLD_SERVER,        PROBLEM_OUTBOUND_BLOCKED,
+                                               PROBLEM_OUTBOUND_DEFERRED, PROBLEM_OUTBOUND_REJECTED};
     pthread_mutex_lock(&o->lock);
     for (unsigned i = 0; i < OUTAGES; i++)
         member_problems_add(out, codes[i], "%s", o->texts[i]);

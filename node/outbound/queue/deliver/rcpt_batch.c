@@ -150,6 +150,7 @@ enum rcpt_batch_step rcpt_batch_answered(struct rcpt_batch *b, bool open, bool r
         struct smtp_client_recipient *r = &b->recipients[i];
         outcome_record(b, b->members[i], &r->outcome, state_decide(b, r, within_limit > 0), hop);
         a->mail.recipients[b->members[i]].relayed = r->relayed;
+        a->mail.recipients[b->members[i]].at_rcpt = r->at_rcpt;
         delivered |= r->outcome.kind == SMTP_DELIVERED;
     }
     b->sent |= delivered;

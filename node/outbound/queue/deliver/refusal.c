@@ -62,3 +62,42 @@ enum refusal refusal_classify(const struct smtp_outcome *o)
         return REFUSAL_SESSION;
     return gives_any(o, source_codes) || says(o, source_words) ? REFUSAL_SOURCE : REFUSAL_PLAIN;
 }
+
+/* Postfix and Microsoft 365 say "Recipient address rejected" with 5.7.1 and 5.4.1 too. */
+static const char *const recipient_words[] = {"user unknown",
+                                              "unknown user",
+                                              "unknown recipient",
+                                              "no such",
+                                              "not exist",
+                                              "invalid recipient",
+                                              "mailbox unavailable",
+                                              "mailbox full",
+                                              "over quota",
+                                              "recipient address rejected",
+                                              NULL};
+static const char *const policy_words[] = {"dkim",   "dmarc", "reputation", "spam",   "blocked", "banned",
+                                           "listed", "relay", "policy",     "sender", "helo",    NULL};
+/* RFC 3463: the sender's address. */
+static const char *const sender_codes[] = {"5.1.7", "5.1.8", NULL};
+
+static bool gives_subject(const struct smtp_outcome *o, const char *subjects)
+{
+    const char *t = o->text;
+    return (t[0] == '4' || t[0] == '5') && t[1] == '.' && t[2] && strchr(subjects, t[2]) && t[3] == '.';
+}
+
+bool refusal_is_of_sender(const struct smtp_outcome *o, bool at_rcpt)
+{
+    const bool is_login = o->code == 534 || o->code == 535;
+    if (o->code < 400 || is_login || gives_any(o, mailbox_codes) || refusal_classify(o) == REFUSAL_TOO_MANY)
+        return false;
+    if (gives_any(o, source_codes) || gives_any(o, sender_codes) || says(o, source_words))
+        return true;
+    if (o->code < 500 || says(o, recipient_words))
+        return false;
+    if (gives_subject(o, "12")) /* an address or a mailbox */
+        return strcasestr(o->text, "sender") != NULL;
+    if (gives_subject(o, "7") || says(o, policy_words))
+        return true;
+    return !at_rcpt && o->code != 552 && !gives_subject(o, "346");
+}

@@ -15,5 +15,8 @@ enum refusal {
 };
 
 enum refusal refusal_classify(const struct smtp_outcome *o);
+/* Whether the server refuses the sender's address, domain or reputation, and not a recipient or the form of the message.
+ * at_rcpt: it is the reply to RCPT. */
+bool refusal_is_of_sender(const struct smtp_outcome *o, bool at_rcpt);
 
 #endif
