@@ -34,8 +34,6 @@ def settle(m, load):
 def roll(operator, load, package):
     for m in operator.machines.values():
         operator.do(m, f"apt install --allow-downgrades {package}")
-        if package == PREVIOUS:
-            operator.do(m, "rm -rf /var/lib/merlion/texts/accounts")
         operator.do(m, "systemctl restart maild")
         settle(m, load)
         running = m.feed("/proc/$(systemctl show -P MainPID maild)/exe --version", "")
