@@ -182,3 +182,10 @@ int accounts_parse(struct accounts *a, struct slice text, const struct moving *o
     csv_table_close(&table);
     return rc;
 }
+
+json_t *passwords_kept_note(json_int_t n)
+{
+    return json_sprintf("The file's password or hash was not used for %lld existing user%s. To change a "
+                        "password, use mailctl user passwd.",
+                        (long long)n, n == 1 ? "" : "s");
+}

@@ -5,6 +5,8 @@
 #include "base/err.h"
 #include "base/mem.h"
 
+#include <jansson.h>
+
 struct moving {
     const char *account, *from, *login, *password; /* NULL: not said */
     const char *hash;                              /* of the user's password: he is added with it if he is not there */
@@ -26,5 +28,8 @@ void accounts_add(struct accounts *a, const struct moving *m);
 /* Reads the table of `import --users` (docs/reference/csv-files.md) from the output of text_file_read. `otherwise`: the
  * values for missing columns and empty fields. Returns 0, or ERR_INVALID with the line and the cause. */
 int accounts_parse(struct accounts *a, struct slice text, const struct moving *otherwise, struct err_detail *e);
+
+/* The note for n existing users whose password in a file is ignored, as a new reference. */
+json_t *passwords_kept_note(json_int_t n);
 
 #endif

@@ -12,6 +12,7 @@
 #include "ctl/run.h"
 #include "ctl/text_file.h"
 #include "protocol/csv/shadow.h"
+#include "ctl/accounts.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -325,9 +326,7 @@ static void kept_passwords_note(struct talk *t)
 
     if (n == 0)
         return;
-    json_t *note = json_sprintf("The file's password or hash was not used for %lld existing user%s. To change a "
-                                "password, use mailctl user passwd.",
-                                (long long)n, n == 1 ? "" : "s");
+    json_t *note = passwords_kept_note(n);
     if (!t->o->json)
         fprintf(stderr, "Note: %s\n", json_string_value(note));
     json_array_append_new(t->notes, note);

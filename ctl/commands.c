@@ -13,6 +13,7 @@
 #include "ctl/text_file.h"
 #include "ctl/user_export.h"
 #include "protocol/admin/codec.h"
+#include "ctl/harmless.h"
 
 /* "-": passwords of smarthosts are not for the command line. */
 static int setting_value_read(struct options *o, struct err_detail *detail)
@@ -54,7 +55,7 @@ static int setting_confirm(struct options *o, struct err_detail *e)
     const char *value = json_string_value(json_object_get(o->args, "value"));
     char question[200];
 
-    if (!name || strcmp(name, "deleted.days") != 0 || !value || !*value)
+    if (!name || strcmp(name, "deleted.days") != 0 || !value || !*value || command_is_harmless(o))
         return preview_confirm(o, NULL, e);
     (void)snprintf(question, sizeof question,
                    "Mail that was deleted more than %.40s days ago will be permanently purged now. Continue?", value);

@@ -556,7 +556,8 @@ static int begin(struct handing *x)
     struct admin_answer a;
     const struct moving *who = x->h->who;
     const bool is_job = hand_in_is_job(x->h->o);
-    int rc = x->dry || is_job ? 0 : import_user_prepare(&x->c, who, &x->h->e);
+    x->h->keeps_password = x->dry && !is_job && who->hash && import_user_exists(&x->c, who);
+    int rc = x->dry || is_job ? 0 : import_user_prepare(&x->c, who, &x->h->keeps_password, &x->h->e);
     if (rc == 0)
         rc = is_job ? connection_answer(&x->c, &a, &x->h->e) : import_user_begin(&x->c, who, x->dry, &a, &x->h->e);
     if (rc)

@@ -48,6 +48,7 @@ struct hand_in {
     json_int_t skipped_folders;           /* folders and files that were left behind, wholly or partly */
     json_int_t refused;         /* entries of the report for skipped messages, folders, keywords and scripts */
     bool has_no_uids;           /* some folder with mail has no UIDs */
+    bool keeps_password;        /* the user exists, so the hash of the table is not used */
     bool is_uncompared;         /* a node before 0.6.0 could not compare some mailbox */
     bool has_begun, is_partial; /* is_partial: the report names something that was left behind */
     struct report_list list;    /* the caller creates and frees it */

@@ -9,6 +9,8 @@
 #include "ctl/text_file.h"
 #include "protocol/admin/import.h"
 #include "protocol/admin/size.h"
+#include "protocol/admin/duration.h"
+#include "ctl/accounts.h"
 
 #include <pthread.h>
 #include <signal.h>
@@ -31,7 +33,7 @@ struct work {
     struct import_progress progress;
     struct import_report report;
     struct import_tokens tokens;
-    uint64_t new_since_ms;
+    int64_t new_since_ms;
 };
 static _Atomic bool stopped; /* Ctrl-C: what is under way is finished, and no more begins */
 
@@ -346,12 +348,16 @@ static json_t *summary_json(const struct work *w, const json_t *rows, bool whole
 static void advice_add(const struct work *w, json_t *notes)
 {
     bool plain = false, unnumbered = false, has_no_uids = false, without_scripts = false;
+    json_int_t passwords_kept = 0;
     for (size_t i = 0; i < w->accounts.n; i++) {
+        passwords_kept += w->of[i].keeps_password;
         plain |= is_plain(w->of[i].who->hash);
         unnumbered |= w->of[i].unnumbered > 0;
         has_no_uids |= w->of[i].has_no_uids;
         without_scripts |= hand_in_is_imap(w->of[i].who) && !w->of[i].who->sieve;
     }
+    if (passwords_kept)
+        json_array_append_new(notes, passwords_kept_note(passwords_kept));
     if (plain)
         json_array_append_new(notes, json_string("The --users file contains plaintext passwords. Only their hashes "
                                                  "are stored: delete the file when all users are migrated."));
@@ -422,14 +428,26 @@ static int uidl_check(const char *format, struct err_detail *e)
     return known ? 0 : err_set(e, ERR_INVALID, "--uidl: only %%u, %%v and %%f are supported, as in %%08Xu%%08Xv");
 }
 
+static bool new_since_read(const char *text, int64_t *ms_r)
+{
+    uint64_t ms;
+    if (slice_u64(slice_str(text), INT64_MAX, &ms) == 0)
+        *ms_r = (int64_t)ms;
+    else if (past_time_parse(text, clock_wall_ms(), ms_r) != 0)
+        return false;
+    return *ms_r > 0;
+}
+
 static int options_take(struct work *w, struct err_detail *e)
 {
     const struct options *o = w->o;
     const char *since = arg(o, "new_since"), *oauth = arg(o, "oauth");
     if (flag(o, "check") + flag(o, "compare") + flag(o, "last") + (since != NULL) > 1)
         return err_set(e, ERR_INVALID, "use only one of --check, --compare, --last and --new-since");
-    if (since && (slice_u64(slice_str(since), INT64_MAX, &w->new_since_ms) != 0 || w->new_since_ms == 0))
-        return err_set(e, ERR_INVALID, "--new-since takes milliseconds since 1970, as from: date -d yesterday +%%s000");
+    if (since && !new_since_read(since, &w->new_since_ms))
+        return err_set(e, ERR_INVALID,
+                       "--new-since takes an age such as 4h, a date such as \"2026-12-22 15:30\" (UTC), or "
+                       "milliseconds since 1970");
     if (is_stdin(oauth) && is_stdin(arg(o, "users")))
         return err_set(e, ERR_INVALID, "--users and --oauth cannot both read standard input");
     int rc = uidl_check(arg(o, "uidl"), e);
@@ -458,7 +476,7 @@ int import_run(const struct options *o, json_t **data_r, struct err_detail *deta
                                        .progress = &w.progress,
                                        .report = &w.report,
                                        .tokens = w.tokens.path ? &w.tokens : NULL,
-                                       .new_since_ms = (int64_t)w.new_since_ms,
+                                       .new_since_ms = w.new_since_ms,
                                        .list = {.notes = json_array(), .skipped = json_array()}};
         import_report_init(&w.report, o->json);
         signal(SIGPIPE, SIG_IGN);          /* OpenSSL writes to connections that the old server may have closed */

@@ -15,31 +15,40 @@ static int ask(struct connection *c, const char *verb, json_t *args, struct admi
     return rc;
 }
 
-static int change(struct connection *c, const char *verb, json_t *args, struct err_detail *e)
+static int perform(struct connection *c, const char *verb, json_t *args, struct err_detail *e)
 {
     struct admin_answer a;
     int rc = ask(c, verb, args, &a, e);
     if (rc)
         return rc;
-    if (a.kind == ADMIN_ERROR && a.code != ERR_EXISTS)
+    if (a.kind == ADMIN_ERROR)
         rc = err_set(e, a.code, "%s", a.text);
     admin_answer_close(&a);
     return rc;
 }
 
-int import_user_prepare(struct connection *c, const struct moving *who, struct err_detail *e)
+int import_user_prepare(struct connection *c, const struct moving *who, bool *keeps_password_r, struct err_detail *e)
 {
     uint64_t quota;
     int rc = 0;
     if (who->hash)
-        rc = change(c, "user add",
-                    json_pack("{s:s, s:s, s:b}", "address", who->account, "password", who->hash, "password_hash", true),
-                    e);
-    if (rc || !who->quota)
+        rc = perform(
+            c, "user add",
+            json_pack("{s:s, s:s, s:b}", "address", who->account, "password", who->hash, "password_hash", true), e);
+    *keeps_password_r = rc == ERR_EXISTS;
+    if (rc && rc != ERR_EXISTS)
         return rc;
+    if (!who->quota)
+        return 0;
     if (size_parse(who->quota, &quota) != 0)
         return err_set(e, ERR_INVALID, "quota: %s is not a size", who->quota);
-    return change(c, "user quota", json_pack("{s:s, s:I}", "address", who->account, "quota", (json_int_t)quota), e);
+    return perform(c, "user quota", json_pack("{s:s, s:I}", "address", who->account, "quota", (json_int_t)quota), e);
+}
+
+bool import_user_exists(struct connection *c, const struct moving *who)
+{
+    struct err_detail e;
+    return perform(c, "user show", json_pack("{s:s}", "address", who->account), &e) == 0;
 }
 
 int import_user_begin(struct connection *c, const struct moving *who, bool is_dry, struct admin_answer *answer_r,

@@ -5,9 +5,11 @@
 #include "ctl/accounts.h"
 #include "ctl/connection.h"
 
-/* Adds the user if there is a hash, and sets the quota if there is one. An existing user keeps their password, but an invalid
- * hash is an error for them too. */
-int import_user_prepare(struct connection *c, const struct moving *who, struct err_detail *e);
+/* Adds the user if there is a hash, and sets the quota if there is one. An existing user keeps their password, which sets
+ * *keeps_password_r, but an invalid hash is an error for them too. */
+int import_user_prepare(struct connection *c, const struct moving *who, bool *keeps_password_r, struct err_detail *e);
+/* For a dry run. False also if the node cannot tell. */
+bool import_user_exists(struct connection *c, const struct moving *who);
 /* Switches the connection to the import protocol. In a dry run the node checks the hash as import_user_prepare would. Returns
  * 0 with the answer, which may be a refusal. */
 int import_user_begin(struct connection *c, const struct moving *who, bool is_dry, struct admin_answer *answer_r,

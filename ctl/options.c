@@ -1,5 +1,6 @@
 #include "ctl/options.h"
 
+#include "protocol/admin/duration.h"
 #include "protocol/admin/size.h"
 
 #include <limits.h>
@@ -138,9 +139,13 @@ static int arg_set(struct options *o, const struct admin_arg *a, const char *tex
     json_t *value;
 
     placeholder_name(a->name, name, sizeof(name));
-    if (a->type == ADMIN_COUNT) {
+    if (a->unit_s && duration_parse_units(slice_str(text), a->unit_s, UINT32_MAX, &size) == 0) {
+        value =
+            a->type == ADMIN_COUNT ? json_integer((json_int_t)size) : json_sprintf("%llu", (unsigned long long)size);
+    } else if (a->type == ADMIN_COUNT) {
         if (slice_u64(slice_str(text), UINT32_MAX, &size) != 0)
-            return err_set(detail, ERR_INVALID, "%s: %s is not a number", name, text);
+            return err_set(detail, ERR_INVALID, "%s: %s is not a number%s", name, text,
+                           a->unit_s ? " or a duration in whole units" : "");
         value = json_integer((json_int_t)size);
     } else if (a->type == ADMIN_PATH) {
         if (misspelling_refuse(o->verb, text, detail) != 0)
@@ -209,8 +214,11 @@ static int verb_option(struct options *o, struct words *w, const char *name, con
             json_object_set_new(o->args, a->name, json_true());
             return after ? err_set(detail, ERR_INVALID, "%s takes no value", name) : 0;
         }
-        if (a->type != ADMIN_LIST && json_object_get(o->args, a->name) && !takes_last_value(v))
-            return err_set(detail, ERR_INVALID, "%s may be given only once", name);
+        if (a->type != ADMIN_LIST && json_object_get(o->args, a->name)) {
+            if (!takes_last_value(v))
+                return err_set(detail, ERR_INVALID, "%s may be given only once", name);
+            o->warning = "an option is given more than once; only its last value is used";
+        }
         int rv = value_take(w, name, after, &value, detail);
         rv = rv != 0 ? rv : arg_set(o, a, value, detail);
         while (rv == 0 && a->variadic && !after && w->at + 1 < w->argc && w->argv[w->at + 1][0] != '-')
@@ -285,7 +293,7 @@ static int option_take(struct options *o, struct words *w, struct err_detail *de
     if (strcmp(name, "--timeout") == 0) {
         if (value_take(w, name, after, &value, detail) != 0)
             return ERR_INVALID;
-        if (slice_u64(slice_str(value), 86400, &seconds) != 0 || seconds == 0)
+        if (duration_parse_units(slice_str(value), 1, 86400, &seconds) != 0 || seconds == 0)
             return err_set(detail, ERR_INVALID, "--timeout requires a number of seconds from 1 to 86400");
         o->timeout_s = (unsigned)seconds;
         return 0;

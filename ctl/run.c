@@ -15,6 +15,7 @@
 #include "ctl/sieve.h"
 #include "ctl/time_zone.h"
 #include "ctl/wait.h"
+#include "ctl/harmless.h"
 
 #include <ctype.h>
 #include <stdio.h>
@@ -193,7 +194,7 @@ static int confirmed(struct options *o, struct err_detail *detail)
 
     if (o->verb->unasked && json_object_get(o->args, o->verb->unasked))
         return 0;
-    if (!o->verb->confirm)
+    if (!o->verb->confirm || command_is_harmless(o))
         return preview_confirm(o, NULL, detail);
     fill_in(o->verb->confirm, first_arg(o), &question);
     buf_append_byte(&question, '\0');
@@ -219,10 +220,12 @@ static int secret_take(struct options *o, struct err_detail *detail)
             json_object_set_new(o->args, a->name, value);
         if (secret.base)
             mem_wipe(secret.base, secret.cap);
-        break;
+        buf_close(&secret);
+        return rv;
     }
-    buf_close(&secret);
-    return rv;
+    if (o->password_stdin && !command_of(o)->work) /* an import reads it later */
+        o->warning = "--password-stdin is ignored: this command takes no password";
+    return 0;
 }
 
 /* Black on white, with the quiet zone of four modules. A character shows two rows. */

@@ -1,7 +1,7 @@
 #include "node/offline/restore_source.h"
 
 #include "base/clock.h"
-#include "node/admin/common/moment.h"
+#include "protocol/admin/duration.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -109,7 +109,7 @@ int restore_source_open(const struct restore_options *o, struct restore_source *
                               : "restore requires the backup directory or bucket; see maild --help");
     if (o->as_of && !bucket)
         return err_set(e, ERR_INVALID, "--as-of needs a versioned bucket. To select a restore point, use --point");
-    if (o->as_of && (moment_parse(o->as_of, clock_wall_ms(), &s_r->place.as_of_ms) || s_r->place.as_of_ms <= 0))
+    if (o->as_of && (past_time_parse(o->as_of, clock_wall_ms(), &s_r->place.as_of_ms) || s_r->place.as_of_ms <= 0))
         return err_set(
             e, ERR_INVALID,
             "--as-of: invalid time %s: expected an age such as 4h or 2d, or a date such as \"2026-12-22 15:30\" (UTC)",

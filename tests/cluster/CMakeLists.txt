@@ -3,6 +3,8 @@ add_executable(fill fill.c)
 target_link_libraries(fill PRIVATE store protocol)
 add_executable(break_index break_index.c)
 target_link_libraries(break_index PRIVATE store)
+add_executable(declarations declarations.c)
+target_link_libraries(declarations PRIVATE protocol)
 
 # Preloaded into maild by support/disks.py.
 foreach(library slow_disk charset_crash check_faults machine_faults)

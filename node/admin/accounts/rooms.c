@@ -186,7 +186,7 @@ ADMIN_COROUTINE(room_list)
     {"name", ADMIN_STRING, .empty_ok = true, .help = "the display name"}, \
     {"booking", ADMIN_STRING, .choices = "auto manual closed", .help = "how the room answers invitations"}, \
     {"capacity", ADMIN_COUNT, .help = "the number of seats, for information"}, \
-    {"max_minutes", ADMIN_COUNT, .help = "decline longer meetings; 0: no limit"}
+    {"max_minutes", ADMIN_COUNT, .unit_s = 60, .help = "decline longer meetings; 0: no limit"}
 #define ROOM_ACCESS .roles = DOMAIN_ADMIN, BY_ADDRESS, .free = "name booking capacity max_minutes"
 
 ADMIN_OPERATION(room_add, 952, room_add,

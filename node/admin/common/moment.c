@@ -1,28 +1,13 @@
 /* --since and --until, alike wherever they are. */
 #include "node/admin/common/moment.h"
-#include "node/outbound/queue/plan/policy.h"
-#include "protocol/admin/date.h"
+#include "protocol/admin/duration.h"
 
 #include <stdio.h>
-
-/* How long ago, as 90s, 10m, 4h, 2d; or a date. */
-int moment_parse(const char *text, int64_t now_ms, int64_t *ms_r)
-{
-    int64_t age;
-    struct date d;
-    if (queue_duration_parse(slice_str(text), &age) == 0)
-        *ms_r = now_ms - age;
-    else if (date_read(text, &d))
-        *ms_r = date_ms(&d, false);
-    else
-        return ERR_INVALID;
-    return 0;
-}
 
 bool admin_time(struct admin_call *c, const char *name, int64_t *ms_r)
 {
     const char *text = admin_arg_string(&c->request, name);
-    if (!text || moment_parse(text, replication_trusted_ms(c->host->services->replication), ms_r) == 0)
+    if (!text || past_time_parse(text, replication_trusted_ms(c->host->services->replication), ms_r) == 0)
         return true;
     char option[32];
     snprintf(option, sizeof option, "%s", name);

@@ -4,9 +4,6 @@
 
 #include "node/admin/admin.h"
 
-/* 0 or ERR_INVALID. Any thread. */
-int moment_parse(const char *text, int64_t now_ms, int64_t *ms_r);
-
 /* The arguments since and until, where they are given. False: the call has failed. */
 bool admin_times(struct admin_call *c, int64_t *since_ms, int64_t *until_ms);
 

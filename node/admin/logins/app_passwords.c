@@ -3,10 +3,10 @@
 
 #include "node/admin/common/attributes.h"
 #include "node/admin/common/mail.h"
-#include "node/admin/common/moment.h"
 #include "node/admin/logins/session.h"
 #include "node/auth/protocols.h"
 #include "node/auth/activity.h"
+#include "protocol/admin/duration.h"
 
 #include <stdio.h>
 
@@ -118,26 +118,14 @@ static bool protocols_arg(struct admin_call *c, struct app_password *p)
     return false;
 }
 
-/* A number followed by s, m, h or d, in seconds; -1 if it is none. */
-static int64_t duration_parse(struct slice text)
-{
-    static const char units[] = "smhd";
-    static const int64_t seconds[] = {1, 60, 3600, 86400};
-    uint64_t n;
-    const char *unit = text.n > 1 ? strchr(units, text.p[text.n - 1]) : NULL;
-    return unit && slice_u64(slice_first(text, text.n - 1), UINT32_MAX, &n) == 0 ? (int64_t)n * seconds[unit - units]
-                                                                                 : -1;
-}
-
 static bool expires_arg(struct admin_call *c, struct app_password *p)
 {
     const char *text = arg(c, "expires");
-    int64_t expires_ms = (p->created + duration_parse(slice_str(text))) * 1000;
+    int64_t expires_ms = 0;
     if (!text[0] || strcmp(text, "never") == 0)
         return true;
-    if (strchr(text, '-') && !admin_time(c, "expires", &expires_ms))
-        return false;
-    if (expires_ms / 1000 <= p->created || expires_ms / 1000 > UINT32_MAX) {
+    if (future_time_parse(text, (int64_t)p->created * 1000, false, &expires_ms) != 0 ||
+        expires_ms / 1000 <= p->created || expires_ms / 1000 > UINT32_MAX) {
         admin_fail(c, ERR_INVALID, ADD_HINT,
                    "--expires %s: expected a duration such as 12h or 90d, or a future date (UTC) before 2106", text);
         return false;

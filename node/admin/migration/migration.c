@@ -480,7 +480,7 @@ ADMIN_OPERATION(migration_start, 1492, start,
     .examples = "mailctl migration start example.org\n"
                 "mailctl migration start example.org imaps://old.example.org --login '%u*master'\n",
     .args = {MIGRATION_DOMAIN, MIGRATION_SOURCE, MIGRATION_SELECT,
-             {"interval", ADMIN_COUNT, .help = "seconds between a user's passes (default 900)"},
+             {"interval", ADMIN_COUNT, .unit_s = 1, .help = "seconds between a user's passes (default 900)"},
              {"delivery", ADMIN_STRING, .choices = "old here", .help = "where the users' mail goes until their cutover"}},
     MIGRATION_PROGRESS,
     .audit = AUDIT_FIRST,

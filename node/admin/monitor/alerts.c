@@ -5,7 +5,7 @@
 #include "node/monitor/alert_format.h"
 #include "node/monitor/alert_problems.h"
 #include "node/monitor/probe.h"
-#include "node/outbound/queue/plan/policy.h"
+#include "protocol/admin/duration.h"
 
 enum { SILENCE_MAX_MS = 7 * 86400 * 1000 };
 
@@ -107,7 +107,7 @@ ADMIN_COROUTINE(alert_test)
 ADMIN_COROUTINE(alert_silence_set)
 {
     int64_t ms;
-    if (queue_duration_parse(slice_str(admin_arg_string(&c->request, "duration")), &ms) != 0 || ms > SILENCE_MAX_MS) {
+    if (duration_parse(slice_str(admin_arg_string(&c->request, "duration")), SILENCE_MAX_MS, &ms) != 0) {
         admin_fail(c, ERR_INVALID, NULL, "expected a duration of up to 7d, such as 30m or 2h, or 0 to end the silence");
     } else if (outbox_get(c)) {
         int64_t until = alerts_silence(c->host->alerts, ms, alert_flag(c->request.args, "all"));
@@ -158,7 +158,7 @@ ADMIN_OPERATION(alert_silence, 58, alert_silence_set,
              "silence is sent then. A new silence replaces the present one.",
     .manual = "guide/monitoring.md",
     .examples = "mailctl alert silence 2h\nmailctl alert silence 0\n",
-    .args = {{"duration", ADMIN_STRING, REQUIRED, .help = "such as 30m or 2h, up to 7d; 0 ends the silence"},
+    .args = {{"duration", ADMIN_STRING, REQUIRED, .duration = true, .help = "such as 30m or 2h, up to 7d; 0 ends the silence"},
              {"all", ADMIN_BOOL, .help = "also hold back critical alerts, for a planned outage"}},
     .columns = {{"silenced_until_ms", "SILENCED UNTIL", ADMIN_TIME}},
     .route = {"PUT", "/alerts/silence", "{silenced_until_ms:int|null}"},

@@ -1,9 +1,9 @@
 /* mailctl uptime. Main loop; the report is computed on the compute pool. */
-#include "node/admin/common/moment.h"
 #include "node/admin/steps.h"
 #include "node/monitor/uptime_record.h"
 #include "node/monitor/uptime_store.h"
 #include "protocol/admin/date.h"
+#include "protocol/admin/duration.h"
 
 #include <time.h>
 
@@ -41,7 +41,7 @@ static bool time_read(const char *text, bool is_last_day, const struct uptime_qu
     int64_t ms = 1000 * q->now_s;
     if (text && date_read(text, &d))
         ms = d.has_offset ? date_ms(&d, is_last_day) : 1000 * tzif_to_utc(&q->zone, date_ms(&d, is_last_day) / 1000);
-    else if (text && moment_parse(text, ms, &ms))
+    else if (text && past_time_parse(text, ms, &ms))
         return false;
     *time_s_r = ms / 1000;
     return ms >= 0;
@@ -190,8 +190,8 @@ ADMIN_OPERATION(uptime, 52, uptime,
     .manual = "guide/uptime.md",
     .examples = "mailctl uptime\nmailctl uptime last --csv\nmailctl uptime 2026-11\nmailctl uptime --since 2026-10-01 --until 2026-12-31\n",
     .args = {{"month", ADMIN_STRING, .positional = true, .help = "a month such as 2026-11, or `last` (default: the current month)"},
-             {"since", ADMIN_STRING, .help = "the start of another period: an age (4h, 7d), a day, or \"2026-12-22 15:30\""},
-             {"until", ADMIN_STRING, .help = "its end, in the same format; a day is included (default: now)"},
+             {"since", ADMIN_STRING, .time = true, .help = "the start of another period: an age (4h, 7d), a day, or \"2026-12-22 15:30\""},
+             {"until", ADMIN_STRING, .time = true, .last_day = true, .help = "its end, in the same format; a day is included (default: now)"},
              {"csv", ADMIN_BOOL, .help = "give the report as CSV"},
              {"time_zone", ADMIN_STRING, .inner = true, .help = "the time zone of months and days (default: the cluster's)"}},
     .done = "", /* ctl/show_uptime.c has the tables */

@@ -391,7 +391,7 @@ static void queue_stats(struct admin_call *c)
     {"sender", ADMIN_STRING, .idn = true, .help = "only mail from this sender, or from this user with any sender address; `<>` selects bounces"}, \
     {"recipient", ADMIN_STRING, .help = "only mail to this recipient"}, \
     {"domain", ADMIN_STRING, .idn = true, .help = "only mail to this destination domain"}, \
-    {"older_than", ADMIN_STRING, .help = "only mail queued for longer than this: 90s, 10m, 4h, 2d"}, \
+    {"older_than", ADMIN_STRING, .duration = true, .help = "only mail queued for longer than this: 90s, 10m, 4h, 2d"}, \
     {"quarantined", ADMIN_BOOL, .help = "only the junk and looping mail that aliases did not forward"}
 #define QUEUE_CHOICE \
     {{"ids", ADMIN_LIST, .positional = true, .help = "queue IDs from mailctl queue list"}, \

@@ -7,6 +7,7 @@
 #include "store/command.pb-c.h"
 #include "store/queue_handover.h"
 #include "store/waiting.h"
+#include "protocol/admin/duration.h"
 
 enum { SHOWN_TEXT_MAX = 300 };
 
@@ -377,7 +378,7 @@ static int filter_take(struct admin_call *c, struct queue_scan *s)
                                .state = queue_arg(c, "state"),
                                .only_quarantined = json_is_true(json_object_get(c->request.args, "quarantined")),
                                .received_before = INT64_MAX};
-    if (older.n && queue_duration_parse(older, &age)) {
+    if (older.n && duration_parse(older, DURATION_MAX_MS, &age)) {
         admin_fail(c, ERR_INVALID, NULL, "invalid age %.*s: expected a duration such as 90s, 10m, 4h or 2d",
                    (int)older.n, (const char *)older.p);
         return ERR_INVALID;

@@ -3,8 +3,7 @@
 #include "node/admin/common/attributes.h"
 #include "node/admin/common/mail.h"
 #include "node/admin/roles/roles.h"
-#include "node/outbound/queue/plan/policy.h"
-#include "protocol/admin/date.h"
+#include "protocol/admin/duration.h"
 #include "store/domains.h"
 
 static int domains_read(struct store_view *v, const struct admin_call *c, struct grant *g, struct err_detail *e)
@@ -65,35 +64,17 @@ bool admin_grant_from_call(struct admin_call *c, struct grant *g_r, admin_handle
     return rc == 0 && !ids_propose(c, g_r, again);
 }
 
-enum { DAYS_MAX = 36500, DAY_MS = 24 * 3600 * 1000 };
-
-/* Unlike the queue's durations, a number of days may exceed a year. */
-static int duration_parse(struct slice text, int64_t *ms_r)
-{
-    uint64_t days;
-    if (text.n < 2 || text.p[text.n - 1] != 'd' || slice_u64(slice_first(text, text.n - 1), DAYS_MAX, &days))
-        return queue_duration_parse(text, ms_r);
-    *ms_r = (int64_t)days * DAY_MS;
-    return 0;
-}
-
 /* is_end: a day without a time stands for its end. */
 static bool future_from_call(struct admin_call *c, const char *name, int64_t now_ms, bool is_end, int64_t *ms_r)
 {
     const char *text = admin_arg_string(&c->request, name);
     char option[32];
-    int64_t duration_ms;
-    struct date date;
     if (!text)
         return true;
     *ms_r = 0;
     if (strcmp(text, "never") == 0)
         return true;
-    if (duration_parse(slice_str(text), &duration_ms) == 0)
-        *ms_r = now_ms + duration_ms;
-    else if (date_read(text, &date))
-        *ms_r = date_ms(&date, is_end);
-    if (*ms_r > now_ms)
+    if (future_time_parse(text, now_ms, is_end, ms_r) == 0 && *ms_r > now_ms)
         return true;
     snprintf(option, sizeof option, "%s", name);
     for (char *p = option; (p = strchr(p, '_'));)

@@ -5,8 +5,8 @@
 #include "node/admin/sieve/set_by.h"
 #include "node/admin/sieve/sieve.h"
 #include "node/delivery/sieve/operator.h"
-#include "node/outbound/queue/plan/policy.h"
 #include "protocol/admin/date.h"
+#include "protocol/admin/duration.h"
 
 #include <ctype.h>
 #include <stdio.h>
@@ -23,7 +23,7 @@ static bool date_parse(const char *text, bool is_end, int64_t *ms_r)
     struct tm tm = {0};
     *ms_r = 0;
     if (!date_read(text, &d))
-        return strcmp(text, "none") == 0;
+        return strcmp(text, "none") == 0 || (is_end && strcmp(text, "never") == 0);
     *ms_r = date_ms(&d, is_end);
     gmtime_r(&(time_t){d.clock_s}, &tm);
     return tm.tm_year >= YEAR_MIN - 1900 && tm.tm_year <= YEAR_MAX - 1900;
@@ -85,7 +85,7 @@ int vacation_parse(const json_t *fields, struct store_vacation *vacation, struct
     if (date_take(fields, "from", &vacation->from_ms, e) != 0 ||
         date_take(fields, "until", &vacation->until_ms, e) != 0)
         return ERR_INVALID;
-    if (interval && (queue_duration_parse(slice_str(interval), &interval_ms) != 0 || interval_ms == 0))
+    if (interval && (duration_parse(slice_str(interval), DURATION_YEAR_MS, &interval_ms) != 0 || interval_ms == 0))
         return err_set(e, ERR_INVALID, "interval: expected a time from 1s to 365d, such as 12h or 3d");
     if (interval)
         vacation->interval_s = (uint32_t)(interval_ms / 1000);
@@ -175,6 +175,26 @@ static void current_report(struct admin_call *c, json_t *data)
     store_view_close(&v);
 }
 
+/* Files take only dates, so that applying one twice changes nothing. The command also takes a duration from now. */
+static void duration_resolve(json_t *fields, const char *name, bool is_end, int64_t now_ms)
+{
+    char date[DATE_TEXT_MAX];
+    int64_t ms;
+    if (duration_parse(slice_str(json_string_value(json_object_get(fields, name))), DURATION_MAX_MS, &ms) == 0)
+        json_object_set_new(fields, name, json_string(date_format(now_ms / 1000 * 1000 + ms, is_end, date)));
+}
+
+static int request_parse(const struct admin_call *c, struct store_vacation *vacation, struct err_detail *e)
+{
+    int64_t now_ms = replication_clock_ms(c->host->services->replication);
+    json_t *fields = json_copy(c->request.args); /* shares its strings with the request */
+    duration_resolve(fields, "from", false, now_ms);
+    duration_resolve(fields, "until", true, now_ms);
+    int rc = vacation_parse(fields, vacation, e);
+    json_decref(fields);
+    return rc;
+}
+
 /* Turns the user's current reply into the one that the request asks for. */
 static int request_merge(const struct admin_call *c, struct store_vacation *vacation, struct err_detail *e)
 {
@@ -188,7 +208,7 @@ static int request_merge(const struct admin_call *c, struct store_vacation *vaca
         *vacation = (struct store_vacation){0};
     else if (vacation->text.n == 0)
         return err_set(e, ERR_INVALID, "the user has no vacation reply to change: specify --text or --file");
-    if (vacation_parse(r->args, vacation, e) != 0)
+    if (request_parse(c, vacation, e) != 0)
         return ERR_INVALID;
     if (strspn(admin_arg_given(r, "text") ? admin_arg_string(r, "text") : "", " \t\r\n") == vacation->text.n)
         return err_set(e, ERR_INVALID, "the text is empty");
@@ -256,9 +276,9 @@ ADMIN_OPERATION(user_vacation, 680, user_vacation,
              {"file", ADMIN_STRING, .help = "read the text from this file, or - for standard input"},
              {"subject", ADMIN_STRING, .empty_ok = true, .unaudited = true,
               .help = "the subject (default: derived from the subject of the message)"},
-             {"from", ADMIN_STRING, .time = true, .help = "the first day, or the time at which replies start (default: now)"},
-             {"until", ADMIN_STRING, .time = true, .last_day = true, .help = "the last day, or the time at which replies end (default: none)"},
-             {"interval", ADMIN_STRING,
+             {"from", ADMIN_STRING, .time = true, .help = "the first day, or the time at which replies start, or a duration (2d) (default: now)"},
+             {"until", ADMIN_STRING, .time = true, .last_day = true, .help = "the last day, or the time at which replies end, or a duration (14d) (default: none)"},
+             {"interval", ADMIN_STRING, .duration = true,
               .help = "time between two replies to one sender, such as 12h or 3d (default 7d)"},
              {"off", ADMIN_BOOL, .help = "remove the reply"}},
     .columns = {{"address", "ADDRESS", ADMIN_TEXT},

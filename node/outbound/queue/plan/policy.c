@@ -2,6 +2,7 @@
 
 #include "base/err.h"
 #include "store/queue.h"
+#include "protocol/admin/duration.h"
 
 #include <stdio.h>
 
@@ -9,23 +10,7 @@ enum { SECOND = 1000, MINUTE = 60 * SECOND, HOUR = 60 * MINUTE, DAY = 24 * HOUR 
 
 int queue_duration_parse(struct slice text, int64_t *ms_r)
 {
-    static const struct {
-        char unit;
-        int64_t ms;
-    } units[] = {{'s', SECOND}, {'m', MINUTE}, {'h', HOUR}, {'d', DAY}};
-    uint64_t n;
-    if (slice_eq(text, SLICE_LITERAL("0"))) {
-        *ms_r = 0;
-        return 0;
-    }
-    if (text.n < 2 || slice_u64(slice_first(text, text.n - 1), 365 * 24 * 3600, &n))
-        return ERR_INVALID;
-    for (size_t i = 0; i < sizeof units / sizeof units[0]; i++)
-        if (text.p[text.n - 1] == units[i].unit && (int64_t)n <= 365 * (int64_t)DAY / units[i].ms) {
-            *ms_r = (int64_t)n * units[i].ms;
-            return 0;
-        }
-    return ERR_INVALID;
+    return duration_parse(text, DURATION_YEAR_MS, ms_r);
 }
 
 int queue_schedule_parse(struct slice text, struct queue_schedule *s)

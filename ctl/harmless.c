@@ -1,0 +1,65 @@
+#include "ctl/harmless.h"
+
+#include "ctl/connection.h"
+
+static struct slice text_of(const json_t *object, const char *key)
+{
+    return slice_str(json_string_value(json_object_get(object, key)));
+}
+
+static bool is_not_lower(const json_t *args, const json_t *setting)
+{
+    struct slice current = text_of(setting, text_of(setting, "value").n ? "value" : "default");
+    uint64_t before;
+    uint64_t after;
+    return slice_u64(current, UINT32_MAX, &before) == 0 && slice_u64(text_of(args, "value"), UINT32_MAX, &after) == 0 &&
+           after >= before;
+}
+
+static bool is_not_held(const json_t *args, const json_t *user)
+{
+    (void)args;
+    return json_is_false(json_object_get(user, "held"));
+}
+
+static bool is_finalized(const json_t *args, const json_t *upgrade)
+{
+    (void)args;
+    return json_equal(json_object_get(upgrade, "format"), json_object_get(upgrade, "newest"));
+}
+
+static const struct rule {
+    const char *verb;
+    const char *query, *argument; /* the command that shows the state, and the argument that both have, if any */
+    bool (*holds)(const json_t *args, const json_t *state);
+} rules[] = {
+    {"settings set", "settings get", "name", is_not_lower}, /* only deleted.days asks */
+    {"upgrade finalize", "upgrade", NULL, is_finalized},
+    {"user release", "user show", "address", is_not_held},
+};
+
+static bool rule_holds(const struct options *o, const struct rule *r)
+{
+    struct connection c;
+    struct admin_answer answer = {0};
+    struct err_detail e;
+    if (connection_open(&c, o, o->timeout_s, &e) != 0)
+        return false;
+    json_t *args = json_object();
+    if (r->argument)
+        json_object_set(args, r->argument, json_object_get(o->args, r->argument));
+    bool holds = connection_ask(&c, r->query, args, &answer, &e) == 0 && answer.kind == ADMIN_OK &&
+                 r->holds(o->args, answer.data);
+    json_decref(args);
+    admin_answer_close(&answer);
+    connection_close(&c);
+    return holds;
+}
+
+bool command_is_harmless(const struct options *o)
+{
+    for (size_t i = 0; i < sizeof rules / sizeof rules[0] && !o->yes; i++)
+        if (strcmp(rules[i].verb, o->verb->name) == 0)
+            return rule_holds(o, &rules[i]);
+    return false;
+}
