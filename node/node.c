@@ -39,6 +39,7 @@
 #include "node/jmap/jmap.h"
 #include "node/listener/downloads.h"
 #include "node/listener/listener.h"
+#include "node/listener/proxy_watch.h"
 #include "node/listener/recheck.h"
 #include "node/listener/tunnel.h"
 #include "node/listener/visit.h"
@@ -64,6 +65,7 @@
 #include "node/offline/restore.h"
 #include "node/outbound/queue/queue.h"
 #include "node/pairing/pairing.h"
+#include "node/readiness/readiness.h"
 #include "node/runtime/disk_space.h"
 #include "node/runtime/memory.h"
 #include "node/runtime/process.h"
@@ -158,6 +160,9 @@ static void told(void *arg, uint64_t member, struct slice bytes)
     case TELL_LIMITS:
         debts_told(n->services.limits, rest, clock_steady_ms());
         break;
+    case TELL_READINESS:
+        readiness_told(n->readiness, member, rest);
+        break;
     case TELL_QUESTION:
     case TELL_HEARD:
     case TELL_ANSWER:
@@ -173,6 +178,7 @@ static void member_up(void *arg, uint64_t member)
     guesses_member_up(n->services.guesses, member);
     names_member_up(n->services.greys, member);
     crash_sync_member_up(n->crash_sync);
+    readiness_member_up(n->readiness, member);
 }
 
 static void committed(void *arg, int64_t us)
@@ -343,6 +349,7 @@ static void node_end(struct node *n)
     uv_timer_stop(&n->check);
     pairing_stop(n->services.pairing);
     probe_stop(n->probe);
+    readiness_stop(n->readiness);
     alerts_stop(n->alerts);
     http_server_stop(n->http_server);
     tiering_stop(&n->services); /* first: others may be waiting for the bucket */
@@ -464,10 +471,11 @@ static void crash_check_follow(struct node *n)
         n->janitor = janitor_start(&n->services, n->config->disk_reserve);
 }
 
-/* A node that drains, is slow or is in reserve leaves outbound mail to the others. */
+/* A node that drains, is slow, is in reserve or has no resolver leaves outbound mail to the others. */
 static void queue_duty_check(struct node *n)
 {
-    bool rests = n->draining || n->health.replication.unfit || replication_in_reserve(n->services.replication);
+    n->could_send = !n->draining && !n->health.replication.unfit && !replication_in_reserve(n->services.replication);
+    bool rests = !n->could_send || readiness_why_not(n->readiness, DUTY_OUTBOUND);
     if (!n->services.queue || rests == n->queue_rests)
         return;
     n->queue_rests = rests;
@@ -512,10 +520,12 @@ static void check(uv_timer_t *t)
         watchdog_beat(n->watchdog);
     bool in_touch = now.has_leader && now.clock_known && now.applied > 0;
     if (n->serving == SERVING_CLOSED && synced && in_touch && now.role != 2 && !n->draining &&
-        !replication_in_reserve(n->services.replication))
+        !replication_in_reserve(n->services.replication) && readiness_has_compared(n->readiness, now.voters_reachable))
         serving_open(n);
     else if (n->serving == SERVING_OPEN && (!synced || n->draining))
         serving_close(n);
+    n->health.left_reads = readiness_why_not(n->readiness, DUTY_READ);
+    n->health.left_writes = readiness_why_not(n->readiness, DUTY_WRITE);
     health_set(&n->health, n->services.replication != NULL, &now, n->serving == SERVING_OPEN, n->draining);
     queue_duty_check(n);
     if (n->services.replication)
@@ -588,12 +598,13 @@ static void topology_asked(void *arg, struct asked *a)
     domain_topology_answer(config_smtp_is_proxied(n->config), a);
 }
 
-static void reload_tell(struct node *n)
+static void reload_tell(struct node *n, const char *pending)
 {
-    char problem[250];
-    tls_problem(n->tls, clock_wall_ms() / 1000, problem, sizeof problem);
-    if (problem[0])
-        log_event(LOG_WARN, "reloaded", LOG_S("file", n->config->path), LOG_S("but", problem));
+    char certificate[250], but[700];
+    tls_problem(n->tls, clock_wall_ms() / 1000, certificate, sizeof certificate);
+    snprintf(but, sizeof but, "%s%s%s", certificate, certificate[0] && pending[0] ? "; " : "", pending);
+    if (but[0])
+        log_event(LOG_WARN, "reloaded", LOG_S("file", n->config->path), LOG_S("but", but));
     else
         log_event(LOG_INFO, "reloaded", LOG_S("file", n->config->path));
 }
@@ -604,16 +615,19 @@ static void node_reload(struct node *n)
     struct err_detail e = {{0}};
     if (config_load(n->config->path, &fresh, &e)) {
         log_event(LOG_ERROR, "configuration not reloaded", LOG_S("why", e.text));
+        readiness_reloaded(n->readiness, NULL, false);
     } else {
         log_set_level(fresh->log_level);
         log_set_json(fresh->log_json);
         check_config_files(fresh);
         config_problems_log(fresh);
         const struct tls_config files = node_tls_config(n, fresh);
-        if (tls_reload(n->tls, &files, &e))
+        int failed = tls_reload(n->tls, &files, &e);
+        const char *pending = readiness_reloaded(n->readiness, fresh, !failed);
+        if (failed)
             log_event(LOG_ERROR, "TLS certificate not reloaded", LOG_S("why", e.text));
         else
-            reload_tell(n);
+            reload_tell(n, pending);
     }
     config_free(&fresh);
 }
@@ -765,6 +779,7 @@ static void http_server_open(struct node *n)
 static int http_start(struct node *n, struct err_detail *e)
 {
     health_init(&n->health, n->metrics, &n->services, n->config->clients);
+    n->health.proxy_watch = listeners_proxy_watch(n->listeners);
     n->health_report = health_report_new(&(struct health_report_source){.services = &n->services,
                                                                         .home = &n->loop.queue,
                                                                         .node = n->config->name,
@@ -830,6 +845,8 @@ int node_start(struct config *c, struct node **n_r, struct err_detail *e)
     http_server_open(n);
     if ((r = data_open(n, e)) || (r = node_services_open(n, e)) || (r = workers_open(n)) || (r = http_start(n, e)))
         return r;
+    n->readiness =
+        readiness_new(&(struct readiness_host){&n->services, c, &n->loop, n->listeners, node_limits_change, n});
     n->probe = probe_new(&n->services, c, n->tls, &n->loop, n->metrics);
     n->uptime = uptime_new(&n->services, c->data, n->probe, n->health_report, n->questions);
     n->alerts = alerts_new(&n->services, &n->loop, c, n->questions, n->metrics);
@@ -863,6 +880,7 @@ int node_start(struct config *c, struct node **n_r, struct err_detail *e)
                                     .health_report = n->health_report,
                                     .probe = n->probe,
                                     .alerts = n->alerts,
+                                    .readiness = n->readiness,
                                     .tls = n->tls};
     n->admin_host = host;
     n->expiry = expiry_timer_start(&n->admin_host);
@@ -910,6 +928,7 @@ void node_free(struct node **np)
     storage_monitor_free(&n->storage_monitor);
     page_free(&n->page);
     probe_free(&n->probe);
+    readiness_free(&n->readiness);
     alerts_free(&n->alerts);
     uptime_free(&n->uptime);
     http_server_free(&n->http_server);

@@ -22,6 +22,7 @@
 #include "node/objectstore/monitor.h"
 #include "node/outbound/queue/queue.h"
 #include "node/pairing/pairing.h"
+#include "node/readiness/readiness.h"
 #include "node/relay/relay.h"
 #include "node/sandbox/parsers.h"
 #include "node/scheduling/scheduling.h"
@@ -64,6 +65,10 @@ void node_problems_report(struct node *n, const struct replication_now *now)
     disk_problems(n, &found);
     probe_tick(n->probe, now, n->serving == SERVING_OPEN, &found);
     listeners_problems(n->listeners, &found);
+    readiness_tick(n->readiness,
+                   (unsigned)(n->health.could_read << DUTY_READ | n->health.could_write << DUTY_WRITE |
+                              n->could_send << DUTY_OUTBOUND),
+                   &found);
     peer_names_problems(n->peer_names, &found);
     checks_problem(n->services.checks, &found);
     relay_problem(n->services.relay, &found);

@@ -10,6 +10,7 @@
 #include "node/directory/oidc/service.h"
 #include "node/domain/access.h"
 #include "node/inbound/checks/checks.h"
+#include "node/listener/capacity.h"
 #include "node/relay/relay.h"
 #include "node/runtime/memory.h"
 #include "node/search/texts/attached.h"
@@ -80,6 +81,40 @@ static struct mail_access own_access(const struct config *c)
     return a;
 }
 
+static struct session_limits limits_of(const struct config *c)
+{
+    struct session_limits l = session_limits_default;
+    l.message_max = c->message_size_max;
+    l.recipients_max = c->recipients_max;
+    l.command_us = c->command_cpu_s * (uint64_t)1000000;
+    l.notify_max = c->notify_kb * (size_t)1024;
+    l.updates_max = c->search_updates;
+    l.search_keys_max = c->search_keys;
+    l.ranges_max = c->set_ranges;
+    l.imap_idle_s = c->imap_idle_s;
+    l.line_max = c->command_line;
+    l.literal_max = c->literal;
+    l.auth_tries_max = c->login_tries;
+    l.bad_commands_max = c->bad_commands;
+    return l;
+}
+
+/* Sessions keep the limits that they began with, so none are freed before the node stops. They change only with a maild.conf. */
+struct later_limits {
+    struct later_limits *next;
+    struct session_limits limits;
+};
+
+void node_limits_change(void *node, const struct config *c)
+{
+    struct node *n = node;
+    struct later_limits *l = mem_alloc(sizeof *l);
+    *l = (struct later_limits){n->later_limits, limits_of(c)};
+    n->later_limits = l;
+    listeners_limits_set(n->listeners, &l->limits);
+    jmap_server_limits_set(n->jmap, &l->limits);
+}
+
 int node_services_open(struct node *n, struct err_detail *e)
 {
     const struct config *c = n->config;
@@ -107,19 +142,7 @@ int node_services_open(struct node *n, struct err_detail *e)
         relay_exclude_proxies(n->services.relay, c->listeners[i].listener.trusted, c->listeners[i].listener.trusted_n);
     const struct mail_access access = own_access(c);
     access_open(&n->services, &access);
-    n->limits = session_limits_default;
-    n->limits.message_max = c->message_size_max;
-    n->limits.recipients_max = c->recipients_max;
-    n->limits.command_us = c->command_cpu_s * (uint64_t)1000000;
-    n->limits.notify_max = c->notify_kb * (size_t)1024;
-    n->limits.updates_max = c->search_updates;
-    n->limits.search_keys_max = c->search_keys;
-    n->limits.ranges_max = c->set_ranges;
-    n->limits.imap_idle_s = c->imap_idle_s;
-    n->limits.line_max = c->command_line;
-    n->limits.literal_max = c->literal;
-    n->limits.auth_tries_max = c->login_tries;
-    n->limits.bad_commands_max = c->bad_commands;
+    n->limits = limits_of(c);
     if (c->search_index)
         n->services.texts = texts_open(c->data);
     else
@@ -145,6 +168,8 @@ int node_services_open(struct node *n, struct err_detail *e)
 
 void node_services_close(struct node *n)
 {
+    for (struct later_limits *l; (l = n->later_limits); mem_free(l))
+        n->later_limits = l->next;
     answers_free(&n->services.answers);
     sieve_service_free(&n->services.sieve);
     lanes_free(&n->services.steps);

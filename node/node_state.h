@@ -24,6 +24,7 @@ struct node {
     struct loop loop;
     struct services services;
     struct session_limits limits;
+    struct later_limits *later_limits;
     struct tls *tls;
     struct metrics *metrics;
     struct histogram *commits;
@@ -68,6 +69,7 @@ struct node {
     struct health_report *health_report;
     struct page *page;
     struct probe *probe;
+    struct readiness *readiness;
     struct alerts *alerts;
     bool any_probe_passes;
     struct disk_watch disk_watch;
@@ -79,7 +81,7 @@ struct node {
     enum serving serving;
     bool draining, stopping, told_ready;
     bool awaits_scheduling; /* node_end is repeated when its steps have ended */
-    bool queue_rests;
+    bool queue_rests, could_send;
     bool check_deferred;
     bool healed; /* nothing is set aside any more */
     uint64_t memory_max;
@@ -91,6 +93,8 @@ struct node {
 /* node_services.c */
 int node_services_open(struct node *n, struct err_detail *e);
 void node_services_close(struct node *n);
+/* As readiness_host.limits_changed. */
+void node_limits_change(void *node, const struct config *c);
 /* `most`, or less on a machine with little memory. */
 size_t node_cache_size(const struct node *n, size_t most);
 /* `c` may be a reloaded configuration. A generated certificate keeps the name that the node started with. */

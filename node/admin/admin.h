@@ -33,6 +33,7 @@ struct admin_host {
     struct health_report *health_report;
     struct probe *probe;
     struct alerts *alerts;
+    struct readiness *readiness;
 };
 static inline bool admin_is_member(const struct admin_host *h)
 {

@@ -131,6 +131,14 @@ static const struct limit {
     {"recipients", offsetof(struct member_limits, recipients_max), 1},
 };
 
+bool problems_compare_limit(const char *key)
+{
+    for (size_t i = 0; i < sizeof limits / sizeof limits[0]; i++)
+        if (strcmp(limits[i].key, key) == 0)
+            return true;
+    return false;
+}
+
 /* Appends "n1 50, n2 50, n3 10"; returns whether the values differ. */
 static bool limit_values(const struct replication_status *s, const struct limit *l, struct buf *out)
 {

@@ -15,6 +15,9 @@
 #define PROBLEM_NO_NODE_SERVES "no-node-serves"
 #define PROBLEM_ALERT_CHANNEL "alert-channel-failing"
 #define PROBLEM_WORKER_HUNG "worker-hung"
+#define PROBLEM_OUT_OF_SERVICE "out-of-service"
+#define PROBLEM_SELF_TEST "self-test-failing"
+#define PROBLEM_CONFIG_DIFFERS "config-differs"
 #define PROBLEM_REPLICAS_DIFFER "replicas-differ"
 #define PROBLEM_CERTIFICATE_SELF_SIGNED "certificate-self-signed"
 #define PROBLEM_CERTIFICATE_VALIDITY "certificate-validity"
@@ -76,6 +79,8 @@ void problems_find_member(const struct member_status *m, problem_each *each, voi
 
 /* The part of problems_find that compares the nodes' limits: one problem for each limit that differs. */
 void problems_find_limits(const struct replication_status *s, problem_each *each, void *arg);
+/* Whether that covers this key of maild.conf. */
+bool problems_compare_limit(const char *key);
 
 struct problem_advice {
     char title[400];  /* "node3 is unreachable" */

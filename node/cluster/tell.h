@@ -11,8 +11,9 @@ enum tell_kind {
     TELL_QUESTION,  /* node/cluster/questions.h */
     TELL_HEARD,     /* the same: the answer will come */
     TELL_ANSWER,
-    TELL_GREYS,  /* node/inbound/checks/checks.h: who sent mail that nobody answers for */
-    TELL_LIMITS, /* node/cluster/debts.h: how much was done of what has a limit */
+    TELL_GREYS,     /* node/inbound/checks/checks.h: who sent mail that nobody answers for */
+    TELL_LIMITS,    /* node/cluster/debts.h: how much was done of what has a limit */
+    TELL_READINESS, /* node/readiness/peers.h: a node's configuration and test results */
 };
 /* Gives it to a member; 0: to all others. At most REPLICATION_TELL_MAX long. */
 typedef void tell_function(void *arg, uint64_t member, struct slice bytes);

@@ -4,94 +4,113 @@
 #include "base/escape.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "node/config/keys.h"
 
 #include <ctype.h>
 #include <limits.h>
 #include <stdio.h>
 
-enum kind { TEXT, NUMBER, BYTES_KB, BYTES_MB, YES_NO, LEVEL, FORMAT, IGNORED };
-
 /* What builds before release 0.2.0 accepted. */
 enum { RECIPIENTS_DEPRECATED_MAX = 10000 };
 
-struct key {
-    const char *section, *name;
-    enum kind kind;
-    size_t offset;
-    uint64_t min, max;
+#define ROW(section, name, agreement, kind, offset, min, max)                                                          \
+    {                                                                                                                  \
+        section, name, AGREE_##agreement, VALUE_##kind, offset, min, max                                               \
+    }
+#define KEY(section, name, agreement, kind, member, min, max)                                                          \
+    ROW(section, name, agreement, kind, offsetof(struct config, member), min, max)
+#define LISTENER_KEY(name, agreement, kind, member)                                                                    \
+    ROW(CONFIG_LISTENER, name, agreement, kind, offsetof(struct listener_config, member), 0, 0)
+#define TLS_KEY(name, agreement, member)                                                                               \
+    ROW(CONFIG_TLS, name, agreement, TEXT, offsetof(struct tls_files, member), 0, 4000)
+/* Every key. Numbers are unsigned int, BYTES_ uint64_t in bytes. */
+const struct config_key config_keys[] = {
+    KEY("node", "name", OWN, TEXT, name, 0, 63),
+    KEY("node", "data", OWN, TEXT, data, 0, 4000),
+    KEY("node", "hostname", OWN, TEXT, hostname, 0, 253),
+    KEY("node", "zone", PRESENCE, TEXT, zone, 0, 63),
+    KEY("node", "clients", OWN, YES_NO, clients, 0, 0),
+    KEY("node", "log_level", USUAL, LEVEL, log_level, 0, 0),
+    KEY("node", "log_format", USUAL, FORMAT, log_json, 0, 0),
+    KEY("peer", "listen", OWN, TEXT, peer_listen, 0, 127),
+    KEY("peer", "advertise", OWN, TEXT, peer_advertise, 0, 127),
+    KEY("peer", "addresses", OWN, TEXT, peer_addresses, 0, 4000),
+    KEY("peer", "heartbeat_ms", EQUAL, NUMBER, heartbeat_ms, 10, 10000),
+    KEY("peer", "election_ms", EQUAL, NUMBER, election_ms, 50, 60000),
+    KEY("peer", "quorum_timeout_s", USUAL, NUMBER, quorum_timeout_s, 0, 86400),
+    KEY("peer", "clock_jump_s", EQUAL, NUMBER, clock_jump_s, 0, 30 * 86400),
+    KEY("peer", "voters", EQUAL, NUMBER, voters, 1, 9),
+    KEY("peer", "lead", OWN, YES_NO, lead, 0, 0),
+    KEY("peer", "read_lease", USUAL, YES_NO, read_lease, 0, 0),
+    KEY("admin", "socket", OWN, TEXT, admin_socket, 0, 107),
+    KEY("http", "listen", PRESENCE, TEXT, http_listen, 0, 127),
+    KEY("http", "admin", USUAL, YES_NO, http_admin, 0, 0),
+    KEY("tls", "certificate", PRESENCE, TEXT, tls_certificate, 0, 4000),
+    KEY("tls", "key", PRESENCE, TEXT, tls_key, 0, 4000),
+    KEY("store", "state_max_mb", EQUAL, BYTES_MB, state_max, 1, 1 << 30),
+    KEY("store", "map_size_mb", OWN, IGNORED, state_max, 0, 0),
+    KEY("store", "disk_reserve_mb", USUAL, BYTES_MB, disk_reserve, 1, 1 << 24),
+    KEY("store", "disk_timeout_s", USUAL, NUMBER, disk_timeout_s, 0, 31536000),
+    KEY("store", "trace_mb", USUAL, BYTES_MB, trace, 16, 1 << 20),
+    KEY("store", "maintenance", USUAL, YES_NO, maintenance, 0, 0),
+    KEY("store", "search_index", USUAL, YES_NO, search_index, 0, 0),
+    KEY("store", "attachment_text", PRESENCE, TEXT, attachment_text, 0, 4000),
+    KEY("store", "snapshot_threshold", USUAL, NUMBER, snapshot_threshold, 16, 1 << 20),
+    KEY("store", "snapshot_trailing", USUAL, NUMBER, snapshot_trailing, 16, 1 << 20),
+    KEY("store", "check_interval_s", USUAL, NUMBER, check_interval_s, 0, 31536000),
+    KEY("store", "start_check_mb", USUAL, BYTES_MB, start_check, 0, 1 << 30),
+    KEY("store", "scrub_interval_s", USUAL, NUMBER, scrub_interval_s, 0, 31536000),
+    KEY("store", "scrub_rate_mb", USUAL, BYTES_MB, scrub_rate, 1, 1 << 16),
+    KEY("filter", "rspamd", PRESENCE, TEXT, filter_rspamd, 0, 127),
+    KEY("filter", "milter", PRESENCE, TEXT, filter_milter, 0, 1000),
+    KEY("filter", "controller", PRESENCE, TEXT, filter_controller, 0, 127),
+    KEY("queue", "resolvers", PRESENCE, TEXT, queue_resolvers, 0, 1000),
+    KEY("queue", "dnssec", USUAL, YES_NO, queue_dnssec, 0, 0),
+    KEY("queue", "deliveries", OWN, NUMBER, queue_deliveries, 0, 10000),
+    KEY("queue", "ca_file", PRESENCE, TEXT, queue_ca_file, 0, 4000),
+    KEY("limits", "message_size_mb", LIMIT, BYTES_MB, message_size_max, 1, 1024),
+    KEY("limits", "memory_mb", OWN, BYTES_MB, memory, 1, 1 << 30),
+    KEY("limits", "write_wait_ms", CAPACITY, NUMBER, write_wait_ms, 100, 600000),
+    KEY("limits", "connections", CAPACITY, NUMBER, connections, 1, 1000000),
+    KEY("limits", "connections_per_address", CAPACITY, NUMBER, connections_per_address, 1, 1000000),
+    KEY("limits", "connections_per_user", CAPACITY, NUMBER, connections_per_user, 1, 1000000),
+    KEY("limits", "workers", OWN, NUMBER, workers, 1, 64),
+    KEY("limits", "recipients", LIMIT, NUMBER, recipients_max, 1, RECIPIENTS_MAX),
+    KEY("limits", "command_cpu_s", CAPACITY, NUMBER, command_cpu_s, 1, 86400),
+    KEY("limits", "notify_kb", USUAL, NUMBER, notify_kb, 1, 1024),
+    KEY("limits", "search_updates", USUAL, NUMBER, search_updates, 1, 1000),
+    KEY("limits", "search_keys", LIMIT, NUMBER, search_keys, 100, 10000),
+    KEY("limits", "set_ranges", LIMIT, NUMBER, set_ranges, 1000, 100000),
+    KEY("limits", "imap_idle_s", USUAL, NUMBER, imap_idle_s, 1800, 86400), /* RFC 9051 5.4: 30 minutes at least */
+    KEY("limits", "password_cost", USUAL, NUMBER, password_cost, 1, 100),
+    KEY("limits", "login_s", CAPACITY, NUMBER, login_s, 1, 3600),
+    KEY("limits", "login_tries", USUAL, NUMBER, login_tries, 1, 1000),
+    KEY("limits", "bad_commands", USUAL, NUMBER, bad_commands, 1, 100000),
+    KEY("limits", "command_line_kb", LIMIT, BYTES_KB, command_line, 16, 16 * 1024),
+    KEY("limits", "literal_kb", LIMIT, BYTES_KB, literal, 16, 16 * 1024),
+    LISTENER_KEY("protocol", EQUAL, PROTOCOL, protocol),
+    LISTENER_KEY("listen", USUAL, ADDRESS, address),
+    LISTENER_KEY("tls", EQUAL, TLS_MODE, tls),
+    LISTENER_KEY("tls_legacy", USUAL, YES_NO, tls_legacy),
+    LISTENER_KEY("proxy_protocol", EQUAL, YES_NO, proxy),
+    LISTENER_KEY("proxy_trusted", USUAL, NETWORKS, trusted),
+    LISTENER_KEY("self_service", EQUAL, YES_NO, self_service),
+    LISTENER_KEY("admin", EQUAL, YES_NO, admin),
+    TLS_KEY("certificate", PRESENCE, certificate),
+    TLS_KEY("key", PRESENCE, key),
+    {0},
 };
 
-#define KEY(section, name, kind, member, ...)                                                                          \
-    {                                                                                                                  \
-        section, name, kind, offsetof(struct config, member), __VA_ARGS__                                              \
-    }
-/* Every key outside [listener …]. Numbers are unsigned int, BYTES_ uint64_t in bytes. */
-static const struct key keys[] = {
-    KEY("node", "name", TEXT, name, 0, 63),
-    KEY("node", "data", TEXT, data, 0, 4000),
-    KEY("node", "hostname", TEXT, hostname, 0, 253),
-    KEY("node", "zone", TEXT, zone, 0, 63),
-    KEY("node", "clients", YES_NO, clients, 0, 0),
-    KEY("node", "log_level", LEVEL, log_level, 0, 0),
-    KEY("node", "log_format", FORMAT, log_json, 0, 0),
-    KEY("peer", "listen", TEXT, peer_listen, 0, 127),
-    KEY("peer", "advertise", TEXT, peer_advertise, 0, 127),
-    KEY("peer", "addresses", TEXT, peer_addresses, 0, 4000),
-    KEY("peer", "heartbeat_ms", NUMBER, heartbeat_ms, 10, 10000),
-    KEY("peer", "election_ms", NUMBER, election_ms, 50, 60000),
-    KEY("peer", "quorum_timeout_s", NUMBER, quorum_timeout_s, 0, 86400),
-    KEY("peer", "clock_jump_s", NUMBER, clock_jump_s, 0, 30 * 86400),
-    KEY("peer", "voters", NUMBER, voters, 1, 9),
-    KEY("peer", "lead", YES_NO, lead, 0, 0),
-    KEY("peer", "read_lease", YES_NO, read_lease, 0, 0),
-    KEY("admin", "socket", TEXT, admin_socket, 0, 107),
-    KEY("http", "listen", TEXT, http_listen, 0, 127),
-    KEY("http", "admin", YES_NO, http_admin, 0, 0),
-    KEY("tls", "certificate", TEXT, tls_certificate, 0, 4000),
-    KEY("tls", "key", TEXT, tls_key, 0, 4000),
-    KEY("store", "state_max_mb", BYTES_MB, state_max, 1, 1 << 30),
-    KEY("store", "map_size_mb", IGNORED, state_max, 0, 0),
-    KEY("store", "disk_reserve_mb", BYTES_MB, disk_reserve, 1, 1 << 24),
-    KEY("store", "disk_timeout_s", NUMBER, disk_timeout_s, 0, 31536000),
-    KEY("store", "trace_mb", BYTES_MB, trace, 16, 1 << 20),
-    KEY("store", "maintenance", YES_NO, maintenance, 0, 0),
-    KEY("store", "search_index", YES_NO, search_index, 0, 0),
-    KEY("store", "attachment_text", TEXT, attachment_text, 0, 4000),
-    KEY("store", "snapshot_threshold", NUMBER, snapshot_threshold, 16, 1 << 20),
-    KEY("store", "snapshot_trailing", NUMBER, snapshot_trailing, 16, 1 << 20),
-    KEY("store", "check_interval_s", NUMBER, check_interval_s, 0, 31536000),
-    KEY("store", "start_check_mb", BYTES_MB, start_check, 0, 1 << 30),
-    KEY("store", "scrub_interval_s", NUMBER, scrub_interval_s, 0, 31536000),
-    KEY("store", "scrub_rate_mb", BYTES_MB, scrub_rate, 1, 1 << 16),
-    KEY("filter", "rspamd", TEXT, filter_rspamd, 0, 127),
-    KEY("filter", "milter", TEXT, filter_milter, 0, 1000),
-    KEY("filter", "controller", TEXT, filter_controller, 0, 127),
-    KEY("queue", "resolvers", TEXT, queue_resolvers, 0, 1000),
-    KEY("queue", "dnssec", YES_NO, queue_dnssec, 0, 0),
-    KEY("queue", "deliveries", NUMBER, queue_deliveries, 0, 10000),
-    KEY("queue", "ca_file", TEXT, queue_ca_file, 0, 4000),
-    KEY("limits", "message_size_mb", BYTES_MB, message_size_max, 1, 1024),
-    KEY("limits", "memory_mb", BYTES_MB, memory, 1, 1 << 30),
-    KEY("limits", "write_wait_ms", NUMBER, write_wait_ms, 100, 600000),
-    KEY("limits", "connections", NUMBER, connections, 1, 1000000),
-    KEY("limits", "connections_per_address", NUMBER, connections_per_address, 1, 1000000),
-    KEY("limits", "connections_per_user", NUMBER, connections_per_user, 1, 1000000),
-    KEY("limits", "workers", NUMBER, workers, 1, 64),
-    KEY("limits", "recipients", NUMBER, recipients_max, 1, RECIPIENTS_MAX),
-    KEY("limits", "command_cpu_s", NUMBER, command_cpu_s, 1, 86400),
-    KEY("limits", "notify_kb", NUMBER, notify_kb, 1, 1024),
-    KEY("limits", "search_updates", NUMBER, search_updates, 1, 1000),
-    KEY("limits", "search_keys", NUMBER, search_keys, 100, 10000),
-    KEY("limits", "set_ranges", NUMBER, set_ranges, 1000, 100000),
-    KEY("limits", "imap_idle_s", NUMBER, imap_idle_s, 1800, 86400), /* RFC 9051 5.4: 30 minutes at least */
-    KEY("limits", "password_cost", NUMBER, password_cost, 1, 100),
-    KEY("limits", "login_s", NUMBER, login_s, 1, 3600),
-    KEY("limits", "login_tries", NUMBER, login_tries, 1, 1000),
-    KEY("limits", "bad_commands", NUMBER, bad_commands, 1, 100000),
-    KEY("limits", "command_line_kb", BYTES_KB, command_line, 16, 16 * 1024),
-    KEY("limits", "literal_kb", BYTES_KB, literal, 16, 16 * 1024),
-};
-enum { KEY_N = sizeof keys / sizeof keys[0] };
+const struct config_key *config_key_find(const char *section, const char *name)
+{
+    const char *kind = strncmp(section, "listener ", 9) == 0 ? CONFIG_LISTENER
+                       : strncmp(section, "tls ", 4) == 0    ? CONFIG_TLS
+                                                             : section;
+    for (const struct config_key *k = config_keys; k->name; k++)
+        if (strcmp(k->section, kind) == 0 && strcmp(k->name, name) == 0)
+            return k;
+    return NULL;
+}
 
 struct parse {
     struct config *config;
@@ -108,15 +127,15 @@ static void names_of(const char *section, char *out, size_t n)
 {
     size_t at = 0;
     out[0] = 0;
-    for (size_t i = 0; i < KEY_N; i++)
-        if (strcmp(keys[i].section, section) == 0 && keys[i].kind != IGNORED && at < n)
-            at += (size_t)snprintf(out + at, n - at, "%s%s", at ? ", " : "", keys[i].name);
+    for (const struct config_key *k = config_keys; k->name; k++)
+        if (strcmp(k->section, section) == 0 && k->kind != VALUE_IGNORED && at < n)
+            at += (size_t)snprintf(out + at, n - at, "%s%s", at ? ", " : "", k->name);
 }
 
 static bool section_known(const char *section)
 {
-    for (size_t i = 0; i < KEY_N; i++)
-        if (strcmp(keys[i].section, section) == 0)
+    for (const struct config_key *k = config_keys; k->name; k++)
+        if (strcmp(k->section, section) == 0)
             return true;
     return false;
 }
@@ -151,17 +170,38 @@ static int text_set(struct parse *p, const char *name, const char *value, size_t
     return 0;
 }
 
-static int key_set(struct parse *p, const struct key *k, const char *value)
+/* Networks separated by spaces or commas. */
+static int trusted_set(struct parse *p, struct listener_config *l, const char *value)
 {
-    void *to = (char *)p->config + k->offset;
+    struct slice rest = slice_str(value);
+    while (rest.n) {
+        size_t n = 0;
+        while (n < rest.n && rest.p[n] != ' ' && rest.p[n] != ',')
+            n++;
+        struct slice one = slice_first(rest, n);
+        rest = slice_from(rest, n + 1);
+        if (one.n == 0)
+            continue;
+        if (l->trusted_n == PROXY_NETWORKS_MAX)
+            return FAIL(p, "proxy_trusted: more than %d networks", PROXY_NETWORKS_MAX);
+        if (network_parse(one, &l->trusted[l->trusted_n++]))
+            return FAIL(p, "proxy_trusted = %s: expected networks, such as 192.0.2.0/24 2001:db8::/32", value);
+    }
+    return 0;
+}
+
+/* section: the struct that k->offset refers to. */
+static int key_set(struct parse *p, const struct config_key *k, void *section, const char *value)
+{
+    void *to = (char *)section + k->offset;
     uint64_t v;
     switch (k->kind) {
-    case TEXT:
+    case VALUE_TEXT:
         return text_set(p, k->name, value, (size_t)k->max, to);
-    case IGNORED:
+    case VALUE_IGNORED:
         WARN(p, "[%s] %s is deprecated and has no effect: remove it", k->section, k->name);
         return 0;
-    case NUMBER:
+    case VALUE_NUMBER:
         if (to == &p->config->recipients_max && slice_u64(slice_str(value), RECIPIENTS_DEPRECATED_MAX, &v) == 0 &&
             v > RECIPIENTS_MAX) {
             WARN(p, "recipients = %s: values above %d are deprecated; using %d", value, RECIPIENTS_MAX, RECIPIENTS_MAX);
@@ -170,19 +210,33 @@ static int key_set(struct parse *p, const struct key *k, const char *value)
             return ERR_INVALID;
         *(unsigned *)to = (unsigned)v;
         return 0;
-    case BYTES_KB:
-    case BYTES_MB:
+    case VALUE_BYTES_KB:
+    case VALUE_BYTES_MB:
         if (number_parse(p, k->name, value, k->min, k->max, &v))
             return ERR_INVALID;
-        *(uint64_t *)to = v << (k->kind == BYTES_KB ? 10 : 20);
+        *(uint64_t *)to = v << (k->kind == VALUE_BYTES_KB ? 10 : 20);
         return 0;
-    case YES_NO:
+    case VALUE_YES_NO:
         return bool_parse(p, k->name, value, to);
-    case LEVEL:
+    case VALUE_LEVEL:
         return log_level_parse(value, to) ? FAIL(p, "log_level = %s: expected debug, info, warn or error", value) : 0;
-    case FORMAT:
+    case VALUE_FORMAT:
         *(bool *)to = strcmp(value, "json") == 0;
         return *(bool *)to || strcmp(value, "text") == 0 ? 0 : FAIL(p, "log_format = %s: expected text or json", value);
+    case VALUE_PROTOCOL:
+        return listener_protocol_parse(slice_str(value), to)
+                   ? FAIL(p, "protocol = %s: expected imap, pop3, smtp, submission, lmtp, sieve or web", value)
+                   : 0;
+    case VALUE_TLS_MODE:
+        return listener_tls_parse(slice_str(value), to)
+                   ? FAIL(p, "tls = %s: expected starttls, implicit or none", value)
+                   : 0;
+    case VALUE_ADDRESS:
+        return listener_address_parse(slice_str(value), section) || ((struct listener_config *)section)->port == 0
+                   ? FAIL(p, "listen = %s: expected ADDRESS:PORT, such as 127.0.0.1:143 or [::]:143", value)
+                   : 0;
+    case VALUE_NETWORKS:
+        return trusted_set(p, section, value);
     }
     return ERR_INVALID;
 }
@@ -208,66 +262,6 @@ static struct config_listener *listener_get(struct parse *p, const char *name)
     return l;
 }
 
-/* Networks separated by spaces or commas. */
-static int trusted_set(struct parse *p, struct listener_config *l, const char *value)
-{
-    struct slice rest = slice_str(value);
-    while (rest.n) {
-        size_t n = 0;
-        while (n < rest.n && rest.p[n] != ' ' && rest.p[n] != ',')
-            n++;
-        struct slice one = slice_first(rest, n);
-        rest = slice_from(rest, n + 1);
-        if (one.n == 0)
-            continue;
-        if (l->trusted_n == PROXY_NETWORKS_MAX)
-            return FAIL(p, "proxy_trusted: more than %d networks", PROXY_NETWORKS_MAX);
-        if (network_parse(one, &l->trusted[l->trusted_n++]))
-            return FAIL(p, "proxy_trusted = %s: expected networks, such as 192.0.2.0/24 2001:db8::/32", value);
-    }
-    return 0;
-}
-
-static int listener_set(struct parse *p, struct config_listener *l, const char *name, const char *value)
-{
-    struct slice text = slice_str(value);
-    if (strcmp(name, "protocol") == 0) {
-        l->has_protocol = true;
-        return listener_protocol_parse(text, &l->listener.protocol)
-                   ? FAIL(p, "protocol = %s: expected imap, pop3, smtp, submission, lmtp, sieve or web", value)
-                   : 0;
-    }
-    if (strcmp(name, "tls") == 0)
-        return listener_tls_parse(text, &l->listener.tls)
-                   ? FAIL(p, "tls = %s: expected starttls, implicit or none", value)
-                   : 0;
-    if (strcmp(name, "tls_legacy") == 0) {
-        l->has_tls_legacy = true;
-        return bool_parse(p, name, value, &l->listener.tls_legacy);
-    }
-    if (strcmp(name, "listen") == 0) {
-        l->has_listen = true;
-        return listener_address_parse(text, &l->listener) || l->listener.port == 0
-                   ? FAIL(p, "listen = %s: expected ADDRESS:PORT, such as 127.0.0.1:143 or [::]:143", value)
-                   : 0;
-    }
-    if (strcmp(name, "proxy_protocol") == 0)
-        return bool_parse(p, name, value, &l->listener.proxy);
-    if (strcmp(name, "proxy_trusted") == 0)
-        return trusted_set(p, &l->listener, value);
-    if (strcmp(name, "self_service") == 0) {
-        l->has_self_service = true;
-        return bool_parse(p, name, value, &l->listener.self_service);
-    }
-    if (strcmp(name, "admin") == 0)
-        return bool_parse(p, name, value, &l->listener.admin);
-    return UNKNOWN(
-        p,
-        "unknown key %s in [listener]: expected protocol, listen, tls, tls_legacy, proxy_protocol, proxy_trusted, "
-        "self_service or admin",
-        name);
-}
-
 /* ---- [tls NAME] ---- */
 
 static int tls_set(struct parse *p, const char *section, const char *name, const char *value)
@@ -280,10 +274,9 @@ static int tls_set(struct parse *p, const char *section, const char *name, const
         return UNKNOWN(p, "more than %d certificates", CONFIG_TLS_MAX);
     if (i == c->tls_more_n)
         snprintf(c->tls_names[c->tls_more_n++], sizeof c->tls_names[0], "%s", section);
-    if (strcmp(name, "certificate") == 0)
-        return text_set(p, name, value, 4000, &c->tls_more[i].certificate);
-    if (strcmp(name, "key") == 0)
-        return text_set(p, name, value, 4000, &c->tls_more[i].key);
+    const struct config_key *k = config_key_find(CONFIG_TLS, name);
+    if (k)
+        return key_set(p, k, &c->tls_more[i], value);
     return UNKNOWN(p, "unknown key %s in [tls %s]: expected certificate or key", name, section);
 }
 
@@ -301,15 +294,20 @@ static const char *lower(const char *value, char out[64])
 static int section_pair(struct parse *p, const char *section, const char *name, const char *value)
 {
     char keyword[64];
+    const struct config_key *k = config_key_find(section, name);
     if (strncmp(section, "listener ", 9) == 0) {
         struct config_listener *l = listener_get(p, section + 9);
-        return l ? listener_set(p, l, name, lower(value, keyword)) : ERR_NOTFOUND;
+        if (l && !k)
+            return UNKNOWN(p,
+                           "unknown key %s in [listener]: expected protocol, listen, tls, tls_legacy, proxy_protocol, "
+                           "proxy_trusted, self_service or admin",
+                           name);
+        return l ? key_set(p, k, &l->listener, lower(value, keyword)) : ERR_NOTFOUND;
     }
     if (strncmp(section, "tls ", 4) == 0)
         return tls_set(p, section + 4, name, value);
-    for (size_t i = 0; i < KEY_N; i++)
-        if (strcmp(keys[i].section, section) == 0 && strcmp(keys[i].name, name) == 0)
-            return key_set(p, &keys[i], keys[i].kind == TEXT ? value : lower(value, keyword));
+    if (k)
+        return key_set(p, k, p->config, k->kind == VALUE_TEXT ? value : lower(value, keyword));
     char known[400];
     names_of(section, known, sizeof known);
     if (section_known(section))
@@ -442,6 +440,22 @@ int config_load(const char *path, struct config **c_r, struct err_detail *e)
         config_validate(c);
     int first = config_first_error(c, e);
     return r ? r : first;
+}
+
+struct config *config_from_description(json_t *description)
+{
+    struct config *c = mem_zalloc(sizeof *c);
+    const char *id;
+    json_t *value;
+    defaults(c);
+    json_object_foreach(description, id, value)
+    {
+        char section[CONFIG_ID_MAX];
+        const struct config_key *k = config_key_of_id(id, section);
+        if (k && json_string_length(value) > 0)
+            section_pair(&(struct parse){.config = c}, section, k->name, json_string_value(value));
+    }
+    return c;
 }
 
 void config_free(struct config **cp)

@@ -15,7 +15,6 @@ struct config_listener {
     char name[64];
     unsigned line; /* of its section, for errors */
     struct listener_config listener;
-    bool has_protocol, has_listen, has_tls_legacy, has_self_service;
 };
 
 enum config_severity {

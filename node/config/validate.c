@@ -305,15 +305,15 @@ static void listener_validate(struct config *c, unsigned index)
     struct config_listener *l = &c->listeners[index];
     char section[sizeof l->name + 16];
     snprintf(section, sizeof section, "listener %s", l->name);
-    if (!l->has_tls_legacy) /* other servers would fall back to plaintext (RFC 7435) */
+    if (!config_line(c, section, "tls_legacy")) /* other servers would fall back to plaintext (RFC 7435) */
         l->listener.tls_legacy = l->listener.protocol == LISTENER_RELAY;
-    if (!l->has_protocol || !l->has_listen)
+    if (!config_line(c, section, "protocol") || !config_line(c, section, "listen"))
         config_report(c, CONFIG_ERROR, l->line, "[%s] requires protocol and listen", section);
     if (l->listener.protocol == LISTENER_WEB && l->listener.tls == LISTENER_TLS_STARTTLS)
         REPORT(c, CONFIG_ERROR, section, "protocol",
                "[%s] protocol = web does not support STARTTLS: set tls = implicit (HTTPS) or tls = none (HTTP)",
                section);
-    if (!l->has_self_service)
+    if (!config_line(c, section, "self_service"))
         l->listener.self_service = l->listener.protocol == LISTENER_WEB && l->listener.tls == LISTENER_TLS_IMPLICIT;
     web_key_validate(c, section, &l->listener, "self_service", l->listener.self_service);
     web_key_validate(c, section, &l->listener, "admin", l->listener.admin);

@@ -2,6 +2,7 @@
 
 #include "base/clock.h"
 #include "node/http/health_metrics.h"
+#include "node/listener/proxy_watch.h"
 #include "node/relay/relay.h"
 #include "node/runtime/recent.h"
 
@@ -17,6 +18,7 @@ static void healthz(void *arg, struct http_reply *reply)
 static void readiness_reply(const struct health *h, const char *why_not, struct http_reply *reply)
 {
     relay_note_health_check(h->services->relay, reply->client);
+    proxy_watch_health_check(h->proxy_watch, reply->client);
     reply->status = h->draining ? 404 : why_not ? 503 : 200;
     buf_printf(&reply->body, "%s\n", why_not ? why_not : "ready");
 }
@@ -103,7 +105,7 @@ void health_set(struct health *h, bool member, const struct replication_now *now
     if (member && !h->member_ms)
         h->member_ms = clock_steady_ms();
     /* Otherwise a load balancer would end the sessions of every node during an election. */
-    bool rides_out = !h->not_read_ready && h->replication.expects_leader;
+    bool rides_out = h->could_read && h->replication.expects_leader;
     h->not_read_ready = !member               ? h->services->given_up ? REPLICATION_FENCED : "belongs to no cluster"
                         : draining            ? "draining"
                         : now->healing        ? "healing: rebuilding the corrupt metadata store"
@@ -119,6 +121,10 @@ void health_set(struct health *h, bool member, const struct replication_now *now
                         : !h->clients ? "serves no clients (clients = no)"
                                       : NULL;
     h->not_ready = h->not_read_ready ? h->not_read_ready : full_reason(h);
+    h->could_read = !h->not_read_ready;
+    h->could_write = !h->not_ready;
+    h->not_read_ready = h->could_read ? h->left_reads : h->not_read_ready;
+    h->not_ready = h->could_write ? h->left_writes : h->not_ready;
 }
 
 static double read_seconds(void *arg)

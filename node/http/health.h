@@ -16,6 +16,9 @@ struct health {
     const char *not_ready;      /* why writes fail; NULL: they succeed */
     const char *not_read_ready; /* the same of logins, reads and deletions */
     bool draining, clients;
+    bool could_write, could_read;         /* if it were not for the next two, which the node sets before health_set: */
+    const char *left_writes, *left_reads; /* why it leaves these to other nodes (readiness_why_not) */
+    struct proxy_watch *proxy_watch;
     int64_t member_ms; /* steady: since when the node is a member; 0: it is none */
     bool had_leader;
     unsigned workers_hung; /* the node sets these two before health_set */

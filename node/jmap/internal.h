@@ -15,7 +15,7 @@
 
 /* Any thread. */
 struct jmap_server {
-    const struct session_limits *limits;
+    _Atomic(const struct session_limits *) limits;
     struct conn_counts *requests, *uploads; /* in progress, by user */
     struct lanes *views;                    /* one lane, which bounds the views that requests keep open */
     struct push_sender *push;

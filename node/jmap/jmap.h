@@ -16,6 +16,7 @@ struct store_change;
 /* Fills in the mounts, whose handlers run on the workers. The limits must outlive the server. Main thread. */
 struct jmap_server *jmap_server_new(const struct session_limits *limits, struct metrics *m,
                                     struct http_mount mounts_r[JMAP_MOUNT_N]);
+void jmap_server_limits_set(struct jmap_server *s, const struct session_limits *limits); /* likewise */
 /* Starts and stops the thread that serves push subscriptions, while replication runs. The strings are as in queue_config, and must
  * outlive the server. */
 int jmap_server_start(struct jmap_server *server, struct services *services, const char *resolvers,

@@ -144,6 +144,11 @@ static void metrics_register(struct jmap_server *s, struct metrics *m)
     metrics_gauge(m, "merlion_jmap_event_streams", "Open JMAP event streams", NULL, streams_read, s);
 }
 
+void jmap_server_limits_set(struct jmap_server *s, const struct session_limits *limits)
+{
+    s->limits = limits;
+}
+
 struct jmap_server *jmap_server_new(const struct session_limits *limits, struct metrics *m,
                                     struct http_mount mounts_r[JMAP_MOUNT_N])
 {

@@ -25,6 +25,16 @@ static bool files_are_scarce(void)
     return getrlimit(RLIMIT_NOFILE, &limit) == 0 && (rlim_t)fd + FILES_SPARE >= limit.rlim_cur;
 }
 
+bool listeners_are_full(const struct listeners *l)
+{
+    return clock_steady_ms() < l->full_until_ms || clock_steady_ms() < l->scarce_until_ms;
+}
+
+void listeners_limits_set(struct listeners *l, const struct session_limits *limits)
+{
+    atomic_store(&l->limits, limits);
+}
+
 void listeners_problems(struct listeners *l, struct member_problems *out)
 {
     const int64_t now_ms = clock_steady_ms();

@@ -5,12 +5,15 @@
 #include "base/task.h"
 #include "node/listener/compress.h"
 #include "node/listener/probe_sockets.h"
+#include "node/listener/proxy_watch.h"
 #include "node/runtime/client.h"
 #include "protocol/backend_auth.h"
 #include "protocol/http/session.h"
 
 #include <stdio.h>
 #include <unistd.h>
+
+enum { HEADER_LATE_MS = 2000 }; /* a load balancer sends its PROXY header at once */
 
 static int64_t now(const struct conn *c)
 {
@@ -36,6 +39,13 @@ struct slice refusal_text(enum listener_protocol p)
     default:
         return SLICE_LITERAL("421 4.3.2 Too many connections, try again later\r\n");
     }
+}
+
+void conn_watch(struct conn *c, bool is_usable)
+{
+    if (!c->is_watched)
+        proxy_watch_connection(c->all->proxy_watch, c->address, &c->listener->config, is_usable);
+    c->is_watched = true;
 }
 
 static void conn_account(struct conn *c)
@@ -325,6 +335,8 @@ void conn_tick(struct conn *c)
 {
     if (c->state == CONN_CLOSED || conn_quorum_check(c) || conn_login_check(c))
         return;
+    if (c->state == CONN_PROXY && now(c) - c->opened_ms >= HEADER_LATE_MS)
+        conn_watch(c, false);
     if (c->limit_ms && now(c) >= c->limit_ms)
         conn_close(c, 0, "timed out");
     else if (c->state == CONN_SESSION)
@@ -348,7 +360,7 @@ static void address_refuse(struct conn *c)
 static bool address_count(struct conn *c)
 {
     c->counted = conn_counts_add(c->all->addresses, client_number(slice_str(c->address)),
-                                 c->all->options.connections_per_address_max);
+                                 c->is_own ? 0 : c->all->options.connections_per_address_max);
     if (!c->counted)
         address_refuse(c);
     return c->counted;
@@ -438,7 +450,7 @@ static bool crash_check(struct conn *c)
 /* The client's address is known: limits, then TLS or the session. */
 static void conn_begin(struct conn *c)
 {
-    if (crash_check(c) || !address_count(c))
+    if ((!c->is_own && crash_check(c)) || !address_count(c))
         return;
     if (c->listener->config.tls != LISTENER_TLS_IMPLICIT) {
         host_session_start(c);
@@ -468,6 +480,7 @@ static size_t proxy_read(struct conn *c, struct slice in)
     int rc = proxy_parse(in, &h, &used);
     if (rc > 0)
         return 0;
+    conn_watch(c, rc == 0);
     if (rc < 0) {
         counter_add(c->all->refused_proxy, 1);
         conn_close(c, 0, "malformed PROXY header");
@@ -483,6 +496,27 @@ static size_t proxy_read(struct conn *c, struct slice in)
     return used;
 }
 
+/* As commands, a PROXY header would get 5xx replies, and the sender would bounce its mail. True when it was closed. */
+static bool stray_header_check(struct conn *c, struct slice in)
+{
+    static const char *const texts[LISTENER_PROTOCOLS] = {
+        [LISTENER_IMAP] = "* BYE [UNAVAILABLE] Unexpected PROXY header, try again later\r\n",
+        [LISTENER_POP3] = "-ERR [SYS/TEMP] Unexpected PROXY header, try again later\r\n",
+        [LISTENER_SIEVE] = "BYE (TRYLATER) \"Unexpected PROXY header, try again later\"\r\n",
+        [LISTENER_WEB] = "HTTP/1.1 503 Service Unavailable\r\nContent-Length: 0\r\nConnection: close\r\n\r\n"};
+    struct proxy_header h;
+    size_t used;
+    bool is_header = proxy_parse(in, &h, &used) == 0;
+    conn_watch(c, !is_header);
+    if (!is_header)
+        return false;
+    const char *text = texts[c->listener->config.protocol];
+    counter_add(c->all->refused_proxy, 1);
+    host_write(c, slice_str(text ? text : "421 4.3.5 Unexpected PROXY header, try again later\r\n"));
+    conn_close(c, CUT_LINGER_MS, "unexpected PROXY header");
+    return true;
+}
+
 static size_t on_read(void *arg, struct slice in)
 {
     struct conn *c = arg;
@@ -491,6 +525,8 @@ static size_t on_read(void *arg, struct slice in)
         return in.n;
     if (c->guest.is_tunneled)
         return guest_read(c, in);
+    if (c->state == CONN_SESSION && !c->is_watched && stray_header_check(c, in))
+        return in.n;
     return c->state == CONN_PROXY ? proxy_read(c, in) : host_read(c, in);
 }
 
@@ -513,6 +549,8 @@ static void on_closed(void *arg, int status, const char *why)
     struct conn *c = arg;
     if (c->state == CONN_TLS || c->state == CONN_STARTTLS)
         counter_add(c->all->tls_failed, 1);
+    if (c->state == CONN_TLS && status == ERR_PROTOCOL) /* as with a PROXY header in place of the handshake */
+        conn_watch(c, false);
     if (status < 0 || c->state != CONN_SESSION || c->guest.is_tunneled)
         conn_close(c, 0, why);
     else
@@ -563,6 +601,7 @@ struct conn *conn_adopt(struct worker *w, struct listener *l, struct stream *str
     struct conn *c = conn_new(w, l);
     c->stream = stream;
     c->state = CONN_PROXY;
+    c->is_watched = true;
     stream_events_set(stream, &events, c);
     stream_peer_address(stream, c->address, sizeof c->address, &c->port);
     conn_limit(c, HANDSHAKE_MS);
@@ -578,10 +617,12 @@ void conn_open(struct worker *w, struct listener *l, int fd)
         close(fd); /* the stream will find out */
     c->stream = stream_accept(&w->loop.uv, tcp, &events, c);
     stream_peer_address(c->stream, c->address, sizeof c->address, &c->port);
-    if (!l->config.proxy || probe_socket_is_peer(fd)) {
+    c->is_own = c->is_watched = c->marked = probe_socket_is_peer(fd);
+    if (!l->config.proxy || c->is_own) {
         conn_begin(c);
     } else if (!trusted(&l->config, c->address)) {
         counter_add(l->all->refused_proxy, 1);
+        conn_watch(c, false);
         conn_close(c, 0, "not a trusted proxy");
     } else {
         c->state = CONN_PROXY;

@@ -93,7 +93,8 @@ void host_session_start(struct conn *c)
     snprintf(peer.address, sizeof peer.address, "%s", c->address);
     if (stream_ssl(c->stream))
         peer_tls(&peer, stream_ssl(c->stream));
-    c->marked = peer.tls && o->is_probe_mark && o->is_probe_mark(o->arg, tls_mark_get(stream_ssl(c->stream)));
+    c->marked =
+        c->is_own || (peer.tls && o->is_probe_mark && o->is_probe_mark(o->arg, tls_mark_get(stream_ssl(c->stream))));
     host_session_start_as(c, &peer);
 }
 
@@ -101,6 +102,7 @@ void host_session_start_as(struct conn *c, const struct session_peer *client)
 {
     struct listeners *l = c->all;
     const struct listener_config *config = &c->listener->config;
+    const struct session_limits *limits = atomic_load(&l->limits);
     struct session_peer peer = *client;
     snprintf(peer.local_name, sizeof peer.local_name, "%s", l->host_name);
     snprintf(peer.id, sizeof peer.id, "%08x-%llx", l->boot, (unsigned long long)atomic_fetch_add(&l->next_id, 1));
@@ -111,17 +113,17 @@ void host_session_start_as(struct conn *c, const struct session_peer *client)
     c->limit_ms = 0;
     c->active_ms = (int64_t)uv_now(&c->worker->loop.uv);
     if (c->mail_cluster)
-        c->session = smtp_link_session_new(&c->host, c->worker->backend, &peer, l->options.limits, c->mail_cluster);
+        c->session = smtp_link_session_new(&c->host, c->worker->backend, &peer, limits, c->mail_cluster);
     else if (config->protocol == LISTENER_WEB && l->options.web_session_new)
         c->session = l->options.web_session_new(l->options.web_arg, config, c->worker, &c->host, &peer);
     else
         c->session = (l->options.session_new ? l->options.session_new : session_make)(
-            config->protocol, &c->host, c->worker->backend, &peer, l->options.limits);
+            config->protocol, &c->host, c->worker->backend, &peer, limits);
     if (conn_quorum_check(c))
         return;
     /* A line that is just within its limit must fit whole. */
-    if (l->options.limits->line_max + READ_SLACK > STREAM_READ_MAX)
-        stream_read_max_set(c->stream, l->options.limits->line_max + READ_SLACK);
+    if (limits->line_max + READ_SLACK > STREAM_READ_MAX)
+        stream_read_max_set(c->stream, limits->line_max + READ_SLACK);
     if (c->ending_ms)
         c->session->ops->shutdown(c->session);
     worker_ready(c->worker, &c->ready);
@@ -347,6 +349,7 @@ void host_pump(struct conn *c)
 void host_tls_ready(struct conn *c)
 {
     if (c->state == CONN_TLS) {
+        conn_watch(c, true);
         host_session_start(c);
         return;
     }

@@ -26,8 +26,10 @@ struct listeners {
     struct workers *workers;
     struct listeners_options options;
     char *host_name;
-    struct metrics *own_metrics;           /* when none was given */
-    struct list all;                       /* struct listener; the accepting loop's */
+    struct metrics *own_metrics;                   /* when none was given */
+    struct list all;                               /* struct listener; the accepting loop's */
+    _Atomic(const struct session_limits *) limits; /* of new sessions */
+    struct proxy_watch *proxy_watch;
     struct conn_counts *addresses, *users; /* connections without a login, and with one */
     _Atomic unsigned open;                 /* connections accepted and not yet freed */
     _Atomic bool draining;
@@ -105,6 +107,8 @@ struct conn {
     bool timed_out; /* said so */
     bool released;  /* to be freed at the next turn */
 
+    bool is_own;           /* this process made it, to test itself */
+    bool is_watched;       /* the PROXY watch knows whether it is usable, or need not */
     bool has_unread;       /* the stream holds input that the session has not taken */
     bool has_remote_login; /* the limits of another cluster apply instead of the address's */
     bool relays_eof;       /* the tunnel has yet to be told when the input ends */
@@ -142,6 +146,8 @@ bool conn_login_check(struct conn *c);
 void conn_close(struct conn *c, unsigned linger_ms, const char *why);
 void conn_limit(struct conn *c, int64_t ms);     /* cut in so many ms */
 SSL_CTX *conn_tls_context(const struct conn *c); /* of its listener; the caller frees it */
+/* Tells the PROXY watch, once for each connection, whether it suits the listener's PROXY settings. */
+void conn_watch(struct conn *c, bool is_usable);
 /* What a client over the limits is told in plaintext. */
 struct slice refusal_text(enum listener_protocol p);
 

@@ -5,6 +5,7 @@
 #include "base/hash.h"
 #include "base/log.h"
 #include "base/task.h"
+#include "node/listener/proxy_watch.h"
 #include "node/listener/socket.h"
 
 #include <errno.h>
@@ -157,6 +158,8 @@ struct listeners *listeners_new(struct loop *loop, struct workers *workers, cons
     l->loop = loop;
     l->workers = workers;
     l->options = *o;
+    l->limits = o->limits;
+    l->proxy_watch = proxy_watch_new();
     l->host_name = mem_strdup(o->host_name);
     random_bytes(&l->boot, sizeof l->boot);
     list_init(&l->all);
@@ -172,6 +175,11 @@ struct listeners *listeners_new(struct loop *loop, struct workers *workers, cons
 unsigned listeners_connections(const struct listeners *l)
 {
     return atomic_load(&l->open);
+}
+
+struct proxy_watch *listeners_proxy_watch(struct listeners *l)
+{
+    return l->proxy_watch;
 }
 
 static void take_over(struct task *t)
@@ -372,6 +380,7 @@ void listeners_free(struct listeners **l)
         acceptor_stop(container_of(it, struct listener, link));
         mem_free(container_of(it, struct listener, link));
     }
+    proxy_watch_free(&(*l)->proxy_watch);
     conn_counts_free(&(*l)->addresses);
     conn_counts_free(&(*l)->users);
     conn_counts_free(&(*l)->unanswered);

@@ -20,8 +20,9 @@ static struct disk_space space_of(const char *data_dir, const char *name)
     char path[PATH_MAX];
     struct statvfs fs;
     if (snprintf(path, sizeof path, "%s/%s", data_dir, name) >= (int)sizeof path || statvfs(path, &fs) != 0)
-        return (struct disk_space){0};
-    return (struct disk_space){(uint64_t)fs.f_bavail * fs.f_frsize, (uint64_t)fs.f_blocks * fs.f_frsize};
+        return (struct disk_space){.inodes = UINT64_MAX};
+    return (struct disk_space){(uint64_t)fs.f_bavail * fs.f_frsize, (uint64_t)fs.f_blocks * fs.f_frsize,
+                               fs.f_files ? fs.f_favail : UINT64_MAX};
 }
 
 struct disk_space disk_space_fullest(const char *data_dir)
@@ -29,6 +30,12 @@ struct disk_space disk_space_fullest(const char *data_dir)
     struct disk_space data = space_of(data_dir, ".");
     struct disk_space bodies = space_of(data_dir, "bodies");
     return (double)bodies.free * (double)data.size < (double)data.free * (double)bodies.size ? bodies : data;
+}
+
+uint64_t disk_inodes_free(const char *data_dir)
+{
+    uint64_t data = space_of(data_dir, ".").inodes, bodies = space_of(data_dir, "bodies").inodes;
+    return data < bodies ? data : bodies;
 }
 
 struct disk_space disk_space_without_bodies(const char *data_dir, uint64_t body_bytes)

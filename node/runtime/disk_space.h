@@ -6,9 +6,12 @@
 
 struct disk_space {
     uint64_t free, size; /* bytes; size 0: unknown */
+    uint64_t inodes;     /* free ones; UINT64_MAX: unlimited or unknown */
 };
 /* Of the one with the smaller share of free space. */
 struct disk_space disk_space_fullest(const char *data_dir);
+/* Likewise. UINT64_MAX if neither has a limit. */
+uint64_t disk_inodes_free(const char *data_dir);
 /* Of the data directory's own, if body_bytes of the blob log were freed. */
 struct disk_space disk_space_without_bodies(const char *data_dir, uint64_t body_bytes);
 /* The same, if all the mail that can move to the bucket had done so. */

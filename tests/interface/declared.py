@@ -11,7 +11,7 @@ LAYERS = ("base", "io", "protocol", "store", "replication", "node")
 STRING = r'"(?:\\.|[^"\\\n])*"'
 OPTION = re.compile(r"(?<![\w-])--?[a-z][a-z-]*")
 UNKNOWN_KEY = re.compile(r"unknown (key|section)|not known")
-NAMED_SECTIONS = {"listener NAME": "listener_set", "tls NAME": "tls_set"}  # parsed by a function, not by the table
+NAMED_SECTIONS = {"listener NAME": "LISTENER_KEY", "tls NAME": "TLS_KEY"}
 
 
 def output(*command):
@@ -49,9 +49,8 @@ def maild_entries(maild):
 def config_entries(maild, source, page):
     """Candidates come from the parser's table and from the manual; maild says which of them it knows."""
     keys = set(re.findall(r'\bKEY\(\s*"(\w+)",\s*"(\w+)"', source))
-    for section, function in NAMED_SECTIONS.items():
-        for body in re.findall(rf"(?ms)^(?:static )?int \w*{function}\(.*?^}}", source):
-            keys |= {(section, key) for key in re.findall(r'strcmp\(name, "(\w+)"\)', body)}
+    for section, macro in NAMED_SECTIONS.items():
+        keys |= {(section, key) for key in re.findall(rf'\b{macro}\("(\w+)"', source)}
     for section, text in re.findall(r"(?ms)^\.Ss \[([^]\n]+)\]$(.*?)(?=^\.S[sh]|\Z)", page):
         keys |= {(section, key) for key in re.findall(r"(?m)^\.It Cm (\w+)$", text)}
     with tempfile.TemporaryDirectory(prefix="merlion-") as directory:

@@ -8,6 +8,7 @@
 #include "node/cluster/notices.h"
 #include "node/cluster/problems.h"
 #include "node/monitor/alerts.h"
+#include "node/readiness/readiness.h"
 #include "node/cluster/srs_setting.h"
 #include "node/cluster/upgrade.h"
 #include "node/cluster/zones.h"
@@ -256,8 +257,11 @@ static void status_got(struct task *t)
     backup_summary_add(c->host->services, data);
     json_object_set_new(data, "storage", admin_storage_summary(c->host->services));
     json_object_set_new(data, "zones", zones_json(c->host->services->replication));
-    if (strcmp(c->request.verb->name, "status") == 0)
-        notices_add(s, c->host->services->store, alerts_notices(c->host->alerts), data);
+    if (strcmp(c->request.verb->name, "status") == 0) {
+        json_t *notices = alerts_notices(c->host->alerts);
+        readiness_notices(c->host->readiness, notices);
+        notices_add(s, c->host->services->store, notices, data);
+    }
     admin_ok(c, data);
     json_decref(wrong);
 }

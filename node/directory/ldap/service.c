@@ -32,6 +32,8 @@ struct ldap_service {
     struct ldap_pool *pool;
     pthread_mutex_t lock; /* for every struct health, and the outages */
     struct outage outages[OUTAGES_MAX];
+    uint64_t answered_account; /* of the last test that passed, */
+    int64_t answered_ms;       /* and when */
     struct counter *accepted, *denied, *unavailable;
 };
 
@@ -321,25 +323,28 @@ static bool servers_ask(struct login *l)
     return false;
 }
 
-static void outage_suspect(const struct login *l)
+static void outage_suspect(struct ldap_service *s, uint64_t domain_hash, uint64_t account, int64_t test_in_ms)
 {
-    struct ldap_service *s = l->service;
     struct outage *unused = NULL;
     bool known = false;
     pthread_mutex_lock(&s->lock);
     for (struct outage *o = s->outages; o < s->outages + OUTAGES_MAX; o++) {
-        known |= o->account && o->domain_hash == l->domain_hash;
+        known |= o->account && o->domain_hash == domain_hash;
         unused = o->account ? unused : o;
     }
     if (unused && !known)
-        *unused = (struct outage){
-            .domain_hash = l->domain_hash, .account = l->check->account, .due_ms = clock_steady_ms() + OUTAGE_TEST_MS};
+        *unused =
+            (struct outage){.domain_hash = domain_hash, .account = account, .due_ms = clock_steady_ms() + test_in_ms};
     pthread_mutex_unlock(&s->lock);
 }
 
 static void outage_tested(const struct login *l, bool failed)
 {
     pthread_mutex_lock(&l->service->lock);
+    if (!failed) {
+        l->service->answered_account = l->outage->account;
+        l->service->answered_ms = clock_steady_ms();
+    }
     *l->outage = (struct outage){.domain_hash = l->outage->domain_hash,
                                  .account = failed ? l->outage->account : 0,
                                  .due_ms = clock_steady_ms() + OUTAGE_TEST_MS,
@@ -362,7 +367,7 @@ static void login_run(struct ldap_job *job, struct ldap_worker *worker)
         outage_tested(l, failed);
     } else {
         if (failed)
-            outage_suspect(l);
+            outage_suspect(l->service, l->domain_hash, l->check->account, OUTAGE_TEST_MS);
         finish(l->service, l->check);
     }
     buf_close(&l->filter);
@@ -429,6 +434,33 @@ void ldap_service_tick(struct ldap_service *service, struct member_problems *out
     if (confirmed)
         member_problems_add(out, PROBLEM_DIRECTORY_UNAVAILABLE,
                             "it cannot check passwords with a directory: run mailctl directory test on that node");
+}
+
+uint64_t ldap_service_failing_account(struct ldap_service *service)
+{
+    uint64_t account = 0;
+    pthread_mutex_lock(&service->lock);
+    for (const struct outage *o = service->outages; o < service->outages + OUTAGES_MAX; o++)
+        account = o->confirmed ? o->account : account;
+    pthread_mutex_unlock(&service->lock);
+    return account;
+}
+
+void ldap_service_test(struct ldap_service *service, uint64_t account)
+{
+    struct store_view *v;
+    if (store_view_open(service->services->store, &v) != 0)
+        return;
+    outage_suspect(service, checksum64(account_domain(v, account)), account, 0);
+    store_view_close(&v);
+}
+
+int64_t ldap_service_answered_ms(struct ldap_service *service, uint64_t account)
+{
+    pthread_mutex_lock(&service->lock);
+    int64_t ms = service->answered_account == account ? service->answered_ms : 0;
+    pthread_mutex_unlock(&service->lock);
+    return ms;
 }
 
 int ldap_service_submit(struct ldap_service *service, struct ldap_job *job)

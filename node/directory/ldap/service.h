@@ -15,6 +15,12 @@ void ldap_service_free(struct ldap_service **service);
 /* Main thread, several times a second. Tests the directories that have failed a login, and reports those that still fail. */
 void ldap_service_tick(struct ldap_service *service, struct member_problems *out);
 
+/* An account whose directory does not answer, or 0. Another node can test whether it fares better: the next tick looks the
+ * account up. ldap_service_answered_ms has the steady time at which that last succeeded, or 0. */
+uint64_t ldap_service_failing_account(struct ldap_service *service);
+void ldap_service_test(struct ldap_service *service, uint64_t account);
+int64_t ldap_service_answered_ms(struct ldap_service *service, uint64_t account);
+
 /* Runs an administrator's job on threads that logins do not use. Results as ldap_pool_submit. */
 int ldap_service_submit(struct ldap_service *service, struct ldap_job *job);
 

@@ -242,6 +242,34 @@ void checks_problem(const struct checks *c, struct member_problems *out)
         member_problems_add(out, PROBLEM_BLOCKLIST, "a DNS blocklist gives this node's resolver no valid response");
 }
 
+static unsigned breakers_get(struct checks *c, bool milters, struct breaker *out[MILTERS_MAX])
+{
+    unsigned n = milters ? c->milter_n : c->filter != NULL;
+    for (unsigned i = 0; i < n; i++)
+        out[i] = milters ? milter_breaker(c->milters[i]) : filter_breaker(c->filter);
+    return n;
+}
+
+void checks_filters_probe(struct checks *c, bool milters)
+{
+    struct breaker *all[MILTERS_MAX];
+    for (unsigned i = breakers_get(c, milters, all); i-- > 0;)
+        all[i]->wants_probe = true;
+}
+
+int64_t checks_filters_answered_ms(struct checks *c, bool milters, bool *is_silent_r)
+{
+    struct breaker *all[MILTERS_MAX];
+    int64_t oldest = 0;
+    *is_silent_r = false;
+    for (unsigned i = 0, n = breakers_get(c, milters, all); i < n; i++) {
+        int64_t ms = all[i]->answered_ms;
+        oldest = i == 0 || ms < oldest ? ms : oldest;
+        *is_silent_r |= all[i]->silent;
+    }
+    return oldest;
+}
+
 static double silent_read(void *arg)
 {
     const struct checks *c = arg;

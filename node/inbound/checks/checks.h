@@ -90,6 +90,10 @@ int checks_milters_check(const char *milters);
 struct member_problems;
 /* Adds the most serious problem, if there is one, for mailctl status. Any thread. */
 void checks_problem(const struct checks *c, struct member_problems *out);
+/* About the spam filter, or else all milters. Any thread. The first asks whether they answer. The second returns the steady time
+ * at which the slowest last did, or 0 if there is none. */
+void checks_filters_probe(struct checks *c, bool milters);
+int64_t checks_filters_answered_ms(struct checks *c, bool milters, bool *is_silent_r);
 /* What is under way ends as if DNS were silent, and so does what comes after. When it returns the compute pool is not
  * needed any more. */
 void checks_drain(struct checks *c);

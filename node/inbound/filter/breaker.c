@@ -1,5 +1,6 @@
 #include "node/inbound/filter/breaker.h"
 
+#include "base/clock.h"
 #include "base/log.h"
 
 bool breaker_admits(struct breaker *b)
@@ -20,6 +21,7 @@ static void speaks(struct breaker *b)
     if (b->silent)
         log_event(LOG_INFO, "filter answers", LOG_S("address", b->address));
     b->silent = false;
+    b->answered_ms = clock_steady_ms();
 }
 
 void breaker_note(struct breaker *b, int status)

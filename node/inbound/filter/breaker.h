@@ -12,6 +12,7 @@
 
 #include <stdatomic.h>
 #include <stdbool.h>
+#include <stdint.h>
 
 enum { FAILURES_MAX = 5, PROBE_MS = 1000 };
 
@@ -20,6 +21,8 @@ struct breaker {
     unsigned failures;
     bool on_trial, trying; /* trying: a message is with it, which will tell */
     _Atomic bool silent;
+    _Atomic bool wants_probe;    /* any thread may set it; the owner clears it when it probes */
+    _Atomic int64_t answered_ms; /* steady clock; any thread may read it */
 };
 /* May it be asked about a message now? Then breaker_note or breaker_drop follows. */
 bool breaker_admits(struct breaker *b);

@@ -14,6 +14,7 @@ struct filter {
     struct filter_call probe;
     bool probing;
     int64_t probed_ms;
+    bool is_tested;                              /* readiness depends on its probes */
     struct counter *answered, *failed, *skipped; /* NULL: nobody counts */
     struct histogram *seconds;
 };
@@ -21,6 +22,11 @@ struct filter {
 bool filter_is_silent(const struct filter *f)
 {
     return atomic_load(&f->breaker.silent);
+}
+
+struct breaker *filter_breaker(struct filter *f)
+{
+    return &f->breaker;
 }
 
 static void count(struct filter *f, const struct filter_call *c, bool asked)
@@ -119,7 +125,7 @@ static void fetched(struct fetch *fetch, const struct fetch_response *r, const c
     (void)why;
     if (!r) /* The message causes ERR_TOOBIG: the response lists its links. */
         call_end(c, fetch->error == ERR_INVALID ? ERR_UNAVAILABLE : fetch->error);
-    else if (c->ping)
+    else if (c->ping && c->mail.header.n == 0)
         call_end(c, 0);
     else if (c->mail.question == FILTER_CHECK)
         call_end(c, filter_answer_read(&c->response, &c->answer));
@@ -147,12 +153,13 @@ static void call_begin(struct filter *f, struct filter_call *c)
     c->begun_ms = clock_steady_ms();
     c->unsent = c->mail.header;
     list_append(&f->calls, &c->link);
-    url_write(f->address, c->ping ? "/ping" : paths[c->mail.question], &url);
-    if (!c->ping && c->mail.question == FILTER_CHECK)
+    const bool has_mail = !c->ping || c->mail.header.n > 0;
+    url_write(f->address, has_mail ? paths[c->mail.question] : "/ping", &url);
+    if (has_mail && c->mail.question == FILTER_CHECK)
         filter_envelope_write(&c->mail, &headers);
     buf_append_byte(&headers, 0);
     c->fetch = (struct fetch){.url = (const char *)buf_slice(&url).p,
-                              .type = c->ping ? NULL : "message/rfc822",
+                              .type = has_mail ? "message/rfc822" : NULL,
                               .headers = (const char *)buf_slice(&headers).p,
                               .ms = FILTER_MS,
                               .body_max = FILTER_ANSWER_MAX,
@@ -191,14 +198,26 @@ void filter_ask(struct filter *f, struct filter_call *c)
 
 static void probed(struct filter_call *c)
 {
+    filter_answer_close(&c->answer);
     c->filter->probing = false;
 }
 
+/* A node that has left service gets no mail that would show whether a filter that answers pings can also scan again. */
 static void probe(struct filter *f)
 {
+    static const char header[] = "From: <postmaster@mail.invalid>\r\nSubject: Does this filter work?\r\n\r\n";
     f->probing = true;
+    f->is_tested |= f->breaker.wants_probe;
+    f->breaker.wants_probe = false;
     f->probed_ms = clock_steady_ms();
     f->probe = (struct filter_call){.ping = true, .done = probed};
+    if (f->is_tested && f->breaker.failures > 0)
+        f->probe.mail = (struct filter_mail){.client = "192.0.2.1",
+                                             .client_name = "",
+                                             .helo = "mail.invalid",
+                                             .sender = "",
+                                             .id = "probe",
+                                             .header = slice_str(header)};
     call_begin(f, &f->probe);
 }
 
@@ -206,7 +225,7 @@ static void tick(uv_timer_t *t)
 {
     struct filter *f = t->data;
     int64_t now = clock_steady_ms();
-    if (f->breaker.silent && !f->probing && !f->cut && now - f->probed_ms >= PROBE_MS)
+    if ((f->breaker.silent || f->breaker.wants_probe) && !f->probing && !f->cut && now - f->probed_ms >= PROBE_MS)
         probe(f);
 }
 

@@ -47,6 +47,7 @@ struct filter_call {
 /* address: "127.0.0.1:11333". hint: what it means that it does not answer, for the log. m NULL: nobody counts. */
 struct filter *filter_new(struct loop *loop, const char *address, const char *hint, struct metrics *m);
 void filter_ask(struct filter *f, struct filter_call *c);
+struct breaker *filter_breaker(struct filter *f);
 bool filter_is_silent(const struct filter *f); /* any thread */
 /* Takes over the reference. NULL: the body cannot be read. */
 void filter_piece(struct filter_call *c, struct bytes *octets);

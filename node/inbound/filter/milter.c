@@ -427,6 +427,11 @@ void milter_ask(struct milter *m, struct milter_call *c)
     call_begin(m, c);
 }
 
+struct breaker *milter_breaker(struct milter *m)
+{
+    return &m->breaker;
+}
+
 bool milter_is_silent(const struct milter *m)
 {
     return atomic_load(&m->breaker.silent);
@@ -444,6 +449,7 @@ static void probe(struct milter *m)
 {
     static const struct slice recipient = {(const uint8_t *)"postmaster@mail.invalid", 23};
     m->probing = true;
+    m->breaker.wants_probe = false;
     m->probed_ms = clock_steady_ms();
     buf_clear(&m->probe_header);
     buf_append_str(&m->probe_header, "From: <postmaster@mail.invalid>\r\nTo: <postmaster@mail.invalid>\r\n"
@@ -484,7 +490,8 @@ static void tick(uv_timer_t *t)
         if (now >= c->until_ms || now - c->begun_ms >= MILTER_MOST_MS || (m->breaker.silent && !c->probe))
             call_end(c, ERR_TIMEOUT); /* nobody waits for one that is silent */
     }
-    if ((m->breaker.silent || m->doubts) && !m->probing && !m->cut && now - m->probed_ms >= PROBE_MS)
+    if ((m->breaker.silent || m->breaker.wants_probe || m->doubts) && !m->probing && !m->cut &&
+        now - m->probed_ms >= PROBE_MS)
         probe(m);
 }
 

@@ -61,6 +61,7 @@ struct milter_call {
 /* address: "127.0.0.1:7357", "unix:/run/clamav/clamav-milter.ctl". */
 struct milter *milter_new(struct loop *loop, const char *address);
 void milter_ask(struct milter *m, struct milter_call *c);
+struct breaker *milter_breaker(struct milter *m);
 bool milter_is_silent(const struct milter *m); /* any thread */
 /* Takes over the reference. NULL: the body cannot be read. */
 void milter_piece(struct milter_call *c, struct bytes *octets);

@@ -1,0 +1,32 @@
+/* Compares the nodes' configurations, as each key declares (node/config/keys.h). "Most" is more than half of the nodes that have
+ * the key; a node with clients = no is compared only in [peer]. Texts show no addresses or paths. Pure. */
+#ifndef NODE_READINESS_DRIFT_H
+#define NODE_READINESS_DRIFT_H
+
+#include "node/config/keys.h"
+#include "node/readiness/tests.h"
+#include "replication/replication.h"
+
+struct node_config {
+    const struct config *config;
+    json_t *values;   /* config_describe */
+    const char *file; /* what the node says about a maild.conf that is not in effect, or "" */
+    const char *file_code;
+};
+
+/* nodes[0] is this node. */
+struct node_configs {
+    unsigned n;
+    struct node_config nodes[REPLICATION_MEMBERS_MAX + 1];
+};
+
+/* Appends the keys that must be equal, and in which this node differs from another without agreeing with most. */
+void drift_describe(const struct node_configs *all, struct buf *out);
+/* Appends a notice for each node that differs from most in other keys, or whose file is not in effect. */
+void drift_notices(const struct node_configs *all, json_t *notices);
+/* A new description of this node, with each AGREE_LIMIT raised to the highest value that most nodes reach. */
+json_t *drift_limits(const struct node_configs *all);
+/* Finds an AGREE_CAPACITY of this node that is at most a tenth of what most nodes have. */
+void drift_capacity_test(const struct node_configs *all, struct fault *fault);
+
+#endif

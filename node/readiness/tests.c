@@ -1,0 +1,38 @@
+#include "node/readiness/tests.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+void fault_add(struct fault *f, unsigned duties, const char *format, ...)
+{
+    va_list ap;
+    va_start(ap, format);
+    if (!f->duties)
+        (void)vsnprintf(f->text, sizeof f->text, format, ap);
+    va_end(ap);
+    f->duties |= duties;
+}
+
+static enum test worst(uint32_t tests)
+{
+    return (enum test)(TESTS - 1 - __builtin_clz(tests));
+}
+
+/* A healthy node that the load balancer does not know, such as a standby, cannot take over its clients. */
+enum test test_that_ejects(const struct test_results *own, const struct test_results *peers, unsigned n, enum duty d)
+{
+    uint64_t shared_balancers = 0;
+    enum test found = 0;
+    for (unsigned i = 0; d != DUTY_OUTBOUND && i < n; i++)
+        shared_balancers |= peers[i].balancers & own->balancers;
+    for (unsigned i = 0; i < n; i++) {
+        const struct test_results *peer = &peers[i];
+        bool is_candidate = (peer->serves & 1U << d) && (!shared_balancers || (peer->balancers & shared_balancers));
+        if (!is_candidate || peer->failed[d] >= own->failed[d])
+            continue;
+        enum test difference = worst(peer->failed[d] ^ own->failed[d]);
+        if ((peer->passed & 1U << difference) && difference > found)
+            found = difference;
+    }
+    return found;
+}

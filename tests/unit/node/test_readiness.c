@@ -1,0 +1,254 @@
+/* When a node leaves service, and how the nodes' configurations are compared. */
+#include "node/readiness/config_file.h"
+#include "node/readiness/listener_match.h"
+#include "tests/unit/support_folder.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdio.h>
+
+#include <cmocka.h>
+
+#define BIT(test) (1U << TEST_##test)
+#define BALANCER "192.0.2.1"
+#define IMAPS "[listener imaps]\nprotocol = imap\nlisten = [::]:993\ntls = implicit\n"
+#define SMTP "[listener smtp]\nprotocol = smtp\nlisten = [::]:25\n"
+#define PROXY "proxy_protocol = yes\nproxy_trusted = 192.0.2.0/24\n"
+#define OTHER_PROXY "proxy_protocol = yes\nproxy_trusted = 198.51.100.0/24\n"
+
+enum { NODES = 3 };
+
+/* ---- the rule ---- */
+
+static struct test_results results(uint32_t failed, uint32_t passed, uint64_t balancers)
+{
+    return (struct test_results){DUTIES_CLIENTS, {failed, failed, 0}, passed, balancers, 0};
+}
+
+static void a_node_leaves_only_for_a_peer_that_has_passed(void **state)
+{
+    const struct test_results own = results(BIT(FILTER), 0, 1);
+    struct test_results peers[2] = {results(0, 0, 1), results(BIT(FILTER), 0, 1)};
+    (void)state;
+    assert_int_equal(test_that_ejects(&own, peers, 2, DUTY_WRITE), 0);
+    peers[0].passed = BIT(FILTER);
+    assert_int_equal(test_that_ejects(&own, peers, 2, DUTY_WRITE), TEST_FILTER);
+    assert_int_equal(test_that_ejects(&own, peers, 2, DUTY_OUTBOUND), 0);
+    peers[0].serves = 0; /* it drains */
+    assert_int_equal(test_that_ejects(&own, peers, 2, DUTY_WRITE), 0);
+    peers[0] = results(0, BIT(FILTER), 0); /* the balancer does not know it */
+    assert_int_equal(test_that_ejects(&own, peers, 2, DUTY_WRITE), 0);
+    peers[0] = results(BIT(LISTENERS), BIT(FILTER), 1); /* it is worse */
+    assert_int_equal(test_that_ejects(&own, peers, 2, DUTY_WRITE), 0);
+}
+
+static void some_node_always_stays(void **state)
+{
+    static const uint32_t tests[] = {BIT(PARSER), BIT(FILTER), BIT(LISTENERS)};
+    (void)state;
+    for (unsigned all = 0; all < 1U << 3 * NODES; all++) {
+        struct test_results nodes[2 * NODES];
+        unsigned staying = 0;
+        for (unsigned i = 0; i < NODES; i++) {
+            uint32_t failed = 0;
+            for (unsigned k = 0; k < 3; k++)
+                failed |= all >> (3 * i + k) & 1 ? tests[k] : 0;
+            nodes[i] = nodes[NODES + i] = results(failed, ~failed, 1);
+        }
+        for (unsigned i = 0; i < NODES; i++) {
+            bool stays = test_that_ejects(&nodes[i], &nodes[i + 1], NODES - 1, DUTY_READ) == 0;
+            assert_true(stays || nodes[i].failed[DUTY_READ]);
+            staying += stays;
+        }
+        assert_true(staying > 0);
+    }
+}
+
+/* ---- configurations ---- */
+
+struct fixture {
+    const char *dir, *path;
+    struct config *configs[NODES];
+    struct node_configs all;
+};
+
+static struct config *config_of(struct fixture *f, unsigned node, const char *text)
+{
+    struct config *c;
+    struct err_detail e;
+    FILE *out = fopen(f->path, "w");
+    assert_non_null(out);
+    assert_true(fprintf(out, "[node]\nname = n%u\ndata = /d\n[peer]\nlisten = 192.0.2.1%u:7450\n%s", node, node, text) >
+                0);
+    assert_int_equal(fclose(out), 0);
+    if (config_load(f->path, &c, &e))
+        fail_msg("%s", e.text);
+    return c;
+}
+
+/* As the nodes see each other: through their descriptions. */
+static void fixture_open(struct fixture *f, const char *const texts[NODES])
+{
+    *f = (struct fixture){.all.n = NODES, .dir = folder_make()};
+    f->path = path_in(f->dir, "maild.conf");
+    for (unsigned i = 0; i < NODES; i++) {
+        struct config *c = config_of(f, i + 1, texts[i]);
+        json_t *values = config_describe(c);
+        f->configs[i] = config_from_description(values);
+        f->all.nodes[i] = (struct node_config){f->configs[i], values, "", ""};
+        json_t *again = config_describe(f->configs[i]);
+        assert_true(json_equal(values, again));
+        json_decref(again);
+        config_free(&c);
+    }
+}
+
+static void fixture_close(struct fixture *f)
+{
+    for (unsigned i = 0; i < NODES; i++) {
+        json_decref(f->all.nodes[i].values);
+        config_free(&f->configs[i]);
+    }
+    folder_remove(f->dir);
+}
+
+/* "": there is no text. */
+static void assert_says(const char *text, const char *part)
+{
+    if (part[0] ? !strstr(text, part) : text[0] != 0)
+        fail_msg("\"%s\" instead of \"%s\"", text, part);
+}
+
+static void listeners_are_compared(void **state)
+{
+    static const struct {
+        const char *texts[NODES];
+        bool connections_fail;
+        unsigned duties;
+        const char *fault;
+    } rows[] = {
+        {{IMAPS PROXY, IMAPS PROXY, IMAPS PROXY}, true, 0, ""},
+        {{IMAPS, IMAPS, IMAPS}, true, 0, ""},
+        {{IMAPS, IMAPS PROXY, IMAPS PROXY}, false, DUTIES_CLIENTS, "does not expect the PROXY protocol"},
+        {{SMTP, SMTP PROXY, SMTP PROXY}, false, DUTIES_WRITE, "[listener smtp] does not expect"},
+        {{IMAPS OTHER_PROXY, IMAPS PROXY, IMAPS PROXY}, false, DUTIES_CLIENTS, "does not trust"},
+        {{IMAPS, IMAPS OTHER_PROXY, IMAPS OTHER_PROXY}, true, 0, ""}, /* another balancer's business */
+        {{SMTP PROXY, SMTP PROXY IMAPS PROXY, SMTP PROXY IMAPS PROXY}, false, DUTIES_CLIENTS, "imaps] is missing"},
+        {{SMTP, SMTP IMAPS, SMTP IMAPS}, false, 0, ""},
+        {{"[listener other]\nprotocol = smtp\nlisten = 0.0.0.0:2525\n" PROXY, SMTP PROXY, SMTP PROXY}, false, 0, ""},
+        {{"[listener x]\nprotocol = submission\nlisten = [::]:25\n", SMTP, SMTP},
+         false,
+         DUTIES_WRITE,
+         "another protocol"},
+        {{"[node]\nclients = no\n", IMAPS PROXY, IMAPS PROXY}, false, 0, ""},
+        /* A load balancer is added one node at a time. Only its connections can show who is right. */
+        {{IMAPS PROXY, IMAPS, IMAPS}, false, 0, ""},
+        {{IMAPS PROXY, IMAPS, IMAPS}, true, DUTIES_CLIENTS, "the load balancer does not use it"},
+        {{IMAPS, IMAPS PROXY, IMAPS}, false, 0, ""},
+        {{IMAPS, IMAPS PROXY, IMAPS}, true, DUTIES_CLIENTS, "does not expect the PROXY protocol"},
+        {{IMAPS PROXY, IMAPS PROXY, IMAPS}, true, 0, ""},
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        struct fixture f;
+        struct fault fault = {0};
+        struct proxy_watch *watch = proxy_watch_new();
+        fixture_open(&f, rows[i].texts);
+        proxy_watch_health_check(watch, BALANCER);
+        for (unsigned k = 0; k < 10; k++) /* other clients never count */
+            proxy_watch_connection(watch, rows[i].connections_fail ? BALANCER : "192.0.2.2",
+                                   &f.configs[0]->listeners[0].listener, false);
+        listener_match_test(&f.all, watch, &fault);
+        assert_says(fault.text, rows[i].fault);
+        assert_int_equal(fault.duties, rows[i].duties);
+        proxy_watch_free(&watch);
+        fixture_close(&f);
+    }
+}
+
+static void differences_follow_the_declarations(void **state)
+{
+    static const struct {
+        const char *texts[NODES], *problem, *notice, *capacity, *message_size_mb;
+    } rows[] = {
+        {{"", "", ""}, "", "", "", "50"},
+        {{"voters = 5\n", "", ""}, "[peer] voters is 5 (3 on n3)", "", "", "50"},
+        {{"", "voters = 5\n", ""}, "", "", "", "50"},
+        {{"voters = 5\n", "voters = 7\n", ""}, "[peer] voters is 5", "", "", "50"},
+        {{"[limits]\nmessage_size_mb = 1\n", "", "[limits]\nmessage_size_mb = 99\n"}, "", "", "", "50"},
+        {{"[limits]\nmessage_size_mb = 1\n", "", "[limits]\nmessage_size_mb = 1\n"}, "", "", "", "1"},
+        {{"[limits]\nmessage_size_mb = 99\n", "", ""}, "", "", "", "99"},
+        {{"[limits]\nconnections = 5000\n", "", ""}, "", "connections is 5000 (20000 on n3)", "", "50"},
+        {{"[limits]\nconnections = 1\n", "", ""}, "", "of n1 differs", "connections is 1, but 20000", "50"},
+        {{"[node]\nclients = no\n[limits]\nconnections = 1\n", IMAPS, IMAPS}, "", "", "", "50"},
+        {{"[filter]\nrspamd = a:1\n", "[filter]\nrspamd = b:1\n", "[filter]\nrspamd = c:1\n"}, "", "", "", "50"},
+        {{"", "[filter]\nrspamd = b:1\n", "[filter]\nrspamd = c:1\n"}, "", "rspamd is not set (set on n3)", "", "50"},
+        {{SMTP, SMTP, ""}, "", "n3 differs from that of most nodes: [listener smtp] protocol is not set", "", "50"},
+        {{SMTP OTHER_PROXY, SMTP PROXY, SMTP PROXY}, "", "proxy_trusted is not as on n3", "", "50"},
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        struct fixture f;
+        struct buf problem = {0};
+        struct fault capacity = {0};
+        json_t *notices = json_array();
+        fixture_open(&f, rows[i].texts);
+        drift_describe(&f.all, &problem);
+        buf_append_byte(&problem, 0);
+        assert_says((const char *)buf_slice(&problem).p, rows[i].problem);
+        drift_notices(&f.all, notices);
+        const char *notice = json_string_value(json_object_get(json_array_get(notices, 0), "text"));
+        assert_says(notice ? notice : "", rows[i].notice);
+        drift_capacity_test(&f.all, &capacity);
+        assert_says(capacity.text, rows[i].capacity);
+        json_t *limits = drift_limits(&f.all);
+        assert_string_equal(json_string_value(json_object_get(limits, "[limits] message_size_mb")),
+                            rows[i].message_size_mb);
+        json_decref(limits);
+        json_decref(notices);
+        buf_close(&problem);
+        fixture_close(&f);
+    }
+}
+
+static void a_reload_says_what_is_not_in_effect(void **state)
+{
+    struct fixture f;
+    struct config_file file;
+    (void)state;
+    fixture_open(&f, (const char *const[]){"", "", ""});
+    struct config *running = config_of(&f, 1, "");
+    config_file_init(&file, running);
+    assert_true(config_file_poll(&file));
+    assert_says(file.text, "");
+
+    struct config *fresh = config_of(&f, 1, "[node]\nlog_level = debug\n[limits]\nlogin_s = 9\n");
+    file.due_ms = 0;
+    assert_true(config_file_poll(&file));
+    assert_says(file.text, "[node] log_level, [limits] login_s. Run systemctl restart");
+    config_file_reloaded(&file, fresh, true);
+    assert_says(file.text, "effect: [limits] login_s. Run");
+    config_file_reloaded(&file, fresh, false);
+    assert_says(file.text, "the last reload failed");
+    config_file_reloaded(&file, NULL, false);
+    assert_string_equal(file.code, "config-invalid");
+    config_file_reloaded(&file, running, true);
+    assert_says(file.text, "");
+    config_file_close(&file);
+    config_free(&fresh);
+    config_free(&running);
+    fixture_close(&f);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_node_leaves_only_for_a_peer_that_has_passed),
+        cmocka_unit_test(some_node_always_stays),
+        cmocka_unit_test(listeners_are_compared),
+        cmocka_unit_test(differences_follow_the_declarations),
+        cmocka_unit_test(a_reload_says_what_is_not_in_effect),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
