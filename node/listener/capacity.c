@@ -30,6 +30,22 @@ bool listeners_are_full(const struct listeners *l)
     return clock_steady_ms() < l->full_until_ms || clock_steady_ms() < l->scarce_until_ms;
 }
 
+unsigned listeners_limits_reached(const struct listeners *l, const char *ids_r[LISTENERS_LIMITS])
+{
+    const struct {
+        const char *id;
+        const struct counter *refused;
+    } limits[LISTENERS_LIMITS] = {{"[limits] connections", l->refused_total},
+                                  {"[limits] connections_per_address", l->refused_address},
+                                  {"[limits] connections_per_user", l->refused_user},
+                                  {"[limits] login_s", l->timeouts}};
+    unsigned n = 0;
+    for (unsigned i = 0; i < LISTENERS_LIMITS; i++)
+        if (atomic_load(&limits[i].refused->value) > 0)
+            ids_r[n++] = limits[i].id;
+    return n;
+}
+
 void listeners_limits_set(struct listeners *l, const struct session_limits *limits)
 {
     atomic_store(&l->limits, limits);

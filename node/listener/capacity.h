@@ -12,6 +12,9 @@ struct session_limits;
 void listeners_problems(struct listeners *l, struct member_problems *out);
 /* Whether that has found the node at a limit. */
 bool listeners_are_full(const struct listeners *l);
+/* The keys of maild.conf, such as "[limits] connections", that have cost a client its connection since the start. */
+enum { LISTENERS_LIMITS = 4 };
+unsigned listeners_limits_reached(const struct listeners *l, const char *ids_r[LISTENERS_LIMITS]);
 /* New sessions get these limits, which must outlive them. Any thread. */
 void listeners_limits_set(struct listeners *l, const struct session_limits *limits);
 

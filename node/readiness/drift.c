@@ -202,18 +202,14 @@ json_t *drift_limits(const struct node_configs *all)
     return raised;
 }
 
-void drift_capacity_test(const struct node_configs *all, struct fault *fault)
+void drift_capacity_test(const struct node_configs *all, const char *id, struct fault *fault)
 {
     struct column c;
-    const char *id;
-    json_t *value;
-    json_object_foreach(all->nodes[0].values, id, value)
-    {
-        if (column_read(all, id, false, &c) && c.key->agreement == AGREE_CAPACITY && c.values[0] &&
-            reached_by_most(&c) >= CAPACITY_FACTOR * number_of(c.values[0]))
-            fault_add(fault, DUTIES_CLIENTS,
-                      "%s is %s, but %llu on most nodes. Raise it in maild.conf and restart maild, or lower it on the "
-                      "other nodes too",
-                      id, c.values[0], reached_by_most(&c));
-    }
+    if (column_read(all, id, false, &c) && c.values[0] &&
+        reached_by_most(&c) >= CAPACITY_FACTOR * number_of(c.values[0]))
+        fault_add(
+            fault, DUTIES_CLIENTS,
+            "it has refused clients because %s is %s, but most nodes have %llu. Raise it in maild.conf and restart "
+            "maild, or lower it on the other nodes too",
+            id, c.values[0], reached_by_most(&c));
 }

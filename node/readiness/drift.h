@@ -26,7 +26,7 @@ void drift_describe(const struct node_configs *all, struct buf *out);
 void drift_notices(const struct node_configs *all, json_t *notices);
 /* A new description of this node, with each AGREE_LIMIT raised to the highest value that most nodes reach. */
 json_t *drift_limits(const struct node_configs *all);
-/* Finds an AGREE_CAPACITY of this node that is at most a tenth of what most nodes have. */
-void drift_capacity_test(const struct node_configs *all, struct fault *fault);
+/* For a limit at which this node has refused clients: it is a fault if most nodes allow ten times as much. */
+void drift_capacity_test(const struct node_configs *all, const char *id, struct fault *fault);
 
 #endif

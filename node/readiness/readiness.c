@@ -36,9 +36,8 @@ struct readiness {
     struct dependencies dependencies;
     struct config_file file;
 
-    uint64_t compared;      /* the generation of configurations that these three are from */
+    uint64_t compared;      /* the generation of configurations that these two are from */
     struct buf differences; /* drift_describe */
-    struct fault capacity;
     json_t *limits;
     int64_t wait_until_ms;
 
@@ -59,8 +58,6 @@ static void configs_compare(struct readiness *r, const struct node_configs *all)
 {
     buf_clear(&r->differences);
     drift_describe(all, &r->differences);
-    r->capacity = (struct fault){0};
-    drift_capacity_test(all, &r->capacity);
     json_t *limits = drift_limits(all);
     if (!json_equal(limits, r->limits)) {
         struct config *c = config_from_description(limits);
@@ -95,13 +92,20 @@ static bool is_of_self_test(enum test test)
            test == TEST_CERTIFICATE_NAME || test == TEST_CERTIFICATE_TRUST;
 }
 
+static void capacity_test(const struct readiness *r, const struct node_configs *all, struct fault *fault)
+{
+    const char *ids[LISTENERS_LIMITS];
+    for (unsigned i = listeners_limits_reached(r->host.listeners, ids); i-- > 0;)
+        drift_capacity_test(all, ids[i], fault);
+}
+
 /* Returns when the test last passed. */
 static int64_t result_read(struct readiness *r, const struct node_configs *all, enum test test, struct fault *fault)
 {
     if (is_of_self_test(test))
         return self_test_result(r->self_test, test, fault);
     if (test == TEST_CAPACITY)
-        *fault = r->capacity;
+        capacity_test(r, all, fault);
     else if (test == TEST_LISTENERS)
         listener_match_test(all, listeners_proxy_watch(r->host.listeners), fault);
     else

@@ -206,6 +206,7 @@ static void probed(struct filter_call *c)
 static void probe(struct filter *f)
 {
     static const char header[] = "From: <postmaster@mail.invalid>\r\nSubject: Does this filter work?\r\n\r\n";
+    static const struct slice recipient = {(const uint8_t *)"postmaster@mail.invalid", 23};
     f->probing = true;
     f->is_tested |= f->breaker.wants_probe;
     f->breaker.wants_probe = false;
@@ -217,6 +218,8 @@ static void probe(struct filter *f)
                                              .helo = "mail.invalid",
                                              .sender = "",
                                              .id = "probe",
+                                             .recipients = &recipient,
+                                             .recipient_n = 1,
                                              .header = slice_str(header)};
     call_begin(f, &f->probe);
 }

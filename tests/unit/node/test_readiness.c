@@ -180,7 +180,11 @@ static void differences_follow_the_declarations(void **state)
         {{"[limits]\nmessage_size_mb = 1\n", "", "[limits]\nmessage_size_mb = 1\n"}, "", "", "", "1"},
         {{"[limits]\nmessage_size_mb = 99\n", "", ""}, "", "", "", "99"},
         {{"[limits]\nconnections = 5000\n", "", ""}, "", "connections is 5000 (20000 on n3)", "", "50"},
-        {{"[limits]\nconnections = 1\n", "", ""}, "", "of n1 differs", "connections is 1, but 20000", "50"},
+        {{"[limits]\nconnections = 1\n", "", ""},
+         "",
+         "of n1 differs",
+         "connections is 1, but most nodes have 20000",
+         "50"},
         {{"[node]\nclients = no\n[limits]\nconnections = 1\n", IMAPS, IMAPS}, "", "", "", "50"},
         {{"[filter]\nrspamd = a:1\n", "[filter]\nrspamd = b:1\n", "[filter]\nrspamd = c:1\n"}, "", "", "", "50"},
         {{"", "[filter]\nrspamd = b:1\n", "[filter]\nrspamd = c:1\n"}, "", "rspamd is not set (set on n3)", "", "50"},
@@ -200,7 +204,7 @@ static void differences_follow_the_declarations(void **state)
         drift_notices(&f.all, notices);
         const char *notice = json_string_value(json_object_get(json_array_get(notices, 0), "text"));
         assert_says(notice ? notice : "", rows[i].notice);
-        drift_capacity_test(&f.all, &capacity);
+        drift_capacity_test(&f.all, "[limits] connections", &capacity);
         assert_says(capacity.text, rows[i].capacity);
         json_t *limits = drift_limits(&f.all);
         assert_string_equal(json_string_value(json_object_get(limits, "[limits] message_size_mb")),
