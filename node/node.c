@@ -846,7 +846,7 @@ int node_start(struct config *c, struct node **n_r, struct err_detail *e)
     if ((r = data_open(n, e)) || (r = node_services_open(n, e)) || (r = workers_open(n)) || (r = http_start(n, e)))
         return r;
     n->readiness =
-        readiness_new(&(struct readiness_host){&n->services, c, &n->loop, n->listeners, node_limits_change, n});
+        readiness_new(&(struct readiness_host){&n->services, c, &n->loop, n->listeners, n->tls, node_limits_change, n});
     n->probe = probe_new(&n->services, c, n->tls, &n->loop, n->metrics);
     n->uptime = uptime_new(&n->services, c->data, n->probe, n->health_report, n->questions);
     n->alerts = alerts_new(&n->services, &n->loop, c, n->questions, n->metrics);

@@ -12,6 +12,7 @@ struct node_config {
     json_t *values;   /* config_describe */
     const char *file; /* what the node says about a maild.conf that is not in effect, or "" */
     const char *file_code;
+    json_t *sni_names; /* sni_test.h */
 };
 
 /* nodes[0] is this node. */

@@ -1,5 +1,5 @@
 /* A message is a form byte, and then
- *   FORM_CONFIG    JSON: {"values": config_describe, "file": text, "file_code": text}
+ *   FORM_CONFIG    JSON: {"values": config_describe, "file": text, "file_code": text, "sni_names": [text]}
  *   FORM_RESULTS   the members of struct test_results, in their order, and the checksum of that JSON, each as a u64
  *   FORM_REQUEST   nothing: the sender has missed the configuration with that checksum
  * Other forms, and anything after the known fields, are ignored. */
@@ -82,8 +82,8 @@ static int message_append(const char *bytes, size_t n, void *out)
 
 void readiness_peers_config_set(struct readiness_peers *p, const struct node_config *own)
 {
-    json_t *message =
-        json_pack("{s:O, s:s, s:s}", "values", own->values, "file", own->file, "file_code", own->file_code);
+    json_t *message = json_pack("{s:O, s:s, s:s, s:O}", "values", own->values, "file", own->file, "file_code",
+                                own->file_code, "sni_names", own->sni_names);
     buf_clear(&p->config_sent);
     buf_append(&p->config_sent, (const uint8_t[]){TELL_READINESS, FORM_CONFIG}, 2);
     json_dump_callback(message, message_append, &p->config_sent, JSON_COMPACT);
@@ -194,7 +194,8 @@ static void config_add(const struct peer *peer, struct node_configs *all)
     all->nodes[all->n++] = (struct node_config){.config = peer->config,
                                                 .values = json_object_get(peer->message, "values"),
                                                 .file = text_of(peer->message, "file"),
-                                                .file_code = text_of(peer->message, "file_code")};
+                                                .file_code = text_of(peer->message, "file_code"),
+                                                .sni_names = json_object_get(peer->message, "sni_names")};
 }
 
 uint64_t readiness_peers_configs(const struct readiness_peers *p, struct node_configs *all_r)

@@ -10,13 +10,15 @@
 #include "node/readiness/listener_match.h"
 #include "node/readiness/peers.h"
 #include "node/readiness/self_test.h"
+#include "node/readiness/sni_test.h"
 
 #include <stdio.h>
 
 enum {
     REQUEST_MS = 5000, /* between tests on request */
     COMPARE_MS = 1000, /* the longest that a start waits for the other nodes' reports */
-    RETURN_MS = 2000,  /* a fault must have been gone for so long */
+    SNI_MS = 10000,
+    RETURN_MS = 2000, /* a fault must have been gone for so long */
     /* Messages that choke a filter make it count as silent until the next ping, a second later. */
     FILTER_CONFIRM_MS = 3000,
 };
@@ -40,6 +42,8 @@ struct readiness {
     struct buf differences; /* drift_describe */
     json_t *limits;
     int64_t wait_until_ms;
+    struct fault sni;
+    int64_t sni_ms; /* of its last test; 0: it is due */
 
     struct test_state tests[TESTS];
     enum test ejected_by[DUTIES]; /* 0: it has not left the duty */
@@ -50,12 +54,18 @@ struct readiness {
 
 static void config_publish(struct readiness *r)
 {
-    const struct node_config own = {.values = r->file.running, .file = r->file.text, .file_code = r->file.code};
+    const struct node_config own = {.values = r->file.running,
+                                    .file = r->file.text,
+                                    .file_code = r->file.code,
+                                    .sni_names = sni_names(r->host.tls)};
     readiness_peers_config_set(r->peers, &own);
+    json_decref(own.sni_names);
+    r->sni_ms = 0;
 }
 
 static void configs_compare(struct readiness *r, const struct node_configs *all)
 {
+    r->sni_ms = 0;
     buf_clear(&r->differences);
     drift_describe(all, &r->differences);
     json_t *limits = drift_limits(all);
@@ -99,11 +109,24 @@ static void capacity_test(const struct readiness *r, const struct node_configs *
         drift_capacity_test(all, ids[i], fault);
 }
 
+static int64_t sni_result(struct readiness *r, const struct node_configs *all, struct fault *fault)
+{
+    if (!r->sni_ms || clock_steady_ms() - r->sni_ms >= SNI_MS) {
+        r->sni_ms = clock_steady_ms();
+        r->sni = (struct fault){0};
+        sni_test(r->host.tls, all, (time_t)(replication_clock_ms(r->host.services->replication) / 1000), &r->sni);
+    }
+    *fault = r->sni;
+    return r->sni_ms;
+}
+
 /* Returns when the test last passed. */
 static int64_t result_read(struct readiness *r, const struct node_configs *all, enum test test, struct fault *fault)
 {
     if (is_of_self_test(test))
         return self_test_result(r->self_test, test, fault);
+    if (test == TEST_SNI)
+        return sni_result(r, all, fault);
     if (test == TEST_CAPACITY)
         capacity_test(r, all, fault);
     else if (test == TEST_LISTENERS)
@@ -131,6 +154,8 @@ static void test_request(struct readiness *r, enum test test, int64_t now)
     r->tests[test].request_ms = now + REQUEST_MS;
     if (is_of_self_test(test))
         self_test_repeat(r->self_test);
+    else if (test == TEST_SNI)
+        r->sni_ms = 0;
     else
         dependency_test(&r->dependencies, test);
 }

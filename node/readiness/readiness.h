@@ -22,6 +22,7 @@ struct readiness_host {
     const struct config *config;
     struct loop *loop;
     struct listeners *listeners;
+    struct tls *tls;
     /* The limits of new sessions are now those of `c`, which is valid during the call. */
     void (*limits_changed)(void *arg, const struct config *c);
     void *arg;

@@ -96,7 +96,7 @@ static void fixture_open(struct fixture *f, const char *const texts[NODES])
         struct config *c = config_of(f, i + 1, texts[i]);
         json_t *values = config_describe(c);
         f->configs[i] = config_from_description(values);
-        f->all.nodes[i] = (struct node_config){f->configs[i], values, "", ""};
+        f->all.nodes[i] = (struct node_config){f->configs[i], values, "", "", NULL};
         json_t *again = config_describe(f->configs[i]);
         assert_true(json_equal(values, again));
         json_decref(again);
