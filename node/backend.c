@@ -2,6 +2,7 @@
 
 #include "base/domain_part.h"
 #include "base/probe_account.h"
+#include "node/auth/probe_login.h"
 #include "node/domain/access.h"
 #include "node/delivery/body_in.h"
 #include "node/runtime/worker_backend.h"
@@ -119,7 +120,8 @@ static bool is_sender(struct backend *b, uint64_t account, struct slice address,
     struct store_view *v;
     char text[ADDRESS_TEXT_MAX];
     if (account == PROBE_ACCOUNT)
-        return slice_eq(address, SLICE_LITERAL(PROBE_ADDRESS));
+        return slice_eq(address, SLICE_LITERAL(PROBE_ADDRESS)) ||
+               probe_sender_is_valid(worker_of(b)->services, address);
     if (store_view_open(worker_of(b)->services->store, &v))
         return false;
     bool any = !only_own && slice_ieq(setting_value(v, SETTING_QUEUE_SENDER), SLICE_LITERAL("any"));
@@ -138,11 +140,19 @@ static bool backend_sender_owned(struct backend *b, uint64_t account, struct sli
     return is_sender(b, account, address, true);
 }
 
+/* The probe's inbound mail skips the filters, but must fail while they make the node defer all other inbound mail. */
+static bool probe_is_deferred(struct backend *b, const struct sender_identity *sender)
+{
+    return strcmp(sender->envelope, PROBE_ADDRESS) != 0 && checks_defer_all(worker_of(b)->services->checks);
+}
+
 /* The probe can send only to itself. For everyone else, its address means nothing special. */
 static void recipient_find(struct backend *b, struct slice address, struct recipient *r)
 {
     if (!r->sender || r->sender->account != PROBE_ACCOUNT) {
         backend_recipient(b, address, r);
+    } else if (probe_is_deferred(b, r->sender)) {
+        r->kind = RECIPIENT_UNSURE;
     } else if (slice_eq(address, SLICE_LITERAL(PROBE_ADDRESS))) {
         r->kind = RECIPIENT_LOCAL;
         r->crossed = false;

@@ -41,6 +41,7 @@
 #include "node/listener/listener.h"
 #include "node/listener/proxy_watch.h"
 #include "node/listener/recheck.h"
+#include "node/listener/requests.h"
 #include "node/listener/tunnel.h"
 #include "node/listener/visit.h"
 #include "node/mailstore/mailstore.h"
@@ -750,6 +751,7 @@ static int workers_open(struct node *n)
                                          .login_ms = n->config->login_s * 1000,
                                          .connections_per_address_max = n->config->connections_per_address,
                                          .connections_per_user_max = n->config->connections_per_user};
+    listener_requests_observe();
     n->listeners = listeners_new(&n->loop, n->workers, &lo);
     listeners_count_downloads(n->listeners, logins_count_download);
     tunnels_serve(n->listeners, &n->services);

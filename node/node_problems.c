@@ -18,6 +18,7 @@
 #include "node/monitor/alerts.h"
 #include "node/monitor/disk_watch.h"
 #include "node/monitor/probe.h"
+#include "node/monitor/uptime.h"
 #include "node/move/service.h"
 #include "node/objectstore/monitor.h"
 #include "node/outbound/queue/queue.h"
@@ -64,6 +65,7 @@ void node_problems_report(struct node *n, const struct replication_now *now)
     stall_problems(n, &found);
     disk_problems(n, &found);
     probe_tick(n->probe, now, n->serving == SERVING_OPEN, &found);
+    uptime_tick(n->uptime, now, &found);
     listeners_problems(n->listeners, &found);
     readiness_tick(n->readiness,
                    (unsigned)(n->health.could_read << DUTY_READ | n->health.could_write << DUTY_WRITE |
@@ -102,7 +104,7 @@ void node_problems_report(struct node *n, const struct replication_now *now)
                                        oidc_in_use(n->services.oidc)},
                  &found);
     alerts_tick(n->alerts,
-                &(struct alerts_node){n->draining, n->stopping, probe_works(n->probe), n->health.not_ready,
+                &(struct alerts_node){n->draining, n->stopping, probe_sees_service(n->probe), n->health.not_ready,
                                       n->health.not_read_ready},
                 &found);
     n->any_probe_passes = alerts_probe_passes(n->alerts);

@@ -18,6 +18,7 @@
 #include "node/auth/protocols.h"
 #include "node/directory/directory.h"
 #include "node/runtime/client.h"
+#include "node/runtime/request_counts.h"
 #include "store/ownership.h"
 
 #include <openssl/crypto.h>
@@ -74,6 +75,8 @@ static void login_end(struct login *l, int status, enum login_outcome outcome)
     counter_add(l->services->login_counts->outcomes[outcome], 1);
     if (status)
         login_log(l);
+    if (outcome == LOGIN_UNCHECKED && status != ERR_BUSY && status != ERR_STALE)
+        request_count_failed(r->protocol ? r->protocol : "jmap", 0); /* a web login leads to webmail */
     mem_wipe(l->secret, l->secret_n);
     mem_free(l->secret);
     buf_close(&l->verifier);

@@ -49,6 +49,13 @@ bool probe_token_is_valid(const struct services *s, enum probe_token_use use, st
     return false;
 }
 
+bool probe_sender_is_valid(const struct services *s, struct slice address)
+{
+    size_t at = slice_find(address, '@');
+    return slice_eq(slice_from(address, at), SLICE_LITERAL(PROBE_SENDER_DOMAIN)) &&
+           probe_token_is_valid(s, PROBE_TOKEN_SENDER, slice_first(address, at));
+}
+
 struct pending_login {
     struct backend_sync sync;
     struct backend_auth *op;

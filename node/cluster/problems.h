@@ -31,6 +31,7 @@
 #define PROBLEM_SEARCH_INDEX "search-index-failing"
 #define PROBLEM_PARSER "parser-unavailable"
 #define PROBLEM_PROBE_FAILING "probe-failing"
+#define PROBLEM_BUDGET_BURNING "error-budget-burning"
 #define PROBLEM_HEARTBEAT_FAILING "heartbeat-failing"
 #define PROBLEM_SENDING_SUSPENDED "sending-suspended"
 #define PROBLEM_DIRECTORY_STALE "directory-sync-stale"

@@ -1,6 +1,7 @@
 /* The paths and methods of the WebDAV server, and the steps that all its requests share. Requests arrive on the workers. */
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/probe_account.h"
 #include "node/dav/dav.h"
 #include "node/dav/directory.h"
 #include "node/dav/methods.h"
@@ -156,7 +157,8 @@ static void serve(struct jmap_context *x)
             dispatch(&r);
     }
     dav_refuse_error(&r, ERR_UNAVAILABLE); /* unless it has ended */
-    outcome_report(x, &r, begun_us);
+    if (r.user != PROBE_ACCOUNT)
+        outcome_report(x, &r, begun_us);
     x->call.data = NULL;
     gzip_stream_free(&r.gzip);
     buf_close(&r.out);

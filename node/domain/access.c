@@ -46,6 +46,26 @@ static bool host_take(struct slice word, struct mail_access *a)
     return true;
 }
 
+#define SMTP_PREFIX "smtp:"
+
+/* 0 for another word. */
+static uint16_t smtp_port_read(struct slice word)
+{
+    uint64_t port;
+    bool is_smtp = slice_eq(slice_first(word, strlen(SMTP_PREFIX)), SLICE_LITERAL(SMTP_PREFIX));
+    return is_smtp && slice_u64(slice_from(word, strlen(SMTP_PREFIX)), UINT16_MAX, &port) == 0 ? (uint16_t)port : 0;
+}
+
+uint16_t access_smtp_port(struct slice setting, uint16_t own)
+{
+    (void)slice_word(&setting);
+    uint16_t port = slice_trim(setting).n > 0 ? 0 : own;
+    for (struct slice word; (word = slice_word(&setting)).n > 0;)
+        if (smtp_port_read(word))
+            port = smtp_port_read(word);
+    return port;
+}
+
 static bool service_take(struct slice word, struct mail_access *a)
 {
     size_t colon = slice_find(word, ':');
@@ -67,10 +87,10 @@ int access_parse(struct slice setting, struct mail_access *a_r, struct err_detai
         return err_set(e, ERR_INVALID,
                        "the first word must be the host name that mail clients connect to, such as mail.example.org");
     for (struct slice word; (word = slice_word(&setting)).n > 0;)
-        if (!service_take(word, a_r))
+        if (!smtp_port_read(word) && !service_take(word, a_r))
             return err_set(e, ERR_INVALID,
                            "%.*s: expected SERVICE:PORT, where SERVICE is imaps, imap, pop3s, pop3, submissions, "
-                           "submission, https or http",
+                           "submission, https, http or smtp",
                            (int)slice_first(word, 60).n, (const char *)word.p);
     return 0;
 }

@@ -2,7 +2,9 @@
  * coroutine. */
 #include "base/base64.h"
 #include "base/domain_part.h"
+#include "base/probe_account.h"
 #include "node/auth/login.h"
+#include "node/auth/probe_login.h"
 #include "node/auth/second_factor.h"
 #include "node/auth/session_credential.h"
 #include "node/auth/web_login_write.h"
@@ -117,8 +119,28 @@ static void memo_leave(struct jmap_context *x, const struct login_request *r)
     mem_wipe(r->memo, sizeof *r->memo);
 }
 
+/* The password of the built-in probe is valid for one request: the properties of the DAV root. */
+static bool is_probe(const struct jmap_context *x, struct slice user, struct slice secret)
+{
+    return slice_eq(user, SLICE_LITERAL(PROBE_ADDRESS)) && strcmp(x->http->method, "PROPFIND") == 0 &&
+           slice_eq(x->http->path, SLICE_LITERAL("/dav/")) && !x->http->has_more_body &&
+           slice_eq(http_call_header(x->http, "Depth"), SLICE_LITERAL("0")) &&
+           probe_token_is_valid(x->worker->services, PROBE_TOKEN_PASSWORD, secret);
+}
+
+static bool probe_accept(struct jmap_context *x)
+{
+    if (!jmap_sync(x))
+        return refuse_unavailable(x);
+    x->credential = (struct credential){.account = PROBE_ACCOUNT};
+    memcpy(x->address, PROBE_ADDRESS, sizeof PROBE_ADDRESS);
+    return accept_as(x, &(struct login_proof){0});
+}
+
 static bool secret_check(struct jmap_context *x, struct slice user, struct slice secret, bool bearer)
 {
+    if (is_probe(x, user, secret))
+        return probe_accept(x);
     struct login_memo memo = {0};
     struct check check = {.login = {.services = x->worker->services,
                                     .loop = x->worker->loop,

@@ -7,6 +7,7 @@
 #include "node/listener/compress.h"
 #include "node/tls/tls_mark.h"
 #include "protocol/backend_delivery.h"
+#include "protocol/cluster_tag.h"
 #include "protocol/smtp/link.h"
 
 #include <stdio.h>
@@ -119,6 +120,8 @@ void host_session_start_as(struct conn *c, const struct session_peer *client)
     else
         c->session = (l->options.session_new ? l->options.session_new : session_make)(
             config->protocol, &c->host, c->worker->backend, &peer, limits);
+    if (!c->mail_cluster && config->protocol != LISTENER_SIEVE && config->protocol != LISTENER_LMTP)
+        cluster_tag_greet(c->session);
     if (conn_quorum_check(c))
         return;
     /* A line that is just within its limit must fit whole. */

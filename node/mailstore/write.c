@@ -313,7 +313,8 @@ static void delivery_begin(struct write_flow *f)
     crash_context.request = f->request;
     struct delivery *d = f->delivery;
     struct services *s = f->worker->services;
-    if (!d->sieve && f->w->submitter != PROBE_ACCOUNT && sieve_delivery_wanted(s->store, f->w, &d->sieve_as_of))
+    bool is_probe = f->w->op.client && f->w->op.client->account == PROBE_ACCOUNT;
+    if (!d->sieve && !is_probe && sieve_delivery_wanted(s->store, f->w, &d->sieve_as_of))
         d->sieve = sieve_delivery_new(&(struct sieve_delivery_config){.worker = f->worker,
                                                                       .write = f->w,
                                                                       .message = &f->prepared[0].ending,

@@ -15,6 +15,7 @@ static const struct {
     {ALERT_GROUP_SERVICE,
      "no-leader unreachable no-answer node-drained probe-failing no-node-serves no-node-sends torn-log "
      "peer-port-unreachable body-port-unreachable body-link-stalled peer-name-lookup slow-link slow-disk slow-cpu "
+     "error-budget-burning "
      "disk-stalled worker-hung integrity-check disk-full state-full memory-full cluster-disk-full mail-in-one-zone "
      "second-zone-away acknowledgement-degraded version-too-old not-a-member connection-limit file-limit "
      "out-of-service self-test-failing config-differs"},

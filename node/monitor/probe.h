@@ -7,19 +7,26 @@
  * One node's failure may be that of its own network. So a protocol was up in an interval if any node found it up; otherwise down
  * if any found it down; otherwise it was not measured. That is the maximum of enum probe_state.
  *
+ * A check that has never passed (probe_passes.h) may fail because of the network, or reach another server. Its failure is a notice,
+ * and samples leave the protocol out. No check logs in before the server has named this cluster (protocol/cluster_tag.h).
+ *
  * Main thread, including all callbacks. */
 #ifndef NODE_MONITOR_PROBE_H
 #define NODE_MONITOR_PROBE_H
 
 #include "node/runtime/services.h"
 
-enum probe_protocol { PROBE_SUBMISSION, PROBE_IMAP, PROBE_POP3, PROBE_HTTPS, PROBE_PROTOCOLS };
+enum probe_protocol { PROBE_SUBMISSION, PROBE_IMAP, PROBE_POP3, PROBE_HTTPS, PROBE_SMTP, PROBE_DAV, PROBE_PROTOCOLS };
+enum {
+    PROBE_FIRST_PROTOCOLS = PROBE_SMTP, /* those of release 0.6.0 */
+    STORE_FORMAT_PROBE_INBOUND = 6,     /* for the others, and for probe_passes.h */
+};
 enum probe_state { PROBE_NOT_MEASURED, PROBE_DOWN, PROBE_UP };
 enum { PROBE_REASON_MAX = 200 };
 
 static inline const char *probe_protocol_name(enum probe_protocol p)
 {
-    return (const char *const[]){"submission", "imap", "pop3", "https"}[p];
+    return (const char *const[]){"submission", "imap", "pop3", "https", "smtp", "dav"}[p];
 }
 
 struct probe_sample {
@@ -35,6 +42,7 @@ struct probe_sample {
 };
 
 struct config;
+struct json_t;
 struct loop;
 struct metrics;
 struct probe;
@@ -49,17 +57,25 @@ void probe_free(struct probe **p); /* after the loop has ended */
 
 /* Has this node's last round submitted a message and read it? False while the node does not probe. */
 bool probe_works(const struct probe *p);
-/* At least one protocol is up, and none has failed. */
-bool probe_sample_is_good(const struct probe_sample *sample);
+/* Did that round show that mail can be sent, received and read, as far as those checks have ever passed? */
+bool probe_sees_service(const struct probe *p);
+/* For mailctl status: the checks that have never passed, or NULL. A new reference. */
+struct json_t *probe_notice(const struct probe *p);
+/* Stores which checks have passed. Blocks: not on the main thread. */
+void probe_replicate(struct probe *p);
 
 struct probe_report {
-    struct probe_sample sample;
+    struct probe_sample sample; /* with the failures of checks that have never passed */
     bool accepts_self_signed;
     struct {
         char server[600]; /* for people; empty if the protocol was not probed */
         int64_t ms;
+        bool has_passed; /* in this round, or ever before */
+        bool is_paired;  /* a paired cluster answered, where the probe cannot log in */
     } details[PROBE_PROTOCOLS];
 };
+/* At least one protocol is up, and none has failed. Inbound SMTP and DAV count only once they have passed. */
+bool probe_report_is_good(const struct probe_report *report);
 /* Asks for a round now, and returns its number. */
 uint64_t probe_request(struct probe *p);
 /* That round's report or a later one, valid until the next tick. NULL: it has not ended yet. */

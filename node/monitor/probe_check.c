@@ -6,6 +6,7 @@
 #include "io/resolver.h"
 #include "node/listener/probe_sockets.h"
 #include "node/tls/tls_mark.h"
+#include "protocol/cluster_tag.h"
 
 #include <openssl/x509v3.h>
 #include <pthread.h>
@@ -33,6 +34,8 @@ struct probe_check {
     char download[PROBE_MESSAGE_BYTES_MAX]; /* its beginning, as a string */
     char refusal[PROBE_REASON_MAX];         /* the server's first negative reply */
     int certificate_error;
+    bool is_greeted, is_declined; /* the connection; declined: it has been closed because of its greeting */
+    enum probe_peer peer;
     int status;
     struct err_detail why;
     int64_t ms;
@@ -57,6 +60,7 @@ static curl_socket_t socket_open(void *arg, curlsocktype purpose, struct curl_so
 {
     struct probe_check *c = arg;
     (void)purpose;
+    c->is_greeted = false;
     return atomic_load(&c->aborted) ? CURL_SOCKET_BAD : probe_socket_open(c, to->family);
 }
 
@@ -73,6 +77,8 @@ static int certificate_verify(X509_STORE_CTX *chain, void *arg)
     X509 *own = X509_STORE_CTX_get0_cert(chain);
     X509_VERIFY_PARAM *rules = X509_STORE_CTX_get0_param(chain);
     const char *name = c->client->plan.name;
+    if (c->protocol == PROBE_SMTP) /* opportunistic TLS, as other servers use it (RFC 7435) */
+        return 1;
     if (c->client->accepts_self_signed && X509_self_signed(own, 1) == 1 &&
         X509_cmp_current_time(X509_get0_notAfter(own)) > 0)
         return 1;
@@ -102,12 +108,45 @@ static bool is_refusal(struct slice line)
            (slice_eq(second, SLICE_LITERAL("BYE")) && slice_find(line, '[') < line.n);
 }
 
+static enum probe_peer peer_of(const struct probe_plan *plan, struct slice line)
+{
+    uint64_t cluster = cluster_tag_read(line);
+    if (cluster == 0)
+        return PROBE_PEER_UNTAGGED;
+    for (unsigned i = 0; i < PAIR_PEERS_MAX; i++)
+        if (plan->paired[i] == cluster)
+            return PROBE_PEER_PAIRED;
+    return cluster == plan->cluster ? PROBE_PEER_OWN : PROBE_PEER_FOREIGN;
+}
+
+static bool is_own_cluster(const struct probe_check *c)
+{
+    return c->peer == PROBE_PEER_OWN || (c->peer == PROBE_PEER_UNTAGGED && !c->client->history.needs_tag[c->protocol]);
+}
+
+/* Any other server gets no command at all. */
 static size_t reply_received(const char *data, size_t size, size_t n, void *arg)
 {
     struct probe_check *c = arg;
     struct slice line = slice_make(data, size * n);
     if (!c->refusal[0] && is_refusal(line))
         text_append(c->refusal, sizeof c->refusal, slice_first(line, slice_find(line, '\r')));
+    if (!c->is_greeted) {
+        c->is_greeted = true;
+        c->peer = peer_of(&c->client->plan, line);
+        c->is_declined = !is_own_cluster(c);
+    }
+    if (c->is_declined)
+        probe_sockets_shutdown(c);
+    return c->is_declined ? 0 : line.n;
+}
+
+static size_t field_received(const char *data, size_t size, size_t n, void *arg)
+{
+    struct probe_check *c = arg;
+    struct slice line = slice_make(data, size * n);
+    if (slice_istarts(line, SLICE_LITERAL(CLUSTER_TAG_REQUEST_FIELD ":")))
+        c->peer = peer_of(&c->client->plan, line);
     return line.n;
 }
 
@@ -165,13 +204,20 @@ static int addresses_set(struct probe_check *c)
     return 0;
 }
 
+static void login_set(struct probe_check *c)
+{
+    SET(c, CURLOPT_USERNAME, PROBE_ADDRESS);
+    SET(c, CURLOPT_PASSWORD, c->client->password.text);
+}
+
 static void options_set(struct probe_check *c)
 {
+    bool is_http = c->protocol == PROBE_HTTPS || c->protocol == PROBE_DAV;
     SET(c, CURLOPT_PROTOCOLS_STR, "smtp,smtps,imap,imaps,pop3,pop3s,https");
     SET(c, CURLOPT_OPENSOCKETFUNCTION, socket_open);
     SET(c, CURLOPT_OPENSOCKETDATA, c);
     SET(c, CURLOPT_CLOSESOCKETFUNCTION, socket_close);
-    SET(c, CURLOPT_USE_SSL, (long)CURLUSESSL_ALL);
+    SET(c, CURLOPT_USE_SSL, (long)(c->protocol == PROBE_SMTP ? CURLUSESSL_TRY : CURLUSESSL_ALL));
     SET(c, CURLOPT_CAINFO, (const char *)NULL);
     SET(c, CURLOPT_CAPATH, (const char *)NULL);
     SET(c, CURLOPT_SSL_VERIFYHOST, 0L); /* certificate_verify checks the name */
@@ -179,13 +225,25 @@ static void options_set(struct probe_check *c)
     SET(c, CURLOPT_SSL_CTX_DATA, c);
     SET(c, CURLOPT_WRITEFUNCTION, data_received);
     SET(c, CURLOPT_WRITEDATA, c);
-    if (c->protocol == PROBE_HTTPS)
-        return;
-    SET(c, CURLOPT_HEADERFUNCTION, reply_received);
+    SET(c, CURLOPT_HEADERFUNCTION, is_http ? field_received : reply_received);
     SET(c, CURLOPT_HEADERDATA, c);
-    SET(c, CURLOPT_USERNAME, PROBE_ADDRESS);
-    SET(c, CURLOPT_PASSWORD, c->client->password.text);
-    SET(c, CURLOPT_LOGIN_OPTIONS, "AUTH=PLAIN");
+    if (is_http) {
+        libcurl_list_add(&c->curl.headers, CLUSTER_TAG_REQUEST_FIELD ": 1");
+        libcurl_list_add(&c->curl.headers, "Depth: 0");
+        SET(c, CURLOPT_HTTPHEADER, c->curl.headers);
+    } else if (c->protocol != PROBE_SMTP) {
+        login_set(c);
+        SET(c, CURLOPT_LOGIN_OPTIONS, "AUTH=PLAIN");
+    }
+}
+
+/* The probe cannot log in at a paired cluster, which would pass a user on to this one. */
+static int other_server_judge(struct probe_check *c)
+{
+    if (c->peer == PROBE_PEER_PAIRED)
+        return 0;
+    return err_set(&c->why, ERR_UNAVAILABLE, "%s port %u leads to another %s", c->target->hosts, c->target->port,
+                   c->peer == PROBE_PEER_FOREIGN ? "cluster" : "server");
 }
 
 static int failure_describe(struct probe_check *c, CURLcode result)
@@ -196,6 +254,8 @@ static int failure_describe(struct probe_check *c, CURLcode result)
                        X509_verify_cert_error_string(c->certificate_error));
     if (c->refusal[0])
         return err_set(&c->why, ERR_UNAVAILABLE, "the server replied: %s", c->refusal);
+    if (c->is_declined)
+        return other_server_judge(c);
     if (result == CURLE_OPERATION_TIMEDOUT || is_aborted(c))
         return err_set(&c->why, ERR_UNAVAILABLE, "no answer within %d s", (int)(c->client->timeout_ms / 1000));
     if (result == CURLE_COULDNT_CONNECT)
@@ -224,14 +284,14 @@ static int request(struct probe_check *c, const char *scheme, const char *path)
 
 /* ---- the protocols. ERR_UNAVAILABLE is the service's failure; any other error is the probe's ---- */
 
-static int submission_check(struct probe_check *c)
+static int message_send(struct probe_check *c, const char *sender, const char *subject)
 {
     struct buf message = {0};
-    buf_printf(&message, "From: <" PROBE_ADDRESS ">\r\nTo: <" PROBE_ADDRESS ">\r\nSubject: %s\r\n\r\n%s\r\n",
-               c->client->subject, c->client->subject);
+    buf_printf(&message, "From: <" PROBE_ADDRESS ">\r\nTo: <" PROBE_ADDRESS ">\r\nSubject: %s\r\n\r\n%s\r\n", subject,
+               c->client->subject);
     c->upload = buf_slice(&message);
     libcurl_list_add(&c->recipients, PROBE_ADDRESS);
-    SET(c, CURLOPT_MAIL_FROM, PROBE_ADDRESS);
+    SET(c, CURLOPT_MAIL_FROM, sender);
     SET(c, CURLOPT_MAIL_RCPT, c->recipients);
     SET(c, CURLOPT_UPLOAD, 1L);
     SET(c, CURLOPT_READFUNCTION, data_wanted);
@@ -241,6 +301,19 @@ static int submission_check(struct probe_check *c)
     return rc;
 }
 
+static int submission_check(struct probe_check *c)
+{
+    return message_send(c, PROBE_ADDRESS, c->client->subject);
+}
+
+/* Its subject differs, so that IMAP cannot take it for the submitted message. */
+static int smtp_check(struct probe_check *c)
+{
+    char sender[sizeof c->client->sender.text + sizeof PROBE_SENDER_DOMAIN];
+    (void)snprintf(sender, sizeof sender, "%s" PROBE_SENDER_DOMAIN, c->client->sender.text);
+    return message_send(c, sender, "inbound");
+}
+
 static int imap_check(struct probe_check *c)
 {
     static const char found[] = "* SEARCH ";
@@ -248,7 +321,7 @@ static int imap_check(struct probe_check *c)
     (void)snprintf(text, sizeof text, "UID SEARCH SUBJECT %s", c->client->subject);
     SET(c, CURLOPT_CUSTOMREQUEST, text);
     int rc = request(c, "imap", "INBOX");
-    if (rc || !c->submitted)
+    if (rc || !c->submitted || c->is_declined)
         return rc;
     const char *uids = strstr(c->download, found);
     if (!uids)
@@ -256,7 +329,7 @@ static int imap_check(struct probe_check *c)
     (void)snprintf(text, sizeof text, "INBOX;UID=%lu;SECTION=TEXT", strtoul(uids + strlen(found), NULL, 10));
     SET(c, CURLOPT_CUSTOMREQUEST, (const char *)NULL);
     rc = request(c, "imap", text);
-    if (rc == 0 && !strstr(c->download, c->client->subject))
+    if (rc == 0 && !c->is_declined && !strstr(c->download, c->client->subject))
         return err_set(&c->why, ERR_UNAVAILABLE, "the fetched message differs from the submitted one");
     return rc;
 }
@@ -268,24 +341,43 @@ static int pop3_check(struct probe_check *c)
     return request(c, "pop3", "");
 }
 
+static int status_refuse(struct probe_check *c, long status)
+{
+    return err_set(&c->why, ERR_UNAVAILABLE, "the server replied with status %ld", status);
+}
+
 /* A listener without self-service has no page there. */
 static int https_check(struct probe_check *c)
 {
     int rc = request(c, "http", "");
     long status = libcurl_info(&c->curl, CURLINFO_RESPONSE_CODE);
     if (rc == 0 && status >= 400 && status != 404)
-        return err_set(&c->why, ERR_UNAVAILABLE, "the server replied with status %ld", status);
-    return rc;
+        return status_refuse(c, status);
+    return rc || is_own_cluster(c) ? rc : other_server_judge(c);
+}
+
+/* The first request has no password, and shows whose server this is. */
+static int dav_check(struct probe_check *c)
+{
+    enum { MULTI_STATUS = 207 };
+    SET(c, CURLOPT_CUSTOMREQUEST, "OPTIONS");
+    int rc = https_check(c);
+    if (rc || !is_own_cluster(c))
+        return rc;
+    login_set(c);
+    SET(c, CURLOPT_CUSTOMREQUEST, "PROPFIND");
+    rc = request(c, "http", "dav/");
+    long status = libcurl_info(&c->curl, CURLINFO_RESPONSE_CODE);
+    return rc || status == MULTI_STATUS || c->peer == PROBE_PEER_PAIRED ? rc : status_refuse(c, status);
 }
 
 /* ---- the thread ---- */
 
 static void *check_run(void *arg)
 {
-    static int (*const checks[PROBE_PROTOCOLS])(struct probe_check * c) = {[PROBE_SUBMISSION] = submission_check,
-                                                                           [PROBE_IMAP] = imap_check,
-                                                                           [PROBE_POP3] = pop3_check,
-                                                                           [PROBE_HTTPS] = https_check};
+    static int (*const checks[PROBE_PROTOCOLS])(struct probe_check * c) = {
+        [PROBE_SUBMISSION] = submission_check, [PROBE_IMAP] = imap_check, [PROBE_POP3] = pop3_check,
+        [PROBE_HTTPS] = https_check,           [PROBE_SMTP] = smtp_check, [PROBE_DAV] = dav_check};
     struct probe_check *c = arg;
     pthread_setname_np(pthread_self(), "probe");
     libcurl_request_begin(&c->curl, "merlion-probe");
@@ -333,7 +425,7 @@ bool probe_check_poll(struct probe_check *c)
     return atomic_load(&c->ended);
 }
 
-int64_t probe_check_end(struct probe_check **check, struct probe_result *result_r)
+struct probe_outcome probe_check_end(struct probe_check **check)
 {
     struct probe_check *c = *check;
     *check = NULL;
@@ -341,15 +433,14 @@ int64_t probe_check_end(struct probe_check **check, struct probe_result *result_
         check_abort(c);
     if (c->has_thread)
         pthread_join(c->thread, NULL);
-    *result_r = (struct probe_result){.state = PROBE_UP};
+    struct probe_outcome o = {.result.state = PROBE_UP, .peer = c->peer, .ms = c->ms};
     if (c->status) {
-        result_r->state = c->status == ERR_UNAVAILABLE ? PROBE_DOWN : PROBE_NOT_MEASURED;
-        text_append(result_r->reason, sizeof result_r->reason, slice_str(c->why.text));
+        o.result.state = c->status == ERR_UNAVAILABLE ? PROBE_DOWN : PROBE_NOT_MEASURED;
+        text_append(o.result.reason, sizeof o.result.reason, slice_str(c->why.text));
     }
-    for (char *p = result_r->reason; *p; p++)
+    for (char *p = o.result.reason; *p; p++)
         if (*p < ' ' || *p > '~')
             *p = '?';
-    int64_t ms = c->ms;
     mem_free(c);
-    return ms;
+    return o;
 }

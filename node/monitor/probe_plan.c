@@ -3,8 +3,10 @@
 #include "io/resolver.h"
 #include "node/config/config.h"
 #include "node/domain/access.h"
+#include "node/pairing/record.h"
 #include "replication/health.h"
 
+#include <ctype.h>
 #include <stdio.h>
 
 #define VIA_LOCAL "local"
@@ -17,6 +19,8 @@ static const struct {
     [PROBE_IMAP] = {LISTENER_IMAP, MAIL_IMAPS, MAIL_IMAP},
     [PROBE_POP3] = {LISTENER_POP3, MAIL_POP3S, MAIL_POP3},
     [PROBE_HTTPS] = {LISTENER_WEB, MAIL_HTTPS, MAIL_HTTPS},
+    [PROBE_SMTP] = {.listener = LISTENER_RELAY},
+    [PROBE_DAV] = {LISTENER_WEB, MAIL_HTTPS, MAIL_HTTPS},
 };
 
 static void hosts_copy(char out[PROBE_HOSTS_SIZE], struct slice hosts)
@@ -101,10 +105,12 @@ static const struct listener_config *listener_find(const struct config *c, enum 
 
 static void local_target(const struct config *c, enum probe_protocol p, struct probe_target *t)
 {
-    const struct listener_config *l = listener_find(c, p, LISTENER_TLS_IMPLICIT);
+    const struct listener_config *l = p == PROBE_SMTP ? NULL : listener_find(c, p, LISTENER_TLS_IMPLICIT);
     t->starttls = !l;
-    if (!l && p != PROBE_HTTPS)
+    if (!l && protocols[p].listener != LISTENER_WEB)
         l = listener_find(c, p, LISTENER_TLS_STARTTLS);
+    if (!l && p == PROBE_SMTP)
+        l = listener_find(c, p, LISTENER_TLS_NONE);
     if (!l)
         return;
     bool wildcard = strcmp(l->address, "::") == 0 || strcmp(l->address, "0.0.0.0") == 0;
@@ -119,6 +125,13 @@ static void remote_target(const struct mail_access *a, struct slice via, enum pr
     hosts_copy(t->hosts, via.n > 0 ? via : slice_str(a->host));
 }
 
+static void smtp_target(const struct config *c, struct slice server, struct slice hosts, struct probe_target *t)
+{
+    local_target(c, PROBE_SMTP, t);
+    t->port = access_smtp_port(server, t->port);
+    hosts_copy(t->hosts, hosts);
+}
+
 /* Returns the obstacle, if any. */
 static const char *targets_read(const struct services *s, const struct config *c, struct store_view *v,
                                 struct probe_plan *plan)
@@ -126,18 +139,36 @@ static const char *targets_read(const struct services *s, const struct config *c
     struct mail_access access;
     struct slice via = slice_trim(setting_value(v, SETTING_PROBE_VIA));
     bool named = access_get(s, v, &access, NULL) == 0, local = slice_eq(via, SLICE_LITERAL(VIA_LOCAL)), any = false;
+    struct slice server = setting_value(v, SETTING_CLIENTS_SERVER);
     plan->public_address = via.n == 0;
+    plan->is_local = local;
+    plan->is_finalized = store_view_format(v) >= STORE_FORMAT_PROBE_INBOUND;
+    hosts_copy(plan->public_name, slice_word(&(struct slice){server.p, server.n}));
+    for (char *p = plan->public_name; *p; p++)
+        *p = (char)tolower((unsigned char)*p);
     if (!named && !local)
         return "the public host name is unknown; set clients.server";
     hosts_copy(plan->name, slice_str(named ? access.host : c->hostname));
-    for (unsigned p = 0; p < PROBE_PROTOCOLS; p++) {
+    for (unsigned p = 0; p < (plan->is_finalized ? PROBE_PROTOCOLS : PROBE_FIRST_PROTOCOLS); p++) {
         if (local)
             local_target(c, p, &plan->targets[p]);
+        else if (p == PROBE_SMTP)
+            smtp_target(c, server, via.n > 0 ? via : slice_str(access.host), &plan->targets[p]);
         else
             remote_target(&access, via, p, &plan->targets[p]);
         any = any || plan->targets[p].port != 0;
     }
     return any ? NULL : "no protocol is offered with TLS; see clients.server";
+}
+
+void probe_plan_clusters_read(const struct services *s, struct store_view *v, struct probe_plan *plan)
+{
+    struct replication_now now;
+    struct pair_record pairs[PAIR_PEERS_MAX];
+    replication_now(s->replication, &now);
+    plan->cluster = now.cluster_id;
+    for (unsigned i = 0, n = pair_records(v, PAIR_PEER_PREFIX, pairs); i < n; i++)
+        plan->paired[i] = pairs[i].peer.cluster;
 }
 
 void probe_plan_read(const struct services *s, const struct config *c, struct store_view *v, struct probe_plan *plan_r)

@@ -4,6 +4,7 @@
 
 #include "node/monitor/probe.h"
 #include "node/settings/settings.h"
+#include "node/pairing/routes.h"
 
 enum { PROBE_INTERVAL_S_MAX = 60, PROBE_HOSTS_SIZE = 256 };
 
@@ -17,12 +18,17 @@ struct probe_plan {
     bool enabled;
     const char *obstacle; /* static text: why nothing can be measured, or NULL. Always set unless `enabled` */
     int64_t interval_ms;
-    bool public_address;
-    char name[PROBE_HOSTS_SIZE]; /* that the certificate must have */
+    bool public_address, is_local;
+    bool is_finalized;                  /* STORE_FORMAT_PROBE_INBOUND is active */
+    char public_name[PROBE_HOSTS_SIZE]; /* of clients.server, in lower case; may be empty */
+    char name[PROBE_HOSTS_SIZE];        /* that the certificate must have */
     struct probe_target targets[PROBE_PROTOCOLS];
+    uint64_t cluster, paired[PAIR_PEERS_MAX]; /* IDs; the rest is 0 */
 };
 
 void probe_plan_read(const struct services *s, const struct config *c, struct store_view *v, struct probe_plan *plan_r);
+/* Adds the IDs, which only a round needs. */
+void probe_plan_clusters_read(const struct services *s, struct store_view *v, struct probe_plan *plan);
 
 setting_validator probe_via_check, probe_except_check;
 

@@ -3,9 +3,11 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "node/cluster/writes.h"
+#include "node/monitor/uptime_alarm.h"
 #include "node/monitor/uptime_events.h"
 #include "node/monitor/uptime_file.h"
 #include "node/monitor/uptime_record.h"
+#include "node/monitor/uptime_requests.h"
 #include "node/monitor/uptime_sample.h"
 #include "node/monitor/uptime_store.h"
 #include "node/runtime/rounds.h"
@@ -23,9 +25,11 @@ enum {
 struct uptime {
     struct services *services;
     const char *data_dir;
+    struct probe *probe;
 
     /* The main thread's. */
     bool is_running;
+    struct uptime_alarm *alarm;
     int64_t clock_offset_ms; /* at the last sample */
     int64_t stepped_s;       /* the time to which trusted time last stepped forward */
     int64_t sample_start_s;  /* of the last sample that had the cluster's time; INT64_MAX: none yet */
@@ -47,6 +51,8 @@ struct uptime {
     pthread_mutex_t lock; /* for the rest */
     struct uptime_file pending;
     bool is_dirty;
+    struct uptime_requests requests;
+    bool counts_requests;
 };
 
 /* ---- the pending records: any thread ---- */
@@ -67,6 +73,15 @@ static void pending_add(struct uptime *u, struct buf *series)
     u->is_dirty = true;
     pthread_mutex_unlock(&u->lock);
     buf_close(series);
+}
+
+/* They reach the disk with the next sample, so that traffic causes no further fsync. */
+static void requests_add(struct uptime *u)
+{
+    int64_t now_s = replication_clock_ms(u->services->replication) / 1000;
+    pthread_mutex_lock(&u->lock);
+    uptime_requests_record(&u->requests, now_s, u->counts_requests ? &u->pending.series : NULL);
+    pthread_mutex_unlock(&u->lock);
 }
 
 static struct buf pending_copy(struct uptime *u)
@@ -195,7 +210,11 @@ static void writer_work(void *arg)
     bool is_probing = setting_equals(v, SETTING_PROBE, "yes");
     bool can_write = now.writable && now.clock_known && store_view_format(v) >= STORE_FORMAT_UPTIME;
     uint64_t situation = situation_of(v, &now);
+    pthread_mutex_lock(&u->lock);
+    u->counts_requests = is_probing && store_view_format(v) >= STORE_FORMAT_PROBE_INBOUND;
+    pthread_mutex_unlock(&u->lock);
     store_view_close(&v);
+    requests_add(u);
     uptime_events_poll(&u->events, u->services, &now, &events);
     if (is_probing)
         pending_add(u, &events);
@@ -203,6 +222,8 @@ static void writer_work(void *arg)
         gap_explain(u, "the probe was off");
     buf_close(&events);
     pending_save(u);
+    if (can_write)
+        probe_replicate(u->probe);
     if (can_write)
         replicate_if_due(u, now.is_leader, situation);
     else
@@ -274,6 +295,7 @@ static void sampled(void *arg, const struct probe_sample *sample)
     pthread_mutex_unlock(&u->lock);
     uptime_sample_add(&s, NULL, &series);
     pending_add(u, &series);
+    uptime_alarm_sample(u->alarm, &s);
     if (!uptime_sample_has(&s, PROBE_DOWN) || u->failure_n == FAILURES_MAX)
         return;
     u->failures[u->failure_n++] = s;
@@ -283,7 +305,10 @@ static void sampled(void *arg, const struct probe_sample *sample)
 
 static void asked(void *arg, struct asked *a)
 {
-    struct buf pending = pending_copy(arg);
+    struct uptime *u = arg;
+    if (u->is_running)
+        requests_add(u);
+    struct buf pending = pending_copy(u);
     asked_answer(&a, buf_slice(&pending));
     buf_close(&pending);
 }
@@ -294,8 +319,10 @@ struct uptime *uptime_new(struct services *s, const char *data_dir, struct probe
                           struct questions *questions)
 {
     struct uptime *u = mem_zalloc(sizeof *u);
-    *u = (struct uptime){.services = s, .data_dir = data_dir, .health = health, .request.done = health_got};
+    *u = (struct uptime){
+        .services = s, .data_dir = data_dir, .probe = probe, .health = health, .request.done = health_got};
     pthread_mutex_init(&u->lock, NULL);
+    u->alarm = uptime_alarm_new(s, questions);
     probe_observe(probe, sampled, u);
     questions_answerer_set(questions, QUESTION_UPTIME, asked, u);
     return u;
@@ -321,12 +348,20 @@ void uptime_start(struct uptime *u)
     u->is_running = true;
 }
 
+void uptime_tick(struct uptime *u, const struct replication_now *now, struct member_problems *problems)
+{
+    uptime_alarm_tick(u->alarm, now, problems);
+}
+
 void uptime_stop(struct uptime *u)
 {
     if (!u || !u->is_running)
         return;
     u->is_running = false;
+    uptime_alarm_stop(u->alarm);
     rounds_stop(&u->rounds);
+    requests_add(u);
+    u->is_dirty = u->is_dirty || u->counts_requests;
     pending_save(u);
 }
 
@@ -334,6 +369,7 @@ void uptime_free(struct uptime **u)
 {
     if (!*u)
         return;
+    uptime_alarm_free(&(*u)->alarm);
     buf_close(&(*u)->pending.series);
     pthread_mutex_destroy(&(*u)->lock);
     mem_free(*u);

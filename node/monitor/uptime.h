@@ -1,4 +1,4 @@
-/* Records the probe's samples for the availability report. Main thread; a thread of its own does the writing.
+/* Records the probe's samples and the request counts for the availability report. Main thread; a thread of its own does the writing.
  *
  *   sample ─► pending records ─► DIR/uptime, within a second
  *                   ├──────────► the replicated state, every few minutes and after any change of members or leader
@@ -17,6 +17,8 @@ struct uptime *uptime_new(struct services *s, const char *data_dir, struct probe
                           struct questions *questions);
 /* Once the node is a member. */
 void uptime_start(struct uptime *u);
+/* A few times a second. Reports an error budget that burns fast. */
+void uptime_tick(struct uptime *u, const struct replication_now *now, struct member_problems *problems);
 /* Before replication stops. NULL is fine. */
 void uptime_stop(struct uptime *u);
 /* After the loop has ended. */

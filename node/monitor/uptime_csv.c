@@ -48,6 +48,18 @@ static void row_write(const char *record, json_t *row, struct buf *out)
     json_decref(row);
 }
 
+/* The columns are fixed, so each number has a row. */
+static void requests_write(const json_t *rows, struct buf *out)
+{
+    for (size_t i = 0; i < 2 * json_array_size(rows); i++) {
+        const char *kind = i % 2 ? "served" : "attempted";
+        json_t *row = json_copy(json_array_get(rows, i / 2));
+        json_object_set_new(row, "kind", json_string(kind));
+        json_object_set_new(row, "text", json_sprintf("%lld", json_integer_value(json_object_get(row, kind))));
+        row_write("requests", row, out);
+    }
+}
+
 void uptime_report_csv(const json_t *report, struct buf *out)
 {
     static const char *const lists[][2] = {
@@ -69,4 +81,5 @@ void uptime_report_csv(const json_t *report, struct buf *out)
             row_write(lists[k][1], json_is_string(row) ? json_pack("{s:O}", "text", row) : json_incref(row), out);
         }
     }
+    requests_write(json_object_get(report, "requests"), out);
 }

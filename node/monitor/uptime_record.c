@@ -4,28 +4,28 @@
 #include "base/mem.h"
 #include "base/utf8.h"
 
-enum { VERSION = 1, RECORD_MAX = 64 * 1024 };
+enum { VERSION_FIRST = 1, VERSION_WIDE = 2, RECORD_MAX = 64 * 1024 };
 
 /* ---- states ---- */
 
 enum { CODE_DOWN_IN_REPEAT = 6 };
 
-static unsigned code_of(uint16_t states, unsigned protocol)
+static unsigned code_of(uint32_t states, unsigned protocol)
 {
     return (states >> (4 * protocol)) & 7;
 }
 
-static unsigned state_of(uint16_t states, unsigned protocol)
+static unsigned state_of(uint32_t states, unsigned protocol)
 {
     unsigned code = code_of(states, protocol);
-    if (!(states & UPTIME_REPEATED))
-        return code;
-    if (code == UPTIME_UP_INTERNAL || code == UPTIME_UP)
-        return UPTIME_UNMEASURED;
-    return code == CODE_DOWN_IN_REPEAT ? UPTIME_DOWN : code;
+    if ((states & UPTIME_REPEATED) && (code == UPTIME_UP_INTERNAL || code == UPTIME_UP))
+        code = UPTIME_UNMEASURED;
+    if ((states & UPTIME_REPEATED) && code == CODE_DOWN_IN_REPEAT)
+        code = UPTIME_DOWN;
+    return code == UPTIME_UNMEASURED && protocol >= UPTIME_FIRST_PROTOCOLS ? UPTIME_NOT_PROBED : code;
 }
 
-uint16_t uptime_states_repeat(uint16_t states)
+uint32_t uptime_states_repeat(uint32_t states)
 {
     unsigned repeated = UPTIME_REPEATED;
     for (unsigned p = 0; p < UPTIME_PROTOCOLS; p++) {
@@ -33,10 +33,10 @@ uint16_t uptime_states_repeat(uint16_t states)
         if (code <= UPTIME_DOWN)
             repeated |= (code >= UPTIME_DOWN_CUT_OFF ? CODE_DOWN_IN_REPEAT : code) << (4 * p);
     }
-    return (uint16_t)repeated;
+    return repeated;
 }
 
-unsigned uptime_protocols_in(uint16_t states, enum uptime_state low, enum uptime_state high)
+unsigned uptime_protocols_in(uint32_t states, enum uptime_state low, enum uptime_state high)
 {
     unsigned protocols = 0;
     for (unsigned p = 0; p < UPTIME_PROTOCOLS; p++)
@@ -54,7 +54,7 @@ static struct slice text_read(struct reader *in)
     return text;
 }
 
-static bool runs_read(struct reader *in, struct uptime_record *r)
+static bool runs_read(struct reader *in, bool is_wide, struct uptime_record *r)
 {
     struct slice causes[UPTIME_CAUSES_MAX + 1] = {{0}};
     unsigned cause_n = read_u8(in);
@@ -66,7 +66,7 @@ static bool runs_read(struct reader *in, struct uptime_record *r)
     r->run_n = read_u16(in);
     for (unsigned i = 0; i < r->run_n; i++) {
         uint16_t end = read_u16(in);
-        uint16_t states = read_u16(in);
+        uint32_t states = is_wide ? read_u32(in) : read_u16(in);
         uint8_t cause = read_u8(in);
         if (end <= reached || end > UPTIME_HOUR_S || cause > cause_n ||
             uptime_protocols_in(states, UPTIME_UNMEASURED, UPTIME_UP) != (1U << UPTIME_PROTOCOLS) - 1)
@@ -92,14 +92,37 @@ static bool events_read(struct reader *in, struct uptime_record *r)
     return true;
 }
 
+static int tally_compare(const struct uptime_tally *a, const struct uptime_tally *b)
+{
+    return a->source != b->source ? (a->source > b->source) - (a->source < b->source) : a->protocol - b->protocol;
+}
+
+static bool tallies_read(struct reader *in, struct uptime_record *r)
+{
+    r->tally_n = read_u8(in);
+    for (struct uptime_tally *t = r->tallies; t < r->tallies + r->tally_n; t++) {
+        t->source = read_u32(in);
+        t->protocol = read_u8(in);
+        t->served = read_u32(in);
+        t->failed = read_u32(in);
+        if (t > r->tallies && tally_compare(t - 1, t) >= 0)
+            return false;
+    }
+    return true;
+}
+
 void uptime_record_read(struct slice bytes, struct uptime_record *record_r)
 {
     struct reader in = {.in = bytes};
-    if (bytes.p && read_u8(&in) == VERSION && runs_read(&in, record_r) && events_read(&in, record_r) && !in.failed)
+    unsigned version = bytes.p ? read_u8(&in) : 0;
+    bool is_wide = version == VERSION_WIDE;
+    record_r->tally_n = 0;
+    if ((version == VERSION_FIRST || is_wide) && runs_read(&in, is_wide, record_r) && events_read(&in, record_r) &&
+        (!is_wide || tallies_read(&in, record_r)) && !in.failed)
         return;
     record_r->runs[0] = (struct uptime_run){.end = UPTIME_HOUR_S};
     record_r->run_n = 1;
-    record_r->event_n = 0;
+    record_r->event_n = record_r->tally_n = 0;
 }
 
 bool uptime_record_has_measurement(struct slice bytes)
@@ -108,19 +131,23 @@ bool uptime_record_has_measurement(struct slice bytes)
     bool found = false;
     uptime_record_read(bytes, r);
     for (unsigned i = 0; i < r->run_n; i++)
-        found = found || r->runs[i].states;
+        found = found || (r->runs[i].states && r->runs[i].states != UPTIME_NOTHING_PASSED);
     mem_free(r);
     return found;
 }
 
 /* ---- writing ---- */
 
+enum { RUN_SIZE = 7 };
+
 /* All zero: an empty one. */
 struct writer {
     struct slice causes[UPTIME_CAUSES_MAX];
-    struct buf runs, events;
-    uint16_t run_n, end, states; /* of the last run, as is `cause` */
-    uint8_t cause, cause_n, event_n, kind_n[UPTIME_EVENT_KINDS];
+    struct buf runs, events, tallies; /* the runs as in version 2 */
+    uint32_t states;                  /* of the last run, as are `end` and `cause` */
+    uint16_t run_n, end;
+    bool is_wide;
+    uint8_t cause, cause_n, event_n, tally_n, kind_n[UPTIME_EVENT_KINDS];
 };
 
 static void text_write(struct slice text, struct buf *out)
@@ -146,7 +173,6 @@ static uint8_t cause_number(struct writer *w, const struct uptime_run *run)
 
 static void run_write(struct writer *w, struct uptime_run run)
 {
-    enum { RUN_SIZE = 5 };
     if (run.end == w->end)
         return;
     uint8_t cause = cause_number(w, &run);
@@ -158,7 +184,8 @@ static void run_write(struct writer *w, struct uptime_run run)
     w->states = run.states;
     w->cause = cause;
     buf_put_u16(&w->runs, run.end);
-    buf_put_u16(&w->runs, run.states);
+    w->is_wide = w->is_wide || run.states > UINT16_MAX;
+    buf_put_u32(&w->runs, run.states);
     buf_put_u8(&w->runs, cause);
 }
 
@@ -173,17 +200,45 @@ static void event_write(struct writer *w, const struct uptime_event *e)
     text_write(e->text, &w->events);
 }
 
+static void tally_write(struct writer *w, const struct uptime_tally *t)
+{
+    if (w->tally_n == UPTIME_TALLIES_MAX)
+        return;
+    w->tally_n++;
+    w->is_wide = true;
+    buf_put_u32(&w->tallies, t->source);
+    buf_put_u8(&w->tallies, t->protocol);
+    buf_put_u32(&w->tallies, t->served);
+    buf_put_u32(&w->tallies, t->failed);
+}
+
+static void runs_narrow(struct slice runs, struct buf *out)
+{
+    for (struct reader in = {.in = runs}; in.in.n > 0;) {
+        buf_put_u16(out, read_u16(&in));
+        buf_put_u16(out, (uint16_t)read_u32(&in));
+        buf_put_u8(out, read_u8(&in));
+    }
+}
+
 static void writer_finish(struct writer *w, struct buf *out)
 {
     run_write(w, (struct uptime_run){.end = UPTIME_HOUR_S});
-    buf_put_u8(out, VERSION);
+    buf_put_u8(out, w->is_wide ? VERSION_WIDE : VERSION_FIRST);
     buf_put_u8(out, w->cause_n);
     for (unsigned i = 0; i < w->cause_n; i++)
         text_write(w->causes[i], out);
     buf_put_u16(out, w->run_n);
-    buf_append_slice(out, buf_slice(&w->runs));
+    if (w->is_wide)
+        buf_append_slice(out, buf_slice(&w->runs));
+    else
+        runs_narrow(buf_slice(&w->runs), out);
     buf_put_u8(out, w->event_n);
     buf_append_slice(out, buf_slice(&w->events));
+    if (w->is_wide)
+        buf_put_u8(out, w->tally_n);
+    buf_append_slice(out, buf_slice(&w->tallies));
+    buf_close(&w->tallies);
     buf_close(&w->runs);
     buf_close(&w->events);
 }
@@ -199,7 +254,7 @@ static struct uptime_run run_merge(const struct uptime_run *a, const struct upti
     for (unsigned p = 0; p < UPTIME_PROTOCOLS; p++) {
         unsigned x = code_of(a->states, p);
         unsigned y = code_of(b->states, p);
-        run.states |= (uint16_t)((x > y ? x : y) << (4 * p));
+        run.states |= (x > y ? x : y) << (4 * p);
         order += (int)x - (int)y;
     }
     if (order == 0 || (run.states & UPTIME_REPEATED))
@@ -213,6 +268,21 @@ static int event_compare(const struct uptime_event *a, const struct uptime_event
     if (a->second != b->second)
         return a->second - b->second;
     return a->kind != b->kind ? a->kind - b->kind : slice_cmp(a->text, b->text);
+}
+
+static void tallies_merge(const struct uptime_record *a, const struct uptime_record *b, struct writer *w)
+{
+    for (unsigned i = 0, k = 0; i < a->tally_n || k < b->tally_n;) {
+        int order = i == a->tally_n ? 1 : k == b->tally_n ? -1 : tally_compare(&a->tallies[i], &b->tallies[k]);
+        struct uptime_tally t = order <= 0 ? a->tallies[i] : b->tallies[k];
+        if (order == 0 && b->tallies[k].served > t.served)
+            t.served = b->tallies[k].served;
+        if (order == 0 && b->tallies[k].failed > t.failed)
+            t.failed = b->tallies[k].failed;
+        tally_write(w, &t);
+        i += order <= 0;
+        k += order >= 0;
+    }
 }
 
 static void records_merge(const struct uptime_record *a, const struct uptime_record *b, struct writer *w)
@@ -237,6 +307,7 @@ void uptime_record_merge(struct slice a, struct slice b, struct buf *out)
     uptime_record_read(a, &pair[0]);
     uptime_record_read(b, &pair[1]);
     records_merge(&pair[0], &pair[1], &w);
+    tallies_merge(&pair[0], &pair[1], &w);
     writer_finish(&w, out);
     mem_free(pair);
 }
@@ -311,7 +382,7 @@ static struct slice text_prepare(const char *text, struct buf *space)
     return s;
 }
 
-void uptime_series_add_run(struct buf *series, int64_t start_s, int64_t end_s, uint16_t states, const char *cause)
+void uptime_series_add_run(struct buf *series, int64_t start_s, int64_t end_s, uint32_t states, const char *cause)
 {
     struct buf space = {0};
     struct slice text = text_prepare(cause, &space);
@@ -325,6 +396,13 @@ void uptime_series_add_run(struct buf *series, int64_t start_s, int64_t end_s, u
         start_s = hour_s + end;
     }
     buf_close(&space);
+}
+
+void uptime_series_add_tally(struct buf *series, int64_t time_s, const struct uptime_tally *tally)
+{
+    struct writer w = {0};
+    tally_write(&w, tally);
+    series_add(series, time_s, &w);
 }
 
 void uptime_series_add_event(struct buf *series, int64_t time_s, enum uptime_event_kind kind, const char *text)

@@ -6,7 +6,7 @@
 
 #include <stdlib.h>
 
-enum { DAY_S = 24 * 3600 };
+enum { DAY_S = 24 * 3600, LATER_PROTOCOLS = (1 << UPTIME_PROTOCOLS) - (1 << UPTIME_FIRST_PROTOCOLS) };
 
 struct totals {
     int64_t up_s, down_s, unmeasured_s;
@@ -27,6 +27,8 @@ struct report {
     int64_t reached_s, day_start_s, day_end_s, internal_s;
     struct totals all, day, protocols[UPTIME_PROTOCOLS];
     unsigned left_out, measured; /* protocols, at any time in the period */
+    unsigned probed_later;       /* of LATER_PROTOCOLS, at the last measurement: a gap counts for these */
+    int64_t unproven_s;          /* while no check had ever passed */
     struct incident incidents[2 * UPTIME_LIST_MAX];
     size_t incident_n;
     json_int_t incident_count, event_count;
@@ -60,8 +62,7 @@ bool uptime_target_read(struct slice text, int64_t *target_r)
     return *target_r > 0 && *target_r <= UPTIME_WHOLE;
 }
 
-/* Text, so that no client rounds it. */
-static json_t *percent_json(int64_t share)
+json_t *uptime_percent_json(int64_t share)
 {
     return json_sprintf("%d.%03d", (int)(share / 1000), (int)(share % 1000));
 }
@@ -88,9 +89,9 @@ static int64_t totals_sum(const struct totals *t)
 static void totals_set(const struct report *r, json_t *object, const struct totals *t)
 {
     int64_t share = t->up_s * UPTIME_WHOLE / later(totals_sum(t), 1); /* rounded down */
-    json_object_update_new(object, json_pack("{s:o, s:b, s:I, s:I, s:I}", "availability", percent_json(share), "met",
-                                             share >= r->query->target, "up_ms", (json_int_t)t->up_s * 1000, "down_ms",
-                                             (json_int_t)t->down_s * 1000, "unmeasured_ms",
+    json_object_update_new(object, json_pack("{s:o, s:b, s:I, s:I, s:I}", "availability", uptime_percent_json(share),
+                                             "met", share >= r->query->target, "up_ms", (json_int_t)t->up_s * 1000,
+                                             "down_ms", (json_int_t)t->down_s * 1000, "unmeasured_ms",
                                              (json_int_t)t->unmeasured_s * 1000));
 }
 
@@ -139,7 +140,7 @@ static void incident_extend(struct report *r, int64_t end_s, bool is_outage, uns
 
 static bool is_reported(const struct report *r, unsigned protocol)
 {
-    return (r->measured | ~r->left_out) & (1U << protocol);
+    return (r->measured | ~(r->left_out | LATER_PROTOCOLS)) & (1U << protocol);
 }
 
 static json_t *incident_json(const struct report *r, const struct incident *i)
@@ -182,10 +183,12 @@ static void day_begin(struct report *r)
 
 static void day_finish(struct report *r)
 {
-    json_t *row = json_object();
-    time_set(r, row, "start", r->day_start_s);
-    totals_set(r, row, &r->day);
-    json_array_append_new(r->days, row);
+    if (totals_sum(&r->day) > 0) {
+        json_t *row = json_object();
+        time_set(r, row, "start", r->day_start_s);
+        totals_set(r, row, &r->day);
+        json_array_append_new(r->days, row);
+    }
     day_begin(r);
 }
 
@@ -194,12 +197,16 @@ static void totals_add(struct totals *t, bool is_down, bool is_unmeasured, int64
     *(is_down ? &t->down_s : is_unmeasured ? &t->unmeasured_s : &t->up_s) += seconds;
 }
 
-static void span_count(struct report *r, int64_t end_s, uint16_t states, struct slice cause)
+static void span_count(struct report *r, int64_t end_s, uint32_t states, struct slice cause)
 {
     int64_t seconds = end_s - r->reached_s;
     unsigned down = uptime_protocols_in(states, UPTIME_DOWN_CUT_OFF, UPTIME_DOWN);
     unsigned unmeasured = uptime_protocols_in(states, UPTIME_UNMEASURED, UPTIME_UNMEASURED);
     unsigned left_out = uptime_protocols_in(states, UPTIME_NOT_PROBED, UPTIME_NOT_PROBED);
+    if (states == 0) {
+        unmeasured |= r->probed_later;
+        left_out &= ~r->probed_later;
+    }
     for (unsigned p = 0; p < UPTIME_PROTOCOLS; p++)
         if (!(left_out & (1U << p)))
             totals_add(&r->protocols[p], down & (1U << p), unmeasured & (1U << p), seconds);
@@ -211,18 +218,24 @@ static void span_count(struct report *r, int64_t end_s, uint16_t states, struct 
         r->internal_s += seconds;
     if (down || unmeasured)
         incident_extend(r, end_s, down, down ? down : unmeasured, cause);
-    r->reached_s = end_s;
 }
 
 /* Counts the time from reached_s on, so that every second is counted exactly once. */
-static void advance(struct report *r, int64_t end_s, uint16_t states, struct slice cause)
+static void advance(struct report *r, int64_t end_s, uint32_t states, struct slice cause)
 {
     if ((states & UPTIME_REPEATED) && !uptime_protocols_in(states, UPTIME_DOWN_CUT_OFF, UPTIME_DOWN))
         cause = SLICE_LITERAL("the clocks were set back");
-    if (!uptime_protocols_in(states, UPTIME_DOWN_CUT_OFF, UPTIME_UP))
+    if (uptime_protocols_in(states, UPTIME_DOWN_CUT_OFF, UPTIME_UP) || states == UPTIME_NOTHING_PASSED)
+        r->probed_later = uptime_protocols_in(states, UPTIME_DOWN_CUT_OFF, UPTIME_UP) & LATER_PROTOCOLS;
+    else
         states = 0;
     while (r->reached_s < earlier(end_s, r->to_s)) {
-        span_count(r, earlier(end_s, r->day_end_s), states, cause);
+        int64_t until_s = earlier(end_s, r->day_end_s);
+        if (states == UPTIME_NOTHING_PASSED)
+            r->unproven_s += until_s - r->reached_s;
+        else
+            span_count(r, until_s, states, cause);
+        r->reached_s = until_s;
         if (r->reached_s == r->day_end_s)
             day_finish(r);
     }
@@ -272,10 +285,10 @@ static void bounds_find(struct report *r, struct slice series)
     for (int64_t hour_s; record_next(r, &series, &hour_s);) {
         int64_t start_s = hour_s;
         for (unsigned i = 0; i < r->record.run_n && start_s < q->now_s; i++) {
-            if (r->record.runs[i].states) {
+            if (r->record.runs[i].states && r->record.runs[i].states != UPTIME_NOTHING_PASSED)
                 first_s = earlier(first_s, start_s);
+            if (r->record.runs[i].states)
                 last_s = hour_s + r->record.runs[i].end;
-            }
             start_s = hour_s + r->record.runs[i].end;
         }
     }
@@ -301,7 +314,7 @@ static json_t *protocol_json(const struct report *r, const char *name, const str
 
 static json_t *protocols_json(const struct report *r)
 {
-    if (r->from_s >= r->to_s)
+    if (totals_sum(&r->all) == 0)
         return json_array();
     json_t *rows = json_pack("[o]", protocol_json(r, "all", &r->all));
     for (unsigned p = 0; p < UPTIME_PROTOCOLS; p++)
@@ -319,6 +332,11 @@ static json_t *notes_json(const struct report *r)
         json_array_append_new(
             notes,
             json_string("The records begin after the start of the period. The time before them is not covered."));
+    if (r->unproven_s)
+        json_array_append_new(notes,
+                              json_sprintf("For %lld min, the probe had never passed at the address in use. That "
+                                           "time is not covered.",
+                                           (long long)(r->unproven_s + 59) / 60));
     if (r->internal_s)
         json_array_append_new(notes, json_sprintf("For %lld min, the service was not measured through its public "
                                                   "address. A failure of that address would have been missed.",
@@ -341,7 +359,7 @@ static json_t *notes_json(const struct report *r)
 json_t *uptime_report(struct slice series, const struct uptime_query *q)
 {
     struct report *r = mem_zalloc(sizeof *r);
-    json_t *data = json_pack("{s:o}", "target", percent_json(q->target));
+    json_t *data = json_pack("{s:o}", "target", uptime_percent_json(q->target));
     r->query = q;
     r->days = json_array();
     r->events = json_array();

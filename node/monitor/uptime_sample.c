@@ -20,8 +20,7 @@ static enum uptime_state state_of(const struct probe_sample *s, const struct pro
         return s->public_address ? UPTIME_UP : UPTIME_UP_INTERNAL;
     if (r->state == PROBE_DOWN)
         return s->cut_off ? UPTIME_DOWN_CUT_OFF : UPTIME_DOWN;
-    bool has_result = uptime_sample_has(s, PROBE_UP) || uptime_sample_has(s, PROBE_DOWN);
-    return has_result && !r->reason[0] ? UPTIME_NOT_PROBED : UPTIME_UNMEASURED;
+    return r->reason[0] ? UPTIME_UNMEASURED : UPTIME_NOT_PROBED;
 }
 
 /* A warning, such as of an old backup, explains no outage; and the probe's own problem only repeats its reason. */
@@ -55,7 +54,7 @@ static void cause_write(const struct probe_sample *s, const json_t *health, stru
 void uptime_sample_add(const struct probe_sample *s, const json_t *health, struct buf *series)
 {
     struct buf cause = {0};
-    uint16_t states = 0;
+    uint32_t states = 0;
     for (unsigned p = 0; p < PROBE_PROTOCOLS; p++)
         states |= uptime_states_make(state_of(s, &s->results[p]), p);
     if (s->is_repeat)

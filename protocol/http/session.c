@@ -3,6 +3,9 @@
 #include "base/err.h"
 #include "base/mem.h"
 
+#include "protocol/cluster_tag.h"
+#include "protocol/request_outcome.h"
+
 #include <stdio.h>
 
 enum {
@@ -81,7 +84,11 @@ static void head_write(struct http_session *s, const struct http_response *r, co
     ENSURE(s->state == STATE_HEAD || s->state == STATE_BODY || s->state == STATE_WAITING);
     if (s->state != STATE_WAITING || !request_of(s)->keep_alive) /* the rest of the request would follow */
         s->is_last = true;
+    if (r->status < 400 || (r->status >= 500 && r->status != 501 && r->status != 507)) /* 507: a quota */
+        request_report_of_user(&s->base, r->status < 400 ? REQUEST_SERVED : REQUEST_FAILED);
     http_response_format(&s->base.out, r);
+    if (http_field_find(request_of(s)->fields, CLUSTER_TAG_REQUEST_FIELD).n > 0)
+        cluster_tag_field_write(&s->base);
     buf_printf(&s->base.out, "%sConnection: %s\r\n\r\n", framing, s->is_last ? "close" : "keep-alive");
 }
 

@@ -1,6 +1,7 @@
 /* How a command ends. */
 #include "protocol/imap/push.h"
 #include "protocol/imap/store.h"
+#include "protocol/request_outcome.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -42,8 +43,19 @@ static bool is_over_limit(const char *text)
     return false;
 }
 
+/* The server is busy for a user who exceeds their share. */
+static void outcome_report(struct imap *im, const char *text)
+{
+    static const char failure[] = "NO [UNAVAILABLE]";
+    if (text[0] == 'O' && im->state != IMAP_LOGOUT)
+        request_report_of_user(&im->s, REQUEST_SERVED);
+    else if (strncmp(text, failure, sizeof failure - 1) == 0 && strcmp(text, imap_error_text(ERR_BUSY)) != 0)
+        request_report_of_user(&im->s, REQUEST_FAILED);
+}
+
 static void tagged(struct imap *im, const char *text, struct buf *out)
 {
+    outcome_report(im, text);
     if (is_over_limit(text))
         session_count(&im->s, SESSION_OVER_LIMIT);
     buf_append_str(out, im->tag);
@@ -167,6 +179,7 @@ void imap_finish(struct imap *im, const char *format, ...)
  * (RFC 9051 7.1.5), and the client finds out in its next session. */
 static void finish_unknown(struct imap *im)
 {
+    request_report_of_user(&im->s, REQUEST_FAILED);
     imap_bye(im, "Lost connection to the cluster, reconnect and check whether the last command took effect");
     imap_finish(im, "NO"); /* not sent after BYE */
 }

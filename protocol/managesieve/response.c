@@ -2,6 +2,7 @@
 #include "protocol/managesieve/internal.h"
 
 #include "base/utf8.h"
+#include "protocol/request_outcome.h"
 #include "protocol/sieve/sieve.h"
 
 static bool contains(struct slice text, uint8_t c)
@@ -42,12 +43,15 @@ void managesieve_response_write(struct buf *out, const char *status, const char 
 void managesieve_ok(struct managesieve *m, const char *text)
 {
     managesieve_response_write(&m->session.out, "OK", NULL, slice_str(text));
+    request_report_of_user(&m->session, REQUEST_SERVED);
     managesieve_command_end(m);
 }
 
 void managesieve_no(struct managesieve *m, const char *code, const char *text)
 {
     managesieve_response_write(&m->session.out, "NO", code, slice_str(text));
+    if (code && strcmp(code, "TRYLATER") == 0)
+        request_report_of_user(&m->session, REQUEST_FAILED);
     managesieve_command_end(m);
 }
 

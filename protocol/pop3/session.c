@@ -1,6 +1,7 @@
 #include "protocol/pop3/internal.h"
 
 #include "base/log.h"
+#include "protocol/request_outcome.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -36,11 +37,14 @@ void pop3_ok(struct pop3 *p, const char *format, ...)
     vsnprintf(text, sizeof(text), format, args);
     va_end(args);
     buf_printf(&p->session.out, "+OK %s\r\n", text);
+    request_report_of_user(&p->session, REQUEST_SERVED);
 }
 
 void pop3_err(struct pop3 *p, const char *code, const char *text)
 {
     buf_printf(&p->session.out, "-ERR %s%s\r\n", code, text);
+    if (strcmp(code, "[SYS/TEMP] ") == 0)
+        request_report_of_user(&p->session, REQUEST_FAILED);
 }
 
 static void close_with(struct pop3 *p, const char *code, const char *text)

@@ -3,6 +3,7 @@
 
 #include "base/log.h"
 #include "base/probe_account.h"
+#include "protocol/request_outcome.h"
 #include "protocol/smtp/submit.h"
 
 #include <stdarg.h>
@@ -348,6 +349,7 @@ static void deliver_done(struct backend_op *op)
     if (op->status == 0) {
         failures_log(m);
         session_count(&m->session, SESSION_TAKEN);
+        request_report(&m->session, REQUEST_SERVED);
     }
     message_log(m, op->status);
     if (op->status ==

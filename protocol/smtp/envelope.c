@@ -2,6 +2,7 @@
 #include "protocol/smtp/internal.h"
 
 #include "base/log.h"
+#include "base/probe_account.h"
 #include "protocol/mime/idn.h"
 #include "protocol/smtp/link.h"
 #include "protocol/smtp/old_server.h"
@@ -123,6 +124,18 @@ static void sender_rechecked(struct backend_op *op)
     m->session.host->wake(m->session.host);
 }
 
+/* The SMTP port has no login, so the built-in probe has a secret sender. From then on, the session can send only to the probe. */
+static void probe_recognize(struct smtp *m, struct slice sender)
+{
+    struct backend *b = m->session.backend;
+    struct slice domain = slice_from(SLICE_LITERAL(PROBE_ADDRESS), strcspn(PROBE_ADDRESS, "@"));
+
+    if (m->kind == SMTP_RELAY && !m->link.cluster && slice_eq(slice_from(sender, slice_find(sender, '@')), domain) &&
+        !slice_eq(sender, SLICE_LITERAL(PROBE_ADDRESS)) && b->delivery->sender_owned &&
+        b->delivery->sender_owned(b, PROBE_ACCOUNT, sender))
+        m->session.client.account = PROBE_ACCOUNT;
+}
+
 /* The transaction as MAIL wants it, not open yet. Replies and returns false when it may not be. */
 static bool mail_take(struct smtp *m, struct slice arg)
 {
@@ -132,7 +145,8 @@ static bool mail_take(struct smtp *m, struct slice arg)
         return false;
     m->tx.params.utf8 |= idn_needs_utf8(slice_make(path.address, path.n)); /* such an address implies SMTPUTF8 */
     m->tx.sender = arena_str(&m->tx.arena, slice_make(path.address, path.n));
-    if (!smtp_relay_begin(m))
+    probe_recognize(m, slice_str(m->tx.sender));
+    if (m->session.client.account != PROBE_ACCOUNT && !smtp_relay_begin(m))
         return false;
     if (!smtp_submits(m)) /* as with NOTIFY */
         m->tx.params.ret_full = m->tx.params.ret_headers = false;

@@ -3,6 +3,7 @@
  * SMTP has one reply for all recipients, and a bounce could go to a forged address. */
 #include "protocol/smtp/recipient.h"
 
+#include "base/probe_account.h"
 #include "protocol/backend_mailbox.h"
 #include "protocol/mime/address.h"
 #include "protocol/mime/text.h"
@@ -29,6 +30,8 @@ const struct sender_identity *smtp_sender_identity(struct smtp *m)
 {
     struct sender_identity *s = &m->tx.identity;
     s->account = m->authenticated ? m->account : 0;
+    if (m->session.client.account == PROBE_ACCOUNT) /* on the SMTP port, it has not logged in */
+        s->account = PROBE_ACCOUNT;
     s->relayed = smtp_is_relayed(m);
     s->client = m->session.peer.address;
     s->envelope = m->tx.sender;

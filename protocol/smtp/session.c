@@ -1,6 +1,8 @@
 #include "protocol/smtp/internal.h"
 
 #include "base/log.h"
+#include "base/probe_account.h"
+#include "protocol/request_outcome.h"
 #include "protocol/smtp/link.h"
 
 #include <stdarg.h>
@@ -46,6 +48,19 @@ static enum session_event refusal_of(const char *enhanced)
     return SESSION_BUSY;
 }
 
+/* Storage, the quorum, a filter or the old server has failed. Other temporary errors are limits and policy. */
+static bool is_own_failure(const char *enhanced, const char *text)
+{
+    if (!enhanced || enhanced[0] != '4')
+        return false;
+    if (strcmp(enhanced, "4.7.1") == 0)
+        return slice_istarts(slice_str(text), SLICE_LITERAL("Spam filter unavailable")) ||
+               slice_istarts(slice_str(text), SLICE_LITERAL("Mail filter unavailable"));
+    if (strcmp(enhanced, "4.3.0") == 0)
+        return !strstr(text, "domain is suspended");
+    return strcmp(enhanced, "4.3.1") == 0 || strcmp(enhanced, "4.4.0") == 0 || strcmp(enhanced, "4.4.1") == 0;
+}
+
 void smtp_reply(struct smtp *m, int code, const char *enhanced, const char *format, ...)
 {
     char text[512 + SMTP_ADDRESS_MAX];
@@ -57,6 +72,8 @@ void smtp_reply(struct smtp *m, int code, const char *enhanced, const char *form
     buf_printf(&m->session.out, "%d %s%s%s\r\n", code, enhanced ? enhanced : "", enhanced ? " " : "", text);
     if (code >= 400)
         session_count(&m->session, refusal_of(enhanced));
+    if (is_own_failure(enhanced, text))
+        request_report(&m->session, REQUEST_FAILED);
 }
 
 void smtp_close_with(struct smtp *m, const char *enhanced, const char *text)
@@ -69,6 +86,8 @@ bool smtp_traffic(struct smtp *m, enum traffic what)
 {
     struct backend *b = m->session.backend;
 
+    if (m->session.client.account == PROBE_ACCOUNT)
+        return true;
     if (smtp_is_relayed(m))
         return what != TRAFFIC_RECIPIENT || b->delivery->relay_recipient(b, m->session.peer.address);
     if (!smtp_is_from_outside(m) || !b->delivery->traffic || b->delivery->traffic(b, m->session.peer.address, what))

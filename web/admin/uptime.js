@@ -12,7 +12,8 @@ import { dayOf, exactDuration, uptimeChart } from "./uptime_chart.js";
 
 const MONTHS = 14; // the records last 13 months
 /** @type {Record<string, string>} */
-const NAMES = { ...PROTOCOLS, https: "HTTPS", all: "All protocols", failover: "Failover", transfer: "Transfer", upgrade: "Upgrade", drill: "Drill" };
+const NAMES = { ...PROTOCOLS, https: "HTTPS", smtp: "Inbound SMTP", dav: "CalDAV and CardDAV", lmtp: "LMTP", sieve: "ManageSieve",
+  all: "All protocols", failover: "Failover", transfer: "Transfer", upgrade: "Upgrade", drill: "Drill" };
 
 const moment = (/** @type {string} */ time) => `${dayOf(time, { dateStyle: "medium" })}, ${time.slice(11, 19)}`;
 const monthName = (/** @type {string} */ time) => dayOf(time, { month: "long", year: "numeric" });
@@ -60,6 +61,13 @@ function details(report) {
       { title: "Error budget left", kind: "number", cell: budgetLeft },
       { title: "Target", kind: "number", cell: row => row.met ? badge("Met", "good") : badge("Missed", "danger") },
     ], report.protocols.slice(1))),
+    card({ title: "Requests of clients" }, table("Requests of clients", [
+      { title: "Protocol", cell: row => NAMES[row.protocol] },
+      { title: "Served", kind: "number", cell: row => `${row.availability}%` },
+      { title: "Attempted", kind: "number", cell: row => number(row.attempted) },
+      { title: "Failed", kind: "number", cell: row => number(row.failed) },
+      { title: "Target", kind: "number", cell: row => row.met ? badge("Met", "good") : badge("Missed", "danger") },
+    ], report.requests, empty("None counted in this period"))),
     card({ title: "Incidents" }, table("Incidents", [
       { title: "Start", kind: "nowrap", cell: row => moment(row.start) },
       { title: "Length", kind: "nowrap", cell: row => twoLines(exactDuration(row.duration_ms), row.ongoing && "Ongoing") },
@@ -74,7 +82,8 @@ function details(report) {
     ], report.events, empty("None in this period"))),
     h("p", { class: "help" }, "Each node regularly uses the service as a mail client does. The service is available while every listed protocol works ",
       "for at least one node. Time without a measurement and planned maintenance count as lost, and percentages are rounded down. ",
-      "The error budget is the time that the target allows to be lost in the whole period."),
+      "The error budget is the time that the target allows to be lost in the whole period. Requests are counted by the hour, ",
+      "without clients' own errors, such as wrong passwords."),
   ];
 }
 

@@ -8,6 +8,7 @@
 #include "node/cluster/notices.h"
 #include "node/cluster/problems.h"
 #include "node/monitor/alerts.h"
+#include "node/monitor/probe.h"
 #include "node/readiness/readiness.h"
 #include "node/cluster/srs_setting.h"
 #include "node/cluster/upgrade.h"
@@ -259,6 +260,7 @@ static void status_got(struct task *t)
     json_object_set_new(data, "zones", zones_json(c->host->services->replication));
     if (strcmp(c->request.verb->name, "status") == 0) {
         json_t *notices = alerts_notices(c->host->alerts);
+        json_array_append_new(notices, probe_notice(c->host->probe));
         readiness_notices(c->host->readiness, notices);
         notices_add(s, c->host->services->store, notices, data);
     }

@@ -146,9 +146,11 @@ static int number_check(struct store_view *v, const char *name, struct slice val
 static int server_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
 {
     struct mail_access a;
-    (void)v;
     (void)name;
-    return access_parse(value, &a, e);
+    int rc = access_parse(value, &a, e);
+    if (rc == 0 && access_smtp_port(value, 0))
+        return setting_format_check(v, "smtp:PORT in clients.server", STORE_FORMAT_PROBE_INBOUND, e);
+    return rc;
 }
 
 static int warning_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)

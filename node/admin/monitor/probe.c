@@ -9,21 +9,32 @@ static json_t *report_json(const struct probe_report *r)
 {
     static const char *const states[] = {
         [PROBE_NOT_MEASURED] = "not-measured", [PROBE_DOWN] = "down", [PROBE_UP] = "up"};
-    json_t *rows = json_array();
+    json_t *checks = json_array(), *first = json_array();
     bool probed = false;
     for (unsigned i = 0; i < PROBE_PROTOCOLS; i++) {
         const struct probe_result *result = &r->sample.results[i];
         probed = probed || r->details[i].server[0];
-        json_array_append_new(rows,
-                              json_pack("{s:s, s:s, s:o, s:I, s:s}", "protocol", probe_protocol_name(i), "state",
-                                        states[result->state], "server", admin_text(slice_str(r->details[i].server)),
-                                        "duration_ms", (json_int_t)r->details[i].ms, "reason", result->reason));
+        json_t *row =
+            json_pack("{s:s, s:s, s:o, s:I, s:s, s:b}", "protocol", probe_protocol_name(i), "state",
+                      states[result->state], "server", admin_text(slice_str(r->details[i].server)), "duration_ms",
+                      (json_int_t)r->details[i].ms, "reason", result->reason, "has_passed", r->details[i].has_passed);
+        if (i < PROBE_FIRST_PROTOCOLS)
+            json_array_append(first, row);
+        json_array_append_new(checks, row);
     }
-    json_t *data = json_pack("{s:b, s:b, s:o}", "success", probe_sample_is_good(&r->sample), "public_address",
-                             r->sample.public_address, "protocols", rows);
+    json_t *data = json_pack("{s:b, s:b, s:o, s:o}", "success", probe_report_is_good(r), "public_address",
+                             r->sample.public_address, "protocols", first, "checks", checks);
     if (probed && !r->sample.public_address)
         admin_note(data,
                    json_string("The probe bypasses the public address (probe.via), and does not notice its failure."));
+    for (unsigned i = 0; i < PROBE_PROTOCOLS; i++) {
+        if (r->details[i].is_paired)
+            admin_note(data, json_sprintf("A paired cluster answered for %s, so the probe did not log in.",
+                                          probe_protocol_name(i)));
+        else if (r->sample.results[i].state == PROBE_DOWN && !r->details[i].has_passed)
+            admin_note(data, json_sprintf("The check of %s has never passed, so its failure is no outage.",
+                                          probe_protocol_name(i)));
+    }
     if (r->accepts_self_signed)
         admin_note(data,
                    json_string("Self-signed certificates are accepted until this node has a certificate from a CA."));
@@ -47,19 +58,22 @@ ADMIN_COROUTINE(probe_run)
 /* ---- declarations (node/admin/operation.h) ---- */
 // clang-format off
 
+#define PROBE_CHECK "{protocol, state, server, duration_ms:int, reason, has_passed:bool}"
+
 ADMIN_OPERATION(probe_run, 56, probe_run,
     .name = "probe",
     .looks = true,
     .summary = "Test the mail service from this node, as a user would",
-    .about = "Runs the built-in probe now: it submits a message, reads it by IMAP, logs in to POP3 and opens HTTPS, at the "
-             "address of the setting `clients.server`. The setting `probe` must be `yes`. The command needs no quorum, "
-             "and exits with 1 unless all offered protocols work.",
+    .about = "Runs the built-in probe now: it submits a message, reads it by IMAP, logs in to POP3, opens HTTPS, sends "
+             "a message to the SMTP port and logs in to DAV, at the address of the setting `clients.server`. The setting `probe` must be `yes`. The command needs no quorum, "
+             "and exits with 1 unless all offered protocols work. Inbound SMTP and DAV count only once they have passed. "
+             "In JSON, `checks` has all protocols, and `protocols` the first four.",
     .manual = "guide/monitoring.md",
     .examples = "mailctl probe\n",
-    .rows = "protocols",
+    .rows = "checks",
     .columns = {{"protocol", "PROTOCOL", ADMIN_TEXT}, {"state", "STATE", ADMIN_TEXT}, {"server", "SERVER", ADMIN_TEXT},
                 {"duration_ms", "MS", ADMIN_NUMBER}, {"reason", "REASON", ADMIN_TEXT}},
     .fails_unless = "success",
     .route = {"GET", "/probe",
-              "{success:bool, public_address:bool, protocols:[{protocol, state, server, duration_ms:int, reason}]}"},
+              "{success:bool, public_address:bool, protocols:[" PROBE_CHECK "], checks:[" PROBE_CHECK "]}"},
     .access = {.roles = AUDITOR})

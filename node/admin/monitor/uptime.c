@@ -1,6 +1,7 @@
 /* mailctl uptime. Main loop; the report is computed on the compute pool. */
 #include "node/admin/steps.h"
 #include "node/monitor/uptime_record.h"
+#include "node/monitor/uptime_requests.h"
 #include "node/monitor/uptime_store.h"
 #include "protocol/admin/date.h"
 #include "protocol/admin/duration.h"
@@ -79,8 +80,7 @@ static bool query_read(struct admin_call *c, struct report_job *j)
         j->zone = arena_str(admin_arena(c), setting_value(v, SETTING_TIME_ZONE));
     q->now_s = replication_clock_ms(c->host->services->replication) / 1000;
     q->delay_s = ROUND_MAX_S;
-    if (!uptime_target_read(setting_value(v, SETTING_UPTIME_TARGET), &q->target))
-        uptime_target_read(setting_default(SETTING_UPTIME_TARGET), &q->target);
+    q->target = uptime_target_get(v);
     int rc =
         tzif_open(slice_str(j->zone), &q->zone)
             ? period_read(&c->request, q, &e)
@@ -125,6 +125,7 @@ static void report_work(struct compute_job *job)
     for (unsigned i = 0; i < j->pending.answer_n; i++)
         uptime_series_merge(&series, buf_slice(&j->pending.answers[i].bytes));
     j->result = uptime_report(buf_slice(&series), &j->query);
+    json_object_set_new(j->result, "requests", uptime_requests_report(buf_slice(&series), &j->query));
     json_object_set_new(j->result, "time_zone", admin_text(slice_str(j->zone)));
     json_object_set_new(j->result, "server",
                         admin_text(slice_word((struct slice[]){setting_value(v, SETTING_CLIENTS_SERVER)})));
@@ -184,7 +185,8 @@ ADMIN_OPERATION(uptime, 52, uptime,
     .summary = "Report availability, error budget and incidents for a month or any period",
     .about = "Shows what the built-in probe has measured, against the setting `uptime.target`. `all` is the time in which "
              "every probed protocol worked. Time without a measurement counts against availability, and percentages are "
-             "rounded down. The error budget is the time that the target allows to be lost in the whole period.\n\n"
+             "rounded down. The error budget is the time that the target allows to be lost in the whole period. A second "
+             "table counts the requests of real clients, without their own errors, in every hour that the period touches.\n\n"
              "Unlike in other commands, months and dates are in the cluster's time zone, unless --time-zone names another. "
              "Records are kept for 13 months. The exit status is 0 whether or not the target is met.",
     .manual = "guide/uptime.md",
@@ -198,6 +200,7 @@ ADMIN_OPERATION(uptime, 52, uptime,
     .route = {"GET", "/uptime",
               "{csv?, server?, time_zone?, target?, since?, since_ms?:int, until?, until_ms?:int, from?, from_ms?:int, to?, to_ms?:int, "
               "internal_ms?:int, protocols?:[{protocol, " UPTIME_TOTALS ", not_probed_ms:int, budget_ms:int, budget_left_ms:int}], "
+              "requests?:[{protocol, attempted:int, served:int, failed:int, availability, met:bool}], "
               "days?:[{start, start_ms:int, " UPTIME_TOTALS "}], incident_count?:int, "
               "incidents?:[{kind, start, start_ms:int, duration_ms:int, ongoing:bool, protocols:[string], cause}], "
               "event_count?:int, events?:[{kind, time, time_ms:int, text}]}"},

@@ -279,6 +279,11 @@ static double silent_read(void *arg)
     return silent;
 }
 
+bool checks_defer_all(struct checks *c)
+{
+    return c && silent_read(c) > 0 && setting_filter_defers(c->services) && checks_wanted(c->services, "");
+}
+
 static void metrics_open(struct checks *c, struct metrics *m)
 {
     static const char help[] = "Messages checked, by verdict";

@@ -94,6 +94,8 @@ void checks_problem(const struct checks *c, struct member_problems *out);
  * at which the slowest last did, or 0 if there is none. */
 void checks_filters_probe(struct checks *c, bool milters);
 int64_t checks_filters_answered_ms(struct checks *c, bool milters, bool *is_silent_r);
+/* Is all inbound mail deferred, because a filter is not responding? Any thread; c may be NULL. */
+bool checks_defer_all(struct checks *c);
 /* What is under way ends as if DNS were silent, and so does what comes after. When it returns the compute pool is not
  * needed any more. */
 void checks_drain(struct checks *c);

@@ -31,7 +31,7 @@ static int reset(void **state)
     return 0;
 }
 
-static void add(int64_t start_s, int64_t end_s, uint16_t states, const char *cause)
+static void add(int64_t start_s, int64_t end_s, uint32_t states, const char *cause)
 {
     uptime_series_add_run(&series, START + start_s, START + end_s, states, cause);
 }
@@ -82,6 +82,41 @@ static void test_golden_bytes(void **state)
     assert_string_equal(f.release, "1.2");
     buf_close(&f.series);
     buf_close(&bytes);
+}
+
+#define GOLDEN_WIDE "\2\0\2\0\12\0\x55\x55\x53\0\0\x10\x0e\0\0\0\0\0\0\1\7\0\0\0\1\11\0\0\0\2\0\0\0"
+
+static void test_golden_bytes_of_version_2(void **state)
+{
+    (void)state;
+    add(0, 10, 0x535555, "");
+    uptime_series_add_tally(&series, START, &(struct uptime_tally){7, 1, 9, 1});
+    uptime_series_add_tally(&series, START, &(struct uptime_tally){7, 1, 8, 2});
+    assert_true(slice_eq(slice_from(buf_slice(&series), 8), SLICE_LITERAL(GOLDEN_WIDE)));
+}
+
+/* Inbound SMTP and DAV count from their first pass, and no protocol counts before its own. */
+static void test_later_protocols_and_unproven_time(void **state)
+{
+    (void)state;
+    add(0, 50, UPTIME_NOTHING_PASSED, "");
+    report_at(50);
+    assert_rows("protocols", 0);
+    add(100, 200, UP, "");
+    report_at(200);
+    assert_rows("protocols", 5);
+    add(210, 220, 0x50000 | UP, "");
+    add(220, 250, 0x30000 | UP, "smtp");
+    add(257, 300, UPTIME_NOTHING_PASSED, "");
+    report_at(300);
+    assert_rows("protocols", 6);
+    assert_seconds("protocols", 0, "up_ms", 110);
+    assert_seconds("protocols", 0, "down_ms", 30);
+    assert_seconds("protocols", 0, "unmeasured_ms", 17);
+    assert_seconds("protocols", 2, "down_ms", 0);
+    assert_text("protocols", 5, "protocol", "smtp");
+    assert_seconds("protocols", 5, "down_ms", 30);
+    assert_seconds("protocols", 5, "unmeasured_ms", 7);
 }
 
 static void test_damaged_records(void **state)
@@ -297,6 +332,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(test_golden_bytes, reset),
+        cmocka_unit_test_teardown(test_golden_bytes_of_version_2, reset),
+        cmocka_unit_test_teardown(test_later_protocols_and_unproven_time, reset),
         cmocka_unit_test_teardown(test_damaged_records, reset),
         cmocka_unit_test_teardown(test_merging_against_a_model, reset),
         cmocka_unit_test_teardown(test_flapping_is_bounded_and_exact, reset),

@@ -1,4 +1,5 @@
 /* Uptime records in the metadata store: repeated and concurrent merges, and pruning. */
+#include "node/monitor/probe_passes.h"
 #include "node/monitor/uptime_record.h"
 #include "node/monitor/uptime_store.h"
 #include "store/command.pb-c.h"
@@ -106,11 +107,59 @@ static void test_pruning_hides_no_gap(void **state)
     assert_int_equal(reported_s("unmeasured_ms", 15 * HOUR, 22 * HOUR), 5 * HOUR);
 }
 
+static struct probe_history history_of(struct probe_passes *p, const struct probe_plan *plan)
+{
+    struct probe_history history;
+    probe_passes_read(p, view, plan, &history);
+    return history;
+}
+
+/* Release 0.6.0 left only uptime records, and its nodes do not name their cluster. */
+static void test_passes_of_an_earlier_release(void **state)
+{
+    struct probe_plan plan = {.public_address = true, .public_name = "a.example", .targets[PROBE_IMAP].port = 993};
+    struct probe_passes p;
+    struct buf series = {0};
+    Merlion__Command c;
+    (void)state;
+    probe_passes_init(&p);
+    assert_true(!history_of(&p, &plan).has_passed[PROBE_IMAP] && history_of(&p, &plan).needs_tag[PROBE_IMAP]);
+    uptime_series_add_run(&series, START, START + 10, 0x4355, "");
+    uptime_store_merge(view, buf_slice(&series), &arena, attributes_command(&arena, &c));
+    apply(c);
+    assert_memory_equal(history_of(&p, &plan).has_passed, ((bool[PROBE_PROTOCOLS]){true, true}), PROBE_PROTOCOLS);
+    probe_passes_add(&p, &plan, PROBE_IMAP, true);
+    assert_false(history_of(&p, &plan).needs_tag[PROBE_IMAP]);
+    plan.is_finalized = true;
+    probe_passes_add(&p, &plan, PROBE_IMAP, true);
+    assert_true(history_of(&p, &plan).needs_tag[PROBE_IMAP]);
+    plan.public_address = false;
+    assert_true(history_of(&p, &plan).has_passed[PROBE_HTTPS]);
+    probe_passes_close(&p);
+    buf_close(&series);
+}
+
+static void test_golden_passes(void **state)
+{
+    const struct slice golden = SLICE_LITERAL("\1\0\0\0\2\xe1\3\0\0\0\0\0\0\1\0\0\0\0\0");
+    struct probe_pass passes[PROBE_PROTOCOLS] = {{0}};
+    struct buf bytes = {0};
+    (void)state;
+    probe_passes_decode(golden, passes);
+    assert_true(passes[PROBE_IMAP].routes == PROBE_ROUTE_PUBLIC && passes[PROBE_IMAP].tagged_port == 993);
+    assert_int_equal(passes[PROBE_SMTP].routes, PROBE_ROUTE_INTERNAL);
+    probe_passes_encode(passes, &bytes);
+    assert_true(slice_eq(buf_slice(&bytes), golden));
+    buf_close(&bytes);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_concurrent_merges_lose_nothing, setup, teardown),
         cmocka_unit_test_setup_teardown(test_pruning_hides_no_gap, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_passes_of_an_earlier_release, setup, teardown),
+        cmocka_unit_test(test_golden_passes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
