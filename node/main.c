@@ -9,10 +9,10 @@
 #include "node/maintenance/check.h"
 #include "node/offline/convert.h"
 #include "node/offline/folder.h"
+#include "node/offline/join.h"
 #include "node/offline/recover.h"
 #include "node/offline/restore.h"
 #include "node/offline/skip.h"
-#include "replication/replication.h"
 
 #include <malloc.h>
 #include <signal.h>
@@ -26,6 +26,10 @@ static const char help[] =
     "  maild --check-config     Check the configuration file and exit.\n"
     "  maild join               Join a cluster. Reads the token that mailctl member add printed from standard input.\n"
     "                           Start maild afterwards. Deprecated: the token as an argument or with --token.\n"
+    "        [--check]          Only compare the token with this node, which may be running. Exit codes: 0 a member "
+    "of\n"
+    "                           the token's cluster, 1 of another one, 3 of none, 4 cannot tell.\n"
+    "        [--show-config]    Only print the members' listeners, PROXY and filter settings, for this maild.conf.\n"
     "  maild check              Verify the metadata store, the body index and all message bodies. The node may be\n"
     "                           running. Exit codes: 0 intact, 1 not checked, 3 metadata corrupt, 4 index corrupt,\n"
     "                           5 bodies missing or corrupt. A node repairs these at its next start.\n"
@@ -61,6 +65,7 @@ struct arguments {
     const char *config, *folder, *skipped;
     struct restore_options from;
     bool check_config, check, join, recover, lead, reset, yes, restore, skip, convert;
+    bool join_check, show_config;
 };
 
 static int usage(const char *what, const char *which)
@@ -109,6 +114,10 @@ static int arguments_parse(int argc, char **argv, struct arguments *a)
             a->config = argv[++i];
         else if (strcmp(argv[i], "join") == 0 && !a->join && !a->check)
             a->join = true;
+        else if (a->join && !a->show_config && strcmp(argv[i], "--check") == 0)
+            a->join_check = true;
+        else if (a->join && !a->join_check && strcmp(argv[i], "--show-config") == 0)
+            a->show_config = true;
         else if (a->join && !a->token && strcmp(argv[i], "--token") == 0 && i + 1 < argc)
             a->token = argv[++i];
         else if (a->join && !a->token && strncmp(argv[i], "--token=", strlen("--token=")) == 0)
@@ -119,35 +128,13 @@ static int arguments_parse(int argc, char **argv, struct arguments *a)
             return usage("unexpected argument", argv[i]);
     }
     a->from.folder = a->folder;
+    if (a->token && (a->join_check || a->show_config))
+        return usage("--check and --show-config read the token from standard input", NULL);
     if (a->restore && !a->folder && !a->from.endpoint && !a->from.bucket)
         return usage("restore requires the backup directory or bucket", NULL);
     if (a->convert && !a->folder)
         return usage("convert requires the old data directory: move it aside, and name it by its new path", NULL);
     return -1;
-}
-
-/* `argument` is the token from the command line, or NULL to read it from standard input. */
-static int run_join(const struct config *c, const char *argument)
-{
-    struct err_detail e = {{0}};
-    char token[1024];
-    if (argument)
-        fputs("maild: warning: a join token on the command line is deprecated, because other users can see it; "
-              "pass it on standard input\n",
-              stderr);
-    else if (!fgets(token, sizeof token, stdin))
-        return usage("no token on standard input: join requires the token that mailctl member add printed", NULL);
-    if (folder_is_new(c->data) ? 0 : folder_take(c->data)) /* one that runs is told by mailctl cluster join */
-        return EXIT_START;
-    int rc = replication_join(c->data, c->name, argument ? argument : token, &e);
-    mem_wipe(token, sizeof token);
-    if (rc) {
-        fprintf(stderr, "maild: %s\n", e.text);
-        return EXIT_START;
-    }
-    printf("joined: start the node with maild --config %s, and follow its progress with mailctl status --watch\n",
-           c->path);
-    return EXIT_OK;
 }
 
 /* Mail, keys and passwords are in memory, and no crash may write them to a disk: no core file, and nothing of the memory in
@@ -210,6 +197,8 @@ int main(int argc, char **argv)
     int code = arguments_parse(argc, argv, &a);
     if (code >= 0)
         return code;
+    if (a.show_config) /* there is no configuration file yet */
+        return join_config_command();
     struct config *c;
     int loaded = config_load(a.config, &c, NULL);
     if (a.check_config) {
@@ -232,7 +221,7 @@ int main(int argc, char **argv)
     } else if (a.convert) {
         code = convert_command(c, a.folder, a.lead);
     } else if (a.join) {
-        code = run_join(c, a.token);
+        code = a.join_check ? join_check_command(c) : join_command(c, a.token);
     } else {
         code = run_node(c);
     }

@@ -25,6 +25,7 @@
 #include "node/cluster/crash_sync.h"
 #include "node/cluster/debts.h"
 #include "node/cluster/names.h"
+#include "node/config/shared.h"
 #include "node/crash/blocks.h"
 #include "node/dav/dav.h"
 #include "node/directory/ldap/service.h"
@@ -86,6 +87,7 @@
 #include "node/trace/audit_upload.h"
 #include "node/trace/trace.h"
 #include "replication/addresses.h"
+#include "replication/joining.h"
 #include "replication/offline.h"
 
 #include <errno.h>
@@ -247,6 +249,14 @@ static bool accepts_unfiltered_mail(const struct config *c)
     return c->clients && inbound && !c->filter_rspamd && !c->filter_milter;
 }
 
+static void config_share(struct node *n)
+{
+    struct buf text = {0};
+    config_shared_write(n->config, &text);
+    replication_config_share(n->services.replication, buf_slice(&text));
+    buf_close(&text);
+}
+
 static int become_member(void *node, struct err_detail *e)
 {
     struct node *n = node;
@@ -294,6 +304,7 @@ static int become_member(void *node, struct err_detail *e)
     int r = replication_start(&rc, n->services.store, n->services.blobs, &n->services.replication, e);
     if (r == 0 && replication_is_member(c->data)) {
         replication_reserve_set(n->services.replication, suspect_crashes() > 0);
+        config_share(n);
         watchdog_watch(n->watchdog, n->services.replication);
         pairing_start(n->services.pairing);
         tiering_start(&n->services, node_cache_size(n, COLD_CACHE), n->config->disk_reserve);

@@ -57,6 +57,7 @@ const struct problem_kind problem_kinds[] = {
      .grave = true,
      .runbook = "runbooks/disk-full.md#free-disk-space"},
     {.code = "two-voters", .runbook = "runbooks/replace-a-node.md#add-a-node"},
+    {.code = "voter-missing", .command = "mailctl member list", .runbook = "runbooks/replace-a-node.md#add-a-node"},
     {.code = "zone-holds-quorum",
      .advice = "Spread the nodes over three zones. A small tiebreaker is enough for the third.",
      .runbook = "guide/sites.md#tiebreaker"},

@@ -1,6 +1,7 @@
 #include "node/cluster/problems.h"
 
 #include "node/cluster/problem_table.h"
+#include "node/cluster/redundancy.h"
 #include "node/cluster/srs_setting.h"
 #include "node/cluster/zones.h"
 #include "node/crash/records.h"
@@ -83,13 +84,10 @@ static bool is_first_of_zone(const struct replication_status *s, unsigned at)
     return votes_in(&s->members[at], s->members[at].zone);
 }
 
-/* Said of two voters, and where there are several zones: then one more node, or one that is moved, helps. */
+/* Said where there are several zones: then one more node, or one that is moved, helps. */
 static void places_judge(const struct replication_status *s, problem_each *each, void *arg)
 {
     unsigned voters = voters_in(s, NULL);
-    if (voters == 2 && s->n == 2) /* a third one is made a voter by itself */
-        each(arg, "cluster", "two-voters",
-             SLICE_LITERAL("losing either of the two voters stops mail service: add a third node"));
     for (unsigned i = 0; i < s->n; i++) {
         const char *zone = s->members[i].zone;
         unsigned here = voters_in(s, zone);
@@ -303,6 +301,7 @@ void problems_find(const struct replication_status *s, struct services *services
             problems_find_member(&s->members[i], each, arg);
     space(services, each, arg);
     unrenewed(s, services, each, arg);
+    redundancy_problems_find(s, services, each, arg);
     places_judge(s, each, arg);
     zones_problems_find(services->replication, each, arg);
     duties_judge(s, each, arg);

@@ -1,6 +1,7 @@
 #include "node/monitor/alert_problems.h"
 
 #include "base/utf8.h"
+#include "node/cluster/redundancy.h"
 
 #include <stdio.h>
 
@@ -18,7 +19,7 @@ static const struct {
      "error-budget-burning "
      "disk-stalled worker-hung integrity-check disk-full state-full memory-full cluster-disk-full mail-in-one-zone "
      "second-zone-away acknowledgement-degraded version-too-old not-a-member connection-limit file-limit "
-     "out-of-service self-test-failing config-differs"},
+     "voter-missing out-of-service self-test-failing config-differs"},
     {"clock", "clock-skew clock-jump"},
     {"certificate", "certificate-self-signed certificate-validity acme-failed"},
     {"filter", "filter-unreachable filter-controller-unreachable milter-unreachable"},
@@ -232,5 +233,7 @@ void alert_problems_add(void *arg, const char *node, const char *code, struct sl
     } else {
         snprintf(key, sizeof key, "%s%s", code, a.grave ? " grave" : "");
     }
-    condition_add(p, key, node, code, &a);
+    json_t *problem = condition_add(p, key, node, code, &a);
+    if (strcmp(code, PROBLEM_TWO_VOTERS) == 0 && redundancy_is_growing(p->status)) /* an open alert stays open */
+        json_object_set_new(problem, "planned", json_true());
 }

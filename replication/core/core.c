@@ -249,6 +249,7 @@ static void replication_delete(struct replication **rp)
     if (r->member)
         identity_close(&r->identity);
     pthread_mutex_destroy(&r->now_lock);
+    buf_close(&r->shared_config);
     mem_free(r->data_dir);
     mem_free(r->raft_dir);
     mem_free(r->advertise);

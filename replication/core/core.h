@@ -465,6 +465,7 @@ struct replication {
     int64_t spaceless_ms;                                    /* the disk was last seen without any; 0: never */
     struct member_problems problems;                         /* now_lock: replication_problems */
     struct member_load load;                                 /* now_lock */
+    struct buf shared_config;                                /* now_lock: replication_config_share */
     _Atomic bool others_full;                                /* a majority lacks disk space */
     _Atomic bool space_near;                                 /* as leader: mail will soon be refused everywhere */
     _Atomic bool disk_full_now, state_full_now, memory_full; /* for any thread */

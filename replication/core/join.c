@@ -3,8 +3,12 @@
  * a member that has not come yet, and is dialled.
  *
  * LINK_JOIN: u32 + name, 32 octets SHA-256 of the certificate -> LINK_ANSWER {u32 status, u32 + text, u64 cluster, u64 node,
- * u32 + roster, u32 + keys of secrets} */
+ * u32 + roster, u32 + keys of secrets}
+ *
+ * With an empty name it asks for the shared configuration, and leaves the token valid -> LINK_ANSWER {u32 status, u32 + text,
+ * u32 + configuration}. Releases before 0.7.0 answer that with ERR_INVALID, as for any wrong name. */
 #include "replication/core/core.h"
+#include "replication/joining.h"
 
 #include "store/store.h"
 
@@ -83,6 +87,26 @@ static void join_done(struct task *t)
     mem_free(j);
 }
 
+void replication_config_share(struct replication *r, struct slice text)
+{
+    pthread_mutex_lock(&r->now_lock);
+    buf_clear(&r->shared_config);
+    buf_append_slice(&r->shared_config, text);
+    pthread_mutex_unlock(&r->now_lock);
+}
+
+static void config_answer(struct replication *r, struct origin o)
+{
+    struct buf b = {0};
+    pthread_mutex_lock(&r->now_lock);
+    buf_put_u32(&b, (uint32_t)(buf_len(&r->shared_config) ? 0 : ERR_NOTFOUND));
+    buf_put_bytes(&b, SLICE_LITERAL(""));
+    buf_put_bytes(&b, buf_slice(&r->shared_config));
+    pthread_mutex_unlock(&r->now_lock);
+    core_answer(r, o, buf_slice(&b), (struct slice){NULL, 0});
+    buf_close(&b);
+}
+
 /* The token is looked up again: it may have been replaced since the link came up. */
 void core_join_asked(struct replication *r, struct origin o, uint64_t token, struct slice payload)
 {
@@ -97,6 +121,11 @@ void core_join_asked(struct replication *r, struct origin o, uint64_t token, str
     }
     core_invited(r, slice_make(&token, TOKEN_NAME_N), &i);
     mem_wipe(i.secret, sizeof i.secret);
+    if (!in.failed && name.n == 0 && i.member != 0) {
+        config_answer(r, o);
+        mem_free(j);
+        return;
+    }
     j->request = (struct member_request){.task.run = join_done,
                                          .home = &r->loop.queue,
                                          .action = MEMBER_JOIN,

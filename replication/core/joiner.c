@@ -3,8 +3,9 @@
 #include "replication/core/core.h"
 
 #include "base/clock.h"
+#include "replication/joining.h"
 
-enum { MEMBER_MS = 5000, ANSWER_MS = 20000, DEAD_MS = 10000 };
+enum { MEMBER_MS = 5000, ANSWER_MS = 20000, DEAD_MS = 10000, CONFIG_MAX = 64 * 1024 };
 
 struct joiner {
     struct loop loop;
@@ -12,7 +13,8 @@ struct joiner {
     struct link *link;
     uv_timer_t timer;
     const char *data_dir, *name, *pair;
-    int status; /* of the last member that was asked */
+    struct buf *config; /* not NULL: it only asks for that, with an empty name and no certificate */
+    int status;         /* of the last member that was asked */
     bool answered;
     struct err_detail *e;
 };
@@ -67,6 +69,10 @@ static void answered(void *arg, int status, struct slice payload)
     char *text = mem_strndup(read_bytes(&in, 511));
     if (said != 0 || in.failed) {
         fail(j, said ? said : ERR_PROTOCOL, text);
+    } else if (j->config) {
+        buf_append_slice(j->config, read_bytes(&in, CONFIG_MAX));
+        j->status = 0;
+        over(j);
     } else {
         j->status = welcome_take(j, &in);
         over(j);
@@ -77,10 +83,10 @@ static void answered(void *arg, int status, struct slice payload)
 static void up(void *arg, struct link *l, const struct link_hello *hello)
 {
     struct joiner *j = arg;
-    struct pin pin;
+    struct pin pin = {0};
     struct buf b = {0};
     (void)hello;
-    int rc = identity_pair_pin(j->pair, &pin);
+    int rc = j->config ? 0 : identity_pair_pin(j->pair, &pin);
     buf_put_bytes(&b, slice_str(j->name));
     buf_append(&b, &pin, sizeof pin);
     if (rc == 0)
@@ -128,19 +134,87 @@ static int member_ask(struct joiner *j, const char *address)
     return j->status;
 }
 
+static bool is_named(const struct identity_token *t)
+{
+    return slice_istarts(slice_str(t->addresses), SLICE_LITERAL(JOIN_TOKEN_NAME_PREFIX));
+}
+
+static struct slice addresses_of(const struct identity_token *t)
+{
+    struct slice all = slice_str(t->addresses);
+    return is_named(t) ? slice_from(all, slice_find(all, ',') + 1) : all;
+}
+
+static int next_member_ask(struct joiner *j, struct slice *addresses)
+{
+    char address[256];
+    struct slice one = slice_first(*addresses, slice_find(*addresses, ','));
+    *addresses = slice_from(*addresses, one.n + 1);
+    snprintf(address, sizeof address, "%.*s", (int)one.n, (const char *)one.p);
+    return member_ask(j, address);
+}
+
 /* One after the other, until one has an answer of its own. */
 static int members_ask(struct joiner *j, const struct identity_token *t)
 {
-    char address[256];
-    int rc = ERR_INVALID;
-    for (struct slice rest = slice_str(t->addresses); rest.n && !j->answered;) {
-        struct slice one = slice_first(rest, slice_find(rest, ','));
-        rest = slice_from(rest, one.n + 1);
-        snprintf(address, sizeof address, "%.*s", (int)one.n, (const char *)one.p);
-        rc = member_ask(j, address);
-        if (rc == 0)
-            break;
+    int rc = err_set(j->e, ERR_INVALID, "the join token has no address");
+    for (struct slice rest = addresses_of(t); rest.n && !j->answered;)
+        rc = next_member_ask(j, &rest);
+    return rc;
+}
+
+/* The first of the most frequent ones, so that one node that differs does not pass its mistake on. Empty if all are. */
+static struct slice most_frequent(const struct buf *texts, unsigned n)
+{
+    struct slice best = {0};
+    unsigned most = 0;
+    for (unsigned i = 0; i < n; i++) {
+        unsigned count = 0;
+        for (unsigned k = i; k < n && buf_len(&texts[i]); k++)
+            count += slice_eq(buf_slice(&texts[i]), buf_slice(&texts[k]));
+        best = count > most ? buf_slice(&texts[i]) : best;
+        most = count > most ? count : most;
     }
+    return best;
+}
+
+static int configs_ask(struct joiner *j, const struct identity_token *t, struct buf *out)
+{
+    struct buf texts[REPLICATION_MEMBERS_MAX] = {0};
+    unsigned n = 0;
+    bool any_answered = false;
+    int rc = err_set(j->e, ERR_INVALID, "the join token has no address");
+    for (struct slice rest = addresses_of(t); rest.n && n < REPLICATION_MEMBERS_MAX; n++) {
+        j->config = &texts[n];
+        j->answered = false;
+        rc = next_member_ask(j, &rest);
+        any_answered = any_answered || j->answered;
+    }
+    struct slice best = most_frequent(texts, n);
+    buf_append_slice(out, best);
+    if (best.n)
+        rc = 0;
+    else if (any_answered)
+        rc = err_set(j->e, ERR_UNAVAILABLE,
+                     "no member shares its configuration: those that answer serve no clients, or run a release before "
+                     "0.7.0");
+    for (unsigned i = 0; i < n; i++)
+        buf_close(&texts[i]);
+    j->config = NULL;
+    return rc;
+}
+
+int replication_config_fetch(const char *token, struct buf *out, struct err_detail *e)
+{
+    struct joiner j = {.name = "", .e = e};
+    struct identity_token t;
+    int rc = identity_token_read(token, &t, e);
+    if (rc == 0)
+        rc = identity_joiner_make(&t, &j.id, e);
+    if (rc == 0)
+        rc = configs_ask(&j, &t, out);
+    identity_close(&j.id);
+    mem_wipe(&t, sizeof t);
     return rc;
 }
 
@@ -160,6 +234,8 @@ int replication_join(const char *data_dir, const char *name, const char *token, 
         j.pair = pair;
         rc = members_ask(&j, &t);
     }
+    if (rc == 0 && is_named(&t))
+        identity_token_keep(data_dir, &t);
     identity_close(&j.id);
     mem_wipe(&t, sizeof t);
     if (pair)

@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "base/utc.h"
 #include "replication/core/cluster_time.h"
+#include "replication/joining.h"
 
 static void jump_say(struct replication *r, struct member_problems *out)
 {
@@ -83,7 +84,9 @@ static bool has_other_replica(const struct replication *r)
 {
     for (unsigned i = 0; i < r->n_peers; i++) {
         const struct peer *p = r->peers[i];
-        if (p->in_config && p->role != RAFT_SPARE && !p->status.syncing)
+        const struct peer_status *s = &p->status;
+        bool has_all = s->known && s->applied > 0 && s->missing == s->lost;
+        if (p->in_config && !s->syncing && (p->role == RAFT_VOTER || (p->role == RAFT_STANDBY && has_all)))
             return true;
     }
     return false;
@@ -111,6 +114,11 @@ void problems_write(struct replication *r, struct member_problems *out)
     links_say(r, out);
     bodies_say(r, out);
     slow_problems(r, out);
+}
+
+unsigned replication_voters_wanted(const struct replication *r)
+{
+    return r->c.voters_target;
 }
 
 void replication_problems(struct replication *r, const struct member_problems *problems)

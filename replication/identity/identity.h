@@ -49,6 +49,12 @@ int identity_peer_check(SSL *ssl, const struct link_identity *id, struct identit
 /* For link_dial: an identity that can only join. identity_close it. */
 int identity_joiner_make(const struct identity_token *t, struct link_identity *id_r, struct err_detail *e);
 
+/* Notes the public name of the token that this node has joined with. A failure only loses identity_token_is_own. */
+void identity_token_keep(const char *data_dir, const struct identity_token *t);
+bool identity_token_is_own(const char *data_dir, const struct identity_token *t);
+/* False: the node has created or restored its cluster. */
+bool identity_has_joined(const char *data_dir);
+
 /* What a new member writes, the identity last. */
 struct identity_new {
     uint64_t cluster_id, node_id;

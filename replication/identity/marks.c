@@ -1,6 +1,7 @@
 /* Files of DIR/node that say something by being there:
  *   alone      the others are lost, and to be removed        given-up      this node is one of the lost
  *   recovered  the cluster was recovered or restored on this node
+ *   token-XXXXX  this node joined with the token of that public name
  *   duplicate  this member was found running from another data directory
  *   torn-log   the end of the Raft log was damaged, and no leader has refilled it yet */
 #include "replication/identity/internal.h"
@@ -8,8 +9,11 @@
 #include "base/log.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
+
+enum { TOKEN_MARK_SIZE = 16 };
 
 static int mark_set(const char *data_dir, const char *mark, struct slice text, struct err_detail *e)
 {
@@ -51,6 +55,30 @@ int identity_alone_set(const char *data_dir, struct err_detail *e)
 bool identity_recovered(const char *data_dir)
 {
     return identity_is_marked(data_dir, "recovered");
+}
+
+/* A recovery writes `lost`, and a restore does not. */
+bool identity_has_joined(const char *data_dir)
+{
+    return !identity_is_first(data_dir) && (!identity_recovered(data_dir) || identity_is_marked(data_dir, "lost"));
+}
+
+static const char *token_mark(const struct identity_token *t, char mark_r[TOKEN_MARK_SIZE])
+{
+    (void)snprintf(mark_r, TOKEN_MARK_SIZE, "token-%.*s", TOKEN_NAME_N, t->secret);
+    return mark_r;
+}
+
+void identity_token_keep(const char *data_dir, const struct identity_token *t)
+{
+    char mark[TOKEN_MARK_SIZE];
+    (void)mark_set(data_dir, token_mark(t, mark), SLICE_LITERAL("this node joined with that token\n"), NULL);
+}
+
+bool identity_token_is_own(const char *data_dir, const struct identity_token *t)
+{
+    char mark[TOKEN_MARK_SIZE];
+    return identity_is_marked(data_dir, token_mark(t, mark));
 }
 
 bool identity_alone(const char *data_dir)

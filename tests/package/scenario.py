@@ -164,7 +164,8 @@ def records_without_balancer(operator, zone):
 
 
 def first_cluster(operator, folder, zone):
-    steps = recipe("First cluster")
+    steps = [(name, "merlion-setup" if name == "mail2" and "--join" in command else command)  # its questions lead to the same
+             for name, command in recipe("First cluster")]
     steps.insert(2, ("mail1", "mailctl settings set alert.to none"))  # ann's messages are counted, and she is the postmaster
     operator.follow(steps)
     for title in "Current disk usage", "Bulk provisioning", "Create a shared mailbox":
@@ -189,21 +190,21 @@ def probe(m):
     say("the probe works under the unit, through the balancer and locally")
 
 
-def joined_twice(machine, token):
+def joined_twice(machine, token, first):
     def warns(text):
         options = f"--host mail3.example.org --name mail3 --balancer {NETWORK} --console 127.0.0.1:8443"
         return "was already a member" in machine.feed(f"merlion-setup --join {options}", text)
-    addresses, secret = token.split("/")
-    other = "-".join(["22222"] * 5)
-    with socket.create_server((OWN, 0)) as stranger:
-        alive, gone = f"{OWN}:{stranger.getsockname()[1]}", f"{OWN}:1"
-        check(not warns(token) and not warns(f"{gone}/{secret}"), "the node does not know its own token")
-        check("was already a member" in machine.type("merlion-setup --join", {}) and warns(""), "no warning without a token")
-        for nodes in addresses, alive, gone:
-            machine.setup_refuses(f"--join <<<{nodes}/{other}", "another cluster")
-        machine.feed("sed -i 's|/|/f|' /etc/merlion/setup-joined", "")  # the record of another node ID counts as none
-        check(not warns(token) and warns(f"{gone}/{secret}"), "without a record, the token's addresses do not decide")
-        machine.setup_refuses(f"--join <<<{gone},{alive}/{other}", "another cluster")
+    name, rest = token.split(",", 1)
+    secret, other = token.split("/")[1], "-".join(["22222"] * 5)
+    check(not any(map(warns, (token, f"{name},{OWN}:1/{secret}", f"{name},{OWN}:1/{other}"))), "a token of the same cluster causes a warning")
+    check("was already a member" in machine.type("merlion-setup --join", {}) and warns(""), "no warning without a token")
+    check(warns(rest), "no warning with the token of an earlier release")
+    machine.setup_refuses(f"--join <<<cluster=0000000000000001,{rest}", "another cluster")
+    machine.setup_refuses(f"--join --inherit --balancer {NETWORK}", "cannot be combined")
+    said = machine.feed("systemctl stop maild && merlion-setup --join --inherit", token)
+    check("serves mail" in said and "was already a member" not in said, f"a stopped member repeats its join:\n{said}")
+    ours, theirs = (m.output(r"sed -n '/^\[http/,$p' /etc/merlion/maild.conf | grep -v -e '^#' -e '^$'") for m in (machine, first))
+    check(f"proxy_trusted = {NETWORK}" in ours and ours == theirs, f"--inherit has written {ours}, not {theirs}")
 
 
 def twice(machines, token):
@@ -220,7 +221,7 @@ def twice(machines, token):
     check('"administrator"' not in said, f"merlion-setup has changed the policy of an existing cluster:\n{said}")
     said = machines["mail1"].feed(f"{spoofing} --json", "")
     check(json.loads(said)["action"] == "reject", f"merlion-setup has changed the spoofing protection of an existing cluster:\n{said}")
-    joined_twice(machines["mail3"], token)
+    joined_twice(machines["mail3"], token, machines["mail1"])
     for option in "--balancer none", "--balancer 198.51.100.7", "--host mail2.example.org", "--name mail2", "--console 0.0.0.0:8443":
         machines["mail3"].setup_refuses(option, f"does not match {option}")
     say("merlion-setup again: nothing changes")
@@ -353,9 +354,34 @@ def nightly_backup(operator):
     check("/var/lib/merlion-backup" in said, f"the directory is not among the backups:\n{said}")
 
 
+def old_node_returns(operator, old):
+    """It has the restored cluster's ID and keys. The cluster has moved its console and added a listener meanwhile."""
+    m, conf = operator.machines["mail1"], "/etc/merlion/maild.conf"
+    m.feed(f"cp {conf} /root/maild.conf && sed -i 's/127.0.0.1:8443/{m.address}:8443/' {conf} && cat >>{conf} && systemctl restart maild",
+           f"\n[listener pop3]\nprotocol = pop3\nlisten = [::]:110\nproxy_protocol = yes\nproxy_trusted = {NETWORK}\n")
+    command = re.search("merlion-setup --join.*", operator.do(m, "mailctl member add mail2 mail2.example.org:7450"))[0]
+    old.boot()
+    old.setup_refuses(f"--join <<<{operator.token}", "without this node")
+    old.feed("systemctl disable --now maild", "")
+    old.setup_refuses(f"--join <<<{operator.token}", "without this node")
+    for typed in "merlion-setup --join", command:
+        said = old.type(f"{typed}; [ $? = 1 ]", operator.answers(old))
+        check("without this node" in said, f"{typed} on a terminal:\n{said}")
+    check(old.output("systemctl is-active maild; systemctl is-enabled maild") == ["inactive", "disabled"], "the old node was started")
+    old.feed("maild reset --yes", "")
+    old.setup_refuses(f"--join --inherit <<<{operator.token}", "cluster: [listenerpop3] protocol=pop3")
+    old.type(f"rm {conf} && {command}", operator.answers(old))
+    listens = old.output(f"grep -e :110 -e :8443 {conf}")
+    check([line.split(":")[-1] for line in listens] == ["8443", "110"] and old.address in listens[0], f"{command} has written {listens}")
+    check(len(seen := subjects(old.address)) == 2, f"the node that has joined again shows {seen}")
+    m.feed(f"mailctl member remove mail2 --yes --wait && cp /root/maild.conf {conf} && systemctl restart maild", "")
+    old.end()
+    say("an old node stays stopped after a restore, and joins with the printed command after a reset")
+
+
 def cluster_lost(operator):
     """Only the restic repository and its password survive."""
-    old = operator.machines["mail1"]
+    old, left = operator.machines["mail1"], operator.machines["mail2"]
     for m in operator.machines.values():
         m.end()
     operator.machines.clear()
@@ -373,6 +399,7 @@ def cluster_lost(operator):
     m.feed("merlion-setup", "")
     seen = subjects(m.address)
     check(len(seen) == 2, f"the restored node shows {seen}")
+    old_node_returns(operator, left)
 
 
 def encrypted_backup_restored(operator):

@@ -104,7 +104,7 @@ def operators_own(machine):
 
 
 def new_cluster(operator):
-    """The first node is asked, and starts an unmodified rspamd. The second has the option, and the third has no filter."""
+    """The first node is asked, and starts an unmodified rspamd. The second inherits the filter, and the third has no filter."""
     for m in operator.machines.values():
         m.end()
     operator.machines.clear()
@@ -114,7 +114,7 @@ def new_cluster(operator):
     first, second, third = operator.machines.values()
     first.type("merlion-setup", {**operator.answers(first), "Load balancers": "", "Install a spam filter": ""})
     hasten(second)
-    for m, option in (second, "--spam-filter"), (third, ""):
+    for m, option in (second, "--inherit"), (third, ""):
         operator.do(first, f"mailctl member add {m.name} {m.name}.{DOMAIN}:7450")
         said = m.feed(f"merlion-setup --join {option}", operator.token + "\n")
         check(("has no spam filter" in said) == (m is third), f"merlion-setup --join {option}:\n{said}")

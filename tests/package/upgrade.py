@@ -9,7 +9,7 @@ from load import Load, eventually
 from machine import check
 from manual import recipe
 from releases import PREVIOUS_VERSION, network_leave, previous_packages, repository_make
-from scenario import OWN, Owner, balancer_start, network_make, say
+from scenario import NETWORK, OWN, Owner, balancer_start, network_make, say
 from systems import RELEASES, base, in_layer, own_release
 
 PREVIOUS = f"merlion={PREVIOUS_VERSION}+deb12"
@@ -63,7 +63,8 @@ def main(folder):
     for name in "mail1", "mail2", "mail3":
         operator.buy(name)
         operator.follow((name, command.replace("install merlion", f"install {PREVIOUS}")) for _, command in recipe("Package repository"))
-    operator.follow(step for step in recipe("First cluster") if not step[1].startswith("apt "))
+    operator.follow((name, command.replace("--inherit", f"--balancer {NETWORK}"))  # the previous release lacks that option
+                    for name, command in recipe("First cluster") if not command.startswith("apt "))
     balancer_start(folder)
     load = Load(OWN)
     load.verify()

@@ -37,7 +37,7 @@ STEPS_OF = {
     "node/admin/accounts/": "accounts dav-sharing leavers rename sender-policy shared stolen-account user-settings",
     "node/admin/audit/": "trace audit lifecycle",
     "node/admin/bulk/": "accounts api-bulk api-streams",
-    "node/admin/cluster/": "operator plain-answers runbook time-zones upgrade warnings",
+    "node/admin/cluster/": "joining operator plain-answers runbook time-zones upgrade warnings",
     "node/admin/directory/": "directory-* oidc",
     "node/admin/domains/": "customers dmarc-reports hosted mail-auth rename",
     "node/admin/logins/": "app-passwords cut-off totp* web-logins",
@@ -60,6 +60,7 @@ STEPS_OF = {
     "node/crash/": "crashes",
     "node/cluster/crash": "crashes",
     "tests/cluster/charset_crash.c": "crashes",
+    "node/cluster/redundancy": "joining warnings",
     "node/cluster/notices": "references warnings",
     "node/admin/lifecycle/": "lifecycle leavers references rename stolen-account",
     "node/admin/accounts/references": "references",
@@ -97,6 +98,7 @@ STEPS_OF = {
     "node/objectstore/probe": "s3-client storage-commands",
     "node/objectstore/s3": "bucket-backup cold-mail object-storage s3-client storage-claim storage-commands",
     "node/offline/": "convert identifiers recover-guards skip-entry",
+    "node/offline/join": "+package joining",
     "node/offline/recover": "identifiers recover-guards site-runbooks",
     "node/outbound/": "conversion dependencies domain-move-queue mail-auth mail-secure pair-mail queue-* smarthosts",
     "node/relay/": "pair-mail relay",
@@ -158,6 +160,7 @@ STEPS_OF = {
     "protocol/spf/": "mail-checks",
     "replication/": "+sim-mutants +jepsen-like apart catch-up disk-full heal-body outage transfer",
     "replication/core/clock_": "+sim-mutants clock-* operator queue-clocks",
+    "replication/core/join": "attack joining upgrade",
     "replication/core/cluster_time": "+sim-mutants +jepsen-like clock-jump operator queue-clocks",
     "replication/core/": "+sim-mutants +jepsen-like apart catch-up disk-full heal-body outage transfer sole-voter "
                          "slow-nodes two-zones tiebreaker-* "

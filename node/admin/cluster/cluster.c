@@ -2,6 +2,7 @@
 #include "base/clock.h"
 #include "node/cluster/setting.h"
 #include "node/admin/admin.h"
+#include "node/admin/cluster/invitation.h"
 #include "node/admin/cluster/settings.h"
 #include "node/admin/storage/storage.h"
 #include "node/backup/records.h"
@@ -411,7 +412,7 @@ static void member_done(struct task *t)
     if (arg(c, "role"))
         json_object_set_new(data, "role", json_string(arg(c, "role")));
     if (m->token)
-        json_object_set_new(data, "token", json_string(m->token));
+        invitation_describe(c, m, data);
     if (m->action == MEMBER_REMOVE || (m->action == MEMBER_ROLE && m->role == 2))
         departure_note(c, data);
     mem_free(m->token);
@@ -527,9 +528,7 @@ static void member_role(struct admin_call *c)
 /* ---- declarations (node/admin/operation.h) ---- */
 // clang-format off
 
-#define JOIN_NEXT \
-    "Next, run merlion-setup --join on the new node and enter the token.\n" \
-    "Without merlion-setup, start maild there and run mailctl cluster join.\n"
+#define INVITATION_RESULT "{name, address, token, command, notes:[string]}"
 #define MEMBER_COLUMNS \
     {{"name", "NODE", ADMIN_TEXT}, {"role", "ROLE", ADMIN_TEXT}, {"state", "STATE", ADMIN_TEXT}, \
      {"term", "TERM", ADMIN_NUMBER}, {"applied", "APPLIED", ADMIN_NUMBER}, {"lag", "LAG", ADMIN_NUMBER}, \
@@ -644,8 +643,9 @@ ADMIN_OPERATION(member_add, 90, member_add,
     .audit = AUDIT_FIRST,
     .zones = ZONE_NEED_ONE,
     .summary = "Invite a new node and print its join token",
-    .about = "The token can be used once and expires after a day. On the new node, run `merlion-setup --join` "
-             "and enter the token. It configures and starts maild, and then runs `mailctl cluster join`. Where maild "
+    .about = "The token can be used once and expires after a day. On the new node, run the printed command, "
+             "`merlion-setup --join --inherit`, and enter the token. It configures maild with the listeners, PROXY and "
+             "filter settings of the other nodes, starts it, and then runs `mailctl cluster join`. Where maild "
              "is set up in another way, start it and run that command yourself.\n\n"
              "The node joins as a standby and copies all data. It is promoted when it has caught up and the cluster "
              "needs another voter.",
@@ -655,9 +655,8 @@ ADMIN_OPERATION(member_add, 90, member_add,
              {"address", ADMIN_STRING, REQUIRED,
               .help = "the new node's peer address, HOST:PORT, reachable from the other nodes"}},
     .columns = {{"name", "NODE", ADMIN_TEXT}, {"address", "ADDRESS", ADMIN_TEXT}, {"token", "TOKEN", ADMIN_TEXT}},
-    .done = JOIN_NEXT,
     .wait = "until the node has joined and caught up",
-    .route = {"POST", "/members", "{name, address, token}"},
+    .route = {"POST", "/members", INVITATION_RESULT},
     .access = {.flags = RULE_SENSITIVE})
 
 ADMIN_OPERATION(member_remove, 100, member_remove,
@@ -695,7 +694,7 @@ ADMIN_OPERATION(member_replace, 110, member_replace,
     .summary = "Replace a failed node with a new machine",
     .about = "Removes the failed node and invites the new one, which can have the same name and address. The other "
              "nodes keep serving meanwhile: a node that is down does not contribute to the quorum anyway. On the new "
-             "node, run `merlion-setup --join` and enter the token, as after `mailctl member add`.\n\n"
+             "node, run the printed `merlion-setup` command and enter the token, as after `mailctl member add`.\n\n"
              "Refused while the old node is running. To move a running node, add the new machine and then remove the "
              "old one. Also refused if any message would be left on fewer than a majority of the nodes; --force "
              "overrides this check and can lose mail.",
@@ -709,9 +708,9 @@ ADMIN_OPERATION(member_replace, 110, member_replace,
              {"force", ADMIN_BOOL, .help = "replace the node even if mail may be lost"}},
     .columns = {{"name", "NODE", ADMIN_TEXT}, {"address", "ADDRESS", ADMIN_TEXT}, {"token", "TOKEN", ADMIN_TEXT}},
     .confirm = "Has %s failed permanently? It will be removed from the cluster, and can return only as a new node.",
-    .done = "Removed node %s.\n" JOIN_NEXT,
+    .done = "Removed node %s.\n",
     .wait = "until the node has joined and caught up",
-    .route = {"POST", "/members/{old}/replace", "{name, address, token}"},
+    .route = {"POST", "/members/{old}/replace", INVITATION_RESULT},
     .access = {.flags = RULE_SENSITIVE})
 
 ADMIN_OPERATION(member_readdress, 120, member_readdress,
