@@ -147,8 +147,24 @@ static void notice_add(json_t *notices, const char *code, const char *node, json
     json_array_append_new(notices, json_pack("{s:s, s:[s], s:o}", "code", code, "nodes", node, "text", text));
 }
 
+/* The bits of test_results.balancers that most nodes have. */
+static uint64_t common_balancers(const struct node_configs *all)
+{
+    uint64_t common = 0;
+    for (uint64_t bit = 1; bit; bit <<= 1) {
+        unsigned serving = 0, checked = 0;
+        for (unsigned i = 0; i < all->n; i++) {
+            serving += all->nodes[i].config->clients;
+            checked += all->nodes[i].config->clients && (all->nodes[i].results.balancers & bit);
+        }
+        common |= 2 * checked > serving ? bit : 0;
+    }
+    return common;
+}
+
 void drift_notices(const struct node_configs *all, json_t *notices)
 {
+    const uint64_t balancers = common_balancers(all);
     json_t *ids = json_object();
     for (unsigned i = 0; i < all->n; i++)
         json_object_update_missing(ids, all->nodes[i].values);
@@ -163,6 +179,11 @@ void drift_notices(const struct node_configs *all, json_t *notices)
         if (node->file[0])
             notice_add(notices, node->file_code, node->config->name,
                        json_sprintf("%s: %s", node->config->name, node->file));
+        if (balancers && (node->results.serves & DUTIES_CLIENTS) && !(node->results.balancers & balancers))
+            notice_add(notices, "not-behind-balancer", node->config->name,
+                       json_sprintf("the load balancer does not check the health of %s, so it probably sends it no "
+                                    "clients. Check its server list, the firewall, and [http] listen on that node",
+                                    node->config->name));
         buf_close(&keys);
     }
     json_decref(ids);

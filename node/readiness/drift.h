@@ -12,7 +12,8 @@ struct node_config {
     json_t *values;   /* config_describe */
     const char *file; /* what the node says about a maild.conf that is not in effect, or "" */
     const char *file_code;
-    json_t *sni_names; /* sni_test.h */
+    json_t *sni_names;           /* sni_test.h */
+    struct test_results results; /* all zero unless they are recent */
 };
 
 /* nodes[0] is this node. */
@@ -23,7 +24,8 @@ struct node_configs {
 
 /* Appends the keys that must be equal, and in which this node differs from another without agreeing with most. */
 void drift_describe(const struct node_configs *all, struct buf *out);
-/* Appends a notice for each node that differs from most in other keys, or whose file is not in effect. */
+/* Appends a notice for each node that differs from most in other keys, whose file is not in effect, or that the load balancer
+ * of most does not check. */
 void drift_notices(const struct node_configs *all, json_t *notices);
 /* A new description of this node, with each AGREE_LIMIT raised to the highest value that most nodes reach. */
 json_t *drift_limits(const struct node_configs *all);

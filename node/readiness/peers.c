@@ -112,6 +112,8 @@ void readiness_peers_tell(struct readiness_peers *p, const struct test_results *
         own->balancers, own->account,           p->own.checksum};
     const int64_t now = clock_steady_ms();
     struct buf out = {0};
+    p->own.results = *own;
+    p->own.results_until_ms = now + RESULTS_VALID_MS;
     buf_append(&out, (const uint8_t[]){TELL_READINESS, FORM_RESULTS}, 2);
     for (size_t i = 0; i < sizeof fields / sizeof fields[0]; i++)
         buf_put_u64(&out, fields[i]);
@@ -191,11 +193,13 @@ void readiness_peers_member_up(struct readiness_peers *p, uint64_t member)
 
 static void config_add(const struct peer *peer, struct node_configs *all)
 {
-    all->nodes[all->n++] = (struct node_config){.config = peer->config,
-                                                .values = json_object_get(peer->message, "values"),
-                                                .file = text_of(peer->message, "file"),
-                                                .file_code = text_of(peer->message, "file_code"),
-                                                .sni_names = json_object_get(peer->message, "sni_names")};
+    all->nodes[all->n++] = (struct node_config){
+        .config = peer->config,
+        .values = json_object_get(peer->message, "values"),
+        .file = text_of(peer->message, "file"),
+        .file_code = text_of(peer->message, "file_code"),
+        .sni_names = json_object_get(peer->message, "sni_names"),
+        .results = clock_steady_ms() < peer->results_until_ms ? peer->results : (struct test_results){0}};
 }
 
 uint64_t readiness_peers_configs(const struct readiness_peers *p, struct node_configs *all_r)

@@ -96,7 +96,7 @@ static void fixture_open(struct fixture *f, const char *const texts[NODES])
         struct config *c = config_of(f, i + 1, texts[i]);
         json_t *values = config_describe(c);
         f->configs[i] = config_from_description(values);
-        f->all.nodes[i] = (struct node_config){f->configs[i], values, "", "", NULL};
+        f->all.nodes[i] = (struct node_config){.config = f->configs[i], .values = values, .file = ""};
         json_t *again = config_describe(f->configs[i]);
         assert_true(json_equal(values, again));
         json_decref(again);
@@ -216,6 +216,28 @@ static void differences_follow_the_declarations(void **state)
     }
 }
 
+static void a_node_that_the_balancer_leaves_out_is_named(void **state)
+{
+    static const struct {
+        uint64_t balancers[NODES];
+        size_t notices;
+    } rows[] = {{{0, 0, 0}, 0}, {{1, 3, 1}, 0}, {{0, 0, 1}, 0}, {{2, 1, 1}, 1}};
+    struct fixture f;
+    (void)state;
+    fixture_open(&f, (const char *const[]){"", "", ""});
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        json_t *notices = json_array();
+        for (unsigned k = 0; k < NODES; k++)
+            f.all.nodes[k].results = results(0, 0, rows[i].balancers[k]);
+        drift_notices(&f.all, notices);
+        assert_int_equal(json_array_size(notices), rows[i].notices);
+        if (rows[i].notices)
+            assert_says(json_string_value(json_object_get(json_array_get(notices, 0), "text")), "the health of n1");
+        json_decref(notices);
+    }
+    fixture_close(&f);
+}
+
 static void a_reload_says_what_is_not_in_effect(void **state)
 {
     struct fixture f;
@@ -252,6 +274,7 @@ int main(void)
         cmocka_unit_test(some_node_always_stays),
         cmocka_unit_test(listeners_are_compared),
         cmocka_unit_test(differences_follow_the_declarations),
+        cmocka_unit_test(a_node_that_the_balancer_leaves_out_is_named),
         cmocka_unit_test(a_reload_says_what_is_not_in_effect),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
