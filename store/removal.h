@@ -19,7 +19,7 @@ enum { STORE_FORMAT_REMOVAL = 4, STORE_FORMAT_ALIAS_REMOVAL = 5 };
 
 #define NOBODY "none"
 
-/* Is a sweep running? One lookup. */
+/* Is a sweep running, or are dormant references (store/dormant.h) returning? Two lookups. */
 bool store_removal_running(struct store_view *v);
 /* Has it yet to finish with this canonical address? */
 bool store_removal_pending(struct store_view *v, struct slice address);

@@ -67,6 +67,7 @@ static const struct exception {
     {"user-changes", STAYS("its sync tokens are refused, and the first reader starts a new log")},
     {"usage.users", STAYS("counted again")},
     {"migration.", STAYS("a migration blocks the move")},
+    {"dormant", STAYS("it names places outside the domain, which a peer must not change")},
     {"move.", STAYS("about this cluster's copy")},
 };
 

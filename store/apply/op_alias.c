@@ -148,6 +148,18 @@ static void history_record(struct store *s, struct slice address, struct slice t
         address_history_end(s, address);
 }
 
+bool alias_targets_get(struct store *s, struct slice address, struct slice *targets_r)
+{
+    return alias_find(s, address, targets_r) == 0;
+}
+
+void alias_targets_put(struct store *s, struct slice address, struct slice targets)
+{
+    old_login_end_if_changed(s, address, targets);
+    history_record(s, address, targets);
+    alias_put(s, address, targets);
+}
+
 void op_alias_add(struct store *s, const Merlion__Command *c, Merlion__Result *r)
 {
     struct slice address;
@@ -157,10 +169,11 @@ void op_alias_add(struct store *s, const Merlion__Command *c, Merlion__Result *r
     if (rc) {
         op_refuse(r, rc, why);
     } else {
-        old_login_end_if_changed(s, address, buf_slice(&targets));
-        history_record(s, address, buf_slice(&targets));
-        alias_put(s, address, buf_slice(&targets));
+        alias_targets_put(s, address, buf_slice(&targets));
+        if (!c->alias_add->keep)
+            dormant_place_replaced(s, owner_alias(address), PLACE_TARGETS, SLICE_LITERAL(""));
         attributes_given_set(s, owner_alias(address), c->alias_add->attributes, c->alias_add->n_attributes);
+        removal_undo(s, address, buf_slice(&targets));
     }
     buf_close(&targets);
 }
@@ -198,15 +211,17 @@ static int targets_drop(struct store *s, const Merlion__AliasRemove *m, struct s
 }
 
 /* Mail for postmaster@ is accepted without the alias too, so what refers to it stays valid. */
-static void alias_del(struct store *s, struct slice address, bool keep_references)
+static void alias_del(struct store *s, struct slice address, struct slice targets, bool keep_references)
 {
     struct key k;
     address_history_end(s, address);
     batch_del(s, TABLE_ADDRESS, key_address(&k, address));
     attributes_drop(s, owner_alias(address));
     address_release(s, address);
-    if (s->st.format >= STORE_FORMAT_ALIAS_REMOVAL && !keep_references && !address_is_postmaster(address))
+    if (s->st.format >= STORE_FORMAT_ALIAS_REMOVAL && !keep_references && !address_is_postmaster(address)) {
+        dormant_begin(s, address, targets);
         removal_begin(s, address);
+    }
 }
 
 void op_alias_remove(struct store *s, const Merlion__Command *c, Merlion__Result *r)
@@ -222,7 +237,7 @@ void op_alias_remove(struct store *s, const Merlion__Command *c, Merlion__Result
     else if (alias_find(s, address = batch_address_stored(s, address), &old) != 0)
         op_refuse(r, ERR_NOTFOUND, "no such alias");
     else if (c->alias_remove->n_targets == 0)
-        alias_del(s, address, c->alias_remove->keep_references);
+        alias_del(s, address, arena_copy(&s->command_arena, old), c->alias_remove->keep_references);
     else if ((rc = targets_drop(s, c->alias_remove, old, &left, &why)) != 0)
         op_refuse(r, rc, why);
     else

@@ -1,7 +1,7 @@
 /* merlion.AttributesSet, and the attributes that come with a new owner. Applier thread; store/attributes.h has the rules. */
 #include "store/apply/attribute_state.h"
 #include "store/apply/ownership_state.h"
-#include "store/apply/rename_state.h"
+#include "store/apply/removal_state.h"
 #include "store/old_server.h"
 #include "store/tables/attribute_schema.h"
 
@@ -161,6 +161,7 @@ void op_attributes_set(struct store *s, const Merlion__Command *c, Merlion__Resu
     for (size_t i = 0; i < n; i++) {
         if (status[i] == 0) {
             batch_attribute_set(s, changes[i].owner, changes[i].name, changes[i].value);
+            dormant_attribute_written(s, changes[i].owner, changes[i].name, set->changes[i]->has_expected);
         } else {
             r->account_status = status;
             r->n_account_status = n;
@@ -200,6 +201,8 @@ void attributes_given_set(struct store *s, struct attribute_owner owner, Merlion
 {
     if (s->st.format < STORE_FORMAT_ATTRIBUTES)
         return;
-    for (size_t i = 0; i < n; i++)
+    for (size_t i = 0; i < n; i++) {
         batch_attribute_set(s, owner, binary_slice(given[i]->name), given_value(s, given[i]));
+        dormant_attribute_written(s, owner, binary_slice(given[i]->name), false);
+    }
 }

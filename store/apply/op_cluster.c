@@ -1,6 +1,6 @@
 #include "base/log.h"
 #include "store/apply/probe.h"
-#include "store/apply/state.h"
+#include "store/apply/removal_state.h"
 #include "store/conditions.h"
 #include "store/apply/address_release.h"
 
@@ -62,6 +62,8 @@ static void setting_put(struct store *s, const Merlion__Setting *set)
     } else if (batch_get(s, TABLE_SETTING, name, &v)) {
         batch_del(s, TABLE_SETTING, name);
     }
+    if (!set->has_expected)
+        dormant_place_replaced(s, owner_cluster(), PLACE_SETTING, name);
 }
 
 void op_settings(struct store *s, const Merlion__Command *c, Merlion__Result *r)

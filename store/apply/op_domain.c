@@ -1,6 +1,6 @@
 #include "store/apply/arrival.h"
 #include "store/apply/attribute_state.h"
-#include "store/apply/rename_state.h"
+#include "store/apply/removal_state.h"
 #include "store/apply/sieve_state.h"
 #include "store/queue.h"
 
@@ -74,6 +74,8 @@ void op_domain_add(struct store *s, const Merlion__Command *c, Merlion__Result *
     struct buf *b = batch_value(s);
     record_bytes_write(b, catch_all);
     batch_put(s, TABLE_DOMAIN, name, buf_slice(b));
+    if (catch_all.n > 0)
+        dormant_place_replaced(s, owner_domain(name), PLACE_CATCH_ALL, SLICE_LITERAL(""));
     attributes_given_set(s, owner_domain(name), c->domain_add->attributes, c->domain_add->n_attributes);
     s->cluster_changed = true;
 }

@@ -391,6 +391,8 @@ void op_forward_set(struct store *s, const Merlion__Command *c, Merlion__Result 
         version_replace(s, &d.sieve.forward, f.targets.n ? b : NULL);
         r->id = d.sieve.forward;
         directory_save(s, &d);
+        if (!p->if_version && !p->only_if_absent)
+            dormant_place_replaced(s, owner_account(p->account), PLACE_FORWARD, SLICE_LITERAL(""));
     }
 }
 
@@ -415,6 +417,31 @@ void forward_targets_put(struct store *s, uint64_t account, struct slice targets
     record_forward_write(b, &f);
     version_replace(s, &d.sieve.forward, targets.n ? b : NULL);
     directory_save(s, &d);
+}
+
+bool forward_target_add(struct store *s, uint64_t account, struct slice target, unsigned bits)
+{
+    struct directory d;
+    struct store_forward f = {.keep = bits & FORWARD_KEEP};
+    size_t n = 0;
+    (void)forward_load(s, account, &d, &f);
+    for (struct slice rest = f.targets; rest.n > 0; n++)
+        if (slice_ieq(place_entry_next(SYNTAX_LIST, &rest, NULL), target))
+            return false;
+    if (n >= STORE_FORWARD_TARGETS_MAX)
+        return false;
+    struct buf targets = {0};
+    buf_append_slice(&targets, f.targets);
+    buf_append_slice(&targets, target);
+    buf_append_byte(&targets, 0);
+    f.targets = buf_slice(&targets);
+    f.by_user = f.by_user || (bits & FORWARD_BY_USER);
+    struct buf *b = batch_value(s);
+    record_forward_write(b, &f);
+    version_replace(s, &d.sieve.forward, b);
+    directory_save(s, &d);
+    buf_close(&targets);
+    return true;
 }
 
 bool retarget_forward(struct store *s, const struct retarget *t, uint64_t account)

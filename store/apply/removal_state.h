@@ -4,6 +4,7 @@
 #define STORE_APPLY_REMOVAL_STATE_H
 
 #include "store/apply/rename_state.h"
+#include "store/dormant.h"
 #include "store/tables/removal_schema.h"
 
 /* ---- removal_sweep.c ---- */
@@ -11,7 +12,10 @@
 void removal_begin(struct store *s, struct slice address);
 /* False: there is nothing to do now. */
 bool removal_step(struct store *s);
+/* Also while dormant references return. */
 bool removal_running(struct store *s);
+/* After an alias has got these targets: if one is a former target, its dormant references begin to return. */
+void removal_undo(struct store *s, struct slice address, struct slice targets);
 /* For commands that give a canonical address to a user, or targets to an alias: 0 or ERR_BUSY. */
 int removal_address_check(struct store *s, struct slice address, const char **why_r);
 
@@ -19,15 +23,50 @@ int removal_address_check(struct store *s, struct slice address, const char **wh
 /* Does this text, in any letter case and with or without a +detail, name a recorded address or domain? */
 bool names_removed(struct store *s, struct slice text);
 /* Each takes the key and the value of a row of its table. Only the value lies in the map. */
-size_t unlink_alias(struct store *s, struct slice key, struct slice value, bool *emptied_r);
+/* *dormant_r: a target that may return; empty if there is none. */
+size_t unlink_alias(struct store *s, struct slice key, struct slice value, bool *emptied_r, struct slice *dormant_r);
 size_t unlink_attributes(struct store *s, struct slice key, struct slice value);
 size_t unlink_catch_all(struct store *s, struct slice key, struct slice value);
 /* SIZE_MAX: it has used the command's MODSEQ as a version, so the step must end. */
 size_t unlink_forward(struct store *s, struct slice key, struct slice value);
 void unlink_settings(struct store *s);
+/* The length of the word at the start, as node/relay/networks.c reads it. */
+size_t relay_word_length(struct slice text, bool ends_at_comma);
+#define RELAY_SENDERS_OPTION "senders="
+
+/* ---- dormant.c: nothing happens below STORE_FORMAT_DORMANT ---- */
+/* Before the sweep of an alias that had these targets. */
+void dormant_begin(struct store *s, struct slice address, struct slice targets);
+void dormant_forget(struct store *s, struct slice address);
+/* Keeps a reference that the sweep takes out; sets its stamp. 0: that is not an alias whose references are kept. */
+size_t dormant_note(struct store *s, struct slice removed, struct dormant_reference r);
+/* After the sweep. */
+size_t dormant_end(struct store *s, struct slice address);
+/* A command has replaced the value of the owner's place with this name; empty: of any place with that storage. */
+void dormant_place_replaced(struct store *s, struct attribute_owner owner, enum place_storage storage,
+                            struct slice name);
+/* A command has written any attribute. is_edit: it depended on the previous value. */
+void dormant_attribute_written(struct store *s, struct attribute_owner owner, struct slice name, bool is_edit);
+/* Lets dormant_step return the references, if one of the targets is a former one, or they are NULL. */
+bool dormant_wake(struct store *s, struct slice address, const struct slice *targets);
+/* The first alias for which dormant_step has work. */
+bool dormant_returning(struct store *s, struct slice *address_r);
+/* Not while a sweep runs. False: there is nothing to do. */
+bool dormant_step(struct store *s, size_t left);
+
+/* ---- relink.c ---- */
+/* Returns the work, or SIZE_MAX as unlink_forward does. */
+size_t relink(struct store *s, const struct dormant_reference *r);
+
+/* ---- op_alias.c: by the stored spelling of the address ---- */
+/* The targets lie in the map. */
+bool alias_targets_get(struct store *s, struct slice address, struct slice *targets_r);
+void alias_targets_put(struct store *s, struct slice address, struct slice targets);
 
 /* ---- op_script.c ---- */
 /* Replaces the targets, each followed by a NUL, of a forward that exists. Without any, it removes the forward. Once in a command. */
 void forward_targets_put(struct store *s, uint64_t account, struct slice targets);
+/* Creates the forward if necessary, with these FORWARD_ bits. False: nothing was changed. Once in a command, as the former. */
+bool forward_target_add(struct store *s, uint64_t account, struct slice target, unsigned bits);
 
 #endif

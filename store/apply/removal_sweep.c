@@ -50,7 +50,8 @@ static void removed_record(struct store *s, struct slice address, uint64_t pass)
 static size_t alias_sweep(struct store *s, const struct sweep *sweep, struct slice key, struct slice value)
 {
     bool emptied = false;
-    size_t work = unlink_alias(s, key, value, &emptied);
+    struct slice dormant = {0};
+    size_t work = unlink_alias(s, key, value, &emptied, &dormant);
     if (emptied) {
         struct buf address = {0};
         size_t domain_n = slice_find(key, 0);
@@ -59,6 +60,10 @@ static size_t alias_sweep(struct store *s, const struct sweep *sweep, struct sli
         buf_append_slice(&address, slice_first(key, domain_n));
         removed_record(s, buf_slice(&address), sweep->pass + 1);
         address_history_end(s, buf_slice(&address));
+        if (dormant.n > 0)
+            dormant_begin(s, buf_slice(&address), dormant);
+        else
+            dormant_forget(s, buf_slice(&address));
         buf_close(&address);
     }
     return work;
@@ -68,9 +73,10 @@ static size_t alias_sweep(struct store *s, const struct sweep *sweep, struct sli
 static size_t address_release_if_swept(struct store *s, const struct sweep *sweep, struct slice key, struct slice value)
 {
     struct reader in = {0};
-    if (!record_bytes_read(value, &in.in) || read_u64(&in) <= sweep->pass)
-        batch_del(s, TABLE_SETTING, key);
-    return 4;
+    if (record_bytes_read(value, &in.in) && read_u64(&in) > sweep->pass)
+        return 4;
+    batch_del(s, TABLE_SETTING, key);
+    return 4 + dormant_end(s, slice_from(key, strlen(REMOVED_PREFIX)));
 }
 
 static const struct {
@@ -156,7 +162,9 @@ void removal_begin(struct store *s, struct slice address)
 bool removal_step(struct store *s)
 {
     struct sweep sweep;
-    if (!sweep_load(s, &sweep) || is_renaming(s))
+    if (!sweep_load(s, &sweep))
+        return dormant_step(s, STEP_WORK);
+    if (is_renaming(s))
         return false;
     sweep_run(s, sweep);
     return true;
@@ -165,7 +173,15 @@ bool removal_step(struct store *s)
 bool removal_running(struct store *s)
 {
     struct sweep sweep;
-    return sweep_load(s, &sweep);
+    struct slice returning;
+    return sweep_load(s, &sweep) || dormant_returning(s, &returning);
+}
+
+void removal_undo(struct store *s, struct slice address, struct slice targets)
+{
+    struct sweep sweep;
+    if (dormant_wake(s, address, &targets) && !sweep_load(s, &sweep))
+        (void)dormant_step(s, STEP_WORK);
 }
 
 int removal_address_check(struct store *s, struct slice address, const char **why_r)

@@ -7,7 +7,8 @@
 
 enum { ENTRY_WORK = 2, WRITE_WORK = 16 };
 
-bool names_removed(struct store *s, struct slice text)
+/* The recorded address or domain that the text names; empty: none. */
+static struct slice removed_name(struct store *s, struct slice text)
 {
     struct key k;
     struct slice value;
@@ -15,27 +16,71 @@ bool names_removed(struct store *s, struct slice text)
     size_t plus = slice_find(text, '+');
     bool is_keyword = at == text.n && slice_find(text, '.') == text.n;
     if (is_keyword || text.n >= KEY_MAX)
-        return false;
+        return SLICE_LITERAL("");
     struct slice lower = ascii_lower(&s->command_arena, text);
     if (address_is_removed(batch_reader(s), lower))
-        return true;
+        return lower;
     if (at == text.n || plus == 0 || plus > at || address_lookup(batch_reader(s), lower, &value))
-        return false;
+        return SLICE_LITERAL("");
     memcpy(k.b, lower.p, plus);
     memcpy(k.b + plus, lower.p + at, lower.n - at);
-    return address_is_removed(batch_reader(s), slice_make(k.b, plus + lower.n - at));
+    struct slice base = slice_make(k.b, plus + lower.n - at);
+    return address_is_removed(batch_reader(s), base) ? arena_copy(&s->command_arena, base) : SLICE_LITERAL("");
+}
+
+bool names_removed(struct store *s, struct slice text)
+{
+    return removed_name(s, text).n > 0;
+}
+
+/* One value that is being swept. */
+struct site {
+    const struct address_place *place;
+    struct attribute_owner owner; /* not in the map */
+    struct slice detail;          /* for struct dormant_reference; not in the map */
+    struct slice dormant;         /* the last address that has become dormant */
+    size_t work;
+};
+
+static struct site site_of(enum place_storage storage, struct attribute_owner owner)
+{
+    struct site site = {.place = address_places, .owner = owner};
+    while (site.place->storage != storage)
+        site.place++;
+    return site;
+}
+
+/* True: the address must go. The state may have been written then, so nothing in the map is valid any more. */
+static bool site_loses(struct store *s, struct site *site, struct slice address)
+{
+    struct slice removed = removed_name(s, address);
+    if (removed.n == 0)
+        return false;
+    struct dormant_reference r = {.place = site->place,
+                                  .owner = site->owner,
+                                  .address = arena_copy(&s->command_arena, address),
+                                  .detail = site->detail};
+    size_t work = dormant_note(s, removed, r);
+    if (work > 0)
+        site->dormant = r.address;
+    site->work += work;
+    return true;
 }
 
 /* The entries that stay, with the separator between them. False: all stay. */
-static bool list_filter(struct store *s, struct slice list, enum place_syntax syntax, struct slice *left_r,
-                        size_t *work)
+static bool list_filter(struct store *s, struct site *site, struct slice list, struct slice *left_r)
 {
+    const enum place_syntax syntax = site->place->syntax;
     struct buf left = {0};
     bool changed = false;
+    list = arena_copy(&s->command_arena, list);
     while (list.n > 0) {
         struct slice entry;
-        *work += ENTRY_WORK;
-        if (names_removed(s, place_entry_next(syntax, &list, &entry))) {
+        struct slice address = place_entry_next(syntax, &list, &entry);
+        site->work += ENTRY_WORK;
+        if (syntax == SYNTAX_LINES)
+            site->detail = slice_from(slice_trim(entry), address.n);
+        if (site_loses(s, site, address)) {
             changed = true;
         } else if (entry.n > 0) {
             if (buf_len(&left) > 0)
@@ -45,24 +90,27 @@ static bool list_filter(struct store *s, struct slice list, enum place_syntax sy
     }
     if (changed) {
         *left_r = slice_make(arena_str(&s->command_arena, buf_slice(&left)), buf_len(&left));
-        *work += WRITE_WORK;
+        site->work += WRITE_WORK;
     }
     buf_close(&left);
     return changed;
 }
 
-size_t unlink_alias(struct store *s, struct slice key, struct slice value, bool *emptied_r)
+size_t unlink_alias(struct store *s, struct slice key, struct slice value, bool *emptied_r, struct slice *dormant_r)
 {
     struct address_record r;
-    size_t work = 0;
-    if (record_address_read(value, &r) && r.kind == ADDRESS_ALIAS &&
-        list_filter(s, r.targets, SYNTAX_LIST, &r.targets, &work)) {
+    if (!record_address_read(value, &r) || r.kind != ADDRESS_ALIAS)
+        return 0;
+    struct site site =
+        site_of(PLACE_TARGETS, owner_alias(address_of_key(s, key, slice_first(key, slice_find(key, 0)))));
+    if (list_filter(s, &site, r.targets, &r.targets)) {
         struct buf *b = batch_value(s);
         record_address_write(b, &r);
         batch_put(s, TABLE_ADDRESS, key, buf_slice(b));
         *emptied_r = r.targets.n == 0;
+        *dormant_r = site.dormant;
     }
-    return work;
+    return site.work;
 }
 
 static struct slice or_emptied(const struct address_place *p, struct slice left)
@@ -73,10 +121,10 @@ static struct slice or_emptied(const struct address_place *p, struct slice left)
 static size_t attribute_unlink(struct store *s, const struct address_place *p, struct attribute_owner owner)
 {
     struct slice words;
-    size_t work = 1;
-    if (batch_attribute_get(s, owner, slice_str(p->name), &words) && list_filter(s, words, p->syntax, &words, &work))
+    struct site site = {.place = p, .owner = owner, .work = 1};
+    if (batch_attribute_get(s, owner, slice_str(p->name), &words) && list_filter(s, &site, words, &words))
         batch_attribute_set(s, owner, slice_str(p->name), or_emptied(p, words));
-    return work;
+    return site.work;
 }
 
 static size_t sender_entries_unlink(struct store *s, const struct address_place *p, struct attribute_owner owner,
@@ -86,17 +134,19 @@ static size_t sender_entries_unlink(struct store *s, const struct address_place 
     struct slice key;
     struct slice record;
     struct slice action;
-    size_t work = 1;
+    struct site site = {.place = p, .owner = owner, .work = 1};
     struct slice prefix = key_attribute(&k, holder, slice_str(p->name));
     for (struct slice at = prefix; batch_seek(s, TABLE_ATTRIBUTE, at, &key, &record) && key_starts(key, prefix);) {
         at = slice_make(arena_str(&s->command_arena, key), key.n + 1); /* with the NUL: the least greater key */
         struct slice name = slice_from(slice_first(at, key.n), prefix.n - strlen(p->name));
-        if (record_opaque_read(record, &action) && place_has_sender_entry(p, action) &&
-            names_removed(s, slice_from(name, strlen(p->name))))
+        site.work += ENTRY_WORK;
+        if (!record_opaque_read(record, &action) || !place_has_sender_entry(p, action))
+            continue;
+        site.detail = arena_copy(&s->command_arena, action);
+        if (site_loses(s, &site, slice_from(name, strlen(p->name))))
             batch_attribute_set(s, owner, name, SLICE_LITERAL(""));
-        work += ENTRY_WORK;
     }
-    return work;
+    return site.work;
 }
 
 size_t unlink_attributes(struct store *s, struct slice key, struct slice value)
@@ -117,11 +167,12 @@ size_t unlink_attributes(struct store *s, struct slice key, struct slice value)
 size_t unlink_catch_all(struct store *s, struct slice key, struct slice value)
 {
     struct slice address;
-    if (record_bytes_read(value, &address) && names_removed(s, address)) {
+    struct site site = site_of(PLACE_CATCH_ALL, owner_domain(key));
+    if (record_bytes_read(value, &address) && site_loses(s, &site, address)) {
         batch_string_put(s, TABLE_DOMAIN, key, SLICE_LITERAL(""));
         s->cluster_changed = true;
     }
-    return ENTRY_WORK;
+    return ENTRY_WORK + site.work;
 }
 
 size_t unlink_forward(struct store *s, struct slice key, struct slice value)
@@ -130,17 +181,19 @@ size_t unlink_forward(struct store *s, struct slice key, struct slice value)
     struct store_sieve sieve;
     struct store_forward forward;
     struct slice left;
-    size_t work = 0;
     if (!key_sieve_read(key, &sieve.owner) || !record_sieve_read(value, &sieve) || !sieve.forward ||
-        !batch_get(s, TABLE_SCRIPT, key_u64(&k, sieve.forward), &value) || !record_forward_read(value, &forward) ||
-        !list_filter(s, forward.targets, SYNTAX_LIST, &left, &work))
-        return work;
+        !batch_get(s, TABLE_SCRIPT, key_u64(&k, sieve.forward), &value) || !record_forward_read(value, &forward))
+        return 0;
+    const uint8_t bits = (forward.keep ? FORWARD_KEEP : 0) | (forward.by_user ? FORWARD_BY_USER : 0);
+    struct site site = site_of(PLACE_FORWARD, owner_account(sieve.owner.account));
+    site.detail = slice_make(&bits, 1);
+    if (!list_filter(s, &site, forward.targets, &left))
+        return site.work;
     forward_targets_put(s, sieve.owner.account, slice_make(left.p, left.n + (left.n > 0)));
-    return left.n > 0 ? SIZE_MAX : work;
+    return left.n > 0 ? SIZE_MAX : site.work;
 }
 
-/* The length of the word at the start, as node/relay/networks.c reads it. */
-static size_t relay_word_length(struct slice text, bool ends_at_comma)
+size_t relay_word_length(struct slice text, bool ends_at_comma)
 {
     size_t n = 0;
     while (n < text.n && text.p[n] > ' ' && !(ends_at_comma && text.p[n] == ','))
@@ -149,13 +202,14 @@ static size_t relay_word_length(struct slice text, bool ends_at_comma)
 }
 
 /* Appends the senders that stay, or NOBODY: an empty list would admit more. False: all stay. */
-static bool relay_senders_filter(struct store *s, struct slice list, uint8_t separator, struct buf *out)
+static bool relay_senders_filter(struct store *s, struct site *site, struct slice list, uint8_t separator,
+                                 struct buf *out)
 {
     size_t start = buf_len(out);
     bool changed = false;
     for (struct slice word; list.n > 0; list = slice_from(list, word.n + 1)) {
         word = slice_first(list, relay_word_length(list, true));
-        if (names_removed(s, word)) {
+        if (site_loses(s, site, word)) {
             changed = true;
         } else if (word.n > 0) {
             if (buf_len(out) > start)
@@ -168,15 +222,19 @@ static bool relay_senders_filter(struct store *s, struct slice list, uint8_t sep
     return changed;
 }
 
-static bool relay_networks_filter(struct store *s, struct slice text, struct buf *out)
+static bool relay_networks_filter(struct store *s, struct site *site, struct slice text, struct buf *out)
 {
-    const struct slice option = SLICE_LITERAL("senders=");
+    const struct slice option = SLICE_LITERAL(RELAY_SENDERS_OPTION);
     bool changed = false;
-    while (text.n > 0) {
+    for (bool begins_word = true; text.n > 0;) {
+        struct slice word = slice_first(text, begins_word ? relay_word_length(text, true) : 0);
+        if (word.n > 0 && slice_find(word, '=') == word.n)
+            site->detail = word; /* the network */
+        begins_word = relay_word_length(slice_first(text, 1), true) == 0;
         bool is_list = slice_istarts(text, option);
         struct slice taken = slice_first(text, is_list ? relay_word_length(text, false) : 1);
         buf_append_slice(out, is_list ? option : taken);
-        if (is_list && relay_senders_filter(s, slice_from(taken, option.n), ',', out))
+        if (is_list && relay_senders_filter(s, site, slice_from(taken, option.n), ',', out))
             changed = true;
         text = slice_from(text, taken.n);
     }
@@ -187,10 +245,10 @@ static void setting_unlink(struct store *s, const struct address_place *p)
 {
     struct slice text = batch_string(s, TABLE_SETTING, slice_str(p->name));
     struct buf relay = {0};
-    size_t work = 0;
-    bool changed = p->syntax == SYNTAX_RELAY_SENDERS    ? relay_senders_filter(s, text, ' ', &relay)
-                   : p->syntax == SYNTAX_RELAY_NETWORKS ? relay_networks_filter(s, text, &relay)
-                                                        : list_filter(s, text, p->syntax, &text, &work);
+    struct site site = {.place = p, .owner = owner_cluster()};
+    bool changed = p->syntax == SYNTAX_RELAY_SENDERS    ? relay_senders_filter(s, &site, text, ' ', &relay)
+                   : p->syntax == SYNTAX_RELAY_NETWORKS ? relay_networks_filter(s, &site, text, &relay)
+                                                        : list_filter(s, &site, text, &text);
     if (changed) {
         batch_setting_put(s, slice_str(p->name), buf_len(&relay) > 0 ? buf_slice(&relay) : or_emptied(p, text));
         s->cluster_changed = true;

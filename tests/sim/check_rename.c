@@ -7,6 +7,7 @@
 #include "store/attributes.h"
 #include "store/conditions.h"
 #include "store/domains.h"
+#include "store/dormant.h"
 #include "store/lists.h"
 #include "store/old_server.h"
 #include "store/removal.h"
@@ -18,7 +19,24 @@ struct place {
     unsigned domain; /* 0: no address */
     unsigned local;
 };
+/* What a place has lost with a removed alias. Domain 0 is the alias's own, under whatever name. */
+struct lost {
+    unsigned record; /* 0: nothing */
+    unsigned spelling, owner_domain;
+};
+struct target_keys {
+    uint64_t account;
+    bool has_name;
+    struct place name;
+};
+struct record {
+    unsigned id; /* 0: none */
+    bool has_references;
+    int64_t removed_ms;
+    struct target_keys former;
+};
 struct entry {
+    struct lost lost;
     uint64_t account;    /* of a user */
     struct place target; /* of an alias */
     bool has_send_as;    /* which names the target */
@@ -30,7 +48,9 @@ static struct domain {
     bool has_old_server;
     bool has_staff; /* DOMAIN_ID_ATTRIBUTE */
     struct place catch_all;
+    struct lost lost;
     struct entry entries[RENAME_LOCALS];
+    struct record records[RENAME_LOCALS];
 } domains[NAMES];
 static struct {
     unsigned from, to; /* 0: none is running */
@@ -122,6 +142,81 @@ static void references_each(void (*each)(struct place *p, struct place from, str
     }
 }
 
+/* ---- dormant references ---- */
+
+static struct record *record_at(struct place p)
+{
+    struct record *r = &domains[domains[p.domain].primary].records[p.local];
+    if (model.time_ms - r->removed_ms > (int64_t)DORMANT_DAYS * 24 * 3600 * 1000)
+        *r = (struct record){0};
+    return r;
+}
+
+static struct target_keys keys_of(struct place alias, struct place target)
+{
+    unsigned domain = domains[target.domain].primary ? domains[target.domain].primary : target.domain;
+    struct target_keys keys = {.has_name = target.domain && !entry_at(target)->account,
+                               .name = {domain == alias.domain ? 0 : domain, target.local}};
+    for (unsigned hops = 0; target.domain && hops < NAMES * RENAME_LOCALS; hops++) {
+        keys.account = entry_at(target)->account;
+        target = entry_at(target)->target;
+    }
+    return keys;
+}
+
+/* An alias without a target keeps the record that it has. */
+static void record_begin(struct place alias, struct place target)
+{
+    static unsigned last_id;
+    struct record *r = record_at(alias);
+    if (check_format() < STORE_FORMAT_DORMANT)
+        return;
+    if (target.domain || !r->has_references)
+        *r = (struct record){.id = ++last_id, .former = keys_of(alias, target)};
+    r->removed_ms = model.time_ms;
+}
+
+/* True: the place in domain d has lost the address. record: NULL for a user's. */
+static bool place_lose(struct place *p, struct lost *lost, unsigned d, struct place removed, struct record *record)
+{
+    if (!p->domain || domains[p->domain].primary != removed.domain || p->local != removed.local)
+        return false;
+    *lost = (struct lost){record ? record->id : 0, p->domain == removed.domain ? 0 : p->domain,
+                          d == removed.domain ? 0 : d};
+    if (record)
+        record->has_references = true;
+    *p = (struct place){0};
+    return true;
+}
+
+static bool place_regain(struct place *p, struct lost lost, unsigned d, struct place alias, unsigned record)
+{
+    if (lost.record != record || (lost.owner_domain && domains[lost.owner_domain].primary != d))
+        return false;
+    bool keeps_spelling = domains[lost.spelling].primary == alias.domain && lost.spelling != running.from;
+    *p = (struct place){keeps_spelling ? lost.spelling : alias.domain, alias.local};
+    return true;
+}
+
+static void references_return(struct place first)
+{
+    struct place returned[NAMES * RENAME_LOCALS + 1] = {first};
+    for (unsigned i = 0, n = 1; i < n; i++) {
+        unsigned record = record_at(returned[i])->id;
+        *record_at(returned[i]) = (struct record){0};
+        for (unsigned d = 1; record && d < NAMES; d++) {
+            (void)place_regain(&domains[d].catch_all, domains[d].lost, d, returned[i], record);
+            for (unsigned l = 0; l < RENAME_LOCALS; l++) {
+                struct entry *e = &domains[d].entries[l];
+                if (place_regain(&e->target, e->lost, d, returned[i], record)) {
+                    e->emptied = false;
+                    returned[n++] = (struct place){d, l};
+                }
+            }
+        }
+    }
+}
+
 /* ---- commands: each returns whether it is accepted, and then has taken effect ---- */
 
 static bool domain_add(const Merlion__DomainAdd *c, bool store_accepted)
@@ -143,6 +238,7 @@ static bool domain_add(const Merlion__DomainAdd *c, bool store_accepted)
     domains[d].has_staff |= check_format() >= STORE_FORMAT_ATTRIBUTES && c->n_attributes > 1;
     domains[d].primary = d;
     domains[d].catch_all = catch_all;
+    domains[d].lost = (struct lost){0};
     return true;
 }
 
@@ -196,6 +292,12 @@ static bool alias_add(const Merlion__AliasAdd *c)
     entry_at(p)->target = reference(c->targets[0]);
     entry_at(p)->emptied = false;
     entry_at(p)->has_send_as = check_format() >= STORE_FORMAT_ATTRIBUTES;
+    entry_at(p)->lost = (struct lost){0};
+    const struct target_keys former = record_at(p)->former;
+    const struct target_keys now = keys_of(p, entry_at(p)->target);
+    if ((now.account && now.account == former.account) ||
+        (now.has_name && former.has_name && is_same(now.name, former.name)))
+        references_return(p);
     return true;
 }
 
@@ -214,20 +316,22 @@ static void user_follow(struct place *p, struct place from, struct place to)
 }
 
 /* With those to the aliases that this empties. */
-static void references_remove(struct place p)
+static void references_remove(struct place p, bool is_alias)
 {
     struct place removed[NAMES * RENAME_LOCALS] = {p};
     for (unsigned i = 0, n = 1; i < n; i++)
         for (unsigned d = 1; d < NAMES; d++) {
-            user_follow(&domains[d].catch_all, removed[i], (struct place){0});
+            struct record *record = is_alias && record_at(removed[i])->id ? record_at(removed[i]) : NULL;
+            (void)place_lose(&domains[d].catch_all, &domains[d].lost, d, removed[i], record);
             for (unsigned l = 0; l < RENAME_LOCALS; l++) {
                 struct entry *e = &domains[d].entries[l];
-                bool had_target = e->target.domain != 0;
-                user_follow(&e->target, removed[i], (struct place){0});
-                if (had_target && !e->target.domain) {
-                    e->emptied = true;
-                    removed[n++] = (struct place){d, l};
-                }
+                if (!place_lose(&e->target, &e->lost, d, removed[i], record))
+                    continue;
+                e->emptied = true;
+                removed[n++] = (struct place){d, l};
+                domains[d].records[l] = (struct record){0};
+                if (record)
+                    record_begin((struct place){d, l}, removed[i]);
             }
         }
 }
@@ -251,16 +355,20 @@ static bool user_remove(const Merlion__UserRemove *c)
     if ((check_format() >= STORE_FORMAT_CONDITIONS && !conditions_hold(c)) || !entry_remove(p, true))
         return false;
     if (check_format() >= STORE_FORMAT_REMOVAL)
-        references_remove(p);
+        references_remove(p, false);
     return true;
 }
 
 static bool alias_remove(const Merlion__AliasRemove *c)
 {
-    if (!entry_remove(place_of(c->address), false))
+    struct place p = place_of(c->address);
+    struct place target = entry_at(p)->target;
+    if (!entry_remove(p, false))
         return false;
-    if (check_format() >= STORE_FORMAT_ALIAS_REMOVAL && !c->keep_references)
-        references_remove(place_of(c->address));
+    if (check_format() >= STORE_FORMAT_ALIAS_REMOVAL && !c->keep_references) {
+        record_begin(p, target);
+        references_remove(p, true);
+    }
     return true;
 }
 

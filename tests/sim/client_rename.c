@@ -24,9 +24,15 @@ static char *domain_any(void)
     return domains[sim_below(RENAME_DOMAINS)];
 }
 
+/* With few addresses, aliases often refer to each other, and come back with the same target. */
+static bool is_crowded(void)
+{
+    return plan.removal && sim_seed % 25 >= 15;
+}
+
 static char *address_any(void)
 {
-    return addresses[sim_below(sizeof addresses / sizeof *addresses)];
+    return addresses[sim_below(is_crowded() ? RENAME_LOCALS + 1 : sizeof addresses / sizeof *addresses)];
 }
 
 static Merlion__Attribute attribute_make(const char *name, const char *value)
@@ -163,5 +169,7 @@ void client_rename(struct client *c)
     };
     if (plan.removal && sim_chance(100000))
         client_setting(c, RELAY_SETTING, RELAY_SENDERS);
+    for (unsigned i = 0; is_crowded() && i < 4; i++)
+        (i == 0 && sim_chance(300000) ? domain_add : i == 2 ? alias_remove : alias_add)(c);
     acts[sim_below(sizeof acts / sizeof *acts)](c);
 }

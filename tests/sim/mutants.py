@@ -235,12 +235,16 @@ MUTANTS = {
     "trash-is-unbounded": [("store/apply/op_copy.c", "is_deletion(c) && quota_trash_fits(s, a, bytes, n)", "is_deletion(c)")],
     "alias-name-keeps-tenure": [("store/apply/op_domain_alias.c", "    domain_tenure_begin(s, alias);\n", "")],
     "other-customer-follows-rename": [("store/apply/op_user_rename.c", "s->st.format < STORE_FORMAT_TENURE", "s->st.format > 0")],
-    "removed-user-stays-a-target": [("store/apply/unlink.c", "r.kind == ADDRESS_ALIAS &&", "false &&")],
+    "removed-user-stays-a-target": [("store/apply/unlink.c", "r.kind != ADDRESS_ALIAS)", "true)")],
     "emptied-alias-stays-a-target": [("store/apply/removal_sweep.c", "if (emptied) {", "if (false) {")],
     "old-login-survives-a-new-target": [("store/apply/op_alias.c", "&& !slice_eq(old, targets) &&", "&& false &&")],
     "emptied-senders-become-the-default": [("store/apply/unlink.c", "or_emptied(p, words)", "words")],
     # Format 5: the references to a removed alias (plan.rename).
     "removed-alias-stays-a-target": [("store/apply/op_alias.c", "&& !keep_references &&", "&& !keep_references && false &&")],
+    # Format 6: they are dormant (plan.rename).
+    "dormant-references-never-return": [("store/apply/op_alias.c", "removal_undo(s, address, buf_slice(&targets));", "")],
+    "any-alias-inherits-references": [("store/apply/removal_sweep.c", "dormant_wake(s, address, &targets)",
+                                       "dormant_wake(s, address, targets.n ? NULL : &targets)")],
     # Format 3: renames and domain aliases (plan.rename).
     "unmoved-address-not-found": [("store/tables/domain_record.c", "if (exact_get(t, unmoved, &value))",
                                    "if (false && exact_get(t, unmoved, &value))")],

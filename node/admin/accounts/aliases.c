@@ -11,10 +11,12 @@
 #include "node/admin/steps.h"
 #include "node/auth/account_kind.h"
 #include "node/directory/directory.h"
+#include "node/directory/dormant_notes.h"
 #include "node/directory/old_login.h"
 #include "protocol/admin/display_name.h"
 #include "protocol/mime/idn.h"
 #include "store/dead_targets.h"
+#include "store/dormant.h"
 #include "store/everyone.h"
 #include "store/removal.h"
 #include "store/sieve.h"
@@ -122,6 +124,25 @@ static void alias_changed(struct admin_call *c, json_t *data)
     store_view_close(&v);
 }
 
+/* An admin_call.finish for an alias that has one of its former targets again. */
+ADMIN_COROUTINE(references_return)
+{
+    json_t *answer = admin_own(c, c->answer);
+    c->answer = NULL;
+    if (!user_references_return_wait(c))
+        admin_note(answer, json_string("The references that were removed with this alias are still being restored."));
+    else if (!access_is_confined(&c->principal))
+        admin_note(answer, json_string("The references that were removed with this alias are restored, except in "
+                                       "places that have been set anew."));
+    admin_ok(c, json_incref(answer));
+}
+
+static void references_stay(struct admin_call *c)
+{
+    referrers_dormant_report(c->host->services->store, &c->principal, arg(c, "address"), c->answer);
+    admin_ok(c, c->answer);
+}
+
 static void alias_propose(struct admin_call *c, const char **targets, size_t n)
 {
     COMMAND(AliasAdd, alias_add, ALIAS_ADD);
@@ -153,6 +174,12 @@ static void alias_add_now(struct admin_call *c)
     }
     for (size_t i = 0; i < n && r == 0; i++)
         r = target_check(c, v, targets[i]);
+    char lower[ADMIN_ADDRESS_MAX];
+    struct slice present = {0};
+    if (r == 0 && dormant_returns_with(v, admin_lower(arg(c, "address"), lower), targets, n))
+        c->finish = references_return;
+    else if (r == 0 && (store_alias_find(v, slice_str(lower), &present) != 0 || present.n == 0))
+        c->finish = references_stay;
     store_view_close(&v);
     if (r == 0)
         alias_propose(c, targets, n);
@@ -188,6 +215,10 @@ static void sweep_report(struct admin_call *c, json_t *before)
             json_array_remove(before, i);
     notes_add(c, before, "no longer refers to this address");
     notes_add(c, after, "still refers to this address");
+    if (json_array_size(before) > 0 && admin_is_member(c->host) && admin_format(c) >= STORE_FORMAT_DORMANT)
+        admin_note(admin_result(c), json_sprintf("The removed references return if the alias is added again within %d "
+                                                 "days, with one of its former targets.",
+                                                 DORMANT_DAYS));
 }
 
 ADMIN_COROUTINE(alias_delete)
@@ -479,7 +510,8 @@ ADMIN_OPERATION(alias_remove, 880, alias_remove_begin,
     .summary = "Remove an alias, or some of its targets",
     .about = "With targets, removes only those from the alias. Without targets, removes the alias itself.\n\n"
              "A removed alias is also taken out of lists, their permissions, forwards, catch-alls, allow lists and settings, so "
-             "that the next owner of the address inherits nothing. To let a user or a shared mailbox take its place there, "
+             "that the next owner of the address inherits nothing. These references return if the alias is added again "
+             "within 90 days, with one of its former targets. To let a user or a shared mailbox take its place there, "
              "give --keep-references.",
     .examples = "mailctl alias remove info@example.org bob@example.org\nmailctl alias remove info@example.org\n",
     .args = {{"address", ADMIN_STRING, REQUIRED, .idn = true, .help = "the alias"},

@@ -6,6 +6,7 @@
 #include "node/admin/accounts/user_credentials.h"
 #include "node/admin/common/attributes.h"
 #include "node/admin/common/mail.h"
+#include "node/admin/common/referrers.h"
 #include "node/admin/common/text_check.h"
 #include "node/admin/domains/hosted.h"
 #include "node/admin/roles/roles.h"
@@ -74,6 +75,8 @@ static void link_propose(struct admin_call *c, struct store_view **v, enum link_
         json_array_append_new(json_object_get(answer, "notes"),
                               json_string("The user already exists: the name and the quota are unchanged."));
     store_view_close(v);
+    if (kind == LINK_INVITE)
+        referrers_dormant_report(c->host->services->store, &c->principal, arg(c, "address"), answer);
     json_object_update_new(admin_result(c), answer);
     admin_attribute_set(c, link_owner(account ? account->id : 0), SLICE_LITERAL(LINK_ATTRIBUTE), buf_slice(&record),
                         "address");

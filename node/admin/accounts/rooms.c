@@ -5,6 +5,7 @@
 #include "node/admin/accounts/shared_mailbox.h"
 #include "node/admin/common/attributes.h"
 #include "node/admin/common/mail.h"
+#include "node/admin/common/referrers.h"
 #include "node/admin/steps.h"
 #include "protocol/admin/display_name.h"
 #include "store/user_addresses.h"
@@ -98,8 +99,10 @@ ADMIN_COROUTINE(room_add)
         !options_read(c, (struct room){0}, &name, &policy))
         return;
     const admin_command *command = shared_mailbox_command(c, admin_arena(c), name, policy);
-    if (command && admin_commit(c, command, "address", "see: mailctl room list"))
-        admin_done(c);
+    if (!command || !admin_commit(c, command, "address", "see: mailctl room list"))
+        return;
+    referrers_dormant_report(c->host->services->store, &c->principal, arg(c, "address"), admin_result(c));
+    admin_done(c);
 }
 
 ADMIN_COROUTINE(room_set)

@@ -4,6 +4,7 @@
 #include "node/admin/access/access_walk.h"
 #include "node/admin/common/attributes.h"
 #include "node/admin/common/mail.h"
+#include "node/admin/common/referrers.h"
 #include "store/command.pb-c.h"
 #include "store/hidden.h"
 
@@ -169,10 +170,16 @@ static void share_changed(struct admin_call *c, json_t *data)
     store_view_close(&v);
 }
 
+static void share_created(struct admin_call *c, json_t *data)
+{
+    share_changed(c, data);
+    referrers_dormant_report(c->host->services->store, &c->principal, arg(c, "address"), data);
+}
+
 void share_members_add(struct admin_call *c)
 {
     c->audit.more_follows = false;
-    c->after = share_changed;
+    c->after = share_created;
     share_propose(c, false);
 }
 

@@ -7,6 +7,7 @@
 #include "node/admin/common/referrers.h"
 #include "node/admin/common/rename.h"
 #include "node/admin/steps.h"
+#include "store/dormant.h"
 #include "store/removal.h"
 
 /* JSON null: there is no such user. */
@@ -132,6 +133,28 @@ bool user_references_sweep_wait_for(struct admin_call *c, const char *address, c
                                                     "complete, no user or alias can get it."));
             return false;
         }
+    return true;
+}
+
+static bool is_returning(struct admin_call *c)
+{
+    struct store_view *v;
+    struct dormant d;
+    char address[ADMIN_ADDRESS_MAX];
+    if (!admin_is_member(c->host) || store_view_open(c->host->services->store, &v) != 0)
+        return true;
+    bool returning = store_dormant_get(v, admin_lower(arg(c, "address"), address), clock_wall_ms(), &d) &&
+                     d.state == DORMANT_RETURNING;
+    store_view_close(&v);
+    return returning;
+}
+
+bool user_references_return_wait(struct admin_call *c)
+{
+    int64_t deadline_ms = clock_steady_ms() + SWEEP_WAIT_MS;
+    while (is_returning(c))
+        if (clock_steady_ms() >= deadline_ms || admin_sleep(c, SWEEP_POLL_MS) != 0)
+            return false;
     return true;
 }
 

@@ -14,5 +14,7 @@ void user_references_inherited(struct admin_call *c);
 bool user_references_sweep_wait(struct admin_call *c, const json_t *found);
 /* The same for another address. */
 bool user_references_sweep_wait_for(struct admin_call *c, const char *address, const json_t *found);
+/* A step after the alias "address" has been added: waits until its dormant references have returned. False: that takes too long. */
+bool user_references_return_wait(struct admin_call *c);
 
 #endif

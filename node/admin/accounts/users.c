@@ -113,6 +113,7 @@ static void inherited_find(struct admin_call *c, json_t *data)
     json_object_set_new(data, "notes",
                         referrers_notes(found, "already points to this address: the new user receives its mail"));
     json_object_set_new(data, "inherits", found);
+    referrers_dormant_report(c->host->services->store, &c->principal, arg(c, "address"), data);
 }
 
 /* False: the call has failed. */

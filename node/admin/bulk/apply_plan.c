@@ -9,7 +9,9 @@
 #include "node/auth/account_kind.h"
 #include "node/auth/policy.h"
 #include "node/admin/cluster/settings.h"
+#include "node/admin/common/referrers.h"
 #include "node/admin/common/text_check.h"
+#include "node/directory/dormant_notes.h"
 #include "node/outbound/queue/plan/sender_route.h"
 #include "node/pairing/routes.h"
 #include "node/settings/settings.h"
@@ -212,6 +214,14 @@ static const char *kept_text(int days, bool held, char out[48])
     return out;
 }
 
+static void dormant_show(struct planning *p, const struct apply_item *i)
+{
+    json_t *notes = referrers_dormant_notes(p->v, p->a->importer, i->name);
+    for (size_t n = 0; n < json_array_size(notes); n++)
+        buf_printf(&p->a->shown, "  %s\n", json_string_value(json_array_get(notes, n)));
+    json_decref(notes);
+}
+
 static void user_add_plan(struct planning *p, struct apply_item *i)
 {
     char quota[24], messages[24], kept[48];
@@ -238,6 +248,7 @@ static void user_add_plan(struct planning *p, struct apply_item *i)
                              : "generated password");
     if (i->set_kept)
         buf_printf(&p->a->shown, "  deleted mail retention: %s\n", kept_text(days, i->held, kept));
+    dormant_show(p, i);
 }
 
 static void user_set_plan(struct planning *p, struct apply_item *i, const struct store_account *is)
@@ -398,6 +409,8 @@ static void alias_plan(struct planning *p, struct apply_item *i)
     if (n > TARGETS_SHOWN)
         buf_printf(&p->a->shown, " and %u more", n - TARGETS_SHOWN);
     buf_printf(&p->a->shown, "\n");
+    if (is_new && !dormant_returns_with(p->v, slice_str(i->name), (const char *const *)i->targets, i->target_n))
+        dormant_show(p, i);
 }
 
 /* ---- the order of aliases: what they lead to comes first, and nothing may come round ---- */

@@ -6,6 +6,7 @@
 #include "node/admin/admin.h"
 #include "node/admin/common/places.h"
 #include "node/admin/common/referrers.h"
+#include "store/dormant.h"
 
 #include <ctype.h>
 
@@ -85,7 +86,8 @@ static bool follows_renames(struct slice attribute)
 static bool attribute_visit(void *arg, struct slice name, struct slice value)
 {
     struct search *s = arg;
-    s->matched = !follows_renames(name) && (mentions_in(name, s->name) || mentions_in(value, s->name));
+    s->matched = !follows_renames(name) && !slice_istarts(name, SLICE_LITERAL(DORMANT_PREFIX)) &&
+                 (mentions_in(name, s->name) || mentions_in(value, s->name));
     return !s->matched;
 }
 

@@ -3,6 +3,7 @@
 #include "node/admin/access/access.h"
 #include "node/admin/admin.h"
 #include "node/admin/common/places.h"
+#include "node/directory/dormant_notes.h"
 #include "store/domains.h"
 
 #include <ctype.h>
@@ -196,4 +197,29 @@ json_t *referrers_notes(const json_t *referrers, const char *predicate)
         json_array_append_new(
             notes, json_string("More references exist: see mailctl alias list, domain list and sieve forwards."));
     return notes;
+}
+
+static bool principal_sees(struct store_view *v, const void *p, struct slice owner)
+{
+    return !p || !access_is_confined(p) || (owner.n > 0 && access_reaches(v, p, owner));
+}
+
+json_t *referrers_dormant_notes(struct store_view *v, const struct principal *p, const char *address)
+{
+    char lower[ADMIN_ADDRESS_MAX];
+    json_t *notes = json_array();
+    dormant_notes_add(v, admin_lower(address, lower), principal_sees, p, notes);
+    return notes;
+}
+
+void referrers_dormant_report(struct store *store, const struct principal *p, const char *address, json_t *data)
+{
+    struct store_view *v;
+    if (store_view_open(store, &v) != 0)
+        return;
+    json_t *notes = referrers_dormant_notes(v, p, address);
+    store_view_close(&v);
+    for (size_t i = 0; i < json_array_size(notes); i++)
+        admin_note(data, json_incref(json_array_get(notes, i)));
+    json_decref(notes);
 }

@@ -23,5 +23,10 @@ bool referrers_have(const json_t *referrers, const json_t *referrer);
 void referrers_confine(struct store *s, const struct principal *p, json_t *referrers);
 /* A new array of sentences for mailctl, "The alias sales@example.org PREDICATE.", about the first 20. */
 json_t *referrers_notes(const json_t *referrers, const char *predicate);
+/* A new array of sentences for a command that gives the address a new owner: what it does not inherit from a removed alias, as far
+ * as the principal may see that. p: NULL stands for an administrator. */
+json_t *referrers_dormant_notes(struct store_view *v, const struct principal *p, const char *address);
+/* Appends them to the "notes" of an answer. */
+void referrers_dormant_report(struct store *s, const struct principal *p, const char *address, json_t *data);
 
 #endif

@@ -84,6 +84,8 @@ static void report(struct admin_call *c, const json_t *unfollowed)
                             alias ? "an alias" : "no longer an address",
                             json_object_get(c->answer, "login_until_ms") ? ", and logs in for the chosen time" : ""));
     members_note(c);
+    if (admin_is_member(c->host))
+        referrers_dormant_report(c->host->services->store, &c->principal, rename_argument(c, "new"), c->answer);
     ended_note(c, unfollowed, remaining);
     rename_remaining(c, remaining, old);
     admin_confirm_on_all(c);

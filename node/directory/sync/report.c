@@ -236,6 +236,7 @@ static json_t *result_answer(const struct sync_job *job)
         json_array_append_new(notes, json_sprintf("A sync holds the removals, because %s. To confirm them, run mailctl "
                                                   "directory sync %s --allow-removals %zu",
                                                   held, domain, sync_removals_total(&run->removals)));
+    json_array_extend(notes, run->notes);
     if (run->ignored)
         json_array_append_new(notes,
                               json_sprintf("Users without an address in %s were ignored: %zu.", domain, run->ignored));

@@ -4,6 +4,7 @@
 #include "base/log.h"
 #include "node/cluster/writes.h"
 #include "node/auth/password.h"
+#include "node/directory/dormant_notes.h"
 #include "node/directory/sync/read.h"
 #include "node/runtime/proposal.h"
 #include "node/runtime/waiter.h"
@@ -152,11 +153,39 @@ static void write_end(struct session *s, struct change_write *w, const char *ref
     w->change = NULL;
 }
 
+static bool is_in_domain(struct store_view *v, const void *domain, struct slice owner)
+{
+    size_t at = slice_find(owner, '@');
+    (void)v;
+    return slice_eq(at < owner.n ? slice_from(owner, at + 1) : owner, slice_str(domain));
+}
+
+static bool is_anywhere(struct store_view *v, const void *arg, struct slice owner)
+{
+    (void)v, (void)arg, (void)owner;
+    return true;
+}
+
+/* A domain's staff can read the run's notes, so only the log has the references from other domains and from settings. */
+static void dormant_report(struct sync_run *run, struct store_view *v, const char *address)
+{
+    json_t *all = json_array();
+    dormant_notes_add(v, slice_str(address), is_anywhere, NULL, all);
+    for (size_t i = 1; i < json_array_size(all); i++)
+        log_event(LOG_WARN, "reference not inherited", LOG_S("address", address),
+                  LOG_S("restore", json_string_value(json_array_get(all, i))));
+    json_decref(all);
+    if (json_array_size(run->notes) < SYNC_SKIPS_KEPT)
+        dormant_notes_add(v, slice_str(address), is_in_domain, run->options.domain, run->notes);
+}
+
 static void step_begin(struct session *s, struct change_write *w, size_t step, struct store_view *v, struct arena *a)
 {
     Merlion__Command command;
     w->step = sync_change_step(&s->plan, w->change, step, replication_clock_ms(s->run->services->replication), v, a,
                                &command);
+    if (w->step == SYNC_STEP_DONE && w->change->phase >= SYNC_ADD && w->change->phase <= SYNC_ALIAS_SET)
+        dormant_report(s->run, v, w->change->to ? w->change->to : w->change->address);
     if (w->step == SYNC_STEP_DONE || w->step == SYNC_STEP_STALE)
         write_end(s, w, w->step == SYNC_STEP_STALE ? "it, or something that it needs, changed during the sync" : NULL);
     if (w->step == SYNC_STEP_COMMAND || w->step == SYNC_STEP_OPTIONAL)
@@ -321,6 +350,7 @@ int sync_run(struct sync_run *run)
     bool writes = !run->options.preview;
     run->skips = json_array();
     run->held_locks = json_array();
+    run->notes = json_array();
     waiter_init(&s.waiter);
     int rc = config_load(&s, &config);
     if (rc == 0)

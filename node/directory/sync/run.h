@@ -23,6 +23,7 @@ struct sync_run {
     struct err_detail error;
     size_t users, groups, ignored, changes, skipped;
     json_t *skips;      /* the first SYNC_SKIPS_KEPT, as sentences; the caller's */
+    json_t *notes;      /* sentences about references that new addresses do not inherit; the caller's */
     json_t *held_locks; /* sentences about the users whose locks are held; the caller's */
     bool held;
     struct sync_removals removals, managed;

@@ -174,6 +174,7 @@ static void job_free(struct sync_job *job)
     json_decref(job->run.rows);
     json_decref(job->run.skips);
     json_decref(job->run.held_locks);
+    json_decref(job->run.notes);
     json_decref(job->request);
     mem_free(job);
 }

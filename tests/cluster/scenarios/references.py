@@ -2,6 +2,7 @@
 removed at the same time through all nodes."""
 import json
 import os
+import shlex
 from concurrent.futures import ThreadPoolExecutor
 
 from support.cluster import PASSWORD, check, wait_for
@@ -138,6 +139,43 @@ def reuse(node):
     node.ctl("user", "remove", spare, "--yes")
 
 
+def rebuilt(node):
+    """An alias that comes back with a former target has its references again. Another owner is told how to get them."""
+    desk, crew, late = (f"{name}@other.example" for name in ("desk", "it's", "late"))
+
+    def state():
+        row = aliases(node)[crew]
+        return [sorted(row["targets"]), row["senders"], [ask(node, "user", "forward", user).get("targets") or [] for user in (BOB, CY)],
+                [ask(node, "settings", "get", name)["value"] for name in ("journal.to", "relay.senders")],
+                ask(node, "domain", "show", "other.example")["catch_all"], ask(node, "sender", "list", "--for", CY)]
+    for words in [("alias", "add", desk, ANN), ("alias", "add", crew, desk, BOB, "--senders", desk), ("user", "forward", BOB, desk),
+                  ("user", "forward", CY, desk), ("settings", "set", "journal.to", desk), ("settings", "set", "relay.senders", desk),
+                  ("domain", "add", "other.example", "--catch-all", desk), ("sender", "allow", desk, "--for", CY)]:
+        node.ctl(*words)
+    before = state()
+    node.ctl("alias", "remove", desk, "--yes")
+    removed = state()
+    check(all(now != was for now, was in zip(removed, before)), f"{removed} is left of {before}")
+    said = node.ctl("alias", "add", desk, ANN).stdout
+    check("are restored" in said, said)
+    equal(state(), before)
+
+    node.ctl("alias", "remove", desk, "--yes")
+    said = apply(node, [{"user": desk, "password": PASSWORD}], "--dry-run").stdout
+    check(f"mailctl settings set journal.to {desk}" in said, said)
+    add_user(node, late)
+    notes = ask(node, "alias", "add", desk, late)["notes"]
+    equal(state(), removed)
+    for command in notes[1:]:
+        node.ctl(*shlex.split(command)[1:])
+    equal(state(), before)
+
+    for name in "journal.to", "relay.senders":
+        node.ctl("settings", "set", name, "")
+    for kind, address in ("alias", crew), ("alias", desk), ("user", late):
+        node.ctl(kind, "remove", address, "--yes")
+
+
 def dead_target(node):
     """As earlier releases left them."""
     gone = "gone@example.sg"
@@ -215,6 +253,7 @@ def run(t):
     removal(t, node)
     other_addresses(node)
     reuse(node)
+    rebuilt(node)
     dead_target(node)
     everyone(node)
     entries(cluster.nodes)

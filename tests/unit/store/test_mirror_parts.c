@@ -27,7 +27,8 @@ static const char moved_attributes[] =
     "directory.ldap directory.oidc directory.failing directory.hold branding.company branding.logo totp-required "
     "spoofing spoofing-except former-owner/*";
 static const char staying_attributes[] = "one-time-link web.logins directory.passwords usage.users user-changes move.* "
-                                         "migration.job migration.enroll migration.user/* migration.left/*";
+                                         "migration.job migration.enroll migration.user/* migration.left/* "
+                                         "dormant/* dormant-stamp/*";
 static const char converted_attributes[] = "role/* api-token/* domain-id import-map.*"; /* by the tests below */
 static const char cluster_attributes[] =
     "domain-renamed/* uptime.* migration.changed pair.* handover.scan handover.receipt/*";

@@ -1,6 +1,7 @@
 /* The references to a removed user, dead alias targets, and the target that stands for everyone. fx_close also scrubs the store. */
 #include "store/account_names.h"
 #include "store/dead_targets.h"
+#include "store/dormant.h"
 #include "store/everyone.h"
 #include "store/lists.h"
 #include "store/removal.h"
@@ -230,6 +231,168 @@ static void test_references_to_an_alias_stay(void **state)
         assert_string_equal(targets(&f, "team@x.org"), cases[i].alias);
         fx_close(&f);
     }
+}
+
+/* ---- dormant references ---- */
+
+/* ann@x.org is an alias of lee@x.org, with every kind of reference, and is removed. */
+static void dormant_setup(struct fx *f, uint32_t format)
+{
+    setup(f, format);
+    assert_int_equal(user_rename(f, "ann@x.org", "lee@x.org"), 0);
+    references_make(f);
+    fx_alias(f, "outer@x.org", "own@y.org", "bob@x.org");
+    fx_attribute_set(f, "x.org", "spoofing-except", "away.org ann@x.org");
+    assert_int_equal(alias_remove(f, "ann@x.org", false), 0);
+    fx_upkeep(f);
+    assert_string_equal(setting(f, "journal.to"), "none");
+    assert_string_equal(targets(f, "outer@x.org"), "bob@x.org");
+}
+
+static bool alias_inherits(struct fx *f, const char *alias, const char *target)
+{
+    assert_int_equal(fx_alias(f, alias, target, NULL), 0);
+    fx_upkeep(f);
+    return strcmp(setting(f, "journal.of"), alias) == 0;
+}
+
+static const char *attribute(struct fx *f, struct attribute_owner owner, const char *name)
+{
+    struct store_view *v = view(f);
+    struct slice value;
+    (void)store_attribute_get(v, owner, slice_str(name), &value);
+    return shown(f, v, value);
+}
+
+static void test_dormant_references_return(void **state)
+{
+    struct fx f;
+    (void)state;
+    dormant_setup(&f, STORE_FORMAT_DORMANT);
+    assert_true(alias_inherits(&f, "ann@x.org", "lee@x.org"));
+    assert_string_equal(targets(&f, "team@x.org"), "bob@x.org,ann+team@x.org");
+    assert_string_equal(targets(&f, "own@y.org"), "ann@x.org");
+    assert_string_equal(targets(&f, "outer@x.org"), "bob@x.org,own@y.org");
+    assert_string_equal(attribute(&f, owner_alias(slice_str("team@x.org")), ATTRIBUTE_LIST_SENDERS), "ann@x.org");
+    assert_string_equal(attribute(&f, owner_alias(slice_str("team@x.org")), ATTRIBUTE_LIST_SEND_AS), "ann@x.org");
+    assert_string_equal(attribute(&f, owner_account(BOB), "sender.ann@x.org"), "allow");
+    assert_string_equal(attribute(&f, owner_cluster(), "sender.ann@x.org"), "trust list");
+    assert_string_equal(attribute(&f, owner_domain(slice_str("x.org")), "spoofing-except"), "away.org ann@x.org");
+    assert_string_equal(forward(&f, BOB), "far@away.org,Ann@x.org,");
+    assert_string_equal(forward(&f, EVE), "ann@x.org,");
+    assert_string_equal(setting(&f, "postmaster"), "ann@x.org");
+    assert_string_equal(setting(&f, "journal.to"), "ann@x.org");
+    assert_string_equal(setting(&f, "relay.senders"), "Ann@x.org");
+    assert_string_equal(setting(&f, "relay.networks"),
+                        "10.0.0.1 senders=ann@x.org rate=5\n10.0.0.2 senders=<>,x.org,ann+a@x.org");
+    assert_string_equal(setting(&f, "queue.sources"), "@x.org 192.0.2.2\nbob@x.org 192.0.2.3\nann@x.org 192.0.2.1");
+    assert_int_equal(reached(&f, "unknown@y.org", 0), 1);
+    assert_string_equal(fx_attributes(&f, "x.org", DORMANT_ATTRIBUTE, ""), "");
+    assert_string_equal(fx_attributes(&f, "y.org", DORMANT_ATTRIBUTE, ""), "");
+    fx_close(&f);
+}
+
+static void test_only_a_former_target_inherits(void **state)
+{
+    struct fx f;
+    (void)state;
+    dormant_setup(&f, STORE_FORMAT_DORMANT - 1);
+    assert_false(alias_inherits(&f, "ann@x.org", "lee@x.org"));
+    fx_close(&f);
+
+    /* The account counts, not its address. */
+    dormant_setup(&f, STORE_FORMAT_DORMANT);
+    assert_int_equal(user_rename(&f, "lee@x.org", "kim@x.org"), 0);
+    assert_int_equal(alias_remove(&f, "lee@x.org", false), 0);
+    assert_true(fx_user(&f, "lee@x.org", 0));
+    assert_false(alias_inherits(&f, "ann@x.org", "lee@x.org"));
+    assert_string_equal(targets(&f, "own@y.org"), "");
+    assert_true(alias_inherits(&f, "ann@x.org", "kim@x.org"));
+    fx_close(&f);
+
+    /* What referred to a user in between does not become the alias's. */
+    dormant_setup(&f, STORE_FORMAT_DORMANT);
+    assert_true(fx_user(&f, "ann@x.org", 0));
+    fx_alias(&f, "later@x.org", "ann@x.org", "bob@x.org");
+    assert_int_equal(user_remove(&f, "ann@x.org"), 0);
+    assert_true(alias_inherits(&f, "ann@x.org", "lee@x.org"));
+    assert_string_equal(targets(&f, "later@x.org"), "bob@x.org");
+    fx_close(&f);
+
+    dormant_setup(&f, STORE_FORMAT_DORMANT);
+    assert_int_equal(domain_rename(&f, "x.org", "x.net"), 0);
+    fx_upkeep(&f);
+    assert_true(alias_inherits(&f, "ann@x.net", "lee@x.net"));
+    assert_string_equal(targets(&f, "team@x.net"), "bob@x.net,ann+team@x.net");
+    fx_close(&f);
+}
+
+static void test_replaced_places_stay_as_they_are(void **state)
+{
+    struct fx f;
+    (void)state;
+    dormant_setup(&f, STORE_FORMAT_DORMANT);
+    fx_setting(&f, "journal.to", "bob@x.org", false);
+    fx_setting(&f, "relay.senders", "none", false);
+    fx_alias(&f, "team@x.org", "eve@y.org", NULL);
+    fx_attribute_set(&f, "team@x.org", ATTRIBUTE_LIST_SEND_AS, "bob@x.org");
+    fx_attribute_set(&f, "", "sender.ann@x.org", "block");
+    fx_attribute_set(&f, "3", "secured", "1");
+    fx_domain(&f, "y.org", "eve@y.org");
+    forward_set(&f, BOB, "other@away.org", NULL, 0);
+    assert_true(alias_inherits(&f, "ann@x.org", "lee@x.org"));
+    assert_string_equal(setting(&f, "journal.to"), "bob@x.org");
+    assert_string_equal(setting(&f, "relay.senders"), "none");
+    assert_string_equal(targets(&f, "team@x.org"), "eve@y.org");
+    assert_string_equal(attribute(&f, owner_alias(slice_str("team@x.org")), ATTRIBUTE_LIST_SEND_AS), "bob@x.org");
+    assert_string_equal(attribute(&f, owner_cluster(), "sender.ann@x.org"), "block");
+    assert_string_equal(forward(&f, BOB), "other@away.org,");
+    assert_string_equal(forward(&f, EVE), "");
+    fx_close(&f);
+}
+
+/* A script removes all its aliases and adds them again, in any order. */
+static void test_several_aliases_return(void **state)
+{
+    static const char *const names[] = {"a@x.org", "z@x.org"};
+    (void)state;
+    for (size_t first = 0; first < 2; first++) {
+        struct fx f;
+        setup(&f, STORE_FORMAT_DORMANT);
+        directory_enlarge(&f);
+        fx_alias(&f, names[0], "ann@x.org", NULL);
+        fx_alias(&f, names[1], "far@away.org", NULL);
+        fx_alias(&f, "both@x.org", names[0], names[1]);
+        fx_setting(&f, "journal.to", "both@x.org", false);
+        forward_set(&f, BOB, names[0], names[1], 0);
+        assert_int_equal(alias_remove(&f, names[0], false) | alias_remove(&f, names[1], false), 0);
+        fx_upkeep(&f);
+        assert_string_equal(setting(&f, "journal.to"), "none");
+        for (size_t i = 0; i < 2; i++)
+            assert_int_equal(fx_alias(&f, names[i ^ first], i ^ first ? "Far@away.org" : "ann@x.org", NULL), 0);
+        fx_upkeep(&f);
+        for (size_t i = 0; i < 2; i++) {
+            assert_non_null(strstr(targets(&f, "both@x.org"), names[i]));
+            assert_non_null(strstr(forward(&f, BOB), names[i]));
+        }
+        assert_string_equal(setting(&f, "journal.to"), "both@x.org");
+        fx_close(&f);
+    }
+}
+
+/* An alias without references leaves no record, and the removal of one prunes those that have expired. */
+static void test_dormant_references_expire(void **state)
+{
+    struct fx f;
+    (void)state;
+    dormant_setup(&f, STORE_FORMAT_DORMANT);
+    f.time_ms += (int64_t)(DORMANT_DAYS + 1) * 24 * 3600 * 1000;
+    fx_upkeep(&f);
+    assert_false(alias_inherits(&f, "ann@x.org", "lee@x.org"));
+    assert_string_not_equal(fx_attributes(&f, "x.org", DORMANT_ATTRIBUTE, ""), "");
+    assert_int_equal(alias_remove(&f, "other@x.org", false), 0);
+    assert_string_equal(fx_attributes(&f, "x.org", DORMANT_ATTRIBUTE, ""), "");
+    fx_close(&f);
 }
 
 /* Each condition alone refuses the removal, but only from format 4. */
@@ -540,6 +703,11 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_references_go),
+        cmocka_unit_test(test_dormant_references_return),
+        cmocka_unit_test(test_only_a_former_target_inherits),
+        cmocka_unit_test(test_replaced_places_stay_as_they_are),
+        cmocka_unit_test(test_several_aliases_return),
+        cmocka_unit_test(test_dormant_references_expire),
         cmocka_unit_test(test_references_to_an_alias_stay),
         cmocka_unit_test(test_older_format_is_unchanged),
         cmocka_unit_test(test_address_waits_for_the_sweep),
