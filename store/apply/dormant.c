@@ -8,9 +8,9 @@
 
 /* Replicas must agree on these. */
 enum {
-    RECORD_WORK = 16,    /* of writing a record, and one more for each RECORD_WORK_BYTES */
+    RECORD_WORK = 16, /* of writing a record, and one more for each RECORD_WORK_BYTES */
     RECORD_WORK_BYTES = 256,
-    PRUNE_RECORDS = 32,  /* checked for expiry, twice, for each new record */
+    PRUNE_RECORDS = 32, /* checked for expiry, twice, for each new record */
 };
 
 static struct slice own_domain(struct store *s, struct slice address)
@@ -79,11 +79,13 @@ static void records_prune(struct store *s, struct slice domain, struct slice fro
     struct slice value;
     struct holder_record holder;
     struct dormant d;
-    if (!batch_get(s, TABLE_HOLDER, key_holder(&k, owner_domain(domain)), &value) || !record_holder_read(value, &holder))
+    if (!batch_get(s, TABLE_HOLDER, key_holder(&k, owner_domain(domain)), &value) ||
+        !record_holder_read(value, &holder))
         return;
     struct slice prefix = key_attribute(&k, holder.id, SLICE_LITERAL(DORMANT_ATTRIBUTE));
     struct slice at = key_attribute(&first, holder.id, from);
-    for (int i = 0; i < PRUNE_RECORDS && batch_seek(s, TABLE_ATTRIBUTE, at, &key, &value) && key_starts(key, prefix); i++) {
+    for (int i = 0; i < PRUNE_RECORDS && batch_seek(s, TABLE_ATTRIBUTE, at, &key, &value) && key_starts(key, prefix);
+         i++) {
         at = slice_make(arena_str(&s->command_arena, key), key.n + 1); /* with the NUL: the least greater key */
         if (record_opaque_read(value, &value) && dormant_read(value, &d) && dormant_has_expired(&d, s->st.time_ms))
             batch_attribute_set(s, owner_domain(domain),
@@ -121,7 +123,8 @@ static uint64_t stamp_ensure(struct store *s, struct attribute_owner owner, stru
     return stamp;
 }
 
-void dormant_place_replaced(struct store *s, struct attribute_owner owner, enum place_storage storage, struct slice name)
+void dormant_place_replaced(struct store *s, struct attribute_owner owner, enum place_storage storage,
+                            struct slice name)
 {
     struct key k;
     for (const struct address_place *p = address_places; p->kind && s->st.format >= STORE_FORMAT_DORMANT; p++)

@@ -149,6 +149,30 @@ def postmasters(w):
     check(count(w, BOSS, "named") == 1 and not missing(), "the setting has no effect")
 
 
+def deputies(w):
+    """Who gets the mail for the postmaster of a domain with only aliases. a.example is a customer's, and bank.example is not."""
+    def readers(subject):
+        w.send(subject, PAT, "postmaster@brand.example")
+        return [user for user in (BOSS, customer, root, clerk) if count(w, user, subject)]
+
+    customer, root, clerk = w.user("customer@a.example"), w.user("root@bank.example"), w.user("clerk@bank.example")
+    w.set("postmaster", "")
+    w.ctl("domain", "add", "brand.example")
+    w.ctl("alias", "add", "info@brand.example", customer)
+    check("550" in (inbound(w, "customer", PAT, "postmaster@brand.example", PAT) or ""), "another customer gets the mail")
+    w.ctl("role", "grant", root, "administrator")
+    check(readers("operator") == [root], "the cluster's administrator")
+    w.ctl("alias", "add", "sales@brand.example", clerk)
+    check(readers("target") == [clerk], "the user who gets the domain's mail")
+    w.ctl("role", "grant", customer, "domain-administrator", "--domain", "bare.example")
+    check(readers("other-role") == [clerk], "another domain's administrator")
+    w.ctl("role", "grant", customer, "domain-administrator", "--domain", "brand.example")
+    check(readers("own-role") == [customer], "the domain's administrator")
+    for user in customer, root, clerk:
+        w.ctl("user", "remove", user, "--yes")
+    w.set("postmaster", BOSS)
+
+
 def wildcards(w):
     star = "*@a.example"
     for words, text in ((["user", "import", "-"], f"alias,targets\n{star},{ANN}\n"),
@@ -222,8 +246,8 @@ def run(t):
     w.ctl("user", "forward", w.user(ANN), "client@far.example")
     for alias, target in (LIST, "client"), (BANK_LIST, "client"), ("other@a.example", "other"):
         w.ctl("alias", "add", alias, f"{target}@far.example")
-    for part in (forged_senders, empty_senders_and_returns, host_name, scripts, postmasters, sibling_domains, wildcards, full_leaver,
-                 expired_quarantine):
+    for part in (forged_senders, empty_senders_and_returns, host_name, scripts, postmasters, deputies, sibling_domains, wildcards,
+                 full_leaver, expired_quarantine):
         part(w)
         t.say(f"{part.__name__}: ok")
     w.cluster.verify()
