@@ -13,11 +13,15 @@
 #include "node/admin/roles/roles.h"
 #include "node/admin/steps.h"
 #include "node/auth/session_credential.h"
+#include "node/cluster/setting.h"
 #include "node/directory/address_tenure.h"
 #include "node/directory/old_login.h"
 #include "store/address.h"
+#include "store/address_places.h"
 #include "store/domains.h"
 #include "store/removal.h"
+
+enum { CONFLICTS_MAX = 5 };
 
 _Static_assert((int)REFERRERS_MAX <= (int)RENAME_REFERRERS_MAX, "all that are found fit into the command");
 
@@ -110,13 +114,92 @@ static int forwards_retarget(struct admin_call *c, const json_t *referrers)
     return 0;
 }
 
-/* The removal of the alias ends the references that have not followed, so it must come after the forwards. Ends the call. */
+/* Appends a word of a list of relay senders, with the new address in place of the old one. */
+static void sender_retarget(struct admin_call *c, struct store_view *v, struct slice word, struct buf *out)
+{
+    char lower[ADMIN_ADDRESS_MAX];
+    struct slice to = slice_str(rename_argument(c, "new"));
+    struct slice address =
+        store_address_primary(v, admin_arena(c), admin_lower(arena_str(admin_arena(c), word), lower));
+    struct slice old = slice_str(rename_argument(c, "old"));
+    struct store_account account;
+    struct slice targets;
+    size_t plus = slice_find(address, '+');
+    size_t at = slice_find(address, '@');
+    bool has_detail = plus < at && slice_eq(slice_first(address, plus), slice_first(old, slice_find(old, '@'))) &&
+                      slice_eq(address_domain(address), address_domain(old)) &&
+                      store_account_find(v, address, &account) != 0 && store_alias_find(v, address, &targets) != 0;
+    if (has_detail) {
+        buf_append_slice(out, slice_first(to, slice_find(to, '@')));
+        buf_append_slice(out, slice_from(slice_first(word, at), plus));
+        buf_append_slice(out, slice_from(to, slice_find(to, '@')));
+    } else {
+        buf_append_slice(out, slice_eq(address, old) ? to : word);
+    }
+}
+
+static void senders_retarget(struct admin_call *c, struct store_view *v, struct slice text, struct buf *out)
+{
+    const struct slice option = SLICE_LITERAL("senders=");
+    while (text.n > 0) {
+        size_t n = 0;
+        while (n < text.n && text.p[n] > ' ' && text.p[n] != ',')
+            n++;
+        bool is_sender = n > 0 && !slice_istarts(text, option);
+        n = is_sender ? n : n > 0 ? option.n : 1;
+        if (is_sender)
+            sender_retarget(c, v, slice_first(text, n), out);
+        else
+            buf_append_slice(out, slice_first(text, n));
+        text = slice_from(text, n);
+    }
+}
+
+/* The store leaves the old address in these settings, because clients can use it while it is an alias. */
+static int relay_setting_retarget(struct admin_call *c, const char *name, struct admin_outcome *outcome)
+{
+    struct store_view *v;
+    struct slice before = {0};
+    struct buf after = {0};
+    struct setting_command set;
+    int rc = admin_is_member(c->host) ? store_view_open(c->host->services->store, &v) : ERR_CANCELED;
+    if (rc)
+        return rc;
+    if (store_setting_get(v, slice_str(name), &before) == 0)
+        before = arena_copy(admin_arena(c), before);
+    senders_retarget(c, v, before, &after);
+    store_view_close(&v);
+    setting_command(&set, name, buf_slice(&after));
+    set.one.has_expected = true;
+    set.one.expected = (ProtobufCBinaryData){before.n, (uint8_t *)before.p};
+    rc = slice_eq(before, buf_slice(&after)) ? 0 : admin_try(c, &set.command, outcome);
+    buf_close(&after);
+    return rc;
+}
+
+static int relay_senders_retarget(struct admin_call *c)
+{
+    struct admin_outcome outcome;
+    int rc = 0;
+    for (const struct address_place *p = address_places; p->kind && rc == 0; p++) {
+        if (p->syntax != SYNTAX_RELAY_SENDERS && p->syntax != SYNTAX_RELAY_NETWORKS)
+            continue;
+        rc = ERR_CONFLICT;
+        for (int i = 0; rc == ERR_CONFLICT && i < CONFLICTS_MAX; i++)
+            rc = relay_setting_retarget(c, p->name, &outcome);
+    }
+    return rc;
+}
+
+/* The removal of the alias ends the references that have not followed, so it must come last. Ends the call. */
 static void old_address_free(struct admin_call *c, const json_t *referrers)
 {
     struct admin_outcome outcome;
     COMMAND(AliasRemove, alias_remove, ALIAS_REMOVE);
     op.address = arg(c, "old");
     int rc = forwards_retarget(c, referrers);
+    if (rc == 0)
+        rc = relay_senders_retarget(c);
     const json_t *unfollowed = admin_scan(c, remaining_find);
     if (rc == 0)
         rc = admin_try(c, &command, &outcome);

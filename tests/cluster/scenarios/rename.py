@@ -79,8 +79,12 @@ def user_rename(w):
     before = session.fetch_all("INBOX")
 
     w.set("relay.senders", ann)
+    w.set("relay.networks", f"192.0.2.1 senders={ann.upper()},x{ann},{ann.replace('@', '+scan@')} rate=5")
     done = answer(w, "user", "rename", ann, lee, "--no-alias")
-    check(any("relay.senders did not follow" in note for note in done["notes"]), str(done))
+    relay = [answer(w, "settings", "get", name)["value"] for name in ("relay.senders", "relay.networks")]
+    check(relay == [lee, f"192.0.2.1 senders={lee},x{ann},{lee.replace('@', '+scan@')} rate=5"],
+          f"the relay senders do not follow: {relay}")
+    w.set("relay.networks", "")
     w.set("relay.senders", "")
     check(done["remaining"] == [{"kind": "script", "name": f"rules of cy@{DOMAIN}"}], str(done))
     staff, = answer(w, "alias", "list", OTHER)["aliases"]
