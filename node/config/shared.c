@@ -1,6 +1,7 @@
 #include "node/config/shared.h"
 
 #include "node/config/internal.h"
+#include "node/config/keys.h"
 
 #include <string.h>
 
@@ -9,15 +10,14 @@ struct selection {
     unsigned section_line; /* of the last entry that was written */
 };
 
-/* Of the limits, those that decide whether a message is accepted. */
+/* Three whole sections, and each key whose difference would be a problem. */
 static bool is_shared(const char *section, const char *name)
 {
-    if (strcmp(section, "limits") == 0)
-        return strcmp(name, "message_size_mb") == 0 || strcmp(name, "recipients") == 0;
-    if (strcmp(section, "store") == 0)
-        return strcmp(name, "state_max_mb") == 0;
-    return strcmp(section, "http") == 0 || strcmp(section, "filter") == 0 ||
-           slice_istarts(slice_str(section), SLICE_LITERAL("listener"));
+    if (strcmp(section, "http") == 0 || strcmp(section, "filter") == 0 ||
+        slice_istarts(slice_str(section), SLICE_LITERAL("listener")))
+        return true;
+    const struct config_key *key = config_key_find(section, name);
+    return key && (key->agreement == AGREE_EQUAL || key->agreement == AGREE_LIMIT);
 }
 
 static void entry_write(void *arg, const struct config_entry *entry)

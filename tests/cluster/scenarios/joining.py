@@ -64,12 +64,16 @@ def shared_config(member, new, token):
         member.start()
         member.cluster.leader(60)
         return maild(new, "join", "--show-config", text=token)
+    member.configure("peer", voters=3)
     r = shown(clients="no")
     check(r.returncode == 1 and "no member shares" in r.stdout, f"from a node that serves no clients: {r.stdout}")
     sections = shown(clients=None).stdout.strip().split("\n\n")
     with open(member.conf) as f:
         own = [s.strip() for s in f.read().split("\n\n") if s.startswith(("[listener ", "[http]", "[filter]"))]
-    check(len(own) > 3 and sorted(sections) == sorted(own), f"--show-config prints {sections}, not {own}")
+    rest = "\n".join(s for s in sections if s not in own)
+    check(len(own) > 3 and set(own) <= set(sections), f"--show-config prints {sections}, not {own}")
+    check("\nvoters = 3" in rest and not any(f"\n{key} =" in rest for key in ("name", "data", "listen", "advertise", "socket", "key")),
+          f"--show-config also prints {rest}")
     wrong = token[:-1] + ("X" if token[-1] != "X" else "Y")
     r = maild(new, "join", "--show-config", text=wrong)
     check(r.returncode == 1 and "listen" not in r.stdout, f"with a wrong token: {r.stdout}")
