@@ -38,7 +38,8 @@ def without_name(token):
 
 def verdict(node, token, expected, reason=""):
     r = maild(node, "join", "--check", text=token)
-    check(r.returncode == expected and reason in r.stdout, f"{node.name} exits with {r.returncode} for {token!r}, not {expected}: {r.stdout}")
+    check(r.returncode == expected and reason in r.stdout,
+          f"{node.name} exits with {r.returncode} for {token!r}, not {expected}: {r.stdout}")
 
 
 def expect(node, *codes):
