@@ -155,8 +155,8 @@ def planned_outage(w, hooks):
     wait_for(lambda: any(code == "no-node-serves" and "accepts new mail" in text for code, text in problems(w.node)), 60,
              lambda: f"status: {problems(w.node)}")
     w.ctl("alert", "silence", "0")
-    wait_for(lambda: any(n["severity"] == "page" and p["code"] == "no-node-serves" for n in of_group(hooks, "service", up) for p in n["problems"]),
-             60, "no page")
+    wait_for(lambda: any(n["severity"] == "page" and p["code"] == "no-node-serves"
+                         for n in of_group(hooks, "service", up) for p in n["problems"]), 60, "no page")
     check(not of_group(hooks, "outage", up), f"a planned outage is reported: {of_group(hooks, 'outage', up)}")
 
 

@@ -1,7 +1,8 @@
 """Breaks what the cluster depends on. Status, the status page and the metrics name each fault, and drop it after the repair.
 
-Each fault is a generator, which breaks something, yields, and repairs it, if possible without sending mail or logging in. Other scenarios break
-the disk (disk-full), filters (filters), the bucket (storage-commands), ACME (certificates) and the journal (accounts)."""
+Each fault is a generator, which breaks something, yields, and repairs it, if possible without sending mail or logging in.
+Other scenarios break the disk (disk-full), filters (filters), the bucket (storage-commands), ACME (certificates) and the journal
+(accounts)."""
 import base64
 import contextlib
 import functools
