@@ -28,11 +28,9 @@ enum test test_that_ejects(const struct test_results *own, const struct test_res
     for (unsigned i = 0; i < n; i++) {
         const struct test_results *peer = &peers[i];
         bool is_candidate = (peer->serves & 1U << d) && (!shared_balancers || (peer->balancers & shared_balancers));
-        if (!is_candidate || peer->failed[d] >= own->failed[d])
-            continue;
-        enum test difference = worst(peer->failed[d] ^ own->failed[d]);
-        if ((peer->passed & 1U << difference) && difference > found)
-            found = difference;
+        uint32_t better = own->failed[d] & ~peer->failed[d] & peer->passed, worse = peer->failed[d] & ~own->failed[d];
+        if (is_candidate && better > worse && worst(better) > found)
+            found = worst(better);
     }
     return found;
 }

@@ -41,6 +41,11 @@ static void a_node_leaves_only_for_a_peer_that_has_passed(void **state)
     assert_int_equal(test_that_ejects(&own, peers, 2, DUTY_WRITE), 0);
     peers[0] = results(BIT(LISTENERS), BIT(FILTER), 1); /* it is worse */
     assert_int_equal(test_that_ejects(&own, peers, 2, DUTY_WRITE), 0);
+
+    /* A further failure, which the peer has yet to test, does not bring the node back. */
+    const struct test_results failing_more = results(BIT(FILTER) | BIT(SESSION), 0, 1);
+    peers[0] = results(0, BIT(FILTER), 1);
+    assert_int_equal(test_that_ejects(&failing_more, peers, 2, DUTY_WRITE), TEST_FILTER);
 }
 
 static void some_node_always_stays(void **state)
