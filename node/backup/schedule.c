@@ -138,14 +138,14 @@ static const char *obstacle_of(const struct services *s, const struct bucket_sta
     const bool hours_are_set = store_setting_get(v, slice_str(setting_name(SETTING_BACKUP_EVERY_HOURS)), &value) == 0;
     store_view_close(&v);
     if (buf_len(&st->bucket) == 0 && (minutes || (hours && hours_are_set)))
-        return "scheduled backups cannot run without a bucket: run mailctl storage backup set, or unset "
-               "backup.every_minutes and backup.every_hours";
+        return "scheduled backups cannot run without a bucket: run mailctl storage backup set, or clear "
+               "backup.every_minutes and backup.every_hours with mailctl settings set NAME ''";
     if (minutes && !hours)
-        return "backups every few minutes do not run while backup.every_hours is 0: raise that setting, or unset "
-               "backup.every_minutes";
+        return "backups every few minutes do not run while backup.every_hours is 0: raise that setting, or set "
+               "backup.every_minutes to 0";
     if (drills && has_nothing_to_drill(s, st))
-        return "scheduled restore drills cannot run without a backup: back up to a bucket or a directory, or unset "
-               "backup.drill_days";
+        return "scheduled restore drills cannot run without a backup: back up to a bucket or a directory, or set "
+               "backup.drill_days to 0";
     return NULL;
 }
 

@@ -37,7 +37,7 @@ static json_t *member_json(const struct replication_status *s, const struct memb
     bool known = answers(m);
     json_t *row =
         json_pack("{s:s, s:s, s:s, s:b, s:b}", "name", m->name, "role", m->role < 0 ? "invited" : roles[m->role],
-                  "state", m->state, "leads", m->id == s->leader, "answers", known);
+                  "state", problems_member_state(m), "leads", m->id == s->leader, "answers", known);
     json_object_update_new(row, json_pack("{s:s, s:I, s:I}", "zone", m->zone, "lag_ms", (json_int_t)m->lag_ms,
                                           "lag_bytes", (json_int_t)m->lag_bytes));
     if (!known)

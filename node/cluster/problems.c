@@ -47,6 +47,12 @@ static size_t find(struct slice text, const char *mark)
     return text.n;
 }
 
+const char *problems_member_state(const struct member_status *m)
+{
+    bool has_left = strcmp(m->state, "ok") == 0 && strstr(m->problems.codes, PROBLEM_OUT_OF_SERVICE);
+    return has_left ? PROBLEM_OUT_OF_SERVICE : m->state;
+}
+
 void problems_find_member(const struct member_status *m, problem_each *each, void *arg)
 {
     struct slice rest = slice_str(m->problems.texts), codes = slice_str(m->problems.codes);
@@ -164,9 +170,10 @@ void problems_find_limits(const struct replication_status *s, problem_each *each
         struct buf text = {0};
         buf_printf(&text, "the limit %s differs between nodes (", limits[i].key);
         bool differ = limit_values(s, &limits[i], &text);
-        buf_append_str(&text,
-                       "): some nodes reject mail that others accept. Set the same value in each maild.conf, and "
-                       "restart the nodes that change");
+        buf_append_str(
+            &text,
+            "): senders may get different answers from different nodes. Set the same value in each maild.conf, and "
+            "restart the nodes that change");
         if (differ)
             each(arg, "cluster", "limits-differ", buf_slice(&text));
         buf_close(&text);

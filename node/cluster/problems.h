@@ -75,6 +75,9 @@
 typedef void problem_each(void *arg, const char *node, const char *code, struct slice what);
 void problems_find(const struct replication_status *s, struct services *services, problem_each *each, void *arg);
 
+/* The state to show: "out-of-service" for a node that replicates well, but has left some duty to the others. */
+const char *problems_member_state(const struct member_status *m);
+
 /* The part of problems_find that reads one member's status. */
 void problems_find_member(const struct member_status *m, problem_each *each, void *arg);
 

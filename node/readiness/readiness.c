@@ -222,8 +222,8 @@ static void problems_add(const struct readiness *r, struct member_problems *out)
                                 r->tests[unreported[i]].fault.text);
     if (buf_len(&r->differences) > 0)
         member_problems_add(out, PROBLEM_CONFIG_DIFFERS,
-                            "its maild.conf differs in keys that must be equal on all nodes: %.*s. Correct it, and "
-                            "restart maild",
+                            "its maild.conf differs in keys that must be equal on all nodes: %.*s. Give all nodes "
+                            "the same values, and restart those that change",
                             (int)buf_len(&r->differences), (const char *)buf_slice(&r->differences).p);
 }
 

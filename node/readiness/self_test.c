@@ -193,7 +193,7 @@ int64_t self_test_result(const struct self_test *t, enum test test, struct fault
     bool fails = (t->certificate_failed & 1U << test) != 0;
     if (fails && test == TEST_CERTIFICATE_TRUST) /* without the CA, it cannot verify other servers either */
         fault_add(fault, DUTIES_CLIENTS | DUTIES_OUTBOUND,
-                  "its TLS certificate does not verify there. Compare the certificate's chain, [queue] ca_file and the "
+                  "it cannot verify its own TLS certificate. Compare the certificate's chain, [queue] ca_file and the "
                   "system's CAs with those of the other nodes");
     else if (fails)
         fault_add(fault, DUTIES_CLIENTS,

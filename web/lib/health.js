@@ -19,6 +19,7 @@ const STATES = {
   "catching-up": "Catching up", "draining": "Drained", "unreachable": "Unreachable", "no-answer": "Not responding",
   "invited": "Invited, has not joined yet", "refused": "Rejected by the cluster", "no-leader": "Waiting for quorum",
   "disk-full": "Disk full", "state-full": "Metadata full", "memory-full": "Memory full", "slow": "Slow: out of service",
+  "out-of-service": "Failed its self-test: out of service",
 };
 
 /** @type {(member: Api.Member) => member is Required<Api.Member>} */

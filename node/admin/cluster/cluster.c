@@ -200,8 +200,8 @@ static json_t *member_json(const struct replication_status *s, const struct memb
     bool known = m->reachable || m->self;
     uint64_t lag = s->commit > m->applied ? s->commit - m->applied : 0;
     json_t *row = json_pack("{s:s, s:s, s:s, s:s, s:b, s:b, s:I, s:s, s:s, s:s}", "name", m->name, "id", id, "role",
-                            role_name(m->role), "state", m->state, "leader", m->leader, "self", m->self, "term",
-                            (json_int_t)s->term, "version", m->version, "address", m->address, "zone", m->zone);
+                            role_name(m->role), "state", problems_member_state(m), "leader", m->leader, "self", m->self,
+                            "term", (json_int_t)s->term, "version", m->version, "address", m->address, "zone", m->zone);
     json_object_set_new(row, "applied", known ? json_integer((json_int_t)m->applied) : json_null());
     json_object_set_new(row, "lag", known ? json_integer((json_int_t)lag) : json_null());
     json_object_set_new(row, "missing", known ? json_integer((json_int_t)m->missing) : json_null());

@@ -42,6 +42,13 @@ static void a_node_leaves_only_for_a_peer_that_has_passed(void **state)
     peers[0] = results(BIT(LISTENERS), BIT(FILTER), 1); /* it is worse */
     assert_int_equal(test_that_ejects(&own, peers, 2, DUTY_WRITE), 0);
 
+    const struct test_results untrusted = results(BIT(CERTIFICATE_TRUST), 0, 1);
+    peers[0] = results(0, BIT(CERTIFICATE_TRUST), 1); /* the first node to get ca_file */
+    peers[1] = untrusted;
+    assert_int_equal(test_that_ejects(&untrusted, peers, 2, DUTY_READ), 0);
+    peers[1] = peers[0];
+    assert_int_equal(test_that_ejects(&untrusted, peers, 2, DUTY_READ), TEST_CERTIFICATE_TRUST);
+
     /* A further failure, which the peer has yet to test, does not bring the node back. */
     const struct test_results failing_more = results(BIT(FILTER) | BIT(SESSION), 0, 1);
     peers[0] = results(0, BIT(FILTER), 1);
