@@ -6,7 +6,7 @@
 int duration_parse(struct slice text, int64_t max_ms, int64_t *ms_r)
 {
     static const struct {
-        char letter;
+        uint8_t letter;
         int64_t ms;
     } units[] = {{'s', 1000}, {'m', 60000}, {'h', 3600000}, {'d', DURATION_DAY_MS}};
     uint64_t n;
