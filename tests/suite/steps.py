@@ -53,6 +53,15 @@ def has_full_size(scenario: str) -> bool:
         return ".quick" in f.read()
 
 
+def released(sample: bool) -> list[Step]:
+    """The scenarios of earlier releases: the sample, or the others."""
+    found = []
+    for line in subprocess.check_output(["tests/compatibility/run", "--list", "sample" if sample else "rest"], text=True).splitlines():
+        step = Step("released-" + line.replace(" ", "-"), f"tests/compatibility/run {line}", RELEASE, slots=1)
+        found.append(dataclasses.replace(step, slots=SLOTS, network=True, disk=True) if line.endswith(" package") else step)
+    return found
+
+
 def regular(base: str) -> list[Step]:
     """Those of --all, and the lint of the files that have changed since the commit `base`."""
     return [
@@ -71,6 +80,7 @@ def regular(base: str) -> list[Step]:
         Step("unit-asan", f"{SANITIZERS} tests/suite/unit build/asan 3", ASAN, slots=3, live_timeout_s=1800),
         *(Step(f"cluster-{name}", f"tests/cluster/run --release --quick {name}", RELEASE,
                slots=CORES + 1 if name in HEAVY_SCENARIOS else 1) for name in scenarios()),
+        *released(sample=True),
         *(Step(f"asan-{name}", f"{SANITIZERS} tests/cluster/run --asan --quick {name}", ASAN, slots=2)
           for name in ASAN_SCENARIOS),
         Step("fault", "tests/fault/run --quick --build build/release", RELEASE, slots=2),
@@ -99,6 +109,7 @@ def long() -> list[Step]:
         Step("package-all", "tests/package/run --all", ("package",), slots=SLOTS, network=True, disk=True),
         *(Step(f"package-{name}", f"dev/setup --release && tests/package/run --{name}", RELEASE, slots=SLOTS, network=True, disk=True)
           for name in ("upgrade", "containers", "arm64")),
+        *released(sample=False),
         Step("jepsen-like-mutants", "jepsen-like/mutants", RELEASE, slots=SLOTS, network=True, disk=True),
         Step("jepsen-like-explore", f"jepsen-like/run --smoke --seed {seed}", RELEASE, slots=SLOTS, network=True, disk=True),
         *(Step(f"jepsen-like-full-{name}", jepsen(f"full-{name}", f"{options} --seed {seed}"), RELEASE, slots=2, network=True,
