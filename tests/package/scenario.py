@@ -241,8 +241,6 @@ def certificate(machine):
     while b"mail.example.org" not in shown(machine.address):
         check(time.monotonic() < deadline, "clients do not see the certificate that certbot brought")
         time.sleep(0.1)
-    # Otherwise the other nodes, which lack it, stay out of service.
-    machine.feed(r"sed -i '/^\[tls\]/,$d' /etc/merlion/maild.conf && systemctl restart maild", "")
     say("certbot-hook: clients see its certificate")
 
 
@@ -476,7 +474,6 @@ def main(below, folder, much, *debs):
     going_live.undo()
     twice(operator.machines, operator.token)
     certificate(operator.machines["mail1"])
-    well(operator)
     undelete(operator)
     operator.follow(recipe("Rotate the cluster's keys"))
     well(operator)

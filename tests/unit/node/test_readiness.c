@@ -49,6 +49,14 @@ static void a_node_leaves_only_for_a_peer_that_has_passed(void **state)
     peers[1] = peers[0];
     assert_int_equal(test_that_ejects(&untrusted, peers, 2, DUTY_READ), TEST_CERTIFICATE_TRUST);
 
+    const uint32_t generated = BIT(CERTIFICATE_TRUST) | BIT(CERTIFICATE_ISSUER) | BIT(CERTIFICATE_NAME);
+    const struct test_results self_signed = results(generated, 0, 1);
+    peers[0] = results(0, generated, 1); /* the first node to get a certificate */
+    peers[1] = self_signed;
+    assert_int_equal(test_that_ejects(&self_signed, peers, 2, DUTY_READ), 0);
+    peers[1] = peers[0];
+    assert_int_equal(test_that_ejects(&self_signed, peers, 2, DUTY_READ), TEST_CERTIFICATE_ISSUER);
+
     /* A further failure, which the peer has yet to test, does not bring the node back. */
     const struct test_results failing_more = results(BIT(FILTER) | BIT(SESSION), 0, 1);
     peers[0] = results(0, BIT(FILTER), 1);
