@@ -220,7 +220,7 @@ def accounts(s):
     s.ctl("alias add sales@example.org nobody@example.org", 3)
     s.ctl(f"user passwd {BOB} --password-stdin", text=PASSWORD + "!")
     s.ctl("user invite eve@example.org")
-    for verb in ("credentials list", "credentials revoke --yes", "secure --yes", "remove --yes"):
+    for verb in ("credentials list", "credentials revoke --yes", "secure --yes", "secured list", "remove --yes"):
         s.ctl(f"user {verb} eve@example.org")
     for line in (f"domain add example.org --catch-all {ANN}", "domain list", "domain sign example.org", "domain dns example.org",
                  f"user quota {BOB} 2G", f"user lock {BOB}", f"user unlock {BOB}", f"user hold {BOB}", f"user release {BOB} --yes",

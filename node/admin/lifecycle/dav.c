@@ -1,6 +1,6 @@
 /* The life cycle of the access that others have to a user's calendars and address books. Main loop. */
 #include "base/hash.h"
-#include "node/admin/lifecycle/parts.h"
+#include "node/admin/lifecycle/secured_items.h"
 #include "node/sharing/colleagues.h"
 #include "node/sharing/grants.h"
 
@@ -89,9 +89,13 @@ static bool grant_revoke(void *arg, const struct dav_grant *g)
     struct dav_collection c;
     if (store_dav_collection_get(r->l->view, g->account, g->collection, &c) != 0)
         return true;
-    if (grant_level(r->l->view, &c, g->grantee) && store_account_get(r->l->view, g->grantee, &grantee) == 0)
-        lifecycle_removed(r->l, c.kind == DAV_KIND_ADDRESSBOOK ? "address-book-share" : "calendar-share",
-                          grantee.address, c.name);
+    if (grant_level(r->l->view, &c, g->grantee) && store_account_get(r->l->view, g->grantee, &grantee) == 0) {
+        const char *kind = c.kind == DAV_KIND_ADDRESSBOOK ? "address-book-share" : "calendar-share";
+        lifecycle_removed(r->l, kind, grantee.address, c.name);
+        secured_item_keep(r->l, kind, grantee.address, c.name,
+                          json_pack("{s:o, s:i, s:i}", "user", leaver_user_make(r->l->view, grantee.address),
+                                    "collection_kind", (int)c.kind, "level", (int)g->level));
+    }
     grant_change_add(&r->l->arena, r->write, &c, g->grantee, DAV_LEVEL_NONE);
     return r->write->n_changes < DAV_CHANGES_MAX;
 }
@@ -101,4 +105,23 @@ Merlion__Command *lifecycle_dav_secure(struct lifecycle *l)
     Merlion__Command *command = dav_command_new(&l->arena, 0);
     store_dav_grant_each(l->view, l->account.id, DAV_ID_ANY, grant_revoke, &(struct revocation){l, command->dav_write});
     return command->dav_write->n_changes ? command : NULL;
+}
+
+int secured_grant_restore(struct lifecycle *l, const json_t *item, Merlion__Command **command_r, struct err_detail *e)
+{
+    struct store_account grantee;
+    struct dav_collection c;
+    struct dav_grant g;
+    enum dav_level level = (enum dav_level)leaver_number(item, "level");
+    if (!leaver_user_find(l->view, json_object_get(item, "user"), &grantee) ||
+        !colleague_is(l->view, l->account.id, grantee.id))
+        return err_set(e, ERR_NOTFOUND, "the colleague has been removed, or is in another domain");
+    if (store_dav_collection_find(l->view, l->account.id, (enum dav_kind)leaver_number(item, "collection_kind"),
+                                  slice_str(leaver_text(item, "value")), &c) != 0)
+        return err_set(e, ERR_NOTFOUND, "the calendar or address book has been deleted");
+    if (store_dav_grant_get(l->view, &c, grantee.id, &g) == 0 && g.level >= level)
+        return 0;
+    *command_r = dav_command_new(&l->arena, 0);
+    grant_change_add(&l->arena, (*command_r)->dav_write, &c, grantee.id, level);
+    return 0;
 }

@@ -1,10 +1,12 @@
 /* What `user secure` does to JMAP identities (node/jmap/identity.c), push subscriptions and preferences. Clients add an identity's Bcc,
  * Reply-To and signature to every new message, and remote images tell their sender when and where the user reads. Main loop. */
-#include "node/admin/lifecycle/parts.h"
+#include "node/admin/lifecycle/secured_items.h"
 #include "store/email.h"
 #include "store/preferences.h"
 
 enum { TARGETS_LISTED_MAX = 100, TARGET_BYTES_MAX = 254 };
+
+#define OWN_NUMBER "ownNumber" /* highest in the identity of the user's present address */
 
 struct search {
     struct lifecycle *l;
@@ -39,13 +41,26 @@ static void target_list(json_t *listed, const char *address)
     json_decref(text);
 }
 
+static void member_keep(struct lifecycle *l, const char *kind, const json_t *identity, const char *key,
+                        const char *value, json_t *entry)
+{
+    struct slice email = slice_str(leaver_text(identity, "email"));
+    bool is_own = leaver_number(identity, OWN_NUMBER) > 0 && slice_eq(email, l->account.address);
+    secured_item_keep(l, kind, email, slice_str(value),
+                      json_pack("{s:I, s:b, s:s, s:O*}", "identity", (json_int_t)l->parts[l->part].done, "own", is_own,
+                                "member", key, "entry", entry));
+}
+
 /* These two return whether there was something to clear. */
 static bool targets_clear(struct lifecycle *l, json_t *identity, const char *key)
 {
     const json_t *targets = json_object_get(identity, key);
-    for (size_t i = 0; i < json_array_size(targets); i++)
-        target_list(json_object_get(admin_result(l->call), "identity_targets"),
-                    leaver_text(json_array_get(targets, i), "email"));
+    for (size_t i = 0; i < json_array_size(targets); i++) {
+        json_t *target = json_array_get(targets, i);
+        target_list(json_object_get(admin_result(l->call), "identity_targets"), leaver_text(target, "email"));
+        member_keep(l, strcmp(key, "bcc") == 0 ? "bcc" : "reply-to", identity, key, leaver_text(target, "email"),
+                    target);
+    }
     return json_array_size(targets) > 0 && json_object_set_new(identity, key, json_null()) == 0;
 }
 
@@ -54,7 +69,17 @@ static bool signature_clear(struct lifecycle *l, json_t *identity, const char *k
     if (json_string_length(json_object_get(identity, key)) == 0)
         return false;
     lifecycle_removed(l, "signature", slice_str(leaver_text(identity, "email")), slice_str(leaver_text(identity, key)));
+    member_keep(l, "signature", identity, key, leaver_text(identity, key), NULL);
     return json_object_set_new(identity, key, json_string("")) == 0;
+}
+
+static Merlion__ObjectSet *identity_write(struct search *s, uint64_t id, const json_t *identity)
+{
+    Merlion__ObjectSet *set = object_command(s, EMAIL_TYPE_IDENTITY, id);
+    set->value.len = json_dumpb(identity, NULL, 0, JSON_COMPACT);
+    set->value.data = arena_alloc(&s->l->arena, set->value.len);
+    json_dumpb(identity, (char *)set->value.data, set->value.len, JSON_COMPACT);
+    return set;
 }
 
 static bool identity_clear(void *arg, const struct store_object *o)
@@ -62,18 +87,14 @@ static bool identity_clear(void *arg, const struct store_object *o)
     struct search *s = arg;
     json_t *identity = object_parse(o);
     struct slice name = slice_str(leaver_text(identity, "name"));
+    s->l->parts[s->l->part].done = o->id; /* also for member_keep */
     bool changed = targets_clear(s->l, identity, "bcc");
     changed |= targets_clear(s->l, identity, "replyTo");
     changed |= signature_clear(s->l, identity, "textSignature");
     changed |= signature_clear(s->l, identity, "htmlSignature");
     s->l->has_sender_name |= name.n > 0;
-    s->l->parts[s->l->part].done = o->id;
-    if (changed) {
-        ProtobufCBinaryData *value = &object_command(s, EMAIL_TYPE_IDENTITY, o->id)->value;
-        value->len = json_dumpb(identity, NULL, 0, JSON_COMPACT);
-        value->data = arena_alloc(&s->l->arena, value->len);
-        json_dumpb(identity, (char *)value->data, value->len, JSON_COMPACT);
-    }
+    if (changed)
+        (void)identity_write(s, o->id, identity);
     json_decref(identity);
     return !changed;
 }
@@ -96,7 +117,69 @@ Merlion__Command *lifecycle_jmap_secure(struct lifecycle *l)
     if (!s.command)
         store_object_each(l->view, l->account.id, EMAIL_TYPE_IDENTITY, l->parts[l->part].done, identity_clear, &s);
     if (!s.command && store_attribute_get(l->view, owner_account(l->account.id), SLICE_LITERAL(IMAGE_SENDERS_ATTRIBUTE),
-                                          &senders) == 0)
+                                          &senders) == 0) {
+        secured_item_keep(l, "image-senders", SLICE_LITERAL(""), senders, NULL);
         return lifecycle_unset(l, lifecycle_attributes(l), IMAGE_SENDERS_ATTRIBUTE);
+    }
     return s.command;
+}
+
+/* False: the list has it already. */
+static bool address_append(json_t *identity, const char *key, json_t *entry)
+{
+    if (!json_is_array(json_object_get(identity, key)))
+        json_object_set_new(identity, key, json_array());
+    json_t *list = json_object_get(identity, key);
+    for (size_t i = 0; i < json_array_size(list); i++)
+        if (json_equal(json_array_get(list, i), entry))
+            return false;
+    return json_array_append(list, entry) == 0;
+}
+
+struct own_search {
+    uint64_t id;
+    int64_t number;
+};
+
+static bool own_see(void *arg, const struct store_object *o)
+{
+    struct own_search *s = arg;
+    json_t *identity = object_parse(o);
+    if (leaver_number(identity, OWN_NUMBER) > s->number)
+        *s = (struct own_search){o->id, leaver_number(identity, OWN_NUMBER)};
+    json_decref(identity);
+    return true;
+}
+
+/* A rename gives the user a new identity, which succeeds the one before. */
+static uint64_t identity_now(const struct lifecycle *l, const json_t *item)
+{
+    struct own_search s = {.id = (uint64_t)leaver_number(item, "identity")};
+    if (leaver_flag(item, "own"))
+        store_object_each(l->view, l->account.id, EMAIL_TYPE_IDENTITY, 0, own_see, &s);
+    return s.id;
+}
+
+int secured_identity_restore(struct lifecycle *l, const json_t *item, Merlion__Command **command_r,
+                             struct err_detail *e)
+{
+    struct search s = {.l = l};
+    struct store_object o;
+    const char *key = leaver_text(item, "member");
+    json_t *entry = json_object_get(item, "entry");
+    if (store_object_get(l->view, l->account.id, EMAIL_TYPE_IDENTITY, identity_now(l, item), &o))
+        return err_set(e, ERR_NOTFOUND, "the identity has been deleted");
+    json_t *identity = admin_own(l->call, object_parse(&o));
+    if (entry ? !address_append(identity, key, entry)
+              : strcmp(leaver_text(identity, key), leaver_text(item, "value")) == 0)
+        return 0;
+    if (!entry && leaver_text(identity, key)[0])
+        return err_set(e, ERR_CONFLICT, "the identity has another signature");
+    if (!entry)
+        json_object_set(identity, key, json_object_get(item, "value"));
+    Merlion__ObjectSet *set = identity_write(&s, o.id, identity);
+    set->check = true;
+    set->if_version = o.version;
+    *command_r = s.command;
+    return 0;
 }

@@ -38,6 +38,9 @@ struct lifecycle {
     size_t reported_bytes;
     size_t findings_saved; /* secure_findings.c: 1 + their number; 0: not yet */
     bool has_sender_name;  /* of an identity */
+    /* secured_items.c: objects by the attribute's name, and the bytes by kind. NULL: items are not kept. */
+    json_t *known_items, *unsaved_items, *item_bytes;
+    bool has_lost_items;
 };
 
 /* Reads the account in the argument "address", and later the same account at whatever address. False: the call has failed. */

@@ -1,5 +1,5 @@
 /* The life cycle of a user's Sieve scripts, forward and vacation reply. Main loop. */
-#include "node/admin/lifecycle/parts.h"
+#include "node/admin/lifecycle/secured_items.h"
 #include "node/admin/sieve/forward.h"
 #include "node/admin/sieve/vacation.h"
 
@@ -98,10 +98,10 @@ static Merlion__Command *reply_next(struct lifecycle *l, const json_t *given)
     return vacation_next(l, &wanted);
 }
 
-static Merlion__Command *vacation_restore_next(struct lifecycle *l, const json_t *was)
+static Merlion__Command *vacation_restore_next(struct lifecycle *l, const json_t *was, struct slice text)
 {
     return vacation_next(l, &(struct store_vacation){.subject = slice_str(leaver_text(was, "subject")),
-                                                     .text = lifecycle_attribute(l, LEAVER_VACATION_ATTRIBUTE),
+                                                     .text = text,
                                                      .from_ms = leaver_number(was, "from_ms"),
                                                      .until_ms = leaver_number(was, "until_ms"),
                                                      .interval_s = (uint32_t)leaver_number(was, "interval_s"),
@@ -136,11 +136,43 @@ Merlion__Command *lifecycle_scripts_reinstate(struct lifecycle *l)
 {
     Merlion__Command *command = forward_next(l, lifecycle_was(l, "forward"));
     if (!command)
-        command = vacation_restore_next(l, lifecycle_was(l, "vacation"));
+        command =
+            vacation_restore_next(l, lifecycle_was(l, "vacation"), lifecycle_attribute(l, LEAVER_VACATION_ATTRIBUTE));
     return command ? command : script_next(l, leaver_text(json_object_get(l->record, "was"), "script"));
 }
 
 /* ---- user secure ---- */
+
+/* forward: {targets, keep, by_user}, as for forward_next. */
+static void forward_keep(struct lifecycle *l, const json_t *forward)
+{
+    const json_t *targets = json_object_get(forward, "targets");
+    bool keep = leaver_flag(forward, "keep");
+    for (size_t i = 0; i < json_array_size(targets); i++)
+        secured_item_keep(l, "forward", slice_str(leaver_text(json_array_get(targets, i), "address")),
+                          slice_str(keep ? "keeps a copy" : "keeps no copy"),
+                          json_pack("{s:O, s:b, s:b}", "target", json_array_get(targets, i), "keep", keep, "by_user",
+                                    leaver_flag(forward, "by_user")));
+}
+
+/* was: as lifecycle_scripts_remember makes it. */
+static void settings_keep(struct lifecycle *l, const json_t *was, struct slice reply)
+{
+    const json_t *vacation = json_object_get(was, "vacation");
+    if (leaver_text(was, "script")[0])
+        secured_item_keep(l, "active-script", slice_str(leaver_text(was, "script")), SLICE_LITERAL(""), NULL);
+    forward_keep(l, json_object_get(was, "forward"));
+    if (reply.n > 0)
+        secured_item_keep(l, "vacation", slice_str(leaver_text(vacation, "subject")), reply, json_deep_copy(vacation));
+}
+
+void lifecycle_scripts_keep(struct lifecycle *l)
+{
+    json_t *now = admin_own(l->call, json_object());
+    lifecycle_scripts_remember(l, now, lifecycle_attributes(l));
+    settings_keep(l, now, leaver_flag(l->record, "replies") ? SLICE_LITERAL("") : vacation_of(l).text);
+    settings_keep(l, json_object_get(l->record, "was"), lifecycle_attribute(l, LEAVER_VACATION_ATTRIBUTE));
+}
 
 /* A leaver's reply is the operator's. JMAP keeps the text of a reply that is off, for the next vacation. */
 static Merlion__Command *vacation_remove_next(struct lifecycle *l)
@@ -161,4 +193,46 @@ Merlion__Command *lifecycle_scripts_secure(struct lifecycle *l)
     if (!command)
         command = script_next(l, "");
     return command ? command : vacation_remove_next(l);
+}
+
+/* ---- user secured restore ---- */
+
+/* A forward that exists keeps its other targets and its choice about a copy. */
+int secured_forward_restore(struct lifecycle *l, const json_t *item, Merlion__Command **command_r, struct err_detail *e)
+{
+    struct store_forward forward = lifecycle_forward(l);
+    struct slice target = target_now(l, json_object_get(item, "target"));
+    if (target.n == 0)
+        return err_set(e, ERR_NOTFOUND, "the target has been removed, or its address has a new owner");
+    json_t *list = admin_own(l->call, admin_texts(forward.targets));
+    json_array_append_new(list, admin_text(target));
+    forward.keep = forward.targets.n > 0 ? forward.keep : leaver_flag(item, "keep");
+    forward.by_user = forward.by_user || leaver_flag(item, "by_user");
+    struct slice added = slice_make(arena_str(&l->arena, target), target.n + 1);
+    int rc = forward_targets_parse(&l->arena, arena_str(&l->arena, l->account.address), list, &forward.targets, e);
+    rc = rc ? rc : forward_limit_check(&forward, e);
+    rc = rc ? rc : forward_targets_check(l->view, &l->call->principal, added, e);
+    if (rc)
+        return rc;
+    *command_r = forward_command(&l->arena, l->account.id, &forward);
+    (*command_r)->forward_set->if_version = lifecycle_sieve(l).forward;
+    (*command_r)->forward_set->only_if_absent = lifecycle_sieve(l).forward == 0;
+    return 0;
+}
+
+int secured_script_restore(struct lifecycle *l, const json_t *item, Merlion__Command **command_r, struct err_detail *e)
+{
+    struct store_sieve sieve = lifecycle_sieve(l);
+    struct store_script script;
+    if (store_script_find(&sieve, slice_str(leaver_text(item, "name")), &script) != 0)
+        return err_set(e, ERR_NOTFOUND, "the script has been deleted or renamed");
+    *command_r = script_next(l, leaver_text(item, "name"));
+    return *command_r && sieve.active.version ? err_set(e, ERR_CONFLICT, "another script is active") : 0;
+}
+
+int secured_vacation_restore(struct lifecycle *l, const json_t *item, Merlion__Command **command_r,
+                             struct err_detail *e)
+{
+    *command_r = vacation_restore_next(l, item, slice_str(leaver_text(item, "value")));
+    return *command_r && lifecycle_sieve(l).vacation ? err_set(e, ERR_CONFLICT, "another reply has been set") : 0;
 }

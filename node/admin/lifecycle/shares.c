@@ -1,6 +1,6 @@
 /* The life cycle of the rights that others have in a user's mailboxes. Main loop. */
 #include "node/admin/accounts/share.h"
-#include "node/admin/lifecycle/parts.h"
+#include "node/admin/lifecycle/secured_items.h"
 #include "store/account_identity.h"
 #include "store/address.h"
 #include "store/hidden.h"
@@ -151,8 +151,25 @@ struct grant_search {
     const struct store_mailbox *mailbox;
     uint64_t position; /* among the mailboxes */
     bool has_members;
+    uint64_t ended; /* the member whose share the command ends */
     Merlion__Command *command;
 };
+
+static void rights_keep(struct lifecycle *l, const struct store_mailbox *m, const struct store_sharing *here)
+{
+    secured_item_keep(l, "mailbox-rights", here->member, m->name,
+                      json_pack("{s:o, s:I, s:I}", "user", leaver_user_make(l->view, here->member), "mailbox",
+                                (json_int_t)m->id, "rights", (json_int_t)here->rights));
+}
+
+static bool acl_keep(void *arg, const struct store_mailbox *m)
+{
+    const struct acl_search *s = arg;
+    struct store_sharing here = sharing_of(s->leaver, s->colleague, m->id);
+    if (m->id && here.rights)
+        rights_keep(s->leaver, m, &here);
+    return true;
+}
 
 static bool member_remove(void *arg, const struct store_sharing *sharing)
 {
@@ -162,6 +179,7 @@ static bool member_remove(void *arg, const struct store_sharing *sharing)
         return true;
     lifecycle_removed(s->l, "mailbox-rights", sharing->member, slice_str(""));
     s->command = share_command(s->l, sharing->member, sharing);
+    s->ended = sharing->member_id;
     return false;
 }
 
@@ -172,6 +190,7 @@ static bool rights_limit(void *arg, const struct store_sharing *here)
     if (allowed == here->rights)
         return true;
     lifecycle_removed(s->l, "mailbox-rights", here->member, s->mailbox->name);
+    rights_keep(s->l, s->mailbox, here);
     s->command = rights_command(s->l, s->mailbox->id, here->member, allowed);
     return false;
 }
@@ -192,7 +211,28 @@ Merlion__Command *lifecycle_shares_secure(struct lifecycle *l)
 {
     struct grant_search s = {.l = l};
     store_member_rights_each(l->view, l->account.id, 0, member_remove, &s);
+    if (s.ended)
+        store_mailbox_each(l->view, l->account.id, acl_keep, &(struct acl_search){.leaver = l, .colleague = s.ended});
     if (!s.command && s.has_members)
         store_mailbox_each(l->view, l->account.id, mailbox_limit, &s);
     return s.command;
+}
+
+/* An id follows renames, but in an account that was re-created since, it may be that of another mailbox. */
+int secured_rights_restore(struct lifecycle *l, const json_t *item, Merlion__Command **command_r, struct err_detail *e)
+{
+    struct store_account member;
+    struct store_mailbox m;
+    if (!leaver_user_find(l->view, json_object_get(item, "user"), &member) ||
+        !slice_eq(address_domain(member.address), address_domain(l->account.address)))
+        return err_set(e, ERR_NOTFOUND, "the member has been removed, or is in another domain");
+    bool is_found = l->account.created_ms <= leaver_number(item, "time_ms") &&
+                    store_mailbox_get(l->view, (uint64_t)leaver_number(item, "mailbox"), &m) == 0 &&
+                    m.account == l->account.id;
+    if (!is_found && (store_mailbox_find(l->view, l->account.id, slice_str(leaver_text(item, "value")), &m) || !m.id))
+        return err_set(e, ERR_NOTFOUND, "the mailbox has been deleted");
+    uint32_t present = sharing_of(l, member.id, m.id).rights;
+    uint32_t wanted = present | (uint32_t)leaver_number(item, "rights");
+    *command_r = wanted == present ? NULL : rights_command(l, m.id, member.address, wanted);
+    return 0;
 }

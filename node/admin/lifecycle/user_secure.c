@@ -8,6 +8,7 @@
 #include "node/admin/directory/directory_sync.h"
 #include "node/admin/lifecycle/leaver_run.h"
 #include "node/admin/lifecycle/secure_findings.h"
+#include "node/admin/lifecycle/secured_items.h"
 #include "node/admin/logins/session.h"
 #include "node/auth/admission.h"
 #include "node/auth/second_factor.h"
@@ -120,6 +121,7 @@ static void removals_note(json_t *report, const char *key, const char *verb)
 static bool sender_rule_report(void *l, struct slice name, struct slice value)
 {
     lifecycle_removed(l, "sender-rule", slice_from(name, strlen(SENDER_ENTRY_PREFIX)), value);
+    secured_item_keep(l, "sender-rule", slice_from(name, strlen(SENDER_ENTRY_PREFIX)), value, NULL);
     return true;
 }
 
@@ -203,8 +205,10 @@ ADMIN_COROUTINE(user_revoke)
 /* What a command removes is stored first. Only the lock does not wait for that. */
 static bool step_commit(struct admin_call *c, struct lifecycle *l, const Merlion__Command *command)
 {
-    const Merlion__Command *save = l->part == LIFECYCLE_PART_profile ? NULL : secure_findings_save(l);
-    return (!save || admin_commit_step(c, save, REPEAT_HINT)) && admin_commit_step(c, command, REPEAT_HINT);
+    bool waits = l->part != LIFECYCLE_PART_profile;
+    const Merlion__Command *save = waits ? secure_findings_save(l) : NULL;
+    return (!save || admin_commit_step(c, save, REPEAT_HINT)) && (!waits || secured_items_save(l, REPEAT_HINT)) &&
+           admin_commit_step(c, command, REPEAT_HINT);
 }
 
 /* An undo that is under way may have a command in flight, so it has to end first. */
@@ -258,6 +262,8 @@ static bool account_secure(struct admin_call *c, struct lifecycle *l)
 {
     json_t *report = admin_result(c);
     bool had_vacation = lifecycle_sieve(l).vacation != 0;
+    secured_items_begin(l);
+    lifecycle_scripts_keep(l);
     findings_report(report, l);
     saved_report(report, l);
     secure_findings_load(l);
@@ -267,6 +273,7 @@ static bool account_secure(struct admin_call *c, struct lifecycle *l)
     removals_note(report, "found_earlier", "An earlier run found the");
     if (leaver_flag(report, "truncated"))
         admin_note(report, json_string("More was removed than is listed here."));
+    secured_items_report(l);
     revocation_todos_add(report, l->view, &l->account);
     reviews_add(report, l, had_vacation);
     recovery_todos_add(report, l);
@@ -323,7 +330,7 @@ ADMIN_OPERATION(user_secure, 475, user_secure,
              "that were given through IMAP, all shares of calendars and address books, delegates, "
              "and the Bcc, Reply-To and signatures of JMAP identities. Deactivates the "
              "Sieve script. Puts queued and scheduled mail on hold. No mail "
-             "and no script is deleted, and the account keeps receiving mail.\n\n"
+             "and no script is deleted, and the account keeps receiving mail. `mailctl user secured restore` puts single settings back.\n\n"
              "The output says what was done, and what is left to do before `mailctl user unlock` (JSON: `todo`), such "
              "as changing the password in a directory or at an OpenID provider.\n\n"
              "An old address that still logs in after a rename stands for its user. If the command fails or is "

@@ -84,6 +84,7 @@ EXPECTED = {
     "user lock": ("DH", GONE), "user unlock": ("DH", USER),
     "user hold": ("", GONE), "user release": ("", USER), "user retention": ("", {**USER, "days": "default"}),
     "user passwd": ("DH", {**GONE, "password": "a long enough password"}), "user reset-link": ("DH", USER),
+    "user secured list": ("DH", USER), "user secured restore": ("DH", {**USER, "items": ["none"]}),
     "user secure": ("DH", GONE), "user credentials list": ("DHAU=", USER), "user credentials revoke": ("DHU", USER),
     "user app-password list": ("DHAU=", USER), "user app-password add": ("DU", {**USER, "expires": "?"}),
     "user app-password remove": ("DHU", {**USER, "name": "none"}),

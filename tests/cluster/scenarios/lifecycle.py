@@ -8,6 +8,7 @@ import subprocess
 from pathlib import Path
 
 from scenarios.jmap_send import User, envelope, same
+from scenarios.leavers import fails
 from scenarios.stolen_account import password_set, user_add
 from scenarios.web_logins import data, logged_in
 from support.api import Api
@@ -127,6 +128,38 @@ def pairs(node):
             account.ctl("unlock")
             password_set(node, account.address)
         account.compare(account.seen_by_user(), events)
+
+
+def put_back(node):
+    """What `user secure` has removed returns item by item, also after the unlock and a rename."""
+    account = Account(node, "put-back")
+    account.secure()
+    account.secure()
+    account.ctl("unlock")
+    password_set(node, account.address)
+    account.rename()
+
+    def items():
+        return data(node, "user", "secured", "list", account.address)["items"]
+
+    def ids(kind):
+        return [item["id"] for item in items() if item["kind"] == kind]
+    same([item["kind"] for item in items() if item["kind"] != "calendar-share"],
+         ["active-script", "bcc", "forward", *["mailbox-rights"] * 2, *["sender-rule"] * 2, "signature", "vacation"], "the items")
+    restore = ("user", "secured", "restore", account.address)
+    node.ctl("sieve", "activate", account.address, "spare")
+    fails(node, "another script is active", *restore, *ids("forward"), *ids("active-script"))
+    fails(node, "no such item", *restore, *ids("forward"), "0")
+    node.ctl("sieve", "deactivate", account.address)
+    account.compare(account.seen_by_user(), "refusals")
+    node.ctl(*restore, *ids("forward"))
+    same(account.seen_by_operator()["scripts"], (None, [FAR], False, ["rules", "spare"]), "after one item")
+    check(f"{account.address} forward {FAR}" in node.ctl("audit", account.address).stdout, "the item is not audited")
+    node.ctl(*restore, *[item["id"] for item in items()])
+    seen = {**account.seen_by_operator(), **account.seen_by_user()}
+    for part in "scripts", "sender_rules", "dav", "shares", "jmap":
+        same(seen[part], FILLED[part], f"the restored part {part}")
+    same((items(), seen["credentials"], seen["roles"]), ([], [], False), "items and credentials")
 
 
 def replicated_audit(node):
@@ -291,6 +324,7 @@ def run(t):
     backup = reports(t, node)
     t.say("reports")
     pairs(node)
+    put_back(node)
     t.say("pairs")
     cluster.verify()
     offline_commands(cluster, backup)

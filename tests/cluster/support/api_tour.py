@@ -84,8 +84,11 @@ def users(api):
     for verb in ("vacation", "forward"):
         api.call(f"user {verb}", off=True, **ann)
     api.call("user invite", address="eve@example.org", name="Eve", quota="1G")
+    api.call("user forward", address="eve@example.org", targets=[ANN])
     for verb in ("credentials list", "credentials revoke", "secure"):
         api.call(f"user {verb}", address="eve@example.org")
+    item, = api.call("user secured list", address="eve@example.org")["items"]
+    api.call("user secured restore", address="eve@example.org", items=[item["id"]])
     api.call("user leave", address="eve@example.org", hand_to=ANN, forward=[ANN], reply="Gone", until="30d", delete_after="90d",
              delete_handed=True)
     api.call("user show", address="eve@example.org")

@@ -36,6 +36,7 @@ static const char *const harmless[] = {
     "storage key export", "storage key import", "storage key rotate",
     "undelete", "undelete list", "undelete matching",
     "user add", "user app-password add", "user hold", "user invite", "user name", "user reinstate", "user unlock",
+    "user secured restore",
     "user old-login", /* the present address still logs in */
     "user passwd", "user reset-link", /* they give the user a way in */
     "user totp confirm", "user totp enroll", "user totp verify",

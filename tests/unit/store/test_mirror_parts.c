@@ -20,7 +20,8 @@
 static const char moved_attributes[] =
     "name shared-mailbox activity protocol.* room app-passwords app-password-policy totp web.history "
     "credentials.revoked "
-    "directory.failed-binds secured secured.findings directory.id directory.password-stamp directory.state "
+    "directory.failed-binds secured secured.findings secured.item/* directory.id directory.password-stamp "
+    "directory.state "
     "directory.reason directory.lock directory.quota directory.rename expire.* preference.* jmap.vacation "
     "import-items.* sender.* renamed leaver leaver.* list.senders list.send_as old-login directory.alias old_server "
     "suspended web.generation limit.quota limit.user_quota limit.users limit.rate usage.bytes usage.sent "
