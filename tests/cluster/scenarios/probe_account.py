@@ -8,6 +8,7 @@ import ssl
 
 from support.alerts import Hooks
 from support.cluster import Failure, check, wait_for
+from support.dav import Dav
 from support.health import get, holds_for
 from support.mail import Imap, ImapNo, Refused, Smtp
 from support.probe import probe_start, server_setting, trusting_cluster, wait_probe
@@ -90,6 +91,9 @@ def confined(t, cluster, node, user):
     for command in ("CREATE more", "RENAME INBOX old", f"SETACL INBOX {user} lr", "STORE 1 +FLAGS (\\Deleted)"):
         refused(command, lambda: imap.do(command))
     refused("APPEND", lambda: imap.append("INBOX", message("appended", user, user)))
+    requests = ("/dav/", "0"), ("/dav/", "1"), ("/dav/principals/", "0")
+    statuses = [Dav(node, ADDRESS, password).http("PROPFIND", path, headers={"Depth": depth}).status for path, depth in requests]
+    check(statuses[0] == 207 and all(status in (401, 429) for status in statuses[1:]), f"DAV replies with {statuses}")
     t.say("its password is good for nothing else")
 
 

@@ -13,6 +13,7 @@ from support.alerts import Hooks
 from support.cluster import check, wait_for
 from support.health import holds_for, problems, wait_no_problem, wait_page_problem
 from support.mail import Refused, Smtp
+from support.pairing import pair
 from support.probe import trusting_cluster
 from support.uptime import report
 
@@ -154,6 +155,15 @@ def port_25_closes(t, cluster, public, hooks):
     t.say("a closed port 25 is an outage")
 
 
+def other_cluster(t, node, public):
+    public.node = trusting_cluster(t, nodes=1).nodes[0]
+    wait_checks(node, "down", "leads to another cluster")
+    pair(node.cluster, public.node.cluster, direct=True)
+    check("A paired cluster answered for dav" in str(wait_checks(node, "up")["notes"]), "a paired cluster is taken for this one")
+    check(ADDRESS not in public.node.log_text(), "another cluster gets the probe's login or mail")
+    t.say("another cluster gets no login, and counts as up once it is paired")
+
+
 def move_undone(t, node, public):
     public.leads.update(dict.fromkeys(GREETINGS, OLD))
     check(all(c["has_passed"] for c in wait_checks(node, "down", "leads to another server")["checks"]), "the passes are forgotten")
@@ -175,4 +185,5 @@ def run(t):
     before_the_move(t, node, public, hooks)
     behind_a_gateway(t, node, public, hooks)
     port_25_closes(t, cluster, public, hooks)
+    other_cluster(t, cluster.nodes[1], public)
     move_undone(t, cluster.nodes[1], public)

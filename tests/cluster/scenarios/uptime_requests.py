@@ -68,7 +68,7 @@ def filter_down(t, node, user, spam_filter):
     spam_filter.end()
     with counted(node, {"smtp failed": 8}):
         check(not any(receives(node, user) for _ in range(8)), "mail is accepted without the filter")
-    check("for smtp" in wait_problem(node, "probe-failing")[0], "the probe does not notice that mail is deferred")
+    wait_for(lambda: "for smtp" in dict(problems(node)).get("probe-failing", ""), 60, "the probe does not notice that mail is deferred")
     node.ctl("settings", "set", "check.mail", "no")
     wait_no_problem(node, "probe-failing")
     node.ctl("settings", "set", "check.mail", "yes")
