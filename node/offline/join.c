@@ -67,7 +67,8 @@ int join_check_command(const struct config *c)
         puts("this node belongs to no cluster");
         return JOIN_NOT_YET;
     case JOIN_UNVERIFIED:
-        puts("this node is a member of a cluster, which cannot be compared with the token's");
+        puts("this node is a member of a cluster, which cannot be compared with the token's: the token is malformed "
+             "or from a release before 0.7.0, or the data directory is unreadable or has no metadata yet");
         return JOIN_CANNOT_TELL;
     case JOIN_OTHER_CLUSTER:
         break;
