@@ -2,7 +2,7 @@
 """A working day on a local three-node cluster: connected IMAP and JMAP users, deliveries, searches, backups and a failover.
 
 Prints p50 and p99 of each operation in each phase, and the nodes' memory over time. Fails if an acknowledged message is lost, an
-operation never succeeds, or Raft or the health checks of the shipped HAProxy give up a node that was not killed.
+operation never succeeds, Raft or the health checks of the shipped HAProxy give up a node that was not killed, or the cluster pages.
 docs/benchmarks.md has the rates and the method. Needs maild and mailctl of the release preset, and
 about 25 GB of disk with the default options."""
 import argparse
@@ -25,6 +25,8 @@ from typing import Any, Awaitable, Callable, Coroutine, Iterable
 
 sys.dont_write_bytecode = True
 clients, failover, haproxy, servers, tables = map(importlib.import_module, ("workday_clients", "failover", "haproxy", "servers", "tables"))
+sys.path.append(os.path.join(servers.TOP, "tests", "cluster"))
+dns, pager = map(importlib.import_module, ("support.dns", "pager"))
 
 RATES = {"delivery": 12, "open": 10, "flag": 10, "folders": 6, "move": 4, "save": 2, "search": 1, "login": 1}  # per user and hour
 PHASES = {"before": 1 / 3, "backup": 2 / 3, "between": 3 / 4, "failover": 5 / 6, "after": 1}  # each ends at this share of the run
@@ -57,10 +59,11 @@ async def each(items: Iterable[Any], work: Callable[[Any], Awaitable[Any]]) -> N
 
 
 class Day:
-    def __init__(self, a: argparse.Namespace, cluster: Any, checks: Any, directory: str) -> None:
-        self.a, self.cluster, self.checks, self.directory = a, cluster, checks, directory
+    def __init__(self, a: argparse.Namespace, cluster: Any, checks: Any, webhook: Any, directory: str) -> None:
+        self.a, self.cluster, self.checks, self.webhook, self.directory = a, cluster, checks, webhook, directory
         self.killed: int | None = None  # in this phase
-        self.false_failovers: list[str] = []
+        self.false_alarms: list[str] = []
+        self.alarms: dict[str, list[int]] = {}  # by phase: the counts that `report` names
         self.mail, self.balancer = clients.Mail(), clients.Balancer(cluster)
         self.gateway = clients.Gateway(self.balancer)
         self.users = [(clients.JmapUser if i < a.users * a.jmap / 100 else clients.ImapUser)(f"u{i + 1}@{servers.DOMAIN}", self.balancer,
@@ -211,14 +214,19 @@ class Day:
         seconds, *spent = (now - then for now, then in zip(own_times(), before))
         nodes = sum(used - nodes_before.get(pid, 0) for pid, used in zip(self.cluster.pids(), self.cluster.cpu()))
         self.cpu[name] = [seconds, *(100 * s / seconds for s in (*spent, nodes))]
-        self.false_failovers += [f"{name}: HAProxy gave up node{node + 1}" for node in self.checks.marked_down() - {self.killed}]
+        ejected, pages = self.checks.marked_down() - {self.killed}, self.webhook.pages()
+        self.alarms[name] = [len(ejected), len(pages)]
+        self.false_alarms += [f"{name}: HAProxy gave up node{node + 1}" for node in ejected] + [f"{name}: paged: {p}" for p in pages]
         if max(now - then for now, then in zip(await asyncio.to_thread(self.elections), elections)) > (self.killed is not None):
-            self.false_failovers.append(f"{name}: the leader changed")
+            self.false_alarms.append(f"{name}: the leader changed")
 
     def elections(self) -> list[float]:
         return [self.cluster.metric(node, "merlion_elections_total") for node in range(len(self.cluster.nodes))]
 
     async def set_up(self) -> None:
+        for name, value in ("clients.server", "mail.example"), ("probe.via", "local"), ("probe", "yes"):
+            self.cluster.ctl(0, "settings", "set", name, value)
+        self.cluster.ctl(0, "settings", "set", "alert.webhooks", "-", text=f"json {self.webhook.url}\n")
         self.cluster.users("u", 1)  # the others get its password hash
         exported = map(json.loads, self.cluster.ctl(0, "export", "--hashes").splitlines())
         password_hash = next(line["hash"] for line in exported if "hash" in line)
@@ -250,6 +258,7 @@ class Day:
         async with self.tasks:
             await self.set_up()
             self.checks.marked_down()  # the set-up overloads the machine
+            self.webhook.pages()
             first, self.began = self.mail.count + 1, time.monotonic()
             self.tasks.create_task(self.load())
             self.tasks.create_task(self.watch_memory())
@@ -278,6 +287,8 @@ class Day:
         for phase, figures in self.cpu.items():
             out.add("Processor use, % of one", ["Phase", "Seconds", "Generator", "Generator, waiting for a processor", "Nodes"],
                     [phase, *map(tables.number, figures)])
+        for phase, counts in self.alarms.items():
+            out.add("False alarms", ["Phase", "Healthy nodes that failed /readyz", "Pages"], [phase, *map(str, counts)])
         for row in self.memory:
             out.add("Anonymous memory in MB",
                     ["Minute", "Phase", "Users", *(n["name"] for n in self.cluster.nodes), "Total", "Of it caches"], row, 2)
@@ -289,8 +300,8 @@ class Day:
 
 
 async def measure(a: argparse.Namespace, cluster: Any, directory: str) -> None:
-    with contextlib.closing(haproxy.health_checks(directory, cluster.nodes)) as checks:
-        day = Day(a, cluster, checks, directory)
+    with contextlib.closing(haproxy.health_checks(directory, cluster.nodes)) as checks, contextlib.closing(pager.Pager()) as webhook:
+        day = Day(a, cluster, checks, webhook, directory)
         lost = await day.run()
     day.say("checked")
     if lost or day.given_up:
@@ -298,9 +309,9 @@ async def measure(a: argparse.Namespace, cluster: Any, directory: str) -> None:
     print(f"All {sum(len(user.acknowledged) for user in day.users):,} acknowledged messages are there.", flush=True)
     cluster.ctl(0, "verify")
     print("The replicas are equal.")
-    if day.false_failovers:
-        raise SystemExit("bench: false failovers: " + "; ".join(day.false_failovers))
-    print("There was no false failover.")
+    if day.false_alarms:
+        raise SystemExit("bench: false alarms: " + "; ".join(day.false_alarms))
+    print("There was no false failover, ejection or page.")
 
 
 def main() -> None:
@@ -321,7 +332,8 @@ def main() -> None:
         p.error(f"{a.users} users need {needed} open files, but the hard limit is {files}")
     resource.setrlimit(resource.RLIMIT_NOFILE, (files, files))
     with tempfile.TemporaryDirectory(prefix="merlion-workday-", dir=a.dir) as directory:
-        with contextlib.closing(servers.Merlion(directory, a.base_port, a.set)) as cluster:
+        settings = [f"queue.resolvers={dns.Dns().address}", f"queue.ca_file={directory}/merlion/tls/ca.pem", *a.set]
+        with contextlib.closing(servers.Merlion(directory, a.base_port, settings)) as cluster:
             asyncio.run(measure(a, cluster, directory))
 
 
