@@ -7,7 +7,7 @@ import subprocess
 
 from support.cluster import TOP, check, free_base
 
-PORTS = {"imaps": 993, "pop3s": 995, "submissions": 465, "smtp": 25, "https": 443}
+PORTS = {"imap": 143, "imaps": 993, "pop3s": 995, "sieve": 4190, "submission": 587, "submissions": 465, "smtp": 25, "https": 443}
 
 
 def proxy_settings(services):
@@ -40,7 +40,7 @@ class Balancer:
             for name in (*self.port, "http"):
                 there = f"${{NODE{i}}}:{PORTS.get(name, 9180)}"
                 check(there in text, f"deploy/haproxy.cfg has no {there}")
-                text = text.replace(there, f"127.0.0.1:{node.port[name]}")
+                text = text.replace(there, f"{node.host}:{node.port[name]}")
         text = re.sub(r"timeout check \w+", "timeout check 2s", text)  # the machine may be busy
         return text.replace("maxconn 40000", "maxconn 1000")  # without the right to open so many files
 
