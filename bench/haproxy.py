@@ -35,4 +35,4 @@ def health_checks(directory: str, nodes: list[dict[str, Any]]) -> Haproxy:
     config = SHIPPED.read_text().split("\nlisten ")[0].replace("127.0.0.1:9181", os.path.join(directory, "haproxy.sock"))
     for number, node in enumerate(nodes, 1):
         config = config.replace(f"${{NODE{number}}}:9180", f"{node['host']}:{node['http']}")
-    return Haproxy(directory, config)
+    return Haproxy(directory, config + "\n")
