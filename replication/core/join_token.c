@@ -88,6 +88,8 @@ static enum join_verdict member_check(const char *data_dir, bool live, const str
     struct cluster_name name;
     uint64_t renewed_s;
     if (!name_read(t, &name)) {
+        if (t->secret[0] && identity_token_is_own(data_dir, t))
+            return JOIN_SAME_CLUSTER;
         if (has_other_member(id) || identity_has_joined(data_dir))
             return JOIN_UNVERIFIED;
         err_set(e, ERR_EXISTS, "this node has created or restored a cluster of its own");

@@ -198,7 +198,7 @@ def joined_twice(machine, token, first):
     secret, other = token.split("/")[1], "-".join(["22222"] * 5)
     check(not any(map(warns, (token, f"{name},{OWN}:1/{secret}", f"{name},{OWN}:1/{other}"))), "a token of the same cluster causes a warning")
     check("was already a member" in machine.type("merlion-setup --join", {}) and warns(""), "no warning without a token")
-    check(warns(rest), "no warning with the token of an earlier release")
+    check(not warns(rest) and warns(f"{OWN}:1/{other}"), "the node does not tell its own token of an earlier release from others")
     machine.setup_refuses(f"--join <<<cluster=0000000000000001,{rest}", "another cluster")
     machine.setup_refuses(f"--join --inherit --balancer {NETWORK}", "cannot be combined")
     said = machine.feed("systemctl stop maild && merlion-setup --join --inherit", token)

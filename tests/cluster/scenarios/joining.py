@@ -126,6 +126,7 @@ def recovery(first, second, tokens):
     """The second node goes on alone."""
     for token in tokens:
         verdict(second, token, SAME)
+    verdict(second, without_name(tokens[0]), SAME)
     verdict(second, without_name(tokens[1]), CANNOT_TELL)
     verdict(second, "cluster=0000000000000001," + without_name(tokens[0]), OTHER, "cluster 0000000000000001")
     for n in first.cluster.nodes:
