@@ -143,6 +143,28 @@ static void references_stay(struct admin_call *c)
     admin_ok(c, c->answer);
 }
 
+/* Scripts for 0.6.0 add a rebuilt alias to its lists again, which must not fail because it has already returned to them. */
+static bool has_returned_targets(struct admin_call *c, const char **targets, size_t n)
+{
+    struct store_view *v;
+    struct slice present, stamp;
+    char address[ADMIN_ADDRESS_MAX];
+    struct slice lower = admin_lower(arg(c, "address"), address);
+    if (store_view_open(c->host->services->store, &v))
+        return false;
+    bool has_all =
+        store_alias_find(v, lower, &present) == 0 &&
+        store_attribute_get(v, owner_alias(lower), SLICE_LITERAL(DORMANT_STAMP_ATTRIBUTE "alias"), &stamp) == 0;
+    for (size_t i = 0; has_all && i < n; i++) {
+        struct slice rest = present;
+        while (rest.n && !slice_ieq(slice_first(rest, slice_find(rest, 0)), slice_str(targets[i])))
+            rest = slice_from(rest, slice_find(rest, 0) + 1);
+        has_all = rest.n > 0;
+    }
+    store_view_close(&v);
+    return has_all;
+}
+
 static void alias_propose(struct admin_call *c, const char **targets, size_t n)
 {
     COMMAND(AliasAdd, alias_add, ALIAS_ADD);
@@ -153,10 +175,16 @@ static void alias_propose(struct admin_call *c, const char **targets, size_t n)
     op.targets = (char **)targets;
     struct arena arena = {0};
     bool valid = admin_list_options_take(c, &arena, &op);
-    if (valid && n == 0)
+    bool has_targets = valid && n > 0 && op.keep && has_returned_targets(c, targets, n);
+    if (has_targets && op.n_attributes == 0) {
+        json_t *data = json_object();
+        alias_changed(c, data);
+        admin_ok(c, data);
+    } else if (valid && (n == 0 || has_targets)) {
         admin_list_options_propose(c, &arena, &op);
-    else if (valid)
+    } else if (valid) {
         admin_propose(c, &command, "address", "see: mailctl domain list, mailctl user list, mailctl alias list");
+    }
     arena_close(&arena);
 }
 

@@ -159,6 +159,10 @@ def rebuilt(node):
     said = node.ctl("alias", "add", desk, ANN).stdout
     check("are restored" in said, said)
     equal(state(), before)
+    for words in [("alias", "add", crew, desk), ("alias", "permit", crew, "--senders", desk), ("user", "forward", BOB, "--add", desk),
+                  ("settings", "add", "relay.senders", desk), ("sender", "allow", desk, "--for", CY)]:
+        node.ctl(*words)  # as a script does that expects them to be gone
+    equal(state(), before)
 
     node.ctl("alias", "remove", desk, "--yes")
     said = apply(node, [{"user": desk, "password": PASSWORD}], "--dry-run").stdout
