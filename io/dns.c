@@ -243,6 +243,8 @@ static void lookup_start(struct dns *d, const char *name, enum kind kind, struct
     }
     e->answer = mem_zalloc(sizeof *e->answer);
     e->asking = 1;
+    if (d->watch)
+        dns_watch_asked();
     if (strlen(name) > DNS_NAME_MAX) /* cannot be a name */
         questions[kind].got(e, ARES_EBADNAME, 0, NULL, 0);
     else

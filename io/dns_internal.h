@@ -25,6 +25,7 @@ void dns_direct_free(struct dns_direct **d); /* NULL is fine; `done` is not call
 
 struct dns_watch;
 struct dns_watch *dns_watch_new(uv_loop_t *loop, struct dns_channel *channel);
+void dns_watch_asked(void); /* before each query of a watched instance */
 void dns_watch_note(struct dns_watch *w, const char *name, enum dns_result result); /* of each lookup */
 void dns_watch_free(struct dns_watch **w); /* after dns_channel_free; NULL is fine */
 

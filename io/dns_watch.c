@@ -2,7 +2,9 @@
  * found, in turn, until an answer comes. The thread of its loop. */
 #include "io/dns_internal.h"
 
+#include "base/clock.h"
 #include "base/mem.h"
+#include "io/dns_watch.h"
 
 #include <arpa/nameser.h>
 #include <stdatomic.h>
@@ -19,6 +21,28 @@ struct dns_watch {
 };
 
 static _Atomic unsigned watches_down;
+static _Atomic int64_t answered_ms, unanswered_since_ms;
+
+int64_t dns_answered_ms(void)
+{
+    return answered_ms;
+}
+
+int64_t dns_unanswered_since_ms(void)
+{
+    return unanswered_since_ms;
+}
+
+void dns_watch_asked(void)
+{
+    atomic_compare_exchange_strong(&unanswered_since_ms, &(int64_t){0}, clock_steady_ms());
+}
+
+static void answer_note(void)
+{
+    answered_ms = clock_steady_ms();
+    unanswered_since_ms = 0;
+}
 
 bool dns_resolvers_are_down(void)
 {
@@ -42,6 +66,7 @@ static void check_done(void *arg, int status, int timeouts, unsigned char *in, i
     w->asking = false;
     status = dns_answer_status(status, in, n);
     if (status == ARES_SUCCESS || status == ARES_ENODATA || status == ARES_ENOTFOUND) {
+        answer_note();
         suspicion_end(w);
         return;
     }
@@ -59,6 +84,8 @@ static void check_begin(uv_timer_t *timer)
 
 void dns_watch_note(struct dns_watch *w, const char *name, enum dns_result result)
 {
+    if (result != DNS_TEMPORARY)
+        answer_note();
     if (result == DNS_FOUND) {
         snprintf(w->found, sizeof w->found, "%s", name);
         suspicion_end(w);

@@ -1,12 +1,13 @@
 #include "node/readiness/dependencies.h"
 
 #include "base/clock.h"
+#include "io/dns_watch.h"
 #include "node/directory/ldap/service.h"
 #include "node/inbound/checks/checks.h"
 #include "node/runtime/disk_space.h"
 #include "node/sandbox/parsers.h"
 
-enum { INODES_MS = 1000, INODES_MIN = 16, FILTER_ANSWER_MS = 2500 };
+enum { INODES_MS = 1000, INODES_MIN = 16, FILTER_ANSWER_MS = 2500, LOOKUP_LATE_MS = 2000, RESOLVER_ANSWER_MS = 4000 };
 
 static void resolved(struct dns_lookup *l, const struct dns_answer *a)
 {
@@ -14,17 +15,35 @@ static void resolved(struct dns_lookup *l, const struct dns_answer *a)
         container_of(l, struct dependencies, lookup)->resolved_ms = clock_steady_ms();
 }
 
-/* The root zone has no MX record, but only a resolver that works can say so. */
+static bool is_test_unanswered(const struct dependencies *d)
+{
+    return d->resolver_asked_ms > d->resolved_ms && d->resolver_asked_ms > dns_answered_ms();
+}
+
+/* The root zone has no MX record, but only a resolver that works can say so. Where all refuse it, no node leaves for another. */
 static void resolver_test(struct dependencies *d)
 {
     struct err_detail e;
     if (d->lookup.pending ||
-        (!d->dns &&
-         dns_new(d->loop, &(struct dns_config){.servers = d->config->queue_resolvers, .watched = true}, &d->dns, &e)))
+        (!d->dns && dns_new(d->loop, &(struct dns_config){.servers = d->config->queue_resolvers}, &d->dns, &e)))
         return;
+    if (!is_test_unanswered(d))
+        d->resolver_asked_ms = clock_steady_ms();
     dns_flush(d->dns);
     d->lookup.done = resolved;
     dns_mx(d->dns, ".", &d->lookup);
+}
+
+/* A silent resolver takes three timeouts to count as down, which is too long to wait for. */
+bool dependency_needs_test(enum test test)
+{
+    int64_t asked_ms = dns_unanswered_since_ms();
+    return test == TEST_FILTER || (test == TEST_RESOLVER && asked_ms && clock_steady_ms() - asked_ms >= LOOKUP_LATE_MS);
+}
+
+static bool is_resolver_silent(const struct dependencies *d)
+{
+    return is_test_unanswered(d) && clock_steady_ms() - d->resolver_asked_ms >= RESOLVER_ANSWER_MS;
 }
 
 void dependency_test(struct dependencies *d, enum test test)
@@ -66,7 +85,7 @@ int64_t dependency_result(struct dependencies *d, enum test test, struct fault *
         break;
     case TEST_RESOLVER:
         worked_ms = d->resolved_ms;
-        if (dns_resolvers_are_down())
+        if (dns_resolvers_are_down() || is_resolver_silent(d))
             fault_add(fault, DUTIES_WRITE | DUTIES_OUTBOUND,
                       "its DNS resolvers do not answer. Check [queue] resolvers in maild.conf, or /etc/resolv.conf");
         break;

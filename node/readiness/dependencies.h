@@ -16,12 +16,14 @@ struct dependencies {
     uint64_t account; /* whose directory to test */
     struct dns *dns;  /* made at its first use */
     struct dns_lookup lookup;
-    int64_t filter_asked_ms; /* of the oldest probe that may be unanswered */
+    int64_t filter_asked_ms, resolver_asked_ms; /* of the oldest test that may be unanswered */
     int64_t resolved_ms, inodes_due_ms;
     bool lacks_inodes;
 };
 
 void dependencies_close(struct dependencies *d); /* while the loop still runs */
+/* Whether to test it every few seconds, although no other node asks. */
+bool dependency_needs_test(enum test test);
 /* Starts a test, if it is one that needs a request. */
 void dependency_test(struct dependencies *d, enum test test);
 /* Adds the fault, if any. Returns the steady time at which the dependency last worked, or 0. */

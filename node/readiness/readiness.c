@@ -109,6 +109,22 @@ static void capacity_test(const struct readiness *r, const struct node_configs *
         drift_capacity_test(all, ids[i], fault);
 }
 
+static bool has_filter(const struct config *c, enum test test)
+{
+    return (test == TEST_FILTER ? c->filter_rspamd : c->filter_milter) != NULL;
+}
+
+/* Otherwise a node without the filter must not draw the mail that the others defer. */
+static bool most_do_without(const struct node_configs *all, enum test test)
+{
+    unsigned serving = 0, without = 0;
+    for (unsigned i = 0; i < all->n; i++) {
+        serving += all->nodes[i].config->clients;
+        without += all->nodes[i].config->clients && !has_filter(all->nodes[i].config, test);
+    }
+    return 2 * without > serving;
+}
+
 static int64_t sni_result(struct readiness *r, const struct node_configs *all, struct fault *fault)
 {
     if (!r->sni_ms || clock_steady_ms() - r->sni_ms >= SNI_MS) {
@@ -125,6 +141,8 @@ static int64_t result_read(struct readiness *r, const struct node_configs *all, 
 {
     if (is_of_self_test(test))
         return self_test_result(r->self_test, test, fault);
+    if ((test == TEST_FILTER || test == TEST_MILTER) && !has_filter(r->host.config, test))
+        return most_do_without(all, test) ? clock_steady_ms() : 0;
     if (test == TEST_SNI)
         return sni_result(r, all, fault);
     if (test == TEST_CAPACITY)
@@ -174,7 +192,7 @@ static void test_run(struct readiness *r, const struct node_configs *all, enum t
     fault_follow(s, &seen, test == TEST_FILTER || test == TEST_MILTER ? FILTER_CONFIRM_MS : 0, now);
     bool fails = seen.duties || s->fault.duties;
     bool passes = !fails && passed_ms >= (is_doubted ? s->doubted_ms : now);
-    if ((is_doubted && !passes && !fails) || (test == TEST_FILTER && all->n > 1))
+    if ((is_doubted && !passes && !fails) || (all->n > 1 && dependency_needs_test(test)))
         test_request(r, test, now);
     own->passed |= (uint32_t)passes << test;
     for (unsigned d = 0; d < DUTIES; d++)
