@@ -281,7 +281,8 @@ static double silent_read(void *arg)
 
 bool checks_defer_all(struct checks *c)
 {
-    return c && silent_read(c) > 0 && setting_filter_defers(c->services) && checks_wanted(c->services, "");
+    static const char outsider[] = "203.0.113.1"; /* RFC 5737 */
+    return c && silent_read(c) > 0 && setting_filter_defers(c->services) && checks_wanted(c->services, outsider);
 }
 
 static void metrics_open(struct checks *c, struct metrics *m)
