@@ -2,6 +2,7 @@
 #include "node/admin/common/mail.h"
 #include "node/admin/steps.h"
 #include "node/pairing/manage.h"
+#include "replication/joining.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -102,12 +103,19 @@ static void accept_run(struct pair_job *job, void *step)
     admin_wake(s->call);
 }
 
+/* A join token gets the other cluster's refusal, like any other wrong token. */
+static const char *without_cluster_name(const char *token)
+{
+    const char *comma = strchr(token, ',');
+    return comma && slice_istarts(slice_str(token), SLICE_LITERAL(JOIN_TOKEN_NAME_PREFIX)) ? comma + 1 : token;
+}
+
 ADMIN_COROUTINE(pair_accept_token)
 {
     struct step s = {.call = c};
     if (!pairing_prepare(c, &s.peer))
         return;
-    if (identity_token_read(arg(c, "token"), &s.token, NULL) != 0 ||
+    if (identity_token_read(without_cluster_name(arg(c, "token")), &s.token, NULL) != 0 ||
         !pair_addresses_valid(slice_str(s.token.addresses))) {
         admin_fail(c, ERR_INVALID, "get one on the other cluster with: mailctl pair invite NAME",
                    "not a pairing token");
