@@ -11,7 +11,7 @@
 #include <openssl/x509v3.h>
 #include <stdio.h>
 
-enum { TURN_MS = 3000, RETRY_MS = 1000, FAILURES_MIN = 2 };
+enum { TURN_MS = 5000, RETRY_MS = 1000, FAILURES_MIN = 2 };
 
 struct listener_result {
     bool is_wanted;
