@@ -20,9 +20,10 @@ ASAN_SCENARIOS = ["clients", "bad-input", "kill-leader", "queue-exchange", "http
 TSAN_SCENARIOS = ["clients", "kill-leader", "queue-exchange", "http-api", "api-streams", "sieve-delivery", "cold-mail",
                   "jmap-model"]
 # These keep the CPUs busy, or compare latencies, so no two of them run together. Other scenarios take one slot.
-HEAVY_SCENARIOS = ["neighbours", "fair", "unfinished", "attachments", "reconnect", "queue-large", "lists", "attack", "object-storage"]
+HEAVY_SCENARIOS = ["neighbours", "fair", "unfinished", "attachments", "reconnect", "queue-large", "lists", "attack", "object-storage",
+                   "one-bad-node"]
 # At full size these do too, or they write too much for the memory file system. They run alone, on the disk.
-LARGE_SCENARIOS = [*HEAVY_SCENARIOS, "backup", "catch-up", "one-bad-node", "outage", "queue-chaos", "transfer", "webmail-large"]
+LARGE_SCENARIOS = [*HEAVY_SCENARIOS, "backup", "catch-up", "outage", "queue-chaos", "transfer", "webmail-large"]
 JEPSEN_SHORT = {
     "two-sites": "--layout 2+1 --rounds 1 --fault zone-bodies-cut,zone-log-lag --workload set,reg --seed 1",
     "tiebreaker": "--layout 2+2+1 --rounds 1 --fault zone-cut --workload set --seed 1",
