@@ -82,6 +82,17 @@ static bool has_other_member(const struct link_identity *id)
     return roster.n > (roster_find(&roster, id->node_id) ? 1U : 0U);
 }
 
+static bool names_a_member(const struct link_identity *id, const struct identity_token *t)
+{
+    struct roster roster;
+    trust_get(id->trust, &roster);
+    for (struct slice rest = slice_str(t->addresses); rest.n; rest = slice_from(rest, slice_find(rest, ',') + 1))
+        for (unsigned i = 0; i < roster.n; i++)
+            if (slice_eq(slice_first(rest, slice_find(rest, ',')), slice_str(roster.members[i].address)))
+                return true;
+    return false;
+}
+
 static enum join_verdict member_check(const char *data_dir, bool live, const struct link_identity *id,
                                       const struct identity_token *t, struct err_detail *e)
 {
@@ -90,6 +101,10 @@ static enum join_verdict member_check(const char *data_dir, bool live, const str
     if (!name_read(t, &name)) {
         if (t->secret[0] && identity_token_is_own(data_dir, t))
             return JOIN_SAME_CLUSTER;
+        if (t->addresses[0] && identity_has_token(data_dir) && !names_a_member(id, t)) {
+            err_set(e, ERR_EXISTS, "this node did not join with that token, which names none of its cluster's members");
+            return JOIN_OTHER_CLUSTER;
+        }
         if (has_other_member(id) || identity_has_joined(data_dir))
             return JOIN_UNVERIFIED;
         err_set(e, ERR_EXISTS, "this node has created or restored a cluster of its own");

@@ -2,6 +2,7 @@
  *   alone      the others are lost, and to be removed        given-up      this node is one of the lost
  *   recovered  the cluster was recovered or restored on this node
  *   token-XXXXX  this node joined with the token of that public name
+ *   token        there is such a mark
  *   duplicate  this member was found running from another data directory
  *   torn-log   the end of the Raft log was damaged, and no leader has refilled it yet */
 #include "replication/identity/internal.h"
@@ -72,7 +73,13 @@ static const char *token_mark(const struct identity_token *t, char mark_r[TOKEN_
 void identity_token_keep(const char *data_dir, const struct identity_token *t)
 {
     char mark[TOKEN_MARK_SIZE];
-    (void)mark_set(data_dir, token_mark(t, mark), SLICE_LITERAL("this node joined with that token\n"), NULL);
+    if (mark_set(data_dir, token_mark(t, mark), SLICE_LITERAL("this node joined with that token\n"), NULL) == 0)
+        (void)mark_set(data_dir, "token", SLICE_LITERAL("this node knows its token\n"), NULL);
+}
+
+bool identity_has_token(const char *data_dir)
+{
+    return identity_is_marked(data_dir, "token");
 }
 
 bool identity_token_is_own(const char *data_dir, const struct identity_token *t)

@@ -128,6 +128,7 @@ def recovery(first, second, tokens):
         verdict(second, token, SAME)
     verdict(second, without_name(tokens[0]), SAME)
     verdict(second, without_name(tokens[1]), CANNOT_TELL)
+    verdict(second, "192.0.2.1:7450/" + tokens[1].split("/")[1], OTHER, "none of its cluster")
     verdict(second, "cluster=0000000000000001," + without_name(tokens[0]), OTHER, "cluster 0000000000000001")
     for n in first.cluster.nodes:
         if n.pid():
