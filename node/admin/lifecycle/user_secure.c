@@ -202,13 +202,25 @@ ADMIN_COROUTINE(user_revoke)
     lifecycle_close(&l);
 }
 
+/* The lock makes the leader destroy push subscriptions too, so one that is gone is no failure. */
+static bool object_destroy(struct admin_call *c, const Merlion__Command *command)
+{
+    struct admin_outcome outcome;
+    int rc = admin_try(c, command, &outcome);
+    if (rc == 0 || rc == ERR_NOTFOUND)
+        return true;
+    admin_fail(c, rc, REPEAT_HINT, "%s", outcome.why.text);
+    return false;
+}
+
 /* What a command removes is stored first. Only the lock does not wait for that. */
 static bool step_commit(struct admin_call *c, struct lifecycle *l, const Merlion__Command *command)
 {
     bool waits = l->part != LIFECYCLE_PART_profile;
     const Merlion__Command *save = waits ? secure_findings_save(l) : NULL;
     return (!save || admin_commit_step(c, save, REPEAT_HINT)) && (!waits || secured_items_save(l, REPEAT_HINT)) &&
-           admin_commit_step(c, command, REPEAT_HINT);
+           (command->object && command->object->destroy ? object_destroy(c, command)
+                                                        : admin_commit_step(c, command, REPEAT_HINT));
 }
 
 /* An undo that is under way may have a command in flight, so it has to end first. */

@@ -29,6 +29,7 @@ ANN, HOST = "ann@example.org", "push.example"
 NEAR, FAR = "203.0.113.1", "203.0.113.2"  # RFC 5737
 VAPID = "urn:ietf:params:jmap:webpush-vapid"
 CLONE_NEWNET = 0x40000000
+RACED = 16
 # The receiver of RFC 8291, appendix A.
 KEYS = {"p256dh": "BCVxsr7N_eNgVRqvHtD0zTZsEc6-VV-JvLexhqUzORcxaOzi6-AYWXvTBHm4bjyPjs7Vd8pZGH6SRpkNtoIAiw4",
         "auth": "BTBZMqHH6r4Tts7J_aSIgg"}
@@ -227,6 +228,18 @@ def web_logins(node, public):
     same([name for name in users if len(public.posts[f"/{name}"]) > 1], [], "pushes to ended logins")
 
 
+def secured_while_pushing(node, public):
+    """The leader destroys a secured user's subscriptions while user secure does the same."""
+    user = user_add(node, "raced")
+    api = Api(node, listener="webmail")
+    api.login(user, PASSWORD)
+    client = Jmap(node, web=api, listener="webmail")
+    keys = [create(client, f"https://{HOST}/raced{i}", types=["InboxDelivery"])["id"] for i in range(RACED)]
+    codes = {key: {"verificationCode": public.wait(f"/raced{i}")["verificationCode"]} for i, key in enumerate(keys)}
+    same(len(client.call("PushSubscription/set", update=codes)["updated"]), RACED, "verified subscriptions")
+    node.ctl("user", "secure", user, "--yes")
+
+
 def new_key(ann, public):
     old, state = vapid_key(ann), ann.session()["state"]
     ann.node.ctl("cluster", "renew", "--yes")
@@ -278,6 +291,7 @@ def run(t):
 
     inbox_delivery(node, public)
     web_logins(node, public)
+    secured_while_pushing(node, public)
 
     leader = cluster.leader()
     leader.kill()
