@@ -4,6 +4,7 @@ import json
 import os
 import shlex
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 from support.cluster import PASSWORD, TOP, check, wait_for
 from support.ldap import BASE, SERVICE, SERVICE_PASSWORD, Proxy, Slapd, certificates_make
@@ -49,6 +50,14 @@ def refused(node, user, password):
 
 def deferred(node, user):
     return "[UNAVAILABLE]" in login(node, user)
+
+
+def renew(cluster):
+    """Each node renews up to 5 s after the command. It then forgets the cached passwords, which later steps rely on."""
+    old = {path: path.read_bytes() for path in (Path(n.data, "node", "pair.pem") for n in cluster.nodes)}
+    cluster.nodes[0].ctl("cluster", "renew", "--yes")
+    wait_for(lambda: all(path.read_bytes() != pair for path, pair in old.items()), 90, "a node does not renew", every=0.2)
+    cluster.wait_well()
 
 
 class World:
@@ -107,7 +116,7 @@ def configuration(w):
     for text in exported, str(shown), r.stdout + r.stderr, node.ctl("audit").stdout, node.log_text():
         check(SERVICE_PASSWORD not in text, "the bind password is visible")
 
-    node.ctl("cluster", "renew", "--yes")
+    renew(w.cluster)
     found = steps(node, DOMAIN, "ann", "--password-stdin", text=PASSWORD + "\n")
     check(all(s["result"] == "ok" for s in found) and found[-1]["step"] == "user bind", str(found))
     check(w.failure("*")["step"] == "lookup", "a wildcard finds a user")
