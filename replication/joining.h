@@ -12,6 +12,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 
+struct identity_token;
 struct replication;
 
 #define JOIN_TOKEN_NAME_PREFIX "cluster="
@@ -25,9 +26,11 @@ enum join_verdict {
     JOIN_OTHER_CLUSTER, /* with the reason in `e` */
     JOIN_UNVERIFIED,    /* the token has no name, or the node has no metadata store yet */
 };
-/* Is the node in data_dir a member of the token's cluster? Asks no other node. `token` may be empty. live: as for
- * store_setting_peek. */
+/* Is the node in data_dir a member of the token's cluster? `token` may be empty. live: as for store_setting_peek. Asks other
+ * nodes only about a token that has no name and names no member. */
 enum join_verdict join_token_check(const char *data_dir, bool live, const char *token, struct err_detail *e);
+/* Does a node at one of its addresses accept the token? It stays valid. Blocks, like replication_join. */
+bool join_token_is_pending(const struct identity_token *t);
 
 /* What this node answers to invited nodes that ask for its configuration; copied. Any thread. */
 void replication_config_share(struct replication *r, struct slice text);

@@ -101,7 +101,7 @@ static enum join_verdict member_check(const char *data_dir, bool live, const str
     if (!name_read(t, &name)) {
         if (t->secret[0] && identity_token_is_own(data_dir, t))
             return JOIN_SAME_CLUSTER;
-        if (t->addresses[0] && identity_has_token(data_dir) && !names_a_member(id, t)) {
+        if (t->addresses[0] && !names_a_member(id, t) && (identity_has_token(data_dir) || join_token_is_pending(t))) {
             err_set(e, ERR_EXISTS, "this node did not join with that token, which names none of its cluster's members");
             return JOIN_OTHER_CLUSTER;
         }

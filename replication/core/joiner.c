@@ -218,6 +218,18 @@ int replication_config_fetch(const char *token, struct buf *out, struct err_deta
     return rc;
 }
 
+bool join_token_is_pending(const struct identity_token *t)
+{
+    struct err_detail e;
+    struct buf config = {0};
+    struct joiner j = {.name = "", .config = &config, .e = &e};
+    if (identity_joiner_make(t, &j.id, &e) == 0)
+        (void)members_ask(&j, t);
+    identity_close(&j.id);
+    buf_close(&config);
+    return j.answered;
+}
+
 int replication_join(const char *data_dir, const char *name, const char *token, struct err_detail *e)
 {
     struct joiner j = {.data_dir = data_dir, .name = name, .e = e};

@@ -97,6 +97,16 @@ def growth(hooks, first, second, third):
     return tokens
 
 
+def foreign_token(t, member, new):
+    """The member has no token of its own to compare with, so it asks the nodes that the token names."""
+    other = t.cluster(nodes=1).nodes[0]
+    token = without_name(invite(other, new))
+    for _ in range(2):  # asking does not spend the token
+        verdict(member, token, OTHER, "none of its cluster")
+    other.stop()
+    verdict(member, token, CANNOT_TELL)
+
+
 def replacement(hooks, first, dead, new):
     def news():
         return [r.body for r in hooks.at("/json")[earlier:]]
@@ -172,6 +182,7 @@ def run(t):
     first.ctl("settings", "set", "alert.webhooks", f"json {hooks.url}/json")
     tokens = growth(hooks, first, second, third)
     t.say("growing causes no alert")
+    foreign_token(t, third, fourth)
     replacement(hooks, first, third, fourth)
     t.say("the alert for a dead node lasts until its replacement votes")
     printed_command(first)
