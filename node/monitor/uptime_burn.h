@@ -23,7 +23,7 @@ struct burn_window {
 
 /* Once in each interval. */
 void burn_window_add(struct burn_window *w, uint32_t served, const struct request_failures *failures);
-/* Only failures of several users who were logged in count, so that no stranger and no single user can cause it. */
+/* Only failures of several users who were logged in count, so that no anonymous client or single user can cause it. */
 bool burn_by_requests(const struct burn_window *w, const char *protocol, int64_t target, struct err_detail *why_r);
 
 #endif

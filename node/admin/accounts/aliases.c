@@ -133,7 +133,7 @@ ADMIN_COROUTINE(references_return)
         admin_note(answer, json_string("The references that were removed with this alias are still being restored."));
     else if (!access_is_confined(&c->principal))
         admin_note(answer, json_string("The references that were removed with this alias are restored, except in "
-                                       "places that have been set anew."));
+                                       "places whose value has been replaced since."));
     admin_ok(c, json_incref(answer));
 }
 
