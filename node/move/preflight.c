@@ -1,8 +1,8 @@
-/* The preflight's blockers, and its comparison of the two clusters. The offer is {defaults: {NAME: value}, names: [], tokens: []}. */
+/* The preflight's blockers, and the offer that the target judges. The offer is {defaults: {NAME: value}, names: [], tokens: []}. */
 #include "node/move/finding.h"
 
 #include "base/utf8.h"
-#include "node/settings/settings.h"
+#include "node/move/defaults.h"
 #include "store/address.h"
 #include "store/domains.h"
 #include "store/grants.h"
@@ -85,112 +85,6 @@ void preflight_blockers(struct store_view *v, struct slice domain, json_t *findi
             blocker_add(findings, "restore", a.address, "a restore is unfinished: complete it, or remove the user");
 }
 
-/* ---- defaults ---- */
-
-/* Which value on the target is a loss. Any other difference is a note. */
-enum worse { NEVER, IF_LESS, IF_TIGHTER /* less, where 0 is no limit */, IF_DIFFERENT, IF_NOT_DEFAULT };
-
-static const struct cluster_default {
-    const char *name; /* of a setting; otherwise a prefix of attributes */
-    enum worse worse;
-    const char *effect;
-} defaults[] = {
-    {"deleted.days", IF_LESS, "deleted mail is kept for the target's period, unless a user has their own"},
-    {"audit.days", IF_LESS, "audit records are kept for the target's period"},
-    {"expire.", IF_TIGHTER, "mail expires by the target's rule, unless the domain or a user has one"},
-    {"quota.messages", IF_TIGHTER, "users without a limit of their own get the target's"},
-    {"queue.rate", NEVER, "the target's sending limit applies"},
-    {"queue.sender", NEVER, "the target's rule for sender addresses applies"},
-    {"queue.lifetime", NEVER, "queued mail expires after the target's period"},
-    {"sieve.redirect", IF_NOT_DEFAULT, "forwarding follows the target's rule"},
-    {"sharing.users", NEVER, "sharing by users follows the target's rule"},
-    {"imap.inbox_prefix", IF_DIFFERENT, "folder names change, so clients download their mail again"},
-    {"logins.lockout_threshold", NEVER, "the target's protection against directory lockouts applies"},
-    {"logins.lockout_minutes", NEVER, "the target's protection against directory lockouts applies"},
-    {"app-password-policy", IF_DIFFERENT,
-     "the target decides whether clients need app passwords, unless the domain does"},
-    {"totp-required", IF_DIFFERENT, "the target's requirement of a second factor replaces this cluster's"},
-    {"check.dmarc", NEVER, "the target's handling of DMARC failures applies"},
-    {"jmap.push", NEVER, "push subscriptions follow the target's setting"},
-    {"pop3.mark_read", NEVER, "POP3 follows the target's setting"},
-    {"time_zone", NEVER, "the target's default time zone applies"},
-};
-enum { DEFAULTS = sizeof defaults / sizeof *defaults };
-
-static bool attribute_add(void *values, struct slice name, struct slice value)
-{
-    json_object_setn_new(values, (const char *)name.p, name.n, string_of(value));
-    return true;
-}
-
-static struct slice inbox_prefix_of(struct store_view *v, struct slice domain)
-{
-    struct slice rest = setting_value(v, SETTING_IMAP_INBOX_PREFIX);
-    for (struct slice word; (word = slice_word(&rest)).n > 0;)
-        if (slice_ieq(word, SLICE_LITERAL("yes")) || slice_ieq(store_domain_primary(v, word), domain))
-            return SLICE_LITERAL("yes");
-    return SLICE_LITERAL("no");
-}
-
-static json_t *defaults_of(struct store_view *v, struct slice domain)
-{
-    enum setting_id id;
-    json_t *values = json_object();
-    for (const struct cluster_default *d = defaults; d < defaults + DEFAULTS; d++) {
-        struct slice name = slice_str(d->name);
-        if (!setting_lookup(name, &id))
-            store_attribute_each(v, owner_cluster(), name, NONE, attribute_add, values);
-        else
-            attribute_add(values, name,
-                          id == SETTING_IMAP_INBOX_PREFIX ? inbox_prefix_of(v, domain) : setting_value(v, id));
-    }
-    return values;
-}
-
-static uint64_t number_of(struct slice text)
-{
-    uint64_t n;
-    return slice_u64(text, UINT64_MAX, &n) == 0 ? n : 0;
-}
-
-static bool is_loss(const struct cluster_default *d, struct slice source, struct slice target)
-{
-    enum setting_id id;
-    if (d->worse == IF_LESS)
-        return number_of(target) < number_of(source);
-    if (d->worse == IF_TIGHTER)
-        return number_of(target) > 0 && (number_of(source) == 0 || number_of(target) < number_of(source));
-    if (d->worse == IF_NOT_DEFAULT)
-        return setting_lookup(slice_str(d->name), &id) && !slice_eq(target, setting_default(id));
-    return d->worse == IF_DIFFERENT;
-}
-
-static void default_compare(const char *name, struct slice source, struct slice target, json_t *findings)
-{
-    const struct cluster_default *d = defaults;
-    struct buf change = {0};
-    while (d < defaults + DEFAULTS && !slice_istarts(slice_str(name), slice_str(d->name)))
-        d++;
-    if (d == defaults + DEFAULTS || slice_eq(source, target))
-        return;
-    buf_append_slice(&change, source.n ? source : SLICE_LITERAL("unset"));
-    buf_append_str(&change, " -> ");
-    buf_append_slice(&change, target.n ? target : SLICE_LITERAL("unset"));
-    const char *severity = is_loss(d, source, target) ? FINDING_LOSS : FINDING_NOTE;
-    finding_add(findings, (struct finding_type){"default", severity, d->effect}, slice_str(name), buf_slice(&change));
-    buf_close(&change);
-}
-
-static void defaults_compare(json_t *source, json_t *target, json_t *findings)
-{
-    const char *name;
-    json_t *value;
-    json_object_foreach(target, name, value)
-        default_compare(name, text_of(json_object_get(source, name)), text_of(value), findings);
-    json_object_foreach(source, name, value)
-        default_compare(name, text_of(value), text_of(json_object_get(target, name)), findings);
-}
-
 /* ---- the offer ---- */
 
 struct token_list {
@@ -213,7 +107,7 @@ json_t *preflight_offer(struct store_view *v, struct slice domain)
     store_attribute_each(v, owner_cluster(), SLICE_LITERAL(TOKEN_PREFIX), NONE, token_add, &tokens);
     for (struct slice rest = store_domain_aliases(v, domain); rest.n > 0;)
         json_array_append_new(names, string_of(slice_word(&rest)));
-    return json_pack("{s:o, s:o, s:o}", "defaults", defaults_of(v, domain), "names", names, "tokens", tokens.names);
+    return json_pack("{s:o, s:o, s:o}", "defaults", move_defaults(v, domain), "names", names, "tokens", tokens.names);
 }
 
 static void tokens_check(struct store_view *v, struct slice domain, const json_t *names, json_t *findings)
@@ -245,10 +139,8 @@ static void names_check(struct store_view *v, struct slice domain, const json_t 
 void preflight_target(struct store_view *v, struct slice domain, const json_t *offer, json_t *findings)
 {
     store_view_show_copies(v);
-    json_t *own = defaults_of(v, domain);
     json_t *theirs = json_object_get(offer, "defaults");
-    defaults_compare(json_object_size(theirs) <= OFFER_ENTRIES_MAX ? theirs : NULL, own, findings);
-    json_decref(own);
+    move_defaults_compare(v, domain, json_object_size(theirs) <= OFFER_ENTRIES_MAX ? theirs : NULL, findings);
     names_check(v, domain, json_object_get(offer, "names"), findings);
     tokens_check(v, domain, json_object_get(offer, "tokens"), findings);
     preflight_cluster_rules(v, domain, true, findings);

@@ -3,7 +3,7 @@
 static const struct {
     const char *name, *default_value;
 } table[SETTING_COUNT] = {
-#define SETTING(id, name, default_value, section, validator, help) {name, default_value},
+#define SETTING(id, name, default_value, section, move, validator, help) {name, default_value},
 #include "protocol/admin/settings.def"
 #undef SETTING
 };

@@ -6,7 +6,7 @@
 #include "store/store.h"
 
 enum setting_id {
-#define SETTING(id, name, default_value, section, validator, help) SETTING_##id,
+#define SETTING(id, name, default_value, section, move, validator, help) SETTING_##id,
 #include "protocol/admin/settings.def"
 #undef SETTING
     SETTING_COUNT

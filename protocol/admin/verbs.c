@@ -5,7 +5,7 @@
 #include <string.h>
 
 static const char settings_help[] =
-#define SETTING(id, name, otherwise, section, validator, help) "  " name "  " help "\n"
+#define SETTING(id, name, otherwise, section, move, validator, help) "  " name "  " help "\n"
 #include "protocol/admin/settings.def"
     ;
 

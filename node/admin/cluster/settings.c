@@ -267,7 +267,7 @@ const struct setting settings[] = {
 #define FROM_FORMAT(n) , .format = (n)
 #define CUSTOM(function) .check = (function)
 #define LINES(function) .check = (function), .multiline = true
-#define SETTING(id, text, default_value, section, validator, help)                                                     \
+#define SETTING(id, text, default_value, section, move, validator, help)                                               \
     {.name = (text), .otherwise = (default_value), validator},
 #include "protocol/admin/settings.def"
 #undef SETTING
@@ -397,7 +397,7 @@ static json_t *setting_json(struct store_view *v, const struct setting *known)
 }
 
 #define SECTION(section, title, introduction) static const char section##_title[] = title;
-#define SETTING(id, name, otherwise, section, validator, help)
+#define SETTING(id, name, otherwise, section, move, validator, help)
 #include "protocol/admin/settings.def"
 #undef SETTING
 
@@ -405,7 +405,7 @@ static json_t *setting_json(struct store_view *v, const struct setting *known)
 static const struct {
     const char *section, *help;
 } descriptions[] = {
-#define SETTING(id, name, otherwise, section, validator, help) {section##_title, help},
+#define SETTING(id, name, otherwise, section, move, validator, help) {section##_title, help},
 #include "protocol/admin/settings.def"
 #undef SETTING
 };

@@ -70,6 +70,40 @@ class Scenario:
         found = self.ask("check", DOMAIN, "--to", "b")
         check(found["can_move"] and found["messages"] == len(SIZES), f"check: {found}")
 
+    def findings(self, kind):
+        return {(f["severity"], f["subject"], f["other"]) for f in self.ask("check", DOMAIN, "--to", "b")["findings"] if f["kind"] == kind}
+
+    def settings_are_compared(self):
+        check(not self.findings("default"), f"equal clusters differ: {self.findings('default')}")
+        changes = ("check.greylist", "300"), ("received.hide_client", "yes"), ("alert.delay_s", "70"), ("queue.srs", DOMAIN)
+        for name, value in changes:
+            self.a.ctl("settings", "set", name, value)
+        found = self.findings("default")
+        check(found == {("note", "check.greylist", "300 -> 0"), ("note", "received.hide_client", "yes -> no"),
+                        ("note", "queue.srs", f"{DOMAIN} -> auto")}, found)
+        for name, _ in changes:
+            self.a.ctl("settings", "set", name, "auto" if name == "queue.srs" else "")
+
+    def weaker_tls_is_a_loss(self):
+        self.a.ctl("domain", "add", "third.example")
+        login = "* host=[127.0.0.1]:1 user=us password=secret"
+        for source, target, losses, differs in (
+                (login, login, set(), False),
+                (login, "", set(), True),
+                ("@third.example tls=verify", "", set(), False),
+                ("bank.example tls=require", "# TLS for all\n* tls=verify", set(), True),
+                ("bank.example tls=verify; .bank.example tls=require", ".example tls=require", {"bank.example"}, True),
+                ("* tls=require", "* tls=require; shop.example rate=5", {"shop.example"}, True),
+                ("@alias.example tls=require; shop.example tls=may", "", {"*"}, True),
+                ("bank.example tls=require", "", {"bank.example"}, True)):
+            self.a.ctl("settings", "set", "queue.routes", source)
+            self.b.ctl("settings", "set", "queue.routes", target)
+            found = self.findings("default")
+            check({other for severity, _, other in found if severity == "loss"} == losses and bool(found) == differs, (source, target, found))
+            check(not re.search(r"password=(?!sealed: )", str(found)), f"a password is shown: {found}")
+        self.refused("needs --accept-losses: default (queue.routes, bank.example)")
+        self.a.ctl("settings", "set", "queue.routes", "")
+
     def target_lacks_space(self):
         disk = os.statvfs(self.b.data)
         self.restart(self.b, lambda: self.b.configure("store", disk_reserve_mb=disk.f_blocks * disk.f_frsize >> 20))
@@ -136,7 +170,7 @@ class Scenario:
 def run(t):
     with s3_memory.endpoint() as url:
         s = Scenario(t, url)
-        for step in (s.bad_requests, s.target_lacks_space, s.rate_restarts_and_cancel, s.cold_bodies_are_lost_and_found,
-                     s.new_tie_needs_consent, s.switch):
+        for step in (s.bad_requests, s.settings_are_compared, s.weaker_tls_is_a_loss, s.target_lacks_space, s.rate_restarts_and_cancel,
+                     s.cold_bodies_are_lost_and_found, s.new_tie_needs_consent, s.switch):
             step()
             t.say(step.__name__.replace("_", " "))
