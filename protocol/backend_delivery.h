@@ -105,6 +105,7 @@ struct delivery_envelope {
     bool sender_verified; /* by a login, relay.networks, SPF or DKIM */
     bool trusted;         /* From may be forged, and only a trust entry has let the message in */
     bool relayed;         /* from a client in relay.networks: what goes to the queue is signed */
+    bool is_redirect;     /* by a script or forward in a paired cluster */
     bool scored;
     double score;                  /* the spam filter's */
     struct sender_verdict verdict; /* is stored with the message */
@@ -128,7 +129,8 @@ struct backend_check {
     unsigned completed;  /* behind so many octets of ours */
     /* Of a submission on behalf of another author, to local recipients: the header as the client sent it. Else empty. */
     struct slice behalf_header;
-    bool binary; /* the message has binary parts, so a milter cannot replace its body */
+    bool is_paired; /* it was submitted to a paired cluster, which has filtered it; `peer` is not the client */
+    bool binary;    /* the message has binary parts, so a milter cannot replace its body */
     const char *helo, *sender, *id;
     const char *user; /* who is logged in; NULL: it comes from another server */
     const struct slice *recipients;

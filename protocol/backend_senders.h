@@ -18,10 +18,12 @@ struct sender_identity {
     bool relayed;     /* by relay.networks */
     bool unverified;  /* the message will be checked, and has not been yet */
     const char *client, *envelope;
+    const char *submitter; /* of mail that was submitted to a paired cluster (protocol/smtp/origin.h); else NULL */
     const char *authors[SENDER_AUTHORS_MAX];
     unsigned author_n;
     bool envelope_authenticated;
     bool author_authenticated; /* there is exactly one, and SPF or DKIM passed in alignment with it */
+    bool author_logged_in;     /* or a paired cluster's user owns it */
     bool forged;               /* DMARC failed, or a local domain is spoofed: only a trust entry can allow it */
     bool objected;             /* a check objects that no entry overrides */
 };

@@ -31,12 +31,15 @@ struct list_gate {
     enum list_sender sender;
     uint64_t account;
     struct slice address; /* lower case, with an A-label domain */
+    struct slice author;  /* the same; of a paired cluster's user, who may write from an alias. May be empty */
     unsigned lookups;     /* that membership tests may still use */
     /* results */
     bool exhausted;                /* `lookups` was not enough: the expansion is incomplete */
     bool pending;                  /* a list was entered that admits only some remote addresses */
     char denied[LIST_ADDRESS_MAX]; /* the first list that was skipped, or "" */
 };
+/* May the gate's sender be this address, which is not in this cluster? */
+bool store_list_gate_matches(const struct list_gate *gate, struct slice address);
 /* May the gate's sender send to this canonical alias? The lists that it leads to are not considered. */
 bool store_list_admits(struct store_view *v, struct list_gate *gate, struct slice alias);
 /* Call before store_list_go_on. The gate must outlive the expansion. */

@@ -100,6 +100,7 @@ static void read_all(struct body_reading *r)
                               .header = buf_slice(&f->header),
                               .completed = op->completed,
                               .behalf_header = buf_slice(&f->behalf_header),
+                              .is_paired = op->is_paired,
                               .binary = op->binary,
                               .bodies = body_in_signed(op->in),
                               .recipients = op->recipients,

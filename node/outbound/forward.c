@@ -5,8 +5,10 @@
 #include "base/log.h"
 #include "node/settings/settings.h"
 #include "protocol/mime/idn.h"
+#include "store/domain_place.h"
 #include "store/domains.h"
 #include "store/ownership.h"
+#include "store/pair_route.h"
 
 #include <ctype.h>
 #include <stdio.h>
@@ -30,10 +32,10 @@ static struct slice canonical_domain_of(struct slice address, char text[ADDRESS_
     return canonical_domain(domain_part(address), text);
 }
 
-/* The primary name of the local domain that this one is, or is below; empty if there is none. */
+/* The primary name of the local or paired domain that this one is, or is below; empty if there is none. */
 static struct slice domain_owner(struct store_view *v, struct slice domain)
 {
-    while (domain.n > 0 && !store_domain_is_ours(v, domain))
+    while (domain.n > 0 && store_domain_place(v, domain) == DOMAIN_OUTSIDE)
         domain = slice_from(domain, slice_find(domain, '.') + 1);
     return domain.n > 0 ? store_domain_primary(v, domain) : domain;
 }
@@ -191,6 +193,14 @@ static bool relative_look(void *arg, const struct store_domain *d)
     return !s->found;
 }
 
+static bool route_look(void *arg, struct slice attribute, struct slice route)
+{
+    const struct relative_search *s = arg;
+    const struct store_domain d = {.name = slice_from(attribute, strlen(PAIR_ROUTE_PREFIX))};
+    (void)route;
+    return store_domain_place(s->view, d.name) != DOMAIN_PAIRED || relative_look(arg, &d);
+}
+
 /* Could this envelope sender authenticate a From in a local domain other than that of the address `by`? */
 static bool vouches_for_other(struct store_view *v, const struct forward *f, struct slice sender, struct slice by)
 {
@@ -202,6 +212,9 @@ static bool vouches_for_other(struct store_view *v, const struct forward *f, str
     s.own = is_return(by) ? SLICE_LITERAL("") : owner_of(v, by, own);
     if (f->author.is_ambiguous) {
         store_domain_each(v, SLICE_LITERAL(""), relative_look, &s);
+        if (!s.found)
+            store_attribute_each(v, owner_cluster(), SLICE_LITERAL(PAIR_ROUTE_PREFIX), SLICE_LITERAL(""), route_look,
+                                 &s);
         return s.found;
     }
     struct slice owner = domain_owner(v, canonical_domain(slice_str(f->author.name), author));

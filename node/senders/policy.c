@@ -3,6 +3,7 @@
 #include "base/domain_part.h"
 #include "node/directory/directory.h"
 #include "node/senders/match.h"
+#include "store/domain_place.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,7 +13,7 @@ enum { RCPT_ACCOUNTS_MAX = 100 /* a longer list is screened after DATA */, STEP_
 /* Entries apply to mail from other servers only. */
 static bool is_inbound(const struct sender_identity *sender)
 {
-    return sender->account == 0 && !sender->relayed;
+    return sender->account == 0 && !sender->relayed && !sender->submitter;
 }
 
 void sender_gate_init(struct list_gate *gate, struct store_view *v, struct arena *a,
@@ -23,13 +24,18 @@ void sender_gate_init(struct list_gate *gate, struct store_view *v, struct arena
         gate->sender = LIST_SENDER_USER;
     } else if (sender->relayed) {
         gate->sender = LIST_SENDER_RELAYED;
-        gate->address = sender_address_normalize(a, slice_str(sender->envelope));
+        gate->address =
+            sender_address_normalize(a, slice_str(sender->submitter ? sender->submitter : sender->envelope));
     } else if (sender->unverified) {
         gate->sender = LIST_SENDER_PENDING;
+    } else if (sender->submitter || sender->author_logged_in) {
+        gate->sender = LIST_SENDER_REMOTE;
+        gate->address = slice_str(sender->submitter);
+        gate->author = sender_address_normalize(a, slice_str(sender->author_logged_in ? sender->authors[0] : ""));
     } else if (sender->author_authenticated) {
-        /* Local addresses need a login: a signature can be replayed, and SPF may list shared servers. */
+        /* Local and paired addresses need a login: a signature can be replayed, and SPF may list shared servers. */
         gate->address = sender_address_normalize(a, slice_str(sender->authors[0]));
-        if (!store_domain_is_ours(v, domain_part(gate->address)))
+        if (store_domain_place(v, domain_part(gate->address)) == DOMAIN_OUTSIDE)
             gate->sender = LIST_SENDER_REMOTE;
     }
 }

@@ -71,27 +71,31 @@ static const char *filter_user(const struct smtp *m)
 {
     if (smtp_is_relayed(m))
         return m->session.peer.address;
+    if (smtp_link_is_queue(m))
+        return m->tx.params.origin.submitter;
     return smtp_submits(m) ? m->session.user : NULL;
 }
 
 void smtp_check(struct smtp *m)
 {
     struct body_in *in = smtp_passage_take(m);
+    const bool is_paired = smtp_link_is_queue(m);
 
-    m->check =
-        (struct backend_check){.op = {.done = check_done, .owner = m},
-                               .in = in,
-                               .header = smtp_passage_shown(m),
-                               .completed = m->passage.completed_n,
-                               .behalf_header = m->behalf.local ? buf_slice(&m->passage.header) : (struct slice){0},
-                               .binary = m->content.plan || m->content.stays_binary,
-                               .helo = m->helo,
-                               .sender = m->tx.sender,
-                               .user = filter_user(m),
-                               .recipients = smtp_recipients_named(m),
-                               .recipient_n = (unsigned)m->tx.recipient_n,
-                               .peer = &m->session.peer,
-                               .id = m->tx.id};
+    m->check = (struct backend_check){.op = {.done = check_done, .owner = m},
+                                      .in = in,
+                                      .header = smtp_passage_shown(m),
+                                      .completed = m->passage.completed_n,
+                                      .behalf_header = m->behalf.local || is_paired ? buf_slice(&m->passage.header)
+                                                                                    : (struct slice){0},
+                                      .is_paired = is_paired,
+                                      .binary = m->content.plan || m->content.stays_binary,
+                                      .helo = m->helo,
+                                      .sender = m->tx.sender,
+                                      .user = filter_user(m),
+                                      .recipients = smtp_recipients_named(m),
+                                      .recipient_n = (unsigned)m->tx.recipient_n,
+                                      .peer = &m->session.peer,
+                                      .id = m->tx.id};
     if (m->mode != SMTP_MODE_WAIT)
         smtp_mode_set(m, SMTP_MODE_WAIT);
     session_op_begin(&m->session, &m->check.op);

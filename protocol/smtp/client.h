@@ -19,6 +19,7 @@
 #include "base/mem.h"
 
 struct smtp_client;
+struct smtp_origin;
 
 enum smtp_tls_policy {
     SMTP_TLS_MAY,     /* STARTTLS when offered; a failed handshake is the host's to retry without */
@@ -79,6 +80,7 @@ struct smtp_client_mail {
     bool ret_full, ret_headers;
     bool verify_only; /* ends after RCPT: a recipient that was accepted is DELIVERED, and no content is sent */
     struct slice envid;
+    const struct smtp_origin *origin; /* for a paired cluster, else NULL. The caller's until done */
     struct bytes *body; /* whole message, CRLF line ends; `skip` octets at its front do not go out. The client takes a
                            reference */
     size_t skip;

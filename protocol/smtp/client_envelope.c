@@ -3,6 +3,7 @@
 
 #include "protocol/mime/idn.h"
 #include "protocol/mime/text.h"
+#include "protocol/smtp/origin.h"
 #include "protocol/smtp/path.h"
 #include "protocol/smtp/xtext.h"
 
@@ -161,6 +162,8 @@ void client_mail_command(struct smtp_client *c)
         buf_append_str(&c->out, " ENVID=");
         smtp_xtext_write(m->envid, &c->out);
     }
+    if (c->offers.origin && m->origin)
+        smtp_origin_write(m->origin, &c->out);
     buf_append_str(&c->out, "\r\n");
 }
 

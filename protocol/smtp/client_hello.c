@@ -3,6 +3,7 @@
 
 #include "base/base64.h"
 #include "protocol/oauth/oauth.h"
+#include "protocol/smtp/origin.h"
 
 static void fail_local(struct smtp_client *c, const char *enhanced, const char *text)
 {
@@ -54,6 +55,7 @@ void client_ehlo_line(struct smtp_client *c, struct slice line)
         {"BINARYMIME", offsetof(struct client_offers, binary)},
         {"SMTPUTF8", offsetof(struct client_offers, utf8)},
         {"DSN", offsetof(struct client_offers, dsn)},
+        {SMTP_ORIGIN, offsetof(struct client_offers, origin)},
         {"STARTTLS", offsetof(struct client_offers, starttls)},
     };
     struct slice name = slice_first(line, slice_find(line, ' '));

@@ -91,7 +91,7 @@ enum client_auth_step {
 };
 
 struct client_offers {
-    bool pipelining, size, eight, chunking, binary, utf8, dsn, starttls, auth_plain, auth_login, auth_xoauth2;
+    bool pipelining, size, eight, chunking, binary, utf8, dsn, origin, starttls, auth_plain, auth_login, auth_xoauth2;
     uint64_t size_max; /* 0: none said */
 };
 

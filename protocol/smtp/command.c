@@ -28,6 +28,8 @@ static void ehlo_lines(struct smtp *m)
     if (m->kind ==
         SMTP_SUBMISSION) /* no notices go to strangers: whoever passes mail on has to send them (RFC 3461 5.2.2) */
         buf_append_str(out, "250-DSN\r\n");
+    if (smtp_link_is_queue(m))
+        buf_append_str(out, "250-" SMTP_ORIGIN "\r\n");
     if (!m->session.peer.tls && m->session.peer.tls_available)
         buf_append_str(out, "250-STARTTLS\r\n");
     if (smtp_offers_auth(m))

@@ -18,6 +18,7 @@
 #include "protocol/sasl/sasl.h"
 #include "protocol/session.h"
 #include "protocol/smtp/content.h"
+#include "protocol/smtp/origin.h"
 #include "protocol/smtp/path.h"
 #include "protocol/smtp/trace.h"
 #include "protocol/smtp/xtext.h"
@@ -71,6 +72,7 @@ struct smtp_mail_params {
     uint64_t size;
     bool ret_full, ret_headers; /* RFC 3461 4.3 */
     struct slice envid;         /* in the transaction's arena */
+    struct smtp_origin origin;
 };
 struct smtp_rcpt_params {
     uint32_t notify;
@@ -267,6 +269,10 @@ void smtp_old_server_loop_check(struct smtp *m, struct slice header); /* sets tx
 void smtp_link_begin(struct smtp *m, struct slice line);
 bool smtp_is_from_outside(const struct smtp *m); /* on the SMTP port, here or at a paired cluster */
 bool smtp_link_vouches(const struct smtp *m);    /* for the envelope sender */
+bool smtp_link_is_queue(const struct smtp *m);   /* the client is a paired cluster's queue */
+/* Is it a submission whose From nobody has verified? After smtp_screen_authors_read. */
+bool smtp_link_needs_check(const struct smtp *m, struct slice header);
+struct sender_verdict smtp_link_verdict(const struct smtp *m);
 /* After the positive reply to a delivery, and before each command. */
 void smtp_link_delivered(struct smtp *m);
 void smtp_link_confirm(struct smtp *m, struct slice line);

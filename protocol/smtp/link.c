@@ -1,7 +1,9 @@
 /* What differs in a session whose client is a paired cluster. The session's thread. */
 #include "protocol/smtp/link.h"
 
+#include "base/domain_part.h"
 #include "protocol/backend_paired.h"
+#include "protocol/mime/text.h"
 #include "protocol/smtp/internal.h"
 
 #include <ctype.h>
@@ -65,6 +67,62 @@ bool smtp_link_vouches(const struct smtp *m)
     struct backend *b = m->session.backend;
     return m->link.origin == LINK_SUBMITTED &&
            b->delivery->paired->owner(b, slice_str(m->tx.sender)) == m->link.cluster;
+}
+
+bool smtp_link_is_queue(const struct smtp *m)
+{
+    return m->link.origin == LINK_QUEUED || m->link.origin == LINK_SUBMITTED;
+}
+
+static bool is_resent(struct slice header)
+{
+    struct header_field field;
+    for (size_t at = 0; header_next(header, &at, &field);)
+        if (slice_istarts(field.name, SLICE_LITERAL("Resent-")))
+            return true;
+    return false;
+}
+
+/* No reader can find another author. */
+static bool has_one_address(struct slice header)
+{
+    struct header_field field;
+    size_t n = 0, fields = 0;
+    for (size_t at = 0; header_next(header, &at, &field);) {
+        const bool is_from = slice_ieq(field.name, SLICE_LITERAL("From"));
+        fields += is_from;
+        for (size_t i = 0; is_from && i < field.value.n; i++)
+            n += field.value.p[i] == '@';
+    }
+    return fields == 1 && n == 1;
+}
+
+/* Every release adds Resent-From to mail on behalf of another author. Without it, a user's From can be foreign only by the peer's
+ * queue.sender, which does not hold here. */
+bool smtp_link_needs_check(const struct smtp *m, struct slice header)
+{
+    struct backend *b = m->session.backend;
+    const struct smtp_origin *o = &m->tx.params.origin;
+    if (m->link.origin != LINK_SUBMITTED || o->verdict.result == VERDICT_LOCAL || o->verdict.result == VERDICT_PASS ||
+        !b->delivery->check || b->delivery->sender_allowed(b, 0, SLICE_LITERAL("@")))
+        return false;
+    const struct slice author = slice_str(m->tx.identity.author_n == 1 ? m->tx.identity.authors[0] : "");
+    if (o->kind == SMTP_ORIGIN_UNKNOWN && smtp_link_vouches(m) && slice_ieq(author, slice_str(m->tx.sender)) &&
+        has_one_address(header))
+        return false;
+    return is_resent(header) ||
+           (o->kind == SMTP_ORIGIN_USER && !slice_ieq(domain_part(author), domain_part(slice_str(o->submitter))) &&
+            b->delivery->paired->owner(b, author) != m->link.cluster);
+}
+
+/* If an alias forwards a redirected message, the next cluster would take it for the author's own. */
+struct sender_verdict smtp_link_verdict(const struct smtp *m)
+{
+    const struct smtp_origin *o = &m->tx.params.origin;
+    if (o->kind == SMTP_ORIGIN_REDIRECT && m->tx.foreign_n > 0 && o->verdict.result != VERDICT_FAIL)
+        return (struct sender_verdict){.result =
+                                           o->verdict.result == VERDICT_UNKNOWN ? VERDICT_UNKNOWN : VERDICT_UNVERIFIED};
+    return o->verdict;
 }
 
 /* The reply can still be lost on the link, so duplicate suppression lasts until RSET confirms it. A queue never confirms: its messages

@@ -4,6 +4,8 @@
  *   XLINK queued                                        its queue; it has checked the mail
  *   XLINK submitted                                     the same, and it has authenticated the envelope senders
  *
+ * A queue adds each message's submitter and sender verdict to MAIL (origin.h), if EHLO offers that. Release 0.6.0 does neither.
+ *
  * Such a session never relays, and never passes a transaction on to a third cluster. The session's thread. */
 #ifndef SMTP_LINK_H
 #define SMTP_LINK_H

@@ -43,6 +43,8 @@ static int mail_param_take(struct smtp *m, const struct smtp_param *p)
         ok = envid_take(m, p->value, r);
     else if (slice_ieq(p->name, SLICE_LITERAL("AUTH"))) /* RFC 4954 5: taken, not believed */
         ok = p->value.p;
+    else if (slice_ieq(p->name, SLICE_LITERAL(SMTP_ORIGIN)) && smtp_link_is_queue(m))
+        ok = smtp_origin_parse(p->value, &r->origin);
     else
         return ERR_NOTFOUND;
     return ok ? 0 : ERR_INVALID;

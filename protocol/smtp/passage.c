@@ -216,6 +216,9 @@ static void header_look(struct smtp *m, struct slice content)
     smtp_old_server_loop_check(m, header);
     smtp_forwards_loop_check(m, header);
     smtp_screen_authors_read(m, header);
+    /* The rest of a longer header is not known. */
+    m->passage.checked |=
+        smtp_link_needs_check(m, header) || (m->link.origin == LINK_SUBMITTED && header.n >= HEADER_MAX);
 }
 
 /* Whoever may be refused now is judged at the end: this node may be a moment behind. */

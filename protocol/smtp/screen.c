@@ -3,6 +3,7 @@
  * SMTP has one reply for all recipients, and a bounce could go to a forged address. */
 #include "protocol/smtp/recipient.h"
 
+#include "base/domain_part.h"
 #include "base/probe_account.h"
 #include "protocol/backend_mailbox.h"
 #include "protocol/mime/address.h"
@@ -29,14 +30,18 @@ const char *smtp_screen_refusal_text(enum sender_outcome outcome)
 const struct sender_identity *smtp_sender_identity(struct smtp *m)
 {
     struct sender_identity *s = &m->tx.identity;
+    const struct smtp_origin *o = &m->tx.params.origin;
     s->account = m->authenticated ? m->account : 0;
     if (m->session.client.account == PROBE_ACCOUNT) /* on the SMTP port, it has not logged in */
         s->account = PROBE_ACCOUNT;
-    s->relayed = smtp_is_relayed(m);
+    s->relayed = smtp_is_relayed(m) || o->kind == SMTP_ORIGIN_RELAY;
+    s->submitter = o->kind == SMTP_ORIGIN_USER || o->kind == SMTP_ORIGIN_RELAY ? o->submitter : NULL;
     s->client = m->session.peer.address;
     s->envelope = m->tx.sender;
     if (m->tx.recipient_n == 0)
-        s->unverified = (m->kind == SMTP_RELAY && !smtp_submits(m) && smtp_is_checked(m)) || smtp_link_vouches(m);
+        s->unverified = (m->kind == SMTP_RELAY && !smtp_submits(m) && smtp_is_checked(m)) || smtp_link_vouches(m) ||
+                        o->kind == SMTP_ORIGIN_USER ||
+                        (o->kind == SMTP_ORIGIN_OTHER && o->verdict.result != VERDICT_UNKNOWN);
     return s;
 }
 
@@ -295,6 +300,25 @@ static void recipient_prepare(struct smtp_transaction *t, const struct smtp_reci
     memset(s->outcomes, 0, r->n + r->foreign_all_n + 1);
 }
 
+/* A peer without XORIGIN vouches only for the envelope sender. */
+static void link_sender_set(struct smtp *m, struct sender_identity *sender)
+{
+    const struct smtp_origin *o = &m->tx.params.origin;
+    const struct slice author = slice_str(sender->author_n == 1 ? sender->authors[0] : "");
+    sender->envelope_authenticated = smtp_link_vouches(m);
+    if (sender->envelope_authenticated)
+        smtp_forwards_allow_bounce(&m->tx);
+    if (o->kind == SMTP_ORIGIN_UNKNOWN)
+        sender->author_logged_in =
+            sender->envelope_authenticated && !m->passage.checked && slice_ieq(author, slice_str(m->tx.sender));
+    else
+        sender->author_logged_in = o->kind == SMTP_ORIGIN_USER && o->verdict.result == VERDICT_LOCAL && author.n > 0;
+    sender->author_authenticated =
+        sender->author_logged_in ||
+        (o->kind == SMTP_ORIGIN_OTHER && author.n > 0 &&
+         (o->verdict.result == VERDICT_PASS || verdict_is_signer(&o->verdict, domain_part(author))));
+}
+
 static struct screen *screen_new(struct smtp *m)
 {
     struct smtp_transaction *t = &m->tx;
@@ -307,13 +331,9 @@ static struct screen *screen_new(struct smtp *m)
     sender->unverified = false;
     sender->envelope_authenticated = checked && m->check.sender_authenticated;
     sender->author_authenticated = checked && m->check.author_authenticated && sender->author_n == 1;
-    if (smtp_link_vouches(m)) {
-        sender->envelope_authenticated = true;
-        sender->author_authenticated =
-            sender->author_n == 1 && slice_ieq(slice_str(sender->authors[0]), slice_str(t->sender));
-        smtp_forwards_allow_bounce(t);
-    }
     sender->forged = checked && m->check.forged;
+    if (smtp_link_is_queue(m))
+        link_sender_set(m, sender);
     sender->objected = checked && m->check.verdict_if_allowed != CHECK_TAKE;
     s->screening.recipients = arena_alloc(&t->arena, t->recipient_n * sizeof *s->screening.recipients);
     for (size_t i = 0; i < t->recipient_n; i++)

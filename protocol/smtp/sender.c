@@ -4,6 +4,7 @@
  * its author: submission.c completes its header, and the author is checked for local recipients. */
 #include "protocol/smtp/internal.h"
 
+#include "protocol/backend_paired.h"
 #include "protocol/mime/address.h"
 #include "protocol/mime/quote.h"
 #include "protocol/mime/text.h"
@@ -222,10 +223,15 @@ static bool names_user(const struct authors *sender)
     return are_own(sender) && sender->field_n == 1 && sender->n == 1;
 }
 
-static bool has_local_recipient(const struct smtp_transaction *t)
+/* Here or in a paired cluster, which does not see the client's address. */
+static bool has_local_recipient(const struct smtp *m)
 {
+    struct backend *b = m->session.backend;
+    const struct smtp_transaction *t = &m->tx;
+
     for (size_t i = 0; i < t->recipient_n; i++)
-        if (!t->recipients[i].remote)
+        if (!t->recipients[i].remote ||
+            (b->delivery->paired && b->delivery->paired->owner(b, slice_str(t->recipients[i].address))))
             return true;
     return false;
 }
@@ -242,7 +248,7 @@ static void behalf_set(struct smtp *m, const struct authors *user, bool resent)
     else
         memcpy(b->address, m->session.user, sizeof(m->session.user));
     b->resent = resent && slice_ieq(slice_str(user->path.address), slice_str(b->address));
-    b->local = has_local_recipient(&m->tx);
+    b->local = has_local_recipient(m);
     if (b->local && !m->passage.in && m->session.backend->delivery->check)
         m->passage.checked = true;
 }
@@ -308,5 +314,5 @@ struct sender_verdict smtp_sender_verdict(const struct smtp *m)
 {
     if (smtp_submits(m) && m->owns_from)
         return (struct sender_verdict){.result = VERDICT_LOCAL};
-    return m->passage.checked ? m->check.author : (struct sender_verdict){0};
+    return m->passage.checked && m->check.author.result != VERDICT_UNKNOWN ? m->check.author : smtp_link_verdict(m);
 }

@@ -63,7 +63,9 @@ void smtp_sieve_begin(struct smtp *m, bool junk)
         .client = slice_str(m->session.peer.address),
         .user = slice_str(smtp_submits(m) ? m->session.user : NULL),
         .junk = junk,
-        .sender_verified = smtp_submits(m) || (checked && m->check.sender_authenticated),
+        .sender_verified = smtp_submits(m) || (checked && m->check.sender_authenticated) ||
+                           (m->tx.params.origin.kind != SMTP_ORIGIN_UNKNOWN && smtp_link_vouches(m)),
+        .is_redirect = m->tx.params.origin.kind == SMTP_ORIGIN_REDIRECT,
         .trusted = m->tx.trusted,
         .relayed = smtp_is_relayed(m),
         .scored = checked && m->check.scored,

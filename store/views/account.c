@@ -1,6 +1,8 @@
 #include "store/account_parts.h"
 #include "base/probe_account.h"
+#include "store/domain_place.h"
 #include "store/hidden.h"
+#include "store/pair_route.h"
 #include "store/tables/text.h"
 #include "store/user_addresses.h"
 #include "store/views/address.h"
@@ -238,16 +240,23 @@ bool store_domain_form(struct arena *a, struct slice in, struct slice *out_r)
     return domain_check(a, in, out_r);
 }
 
-bool store_domain_is_ours(struct store_view *v, struct slice name)
+enum domain_place store_domain_place(struct store_view *v, struct slice name)
 {
     struct slice value;
     uint8_t lower[KEY_MAX];
     if (name.n == 0 || name.n > KEY_MAX)
-        return false;
+        return DOMAIN_OUTSIDE;
     for (size_t i = 0; i < name.n; i++)
         lower[i] = name.p[i] >= 'A' && name.p[i] <= 'Z' ? (uint8_t)(name.p[i] + 32) : name.p[i];
-    return view_get(v, TABLE_DOMAIN, slice_make(lower, name.n), &value) &&
-           !view_hides_domain(v, slice_make(lower, name.n));
+    name = slice_make(lower, name.n);
+    if (view_get(v, TABLE_DOMAIN, name, &value) && !view_hides_domain(v, name))
+        return DOMAIN_HERE;
+    return pair_route_find(v, name).place == PAIR_REMOTE ? DOMAIN_PAIRED : DOMAIN_OUTSIDE;
+}
+
+bool store_domain_is_ours(struct store_view *v, struct slice name)
+{
+    return store_domain_place(v, name) == DOMAIN_HERE;
 }
 
 void store_domain_each(struct store_view *v, struct slice after, bool (*each)(void *arg, const struct store_domain *d),

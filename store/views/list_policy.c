@@ -84,6 +84,13 @@ static bool relayed_matches(const struct list_gate *gate, struct store_view *v, 
            !(address_find(v, a, word, &record) && record.kind == ADDRESS_USER);
 }
 
+bool store_list_gate_matches(const struct list_gate *gate, struct slice address)
+{
+    return gate->sender == LIST_SENDER_PENDING ||
+           (gate->sender == LIST_SENDER_REMOTE &&
+            (slice_ieq(address, gate->address) || slice_ieq(address, gate->author)));
+}
+
 static bool word_admits(struct list_gate *gate, struct store_view *v, struct arena *a, struct slice alias,
                         struct slice word)
 {
@@ -97,7 +104,7 @@ static bool word_admits(struct list_gate *gate, struct store_view *v, struct are
         word = alias;
     if (store_domain_is_ours(v, address_domain(word)))
         return list_contains_sender(v, word, gate);
-    return gate->sender == LIST_SENDER_PENDING || (gate->sender == LIST_SENDER_REMOTE && slice_eq(word, gate->address));
+    return store_list_gate_matches(gate, word);
 }
 
 bool list_gate_admits(struct list_gate *gate, struct store_view *v, struct arena *a, struct slice address)

@@ -507,8 +507,7 @@ static void target_take(struct store_list *l, struct store_view *v, struct slice
     else if (l->lookups++ >= l->lookups_max)
         l->truncated = true;
     else if (l->wanted)
-        l->met = l->wanted->sender == LIST_SENDER_PENDING ||
-                 (l->wanted->sender == LIST_SENDER_REMOTE && slice_ieq(target, l->wanted->address));
+        l->met = store_list_gate_matches(l->wanted, target);
     else
         foreign_add(l, target);
 }

@@ -1,6 +1,7 @@
 #include "node/delivery/imip/imip.h"
 
 #include "base/domain_part.h"
+#include "store/domain_place.h"
 #include "store/schedule_job.h"
 #include "node/delivery/sieve/blob.h"
 #include "node/sharing/colleagues.h"
@@ -101,7 +102,7 @@ static bool is_author_verified(const struct imip *m)
 {
     const struct delivery_envelope *e = m->write->envelope;
     struct slice domain = domain_part(m->job.from);
-    if (m->write->submitter)
+    if (m->write->submitter || e->verdict.result == VERDICT_LOCAL)
         return e->verdict.result == VERDICT_LOCAL;
     return e->verdict.result == VERDICT_PASS || verdict_is_signer(&e->verdict, domain) ||
            (e->sender_verified && slice_ieq(domain_part(m->write->sender), domain));
@@ -139,7 +140,8 @@ struct imip *imip_begin(struct worker_backend *worker, const struct write *w, co
 {
     struct mime_record root, part;
     struct reader r;
-    if (!w->envelope || w->envelope->verdict.result == VERDICT_UNKNOWN || w->envelope->verdict.result == VERDICT_FAIL)
+    if (!w->envelope || w->envelope->is_redirect || w->envelope->verdict.result == VERDICT_UNKNOWN ||
+        w->envelope->verdict.result == VERDICT_FAIL)
         return NULL;
     (void)mime_summary_open(buf_slice(&message->result.summary), &r);
     mime_record_read(&r, 0, &root);
@@ -192,9 +194,10 @@ static void accounts_list(struct imip *m, struct store_view *v, const Merlion__C
     const Merlion__Deliver *d = command->deliver;
     bool is_implicit = command->schedule != NULL; /* colleagues have their copies already */
     struct slice domain;
-    /* A local address needs a login: a signature can be replayed, and SPF may list shared servers. */
-    if (!d->submitter &&
-        (!store_domain_form(&m->arena, domain_part(m->job.from), &domain) || store_domain_is_ours(v, domain)))
+    /* A local or paired address needs a login: a signature can be replayed, and SPF may list shared servers. */
+    if (m->write->envelope->verdict.result != VERDICT_LOCAL &&
+        (!store_domain_form(&m->arena, domain_part(m->job.from), &domain) ||
+         store_domain_place(v, domain) != DOMAIN_OUTSIDE))
         return;
     for (size_t i = 0; i < d->n_accounts; i++)
         if (d->accounts[i] != d->submitter && is_kept(v, d, i) &&

@@ -2,14 +2,15 @@
 
 #include "node/runtime/address.h"
 #include "protocol/sieve/sieve.h"
+#include "store/domain_place.h"
 
-static bool is_local(struct store_view *v, struct slice address)
+static bool is_outside(struct store_view *v, struct slice address)
 {
     char domain[ADDRESS_TEXT_MAX];
     size_t at = address.n;
     while (at > 0 && address.p[at - 1] != '@')
         at--;
-    return store_domain_is_ours(v, slice_str(address_ascii(slice_from(address, at), domain)));
+    return store_domain_place(v, slice_str(address_ascii(slice_from(address, at), domain))) == DOMAIN_OUTSIDE;
 }
 
 const char *sieve_forward_denied(struct store_view *v, struct slice address)
@@ -19,7 +20,7 @@ const char *sieve_forward_denied(struct store_view *v, struct slice address)
         return NULL;
     if (slice_ieq(policy, SLICE_LITERAL("none")))
         return "the administrator does not allow forwarding (" SIEVE_REDIRECT_SETTING ")";
-    if (slice_ieq(policy, SLICE_LITERAL("local")) && !is_local(v, address))
+    if (slice_ieq(policy, SLICE_LITERAL("local")) && is_outside(v, address))
         return "the administrator does not allow forwarding to outside domains (" SIEVE_REDIRECT_SETTING ")";
     return NULL;
 }

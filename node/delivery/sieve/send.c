@@ -12,10 +12,12 @@
 #include "node/outbound/from_domain.h"
 #include "node/runtime/address.h"
 #include "node/senders/match.h"
+#include "node/senders/spoofing.h"
 #include "protocol/backend_delivery.h"
 #include "protocol/sieve/compose.h"
 #include "protocol/smtp/trace.h"
 #include "store/domain_limits.h"
+#include "store/domains.h"
 #include "store/lists.h"
 #include "store/waiting.h"
 
@@ -322,6 +324,15 @@ static bool is_altered(struct sieve_delivery *d, const struct visit *v, const st
     return verdict.result != VERDICT_LOCAL;
 }
 
+/* A paired cluster's alias may lead to the users of any domain, here or there. */
+static bool is_other_tenant(struct sieve_delivery *d, const struct author_domain *author, struct slice own)
+{
+    uint64_t cluster;
+    const struct slice name = sender_address_normalize(&d->arena, slice_str(author->name));
+    const struct slice domain = spoofing_paired_domain_find(d->store, name, &cluster);
+    return domain.n > 0 && !slice_eq(store_domain_primary(d->store, domain), own);
+}
+
 /* A redirect bypasses the inbound checks, and the recipient's own forward would then vouch for From. */
 static bool spoofs_recipient(struct sieve_delivery *d, const struct visit *v, const struct sieve_action *a)
 {
@@ -337,7 +348,7 @@ static bool spoofs_recipient(struct sieve_delivery *d, const struct visit *v, co
     }
     for (unsigned i = 0; i < r->remote_n; i++) {
         struct slice domain = sender_paired_domain(d->store, &d->arena, r->remote[i].address);
-        if (domain.n > 0 && author_domain_aligns(&author, domain))
+        if (domain.n > 0 && (author_domain_aligns(&author, domain) || is_other_tenant(d, &author, own)))
             return true;
     }
     return false;
@@ -348,6 +359,7 @@ static bool keeps_sender(struct sieve_delivery *d, const struct visit *v, const 
 {
     struct author_domain author;
     bool is_local = v->from.n > 0 ? forward_sender_is_local(d->store, v->from) : v->generated != NULL;
+    is_local |= sender_paired_domain(d->store, &d->arena, v->from).n > 0;
     return is_local && v->sender_verified && !is_altered(d, v, a, &author);
 }
 

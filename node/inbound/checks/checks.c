@@ -94,7 +94,7 @@ static struct run *run_new(struct checks *c, struct check *k)
     r->begun_ms = clock_steady_ms();
     r->author = "";
     r->author_checked = k->behalf_header.n > 0 && setting_checks_mail(c->services);
-    r->unfiltered = k->behalf_header.n > 0 && !checks_wanted_of_users(c->services);
+    r->unfiltered = k->is_paired || (k->behalf_header.n > 0 && !checks_wanted_of_users(c->services));
     for (unsigned i = 0; i < RUN_ASKS; i++)
         r->asks[i].lookup.done = answered;
     for (unsigned i = 0; i < DKIM_SIGNATURES_MAX; i++)

@@ -44,7 +44,7 @@ struct check {
     struct slice header;              /* as it came, */
     unsigned completed;               /* behind so many octets of ours */
     struct slice behalf_header;       /* as in struct backend_check */
-    bool binary;                      /* the same */
+    bool is_paired, binary;           /* the same */
     const struct dkim_bodies *bodies; /* ended */
     const struct slice *recipients;
     unsigned recipient_n;

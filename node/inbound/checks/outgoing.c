@@ -77,6 +77,7 @@ static void author_judge(struct run *r)
     enum check_verdict dmarc = author_verdict(r);
     if ((dmarc != CHECK_TAKE || is_spam) && k->verdict == CHECK_TAKE)
         k->verdict = CHECK_JUNK;
+    k->forged = dmarc != CHECK_TAKE;
     k->author = report_verdict(r);
     report_results(r, &k->results);
     int n = flagged_write(r, dmarc, is_spam ? CHECK_JUNK : CHECK_TAKE);

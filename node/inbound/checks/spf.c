@@ -25,7 +25,8 @@ static void go_on(struct run *r)
 void spf_begin(struct run *r)
 {
     char sender[ADDRESS_TEXT_MAX];
-    const struct spf_identity who = {r->check->client, r->check->helo,
+    /* A paired cluster's address would pass for all its domains. Without an address, the result is "none". */
+    const struct spf_identity who = {r->check->is_paired ? "" : r->check->client, r->check->helo,
                                      address_ascii(slice_str(r->check->sender), sender)};
     r->spf = spf_new(&who);
     run_part_begin(r);

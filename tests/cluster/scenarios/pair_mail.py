@@ -6,9 +6,11 @@ import types
 from scenarios.queue_bounces import World
 from support.cluster import check, wait_for
 from support.dns import zone_line
+from support.jmap import Jmap
 from support.mail import Smtp, dot_stuff
+from support.meetings import Person, answered, becomes, meeting, params, same
 from support.pairing import pair, wait_linked, wait_route
-from support.submit import message
+from support.submit import Submit, message
 
 ANN, BOB, SAM = "boss@a.example", "boss@b.example", "sam@spf.example"
 
@@ -162,6 +164,110 @@ def spoofing(a, b, _):
         a.report(user, name)
 
 
+def submit(w, name, user, to, author=None, head=""):
+    s = Submit(w.node, user)
+    s.send(user, [to], message(name, author or user, to, head=head))
+    s.quit()
+
+
+def placed(w, user):
+    """{subject: (folder, sender verdict)}"""
+    jmap = Jmap(w.node, user)
+    roles = {box["id"]: box["role"] for box in jmap.call("Mailbox/get")["list"]}
+    found = jmap.call("Email/get", ids=jmap.call("Email/query")["ids"], properties=["subject", "mailboxIds", "senderVerdict"])["list"]
+    return {e["subject"]: (roles[next(iter(e["mailboxIds"]))], (e["senderVerdict"] or {}).get("result")) for e in found}
+
+
+def authors(a, b, _):
+    """The owner learns who wrote a message, and applies its own policy if that is not the submitter."""
+    for w in a, b:
+        w.dns.records.update({"_dmarc.firm.example": [("TXT", "v=DMARC1; p=reject")], "_dmarc.spf.example": [("TXT", "v=DMARC1; p=none")]})
+    boss, eva = b.domain("firm.example"), b.user("eva@firm.example")
+    wait_route(a.cluster, "firm.example", "b")
+    resent = f"Resent-From: <{ANN}>\r\n"
+    a.ctl("alias", "add", "eva@a.example", eva)
+    a.ctl("user", "forward", a.user("fay@a.example"), eva)
+    b.ctl("sender", "allow", "a.example", "--for", eva)
+    submit(a, "own", ANN, eva)
+    submit(a, "own-resent", ANN, eva, head=resent)
+    submit(a, "own-redirected", ANN, "fay@a.example")
+    submit(a, "resent", ANN, eva, boss, resent)
+    submit(a, "on-behalf", ANN, eva, boss, f"Sender: <{ANN}>\r\n")
+    submit(a, "no-policy", ANN, eva, "x@plain.example", resent)
+    a.set("check.mail", "no")
+    submit(a, "unchecked", ANN, "eva@a.example", boss, resent)
+    a.set("check.mail", "yes")
+    a.set("queue.sender", "any")
+    submit(a, "any-sender", ANN, eva, boss)
+    a.set("queue.sender", "")
+    a.settle()
+    b.set("check.dmarc", "mark")
+    submit(a, "marked", ANN, eva, boss, resent)
+    a.settle()
+    b.set("check.dmarc", "")
+    same(placed(b, eva), {**dict.fromkeys(("own", "own-resent", "own-redirected"), ("inbox", "local")),
+                          **dict.fromkeys(("resent", "on-behalf", "unchecked", "any-sender"), ("junk", "fail")),
+                          "no-policy": ("inbox", "unverified"), "marked": ("inbox", "fail")}, "folders and verdicts")
+    b.report(eva, "no-policy", f"Sender: <{ANN}>".encode())
+    say(Smtp(b.node), f"MAIL FROM:<{ANN}> XORIGIN=01010000000000000000", "555")
+
+    b.ctl("alias", "add", "all@b.example", eva)
+    a.ctl("sieve", "put", "fay@a.example", "edit", "-", "--activate",
+          text=f'require "editheader"; deleteheader "From"; addheader "From" "{boss}"; redirect "all@b.example";')
+    a.ctl("user", "forward", "fay@a.example", "--off")
+    submit(a, "edited-for-alias", ANN, "fay@a.example")
+    a.settle()
+    check("edited-for-alias" not in placed(b, eva), "an edited From has passed through the owner's alias")
+
+
+def lists(a, b, _):
+    """A paired cluster's user counts by the login, as a local one does."""
+    desk, bob = "desk@a.example", b.user("bob@b.example")
+    a.ctl("alias", "add", desk, ANN)
+    a.ctl("alias", "add", "outer@a.example", "board@b.example")
+    b.ctl("alias", "add", "board@b.example", bob, "--senders", ANN, "--senders", "sam@dkim.example", "--senders", "app@a.example")
+    b.ctl("alias", "add", "desks@b.example", bob, "--senders", desk)
+    submit(a, "from-alias", ANN, "board@b.example", desk)
+    submit(a, "as-alias", ANN, "desks@b.example", desk)
+    submit(a, "other-user", "cy@a.example", "board@b.example")
+    a.send("signed", "sam@dkim.example", "outer@a.example", signer="dkim.example")
+    a.set("relay.networks", "127.0.0.3/32")
+    for name, sender in ("application", "app@a.example"), ("application-as-user", ANN):
+        data(begin(a, "board@b.example", sender=sender, source="127.0.0.3"), name, "250", author=sender)
+    b.dns.records["a.example"] = [("TXT", "v=spf1 ip4:127.0.0.2 -all")]
+    data(begin(b, "board@b.example", sender=ANN, source="127.0.0.2"), "no-login", "550 5.7.1", author=ANN)
+    a.settle()
+    same(sorted(placed(b, bob)), ["application", "as-alias", "from-alias", "signed"], "what the lists admit")
+
+
+def meetings(a, b, _):
+    ann, bob = Person(a.node, ANN), Person(b.node, BOB)
+    for sequence in 1, 2:
+        ann.store(meeting("review", ANN, [BOB], f"SEQUENCE:{sequence}", start=f"2030010{sequence}T090000Z")).ok()
+        becomes(lambda: f"2030010{sequence}T090000Z" in bob.copy("review"), True, "the attendee's copy")
+    bob.store(answered(bob.copy("review"), BOB, "ACCEPTED")).ok()
+    becomes(lambda: params(ann.copy("review"), BOB), ["ACCEPTED"], "the reply")
+
+    def cancel(s, sender, head):
+        text = meeting("review", ANN, [BOB], "SEQUENCE:9").replace("VERSION:2.0", "VERSION:2.0\r\nMETHOD:CANCEL")
+        s.send(sender, [BOB], f"From: <{ANN}>\r\n{head}Content-Type: text/calendar\r\n\r\n{text}".encode())
+    cancel(Smtp(b.node, source="127.0.0.2"), ANN, "")  # passes SPF
+    cancel(Submit(a.node, "cy@a.example"), "cy@a.example", "Sender: <cy@a.example>\r\n")
+    a.settle()
+    ann.store(meeting("review", ANN, [BOB], "SEQUENCE:3", start="20300103T090000Z")).ok()
+    becomes(lambda: bob.inbox("review"), ["REQUEST"] * 3, "what was applied")
+
+
+def local_forwards(a, b, _):
+    gus = a.user("gus@a.example")
+    a.set("sieve.redirect", "local")
+    a.ctl("sieve", "put", gus, "main", "-", "--activate", text=f'redirect "{BOB}";')
+    a.send("local-only", SAM, gus)
+    a.settle()
+    b.report(BOB, "local-only")
+    a.set("sieve.redirect", "")
+
+
 def retries(a, b, link):
     s = begin(a, BOB)
     with reply_lost(link, lambda: b.inbox(BOB, "retried")):
@@ -211,7 +317,7 @@ def worlds(t):
 
 def run(t):
     a, b, link = worlds(t)
-    for part in inbound, judged_by_the_owner, queued, spoofing, retries, outage:
+    for part in inbound, judged_by_the_owner, queued, spoofing, authors, lists, meetings, local_forwards, retries, outage:
         part(a, b, link)
         t.say(f"{part.__name__}: ok")
     for w in a, b:

@@ -14,6 +14,7 @@
 #include "protocol/sieve/compose.h"
 #include "protocol/smtp/loop.h"
 #include "protocol/smtp/old_server.h"
+#include "protocol/smtp/origin.h"
 #include "store/domains.h"
 #include "store/old_server.h"
 #include "store/clock_gap.h"
@@ -266,6 +267,35 @@ static void cluster_load(struct attempt *a, struct store_view *v)
     }
 }
 
+static bool is_user(struct store_view *v, struct arena *a, struct slice address)
+{
+    struct store_account account;
+    return store_address_form(a, address, &address) &&
+           store_account_find(v, store_address_primary(v, a, address), &account) == 0;
+}
+
+/* The verdict is stored with the message. A relay client can claim any permitted sender, so it never passes for a user. */
+static void origin_load(struct attempt *a, struct store_view *v)
+{
+    struct smtp_origin *o = arena_alloc(&a->arena, sizeof *o);
+    struct store_content content;
+    struct store_account account;
+    struct slice summary, submitter = SLICE_LITERAL("");
+    *o = (struct smtp_origin){.kind = attempt_is_redirect(a) ? SMTP_ORIGIN_REDIRECT : SMTP_ORIGIN_OTHER};
+    if (store_content_get(v, &a->i.hash, &content) == 0 && store_summary(v, content.email_id, &summary) == 0)
+        o->verdict = verdict_of_summary(summary);
+    if (a->i.account == 0 && (a->i.flags & QUEUE_RELAYED)) {
+        o->kind = SMTP_ORIGIN_RELAY;
+        if (!is_user(v, &a->arena, a->i.sender))
+            submitter = a->i.sender;
+    } else if (!is_from_sieve(a) && store_account_get(v, a->i.account, &account) == 0) {
+        o->kind = SMTP_ORIGIN_USER;
+        submitter = account.address;
+    }
+    snprintf(o->submitter, sizeof o->submitter, "%.*s", (int)submitter.n, (const char *)submitter.p);
+    a->mail.origin = o;
+}
+
 bool attempt_is_fenced(const struct attempt *a)
 {
     struct store_view *v;
@@ -344,6 +374,8 @@ enum attempt_lease attempt_load(struct attempt *a)
         item_copy(a, v, &i);
         leg_copy(a, v, &l);
         cluster_load(a, v);
+        if (a->cluster)
+            origin_load(a, v);
         if (pair_any(a->ground->services) || (i.flags & QUEUE_ADOPTED))
             a->domain = store_queue_domain(v, &a->arena, a->item, a->leg);
         attempt_old_server_load(a, v);

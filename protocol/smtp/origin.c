@@ -1,0 +1,40 @@
+#include "protocol/smtp/origin.h"
+
+#include "base/hash.h"
+
+#include <stdio.h>
+
+void smtp_origin_write(const struct smtp_origin *o, struct buf *out)
+{
+    struct buf plain = {0};
+    buf_put_u8(&plain, (uint8_t)o->kind);
+    buf_put_u8(&plain, (uint8_t)o->verdict.result);
+    buf_put_bytes(&plain, slice_str(o->submitter));
+    buf_put_bytes(&plain, slice_str(o->verdict.signers));
+    buf_append_str(out, " " SMTP_ORIGIN "=");
+    for (size_t i = 0; i < buf_len(&plain); i++)
+        buf_printf(out, "%02x", buf_slice(&plain).p[i]);
+    buf_close(&plain);
+}
+
+bool smtp_origin_parse(struct slice value, struct smtp_origin *o_r)
+{
+    struct buf plain = {0};
+    for (size_t i = 0; i + 1 < value.n && hex_value(value.p[i]) >= 0 && hex_value(value.p[i + 1]) >= 0; i += 2)
+        buf_put_u8(&plain, (uint8_t)(hex_value(value.p[i]) * 16 + hex_value(value.p[i + 1])));
+    struct reader in = {.in = buf_slice(&plain)};
+    const uint8_t kind = read_u8(&in), result = read_u8(&in);
+    const struct slice submitter = read_bytes(&in, SMTP_ADDRESS_MAX);
+    struct slice signers = read_bytes(&in, VERDICT_SIGNERS_MAX);
+    const bool is_valid = !in.failed && 2 * buf_len(&plain) == value.n;
+    *o_r = (struct smtp_origin){0};
+    if (is_valid && kind != SMTP_ORIGIN_UNKNOWN && kind < SMTP_ORIGIN_KINDS) {
+        o_r->kind = kind;
+        o_r->verdict.result = result < VERDICT_RESULTS ? result : VERDICT_UNKNOWN;
+        snprintf(o_r->submitter, sizeof o_r->submitter, "%.*s", (int)submitter.n, (const char *)submitter.p);
+        while (signers.n > 0)
+            verdict_signer_add(&o_r->verdict, slice_word(&signers));
+    }
+    buf_close(&plain);
+    return is_valid;
+}
