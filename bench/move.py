@@ -5,7 +5,8 @@ Each user has an IMAP session that changes a flag every ten seconds, and 40 mess
 the source, and retry after an error. The pause is the longest time that any write takes from the start of the switch on, including
 retries and new logins. To fill quickly, 111 realistic messages are multiplied by COPY, so these runs copy mostly metadata. A last
 run moves distinct messages without load, and gives the rate and cost with bodies. The full-text index is off, and password hashing is
-at its cheapest. The exit status is 1 if a pause is 5 s or more. Needs maild and mailctl of the release preset."""
+at its cheapest. --idle-users repeats the first size with further users, who have no mail and do not connect. The exit status is 1 if a
+pause is 5 s or more, or if those users more than double it. Needs maild and mailctl of the release preset."""
 import argparse
 import contextlib
 import imaplib
@@ -107,7 +108,7 @@ def fill(cluster: Any, users: list[str], total: int) -> None:
 
 
 @contextlib.contextmanager
-def clusters(a: argparse.Namespace) -> Iterator[tuple[Any, Any]]:
+def clusters(a: argparse.Namespace, idle_users: int = 0) -> Iterator[tuple[Any, Any]]:
     with contextlib.ExitStack() as stack:
         def start(port: int) -> Any:
             directory = stack.enter_context(tempfile.TemporaryDirectory(prefix="merlion-bench-", dir=a.dir))
@@ -115,7 +116,7 @@ def clusters(a: argparse.Namespace) -> Iterator[tuple[Any, Any]]:
         source, target = start(a.base_port), start(a.base_port + 100)
         target.ctl(0, "domain", "remove", servers.DOMAIN, "--yes")
         target.ctl(0, "pair", "accept", "source", text=json.loads(source.ctl(0, "pair", "invite", "target", "--json"))["token"] + "\n")
-        source.users("u", a.users)
+        source.users("u", a.users + idle_users)
         yield source, target
 
 
@@ -133,7 +134,7 @@ def copy_measure(name: str, source: Any, target: Any) -> None:
           f"a mailbox of 5,000 takes {5000 * took / count:.2f} s", flush=True)
 
 
-def pause_measure(source: Any, target: Any, users: list[str], total: int) -> float:
+def pause_measure(source: Any, target: Any, users: list[str], name: str) -> float:
     stop = threading.Event()
     writers = writers_make(source, users, stop)
     for writer in writers:
@@ -148,9 +149,9 @@ def pause_measure(source: Any, target: Any, users: list[str], total: int) -> flo
     times = [t for writer in writers for t in writer.times]
     pause = max(end - start for start, end in times if end >= begun)
     copying = max((end - start for start, end in times if end < begun), default=0)
-    print(f"{total} messages: clients paused {pause:.2f} s; frozen for {result['pause_ms']} ms; "
+    print(f"{name}: clients paused {pause:.2f} s; frozen for {result['pause_ms']} ms; "
           f"slowest write during the copy {copying:.2f} s; {len(times)} writes")
-    print(f"BENCH name=domain_move_pause_{total} ours={pause:.2f} peer=none ratio=none", flush=True)
+    print(f"BENCH name=domain_move_pause_{name} ours={pause:.2f} peer=none ratio=none", flush=True)
     return pause
 
 
@@ -158,6 +159,7 @@ def main() -> int:
     p = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     p.add_argument("messages", type=int, nargs="*", default=[100000, 1000000], help="sizes of the domain (default 100000 1000000)")
     p.add_argument("--users", type=int, default=300, help="default 300")
+    p.add_argument("--idle-users", type=int, default=0, help="of an additional run (default 0: none)")
     p.add_argument("--distinct", type=int, default=5000, help="messages of the last run; 0 skips it (default 5000)")
     p.add_argument("--build", default=servers.BUILD, help="the directory of maild and mailctl")
     p.add_argument("--base-port", type=int, default=27000, help="uses 200 ports from here")
@@ -166,18 +168,21 @@ def main() -> int:
     if a.users < 1 or min(a.messages) < a.users * SEEDS:
         p.error(f"there must be a user, and {SEEDS} messages for each")
     users, pauses = [f"u{i + 1}@{servers.DOMAIN}" for i in range(a.users)], []
-    for total in a.messages:
-        with clusters(a) as (source, target):
+    for total, idle_users in [(total, 0) for total in a.messages] + [(a.messages[0], a.idle_users)] * (a.idle_users > 0):
+        with clusters(a, idle_users) as (source, target):
             begun = time.monotonic()
             fill(source, users, total)
             print(f"filled in {time.monotonic() - begun:.0f} s, with {sum(source.cpu()):.1f} s of CPU", flush=True)
-            pauses.append(pause_measure(source, target, users, total))
+            pauses.append(pause_measure(source, target, users, f"{total}_with_{idle_users}_idle_users" if idle_users else str(total)))
+    growth = pauses[-1] / pauses[0] if a.idle_users > 0 else 1
+    if a.idle_users > 0:
+        print(f"the pause with {a.users + a.idle_users} users is {growth:.2f} times that with {a.users}", flush=True)
     if a.distinct:
         with clusters(a) as (source, target):
             for _ in range(a.distinct):
                 deliver(source, [users[:1]])
             copy_measure("distinct", source, target)
-    return 0 if max(pauses) < LIMIT_S else 1
+    return 0 if max(pauses) < LIMIT_S and growth <= 2 else 1
 
 
 if __name__ == "__main__":

@@ -38,9 +38,12 @@ struct mirror_options {
     struct slice domain;        /* a primary domain; copied */
     struct mirror_secrets open; /* decrypts */
     unsigned items;             /* of a page; 0: MIRROR_PAGE_ITEMS */
+    struct store *store; /* of the views; it must outlive the source. NULL: no round leaves out unchanged accounts */
 };
 struct mirror_source *mirror_source_new(const struct mirror_options *o);
 void mirror_source_free(struct mirror_source **m);
+/* The next round is full: it leaves out no account. */
+void mirror_source_review(struct mirror_source *m);
 
 enum mirror_step { MIRROR_OFFER = 1, MIRROR_PAGE, MIRROR_ROUND_END };
 /* Returns a step or an error. An offer or page replaces the contents of `request`, and must be answered before the next call.
@@ -50,6 +53,7 @@ int mirror_source_answer(struct mirror_source *m, struct slice answer);
 
 /* Of the round under way, or the one that has just ended. */
 struct mirror_progress {
+    bool is_full;
     uint64_t accounts;       /* reached */
     uint64_t compared, sent; /* items */
     uint64_t messages;       /* items with a body that were sent or found equal: the progress of a first round */

@@ -124,9 +124,10 @@ int move_copy_step(struct move_copy *c, struct err_detail *e)
         return rc;
     if (!c->receipts)
         c->receipts = mem_zalloc(RECEIPT_SLOTS * sizeof *c->receipts);
+    const struct services *services = pair_job_services(c->sender.job);
     if (!c->mirror)
         c->mirror = mirror_source_new(&(struct mirror_options){
-            .domain = c->sender.domain, .open = move_secrets_open(pair_job_services(c->sender.job)->replication)});
+            .domain = c->sender.domain, .open = move_secrets_open(services->replication), .store = services->store});
     if (c->step == 0 && pair_job_work(c->sender.job, 1, request_make, c))
         return ERR_CANCELED;
     const int step = c->step;
@@ -139,7 +140,8 @@ int move_copy_step(struct move_copy *c, struct err_detail *e)
     if (c->is_in_round)
         return request_send(c, e);
     log_event(LOG_DEBUG, "domain move round", LOG_B("domain", c->sender.domain),
-              LOG_U("compared", c->progress.compared), LOG_U("differences", c->progress.differences),
+              LOG_U("accounts", c->progress.accounts), LOG_U("compared", c->progress.compared),
+              LOG_U("differences", c->progress.differences),
               LOG_S("section", c->progress.section ? c->progress.section : ""),
               LOG_U("sent_bytes", c->sender.sent_bytes), LOG_I("frozen", c->sender.deadline_ms != 0));
     c->rounds++;

@@ -19,11 +19,14 @@ enum {
     STUCK_RETRY_MS = 10000,
     STUCK_MS = 60000,
     ROUNDS_MAX = 16,
+    FULL_ROUNDS = 2,  /* that can follow a long copy (store/mirror/dirty.h) */
     FREEZE_MS = 4000, /* then writes resume; OWNERSHIP_FREEZE_MS after SHORT_FREEZES attempts */
     SHORT_FREEZES = 3,
     FREEZE_BACKOFF_MAX = 11, /* doublings of RETRY_MS */
     FROZEN_ROUNDS_MAX = 6,
 };
+
+#define TOO_SLOW "catching up takes longer than --max-pause allows"
 
 struct mover {
     struct pair_job *job;
@@ -185,22 +188,35 @@ static int64_t working_ms(const struct mover *m)
     return (clock_steady_us() - m->copy.sender.slept_us) / 1000;
 }
 
-/* Until a round takes a small part of the freeze limit. That part grows with each round. */
+/* Until the rounds no longer get much shorter, and one takes a small part of the freeze limit. That part grows with each round. */
 static int catch_up(struct mover *m)
 {
+    int64_t previous_ms = INT64_MAX;
+    int64_t stalled_ms = 0;
     for (int64_t round = 1; round <= ROUNDS_MAX; round++) {
         const int64_t begun_ms = working_ms(m);
         const int rc = round_finish(m);
-        if (rc || working_ms(m) - begun_ms < freeze_limit_ms(m) * round / ROUNDS_MAX)
+        const int64_t took_ms = working_ms(m) - begun_ms;
+        const bool is_shorter = took_ms < previous_ms / 2 && round < ROUNDS_MAX;
+        if (rc || (!is_shorter && took_ms < freeze_limit_ms(m) * round / ROUNDS_MAX))
             return rc;
+        previous_ms = took_ms;
+        stalled_ms += is_shorter || round <= FULL_ROUNDS ? 0 : took_ms;
+        if (stalled_ms >= freeze_limit_ms(m)) { /* the remaining rounds can take many minutes */
+            trouble_note(m, err_set(&m->why, ERR_BUSY, TOO_SLOW));
+            m->trouble.is_of_switch = true;
+            m->why.text[0] = '\0';
+        }
     }
-    return err_set(&m->why, ERR_BUSY, "catching up takes longer than --max-pause allows");
+    return err_set(&m->why, ERR_BUSY, TOO_SLOW);
 }
 
 static int copy(struct mover *m)
 {
     if (m->copy.rounds == 0)
         m->phase = "copying";
+    if (m->copy.mirror) /* so that every freeze follows a recent comparison of all accounts */
+        mirror_source_review(m->copy.mirror);
     int rc = round_finish(m);
     if (rc)
         return rc;

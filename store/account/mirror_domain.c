@@ -277,8 +277,12 @@ static void releases_remove(const struct mirror_place *p, struct slice key)
     releases_put(p, &(struct mirror_item){.key = key});
 }
 
-static const struct mirror_section releases = {
-    .name = "releases", .scope = MIRROR_DOMAIN, .scan = releases_scan, .put = releases_put, .remove = releases_remove};
+static const struct mirror_section releases = {.name = "releases",
+                                               .scope = MIRROR_DOMAIN,
+                                               .is_by_user = true,
+                                               .scan = releases_scan,
+                                               .put = releases_put,
+                                               .remove = releases_remove};
 
 /* ---- who has had each address (store/address_history.h) ---- */
 

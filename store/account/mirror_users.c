@@ -159,8 +159,12 @@ static void parked_remove(const struct mirror_place *p, struct slice key)
         account_erase(p->store, a);
 }
 
-static const struct mirror_section users = {
-    .name = "users", .scope = MIRROR_DOMAIN, .scan = users_scan, .put = user_put, .remove = address_vacate};
+static const struct mirror_section users = {.name = "users",
+                                            .scope = MIRROR_DOMAIN,
+                                            .is_by_user = true,
+                                            .scan = users_scan,
+                                            .put = user_put,
+                                            .remove = address_vacate};
 static const struct mirror_section parked = {
     .name = "users.removed", .scope = MIRROR_DOMAIN, .scan = parked_scan, .remove = parked_remove};
 const struct mirror_section *const mirror_user_sections[] = {&users, &parked, NULL};

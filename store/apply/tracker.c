@@ -12,9 +12,10 @@ struct batch_notes {
 };
 
 struct tracker {
-    _Atomic size_t bytes_max; /* 0: off */
-    struct buf pending;       /* applier thread */
-    size_t last_key;          /* where the last sort key in `pending` starts */
+    _Atomic size_t bytes_max; /* 0: off, unless it is held */
+    _Atomic unsigned holders;
+    struct buf pending; /* applier thread */
+    size_t last_key;    /* where the last sort key in `pending` starts */
 
     pthread_mutex_t lock; /* for the rest */
     struct batch_notes *oldest, *newest;
@@ -55,9 +56,30 @@ void tracker_start(struct tracker *t, size_t bytes_max)
     atomic_store(&t->bytes_max, bytes_max);
 }
 
+static size_t limit(struct tracker *t)
+{
+    const size_t bytes_max = atomic_load_explicit(&t->bytes_max, memory_order_relaxed);
+    const bool is_held = atomic_load_explicit(&t->holders, memory_order_relaxed) > 0;
+    return is_held && bytes_max < TRACKER_HELD_BYTES ? TRACKER_HELD_BYTES : bytes_max;
+}
+
+void tracker_hold(struct tracker *t)
+{
+    atomic_fetch_add(&t->holders, 1);
+}
+
+void tracker_release(struct tracker *t)
+{
+    atomic_fetch_sub(&t->holders, 1);
+    pthread_mutex_lock(&t->lock);
+    if (t->readers == 0)
+        trim(t, limit(t));
+    pthread_mutex_unlock(&t->lock);
+}
+
 void tracker_note(struct tracker *t, enum table table, struct slice key, struct sum128 before)
 {
-    if (atomic_load_explicit(&t->bytes_max, memory_order_relaxed) == 0)
+    if (limit(t) == 0)
         return;
     struct placed room;
     const uint8_t tree = (uint8_t)place_tree(table);
@@ -88,7 +110,7 @@ void tracker_publish(struct tracker *t, uint64_t index)
     t->newest = b;
     t->bytes += sizeof *b + b->size;
     if (t->readers == 0)
-        trim(t, atomic_load(&t->bytes_max));
+        trim(t, limit(t));
     pthread_mutex_unlock(&t->lock);
 }
 

@@ -1,5 +1,5 @@
-/* Change tracking for incremental backups: a bounded log in memory of the records that recent batches have written. It is off until
- * a backup starts it. It may lack changes or have aborted ones, so its reader checks it against the digest (store/copy/delta.h).
+/* Change tracking for incremental backups and moves: a bounded log in memory of the records that recent batches have written. It is
+ * off until one of them starts it. It may lack changes or have aborted ones, so its reader checks it against the digest (store/copy/delta.h).
  *
  *   note      the record's checksum before the write (struct sum128; zero if it was absent), u32 length, sort key
  *   sort key  u8 tree, then the key as LMDB has it (store/tables/place.h). Exports are in this order */
@@ -19,6 +19,10 @@ void tracker_publish(struct tracker *t, uint64_t index);
 
 /* Any thread. Beyond bytes_max, the oldest notes are dropped. */
 void tracker_start(struct tracker *t, size_t bytes_max);
+/* Any thread. While it has holders, it is on, with at least TRACKER_HELD_BYTES. */
+enum { TRACKER_HELD_BYTES = 32 << 20 };
+void tracker_hold(struct tracker *t);
+void tracker_release(struct tracker *t);
 /* Any thread. Appends the notes since the state with that index, oldest first. False: some of them have been dropped. */
 bool tracker_read(struct tracker *t, uint64_t index, struct buf *notes);
 

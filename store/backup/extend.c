@@ -94,7 +94,7 @@ int run_delta_open(struct run *r, struct store_view *v, const struct store_posit
     *d_r = NULL;
     if (!r->may_extend || r->last->manifest.format != p->format)
         return 0;
-    const struct delta_order order = {r->s->store, v, r->last->point.position, *p, step, &c};
+    const struct delta_order order = {r->s->store, v, r->last->point.position, *p, step, .arg = &c};
     if (store_delta_open(&order, d_r) == 0 && fits(&r->last->manifest, store_delta_size(*d_r)))
         chain_inherit(r);
     else

@@ -17,6 +17,7 @@ struct store_delta {
     size_t row_n, next;
     struct buf contents, locations; /* the email ids, u64 and ascending, whose record has appeared or disappeared */
     struct delta_size size;
+    bool keeps_undone;
 };
 
 void delta_row_write(struct buf *out, const struct delta_row *row)
@@ -91,11 +92,12 @@ static void row_add(struct store_delta *d, const uint8_t *note, struct buf *scra
     memcpy(&before, note, sizeof before);
     record_get(d->view, note, &r);
     const struct sum128 now = r.row.exists ? record_sum(scratch, r.table, r.key, r.row.value) : absent;
+    if (!sum128_eq(before, now) || d->keeps_undone)
+        d->rows[d->row_n++] = note;
     if (sum128_eq(before, now))
         return;
     sum128_sub(digest, before);
     sum128_add(digest, now);
-    d->rows[d->row_n++] = note;
     d->size.bytes += r.row.key.n + r.row.value.n;
     if ((r.table == TABLE_CONTENT || r.table == TABLE_LOCATION) && (!r.row.exists || sum128_eq(before, absent))) {
         buf_put_u64(r.table == TABLE_CONTENT ? &d->contents : &d->locations, get_be64(r.key.p));
@@ -110,6 +112,7 @@ int store_delta_open(const struct delta_order *o, struct store_delta **d_r)
     struct sum128 digest = o->from.digest;
     struct buf scratch = {0};
     d->view = o->view;
+    d->keeps_undone = o->keeps_undone;
     int rc = tracker_read(o->store->tracker, o->from.index, &d->notes) ? 0 : ERR_STALE;
     for (size_t i = 0, n = notes_sort(d); i < n && rc == 0; i++) {
         row_add(d, d->rows[i], &scratch, &digest);

@@ -17,12 +17,15 @@ bool delta_row_read(struct reader *in, struct delta_row *row_r);
 /* Deltas can start at any state from now on, while the changed keys fit into that much memory. */
 void store_delta_track(struct store *s, size_t bytes_max);
 
+int store_view_position(struct store_view *v, struct store_position *p_r);
+
 struct delta_order {
     struct store *store;
     struct store_view *view; /* of `to`; must outlive the delta */
     struct store_position from, to;
     bool (*step)(void *arg); /* called now and then; false gives ERR_CANCELED */
     void *arg;
+    bool keeps_undone; /* also the rows that were written, but are as they were */
 };
 struct store_delta;
 /* Succeeds only if the rows turn the digest of `from` into that of `to`. ERR_STALE: they do not, so some change is not known. */

@@ -1,3 +1,4 @@
+#include "store/copy/delta.h"
 #include "store/copy/stream.h"
 #include "store/tables/env.h"
 
@@ -51,7 +52,7 @@ static void record_put(struct buf *b, unsigned table, struct slice key, struct s
     buf_append_slice(b, value);
 }
 
-static int position_read(struct store_view *v, struct store_position *p_r)
+int store_view_position(struct store_view *v, struct store_position *p_r)
 {
     struct slice value;
     struct position_record p = {0};
@@ -80,7 +81,7 @@ int store_export_begin(struct store *s, struct store_export **x_r, struct store_
     struct store_export *x = mem_zalloc(sizeof *x);
     int rc = store_view_open(s, &x->view);
     if (rc == 0)
-        rc = position_read(x->view, &x->position);
+        rc = store_view_position(x->view, &x->position);
     if (rc) {
         store_export_end(&x);
         return rc;

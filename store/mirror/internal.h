@@ -10,7 +10,7 @@
 #ifndef STORE_MIRROR_INTERNAL_H
 #define STORE_MIRROR_INTERNAL_H
 
-#include "store/mirror/section.h"
+#include "store/mirror/dirty.h"
 
 enum {
     MIRROR_VERSION = 1,
@@ -84,10 +84,11 @@ struct mirror_walk { /* all zero: at the start */
     enum mirror_scope phase;
     size_t section;
     uint64_t account, accounts;
+    size_t dirty_next;
     struct key address, name; /* the last keys */
     size_t address_n, name_n;
 };
 /* Sets the section and ids of the place. False: the round is over. */
-bool mirror_walk_next(struct mirror_walk *w, struct mirror_place *p);
+bool mirror_walk_next(struct mirror_walk *w, struct mirror_dirty *d, struct mirror_place *p);
 
 #endif

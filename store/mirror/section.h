@@ -53,8 +53,12 @@ struct mirror_section {
     const char *name; /* on the wire; unique */
     enum mirror_scope scope;
     bool has_secrets; /* values pass through struct mirror_secrets */
+    /* Of the domain, with an item for each user, whose key is the local part and at most a NUL. Other items change only with table
+     * address or a setting. A round that is not full compares only the users of the dirty set (store/mirror/dirty.h). */
+    bool is_by_user;
     const void *arg;
-    /* Emits the items in ascending order. Runs on both sides and in apply, so it must also see a domain that is not `here`. */
+    /* Emits the items in ascending order. Runs on both sides and in apply, so it must also see a domain that is not `here`.
+     * In an account's section, a change of any row that it reads must mark the account (store/mirror/dirty.c). */
     void (*scan)(const struct mirror_place *p, struct mirror_scan *scan);
     /* In apply: adds or replaces an item that differs. It is untrusted. If it is malformed, or needs what has not arrived, do
      * nothing: the framework scans again, and tells the source. The store must pass the scrub after each call.

@@ -2,6 +2,7 @@
  *
  * A round begins with an empty page, which fences off delayed pages and raises the target's MODSEQ. It then alternates between an
  * offer of many ranges, and the pages for those that differ. */
+#include "store/apply/tracker.h"
 #include "store/mirror/internal.h"
 #include "store/modseq.h"
 #include "store/tables/global_id_schema.h"
@@ -42,6 +43,8 @@ struct mirror_source {
     void *watermarks; /* a tree of tsearch */
     enum mirror_step step;
     uint64_t round;
+    uint64_t all_users_round; /* in which the sections by user are compared in full */
+    struct mirror_dirty dirty;
     struct mirror_walk walk;
     struct offered visit;       /* the section under way */
     struct mirror_changes todo; /* and its ranges that are yet to be offered */
@@ -62,6 +65,9 @@ struct mirror_source *mirror_source_new(const struct mirror_options *o)
     m->place.domain = slice_str(m->domain);
     m->todo.at = mem_alloc(CHANGES_MAX * sizeof *m->todo.at);
     m->step = MIRROR_ROUND_END;
+    m->dirty.store = o->store;
+    if (o->store)
+        tracker_hold(o->store->tracker);
     return m;
 }
 
@@ -69,6 +75,9 @@ void mirror_source_free(struct mirror_source **m)
 {
     if (!*m)
         return;
+    if ((*m)->o.store)
+        tracker_release((*m)->o.store->tracker);
+    mirror_dirty_close(&(*m)->dirty);
     tdestroy((*m)->watermarks, mem_free);
     arena_close(&(*m)->todo.arena);
     arena_close(&(*m)->keys);
@@ -77,6 +86,11 @@ void mirror_source_free(struct mirror_source **m)
     mem_free((*m)->domain);
     mem_free(*m);
     *m = NULL;
+}
+
+void mirror_source_review(struct mirror_source *m)
+{
+    mirror_dirty_add_all(&m->dirty);
 }
 
 struct mirror_progress mirror_source_progress(const struct mirror_source *m)
@@ -139,7 +153,28 @@ static void changes_merge(struct mirror_changes *c)
     c->n = n;
 }
 
+static void dirty_users_report(struct mirror_source *m)
+{
+    struct account_record a;
+    for (size_t i = 0; mirror_dirty_at(&m->dirty, i); i++) {
+        if (!mirror_account_read(&m->place, mirror_dirty_at(&m->dirty, i), &a, NULL))
+            continue;
+        const struct slice local = slice_first(a.address, a.address.n - m->place.domain.n - 1);
+        if (!mirror_changed(&m->todo, local, slice_make(arena_str(&m->todo.arena, local), local.n + 1)))
+            return;
+    }
+}
+
 /* ---- offers ---- */
+
+/* The round has not shown the copy to be equal, and the next one must look here again. */
+static void revisit(struct mirror_source *m, const struct offered *o)
+{
+    m->progress.differences++;
+    mirror_dirty_add(&m->dirty, o->account);
+    if (o->range.section->is_by_user)
+        m->all_users_round = m->round + 1;
+}
 
 static struct offered *offer_add(struct mirror_source *m, struct bounds keys, size_t n, struct sum128 digest,
                                  struct buf *out)
@@ -160,7 +195,7 @@ static bool place_enter(struct mirror_source *m, const struct offered *o)
         return true;
     if (o->mark)
         o->mark->is_unsettled = true;
-    m->progress.differences++;
+    revisit(m, o);
     return false;
 }
 
@@ -181,6 +216,8 @@ static void visit_begin(struct mirror_source *m, struct buf *out)
         offer_add(m, (struct bounds){0}, RANGE_SUMMARY, mirror_summary_digest(p), out);
     if (mark && mark->since)
         p->section->changes(p, mark->since, &m->todo);
+    else if (p->section->is_by_user && !m->dirty.is_full && m->all_users_round < m->round)
+        dirty_users_report(m);
     else
         mirror_changed(&m->todo, (struct slice){0}, (struct slice){0});
     changes_merge(&m->todo);
@@ -219,7 +256,7 @@ static int offer_make(struct mirror_source *m, struct buf *out)
            sum.bytes / PAGES < RANGE_BYTES) {
         if (m->todo.next < m->todo.n)
             rc = range_offer(m, &sum, out);
-        else if (mirror_walk_next(&m->walk, &m->place))
+        else if (mirror_walk_next(&m->walk, &m->dirty, &m->place))
             visit_begin(m, out);
         else
             break;
@@ -236,7 +273,8 @@ static void difference_note(struct mirror_source *m, struct offered *o)
     o->bodies = 0; /* counted as they are sent */
     if (o->mark)
         *(o->is_wanted ? &o->mark->range_differs : &o->mark->summary_differs) = true;
-    if (m->progress.differences++ && m->progress.section)
+    revisit(m, o);
+    if (m->progress.section)
         return;
     m->progress.section = o->range.section->name;
     m->progress.account = o->account;
@@ -261,6 +299,10 @@ static int offer_answer(struct mirror_source *m, struct reader in)
         bool begins_visit = o->mark && o->account && o->range.items.n == RANGE_SUMMARY;
         if ((begins_visit && !copy_is_same(m, o->mark, copy)) || !is_equal)
             difference_note(m, o);
+        if (o->account && !o->range.mailbox && !mirror_dirty_copy_is_same(&m->dirty, o->account, copy)) {
+            revisit(m, o);
+            mirror_dirty_add_all(&m->dirty); /* other accounts have lost their shares with it */
+        }
     }
     return in.failed || in.in.n ? ERR_PROTOCOL : 0;
 }
@@ -316,7 +358,8 @@ int mirror_source_next(struct mirror_source *m, struct store_view *v, struct buf
     if (begins) {
         m->round++;
         m->walk = (struct mirror_walk){0};
-        m->progress = (struct mirror_progress){0};
+        mirror_dirty_begin(&m->dirty, &m->place);
+        m->progress = (struct mirror_progress){.is_full = m->dirty.is_full};
     }
     int rc = begins || wanted_next(m) ? page_make(m, request) : offer_make(m, request);
     return rc ? rc : (int)m->step;

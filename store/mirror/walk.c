@@ -55,13 +55,27 @@ static bool account_section_next(struct mirror_walk *w, struct mirror_place *p)
     return false;
 }
 
-bool mirror_walk_next(struct mirror_walk *w, struct mirror_place *p)
+static uint64_t account_next(struct mirror_walk *w, const struct mirror_dirty *d, const struct mirror_place *p)
 {
     struct key k;
+    struct account_record a;
+    if (d->is_full)
+        return row_next(p->view, TABLE_ADDRESS, mirror_address_prefix(&k, p->domain), &w->address, &w->address_n);
+    for (;;) {
+        const uint64_t id = mirror_dirty_at(d, w->dirty_next++);
+        if (!id || mirror_account_read(p, id, &a, NULL))
+            return id;
+    }
+}
+
+bool mirror_walk_next(struct mirror_walk *w, struct mirror_dirty *d, struct mirror_place *p)
+{
     while (!(w->phase == MIRROR_ACCOUNT ? account_section_next(w, p) : domain_section_next(w, p))) {
         if (w->phase == MIRROR_DOMAIN_LAST)
             return false;
-        w->account = row_next(p->view, TABLE_ADDRESS, mirror_address_prefix(&k, p->domain), &w->address, &w->address_n);
+        p->account = w->account = account_next(w, d, p);
+        if (w->account)
+            mirror_dirty_visit(d, p);
         w->accounts += w->account != 0;
         w->phase = w->account ? MIRROR_ACCOUNT : MIRROR_DOMAIN_LAST;
         w->section = 0;

@@ -76,7 +76,8 @@ static void ownership_run(struct mx *x, bool is_caught_up, uint64_t equal_versio
 void mx_restart(struct mx *x)
 {
     mirror_source_free(&x->source);
-    x->source = mirror_source_new(&(struct mirror_options){.domain = SLICE_LITERAL(MX_DOMAIN), .items = x->items});
+    x->source = mirror_source_new(
+        &(struct mirror_options){.domain = SLICE_LITERAL(MX_DOMAIN), .items = x->items, .store = x->from->s});
 }
 
 void mx_begin(struct mx *x)
@@ -155,10 +156,24 @@ static void rounds_until_equal(struct mx *x, unsigned max)
     }
 }
 
+/* With a source of its own, which knows nothing of earlier rounds. */
+static void equality_confirm(struct mx *x)
+{
+    struct mirror_source *source = x->source;
+    x->source = NULL;
+    mx_restart(x);
+    rounds_until_equal(x, 1);
+    mirror_source_free(&x->source);
+    x->source = source;
+}
+
 void mx_sync(struct mx *x)
 {
     mx_round(x); /* it may have begun before the last change */
     rounds_until_equal(x, ROUNDS_MAX);
+    equality_confirm(x);
+    for (unsigned n = 0; mx_round(x).accounts > 0; n++) /* so that only the dirty set can reveal the next change */
+        assert_in_range(n, 0, ROUNDS_MAX);
     fx_scrub(x->to);
 }
 
@@ -168,9 +183,8 @@ void mx_switch(struct mx *x)
     fx_upkeep(x->from);
     ownership_run(x, true, 0, OWNERSHIP_STEP_COMPARE);
     mx_sync(x);
-    mx_restart(x);
-    rounds_until_equal(x, 1);
     ownership_run(x, true, ownership_of(x->from).version, OWNERSHIP_STEP_DONE);
+    mirror_source_free(&x->source);
     x->to = x->from;
     x->from = owner;
 }

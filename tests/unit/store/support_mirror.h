@@ -27,9 +27,9 @@ void mx_restart(struct mx *x);
 enum mirror_step mx_step(struct mx *x);
 /* Until the end of the round. */
 struct mirror_progress mx_round(struct mx *x);
-/* Rounds until the copy is equal; then a scrub of the target. */
+/* Rounds until the copy is equal, which a new source confirms, and no account is dirty; then a scrub of the target. */
 void mx_sync(struct mx *x);
-/* Freezes, syncs, confirms that with a new source, and switches. `from` and `to` change places: `from` is always the owner. */
+/* Freezes, syncs and switches. `from` and `to` change places: `from` is always the owner. */
 void mx_switch(struct mx *x);
 /* mx_begin, mx_sync and mx_switch. */
 void mx_move(struct mx *x);

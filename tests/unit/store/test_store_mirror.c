@@ -1,6 +1,8 @@
 /* The mirror of a domain: its cost, its MODSEQs, and pages that are late or damaged. MIRROR_MESSAGES: per user, in the test of cost.
  * MIRROR_EVERY_BYTE: damage each byte of a page, not a sample. */
+#include "store/account/jmap_mirror.h"
 #include "store/account/mail_mirror.h"
+#include "store/apply/tracker.h"
 #include "store/arrival.h"
 #include "store/mirror/internal.h"
 #include "store/modseq.h"
@@ -100,6 +102,105 @@ static void later_rounds_do_not_read_old_mail(void **state)
     assert_in_range(round_measure("catch up").compared, 1, 25 * users);
     assert_in_range(x.requests, 1, 3 + users / 10);
     assert_int_equal(round_measure("compare").differences, 0);
+}
+
+enum { BYSTANDERS = 40 };
+
+static void begin_among_bystanders(void)
+{
+    char address[32];
+    for (unsigned u = 0; u < BYSTANDERS; u++) {
+        (void)snprintf(address, sizeof address, "u%u@x.org", u);
+        fx_user(x.from, address, 0);
+    }
+    mx_begin(&x);
+    mx_sync(&x);
+}
+
+static void a_round_compares_only_changed_accounts(void **state)
+{
+    (void)state;
+    assert_int_equal(fx_domain(x.from, "z.org", ""), 0);
+    begin_among_bystanders();
+    flag("1", FLAGGED, NULL);
+    const uint64_t neighbor = fx_user(x.from, "neighbor@z.org", 0);
+    assert_int_equal(fx_deliver(x.from, 50, &neighbor, 1), 0);
+    struct mirror_progress p = mx_round(&x);
+    assert_true(p.accounts == 1 && p.differences > 0 && p.compared < BYSTANDERS);
+    p = mx_round(&x);
+    assert_true(p.accounts == 1 && p.differences == 0);
+    assert_int_equal(mx_round(&x).accounts, 0);
+    mirror_source_review(x.source);
+    assert_int_equal(mx_round(&x).accounts, BYSTANDERS + 1);
+    assert_int_equal(mx_round(&x).accounts, 0);
+    fx_user(x.from, "new@x.org", 0);
+    assert_int_equal(mx_round(&x).accounts, BYSTANDERS + 2);
+    mx_switch(&x);
+}
+
+static void changes_that_the_tracker_missed_are_found(void **state)
+{
+    (void)state;
+    begin_among_bystanders();
+    tracker_release(x.from->s->tracker);
+    flag("1", FLAGGED, NULL);
+    tracker_hold(x.from->s->tracker);
+    assert_true(mx_round(&x).differences > 0);
+    mx_switch(&x);
+}
+
+static void name_set(const char *name)
+{
+    char ann[24];
+    (void)snprintf(ann, sizeof ann, "%u", (unsigned)mx_account(x.from, ANN));
+    assert_int_equal(fx_attribute_set(x.from, ann, "name", name), 0);
+}
+
+/* At the start of each round the name is the same, and each comparison sees the other one. */
+static void a_change_that_is_undone_is_found(void **state)
+{
+    (void)state;
+    name_set("Ann");
+    begin_among_bystanders();
+    name_set("Anne");
+    for (unsigned round = 0; round < 4; round++) {
+        assert_int_equal(mx_step(&x), MIRROR_PAGE);
+        name_set("Ann");
+        mx_round(&x);
+        name_set("Anne");
+    }
+    mx_switch(&x);
+}
+
+/* A page can make the target discard an account, which ends the shares that other accounts have given it. */
+static void a_discarded_account_regains_its_shares(void **state)
+{
+    struct store_view *v;
+    struct buf page = {0};
+    Merlion__Share share = MERLION__SHARE__INIT;
+    (void)state;
+    share.address = text("owner@x.org");
+    share.members = (char *[]){text(ANN)};
+    share.n_members = 1;
+    share.rights = STORE_RIGHT_LOOKUP | STORE_RIGHT_READ;
+    fx_user(x.from, share.address, 0);
+    COMMAND(c, share, SHARE, share);
+    assert_int_equal(fx_run(x.from, &c), 0);
+    fx_email_build(x.from, mx_account(x.from, ANN));
+    begin_among_bystanders();
+    flag("1", FLAGGED, NULL);
+    offer_send();
+    assert_int_equal(store_view_open(x.from->s, &v), 0);
+    const struct range no_index = {.section = &jmap_index_section,
+                                   .account = id_global(view_reader(v), ID_ACCOUNT, 0, mx_account(x.from, ANN))};
+    mirror_head_write(&page, MIRROR_PAGE, store_modseq_at(v, x.from->index));
+    store_view_close(&v);
+    mirror_range_write(&page, MIRROR_PAGE, &no_index);
+    assert_int_equal(mx_page(&x, buf_slice(&page), true), 0);
+    buf_close(&page);
+    assert_int_equal(mx_account(x.to, ANN), 0);
+    fx_upkeep(x.to);
+    mx_switch(&x);
 }
 
 static void keywords_make_pages_shorter(void **state)
@@ -254,6 +355,7 @@ static void a_recreated_mailbox_is_compared_in_full(void **state)
     arena_close(&a);
     assert_int_equal(mx_page(&x, buf_slice(&page), true), 0);
     buf_close(&page);
+    mirror_source_review(x.source); /* it has not sent that page itself */
     mx_switch(&x);
 }
 
@@ -386,6 +488,10 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(later_rounds_do_not_read_old_mail),
+        TEST(a_round_compares_only_changed_accounts),
+        TEST(changes_that_the_tracker_missed_are_found),
+        TEST(a_change_that_is_undone_is_found),
+        TEST(a_discarded_account_regains_its_shares),
         TEST(keywords_make_pages_shorter),
         TEST(renames_and_the_way_back_send_no_bodies),
         TEST(modseqs_grow_and_old_expunges_are_stale),

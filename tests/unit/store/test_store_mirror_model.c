@@ -260,6 +260,11 @@ static void move(struct mx *x)
     mx_begin(x);
     for (unsigned n = draw(200); n > 0; n--)
         disturbed_step(x, &delayed);
+    for (unsigned n = draw(12); n > 0; n--) { /* one at a time, so that no other change makes the account dirty */
+        fx_upkeep(x->from);
+        mx_sync(x);
+        change(x->from);
+    }
     fx_upkeep(x->from);
     struct picture before = picture_of(x->from);
     mx_switch(x);
