@@ -2,6 +2,7 @@
 #include "node/move/check.h"
 
 #include "node/move/record.h"
+#include "node/move/users_check.h"
 #include "node/pairing/routes.h"
 #include "store/domain_limits.h"
 #include "store/ownership_review.h"
@@ -126,6 +127,7 @@ int move_check(struct pair_job *job, const struct config *config, uint64_t clust
     struct check k = {job, config, cluster, domain, .findings = json_array(), .read = offer_make};
     int rc = check_read(&k);
     rc = rc ? err_set(e, rc, "cannot read the domain: %s", err_text(rc)) : target_ask(&k, e);
+    rc = rc ? rc : move_users_check(job, cluster, domain, k.findings, e);
     for (size_t i = 0; i < sizeof sizes / sizeof *sizes; i++)
         move_number_set(result, sizes[i], move_number(k.offer, sizes[i]));
     json_object_set_new(result, "findings", k.findings);

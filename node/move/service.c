@@ -8,6 +8,7 @@
 #include "node/move/mover.h"
 #include "node/move/record.h"
 #include "node/move/queue.h"
+#include "node/move/users_check.h"
 #include "node/ownership/peer.h"
 
 struct move_service {
@@ -59,6 +60,7 @@ struct move_service *move_service_new(struct services *s, const struct config *c
     *service = (struct move_service){s, config, pair_receiver_new(s), .running = json_object()};
     ownership_methods_add(s);
     pair_method_add(s, MOVE_METHOD_CHECK, move_check_receive, (void *)config);
+    pair_method_add(s, MOVE_METHOD_USERS, move_users_receive, NULL);
     pair_method_add(s, MOVE_METHOD_OFFER, move_offer_receive, (void *)config);
     pair_method_add(s, MOVE_METHOD_AUDIT, move_audit_receive, NULL);
     pair_method_add(s, MOVE_METHOD_PAGE, move_page_receive, (void *)config);

@@ -4,6 +4,7 @@
 #include "node/admin/audit/access_trace.h"
 #include "protocol/backend.h"
 #include "protocol/smtp/client.h"
+#include "store/moved_account.h"
 
 #include <stdio.h>
 #include <time.h>
@@ -35,10 +36,10 @@ static json_t *text_json(struct buf *text)
 static void account_say(const struct rows *r, uint64_t account, struct buf *out)
 {
     struct store_account a;
-    if (store_account_get(r->view, account, &a))
+    if (store_account_get(r->view, account, &a) && !store_account_has_moved(r->view, account, &a.address))
         buf_append_str(out, "a removed user");
     else
-        admin_text_append(out, a.address);
+        admin_text_append(out, a.address.n ? a.address : SLICE_LITERAL("a user of a moved domain"));
 }
 
 static void mailbox_say(const struct rows *r, uint64_t mailbox, struct buf *out)
@@ -390,6 +391,13 @@ static void now_row(struct rows *r, const struct trail_place *p)
         return;
     bool there = store_message_get(r->view, p->mailbox, p->uid, &m) == 0;
     bool has_mailbox = store_mailbox_get(r->view, p->mailbox, &box) == 0;
+    const uint64_t account = has_mailbox ? box.account : p->account;
+    if (store_account_has_moved(r->view, account, &(struct slice){0}) && (there || !has_mailbox)) {
+        account_say(r, account, &who);
+        buf_append_str(&what, "the domain has moved to a paired cluster: continue there");
+        row_add(r, NULL, p->mail, "left", &who, &what);
+        return;
+    }
     if (has_mailbox)
         account_say(r, box.account, &who);
     mailbox_say(r, p->mailbox, &what);

@@ -4,6 +4,7 @@
 #include "node/admin/audit/steps.h"
 #include "node/admin/common/moment.h"
 #include "node/runtime/address.h"
+#include "store/ownership.h"
 
 #include <stdio.h>
 
@@ -136,6 +137,8 @@ static void trace_synced(struct admin_call *c)
         admin_fail(c, r, NULL, "cannot read the metadata store: %s", err_text(r));
         return;
     }
+    if (!confined) /* so that the address of a user who has moved finds what they got here */
+        store_view_show_copies(v);
     struct trace_flow *f = mem_zalloc(sizeof *f);
     tc.arg = c->host->services->store;
     f->call = c;

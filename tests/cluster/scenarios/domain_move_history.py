@@ -1,10 +1,12 @@
-"""A moved domain's past stays apart from the target's: a former customer's records, purge ids, and MODSEQs across a restore."""
+"""A moved domain's past stays apart from the target's: a former customer's records, purge ids, and MODSEQs across a restore.
+The source still traces its mail, and names an old copy that is in a move's way."""
 import base64
 import contextlib
 import glob
 import json
 import os
 import re
+import time
 
 from scenarios.domain_move import DOMAIN
 from scenarios.pair_restore import backup, fails, offline, wait_state, wait_writable
@@ -125,9 +127,61 @@ class Scenario:
         fails("last copy", self.a.ctl, "domain", "purge", DOMAIN, "--yes")
 
 
+def traced(node, word):
+    return {(row["step"], row["address"]) for row in data(node, "trace", word)["steps"]}
+
+
+def move(node, domain, to, *options):
+    return node.ctl("domain", "move", domain, "--to", to, "--yes", "--accept-losses", *options)
+
+
+def old_copies(t):
+    (a,), (b,) = (cluster.nodes for cluster in pairing.paired_clusters(t, settings=SETTINGS)[:2])
+    user = a.cluster.add_users(1, DOMAIN)[0]
+    a.cluster.add_users(0, "sister.example")
+    a.ctl("alias", "add", f"sales@{DOMAIN}", user)
+    deliver(a, f"sales@{DOMAIN}")
+    wait_for(lambda: ("delivered", user) in traced(a, "sender@remote.example"), 60, "the delivery is not traced", every=0.2)
+    for domain in DOMAIN, "sister.example":
+        move(a, domain, "b")
+    for word in "sender@remote.example", user:
+        steps = traced(a, word)
+        check({step for step in steps if step[0] not in ("received", "checked")} == {("delivered", user), ("left", user)}, steps)
+
+    b.ctl("user", "rename", user, "ann@sister.example", "--yes")
+    result = json.loads(b.ctl("domain", "move", "check", "sister.example", "--to", "a", "--json", ok=False).stdout)
+    blockers = [(f["kind"], f["subject"], f["other"]) for f in result["findings"] if f["severity"] == "blocks"]
+    check(blockers == [("renamed-user", user, DOMAIN)], result)
+    fails("domain purge", move, b, "sister.example", "a")
+    a.ctl("domain", "purge", DOMAIN, "--yes")
+    wait_state(a, "away")
+    check(("delivered", "a user of a moved domain") in traced(a, "sender@remote.example"), traced(a, "sender@remote.example"))
+    move(b, "sister.example", "a")
+    check(inbox(a, "ann@sister.example")[0] == 1, "the renamed user has lost her mail")
+
+
+def slow_link_is_reported(t):
+    """Every round takes longer than the pause may."""
+    a, _, link = pairing.paired_clusters(t, settings=[*SETTINGS, "node.log_level=debug"])
+    node = a.nodes[0]
+    a.add_users(1, DOMAIN)
+    link.alter = lambda portion: time.sleep(0.25) or portion
+    move(node, DOMAIN, "b", "--max-pause", "1", "--background")
+    wait_for(lambda: "--max-pause" in node.ctl("domain", "move", "status", ok=False).stdout, 180, "the move gives no reason", every=0.2)
+    before, found, _ = node.log_text().partition("catching up takes longer")
+    rounds = before.count("domain move round")
+    check(found and 0 < rounds <= 8, f"the reason is logged after {rounds} rounds")
+    link.alter = lambda portion: portion
+    move(node, DOMAIN, "b")
+
+
 def run(t):
     s = Scenario(t)
     for step in (s.former_customer_stays_hidden, s.undo_spares_arrived_mail, s.modseqs_grow_across_restores,
                  s.damaged_copy_is_not_trusted, s.copy_outlasts_the_pairing):
         step()
         t.say(step.__name__.replace("_", " "))
+    old_copies(t)
+    t.say("old copies")
+    if not t.quick:
+        slow_link_is_reported(t)
