@@ -2,6 +2,7 @@
 
 #include "node/cluster/sealed.h"
 #include "node/runtime/address.h"
+#include "store/domain_place.h"
 
 static const char name[] = "queue.srs";
 static const char key[] = SRS_SETTING_SECRET;
@@ -10,7 +11,7 @@ bool srs_domain_is_local(struct store_view *v, struct slice domain)
 {
     char ascii[ADDRESS_TEXT_MAX];
 
-    return domain.n > 0 && store_domain_is_ours(v, slice_str(address_ascii(domain, ascii)));
+    return domain.n > 0 && store_domain_place(v, slice_str(address_ascii(domain, ascii))) == DOMAIN_HERE;
 }
 
 struct slice srs_setting_word(struct slice value)

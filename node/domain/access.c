@@ -4,6 +4,7 @@
 #include "node/runtime/address.h"
 #include "protocol/smtp/sts.h"
 #include "store/dav.h"
+#include "store/domain_place.h"
 
 #include <stdio.h>
 
@@ -126,7 +127,7 @@ static int domain_open(const struct services *s, struct slice domain, struct sto
         return ERR_NOTFOUND;
     if (store_view_open(s->store, v_r))
         return ERR_UNAVAILABLE;
-    if (store_domain_is_ours(*v_r, slice_str(name)))
+    if (store_domain_place(*v_r, slice_str(name)) == DOMAIN_HERE)
         return 0;
     store_view_close(v_r);
     return ERR_NOTFOUND;

@@ -4,6 +4,7 @@
 #include "node/domain/tlsa.h"
 #include "node/outbound/dkim_keys.h"
 #include "protocol/smtp/sts.h"
+#include "store/domain_place.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -154,7 +155,8 @@ int domain_records_open(struct domain_records *r, struct services *s, const char
     int rc = store_view_open(s->store, &v);
     if (rc)
         return rc;
-    if (store_domain_is_ours(v, slice_str(domain)) && dkim_keys_setting(slice_str(domain), setting, sizeof setting)) {
+    if (store_domain_place(v, slice_str(domain)) == DOMAIN_HERE &&
+        dkim_keys_setting(slice_str(domain), setting, sizeof setting)) {
         r->domain = arena_str(&r->arena, slice_str(domain));
         if (store_setting_get(v, slice_str(setting), &keys) == 0)
             keys = arena_copy(&r->arena, keys);

@@ -4,6 +4,7 @@
 #include "node/outbound/queue/plan/route.h"
 #include "node/outbound/queue/plan/sender_route.h"
 #include "node/settings/settings.h"
+#include "store/domain_place.h"
 
 #include <arpa/inet.h>
 #include <stdio.h>
@@ -270,7 +271,7 @@ static void hosts_spf_add(struct domain_records *r, struct services *s)
     for (unsigned i = 0; i < r->host_n; i++) {
         const char *host = r->hosts[i];
         if (!r->no_deliveries[i] && strchr(host, '.') && senders_count(r, host, i) == 0 &&
-            !store_domain_is_ours(v, slice_str(host)))
+            store_domain_place(v, slice_str(host)) == DOMAIN_OUTSIDE)
             host_spf_add(r, host, has_other_sources || senders_count(r, host, r->host_n) > 1);
     }
     store_view_close(&v);

@@ -3,6 +3,7 @@
 #include "node/cluster/sealed.h"
 #include "node/outbound/queue/deliver/letter.h"
 #include "protocol/smtp/path.h"
+#include "store/domain_place.h"
 
 #include <curl/curl.h>
 #include <stdio.h>
@@ -68,7 +69,7 @@ static void postmaster_add(struct alert_channels *all, struct store_view *v, con
     struct buf address = {0};
     buf_append_slice(&address, slice_trim(setting_value(v, SETTING_POSTMASTER)));
     for (struct slice d = slice_str(hostname); d.n && !buf_len(&address); d = slice_from(d, slice_find(d, '.') + 1))
-        if (store_domain_is_ours(v, d))
+        if (store_domain_place(v, d) != DOMAIN_OUTSIDE)
             buf_printf(&address, "postmaster@%.*s", (int)d.n, (const char *)d.p);
     if (buf_len(&address) > 0)
         address_add(all, v, buf_slice(&address), false);

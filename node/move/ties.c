@@ -5,8 +5,10 @@
 #include "node/auth/link_attribute.h"
 #include "node/settings/settings.h"
 #include "store/address.h"
+#include "store/domain_place.h"
 #include "store/domains.h"
 #include "store/grants.h"
+#include "store/lists.h"
 #include "store/sieve.h"
 
 #define NONE SLICE_LITERAL("")
@@ -29,7 +31,8 @@ static enum side side_of(const struct search *s, struct slice address_or_domain)
     struct arena arena = {0};
     struct slice name = address_domain(address_or_domain);
     enum side side = REMOTE;
-    if (store_domain_form(&arena, name.n ? name : address_or_domain, &name) && store_domain_is_ours(s->view, name))
+    if (store_domain_form(&arena, name.n ? name : address_or_domain, &name) &&
+        store_domain_place(s->view, name) == DOMAIN_HERE)
         side = slice_eq(store_domain_primary(s->view, name), s->domain) ? MOVES : STAYS;
     arena_close(&arena);
     return side;
@@ -48,19 +51,54 @@ static struct slice word_take(struct slice *text)
     return word;
 }
 
-static struct finding_type reference_type(const struct address_place *p)
+/* The link names a user by the login address. Only the address's own cluster knows whom any other one stands for. */
+static bool is_indirect(struct store_view *v, struct slice address)
 {
+    struct slice targets;
+    return store_domain_is_alias(v, address_domain(address)) || store_alias_find(v, address, &targets) == 0;
+}
+
+static bool admits(struct store_view *v, struct slice alias, const char *word)
+{
+    struct slice rest = store_list_senders(v, alias);
+    while (rest.n > 0)
+        if (slice_eq(place_entry_next(SYNTAX_LIST, &rest, NULL), slice_str(word)))
+            return true;
+    return false;
+}
+
+/* What no longer works once the two sides are in different clusters, or NULL. */
+static const char *loss_of(struct store_view *v, const struct place_value *value, struct slice word)
+{
+    const struct address_place *p = value->place;
+    const bool is_target = p->storage == PLACE_TARGETS;
     if (p->storage == PLACE_SETTING)
-        return (struct finding_type){p->kind, FINDING_LOSS,
-                                     "the setting stays here, where the domain is no longer local"};
-    if (p->storage == PLACE_ATTRIBUTE && place_has_owner(p, OWNER_ALIAS))
-        return (struct finding_type){p->kind, FINDING_LOSS, "the sender is no longer a local user for this list"};
+        return "the setting stays here, where the domain is no longer local";
+    if (p == address_place_find(PLACE_ATTRIBUTE, SLICE_LITERAL(ATTRIBUTE_LIST_SEND_AS)))
+        return "the user can no longer send as the list";
+    if ((p == address_place_find(PLACE_ATTRIBUTE, SLICE_LITERAL(ATTRIBUTE_LIST_SENDERS)) ||
+         (is_target && admits(v, value->owner, "members"))) &&
+        is_indirect(v, word))
+        return "the list no longer admits the users behind this address: name their login addresses";
+    if ((is_target || p->storage == PLACE_CATCH_ALL) && !admits(v, word, "anyone"))
+        return "users in the restricted list's cluster can no longer reach it by way of the other domain";
+    return NULL;
+}
+
+static struct finding_type reference_type(struct store_view *v, const struct place_value *value, struct slice word)
+{
+    const struct address_place *p = value->place;
+    const char *loss = loss_of(v, value, word);
+    if (loss)
+        return (struct finding_type){p->kind, FINDING_LOSS, loss};
     if (p->storage == PLACE_TARGETS)
         return (struct finding_type){p->kind, FINDING_NOTE,
-                                     "mail passes between the clusters; the recipient can no longer send as the alias"};
-    return (struct finding_type){p->kind, FINDING_NOTE,
-                                 p->routes_mail ? "mail passes between the clusters"
-                                                : "it then names another cluster's address"};
+                                     "mail passes between the clusters; the recipient can no longer send as the alias, "
+                                     "and stays a target if removed or renamed"};
+    return (struct finding_type){
+        p->kind, FINDING_NOTE,
+        p->routes_mail ? "mail passes between the clusters; the address stays if it is removed or renamed"
+                       : "it then names another cluster's address, and stays if that is removed or renamed"};
 }
 
 static bool place_visit(void *arg, const struct place_value *value)
@@ -73,7 +111,7 @@ static bool place_visit(void *arg, const struct place_value *value)
     for (struct slice rest = value->text; rest.n > 0;) {
         struct slice word = word_take(&rest);
         if (slice_find(word, '.') < word.n && side_of(s, word) == other)
-            finding_add(s->findings, reference_type(value->place),
+            finding_add(s->findings, reference_type(s->view, value, word),
                         value->owner.n ? value->owner : SLICE_LITERAL("cluster"), word);
     }
     return true;

@@ -4,6 +4,7 @@
 #include "node/runtime/address.h"
 #include "node/settings/settings.h"
 #include "store/domain_limits.h"
+#include "store/domain_place.h"
 #include "store/domains.h"
 
 #include <stdio.h>
@@ -15,7 +16,7 @@ static bool take_if_signed(struct store_view *v, struct slice domain, char out[F
     const char *name = setting + strlen("dkim.");
     struct slice keys;
     if (!dkim_keys_setting(domain, setting, sizeof setting) || store_setting_get(v, slice_str(setting), &keys) ||
-        keys.n == 0 || !store_domain_is_ours(v, slice_str(name)))
+        keys.n == 0 || store_domain_place(v, slice_str(name)) != DOMAIN_HERE)
         return false;
     memcpy(out, name, strlen(name) + 1);
     return true;

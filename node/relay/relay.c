@@ -9,6 +9,7 @@
 #include "node/runtime/address.h"
 #include "node/runtime/client.h"
 #include "node/runtime/worker_backend.h"
+#include "store/domain_place.h"
 #include "store/domains.h"
 #include "store/lists.h"
 
@@ -123,7 +124,7 @@ static bool is_local(struct store_view *v, struct slice sender)
 {
     char text[ADDRESS_TEXT_MAX];
     const char *at = strrchr(address_ascii(sender, text), '@');
-    return at && store_domain_is_ours(v, slice_str(at + 1));
+    return at && store_domain_place(v, slice_str(at + 1)) == DOMAIN_HERE;
 }
 
 /* An address or a domain in the rule also stands for its spellings in the domain's aliases. A restricted list must be

@@ -2,6 +2,7 @@
 
 #include "base/mem.h"
 #include "protocol/mime/idn.h"
+#include "store/domain_place.h"
 #include "store/domains.h"
 
 #include <stdio.h>
@@ -58,7 +59,8 @@ static bool domain_is_local(struct store_view *v, const char *address)
     struct arena arena = {0};
     struct slice domain;
     const char *at = strrchr(address, '@');
-    bool local = at && store_domain_form(&arena, slice_str(at + 1), &domain) && store_domain_is_ours(v, domain);
+    bool local =
+        at && store_domain_form(&arena, slice_str(at + 1), &domain) && store_domain_place(v, domain) == DOMAIN_HERE;
     arena_close(&arena);
     return local;
 }

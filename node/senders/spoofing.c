@@ -1,5 +1,6 @@
 #include "node/senders/spoofing.h"
 
+#include "store/domain_place.h"
 #include "store/pair_route.h"
 
 const char *const spoofing_action_names[SPOOFING_ACTIONS] = {"off", "junk", "reject"};
@@ -19,7 +20,7 @@ static struct slice parent_of(struct slice name)
 
 struct slice spoofing_domain_find(struct store_view *v, struct slice name)
 {
-    while (name.n > 0 && !store_domain_is_ours(v, name))
+    while (name.n > 0 && store_domain_place(v, name) != DOMAIN_HERE)
         name = parent_of(name);
     return name;
 }

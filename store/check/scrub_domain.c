@@ -1,6 +1,7 @@
 /* Domain aliases in a scrub: each is listed by a primary domain, and has addresses only while they are being moved. */
 #include "store/check/scrub_domain.h"
 
+#include "store/domain_place.h"
 #include "store/domains.h"
 #include "store/tables/domain_schema.h"
 
@@ -42,7 +43,7 @@ static bool list_visit(void *arg, struct slice name, struct slice aliases)
     struct domains *d = arg;
     struct store_view *v = d->c->v;
     struct slice domain = slice_from(name, strlen(ALIASES_PREFIX));
-    scrub_expect(d->c, store_domain_is_ours(v, domain) && !store_domain_is_alias(v, domain),
+    scrub_expect(d->c, store_domain_place(v, domain) == DOMAIN_HERE && !store_domain_is_alias(v, domain),
                  "domain alias without primary domain", 0);
     for (struct slice alias = slice_word(&aliases); alias.n > 0; alias = slice_word(&aliases), d->listed++)
         scrub_expect(d->c, slice_eq(store_domain_primary(v, alias), domain), "list of domain aliases", 0);

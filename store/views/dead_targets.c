@@ -1,6 +1,7 @@
 /* Finds alias targets that have no recipient (store/dead_targets.h). Any thread. */
 #include "store/dead_targets.h"
 
+#include "store/domain_place.h"
 #include "store/everyone.h"
 #include "store/old_server.h"
 #include "store/tables/text.h"
@@ -10,7 +11,7 @@
 static bool is_known(struct store_view *v, struct arena *a, struct slice address)
 {
     struct address_record r;
-    return address_find(v, a, address, &r) || !store_domain_is_ours(v, address_domain(address)) ||
+    return address_find(v, a, address, &r) || store_domain_place(v, address_domain(address)) != DOMAIN_HERE ||
            address_is_postmaster(address) || store_old_server_takes(v, store_address_primary(v, a, address));
 }
 

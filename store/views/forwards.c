@@ -1,5 +1,6 @@
 #include "store/forwards.h"
 
+#include "store/domain_place.h"
 #include "store/tables/env.h"
 #include "store/views/ownership.h"
 
@@ -11,7 +12,7 @@ static bool has_remote(struct store_view *v, struct slice targets, unsigned *use
         size_t at = target.n;
         while (at > 0 && target.p[at - 1] != '@')
             at--;
-        if (at > 0 && !store_domain_is_ours(v, slice_from(target, at)))
+        if (at > 0 && store_domain_place(v, slice_from(target, at)) == DOMAIN_OUTSIDE)
             return true;
         targets = slice_from(targets, target.n + 1);
     }

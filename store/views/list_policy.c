@@ -2,6 +2,7 @@
 #include "store/views/list_policy.h"
 
 #include "store/attributes.h"
+#include "store/domain_place.h"
 #include "store/domains.h"
 #include "store/tables/text.h"
 
@@ -102,7 +103,7 @@ static bool word_admits(struct list_gate *gate, struct store_view *v, struct are
         return address_domain(word).n > 0 && relayed_matches(gate, v, a, word);
     if (slice_eq(word, SLICE_LITERAL("members")))
         word = alias;
-    if (store_domain_is_ours(v, address_domain(word)))
+    if (store_domain_place(v, address_domain(word)) == DOMAIN_HERE)
         return list_contains_sender(v, word, gate);
     return store_list_gate_matches(gate, word);
 }

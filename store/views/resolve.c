@@ -1,4 +1,5 @@
 #include "store/domain_limits.h"
+#include "store/domain_place.h"
 #include "store/everyone.h"
 #include "store/grants.h"
 #include "store/hidden.h"
@@ -346,7 +347,7 @@ static void look_up(struct store_list *l, struct store_view *v, struct slice add
         l->met = true;
         return;
     }
-    if (!store_domain_is_ours(v, address_domain(address)) || !is_new(l, address))
+    if (store_domain_place(v, address_domain(address)) != DOMAIN_HERE || !is_new(l, address))
         return;
     if (l->lookups == 0)
         l->home = checksum64(address_domain(address));
@@ -502,7 +503,7 @@ static void postmaster_go_on(struct store_list *l, struct store_view *v, const s
 
 static void target_take(struct store_list *l, struct store_view *v, struct slice target)
 {
-    if (store_domain_is_ours(v, address_domain(target)))
+    if (store_domain_place(v, address_domain(target)) == DOMAIN_HERE)
         look_up(l, v, target);
     else if (l->lookups++ >= l->lookups_max)
         l->truncated = true;
@@ -554,7 +555,7 @@ static void list_init(struct store_list *l, struct store_view *v, struct slice a
     }
     if (slice_find(address, '@') == address.n && address_is_postmaster(address))
         step_push(l, STEP_POSTMASTER, address);
-    else if (domain.n && !store_domain_is_ours(v, domain))
+    else if (domain.n && store_domain_place(v, domain) != DOMAIN_HERE)
         l->elsewhere = true;
     else if (address_check(&l->arena, address, &canonical))
         step_push(l, STEP_TARGETS, canonical);

@@ -16,6 +16,7 @@
 #include "protocol/admin/display_name.h"
 #include "protocol/mime/idn.h"
 #include "store/dead_targets.h"
+#include "store/domain_place.h"
 #include "store/dormant.h"
 #include "store/everyone.h"
 #include "store/removal.h"
@@ -368,7 +369,7 @@ static json_t *member_row(struct store_view *v, const struct principal *p, struc
     if (store_target_is_everyone(v, alias, target)) {
         kind = "everyone";
     } else if (!access_reaches(v, p, target) ||
-               !store_domain_is_ours(v, slice_from(target, slice_find(target, '@') + 1))) {
+               store_domain_place(v, slice_from(target, slice_find(target, '@') + 1)) != DOMAIN_HERE) {
         kind = "remote";
     } else if (store_account_find(v, target, &account) == 0) {
         kind = "user";

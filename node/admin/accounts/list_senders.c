@@ -5,6 +5,7 @@
 #include "node/admin/common/attributes.h"
 #include "node/admin/common/list_edit.h"
 #include "node/runtime/address.h"
+#include "store/domain_place.h"
 #include "store/removal.h"
 
 #include <stdio.h>
@@ -224,7 +225,7 @@ static const char *word_doubt(struct store_view *v, const struct principal *p, c
     size_t plus = slice_find(slice_first(word, at), '+');
     if (at == word.n || !access_reaches(v, p, word))
         return NULL;
-    if (!store_domain_is_ours(v, slice_from(word, at + 1)))
+    if (store_domain_place(v, slice_from(word, at + 1)) != DOMAIN_HERE)
         return option == options ? NULL : "is remote, and only users here can send as a list";
     (void)snprintf(plain, sizeof plain, "%.*s%.*s", (int)plus, (const char *)word.p, (int)(word.n - at),
                    (const char *)word.p + at);

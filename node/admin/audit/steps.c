@@ -4,6 +4,7 @@
 #include "node/admin/audit/access_trace.h"
 #include "protocol/backend.h"
 #include "protocol/smtp/client.h"
+#include "store/domain_place.h"
 #include "store/moved_account.h"
 
 #include <stdio.h>
@@ -245,7 +246,8 @@ static json_t *local_recipients(struct rows *r, const struct note_view *v)
     json_t *list = json_array();
     struct note_field f;
     for (struct slice fields = v->fields; json_array_size(list) < NAMED_MAX && note_field_next(&fields, &f);) {
-        if (f.tag != NOTE_TO || !store_domain_is_ours(r->view, slice_from(f.text, slice_find(f.text, '@') + 1)))
+        if (f.tag != NOTE_TO ||
+            store_domain_place(r->view, slice_from(f.text, slice_find(f.text, '@') + 1)) != DOMAIN_HERE)
             continue;
         json_array_append_new(list, admin_text(f.text));
         r->octets += f.text.n;

@@ -1,6 +1,7 @@
 /* Domain aliases in an accounts file: {"domain": "example.net", "alias_of": "example.org"}. Any thread. */
 #include "node/admin/bulk/apply.h"
 #include "node/runtime/address.h"
+#include "store/domain_place.h"
 #include "store/domains.h"
 
 const char *apply_alias_of_take(struct apply *a, struct apply_item *i, const json_t *value)
@@ -26,9 +27,9 @@ static const char *add_check(const struct apply *a, struct store_view *v, const 
     struct slice primary = slice_str(i->alias_of);
     if (store_view_format(v) < STORE_FORMAT_RENAME)
         return "domain aliases require a newer data format: run mailctl upgrade finalize";
-    if (store_domain_is_ours(v, slice_str(i->name)))
+    if (store_domain_place(v, slice_str(i->name)) == DOMAIN_HERE)
         return "it is a domain, or an alias of another one: remove it first, or see mailctl domain rename";
-    if (!apply_find(a, APPLY_DOMAIN, primary) && !store_domain_is_ours(v, primary))
+    if (!apply_find(a, APPLY_DOMAIN, primary) && store_domain_place(v, primary) != DOMAIN_HERE)
         return "alias_of: no such domain";
     if (!slice_eq(apply_domain_primary(a, v, primary), primary))
         return "alias_of: that is a domain alias itself; use its primary domain";

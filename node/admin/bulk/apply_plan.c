@@ -17,6 +17,7 @@
 #include "node/settings/settings.h"
 #include "protocol/admin/size.h"
 #include "store/address.h"
+#include "store/domain_place.h"
 #include "store/domains.h"
 #include "store/everyone.h"
 #include "store/removal.h"
@@ -49,7 +50,7 @@ static bool is_ours(struct planning *p, struct slice domain)
 {
     if (is_hidden(p, domain))
         return false;
-    return apply_find(p->a, APPLY_DOMAIN, domain) || store_domain_is_ours(p->v, domain);
+    return apply_find(p->a, APPLY_DOMAIN, domain) || store_domain_place(p->v, domain) == DOMAIN_HERE;
 }
 
 static bool is_domain_alias(struct planning *p, struct slice domain)

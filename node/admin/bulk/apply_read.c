@@ -9,6 +9,7 @@
 #include "node/runtime/spool.h"
 #include "protocol/admin/invisible.h"
 #include "protocol/admin/size.h"
+#include "store/domain_place.h"
 #include "store/domains.h"
 
 #include <stdio.h>
@@ -351,7 +352,8 @@ static bool proxy_address_place(struct apply *a, const struct apply_item *user, 
     const struct slice name = slice_str(i->name), domain = domain_part(name);
     if (!a->view || apply_find(a, APPLY_DOMAIN, domain))
         return true;
-    if (store_domain_is_ours(a->view, domain) && (!a->importer || access_reaches(a->view, a->importer, name))) {
+    if (store_domain_place(a->view, domain) == DOMAIN_HERE &&
+        (!a->importer || access_reaches(a->view, a->importer, name))) {
         i->name = arena_str(&a->arena, store_address_primary(a->view, &a->arena, name));
         return true;
     }

@@ -33,6 +33,7 @@
 #include "protocol/smtp/warning.h"
 #include "protocol/smtp/sts.h"
 #include "store/command.pb-c.h"
+#include "store/domain_place.h"
 #include "store/domains.h"
 #include "store/removal.h"
 
@@ -59,7 +60,7 @@ static int postmaster_check(struct store_view *v, const char *name, struct slice
 
 static int domain_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
 {
-    if (value.n == 0 || store_domain_is_ours(v, value))
+    if (value.n == 0 || store_domain_place(v, value) == DOMAIN_HERE)
         return 0;
     return err_set(e, ERR_INVALID, "%s must be a local domain: see mailctl domain list", name);
 }
@@ -87,7 +88,7 @@ static int old_routes_check(uint32_t format, struct slice value, struct err_deta
 static bool is_local_or_routed(void *view, struct slice domain)
 {
     struct err_detail e;
-    return store_domain_is_ours(view, domain) ||
+    return store_domain_place(view, domain) == DOMAIN_HERE ||
            sender_route_removal_check(setting_value(view, SETTING_QUEUE_ROUTES), domain, &e) == ERR_CONFLICT;
 }
 
@@ -113,7 +114,7 @@ static int inbox_prefix_check(struct store_view *v, const char *name, struct sli
     if (slice_eq(value, SLICE_LITERAL("yes")) || slice_eq(value, SLICE_LITERAL("no")))
         return 0;
     for (struct slice word; (word = slice_word(&value)).n > 0;)
-        if (!store_domain_is_ours(v, word))
+        if (store_domain_place(v, word) != DOMAIN_HERE)
             return err_set(e, ERR_INVALID, "%s: expected yes, no, or local domains separated by spaces, but got %.*s",
                            name, (int)slice_first(word, 100).n, (const char *)word.p);
     return 0;
@@ -244,7 +245,8 @@ static bool is_user_or_domain(struct store_view *v, struct slice word)
     struct store_account a;
     if (store_domain_is_alias(v, slice_find(word, '@') < word.n ? slice_from(word, slice_find(word, '@') + 1) : word))
         return false;
-    return slice_find(word, '@') < word.n ? store_account_find(v, word, &a) == 0 : store_domain_is_ours(v, word);
+    return slice_find(word, '@') < word.n ? store_account_find(v, word, &a) == 0
+                                          : store_domain_place(v, word) == DOMAIN_HERE;
 }
 
 static int journal_of_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)

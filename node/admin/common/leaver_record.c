@@ -11,6 +11,7 @@
 #include "store/account_identity.h"
 #include "store/clock_gap.h"
 #include "store/address_release.h"
+#include "store/domain_place.h"
 #include "store/domains.h"
 #include "store/global_id.h"
 #include "store/removal.h"
@@ -98,7 +99,8 @@ static int64_t released_s(struct store_view *v, const json_t *user)
     struct slice address = admin_lower(leaver_text(user, "address"), lower);
     size_t at = slice_find(address, '@');
     size_t plus = slice_find(slice_first(address, at), '+');
-    if (store_view_format(v) < STORE_FORMAT_ALIAS_REMOVAL || !store_domain_is_ours(v, slice_from(address, at + 1)))
+    if (store_view_format(v) < STORE_FORMAT_ALIAS_REMOVAL ||
+        store_domain_place(v, slice_from(address, at + 1)) != DOMAIN_HERE)
         return -1;
     int64_t exact = store_address_released(v, store_address_primary(v, &arena, address));
     memmove(lower + plus, lower + at, address.n - at);

@@ -4,6 +4,7 @@
 #include "node/admin/access/access.h"
 #include "node/admin/common/referrers.h"
 #include "node/directory/old_login.h"
+#include "store/domain_place.h"
 #include "store/hidden.h"
 
 enum { PIECE_OCTETS = 256 << 10 };
@@ -25,7 +26,7 @@ bool admin_list_open(struct admin_call *c, struct store_view **v_r)
         admin_fail(c, r, NULL, "cannot read the metadata store: %s", err_text(r));
         return false;
     }
-    if (arg(c, "domain")[0] && !store_domain_is_ours(*v_r, slice_str(arg(c, "domain")))) {
+    if (arg(c, "domain")[0] && store_domain_place(*v_r, slice_str(arg(c, "domain"))) != DOMAIN_HERE) {
         store_view_close(v_r);
         admin_fail(c, ERR_NOTFOUND, "see: mailctl domain list", "no such domain: %s", arg(c, "domain"));
         return false;

@@ -3,6 +3,7 @@
 #include "node/settings/settings.h"
 #include "protocol/admin/invisible.h"
 #include "protocol/mime/idn.h"
+#include "store/domain_place.h"
 #include "store/everyone.h"
 
 static bool name_exists(struct store_view *v, const char *name)
@@ -12,7 +13,7 @@ static bool name_exists(struct store_view *v, const char *name)
     struct store_account account;
 
     if (!strchr(name, '@'))
-        return store_domain_is_ours(v, lower);
+        return store_domain_place(v, lower) == DOMAIN_HERE;
     return store_account_find(v, lower, &account) == 0 || store_alias_find(v, lower, &targets) == 0;
 }
 

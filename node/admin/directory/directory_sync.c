@@ -8,6 +8,7 @@
 #include "node/auth/session_credential.h"
 #include "node/directory/sync/attributes.h"
 #include "store/command.pb-c.h"
+#include "store/domain_place.h"
 #include "store/domains.h"
 
 #include <inttypes.h>
@@ -124,7 +125,7 @@ static bool domain_take(struct admin_call *c, struct store_view *v, json_t *ques
 {
     json_object_set_new(question, "domain", canonical(v, json_object_get(c->request.args, "domain")));
     const char *domain = json_string_value(json_object_get(question, "domain"));
-    if (!store_domain_is_ours(v, slice_str(domain)))
+    if (store_domain_place(v, slice_str(domain)) != DOMAIN_HERE)
         admin_fail(c, ERR_NOTFOUND, "see: mailctl domain list", "no such domain: %s", domain);
     else if (sync_attribute(v, owner_domain(slice_str(domain)), ATTRIBUTE_LDAP).n == 0)
         admin_fail(c, ERR_NOTFOUND, "see: mailctl directory set --help", "%s has no directory", domain);

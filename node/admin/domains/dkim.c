@@ -5,6 +5,7 @@
 #include "node/domain/check.h"
 #include "node/outbound/dkim_keys.h"
 #include "store/command.pb-c.h"
+#include "store/domain_place.h"
 #include "store/domains.h"
 
 static const char *domain_of(struct admin_call *c)
@@ -51,7 +52,7 @@ static bool keys_load(struct admin_call *c, char setting[300], struct buf *text_
         admin_fail(c, r, NULL, "cannot read the metadata store: %s", err_text(r));
         return false;
     }
-    bool ours = store_domain_is_ours(v, domain) && dkim_keys_setting(domain, setting, 300);
+    bool ours = store_domain_place(v, domain) == DOMAIN_HERE && dkim_keys_setting(domain, setting, 300);
     if (ours && store_setting_get(v, slice_str(setting), &text) == 0)
         buf_append_slice(text_r, text);
     store_view_close(&v);

@@ -7,6 +7,7 @@
 #include "node/admin/domains/domain_removal.h"
 #include "node/outbound/dkim_keys.h"
 #include "store/command.pb-c.h"
+#include "store/domain_place.h"
 #include "store/domains.h"
 
 enum { PAGE_DOMAINS = 400 }; /* read for one answer */
@@ -104,7 +105,7 @@ static void list_now(struct admin_call *c)
     struct page p = {.v = admin_view_open(c)};
     if (!p.v)
         return;
-    if (domain.n && !store_domain_is_ours(p.v, domain)) {
+    if (domain.n && store_domain_place(p.v, domain) != DOMAIN_HERE) {
         store_view_close(&p.v);
         admin_fail(c, ERR_NOTFOUND, "see: mailctl domain list", "no such domain: %s", rename_argument(c, "domain"));
         return;

@@ -5,6 +5,7 @@
 #include "node/move/check.h"
 #include "node/move/record.h"
 #include "node/pairing/routes.h"
+#include "store/domain_place.h"
 #include "store/domains.h"
 #include "store/ownership.h"
 
@@ -90,7 +91,7 @@ static bool check_run(struct admin_call *c, struct checking *k)
 {
     struct store_view *v = admin_view(c);
     const struct slice name = slice_str(k->domain), primary = store_domain_primary(v, name);
-    if (store_domain_is_elsewhere(v, name) || !store_domain_is_ours(v, name)) {
+    if (store_domain_is_elsewhere(v, name) || store_domain_place(v, name) != DOMAIN_HERE) {
         k->status = err_set(&k->why, ERR_NOTFOUND, "%s is not a domain of this cluster", k->domain);
     } else if (!slice_eq(name, primary)) {
         k->status = err_set(&k->why, ERR_INVALID, "%s is an alias domain, and moves with %.*s", k->domain,
@@ -123,7 +124,7 @@ static void move_count(struct preview *p)
                                       "tie", "ties"};
     char name[ADMIN_ADDRESS_MAX];
     const struct slice domain = admin_lower(admin_arg_string(p->request, "domain"), name);
-    if (admin_arg_bool(p->request, "no_switch") || !store_domain_is_ours(p->view, domain))
+    if (admin_arg_bool(p->request, "no_switch") || store_domain_place(p->view, domain) != DOMAIN_HERE)
         return;
     json_t *ties = json_array();
     preview_add_users(p, owner_domain(domain), &reconnect);

@@ -8,6 +8,7 @@
 #include "node/directory/directory.h"
 #include "node/domain/report_scan.h"
 #include "node/runtime/body_source.h"
+#include "store/domain_place.h"
 
 #include <stdio.h>
 
@@ -251,7 +252,7 @@ static bool accounts_resolve(struct reports_call *r, struct store_view *v)
     static const char hint[] =
         "reports are read from a local mailbox. Create one with mailctl user add or mailctl alias "
         "add, or name the rua address with --address";
-    if (!store_domain_is_ours(v, slice_str(r->domain))) {
+    if (store_domain_place(v, slice_str(r->domain)) != DOMAIN_HERE) {
         admin_fail(r->call, ERR_NOTFOUND, "see: mailctl domain list", "no such domain: %s", r->domain);
         return false;
     }

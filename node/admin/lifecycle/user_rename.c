@@ -18,6 +18,7 @@
 #include "node/directory/old_login.h"
 #include "store/address.h"
 #include "store/address_places.h"
+#include "store/domain_place.h"
 #include "store/domains.h"
 #include "store/removal.h"
 
@@ -270,7 +271,7 @@ static bool is_destination(struct store_view *v, struct slice to)
 {
     struct store_account other;
     struct slice targets;
-    if (!store_domain_is_ours(v, address_domain(to)) || store_domain_is_alias(v, address_domain(to)) ||
+    if (store_domain_place(v, address_domain(to)) != DOMAIN_HERE || store_domain_is_alias(v, address_domain(to)) ||
         store_account_find(v, to, &other) == 0)
         return false;
     /* The store also accepts other spellings of the user as an alias's only target. */

@@ -2,6 +2,7 @@
 #include "node/admin/admin.h"
 #include "node/admin/refusal.h"
 #include "node/auth/foreign.h"
+#include "store/domain_place.h"
 
 static void import_found(struct admin_call *c)
 {
@@ -16,7 +17,7 @@ static void import_found(struct admin_call *c)
     if (rc == 0) {
         rc = store_account_find(v, lower, &a);
         homeless = rc && admin_arg_given(&c->request, "hash") &&
-                   !store_domain_is_ours(v, slice_from(lower, slice_find(lower, '@') + 1));
+                   store_domain_place(v, slice_from(lower, slice_find(lower, '@') + 1)) != DOMAIN_HERE;
         store_view_close(&v);
     }
     if (homeless) {

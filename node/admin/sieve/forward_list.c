@@ -7,6 +7,7 @@
 #include "node/delivery/sieve/operator.h"
 #include "node/delivery/sieve/cache.h"
 #include "node/runtime/address.h"
+#include "store/domain_place.h"
 
 enum {
     PAGE_OWNERS = 500,
@@ -57,7 +58,8 @@ static const char *scope_of(const struct walk *w, struct slice address)
     size_t at = address.n;
     while (at > 0 && address.p[at - 1] != '@')
         at--;
-    bool is_local = store_domain_is_ours(w->v, slice_str(address_ascii(slice_from(address, at), domain)));
+    bool is_local =
+        store_domain_place(w->v, slice_str(address_ascii(slice_from(address, at), domain))) != DOMAIN_OUTSIDE;
     return is_local && access_knows(w->v, &w->scan->call->principal, address) ? "local" : "outside";
 }
 

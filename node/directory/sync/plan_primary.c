@@ -4,6 +4,7 @@
 #include "node/directory/sync/internal.h"
 #include "node/runtime/address.h"
 #include "protocol/admin/invisible.h"
+#include "store/domain_place.h"
 #include "store/domains.h"
 #include "store/everyone.h"
 
@@ -118,7 +119,7 @@ static unsigned rank(struct planner *p, const struct subject *s, const struct us
 {
     if (a->class == ADDRESS_BAD)
         return RANK_INVALID;
-    if (a->class == ADDRESS_FOREIGN && !store_domain_is_ours(p->view, address_domain(a->canonical)))
+    if (a->class == ADDRESS_FOREIGN && store_domain_place(p->view, address_domain(a->canonical)) == DOMAIN_OUTSIDE)
         return RANK_REMOTE;
     const struct sibling *sibling = a->class == ADDRESS_FOREIGN ? planner_sibling(p, a->canonical) : NULL;
     if (a->class == ADDRESS_FOREIGN && !sibling)

@@ -6,6 +6,7 @@
 #include "node/http/api/link_redeem.h"
 #include "node/runtime/address.h"
 #include "store/attributes.h"
+#include "store/domain_place.h"
 #include "store/domains.h"
 
 /* The domain in the query; otherwise the Host, or the nearest local domain above it. Empty if it is not local. */
@@ -18,9 +19,9 @@ static struct slice domain_of(const struct api_request *r, struct store_view *v,
     address_ascii(given.n ? given : slice_first(host, slice_find(host, ':')), ascii);
     if (!store_domain_form(arena, slice_str(ascii), &domain))
         return SLICE_LITERAL("");
-    while (domain.n && !store_domain_is_ours(v, domain))
+    while (domain.n && store_domain_place(v, domain) == DOMAIN_OUTSIDE)
         domain = slice_from(domain, given.n ? domain.n : slice_find(domain, '.') + 1);
-    return domain;
+    return store_domain_place(v, domain) == DOMAIN_HERE ? domain : SLICE_LITERAL("");
 }
 
 /* Empty if there is no such domain or attribute. */

@@ -18,6 +18,7 @@
 #include "node/runtime/client.h"
 #include "node/runtime/proposal.h"
 #include "protocol/admin/invisible.h"
+#include "store/domain_place.h"
 #include "store/domains.h"
 
 enum { BARRIER_MS = 10000, OPERATIONS_MAX = 3, LIMIT_WRONG_LINKS = 0x6c696e6b };
@@ -228,7 +229,7 @@ static int administrator_plan(struct redemption *x, struct store_view *v, struct
     if (store_alias_find(v, address, &targets) == 0)
         return err_set(e, ERR_EXISTS, "%s is an alias: enter the address of a user", x->address);
     const char *domain = strrchr(x->address, '@') + 1;
-    if (!store_domain_is_ours(v, slice_str(domain)))
+    if (store_domain_place(v, slice_str(domain)) != DOMAIN_HERE)
         operation_add(x, "domain add", json_pack("{s:s}", "name", domain));
     x->needs_login = store_account_find(v, address, &account) == 0;
     int rc = x->needs_login ? 0 : password_plan(x, v, "user add", e);

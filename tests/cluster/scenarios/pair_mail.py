@@ -1,5 +1,6 @@
 """Mail for a paired cluster's domain: its owner judges inbound mail during the session, and queued mail goes over the link."""
 import contextlib
+import json
 import threading
 import types
 
@@ -265,7 +266,23 @@ def local_forwards(a, b, _):
     a.send("local-only", SAM, gus)
     a.settle()
     b.report(BOB, "local-only")
+    check(BOB not in a.ctl("sieve", "forwards", "--outside").stdout, "a paired domain is listed as outside")
     a.set("sieve.redirect", "")
+
+
+def ties(a, _b, _):
+    """The move check reports a loss only for the lists that cannot work between clusters."""
+    other = a.domain("leaves.example")
+    sales, closed = "sales@leaves.example", "closed@leaves.example"
+    a.ctl("alias", "add", closed, other, "--senders", "domain")
+    for name, *words in (("by-user", ANN, "--senders", other), ("by-alias", ANN, "--senders", sales), ("as", ANN, "--send-as", other),
+                         ("of-user", other, "--senders", "members"), ("of-alias", sales, "--senders", "members"),
+                         ("to-open", sales), ("to-closed", closed)):
+        a.ctl("alias", "add", f"{name}@a.example", *words)
+    findings = json.loads(a.ctl("domain", "move", "check", "leaves.example", "--to", "b", "--json", ok=False).stdout)["findings"]
+    same({f["subject"].split("@")[0]: f["severity"] for f in findings if f["subject"].endswith("@a.example")},
+         {**dict.fromkeys(("by-user", "of-user", "to-open"), "note"), **dict.fromkeys(("by-alias", "as", "of-alias", "to-closed"), "loss")},
+         "the findings")
 
 
 def retries(a, b, link):
@@ -317,7 +334,7 @@ def worlds(t):
 
 def run(t):
     a, b, link = worlds(t)
-    for part in inbound, judged_by_the_owner, queued, spoofing, authors, lists, meetings, local_forwards, retries, outage:
+    for part in inbound, judged_by_the_owner, queued, spoofing, authors, lists, meetings, local_forwards, ties, retries, outage:
         part(a, b, link)
         t.say(f"{part.__name__}: ok")
     for w in a, b:

@@ -1,5 +1,7 @@
 #include "tests/unit/store/support_state.h"
 
+#include "store/domain_place.h"
+
 static void start(struct fx *f)
 {
     fx_open(f);
@@ -299,7 +301,8 @@ static void test_domains(void **state)
     n = 0;
     store_domain_each(v, slice_make(NULL, 0), count_domain, &n);
     assert_int_equal(n, 2);
-    assert_true(store_domain_is_ours(v, slice_str("A.org")) && !store_domain_is_ours(v, slice_str("b.org")));
+    assert_true(store_domain_place(v, slice_str("A.org")) == DOMAIN_HERE &&
+                store_domain_place(v, slice_str("b.org")) != DOMAIN_HERE);
     store_view_close(&v);
     fx_close(&f);
 }

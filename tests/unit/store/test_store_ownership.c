@@ -1,5 +1,6 @@
 /* The fence, the hiding and the purge of domains that move (store/ownership.h). tests/ownership checks the protocol. */
 #include "store/attributes.h"
+#include "store/domain_place.h"
 #include "store/ownership_review.h"
 #include "store/pair_route.h"
 #include "store/tables/schema.h"
@@ -152,7 +153,7 @@ static void visible_expect(bool is_visible, const char *aliases)
     OK(store_view_open(f.s, &v));
     assert_int_equal(store_account_get(v, ann, &a) == 0, is_visible);
     assert_int_equal(store_account_find(v, SLICE_LITERAL("ann@alias.org"), &a) == 0, is_visible);
-    assert_int_equal(store_domain_is_ours(v, SLICE_LITERAL("Alias.org")), is_visible);
+    assert_int_equal(store_domain_place(v, SLICE_LITERAL("Alias.org")) == DOMAIN_HERE, is_visible);
     store_alias_each(v, SLICE_LITERAL(""), alias_add, &list);
     buf_append_byte(&list, 0);
     assert_string_equal((const char *)buf_slice(&list).p, aliases);

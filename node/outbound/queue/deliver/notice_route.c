@@ -5,6 +5,7 @@
 #include "node/runtime/address.h"
 #include "node/settings/settings.h"
 #include "protocol/mime/text.h"
+#include "store/domain_place.h"
 #include "store/domains.h"
 #include "store/ownership.h"
 #include "store/queue_handover.h"
@@ -175,12 +176,12 @@ static bool origin_is_repeated(const struct search *s, const int *kinds, size_t 
     return false;
 }
 
-/* Returns the postmaster address of the origin's domain, or an empty slice if that domain is not ours. */
+/* Returns the postmaster address of the origin's domain, or an empty slice if that is an outside domain. */
 static struct slice postmaster_of(const struct search *s, struct slice origin)
 {
     char domain[ADDRESS_TEXT_MAX], address[sizeof "postmaster@" + ADDRESS_TEXT_MAX];
     queue_destination(origin, domain);
-    if (!domain[0] || !store_domain_is_ours(s->v, slice_str(domain)))
+    if (!domain[0] || store_domain_place(s->v, slice_str(domain)) == DOMAIN_OUTSIDE)
         return SLICE_LITERAL("");
     snprintf(address, sizeof address, "postmaster@%s", domain);
     return arena_copy(&s->a->arena, slice_str(address));
