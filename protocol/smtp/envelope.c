@@ -87,12 +87,17 @@ static bool path_take(struct smtp *m, struct slice *arg, enum smtp_path_kind kin
     return status == SMTP_PATH_OK;
 }
 
-static void mail_accept(struct smtp *m)
+void smtp_transaction_open(struct smtp *m)
 {
     struct smtp_transaction *t = &m->tx;
 
     t->open = true;
     snprintf(t->id, sizeof(t->id), "%s.%llx", m->session.peer.id, (unsigned long long)++m->transactions);
+}
+
+static void mail_accept(struct smtp *m)
+{
+    smtp_transaction_open(m);
     smtp_reply(m, 250, "2.1.0", "Ok");
 }
 
@@ -146,11 +151,26 @@ static bool mail_take(struct smtp *m, struct slice arg)
     m->tx.params.utf8 |= idn_needs_utf8(slice_make(path.address, path.n)); /* such an address implies SMTPUTF8 */
     m->tx.sender = arena_str(&m->tx.arena, slice_make(path.address, path.n));
     probe_recognize(m, slice_str(m->tx.sender));
+    return true;
+}
+
+static bool mail_permitted(struct smtp *m)
+{
     if (m->session.client.account != PROBE_ACCOUNT && !smtp_relay_begin(m))
         return false;
     if (!smtp_submits(m)) /* as with NOTIFY */
         m->tx.params.ret_full = m->tx.params.ret_headers = false;
     return size_taken(m, m->tx.params.size) && message_admitted(m);
+}
+
+void smtp_mail_decide(struct smtp *m)
+{
+    if (!mail_permitted(m))
+        smtp_transaction_reset(m);
+    else if (smtp_may_send(m) && smtp_sender_allowed(m, slice_str(m->tx.sender)))
+        mail_accept(m);
+    else /* this node may be a moment behind, as with recipients */
+        smtp_sync(m, sender_rechecked);
 }
 
 void smtp_mail_run(struct smtp *m, struct slice arg)
@@ -161,10 +181,8 @@ void smtp_mail_run(struct smtp *m, struct slice arg)
         smtp_reply(m, 501, "5.5.4", "Syntax: MAIL FROM:<address>");
     else if (!mail_take(m, arg))
         smtp_transaction_reset(m);
-    else if (smtp_may_send(m) && smtp_sender_allowed(m, slice_str(m->tx.sender)))
-        mail_accept(m);
-    else /* this node may be a moment behind, as with recipients */
-        smtp_sync(m, sender_rechecked);
+    else if (!smtp_proxy_mail(m))
+        smtp_mail_decide(m);
 }
 
 /* ---- recipients ---- */
@@ -540,6 +558,8 @@ void smtp_rcpt_run(struct smtp *m, struct slice arg)
     named = slice_make(c.path.address, c.path.n);
     if (m->tx.recipient_n >= m->limits->recipients_max)
         smtp_recipient_defer(m, named, too_many);
+    else if (m->tx.is_proxied && smtp_is_relayed(m))
+        smtp_proxy_relay_rcpt(m, &c);
     else if (smtp_has_other_owner(m, named) || smtp_admitted(m, m->tx.params.size, &named, 1))
         recipient_decide(m, &c);
 }

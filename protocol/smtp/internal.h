@@ -69,6 +69,7 @@ struct smtp_recipient {
 /* Parameters of MAIL and RCPT; texts in their plain form (xtext.h). */
 struct smtp_mail_params {
     bool utf8, binary;
+    bool relay; /* XRELAY (link.h) */
     uint64_t size;
     bool ret_full, ret_headers; /* RFC 3461 4.3 */
     struct slice envid;         /* in the transaction's arena */
@@ -85,7 +86,7 @@ struct smtp_transaction {
     bool open; /* MAIL was accepted */
     struct smtp_mail_params params;
     bool chunked;    /* a BDAT was accepted */
-    bool is_proxied; /* a paired cluster has accepted the recipients (proxy.c) */
+    bool is_proxied; /* a paired cluster has accepted the recipients, or a relay client's MAIL (proxy.c) */
     char *sender;
     enum relay_permission relay;
     bool loops;      /* the message would go to an old server that it came back from */
@@ -238,6 +239,9 @@ void smtp_command_run(struct smtp *m, struct slice line);
 
 /* ---- the commands, each in the file of its matter; arg: what follows the verb and its space ---- */
 void smtp_mail_run(struct smtp *m, struct slice arg);
+/* The rest of MAIL, once it is parsed and no paired cluster takes the transaction. */
+void smtp_mail_decide(struct smtp *m);
+void smtp_transaction_open(struct smtp *m);
 void smtp_rcpt_run(struct smtp *m, struct slice arg);
 /* The envelope sender is authenticated: a failed forward bounces, unless the client's NOTIFY excludes that. */
 void smtp_forwards_allow_bounce(struct smtp_transaction *t);
@@ -282,6 +286,8 @@ void smtp_proxy_data(struct smtp *m);
 void smtp_proxy_bdat(struct smtp *m);
 /* As the client sent it. ends: with the final dot, or the last byte of a chunk. */
 void smtp_proxy_content(struct smtp *m, struct slice bytes, bool ends);
+/* At MAIL. True: the cluster that has the domain of a relay client's sender is asked, and the reply follows. */
+bool smtp_proxy_mail(struct smtp *m);
 void smtp_proxy_reset(struct smtp *m);
 void smtp_proxy_close(struct smtp *m);
 void smtp_proxy_free(struct smtp *m);

@@ -45,6 +45,8 @@ static int mail_param_take(struct smtp *m, const struct smtp_param *p)
         ok = p->value.p;
     else if (slice_ieq(p->name, SLICE_LITERAL(SMTP_ORIGIN)) && smtp_link_is_queue(m))
         ok = smtp_origin_parse(p->value, &r->origin);
+    else if (m->link.origin == LINK_CLIENT && slice_ieq(p->name, SLICE_LITERAL("XRELAY")))
+        ok = r->relay = !p->value.p;
     else
         return ERR_NOTFOUND;
     return ok ? 0 : ERR_INVALID;

@@ -1,6 +1,7 @@
 /* Cut-through delivery to the paired cluster that has the recipient's domain (link.h). That cluster answers each RCPT and the message;
  * nothing is stored here, so nothing can bounce. SMTP has one reply for a message, so a transaction belongs to the cluster of its first
- * accepted recipient, and the others get 452. The session's thread. */
+ * accepted recipient, and the others get 452. A relay client's transaction goes to the cluster of its sender instead, with all
+ * recipients. The session's thread. */
 #include "protocol/backend_paired.h"
 #include "protocol/mime/text.h"
 #include "protocol/smtp/link.h"
@@ -8,7 +9,7 @@
 
 enum { COMMAND_MS = 40 * 1000, MESSAGE_MS = 4 * 60 * 1000, TRACED_HEADER_MAX = 16 * 1024 };
 
-#define UNREACHABLE "451 4.4.1 The cluster that hosts the recipient does not answer, try again later\r\n"
+#define UNREACHABLE "451 4.4.1 The cluster that hosts the domain does not answer, try again later\r\n"
 
 struct smtp_proxy {
     const struct backend_paired_ops *ops;
@@ -129,7 +130,7 @@ static void rcpt_answered(struct smtp *m, struct slice replies)
     }
     bool is_misrouted = reply_is(reply, "451 " SMTP_LINK_MISROUTED);
     bool is_unknown = reply_is(reply, "550 5.1.1") || reply_is(reply, "550 5.2.1");
-    if (p->issuers > 0 ? is_unknown || is_misrouted : is_misrouted && !p->locate.is_stale) {
+    if (!smtp_is_relayed(m) && (p->issuers > 0 ? is_unknown || is_misrouted : is_misrouted && !p->locate.is_stale)) {
         locate(m, true);
         return;
     }
@@ -154,7 +155,23 @@ static void mail_write(const struct smtp *m, struct buf *out)
                params->binary ? " BODY=BINARYMIME" : "");
     if (params->size > 0)
         buf_printf(out, " SIZE=%llu", (unsigned long long)params->size);
-    buf_append_str(out, "\r\n");
+    if (params->relay && (params->ret_full || params->ret_headers))
+        buf_append_str(out, params->ret_full ? " RET=FULL" : " RET=HDRS");
+    if (params->relay && params->envid.n > 0) {
+        buf_append_str(out, " ENVID=");
+        smtp_xtext_write(params->envid, out);
+    }
+    buf_append_str(out, params->relay ? " XRELAY\r\n" : "\r\n");
+}
+
+static void orcpt_write(const struct smtp_rcpt_params *params, struct buf *out)
+{
+    struct buf value = {0};
+    if (smtp_orcpt_write(slice_make(params->orcpt, params->orcpt_n), true, &value)) {
+        buf_append_str(out, " ORCPT=");
+        buf_append_slice(out, buf_slice(&value));
+    }
+    buf_close(&value);
 }
 
 static void rcpt_send(struct smtp *m, uint64_t cluster)
@@ -177,6 +194,8 @@ static void rcpt_send(struct smtp *m, uint64_t cluster)
         buf_append_str(&lines, " NOTIFY=");
         smtp_notify_write(p->candidate.params.notify, &lines);
     }
+    if (smtp_is_relayed(m) && p->candidate.params.orcpt_n > 0)
+        orcpt_write(&p->candidate.params, &lines);
     buf_append_str(&lines, "\r\n");
     lines_send(p, &lines);
     replies_await(m, p->has_mail ? 1 : 2, COMMAND_MS, rcpt_answered);
@@ -247,7 +266,72 @@ bool smtp_has_other_owner(const struct smtp *m, struct slice address)
 bool smtp_is_misrouted(const struct smtp *m, struct slice address)
 {
     struct backend *b = m->session.backend;
-    return m->link.cluster || (may_proxy(m) && b->delivery->paired->is_hosted(b, address));
+    return m->link.cluster ? !smtp_is_relayed(m) : may_proxy(m) && b->delivery->paired->is_hosted(b, address);
+}
+
+/* ---- relay clients ---- */
+
+/* This cluster's own rule still applies if the owner has none for the client. If that rule names the sender, it also bridges an
+ * outage of the owner. */
+static bool is_left_to_us(struct smtp *m, struct slice reply)
+{
+    struct backend *b = m->session.backend;
+    if (reply_is(reply, UNREACHABLE))
+        return b->delivery->relay_sender(b, m->session.peer.address, slice_str(m->tx.sender));
+    return reply_is(reply, "555") || reply_is(reply, "553 5.7.1");
+}
+
+static void mail_answered(struct smtp *m, struct slice reply)
+{
+    size_t said = buf_len(&m->session.out);
+    smtp_mode_set(m, SMTP_MODE_COMMAND);
+    m->tx.params.relay = false;
+    if (reply_is(reply, "250")) {
+        buf_append_slice(&m->session.out, reply);
+        smtp_transaction_open(m);
+        m->tx.relay = RELAY_PERMITTED;
+        m->tx.is_proxied = m->proxy->has_mail = m->session.relays = true;
+    } else if (is_left_to_us(m, reply)) {
+        m->tx.relay = reply_is(reply, "553") ? RELAY_SENDER_DENIED : RELAY_DENIED;
+        smtp_proxy_close(m);
+        smtp_mail_decide(m);
+    } else {
+        buf_append_slice(&m->session.out, reply);
+        smtp_refusal_tell(m, said, NULL, 0);
+        smtp_transaction_reset(m);
+    }
+    if (m->mode == SMTP_MODE_COMMAND)
+        smtp_resume(m);
+}
+
+/* Only the owner can sign and journal the mail, and knows the domain's aliases, restricted lists and suspension. */
+bool smtp_proxy_mail(struct smtp *m)
+{
+    struct backend *b = m->session.backend;
+    const struct backend_paired_ops *ops = b->delivery->paired;
+    struct buf lines = {0};
+    if (m->authenticated || m->kind == SMTP_LMTP || m->link.cluster || !ops || !ops->any(b))
+        return false;
+    uint64_t cluster = ops->owner(b, slice_str(m->tx.sender));
+    if (!cluster || !b->delivery->relay_client || !b->delivery->relay_client(b, m->session.peer.address))
+        return false;
+    if (!m->proxy)
+        m->proxy = mem_zalloc(sizeof *m->proxy);
+    m->proxy->ops = ops;
+    if (cluster != m->proxy->cluster || ops->is_broken(m->proxy->link))
+        link_open(m, cluster);
+    m->tx.params.relay = true;
+    mail_write(m, &lines);
+    m->proxy->ignored++;
+    lines_send(m->proxy, &lines);
+    replies_await(m, 1, COMMAND_MS, mail_answered);
+    return true;
+}
+
+void smtp_proxy_relay_rcpt(struct smtp *m, const struct candidate *c)
+{
+    m->proxy->candidate = *c;
+    rcpt_send(m, m->proxy->cluster);
 }
 
 /* ---- the message ---- */

@@ -38,6 +38,7 @@ void smtp_list_begin(struct recheck *c, struct slice address);
 /* ---- proxy.c ---- */
 /* In mode WAIT. True: the recipient may belong to a paired cluster, and the reply follows. */
 bool smtp_proxy_rcpt(struct smtp *m, const struct candidate *c, enum recipient_kind kind);
+void smtp_proxy_relay_rcpt(struct smtp *m, const struct candidate *c); /* after smtp_proxy_mail has succeeded */
 bool smtp_has_other_owner(const struct smtp *m, struct slice address); /* of inbound mail, by the cached routes */
 /* Of an address in no local domain: must the refusal be temporary? */
 bool smtp_is_misrouted(const struct smtp *m, struct slice address);

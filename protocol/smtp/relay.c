@@ -1,6 +1,9 @@
 /* Relaying without login (relay.networks). A transaction whose client and sender are permitted is a submission without an account, on
- * the SMTP port too. Any other transaction on that port is ordinary inbound mail, whoever the client is. */
+ * the SMTP port too. Any other transaction on that port is ordinary inbound mail, whoever the client is. The cluster that has
+ * the sender's domain decides and sends: see proxy.c, and XRELAY in link.h. */
+#include "protocol/backend_paired.h"
 #include "protocol/smtp/internal.h"
+#include "protocol/smtp/link.h"
 
 bool smtp_is_relayed(const struct smtp *m)
 {
@@ -21,14 +24,35 @@ bool smtp_needs_login(struct smtp *m)
     return !b->delivery->relay_client || !b->delivery->relay_client(b, m->session.peer.address);
 }
 
+/* For a client of a paired cluster, and only in the name of this cluster's domains. */
+static bool link_relay_begin(struct smtp *m)
+{
+    struct backend *b = m->session.backend;
+    struct slice sender = slice_str(m->tx.sender);
+
+    if (!b->delivery->paired->is_hosted(b, sender) || b->delivery->paired->owner(b, sender)) {
+        smtp_reply(m, 451, SMTP_LINK_MISROUTED, "<%s>: The sender's domain is moving, try again later", m->tx.sender);
+        return false;
+    }
+    m->tx.relay = b->delivery->relay_begin(b, m->session.peer.address, m->helo, sender);
+    if (m->tx.relay == RELAY_DENIED)
+        smtp_reply(m, 555, "5.7.1", "The client is not in relay.networks");
+    else if (m->tx.relay == RELAY_SENDER_DENIED)
+        smtp_reply(m, 553, "5.7.1", "<%s>: Sender address rejected: " SMTP_RELAY_SENDER_DENIED, m->tx.sender);
+    return smtp_is_relayed(m);
+}
+
 bool smtp_relay_begin(struct smtp *m)
 {
     struct backend *b = m->session.backend;
     size_t said = buf_len(&m->session.out);
 
-    if (m->authenticated || m->kind == SMTP_LMTP || m->link.cluster || !b->delivery->relay_begin)
+    if (m->authenticated || m->kind == SMTP_LMTP || !b->delivery->relay_begin)
         return true;
-    m->tx.relay = b->delivery->relay_begin(b, m->session.peer.address, m->helo, slice_str(m->tx.sender));
+    if (m->link.cluster)
+        return !m->tx.params.relay || link_relay_begin(m);
+    if (m->tx.relay != RELAY_SENDER_DENIED) /* by the sender's cluster */
+        m->tx.relay = b->delivery->relay_begin(b, m->session.peer.address, m->helo, slice_str(m->tx.sender));
     m->session.relays |= smtp_is_relayed(m);
     if (smtp_is_relayed(m) || m->kind != SMTP_SUBMISSION)
         return true;
