@@ -25,6 +25,7 @@
 #include "node/relay/relay.h"
 #include "node/relay/verify.h"
 #include "node/runtime/address.h"
+#include "node/tls/acme/shared.h"
 #include "node/tls/certificates.h"
 #include "node/runtime/client.h"
 #include "node/settings/settings.h"
@@ -318,9 +319,10 @@ static int backend_sts_policy(struct backend *b, struct slice domain, struct buf
     return access_sts_policy(worker_of(b)->services, domain, out);
 }
 
-static int backend_certificate_proof(struct backend *b, struct slice token, struct buf *out)
+static int backend_certificate_proof(struct backend *b, struct slice host, struct slice token, struct buf *out)
 {
-    return certificates_proof(worker_of(b)->services->store, token, out);
+    struct store *store = worker_of(b)->services->store;
+    return acme_shared_proof(store, host, token, out) ? 0 : certificates_proof(store, token, out);
 }
 
 static const struct backend_ops worker_ops = {

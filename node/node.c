@@ -83,6 +83,7 @@
 #include "node/sessions.h"
 #include "node/tls/acme/acme.h"
 #include "node/tls/acme/served.h"
+#include "node/tls/acme/shared.h"
 #include "node/tls/tls.h"
 #include "node/trace/audit_upload.h"
 #include "node/trace/trace.h"
@@ -851,6 +852,7 @@ int node_start(struct config *c, struct node **n_r, struct err_detail *e)
         "Time from a write request on this node until it is committed by a majority and applied", NULL, NULL, 0);
     process_metrics(n->metrics);
     n->services.pairing = pairing_new(&n->services, &n->loop, n->metrics, &n->health_report);
+    acme_shared_register(&n->services);
     n->moves = move_service_new(&n->services, n->config);
     n->services.parsers = parsers_new(n->metrics);
     n->services.calendar = calendar_service_new(n->services.parsers);

@@ -32,7 +32,7 @@ struct backend_web_ops {
     int (*sts_policy)(struct backend *b, struct slice domain, struct buf *out);
     /* Appends what a certificate authority is told that asks whether a host name leads here (RFC 8555 8.3). Immediate.
      * ERR_NOTFOUND: nobody has asked one for certificates, or that is no token. */
-    int (*certificate_proof)(struct backend *b, struct slice token, struct buf *out);
+    int (*certificate_proof)(struct backend *b, struct slice host, struct slice token, struct buf *out);
 };
 
 #endif

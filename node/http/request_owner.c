@@ -118,7 +118,7 @@ static void by_parameter(struct owner_search *o, const struct anonymous *endpoin
     parameters_free(args);
 }
 
-/* ACME challenges stay here: answering them would get another cluster certificates. */
+/* ACME challenges stay here: node/tls/acme/shared.h answers those of paired clusters. */
 static void by_setup(struct owner_search *o, const struct http_request *r, struct slice body)
 {
     char address[SETUP_ADDRESS_MAX];

@@ -23,7 +23,7 @@ static struct slice word_take(struct slice *rest)
 /* ---- the wish ---- */
 
 /* Letters, digits and hyphens, in labels; in lower case into out. */
-static bool name_take(struct slice word, char out[CERTIFICATE_NAME_MAX + 1])
+bool certificates_name_parse(struct slice word, char out[CERTIFICATE_NAME_MAX + 1])
 {
     size_t label = 0, dots = 0;
     bool digits = true; /* the last label alone: an IPv4 address has no certificate */
@@ -76,7 +76,7 @@ static const char *word_read(struct slice word, struct certificates_wish *w, boo
     if (equals == word.n) {
         if (w->n == CERTIFICATES_MAX)
             return "at most 100 names are allowed";
-        if (!name_take(word, w->names[w->n]))
+        if (!certificates_name_parse(word, w->names[w->n]))
             return "expected a fully qualified host name such as mail.example.org (no wildcards or IP addresses; "
                    "internationalized names as xn--…)";
         w->n += !known(w, w->names[w->n]);
@@ -205,7 +205,7 @@ void certificates_account_write(const struct certificates_account *a, struct buf
 }
 
 /* base64url, and not longer than any that there is: what a stranger asks for comes back in the answer. */
-static bool is_token(struct slice s)
+bool certificates_is_token(struct slice s)
 {
     for (size_t i = 0; i < s.n; i++)
         if (!strchr("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_", s.p[i]) || !s.p[i])
@@ -217,7 +217,7 @@ int certificates_proof(struct store *s, struct slice token, struct buf *out)
 {
     struct certificates_account a;
     struct store_view *v;
-    if (!is_token(token) || store_view_open(s, &v))
+    if (!certificates_is_token(token) || store_view_open(s, &v))
         return ERR_NOTFOUND;
     bool there = certificates_account_get(v, &a);
     if (there) {

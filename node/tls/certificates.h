@@ -32,6 +32,8 @@ struct certificates_wish {
     bool rsa;                                               /* new keys are */
     char contact[320], directory[CERTIFICATE_URL_MAX];
 };
+/* Copies a host name in lower case. False: it can have no certificate. */
+bool certificates_name_parse(struct slice word, char out[CERTIFICATE_NAME_MAX + 1]);
 /* 0, or ERR_INVALID with what is wrong. */
 int certificates_wish_parse(struct slice text, struct certificates_wish *w_r, struct err_detail *e);
 /* ERR_NOTFOUND: the operator wants none. */
@@ -57,6 +59,7 @@ void certificates_account_write(const struct certificates_account *a, struct buf
 /* Appends what proves to the authority that a host name leads to us (RFC 8555 8.3): for any token the same thumbprint, so no
  * node needs to know which ones are under way. ERR_NOTFOUND: there is no account, or that is no token. */
 int certificates_proof(struct store *s, struct slice token, struct buf *out);
+bool certificates_is_token(struct slice s); /* or a thumbprint */
 
 struct certificate_kept {
     int64_t due_ms, ends_ms; /* due: when the next one is to come */

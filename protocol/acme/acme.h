@@ -74,6 +74,7 @@ struct acme_order {
 struct acme_authorization {
     enum acme_state state;
     char challenge[ACME_URL_MAX]; /* http-01; "": it is not offered */
+    char token[129];              /* of that challenge; "": it has none, or a longer one */
     struct acme_refusal refusal;
 };
 /* 0, or ERR_PROTOCOL: it makes no sense. directory: its URL, as acme_path has it. */

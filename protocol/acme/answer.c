@@ -125,7 +125,7 @@ int acme_authorization_read(const char *directory, struct slice json, struct acm
     json_t *all = document(json), *challenge;
     bool good = state_take(json_object_get(all, "status"), &a->state);
     size_t i;
-    a->challenge[0] = 0;
+    a->challenge[0] = a->token[0] = 0;
     a->refusal = (struct acme_refusal){{0}, {0}};
     json_array_foreach(json_object_get(all, "challenges"), i, challenge)
     {
@@ -133,6 +133,8 @@ int acme_authorization_read(const char *directory, struct slice json, struct acm
         if (!type || strcmp(type, "http-01") != 0)
             continue;
         good = good && url_take(directory, json_object_get(challenge, "url"), a->challenge);
+        const char *token = json_string_value(json_object_get(challenge, "token"));
+        snprintf(a->token, sizeof a->token, "%s", token && strlen(token) < sizeof a->token ? token : "");
         refusal_take(json_object_get(challenge, "error"), &a->refusal);
     }
     json_decref(all);

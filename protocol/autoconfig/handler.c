@@ -106,7 +106,7 @@ static void proof_answer(struct web *m, const struct http_request *h, struct ans
 {
     struct backend *b = m->session->backend;
     r->type = "application/octet-stream";
-    if (b->web->certificate_proof(b, setup_token(h->path), &r->body))
+    if (b->web->certificate_proof(b, h->host, setup_token(h->path), &r->body))
         r->status = 404;
 }
 

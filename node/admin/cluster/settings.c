@@ -21,6 +21,7 @@
 #include "node/outbound/queue/plan/settings.h"
 #include "node/relay/networks.h"
 #include "node/runtime/address.h"
+#include "node/tls/acme/shared.h"
 #include "node/tls/certificates.h"
 #include "node/outbound/forward.h"
 #include "node/directory/directory.h"
@@ -60,9 +61,9 @@ static int postmaster_check(struct store_view *v, const char *name, struct slice
 
 static int domain_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
 {
-    if (value.n == 0 || store_domain_place(v, value) == DOMAIN_HERE)
+    if (value.n == 0 || store_domain_place(v, value) != DOMAIN_OUTSIDE)
         return 0;
-    return err_set(e, ERR_INVALID, "%s must be a local domain: see mailctl domain list", name);
+    return err_set(e, ERR_INVALID, "%s must be a local domain or a paired cluster's: see mailctl domain list", name);
 }
 
 enum { STORE_FORMAT_PROVIDERS = 5 };
@@ -323,9 +324,10 @@ void setting_keep(struct replication *r, const struct setting *known, struct sli
 /* Whether a word of this setting is an address or a host name. is_first: of its line. */
 static bool word_is_name(const struct setting *known, struct slice word, bool is_first)
 {
-    static const enum setting_id lists[] = {
-        SETTING_POSTMASTER,   SETTING_JOURNAL_TO, SETTING_JOURNAL_OF,     SETTING_QUEUE_SRS, SETTING_LOGINS_DOMAIN,
-        SETTING_CERTIFICATES, SETTING_MTA_STS,    SETTING_CLIENTS_SERVER, SETTING_ALERT_TO,  SETTING_IMAP_INBOX_PREFIX};
+    static const enum setting_id lists[] = {SETTING_POSTMASTER,        SETTING_JOURNAL_TO,         SETTING_JOURNAL_OF,
+                                            SETTING_QUEUE_SRS,         SETTING_LOGINS_DOMAIN,      SETTING_CERTIFICATES,
+                                            SETTING_MTA_STS,           SETTING_CLIENTS_SERVER,     SETTING_ALERT_TO,
+                                            SETTING_IMAP_INBOX_PREFIX, SETTING_CERTIFICATES_SHARED};
     if (idn_is_ascii(word) || word.n >= ADDRESS_TEXT_MAX || slice_find(word, '=') < word.n)
         return false;
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)

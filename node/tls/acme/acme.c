@@ -5,6 +5,7 @@
 #include "node/tls/acme/keep.h"
 #include "node/tls/acme/order.h"
 #include "node/tls/acme/renewal.h"
+#include "node/tls/acme/shared.h"
 #include "node/tls/tls.h"
 #include "node/runtime/rounds.h"
 
@@ -55,6 +56,12 @@ static int making(void *arg, struct err_detail *e)
     int r = keep_making(&a->keep, a->name, e);
     a->made = r == 0;
     return r ? ERR_CANCELED : 0;
+}
+
+static unsigned announce(void *arg, struct slice authorization, struct err_detail *refusal)
+{
+    struct acme *a = arg;
+    return acme_shared_announce(a->keep.services, &a->keep.waiter, a->name, authorization, refusal);
 }
 
 static int account_get(struct acme *a, struct acme_client *c, struct err_detail *e)
@@ -166,6 +173,7 @@ static void client_init(struct acme *a, struct acme_client *c)
 {
     *c = (struct acme_client){.stopped = stopped,
                               .making = making,
+                              .announce = announce,
                               .arg = a,
                               .directory = a->keep.wish.directory,
                               .resolvers = a->resolvers,

@@ -12,6 +12,8 @@ struct acme_client {
     bool (*stopped)(void *arg);
     /* The authority is about to make a certificate: not 0, and it is not asked to. */
     int (*making)(void *arg, struct err_detail *e);
+    /* The authority is about to validate a challenge. Returns as acme_shared_announce does. */
+    unsigned (*announce)(void *arg, struct slice authorization, struct err_detail *refusal);
     void *arg;
     const char *directory; /* https://HOST[:PORT]/PATH */
     const char *resolvers; /* NULL: the system's */

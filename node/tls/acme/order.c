@@ -68,21 +68,42 @@ static int authorization_get(struct acme_client *c, const char *url, struct acme
     return r == 0 && acme_authorization_read(c->directory, buf_slice(&c->body), a) ? nonsense(c, e) : r;
 }
 
+/* The pause is for the followers of the paired clusters, which apply the challenge after their leader. */
+static int challenge_begin(struct acme_client *c, const struct acme_authorization *a, struct err_detail *peer_refusal,
+                           struct err_detail *e)
+{
+    struct buf authorization = {0};
+    buf_printf(&authorization, "%s.", a->token);
+    acme_key_thumbprint(c->key, &authorization);
+    int r = c->announce(c->arg, buf_slice(&authorization), peer_refusal) > 0 ? client_rest(c) : 0;
+    buf_close(&authorization);
+    return r ? r : client_post(c, a->challenge, SLICE_LITERAL("{}"), e);
+}
+
+static bool is_wrong_answer(const struct acme_refusal *r)
+{
+    return strcmp(r->type, "unauthorized") == 0 || strcmp(r->type, "incorrectResponse") == 0;
+}
+
 /* Makes the authority ask for http://NAME/.well-known/acme-challenge/…, which any node answers (certificates_proof). */
 static int authorize(struct acme_client *c, const char *url, struct err_detail *e)
 {
     struct acme_authorization a;
+    struct err_detail peer_refusal = {{0}};
     int64_t until = clock_steady_ms() + ORDER_MS;
     int r = authorization_get(c, url, &a, e);
     if (r == 0 && a.state == ACME_PENDING && !a.challenge[0])
         return err_set(e, ERR_PROTOCOL, "%s offers no http-01 challenge for this name", c->host);
     if (r == 0 && a.state == ACME_PENDING)
-        r = client_post(c, a.challenge, SLICE_LITERAL("{}"), e);
+        r = challenge_begin(c, &a, &peer_refusal, e);
     while (r == 0 && (r = authorization_get(c, url, &a, e)) == 0 && a.state != ACME_VALID && a.state != ACME_INVALID) {
         if (clock_steady_ms() > until)
             return err_set(e, ERR_TIMEOUT, "%s did not validate this name within five minutes", c->host);
         r = client_rest(c);
     }
+    if (r == 0 && a.state == ACME_INVALID && peer_refusal.text[0] && is_wrong_answer(&a.refusal))
+        return err_set(e, ERR_DENIED, "port 80 of this host is answered by another server, and %s (%s says: %s)",
+                       peer_refusal.text, c->host, a.refusal.detail);
     return r == 0 && a.state == ACME_INVALID ? refused(c, &a.refusal, e) : r;
 }
 

@@ -558,9 +558,9 @@ static int op_sts_policy(struct backend *b, struct slice domain, struct buf *out
     return slice_ieq(domain, SLICE_LITERAL("x.test")) ? 0 : ERR_NOTFOUND;
 }
 
-static int op_certificate_proof(struct backend *b, struct slice token, struct buf *out)
+static int op_certificate_proof(struct backend *b, struct slice host, struct slice token, struct buf *out)
 {
-    (void)b;
+    (void)b, (void)host;
     if (!slice_eq(token, SLICE_LITERAL("known")))
         return ERR_NOTFOUND;
     buf_append_str(out, "known.thumbprint");
