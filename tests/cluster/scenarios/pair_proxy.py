@@ -1,4 +1,5 @@
-"""Clients of one cluster's domain connect to a paired cluster: mail protocols, JMAP, DAV, web logins, outages and revocation."""
+"""Clients of one cluster's domain connect to a paired cluster: mail protocols, JMAP, DAV, web logins, relay clients, ACME, outages
+and revocation."""
 import base64
 import contextlib
 import imaplib
@@ -9,21 +10,27 @@ import re
 import smtplib
 import socket
 import ssl
+from http.client import HTTPConnection
 from typing import Any, Callable
 
+from scenarios.certificates import all_show, rows
+from scenarios.relay import Client, bare, expect
 from scenarios.web_logins_sso import Visitor, begin, finish
+from support.acme import Authority
 from support.api import COOKIE, PREFIX, Api
-from support.cluster import PASSWORD, Failure, Skipped, check, wait_for
+from support.cluster import PASSWORD, Failure, Skipped, check, free_base, wait_for
 from support.dav import Dav, event
-from support.dns import Dns
+from support.dns import Dns, zone_line
 from support.jmap import SESSION, Jmap
 from support.mail import Imap, ImapNo, Packed, Pop3
 from support.managesieve import ManageSieve, literal, plain
 from support.oidc import CLIENT_SECRET, package_folder, providers_start, token_login
 from support.pairing import paired_clusters, wait_route
+from support.sink import Sink
 
 DOMAIN, SOURCE = "far.example", "127.0.7.7"
 ANN, BOB, LOCAL = f"user1@{DOMAIN}", f"user2@{DOMAIN}", "user1@near.example"
+PRINTER, SCANNER, OUTSIDE = "127.0.7.8", f"scanner@{DOMAIN}", "someone@outside.example"
 SMALL = f"From: {ANN}\r\nSubject: Hello\r\n\r\nText\r\n".encode()
 LARGE = SMALL + base64.encodebytes(os.urandom(3 << 20)).replace(b"\n", b"\r\n")
 
@@ -174,6 +181,104 @@ def web(front: Any, owner: Any) -> None:
     api.call("password change", address=BOB, current="a second long password", password="a third long password")
 
 
+def short_logins(front: Any, owner: Any) -> None:
+    """Both clusters have a user1, and a login without a domain is that of logins.domain at either."""
+    check(front.ctl("settings", "set", "logins.domain", "outside.example", ok=False).returncode, "a domain of neither cluster")
+    for node in front, owner:
+        node.ctl("settings", "set", "logins.domain", DOMAIN)
+    for node in front, owner:
+        with submission(node) as smtp:
+            smtp.login("user1", PASSWORD)
+            check((smtp.mail(LOCAL)[0], smtp.mail(ANN)[0]) == (553, 250), "submission as another user")
+        with contextlib.closing(Imap(node, "user1")) as imap:
+            check(len(imap.fetch_all("INBOX")[1]) == 1, "IMAP as another user")
+        pop = Pop3(node, "user1")
+        check(pop.stat() == 1, "POP3 as another user")
+        pop.quit()
+        with contextlib.closing(ManageSieve(node, "user1", node.cluster.tls)) as sieve:
+            check(sieve.script(b"s") == b"keep;", "ManageSieve as another user")
+        check(Jmap(node, "user1").session()["username"] == ANN, "JMAP as another user")
+        check(Dav(node, "user1").propfind(Dav(node, ANN).calendar, "D:displayname"), "DAV as another user")
+        api = Api(node)
+        api.login("user1", PASSWORD)
+        check(api.call("session show")["address"] == ANN, "a web login as another user")
+    refused("AUTHENTICATIONFAILED", Imap, front, "user1", "wrong")
+
+
+def scan(node: Any, sender: str = SCANNER, to: str = OUTSIDE, text: Any = None, service: str = "smtp", source: str = PRINTER) -> str:
+    return str(Client(node.port[service], source).attempt(sender, to, text))
+
+
+def relay_clients(t: Any, dns: Any, front: Any, owner: Any) -> None:
+    """The cluster of the sender's domain decides and sends, whichever the client reaches."""
+    sink = Sink("outside.example", keep=True)
+    t.cleanups.append(sink.end)
+    owner.ctl("settings", "set", "queue.hosts", f"outside.example 127.0.0.1:{sink.port}")
+    owner.ctl("domain", "sign", DOMAIN)
+    for row in json.loads(owner.ctl("domain", "dns", DOMAIN, "--json").stdout)["records"]:
+        dns.records.update({name: [r] for name, r in zone_line(row["record"]).items() if "_domainkey" in name})
+    front.ctl("settings", "set", "relay.networks", PRINTER)
+    expect(scan(front), "550 5.7.1", "relay.senders")  # the owner does not list the client
+    expect(scan(front, service="submission"), "553 5.7.1")
+    front.ctl("settings", "set", "relay.senders", DOMAIN)
+    expect(scan(front), "250")  # by its own rule
+    expect(scan(front, source=SOURCE), "550 5.7.1", "not hosted here")  # only the owner lists that one
+    with Client(owner.port["smtp"], SOURCE) as smtp:
+        check(smtp.mail(SCANNER, ["XRELAY"])[0] == 555, "a client may use the link's parameter")
+    owner.ctl("settings", "set", "relay.networks", PRINTER)
+    owner.ctl("alias", "add", f"staff@{DOMAIN}", BOB, "--senders", BOB)
+    for node in front, owner:
+        expect(scan(node, f"staff@{DOMAIN}", service="submission"), "553 5.7.1")
+        expect(scan(node, f"staff@{DOMAIN}"), "550 5.7.1", "relay.senders")
+    front.ctl("settings", "set", "relay.senders", "local")
+    for node, service in (front, "smtp"), (front, "submission"), (owner, "smtp"):
+        name = f"scan {node is front} {service}"
+        with Client(node.port[service], PRINTER) as smtp:
+            check(smtp.mail("boss@bank.example")[0] == (250 if service == "smtp" else 553), "a sender of neither cluster")
+            smtp.rset()
+            for _ in range(2):
+                no = smtp.sendmail(SCANNER, [OUTSIDE, BOB, LOCAL, f"nobody@{DOMAIN}", "a%b.example@outside.example"], bare(name, SCANNER),
+                                   ["RET=HDRS", "ENVID=a+2Bb"], ["NOTIFY=FAILURE", "ORCPT=rfc822;first@outside.example"])
+                check([code for code, _ in no.values()] == [550, 550], f"{name}: {no}")
+        sent = wait_for(lambda: [a for a in sink.arrivals if name.encode() in a.data], 60, f"{name} is not relayed")[0]
+        check(f"d={DOMAIN}".encode() in sent.data and PRINTER.encode() in sent.data and b"Bcc" not in sent.data, f"{name}: {sent.data}")
+        check(all(p in " ".join(sent.parameters) for p in ("RET=HDRS", "ENVID=a+2Bb", "ORCPT=rfc822;first@")), f"{name}: {sent.parameters}")
+        with contextlib.closing(Imap(front, LOCAL)) as imap:
+            wait_for(lambda: any(name.encode() in m for _, m in imap.fetch_all("INBOX")[1]), 60, f"{name} is not delivered")
+        expect(scan(node, text=bare("forged", "boss@bank.example"), service=service), "550 5.7.1", "relay.senders")
+    owner.ctl("settings", "set", "relay.rate", "2")
+    check(any(scan(front).startswith("450 4.7.1") for _ in range(4)), "the owner's limit does not apply")
+    owner.ctl("settings", "set", "relay.rate", "0")
+
+
+def certificates(authority: Any, front: Any, owner: Any) -> None:
+    """The CA reaches the other cluster, which answers for shared names only."""
+    def proof(host: str, token: str) -> str:
+        with contextlib.closing(HTTPConnection(front.host, front.port["webplain"], timeout=60)) as http:
+            http.request("GET", f"/.well-known/acme-challenge/{token}", headers={"Host": host})
+            return http.getresponse().read().decode()
+
+    def wish(node: Any, *names: str) -> None:
+        node.ctl("settings", "set", "certificates", *names, "terms=agreed", f"directory={authority.url}/directory")
+
+    private, shared = "console.near.example", ("both.example", "mta-sts.near.example", "imap.example")
+    authority.bad_nonces = authority.busy = 0
+    front.ctl("settings", "set", "clients.server", "both.example imaps:993 submissions:465 https:443")
+    check(front.ctl("settings", "set", "certificates.shared", "*.example", ok=False).returncode, "a wildcard is shared")
+    front.ctl("settings", "set", "certificates.shared", "clients IMAP.example")
+    wish(front, private, shared[0])
+    all_show(front.cluster, authority, private, shared[0])
+    wish(owner, private, *shared)
+    all_show(owner.cluster, authority, *shared)
+    why = wait_for(lambda: rows(owner)[private]["why"], 60, lambda: f"a name that is not shared: {rows(owner)}")
+    check("cluster a" in why and "certificates.shared" in why and authority.issued.count(private) == 1, why)
+    last = [order for order in authority.orders if order["name"] != private][-1]
+    check(last["who"] in proof(last["name"], last["token"]), "the challenge is not answered")
+    check(last["who"] not in proof(private, last["token"]) + proof(last["name"], "other"), "an answer for another name or token")
+    front.ctl("settings", "set", "certificates.shared", "none")
+    check(last["who"] not in proof(last["name"], last["token"]), "an answer for a name that is no longer shared")
+
+
 def tokens(t: Any, front: Any, owner: Any) -> None:
     callback = f"https://{front.host}:{front.port['https']}{PREFIX}/session/oidc/callback/{DOMAIN}"
     provider, = providers_start(t, package_folder(), 1, console=callback)
@@ -204,6 +309,10 @@ def outage(t: Any, front: Any, link: Any) -> None:
     refused("TRYLATER", ManageSieve, front, ANN, front.cluster.tls)
     refused("454", submission(front).login, ANN, PASSWORD)
     refused("HTTP 50", Jmap(front, ANN).session)
+    expect(scan(front), "451 4.4.1")
+    expect(scan(front, "scanner@near.example"), "250")
+    front.ctl("settings", "set", "relay.senders", SCANNER)
+    expect(scan(front), "250")
     Imap(front, LOCAL).logout()
     wait_for(lambda: front.metric("merlion_proxied_connections") == 0, 60, "tunnels remain")
     link.heal()
@@ -229,18 +338,24 @@ def endings(front: Any, owner: Any) -> None:
 def run(t: Any) -> None:
     dns = Dns({})
     t.cleanups.append(dns.end)
-    a, b, link = paired_clusters(t, settings=[f"queue.resolvers={dns.address}"])
+    authority = Authority(t.folder("authority"), free_base(2) + 1, lambda: [(front.host, front.port["webplain"])])
+    t.cleanups.append(authority.end)
+    a, b, link = paired_clusters(t, settings=[f"queue.resolvers={dns.address}", f"queue.ca_file={authority.ca}"])
     front, owner = a.nodes[0], b.nodes[0]
     a.add_users(1, "near.example")
     b.add_users(2, DOMAIN)
     wait_route(a, DOMAIN, "b")
     wait_route(b, "near.example", "a")
-    for part in logins, streams, reuse, jmap_and_dav, web:
+    for part in logins, streams, reuse, jmap_and_dav, web, short_logins:
         part(front, owner)
         t.say(part.__name__)
+    relay_clients(t, dns, front, owner)
+    t.say("relay clients")
     try:
         tokens(t, front, owner)
     except Skipped as e:
         t.say(f"no tokens: {e}")
+    certificates(authority, front, owner)
+    t.say("certificates")
     outage(t, front, link)
     endings(front, owner)
