@@ -1,22 +1,63 @@
 #include "node/backup/age.h"
 
-#include "node/cluster/writes.h"
+#include "node/backup/bucket_state.h"
+#include "node/settings/settings.h"
+#include "store/modseq.h"
+#include "store/ownership.h"
 
 #include <inttypes.h>
 #include <math.h>
 #include <stdio.h>
 
-static const char setting[] = "backup.last"; /* milliseconds since the epoch, in decimal */
+static const char setting[] = "backup.last";          /* milliseconds since the epoch, in decimal */
+static const char modseq_setting[] = "backup.modseq"; /* backup_start.modseq of that backup, in decimal */
 
-int backup_age_reset(struct services *s, struct err_detail *e)
+uint64_t backup_pairings(struct store_view *v)
 {
-    struct waiter w;
-    char now[24];
+    return store_view_format(v) >= STORE_FORMAT_BACKUP_START ? store_pairings_checksum(v) : 0;
+}
+
+struct backup_start backup_start_read(const struct services *s)
+{
+    struct backup_start start = {0};
+    struct store_view *v;
+    if (store_view_open(s->store, &v))
+        return start;
+    if (store_view_format(v) >= STORE_FORMAT_BACKUP_START)
+        start = (struct backup_start){store_modseq_at(v, store_view_index(v)), backup_pairings(v)};
+    store_view_close(&v);
+    return start;
+}
+
+int backup_age_reset(struct services *s, const struct backup_start *start, struct err_detail *e)
+{
+    char now[24], modseq[24];
     snprintf(now, sizeof now, "%" PRId64, replication_trusted_ms(s->replication));
-    waiter_init(&w);
-    int rc = write_setting(s, &w, setting, slice_str(now), e);
-    waiter_close(&w);
-    return rc;
+    snprintf(modseq, sizeof modseq, "%" PRIu64, start->modseq);
+    const struct bucket_change changes[] = {{setting, slice_str(now)}, {modseq_setting, slice_str(modseq)}};
+    return bucket_state_write(s, changes, start->modseq ? 2 : 1, e);
+}
+
+static bool number_get(struct store_view *v, const char *name, uint64_t *n_r)
+{
+    struct slice value;
+    return store_setting_get(v, slice_str(name), &value) == 0 && slice_u64(value, INT64_MAX, n_r) == 0;
+}
+
+bool backup_is_in_use(struct store_view *v)
+{
+    struct slice bucket;
+    return number_get(v, setting, &(uint64_t){0}) ||
+           (store_setting_get(v, SLICE_LITERAL(BACKUP_BUCKET), &bucket) == 0 && bucket.n > 0);
+}
+
+/* Earlier formats record only when a backup has ended, although it may have begun before the change. */
+bool backup_has_change(struct store_view *v, uint64_t modseq, int64_t time_ms)
+{
+    uint64_t n;
+    if (setting_number(v, SETTING_ALERT_NO_BACKUP_S, UINT32_MAX) == 0)
+        return true;
+    return number_get(v, modseq_setting, &n) ? n >= modseq : number_get(v, setting, &n) && (int64_t)n >= time_ms;
 }
 
 bool backup_time_is_future(int64_t time_ms, int64_t now_ms)
@@ -28,11 +69,10 @@ bool backup_time_is_future(int64_t time_ms, int64_t now_ms)
 int64_t backup_age_ms(const struct services *s)
 {
     struct store_view *v;
-    struct slice value;
     uint64_t last_ms;
     if (store_view_open(s->store, &v) != 0)
         return -1;
-    bool known = store_setting_get(v, slice_str(setting), &value) == 0 && slice_u64(value, INT64_MAX, &last_ms) == 0;
+    bool known = number_get(v, setting, &last_ms);
     store_view_close(&v);
     int64_t now_ms = replication_trusted_ms(s->replication);
     if (!known || backup_time_is_future((int64_t)last_ms, now_ms))

@@ -6,8 +6,22 @@
 #include "node/runtime/metrics.h"
 #include "node/runtime/services.h"
 
+enum { STORE_FORMAT_BACKUP_START = 6 };
+
+/* What a backup that starts now will contain. All zero before that format. */
+struct backup_start {
+    uint64_t modseq;   /* at least the changes up to this one */
+    uint64_t pairings; /* store_pairings_checksum */
+};
+struct backup_start backup_start_read(const struct services *s);
+uint64_t backup_pairings(struct store_view *v); /* its second member */
+
 /* Records that a backup has just been completed. Blocks; needs a quorum. */
-int backup_age_reset(struct services *s, struct err_detail *e);
+int backup_age_reset(struct services *s, const struct backup_start *start, struct err_detail *e);
+/* Whether a backup is recorded, or a bucket for them is configured. */
+bool backup_is_in_use(struct store_view *v);
+/* Whether a complete backup has the change with that MODSEQ and state time, or the cluster is backed up by other means. */
+bool backup_has_change(struct store_view *v, uint64_t modseq, int64_t time_ms);
 /* Milliseconds since then, by trusted time; negative if no backup is recorded, or its time is in the future. */
 int64_t backup_age_ms(const struct services *s);
 /* Whether users have mail, and no backup was ever recorded. */

@@ -21,6 +21,7 @@ struct run {
     const struct bucket_order *order;
     struct job *job;
     struct bucket_state state; /* at the start */
+    struct backup_start start;
     uint8_t token[TOKEN_SIZE];
     int64_t started_ms;   /* the cluster's clock */
     int64_t heartbeat_ms; /* steady */
@@ -127,23 +128,26 @@ static int begin(struct run *r, struct err_detail *e)
 
 static void success_record(const struct run *r, const struct backup_result *b, json_t *result)
 {
-    char hold[NUMBER_SIZE] = "";
+    char hold[NUMBER_SIZE] = "", pairings[NUMBER_SIZE] = "";
     char *text = text_of(json_incref(result));
     struct err_detail why = {""};
     if (b->refers_since_ms)
         (void)snprintf(hold, sizeof hold, "%" PRId64, b->refers_since_ms);
+    if (r->start.pairings)
+        (void)snprintf(pairings, sizeof pairings, "%" PRIu64, r->start.pairings);
     const struct bucket_change changes[] = {{BACKUP_RESULT, slice_str(text)},
+                                            {BACKUP_PAIRINGS, slice_str(pairings)},
                                             {TIERING_BACKUP_HOLD, slice_str(hold)},
                                             {.name = BACKUP_FAILURE},
                                             {.name = BACKUP_ALIVE}};
     int rc = fence((void *)r, &why);
-    backup_run_record(r->services, &(struct backup_destination){.node = r->order->node}, b, r->order->full);
+    backup_run_record(r->services, &(struct backup_destination){.node = r->order->node}, b, r->order->full, NULL);
     if (rc == 0)
         rc = bucket_state_write(r->services, changes, sizeof changes / sizeof *changes, &why);
     if (rc == 0 && r->state.damaged)
         rc = bucket_state_write(r->services, &(struct bucket_change){.name = BACKUP_DAMAGED}, 1, &why);
     if (rc == 0 && b->lost == 0)
-        rc = backup_age_reset(r->services, &why);
+        rc = backup_age_reset(r->services, &r->start, &why);
     if (rc)
         log_event(LOG_WARN, "backup to the bucket not recorded", LOG_S("point", b->name), LOG_S("why", why.text));
     log_event(LOG_INFO, "backup written to the bucket", LOG_S("point", b->name), LOG_U("messages", b->bodies),
@@ -239,6 +243,7 @@ int bucket_run(struct services *s, const struct bucket_order *o, struct job *job
     struct run r = {.services = s, .order = o, .job = job};
     *result_r = NULL;
     int rc = state_sync(&r, &r.state, e);
+    r.start = backup_start_read(s);
     r.started_ms = replication_trusted_ms(s->replication);
     if (rc == 0)
         rc = may_start(&r, e);

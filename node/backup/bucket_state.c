@@ -39,6 +39,14 @@ static int64_t time_after(int64_t last_ms, int64_t every_ms, int64_t first_ms)
     return last_ms < first_ms ? first_ms : first_ms + ((last_ms - first_ms) / every_ms + 1) * every_ms;
 }
 
+/* A restore knows of a pairing only if some restore point has it. */
+static bool lacks_pairing(struct store_view *v)
+{
+    const uint64_t pairings = backup_pairings(v);
+    uint64_t known;
+    return pairings && (slice_u64(value_of(v, BACKUP_PAIRINGS), UINT64_MAX, &known) || known != pairings);
+}
+
 static int64_t next_of(struct store_view *v, const struct bucket_state *st, int64_t now_ms)
 {
     const struct backup_retention *r = &st->retention;
@@ -49,7 +57,7 @@ static int64_t next_of(struct store_view *v, const struct bucket_state *st, int6
         return now_ms;
     if (st->failure)
         return time_of(st->failure) + RETRY_MS;
-    if (!st->result || st->damaged)
+    if (!st->result || st->damaged || lacks_pairing(v))
         return now_ms;
     const int64_t regular_ms = time_after(time_of(st->result), r->interval_ms, r->start_ms);
     const int64_t further_ms = often_ms ? time_after(time_of(st->result), often_ms, r->start_ms) : regular_ms;

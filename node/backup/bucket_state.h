@@ -7,14 +7,15 @@
 
 #include <jansson.h>
 
-#define BACKUP_BUCKET "backup.bucket"   /* the stored form of a storage_config */
-#define BACKUP_RENEWAL "backup.renewal" /* `renewed.time` when the operator last confirmed the bucket */
-#define BACKUP_WRITERS "backup.writers" /* u64 each: recent runs of this cluster. Unset: any catalog is accepted */
-#define BACKUP_RIVAL "backup.rival"     /* set when another cluster has written the catalog */
-#define BACKUP_RUN "backup.run"         /* the random token of the only run that may write */
-#define BACKUP_ALIVE "backup.alive"     /* JSON: node and time_ms of that run's last heartbeat, and its progress */
-#define BACKUP_RESULT "backup.result"   /* JSON: the last restore point */
-#define BACKUP_FAILURE "backup.failure" /* JSON: time_ms and error, if the last run failed */
+#define BACKUP_BUCKET "backup.bucket"     /* the stored form of a storage_config */
+#define BACKUP_RENEWAL "backup.renewal"   /* `renewed.time` when the operator last confirmed the bucket */
+#define BACKUP_WRITERS "backup.writers"   /* u64 each: recent runs of this cluster. Unset: any catalog is accepted */
+#define BACKUP_RIVAL "backup.rival"       /* set when another cluster has written the catalog */
+#define BACKUP_RUN "backup.run"           /* the random token of the only run that may write */
+#define BACKUP_ALIVE "backup.alive"       /* JSON: node and time_ms of that run's last heartbeat, and its progress */
+#define BACKUP_RESULT "backup.result"     /* JSON: the last restore point */
+#define BACKUP_PAIRINGS "backup.pairings" /* backup_start.pairings of that point, in decimal; unset: 0 */
+#define BACKUP_FAILURE "backup.failure"   /* JSON: time_ms and error, if the last run failed */
 #define BACKUP_DAMAGED                                                                                                 \
     "backup.damaged" /* set when a drill or verify has found damage, until a run has read everything */
 #define BACKUP_KEY_EXPORTED "backup.key_exported" /* the id of the newest storage key at the last export, as %08x */

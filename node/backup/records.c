@@ -76,11 +76,11 @@ json_t *backup_directory_get(const struct services *s, const struct backup_desti
     return entry;
 }
 
-static int64_t series_start_ms(const json_t *previous, int64_t now_ms)
+static int64_t series_start_ms(const json_t *previous, const char *key, int64_t now_ms)
 {
     const int64_t last_ms = backup_record_number(previous, "time_ms");
     const bool continues = now_ms - last_ms < GAP_MAX_MS && !backup_time_is_future(last_ms, now_ms);
-    return continues ? backup_record_number(previous, "series_ms") : now_ms;
+    return continues && json_object_get(previous, key) ? backup_record_number(previous, key) : now_ms;
 }
 
 static bool series_has_stopped(const json_t *newest, int64_t now_ms)
@@ -89,7 +89,24 @@ static bool series_has_stopped(const json_t *newest, int64_t now_ms)
     return last_ms - backup_record_number(newest, "series_ms") >= SERIES_MIN_MS && now_ms - last_ms >= GAP_MAX_MS;
 }
 
-static int directory_record(struct services *s, const struct backup_destination *d, const char *point,
+json_t *backup_directory_unpaired(const struct services *s, uint64_t member)
+{
+    const uint64_t pairings = backup_start_read(s).pairings;
+    json_t *all = pairings ? backup_record_get(s, BACKUP_DIRECTORIES) : NULL, *found = NULL;
+    for (size_t i = 0; !found && i < json_array_size(all); i++) {
+        json_t *entry = json_array_get(all, i);
+        const int64_t last_ms = backup_record_number(entry, "time_ms"),
+                      daily_ms = backup_record_number(entry, "daily_ms");
+        if ((uint64_t)backup_record_number(entry, "member") == member && daily_ms &&
+            last_ms - daily_ms >= SERIES_MIN_MS && !series_has_stopped(entry, replication_trusted_ms(s->replication)) &&
+            (uint64_t)backup_record_number(entry, "pairings") != pairings)
+            found = json_incref(entry);
+    }
+    json_decref(all);
+    return found;
+}
+
+static int directory_record(struct services *s, const struct backup_destination *d, const char *point, json_t *details,
                             struct err_detail *e)
 {
     json_t *all = backup_record_get(s, BACKUP_DIRECTORIES);
@@ -98,11 +115,14 @@ static int directory_record(struct services *s, const struct backup_destination 
     if (!all)
         all = json_array();
     const json_int_t time_ms = replication_trusted_ms(s->replication);
-    const json_int_t series_ms = series_start_ms(json_array_get(all, 0), time_ms);
+    const json_int_t series_ms = series_start_ms(json_array_get(all, 0), "series_ms", time_ms);
+    const json_int_t daily_ms = series_start_ms(json_array_get(all, directory_index(all, d)), "daily_ms", time_ms);
+    json_t *entry = json_pack("{s:s, s:s, s:s, s:I, s:I, s:I}", "node", d->node, "folder", d->folder, "point", point,
+                              "member", (json_int_t)now.id, "time_ms", time_ms, "series_ms", series_ms);
+    if (json_object_update(entry, details) == 0)
+        json_object_set_new(entry, "daily_ms", json_integer(daily_ms));
     json_array_remove(all, directory_index(all, d));
-    json_array_insert_new(all, 0,
-                          json_pack("{s:s, s:s, s:s, s:I, s:I, s:I}", "node", d->node, "folder", d->folder, "point",
-                                    point, "member", (json_int_t)now.id, "time_ms", time_ms, "series_ms", series_ms));
+    json_array_insert_new(all, 0, entry);
     json_array_remove(all, DIRECTORIES_MAX);
     const int rc = backup_record_set(s, BACKUP_DIRECTORIES, all, e);
     json_decref(all);
@@ -146,7 +166,8 @@ static int damage_record(struct services *s, const struct backup_destination *d,
     return rc;
 }
 
-void backup_run_record(struct services *s, const struct backup_destination *d, const struct backup_result *r, bool full)
+void backup_run_record(struct services *s, const struct backup_destination *d, const struct backup_result *r, bool full,
+                       json_t *details)
 {
     struct err_detail damage;
     struct err_detail why = {""};
@@ -158,7 +179,7 @@ void backup_run_record(struct services *s, const struct backup_destination *d, c
         return;
     int rc = full ? damage_clear(s, d, &why) : damaged ? damage_record(s, d, damage.text, &why) : 0;
     if (rc == 0 && d->folder)
-        rc = directory_record(s, d, r->name, &why);
+        rc = directory_record(s, d, r->name, details, &why);
     if (rc)
         log_event(LOG_WARN, "backup not recorded", LOG_S("point", r->name), LOG_S("why", why.text));
 }

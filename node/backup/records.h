@@ -10,7 +10,8 @@
 #include <jansson.h>
 
 /* [{node, folder, point, member, time_ms, series_ms, suspect}], the most recently written first. Since 0.6.0: member, the id of the
- * node; time_ms; and series_ms, since when backups to any directory had been made daily. suspect: the next run is to read everything. */
+ * node; time_ms; and series_ms, since when backups to any directory had been made daily. suspect: the next run is to read everything.
+ * From format 6 on: daily_ms, which is series_ms for this directory alone; and the last run's pairings, no_keys and encrypted. */
 #define BACKUP_DIRECTORIES "backup.directories"
 /* {time_ms, node, folder, text}: what a run has last found missing or corrupt. */
 #define BACKUP_BUCKET_DAMAGE "backup.damage.bucket"
@@ -37,11 +38,15 @@ bool backup_records_are_active(const struct services *s);
 /* A new reference to the directory's entry in BACKUP_DIRECTORIES, or NULL. d->folder NULL: the node's most recent one. */
 json_t *backup_directory_get(const struct services *s, const struct backup_destination *d);
 
+/* A new reference to the entry of a directory that this node backs up to daily, and that lacks the cluster's pairings; or NULL. */
+json_t *backup_directory_unpaired(const struct services *s, uint64_t member);
+
 /* What a run has found missing or corrupt, for people. False, with an empty text: nothing. */
 bool backup_damage_text(const struct backup_result *r, struct err_detail *text_r);
-/* After a run: remembers a directory's newest point, and logs and records damage. A full run ends the report of damage instead. */
-void backup_run_record(struct services *s, const struct backup_destination *d, const struct backup_result *r,
-                       bool full);
+/* After a run: remembers a directory's newest point, and logs and records damage. A full run ends the report of damage instead.
+ * details: NULL, or further members for the directory's entry; borrowed. */
+void backup_run_record(struct services *s, const struct backup_destination *d, const struct backup_result *r, bool full,
+                       json_t *details);
 /* After a drill or a verification of the newest point. Damage makes the next run read everything. by_operator: no damage ends the
  * report of earlier damage. */
 int backup_check_record(struct services *s, const struct backup_destination *d, bool damaged, bool by_operator,

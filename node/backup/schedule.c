@@ -1,22 +1,27 @@
 #include "node/backup/schedule.h"
 
 #include "base/clock.h"
+#include "base/log.h"
 #include "node/backup/age.h"
 #include "node/backup/bucket_run.h"
 #include "node/backup/bucket_state.h"
+#include "node/backup/directory_run.h"
 #include "node/backup/drill.h"
 #include "node/cluster/problems.h"
 #include "node/settings/settings.h"
 
 /* The pauses are for an outcome that could not be recorded. */
-enum { PAUSE_MS = 5000, DRILL_PAUSE_MS = 3600 * 1000, DAY_MS = 24 * 3600 * 1000 };
+enum { PAUSE_MS = 5000, DIRECTORY_PAUSE_MS = 600 * 1000, DRILL_PAUSE_MS = 3600 * 1000, DAY_MS = 24 * 3600 * 1000 };
 
 struct backup_schedule {
     struct services *services;
     struct jobs *jobs; /* its own, so that a long backup keeps no operator from restoring mail */
     struct job job;
     struct bucket_order order;
-    int64_t pause_ms; /* steady */
+    int64_t pause_ms;     /* steady */
+    json_t *directory;    /* the record of the directory that `job` backs up to */
+    int64_t directory_ms; /* steady: none is looked for until then */
+    bool has_failed;      /* that backup */
 
     struct jobs *drill_jobs; /* and a long drill delays no backup */
     struct job drill_job;
@@ -42,6 +47,48 @@ static void tick(struct job *j)
 static void done(struct job *j)
 {
     container_of(j, struct backup_schedule, job)->pause_ms = clock_steady_ms() + PAUSE_MS;
+}
+
+/* With the options of the last run. It removes no restore point: that is left to the timer's --keep. */
+static void directory_work(struct job *j)
+{
+    struct backup_schedule *b = container_of(j, struct backup_schedule, job);
+    const struct backup_destination d = {b->order.node, backup_record_text(b->directory, "folder")};
+    struct node_place place;
+    struct backup_result r;
+    struct err_detail e = {""};
+    bool is_recorded = false;
+    const struct backup_order o = {.place = &place.place,
+                                   .data = b->order.data,
+                                   .reserve_bytes = 2 * b->drill.scratch.reserve_bytes,
+                                   .no_keys = json_is_true(json_object_get(b->directory, "no_keys")),
+                                   .encrypt = json_is_true(json_object_get(b->directory, "encrypted")),
+                                   .scheduled = true};
+    node_place_directory(b->services, d.folder, &j->watch, &place);
+    if (directory_run(b->services, &d, o, j, &r, &is_recorded, &e))
+        log_event(LOG_WARN, "backup after pairing failed", LOG_S("folder", d.folder), LOG_S("why", e.text));
+    node_place_close(&place);
+    b->has_failed = !is_recorded;
+}
+
+static void directory_done(struct job *j)
+{
+    struct backup_schedule *b = container_of(j, struct backup_schedule, job);
+    json_decref(b->directory);
+    b->directory_ms = clock_steady_ms() + (b->has_failed ? DIRECTORY_PAUSE_MS : PAUSE_MS);
+}
+
+/* A restore knows of a pairing only if some restore point has it. A directory that was used once is left alone. */
+static void directory_tick(struct backup_schedule *b, uint64_t member)
+{
+    if (jobs_busy(b->jobs) || clock_steady_ms() < b->directory_ms)
+        return;
+    b->directory_ms = clock_steady_ms() + PAUSE_MS;
+    b->directory = backup_directory_unpaired(b->services, member);
+    if (!b->directory)
+        return;
+    b->job = (struct job){.work = directory_work, .tick = tick, .done = directory_done};
+    job_start(b->jobs, &b->job);
 }
 
 static void drill_work(struct job *j)
@@ -189,8 +236,10 @@ void backup_schedule_tick(struct backup_schedule *b, const struct replication_no
     struct bucket_state st;
     if (!now->clock_known || !b->services->storage)
         return;
-    if (now->writable)
+    if (now->writable) {
+        directory_tick(b, now->id);
         drill_tick(b, now->is_leader);
+    }
     if (!now->is_leader)
         return;
     if (bucket_state_read(b->services, &st, NULL) == 0)

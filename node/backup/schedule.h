@@ -10,7 +10,7 @@ struct backup_schedule;
 struct backup_schedule *backup_schedule_new(struct services *s, struct loop *loop, const char *node, const char *data,
                                             uint64_t reserve_bytes);
 /* Called regularly on a member. The leader starts backups and drills of the bucket, which survive a change of leader. Without a
- * bucket, the node that made the last directory backup drills that. */
+ * bucket, the node that made the last directory backup drills that. After a pairing, each node repeats its daily directory backups. */
 void backup_schedule_tick(struct backup_schedule *b, const struct replication_now *now,
                           struct member_problems *problems);
 /* Why a schedule that the operator has set cannot run, and after a colon what to do; NULL if all can. Any thread. */

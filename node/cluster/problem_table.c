@@ -538,8 +538,10 @@ const struct problem_kind problem_kinds[] = {
      .runbook = "guide/paired-clusters.md#restore-a-paired-cluster"},
     {.code = PROBLEM_DOMAIN_COPY_KEPT,
      .says = "keeps the old copy of a moved domain",
-     .advice = "The owner may lack some of its mail. Back up this cluster, and restore that backup at the owner with "
-               "`--retained-domain DOMAIN`. Then, or to discard the mail, run `mailctl domain purge DOMAIN --force`.",
+     .advice =
+         "If the owner confirms no backup, back it up, and upgrade it if it runs 0.6.0. If it may lack mail, back up "
+         "this cluster, and restore that backup at the owner with "
+         "`--retained-domain DOMAIN`. Then, or to discard the mail, run `mailctl domain purge DOMAIN --force`.",
      .command = "mailctl domain purge --help",
      .runbook = "guide/paired-clusters.md#merge-a-diverged-copy"},
     {.code = PROBLEM_PAIR_REJECTED,

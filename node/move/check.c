@@ -1,8 +1,10 @@
 /* Whether a domain can move (check.h). Requests and replies are JSON. */
 #include "node/move/check.h"
 
+#include "node/backup/age.h"
 #include "node/move/record.h"
 #include "node/move/users_check.h"
+#include "node/ownership/peer.h"
 #include "node/pairing/routes.h"
 #include "store/domain_limits.h"
 #include "store/ownership_review.h"
@@ -68,6 +70,26 @@ static struct store_domain_usage usage_read(struct store_view *v, struct slice d
     return u;
 }
 
+static bool member_count(void *count, const struct store_member *m)
+{
+    *(uint64_t *)count += m->pins.n > 0; /* not one that is only invited */
+    return true;
+}
+
+static uint64_t nodes_count(struct store_view *v)
+{
+    uint64_t count = 0;
+    store_member_each(v, member_count, &count);
+    return count;
+}
+
+static void fit_finding(struct check *k, const char *kind, const char *other, const char *severity, json_t *effect)
+{
+    json_array_append_new(k->findings,
+                          json_pack("{s:s, s:s, s:s, s:o, s:s}", "kind", kind, "subject", move_text(k->offer, "domain"),
+                                    "other", other, "effect", effect, "severity", severity));
+}
+
 /* ---- the source ---- */
 
 /* The paired clusters other than the target. */
@@ -93,6 +115,7 @@ static int offer_make(struct check *k, struct store_view *v)
     k->offer = json_pack("{s:s%, s:o}", "domain", k->domain.p, k->domain.n, "preflight", preflight_offer(v, k->domain));
     json_object_set_new(k->offer, "peers", peers_list(k, v));
     move_number_set(k->offer, "format", store_view_format(v));
+    move_number_set(k->offer, "nodes", nodes_count(v));
     move_number_set(k->offer, "users", u.users);
     move_number_set(k->offer, "messages", u.messages);
     move_number_set(k->offer, "bytes", u.bytes);
@@ -128,6 +151,11 @@ int move_check(struct pair_job *job, const struct config *config, uint64_t clust
     int rc = check_read(&k);
     rc = rc ? err_set(e, rc, "cannot read the domain: %s", err_text(rc)) : target_ask(&k, e);
     rc = rc ? rc : move_users_check(job, cluster, domain, k.findings, e);
+    if (rc == 0 && ownership_peer_backup_check(job, cluster, domain) == ERR_VERSION)
+        fit_finding(
+            &k, "old-release", "", FINDING_NOTE,
+            json_string(
+                "The target runs 0.6.0: compare its nodes, backups and settings yourself, above all queue.routes"));
     for (size_t i = 0; i < sizeof sizes / sizeof *sizes; i++)
         move_number_set(result, sizes[i], move_number(k.offer, sizes[i]));
     json_object_set_new(result, "findings", k.findings);
@@ -170,13 +198,6 @@ int move_space_check(struct services *s, const struct config *config, struct err
     return state_available(s, config) ? 0 : err_set(e, ERR_NOSPACE, "its metadata is close to state_max_mb");
 }
 
-static void fit_finding(struct check *k, const char *kind, const char *other, const char *severity, json_t *effect)
-{
-    json_array_append_new(k->findings,
-                          json_pack("{s:s, s:s, s:s, s:o, s:s}", "kind", kind, "subject", move_text(k->offer, "domain"),
-                                    "other", other, "effect", effect, "severity", severity));
-}
-
 static json_t *shortage(uint64_t needed, uint64_t available)
 {
     return json_sprintf("It needs up to %" PRIu64 " MiB, and the target can spare %" PRIu64 " MiB", needed / MIB + 1,
@@ -217,6 +238,16 @@ static void lost_bodies_judge(struct check *k)
                 "The target has lost message bodies. Any in its copy of the domain stay lost: repair them first"));
 }
 
+static void redundancy_judge(struct check *k, struct store_view *v)
+{
+    const uint64_t theirs = move_number(k->offer, "nodes"), ours = nodes_count(v);
+    if (ours < theirs)
+        fit_finding(k, "fewer-nodes", "", FINDING_NOTE,
+                    json_sprintf("Its mail will be on fewer nodes: %" PRIu64 " instead of %" PRIu64, ours, theirs));
+    if (!backup_has_change(v, 0, 0))
+        fit_finding(k, "no-backup", "", FINDING_NOTE, json_string("The target has never been backed up"));
+}
+
 static void peers_judge(struct check *k, struct store_view *v)
 {
     const json_t *peers = json_object_get(k->offer, "peers");
@@ -244,6 +275,7 @@ static int offer_judge(struct check *k, struct store_view *v)
     if (move_number(k->offer, "message_max") > k->config->message_size_max)
         fit_finding(k, "message-size", "", FINDING_NOTE,
                     json_sprintf("New messages are limited to %" PRIu64 " MiB", k->config->message_size_max / MIB));
+    redundancy_judge(k, v);
     peers_judge(k, v);
     preflight_target(v, k->domain, json_object_get(k->offer, "preflight"), k->findings);
     store_view_show_copies(v);

@@ -330,7 +330,10 @@ static int wait_reason(struct mover *m)
     const struct err_detail why = m->why;
     if (!m->move.target)
         return err_set(&m->why, ERR_UNAVAILABLE, "cannot reach the target: %s", why.text);
-    if (m->target.is_unconfirmed || m->move.source.is_unconfirmed)
+    if (m->target.is_unconfirmed)
+        return err_set(&m->why, ERR_BUSY,
+                       "the target waits for its second zone, or was restored and has not yet confirmed its domains");
+    if (m->move.source.is_unconfirmed)
         return err_set(&m->why, ERR_BUSY, "a restored cluster has not yet confirmed its domains");
     return err_set(&m->why, ERR_BUSY, "the target still has an earlier copy (%s)",
                    ownership_state_name(m->target.state));

@@ -1,17 +1,24 @@
 /*   method            request                                  reply
  *   ownership.get     domains                                  for each: unconfirmed u8, record
+ *   ownership.backup  domain                                   u8: a backup has it, or it was removed
  *   ownership.change  domain, action u8, version, epoch, move  nothing */
 #include "node/ownership/peer.h"
 
+#include "base/clock.h"
+#include "node/backup/age.h"
 #include "node/pairing/routes.h"
 #include "node/trace/trace.h"
+#include "replication/zone_barrier.h"
+#include "store/modseq.h"
+#include "store/ownership_review.h"
 
 #include <stdio.h>
 
 #define METHOD_GET "ownership.get"
+#define METHOD_BACKUP "ownership.backup"
 #define METHOD_CHANGE "ownership.change"
 
-enum { FIELD_MAX = 255, GET_TIMEOUT_MS = 4000 };
+enum { FIELD_MAX = 255, GET_TIMEOUT_MS = 4000, ZONE_WAIT_MS = 1000 };
 
 int ownership_commit(struct pair_job *job, struct slice domain, const struct ownership_change *change,
                      struct err_detail *e)
@@ -24,24 +31,66 @@ int ownership_commit(struct pair_job *job, struct slice domain, const struct own
     return rc;
 }
 
-static int get_serve(struct pair_request *r)
+/* A record that only one zone has (acknowledge.zones) can still be lost. It is sent as unconfirmed, so that no release
+ * ends a move or purges a copy because of it. */
+static int records_reply(struct pair_request *r, bool *is_in_one_zone_r)
 {
     struct store_view *v;
     struct buf record = {0};
     struct reader in = {.in = r->payload};
-    int rc = pair_job_sync(r->job);
-    if (rc || (rc = store_view_open(r->services->store, &v)) != 0)
+    const int rc = store_view_open(r->services->store, &v);
+    if (rc)
         return err_set(&r->why, rc, "cannot read the metadata: %s", err_text(rc));
+    const uint64_t index = replication_zone_index(r->services->replication);
+    const uint64_t durable = index == UINT64_MAX ? UINT64_MAX : store_modseq_at(v, index);
+    buf_clear(&r->reply);
     for (size_t n = 0; n < OWNERSHIP_PAGE && in.in.n > 0 && !in.failed; n++) {
         const struct ownership o = store_ownership(v, read_bytes(&in, FIELD_MAX));
+        *is_in_one_zone_r |= o.version > durable;
         buf_clear(&record);
         ownership_write(&record, &o);
-        buf_put_u8(&r->reply, o.is_unconfirmed);
+        buf_put_u8(&r->reply, o.is_unconfirmed || o.version > durable);
         buf_put_bytes(&r->reply, buf_slice(&record));
     }
     store_view_close(&v);
     buf_close(&record);
     return in.failed || in.in.n > 0 ? err_set(&r->why, ERR_PROTOCOL, "malformed request") : 0;
+}
+
+struct zone_wait {
+    struct zone_barrier barrier;
+    struct pair_job *job;
+};
+
+static void zone_reached(struct task *t)
+{
+    pair_job_wake(container_of(t, struct zone_wait, barrier.task)->job);
+}
+
+static int get_serve(struct pair_request *r)
+{
+    struct zone_wait w = {{.task.run = zone_reached, .home = pair_job_home(r->job)}, r->job};
+    bool is_in_one_zone = false;
+    int rc = pair_job_sync(r->job);
+    rc = rc ? err_set(&r->why, rc, "cannot read the metadata: %s", err_text(rc)) : records_reply(r, &is_in_one_zone);
+    if (rc || !is_in_one_zone)
+        return rc;
+    w.barrier.deadline_ms = clock_steady_ms() + ZONE_WAIT_MS; /* the second zone is usually just a moment behind */
+    replication_zone_wait(r->services->replication, &w.barrier);
+    return pair_job_wait(r->job) ? ERR_CANCELED : records_reply(r, &is_in_one_zone);
+}
+
+static int backup_serve(struct pair_request *r)
+{
+    struct store_view *v;
+    const int rc = r->payload.n > FIELD_MAX ? ERR_PROTOCOL : pair_job_view(r->job, &v);
+    if (rc)
+        return rc;
+    const struct ownership o = store_ownership(v, r->payload);
+    buf_put_u8(&r->reply,
+               o.state == OWNERSHIP_ABSENT || (ownership_is_owner(&o) && backup_has_change(v, o.version, o.since_ms)));
+    store_view_close(&v);
+    return 0;
 }
 
 static void change_audit(const struct pair_request *r, struct slice domain, enum ownership_action action)
@@ -92,6 +141,7 @@ static int change_serve(struct pair_request *r)
 void ownership_methods_add(struct services *s)
 {
     pair_method_add(s, METHOD_GET, get_serve, NULL);
+    pair_method_add(s, METHOD_BACKUP, backup_serve, NULL);
     pair_method_add(s, METHOD_CHANGE, change_serve, NULL);
 }
 
@@ -127,6 +177,16 @@ int ownership_peer_get(struct pair_job *job, uint64_t cluster, struct slice doma
                        struct err_detail *e)
 {
     return ownership_peer_get_many(job, cluster, &domain, 1, record_r, e);
+}
+
+int ownership_peer_backup_check(struct pair_job *job, uint64_t cluster, struct slice domain)
+{
+    struct pair_call call = {
+        .cluster = cluster, .method = METHOD_BACKUP, .request = domain, .timeout_ms = GET_TIMEOUT_MS};
+    const int rc = pair_job_call(job, &call);
+    const bool has_backup = read_u8(&(struct reader){.in = buf_slice(&call.reply)});
+    buf_close(&call.reply);
+    return rc || has_backup ? rc : ERR_NOTFOUND;
 }
 
 int ownership_peer_change(struct pair_job *job, uint64_t cluster, struct slice domain,

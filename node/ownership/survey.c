@@ -1,6 +1,7 @@
 #include "node/ownership/survey.h"
 
 #include "base/log.h"
+#include "node/backup/age.h"
 #include "node/ownership/peer.h"
 #include "store/domains.h"
 
@@ -153,6 +154,17 @@ static int change_commit(struct round *r, size_t i, const struct ownership_chang
     return 0;
 }
 
+/* A cluster that makes backups keeps its copy, and so keeps the domain in them, until the owner has one. */
+static int copy_expire(struct round *r, size_t i, const struct ownership_change *change)
+{
+    store_view_close(&r->view);
+    const int status = ownership_peer_backup_check(r->job, change->peer, r->domains[i]);
+    const int rc = status == ERR_CANCELED ? status : view_open(r);
+    if (rc == 0 && (status == ERR_NOTFOUND || status == ERR_VERSION))
+        finding_add(r, &r->result.unbacked, i, change->peer);
+    return rc || status ? rc : change_commit(r, i, change);
+}
+
 static int domain_review(struct round *r, size_t i)
 {
     struct ownership_answer answers[PAIR_PEERS_MAX];
@@ -169,7 +181,10 @@ static int domain_review(struct round *r, size_t i)
                                             [OWNERSHIP_KEPT] = &r->result.kept};
     if (findings[verdict])
         finding_add(r, findings[verdict], i, change.peer);
-    return verdict == OWNERSHIP_CHANGE ? change_commit(r, i, &change) : 0;
+    if (verdict != OWNERSHIP_CHANGE)
+        return 0;
+    return change.action == OWNERSHIP_PURGE && backup_is_in_use(r->view) ? copy_expire(r, i, &change)
+                                                                         : change_commit(r, i, &change);
 }
 
 static int round_run(struct round *r)

@@ -11,9 +11,10 @@ struct ownership_finding {
 };
 struct ownership_survey {
     struct ownership_finding undecided, lost, doubled, kept;
-    uint64_t unconfirmed; /* store_unconfirmed */
-    bool lacks_pairing;   /* the pairings are not those that the restored cluster is known to have had */
-    bool is_agreed;       /* the peers that were asked have confirmed all domains */
+    struct ownership_finding unbacked; /* expired copies whose owner does not confirm a backup */
+    uint64_t unconfirmed;              /* store_unconfirmed */
+    bool lacks_pairing;                /* the pairings are not those that the restored cluster is known to have had */
+    bool is_agreed;                    /* the peers that were asked have confirmed all domains */
 };
 /* Reviews every domain that has moved or, in an unconfirmed cluster, every domain. It commits all changes but CONFIRM. */
 int ownership_survey(struct pair_job *job, bool ignores_unreachable, struct ownership_survey *survey_r);

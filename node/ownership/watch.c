@@ -88,6 +88,10 @@ static void problems_add(const struct ownership_survey *s, bool is_unconfirmed, 
         member_problems_add(out, PROBLEM_DOMAIN_COPY_KEPT,
                             "copies of domains that may have mail which their owner lacks: %u, such as %s",
                             s->kept.count, s->kept.domain);
+    else if (s->unbacked.count)
+        member_problems_add(out, PROBLEM_DOMAIN_COPY_KEPT,
+                            "copies of domains whose owner confirms no backup: %u, such as %s in %s", s->unbacked.count,
+                            s->unbacked.domain, s->unbacked.cluster);
 }
 
 void ownership_watch_tick(struct ownership_watch *w, struct services *s, bool is_leader,

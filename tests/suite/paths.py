@@ -53,7 +53,7 @@ STEPS_OF = {
     "node/auth/": "access-matrix app-passwords attack totp* unusual-use web-logins* webmail-access",
     "node/transfer/": "account-lifecycle backup backup-damage dav-lifecycle restore",
     "store/account": "account-lifecycle dav-lifecycle domain-move-clients restore",
-    "node/backup/": "backup backup-damage bucket-backup dependencies restore",
+    "node/backup/": "backup backup-damage bucket-backup dependencies domain-move-durability restore",
     "node/cluster/": "cut-off dependencies operator reconnect",
     "base/crash": "crashes",
     "base/spin_guard": "crashes",

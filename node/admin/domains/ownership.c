@@ -1,5 +1,7 @@
 /* Shows which paired cluster owns a domain, and lets the operator settle what the clusters cannot. Main loop. */
 #include "node/admin/steps.h"
+#include "node/backup/age.h"
+#include "node/ownership/peer.h"
 #include "node/ownership/survey.h"
 
 static struct slice domain_of(const struct admin_call *c, char text[ADMIN_ADDRESS_MAX])
@@ -136,11 +138,21 @@ static void decision_run(struct pair_job *job, void *arg)
     if (rc || !(d.view = admin_view_open(c)))
         return;
     rc = order.decide(&d);
+    const struct pair_peer owner = ownership_cluster(d.view, d.review.local.peer);
+    const bool needs_backup = d.change.action == OWNERSHIP_PURGE && backup_is_in_use(d.view);
     store_view_close(&d.view);
     struct ownership *local = &d.review.local;
     if (rc == 0 && ownership_transition(local, &d.change))
         rc = err_set(&d.why, ERR_CONFLICT, "not possible while the state of %s is \"%s\"", text,
                      local->is_unconfirmed ? "unconfirmed" : ownership_state_name(local->state));
+    const int backup = rc == 0 && needs_backup ? ownership_peer_backup_check(job, owner.cluster, d.domain) : 0;
+    if (backup == ERR_CANCELED)
+        rc = err_set(&d.why, ERR_UNAVAILABLE, "the node is stopping");
+    else if (backup)
+        admin_note(admin_result(c),
+                   json_sprintf("WARNING: cluster %s confirms no backup of %s, and this cluster's next "
+                                "backups will lack it. Back up %s now.",
+                                owner.name, text, owner.name));
     if (rc)
         admin_fail(c, rc, "see: mailctl domain owner DOMAIN", "%s", d.why.text);
     else
@@ -201,7 +213,8 @@ ADMIN_OPERATION(domain_owner, 355, domain_owner,
 ADMIN_OPERATION(domain_purge, 355, domain_purge,
     .name = "domain purge",
     .summary = "Delete the retained copy of a domain that has moved",
-    .about = "Without this command, the copy is deleted after the retention period (deleted.days). A copy that may "
+    .about = "Without this command, the copy is deleted after the retention period (deleted.days). If this cluster has backups, "
+             "that waits for a backup at the owner, while this command only warns. A copy that may "
              "have mail which the owner lacks, as after `mailctl domain release` or a restore, is deleted only with --force.",
     .manual = MANUAL,
     .examples = "mailctl domain purge example.org\n",

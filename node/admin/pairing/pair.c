@@ -266,7 +266,8 @@ ADMIN_OPERATION(pair_accept, 142, pair_accept_token,
     .examples = "mailctl pair accept east\n",
     .args = {PAIR_NAME_ARG, {"token", ADMIN_TOKEN, REQUIRED, .help = "omit it to be prompted, because other users can see a command line"},
              PAIR_ADVERTISE_ARG},
-    .done = "Paired with %s. Check the link on both clusters: mailctl pair list\n",
+    .done = "Paired with %s. Check the link on both clusters: mailctl pair list\n"
+            "Unless their backups run on a schedule, back up both now, so that a restore knows of the pairing.\n",
     .route = {"POST", "/pairs", "{name, cluster}"},
     .access = {.flags = RULE_SENSITIVE})
 

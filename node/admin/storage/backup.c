@@ -1,10 +1,9 @@
 /* The commands that write, list and verify backups, of a directory or of the bucket. */
 #include "node/admin/storage/backup_sources.h"
 #include "node/admin/storage/backup_status.h"
-#include "node/backup/age.h"
 #include "node/backup/bucket_run.h"
 #include "node/backup/bucket_state.h"
-#include "node/backup/out.h"
+#include "node/backup/directory_run.h"
 #include "node/objectstore/storage.h"
 
 /* ---- on the job's thread ---- */
@@ -21,7 +20,6 @@ static int key_ensure(struct flow *f)
 
 static void backup_work(struct flow *f)
 {
-    json_t *known = backup_directory_get(f->services, &f->destination);
     const struct backup_order o = {.place = &f->place.place,
                                    .data = f->scratch.data,
                                    .retention.keep = (unsigned)admin_arg_size(&f->call->request, "keep"),
@@ -29,22 +27,17 @@ static void backup_work(struct flow *f)
                                    .no_keys = flow_flag(f, "no_keys"),
                                    .encrypt = flow_flag(f, "encrypt"),
                                    .full = flow_flag(f, "full"),
-                                   .verify_all =
-                                       flow_flag(f, "verify") || json_is_true(json_object_get(known, "suspect")),
-                                   .last_point = backup_record_text(known, "point")};
+                                   .verify_all = flow_flag(f, "verify")};
     struct backup_result r;
+    bool is_recorded = false;
     f->status = o.encrypt ? key_ensure(f) : 0;
     if (f->status == 0)
-        f->status = backup_out(f->services, &o, &f->job.watch, &r, &f->e);
-    json_decref(known);
+        f->status = directory_run(f->services, &f->destination, o, &f->job, &r, &is_recorded, &f->e);
     if (f->status)
         return;
-    log_event(LOG_INFO, "backup written", LOG_S("folder", f->destination.folder), LOG_S("point", r.name),
-              LOG_U("messages", r.bodies), LOG_U("new", r.added), LOG_U("bytes", r.added_bytes), LOG_U("lost", r.lost));
     f->answer = backup_result_json(&r);
     backup_result_notes(&r, f->answer);
-    backup_run_record(f->services, &f->destination, &r, o.full);
-    if (!r.lost && f->services->replication && backup_age_reset(f->services, &f->e) != 0)
+    if (!is_recorded)
         flow_note(f, json_pack("s+", "The backup is complete, but mailctl status may not show it: ", f->e.text));
     if (r.cold)
         flow_note(f, json_sprintf("This node cannot read the bucket, so the backup only refers to %llu cold messages.",
