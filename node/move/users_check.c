@@ -69,8 +69,8 @@ static void reply_write(struct users_check *k, struct store_view *v)
         "renamed-user", FINDING_BLOCKS,
         "the target keeps this user in its old copy of that domain: move the domain there first, or run mailctl domain "
         "purge for it on the target"};
-    static const struct finding_type in_use = {"renamed-user", FINDING_BLOCKS,
-                                               "the target serves the same user under this address: remove one of the two"};
+    static const struct finding_type in_use = {
+        "renamed-user", FINDING_BLOCKS, "the target serves the same user under this address: remove one of the two"};
     json_t *findings = json_array();
     while (k->ids.in.n >= sizeof(uint64_t)) {
         struct store_account a;

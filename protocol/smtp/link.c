@@ -107,8 +107,7 @@ bool smtp_link_needs_check(const struct smtp *m, struct slice header)
         !b->delivery->check || b->delivery->sender_allowed(b, 0, SLICE_LITERAL("@")))
         return false;
     const struct slice author = slice_str(m->tx.identity.author_n == 1 ? m->tx.identity.authors[0] : "");
-    if (o->kind == SMTP_ORIGIN_UNKNOWN && smtp_link_vouches(m) && slice_ieq(author, slice_str(m->tx.sender)) &&
-        has_one_address(header))
+    if (smtp_link_vouches(m) && slice_ieq(author, slice_str(m->tx.sender)) && has_one_address(header))
         return false;
     return is_resent(header) ||
            (o->kind == SMTP_ORIGIN_USER && !slice_ieq(domain_part(author), domain_part(slice_str(o->submitter))) &&

@@ -195,6 +195,11 @@ def authors(a, b, _):
     submit(a, "resent", ANN, eva, boss, resent)
     submit(a, "on-behalf", ANN, eva, boss, f"Sender: <{ANN}>\r\n")
     submit(a, "no-policy", ANN, eva, "x@plain.example", resent)
+    app = a.domain("apps.example")
+    b.dns.records["_dmarc.apps.example"] = [("TXT", "v=DMARC1; p=reject")]
+    wait_route(b.cluster, "apps.example", "a")
+    a.set("relay.networks", "127.0.0.3/32")
+    Smtp(a.node, source="127.0.0.3").send(app, [eva], message("relay-resent", app, eva, head=f"Resent-From: <{app}>\r\n"))
     a.set("check.mail", "no")
     submit(a, "unchecked", ANN, "eva@a.example", boss, resent)
     a.set("check.mail", "yes")
@@ -208,7 +213,8 @@ def authors(a, b, _):
     b.set("check.dmarc", "")
     same(placed(b, eva), {**dict.fromkeys(("own", "own-resent", "own-redirected"), ("inbox", "local")),
                           **dict.fromkeys(("resent", "on-behalf", "unchecked", "any-sender"), ("junk", "fail")),
-                          "no-policy": ("inbox", "unverified"), "marked": ("inbox", "fail")}, "folders and verdicts")
+                          "no-policy": ("inbox", "unverified"), "marked": ("inbox", "fail"), "relay-resent": ("inbox", None)},
+         "folders and verdicts")
     b.report(eva, "no-policy", f"Sender: <{ANN}>".encode())
     say(Smtp(b.node), f"MAIL FROM:<{ANN}> XORIGIN=01010000000000000000", "555")
 
@@ -232,7 +238,6 @@ def lists(a, b, _):
     submit(a, "as-alias", ANN, "desks@b.example", desk)
     submit(a, "other-user", "cy@a.example", "board@b.example")
     a.send("signed", "sam@dkim.example", "outer@a.example", signer="dkim.example")
-    a.set("relay.networks", "127.0.0.3/32")
     for name, sender in ("application", "app@a.example"), ("application-as-user", ANN):
         data(begin(a, "board@b.example", sender=sender, source="127.0.0.3"), name, "250", author=sender)
     b.dns.records["a.example"] = [("TXT", "v=spf1 ip4:127.0.0.2 -all")]
