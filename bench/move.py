@@ -116,7 +116,9 @@ def clusters(a: argparse.Namespace, idle_users: int = 0) -> Iterator[tuple[Any, 
         source, target = start(a.base_port), start(a.base_port + 100)
         target.ctl(0, "domain", "remove", servers.DOMAIN, "--yes")
         target.ctl(0, "pair", "accept", "source", text=json.loads(source.ctl(0, "pair", "invite", "target", "--json"))["token"] + "\n")
-        source.users("u", a.users + idle_users)
+        source.users("u", a.users)
+        if idle_users:
+            source.apply({"user": f"idle{i}@{servers.DOMAIN}"} for i in range(idle_users))
         yield source, target
 
 
