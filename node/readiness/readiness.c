@@ -11,6 +11,7 @@
 #include "node/readiness/peers.h"
 #include "node/readiness/self_test.h"
 #include "node/readiness/sni_test.h"
+#include "node/runtime/request_counts.h"
 
 #include <stdio.h>
 
@@ -21,6 +22,7 @@ enum {
     RETURN_MS = 2000, /* a fault must have been gone for so long */
     /* Messages that choke a filter make it count as silent until the next ping, a second later. */
     FILTER_CONFIRM_MS = 3000,
+    WRITE_WAIT_MIN_MS = 1000, /* with less, writes time out on a node that is merely busy */
 };
 
 struct test_state {
@@ -102,11 +104,21 @@ static bool is_of_self_test(enum test test)
            test == TEST_CERTIFICATE_NAME || test == TEST_CERTIFICATE_TRUST;
 }
 
+static bool has_failed_a_request(void)
+{
+    for (unsigned i = 0; i < REQUEST_PROTOCOLS; i++)
+        if (request_totals_get(i).failed > 0)
+            return true;
+    return false;
+}
+
 static void capacity_test(const struct readiness *r, const struct node_configs *all, struct fault *fault)
 {
     const char *ids[LISTENERS_LIMITS];
     for (unsigned i = listeners_limits_reached(r->host.listeners, ids); i-- > 0;)
         drift_capacity_test(all, ids[i], fault);
+    if (r->host.config->write_wait_ms < WRITE_WAIT_MIN_MS && has_failed_a_request())
+        drift_capacity_test(all, "[limits] write_wait_ms", fault);
 }
 
 static bool has_filter(const struct config *c, enum test test)
