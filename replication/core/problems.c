@@ -60,8 +60,8 @@ static void links_say(struct replication *r, struct member_problems *out)
         if (one_way && now - p->one_way_ms >= ONE_WAY_MS)
             member_problems_add(
                 out, PROBLEM_PEER_PORT,
-                "it cannot connect to %s, although that node connects to it: check the address and the firewall",
-                p->address);
+                "it cannot connect to %s, although that node (%s) connects to it: check the address and the firewall",
+                p->address, p->name);
     }
 }
 

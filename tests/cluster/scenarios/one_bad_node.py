@@ -30,8 +30,8 @@ BOTH = {"read", "write"}
 
 # Clients do not notice these, so status need not name the node, and the node must stay in service.
 HARMLESS = ["node.log_*", "node.hostname=*", "node.zone=*", "admin.socket=*", "http.admin=*", "store.map_size_mb=*",
+            "node.name=wrong",  # a member keeps the name that it joined with
             "peer.lead=*", "queue.deliveries=*", "limits.workers=*", "limits.memory_mb=max", "filter.controller=*",
-            "peer.advertise=wrong",  # the node reaches the others, and they use those links
             "listener-smtp.tls=dropped"]
 # The node is meant to take no clients.
 INTENDED = ["node.clients=no"]
