@@ -99,7 +99,8 @@ class Scenario:
             self.a.ctl("settings", "set", "queue.routes", source)
             self.b.ctl("settings", "set", "queue.routes", target)
             found = self.findings("default")
-            check({other for severity, _, other in found if severity == "loss"} == losses and bool(found) == differs, (source, target, found))
+            weaker = {other for severity, _, other in found if severity == "loss"}
+            check(weaker == losses and bool(found) == differs, (source, target, found))
             check(not re.search(r"password=(?!sealed: )", str(found)), f"a password is shown: {found}")
         self.refused("needs --accept-losses: default (queue.routes, bank.example)")
         self.a.ctl("settings", "set", "queue.routes", "")

@@ -110,7 +110,7 @@ def pairing_starts_backups(t, a, b, clock, url):
     pairing.pair(b.cluster, a.cluster, ("b", "a"), direct=True)  # the inviter's clock decides whether the token has expired
     wait_for(lambda: data(b, "storage", "backup", "status")["point"] != before, 60, "pairing starts no backup to the bucket", every=0.2)
     wait_for(lambda: len(points("backup", "list", nightly)) == 4, 60, "pairing starts no backup to the directory", every=0.2)
-    holds_for(lambda: (len(points("backup", "list", nightly)), len(points("backup", "list", once))) == (4, 1), 6, "there are further backups")
+    holds_for(lambda: (len(points("backup", "list", nightly)), len(points("backup", "list", once))) == (4, 1), 6, "further backups")
     check(len(points("storage", "backup", "list")) <= 3, "backups to the bucket do not end")  # the daily one may fall into the test
     offline(a, "restore", nightly, "--point", points("backup", "list", nightly)[0])
     wait_problem(a, "domains-unconfirmed")
