@@ -254,11 +254,6 @@ enum domain_place store_domain_place(struct store_view *v, struct slice name)
     return pair_route_find(v, name).place == PAIR_REMOTE ? DOMAIN_PAIRED : DOMAIN_OUTSIDE;
 }
 
-bool store_domain_is_ours(struct store_view *v, struct slice name)
-{
-    return store_domain_place(v, name) == DOMAIN_HERE;
-}
-
 void store_domain_each(struct store_view *v, struct slice after, bool (*each)(void *arg, const struct store_domain *d),
                        void *arg)
 {
