@@ -1,6 +1,7 @@
 #include "protocol/smtp/origin.h"
 
 #include "base/hash.h"
+#include "base/mem.h"
 
 #include <stdio.h>
 
@@ -11,9 +12,10 @@ void smtp_origin_write(const struct smtp_origin *o, struct buf *out)
     buf_put_u8(&plain, (uint8_t)o->verdict.result);
     buf_put_bytes(&plain, slice_str(o->submitter));
     buf_put_bytes(&plain, slice_str(o->verdict.signers));
-    buf_append_str(out, " " SMTP_ORIGIN "=");
-    for (size_t i = 0; i < buf_len(&plain); i++)
-        buf_printf(out, "%02x", buf_slice(&plain).p[i]);
+    char *text = mem_alloc(2 * buf_len(&plain) + 1);
+    hex_encode(buf_slice(&plain), text);
+    buf_printf(out, " " SMTP_ORIGIN "=%s", text);
+    mem_free(text);
     buf_close(&plain);
 }
 
