@@ -32,6 +32,7 @@ BOTH = {"read", "write"}
 HARMLESS = ["node.log_*", "node.hostname=*", "node.zone=*", "admin.socket=*", "http.admin=*", "store.map_size_mb=*",
             "node.name=wrong",  # a member keeps the name that it joined with
             "peer.lead=*", "queue.deliveries=*", "limits.workers=*", "limits.memory_mb=max", "filter.controller=*",
+            "peer.listen=wrong",  # the node announces its new address
             "listener-smtp.tls=dropped"]
 # The node is meant to take no clients.
 INTENDED = ["node.clients=no"]
