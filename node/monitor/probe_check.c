@@ -5,6 +5,7 @@
 #include "base/probe_account.h"
 #include "io/resolver.h"
 #include "node/listener/probe_sockets.h"
+#include "node/tls/tls_groups.h"
 #include "node/tls/tls_mark.h"
 #include "protocol/cluster_tag.h"
 
@@ -93,6 +94,7 @@ static CURLcode tls_prepare(CURL *easy, void *ctx, void *arg)
 {
     struct probe_check *c = arg;
     (void)easy;
+    tls_groups_set(ctx);
     SSL_CTX_set_cert_verify_callback(ctx, certificate_verify, c);
     bool ready = SSL_CTX_set1_verify_cert_store(ctx, SSL_CTX_get_cert_store(c->client->trust)) == 1 &&
                  tls_mark_send(ctx, c->client->mark.text);

@@ -6,6 +6,7 @@
 #include "node/readiness/dialog.h"
 #include "node/readiness/listener_match.h"
 #include "node/settings/settings.h"
+#include "node/tls/tls_groups.h"
 
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
@@ -45,6 +46,7 @@ static SSL_CTX *tls_get(struct self_test *t)
     t->tls = SSL_CTX_new(TLS_client_method());
     if (!t->tls)
         mem_lacking(0);
+    tls_groups_set(t->tls);
     SSL_CTX_set_default_verify_dir(t->tls);
     if (t->config->queue_ca_file)
         (void)pem_trust_load(t->tls, t->config->queue_ca_file, &e);
