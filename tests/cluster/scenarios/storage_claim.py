@@ -77,7 +77,9 @@ class Scenario:
     def claim_when_told(self, node):
         self.hours_pass((self.refused(node) - self.now()) / HOUR, 1)
         began = self.now()
-        r, status = self.claim(node), s3.storage_status(node)
+        results = []  # a follower's cluster time jumps only with its peers' next status, which can be after the leader's
+        wait_for(lambda: results.append(self.claim(node)) or results[-1].returncode != REFUSED, 30, lambda: results[-1].stderr, every=0.2)
+        r, status = results[-1], s3.storage_status(node)
         check(r.returncode == 0 and "grace period ends at" in r.stdout, f"storage claim: {r.returncode} {r.stdout}{r.stderr}")
         check(status["claim"] == "pending" and status["shared_packs"] and status["claim_ends_ms"] / 1000 > began + 23 * HOUR, status)
         self.wait_problem(node, None)
