@@ -225,9 +225,11 @@ def connections_run_out(w):
 def files_run_out(w):
     pid = w.node.pid()
     limits = resource.prlimit(pid, resource.RLIMIT_NOFILE)
-    used = set(map(int, os.listdir(f"/proc/{pid}/fd")))
-    resource.prlimit(pid, resource.RLIMIT_NOFILE, (next(fd for fd in itertools.count() if fd not in used) + 28, limits[1]))
-    yield
+    resource.prlimit(pid, resource.RLIMIT_NOFILE, (max(map(int, os.listdir(f"/proc/{pid}/fd"))) + 28, limits[1]))
+    with contextlib.ExitStack() as clients:
+        for i in range(8):  # the node looks at its lowest free descriptor, so these fill any gaps
+            clients.enter_context(w.node.connect("imap", source=f"127.0.1.{i + 1}"))
+        yield
     resource.prlimit(pid, resource.RLIMIT_NOFILE, limits)
 
 
