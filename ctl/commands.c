@@ -8,6 +8,7 @@
 #include "ctl/preview.h"
 #include "ctl/prompt.h"
 #include "ctl/purge.h"
+#include "ctl/restart.h"
 #include "ctl/run.h"
 #include "ctl/sieve.h"
 #include "ctl/text_file.h"
@@ -111,6 +112,8 @@ static const struct command commands[] = {
     {"backup", .epilogue = backup_epilogue},
     {"calendar export", .work = groupware_export_run},
     {"calendar import", .work = import_run},
+    {"cluster restart", .run = restart_run},
+    {"cluster restart status", .exit = restart_exit},
     {"contacts export", .work = groupware_export_run},
     {"contacts import", .work = import_run},
     {"directory set", .secret = directory_password_take},

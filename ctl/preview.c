@@ -157,6 +157,18 @@ int preview_confirm(const struct options *o, const char *question, struct err_de
     return question && !o->yes ? confirm(question, e) : 0;
 }
 
+/* Notes cause no question, so only --preview shows them. */
+static void preview_print_whole(const json_t *preview)
+{
+    struct buf out = {0};
+
+    if (!preview_write(preview, &out) && !json_is_false(json_object_get(preview, "ok_to_stop")))
+        buf_append_str(&out, "This would destroy no mail and lock out no user.\n");
+    show_notes(preview, &out);
+    ctl_print_escaped(stdout, buf_slice(&out));
+    buf_close(&out);
+}
+
 enum ctl_exit preview_show(const struct options *o)
 {
     struct admin_answer answer;
@@ -170,8 +182,8 @@ enum ctl_exit preview_show(const struct options *o)
         code = ctl_fail(o, answer.code, answer.text, answer.hint ? answer.hint : "");
     else if (o->json)
         ctl_data_print(o, answer.data);
-    else if (!preview_print(answer.data))
-        puts("This would destroy no mail and lock out no user.");
+    else
+        preview_print_whole(answer.data);
     admin_answer_close(&answer);
     return code;
 }

@@ -13,10 +13,12 @@
 #include "node/offline/recover.h"
 #include "node/offline/restore.h"
 #include "node/offline/skip.h"
+#include "node/runtime/installed.h"
 
 #include <malloc.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
@@ -178,9 +180,15 @@ static int run_node(struct config *c)
         log_flush();
         _exit(EXIT_START); /* nothing was promised yet; what is open, threads too, ends with the process */
     }
-    int code = node_run(n);
+    bool restarts = node_run(n);
     node_free(&n);
-    return code;
+    /* systemd starts the node again (Restart=always), with the unit that was installed along with the program. */
+    if (!restarts || getenv("NOTIFY_SOCKET"))
+        return EXIT_OK;
+    log_flush();
+    installed_exec(c->path);
+    perror("maild: cannot restart");
+    return EXIT_START;
 }
 
 int main(int argc, char **argv)

@@ -25,6 +25,7 @@
 #include "node/cluster/crash_sync.h"
 #include "node/cluster/debts.h"
 #include "node/cluster/names.h"
+#include "node/cluster/rolling_restart.h"
 #include "node/config/shared.h"
 #include "node/crash/blocks.h"
 #include "node/dav/dav.h"
@@ -311,6 +312,7 @@ static int become_member(void *node, struct err_detail *e)
         tiering_start(&n->services, node_cache_size(n, COLD_CACHE), n->config->disk_reserve);
         n->audit_upload = audit_upload_start(&n->services);
         n->refresher = refresher_start(&n->services);
+        n->restarter = restarter_start(&n->services, c->path);
         n->peer_names = peer_names_start(&n->services, c);
         n->domain_meter = domain_meter_start(&n->services);
         uptime_start(n->uptime);
@@ -344,6 +346,7 @@ static void replication_end(struct node *n)
     activity_writer_stop(&n->activity);
     audit_upload_stop(&n->audit_upload);
     refresher_stop(&n->refresher);
+    restarter_stop(&n->restarter);
     peer_names_stop(&n->peer_names);
     domain_meter_stop(&n->domain_meter);
     uptime_stop(n->uptime);
@@ -549,13 +552,20 @@ static void check(uv_timer_t *t)
     }
 }
 
+static void node_stop(struct node *n);
+
 static void checked(uv_timer_t *t)
 {
     struct node *n = t->data;
     loop_timer_beat(t, checked, CHECK_MS);
     check(t);
-    if (n->awaits_scheduling)
+    if (n->awaits_scheduling) {
         node_end(n);
+    } else if (!n->stopping && restarter_is_due(n->restarter)) {
+        log_event(LOG_INFO, "restarting");
+        n->restarts = true;
+        node_stop(n);
+    }
 }
 
 static void node_drain(struct node *n)
@@ -648,10 +658,12 @@ static void node_reload(struct node *n)
 static void signaled(uv_signal_t *s, int number)
 {
     struct node *n = s->data;
-    if (number == SIGHUP)
+    if (number == SIGHUP) {
         node_reload(n);
-    else
+    } else {
+        n->restarts = false;
         node_stop(n);
+    }
 }
 
 /* ---- start ---- */
@@ -910,11 +922,11 @@ int node_start(struct config *c, struct node **n_r, struct err_detail *e)
     return r;
 }
 
-int node_run(struct node *n)
+bool node_run(struct node *n)
 {
     loop_run(&n->loop);
     log_event(LOG_INFO, "stopped");
-    return 0;
+    return n->restarts;
 }
 
 void node_free(struct node **np)

@@ -8,8 +8,8 @@ struct node;
 
 /* Opens the data folder and the admin and HTTP sockets; starts to serve if the node is a member of a cluster. */
 int node_start(struct config *c, struct node **n_r, struct err_detail *e);
-/* Runs until node_stop was asked for and is done. Returns the process's exit code. */
-int node_run(struct node *n);
+/* Runs until node_stop was asked for and is done. True: the node has stopped for a rolling restart. */
+bool node_run(struct node *n);
 void node_free(struct node **n);
 
 #endif

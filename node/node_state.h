@@ -52,6 +52,7 @@ struct node {
     struct watchdog *watchdog;
     struct replicas *replicas;
     struct refresher *refresher;
+    struct restarter *restarter;
     struct peer_names *peer_names;
     struct audit_upload *audit_upload;
     struct storage_monitor *storage_monitor;
@@ -80,6 +81,7 @@ struct node {
     uv_signal_t signals[3];
     enum serving serving;
     bool draining, stopping, told_ready;
+    bool restarts;          /* it stops for a rolling restart */
     bool awaits_scheduling; /* node_end is repeated when its steps have ended */
     bool queue_rests, could_send;
     bool check_deferred;

@@ -1,7 +1,7 @@
 // The health screen (lib/health.js) with the actions on nodes.
 
 import { call, can, follow } from "../lib/api.js";
-import { button, errorNotice, notice, toast } from "../lib/components.js";
+import { button, errorNotice, loaded, notice, toast } from "../lib/components.js";
 import { confirmAction } from "../lib/dialogs.js";
 import { h } from "../lib/dom.js";
 import { healthView } from "../lib/health.js";
@@ -10,15 +10,26 @@ const NOTICES_MS = 10000;
 
 /**
  * @param {string} name
- * @param {boolean} isLast whether no other node serves clients
+ * @returns {Promise<HTMLElement>} the answer of `node ok-to-stop`
+ */
+async function stopNotice(name) {
+  const { ok_to_stop: isSafe, risks } = await call("node ok-to-stop", { name });
+  if (isSafe)
+    return notice("good", `It is safe to stop ${name}.`);
+  return notice("danger", h("p", {}, h("strong", {}, `It is not safe to stop ${name}.`)), risks.map(({ code, text }) =>
+    h("p", {}, `${text}.`, code === "clients" && " Mail and this console stop until you run mailctl node undrain on a node.")));
+}
+
+/**
+ * @param {string} name
  * @returns {Promise<unknown>}
  */
-function drain(name, isLast) {
+function drain(name) {
   return confirmAction({
     title: `Drain ${name}?`,
     description: [
       h("p", {}, "The node hands over leadership, stops accepting clients and closes idle sessions. It keeps replicating mail."),
-      isLast && notice("danger", "No other node serves clients. Mail and this console stop until you run mailctl node undrain on a node."),
+      loaded(() => stopNotice(name)),
     ],
     submit: "Drain",
     action: () => call("node drain", { name }).then(() => toast(`${name} is draining.`)),
@@ -39,9 +50,9 @@ function makeLeader(name) {
 }
 
 /** @type {import("../lib/health.js").NodeActions} */
-function nodeActions({ name, state, leads, role, isLast }) {
+function nodeActions({ name, state, leads, role }) {
   return [
-    state === "ok" && can("node drain") && button("Drain", () => drain(name, isLast), { small: true, label: `Drain ${name}` }),
+    state === "ok" && can("node drain") && button("Drain", () => drain(name), { small: true, label: `Drain ${name}` }),
     state === "draining" && can("node undrain") &&
       button("Return to service", () => call("node undrain", { name }), { small: true, label: `Return to service: ${name}` }),
     state === "ok" && role === "voter" && !leads && can("leader transfer") &&

@@ -7,7 +7,7 @@ import { bytes, count, duration, number } from "./format.js";
 /** @typedef {import("./components.js").Tone} Tone */
 /** @typedef {import("./dom.js").Content} Content */
 /** @typedef {{at: number, received: number, sent: number, clients: number, queue: number}} Sample */
-/** @typedef {{name: string, state: string, role: string, leads: boolean, isLast: boolean}} NodeState isLast: no other node serves clients */
+/** @typedef {{name: string, state: string, role: string, leads: boolean}} NodeState */
 /** @typedef {(node: NodeState) => Content} NodeActions */
 
 const SAMPLES_MAX = 150;
@@ -97,7 +97,7 @@ function area(element, draw) {
 /**
  * @param {string} name
  * @param {NodeActions} nodeActions
- * @returns {{element: HTMLElement, show: (member: Api.Member, isLast: boolean) => void}}
+ * @returns {{element: HTMLElement, show: (member: Api.Member) => void}}
  */
 function nodeCard(name, nodeActions) {
   const details = stack();
@@ -105,10 +105,10 @@ function nodeCard(name, nodeActions) {
   const actions = area(row(), nodeActions);
   return {
     element: card({}, head.element, details, actions.element),
-    show(member, isLast) {
+    show(member) {
       const { state, leads, role, answers } = member;
       head.show({ leads, role });
-      actions.show({ name, state, leads, role, isLast });
+      actions.show({ name, state, leads, role });
       fill(details, h("p", {}, badge(state === "ok" && !member.serves_clients ? "Serves no clients" : STATES[state] ?? state, state === "ok" ? "good" : answers ? "warning" : "danger")), isAnswering(member) && [
         facts([
           member.zone !== "" && ["Zone", member.zone],
@@ -137,10 +137,9 @@ function nodeList(nodeActions) {
   return {
     element: list.element,
     show(members) {
-      const serving = members.filter(member => member.state === "ok" && member.serves_clients).length;
       list.show(members.map(member => member.name));
       for (const member of members)
-        cardOf(member.name).show(member, serving <= 1 && member.serves_clients !== false);
+        cardOf(member.name).show(member);
     },
   };
 }

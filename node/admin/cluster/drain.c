@@ -1,7 +1,9 @@
 /* QUESTION_DRAIN: u8 1 to drain or 0 to undrain, then the node's name. The named node answers with one byte, the others with none. */
 #include "node/admin/cluster/drain.h"
 
-enum { ANSWER_WAIT_MS = 3000 };
+#include "node/admin/preview/stop_verdict.h"
+
+enum { ANSWER_WAIT_MS = 3000, STATUS_WAIT_MS = 1000 };
 
 struct remote_drain {
     struct question question;
@@ -11,6 +13,12 @@ struct remote_drain {
 static void set_draining(const struct admin_host *host, bool draining)
 {
     (draining ? host->drain : host->undrain)(host->node);
+}
+
+static void succeed(struct admin_call *c, const char *name)
+{
+    json_object_set_new(admin_result(c), "name", json_string(name));
+    admin_done(c);
 }
 
 void admin_drain_answer(void *arg, struct asked *asked)
@@ -33,7 +41,7 @@ static void answered(struct task *t)
         silent |= !d->question.answers[i].heard;
     }
     if (done)
-        admin_ok(d->call, json_pack("{s:s}", "name", name));
+        succeed(d->call, name);
     else if (silent)
         admin_fail(d->call, ERR_UNAVAILABLE, "see: mailctl status",
                    "no node named %s has answered; it may be down, or run an older release", name);
@@ -48,7 +56,7 @@ static void run(struct admin_call *c, bool draining)
     const char *name = admin_arg_string(&c->request, "name");
     if (!name || strcmp(name, c->host->config->name) == 0) {
         set_draining(c->host, draining);
-        admin_ok(c, json_pack("{s:s}", "name", c->host->config->name));
+        succeed(c, c->host->config->name);
         return;
     }
     if (!admin_needs_member(c))
@@ -62,9 +70,20 @@ static void run(struct admin_call *c, bool draining)
     questions_ask(c->host->questions, &d->question);
 }
 
+static void drain_status_got(struct task *t)
+{
+    struct admin_call *c = container_of(t, struct admin_call, status.task);
+    struct stop_risks risks;
+    (void)stop_verdict_add(c, &risks);
+    run(c, true);
+}
+
 static void drain(struct admin_call *c)
 {
-    run(c, true);
+    if (admin_is_member(c->host))
+        admin_status(c, false, STATUS_WAIT_MS, drain_status_got);
+    else
+        run(c, true);
 }
 
 static void undrain(struct admin_call *c)
@@ -72,8 +91,45 @@ static void undrain(struct admin_call *c)
     run(c, false);
 }
 
+static void verdict_status_got(struct task *t)
+{
+    struct admin_call *c = container_of(t, struct admin_call, status.task);
+    struct stop_risks risks;
+    if (c->status.status)
+        admin_fail(c, ERR_UNAVAILABLE, "see: mailctl status", "this node is joining or stopping");
+    else if (stop_verdict_add(c, &risks))
+        admin_done(c);
+    else
+        admin_fail(c, ERR_NOTFOUND, "see: mailctl member list", "no such node: %s",
+                   admin_arg_string(&c->request, "name"));
+}
+
+static void ok_to_stop(struct admin_call *c)
+{
+    admin_status(c, false, STATUS_WAIT_MS, verdict_status_got);
+}
+
 /* ---- declarations (node/admin/operation.h) ---- */
 // clang-format off
+
+ADMIN_OPERATION(node_ok_to_stop, 1605, ok_to_stop,
+    .name = "node ok-to-stop",
+    .looks = true,
+    .summary = "Check whether a node can be stopped without an outage",
+    .about = "Exits with 0 if the other nodes can do without this one now, and with 1 if stopping it has one of these risks:\n\n"
+             "  quorum   no majority of the voters would be left\n"
+             "  zones    `acknowledge.zones` is 2, and no second zone would be left\n"
+             "  clients  no other node serves clients\n"
+             "  bodies   no other node is up to date and has all message bodies\n\n"
+             "Nodes that are down, draining, syncing or out of disk space do not count. The answer reserves nothing, so "
+             "stop one node at a time, and ask again before the next. `mailctl cluster restart` does that for a restart.",
+    .manual = "guide/failover.md",
+    .examples = "mailctl node ok-to-stop && systemctl stop maild\nmailctl node ok-to-stop n2 --json\n",
+    .args = {{"name", ADMIN_STRING, .positional = true, .help = "the node to stop (default: this one)"}},
+    .done = "",
+    .fails_unless = "ok_to_stop",
+    .route = {"GET", "/node/ok-to-stop", "{name, ok_to_stop:bool, risks:[{code, text}]}"},
+    .access = {.roles = AUDITOR, .free = "name"})
 
 ADMIN_OPERATION(node_drain, 1610, drain,
     .name = "node drain",
@@ -81,12 +137,13 @@ ADMIN_OPERATION(node_drain, 1610, drain,
     .preview = PREVIEW(drain),
     .summary = "Drain a node of clients before maintenance",
     .about = "Transfers leadership, reports the node as not ready to load balancers, and closes sessions as they "
-             "become idle. `mailctl node undrain` or a restart of maild returns the node to service.",
+             "become idle. `mailctl node undrain` or a restart of maild returns the node to service.\n\n"
+             "It also prints the answer of `mailctl node ok-to-stop`, which does not change its exit status.",
     .manual = "guide/failover.md",
     .examples = "mailctl node drain\nmailctl node drain n2\n",
     .args = {{"name", ADMIN_STRING, .positional = true, .help = "the node to drain (default: this one)"}},
     .done = "Draining: new clients go to other nodes.\n",
-    .route = {"POST", "/node/drain", "{name}"},
+    .route = {"POST", "/node/drain", "{name, ok_to_stop?:bool, risks?:[{code, text}]}"},
     .access = {ADMINISTRATORS_ONLY})
 
 ADMIN_OPERATION(node_undrain, 1620, undrain,

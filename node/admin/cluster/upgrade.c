@@ -163,7 +163,7 @@ ADMIN_OPERATION(upgrade, 60, show,
     .looks = true,
     .summary = "Show the progress of a rolling upgrade",
     .about = "Shows each node's version, and whether a newer data format is pending.\n\n"
-             "To upgrade, install the new package and restart maild on one node at a time, in any order. Versions can "
+             "To upgrade, install the new package on all nodes, and run `mailctl cluster restart`. Versions can "
              "stay mixed for as long as you like, and each node can be rolled back to its earlier version. Data that "
              "only the newer version can read is not written until `mailctl upgrade finalize`.\n\n"
              "  FORMAT  the data format that the cluster writes now\n"

@@ -134,10 +134,12 @@ static void counting_work(struct compute_job *job)
 static void counting_done(struct task *t)
 {
     struct counting *k = container_of(t, struct counting, job.task);
-    if (k->status)
+    if (k->status) {
         admin_fail(k->call, k->status, NULL, "cannot read the metadata store: %s", err_text(k->status));
-    else
-        admin_ok(k->call, preview_finish(&k->preview));
+    } else {
+        json_object_update_new(admin_result(k->call), preview_finish(&k->preview));
+        admin_done(k->call);
+    }
     mem_free(k->arg);
     mem_free(k);
 }

@@ -1,5 +1,7 @@
-/* The preview of `node drain`: it locks all users out if no other node serves clients. */
+/* The preview of `node drain`: it locks all users out if no other node serves clients. The other risks arise only when the
+ * node is then stopped, so they are no effects, and cause no question. */
 #include "node/admin/common/preview.h"
+#include "node/admin/preview/stop_verdict.h"
 
 enum { STATUS_WAIT_MS = 1000 };
 
@@ -14,14 +16,9 @@ static void outage_count(struct preview *p)
 static void status_got(struct task *t)
 {
     struct admin_call *c = container_of(t, struct admin_call, status.task);
-    const char *name = admin_arg_string(&c->request, "name");
+    struct stop_risks risks;
     bool *is_last = mem_alloc(sizeof *is_last);
-    *is_last = true;
-    for (const struct member_status *m = c->status.members; m < c->status.members + c->status.n; m++) {
-        bool is_drained = name ? strcmp(m->name, name) == 0 : m->self;
-        if (!is_drained && strcmp(m->state, "ok") == 0 && !m->limits.no_clients)
-            *is_last = false;
-    }
+    *is_last = stop_verdict_add(c, &risks) && risks.texts[STOP_CLIENTS][0];
     preview_start(c, outage_count, is_last);
 }
 

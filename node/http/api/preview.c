@@ -25,6 +25,9 @@ const struct api_endpoint api_preview_endpoints[] = {
      .request_schema = "{'type':'object','description':'All parameters of the operation, including those of its path'}",
      .response_schema =
          "{'type':'object','required':['effects','complete'],'properties':{'complete':{'type':'boolean'},"
+         "'name':{'type':'string'},'ok_to_stop':{'type':'boolean'},'notes':{'type':'array','items':{'type':'string'}},"
+         "'risks':{'type':'array','items':{'type':'object','required':['code','text'],"
+         "'properties':{'code':{'type':'string'},'text':{'type':'string'}}}},"
          "'effects':{'type':'array','items':{'type':'object',"
          "'required':['code','title','unit','count','names','messages','bytes'],'properties':{'code':{'type':'string'},"
          "'title':{'type':'string'},'unit':{'type':'string'},'count':{'type':'integer'},"

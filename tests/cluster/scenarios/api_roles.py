@@ -40,6 +40,7 @@ EXPECTED = {
     "member add": ("", {**NO_NODE, "address": "?"}), "member remove": ("", NO_NODE), "leader transfer": ("", {"to": "n9"}),
     "member replace": ("", {**NO_NODE, "old": "n8", "address": "?"}), "member readdress": ("", {**NO_NODE, "address": "?"}),
     "member role": ("", {**NO_NODE, "role": "spare"}), "node undrain": ("", {}), "node drain": ("", {}), "cluster renew": ("", {}),
+    "node ok-to-stop": ("A", NO_NODE), "cluster restart": ("", {}), "cluster restart status": ("", {}), "cluster restart cancel": ("", {}),
     "pair list": ("A", {}), "pair invite": ("", {"name": "?"}), "pair accept": ("", {"name": "?", "token": "?"}),
     "pair revoke": ("", NO_NODE),
     "domain owner": ("A", {"domain": "none.example"}),

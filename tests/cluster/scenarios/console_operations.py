@@ -42,6 +42,7 @@ def health(page, cluster):
     page.see("1 node can fail without stopping service")
     page.see("Nobody gets alerts. Name an outside address")
     page.click("button", f"Drain {other.name}")
+    page.see(f"It is safe to stop {other.name}.")
     page.click("button", "Drain", within=f"Drain {other.name}?")
     wait_for(lambda: not other.ready(), 30, "the node is not drained")
     check(serving.ready(), "the serving node was drained instead")

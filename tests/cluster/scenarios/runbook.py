@@ -105,7 +105,8 @@ def upgrade(r):
     section, key, zone = re.search(r"(?m)^    \[(\w+)\]\n    (\w+) = (\w+)$", chapter(title)).groups()
     for machine in r.machines.values():
         machine.node.configure(section, **{key: zone[:-1] + str(min(machine.number, 3))})  # two of them are in the third
-    one_by_one(r, recipe("Rolling upgrade", anywhere=True))
+    sooner = " --settle 0" if r.t.quick else ""
+    one_by_one(r, [(name, command + sooner * ("cluster restart" in command)) for name, command in recipe("Rolling upgrade", anywhere=True)])
     r.follow(recipe(title, anywhere=True))
     wait_for(lambda: not r.cluster.status()["problems"], 30, lambda: f"with three zones: {r.cluster.status()['problems']}")
 

@@ -274,7 +274,11 @@ def members(t, api, cluster):
     api.call("member remove", name="node5")
     api.call("leader transfer", to=cluster.follower().name)
     cluster.wait_well()
-    for verb in ("drain", "undrain"):
+    cluster.nodes[-1].configure("node", unknown="key")  # so no node restarts
+    for operation in ("cluster restart", "cluster restart status", "cluster restart cancel"):
+        api.call(operation)
+    cluster.nodes[-1].configure("node", unknown=None)
+    for verb in ("ok-to-stop", "drain", "undrain"):
         api.call(f"node {verb}", name=cluster.nodes[-1].name)
     cluster.wait_well()
     cluster.nodes[-1].signal(signal.SIGABRT)

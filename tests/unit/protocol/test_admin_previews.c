@@ -17,6 +17,7 @@ static const char *const harmless[] = {
     "alias add", "alias permit", "alias revoke", "alias set",
     "backup", "restore", "user restore", "storage backup restore", "storage backup run", "storage backup set",
     "certificate renew", "cluster init", "cluster join", "cluster renew",
+    "cluster restart", "cluster restart cancel", /* an outage needs --allow-outage */
     "console link", "role grant", "token add",
     "directory test", "oidc test",
     "domain add", "domain alias add", "domain branding", "domain old-server", "domain postmaster", "domain reports",

@@ -1,0 +1,260 @@
+/* mailctl cluster restart: starts, shows and cancels a rolling restart (node/cluster/rolling_restart.h). Main loop. */
+#include "base/utc.h"
+#include "node/admin/common/attributes.h"
+#include "node/admin/steps.h"
+#include "node/cluster/rolling_restart.h"
+#include "node/cluster/stop_risks.h"
+#include "node/settings/settings.h"
+#include "store/conditions.h"
+
+enum { STATUS_WAIT_MS = 3000, SETTLE_S = 5, STEP_TIMEOUT_S = 600, SECONDS_MAX = 86400 };
+enum { RESTART_FORMAT = 6 }; /* the releases that know it take part, whichever format is active */
+
+static int64_t now_ms(const struct admin_call *c)
+{
+    return replication_clock_ms(c->host->services->replication);
+}
+
+/* *run_r is as from admin_own. False: the call has failed. */
+static bool record_get(struct admin_call *c, bool must_exist, json_t **run_r, struct slice *stored_r)
+{
+    struct store_view *v = admin_sync(c) ? admin_view(c) : NULL;
+    if (!v)
+        return false;
+    *run_r = admin_own(c, restart_record_read(v, admin_arena(c), stored_r));
+    if (must_exist && !*run_r)
+        admin_fail(c, ERR_NOTFOUND, "see: mailctl cluster restart --help", "no rolling restart has been started");
+    return !must_exist || *run_r;
+}
+
+/* ---- the result ---- */
+
+/* The longest outage, or -1 if the probe has no result. */
+static json_int_t pause_find(struct admin_call *c, const json_t *run)
+{
+    char since[UTC_TEXT_SIZE], until[UTC_TEXT_SIZE];
+    json_t *report = NULL;
+    struct err_detail e;
+    utc_text(json_integer_value(json_object_get(run, "started_ms")), UTC_RFC3339, since);
+    utc_text(json_integer_value(json_object_get(run, "ended_ms")) + 1000, UTC_RFC3339, until);
+    (void)admin_invoke(c, &c->principal, "uptime", json_pack("{s:s, s:s}", "since", since, "until", until), &report,
+                       &e);
+    const json_t *incidents = json_object_get(report, "incidents");
+    json_int_t longest_ms = json_array_size(json_object_get(report, "protocols")) ? 0 : -1;
+    for (size_t i = 0; i < json_array_size(incidents); i++) { /* time without a measurement counts, as it does there */
+        json_int_t ms = json_integer_value(json_object_get(json_array_get(incidents, i), "duration_ms"));
+        longest_ms = ms > longest_ms ? ms : longest_ms;
+    }
+    return longest_ms;
+}
+
+static void pause_add(struct admin_call *c, json_t *run)
+{
+    json_int_t interval_s = json_integer_value(json_object_get(run, "probe_interval_s"));
+    json_int_t ms = interval_s ? pause_find(c, run) : -1;
+    json_object_set_new(run, "longest_pause_ms", ms < 0 ? json_null() : json_integer(ms));
+    if (!interval_s)
+        admin_note(run, json_string("The probe was off, so pauses were not measured. To turn it on: mailctl settings "
+                                    "set probe yes"));
+    else if (ms < 0)
+        admin_note(run, json_string("The probe has no result for this time, so pauses were not measured."));
+    else if (ms == 0)
+        admin_note(run, json_sprintf("The probe, which runs every %lld s, saw no pause.", interval_s));
+    else
+        admin_note(run,
+                   json_sprintf("The longest pause that the probe saw was %lld s: see mailctl uptime.", ms / 1000));
+}
+
+static void answer(struct admin_call *c, json_t *run)
+{
+    const json_t *rows = json_object_get(run, "nodes");
+    const char *error = json_string_value(json_object_get(run, "error"));
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        json_object_del(json_array_get(rows, i), "id");
+        json_object_del(json_array_get(rows, i), "boot");
+    }
+    if (error)
+        admin_note(run, json_sprintf("Stopped: %s", error));
+    if (!restart_is_running(run))
+        pause_add(c, run);
+    admin_ok(c, json_incref(run));
+}
+
+/* ---- starting ---- */
+
+static bool member_admit(struct admin_call *c, const struct member_status *m)
+{
+    const struct stop_risks risks = stop_risks_now(c->host->services->replication, &c->status, m);
+    const char *risk = stop_risks_first(&risks);
+    bool can_wait = !risk || risk == risks.texts[STOP_BODIES]; /* nodes fetch missing bodies by themselves */
+    if (!can_wait && !risks.others_available)
+        admin_fail(c, ERR_CONFLICT, "see: mailctl status", "it is not safe to stop %s. %s", m->name, risk);
+    else if (!can_wait && !admin_arg_bool(&c->request, "allow_outage"))
+        admin_fail(c, ERR_CONFLICT, "this layout cannot restart without a pause; to accept that, add --allow-outage",
+                   "it is not safe to stop %s. %s", m->name, risk);
+    else
+        return true;
+    return false;
+}
+
+static bool member_takes_part(struct admin_call *c, const struct member_status *m)
+{
+    if (m->clock_ms == 0)
+        admin_fail(c, ERR_CONFLICT, "bring the node back, or remove it with mailctl member remove",
+                   "%s does not answer", m->name);
+    else if (m->format < RESTART_FORMAT)
+        admin_fail(c, ERR_CONFLICT, "restart one node at a time by hand: see docs/runbooks/upgrade-and-rollback.md",
+                   "%s runs version %s, and a rolling restart needs 0.7.0 on all nodes", m->name, m->version);
+    else
+        return true;
+    return false;
+}
+
+static bool replicas_pass(struct admin_call *c, bool (*passes)(struct admin_call *c, const struct member_status *m))
+{
+    for (const struct member_status *m = c->status.members; m < c->status.members + c->status.n; m++)
+        if (member_is_replica(m) && !passes(c, m))
+            return false;
+    return true;
+}
+
+static void status_got(struct task *t)
+{
+    admin_wake(container_of(t, struct admin_call, status.task));
+}
+
+static json_int_t seconds_of(const struct admin_call *c, const char *name, json_int_t by_default)
+{
+    return admin_arg_given(&c->request, name) ? (json_int_t)admin_arg_size(&c->request, name) : by_default;
+}
+
+static json_t *record_new(struct admin_call *c, struct store_view *v)
+{
+    json_t *rows = json_array();
+    for (const struct member_status *m = c->status.members; m < c->status.members + c->status.n; m++)
+        if (member_is_replica(m))
+            json_array_append_new(rows,
+                                  json_pack("{s:I, s:s, s:s, s:s, s:n, s:s}", "id", (json_int_t)m->id, "name", m->name,
+                                            "state", "pending", "version", m->version, "installed", "detail", ""));
+    uint64_t probe_s = setting_equals(v, SETTING_PROBE, "yes") ? setting_number(v, SETTING_PROBE_INTERVAL_S, 60) : 0;
+    json_t *run =
+        json_pack("{s:s, s:I, s:I, s:I, s:b, s:I, s:o}", "state", "running", "started_ms", (json_int_t)now_ms(c),
+                  "settle_s", seconds_of(c, "settle", SETTLE_S), "step_timeout_s",
+                  seconds_of(c, "step_timeout", STEP_TIMEOUT_S), "allow_outage",
+                  admin_arg_bool(&c->request, "allow_outage"), "probe_interval_s", (json_int_t)probe_s, "nodes", rows);
+    restart_deadline_renew(run, now_ms(c));
+    return admin_own(c, run);
+}
+
+ADMIN_COROUTINE(restart_start)
+{
+    json_t *run;
+    struct slice stored;
+    json_int_t timeout_s = seconds_of(c, "step_timeout", STEP_TIMEOUT_S);
+    if (seconds_of(c, "settle", 0) > SECONDS_MAX || timeout_s < 1 || timeout_s > SECONDS_MAX) {
+        admin_fail(c, ERR_INVALID, NULL, "--settle may be 0 to %d seconds, and --step-timeout 1 to %d", SECONDS_MAX,
+                   SECONDS_MAX);
+        return;
+    }
+    if (!record_get(c, false, &run, &stored) || !admin_format_available(c, STORE_FORMAT_CONDITIONS))
+        return;
+    if (restart_is_running(run)) {
+        admin_fail(c, ERR_CONFLICT, "see: mailctl cluster restart status", "a rolling restart is already running");
+        return;
+    }
+    admin_status(c, false, STATUS_WAIT_MS, status_got);
+    struct store_view *v = admin_wait(c) ? admin_view(c) : NULL;
+    if (!v || !replicas_pass(c, member_takes_part) || !replicas_pass(c, member_admit))
+        return;
+    run = record_new(c, v);
+    struct setting_command set;
+    restart_record_command(run, stored, admin_arena(c), &set);
+    if (admin_commit(c, &set.command, "state", "see: mailctl cluster restart status"))
+        answer(c, run);
+}
+
+ADMIN_COROUTINE(restart_status)
+{
+    json_t *run;
+    struct slice stored;
+    if (record_get(c, true, &run, &stored))
+        answer(c, run);
+}
+
+ADMIN_COROUTINE(restart_cancel)
+{
+    json_t *run;
+    struct slice stored;
+    struct setting_command set;
+    struct admin_outcome outcome;
+    while (record_get(c, true, &run, &stored)) {
+        if (!restart_is_running(run)) {
+            answer(c, run);
+            return;
+        }
+        restart_end(run, "canceled", now_ms(c));
+        restart_record_command(run, stored, admin_arena(c), &set);
+        int rc = admin_try(c, &set.command, &outcome);
+        if (rc && rc != ERR_CONFLICT) { /* a conflict is a node's step */
+            admin_fail(c, rc, "run the command again", "%s", outcome.why.text);
+            return;
+        }
+    }
+}
+
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+#define RESTART_TABLE \
+    .manual = "runbooks/upgrade-and-rollback.md", \
+    .head = {{"state", "STATE", ADMIN_TEXT}, {"started_ms", "STARTED", ADMIN_MOMENT}, {"ended_ms", "ENDED", ADMIN_MOMENT}}, \
+    .rows = "nodes", \
+    .columns = {{"name", "NODE", ADMIN_TEXT}, {"state", "STATE", ADMIN_TEXT}, {"version", "VERSION", ADMIN_TEXT}, \
+                {"installed", "INSTALLED", ADMIN_TEXT}, {"detail", "DETAIL", ADMIN_TEXT}}
+#define RESTART_RESULT \
+    "{state, error?, started_ms:int, ended_ms?:int, deadline_ms:int, settle_s:int, step_timeout_s:int, allow_outage:bool, " \
+    "probe_interval_s:int, longest_pause_ms?:int|null, nodes:[{name, state, version, installed:string|null, detail}]}"
+
+ADMIN_OPERATION(cluster_restart, 58, restart_start,
+    .name = "cluster restart",
+    .summary = "Restart or upgrade all nodes, one at a time",
+    .about = "Every node first checks its `maild.conf` with the installed maild. Then one node at a time restarts into "
+             "that program, each when `mailctl node ok-to-stop` agrees, and the leader last. The run stops at the first "
+             "node that fails its check or does not return ready. It is refused unless all voters and standbys answer and "
+             "run 0.7.0 or later. Spares are left out.\n\n"
+             "The nodes do this by themselves, so it continues if mailctl is interrupted; the HTTP API answers at once. "
+             "mailctl waits, and reports the longest pause that the probe saw. It exits with 0 if all nodes have "
+             "restarted, and with 1 if the run has failed or was canceled.",
+    .examples = "mailctl cluster restart\nmailctl cluster restart --settle 30s --step-timeout 1h\n",
+    .args = {{"settle", ADMIN_COUNT, .unit_s = 1,
+              .help = "seconds for which a restarted node must be ready before the next one stops; at least what the load "
+                      "balancer needs to notice it (default: 5)"},
+             {"step_timeout", ADMIN_COUNT, .unit_s = 1,
+              .help = "seconds to wait for a node to check its configuration, to become safe to stop, or to return (default: 600)"},
+             {"allow_outage", ADMIN_BOOL,
+              .help = "also restart a node that the cluster cannot do without, such as the only one, once all others are available"}},
+    RESTART_TABLE,
+    .route = {"POST", "/cluster/restart", RESTART_RESULT},
+    .access = {.flags = RULE_SENSITIVE})
+
+ADMIN_OPERATION(cluster_restart_status, 59, restart_status,
+    .name = "cluster restart status",
+    .looks = true,
+    .summary = "Show the progress or the result of the last rolling restart",
+    .about = "A node is `pending` until it has checked its configuration, then `checked`, `restarting`, and `done` or "
+             "`failed`. DETAIL says what it waits for. The exit status is 0 if the run is `done`, 1 if it is `failed` or "
+             "`canceled`, and 4 while it is `running`.",
+    .examples = "mailctl cluster restart status\n",
+    RESTART_TABLE,
+    .route = {"GET", "/cluster/restart", RESTART_RESULT},
+    .access = {ADMINISTRATORS_ONLY})
+
+ADMIN_OPERATION(cluster_restart_cancel, 59, restart_cancel,
+    .name = "cluster restart cancel",
+    .zones = ZONE_NEED_ONE,
+    .summary = "Cancel a rolling restart",
+    .about = "A node that is already restarting completes that, and no other one begins.",
+    .examples = "mailctl cluster restart cancel\n",
+    RESTART_TABLE,
+    .route = {"POST", "/cluster/restart/cancel", RESTART_RESULT},
+    .access = {ADMINISTRATORS_ONLY})

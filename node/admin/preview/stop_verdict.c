@@ -1,0 +1,23 @@
+#include "node/admin/preview/stop_verdict.h"
+
+bool stop_verdict_add(struct admin_call *c, struct stop_risks *risks_r)
+{
+    static const char *const codes[STOP_RISKS] = {"quorum", "zones", "clients", "bodies"};
+    const struct member_status *m = stop_member_find(&c->status, admin_arg_string(&c->request, "name"));
+    if (!m)
+        return false;
+    *risks_r = stop_risks_now(c->host->services->replication, &c->status, m);
+    bool is_ok = stop_risks_first(risks_r) == NULL;
+    json_t *result = admin_result(c);
+    json_object_update_new(result, json_pack("{s:s, s:b, s:[]}", "name", m->name, "ok_to_stop", is_ok, "risks"));
+    admin_note(result, json_sprintf(is_ok ? "It is safe to stop %s." : "WARNING: it is not safe to stop %s.", m->name));
+    for (unsigned i = 0; i < STOP_RISKS; i++) {
+        const char *text = risks_r->texts[i];
+        if (!text[0])
+            continue;
+        json_array_append_new(json_object_get(result, "risks"),
+                              json_pack("{s:s, s:s}", "code", codes[i], "text", text));
+        admin_note(result, json_sprintf("%s.", text));
+    }
+    return true;
+}

@@ -1,0 +1,31 @@
+/* What the cluster would lose if one member stopped now: the answer of `mailctl node ok-to-stop`. Pure. */
+#ifndef NODE_CLUSTER_STOP_RISKS_H
+#define NODE_CLUSTER_STOP_RISKS_H
+
+#include "replication/replication.h"
+
+enum stop_risk { STOP_QUORUM, STOP_ZONES, STOP_CLIENTS, STOP_BODIES, STOP_RISKS };
+
+struct stop_risks {
+    char texts[STOP_RISKS][320]; /* a sentence without its full stop; "": no such risk */
+    bool others_available;       /* the risks come from the cluster's layout, so waiting will not end them */
+};
+
+/* name NULL: the node that has asked. NULL if there is no such member. */
+const struct member_status *stop_member_find(const struct replication_status *s, const char *name);
+/* stopped: one of s->members. needs_two_zones: acknowledge.zones is being enforced. */
+struct stop_risks stop_risks_find(const struct replication_status *s, const struct member_status *stopped,
+                                  bool needs_two_zones);
+/* The same with the rule that is in force. r may be NULL. Any thread. */
+struct stop_risks stop_risks_now(struct replication *r, const struct replication_status *s,
+                                 const struct member_status *stopped);
+/* The text of the gravest risk; NULL if the member can stop. */
+const char *stop_risks_first(const struct stop_risks *risks);
+
+/* A voter or a standby. */
+static inline bool member_is_replica(const struct member_status *m)
+{
+    return m->name[0] && (m->role == 0 || m->role == 1);
+}
+
+#endif
