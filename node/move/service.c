@@ -2,6 +2,7 @@
 #include "node/move/service.h"
 
 #include "node/cluster/problems.h"
+#include "node/move/address_changes.h"
 #include "node/move/audit_copy.h"
 #include "node/move/check.h"
 #include "node/move/copy.h"
@@ -16,6 +17,7 @@ struct move_service {
     const struct config *config;
     struct pair_receiver *receiver;
     struct queue_handover handover;
+    struct address_change_sender changes;
     json_t *running;  /* records by domain */
     json_t *starting; /* for the job that is being started */
 };
@@ -37,6 +39,7 @@ void move_service_tick(struct move_service *service, const struct replication_no
     const json_t *stuck = NULL;
     pair_receiver_tick(service->receiver);
     queue_handover_tick(&service->handover, service->services, now);
+    address_changes_tick(&service->changes, service->services, now->is_leader && now->writable);
     if (!now->is_leader || !now->writable || store_view_open(service->services->store, &v))
         return;
     json_t *records = move_records(v);
@@ -65,6 +68,7 @@ struct move_service *move_service_new(struct services *s, const struct config *c
     pair_method_add(s, MOVE_METHOD_AUDIT, move_audit_receive, NULL);
     pair_method_add(s, MOVE_METHOD_PAGE, move_page_receive, (void *)config);
     pair_method_add(s, QUEUE_HANDOVER_METHOD, queue_handover_serve, NULL);
+    pair_method_add(s, ADDRESS_CHANGE_METHOD, address_change_serve, NULL);
     return service;
 }
 

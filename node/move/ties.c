@@ -93,12 +93,10 @@ static struct finding_type reference_type(struct store_view *v, const struct pla
         return (struct finding_type){p->kind, FINDING_LOSS, loss};
     if (p->storage == PLACE_TARGETS)
         return (struct finding_type){p->kind, FINDING_NOTE,
-                                     "mail passes between the clusters; the recipient can no longer send as the alias, "
-                                     "and stays a target if removed or renamed"};
-    return (struct finding_type){
-        p->kind, FINDING_NOTE,
-        p->routes_mail ? "mail passes between the clusters; the address stays if it is removed or renamed"
-                       : "it then names another cluster's address, and stays if that is removed or renamed"};
+                                     "mail passes between the clusters; the recipient can no longer send as the alias"};
+    return (struct finding_type){p->kind, FINDING_NOTE,
+                                 p->routes_mail ? "mail passes between the clusters"
+                                                : "it then names another cluster's address"};
 }
 
 static bool place_visit(void *arg, const struct place_value *value)

@@ -27,27 +27,41 @@ static struct slice in_primary(struct store *s, struct slice name)
     return arena_copy(&s->command_arena, address_at(&k, name, own_domain(s, name)));
 }
 
-/* A fifth is left for the attributes that operators set. */
-static bool has_room(struct store *s, struct attribute_owner owner)
+bool attributes_have_room(struct store *s, struct attribute_owner owner)
 {
     return batch_attribute_count(s, owner) < store_attributes_max(owner.kind) / 5 * 4;
 }
 
 /* ---- records ---- */
 
-static bool record_load(struct store *s, struct slice address, struct dormant *d_r)
+/* The attribute that has the record of an address. */
+struct home {
+    struct attribute_owner owner;
+    struct slice name;
+};
+
+static struct home home_of(struct store *s, struct slice address)
 {
     struct key k;
+    const struct slice domain = own_domain(s, address);
+    const bool is_here = domain_is_here(s, domain);
+    const struct slice name = is_here ? dormant_attribute_name(&k, address)
+                                      : key_domain_setting(&k, DORMANT_ATTRIBUTE, in_primary(s, address));
+    return (struct home){is_here ? owner_domain(domain) : owner_cluster(), arena_copy(&s->command_arena, name)};
+}
+
+static bool record_load(struct store *s, struct slice address, struct dormant *d_r)
+{
     struct slice value;
-    return s->st.format >= STORE_FORMAT_DORMANT &&
-           batch_attribute_get(s, owner_domain(own_domain(s, address)), dormant_attribute_name(&k, address), &value) &&
+    const struct home home = home_of(s, address);
+    return s->st.format >= STORE_FORMAT_DORMANT && batch_attribute_get(s, home.owner, home.name, &value) &&
            dormant_read(arena_copy(&s->command_arena, value), d_r) && !dormant_has_expired(d_r, s->st.time_ms);
 }
 
 /* d: NULL removes it. added: a further reference. Returns the work. */
 static size_t record_save(struct store *s, struct slice address, struct dormant *d, struct slice added)
 {
-    struct key k;
+    const struct home home = home_of(s, address);
     struct buf value = {0};
     if (d)
         dormant_write(&value, d);
@@ -58,8 +72,7 @@ static size_t record_save(struct store *s, struct slice address, struct dormant 
     } else {
         buf_append_slice(&value, added);
     }
-    batch_attribute_set(s, owner_domain(own_domain(s, address)), dormant_attribute_name(&k, address),
-                        buf_slice(&value));
+    batch_attribute_set(s, home.owner, home.name, buf_slice(&value));
     size_t work = RECORD_WORK + buf_len(&value) / RECORD_WORK_BYTES;
     buf_close(&value);
     return work;
@@ -70,8 +83,8 @@ static void record_drop(struct store *s, struct slice address)
     (void)record_save(s, address, NULL, SLICE_LITERAL(""));
 }
 
-/* Removes the expired among some of the domain's records, from this attribute on. */
-static void records_prune(struct store *s, struct slice domain, struct slice from)
+/* Removes the expired among some of the owner's records, from this attribute on. */
+static void records_prune(struct store *s, struct attribute_owner owner, struct slice from)
 {
     struct key k;
     struct key first;
@@ -79,8 +92,7 @@ static void records_prune(struct store *s, struct slice domain, struct slice fro
     struct slice value;
     struct holder_record holder;
     struct dormant d;
-    if (!batch_get(s, TABLE_HOLDER, key_holder(&k, owner_domain(domain)), &value) ||
-        !record_holder_read(value, &holder))
+    if (!batch_get(s, TABLE_HOLDER, key_holder(&k, owner), &value) || !record_holder_read(value, &holder))
         return;
     struct slice prefix = key_attribute(&k, holder.id, SLICE_LITERAL(DORMANT_ATTRIBUTE));
     struct slice at = key_attribute(&first, holder.id, from);
@@ -88,8 +100,7 @@ static void records_prune(struct store *s, struct slice domain, struct slice fro
          i++) {
         at = slice_make(arena_str(&s->command_arena, key), key.n + 1); /* with the NUL: the least greater key */
         if (record_opaque_read(value, &value) && dormant_read(value, &d) && dormant_has_expired(&d, s->st.time_ms))
-            batch_attribute_set(s, owner_domain(domain),
-                                slice_from(slice_first(at, key.n), prefix.n - strlen(DORMANT_ATTRIBUTE)),
+            batch_attribute_set(s, owner, slice_from(slice_first(at, key.n), prefix.n - strlen(DORMANT_ATTRIBUTE)),
                                 SLICE_LITERAL(""));
     }
 }
@@ -115,7 +126,7 @@ static uint64_t stamp_ensure(struct store *s, struct attribute_owner owner, stru
     struct key k;
     uint8_t value[sizeof(uint64_t)];
     uint64_t stamp = stamp_get(s, owner, id);
-    if (stamp || !has_room(s, owner))
+    if (stamp || !attributes_have_room(s, owner))
         return stamp;
     stamp = s->st.next_mailbox++;
     put_le64(value, stamp);
@@ -146,24 +157,41 @@ void dormant_attribute_written(struct store *s, struct attribute_owner owner, st
 
 /* ---- during the sweep ---- */
 
-void dormant_begin(struct store *s, struct slice address, struct slice targets)
+/* former: NULL if the alias had no targets. */
+static void record_begin(struct store *s, struct slice address, const struct slice *former)
 {
-    struct key k;
     struct dormant old;
-    if (s->st.format < STORE_FORMAT_DORMANT)
-        return;
-    struct slice domain = own_domain(s, address);
-    records_prune(s, domain, SLICE_LITERAL(DORMANT_ATTRIBUTE));
-    records_prune(s, domain, dormant_attribute_name(&k, address));
+    const struct home home = home_of(s, address);
+    records_prune(s, home.owner, SLICE_LITERAL(DORMANT_ATTRIBUTE));
+    records_prune(s, home.owner, home.name);
     bool exists = record_load(s, address, &old);
     /* An alias without targets has lost its references already, and a return that is under way has some left. */
-    struct dormant d = exists && (targets.n == 0 || old.state == DORMANT_RETURNING) ? old : (struct dormant){0};
+    struct dormant d = exists && (!former || old.state == DORMANT_RETURNING) ? old : (struct dormant){0};
     d.state = DORMANT_COLLECTING;
     d.removed_ms = s->st.time_ms;
-    if (targets.n > 0)
-        d.former = dormant_keys(batch_reader(s), &s->command_arena, address, targets);
-    if (exists || has_room(s, owner_domain(domain)))
+    if (former)
+        d.former = *former;
+    if (exists || attributes_have_room(s, home.owner))
         (void)record_save(s, address, &d, SLICE_LITERAL(""));
+}
+
+void dormant_begin(struct store *s, struct slice address, struct slice targets)
+{
+    if (s->st.format < STORE_FORMAT_DORMANT)
+        return;
+    const struct slice former = dormant_keys(batch_reader(s), &s->command_arena, address, targets);
+    record_begin(s, address, targets.n > 0 ? &former : NULL);
+}
+
+/* Only the owner compares targets. The change's number takes their place, so that a repetition keeps the references. */
+void dormant_begin_paired(struct store *s, struct slice address, uint64_t change)
+{
+    uint8_t number[sizeof change];
+    struct dormant old;
+    put_le64(number, change);
+    const struct slice former = slice_make(number, sizeof number);
+    const bool is_repeated = record_load(s, address, &old) && slice_eq(old.former, former);
+    record_begin(s, address, change && !is_repeated ? &former : NULL);
 }
 
 void dormant_forget(struct store *s, struct slice address)
@@ -197,7 +225,8 @@ size_t dormant_end(struct store *s, struct slice address)
     if (!record_load(s, address, &d) || d.state != DORMANT_COLLECTING)
         return 0;
     d.state = DORMANT_WAITING;
-    return record_save(s, address, d.references.n > 0 ? &d : NULL, SLICE_LITERAL(""));
+    const bool peers_may_have_some = address_changes_are_recorded(s) && home_of(s, address).owner.kind == OWNER_DOMAIN;
+    return record_save(s, address, d.references.n > 0 || peers_may_have_some ? &d : NULL, SLICE_LITERAL(""));
 }
 
 /* ---- the return ---- */
@@ -212,6 +241,7 @@ bool dormant_wake(struct store *s, struct slice address, const struct slice *tar
     d.state = DORMANT_RETURNING;
     (void)record_save(s, address, &d, SLICE_LITERAL(""));
     batch_setting_put(s, key_domain_setting(&k, RETURNING_PREFIX, in_primary(s, address)), SLICE_LITERAL("1"));
+    address_change_record(s, ADDRESS_RETURNED, address, SLICE_LITERAL(""));
     return true;
 }
 
@@ -270,8 +300,9 @@ bool dormant_step(struct store *s, size_t left)
         struct slice targets;
         has_work = true;
         if (record_load(s, alias, &d) && d.state == DORMANT_RETURNING) {
-            bool is_done = !alias_targets_get(s, batch_address_stored(s, alias), &targets) ||
-                           references_return(s, alias, &d.references, &left);
+            const bool is_gone = domain_is_here(s, address_domain(alias)) &&
+                                 !alias_targets_get(s, batch_address_stored(s, alias), &targets);
+            bool is_done = is_gone || references_return(s, alias, &d.references, &left);
             (void)record_save(s, alias, is_done ? NULL : &d, SLICE_LITERAL(""));
             if (!is_done)
                 break;

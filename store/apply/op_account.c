@@ -275,5 +275,6 @@ void op_user_remove(struct store *s, const Merlion__Command *c, Merlion__Result 
     a->barred = true;
     account_erase(s, a);
     migration_address_vacate(s, a->r.address);
+    address_change_record(s, ADDRESS_REMOVED, a->r.address, SLICE_LITERAL(""));
     removal_begin(s, a->r.address);
 }

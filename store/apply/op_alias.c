@@ -219,6 +219,7 @@ static void alias_del(struct store *s, struct slice address, struct slice target
     attributes_drop(s, owner_alias(address));
     address_release(s, address);
     if (s->st.format >= STORE_FORMAT_ALIAS_REMOVAL && !keep_references && !address_is_postmaster(address)) {
+        address_change_record(s, targets.n > 0 ? ADDRESS_DORMANT : ADDRESS_STAYS_DORMANT, address, SLICE_LITERAL(""));
         dormant_begin(s, address, targets);
         removal_begin(s, address);
     }

@@ -159,7 +159,10 @@ void op_attributes_set(struct store *s, const Merlion__Command *c, Merlion__Resu
         }
     }
     for (size_t i = 0; i < n; i++) {
-        if (status[i] == 0) {
+        if (status[i] == 0 && s->st.format >= STORE_FORMAT_ADDRESS_CHANGE &&
+            slice_eq(changes[i].name, SLICE_LITERAL(ADDRESS_CHANGE_APPLY))) {
+            address_change_apply(s, changes[i].owner, changes[i].value);
+        } else if (status[i] == 0) {
             batch_attribute_set(s, changes[i].owner, changes[i].name, changes[i].value);
             dormant_attribute_written(s, changes[i].owner, changes[i].name, set->changes[i]->has_expected);
         } else {

@@ -93,18 +93,30 @@ static bool follows(struct store *s, const struct retarget *t, struct slice doma
            !batch_attribute_get(s, owner_domain(domain), SLICE_LITERAL(DOMAIN_ID_ATTRIBUTE), &id);
 }
 
-static void referrers_retarget(struct store *s, const Merlion__UserRename *u, const struct retarget *t)
+size_t referrer_retarget(struct store *s, const struct retarget *t, struct attribute_owner referrer)
 {
     struct key k;
+    if (referrer.kind == OWNER_ALIAS && follows(s, t, address_domain(referrer.name)))
+        return retarget_alias(s, t, key_address(&k, batch_address_stored(s, referrer.name)));
+    if (referrer.kind == OWNER_DOMAIN && follows(s, t, referrer.name))
+        retarget_catch_all(s, t, referrer.name);
+    if (referrer.kind == OWNER_CLUSTER)
+        retarget_settings(s, t);
+    return 0;
+}
+
+static void referrers_retarget(struct store *s, const Merlion__UserRename *u, const struct retarget *t)
+{
     struct slice name;
     size_t work = 0;
     for (size_t i = 0; i < u->n_aliases && work < RETARGET_WORK_MAX; i++)
-        if (address_check(&s->command_arena, slice_str(u->aliases[i]), &name) && follows(s, t, address_domain(name)))
-            work += retarget_alias(s, t, key_address(&k, batch_address_stored(s, name)));
+        if (address_check(&s->command_arena, slice_str(u->aliases[i]), &name))
+            work += referrer_retarget(s, t, owner_alias(name));
     for (size_t i = 0; i < u->n_catch_alls; i++)
-        if (domain_check(&s->command_arena, slice_str(u->catch_alls[i]), &name) && follows(s, t, name))
-            retarget_catch_all(s, t, name);
-    retarget_settings(s, t);
+        if (domain_check(&s->command_arena, slice_str(u->catch_alls[i]), &name))
+            (void)referrer_retarget(s, t, owner_domain(name));
+    (void)referrer_retarget(s, t, owner_cluster());
+    address_change_record(s, ADDRESS_RENAMED, t->from, t->to);
 }
 
 void op_user_rename(struct store *s, const Merlion__Command *c, Merlion__Result *r)

@@ -3,6 +3,7 @@
 #ifndef STORE_APPLY_REMOVAL_STATE_H
 #define STORE_APPLY_REMOVAL_STATE_H
 
+#include "store/address_change.h"
 #include "store/apply/rename_state.h"
 #include "store/dormant.h"
 #include "store/tables/removal_schema.h"
@@ -34,9 +35,27 @@ void unlink_settings(struct store *s);
 size_t relay_word_length(struct slice text, bool ends_at_comma);
 #define RELAY_SENDERS_OPTION "senders="
 
+/* ---- address_change.c ---- */
+/* False also for the copy of a domain that a paired cluster has. */
+bool domain_is_here(struct store *s, struct slice domain);
+bool address_changes_are_recorded(struct store *s);
+/* Does nothing for an address of another cluster. new_address: empty, unless it was renamed. */
+void address_change_record(struct store *s, enum address_change_kind kind, struct slice address,
+                           struct slice new_address);
+/* The attribute ADDRESS_CHANGE_APPLY. */
+void address_change_apply(struct store *s, struct attribute_owner owner, struct slice value);
+
+/* ---- op_user_rename.c ---- */
+/* Lets an alias, a domain's catch-all or the cluster's settings follow a user's rename. Returns the work. */
+size_t referrer_retarget(struct store *s, const struct retarget *t, struct attribute_owner referrer);
+
 /* ---- dormant.c: nothing happens below STORE_FORMAT_DORMANT ---- */
+/* For attributes that the state machine adds by itself. A fifth is left for those that operators set. */
+bool attributes_have_room(struct store *s, struct attribute_owner owner);
 /* Before the sweep of an alias that had these targets. */
 void dormant_begin(struct store *s, struct slice address, struct slice targets);
+/* The same for a paired cluster's alias. change: the number of the change; 0 if the alias had no targets. */
+void dormant_begin_paired(struct store *s, struct slice address, uint64_t change);
 void dormant_forget(struct store *s, struct slice address);
 /* Keeps a reference that the sweep takes out; sets its stamp. 0: that is not an alias whose references are kept. */
 size_t dormant_note(struct store *s, struct slice removed, struct dormant_reference r);

@@ -60,6 +60,8 @@ static size_t alias_sweep(struct store *s, const struct sweep *sweep, struct sli
         buf_append_slice(&address, slice_first(key, domain_n));
         removed_record(s, buf_slice(&address), sweep->pass + 1);
         address_history_end(s, buf_slice(&address));
+        address_change_record(s, dormant.n > 0 ? ADDRESS_DORMANT : ADDRESS_REMOVED, buf_slice(&address),
+                              SLICE_LITERAL(""));
         if (dormant.n > 0)
             dormant_begin(s, buf_slice(&address), dormant);
         else

@@ -3,6 +3,7 @@
 #include "tests/sim/rename.h"
 
 #include "store/account_names.h"
+#include "store/address_change.h"
 #include "store/address_release.h"
 #include "store/attributes.h"
 #include "store/conditions.h"
@@ -179,7 +180,7 @@ static void record_begin(struct place alias, struct place target)
 /* True: the place in domain d has lost the address. record: NULL for a user's. */
 static bool place_lose(struct place *p, struct lost *lost, unsigned d, struct place removed, struct record *record)
 {
-    if (!p->domain || domains[p->domain].primary != removed.domain || p->local != removed.local)
+    if ((domains[p->domain].primary != removed.domain && p->domain != removed.domain) || p->local != removed.local)
         return false;
     *lost = (struct lost){record ? record->id : 0, p->domain == removed.domain ? 0 : p->domain,
                           d == removed.domain ? 0 : d};
@@ -372,6 +373,21 @@ static bool alias_remove(const Merlion__AliasRemove *c)
     return true;
 }
 
+/* -1: these are ordinary attributes. */
+static int paired_remove(const Merlion__AttributesSet *c)
+{
+    struct address_change change;
+    const Merlion__AttributeChange *first = c->n_changes ? c->changes[0] : NULL;
+    if (!first || !slice_eq(slice_make(first->name.data, first->name.len), SLICE_LITERAL(ADDRESS_CHANGE_APPLY)) ||
+        !address_change_read(slice_make(first->value.data, first->value.len), &change))
+        return -1;
+    char text[TEXT];
+    (void)snprintf(text, sizeof text, "%.*s", (int)change.address.n, change.address.p);
+    if (check_format() >= STORE_FORMAT_ADDRESS_CHANGE && !domains[place_of(text).domain].primary)
+        references_remove(place_of(text), false);
+    return true;
+}
+
 static bool user_rename(const Merlion__UserRename *c)
 {
     struct place from = place_of(c->from);
@@ -450,6 +466,8 @@ static int is_accepted(const struct run *run)
         return active && domain_alias_remove(domain_of(c->domain_alias_remove->name));
     case MERLION__COMMAND__OP_DOMAIN_RENAME:
         return active && domain_rename(c->domain_rename);
+    case MERLION__COMMAND__OP_ATTRIBUTES_SET:
+        return paired_remove(c->attributes_set);
     default:
         return -1;
     }

@@ -3,6 +3,8 @@
 #include "tests/sim/rename.h"
 
 #include "store/account_names.h"
+#include "store/address_change.h"
+#include "store/attributes.h"
 #include "store/domains.h"
 #include "store/lists.h"
 #include "store/old_server.h"
@@ -151,6 +153,21 @@ static void domain_rename(struct client *c)
     client_propose(c, &command, NULL);
 }
 
+/* A paired cluster reports a removal. That must have no effect if the domain is here. */
+static void paired_remove(struct client *c)
+{
+    Merlion__Command command;
+    struct arena arena = {0};
+    struct buf value = {0};
+    address_change_write(&value,
+                         &(struct address_change){.kind = ADDRESS_REMOVED, .address = slice_str(address_any())});
+    attributes_command_add(&arena, attributes_command(&arena, &command), owner_cluster(),
+                           SLICE_LITERAL(ADDRESS_CHANGE_APPLY), buf_slice(&value));
+    client_propose(c, &command, NULL);
+    buf_close(&value);
+    arena_close(&arena);
+}
+
 static void upkeep(struct client *c)
 {
     COMMAND(Upkeep, upkeep, UPKEEP);
@@ -171,5 +188,7 @@ void client_rename(struct client *c)
         client_setting(c, RELAY_SETTING, RELAY_SENDERS);
     for (unsigned i = 0; is_crowded() && i < 4; i++)
         (i == 0 && sim_chance(300000) ? domain_add : i == 2 ? alias_remove : alias_add)(c);
+    if (plan.removal && sim_seed % 25 >= 22 && check_format() >= STORE_FORMAT_ADDRESS_CHANGE)
+        paired_remove(c);
     acts[sim_below(sizeof acts / sizeof *acts)](c);
 }

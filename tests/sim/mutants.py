@@ -245,6 +245,9 @@ MUTANTS = {
     "dormant-references-never-return": [("store/apply/op_alias.c", "removal_undo(s, address, buf_slice(&targets));", "")],
     "any-alias-inherits-references": [("store/apply/removal_sweep.c", "dormant_wake(s, address, &targets)",
                                        "dormant_wake(s, address, targets.n ? NULL : &targets)")],
+    # Format 6: a paired cluster reports a removal (plan.rename).
+    "paired-address-stays-a-target": [("store/apply/address_change.c", "    removal_begin(s, address);\n", "")],
+    "peer-removes-a-local-address": [("store/apply/address_change.c", "domain_is_here(s, address_domain(t.from)))", "false)")],
     # Format 3: renames and domain aliases (plan.rename).
     "unmoved-address-not-found": [("store/tables/domain_record.c", "if (exact_get(t, unmoved, &value))",
                                    "if (false && exact_get(t, unmoved, &value))")],

@@ -7,6 +7,7 @@
 #include "node/admin/common/referrers.h"
 #include "node/admin/common/rename.h"
 #include "node/admin/steps.h"
+#include "node/move/address_changes.h"
 #include "store/dormant.h"
 #include "store/removal.h"
 
@@ -101,7 +102,39 @@ void user_references_inherited(struct admin_call *c)
 
 /* ---- user remove and alias remove ---- */
 
-enum { SWEEP_WAIT_MS = 10 * 1000, SWEEP_POLL_MS = 20 };
+enum { SWEEP_WAIT_MS = 10 * 1000, SWEEP_POLL_MS = 20, PEERS_WAIT_MS = 3000 };
+
+/* True: one is about to take a change. If one is long overdue, waiting for it would only slow a script down. */
+static bool peers_are_following(struct admin_call *c, bool may_wait)
+{
+    struct store_view *v;
+    struct pair_peer peers[PAIR_PEERS_MAX];
+    int64_t since_ms[PAIR_PEERS_MAX];
+    bool waits = false;
+    if (!pair_any(c->host->services) || !admin_is_member(c->host) || store_view_open(c->host->services->store, &v) != 0)
+        return false;
+    const unsigned n = pair_peers(v, peers);
+    const int64_t overdue_ms = replication_clock_ms(c->host->services->replication) - PEERS_WAIT_MS;
+    for (unsigned i = 0; i < n; i++) {
+        since_ms[i] = address_changes_waiting_since(v, peers[i].cluster);
+        waits |= may_wait && since_ms[i] > overdue_ms;
+    }
+    store_view_close(&v);
+    for (unsigned i = 0; i < n && !waits; i++)
+        if (since_ms[i])
+            admin_note(admin_result(c), json_sprintf("The paired cluster %s has not yet changed its references to the "
+                                                     "address. It will as soon as it can; see: mailctl pair list",
+                                                     peers[i].name));
+    return waits;
+}
+
+void user_references_peers_wait(struct admin_call *c)
+{
+    const int64_t deadline_ms = clock_steady_ms() + PEERS_WAIT_MS;
+    while (peers_are_following(c, clock_steady_ms() < deadline_ms))
+        if (admin_sleep(c, SWEEP_POLL_MS) != 0)
+            return;
+}
 
 static bool sweep_is_pending(struct admin_call *c, const char *removed, const json_t *found)
 {
@@ -133,6 +166,7 @@ bool user_references_sweep_wait_for(struct admin_call *c, const char *address, c
                                                     "complete, no user or alias can get it."));
             return false;
         }
+    user_references_peers_wait(c);
     return true;
 }
 
@@ -155,6 +189,7 @@ bool user_references_return_wait(struct admin_call *c)
     while (is_returning(c))
         if (clock_steady_ms() >= deadline_ms || admin_sleep(c, SWEEP_POLL_MS) != 0)
             return false;
+    user_references_peers_wait(c);
     return true;
 }
 

@@ -16,5 +16,7 @@ bool user_references_sweep_wait(struct admin_call *c, const json_t *found);
 bool user_references_sweep_wait_for(struct admin_call *c, const char *address, const json_t *found);
 /* A step after the alias "address" has been added: waits until its dormant references have returned. False: that takes too long. */
 bool user_references_return_wait(struct admin_call *c);
+/* A step that both of these end with: waits briefly until paired clusters have followed. The result has a note if one has not. */
+void user_references_peers_wait(struct admin_call *c);
 
 #endif

@@ -326,6 +326,7 @@ ADMIN_COROUTINE(user_rename)
         return;
     }
     (void)forwards_retarget(c, referrers);
+    user_references_peers_wait(c);
     report(c, NULL);
 }
 

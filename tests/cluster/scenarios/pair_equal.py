@@ -224,6 +224,36 @@ def renames(r):
     r.inbound("renamed", "club@a", "250; married@b")
 
 
+def next_owners(r):
+    """An address that gets a new owner inherits none of the other domain's references."""
+    r.add("leaver@b", "old@b", "forwarder@a", "heir@b")
+    r.ctl("domain", "alias", "add", "also-" + r.domain("b"), "@b")
+    r.ctl("alias", "add", "role@b", "ben@b")
+    r.ctl("alias", "add", "edited@b", "ben@b")
+    r.ctl("alias", "add", "only@a", "leaver@b")
+    r.ctl("alias", "add", "chain@b", "only@a", "bob@b")
+    for name, target in {"leaver": "leaver@b", "spelled": "leaver+x@also-" + r.domain("b"), "old": "old@b", "role": "role@b",
+                         "edited": "edited@b"}.items():
+        r.ctl("alias", "add", f"with-{name}@a", "amy@a", target)
+    r.ctl("alias", "add", "private@a", "amy@a", "--senders", "old@b")
+    r.ctl("user", "forward", "forwarder@a", "old@b")
+    yield
+    r.ctl("user", "remove", "leaver@b", "--yes")
+    r.ctl("user", "rename", "old@b", "fresh@b", "--no-alias", "--yes")
+    r.users = [user for user in r.users if user not in ("leaver@b", "old@b")] + ["fresh@b"]
+    r.add("leaver@b", "old@b")
+    for alias, target in ("role@b", "heir@b"), ("edited@b", "ben@b"):
+        r.ctl("alias", "remove", alias, "--yes")
+        r.ctl("alias", "add", alias, target)
+    yield
+    r.ctl("alias", "add", "only@a", "amy@a")
+    for name, expected in {"leaver": "", "spelled": "", "old": "; fresh@b", "role": "", "edited": "; ben@b"}.items():
+        r.inbound(f"next-owner-{name}", f"with-{name}@a", "250; amy@a" + expected)
+    r.inbound("next-owner-chain", "chain@b", "250; bob@b")
+    r.inbound("next-owner-forward", "forwarder@a", "250; fresh@b")
+    r.send("next-owner-list", "fresh@b", "private@a", "250; amy@a")
+
+
 def meetings(r):
     def store(uid, organizer, attendee, hour):
         text = meeting(uid, r.full(organizer), [r.full(attendee)], f"SEQUENCE:{hour}", start=f"20300107T{hour:02}0000Z")
@@ -311,7 +341,8 @@ def sending_limit(r):
     r.set("queue.rate", "2000")
 
 
-STORIES = mail, forged_senders, aliases, lists, forwards_and_sieve, renames, meetings, relay_clients, logins, sharing, sending_limit
+STORIES = mail, forged_senders, aliases, lists, forwards_and_sieve, renames, next_owners, meetings, relay_clients, logins, sharing, \
+    sending_limit
 
 
 # ---- the comparison ----
