@@ -21,14 +21,12 @@ void smtp_origin_write(const struct smtp_origin *o, struct buf *out)
 
 bool smtp_origin_parse(struct slice value, struct smtp_origin *o_r)
 {
-    struct buf plain = {0};
-    for (size_t i = 0; i + 1 < value.n && hex_value(value.p[i]) >= 0 && hex_value(value.p[i + 1]) >= 0; i += 2)
-        buf_put_u8(&plain, (uint8_t)(hex_value(value.p[i]) * 16 + hex_value(value.p[i + 1])));
-    struct reader in = {.in = buf_slice(&plain)};
+    uint8_t *plain = mem_alloc(value.n / 2 + 1);
+    struct reader in = {.in = slice_make(plain, hex_decode(value, plain, value.n / 2) == 0 ? value.n / 2 : 0)};
     const uint8_t kind = read_u8(&in), result = read_u8(&in);
     const struct slice submitter = read_bytes(&in, SMTP_ADDRESS_MAX);
     struct slice signers = read_bytes(&in, VERDICT_SIGNERS_MAX);
-    const bool is_valid = !in.failed && 2 * buf_len(&plain) == value.n;
+    const bool is_valid = !in.failed;
     *o_r = (struct smtp_origin){0};
     if (is_valid && kind != SMTP_ORIGIN_UNKNOWN && kind < SMTP_ORIGIN_KINDS) {
         o_r->kind = kind;
@@ -37,6 +35,6 @@ bool smtp_origin_parse(struct slice value, struct smtp_origin *o_r)
         while (signers.n > 0)
             verdict_signer_add(&o_r->verdict, slice_word(&signers));
     }
-    buf_close(&plain);
+    mem_free(plain);
     return is_valid;
 }
