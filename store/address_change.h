@@ -1,4 +1,4 @@
-/* Makes the references in paired clusters follow the removal or rename of an address, from STORE_FORMAT_ADDRESS_CHANGE on. Pure.
+/* Makes the references in paired clusters follow the removal or rename of an address, from STORE_FORMAT_ADDRESS_CHANGE on. Any thread.
  *
  * Apply records each change for each peer, as an attribute of the cluster. The leader sends them in order, and removes those that
  * have arrived (node/move/address_changes.h). The peer applies one by setting ADDRESS_CHANGE_APPLY, which is not stored:
@@ -13,6 +13,7 @@
 #define STORE_ADDRESS_CHANGE_H
 
 #include "base/buf.h"
+#include "store/store.h"
 
 enum { STORE_FORMAT_ADDRESS_CHANGE = 6 };
 
@@ -41,5 +42,13 @@ struct address_change {
 void address_change_write(struct buf *b, const struct address_change *c);
 /* False: it is malformed, or of an unknown kind. */
 bool address_change_read(struct slice value, struct address_change *c_r);
+
+struct address_change_row {
+    char name[64];
+    uint64_t cluster;   /* 0: there is no row */
+    struct slice value; /* valid until the view closes */
+};
+/* The oldest unsent change for the first peer whose ID is at least `cluster`. */
+struct address_change_row store_address_change_first(struct store_view *v, uint64_t cluster);
 
 #endif

@@ -6,45 +6,9 @@
 #include "store/address.h"
 #include "store/removal.h"
 
-#include <inttypes.h>
-#include <stdio.h>
-#include <stdlib.h>
-
-enum { RETRY_MS = 500, NAME_SIZE = 64 };
+enum { RETRY_MS = 500 };
 
 /* ---- sending ---- */
-
-struct row {
-    char name[NAME_SIZE];
-    uint64_t cluster;
-    struct slice value; /* in the view */
-};
-
-static bool row_take(void *arg, struct slice name, struct slice value)
-{
-    struct row *row = arg;
-    (void)snprintf(row->name, sizeof row->name, "%.*s", (int)name.n, name.p);
-    row->cluster = strtoull(row->name + strlen(ADDRESS_CHANGE_PREFIX), NULL, 16);
-    row->value = value;
-    return false;
-}
-
-/* The oldest change for the first cluster whose ID is at least this. Its cluster is 0 if there is none. */
-static struct row row_first(struct store_view *v, uint64_t cluster)
-{
-    char after[NAME_SIZE];
-    struct row row = {0};
-    (void)snprintf(after, sizeof after, ADDRESS_CHANGE_PREFIX "%016" PRIx64, cluster);
-    store_attribute_each(v, owner_cluster(), SLICE_LITERAL(ADDRESS_CHANGE_PREFIX), slice_str(after), row_take, &row);
-    return row;
-}
-
-int64_t address_changes_waiting_since(struct store_view *v, uint64_t cluster)
-{
-    struct address_change change;
-    const struct row row = row_first(v, cluster);
-    return row.cluster == cluster && address_change_read(row.value, &change) ? change.time_ms : 0;
-}
 
 /* A change is dropped if the peer cannot take it: applied after its upgrade, it would remove references to a later owner. */
 static int row_send(struct pair_job *job, const struct pair_peer *peer, struct slice value)
@@ -71,7 +35,7 @@ static void send_run(struct pair_job *job, void *arg)
     for (uint64_t from = 1; from && sender->is_leader && failure != ERR_CANCELED && pair_job_view(job, &v) == 0;) {
         Merlion__Command removal;
         struct pair_peer peer;
-        const struct row row = row_first(v, from);
+        const struct address_change_row row = store_address_change_first(v, from);
         const struct slice value = arena_copy(&arena, row.value);
         const bool is_paired = pair_peer_get(v, row.cluster, &peer) == 0;
         store_view_close(&v);
@@ -100,7 +64,7 @@ void address_changes_tick(struct address_change_sender *sender, struct services 
     sender->is_leader = is_leader;
     if (!is_leader || sender->is_running || store_view_open(s->store, &v))
         return;
-    const bool has_work = row_first(v, 1).cluster != 0;
+    const bool has_work = store_address_change_first(v, 1).cluster != 0;
     store_view_close(&v);
     if (has_work)
         pair_job_start(s, send_run, sender);

@@ -14,7 +14,4 @@ struct address_change_sender {
 void address_changes_tick(struct address_change_sender *sender, struct services *s, bool is_leader);
 pair_handler address_change_serve;
 
-/* Any thread: when the oldest change that the cluster has not yet taken was made. 0: it has all. */
-int64_t address_changes_waiting_since(struct store_view *v, uint64_t cluster);
-
 #endif

@@ -123,6 +123,7 @@ STEPS_OF = {
     "node/admin/domains/move": "api-roles domain-move-commands http-api",
     "node/pairing/bodies": "domain-move*",
     "node/move/": "domain-move*",
+    "node/move/address_changes": "pair-equal",
     "node/ownership/": "domain-move* pair-restore pair-three",
     "node/pairing/": "pair*",
     "node/admin/pairing/": "api-roles http-api pair",

@@ -7,7 +7,8 @@
 #include "node/admin/common/referrers.h"
 #include "node/admin/common/rename.h"
 #include "node/admin/steps.h"
-#include "node/move/address_changes.h"
+#include "node/pairing/routes.h"
+#include "store/address_change.h"
 #include "store/dormant.h"
 #include "store/removal.h"
 
@@ -116,7 +117,9 @@ static bool peers_are_following(struct admin_call *c, bool may_wait)
     const unsigned n = pair_peers(v, peers);
     const int64_t overdue_ms = replication_clock_ms(c->host->services->replication) - PEERS_WAIT_MS;
     for (unsigned i = 0; i < n; i++) {
-        since_ms[i] = address_changes_waiting_since(v, peers[i].cluster);
+        struct address_change oldest;
+        const struct address_change_row row = store_address_change_first(v, peers[i].cluster);
+        since_ms[i] = row.cluster == peers[i].cluster && address_change_read(row.value, &oldest) ? oldest.time_ms : 0;
         waits |= may_wait && since_ms[i] > overdue_ms;
     }
     store_view_close(&v);
