@@ -60,6 +60,10 @@ void stream_write(struct stream *s, struct slice data);
 /* Queues output without copying: takes its own reference. (With TLS it is encrypted in portions.) */
 void stream_write_bytes(struct stream *s, struct bytes *b);
 size_t stream_queued(const struct stream *s); /* bytes not yet with the kernel */
+/* Of the output that stream_traffic counts, the bytes that the peer's TCP has acknowledged. A system call. */
+uint64_t stream_acked(const struct stream *s);
+/* Half-close: sends what is queued, close_notify and FIN, and drops later output. Input and events go on. */
+void stream_end_output(struct stream *s);
 /* Nothing can be sent any more. After `closed` with 0 no event tells. */
 bool stream_is_broken(const struct stream *s);
 int stream_connect_error(const struct stream *s); /* the libuv error with which connecting failed, or 0 */

@@ -66,6 +66,7 @@ struct stream {
     bool eof;    /* the peer sends no more */
     bool failed; /* no more I/O */
     bool report, reported;
+    bool output_ends, output_ended; /* stream_end_output */
     bool closing, linger_open, notified, shut, finished;
 };
 

@@ -1,6 +1,9 @@
 /* The output queue. Writers only queue; the loop sends what has gathered by then with few system calls. */
 #include "io/stream_internal.h"
 
+#include <linux/sockios.h>
+#include <sys/ioctl.h>
+
 enum { IOV_MAX_HERE = 32, GOODBYE_MS = 1000 };
 
 struct slice chunk_slice(const struct chunk *c)
@@ -48,7 +51,7 @@ static void queued(struct stream *s, size_t n)
 void stream_write(struct stream *s, struct slice data)
 {
     ENSURE(!s->closing);
-    if (data.n == 0 || s->failed)
+    if (data.n == 0 || s->failed || s->output_ends)
         return;
     struct chunk *c = s->last;
     if (!c || c->bytes || c->pinned || buf_len(&c->own) + data.n > STREAM_CHUNK_MAX)
@@ -60,7 +63,7 @@ void stream_write(struct stream *s, struct slice data)
 void stream_write_bytes(struct stream *s, struct bytes *b)
 {
     ENSURE(!s->closing);
-    if (b->n == 0 || s->failed)
+    if (b->n == 0 || s->failed || s->output_ends)
         return;
     struct chunk *c = chunk_add(s);
     c->bytes = bytes_ref(b);
@@ -70,6 +73,23 @@ void stream_write_bytes(struct stream *s, struct bytes *b)
 size_t stream_queued(const struct stream *s)
 {
     return s->out_n + buf_len(&s->wire) + buf_len(&s->flight);
+}
+
+uint64_t stream_acked(const struct stream *s)
+{
+    uv_os_fd_t fd;
+    int unacked;
+    if (!s->tcp || uv_fileno((const uv_handle_t *)s->tcp, &fd) != 0 || ioctl(fd, SIOCOUTQ, &unacked) != 0)
+        return s->total_out;
+    size_t writing = buf_len(&s->flight) ? buf_len(&s->flight) : s->pinned_n;
+    uint64_t written = s->total_out + (s->writing ? writing - s->tcp->write_queue_size : 0);
+    return written > (uint64_t)unacked ? written - (uint64_t)unacked : 0;
+}
+
+void stream_end_output(struct stream *s)
+{
+    s->output_ends = true;
+    stream_arm(s);
 }
 
 void stream_chunk_consume(struct stream *s, size_t n)
@@ -230,6 +250,14 @@ static void goodbye(struct stream *s)
     s->refs++;
 }
 
+static void half_close(struct stream *s)
+{
+    uv_os_fd_t fd;
+    if (!s->output_ended && uv_fileno((const uv_handle_t *)s->tcp, &fd) == 0)
+        shutdown(fd, SHUT_WR);
+    s->output_ended = true;
+}
+
 static bool flush_some(struct stream *s)
 {
     size_t total = 0, n;
@@ -248,7 +276,7 @@ void stream_flush(struct stream *s)
         stream_arm(s);
     if (s->failed)
         return;
-    if (s->closing) {
+    if (s->closing || s->output_ends) {
         if (stream_queued(s) > 0)
             return;
         if (s->tls_ready && !s->notified) {
@@ -256,8 +284,12 @@ void stream_flush(struct stream *s)
             stream_tls_notify(s);
             flush_some(s);
         }
-        if (s->linger_open && stream_queued(s) == 0 && !s->writing)
+        if (stream_queued(s) > 0 || s->writing)
+            return;
+        if (s->linger_open)
             goodbye(s);
+        else if (!s->closing)
+            half_close(s);
         return;
     }
     if (s->above && stream_queued(s) < STREAM_OUT_LOW) {

@@ -44,6 +44,7 @@
 #include "node/listener/proxy_watch.h"
 #include "node/listener/recheck.h"
 #include "node/listener/requests.h"
+#include "node/listener/transfer.h"
 #include "node/listener/tunnel.h"
 #include "node/listener/visit.h"
 #include "node/mailstore/mailstore.h"
@@ -102,6 +103,8 @@
 #include <unistd.h>
 
 enum { CHECK_MS = 200, LOAD_MS = 1000, DRAIN_MS = 10000, DRAIN_QUIET_MS = 3000, LOG_SHARE = 12, FILES_KEPT = 512 };
+/* Pending operations and the workers may take 5 s more each. maild.service and compose.yaml allow a stop 60 s. */
+enum { DRAIN_TRANSFER_MS = 45000 };
 
 /* ---- replication ---- */
 
@@ -577,6 +580,7 @@ static void node_drain(struct node *n)
     if (n->services.replication)
         replication_drain(n->services.replication, true);
     check(&n->check);
+    listeners_drain_await_transfers(n->listeners, DRAIN_TRANSFER_MS);
 }
 
 static void drain_asked(void *node)
@@ -584,7 +588,7 @@ static void drain_asked(void *node)
     node_drain(node);
 }
 
-/* Listeners open as soon as the sessions that were to end are over (check). */
+/* Listeners open as soon as the sessions that were to end are over, transfers aside (check). */
 static void undrain_asked(void *node)
 {
     struct node *n = node;
@@ -592,6 +596,7 @@ static void undrain_asked(void *node)
         return;
     n->draining = false;
     log_event(LOG_INFO, "draining no more");
+    listeners_drain_leave_transfers(n->listeners);
     if (n->services.replication)
         replication_drain(n->services.replication, false);
     check(&n->check);

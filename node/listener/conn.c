@@ -9,6 +9,7 @@
 #include "node/runtime/client.h"
 #include "protocol/backend_auth.h"
 #include "protocol/http/session.h"
+#include "protocol/imap/keepalive.h"
 
 #include <stdio.h>
 #include <unistd.h>
@@ -263,10 +264,22 @@ static void idle_check(struct conn *c)
     conn_account(c);
     struct session *s = c->session;
     bool waits = stream_queued(c->stream) > 0 || buf_len(&s->out) > 0, taken = c->seen_out != before;
+    if (taken || waits)
+        c->sent_ms = now(c);
     if (stall_check(c, waits, taken) || gone_check(c))
         return;
     if (s->pending > 0 || (s->blocked && !waits) || (waits && taken))
         c->active_ms = now(c);
+    if (c->transfer.is_closing) {
+        host_pump(c);
+        return;
+    }
+    if (c->ending_ms && c->quiet_ms && transfer_is_download(c))
+        return;
+    if (c->ending_ms && waits && !taken && silent_too_long(c, -1)) { /* it would not read a goodbye either */
+        conn_cut(c, "shutting down");
+        return;
+    }
     if (c->timed_out || s->closing || !silent_too_long(c, s->ops->idle_timeout_ms(s)))
         return;
     c->timed_out = true;
@@ -303,6 +316,7 @@ static bool login_is_late(const struct conn *c)
 static void session_tick(struct conn *c)
 {
     conn_download_flush(c);
+    transfer_track(c);
     if (c->held_ms) {
         if (now(c) >= c->held_ms)
             host_release(c);
@@ -329,6 +343,8 @@ static void session_tick(struct conn *c)
     }
     lives_tell(c);
     idle_check(c);
+    if (c->state == CONN_SESSION && strcmp(c->session->ops->protocol, "imap") == 0)
+        imap_keepalive_tick(c->session, &c->keepalive_round, now(c) - c->sent_ms);
 }
 
 void conn_tick(struct conn *c)

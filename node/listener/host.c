@@ -260,10 +260,12 @@ static void settle(struct conn *c)
         start_tls(c);
     else if (c->guest.has_logged_in && !c->ending_ms && !c->timed_out && (s->closing || is_finished))
         guest_end(c);
+    else if ((!s->closing && !is_finished) || transfer_delays_close(c))
+        return;
     else if (s->closing)
         conn_close(c, atomic_load(&c->all->draining) ? DRAIN_LINGER_MS : LINGER_MS,
                    c->timed_out ? "timed out" : "goodbye");
-    else if (is_finished)
+    else
         conn_close(c, LINGER_MS, "closed by client");
 }
 

@@ -34,6 +34,7 @@ struct listeners {
     _Atomic unsigned open;                 /* connections accepted and not yet freed */
     _Atomic bool draining;
     _Atomic unsigned drain_quiet_ms;
+    _Atomic int64_t spared_ms; /* steady clock: when a drain last left a transfer running */
     _Atomic uint64_t next_id;
     uint32_t boot; /* random, in the ids of sessions: all nodes may start in the same second */
     struct drain *drain;
@@ -72,6 +73,15 @@ struct guest {
     uint32_t data_left; /* of the frame being read */
 };
 
+/* transfer.c */
+struct conn_transfer {
+    uint64_t moved;    /* bytes received or acknowledged, at the last step of progress */
+    int64_t stalls_ms; /* uv_now; unless there is another step by then */
+    bool lags;         /* output waits for the client */
+    bool has_lagged;   /* at some time in this transfer */
+    bool is_closing;   /* the session is over, and the client is still reading */
+};
+
 /* Of its worker's thread. */
 struct conn {
     struct session_host host; /* first */
@@ -84,11 +94,14 @@ struct conn {
     struct unpacker *unpacker; /* NULL: the client does not compress */
     struct tunnel *tunnel;     /* to the cluster that serves the client, or NULL */
     struct guest guest;
+    struct conn_transfer transfer;
     uint64_t mail_cluster; /* the paired cluster whose mail arrives over it, or 0 */
     unsigned quiet_ms;     /* of silence that is allowed after ending_ms */
     enum conn_state state;
     int64_t opened_ms, active_ms, limit_ms; /* uv_now; limit_ms: cut then (0: none) */
     int64_t taken_ms;                       /* when the client last took output, or none waited for it */
+    int64_t sent_ms;                        /* when output last went out */
+    int64_t keepalive_round;                /* imap_keepalive_tick */
     int64_t user_ms;                        /* when somebody was logged in last */
     int64_t lives_ms;                       /* when to say again that its login lives; 0: it was not logged in yet */
     int64_t held_ms;                        /* its output waits, and its input, until then; 0: they do not */
@@ -153,6 +166,14 @@ struct slice refusal_text(enum listener_protocol p);
 
 /* downloads.c: charges the output so far to counted_account. */
 void conn_download_flush(struct conn *c);
+
+/* transfer.c */
+void transfer_track(struct conn *c); /* at every tick of a session */
+bool transfer_is_active(const struct conn *c);
+bool transfer_is_download(const struct conn *c); /* active, and the client is behind or has been */
+/* For a session that is over. True: its output is ended, and the connection must stay until the client closes it or stalls. A load
+ * balancer drops what it has buffered when the node exits, and only the client's close proves that nothing is left there. */
+bool transfer_delays_close(struct conn *c);
 
 /* host.c */
 /* Logs and counts a new session. */

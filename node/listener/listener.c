@@ -7,6 +7,7 @@
 #include "base/task.h"
 #include "node/listener/proxy_watch.h"
 #include "node/listener/socket.h"
+#include "node/listener/transfer.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -14,6 +15,7 @@
 #include <unistd.h>
 
 enum { ACCEPT_BATCH = 64, BACKLOG_MAX = 4096, RETRY_MS = 100, DRAIN_POLL_MS = 20, DRAIN_GRACE_MS = 5000 };
+enum { DRAIN_CUT_MS = 500 }; /* after the deadline, how often the workers look for transfers that have stalled */
 
 /* The listening socket and its handles, freed when both are closed. */
 struct acceptor {
@@ -27,11 +29,14 @@ struct acceptor {
 struct drain {
     uv_timer_t timer;
     struct listeners *all;
-    int64_t cut_ms; /* steady clock */
-    bool cut;
+    int64_t deadline_ms, cut_ms; /* steady clock; cut_ms: of the next cut */
+    int64_t transfers_ms;        /* until then, cuts spare transfers */
+    bool leaves_transfers;
     void (*done)(void *arg);
     void *arg;
 };
+
+enum order { ORDER_SHUT_DOWN, ORDER_CUT_STALLED, ORDER_CUT_ALL };
 
 /* A word to a worker: an accepted socket, or about all its connections. */
 struct errand {
@@ -39,7 +44,7 @@ struct errand {
     struct worker *worker;
     struct listener *listener;
     int fd;
-    bool cut;
+    enum order order;
 };
 
 static const char *const protocol_names[LISTENER_PROTOCOLS] = {"imap", "pop3", "smtp", "submission",
@@ -309,21 +314,28 @@ int listener_open(struct listeners *l, const struct listener_config *c, uint16_t
 static void end_all(struct task *t)
 {
     struct errand *e = container_of(t, struct errand, task);
+    unsigned cut = 0;
     LIST_EACH(it, tmp, &e->worker->connections) {
         struct conn *c = container_of(it, struct conn, link);
-        if (e->cut)
-            conn_cut(c, "shut down");
-        else
+        if (e->order == ORDER_SHUT_DOWN) {
             conn_shutdown(c, atomic_load(&c->all->drain_quiet_ms));
+        } else if (e->order == ORDER_CUT_STALLED && transfer_is_active(c)) {
+            atomic_store(&c->all->spared_ms, clock_steady_ms());
+        } else if (c->state != CONN_CLOSED) {
+            conn_cut(c, "shut down");
+            cut++;
+        }
     }
+    if (cut > 0)
+        log_event(LOG_WARN, "cutting connections that did not end", LOG_U("left", cut));
     mem_free(e);
 }
 
-static void tell_workers(struct listeners *l, bool cut)
+static void tell_workers(struct listeners *l, enum order order)
 {
     for (unsigned i = 0; i < workers_count(l->workers); i++) {
         struct errand *e = mem_zalloc(sizeof *e);
-        *e = (struct errand){.task.run = end_all, .worker = workers_get(l->workers, i), .cut = cut};
+        *e = (struct errand){.task.run = end_all, .worker = workers_get(l->workers, i), .order = order};
         task_post(&e->worker->loop.queue, &e->task);
     }
 }
@@ -343,13 +355,15 @@ static void drain_poll(uv_timer_t *t)
     struct drain *d = t->data;
     int64_t now = clock_steady_ms();
     unsigned left = listeners_connections(d->all);
-    if (left == 0 || now >= d->cut_ms + DRAIN_GRACE_MS) {
+    int64_t spared_ms = atomic_load(&d->all->spared_ms);
+    bool is_late = now >= (spared_ms > d->deadline_ms ? spared_ms : d->deadline_ms) + DRAIN_GRACE_MS;
+    bool has_cut = d->cut_ms > d->deadline_ms;
+    if (left == 0 || (has_cut && (is_late || d->leaves_transfers))) {
         log_event(LOG_INFO, "listeners drained", LOG_U("left", left));
         uv_close((uv_handle_t *)t, drain_closed);
-    } else if (!d->cut && now >= d->cut_ms) {
-        d->cut = true;
-        log_event(LOG_WARN, "cutting connections that did not end", LOG_U("left", left));
-        tell_workers(d->all, true);
+    } else if (now >= d->cut_ms) {
+        d->cut_ms = now + DRAIN_CUT_MS;
+        tell_workers(d->all, now < d->transfers_ms ? ORDER_CUT_STALLED : ORDER_CUT_ALL);
     }
 }
 
@@ -362,13 +376,28 @@ void listeners_drain(struct listeners *l, unsigned quiet_ms, unsigned deadline_m
     }
     atomic_store(&l->drain_quiet_ms, quiet_ms);
     atomic_store(&l->draining, true);
-    tell_workers(l, false);
+    tell_workers(l, ORDER_SHUT_DOWN);
     struct drain *d = mem_zalloc(sizeof *d);
-    *d = (struct drain){.all = l, .cut_ms = clock_steady_ms() + deadline_ms, .done = done, .arg = arg};
+    *d = (struct drain){.all = l, .deadline_ms = clock_steady_ms() + deadline_ms, .done = done, .arg = arg};
+    d->cut_ms = d->deadline_ms;
     l->drain = d;
     uv_timer_init(&l->loop->uv, &d->timer);
     d->timer.data = d;
     uv_timer_start(&d->timer, drain_poll, DRAIN_POLL_MS, DRAIN_POLL_MS);
+}
+
+void listeners_drain_await_transfers(struct listeners *l, unsigned limit_ms)
+{
+    if (!l->drain)
+        return;
+    l->drain->transfers_ms = clock_steady_ms() + limit_ms;
+    l->drain->leaves_transfers = false;
+}
+
+void listeners_drain_leave_transfers(struct listeners *l)
+{
+    if (l->drain)
+        l->drain->leaves_transfers = true;
 }
 
 void listeners_free(struct listeners **l)

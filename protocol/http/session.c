@@ -22,7 +22,7 @@ struct http_session {
     struct http_handler *handlers;
     struct http_handler *active; /* has the request */
     enum state state;
-    int64_t deadline_ms; /* for the head, the body or a stream during a drain; 0: none */
+    int64_t deadline_ms; /* for the head, the body or an event stream during a drain; 0: none */
     int64_t since_ms;    /* WAITING: its start; STREAMING: the last write */
     uint64_t body_bytes;
     uint64_t download_left; /* bytes */
@@ -169,11 +169,11 @@ static bool stream_begin(struct http_session *s, const struct http_response *r, 
     }
     move(s, STATE_STREAMING);
     s->since_ms = now_ms(s);
-    if (s->is_draining && !s->is_download)
-        s->deadline_ms = s->since_ms + HTTP_STREAM_GRACE_MS;
     s->is_event_stream = !s->is_download && r->content_type &&
                          slice_istarts(slice_str(r->content_type), SLICE_LITERAL("text/event-stream"));
     s->between_events = s->is_event_stream;
+    if (s->is_draining && s->is_event_stream)
+        s->deadline_ms = s->since_ms + HTTP_STREAM_GRACE_MS;
     wake(s);
     return true;
 }
@@ -445,7 +445,7 @@ static void on_shutdown(struct session *base)
     s->is_last = s->is_draining = true;
     if (s->state == STATE_IDLE)
         move(s, s->is_download ? STATE_FLUSHING : STATE_CLOSING);
-    else if (s->state == STATE_STREAMING && !s->is_download)
+    else if (s->state == STATE_STREAMING && s->is_event_stream)
         s->deadline_ms = now_ms(s) + HTTP_STREAM_GRACE_MS;
 }
 

@@ -11,10 +11,11 @@ from support.forward import Forward
 from support.haproxy import Balancer, proxy_settings
 from support.mail import Imap, Refused, Smtp, until
 from support.sink import Sink
+from support.transfers import Transfers
 
 AMID = 6       # clients in the middle of DATA: some on every node
 SLOW_S = 4     # longer than the balancer takes to see that a node is not ready
-NAMES = ("imaps", "smtp")
+NAMES = ("imaps", "smtp", "pop3s", "https")
 
 
 def serves(balancer):
@@ -106,6 +107,14 @@ def restart(t, cluster, balancer, node, user):
     return AMID
 
 
+def rolling_restart(t, cluster, balancer, user):
+    transfers = Transfers(balancer, user, 25_000_000, 25_000_000, 30)
+    transfers.start(copies=len(cluster.nodes), repeats=True)
+    cluster.follower().ctl("cluster", "restart", timeout=600)
+    t.say(f"a rolling restart fails none of {transfers.finish()} slow transfers of 25 MB")
+    cluster.wait_well()
+
+
 def readers_outlast_full_disks(t, cluster, balancer, user):
     for node in cluster.nodes:
         node.stop()
@@ -186,14 +195,17 @@ def run(t):
     dns = Dns()
     t.cleanups.append(dns.end)
     cluster = t.cluster(settings=proxy_settings(NAMES) + [f"queue.resolvers={dns.address}"])
-    users = cluster.add_users(4)
+    users = cluster.add_users(6)
     balancer = Balancer(t, cluster, NAMES)
     wait_for(lambda: serves(balancer), 20, "HAProxy does not serve")
     records_fit(t, dns, cluster.nodes[0], balancer)
+    transfers = Transfers(balancer, users[4], 500_000, 12_000_000, 12.5)  # they outlast the first node's 10 s for other sessions
+    transfers.start(copies=len(cluster.nodes))
     clients = [Sender(balancer, users[i % 2], i) for i in range(4)] + [Reader(balancer, users[2], i) for i in range(4)]
     for c in clients:
         c.start()
     amid = sum(restart(t, cluster, balancer, node, users[3]) for node in cluster.nodes)
+    t.say(f"{transfers.finish()} slow transfers have succeeded")
     for c in clients:
         c.ending.set()
     for c in clients:
@@ -202,7 +214,7 @@ def run(t):
     failed = [c.failed for c in clients if c.failed]
     check(not failed, f"{len(failed)} clients met more than a goodbye: {failed[:4]}")
     mail = sum(len(c.done) for c in clients if isinstance(c, Sender))
-    for user in users[:2] + users[3:]:
+    for user in users[:2] + users[3:4]:
         rows = Imap(balancer, user).fetch_all("INBOX")[1]
         found = b"".join(body for _, body in rows)
         for c in clients:
@@ -211,5 +223,7 @@ def run(t):
                 check(not lost, f"acknowledged and lost: {lost[:5]}")
         check(user != users[3] or len(rows) == amid, f"{len(rows)} of {amid} messages of clients amid DATA")
     t.say(f"{mail} messages through HAProxy, all there; {sum(c.goodbyes for c in clients)} goodbyes, nothing else")
+    if not t.quick:
+        rolling_restart(t, cluster, balancer, users[5])
     cluster.verify()
     readers_outlast_full_disks(t, cluster, balancer, users[3])

@@ -27,6 +27,7 @@ from support.managesieve import ManageSieve, literal, plain
 from support.oidc import CLIENT_SECRET, package_folder, providers_start, token_login
 from support.pairing import paired_clusters, wait_route
 from support.sink import Sink
+from support.transfers import DOWNLOADS, Transfers, imap_append, jmap_upload
 
 DOMAIN, SOURCE = "far.example", "127.0.7.7"
 ANN, BOB, LOCAL = f"user1@{DOMAIN}", f"user2@{DOMAIN}", "user1@near.example"
@@ -323,6 +324,21 @@ def reconnected(front: Any) -> Any:
     return Imap(front, ANN)
 
 
+def slow_transfers(front: Any, owner: Any) -> None:
+    """They finish whether the proxy stops or the owner."""
+    reconnected(front).logout()
+    user = f"slow@{DOMAIN}"
+    owner.ctl("user", "add", user, "--password-stdin", text=PASSWORD)
+    transfers = Transfers(front, user, 25_000_000, 25_000_000, 20)
+    for node in front, owner:
+        transfers.start((imap_append, jmap_upload, *DOWNLOADS))
+        node.stop()
+        transfers.finish()
+        node.start()
+        wait_for(node.ready, 60, "the node is not ready")
+        reconnected(front).logout()
+
+
 def endings(front: Any, owner: Any) -> None:
     imap = reconnected(front)
     front.stop()
@@ -358,4 +374,7 @@ def run(t: Any) -> None:
     certificates(authority, front, owner)
     t.say("certificates")
     outage(t, front, link)
+    if not t.quick:
+        slow_transfers(front, owner)
+        t.say("slow transfers")
     endings(front, owner)

@@ -417,6 +417,22 @@ static void download_begin(struct fixture *f, const char *request, uint64_t leng
     assert_true(http_download_begin(f->http, &(struct http_response){.status = 200}, length));
 }
 
+static void a_drain_lets_a_chunked_response_finish(void **state)
+{
+    struct fixture f;
+    (void)state;
+    start(&f);
+    client_say(&f.client, GET("/later", ""));
+    assert_true(http_stream_begin(f.http, &(struct http_response){.status = 200}));
+    f.client.session->ops->shutdown(f.client.session);
+    time_pass(&f, HTTP_STREAM_GRACE_MS);
+    assert_true(f.aborts == 0 && http_stream_write(f.http, SLICE_LITERAL("rest")));
+    http_stream_end(f.http);
+    assert_non_null(strstr(output(&f), "rest\r\n0\r\n\r\n"));
+    assert_true(f.client.session->closing);
+    finish(&f);
+}
+
 static int64_t idle_limit(struct fixture *f)
 {
     return f->client.session->ops->idle_timeout_ms(f->client.session);
@@ -540,6 +556,7 @@ int main(void)
         cmocka_unit_test(streams_are_chunked_and_kept_alive),
         cmocka_unit_test(streams_without_a_reader_are_cut),
         cmocka_unit_test(a_drain_ends_streams_but_not_requests),
+        cmocka_unit_test(a_drain_lets_a_chunked_response_finish),
         cmocka_unit_test(downloads_have_a_length_at_every_split),
         cmocka_unit_test(an_incomplete_body_never_looks_complete),
         cmocka_unit_test(a_stream_has_room_when_its_client_reads),

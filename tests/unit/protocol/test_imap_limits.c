@@ -1,6 +1,8 @@
 /* Limits of IMAP sessions (docs/reference/limits.md): exactly so much is taken, and one more is refused in words that say which. */
 #include "tests/unit/protocol/support_imap_client.h"
 
+#include "protocol/imap/keepalive.h"
+
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -207,6 +209,47 @@ static void test_idle(void **state)
     imap_client_close(&c);
 }
 
+static bool keepalive_comes(struct imap_client *c, int64_t *round, int64_t quiet_ms)
+{
+    imap_keepalive_tick(c->s, round, quiet_ms);
+    imap_client_pump(c);
+    bool comes = buf_len(&c->seen) > 0;
+    if (comes)
+        imap_client_expect(c, "* OK Still here\r\n");
+    return comes;
+}
+
+static void test_keepalive(void **state)
+{
+    enum { FIRST, LATER, BUSY, NOT_IDLE, OTHER_USER, CLIENTS };
+    struct imap_client c[CLIENTS];
+    int64_t rounds[CLIENTS] = {0};
+    unsigned counts[CLIENTS] = {0};
+    (void)state;
+    fake_backend_account(fb, "ann@example.org", "secret");
+    for (unsigned i = 0; i < CLIENTS; i++) {
+        fb->now_ms += 7000;
+        imap_client_login(&c[i], fb, i == OTHER_USER ? "ann@example.org" : "bob@example.org", "secret");
+        if (i != NOT_IDLE)
+            imap_client_talk(&c[i], "a IDLE\r\n", "+ idling\r\n");
+    }
+    for (unsigned i = 0; i < CLIENTS; i++)
+        assert_false(keepalive_comes(&c[i], &rounds[i], 0));
+    for (unsigned second = 0; second < 600; second++) {
+        bool comes[CLIENTS];
+        fb->now_ms += 1000;
+        for (unsigned i = 0; i < CLIENTS; i++) {
+            comes[i] = keepalive_comes(&c[i], &rounds[i], IMAP_KEEPALIVE_QUIET_MS - (i == BUSY));
+            counts[i] += comes[i];
+        }
+        assert_true(comes[FIRST] == comes[LATER] && !(comes[FIRST] && comes[OTHER_USER]));
+    }
+    assert_true(counts[FIRST] == 5 && counts[OTHER_USER] == 5 && counts[BUSY] == 0 && counts[NOT_IDLE] == 0);
+    imap_client_talk(&c[FIRST], "DONE\r\n", "a OK IDLE completed\r\n");
+    for (unsigned i = 0; i < CLIENTS; i++)
+        imap_client_close(&c[i]);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -217,6 +260,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_true_reason, setup, teardown),
         cmocka_unit_test_setup_teardown(test_before_login, setup, teardown),
         cmocka_unit_test_setup_teardown(test_idle, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_keepalive, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
