@@ -6,8 +6,8 @@
 #include "node/trace/note.h"
 
 const char *const trace_stream_names[] = {
-    [TRACE_MAIL] = "mail",   [TRACE_CHANGES] = "changes",   [TRACE_REFUSED] = "refused",
-    [TRACE_ADMIN] = "admin", [TRACE_IMPORTED] = "imported", [TRACE_GAPS] = "gaps"};
+    [TRACE_MAIL] = "mail",         [TRACE_CHANGES] = "changes", [TRACE_REFUSED] = "refused", [TRACE_ADMIN] = "admin",
+    [TRACE_IMPORTED] = "imported", [TRACE_GAPS] = "gaps",       [TRACE_LEFT] = "left"};
 
 enum { VERSION = 1, SLOT_NOTES_MAX = SLOT_DATA / 13 /* as short as a note can be */ };
 
@@ -121,7 +121,7 @@ struct search *search_open(const char *folder, struct search_query *q, size_t oc
     *q = (struct search_query){0};
     for (unsigned i = 0; i < s->q.place_n; i++)
         keys_add(&s->mailboxes, note_key_number(NOTE_MAILBOX, s->q.places[i].mailbox));
-    for (unsigned i = 0; i < TRACE_STREAMS; i++)
+    for (unsigned i = 0; i < TRACE_LEFT; i++) /* which needs next to no room */
         streams += s->q.streams >> i & 1;
     s->octets_max = octets_max / (streams ? streams : 1);
     return s;
@@ -160,7 +160,7 @@ static bool slot_wanted(const struct search *s, bool places)
 {
     int64_t first, last;
     files_times(s->files, &first, &last);
-    if (last < s->q.since_ms || s->stream == TRACE_GAPS)
+    if (last < s->q.since_ms || s->stream >= TRACE_GAPS)
         return last >= s->q.since_ms;
     if (first > s->q.until_ms)
         return false;
@@ -216,7 +216,7 @@ static bool has_place(const struct search *s, const struct note_view *v)
 
 static bool is_wanted(const struct search *s, const struct note_view *v, bool places)
 {
-    if (v->time_ms < s->q.since_ms || s->stream == TRACE_GAPS)
+    if (v->time_ms < s->q.since_ms || s->stream >= TRACE_GAPS)
         return v->time_ms >= s->q.since_ms;
     return v->time_ms <= s->q.until_ms && (places ? has_place(s, v) : has_terms(s, v));
 }

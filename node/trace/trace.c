@@ -5,6 +5,7 @@
 #include "base/probe_account.h"
 #include "base/wait.h"
 #include "node/trace/audit_event.h"
+#include "node/trace/departures.h"
 #include "node/trace/files.h"
 #include "node/trace/search.h"
 #include "node/settings/settings.h"
@@ -28,9 +29,10 @@ enum {
     SPARED_MAX = 4 << 20, /* octets that are written into the reserve of a full disk */
     GAP_MS = 60 * 1000,   /* losses that follow each other sooner are one */
 };
-/* Of 32. */
-static const unsigned shares[TRACE_STREAMS] = {[TRACE_MAIL] = 16, [TRACE_CHANGES] = 7,  [TRACE_REFUSED] = 4,
-                                               [TRACE_ADMIN] = 2, [TRACE_IMPORTED] = 2, [TRACE_GAPS] = 1};
+/* Of 32. TRACE_LEFT holds a few bytes for each removed node. */
+static const unsigned shares[TRACE_STREAMS] = {
+    [TRACE_MAIL] = 16,    [TRACE_CHANGES] = 7, [TRACE_REFUSED] = 4, [TRACE_ADMIN] = 2,
+    [TRACE_IMPORTED] = 2, [TRACE_GAPS] = 1,    [TRACE_LEFT] = 1};
 
 /* On its way to the thread. */
 struct waiting {
@@ -64,6 +66,7 @@ struct trace {
     int64_t settings_ms, prune_ms;
     uint64_t audit_added;
     size_t spared;
+    struct buf members;                /* departures_note */
     int64_t gap_first_ms, gap_last_ms; /* notes that found no room; first 0: none */
 };
 
@@ -265,6 +268,15 @@ static bool settings_read(struct trace *t)
     return days != atomic_load(&t->days) || audit_days != atomic_load(&t->audit_days);
 }
 
+static void departures_keep(struct trace *t)
+{
+    struct store_view *v;
+    if (store_view_open(t->services->store, &v))
+        return;
+    departures_note(&t->members, v, t->files[TRACE_LEFT], replication_trusted_ms(t->services->replication));
+    store_view_close(&v);
+}
+
 static void upkeep(struct trace *t)
 {
     int64_t now = clock_steady_ms();
@@ -324,6 +336,7 @@ static void *run(void *arg)
         t->hurry = t->noted = false;
         stop = t->stop;
         pthread_mutex_unlock(&t->lock);
+        departures_keep(t);
         write_all(t);
         gap_keep(t, false);
         upkeep(t);
@@ -365,6 +378,7 @@ int trace_start(struct services *s, const char *data_dir, uint64_t bytes, struct
     wait_init(&t->cond);
     t->hour_ms = clock_steady_ms() + HOUR_MS;
     upkeep(t);
+    departures_keep(t);
     *t_r = t;
     return err_from_errno(pthread_create(&t->thread, NULL, run, t));
 }
@@ -387,6 +401,7 @@ void trace_free(struct trace **tp)
     gap_keep(t, true);
     for (unsigned i = 0; i < TRACE_STREAMS; i++)
         files_close(&t->files[i]);
+    buf_close(&t->members);
     pthread_cond_destroy(&t->cond);
     pthread_mutex_destroy(&t->lock);
     mem_free(t);

@@ -3,6 +3,7 @@
 #include "base/hash.h"
 #include "base/mem.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 struct trail {
@@ -90,12 +91,19 @@ static uint64_t step_key(uint64_t node, struct slice note)
 
 static void gap_add(struct trail *t, uint64_t node, const struct note_view *v)
 {
-    int64_t first = (int64_t)note_field_find(v, NOTE_SINCE).number;
-    for (size_t i = 0; i < t->gap_n; i++)
-        if (t->gaps[i].node == node && t->gaps[i].first_ms == first)
-            return; /* the one that goes on is told in each round */
+    struct slice name = note_field_find(v, NOTE_HOST).text;
+    struct trail_gap gap = {
+        .node = name.n ? 0 : node, .first_ms = (int64_t)note_field_find(v, NOTE_SINCE).number, .last_ms = v->time_ms};
+    if (name.n)
+        snprintf(gap.departed, sizeof gap.departed, "%.*s", (int)name.n, (const char *)name.p);
+    /* The one that goes on is told in each round, and a departure by each node. */
+    for (struct trail_gap *g = t->gaps; g < t->gaps + t->gap_n; g++)
+        if (g->node == gap.node && g->first_ms == gap.first_ms && strcmp(g->departed, gap.departed) == 0) {
+            g->last_ms = g->last_ms > gap.last_ms ? g->last_ms : gap.last_ms;
+            return;
+        }
     if (t->gap_n < TRAIL_GAPS_MAX)
-        t->gaps[t->gap_n++] = (struct trail_gap){node, first, v->time_ms};
+        t->gaps[t->gap_n++] = gap;
 }
 
 void trail_take(struct trail *t, uint64_t node, struct slice answer)
@@ -307,7 +315,7 @@ bool trail_next(struct trail *t, struct search_query *q_r)
         q_r->since_ms = t->config.since_ms;
         q_r->until_ms = t->config.until_ms;
         q_r->streams = t->config.audit ? 1 << TRACE_ADMIN : 1 << TRACE_MAIL | 1 << TRACE_REFUSED | 1 << TRACE_CHANGES;
-        q_r->streams |= 1 << TRACE_GAPS;
+        q_r->streams |= t->config.audit ? 1 << TRACE_GAPS : 1 << TRACE_GAPS | 1 << TRACE_LEFT;
         /* All that a user brought along would hide what came since. */
         if (!t->config.audit && (q_r->term_n > 1 || t->accounts.n == 0))
             q_r->streams |= 1 << TRACE_IMPORTED;

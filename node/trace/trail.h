@@ -54,6 +54,7 @@ bool trail_tells(const struct trail *t, const struct trail_step *s, uint64_t acc
 struct trail_gap {
     uint64_t node;
     int64_t first_ms, last_ms;
+    char departed[64]; /* if not empty, the gap is all that the node of this name had noted until last_ms */
 };
 size_t trail_gaps(const struct trail *t, const struct trail_gap **gaps_r);
 

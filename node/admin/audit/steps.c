@@ -464,10 +464,24 @@ static void time_say(int64_t ms, struct buf *out)
     buf_append_str(out, text);
 }
 
+static json_t *departure_note(const struct trail_gap *gap)
+{
+    struct buf text = {0};
+    buf_printf(&text, "%s was removed or replaced, and its trace records until ", gap->departed);
+    time_say(gap->last_ms, &text);
+    buf_append_str(&text,
+                   " are gone: its actions and rejections are not shown. For stored mail, see mailctl mail search.");
+    return text_json(&text);
+}
+
 void steps_gaps_say(const struct trail *t, struct store_view *v, json_t *notes)
 {
     const struct trail_gap *gaps;
     for (size_t i = 0, n = trail_gaps(t, &gaps); i < n; i++) {
+        if (gaps[i].departed[0]) {
+            json_array_append_new(notes, departure_note(&gaps[i]));
+            continue;
+        }
         struct buf text = {0};
         json_t *node = admin_node_name(v, gaps[i].node);
         buf_append_str(&text, json_string_value(node));

@@ -184,7 +184,7 @@ ADMIN_OPERATION(trace, 1500, trace,
              "With several terms, such as sender and recipient, all must match. This separates forged mail from mail "
              "with the same Message-ID.\n\n"
              "Each node records its own steps and keeps them for `trace.days` days. All nodes are queried. Those that "
-             "do not answer are named, and their steps are missing.",
+             "do not answer or were removed are named, and their steps are missing.",
     .manual = "runbooks/missing-mail.md",
     .examples = "mailctl trace ann@example.org --since 4h\nmailctl trace bob@example.com ann@example.org\n"
                 "mailctl trace '<20261222.4711@example.com>' --json\n",

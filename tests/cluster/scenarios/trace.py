@@ -3,7 +3,9 @@ import getpass
 import glob
 import json
 import os
+import time
 
+from scenarios.member_removal import remove
 from support.cluster import check, wait_for
 from support.dns import Dns
 from support.mail import Imap, Pop3, Refused, Smtp
@@ -126,6 +128,22 @@ def audited(a, b, user):
     check("hidden" not in told and "secret" not in told, "a password is told")
 
 
+def removed(t, cluster, leaving):
+    """Its records leave with it, and a trace says so from the first moment."""
+    asked = next(n for n in cluster.nodes if n is not leaving)
+    check("No matching mail" in str(trace(asked, "nobody@nowhere.example")[0]["notes"]), "a restart counts as a removal")
+    remove(asked, leaving, "--force")
+    leaving.kill()
+    notes = wait_for(lambda: not (data := trace(asked, "<life@submit>")[0])["silent"] and data, 60, "the removed node is asked")["notes"]
+    check(len(notes) == 1 and notes[0].startswith(f"{leaving.name} was removed"), f"after a removal: {notes}")
+    notes = trace(asked, "nobody@nowhere.example")[0]["notes"]
+    check(len(notes) == 1 and notes[0].startswith(f"{leaving.name} was removed"), f"without a match: {notes}")
+    notes = trace(asked, "nobody@nowhere.example", "--since", str(time.gmtime().tm_year + 1) + "-12-31")[0]["notes"]
+    check("No matching mail" in str(notes), f"a later period is complete: {notes}")
+    check("removed" not in str(trace(asked, verb="audit")[0]["notes"]), "the audit log is replicated, and lacks nothing")
+    t.say("a removed node is named")
+
+
 def run(t):
     dns = Dns({"good.example": [("TXT", "v=spf1 ip4:127.0.0.1 -all")]})
     t.cleanups.append(dns.end)
@@ -152,8 +170,10 @@ def run(t):
     expect(trace(c, "<life@submit>")[1][-2:], *gone)
     t.say("without a node its steps are missing, and it is named; when it is back they are there")
 
+    removed(t, cluster, b)
+
     a.ctl("settings", "set", "trace.days", "0")
-    wait_for(lambda: not any(glob.glob(os.path.join(n.data, "trace", "mail.*")) for n in cluster.nodes), 30, "notes are kept after all")
+    wait_for(lambda: not any(glob.glob(os.path.join(n.data, "trace", "mail.*")) for n in (a, c)), 30, "notes are kept after all")
     check(not trace(a, "life@submit")[1], "notes that are gone are told")
     check(trace(a, verb="audit")[1], "the audit went with them")
     t.say("switched off, nothing is kept")
