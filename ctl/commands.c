@@ -63,6 +63,21 @@ static int setting_confirm(struct options *o, struct err_detail *e)
     return preview_confirm(o, question, e);
 }
 
+static void setting_epilogue(const struct options *o, const json_t *data)
+{
+    const char *previous = json_string_value(json_object_get(data, "previous"));
+
+    (void)o;
+    if (!previous)
+        return;
+    (void)fputs(!*previous               ? "It was not set before.\n"
+                : strchr(previous, '\n') ? "Previous value:\n"
+                                         : "Previous value: ",
+                stdout);
+    if (*previous)
+        ctl_print_lines(stdout, slice_str(previous));
+}
+
 static void backup_epilogue(const struct options *o, const json_t *data)
 {
     const char *folder = json_string_value(json_object_get(o->args, "folder"));
@@ -126,7 +141,8 @@ static const struct command commands[] = {
     {"member remove", .prints_after_wait = true},
     {"migration check", .secret = source_password_read},
     {"migration start", .secret = source_password_read},
-    {"settings set", .secret = setting_value_read, .confirm = setting_confirm},
+    {"settings revert", .epilogue = setting_epilogue},
+    {"settings set", .secret = setting_value_read, .confirm = setting_confirm, .epilogue = setting_epilogue},
     {"sieve check", .run = ctl_sieve_check},
     {"sieve get", .run = ctl_sieve_get},
     {"sieve put", .run = ctl_sieve_put},

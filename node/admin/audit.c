@@ -6,6 +6,7 @@
 #include "node/admin/transport.h"
 #include "node/admin/zone_rules.h"
 #include "node/settings/settings.h"
+#include "node/cluster/sealed.h"
 #include "node/trace/audit_event.h"
 #include "node/trace/keys.h"
 #include "node/trace/trace.h"
@@ -172,6 +173,7 @@ static bool is_secret_value(const struct admin_request *r, const struct admin_ar
     enum setting_id id;
     const char *name = json_string_value(json_object_get(r->args, "name"));
     return strncmp(r->verb->name, "settings ", strlen("settings ")) == 0 && strcmp(a->name, "name") != 0 &&
+           strcmp(a->name, "record") != 0 &&
            (setting_has_secret_urls(name) || !setting_lookup(slice_str(name), &id) ||
             (failed && strcmp(name, "queue.routes") == 0));
 }
@@ -218,6 +220,28 @@ static bool is_replicated(const struct admin_call *c)
     return admin_is_member(c->host) && admin_format(c) >= STORE_FORMAT_AUDIT;
 }
 
+static bool shows_secret(const char *setting, struct slice value)
+{
+    for (struct slice word; (word = slice_word(&value)).n > 0;) {
+        struct slice secret = slice_from(word, secret_cut(word).n);
+        if ((secret.n > 0 && !secret_is_sealed(secret)) || (setting_has_secret_urls(setting) && secret_is_url(word)))
+            return true;
+    }
+    return false;
+}
+
+/* The command's condition guarantees that this is the value which it replaces. */
+static void previous_record(const struct admin_call *c, Merlion__Command *command, struct arena *a)
+{
+    if (strncmp(c->request.verb->name, "settings ", strlen("settings ")) != 0 ||
+        command->op_case != MERLION__COMMAND__OP_SETTINGS || admin_format(c) < STORE_FORMAT_PREVIOUS_VALUES)
+        return;
+    const Merlion__Setting *s = command->settings->set[0];
+    struct slice value = slice_make(s->expected.data, s->expected.len);
+    if (s->has_expected && !shows_secret(s->name, value))
+        audit_previous_add(command->audit, a, s->name, value);
+}
+
 void audit_propose(const struct admin_call *c, struct note *n, struct proposal *p, const Merlion__Command *command,
                    proposal_callback *done)
 {
@@ -226,6 +250,7 @@ void audit_propose(const struct admin_call *c, struct note *n, struct proposal *
     if (n && is_replicated(c)) {
         struct note_view view = note_view_of(c, n);
         recorded.audit = audit_note_pack(&view, &arena);
+        previous_record(c, &recorded, &arena);
     }
     proposal_prepare(p, &c->host->loop->queue, &recorded, 0, done);
     p->propose.one_zone |= zone_need_of_request(&c->request) == ZONE_NEED_ONE;

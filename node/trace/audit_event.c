@@ -4,6 +4,7 @@
 #include "base/utf8.h"
 
 enum { SALT_SIZE = 16 };
+#define PREVIOUS "previous" /* the name of no command */
 
 struct event_text {
     struct buf command, whole, domains, keys;
@@ -132,4 +133,37 @@ Merlion__AuditEvent *audit_note_pack(const struct note_view *note, struct arena 
     e->keys = data_of(r.keys);
     e->minor = note_field_find(note, NOTE_MINOR).number != 0;
     return e;
+}
+
+void audit_previous_add(Merlion__AuditEvent *e, struct arena *a, const char *setting, struct slice value)
+{
+    struct buf text = {0};
+    buf_printf(&text, PREVIOUS " %s ", setting);
+    buf_append_slice(&text, value);
+    struct slice detail = detail_make(a, buf_slice(&text));
+    if (detail.n <= AUDIT_TEXT_MAX && utf8_valid(detail) && slice_find(detail, 0) == detail.n)
+        e->detail = data_of(detail);
+    buf_close(&text);
+}
+
+/* Takes the text up to the next space, and that space, off *rest. */
+static struct slice field_take(struct slice *rest)
+{
+    struct slice field = slice_first(*rest, slice_find(*rest, ' '));
+    *rest = slice_from(*rest, field.n + 1);
+    return field;
+}
+
+bool audit_previous_read(const struct audit_record *r, const char *setting, struct slice *value_r)
+{
+    *value_r = r->detail;
+    field_take(value_r);
+    return slice_eq(field_take(value_r), SLICE_LITERAL(PREVIOUS)) &&
+           slice_eq(field_take(value_r), slice_str(setting)) && slice_eq(r->outcome, SLICE_LITERAL(AUDIT_DONE));
+}
+
+struct slice audit_whole_command(const struct audit_record *r)
+{
+    struct slice text = slice_from(r->detail, slice_find(r->detail, ' ') + 1);
+    return text.n == 0 || slice_istarts(text, SLICE_LITERAL(PREVIOUS " ")) ? r->command : text;
 }

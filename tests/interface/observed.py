@@ -269,6 +269,9 @@ def accounts(s):
                  "settings get no.such.setting"):
         s.ctl(line, 3)
     s.ctl("settings set queue.lifetime soon", 2)
+    s.ctl("settings set sieve.redirect local")
+    for change in (s.ctl("settings history sieve.redirect") or {}).get("changes", [])[:1]:
+        s.ctl("settings revert sieve.redirect RECORD --yes", RECORD=str(change["record"]))
     if s.has("setting acknowledge.zones"):
         s.ctl("settings set acknowledge.zones 1")
         s.ctl("settings set acknowledge.zones 2", 2, "one zone")

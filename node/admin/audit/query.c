@@ -87,12 +87,11 @@ static json_t *row_of(const struct audit_query *q, struct store_view *v, const s
 {
     bool is_user = names_user(r->who);
     bool is_known = actor_is_known(q, v, r);
-    bool whole = r->detail.n > 0 && audit_shows_detail(q->principal);
     char *outcome = mem_strndup(r->outcome);
     json_t *row =
         json_pack("{s:I, s:o, s:o, s:o, s:o, s:o}", "time_ms", (json_int_t)r->time_ms, "node", node, "who",
                   admin_text(is_known || !is_user ? r->who : SLICE_LITERAL("(outside your domains)")), "command",
-                  admin_text(whole ? slice_from(r->detail, slice_find(r->detail, ' ') + 1) : r->command), "outcome",
+                  admin_text(audit_shows_detail(q->principal) ? audit_whole_command(r) : r->command), "outcome",
                   admin_text(slice_str(admin_refusal_text(outcome))), "client",
                   admin_text(is_known ? r->client : SLICE_LITERAL("")));
     mem_free(outcome);

@@ -4,6 +4,7 @@
 #include "node/admin/access/quota_bound.h"
 #include "node/admin/admin.h"
 #include "node/admin/cluster/leader.h"
+#include "node/admin/cluster/setting_change.h"
 #include "node/admin/cluster/setting_entries.h"
 #include "node/admin/cluster/time_zone.h"
 #include "node/admin/common/text_check.h"
@@ -28,6 +29,7 @@
 #include "node/directory/journal.h"
 #include "node/cluster/sealed.h"
 #include "node/cluster/zones.h"
+#include "node/trace/audit_event.h"
 #include "node/trace/files.h"
 #include "protocol/backend.h"
 #include "protocol/mime/idn.h"
@@ -368,8 +370,7 @@ bool setting_same(struct replication *r, const struct setting *known, struct sli
 
 /* ---- commands ---- */
 
-/* Fails the call for a name that is none. */
-static const struct setting *setting_named(struct admin_call *c)
+const struct setting *setting_named(struct admin_call *c)
 {
     const struct setting *known = setting_find(arg(c, "name"));
     if (!known)
@@ -500,22 +501,40 @@ static void backup_schedule_warn(struct admin_call *c)
     admin_ok(c, c->answer);
 }
 
-static void setting_propose(struct admin_call *c, const struct setting *known)
+/* Somebody else has changed the setting first. The next attempt needs an audit record of its own, for the previous value. */
+static void setting_change_again(struct admin_call *c)
+{
+    c->audit.more_follows = false;
+    setting_change(c);
+}
+
+static void setting_propose(struct admin_call *c, const struct setting *known, struct slice previous)
 {
     struct buf kept = {0};
     setting_keep(c->host->services->replication, known, slice_str(arg(c, "value")), &kept);
     struct setting_command set;
     setting_command(&set, known->name, buf_slice(&kept));
+    /* A conditional write alone counts as an edit, which would keep the setting's dormant references (store/dormant.h). */
+    Merlion__Setting condition = set.one;
+    Merlion__Setting *both[] = {&condition, &set.one};
+    condition.has_expected = true;
+    condition.expected = (ProtobufCBinaryData){previous.n, (uint8_t *)(uintptr_t)previous.p};
+    if (admin_format(c) >= STORE_FORMAT_PREVIOUS_VALUES) {
+        set.op.set = both;
+        set.op.n_set = 2;
+    }
+    if (known == &settings[SETTING_MTA_STS])
+        c->finish = setting_sts_warn;
     if (known == &settings[SETTING_LEADER_PREFER])
         c->finish = admin_preferred_leaders_check;
     if (known == &settings[SETTING_BACKUP_EVERY_MINUTES] || known == &settings[SETTING_BACKUP_EVERY_HOURS] ||
         known == &settings[SETTING_BACKUP_DRILL_DAYS])
         c->finish = backup_schedule_warn;
-    admin_propose(c, &set.command, "name", "see: mailctl settings list");
+    admin_propose_or_retry(c, &set.command, "name", setting_change_again);
     buf_wipe(&kept);
 }
 
-static void settings_set_now(struct admin_call *c)
+void setting_change(struct admin_call *c)
 {
     const struct setting *known = setting_find(arg(c, "name"));
     struct err_detail why = {{0}};
@@ -531,13 +550,20 @@ static void settings_set_now(struct admin_call *c)
     int r = given.n ? setting_check(c->host->services->replication, v, known, given, &why) : 0;
     bool stays =
         known->check == srs_check && srs_setting_stays(c->host->services->replication, v, slice_str(arg(c, "value")));
+    struct slice stored;
+    struct buf previous = {0};
+    if (store_setting_get(v, slice_str(known->name), &stored) == 0)
+        buf_append_slice(&previous, stored);
     store_view_close(&v);
+    json_object_update_new(admin_result(c),
+                           json_pack("{s:s, s:o}", "name", known->name, "previous", admin_text(buf_slice(&previous))));
     if (r)
         admin_fail(c, ERR_INVALID, "see: mailctl settings list --help", "%s", why.text);
     else if (stays)
-        admin_ok(c, json_pack("{s:s}", "name", known->name));
+        admin_done(c);
     else
-        setting_propose(c, known);
+        setting_propose(c, known, buf_slice(&previous));
+    buf_close(&previous);
 }
 
 /* False: the call has failed. */
@@ -560,7 +586,7 @@ static void settings_set(struct admin_call *c)
     const struct setting *known = setting_named(c);
     if (!known || !value_clean(c, known))
         return;
-    admin_synced(c, settings_set_now);
+    admin_synced(c, setting_change);
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */
@@ -599,7 +625,8 @@ ADMIN_OPERATION(settings_set, 1140, settings_set,
     .preview = PREVIEW(setting),
     .summary = "Change a setting on all nodes",
     .about = "Several words are joined with spaces. An empty value restores the default. The value `-` is read from standard input, which keeps passwords "
-             "off the command line. `mailctl settings list --help` describes all settings.",
+             "off the command line. `mailctl settings list --help` describes all settings.\n\n"
+             "The previous value is shown, with its secrets encrypted. `mailctl settings revert` restores it.",
     .manual = "reference/settings.md",
     .examples = "mailctl settings set postmaster ann@example.org\n"
                 "mailctl settings set relay.networks 192.168.5.0/24 192.168.6.20\n"
@@ -607,5 +634,5 @@ ADMIN_OPERATION(settings_set, 1140, settings_set,
     .args = {{"name", ADMIN_STRING, REQUIRED, .help = "the setting's name"},
              {"value", ADMIN_STRING, REQUIRED, .empty_ok = true, .help = "the new value"}},
     .done = "Set %s.\n",
-    .route = {"PUT", "/settings/{name}", "{name, value?}"},
+    .route = {"PUT", "/settings/{name}", "{name, value?, previous}"},
     .access = {.flags = RULE_SENSITIVE})

@@ -35,6 +35,7 @@ EXPECTED = {
     "uptime": ("A", {}), "cluster time": ("DHA*", {}), "cluster confirm-time": ("", {}),
     "member list": ("A", {}), "backup status": ("A", {}), "certificate list": ("A", {}), "token list": ("A", {}),
     "settings list": ("A", {}), "settings get": ("A", {"name": "postmaster"}),
+    "settings history": ("", {"name": "postmaster"}), "settings revert": ("", {"name": "unknown", "record": 1}),
     "settings add": ("", {"name": "unknown", "entries": ["1"]}), "settings remove": ("", {"name": "unknown", "entries": ["1"]}),
     "settings set": ("", {"name": "unknown", "value": "1"}), "certificate renew": ("", {}), "upgrade finalize": ("", {}),
     "member add": ("", {**NO_NODE, "address": "?"}), "member remove": ("", NO_NODE), "leader transfer": ("", {"to": "n9"}),

@@ -192,6 +192,8 @@ def queue(api):
     api.call("settings get", name="queue.hosts")
     api.call("settings add", name="check.except", entries=["a.example"])
     api.call("settings remove", name="check.except", entries=["a.example"])
+    change = api.call("settings history", name="check.except")["changes"][0]
+    api.call("settings revert", name="check.except", record=change["record"])
     api.call("settings list")
     smtp = Submit(api.node, ANN)
     smtp.send(ANN, ["far@remote.example"], message("queued", ANN, "far@remote.example"))
