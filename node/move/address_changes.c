@@ -3,6 +3,7 @@
 
 #include "base/log.h"
 #include "node/admin/common/referrers.h"
+#include "node/ownership/survey.h"
 #include "store/address.h"
 #include "store/removal.h"
 
@@ -11,11 +12,11 @@ enum { RETRY_MS = 500 };
 /* ---- sending ---- */
 
 /* A change is dropped if the peer cannot take it: applied after its upgrade, it would remove references to a later owner. */
-static int row_send(struct pair_job *job, const struct pair_peer *peer, struct slice value)
+static int row_send(struct pair_job *job, const struct pair_peer *peer, bool is_paired, struct slice value)
 {
     struct address_change change;
     struct pair_call call = {.cluster = peer->cluster, .method = ADDRESS_CHANGE_METHOD, .request = value};
-    const int rc = pair_job_call(job, &call);
+    const int rc = is_paired ? pair_job_call(job, &call) : err_set(&call.why, ERR_VERSION, "the pairing was revoked");
     buf_close(&call.reply);
     if (rc != ERR_VERSION)
         return rc;
@@ -34,16 +35,16 @@ static void send_run(struct pair_job *job, void *arg)
     sender->is_running = true;
     for (uint64_t from = 1; from && sender->is_leader && failure != ERR_CANCELED && pair_job_view(job, &v) == 0;) {
         Merlion__Command removal;
-        struct pair_peer peer;
         const struct address_change_row row = store_address_change_first(v, from);
         const struct slice value = arena_copy(&arena, row.value);
-        const bool is_paired = pair_peer_get(v, row.cluster, &peer) == 0;
+        const bool is_paired = pair_peer_get(v, row.cluster, &(struct pair_peer){0}) == 0;
+        const struct pair_peer peer = ownership_cluster(v, row.cluster);
         store_view_close(&v);
         if (!row.cluster)
             break;
         attributes_command_add(&arena, attributes_command(&arena, &removal), owner_cluster(), slice_str(row.name),
                                SLICE_LITERAL(""));
-        int rc = is_paired ? row_send(job, &peer, value) : 0;
+        int rc = row_send(job, &peer, is_paired, value);
         if (rc == 0)
             rc = pair_job_commit(job, &removal, NULL, NULL);
         if (rc) {
@@ -122,9 +123,11 @@ static void referrers_search(void *arg)
     f->referrers = referrers_find_with_lists(f->request->services->store, arena_str(&f->arena, f->change.address));
 }
 
+/* The route of a domain that is new, or whose copy has just been purged, is not known yet. The caller could claim it anyway. */
 static bool is_callers(const struct follow *f, struct store_view *v, struct slice address)
 {
-    return pair_route_find(v, address_domain(address)).cluster == f->request->cluster;
+    const struct pair_route route = pair_route_find(v, address_domain(address));
+    return route.place == PAIR_UNKNOWN || route.cluster == f->request->cluster;
 }
 
 /* A sweep that is still running would undo a return or a rename, so these wait for it. */

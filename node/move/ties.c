@@ -105,6 +105,8 @@ static bool place_visit(void *arg, const struct place_value *value)
     bool is_setting = value->place->storage == PLACE_SETTING;
     if (is_setting && slice_eq(value->owner, slice_str(setting_name(SETTING_IMAP_INBOX_PREFIX))))
         return true; /* it is compared with the target's */
+    if (is_setting && slice_eq(value->owner, slice_str(setting_name(SETTING_LOGINS_DOMAIN))))
+        return true; /* it may name a paired domain */
     enum side other = !is_setting && side_of(s, value->owner) == MOVES ? STAYS : MOVES;
     for (struct slice rest = value->text; rest.n > 0;) {
         struct slice word = word_take(&rest);

@@ -126,7 +126,8 @@ static bool peers_are_following(struct admin_call *c, bool may_wait)
     for (unsigned i = 0; i < n && !waits; i++)
         if (since_ms[i])
             admin_note(admin_result(c), json_sprintf("The paired cluster %s has not yet changed its references to the "
-                                                     "address. It will as soon as it can; see: mailctl pair list",
+                                                     "address, and may have mail for it. Give the address to nobody "
+                                                     "else until that cluster is reachable: see mailctl pair list.",
                                                      peers[i].name));
     return waits;
 }
@@ -134,6 +135,11 @@ static bool peers_are_following(struct admin_call *c, bool may_wait)
 void user_references_peers_wait(struct admin_call *c)
 {
     const int64_t deadline_ms = clock_steady_ms() + PEERS_WAIT_MS;
+    if (pair_any(c->host->services) && admin_format(c) < STORE_FORMAT_ADDRESS_CHANGE)
+        admin_note(
+            admin_result(c),
+            json_string(
+                "Until the upgrade is finalized, paired clusters keep their references to the address as they are."));
     while (peers_are_following(c, clock_steady_ms() < deadline_ms))
         if (admin_sleep(c, SWEEP_POLL_MS) != 0)
             return;

@@ -6,6 +6,7 @@
 #include "node/admin/admin.h"
 #include "node/admin/common/places.h"
 #include "node/admin/common/referrers.h"
+#include "store/address_change.h"
 #include "store/dormant.h"
 
 #include <ctype.h>
@@ -87,6 +88,7 @@ static bool attribute_visit(void *arg, struct slice name, struct slice value)
 {
     struct search *s = arg;
     s->matched = !follows_renames(name) && !slice_istarts(name, SLICE_LITERAL(DORMANT_PREFIX)) &&
+                 !slice_istarts(name, SLICE_LITERAL(ADDRESS_CHANGE_PREFIX)) &&
                  (mentions_in(name, s->name) || mentions_in(value, s->name));
     return !s->matched;
 }

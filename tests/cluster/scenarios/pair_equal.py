@@ -239,7 +239,7 @@ def next_owners(r):
     r.ctl("user", "forward", "forwarder@a", "old@b")
     yield
     r.ctl("user", "remove", "leaver@b", "--yes")
-    r.ctl("user", "rename", "old@b", "fresh@b", "--no-alias", "--yes")
+    r.see("next-owner-report", "configuration" in r.ctl("user", "rename", "old@b", "fresh@b", "--no-alias", "--yes").stdout, False)
     r.users = [user for user in r.users if user not in ("leaver@b", "old@b")] + ["fresh@b"]
     r.add("leaver@b", "old@b")
     for alias, target in ("role@b", "heir@b"), ("edited@b", "ben@b"):
