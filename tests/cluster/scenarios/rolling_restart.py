@@ -23,7 +23,7 @@ exec "$node/maild" "$2" "$3"
 """
 INSTALLED = """#!/bin/bash
 [ "$1" != --version ] || exec echo maild {version}
-[ "$1" != --config ] || echo "event=launched version={version}"
+[ "$1" != --config ] || {{ echo "event=launched version={version}"; sleep {delay_s}; }}
 exec -a "$0" {maild} "$@"
 """
 
@@ -35,8 +35,15 @@ def script(path, text):
     return path
 
 
-def install(node, version):
-    script(os.path.join(node.dir, "maild"), INSTALLED.format(version=version, maild=os.path.join(node.cluster.build, "maild")))
+def install(node, version, delay_s=0):
+    text = INSTALLED.format(version=version, delay_s=delay_s, maild=os.path.join(node.cluster.build, "maild"))
+    script(os.path.join(node.dir, "maild"), text)
+
+
+def probe_on(node):
+    for name, value in ("clients.server", server_setting(node)), ("probe.via", "local"), ("probe.interval_s", "1"), ("probe", "yes"):
+        node.ctl("settings", "set", name, value)
+    wait_for(lambda: json.loads(node.ctl("uptime", "--json").stdout)["protocols"], 60, "the probe has no result", every=0.2)
 
 
 def ask(node, command, status):
@@ -94,12 +101,8 @@ def bad_installations(t, cluster):
 def upgrade(t, cluster):
     for node in cluster.nodes:
         install(node, "9.0")
+    probe_on(cluster.nodes[0])
     leader, ledger = cluster.leader(), Ledger()
-    leader.ctl("settings", "set", "clients.server", server_setting(leader))
-    for name, value in ("probe.via", "local"), ("probe.interval_s", "1"), ("probe", "yes"):
-        leader.ctl("settings", "set", name, value)
-    wait_for(lambda: leader.ctl("probe", ok=False).returncode == 0, 60, "the probe does not pass")
-    leader = cluster.leader()
     changes, pids = len(times(leader, "leader")), [n.pid() for n in cluster.nodes]
     with Load(cluster, ledger, smtp=1, append=1, pause=0.1) as load:
         mailctl = start(leader, "--settle", "0" if t.quick else "2")
@@ -184,20 +187,25 @@ def needed_voter(cluster, gone):
         check(not answer.get("effects"), "drain would ask a question that earlier releases did not")
 
 
-def only_node(t):
-    node = t.cluster(nodes=1).nodes[0]
+def only_node(t, env):
+    """Its restart is an outage, which the slow start makes long enough for the probe."""
+    node = trusting_cluster(t, nodes=1, env=env).nodes[0]
+    install(node, "9.0", delay_s=4)
+    probe_on(node)
     check("--allow-outage" in ask(node, "cluster restart", REFUSED)["hint"], "the only node restarts without consent")
-    ask(node, "cluster restart --allow-outage --settle 0", 0)
-    check(restarts(node.cluster) == [1], "the only node has not restarted")
+    run = ask(node, "cluster restart --allow-outage --settle 3", 0)
+    check(restarts(node.cluster) == [1] and run["longest_pause_ms"] >= 2000, run)
+    t.say(run["notes"][-1])
 
 
 def run(t):
-    cluster = trusting_cluster(t, env={"MERLION_LAUNCHER": script(os.path.join(t.dir, "launcher"), LAUNCHER)})
+    env = {"MERLION_LAUNCHER": script(os.path.join(t.dir, "launcher"), LAUNCHER)}
+    cluster = trusting_cluster(t, env=env)
     cluster.add_users(2)
     bad_installations(t, cluster)
     upgrade(t, cluster)
     if not t.quick:
         without_mailctl(t, cluster)
         cancel(t, cluster)
-        only_node(t)
+        only_node(t, env)
     needed_voter(cluster, no_return(t, cluster))
