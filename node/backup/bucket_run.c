@@ -199,6 +199,7 @@ static int backup_make(struct run *r, json_t **result_r, struct err_detail *e)
                                        .full = r->order->full,
                                        .refer_to_cold = r->state.refer_to_cold,
                                        .data = r->order->data,
+                                       .reserve_bytes = r->order->reserve_bytes,
                                        .scheduled = r->order->scheduled,
                                        .owner = {r, claim, fence}};
     const struct backup_watch watch = {r, step};

@@ -10,6 +10,7 @@
 
 struct bucket_order {
     const char *node, *data; /* this node's name and data directory */
+    uint64_t reserve_bytes;  /* that its temporary files leave free there */
     bool full, verify_all;   /* as in backup_source */
     bool scheduled;          /* ERR_BUSY unless a run is still due */
 };

@@ -156,7 +156,7 @@ struct backup_schedule *backup_schedule_new(struct services *s, struct loop *loo
     struct backup_schedule *b = mem_zalloc(sizeof *b);
     b->services = s;
     b->jobs = jobs_new(loop);
-    b->order = (struct bucket_order){.node = node, .data = data, .scheduled = true};
+    b->order = (struct bucket_order){.node = node, .data = data, .reserve_bytes = 2 * reserve_bytes, .scheduled = true};
     b->drill_jobs = jobs_new(loop);
     b->drill = (struct drill_order){.destination.node = node, .scratch = {data, reserve_bytes, SCRATCH_SCHEDULE}};
     return b;

@@ -14,7 +14,9 @@ struct bulk_config {
     const char *listen; /* host:port of the BULK listener */
     struct blob_log *blobs;
     struct store *store;
-    const char *zone; /* this node's; may be NULL */
+    const char *zone;       /* this node's; may be NULL */
+    const char *data_dir;   /* for the spool of a slow state transfer; may be NULL */
+    uint64_t reserve_bytes; /* that the spool leaves free there */
     unsigned dead_ms;
     void *arg;
     /* Any member may dial? Called on the bulk loop. */

@@ -1,10 +1,15 @@
 /* A state transfer, the giving end. The exporter thread makes a part, the loop sends it, the thread makes the next one:
- * at most one part lies here, and at most BULK_STATE_WINDOW is with the peer and not taken. The export holds an LMDB
- * read transaction: a peer that says nothing for BULK_STATE_STALL_MS loses it. So does one that is so slow that the store, which
- * cannot reuse its pages meanwhile, would fill the disk. */
+ * at most one part lies here, and at most BULK_STATE_WINDOW is with the peer and not taken. A peer that says nothing for
+ * BULK_STATE_STALL_MS loses the transfer.
+ *
+ * The export holds an LMDB read transaction, during which the store cannot reuse its pages. So while a slow peer keeps it waiting,
+ * the thread reads ahead into a spool, and then ends the transaction. Without room for that, a standby loses the transfer before the
+ * store would fill the disk. */
 #include "replication/bodies/internal.h"
 
-enum { GROWTH_LOOK_MS = 1000, GROWTH_MIN = 1 << 30 };
+#include "base/spool.h"
+
+enum { GROWTH_LOOK_MS = 1000, GROWTH_MIN = 1 << 30, AHEAD_AFTER_MS = 2000 };
 
 struct export
 {
@@ -12,13 +17,16 @@ struct export
     struct bulk *b;
     struct conn *c; /* NULL: gone; end as soon as it can be */
     uint64_t request, min_index;
-    struct store_export *x;
+    struct store_export *x; /* NULL once all has been read */
+    struct spool *spool;    /* what was read ahead, or NULL */
+    int64_t ahead_ms;       /* no reading ahead before */
     struct store_position position;
     uint64_t total, sent, taken;
     int64_t moved_ms, looked_ms;
     uint64_t allocated;                /* store_stats at the last look */
     struct buf out;                    /* the part made last: filled by the thread */
     bool away, begun, full, done, end; /* full: out is to be sent; end: the thread is to close it */
+    bool ahead;                        /* the thread is to read ahead */
     int status;
 };
 
@@ -65,15 +73,52 @@ static void step(struct export *x)
     worker_thread_post(&x->b->exporter, &x->task);
 }
 
+static void part_read(struct export *x, struct buf *out)
+{
+    bool was_last = false;
+    x->status = store_export_next(x->x, BULK_STATE_PART, out, &was_last);
+    if (was_last)
+        store_export_end(&x->x);
+}
+
+static void part_make(struct export *x)
+{
+    if (x->spool && spool_unread(x->spool))
+        x->status = spool_read(x->spool, BULK_STATE_PART, &x->out);
+    else
+        part_read(x, &x->out);
+    x->done = !x->x && !(x->spool && spool_unread(x->spool));
+}
+
+static void part_spool(struct export *x)
+{
+    const struct bulk_config *c = &x->b->c;
+    struct buf part = {0};
+    if (!x->spool)
+        x->spool = spool_new_large(c->data_dir, c->reserve_bytes, x->total > x->sent ? x->total - x->sent : 0);
+    if (!x->spool || spool_is_full(x->spool)) {
+        x->ahead_ms = clock_steady_ms() + AHEAD_AFTER_MS;
+        return;
+    }
+    part_read(x, &part);
+    spool_write(x->spool, buf_slice(&part));
+    buf_close(&part);
+}
+
 static void step_run(struct task *t)
 {
     struct export *x = container_of(t, struct export, task);
-    if (x->end)
+    if (x->end) {
         store_export_end(&x->x);
-    else if (!x->begun)
+        spool_free(&x->spool);
+    } else if (!x->begun) {
         x->status = store_export_begin(x->b->c.store, &x->x, &x->position, &x->total);
-    else
-        x->status = store_export_next(x->x, BULK_STATE_PART, &x->out, &x->done);
+    } else if (x->ahead) {
+        part_spool(x);
+    } else {
+        part_make(x);
+    }
+    x->ahead = false;
     t->run = stepped;
     bulk_home(x->b, t);
 }
@@ -83,7 +128,7 @@ static void finish(struct export *x)
     leave(x);
     if (x->away)
         return; /* comes back to stepped */
-    if (!x->x) {
+    if (!x->x && !x->spool) {
         export_free(x);
         return;
     }
@@ -108,6 +153,14 @@ static void begin_send(struct export *x)
         step(x); /* ERR_BUSY is no trouble: the index is in the stream's end too, this is for progress */
 }
 
+/* A state that fits into the window is not worth a file. */
+static void peer_wait(struct export *x)
+{
+    x->ahead = x->x && x->b->c.data_dir && x->total > BULK_STATE_WINDOW && clock_steady_ms() >= x->ahead_ms;
+    if (x->ahead)
+        step(x);
+}
+
 /* Sends what is made, has more made while the window allows. */
 void export_push(struct export *x)
 {
@@ -115,8 +168,10 @@ void export_push(struct export *x)
         return;
     if (x->full) {
         int rv = part_send(x, STATE_DATA, buf_slice(&x->out));
-        if (rv == ERR_BUSY)
+        if (rv == ERR_BUSY) {
+            peer_wait(x);
             return; /* drained, or the tick */
+        }
         if (rv != 0) {
             finish(x);
             return;
@@ -135,6 +190,8 @@ void export_push(struct export *x)
     }
     if (x->sent - x->taken < BULK_STATE_WINDOW)
         step(x);
+    else
+        peer_wait(x);
 }
 
 static void stepped(struct task *t)
@@ -180,6 +237,7 @@ void export_begin(struct conn *c, uint64_t request, uint64_t min_index)
     x->request = request;
     x->min_index = min_index;
     x->moved_ms = clock_steady_ms();
+    x->ahead_ms = x->moved_ms + AHEAD_AFTER_MS;
     c->export = x;
     c->refs++;
     b->exports++;
@@ -219,7 +277,7 @@ static bool grows_too_much(struct export *x, int64_t now)
 void export_tick(struct export *x, int64_t now)
 {
     const struct peer *p = bulk_peer_find(x->b, x->c->hello.node_id);
-    if (x->begun && !x->away && p && !p->info.voter && grows_too_much(x, now)) {
+    if (x->begun && !x->away && x->x && p && !p->info.voter && grows_too_much(x, now)) {
         log_event(LOG_WARN, "state transfer is too slow for the rate of changes", LOG_U("to", p->info.id),
                   LOG_U("sent", x->sent));
         failed_send(x->c, x->request, ERR_TIMEOUT);

@@ -321,6 +321,8 @@ static int bulk_begin(struct replication *r, struct err_detail *e)
                             .blobs = r->blobs,
                             .store = r->store,
                             .zone = r->zone,
+                            .data_dir = r->data_dir,
+                            .reserve_bytes = 2 * r->c.disk_reserve_bytes,
                             .dead_ms = BULK_DEAD_MS,
                             .arg = r,
                             .hello_ok = core_hello_ok,

@@ -3,7 +3,6 @@
 #include "store/backup/run.h"
 
 enum {
-    CHUNK_BYTES = 256 << 10,
     WASTE_SHARE = 4, /* a full pass is due when it would free a quarter */
     TRACKED_SHARE = 8,
     TRACKED_MIN = 4 << 20,
@@ -84,7 +83,7 @@ struct comparison {
 static bool step(void *arg)
 {
     struct comparison *c = arg;
-    c->status = run_step(c->run, "copying accounts and mailboxes");
+    c->status = run_rest(c->run, "copying accounts and mailboxes");
     return c->status == 0;
 }
 
@@ -102,21 +101,14 @@ int run_delta_open(struct run *r, struct store_view *v, const struct store_posit
     return c.status;
 }
 
-int run_delta_write(struct run *r, struct store_delta *d)
+int run_delta_write(struct run *r, struct snapshot *snapshot)
 {
     struct buf chunk = {0};
-    struct delta_row row;
     const uint64_t start = r->chain.end;
     int rc = 0;
-    for (bool more = store_delta_next(d, &row); more && rc == 0;) {
-        delta_row_write(&chunk, &row);
-        more = store_delta_next(d, &row);
-        if (more && buf_len(&chunk) < CHUNK_BYTES)
-            continue;
+    while (rc == 0 && (rc = snapshot_next(snapshot, &chunk)) == 0 && buf_len(&chunk))
         if ((rc = chunk_write(&r->chain, buf_slice(&chunk), r->e)) == 0)
             rc = run_step(r, "copying accounts and mailboxes");
-        buf_truncate(&chunk, 0);
-    }
     buf_close(&chunk);
     r->manifest.deltas[r->manifest.delta_n - 1] = (struct manifest_delta){r->chain.end - start, r->list.n};
     return rc;

@@ -1,6 +1,5 @@
 /* Writes the state and the list of a new restore point: as files of its own, or as chunks (chunks.h). */
 #include "store/backup/run.h"
-#include "store/copy/stream.h"
 
 enum {
     STEP_BYTES = 1 << 20,
@@ -52,23 +51,18 @@ static int part_check(struct run *r, struct store_import *check, struct slice pa
                          why.text);
 }
 
-int run_state_write(struct run *r, struct store_export *x)
+int run_state_write(struct run *r, struct snapshot *snapshot)
 {
     struct pieces file = {.dir = &r->dir, .name = "state", .writes = true};
     struct buf part = {0};
     struct store_import *check = store_import_check();
-    bool done = false;
     int rc = 0;
     if (is_in_packs(r))
         chunks_begin(r);
-    while (rc == 0 && !done) {
-        rc = r->s->chunked ? store_export_chunk(x, &part, &done) : store_export_next(x, STEP_BYTES, &part, &done);
-        if (rc)
-            err_set(r->e, rc, "cannot read the metadata store: %s", err_text(rc));
-        else if ((rc = part_check(r, check, buf_slice(&part))) == 0)
+    while (rc == 0 && (rc = snapshot_next(snapshot, &part)) == 0 && buf_len(&part)) {
+        if ((rc = part_check(r, check, buf_slice(&part))) == 0)
             rc = part_write(r, &file, r->manifest.state, buf_slice(&part), "copying accounts and mailboxes");
         r->manifest.state += buf_len(&part);
-        buf_truncate(&part, 0);
     }
     buf_close(&part);
     store_import_abort(&check);

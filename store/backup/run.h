@@ -1,8 +1,9 @@
-/* What the parts of a backup run share: write.c (its course, and the bodies), inspect.c, metadata.c, extend.c and prune.c. */
+/* What the parts of a backup run share: write.c (its course, and the bodies), inspect.c, snapshot.c, metadata.c, extend.c and prune.c. */
 #ifndef STORE_BACKUP_RUN_H
 #define STORE_BACKUP_RUN_H
 
 #include "store/backup/internal.h"
+#include "store/backup/snapshot.h"
 
 #define POINT_NAME "%Y%m%dT%H%M%SZ"
 
@@ -37,6 +38,8 @@ struct run {
 
 /* write.c */
 int run_step(struct run *r, const char *what);
+/* The same without a look at the destination, for the time in which a view is open. */
+int run_rest(struct run *r, const char *what);
 /* May the new point refer to that place? */
 bool run_may_reuse(const struct run *r, const struct entry *place);
 
@@ -48,7 +51,7 @@ void run_last_choose(struct run *r);
 int run_inventory_write(struct run *r);
 
 /* metadata.c. Both write into the new point, as files or as chunks. The list comes second, and not if its file is in place. */
-int run_state_write(struct run *r, struct store_export *x);
+int run_state_write(struct run *r, struct snapshot *snapshot);
 int run_list_write(struct run *r);
 /* Is the metadata of the last point recent enough to be used again? */
 bool run_may_share(const struct run *r);
@@ -59,7 +62,7 @@ bool run_may_extend(struct run *r);
 /* *d_r is NULL if a full pass is needed. Otherwise the new manifest now continues the last one. */
 int run_delta_open(struct run *r, struct store_view *v, const struct store_position *p, struct store_delta **d_r);
 /* Instead of run_state_write, after the changed entries have been listed. */
-int run_delta_write(struct run *r, struct store_delta *d);
+int run_delta_write(struct run *r, struct snapshot *snapshot);
 
 /* prune.c. Removes the points that the retention no longer keeps, unless the newest one is incomplete or damaged. */
 void run_prune(struct run *r);

@@ -3,7 +3,7 @@
  *   inspect  what is there already (inspect.c), and extend its locks
  *   gather   new bodies, in the order of arrival, by short views; each pack that is finished is noted in DIR/gathered
  *   take     under hold, one view: the state, and a list of its bodies with gaps where one is not in a pack yet;
- *            or only what has changed in both (extend.c)
+ *            or only what has changed in both (extend.c). They pass through a local copy (snapshot.h)
  *   fill     the gaps
  *   finish   manifest, the point's name; then what no point needs goes
  *
@@ -19,17 +19,22 @@
 
 enum { LOOK_MAX = 256, LIST_STEP = 4096, REPOSITORY_PACK_MAX = 64 << 20, SMALL_SHARE = 4, SMALL_PACKS_MAX = 128 };
 
+int run_rest(struct run *r, const char *what)
+{
+    r->progress.what = what;
+    return r->s->watch.step(r->s->watch.arg, &r->progress) ? 0 : err_set(r->e, ERR_CANCELED, "stopped");
+}
+
 int run_step(struct run *r, const char *what)
 {
     struct statvfs st;
-    r->progress.what = what;
     if (repository_status(r->folder.repository, 0, NULL))
         return repository_status(r->folder.repository, 0, r->e);
     if (r->s->reserve_bytes && r->folder.local.local && fstatvfs(r->folder.local.fd, &st) == 0 &&
         st.f_bavail * st.f_frsize < r->s->reserve_bytes)
         return err_set(r->e, ERR_NOSPACE, "less than %llu MB free on the backup's file system",
                        (unsigned long long)(r->s->reserve_bytes >> 20));
-    return r->s->watch.step(r->s->watch.arg, &r->progress) ? 0 : err_set(r->e, ERR_CANCELED, "stopped");
+    return run_rest(r, what);
 }
 
 /* ---- bodies into packs ---- */
@@ -251,16 +256,15 @@ bool run_may_reuse(const struct run *r, const struct entry *e)
            (!use || (is_mostly_used(r, use) && !(r->merges && is_small(r, e->pack))));
 }
 
-static bool take_one(void *arg, const struct store_content *c)
+static void take_one(struct taking *t, const struct store_content *c)
 {
-    struct taking *t = arg;
     struct run *r = t->r;
     struct entry e;
     if (c->email_id > r->manifest.last_email)
         r->manifest.last_email = c->email_id;
     if (c->pack && r->s->refer_to_cold) {
         r->manifest.cold++;
-        return true;
+        return;
     }
     bool known = (last_find(r, &t->last, c->email_id, &c->hash, &e) && run_may_reuse(r, &e)) ||
                  (list_find(&t->gathered, c->email_id, &c->hash, &e) && run_may_reuse(r, &e));
@@ -274,7 +278,6 @@ static bool take_one(void *arg, const struct store_content *c)
     t->rc = list_add(&r->list, &e, r->e);
     if (t->rc == 0 && ++t->steps % LIST_STEP == 0)
         t->rc = run_step(r, "listing messages");
-    return t->rc == 0;
 }
 
 static bool is_listed(const struct run *r, enum delta_body_state state)
@@ -297,21 +300,24 @@ static void change_take(struct taking *t, const struct delta_body *b)
         take_one(t, &b->content);
 }
 
-/* d NULL: all bodies. */
-static int list_take(struct run *r, struct store_view *v, struct store_delta *d)
+static int list_take(struct run *r, struct snapshot *snapshot)
 {
     struct taking *t = mem_zalloc(sizeof *t);
     struct pieces gathered = {.dir = &r->folder.dir, .name = "gathered"};
+    struct buf part = {0};
+    struct delta_body b;
+    const bool is_full = r->manifest.delta_n == 0;
     t->r = r;
-    list_reader_init(&t->last, r->last && !d ? &r->last->list : NULL, r->last ? r->last->manifest.entries : 0);
+    list_reader_init(&t->last, r->last && is_full ? &r->last->list : NULL, r->last ? r->last->manifest.entries : 0);
     list_reader_init(&t->gathered, &gathered, r->gathered.n);
-    if (d) {
-        for (struct delta_body b; t->rc == 0 && store_delta_next_body(d, &b);)
+    while (t->rc == 0 && (t->rc = snapshot_next(snapshot, &part)) == 0 && buf_len(&part))
+        for (struct slice s = buf_slice(&part); s.n && t->rc == 0; s = slice_from(s, sizeof b)) {
+            memcpy(&b, s.p, sizeof b);
             change_take(t, &b);
-    } else {
-        store_content_each(v, 0, take_one, t);
+        }
+    if (is_full)
         r->manifest.entries = r->list.n;
-    }
+    buf_close(&part);
     int rc = t->rc ? t->rc : list_flush(&r->list, r->e);
     pieces_close(&gathered, NULL);
     mem_free(t);
@@ -334,31 +340,31 @@ static int point_make(struct run *r, int64_t time_ms)
 
 static int take(struct run *r)
 {
-    struct store_export *x;
+    struct snapshot snapshot = {.run = r};
     struct store_position p;
-    struct store_delta *d = NULL;
     uint64_t total;
-    int rc = store_export_begin(r->s->store, &x, &p, &total);
+    int rc = store_export_begin(r->s->store, &snapshot.export, &p, &total);
     if (rc)
         return err_set(r->e, rc, "cannot read the metadata store: %s", err_text(rc));
+    struct store_view *v = store_export_view(snapshot.export);
     r->manifest = (struct manifest){.cluster = r->s->cluster_id,
                                     .index = p.index,
                                     .term = p.term,
                                     .time_ms = (uint64_t)p.time_ms,
                                     .format = p.format,
-                                    .pairings = store_pairings_checksum(store_export_view(x)),
+                                    .pairings = store_pairings_checksum(v),
                                     .refers = r->s->refer_to_cold,
                                     .digest = p.digest};
     r->chunks = r->chain = (struct chunk_writer){.packer = &r->packer, .manifest = &r->manifest};
-    if ((rc = point_make(r, p.time_ms)) == 0 && (rc = run_delta_open(r, store_export_view(x), &p, &d)) == 0) {
+    if ((rc = run_delta_open(r, v, &p, &snapshot.delta)) == 0 && (rc = snapshot_spool(&snapshot, total)) == 0 &&
+        (rc = point_make(r, p.time_ms)) == 0) {
         r->list.pieces =
             (struct pieces){.dir = r->folder.repository ? &r->scratch : &r->dir, .name = "list", .writes = true};
         pieces_remove(&r->list.pieces);
-        if ((rc = list_take(r, store_export_view(x), d)) == 0)
-            rc = d ? run_delta_write(r, d) : run_state_write(r, x);
+        if ((rc = list_take(r, &snapshot)) == 0)
+            rc = r->manifest.delta_n ? run_delta_write(r, &snapshot) : run_state_write(r, &snapshot);
     }
-    store_delta_close(&d);
-    store_export_end(&x);
+    snapshot_close(&snapshot);
     return rc;
 }
 

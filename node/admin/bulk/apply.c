@@ -3,7 +3,7 @@
 
 #include "node/admin/bulk/apply_import.h"
 #include "node/admin/bulk/apply_record.h"
-#include "node/runtime/spool.h"
+#include "base/spool.h"
 #include "store/domains.h"
 
 #include <stdio.h>

@@ -6,7 +6,7 @@
 #include "node/admin/bulk/apply_type.h"
 #include "node/admin/common/account_fields.h"
 #include "node/runtime/address.h"
-#include "node/runtime/spool.h"
+#include "base/spool.h"
 #include "protocol/admin/invisible.h"
 #include "protocol/admin/size.h"
 #include "store/domain_place.h"

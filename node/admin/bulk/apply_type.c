@@ -2,7 +2,7 @@
 
 #include "base/escape.h"
 #include "node/runtime/address.h"
-#include "node/runtime/spool.h"
+#include "base/spool.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -48,6 +48,7 @@ static void bucket_work(struct flow *f)
 {
     const struct bucket_order o = {.node = f->destination.node,
                                    .data = f->scratch.data,
+                                   .reserve_bytes = 2 * f->scratch.reserve_bytes,
                                    .full = flow_flag(f, "full"),
                                    .verify_all = flow_flag(f, "verify")};
     f->status = bucket_run(f->services, &o, &f->job, &f->answer, &f->e);

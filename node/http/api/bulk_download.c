@@ -8,7 +8,7 @@
 #include "base/base64.h"
 #include "base/clock.h"
 #include "node/http/api/bulk_sequence.h"
-#include "node/runtime/spool.h"
+#include "base/spool.h"
 #include "protocol/interchange/writer.h"
 #include "protocol/zip/zip_writer.h"
 

@@ -79,6 +79,7 @@ void bulk_up(struct cluster *c, unsigned i)
                                  .listen = n->address[0] ? n->address : any_port,
                                  .blobs = n->blobs,
                                  .store = n->state.s,
+                                 .data_dir = n->state.dir,
                                  .dead_ms = DEAD_MS,
                                  .arg = c,
                                  .nowhere = on_nowhere,

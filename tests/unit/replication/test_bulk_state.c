@@ -1,5 +1,8 @@
 /* A whole state comes from a peer, whoever of the two goes away meanwhile. */
 #include "tests/unit/replication/support_bulk.h"
+#include "tests/unit/store/support_views.h"
+
+#include "replication/bodies/internal.h"
 
 /* Settings with large values, so that a state takes many parts. */
 static void fill(struct fx *f, unsigned n, size_t value_n)
@@ -137,6 +140,32 @@ static void receiver_dies_during_transfer(void **state)
     fetch_swap_and_compare(c, 2, 0, &f);
 }
 
+static atomic_bool importer_may_go;
+
+static void importer_hold(struct task *t)
+{
+    (void)t;
+    for (int64_t end = clock_steady_ms() + 60000; !atomic_load(&importer_may_go) && clock_steady_ms() < end;)
+        usleep(2000);
+}
+
+static void slow_receiver_holds_no_view(void **state)
+{
+    struct cluster *c = *state;
+    struct state_fetch f;
+    static struct task hold = {.run = importer_hold};
+    for (unsigned i = 0; i < 2; i++) /* a refusal would have to pass the importer */
+        fill(&c->n[i].state, 200, 60000);
+    worker_thread_post(&c->n[2].bulk->importer, &hold);
+    fetch_begin(c, 2, 200, &f);
+    WAIT_UNTIL(__atomic_load_n(&f.bytes_total, __ATOMIC_RELAXED) > 0, 20000);
+    WAIT_UNTIL(open_views(c->n[0].state.s) + open_views(c->n[1].state.s) == 0, 30000);
+    assert_int_equal(__atomic_load_n(&f.bytes, __ATOMIC_RELAXED), 0);
+    atomic_store(&importer_may_go, true);
+    assert_true(wait_done(1, 30000));
+    fetch_swap_and_compare(c, 2, 0, &f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -145,6 +174,7 @@ int main(void)
         BULK_TEST(state_waits_for_a_peer),
         BULK_TEST(peer_dies_during_transfer),
         BULK_TEST(receiver_dies_during_transfer),
+        BULK_TEST(slow_receiver_holds_no_view),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

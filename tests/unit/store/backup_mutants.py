@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Plants one fault after the other in incremental backups: test_backup_chain must fail for each.
+"""Plants one fault after the other in incremental backups: test_backup_chain or test_backup_snapshot must fail for each.
 backup_mutants.py BUILD_DIRECTORY"""
 import importlib
 import os
@@ -23,6 +23,10 @@ MUTANTS = {
     "cold-mode-change-ignored": ("backup/extend.c", "m->refers != r->s->refer_to_cold", "false"),
     "packs-of-base-pruned": ("backup/extend.c", "i < last->pack_n", "false"),
 }
+SNAPSHOT_MUTANTS = {
+    "view-open-during-upload": ("backup/snapshot.c", "!spool_is_full(s->spool)", "false"),
+}
 
 if __name__ == "__main__":
-    sys.exit(mutation.unit_main("test_backup_chain", "store", MUTANTS, __doc__))
+    sys.exit(mutation.unit_main("test_backup_chain", "store", MUTANTS, __doc__) or
+             mutation.unit_main("test_backup_snapshot", "store", SNAPSHOT_MUTANTS, __doc__))

@@ -1,5 +1,5 @@
 /* A spool gives back what was written, wherever it has kept it. */
-#include "node/runtime/spool.h"
+#include "base/spool.h"
 
 #include <setjmp.h>
 #include <signal.h>

@@ -1,4 +1,4 @@
-#include "node/runtime/spool.h"
+#include "base/spool.h"
 
 #include "base/err.h"
 #include "base/mem.h"
@@ -13,7 +13,7 @@ struct spool {
     char *directory;
     uint64_t free_min;
     int fd; /* -1: there is no file */
-    bool is_disk_unusable;
+    bool is_disk_unusable, is_large;
     uint64_t offset, file_size;
     struct buf tail;
 };
@@ -22,6 +22,21 @@ struct spool *spool_new(const char *directory, uint64_t free_min)
 {
     struct spool *s = mem_alloc(sizeof *s);
     *s = (struct spool){.directory = mem_strdup(directory), .free_min = free_min, .fd = -1};
+    return s;
+}
+
+bool spool_fits(const char *directory, uint64_t free_min, uint64_t bytes)
+{
+    struct statvfs space;
+    uint64_t free_bytes = statvfs(directory, &space) == 0 ? (uint64_t)space.f_bavail * space.f_frsize : 0;
+    return bytes < free_bytes / 2 && free_bytes - bytes > free_min;
+}
+
+struct spool *spool_new_large(const char *directory, uint64_t free_min, uint64_t bytes)
+{
+    struct spool *s = spool_fits(directory, free_min, bytes) ? spool_new(directory, free_min) : NULL;
+    if (s)
+        s->is_large = true;
     return s;
 }
 
@@ -51,6 +66,10 @@ static bool tail_write(struct spool *s)
         return false;
     ssize_t written = pwrite(s->fd, tail.p, tail.n, (off_t)s->file_size);
     if (written <= 0)
+        return false;
+    if (s->is_large &&
+        sync_file_range(s->fd, (off_t)s->file_size, 0, SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER) != 0 &&
+        errno != ENOSYS)
         return false;
     s->file_size += (uint64_t)written;
     buf_consume(&s->tail, (size_t)written);
@@ -84,6 +103,11 @@ int spool_read(struct spool *s, size_t n, struct buf *out)
 uint64_t spool_unread(const struct spool *s)
 {
     return s->file_size - s->offset + buf_len(&s->tail);
+}
+
+bool spool_is_full(const struct spool *s)
+{
+    return buf_len(&s->tail) > SPOOL_MEMORY_MAX;
 }
 
 size_t spool_in_memory(const struct spool *s)
