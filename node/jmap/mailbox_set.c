@@ -14,6 +14,7 @@ struct edit {
     struct jmap_change *change;
     uint64_t id; /* 0: it is not created yet */
     bool has_written;
+    struct slice destroyed; /* the path, in the arena, of the mailbox that is being destroyed */
     struct arena arena;
 
     /* The next command. */
@@ -213,13 +214,26 @@ static bool change_plan(struct edit *e)
     return subscribed && w->subscribe != m.subscribed && command_name(e, path, &w->name);
 }
 
+/* IMAP's DELETE keeps the subscription (RFC 9051 6.3.7). In JMAP it is a property of the mailbox, and no client could remove it
+ * later. A mailbox that has taken the name meanwhile keeps it. */
+static bool unsubscribe_plan(struct edit *e)
+{
+    struct store_mailbox successor;
+    e->guarded = EMAIL_TYPE_TREE;
+    e->write.w = (struct write){.kind = WRITE_SUBSCRIBE, .name = e->destroyed};
+    return e->destroyed.n &&
+           store_mailbox_find(jmap_view(e->call), jmap_account(e->call), e->destroyed, &successor) != 0;
+}
+
 /* A mailbox that is gone by now was destroyed by another client, or was \Noselect and has lost its last child. */
 static bool destroy_plan(struct edit *e)
 {
     struct email_mailbox m;
     struct store_mailbox stored;
     bool keeps_emails = !jmap_arg_true(e->call, "onDestroyRemoveEmails");
-    if (e->has_written || store_mailbox_get(jmap_view(e->call), e->id, &stored) != 0)
+    if (e->has_written)
+        return unsubscribe_plan(e);
+    if (store_mailbox_get(jmap_view(e->call), e->id, &stored) != 0)
         return false;
     if (!mailbox_read(e, e->id, &m) || m.inbox || !(m.rights & STORE_RIGHT_REMOVE))
         return jmap_refuse(e->change, "forbidden", "the user may not destroy this mailbox");
@@ -230,6 +244,7 @@ static bool destroy_plan(struct edit *e)
         return jmap_refuse(e->change, "mailboxHasEmail", "the mailbox has Emails, and onDestroyRemoveEmails is false");
     e->guarded = keeps_emails ? EMAIL_TYPE_MAILBOX : EMAIL_TYPE_TREE; /* mail may arrive meanwhile */
     e->write.w.kind = WRITE_MAILBOX_DELETE;
+    e->destroyed = arena_copy(&e->arena, slice_first(m.path, is_owner(e) && m.subscribed ? m.path.n : 0));
     return command_name(e, m.path, &e->write.w.name);
 }
 
@@ -262,6 +277,8 @@ static void command_run(struct edit *e)
     int status = jmap_write(c, &e->write);
     e->write.guard = NULL;
     e->has_written |= status == 0;
+    if (status == 0 && e->write.w.kind == WRITE_SUBSCRIBE)
+        e->destroyed.n = 0;
     if (status == 0 && !e->id)
         e->id = e->write.w.mailbox_r;
     if (status != 0 && !e->write.mismatch)

@@ -87,6 +87,10 @@ def mailbox_set(node, user):
         chain.append(create(ann, "level", chain[-1]))
     same(refusal(ann, create={"k": {"name": "a", "parentId": chain[-1]}}), "invalidProperties parentId", "maxMailboxDepth")
     same(applied(ann, destroy=chain)["destroyed"], chain[::-1], "children go first")
+    imap.do("CREATE SharedByImap")
+    imap.do("SUBSCRIBE SharedByImap")
+    imap.do("DELETE SharedByImap")
+    same([r[0].split()[-1].strip(b'"') for r in imap.do('LSUB "" "Shared*"')], [b"SharedByImap"], "subscriptions of deleted mailboxes")
 
     node.ctl("user", "retention", user, "0")
     node.ctl("user", "hold", user)
