@@ -415,6 +415,21 @@ static void more_foot(const json_t *data, struct buf *out)
         buf_printf(out, "\n%lld of %lld shown: see --limit\n", (long long)shown, (long long)matched);
 }
 
+static void growth_foot(const json_t *data, struct buf *out)
+{
+    static const struct admin_verb table = {.name = "",
+                                            .columns = {{"address", "ACCOUNT", ADMIN_TEXT},
+                                                        {"growth_bytes", "GROWTH", ADMIN_BYTES},
+                                                        {"used_bytes", "USED", ADMIN_BYTES},
+                                                        {"retained_bytes", "RETAINED", ADMIN_BYTES}}};
+    if (json_array_size(json_object_get(data, "accounts")) == 0)
+        return;
+    buf_append_str(out, "\nAccounts that grew most in the last ");
+    show_duration(json_integer_value(json_object_get(data, "growth_ms")), out);
+    buf_append_str(out, ":\n");
+    rows_write(&table, json_object_get(data, "accounts"), out);
+}
+
 void show_notes(const json_t *data, struct buf *out)
 {
     size_t i;
@@ -446,6 +461,8 @@ void show_data(const struct admin_verb *verb, const json_t *data, struct buf *ou
         show_reports(data, out);
     if (strcmp(verb->name, "uptime") == 0)
         show_uptime(data, out);
+    if (strcmp(verb->name, "storage usage") == 0)
+        growth_foot(data, out);
     if (strcmp(verb->name, "storage key export") == 0)
         show_any(json_object_get(data, "text"), out);
     more_foot(data, out);

@@ -219,12 +219,12 @@ groups:
           summary: "{{ $labels.instance }} is rejecting new mail: disk, metadata or memory limit reached"
           description: "mailctl status shows which limit. See runbooks/disk-full.md."
       - alert: MerlionDiskFillsUp
-        expr: predict_linear(merlion_disk_free_bytes[6h], 3 * 86400) < 0
+        expr: predict_linear(merlion_disk_free_bytes[6h], 3 * 86400) < 0 or predict_linear(merlion_disk_free_inodes[6h], 3 * 86400) < 0
         for: 1h
         labels: { severity: ticket }
         annotations:
           summary: "The disk of {{ $labels.instance }} will be full within three days at the current rate"
-          description: "Enlarge the file system of /var/lib/merlion, or remove unrelated files from it."
+          description: "mailctl storage usage shows what fills it. See runbooks/disk-full.md."
       - alert: MerlionFilesScarce
         expr: process_open_fds{job=~"merlion.*"} / process_max_fds{job=~"merlion.*"} > 0.8
         for: 5m

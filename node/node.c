@@ -60,6 +60,7 @@
 #include "node/maintenance/watchdog.h"
 #include "node/migration/runner.h"
 #include "node/monitor/alerts.h"
+#include "node/monitor/disk_usage.h"
 #include "node/monitor/probe.h"
 #include "node/monitor/uptime.h"
 #include "node/move/service.h"
@@ -463,6 +464,7 @@ static void load_tell(struct node *n)
                             .sent = metrics_sum(n->metrics, "merlion_queue_attempts_total", "outcome=\"delivered\"")};
     l.disk_free = disk.free;
     l.disk_size = disk.size;
+    disk_watch_inodes(&n->disk_watch, clock_steady_ms(), disk_inodes_free(n->config->data));
     replication_load(n->services.replication, &l);
 }
 
@@ -790,6 +792,7 @@ static int workers_open(struct node *n)
     n->crash_sync = crash_sync_new(&n->services, n->questions, n->metrics);
     n->index_peers = index_peers_new(&n->services, n->questions);
     n->cold_index_sync = cold_index_sync_new(&n->services, n->questions);
+    n->disk_usage = disk_usage_new(&n->services, n->questions, n->metrics, n->config->data, &n->disk_watch);
     questions_answerer_set(n->questions, QUESTION_CHAINS, chains_asked, n);
     questions_answerer_set(n->questions, QUESTION_TOPOLOGY, topology_asked, n);
     n->directory_sync = directory_sync_new(&n->services, n->metrics);
@@ -941,6 +944,7 @@ void node_free(struct node **np)
     loop_close(&n->loop);
     questions_free(&n->questions);
     crash_sync_free(&n->crash_sync);
+    disk_usage_free(&n->disk_usage);
     index_peers_free(&n->index_peers);
     cold_index_sync_free(&n->cold_index_sync);
     trace_free(&n->services.trace);

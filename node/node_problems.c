@@ -16,6 +16,7 @@
 #include "node/maintenance/replicas.h"
 #include "node/migration/runner.h"
 #include "node/monitor/alerts.h"
+#include "node/monitor/disk_usage.h"
 #include "node/monitor/disk_watch.h"
 #include "node/monitor/probe.h"
 #include "node/monitor/uptime.h"
@@ -64,6 +65,8 @@ void node_problems_report(struct node *n, const struct replication_now *now)
     checker_problem(n->checker, replication_in_reserve(n->services.replication), &found);
     stall_problems(n, &found);
     disk_problems(n, &found);
+    if (now->level && !now->syncing)
+        disk_usage_tick(n->disk_usage);
     probe_tick(n->probe, now, n->serving == SERVING_OPEN, &found);
     uptime_tick(n->uptime, now, &found);
     listeners_problems(n->listeners, &found);

@@ -74,6 +74,7 @@ struct node {
     struct alerts *alerts;
     bool any_probe_passes;
     struct disk_watch disk_watch;
+    struct disk_usage *disk_usage;
     struct ownership_watch ownership_watch;
     struct uptime *uptime;
     struct http_route routes[HEALTH_ROUTES + 1];

@@ -28,7 +28,8 @@ const struct problem_kind problem_kinds[] = {
     {.code = "disk-full",
      .says = "is out of disk space",
      .advice = "The node rejects new mail. Reading and deleting still work. Enlarge the file system or remove "
-               "unrelated files until more than `disk_reserve_mb` is free.",
+               "unrelated files until more than `disk_reserve_mb` is free, and 144 inodes. "
+               "`mailctl storage usage` shows what fills the disk.",
      .command = "df -h /var/lib/merlion",
      .grave = true,
      .runbook = "runbooks/disk-full.md#free-disk-space"},
@@ -485,7 +486,8 @@ const struct problem_kind problem_kinds[] = {
      .runbook = "runbooks/corruption.md#integrity-checks"},
     {.code = "disk-filling",
      .says = "will be out of disk space within three days",
-     .advice = "That is an estimate from the last day. Enlarge the file system or remove unrelated files.",
+     .advice = "That is an estimate from the last day. Enlarge the file system or remove unrelated files. "
+               "`mailctl storage usage` shows what fills the disk.",
      .command = "df -h /var/lib/merlion",
      .runbook = "runbooks/disk-full.md#free-disk-space"},
     {.code = "backup-stale",

@@ -24,7 +24,7 @@ struct questions {
     struct {
         question_answerer *run;
         void *arg;
-    } answerers[QUESTION_KINDS];
+    } answerers[UINT8_MAX + 1]; /* by kind; a module may define one above QUESTION_KINDS */
 };
 
 /* ---- asking ---- */
@@ -108,7 +108,7 @@ static void answerer_run(struct questions *all, uint64_t member, uint64_t serial
     *a = (struct asked){.all = all, .member = member, .serial = serial, .n = ask.n};
     if (ask.n)
         memcpy(a->bytes, ask.p, ask.n);
-    if (kind < QUESTION_KINDS && all->answerers[kind].run)
+    if (all->answerers[kind].run)
         all->answerers[kind].run(all->answerers[kind].arg, a);
     else
         mem_free(a);

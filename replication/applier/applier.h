@@ -102,6 +102,8 @@ uint64_t applier_complete(const struct applier *a);
 uint64_t applier_pending(const struct applier *a); /* bodies under way to the blob log */
 uint64_t applier_refused(const struct applier *a); /* bodies that found no space yet */
 uint64_t applier_disk_free(const struct applier *a);
+/* Of the data directory or the bodies, whichever has fewer. UINT64_MAX: there is no limit. */
+uint64_t applier_inodes_free(const struct applier *a);
 bool applier_waits(const struct applier *a); /* the disk is full: entries wait in the log to be applied */
 /* Bytes of the state, and of the map that it lies in. */
 uint64_t applier_state_used(const struct applier *a, uint64_t *map_r);

@@ -67,7 +67,7 @@ struct applier {
     int64_t mark_sync_ms; /* not before */
     struct awaited awaited;
 
-    _Atomic uint64_t applied, complete, disk_free, state_used, state_map;
+    _Atomic uint64_t applied, complete, disk_free, inodes_free, state_used, state_map;
     _Atomic bool waits;                        /* no space for the state */
     _Atomic uint64_t blobs_issued, blobs_done; /* bodies out of commands; all but unstored_n finish in order */
     _Atomic uint64_t refused_n;                /* in `refused`: issued, and not under way */

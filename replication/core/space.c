@@ -13,6 +13,7 @@
 /* Deleted mail is purged early only below this much free space. A local setting can lower the threshold, never raise it: no
  * node's configuration may delete replicated data. */
 enum { PURGE_FREE_MAX = 512 << 20 };
+enum { INODES_RESERVE = 128 }; /* for the Raft log, compaction and the mail that is under way */
 
 /* A little less than the mark before mail is taken again, so that one message does not flip it. */
 static uint64_t eighth(uint64_t n, bool was)
@@ -23,14 +24,16 @@ static uint64_t eighth(uint64_t n, bool was)
 static void disk_look(struct replication *r)
 {
     uint64_t reserve = r->c.disk_reserve_bytes, free_bytes = applier_disk_free(r->applier);
-    /* Space that statvfs does not know of may lack: inodes, a quota. */
-    bool full = (reserve != 0 && free_bytes < reserve + eighth(reserve, r->disk_full)) ||
-                applier_refused(r->applier) > 0 || applier_waits(r->applier);
+    uint64_t inodes = applier_inodes_free(r->applier);
+    /* Space that statvfs does not know of may lack: a quota. */
+    bool lacks_bytes = (reserve != 0 && free_bytes < reserve + eighth(reserve, r->disk_full)) ||
+                       applier_refused(r->applier) > 0 || applier_waits(r->applier);
+    bool full = lacks_bytes || (reserve != 0 && inodes < INODES_RESERVE + eighth(INODES_RESERVE, r->disk_full));
     if (full != r->disk_full)
         log_event(full ? LOG_ERROR : LOG_INFO, full ? "disk full: mail is refused" : "disk has space again",
                   LOG_U("free", free_bytes), LOG_U("reserve", reserve));
     r->disk_full = full;
-    r->disk_near = free_bytes < PURGE_FREE_MAX && (full || free_bytes / 2 < reserve);
+    r->disk_near = free_bytes < PURGE_FREE_MAX && (lacks_bytes || free_bytes / 2 < reserve);
     atomic_store(&r->disk_full_now, full);
 }
 

@@ -314,7 +314,7 @@ def storage(s):
     with s3_memory.endpoint() as url:
         s.ctl("storage set --endpoint URL --region here --bucket mail --access-key key", text="secret\n", URL=url)
         for line in ("storage test", "storage key rotate", "storage compact", "storage claim --yes", "storage on", "storage off",
-                     "storage status", "storage test --packs"):
+                     "storage status", "storage usage", "storage test --packs"):
             s.ctl(line)
         s.ctl("settings set backup.every_hours 0")
         s.ctl("storage backup set --endpoint URL --region here --bucket mail --access-key key", text="secret\n", URL=url)

@@ -50,7 +50,7 @@ EXPECTED = {
 
     **{f"storage {verb}": ("", {}) for verb in ("status", "set", "test", "on", "off", "remove", "compact", "claim", "key export",
                                                 "key import", "key rotate", "backup status", "backup set", "backup resume",
-                                                "backup remove")},
+                                                "backup remove", "usage")},
 
     "role list": ("DA*", {}), "role revoke": ("D", GONE),
     "role grant": ("D", {**GONE, "role": "helpdesk", "domain": ["$domain"]}),

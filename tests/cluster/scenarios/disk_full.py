@@ -1,4 +1,5 @@
 """A node whose disk is full refuses mail for now, gives leadership away, loses nothing, never ends, and recovers by itself."""
+import base64
 import contextlib
 import glob
 import json
@@ -144,6 +145,51 @@ def lost_among_waiting(node, user):
         time.sleep(0.5)
 
 
+def usage(asked, node):
+    """What `asked` says about all accounts, and about the node."""
+    data = json.loads(asked.ctl("storage", "usage", "--json").stdout)
+    return data["accounts"], next((row for row in data["nodes"] if row["name"] == node.name), {})
+
+
+def usage_follows_mail(t):
+    """2 MB of noise, and 2 MB of text that takes no space, are live, then retained, and then reclaimable."""
+    cluster = t.cluster(nodes=1)
+    node, user, mb = cluster.nodes[0], cluster.add_users(3)[1], 1 << 20
+
+    def expect(what, **ranges):
+        def matches():
+            row = usage(node, node)[1]
+            return all(low <= row[f"{name}_bytes"] / mb < high for name, (low, high) in ranges.items())
+        wait_for(matches, 60, lambda: f"{what}: {usage(node, node)[1]}, expected {ranges} MB", every=0.3)
+    imap = Imap(node, user)
+    imap.do("CREATE Large")
+    for text in base64.encodebytes(os.urandom(2 * mb)).replace(b"\n", b"\r\n"), (b"a" * 62 + b"\r\n") * (mb // 32):
+        imap.append("Large", b"Subject: large\r\n\r\n" + text)
+    expect("after APPEND", live=(2, 2.2), retained=(0, 0.1), reclaimable=(0, 0.1))
+    accounts = usage(node, node)[0]
+    check([a["address"] for a in accounts] == [user] and accounts[0]["growth_bytes"] > 4 * mb, f"the growing accounts: {accounts}")
+    check(user in node.ctl("storage", "usage").stdout, "the text lacks the account")
+    imap.do("DELETE Large")
+    imap.logout()
+    expect("after DELETE", live=(0, 0.1), retained=(2, 2.2), reclaimable=(0, 0.1))
+    node.ctl("user", "retention", user, "0")
+    expect("after the purge", live=(0, 0.1), retained=(0, 0.1), reclaimable=(2, 2.2))
+
+
+def inodes_count(cluster, ledger, asked, node):
+    def limit(count):
+        sudo("mount", "-o", f"remount,nr_inodes={count}", node.data)
+    s = os.statvfs(node.data)
+    limit(s.f_files - s.f_ffree + 80)
+    wait_for(lambda: node.metric("merlion_disk_full") == 1, 20, f"{node.name} does not see that it runs out of inodes")
+    refuses(ledger, node, cluster.users[0], "no-inodes")
+    check(usage(asked, node)[1]["free_inodes"] < 128, "storage usage does not show the lack of inodes")
+    limit(0)  # no count at all, as on Btrfs
+    wait_for(lambda: attempt(ledger, node, cluster.users[0], f"inodes-{time.monotonic()}") is None, 30,
+             f"{node.name} refuses mail on a file system without an inode count", every=0.3)
+    check(usage(asked, node)[1]["free_inodes"] is None, "storage usage invents an inode count")
+
+
 def run(t):
     cluster = t.cluster(prepare=small_disk(t, VICTIM), settings=[f"store.disk_reserve_mb={RESERVE_MB}", "limits.write_wait_ms=3000"])
     users = cluster.add_users(3)
@@ -174,6 +220,8 @@ def run(t):
         for i, n in enumerate(rest * 5):
             said = attempt(ledger, n, users[i % 3], f"others-{leave_mb}-{i}")
             check(said is None, f"{n.name} refuses mail while only {victim.name} is full: {said}")
+        row = usage(rest[0], victim)[1]
+        check(row["free_bytes"] < RESERVE_MB << 20 and row["other_bytes"] >= os.path.getsize(filler), f"storage usage of a full disk: {row}")
         if leave_mb == 0:
             two_full(cluster, rest)
         os.unlink(filler)
@@ -182,8 +230,10 @@ def run(t):
         wait_for(lambda: attempt(ledger, victim, users[1], f"again-{leave_mb}-{time.monotonic()}") is None, 30,
                  f"{victim.name} still refuses mail with space on its disk", every=0.5)
         t.say(f"space again: {victim.name} takes mail after {time.monotonic() - start:.1f} s")
+    inodes_count(cluster, ledger, rest[0], victim)
     check(victim.pid() == pid, f"{victim.name} has ended")
     cluster.wait_well()
     ledger.check_all(cluster.nodes, t.say)
     cluster.verify()
     waits_for_room(t)
+    usage_follows_mail(t)

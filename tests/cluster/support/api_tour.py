@@ -238,7 +238,7 @@ def storage(api):
         api.call("storage set", endpoint=url, region="here", bucket="mail", access_key="key", password="secret")
         check(api.call("storage test")["passed"] and api.call("status")["storage"]["region"] == "here", "the bucket is not in use")
         api.call("storage key import", key=api.call("storage key export")["text"])
-        for verb in ("key rotate", "compact", "claim", "off", "on", "status", "remove", "status"):
+        for verb in ("key rotate", "compact", "claim", "off", "on", "status", "usage", "remove", "status"):
             api.call(f"storage {verb}")
         api.call("settings set", name="backup.every_hours", value="0")
         api.call("storage backup set", endpoint=url, region="here", bucket="mail", access_key="key", password="secret")

@@ -33,11 +33,29 @@ static void steady_growth_is_reported_until_there_is_space(void **state)
     expect(&w, 199 * 60 + 1, 0, 100, "");
 }
 
+static void the_scarcer_of_bytes_and_inodes_decides(void **state)
+{
+    const int64_t hour_ms = 3600000;
+    struct disk_watch w = {0}, uncounted = {0};
+    (void)state;
+    for (unsigned hour = 0; hour < 200; hour++) {
+        disk_watch_inodes(&w, hour * hour_ms, 200 - hour);
+        expect(&w, hour * 60, 0, 1000 - hour, 200 - hour < 3 * 23 ? "disk-filling" : "");
+        assert_int_equal(disk_watch_full_in_ms(&w, hour * hour_ms), hour ? (200 - hour) * hour_ms : INT64_MAX);
+        disk_watch_inodes(&uncounted, hour * hour_ms, UINT64_MAX);
+        expect(&uncounted, hour * 60, 0, 1000 - hour, "");
+        assert_int_equal(disk_watch_full_in_ms(&uncounted, hour * hour_ms), hour ? (1000 - hour) * hour_ms : INT64_MAX);
+    }
+    expect(&uncounted, 200 * 60, 0, 1000, "");
+    assert_int_equal(disk_watch_full_in_ms(&uncounted, 200 * hour_ms), INT64_MAX);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(corruption_is_reported_for_an_hour),
         cmocka_unit_test(steady_growth_is_reported_until_there_is_space),
+        cmocka_unit_test(the_scarcer_of_bytes_and_inodes_decides),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
