@@ -11,25 +11,28 @@
 enum { PART_HEAD = 16, PART_BYTES = 256 << 10, STATE_PART_BYTES = 1 << 20 };
 enum { GROWTH_LOOK_PARTS = 16, GROWTH_MIN = 16 << 20 };
 
+struct body_batch {
+    struct buf *part;
+    uint64_t *after;
+};
+
 static bool body_add(void *arg, const struct store_content *c)
 {
+    struct body_batch *batch = arg;
     const struct delta_body body = {DELTA_ABSENT, c->pack ? DELTA_COLD : DELTA_HOT, *c};
-    buf_append(arg, &body, sizeof body);
-    return buf_len(arg) < PART_BYTES;
+    buf_append(batch->part, &body, sizeof body);
+    *batch->after = c->email_id;
+    return buf_len(batch->part) < PART_BYTES;
 }
 
 static void bodies_read(struct snapshot *s, struct buf *part)
 {
     struct delta_body body;
     if (!s->delta)
-        store_content_each(store_export_view(s->export), s->after, body_add, part);
+        store_content_each(store_export_view(s->export), s->after, body_add, &(struct body_batch){part, &s->after});
     while (s->delta && buf_len(part) < PART_BYTES && store_delta_next_body(s->delta, &body))
         buf_append(part, &body, sizeof body);
     s->has_read_bodies = buf_len(part) == 0;
-    if (!s->has_read_bodies) {
-        memcpy(&body, buf_slice(part).p + buf_len(part) - sizeof body, sizeof body);
-        s->after = body.content.email_id;
-    }
 }
 
 static void view_release(struct snapshot *s)
