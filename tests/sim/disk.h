@@ -65,6 +65,7 @@ struct disk_map {
     struct space *space;
     size_t size, at;                    /* at: where LMDB writes next */
     bool loose;                         /* durable only by a sync; else by each commit */
+    bool full;                          /* LMDB's writes fail with ENOSPC */
     uint8_t *state;                     /* of each page */
     struct disk_page **old;             /* of each page that is not durable: what is */
     struct disk_pages changed, syncing; /* since the last sync began; which is under way */

@@ -212,6 +212,16 @@ static int commit_refused(const struct env *e)
 }
 
 int __real_mdb_txn_commit(MDB_txn *txn);
+/* It fails only if LMDB writes. A transaction without changes, as when existing trees are opened, needs no space. */
+static int commit_without_space(struct env *e, MDB_txn *txn)
+{
+    e->txn = NULL;
+    e->file->full = true;
+    int rc = __real_mdb_txn_commit(txn);
+    e->file->full = false;
+    return rc;
+}
+
 int __wrap_mdb_txn_commit(MDB_txn *txn);
 int __wrap_mdb_txn_commit(MDB_txn *txn)
 {
@@ -219,6 +229,8 @@ int __wrap_mdb_txn_commit(MDB_txn *txn)
     if (!e || e->txn != txn)
         return __real_mdb_txn_commit(txn);
     int refused = commit_refused(e);
+    if (refused == ENOSPC)
+        return commit_without_space(e, txn);
     if (refused) {
         __wrap_mdb_txn_abort(txn);
         return refused;

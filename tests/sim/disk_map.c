@@ -257,11 +257,19 @@ static struct disk_map *map_of(int fd)
     return c ? c->map : NULL;
 }
 
+static ssize_t no_space(void)
+{
+    errno = ENOSPC;
+    return -1;
+}
+
 ssize_t pwrite(int fd, const void *p, size_t n, off_t at)
 {
     struct disk_map *m = map_of(fd);
     if (!m)
         return syscall(SYS_pwrite64, fd, p, n, at);
+    if (m->full)
+        return no_space();
     disk_map_write(m, p, n, (size_t)at);
     return (ssize_t)n;
 }
@@ -282,6 +290,8 @@ ssize_t writev(int fd, const struct iovec *iov, int n)
     ssize_t total = 0;
     if (!m)
         return syscall(SYS_writev, fd, iov, n);
+    if (m->full)
+        return no_space();
     for (int i = 0; i < n; i++) {
         disk_map_write(m, iov[i].iov_base, iov[i].iov_len, m->at);
         m->at += iov[i].iov_len;
