@@ -489,7 +489,7 @@ static void crash_check_follow(struct node *n)
         return;
     replication_reserve_set(n->services.replication, false);
     if (!n->janitor)
-        n->janitor = janitor_start(&n->services, n->config->disk_reserve);
+        n->janitor = janitor_start(&n->services, n->config->data, n->config->disk_reserve);
 }
 
 /* A node that drains, is slow, is in reserve or has no resolver leaves outbound mail to the others. */

@@ -29,11 +29,16 @@
 #include "node/runtime/address.h"
 #include "node/runtime/proposal.h"
 #include "node/trace/user_audit.h"
+#include "store/compaction.h"
 #include "store/quarantine.h"
 
 enum {
     EQUAL_WAITS_MAX = 10, /* for equal mails that came before it; then its sender is to come again */
     SIEVE_ROUNDS_MAX = 4, /* evaluations for one command; the last one is not refused over duplicate keys */
+    /* For promise_shorten. */
+    PROMISE_MIN_MS = 60 * 1000,
+    PROMISE_BYTES_PER_MS = 256,
+    PROMISE_ACCOUNT_MS = 100,
 };
 
 struct prepared {
@@ -52,6 +57,7 @@ struct write_flow {
     struct write *w;
     struct mailstore_write *jmap; /* around w, or NULL */
     struct prepared *prepared;
+    uint64_t bytes;   /* of all its bodies */
     unsigned waiting; /* bodies on their way; one more while they are begun */
     int status;
     struct write_steps *steps;             /* of a write that goes in steps */
@@ -631,6 +637,24 @@ static void verdict_record(const struct write_flow *f, struct buf *summary)
         verdict_summary_set(summary, &f->w->envelope->verdict);
 }
 
+/* A body stays on every disk for as long as it is promised to its command (store/bodies.h): up to two hours, even if it is
+ * purged at once. On a nearly full disk the promise is only as long as this write can need, with a slow link and many recipients.
+ * A command that comes later fails temporarily. JMAP may have to wait for its index first. */
+static void promise_shorten(struct prepared *p)
+{
+    const struct write_flow *f = p->flow;
+    struct services *s = f->worker->services;
+    if (f->jmap || !blob_is_tight(s->blobs))
+        return;
+    int64_t ms = 2 * (int64_t)s->write_wait_ms > PROMISE_MIN_MS ? 2 * (int64_t)s->write_wait_ms : PROMISE_MIN_MS;
+    ms += (int64_t)f->w->account_n * PROMISE_ACCOUNT_MS + (int64_t)(f->bytes / PROMISE_BYTES_PER_MS);
+    p->put.until_ms = replication_time_ms(s->replication) + ms;
+    if (p->put.record)
+        blob_record_keep(p->put.record, p->put.until_ms);
+    else
+        blob_draft_until(p->put.draft, p->put.until_ms);
+}
+
 static void body_ended(struct body_ending *e)
 {
     struct prepared *p = container_of(e, struct prepared, ending);
@@ -651,6 +675,7 @@ static void body_ended(struct body_ending *e)
     p->put.draft = e->draft;
     p->put.ahead = e->sending;
     e->sending = NULL;
+    promise_shorten(p);
     p->put.deadline_ms = backend_deadline(f->worker);
     replication_body_put(f->worker->services->replication, &p->put);
 }
@@ -682,6 +707,7 @@ static void flow_prepare(struct write_flow *f)
         w->messages[i].in = NULL;
         size += body_in_size(f->prepared[i].in);
     }
+    f->bytes = size;
     if (f->status) {
         flow_refuse(f, f->status);
         return;

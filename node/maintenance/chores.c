@@ -12,6 +12,7 @@ enum {
     EARLY_MS = 1000,
     SAID_MS = 60 * 1000,
     FLUSH_MS = 2000,
+    STANDSTILL_MS = 10 * 1000, /* of the state time, while space is short */
 };
 
 struct chores {
@@ -79,6 +80,14 @@ static void propose(struct chores *c, Merlion__Command command)
     replication_propose(c->services->replication, &c->proposal.propose);
 }
 
+/* Bodies are freed by the state time, which only commands advance, and full disks refuse most commands. */
+static bool time_stands_still(struct services *s)
+{
+    struct store_position p;
+    store_position(s->store, &p);
+    return replication_trusted_ms(s->replication) - p.time_ms >= STANDSTILL_MS;
+}
+
 /* early_r: space is short. A step a second, as it takes the janitors some time to free what that gives back, and no more
  * should go than must. */
 static bool any_left(struct chores *c, bool *early_r)
@@ -97,7 +106,7 @@ static bool any_left(struct chores *c, bool *early_r)
     any = any || (now.clock_known && store_email_due(v, replication_trusted_ms(s->replication)));
     *early_r = may && store_has_chores(v, true);
     store_view_close(&v);
-    return any || *early_r;
+    return any || *early_r || (now.space_near && now.clock_known && time_stands_still(s));
 }
 
 static void look(uv_timer_t *t)

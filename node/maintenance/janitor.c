@@ -2,10 +2,12 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "node/maintenance/sweep_schedule.h"
 #include "node/runtime/disk_space.h"
 #include "node/runtime/rounds.h"
 #include "node/search/cold/cold_index.h"
 #include "node/search/texts/texts.h"
+#include "store/compaction.h"
 #include "store/tiering.h"
 
 #include <stdatomic.h>
@@ -14,12 +16,24 @@
 enum { REST_S = 30, SHARE = 100 };
 /* While bodies move to the bucket it looks more often, and may take more; as much as it needs if mail is about to be refused. */
 enum { TIERING_REST_S = 1, TIERING_SHARE = 10 };
+/* The same while space is short. The disk is tight in the last sixteenth above the floor. */
+enum { SHORT_SHARE = 10, TIGHT_REST_S = 5, TIGHT_PERMILLE = COMPACTION_USUAL_PERMILLE / 4 };
+enum { SPARE_BYTES = 16 << 20 }; /* that compaction leaves of the reserve, for the Raft log and the indexes */
+/* A sweep works for so long, or for one segment, and then rests SHORT_SHARE times as long. */
+enum { SWEEP_SLICE_US = 100 * 1000 };
 
 struct janitor {
     struct services *services;
     struct rounds rounds;
-    uint64_t free_min; /* bytes */
-    int64_t next_us;   /* steady; no look before, unless space gets short */
+    const char *data;
+    uint64_t reserve, free_min, segment; /* bytes */
+    uint64_t looked_free;                /* free bytes after the last look */
+    int64_t count_us;                    /* of took_us, the search that found nothing more */
+    bool undecided;                      /* struct compaction */
+    struct sweep_schedule sweeps;
+    struct blob_sweep sweep;
+    int64_t sweep_us; /* steady; its next slice */
+    int64_t next_us;  /* steady; no look before, unless space gets short */
     int64_t looked_us, took_us;
     uint64_t cold_bodies;  /* at the last look */
     int64_t cold_index_us; /* steady; its next collection */
@@ -48,8 +62,10 @@ static bool body_is_live(void *arg, const struct body_hash *hash)
     struct services *s = j->services;
     struct store_view *v;
     struct store_content content;
-    if (atomic_load(&s->bodies_held) || store_view_open(s->store, &v))
+    if (atomic_load(&s->bodies_held) || store_view_open(s->store, &v)) {
+        j->undecided = true;
         return true;
+    }
     bool referenced = store_content_get(v, hash, &content) == 0;
     store_view_close(&v);
     return referenced && !(content.pack && cold_release(j, &content));
@@ -76,13 +92,6 @@ static struct store_tiering tiering_now(struct services *s)
         store_view_close(&v);
     }
     return t;
-}
-
-static bool space_is_short(struct services *s)
-{
-    struct blob_stats st;
-    blob_stats(s->blobs, &st);
-    return st.free_bytes < st.bytes / 8;
 }
 
 static bool reserve_is_near(const struct janitor *j)
@@ -121,39 +130,116 @@ bool janitor_disk_get(struct janitor *j, uint64_t *corrupt_r, uint64_t *free_byt
     return is_measured;
 }
 
-static void collect(void *arg)
+/* For one segment. The floor keeps a copy from pausing the indexer or causing an early purge. */
+static struct compaction compaction_plan(struct janitor *j)
 {
-    struct janitor *j = arg;
+    struct store_position p;
+    store_position(j->services->store, &p); /* before any look at the state */
     disk_measure(j);
-    cold_index_maintain(j);
+    const uint64_t free_bytes = atomic_load(&j->free_bytes);
+    j->undecided = false;
+    return (struct compaction){.time_ms = p.time_ms,
+                               .linger_ms = TIERING_LINGER_MS,
+                               .is_live = body_is_live,
+                               .is_cold = tiering_now(j->services).cold_bodies ? body_is_tiered : NULL,
+                               .arg = j,
+                               .undecided = &j->undecided,
+                               .garbage_permille =
+                                   compaction_permille(free_bytes, j->free_min + j->segment, disk_bodies_size(j->data)),
+                               .spare_bytes = free_bytes / 2 < SPARE_BYTES ? free_bytes / 2 : SPARE_BYTES};
+}
+
+static bool must_pause(struct janitor *j)
+{
+    return rounds_stopped(&j->rounds) || atomic_load(&j->services->bodies_held);
+}
+
+static bool look_is_due(const struct janitor *j, unsigned permille, uint64_t cold_bodies)
+{
+    const int64_t now_us = clock_steady_us(), rested_us = now_us - j->looked_us;
+    if (cold_bodies > j->cold_bodies && (rested_us >= TIERING_SHARE * j->took_us || reserve_is_near(j)))
+        return true;
+    if (permille == COMPACTION_USUAL_PERMILLE)
+        return rested_us >= REST_S * 1000000LL && now_us >= j->next_us;
+    const int64_t rest_us = (permille < TIGHT_PERMILLE ? TIGHT_REST_S : REST_S) * 1000000LL;
+    return atomic_load(&j->free_bytes) + j->segment <= j->looked_free ||
+           (rested_us >= rest_us && rested_us >= SHORT_SHARE * j->count_us);
+}
+
+static uint64_t compact(struct janitor *j)
+{
     uint64_t freed = 0, part = 1;
-    int64_t begun_us = clock_thread_us();
-    int64_t now_us = clock_steady_us(), rested_us = now_us - j->looked_us;
-    struct store_tiering t = tiering_now(j->services);
-    bool tiered = t.cold_bodies > j->cold_bodies && (rested_us >= TIERING_SHARE * j->took_us || reserve_is_near(j));
-    if (!tiered && (rested_us < REST_S * 1000000LL || (now_us < j->next_us && !space_is_short(j->services))))
-        return;
-    j->cold_bodies = t.cold_bodies;
-    while (!rounds_stopped(&j->rounds) && part > 0) {
-        struct store_position p;
-        store_position(j->services->store, &p); /* before any look at the state */
-        part = blob_collect_tiered(j->services->blobs, p.time_ms, body_is_live, TIERING_LINGER_MS,
-                                   t.cold_bodies ? body_is_tiered : NULL, j);
+    const int64_t begun_us = clock_thread_us();
+    while (!must_pause(j) && part > 0) {
+        const struct compaction c = compaction_plan(j);
+        const int64_t part_us = clock_thread_us();
+        part = blob_compact(j->services->blobs, &c);
+        j->count_us = clock_thread_us() - part_us;
         freed += part;
         cold_index_trim(j->services->cold_index);
     }
+    j->looked_free = atomic_load(&j->free_bytes);
     j->looked_us = clock_steady_us();
     j->took_us = clock_thread_us() - begun_us;
     j->next_us = j->looked_us + SHARE * j->took_us;
+    return freed;
+}
+
+/* Unlike compaction, a sweep may gain almost no space, so it stays out of the reserve. */
+static uint64_t sweep_slice(struct janitor *j, int64_t time_ms)
+{
+    const int64_t begun_us = clock_steady_us();
+    if (begun_us < j->sweep_us || !sweep_schedule_due(&j->sweeps, time_ms))
+        return 0;
+    bool more = true;
+    j->sweep.freed = 0;
+    while (more && !must_pause(j) && clock_steady_us() - begun_us < SWEEP_SLICE_US) {
+        struct compaction c = compaction_plan(j);
+        struct blob_sweep after = j->sweep;
+        c.spare_bytes = j->reserve + SPARE_BYTES;
+        more = blob_sweep_step(j->services->blobs, &c, &after);
+        if (j->undecided) /* the step is repeated */
+            break;
+        j->sweep = after;
+    }
+    const uint64_t freed = j->sweep.freed;
+    const int64_t now_us = clock_steady_us();
+    j->sweep_us = now_us + SHORT_SHARE * (now_us - begun_us);
+    if (!more) {
+        sweep_schedule_end(&j->sweeps, time_ms, !j->sweep.incomplete);
+        j->sweep = (struct blob_sweep){0};
+    }
+    return freed;
+}
+
+static void collect(void *arg)
+{
+    struct janitor *j = arg;
+    const struct compaction c = compaction_plan(j);
+    blob_tight_set(j->services->blobs, c.garbage_permille < TIGHT_PERMILLE);
+    cold_index_maintain(j);
+    if (must_pause(j))
+        return;
+    uint64_t freed = 0;
+    const uint64_t cold_bodies = tiering_now(j->services).cold_bodies;
+    if (look_is_due(j, c.garbage_permille, cold_bodies)) {
+        j->cold_bodies = cold_bodies;
+        freed = compact(j);
+    }
+    freed += sweep_slice(j, c.time_ms);
     if (freed)
         log_event(LOG_INFO, "space of bodies freed", LOG_U("bytes", freed));
 }
 
-struct janitor *janitor_start(struct services *s, uint64_t disk_reserve)
+struct janitor *janitor_start(struct services *s, const char *data_dir, uint64_t disk_reserve)
 {
     struct janitor *j = mem_zalloc(sizeof *j);
     *j = (struct janitor){.services = s,
+                          .data = data_dir,
+                          .reserve = disk_reserve,
                           .free_min = disk_free_minimum(disk_reserve),
+                          .segment = disk_segment_bytes(data_dir),
+                          .sweeps = {.data_dir = data_dir},
                           .looked_us = clock_steady_us(),
                           .cold_index_us = clock_steady_us() + REST_S * 1000000LL,
                           .rounds = {.name = "janitor", .rest_s = TIERING_REST_S, .work = collect, .arg = j}};

@@ -64,9 +64,14 @@ uint64_t disk_free_minimum(uint64_t reserve)
     return (2 * reserve > BLOB_RESERVE ? 2 * reserve : BLOB_RESERVE) + UPLOAD_BYTES;
 }
 
-uint64_t disk_segment_bytes(const char *data_dir)
+uint64_t disk_bodies_size(const char *data_dir)
 {
     uint64_t size = space_of(data_dir, "bodies").size;
-    uint64_t bytes = (size ? size : space_of(data_dir, ".").size) / SEGMENTS_MIN;
+    return size ? size : space_of(data_dir, ".").size;
+}
+
+uint64_t disk_segment_bytes(const char *data_dir)
+{
+    uint64_t bytes = disk_bodies_size(data_dir) / SEGMENTS_MIN;
     return bytes == 0 || bytes > SEGMENT_MAX ? SEGMENT_MAX : bytes < SEGMENT_MIN ? SEGMENT_MIN : bytes;
 }

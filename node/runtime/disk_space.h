@@ -22,6 +22,8 @@ struct disk_space disk_space_attainable(const char *data_dir, struct blob_log *h
 enum { DISK_FREE_SHARE = 4 };
 uint64_t disk_free_minimum(uint64_t reserve);
 
+/* Of the file system that has the bodies, or will have them; 0: unknown. */
+uint64_t disk_bodies_size(const char *data_dir);
 /* For blob_options.segment_bytes. Space is freed a segment at a time, so a small disk gets small ones. */
 uint64_t disk_segment_bytes(const char *data_dir);
 

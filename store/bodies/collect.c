@@ -4,6 +4,7 @@
 #include "store/bodies/internal.h"
 
 #include "base/log.h"
+#include "store/compaction.h"
 
 #include <stdlib.h>
 
@@ -12,7 +13,8 @@ enum { PLACES_CHUNK = 512, MOVE_CHUNK = 64, MOVE_BYTES = 8 << 20, WRONG_GUESSES_
 struct segment_use {
     uint32_t number;
     uint64_t live, size;
-    uint64_t dead; /* of the rows that were counted */
+    uint64_t dead;  /* of the rows that were counted */
+    int64_t excess; /* in a sample: positive if the share of garbage is above the threshold */
 };
 
 struct collector {
@@ -23,6 +25,9 @@ struct collector {
     uint64_t state;                                           /* blob_log.states */
     bool (*is_cold)(void *arg, const struct body_hash *hash); /* NULL: none is */
     int64_t cold_until_ms;
+    const bool *undecided; /* these three: struct compaction */
+    unsigned garbage_permille;
+    uint64_t spare_bytes;
 };
 
 /* The body may be dropped if its until_ms is below this time. INT64_MIN: it stays. */
@@ -36,6 +41,14 @@ static int64_t drop_before(const struct collector *c, const struct body_hash *ha
 static bool live(const struct collector *c, const struct body_hash *hash, const struct blob_place *p)
 {
     return drop_before(c, hash, p) == INT64_MIN;
+}
+
+/* A segment of that size is worth copying if fewer bytes of it are live. */
+static uint64_t live_limit(const struct collector *c, uint64_t size)
+{
+    uint64_t records = size > SEGMENT_HEADER_SIZE ? size - SEGMENT_HEADER_SIZE : 0;
+    uint64_t limit = records - records * c->garbage_permille / 1000;
+    return limit > size / 2 ? limit : size / 2;
 }
 
 /* ---- counting ---- */
@@ -87,12 +100,13 @@ static int denser_first(const void *a, const void *b)
     return x->live != y->live ? (x->live > y->live ? -1 : 1) : x->number < y->number ? -1 : 1;
 }
 
-/* Those of which less than half is live, the sparsest last. */
-static void use_sort(struct blob_log *b)
+/* Those that are worth copying, the sparsest last. */
+static void use_sort(const struct collector *c)
 {
+    struct blob_log *b = c->b;
     size_t n = 0;
     for (size_t i = 0; i < b->use_n; i++)
-        if (b->use[i].live < b->use[i].size / 2)
+        if (b->use[i].live < live_limit(c, b->use[i].size))
             b->use[n++] = b->use[i];
     b->use_n = n;
     if (n)
@@ -140,20 +154,20 @@ static bool segment_is_sparse(struct collector *c, struct segment_use *u)
         return false;
     struct scan scan = {s->fd, SEGMENT_HEADER_SIZE, u->size, false};
     enum scan_kind kind;
+    const uint64_t limit = live_limit(c, u->size);
     u->live = 0;
-    while (u->live < u->size / 2 && (kind = scan_next(&scan, &item)) != SCAN_END)
+    while (u->live < limit && (kind = scan_next(&scan, &item)) != SCAN_END)
         if (kind == SCAN_WHOLE && index_get(&c->b->index, &item.header.hash, &row) == 0 &&
             row.place.segment == u->number && row.place.offset == item.offset && live(c, &item.header.hash, &row.place))
             u->live += item.next - item.offset;
     segment_release(&c->b->segments, &s);
-    return u->live < u->size / 2;
+    return u->live < limit;
 }
 
 static int deader_first(const void *a, const void *b)
 {
     const struct segment_use *x = a, *y = b;
-    int64_t dx = (int64_t)x->dead - (int64_t)x->live, dy = (int64_t)y->dead - (int64_t)y->live;
-    return dx != dy ? (dx > dy ? -1 : 1) : x->number < y->number ? -1 : 1;
+    return x->excess != y->excess ? (x->excess > y->excess ? -1 : 1) : x->number < y->number ? -1 : 1;
 }
 
 /* Leaves in b->use the segments that the sample suggests and an exact count confirms. */
@@ -162,8 +176,10 @@ static void sample_confirm(struct collector *c)
     struct blob_log *b = c->b;
     size_t n = 0;
     unsigned guesses = 0, wrong = 0;
+    for (struct segment_use *u = b->use; u < b->use + b->use_n; u++)
+        u->excess = (int64_t)(u->dead * 1000) - (int64_t)((u->dead + u->live) * c->garbage_permille);
     qsort(b->use, b->use_n, sizeof *b->use, deader_first);
-    for (size_t i = 0; i < b->use_n && b->use[i].dead > b->use[i].live; i++) {
+    for (size_t i = 0; i < b->use_n && b->use[i].excess > 0; i++) {
         bool sparse = b->use[i].number >= SEGMENT_LONE; /* its only record was in the sample */
         if (!sparse && guesses++ < GUESSES_MAX && wrong < WRONG_GUESSES_MAX) {
             sparse = segment_is_sparse(c, &b->use[i]);
@@ -211,7 +227,7 @@ static bool count(struct collector *c)
         places_each(c, count_one, 0);
     else if (b->use_n)
         sample_count(c);
-    use_sort(b);
+    use_sort(c);
     return b->use_n > 0 && index_flush(&b->index) == 0;
 }
 
@@ -292,8 +308,9 @@ static void record_handle(struct collector *c, struct moves *m, uint32_t number,
     struct drop d = {c, &row.place, true, drop_before(c, &item->header.hash, &row.place)};
     if (d.before_ms != INT64_MIN)
         m->err = index_update(&c->b->index, &item->header.hash, row_drop, &d);
-    if (!m->err && d.kept && number >= SEGMENT_LONE)
-        m->err = ERR_BUSY; /* referred to again since it was counted: a large body stays where it is */
+    /* A large body that is referred to again since it was counted stays where it is, as does one that may be garbage. */
+    if (!m->err && d.kept && (number >= SEGMENT_LONE || (c->undecided && *c->undecided)))
+        m->err = ERR_BUSY;
     else if (!m->err && d.kept)
         move_add(c->b, m, &item->header.hash, &row.place);
 }
@@ -380,22 +397,126 @@ uint64_t blob_collect_tiered(struct blob_log *b, int64_t time_ms,
                              bool (*is_live)(void *arg, const struct body_hash *hash), int64_t linger_ms,
                              bool (*is_cold)(void *arg, const struct body_hash *hash), void *arg)
 {
-    struct collector c = {b, is_live, arg, time_ms, atomic_load(&b->states), is_cold, time_ms + linger_ms};
-    if (atomic_load(&b->failed))
-        return 0;
-    if (atomic_load(&b->unreconciled) && blob_missing_count(b))
-        return 0; /* a file that was put back has no rows yet */
+    return blob_compact(b, &(struct compaction){.time_ms = time_ms,
+                                                .linger_ms = linger_ms,
+                                                .is_live = is_live,
+                                                .is_cold = is_cold,
+                                                .arg = arg,
+                                                .garbage_permille = COMPACTION_USUAL_PERMILLE});
+}
+
+/* ---- store/compaction.h ---- */
+
+unsigned compaction_permille(uint64_t free_bytes, uint64_t floor_bytes, uint64_t size_bytes)
+{
+    uint64_t headroom = free_bytes > floor_bytes ? free_bytes - floor_bytes : 0;
+    if (headroom >= size_bytes / 4)
+        return COMPACTION_USUAL_PERMILLE;
+    uint64_t permille = COMPACTION_USUAL_PERMILLE * headroom / (size_bytes / 4);
+    return permille > COMPACTION_HARDEST_PERMILLE ? (unsigned)permille : COMPACTION_HARDEST_PERMILLE;
+}
+
+static struct collector collector_make(struct blob_log *b, const struct compaction *c)
+{
+    return (struct collector){.b = b,
+                              .is_live = c->is_live,
+                              .arg = c->arg,
+                              .time_ms = c->time_ms,
+                              .state = atomic_load(&b->states),
+                              .is_cold = c->is_cold,
+                              .cold_until_ms = c->time_ms + c->linger_ms,
+                              .undecided = c->undecided,
+                              .garbage_permille = c->garbage_permille,
+                              .spare_bytes = c->spare_bytes};
+}
+
+/* A file that was put back has no rows until it is reconciled. */
+static bool index_is_reliable(struct blob_log *b)
+{
+    return !atomic_load(&b->failed) && !(atomic_load(&b->unreconciled) && blob_missing_count(b));
+}
+
+/* A copy that runs out of space frees nothing, and leaves none for the Raft log and the index. */
+static bool copy_fits(const struct collector *c, const struct segment_use *u)
+{
+    return !c->spare_bytes || !u->live || blob_space_check(c->b, u->live + c->spare_bytes, true) == 0;
+}
+
+/* Counts a segment from its own records, and collects it if it is sparse. It may be the one that is being written.
+ * *freed_r grows by its size. False: it is sparse, and has stayed. */
+static bool segment_compact(struct collector *c, uint32_t number, uint64_t size, uint64_t *freed_r)
+{
+    struct segment_use u = {.number = number, .size = size};
+    const bool is_active = number < SEGMENT_LONE && number >= index_position(&c->b->index).segment;
+    if ((is_active && size <= SEGMENT_HEADER_SIZE) || !segment_is_sparse(c, &u))
+        return true;
+    if (!copy_fits(c, &u) || (is_active && !blob_writer_seal(c->b, number)))
+        return false;
+    const uint64_t freed = collect_one(c, number);
+    *freed_r += freed;
+    return freed > 0;
+}
+
+static uint64_t sparsest_collect(struct collector *c)
+{
+    struct blob_log *b = c->b;
     bool counted = false;
     for (;;) {
-        uint32_t number = b->use_n ? b->use[--b->use_n].number : 0;
-        if (!number && (counted || !count(&c)))
-            return 0;
-        if (!number) {
+        if (!b->use_n) {
+            if (counted || !count(c))
+                return 0;
             counted = true;
-            continue;
         }
-        uint64_t freed = collect_one(&c, number);
+        const struct segment_use u = b->use[--b->use_n];
+        /* The threshold may have risen since the count. */
+        uint64_t freed = u.live < live_limit(c, u.size) && copy_fits(c, &u) ? collect_one(c, u.number) : 0;
         if (freed)
             return freed;
     }
+}
+
+uint64_t blob_compact(struct blob_log *b, const struct compaction *how)
+{
+    struct collector c = collector_make(b, how);
+    if (!index_is_reliable(b))
+        return 0;
+    uint64_t freed = sparsest_collect(&c);
+    if (freed || c.garbage_permille > COMPACTION_HARDEST_PERMILLE)
+        return freed;
+    const struct blob_position p = index_position(&b->index);
+    (void)segment_compact(&c, p.segment, p.offset, &freed);
+    return freed;
+}
+
+bool blob_sweep_step(struct blob_log *b, const struct compaction *how, struct blob_sweep *s)
+{
+    struct collector c = collector_make(b, how);
+    const struct blob_position p = index_position(&b->index);
+    uint64_t size;
+    c.garbage_permille = 0;
+    if (!index_is_reliable(b)) {
+        s->incomplete = true;
+        return false;
+    }
+    if (!s->next)
+        s->last = p.segment;
+    uint32_t number = segments_next_end(&b->segments, s->next ? s->next : 1, &size);
+    if (number > s->last && number < SEGMENT_LONE)
+        number = segments_next_end(&b->segments, SEGMENT_LONE, &size);
+    if (!number || (number >= SEGMENT_LONE && number >= p.lone)) /* a large body that is not in the index yet */
+        return false;
+    if (!segment_compact(&c, number, number == p.segment ? p.offset : size, &s->freed))
+        s->incomplete = true;
+    s->next = number + 1;
+    return true;
+}
+
+void blob_tight_set(struct blob_log *b, bool tight)
+{
+    atomic_store(&b->tight, tight);
+}
+
+bool blob_is_tight(struct blob_log *b)
+{
+    return atomic_load(&b->tight);
 }

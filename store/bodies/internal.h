@@ -32,6 +32,7 @@ struct blob_log {
     int64_t queue_since, writing_since; /* steady ms; 0: none */
     size_t moves;                       /* under way */
     bool hurry;                         /* somebody waits for one of those that wait */
+    uint32_t seal;                      /* the segment that blob_writer_seal waits for; 0: none */
     bool stop;
     pthread_t thread;
     bool started;
@@ -41,6 +42,7 @@ struct blob_log {
 
     _Atomic bool failed; /* a sync failed: what is on disk is unknown, so nothing more may be acknowledged */
     _Atomic uint64_t appends, syncs, corrupt;
+    _Atomic bool tight; /* blob_is_tight */
     struct io_timer sync_timer;
     _Atomic uint64_t states;  /* counts blob_state_replaced */
     _Atomic uint64_t drafts;  /* numbers them */
@@ -74,6 +76,8 @@ void blob_moves_run(struct blob_log *b, struct blob_move *moves, size_t n);
 void blob_writer_start(struct blob_log *b);
 void blob_writer_stop(struct blob_log *b);
 void blob_writer_queue(struct blob_log *b, struct blob_append *a);
+/* Has the writer start a new segment if it still writes that one, and waits for it. False: it could not. */
+bool blob_writer_seal(struct blob_log *b, uint32_t number);
 /* May so many more bytes be written? ERR_NOSPACE. reserve_too: also those that are kept free for moves. */
 int blob_space_check(struct blob_log *b, uint64_t bytes, bool reserve_too);
 /* draft.c. A large one becomes a segment, durably: as blob_append's status; ERR_NOTFOUND: it was one, and is there no longer.

@@ -13,6 +13,7 @@ enum {
     GROUP_MAX = 1024,
     UNHURRIED_MS = 30,
     GROUP_BYTES = 32 << 20,
+    PREALLOCATE_FROM = 4,   /* segments that must fit on the disk */
     DIRECT_FROM = 32 << 10, /* bytes of a group's average record: it goes around the page cache */
     BACKLOG_MAX = 1 << 18,  /* rows in memory while LMDB cannot be written; then appends are refused */
 };
@@ -87,7 +88,9 @@ static int roll(struct blob_log *b)
 {
     uint32_t number = segments_last(&b->segments, SEGMENT_LONE) + 1;
     struct segment *next;
-    int err = segment_create(&b->segments, number, b->o.segment_bytes, &next);
+    /* Preallocated blocks count as used. On a nearly full disk they would take the space that compaction needs. */
+    bool is_roomy = blob_space_check(b, PREALLOCATE_FROM * b->o.segment_bytes, true) == 0;
+    int err = segment_create(&b->segments, number, is_roomy ? b->o.segment_bytes : SEGMENT_HEADER_SIZE, &next);
     if (err) {
         log_event(err == ERR_NOSPACE ? LOG_WARN : LOG_ERROR, "segment not made", LOG_U("segment", number),
                   LOG_E("why", err));
@@ -270,6 +273,12 @@ static void writing_ended(struct blob_log *b)
     pthread_mutex_unlock(&b->lock);
 }
 
+static void failure_note(struct blob_log *b, int err)
+{
+    if (err && err != ERR_NOSPACE && !atomic_exchange(&b->failed, true))
+        log_event(LOG_ERROR, "bodies cannot be written any more", LOG_E("why", err));
+}
+
 static struct task *group_run(struct blob_log *b, struct group *g, struct task *list)
 {
     int err;
@@ -282,8 +291,7 @@ static struct task *group_run(struct blob_log *b, struct group *g, struct task *
         err = group_sync(b, g);
     if (g->bytes && !err)
         err = group_publish(b, g);
-    if (err && err != ERR_NOSPACE && !atomic_exchange(&b->failed, true))
-        log_event(LOG_ERROR, "bodies cannot be written any more", LOG_E("why", err));
+    failure_note(b, err);
     for (size_t i = 0; i < g->n; i++) {
         struct item *it = &g->item[i];
         if (it->verdict == WRITE || it->verdict == TWICE)
@@ -302,6 +310,18 @@ static struct task *group_run(struct blob_log *b, struct group *g, struct task *
 
 /* ---- the thread ---- */
 
+/* Under the lock, between groups: all that the segment has is synced and in the index. */
+static void seal_run(struct blob_log *b)
+{
+    const uint32_t number = b->seal;
+    pthread_mutex_unlock(&b->lock);
+    if (b->active && b->active->number == number && !blob_failed(b))
+        failure_note(b, roll(b));
+    pthread_mutex_lock(&b->lock);
+    b->seal = 0;
+    pthread_cond_broadcast(&b->moved);
+}
+
 static void *run(void *arg)
 {
     struct blob_log *b = arg;
@@ -310,8 +330,12 @@ static void *run(void *arg)
     spout_init(&g->spout);
     pthread_mutex_lock(&b->lock);
     for (;;) {
-        while (!b->head && !b->stop)
+        while (!b->head && !b->stop && !b->seal)
             pthread_cond_wait(&b->work, &b->lock);
+        if (b->seal) {
+            seal_run(b);
+            continue;
+        }
         if (!b->head)
             break;
         while (!b->hurry && !b->stop && wait_until(&b->work, &b->lock, b->queue_since + UNHURRIED_MS))
@@ -361,6 +385,17 @@ void blob_writer_queue(struct blob_log *b, struct blob_append *a)
     pthread_mutex_unlock(&b->lock);
     if (wake)
         pthread_cond_signal(&b->work);
+}
+
+bool blob_writer_seal(struct blob_log *b, uint32_t number)
+{
+    pthread_mutex_lock(&b->lock);
+    b->seal = number;
+    pthread_cond_signal(&b->work);
+    while (b->seal)
+        pthread_cond_wait(&b->moved, &b->lock);
+    pthread_mutex_unlock(&b->lock);
+    return index_position(&b->index).segment > number;
 }
 
 void blob_append_drop(struct blob_log *b, struct blob_append *a)

@@ -171,6 +171,16 @@ static struct blob_draft *draft_make(struct client *c, const struct body_hash *h
     return d;
 }
 
+/* As node/mailstore/write.c on a nearly full disk, but so short that many commands come too late. */
+static void promise_shorten(struct client *c, struct body_put *p)
+{
+    p->until_ms = replication_time_ms(c->node->r) + (int64_t)sim_between(10, 3000);
+    if (p->record)
+        blob_record_keep(p->record, p->until_ms);
+    else
+        blob_draft_until(p->draft, p->until_ms);
+}
+
 int client_body_put(struct client *c, const struct body_hash *hash, struct bytes *record, int64_t *until_ms)
 {
     if (c->node->state != NODE_UP)
@@ -190,6 +200,8 @@ int client_body_put(struct client *c, const struct body_hash *hash, struct bytes
                          .until_ms = *until_ms,
                          .deadline_ms = clock_steady_ms() + c->extra_wait_ms + (int64_t)sim_between(500, 5000)};
     int64_t begun = sim_now_us();
+    if (plan.compact && p.until_ms == 0)
+        promise_shorten(c, &p);
     replication_body_put(c->node->r, &p);
     *until_ms = p.until_ms;
     client_wait(c);

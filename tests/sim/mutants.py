@@ -16,7 +16,7 @@ sys.dont_write_bytecode = True
 import mutation  # noqa: E402
 
 WITNESSES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "witnesses")
-PLAN_PERIOD, PLAN_BLOCK, PLANNED = 100000, 25, range(150, 1000)
+PLAN_PERIOD, PLAN_BLOCK, PLANNED = 100000, 25, range(125, 1000)
 CLOCK = "extern int64_t clock_wall_ms(void);"
 MUTANTS = {
     "candidacy-deferred-in-every-term": [("replication/core/raft.c", "    if (leader || r->leader_since_ms == 0)\n", "")],
@@ -184,6 +184,13 @@ MUTANTS = {
     "freed-by-the-clock": [("store/bodies/collect.c", "if (p->until_ms < c->time_ms)",
                             CLOCK + " if (p->until_ms < clock_wall_ms())"),
                            ("store/bodies/collect.c", "INT64_MIN : c->time_ms;", "INT64_MIN : clock_wall_ms();")],
+    # Hard compaction and sweeps (plan.compact).
+    "full-disk-compacts-as-usual": [("store/bodies/collect.c", "limit > size / 2 ? limit : size / 2;", "c->garbage_permille ? size / 2 : limit;")],
+    "full-disk-spares-open-segment": [("store/bodies/collect.c", "permille > COMPACTION_HARDEST_PERMILLE)", "permille > 0)")],
+    "open-segment-removed-unsealed": [("store/bodies/collect.c", " || (is_active && !blob_writer_seal(c->b, number))", "")],
+    "sweep-spares-dense-segments": [("store/bodies/collect.c", "c.garbage_permille = 0;", "c.garbage_permille = 200;")],
+    "sweep-spares-open-segment": [("store/bodies/collect.c", "s->last = p.segment;", "s->last = p.segment - 1;")],
+    "sweep-copies-held-garbage": [("store/bodies/collect.c", " || (c->undecided && *c->undecided)", "")],
     "freed-by-an-old-look": [("store/bodies/bodies.c", """    if (!k->found || row->place.until_ms >= k->until_ms)
 """, """    if (k->until_ms)
 """)],

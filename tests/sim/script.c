@@ -104,6 +104,8 @@ void script_main(void *arg)
         round_trips_check();
         settle();
     }
+    if (plan.compact)
+        garbage_check();
     last_look();
     check_restore();
     script_finished = true;

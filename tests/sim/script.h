@@ -84,6 +84,7 @@ struct plan {
     bool base64;      /* bodies have base64 lines */
     bool hosted;      /* limits and suspension of domains */
     bool tiering;     /* bodies move to a faulty bucket, and back */
+    bool compact;     /* as on nearly full disks: short promises of bodies, hard compaction, and sweeps */
     bool claims;      /* tiering, with another cluster on the bucket and an operator who claims its packs */
     bool low_disks;   /* in the end, elections while all disks are below their reserve */
     bool clock_jumps; /* of days to years, which the cluster must ignore */
@@ -169,6 +170,7 @@ void fault_cut(unsigned from, unsigned to, int64_t us); /* hosts' indexes */
 
 /* ---- script_bodies.c: what only bodies mind ---- */
 void janitor_run(void *arg); /* frees their space, as node/maintenance/janitor.c does; arg is the node */
+void garbage_check(void);    /* when all is quiet: every node can rid its segments of purged mail */
 void fault_hours(void);
 void hours_skip(int64_t ms); /* on all wall clocks, up to a total of 20 hours */
 int64_t hours_skipped_ms(void);

@@ -420,6 +420,7 @@ void plan_draw(void)
     plan.rights =
         (sim_seed % 100000 >= 900 && sim_seed % 100000 < 950) || (sim_seed % 100000 >= 375 && sim_seed % 100000 < 400);
     plan.sieve = sim_seed % 100000 >= 850 && sim_seed % 100000 < 900;
+    plan.compact = sim_seed % 100000 >= 125 && sim_seed % 100000 < 150;
     plan.dav = sim_seed % 100000 >= 150 && sim_seed % 100000 < 175;
     plan.fence = sim_seed % 100000 >= 175 && sim_seed % 100000 < 200;
     plan.attributes = plan.fence || (sim_seed % 100000 >= 825 && sim_seed % 100000 < 850);
@@ -440,7 +441,7 @@ void plan_draw(void)
         plan.email = sim_seed % 2;
         plan.step = plan.step > 4 ? 3 : plan.step;
     }
-    plan.collect = plan.collect || plan.tiering;
+    plan.collect = plan.collect || plan.tiering || plan.compact;
     if (plan.collect) {
         plan.segment_bytes = (unsigned)sim_between(4, sim_chance(500000) ? 8 : 64) << 10;
         plan.collect_ms = sim_chance(500000) ? 150 : 1500;
@@ -476,6 +477,11 @@ void plan_draw(void)
         plan.hold_loop = false;
         plan.trouble_us *= plan.claims ? 2 : 1;
         plan.weight[FAULT_HOURS] = plan.claims ? 0 : plan.weight[FAULT_HOURS] + 4; /* other_cluster_clock_run */
+    }
+    if (plan.compact) {
+        plan.keep = false;
+        plan.hold_loop = false;
+        plan.large_bodies = sim_seed % 4 < 2;
     }
     if (plan.clock_jumps) {
         plan.weight[FAULT_CRASH_ALL] += 4;

@@ -22,12 +22,12 @@ def sudo(*words):
     check(r.returncode == 0, f"{' '.join(words)}: {r.stdout.strip()} (this scenario mounts a small file system: it needs root)")
 
 
-def small_disk(t, number):
+def small_disk(t, number, size_mb=SIZE_MB):
     """For that node of a cluster to be made."""
     def prepare(directory):
         where = os.path.join(directory, f"node{number}", "data")
         os.makedirs(where)
-        sudo("mount", "-t", "tmpfs", "-o", f"size={SIZE_MB}m,mode=0700,uid={os.geteuid()}", "merlion-test", where)
+        sudo("mount", "-t", "tmpfs", "-o", f"size={size_mb}m,mode=0700,uid={os.geteuid()}", "merlion-test", where)
         t.cleanups.insert(0, lambda: sudo("umount", "-l", where))
     return prepare
 

@@ -1,7 +1,9 @@
 /* Freeing space: what is live, or kept for a command, stays readable, the rest goes. */
+#include "store/compaction.h"
 #include "tests/unit/store/support_blob.h"
 
 #include <stdlib.h>
+#include <sys/stat.h>
 
 enum { BODIES = 400 };
 
@@ -334,6 +336,114 @@ static void the_census_finds_segments_without_rows(void **state)
     mem_free(r);
 }
 
+static void the_threshold_follows_free_space(void **state)
+{
+    static const unsigned rows[][4] = {
+        /* free, floor, size, permille */
+        {900, 100, 1000, 500}, {350, 100, 1000, 500}, {225, 100, 1000, 250}, {101, 100, 1000, 30},
+        {0, 100, 1000, 30},    {150, 200, 200, 30},   {0, 100, 0, 500},
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
+        assert_int_equal(compaction_permille(rows[i][0], rows[i][1], rows[i][2]), rows[i][3]);
+}
+
+static struct compaction compaction_of(struct refs *r, unsigned permille)
+{
+    return (struct compaction){.time_ms = blob_bench_now, .is_live = is_live, .arg = r, .garbage_permille = permille};
+}
+
+static void only_live_ones_are_left(struct blob_bench *t, const struct refs *r)
+{
+    for (unsigned i = 0; i < BODIES; i++)
+        assert_int_equal(blob_bench_check(t, i), r->live[i] ? 0 : ERR_NOTFOUND);
+}
+
+/* A quarter of every segment is garbage. */
+static void dense_segments_go_on_a_full_disk(struct blob_bench *t)
+{
+    struct refs *r = refs_new(1);
+    for (unsigned i = 0; i < BODIES; i += 4)
+        r->live[i] = false;
+    struct compaction c = compaction_of(r, COMPACTION_HARDEST_PERMILLE);
+    assert_int_equal(collect_all(t, r), 0);
+    c.spare_bytes = (uint64_t)1 << 60;
+    assert_int_equal(blob_compact(t->log, &c), 0);
+    c.spare_bytes = 1;
+    assert_true(blob_compact(t->log, &c) > 0);
+    assert_int_equal(collect_all(t, r), 0); /* space is back: the rest of that count is not copied */
+    for (unsigned pass = 0; pass < 8; pass++)
+        while (blob_compact(t->log, &c) > 0)
+            continue;
+    struct blob_stats st;
+    blob_stats(t->log, &st);
+    assert_in_range(st.bodies, BODIES * 3 / 4, BODIES * 4 / 5);
+    for (unsigned i = 0; i < BODIES; i++)
+        assert_true(!r->live[i] || blob_bench_check(t, i) == 0);
+    mem_free(r);
+}
+
+static void a_full_disk_compacts_harder(void **state)
+{
+    struct blob_bench *t = *state;
+    blob_bench_open(t);
+    assert_int_equal(blob_bench_append(t, 0, BODIES), 0);
+    blob_bench_now += 5000;
+    dense_segments_go_on_a_full_disk(t);
+}
+
+static void a_full_disk_compacts_harder_by_samples(void **state)
+{
+    sampled_open(*state, BODIES / 4);
+    dense_segments_go_on_a_full_disk(*state);
+}
+
+static struct blob_sweep sweep_all(struct blob_bench *t, const struct compaction *c)
+{
+    struct blob_sweep s = {0};
+    while (blob_sweep_step(t->log, c, &s))
+        continue;
+    return s;
+}
+
+/* The last body is in the segment that is being written. */
+static void a_sweep_removes_single_bodies(void **state)
+{
+    struct blob_bench *t = *state;
+    struct refs *r = refs_new(1);
+    blob_bench_open(t);
+    assert_int_equal(blob_bench_append(t, 0, BODIES), 0);
+    r->live[0] = r->live[BODIES - 1] = false;
+    const uint32_t clean = blob_bench_place(t, BODIES / 2).segment;
+    struct compaction c = compaction_of(r, COMPACTION_USUAL_PERMILLE);
+    assert_int_equal(sweep_all(t, &c).freed, 0); /* they are still promised */
+    c.time_ms += 5000;
+    c.spare_bytes = (uint64_t)1 << 60;
+    assert_true(sweep_all(t, &c).incomplete);
+    c.spare_bytes = 1;
+    assert_false(sweep_all(t, &c).incomplete);
+    only_live_ones_are_left(t, r);
+    assert_int_equal(blob_bench_place(t, BODIES / 2).segment, clean);
+    assert_int_equal(sweep_all(t, &c).freed, 0);
+    blob_close(&t->log);
+    blob_bench_open(t);
+    only_live_ones_are_left(t, r);
+    mem_free(r);
+}
+
+static void a_nearly_full_disk_preallocates_nothing(void **state)
+{
+    struct blob_bench *t = *state;
+    struct blob_stats before;
+    struct stat st;
+    blob_bench_open(t);
+    blob_stats(t->log, &before);
+    t->log->o.segment_bytes = before.free_bytes / 2;
+    assert_int_equal(blob_bench_append(t, 0, 1), 0);
+    assert_int_equal(stat(blob_bench_segment_path(t, 1), &st), 0);
+    assert_in_range(st.st_blocks * 512, 0, 1 << 20);
+}
+
 #define ON_BENCH(f) cmocka_unit_test_setup_teardown(f, blob_bench_setup, blob_bench_teardown)
 
 int main(void)
@@ -352,6 +462,11 @@ int main(void)
         ON_BENCH(the_first_sample_finds_a_sparse_segment),
         ON_BENCH(samples_free_what_an_exact_count_frees),
         ON_BENCH(the_census_finds_segments_without_rows),
+        cmocka_unit_test(the_threshold_follows_free_space),
+        ON_BENCH(a_full_disk_compacts_harder),
+        ON_BENCH(a_full_disk_compacts_harder_by_samples),
+        ON_BENCH(a_sweep_removes_single_bodies),
+        ON_BENCH(a_nearly_full_disk_preallocates_nothing),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
