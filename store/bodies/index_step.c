@@ -13,9 +13,10 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <time.h>
 
-enum { READERS_MAX = 1024 };
+enum { READERS_MAX = 1024, SPACE_LOW = 16 << 20 };
 
 static MDB_val state_key(void)
 {
@@ -177,6 +178,15 @@ static int table_write(struct blob_index *x)
     return rc;
 }
 
+/* LMDB also says EIO for a write that a full disk cut short. */
+static bool is_short_write(struct blob_index *x, int rc)
+{
+    int fd;
+    struct statvfs fs;
+    return rc == EIO && mdb_env_get_fd(x->env, &fd) == 0 && fstatvfs(fd, &fs) == 0 &&
+           (uint64_t)fs.f_bavail * fs.f_frsize < SPACE_LOW;
+}
+
 /* Under step_lock. The table that is being written is only read meanwhile, so readers share it without the lock. */
 static int step(struct blob_index *x)
 {
@@ -189,7 +199,7 @@ static int step(struct blob_index *x)
     }
     pthread_rwlock_unlock(&x->lock);
     int rc = table_write(x);
-    int err = index_error(rc);
+    int err = is_short_write(x, rc) ? ERR_NOSPACE : index_error(rc);
     if (err) {
         if (err == ERR_IO)
             atomic_store(&x->failed, true);
