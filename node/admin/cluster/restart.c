@@ -70,8 +70,12 @@ static void answer(struct admin_call *c, json_t *run)
     const json_t *rows = json_object_get(run, "nodes");
     const char *error = json_string_value(json_object_get(run, "error"));
     for (size_t i = 0; i < json_array_size(rows); i++) {
-        json_object_del(json_array_get(rows, i), "id");
-        json_object_del(json_array_get(rows, i), "boot");
+        json_t *row = json_array_get(rows, i);
+        const char *state = json_string_value(json_object_get(row, "state"));
+        json_object_del(row, "id");
+        json_object_del(row, "boot");
+        if (!restart_is_running(run) && state && strcmp(state, "restarting") == 0)
+            json_object_set_new(row, "detail", json_string("when the run ended; for now, see mailctl status"));
     }
     if (error)
         admin_note(run, json_sprintf("Stopped: %s", error));
@@ -88,7 +92,9 @@ static bool member_admit(struct admin_call *c, const struct member_status *m)
     const char *risk = stop_risks_first(&risks);
     bool can_wait = !risk || risk == risks.texts[STOP_BODIES]; /* nodes fetch missing bodies by themselves */
     if (!can_wait && !risks.others_available)
-        admin_fail(c, ERR_CONFLICT, "see: mailctl status", "it is not safe to stop %s. %s", m->name, risk);
+        admin_fail(c, ERR_CONFLICT,
+                   "bring the other nodes back, or run mailctl node undrain for those that drain; see: mailctl status",
+                   "it is not safe to stop %s. %s", m->name, risk);
     else if (!can_wait && !admin_arg_bool(&c->request, "allow_outage"))
         admin_fail(c, ERR_CONFLICT, "this layout cannot restart without a pause; to accept that, add --allow-outage",
                    "it is not safe to stop %s. %s", m->name, risk);
