@@ -166,9 +166,10 @@ void admin_fail(struct admin_call *c, int code, const char *hint, const char *fo
     struct err_detail elsewhere;
     if ((code == ERR_NOTFOUND || code == ERR_UNAVAILABLE) && admin_elsewhere_hint(c, &elsewhere))
         hint = elsewhere.text;
-    audit_call_end(c, text, NULL);
+    const char *recorded = code == ERR_INVALID && audit_may_have_mistyped_secret(&c->request) ? "invalid value" : text;
+    audit_call_end(c, recorded, NULL);
     log_event(LOG_INFO, "admin refused", LOG_S("verb", c->request.verb->name), LOG_E("code", code),
-              LOG_S("error", text), LOG_S("actor", c->principal.name), LOG_S("client", c->address));
+              LOG_S("error", recorded), LOG_S("actor", c->principal.name), LOG_S("client", c->address));
     struct admin_client *client = call_detach(c);
     if (client)
         client->transport->error(client, code, text, hint);

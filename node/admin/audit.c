@@ -166,8 +166,15 @@ static void domain_note(void *arg, struct slice domain)
         note_text(d->note, NOTE_DOMAIN, domain);
 }
 
-/* The name of a setting with secret URLs may be mistyped, so an unknown one counts too. So may the key "password=" of a
- * route that was refused. */
+bool audit_may_have_mistyped_secret(const struct admin_request *r)
+{
+    const char *name = json_string_value(json_object_get(r->args, "name"));
+    return strncmp(r->verb->name, "settings ", strlen("settings ")) == 0 && name &&
+           (strcmp(name, "queue.routes") == 0 || strcmp(name, "queue.srs") == 0 ||
+            strcmp(name, "certificates.eab") == 0);
+}
+
+/* The name of a setting with secret URLs may be mistyped, so an unknown one counts too. */
 static bool is_secret_value(const struct admin_request *r, const struct admin_arg *a, bool failed)
 {
     enum setting_id id;
@@ -175,7 +182,7 @@ static bool is_secret_value(const struct admin_request *r, const struct admin_ar
     return strncmp(r->verb->name, "settings ", strlen("settings ")) == 0 && strcmp(a->name, "name") != 0 &&
            strcmp(a->name, "record") != 0 &&
            (setting_has_secret_urls(name) || !setting_lookup(slice_str(name), &id) ||
-            (failed && strcmp(name, "queue.routes") == 0));
+            (failed && audit_may_have_mistyped_secret(r)));
 }
 
 static void call_describe(const struct admin_call *c, const char *command, const char *why, struct note *n)

@@ -42,5 +42,7 @@ void audit_denial(const struct admin_host *host, const struct principal *p, cons
 void audit_login_begin(struct note *n, struct slice address, const char *command);
 /* Adds a record that may be dropped. */
 void audit_add_limited(const struct admin_host *host, struct note *n);
+/* Does it change a setting with a "password="? If the value is refused, any word of it may be the password. */
+bool audit_may_have_mistyped_secret(const struct admin_request *r);
 
 #endif

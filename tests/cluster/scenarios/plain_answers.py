@@ -4,7 +4,7 @@ import re
 from concurrent.futures import ThreadPoolExecutor
 
 from support.api import Api
-from support.cluster import check
+from support.cluster import check, wait_for
 from support.dns import Dns
 
 
@@ -57,6 +57,10 @@ def reverts(cluster, node):
         shown = node.ctl("settings", "set", name, "").stdout + revert(name, changes(name)[-1], "--yes").stdout
         shown += node.ctl("settings", "history", name).stdout + node.ctl("audit", "dump").stdout + node.log_text()
         check("swordfish" not in shown and ask(node, "settings", "set", name, "")["previous"] == stored, f"{name}: {shown}")
+    for name, value in ("queue.routes", "a.example host=[192.0.2.1] user=us password:swordfish"), ("certificates.eab", "id=k swordfish"):
+        check(node.ctl("settings", "set", name, value, ok=False).returncode != 0, f"{name} takes {value}")
+        wait_for(lambda: "invalid value" in node.ctl("audit").stdout, 10, "the refusal is not recorded")
+        check("swordfish" not in node.ctl("audit").stdout + node.log_text(), f"a mistyped secret of {name} is recorded")
     node.ctl("settings", "remove", "queue.hosts", "a.example")
     check("a.example 192.0.2.1" in changes("queue.hosts")[-1]["previous"], "settings remove keeps no previous value")
 
