@@ -85,7 +85,8 @@ class Mailbox:
 def written(cluster: Any) -> float:
     """Bytes that a node has written to its blob log, on average: what it has now, and what it has removed."""
     def of(node: Any) -> float:
-        return float(node.metric("merlion_blob_bytes")) + sum(map(int, re.findall(r'"space of bodies freed".* bytes=(\d+)', node.log_text())))
+        removed = sum(map(int, re.findall(r'"space of bodies freed".* bytes=(\d+)', node.log_text())))
+        return float(node.metric("merlion_blob_bytes")) + removed
     return sum(map(of, cluster.nodes)) / len(cluster.nodes)
 
 
@@ -95,7 +96,7 @@ def cluster_start(stack: contextlib.ExitStack, disk: int) -> tuple[Any, Any]:
         data = os.path.join(directory, f"node{number}", "data")
         os.makedirs(data)
         subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={disk},mode=700", "merlion-bench", data], check=True)
-        stack.callback(subprocess.run, ["umount", "-l", data], check=False)
+        stack.callback(subprocess.call, ["umount", "-l", data])
     clock = clocks.Clock(directory, "release")
     stack.callback(rig.Cluster.end, directory)
     return rig.Cluster(directory, rig.free_base(100), "release", env=clock.env), clock

@@ -95,7 +95,7 @@ def full_disks_empty(cluster, clock, users):
 def run(t):
     clock = Clock(t.folder("clock"), t.preset)
     count = 1 if t.quick else 3
-    cluster = t.cluster(nodes=count, env=clock.env, prepare=lambda directory: [small_disk(t, n + 1, DISK_MB)(directory) for n in range(count)])
+    cluster = t.cluster(nodes=count, env=clock.env, prepare=lambda top: [small_disk(t, n + 1, DISK_MB)(top) for n in range(count)])
     users = cluster.add_users(3)
     cluster.nodes[0].ctl("settings", "set", "deleted.days", "0", "--yes")
     kept = purged_mail_leaves(cluster, clock, users[0])
