@@ -53,7 +53,8 @@ void address_change_record(struct store *s, enum address_change_kind kind, struc
     const struct slice domain = arena_copy(&s->command_arena, domain_primary(batch_reader(s), address_domain(address)));
     address = address_at(&k, address, domain);
     const uint64_t number = s->st.next_mailbox++;
-    const struct address_change c = {kind, number, s->st.time_ms, address, new_address, domain_aliases(s, domain)};
+    const struct address_change c = {(uint8_t)kind, number,      s->st.time_ms,
+                                     address,       new_address, domain_aliases(s, domain)};
     address_change_write(&value, &c);
     for (struct slice id = SLICE_LITERAL(""); peer_next(s, &id) && attributes_have_room(s, owner_cluster());) {
         char name[ATTRIBUTE_NAME_MAX];
