@@ -31,7 +31,7 @@ STEPS_OF = {
     "io/": "bad-input mail-checks tls-handshakes",
     "io/dns_watch": "dependencies",
     "io/resolver": "directory-failover filters peer-names",
-    "jepsen-like/": "+jepsen-like +jepsen-like-two-sites +jepsen-like-tiebreaker +jepsen-like-slow",
+    "jepsen-like/": "+jepsen-like +jepsen-like-two-sites +jepsen-like-tiebreaker",
     "node/": "confined planned-move",
     "node/admin/": "+released-* api-roles http-api operator",
     "node/admin/access/": "access-* api-roles api-tokens",

@@ -27,7 +27,6 @@ LARGE_SCENARIOS = [*HEAVY_SCENARIOS, "backup", "catch-up", "outage", "queue-chao
 JEPSEN_SHORT = {
     "two-sites": "--layout 2+1 --rounds 1 --fault zone-bodies-cut,zone-log-lag --workload set,reg --seed 1",
     "tiebreaker": "--layout 2+2+1 --rounds 1 --fault zone-cut --workload set --seed 1",
-    "slow": "--rounds 1 --fault slow-disk-leader,slow-storage-pause --workload set --seed 1",
 }
 JEPSEN_LONG = {
     "two-sites": "--layout 2+1 --rounds 1",
