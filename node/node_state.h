@@ -7,6 +7,7 @@
 #include "node/http/api/endpoint.h"
 #include "node/http/health.h"
 #include "node/jmap/jmap.h"
+#include "node/listener/listener.h"
 #include "node/monitor/disk_watch.h"
 #include "node/node.h"
 #include "node/ownership/watch.h"

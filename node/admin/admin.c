@@ -2,10 +2,7 @@
 #include "node/admin/access/access.h"
 #include "node/admin/audit.h"
 
-#include "base/base64.h"
 #include "base/clock.h"
-#include "base/escape.h"
-#include "base/utf8.h"
 #include "node/admin/elsewhere.h"
 #include "node/admin/refusal.h"
 #include "node/admin/steps.h"
@@ -16,7 +13,6 @@
 #include "replication/zone_barrier.h"
 #include "store/audit.h"
 
-#include <ctype.h>
 #include <stdarg.h>
 #include <stdio.h>
 
@@ -66,13 +62,6 @@ static void call_succeed(struct admin_call *c, json_t *data)
         client->transport->ok(client, data);
     json_decref(data);
     call_free(c);
-}
-
-void admin_note(json_t *data, json_t *note)
-{
-    if (!json_is_array(json_object_get(data, "notes")))
-        json_object_set_new(data, "notes", json_array());
-    json_array_append_new(json_object_get(data, "notes"), note);
 }
 
 /* A result that waits for a second zone. */
@@ -205,54 +194,10 @@ void admin_client_close(struct admin_client *client)
     client->kept = NULL;
 }
 
-static bool fits_json(struct slice s)
-{
-    return utf8_valid(s) && slice_find(s, 0) == s.n; /* JSON cannot carry invalid UTF-8, and mailctl rejects NUL */
-}
-
-void admin_text_append(struct buf *out, struct slice s)
-{
-    if (fits_json(s))
-        buf_append_slice(out, s);
-    else
-        escape_text(s, ESCAPE_LINE, out);
-}
-
-json_t *admin_text(struct slice s)
-{
-    if (fits_json(s))
-        return json_stringn_nocheck(s.n ? (const char *)s.p : "", s.n);
-    struct buf escaped = {0};
-    admin_text_append(&escaped, s);
-    json_t *text = json_stringn_nocheck((const char *)buf_slice(&escaped).p, buf_len(&escaped));
-    buf_close(&escaped);
-    return text;
-}
-
-json_t *admin_base64(struct slice bytes)
-{
-    struct buf encoded = {0};
-    base64_encode(bytes, &encoded);
-    json_t *text = admin_text(buf_slice(&encoded));
-    buf_close(&encoded);
-    return text;
-}
-
 json_t *admin_node_name(struct store_view *v, uint64_t id)
 {
     struct store_member m;
     return store_member_get(v, id, &m) == 0 ? admin_text(m.name) : json_string("?");
-}
-
-json_t *admin_texts(struct slice list)
-{
-    json_t *texts = json_array();
-    while (list.n) {
-        size_t n = slice_find(list, 0);
-        json_array_append_new(texts, admin_text(slice_first(list, n)));
-        list = slice_from(list, n + 1);
-    }
-    return texts;
 }
 
 json_t *admin_ascii(json_t *value)
@@ -261,19 +206,6 @@ json_t *admin_ascii(json_t *value)
     const char *in = json_string_value(value);
     bool fits = in && strlen(in) < ADDRESS_TEXT_MAX;
     return fits ? json_string(address_ascii(slice_str(in), text)) : json_incref(value);
-}
-
-const char *admin_mailbox(const char *name)
-{
-    return name && strcasecmp(name, "INBOX") == 0 ? "INBOX" : name;
-}
-
-struct slice admin_lower(const char *address, char out[ADMIN_ADDRESS_MAX])
-{
-    snprintf(out, ADMIN_ADDRESS_MAX, "%s", address);
-    for (char *p = out; *p; p++)
-        *p = (char)tolower((unsigned char)*p);
-    return slice_str(out);
 }
 
 /* Arguments that are addresses and domains, in the form that the store knows. (settings set: see settings.c) */

@@ -14,6 +14,7 @@
 #include "node/runtime/services.h"
 #include "node/cluster/sessions.h"
 #include "protocol/admin/codec.h"
+#include "protocol/admin/text.h"
 
 /* What the operations need of the node, and may ask it to do. Main thread. */
 struct admin_host {
@@ -88,8 +89,7 @@ struct admin_call {
 void admin_ok(struct admin_call *c, json_t *data);
 /* An object that the call owns, in which a handler can collect its result. admin_propose adds its members to the answer. */
 json_t *admin_result(struct admin_call *c);
-void admin_done(struct admin_call *c);       /* admin_ok with that object */
-void admin_note(json_t *data, json_t *note); /* appends to its "notes"; takes the reference to the note */
+void admin_done(struct admin_call *c); /* admin_ok with that object */
 void admin_fail(struct admin_call *c, int code, const char *hint, const char *format, ...)
     __attribute__((format(printf, 4, 5)));
 /* Before the answer, how far it is; takes the reference. False: mailctl went away. */
@@ -105,17 +105,7 @@ void *admin_kept_take(struct admin_call *c, void (*free)(void *kept));
 
 /* An address or a domain in the form that the store knows (node/runtime/address.h); what is neither stays. A new reference. */
 json_t *admin_ascii(json_t *value);
-json_t *admin_text(struct slice s);
-void admin_text_append(struct buf *out, struct slice s); /* the same text, as a part of a longer one */
-json_t *admin_base64(struct slice bytes);
 json_t *admin_node_name(struct store_view *v, uint64_t id); /* "?" if it is no member */
-json_t *admin_texts(struct slice list);                     /* each but the last one ends with NUL */
-
-enum { ADMIN_ADDRESS_MAX = 640 };
-/* An address as it is stored: lower case, in out. */
-struct slice admin_lower(const char *address, char out[ADMIN_ADDRESS_MAX]);
-
-const char *admin_mailbox(const char *name); /* INBOX, however it is written; other names, and NULL, as they are */
 
 /* False: the call has failed, as this node is no member. */
 bool admin_needs_member(struct admin_call *c);

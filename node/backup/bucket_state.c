@@ -2,7 +2,6 @@
 
 #include "node/backup/age.h"
 #include "node/cluster/writes.h"
-#include "node/objectstore/storage.h"
 #include "node/settings/settings.h"
 #include "store/tiering.h"
 
@@ -93,25 +92,6 @@ static void progress_read(struct store_view *v, struct bucket_state *st, int64_t
         st->alive = NULL;
     }
     st->next_ms = next_of(v, st, now_ms);
-}
-
-bool bucket_key_is_unexported(const struct services *s, const struct bucket_state *st)
-{
-    if (buf_len(&st->bucket) == 0 || !s->storage)
-        return false;
-    const struct cold_access *access = storage_access(s->storage);
-    struct store_view *v;
-    uint8_t key[COLD_KEY_SIZE];
-    char newest[sizeof "01234567"];
-    uint32_t id = 0;
-    const int rc = access->key(access->arg, &id, key, NULL);
-    mem_wipe(key, sizeof key);
-    if (rc || store_view_open(s->store, &v))
-        return false;
-    (void)snprintf(newest, sizeof newest, "%08x", id);
-    const bool exported = slice_eq(value_of(v, BACKUP_KEY_EXPORTED), slice_str(newest));
-    store_view_close(&v);
-    return !exported;
 }
 
 int bucket_state_read(const struct services *s, struct bucket_state *st_r, struct err_detail *e)

@@ -42,8 +42,6 @@ int bucket_state_read(const struct services *s, struct bucket_state *st_r, struc
 void bucket_state_close(struct bucket_state *st);
 /* `off`, `idle`, `running`, `failing` or `paused`. */
 const char *bucket_state_name(const struct bucket_state *st);
-/* Is there a bucket, and was the newest storage key never exported? The catalog, and so every restore point, needs that key. */
-bool bucket_key_is_unexported(const struct services *s, const struct bucket_state *st);
 
 struct bucket_change {
     const char *name;

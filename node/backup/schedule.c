@@ -9,6 +9,7 @@
 #include "node/backup/drill.h"
 #include "node/cluster/problems.h"
 #include "node/settings/settings.h"
+#include "node/objectstore/storage.h"
 
 /* The pauses are for an outcome that could not be recorded. */
 enum { PAUSE_MS = 5000, DIRECTORY_PAUSE_MS = 600 * 1000, DRILL_PAUSE_MS = 3600 * 1000, DAY_MS = 24 * 3600 * 1000 };
@@ -29,6 +30,27 @@ struct backup_schedule {
     json_t *drilled; /* the record of the directory that is being drilled */
     int64_t drilled_ms;
 };
+
+bool bucket_key_is_unexported(const struct services *s, const struct bucket_state *st)
+{
+    if (buf_len(&st->bucket) == 0 || !s->storage)
+        return false;
+    const struct cold_access *access = storage_access(s->storage);
+    struct store_view *v;
+    uint8_t key[COLD_KEY_SIZE];
+    char newest[sizeof "01234567"];
+    uint32_t id = 0;
+    const int rc = access->key(access->arg, &id, key, NULL);
+    mem_wipe(key, sizeof key);
+    if (rc || store_view_open(s->store, &v))
+        return false;
+    (void)snprintf(newest, sizeof newest, "%08x", id);
+    struct slice last;
+    const bool exported =
+        store_setting_get(v, SLICE_LITERAL(BACKUP_KEY_EXPORTED), &last) == 0 && slice_eq(last, slice_str(newest));
+    store_view_close(&v);
+    return !exported;
+}
 
 static void work(struct job *j)
 {

@@ -3,7 +3,7 @@
 #define NODE_BACKUP_SCHEDULE_H
 
 #include "io/loop.h"
-#include "node/runtime/services.h"
+#include "node/backup/bucket_state.h"
 
 struct backup_schedule;
 /* node and data: this node's name and data directory, which must outlive it. reserve_bytes: disk_reserve_mb. */
@@ -15,6 +15,8 @@ void backup_schedule_tick(struct backup_schedule *b, const struct replication_no
                           struct member_problems *problems);
 /* Why a schedule that the operator has set cannot run, and after a colon what to do; NULL if all can. Any thread. */
 const char *backup_schedule_obstacle(const struct services *s);
+/* Is there a bucket, and was the newest storage key never exported? The catalog, and so every restore point, needs that key. */
+bool bucket_key_is_unexported(const struct services *s, const struct bucket_state *st);
 void backup_schedule_stop(struct backup_schedule *b);  /* as jobs_stop */
 void backup_schedule_free(struct backup_schedule **b); /* after the loop has ended; NULL is fine */
 

@@ -5,7 +5,7 @@
 
 #include "base/err.h"
 #include "base/log.h"
-#include "node/listener/listener.h"
+#include "node/config/listener_config.h"
 
 #include <stdint.h>
 

@@ -1,7 +1,6 @@
 #include "node/directory/journal.h"
 
 #include "base/mem.h"
-#include "node/directory/directory.h"
 #include "node/runtime/address.h"
 #include "node/settings/settings.h"
 
@@ -19,9 +18,10 @@ static bool elsewhere(struct slice address, struct journal *j)
 
 enum resolve journal_resolve(struct store_view *v, struct slice address, struct journal *j)
 {
-    char text[ADDRESS_TEXT_MAX];
+    char text[ADDRESS_TEXT_MAX], known[ADDRESS_TEXT_MAX];
     address = slice_str(address_ascii(address, text));
-    enum resolve r = directory_resolve(v, address, j->accounts, RECIPIENT_ACCOUNTS_MAX, &j->n, &j->elsewhere);
+    enum resolve r = store_resolve(v, slice_str(address_to_find(v, address, known)), j->accounts,
+                                   RECIPIENT_ACCOUNTS_MAX, &j->n, &j->elsewhere);
     return r == RESOLVE_FOREIGN && !elsewhere(address, j) ? RESOLVE_UNKNOWN : r;
 }
 

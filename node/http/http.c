@@ -7,6 +7,7 @@
 #include "node/http/server.h"
 #include "node/listener/socket.h"
 #include "node/runtime/client.h"
+#include "node/config/listener_config.h"
 
 #include <stdio.h>
 #include <unistd.h>

@@ -47,40 +47,6 @@ struct errand {
     enum order order;
 };
 
-static const char *const protocol_names[LISTENER_PROTOCOLS] = {"imap", "pop3", "smtp", "submission",
-                                                               "lmtp", "web",  "sieve"};
-static const char *const tls_names[] = {"none", "starttls", "implicit"};
-
-int listener_protocol_parse(struct slice name, enum listener_protocol *p_r)
-{
-    for (unsigned i = 0; i < LISTENER_PROTOCOLS; i++)
-        if (slice_eq(name, slice_str(protocol_names[i]))) {
-            *p_r = (enum listener_protocol)i;
-            return 0;
-        }
-    return ERR_INVALID;
-}
-
-const char *listener_protocol_name(enum listener_protocol p)
-{
-    return protocol_names[p];
-}
-
-int listener_tls_parse(struct slice name, enum listener_tls *t_r)
-{
-    for (unsigned i = 0; i <= LISTENER_TLS_IMPLICIT; i++)
-        if (slice_eq(name, slice_str(tls_names[i]))) {
-            *t_r = (enum listener_tls)i;
-            return 0;
-        }
-    return ERR_INVALID;
-}
-
-int listener_address_parse(struct slice text, struct listener_config *c)
-{
-    return socket_address_parse(text, c->address, sizeof c->address, &c->port);
-}
-
 static double gauge_read(void *arg)
 {
     return atomic_load((_Atomic unsigned *)arg);
@@ -105,7 +71,7 @@ static void refusal_register(struct listeners *l, struct metrics *m, enum listen
         [SESSION_AGAINST_POLICY] = "policy",  [SESSION_MALFORMED] = "malformed",
         [SESSION_OVER_LIMIT] = "limit"};
     char label[96];
-    snprintf(label, sizeof label, "protocol=\"%s\",reason=\"%s\"", protocol_names[p], reasons[e]);
+    snprintf(label, sizeof label, "protocol=\"%s\",reason=\"%s\"", listener_protocol_name(p), reasons[e]);
     l->events[p][e] =
         metrics_counter(m, "merlion_refusals_total",
                         "Temporary and permanent rejections of a message, sender, recipient or command.", label);
@@ -115,7 +81,7 @@ static void refusal_register(struct listeners *l, struct metrics *m, enum listen
 static void events_register(struct listeners *l, struct metrics *m, enum listener_protocol p)
 {
     char label[96];
-    snprintf(label, sizeof label, "protocol=\"%s\"", protocol_names[p]);
+    snprintf(label, sizeof label, "protocol=\"%s\"", listener_protocol_name(p));
     l->events[p][SESSION_TAKEN] =
         metrics_counter(m, "merlion_messages_taken_total", "Messages accepted from clients.", label);
     for (unsigned i = SESSION_TAKEN + 1; i <= SESSION_MALFORMED; i++)
@@ -126,7 +92,7 @@ static void metrics_register(struct listeners *l, struct metrics *m)
 {
     for (unsigned i = 0; i < LISTENER_PROTOCOLS; i++) {
         char label[64];
-        snprintf(label, sizeof label, "protocol=\"%s\"", protocol_names[i]);
+        snprintf(label, sizeof label, "protocol=\"%s\"", listener_protocol_name(i));
         l->total[i] = metrics_counter(m, "merlion_connections_total", "Client connections accepted.", label);
         l->bytes_in[i] = metrics_counter(m, "merlion_received_bytes_total", "Bytes from clients, TLS included.", label);
         l->bytes_out[i] = metrics_counter(m, "merlion_sent_bytes_total", "Bytes to clients, TLS included.", label);
@@ -304,8 +270,9 @@ int listener_open(struct listeners *l, const struct listener_config *c, uint16_t
     if (!l->drain)
         atomic_store(&l->draining, false);
     uv_poll_start(&a->poll, UV_READABLE, acceptable);
-    log_event(LOG_INFO, "listening", LOG_S("protocol", protocol_names[c->protocol]), LOG_S("address", c->address),
-              LOG_U("port", port), LOG_S("tls", tls_names[c->tls]), LOG_S("proxy", c->proxy ? "yes" : "no"));
+    log_event(LOG_INFO, "listening", LOG_S("protocol", listener_protocol_name(c->protocol)),
+              LOG_S("address", c->address), LOG_U("port", port), LOG_S("tls", listener_tls_name(c->tls)),
+              LOG_S("proxy", c->proxy ? "yes" : "no"));
     if (port_r)
         *port_r = port;
     return 0;

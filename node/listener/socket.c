@@ -9,33 +9,6 @@
 
 enum { BACKLOG = 1024 };
 
-int socket_address_parse(struct slice text, char *address, size_t address_n, uint16_t *port_r)
-{
-    size_t colon = text.n;
-    while (colon > 0 && text.p[colon - 1] != ':')
-        colon--;
-    uint64_t port;
-    if (colon < 2 || slice_u64(slice_from(text, colon), 65535, &port) < 0)
-        return ERR_INVALID;
-    struct slice host = slice_first(text, colon - 1);
-    bool brackets = host.p[0] == '[' && host.p[host.n - 1] == ']';
-    if (slice_eq(host, SLICE_LITERAL("*")))
-        host = SLICE_LITERAL("::");
-    else if (brackets)
-        host = slice_make(host.p + 1, host.n - 2);
-    else if (slice_find(host, ':') < host.n)
-        return ERR_INVALID; /* IPv6 needs its brackets */
-    if (host.n == 0 || host.n >= address_n)
-        return ERR_INVALID;
-    memcpy(address, host.p, host.n);
-    address[host.n] = 0;
-    uint8_t scratch[16];
-    if (inet_pton(AF_INET6, address, scratch) != 1 && (brackets || inet_pton(AF_INET, address, scratch) != 1))
-        return ERR_INVALID;
-    *port_r = (uint16_t)port;
-    return 0;
-}
-
 static int failed(int fd, struct err_detail *e, const char *what, const char *address, uint16_t port)
 {
     int error = errno, code = error == EADDRINUSE ? ERR_EXISTS : err_from_errno(error);

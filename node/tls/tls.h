@@ -11,15 +11,13 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/slice.h"
+#include "node/config/listener_config.h"
 
 #include <openssl/ssl.h>
 
 struct secrets;
 struct tls;
 
-struct tls_files {
-    char *certificate, *key; /* PEM, chain included */
-};
 struct tls_config {
     const char *certificate, *key; /* the first pair; both NULL: a generated certificate */
     const struct tls_files *more;  /* for further names */

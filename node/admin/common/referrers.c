@@ -1,7 +1,7 @@
 #include "node/admin/common/referrers.h"
 
 #include "node/admin/access/access.h"
-#include "node/admin/admin.h"
+#include "protocol/admin/text.h"
 #include "node/admin/common/places.h"
 #include "node/directory/dormant_notes.h"
 #include "store/domains.h"

@@ -6,6 +6,7 @@
 #include "node/backup/records.h"
 #include "node/objectstore/probe.h"
 #include "store/backup.h"
+#include "node/backup/schedule.h"
 
 static int no_bucket(struct storage_command *c, struct err_detail *e)
 {

@@ -7,13 +7,12 @@
 #include "node/auth/totp.h"
 #include "node/auth/web_login_write.h"
 #include "node/http/api/endpoint.h"
+#include "node/http/api/cookie.h"
 
 #define SESSION_COOKIE_ATTRIBUTES "; Path=/; Secure; HttpOnly; SameSite=Strict"
 
 /* ---- session_authenticate.c ---- */
 
-/* The value of one of the request's cookies; empty if there is none. */
-struct slice session_cookie_value(const struct http_call *call, const char *name);
 /* Finds the valid login of the request's cookie in this node's state. Returns its account, or 0. */
 uint64_t session_login_find(const struct api_request *r, struct web_login *login_r);
 /* The principal of a login on the request's port. 0 or ERR_NOTFOUND. */

@@ -10,8 +10,6 @@
 #include "node/http/api/session.h"
 #include "protocol/http/request.h"
 
-#include <openssl/crypto.h>
-
 enum {
     BARRIER_WAIT_MS = 10 * 1000,
     BARRIER_WAIT_HEALTH_MS = 1000, /* after which this node's own state decides */
@@ -25,22 +23,6 @@ struct authentication {
 };
 
 /* ---- header fields ---- */
-
-struct slice session_cookie_value(const struct http_call *call, const char *name)
-{
-    return http_cookie_find(http_call_header(call, "Cookie"), name);
-}
-
-static bool cookie_read(const struct http_call *call, struct web_cookie *cookie_r)
-{
-    return web_cookie_parse(routed_secret_value(session_cookie_value(call, SESSION_COOKIE)), cookie_r);
-}
-
-bool cookie_is_present(const struct http_call *call)
-{
-    struct web_cookie cookie;
-    return cookie_read(call, &cookie);
-}
 
 /* Other schemes are ignored: a proxy in front may ask the browser for a password of its own. */
 static bool bearer_read(const struct http_call *call, struct slice *token_r)
@@ -58,22 +40,6 @@ static bool token_is_well_formed(struct slice token)
         if (base64_value(token.p[i]) < 0 && slice_find(SLICE_LITERAL("-._~="), token.p[i]) == 5)
             return false;
     return token.n > 0 && token.n <= TOKEN_MAX;
-}
-
-static bool csrf_read(const struct http_call *call, uint8_t csrf_r[WEB_CSRF_SIZE])
-{
-    struct slice text = http_call_header(call, "X-CSRF-Token");
-    return text.n == 2 * (size_t)WEB_CSRF_SIZE && hex_decode(text, csrf_r, WEB_CSRF_SIZE) == 0;
-}
-
-bool cookie_is_cross_origin(const struct http_call *call)
-{
-    struct slice site = http_call_header(call, "Sec-Fetch-Site");
-    struct slice origin = http_call_header(call, "Origin");
-    if (site.n)
-        return !slice_eq(site, SLICE_LITERAL("same-origin")) && !slice_eq(site, SLICE_LITERAL("none"));
-    struct slice authority = slice_from(origin, slice_find(origin, ':') + sizeof "://" - 1);
-    return origin.n && (authority.n == 0 || !slice_ieq(authority, http_call_header(call, "Host")));
 }
 
 static bool only_reads(const struct http_call *call)
@@ -131,21 +97,6 @@ bool session_origin_check(struct api_request *r)
 static int64_t now_ms(const struct api_request *r)
 {
     return replication_clock_ms(r->host->services->replication);
-}
-
-uint64_t cookie_login_find(const struct http_call *call, struct store_view *v, int64_t cluster_ms,
-                           struct web_login *login_r)
-{
-    struct web_cookie cookie;
-    struct web_logins list;
-    if (!cookie_read(call, &cookie))
-        return 0;
-    web_logins_get(v, cookie.account, cluster_ms, &list);
-    const struct web_login *found = web_logins_find_cookie(&list, &cookie);
-    if (!found)
-        return 0;
-    *login_r = *found;
-    return cookie.account;
 }
 
 uint64_t session_login_find(const struct api_request *r, struct web_login *login_r)
@@ -226,12 +177,6 @@ bool api_is_still_authorized(const struct api_request *r)
            now.domain_n >= r->principal.domain_n;
 }
 
-bool cookie_csrf_matches(const struct http_call *call, const struct web_login *login)
-{
-    uint8_t csrf[WEB_CSRF_SIZE];
-    return csrf_read(call, csrf) && CRYPTO_memcmp(csrf, login->csrf, sizeof csrf) == 0;
-}
-
 static void synced(struct task *t)
 {
     struct authentication *a = container_of(t, struct authentication, barrier.task);
@@ -261,18 +206,16 @@ static void synced(struct task *t)
 /* What can be refused without the cluster. False: the request has ended. */
 static bool form_check(struct api_request *r)
 {
-    struct web_cookie cookie;
     struct slice token;
-    uint8_t csrf[WEB_CSRF_SIZE];
     bool bearer = bearer_read(r->call, &token);
     if (bearer && !(r->call->surfaces & HTTP_SURFACE_ADMIN))
         session_unauthorized(r, "denied", "use a port with admin = yes", "this port does not accept tokens");
     else if (bearer && !token_is_well_formed(token))
         token_refuse(r);
-    else if (!bearer && !cookie_read(r->call, &cookie))
+    else if (!bearer && !cookie_is_present(r->call))
         session_unauthorized(r, "denied", "log in, or send the header field Authorization: Bearer TOKEN",
                              "authentication is required");
-    else if (!bearer && !only_reads(r->call) && !csrf_read(r->call, csrf))
+    else if (!bearer && !only_reads(r->call) && !cookie_csrf_is_present(r->call))
         csrf_refuse(r);
     else if (!admin_is_member(r->host))
         session_unavailable(r);
