@@ -125,7 +125,7 @@ floor(replication io store PkgConfig::RAFT)
 floor(node replication protocol PkgConfig::SYSTEMD PkgConfig::ARGON2 PkgConfig::ZLIB ${CRYPT_LIBRARY}
       PkgConfig::CURL PkgConfig::EXPAT PkgConfig::LDAP PkgConfig::LBER PkgConfig::QRENCODE PkgConfig::SQLITE PkgConfig::ZSTD
       PkgConfig::ICAL PkgConfig::ICU PkgConfig::ICUUC)
-include(node/http/assets.cmake)
+include(node/frontend/http/assets.cmake)
 target_sources(node PRIVATE $<TARGET_OBJECTS:assets>)
 floor(ctl protocol PkgConfig::ZLIB PkgConfig::LZ4 PkgConfig::ZSTD)
 add_executable(maild node/main.c)

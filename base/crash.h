@@ -1,5 +1,5 @@
 /* Crash containment: what the current thread is serving, for the crash record, and what is blocked because it has caused a crash.
- * node/crash writes the records and sets the blocks. Any thread.
+ * node/core/crash writes the records and sets the blocks. Any thread.
  *
  * Code that parses untrusted data names its request or stored message first, and skips the work if that is blocked. The context
  * follows the work to the compute pool and across the waits of a coroutine, and ends with a task (base/task.h). */

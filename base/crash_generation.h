@@ -4,7 +4,7 @@
 
 #include <stdint.h>
 
-/* node/crash increments it after a message is blocked or unblocked. Read it before the work, and put it into the cache key. */
+/* node/core/crash increments it after a message is blocked or unblocked. Read it before the work, and put it into the cache key. */
 extern _Atomic uint64_t crash_generation;
 
 #endif

@@ -1,4 +1,4 @@
-/* The account of the built-in probe (node/monitor/probe.h). The store has no address record for it, so no list, lookup or
+/* The account of the built-in probe (node/operations/monitor/probe.h). The store has no address record for it, so no list, lookup or
  * operation on users finds it. Code that treats it specially compares the id, never the address, which anyone can claim. */
 #ifndef BASE_PROBE_ACCOUNT_H
 #define BASE_PROBE_ACCOUNT_H

@@ -6,7 +6,7 @@
  * The accounts are u1@example.org and so on, and get the password of ADDRESS. Messages are stored in rounds of a million, each
  * in the order of their hashes: that rewrites every page of the two hash indexes once a round, not once every few messages. */
 #include "base/clock.h"
-#include "node/offline/appender.h"
+#include "node/transfer/offline/appender.h"
 #include "protocol/mime/summary.h"
 #include "store/apply/state.h"
 

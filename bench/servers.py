@@ -13,7 +13,7 @@ import urllib.request
 TOP = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 BUILD = os.path.join(TOP, "build", "release")
 DOMAIN, PASSWORD = "example.sg", "a-bench-secret"
-INDEXER_PAUSE_S, INDEX_LEAST = 5, 64  # more than REST_S, and INDEX_BATCH, of node/search
+INDEXER_PAUSE_S, INDEX_LEAST = 5, 64  # more than REST_S, and INDEX_BATCH, of node/mailbox/search
 
 
 def run(command, text=None, env=None):

@@ -2,8 +2,8 @@
  *
  *   bench_trace [MESSAGES] */
 #include "base/clock.h"
-#include "node/delivery/notes.h"
-#include "node/trace/search.h"
+#include "node/transport/delivery/notes.h"
+#include "node/core/trace/search.h"
 #include "protocol/mime/summary.h"
 
 #include <semaphore.h>

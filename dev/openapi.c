@@ -1,5 +1,5 @@
 /* Prints the API's OpenAPI document, without a running node. */
-#include "node/http/api/openapi.h"
+#include "node/admin/api/openapi.h"
 
 #include <stdio.h>
 

@@ -4,7 +4,7 @@
 #define NODE_BACKEND_H
 
 #include "io/loop.h"
-#include "node/runtime/services.h"
+#include "node/core/runtime/services.h"
 #include "protocol/backend.h"
 
 /* The backend of one worker, to be used on its loop only. Registers itself in services. Main thread. */

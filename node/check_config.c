@@ -4,8 +4,8 @@
 #include "base/mem.h"
 #include "io/dns.h"
 #include "io/pem.h"
-#include "node/inbound/checks/checks.h"
-#include "node/tls/tls.h"
+#include "node/transport/inbound/checks/checks.h"
+#include "node/frontend/tls/tls.h"
 
 #include <errno.h>
 #include <libgen.h>

@@ -2,7 +2,7 @@
 #ifndef NODE_CHECK_CONFIG_H
 #define NODE_CHECK_CONFIG_H
 
-#include "node/config/config.h"
+#include "node/core/config/config.h"
 
 /* c: the result of config_load, even if that failed. Adds the problems that a node finds only when it starts, and prints
  * all of them. Writes no file and uses no network. Returns whether the configuration is valid. */

@@ -2,7 +2,7 @@
 #ifndef NODE_NODE_H
 #define NODE_NODE_H
 
-#include "node/config/config.h"
+#include "node/core/config/config.h"
 
 struct node;
 

@@ -3,15 +3,15 @@
 #define NODE_NODE_STATE_H
 
 #include "node/admin/socket/socket.h"
-#include "node/dav/dav.h"
-#include "node/http/api/endpoint.h"
-#include "node/http/health.h"
-#include "node/jmap/jmap.h"
-#include "node/listener/listener.h"
-#include "node/monitor/disk_watch.h"
+#include "node/frontend/dav/dav.h"
+#include "node/admin/api/endpoint.h"
+#include "node/frontend/http/health.h"
+#include "node/frontend/jmap/jmap.h"
+#include "node/frontend/listener/listener.h"
+#include "node/operations/monitor/disk_watch.h"
 #include "node/node.h"
-#include "node/ownership/watch.h"
-#include "node/tls/tls.h"
+#include "node/pairing/ownership/watch.h"
+#include "node/frontend/tls/tls.h"
 
 /* Mail listeners follow what replication says:
  *

@@ -1,6 +1,6 @@
 #include "node/sessions.h"
 
-#include "node/listener/visit.h"
+#include "node/frontend/listener/visit.h"
 
 static const char ended[] = "closed by an operator";
 

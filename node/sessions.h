@@ -2,8 +2,8 @@
 #ifndef NODE_SESSIONS_H
 #define NODE_SESSIONS_H
 
-#include "node/listener/worker.h"
-#include "node/cluster/questions.h"
+#include "node/frontend/listener/worker.h"
+#include "node/core/cluster/questions.h"
 
 /* From now on. */
 void sessions_answer(struct workers *w, struct questions *q);

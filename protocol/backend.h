@@ -121,7 +121,7 @@ enum write_kind {
     WRITE_SUBSCRIBE,
     WRITE_RIGHTS,
     WRITE_NOTES,
-    WRITE_COMMAND, /* only for node/mailstore/email.h */
+    WRITE_COMMAND, /* only for node/mailbox/mailstore/email.h */
 };
 enum { NOTE_VALUE_MAX = 8 * 1024 };
 /* The name of a note that sets the mailbox's special use instead: its value is one byte, an enum special_use.

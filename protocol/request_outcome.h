@@ -11,7 +11,7 @@ typedef void request_observer(const struct session *s, enum request_outcome outc
 /* One for the process. Before any session runs. */
 void request_observer_set(request_observer *observer);
 void request_report(const struct session *s, enum request_outcome outcome);
-/* The same, but only while a user is logged in. Failed logins are counted where their cause is known (node/auth/login.c). */
+/* The same, but only while a user is logged in. Failed logins are counted where their cause is known (node/identity/auth/login.c). */
 void request_report_of_user(const struct session *s, enum request_outcome outcome);
 
 #endif

@@ -1,5 +1,5 @@
 /* The problems that a member reports about itself in its status: a stable code and a text for each. The advice for each
- * code is in node/cluster/problems.c. Pure. */
+ * code is in node/core/cluster/problems.c. Pure. */
 #ifndef REPLICATION_PROBLEMS_H
 #define REPLICATION_PROBLEMS_H
 

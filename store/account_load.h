@@ -1,5 +1,5 @@
 /* Loads the records of an account stream (store/account_stream.h) into an account, with commands as small as those of clients. It
- * adds only what is missing, so a load can be repeated after any interruption. node/transfer creates and activates the account.
+ * adds only what is missing, so a load can be repeated after any interruption. node/transfer/stream creates and activates the account.
  * One thread, which may block. */
 #ifndef STORE_ACCOUNT_LOAD_H
 #define STORE_ACCOUNT_LOAD_H
@@ -63,7 +63,7 @@ struct account_load {
 int account_load_record(struct account_load *l, struct stream_record record);
 void account_load_close(struct account_load *l);
 
-/* ---- for the parts and node/transfer ---- */
+/* ---- for the parts and node/transfer/stream ---- */
 
 /* The present state, valid until the next commit and at most for one record. NULL: return ERR_UNAVAILABLE. */
 struct store_view *load_view(struct account_load *l);

@@ -6,7 +6,7 @@
 
 enum { STORE_FORMAT_OLD_LOGIN = 4 };
 
-/* Of an alias that may log in (node/directory/old_login.h). An AliasAdd that changes its targets removes it. */
+/* Of an alias that may log in (node/identity/directory/old_login.h). An AliasAdd that changes its targets removes it. */
 #define OLD_LOGIN_ATTRIBUTE "old-login"
 
 /* Is the text the account's address, in any letter case, in a domain alias, or with a +detail? No alias is followed. Most other

@@ -1,7 +1,7 @@
 /* Makes the references in paired clusters follow the removal or rename of an address, from STORE_FORMAT_ADDRESS_CHANGE on. Any thread.
  *
  * Apply records each change for each peer, as an attribute of the cluster. The leader sends them in order, and removes those that
- * have arrived (node/move/address_changes.h). The peer applies one by setting ADDRESS_CHANGE_APPLY, which is not stored:
+ * have arrived (node/pairing/move/address_changes.h). The peer applies one by setting ADDRESS_CHANGE_APPLY, which is not stored:
  *
  *   owner      effect
  *   cluster    a removal begins the sweep (store/removal.h), a return ends dormancy (store/dormant.h), a rename changes the settings

@@ -1,5 +1,5 @@
 /* The places that can refer to an address (docs/internals/accounts.md). Removal and rename change them by this table, and
- * node/admin/common/places.h reads them for `user references`, `user leave` and the warnings. Pure. */
+ * node/identity/references/places.h reads them for `user references`, `user leave` and the warnings. Pure. */
 #ifndef STORE_ADDRESS_PLACES_H
 #define STORE_ADDRESS_PLACES_H
 

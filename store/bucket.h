@@ -1,5 +1,5 @@
 /* An object store: named, immutable objects that are written whole and read in ranges. Nothing depends on a listing being
- * current, and there is no conditional write, because providers disagree about both. node/objectstore/s3.h implements it.
+ * current, and there is no conditional write, because providers disagree about both. node/mailbox/objectstore/s3.h implements it.
  *
  * Every call blocks and has a deadline. Any number of threads may call at once. Errors, with a text for operators in e:
  *   ERR_NOTFOUND     the object does not exist (never: the bucket does not exist)
@@ -51,7 +51,7 @@ struct bucket {
     /* As get, of a version from `versions`. */
     int (*get_version)(struct bucket *b, const char *name, const char *version, uint64_t from, uint64_t count,
                        struct bytes **data_r, struct err_detail *e);
-    /* As put. A server that ignores the lock is detected by bucket_probe_lock (node/objectstore/probe.h), not here. */
+    /* As put. A server that ignores the lock is detected by bucket_probe_lock (node/mailbox/objectstore/probe.h), not here. */
     int (*put_locked)(struct bucket *b, const char *name, struct slice data, const struct bucket_lock *lock,
                       struct err_detail *e);
     /* Locks the current version at least until lock->until_ms. A longer or stricter lock that it has already stays.

@@ -1,7 +1,7 @@
 /* Limits, suspension and usage of a domain. They are attributes of the domain (store/attributes.h) that the state machine and
  * recipient resolution interpret. Any thread. Domain names are canonical; a domain alias has the values of its primary domain.
  *
- * No command updates a domain's storage total. The leader measures it (node/maintenance/domain_meter.h), and writes
+ * No command updates a domain's storage total. The leader measures it (node/operations/maintenance/domain_meter.h), and writes
  * DOMAIN_MEASURED only when the domain crosses its quota or one of the allowances (store/waiting.h). */
 #ifndef STORE_DOMAIN_LIMITS_H
 #define STORE_DOMAIN_LIMITS_H

@@ -15,7 +15,7 @@ enum {
     STORE_FORMAT_RENAME = 3,
     STORE_FORMAT_TENURE = 4, /* store_domain_since_ms, and the rule below */
 };
-/* An attribute of a domain to which a role or a token has been confined (node/admin/access/role_grant.h). Its aliases, catch-all and
+/* An attribute of a domain to which a role or a token has been confined (node/identity/access/role_grant.h). Its aliases, catch-all and
  * forwards do not follow the rename of another domain's user, because its staff would learn the new address. */
 #define DOMAIN_ID_ATTRIBUTE "domain-id"
 enum {

@@ -1,5 +1,5 @@
 /* The JMAP index of an account (RFC 8620, RFC 8621): Emails, threads, mailbox counts, a change log and small objects.
- * docs/internals/storage.md, "JMAP index", has the design. Reads work in any thread's view; node/mailstore/email.h writes.
+ * docs/internals/storage.md, "JMAP index", has the design. Reads work in any thread's view; node/mailbox/mailstore/email.h writes.
  *
  * Every read answers for the view's viewer (store_view_as). `account` is the JMAP account: the viewer's own, or one that
  * shares mailboxes with the viewer, who then sees only what lies in mailboxes with STORE_RIGHT_READ.

@@ -1,4 +1,4 @@
-/* Roles and API tokens as they are stored, in attributes of the cluster. node/admin/access interprets them. Any thread.
+/* Roles and API tokens as they are stored, in attributes of the cluster. node/identity/access interprets them. Any thread.
  *
  * A grant is GRANT_VERSION u8, the role's name, confined u8, and the number of domains u8, each with its DOMAIN_ID_ATTRIBUTE and name. */
 #ifndef STORE_GRANTS_H

@@ -1,4 +1,4 @@
-/* What the store knows of a domain's migration (node/migration): its users, and where their mail goes. All of it is in attributes of
+/* What the store knows of a domain's migration (node/transfer/migration): its users, and where their mail goes. All of it is in attributes of
  * the domain, so a restored or exported account carries none of it. Any thread. */
 #ifndef STORE_MIGRATION_H
 #define STORE_MIGRATION_H

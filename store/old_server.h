@@ -1,5 +1,5 @@
 /* A domain's old server: the mail server that gets the domain's unknown recipients during a staged migration. It is an attribute of
- * the domain, whose value node/outbound/queue/plan/old_server.h parses. Any thread. */
+ * the domain, whose value node/transport/outbound/queue/plan/old_server.h parses. Any thread. */
 #ifndef STORE_OLD_SERVER_H
 #define STORE_OLD_SERVER_H
 

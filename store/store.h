@@ -382,7 +382,7 @@ enum store_right {
 #define STORE_RIGHT_LETTERS "lrswipkxtea"
 enum { STORE_SHARES_MAX = 500 }; /* members of an account, and accounts that one is a member of */
 
-/* Mailboxes and messages: the meaning of the fields is protocol/backend.h's (node/mailstore copies them over). */
+/* Mailboxes and messages: the meaning of the fields is protocol/backend.h's (node/mailbox/mailstore copies them over). */
 struct store_mailbox {
     uint64_t id, account;
     struct slice name;

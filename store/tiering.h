@@ -30,7 +30,7 @@ struct store_tiering {
     /* Set by TieringSet. */
     uint64_t version;    /* counts the changes of the next three */
     bool enabled;        /* false: cold bodies are brought back to the nodes */
-    struct slice bucket; /* node/objectstore/storage_config.h; empty: none */
+    struct slice bucket; /* node/mailbox/objectstore/storage_config.h; empty: none */
     struct slice keys;   /* the encryption keys, sealed; empty: none yet */
 
     uint64_t next_pack;

@@ -3,7 +3,7 @@
  * SMTP has one reply for all members of an alias, so a full member cannot be refused. Its copy becomes a queue item with
  * QUEUE_LOCAL and one leg, which is due when it expires:
  *
- *   Deliver.waiting ─► "mailbox:ID" ─┬─ there is room: QueueControl DELIVER (node/outbound/queue/release.h) ─► the mailbox
+ *   Deliver.waiting ─► "mailbox:ID" ─┬─ there is room: QueueControl DELIVER (node/transport/outbound/queue/release.h) ─► the mailbox
  *           │                        └─ expired: the queue runner fails it ─► a bounce
  *           └─ over the limit ─► "mailbox:ID:excess", expired from the start
  *

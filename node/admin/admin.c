@@ -1,5 +1,5 @@
 #include "node/admin/admin.h"
-#include "node/admin/access/access.h"
+#include "node/identity/access/access.h"
 #include "node/admin/audit.h"
 
 #include "base/clock.h"
@@ -8,7 +8,7 @@
 #include "node/admin/steps.h"
 #include "node/admin/transport.h"
 #include "node/admin/zone_rules.h"
-#include "node/runtime/address.h"
+#include "node/core/runtime/address.h"
 #include "replication/health.h"
 #include "replication/zone_barrier.h"
 #include "store/audit.h"

@@ -4,15 +4,15 @@
 #define NODE_ADMIN_ADMIN_H
 
 #include "io/loop.h"
-#include "node/admin/access/principal.h"
+#include "node/identity/access/principal.h"
 #include "node/admin/operation.h"
-#include "node/backup/job.h"
-#include "node/auth/hashing.h"
-#include "node/config/config.h"
-#include "node/import/import.h"
-#include "node/cluster/questions.h"
-#include "node/runtime/services.h"
-#include "node/cluster/sessions.h"
+#include "node/transfer/backup/job.h"
+#include "node/identity/auth/hashing.h"
+#include "node/core/config/config.h"
+#include "node/transfer/import/import.h"
+#include "node/core/cluster/questions.h"
+#include "node/core/runtime/services.h"
+#include "node/core/cluster/sessions.h"
 #include "protocol/admin/codec.h"
 #include "protocol/admin/text.h"
 
@@ -103,7 +103,7 @@ void admin_keep(struct admin_call *c, void *kept, void (*free)(void *kept));
 /* NULL: nothing was kept with that function. */
 void *admin_kept_take(struct admin_call *c, void (*free)(void *kept));
 
-/* An address or a domain in the form that the store knows (node/runtime/address.h); what is neither stays. A new reference. */
+/* An address or a domain in the form that the store knows (node/core/runtime/address.h); what is neither stays. A new reference. */
 json_t *admin_ascii(json_t *value);
 json_t *admin_node_name(struct store_view *v, uint64_t id); /* "?" if it is no member */
 

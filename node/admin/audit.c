@@ -1,15 +1,15 @@
 #include "node/admin/audit.h"
 
 #include "base/clock.h"
-#include "node/admin/access/access.h"
+#include "node/identity/access/access.h"
 #include "node/admin/audit_rules.h"
 #include "node/admin/transport.h"
 #include "node/admin/zone_rules.h"
-#include "node/settings/settings.h"
-#include "node/cluster/sealed.h"
-#include "node/trace/audit_event.h"
-#include "node/trace/keys.h"
-#include "node/trace/trace.h"
+#include "node/core/settings/settings.h"
+#include "node/core/cluster/sealed.h"
+#include "node/core/trace/audit_event.h"
+#include "node/core/trace/keys.h"
+#include "node/core/trace/trace.h"
 
 #include <stdio.h>
 

@@ -2,7 +2,7 @@
  *
  *   call ─► (recorded first: "started") ─► handler ─► admin_propose: record and change commit together ─► end
  *
- * The end of a call is also written to the node's own files (node/trace), from which audit_upload.h replicates it unless the
+ * The end of a call is also written to the node's own files (node/core/trace), from which audit_upload.h replicates it unless the
  * replicated log has it already. All records of a call have one id, but for its low bits.
  *
  * Each actor has shares of the log (trace.h): when one for changes is used up, further changes are refused; when another one is, a
@@ -11,8 +11,8 @@
 #define NODE_ADMIN_AUDIT_H
 
 #include "node/admin/admin.h"
-#include "node/runtime/proposal.h"
-#include "node/trace/note.h"
+#include "node/core/runtime/proposal.h"
+#include "node/core/trace/note.h"
 
 /* 0, or the seconds until the principal has a share again for the record that the call needs. */
 unsigned audit_share_wait_s(const struct admin_call *c);

@@ -3,8 +3,8 @@
 
 #include "node/admin/refusal.h"
 #include "node/admin/transport.h"
-#include "node/runtime/coroutine.h"
-#include "node/runtime/proposal.h"
+#include "node/core/runtime/coroutine.h"
+#include "node/core/runtime/proposal.h"
 
 struct admin_coroutine {
     struct coroutine *coroutine;

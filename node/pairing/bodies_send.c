@@ -3,7 +3,7 @@
  *   batch: domain, then blob records        piece: domain, hash, size, offset, bytes */
 #include "base/clock.h"
 #include "node/pairing/bodies.h"
-#include "node/runtime/body_source.h"
+#include "node/core/runtime/body_source.h"
 
 enum { CALL_MS = 35000, SLOW_BYTES_PER_MS = 64, FETCH_MS = 20000, PAUSE_STEP_MS = 250, READERS = 8 };
 

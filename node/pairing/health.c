@@ -1,6 +1,6 @@
 /* The size and health of a paired cluster, for `pair list`. METHOD_HEALTH returns only the counts in `fields`, each a u64.
  * Main loop. */
-#include "node/cluster/health_report.h"
+#include "node/core/cluster/health_report.h"
 #include "node/pairing/internal.h"
 
 static const char *const fields[] = {"users", "messages", "bytes", "metadata_bytes", "nodes", "problems"};

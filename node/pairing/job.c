@@ -1,8 +1,8 @@
 /* Coroutines for work between paired clusters. Main loop. */
 #include "base/clock.h"
 #include "node/pairing/internal.h"
-#include "node/runtime/coroutine.h"
-#include "node/runtime/proposal.h"
+#include "node/core/runtime/coroutine.h"
+#include "node/core/runtime/proposal.h"
 
 struct pair_job {
     struct pairing *pairing;

@@ -3,7 +3,7 @@
 #ifndef NODE_PAIRING_JOB_H
 #define NODE_PAIRING_JOB_H
 
-#include "node/runtime/services.h"
+#include "node/core/runtime/services.h"
 #include "store/command.pb-c.h"
 
 struct pair_job;

@@ -1,9 +1,9 @@
 /* Pairing with a token, on both sides. The accepting cluster checks everything first, and then sends METHOD_JOIN: u64 its ID, the
  * new secret, its addresses. The inviting cluster replaces the invitation with the pairing in one command. Main loop. */
 #include "base/log.h"
-#include "node/cluster/setting.h"
+#include "node/core/cluster/setting.h"
 #include "node/pairing/internal.h"
-#include "node/trace/trace.h"
+#include "node/core/trace/trace.h"
 #include "store/global_id.h"
 
 #include <inttypes.h>

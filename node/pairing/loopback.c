@@ -2,7 +2,7 @@
 #include "node/pairing/loopback.h"
 
 #include "node/pairing/internal.h"
-#include "node/runtime/worker_backend.h"
+#include "node/core/runtime/worker_backend.h"
 
 #include <sys/socket.h>
 #include <unistd.h>

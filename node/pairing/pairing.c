@@ -1,5 +1,5 @@
 /* The life cycle of the pairing service, and its methods and services by name. Main thread. */
-#include "node/cluster/problems.h"
+#include "node/core/cluster/problems.h"
 #include "node/pairing/internal.h"
 #include "replication/divert.h"
 

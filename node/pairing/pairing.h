@@ -3,8 +3,8 @@
 #define NODE_PAIRING_PAIRING_H
 
 #include "io/loop.h"
-#include "node/runtime/metrics.h"
-#include "node/runtime/services.h"
+#include "node/core/runtime/metrics.h"
+#include "node/core/runtime/services.h"
 
 struct health_report;
 

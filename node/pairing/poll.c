@@ -4,7 +4,7 @@
  * METHOD_STATUS returns u64 cluster, u64 generation, u8 it accepts OAuth tokens, u32 length and addresses. */
 #include "base/clock.h"
 #include "base/log.h"
-#include "node/cluster/problems.h"
+#include "node/core/cluster/problems.h"
 #include "node/pairing/internal.h"
 #include "store/address_release.h"
 #include "store/ownership.h"

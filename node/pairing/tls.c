@@ -1,8 +1,8 @@
 /* TLS between paired clusters: both sides of the handshake, and ending the streams of a revoked key. Any thread. */
 #include "base/clock.h"
 #include "node/pairing/internal.h"
-#include "node/runtime/worker_backend.h"
-#include "node/tls/tls_groups.h"
+#include "node/core/runtime/worker_backend.h"
+#include "node/core/runtime/tls_groups.h"
 
 #include <inttypes.h>
 #include <stdio.h>

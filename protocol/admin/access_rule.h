@@ -1,4 +1,4 @@
-/* Who may run an operation, and on what. node/admin/access/access.c interprets a rule. Pure. */
+/* Who may run an operation, and on what. node/identity/access/access.c interprets a rule. Pure. */
 #ifndef PROTOCOL_ADMIN_ACCESS_RULE_H
 #define PROTOCOL_ADMIN_ACCESS_RULE_H
 

@@ -4,7 +4,7 @@
  * neither "source", "have" nor "reconcile".
  *
  *   {"source":"imaps://old.example.org ann"}
- *       first: the address by which the account's message map knows the source (node/import/map.h)
+ *       first: the address by which the account's message map knows the source (node/transfer/import/map.h)
  *       ► {"saved":true,"quota":0}   saved: the map outlasts this run
  *   {"mailbox":"Sent","use":5,"subscribed":true,"uidvalidity":1466,"look":false}
  *       all that follows is about this mailbox, which is made if it is not there (look: nothing is changed).
@@ -59,7 +59,7 @@
  *           conflicts      have other flags, and the map does not say which side changed them
  *           stored         came from this source in earlier runs
  *           missing        of those, are no longer listed
- *           lost           of those, have not moved to another folder; large: too many (node/import/loss.h);
+ *           lost           of those, have not moved to another folder; large: too many (node/transfer/import/loss.h);
  *                          last_missing: the source UID of the last one
  *           changed_here   were flagged, moved or deleted on the cluster
  *           unclear        are not listed, and may have come from this source

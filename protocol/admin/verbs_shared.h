@@ -22,7 +22,7 @@
 #define BACKUP_AS_OF \
     {"as_of", ADMIN_STRING, .time = true, \
      .help = "read a versioned bucket as it was at this time: an age (4h, 2d) or \"2026-12-22 15:30\" (UTC)"}
-/* storage_config_update (node/objectstore/storage_config.h) reads these. */
+/* storage_config_update (node/mailbox/objectstore/storage_config.h) reads these. */
 #define STORAGE_BUCKET_ARGS \
     {"endpoint", ADMIN_STRING, .help = "the server's URL without the bucket: https://HOST[:PORT]"}, \
     {"region", ADMIN_STRING, .help = "the bucket's region, such as eu-central-1"}, \

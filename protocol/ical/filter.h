@@ -36,7 +36,7 @@ bool ical_filter_is_valid(const struct ical_filter *filter);
 struct ical_range ical_filter_range(const struct ical_filter *filter);
 /* False: no calendar item with this UID, as written in it, can match. */
 bool ical_filter_admits_uid(const struct ical_filter *filter, struct slice uid);
-/* False: an item's summary (node/calendar/calendar.h) is enough to decide. */
+/* False: an item's summary (node/groupware/calendar/calendar.h) is enough to decide. */
 bool ical_filter_needs_data(const struct ical_filter *filter);
 
 /* Whether a component or property overlaps a range. */

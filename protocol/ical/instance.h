@@ -1,4 +1,4 @@
-/* One occurrence of an event, task or journal entry, or one period of a VFREEBUSY. node/calendar computes them. */
+/* One occurrence of an event, task or journal entry, or one period of a VFREEBUSY. node/groupware/calendar computes them. */
 #ifndef PROTOCOL_ICAL_INSTANCE_H
 #define PROTOCOL_ICAL_INSTANCE_H
 

@@ -71,7 +71,7 @@ static void from_write(const struct smtp *m, struct slice message, struct buf *o
     buf_close(&name);
 }
 
-/* Resent-From keeps the queue from signing the message, on nodes of every release (node/outbound/queue/deliver/sign.c). Sender shows
+/* Resent-From keeps the queue from signing the message, on nodes of every release (node/transport/outbound/queue/deliver/sign.c). Sender shows
  * the user in IMAP's ENVELOPE. The client's own Sender is not enough: ENVELOPE omits an address that is too long or comes too late. */
 static void behalf_write(const struct smtp_behalf *b, int64_t now, struct buf *out)
 {

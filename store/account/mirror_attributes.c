@@ -27,7 +27,7 @@ static bool domain_id_import(const struct mirror_place *p, struct slice value, s
     return true;
 }
 
-/* A part of an import's map begins with version, account, source and mailbox (node/import/map.h). */
+/* A part of an import's map begins with version, account, source and mailbox (node/transfer/import/map.h). */
 static bool map_convert(const struct mirror_place *p, struct slice value, bool is_import, struct buf *out)
 {
     struct reader in = {.in = value};

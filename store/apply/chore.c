@@ -6,7 +6,7 @@
 #include "store/apply/removal_state.h"
 #include "store/apply/sieve_state.h"
 
-/* What a small command left to do: Upkeep does a step of it, as long as there is any (node/maintenance/chores.c proposes it).
+/* What a small command left to do: Upkeep does a step of it, as long as there is any (node/operations/maintenance/chores.c proposes it).
  * A step touches no more messages than any other command.
  *
  *   CHORE_PURGE    a part that no mailbox has any more: messages, indexes, references to bodies; a share that is over;

@@ -100,7 +100,7 @@ int deliver_check(struct store *s, const Merlion__Deliver *d, bool metered, cons
         return rc;
     *why_r = "who sends it may not log in any more";
     const struct account *submitter = d->submitter ? batch_account(s, d->submitter) : NULL;
-    /* In the earlier format, only the proposer refuses this (node/jmap/release.c). */
+    /* In the earlier format, only the proposer refuses this (node/frontend/jmap/release.c). */
     bool is_exempt = s->st.format < STORE_FORMAT_SCHEDULED && deliver_is_release(s, d) &&
                      (!submitter || submitter->r.state == ACCOUNT_LOCKED);
     if (d->submitter && !is_exempt && (!submitter || submitter->r.state != ACCOUNT_ACTIVE))

@@ -8,7 +8,7 @@
 /* What an account may have, and that its user hears of it in time.
  *
  *   a command changes what it has, or may have ─► quota_weigh ─► quota_look, when the command is through ─► more than a mark? CHORE_WARN
- *   CHORE_WARN ─► the leader's node writes to the user (node/outbound/queue/warnings.h) ─► Deliver.warns: the chore is done, or the letter refused
+ *   CHORE_WARN ─► the leader's node writes to the user (node/transport/outbound/queue/warnings.h) ─► Deliver.warns: the chore is done, or the letter refused
  *
  * usage.warned says which marks it was over last. It falls back behind one only when there is room again, so who swings around a mark hears
  * of it once. */

@@ -31,7 +31,7 @@ size_t unlink_catch_all(struct store *s, struct slice key, struct slice value);
 /* SIZE_MAX: it has used the command's MODSEQ as a version, so the step must end. */
 size_t unlink_forward(struct store *s, struct slice key, struct slice value);
 void unlink_settings(struct store *s);
-/* The length of the word at the start, as node/relay/networks.c reads it. */
+/* The length of the word at the start, as node/transport/relay/networks.c reads it. */
 size_t relay_word_length(struct slice text, bool ends_at_comma);
 #define RELAY_SENDERS_OPTION "senders="
 

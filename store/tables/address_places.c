@@ -51,7 +51,7 @@ const struct address_place *address_place_find(enum place_storage storage, struc
     return NULL;
 }
 
-/* As node/senders/entry.h stores it. */
+/* As node/transport/senders/entry.h stores it. */
 bool place_has_sender_entry(const struct address_place *p, struct slice value)
 {
     return slice_istarts(value, SLICE_LITERAL("block")) == p->blocks;

@@ -13,7 +13,7 @@ bool store_target_is_everyone(struct store_view *v, struct slice alias, struct s
            address_get(v, target, &r) == ERR_NOTFOUND;
 }
 
-/* node/auth/account_kind.h defines these attributes. */
+/* node/identity/auth/account_kind.h defines these attributes. */
 bool store_account_is_leaver(struct store_view *v, uint64_t account)
 {
     struct slice value;

@@ -1,6 +1,6 @@
 /* API tokens as clients send them, and their stored records. */
 #include "base/err.h"
-#include "node/admin/access/token_record.h"
+#include "node/identity/access/token_record.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

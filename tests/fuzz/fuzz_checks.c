@@ -2,9 +2,9 @@
  * a DNS zone and a message, with NULs between them. A line of the zone is a type (T, 4, 6, M, P), the start of a name, a space and
  * a value; the value "?" is a failure. The results are one valid header field, and a rejection is one line. */
 #include "base/log.h"
-#include "node/inbound/checks/dmarc_tally.h"
-#include "node/inbound/checks/internal.h"
-#include "node/senders/spoofing.h"
+#include "node/transport/inbound/checks/dmarc_tally.h"
+#include "node/transport/inbound/checks/internal.h"
+#include "node/transport/senders/spoofing.h"
 #include "tests/fuzz/fuzz_fields.h"
 #include "tests/unit/store/support_state.h"
 

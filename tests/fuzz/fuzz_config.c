@@ -1,6 +1,6 @@
 /* Any bytes as a configuration file: refused with a line to look at and what to write, or complete and within limits.
  */
-#include "node/config/config.h"
+#include "node/core/config/config.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <stdio.h>

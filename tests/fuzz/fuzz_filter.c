@@ -1,5 +1,5 @@
 /* What a filter may answer. What comes of it goes into a message's header and into replies. */
-#include "node/inbound/filter/answer.h"
+#include "node/transport/inbound/filter/answer.h"
 #include "tests/fuzz/fuzz.h"
 
 static void header_check(struct slice added)

@@ -1,6 +1,6 @@
 /* A line with a search term, and then any bytes, as a message and as the reply of a hostile parser process. The full-text index
  * agrees with a plain scan of the message, before and after it is inverted. */
-#include "node/search/fts/internal.h"
+#include "node/mailbox/search/fts/internal.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/unit/node/support_fts.h"
 #include "tests/unit/support_folder.h"

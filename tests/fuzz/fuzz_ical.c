@@ -1,8 +1,8 @@
 /* iCalendar and vCard: content lines, editing, validation, and the work of the calendar process. */
 #include "tests/fuzz/fuzz.h"
 
-#include "node/calendar/series.h"
-#include "node/calendar/zone_names.h"
+#include "node/groupware/calendar/series.h"
+#include "node/groupware/calendar/zone_names.h"
 #include "protocol/ical/repair.h"
 
 enum { STEPS = 20000 };

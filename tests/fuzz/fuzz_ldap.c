@@ -1,5 +1,5 @@
 /* Any bytes as a domain's LDAP configuration, as the value of every attribute of an entry, and as a value in a filter. */
-#include "node/directory/ldap/mapping.h"
+#include "node/identity/directory/ldap/mapping.h"
 #include "tests/fuzz/fuzz.h"
 
 static void entry_check(const struct ldap_config *config, struct slice in)

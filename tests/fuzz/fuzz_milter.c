@@ -1,5 +1,5 @@
 /* What a milter may answer. It changes headers, and its words go into replies. */
-#include "node/inbound/filter/milter_packet.h"
+#include "node/transport/inbound/filter/milter_packet.h"
 #include "tests/fuzz/fuzz.h"
 
 /* The empty line stays the only one, and last. */

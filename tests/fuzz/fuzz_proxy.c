@@ -1,5 +1,5 @@
 /* Any bytes as a PROXY header: every shorter input wants more or is refused alike, and what is taken is in bounds. */
-#include "node/listener/proxy.h"
+#include "node/core/runtime/proxy.h"
 #include "tests/fuzz/fuzz.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)

@@ -1,7 +1,7 @@
 /* Any bytes as relay.networks, as relay.senders and as a domain's old server. A value that is accepted never lets two distant public
  * addresses relay by the same rule, and an old server always has a host and a port. */
-#include "node/outbound/queue/plan/old_server.h"
-#include "node/relay/networks.h"
+#include "node/transport/outbound/queue/plan/old_server.h"
+#include "node/transport/relay/networks.h"
 #include "tests/fuzz/fuzz.h"
 
 static bool share_rule(struct slice networks, const char *a, const char *b)

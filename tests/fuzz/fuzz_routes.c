@@ -1,8 +1,8 @@
 /* Any bytes as what an operator sets for the queue: refused with a line to look at, or tables in which every name has
  * one answer, whose hosts and addresses can go to a resolver and a socket, and no password goes out in the clear. */
-#include "node/outbound/queue/plan/policy.h"
-#include "node/outbound/queue/plan/route.h"
-#include "node/outbound/queue/plan/warmup.h"
+#include "node/transport/outbound/queue/plan/policy.h"
+#include "node/core/settings/route.h"
+#include "node/transport/outbound/queue/plan/warmup.h"
 #include "tests/fuzz/fuzz.h"
 
 static struct slice part_take(struct slice *in)

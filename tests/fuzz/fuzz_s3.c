@@ -1,5 +1,5 @@
 /* Any octets as an S3 server's listing, and as an object's retention. */
-#include "node/objectstore/s3_xml.h"
+#include "node/mailbox/objectstore/s3_xml.h"
 #include "tests/fuzz/fuzz.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)

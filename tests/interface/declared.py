@@ -99,5 +99,5 @@ class Checkout:
                 *log_entries(self.source()),
                 *(f"metric {name}" for name in re.findall(r'"((?:merlion|process)_[a-z0-9_]+)"', self.source())),
                 *(f"problem {code}" for code in re.findall(r'(?:#define PROBLEM_\w+|\.code =) "(.*?)"',
-                                                           self.source("/problem") + self.source("node/crash/"))),
+                                                           self.source("/problem") + self.source("node/core/crash/"))),
                 *(f"alert {name}" for name in re.findall(r"- alert: (\S+)", self.read("deploy/alerts.yml")))}

@@ -171,7 +171,7 @@ static struct blob_draft *draft_make(struct client *c, const struct body_hash *h
     return d;
 }
 
-/* As node/mailstore/write.c on a nearly full disk, but so short that many commands come too late. */
+/* As node/mailbox/mailstore/write.c on a nearly full disk, but so short that many commands come too late. */
 static void promise_shorten(struct client *c, struct body_put *p)
 {
     p->until_ms = replication_time_ms(c->node->r) + (int64_t)sim_between(10, 3000);

@@ -195,7 +195,7 @@ static int body_any(struct client *c, struct client_body *p)
     return status;
 }
 
-/* A message is about to be acknowledged (as node/mailstore/write.c does it): its body must be there still. */
+/* A message is about to be acknowledged (as node/mailbox/mailstore/write.c does it): its body must be there still. */
 static void body_end(struct client *c, struct client_body *p, int status)
 {
     if (status == 0 && p->ahead && p->voters != c->voters)

@@ -1,4 +1,4 @@
-/* Mail to elsewhere: what node/outbound/queue does with leases, without DNS and SMTP. A coroutine a node, one leg after the
+/* Mail to elsewhere: what node/transport/outbound/queue does with leases, without DNS and SMTP. A coroutine a node, one leg after the
  * other; foreign hosts take, defer or refuse as is drawn. */
 #include "store/quarantine.h"
 #include "tests/sim/email.h"
@@ -13,7 +13,7 @@ enum {
     PLACES_MAX = 4,
     IDLE_MS = 800,
     RETRY_MAX_MS = 3000,
-    /* As node/outbound/queue/deliver/touch.h and node/outbound/queue/void.c have them. */
+    /* As node/transport/outbound/queue/deliver/touch.h and node/transport/outbound/queue/void.c have them. */
     TOUCH_MS = 700,
     STRANGER_MS = 2000,
 };
@@ -206,7 +206,7 @@ static void original_add(struct outcome *o, const struct store_queue_item *i)
     notice_add(o, &o->original);
 }
 
-/* Each way in which node/outbound/queue reports a failure, or fails to. */
+/* Each way in which node/transport/outbound/queue reports a failure, or fails to. */
 static void failure_report(struct client *c, struct outcome *o, const struct store_queue_item *i)
 {
     enum { NO_NOTICE, ACCOUNT_REMOVED, REMOTE_BOUNCE, WITH_ORIGINAL, WAYS = 6 };
@@ -365,7 +365,7 @@ static bool touch_is_recent(const struct runner *r)
     return r->touch_ms > 0 && clock_steady_ms() - r->touch_ms <= TOUCH_MS;
 }
 
-/* As node/outbound/queue/deliver/touch.c: only a read tells that the view shows whose a lease is. */
+/* As node/transport/outbound/queue/deliver/touch.c: only a read tells that the view shows whose a lease is. */
 static bool in_touch(struct client *c, struct runner *r)
 {
     int64_t asked = clock_steady_ms();

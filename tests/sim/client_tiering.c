@@ -1,4 +1,4 @@
-/* What node/objectstore/tiering.c does, and what an operator and readers of cold mail do. Followers run the engine now
+/* What node/mailbox/objectstore/tiering.c does, and what an operator and readers of cold mail do. Followers run the engine now
  * and then too, as a leader does that has not noticed its deposition. */
 #include "tests/sim/check_model.h"
 #include "tests/sim/client.h"

@@ -169,7 +169,7 @@ void fault_later(int64_t after_us, void (*fn)(unsigned a, unsigned b), unsigned 
 void fault_cut(unsigned from, unsigned to, int64_t us); /* hosts' indexes */
 
 /* ---- script_bodies.c: what only bodies mind ---- */
-void janitor_run(void *arg); /* frees their space, as node/maintenance/janitor.c does; arg is the node */
+void janitor_run(void *arg); /* frees their space, as node/operations/maintenance/janitor.c does; arg is the node */
 void garbage_check(void);    /* when all is quiet: every node can rid its segments of purged mail */
 void fault_hours(void);
 void hours_skip(int64_t ms); /* on all wall clocks, up to a total of 20 hours */

@@ -17,7 +17,7 @@ enum {
     BODIES_SLOW_MS = 400 /* a sync of theirs, on a bad day */
 };
 
-/* ---- the janitor, as node/maintenance/janitor.c ---- */
+/* ---- the janitor, as node/operations/maintenance/janitor.c ---- */
 
 static struct body_hash looked_at;
 static unsigned stalled;

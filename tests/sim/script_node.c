@@ -95,7 +95,7 @@ static void damage_met(void *arg, const char *what)
     ended_by_itself(arg, ERR_CORRUPT, what);
 }
 
-/* As node/maintenance/check.c does before each start. */
+/* As node/operations/maintenance/check.c does before each start. */
 static int state_check(struct sim_node *n, const char *dir, struct err_detail *e)
 {
     struct err_detail found = {""};

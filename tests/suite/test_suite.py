@@ -61,7 +61,7 @@ class Selection(unittest.TestCase):
 
     def test_steps_of_changed_files(self):
         self.assertEqual(paths.steps_for(["README.md"]), [])
-        self.assertEqual(paths.steps_for(["node/relay/networks.c"]), ["cluster-pair-mail", "cluster-pair-proxy", "cluster-relay"])
+        self.assertEqual(paths.steps_for(["node/transport/relay/networks.c"]), ["cluster-pair-mail", "cluster-pair-proxy", "cluster-relay"])
         self.assertEqual(paths.steps_for(["tests/fault/run", "tests/cluster/scenarios/cut_off.py"]), ["cluster-cut-off", "fault"])
         self.assertIn("cluster-directory-sync", paths.steps_for(["tests/cluster/support/ldap.py"]))
         self.assertEqual(paths.steps_for(["docs/reference/postfix-dovecot-differences.md"]), ["cluster-differential"])

@@ -2,8 +2,8 @@
 #include "node/admin/common/attributes.h"
 #include "node/admin/common/mail.h"
 #include "node/admin/steps.h"
-#include "node/sharing/colleagues.h"
-#include "node/sharing/grants.h"
+#include "node/identity/sharing/colleagues.h"
+#include "node/identity/sharing/grants.h"
 #include "protocol/dav/xml.h"
 
 struct selection {

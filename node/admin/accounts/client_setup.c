@@ -3,8 +3,8 @@
 
 #include "base/percent.h"
 #include "node/admin/common/mail.h"
-#include "node/auth/protocols.h"
-#include "node/domain/access.h"
+#include "node/identity/auth/protocols.h"
+#include "node/transport/domain/access.h"
 
 /* For each protocol, implicit TLS comes first (RFC 8314). */
 static const struct {

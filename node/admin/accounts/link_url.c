@@ -1,6 +1,6 @@
 #include "node/admin/accounts/link_url.h"
 
-#include "node/domain/access.h"
+#include "node/transport/domain/access.h"
 
 #include <stdio.h>
 

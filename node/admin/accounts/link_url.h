@@ -2,8 +2,8 @@
 #ifndef NODE_ADMIN_LINK_URL_H
 #define NODE_ADMIN_LINK_URL_H
 
-#include "node/config/config.h"
-#include "node/runtime/services.h"
+#include "node/core/config/config.h"
+#include "node/core/runtime/services.h"
 
 enum { LINK_ORIGIN_SIZE = 280 };
 

@@ -1,10 +1,10 @@
 /* The options --senders and --send-as of mailctl alias, and their fields in apply and export. */
-#include "node/admin/access/access.h"
+#include "node/identity/access/access.h"
 #include "node/admin/accounts/sender_policy.h"
 
 #include "node/admin/common/attributes.h"
 #include "node/admin/common/list_edit.h"
-#include "node/runtime/address.h"
+#include "node/core/runtime/address.h"
 #include "store/domain_place.h"
 #include "store/removal.h"
 

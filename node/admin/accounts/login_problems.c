@@ -1,15 +1,15 @@
-/* The verdicts of node/auth/admission.h and the state of the login checks, in words. Main loop. */
+/* The verdicts of node/identity/auth/admission.h and the state of the login checks, in words. Main loop. */
 #include "node/admin/accounts/login_problems.h"
 
-#include "node/admin/access/link_record.h"
+#include "node/identity/access/link_record.h"
 #include "node/admin/accounts/user_row.h"
 #include "node/admin/directory/directory_sync.h"
-#include "node/auth/account_kind.h"
-#include "node/auth/app_password.h"
-#include "node/auth/lockout.h"
-#include "node/auth/protocols.h"
-#include "node/auth/session_credential.h"
-#include "node/auth/totp_state.h"
+#include "node/identity/auth/account_kind.h"
+#include "node/identity/auth/app_password.h"
+#include "node/identity/auth/lockout.h"
+#include "node/identity/auth/protocols.h"
+#include "node/identity/auth/session_credential.h"
+#include "node/identity/auth/totp_state.h"
 
 struct subject {
     struct store_view *v;

@@ -1,11 +1,11 @@
 #include "node/admin/accounts/old_login.h"
 
-#include "node/admin/access/access.h"
+#include "node/identity/access/access.h"
 #include "node/admin/common/attributes.h"
 #include "node/admin/common/mail.h"
 #include "node/admin/common/rename.h"
 #include "node/admin/roles/roles.h"
-#include "node/directory/old_login.h"
+#include "node/identity/directory/old_login.h"
 #include "store/domains.h"
 
 #include <time.h>

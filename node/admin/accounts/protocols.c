@@ -1,5 +1,5 @@
 /* mailctl user protocols and domain protocols. Main loop. */
-#include "node/auth/protocols.h"
+#include "node/identity/auth/protocols.h"
 #include "node/admin/common/attributes.h"
 #include "node/admin/common/mail.h"
 #include "node/admin/logins/session.h"

@@ -3,7 +3,7 @@
 #ifndef NODE_ADMIN_REFERENCES_H
 #define NODE_ADMIN_REFERENCES_H
 
-#include "node/admin/access/principal.h"
+#include "node/identity/access/principal.h"
 #include "store/store.h"
 
 #include <jansson.h>

@@ -1,11 +1,11 @@
 /* mailctl room: shared mailboxes that answer invitations by themselves. Main loop. */
 #include "node/admin/accounts/rooms.h"
 
-#include "node/admin/access/access.h"
+#include "node/identity/access/access.h"
 #include "node/admin/accounts/shared_mailbox.h"
 #include "node/admin/common/attributes.h"
 #include "node/admin/common/mail.h"
-#include "node/admin/common/referrers.h"
+#include "node/identity/references/referrers.h"
 #include "node/admin/steps.h"
 #include "protocol/admin/display_name.h"
 #include "store/user_addresses.h"

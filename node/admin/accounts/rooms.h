@@ -2,7 +2,7 @@
 #ifndef NODE_ADMIN_ROOMS_H
 #define NODE_ADMIN_ROOMS_H
 
-#include "node/sharing/room.h"
+#include "node/identity/sharing/room.h"
 
 #include <jansson.h>
 

@@ -1,10 +1,10 @@
 /* mailctl sender block, allow, trust, remove and list. Main loop. */
-#include "node/admin/access/access_walk.h"
+#include "node/identity/access/access_walk.h"
 #include "node/admin/accounts/sender_policy.h"
 
 #include "node/admin/common/attributes.h"
 #include "node/admin/common/mail.h"
-#include "node/senders/spelling.h"
+#include "node/transport/senders/spelling.h"
 
 enum {
     OTHER_ATTRIBUTES = 100, /* of an owner's limit, kept free for other features */

@@ -4,7 +4,7 @@
 #define NODE_ADMIN_SENDER_POLICY_H
 
 #include "node/admin/admin.h"
-#include "node/senders/entry.h"
+#include "node/transport/senders/entry.h"
 #include "store/command.pb-c.h"
 #include "store/lists.h"
 

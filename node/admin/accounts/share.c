@@ -1,10 +1,10 @@
 /* Shared mailboxes: an account whose mailboxes others have among theirs. */
 #include "node/admin/accounts/share.h"
 
-#include "node/admin/access/access_walk.h"
+#include "node/identity/access/access_walk.h"
 #include "node/admin/common/attributes.h"
 #include "node/admin/common/mail.h"
-#include "node/admin/common/referrers.h"
+#include "node/identity/references/referrers.h"
 #include "store/command.pb-c.h"
 #include "store/hidden.h"
 

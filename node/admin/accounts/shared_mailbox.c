@@ -8,8 +8,8 @@
 #include "node/admin/common/mail.h"
 #include "node/admin/common/text_check.h"
 #include "node/admin/domains/hosted.h"
-#include "node/auth/session_credential.h"
-#include "node/sharing/room.h"
+#include "node/identity/auth/session_credential.h"
+#include "node/identity/sharing/room.h"
 #include "protocol/admin/display_name.h"
 
 #define MARK "1"

@@ -4,7 +4,7 @@
 
 #include "base/buf.h"
 #include "node/admin/admin.h"
-#include "node/auth/account_kind.h"
+#include "node/identity/auth/account_kind.h"
 
 #include <jansson.h>
 

@@ -2,12 +2,12 @@
 #include "node/admin/accounts/user_credentials.h"
 
 #include "base/hash.h"
-#include "node/admin/access/credentials.h"
+#include "node/identity/access/credentials.h"
 #include "node/admin/common/leaver_record.h"
 #include "node/admin/common/mail.h"
-#include "node/auth/admission.h"
-#include "node/auth/app_password.h"
-#include "node/auth/password.h"
+#include "node/identity/auth/admission.h"
+#include "node/identity/auth/app_password.h"
+#include "node/identity/auth/password.h"
 
 #include <inttypes.h>
 

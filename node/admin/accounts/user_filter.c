@@ -2,8 +2,8 @@
 #include "node/admin/accounts/user_filter.h"
 
 #include "node/admin/common/account_fields.h"
-#include "node/auth/account_kind.h"
-#include "node/auth/activity.h"
+#include "node/identity/auth/account_kind.h"
+#include "node/identity/auth/activity.h"
 
 enum { IDLE_DAYS_MAX = 3650 };
 

@@ -1,10 +1,10 @@
 /* mailctl user list: pages, searches and sorted lists. The users are scanned on the compute pool, in pieces. */
-#include "node/admin/access/access.h"
+#include "node/identity/access/access.h"
 #include "node/admin/accounts/user_ranking.h"
 #include "node/admin/accounts/user_row.h"
 #include "node/admin/common/mail.h"
-#include "node/auth/second_factor.h"
-#include "node/runtime/address.h"
+#include "node/identity/auth/second_factor.h"
+#include "node/core/runtime/address.h"
 #include "protocol/admin/display_name.h"
 #include "protocol/mime/keys.h"
 #include "store/attributes.h"

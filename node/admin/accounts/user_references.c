@@ -4,7 +4,7 @@
 #include "base/clock.h"
 #include "node/admin/common/mail.h"
 #include "node/admin/accounts/references.h"
-#include "node/admin/common/referrers.h"
+#include "node/identity/references/referrers.h"
 #include "node/admin/common/rename.h"
 #include "node/admin/steps.h"
 #include "node/pairing/routes.h"

@@ -1,6 +1,6 @@
 /* mailctl user show, and the row of a user in lists. Main loop. */
-#include "node/admin/access/access.h"
-#include "node/admin/access/quota_bound.h"
+#include "node/identity/access/access.h"
+#include "node/identity/access/quota_bound.h"
 #include "node/admin/common/leaver_record.h"
 #include "node/admin/accounts/login_problems.h"
 #include "node/admin/accounts/old_login.h"
@@ -9,8 +9,8 @@
 #include "node/admin/common/mail.h"
 #include "node/admin/directory/directory_sync.h"
 #include "node/admin/sieve/sieve.h"
-#include "node/auth/activity.h"
-#include "node/auth/protocols.h"
+#include "node/identity/auth/activity.h"
+#include "node/identity/auth/protocols.h"
 #include "protocol/admin/display_name.h"
 #include "store/domain_limits.h"
 

@@ -1,7 +1,7 @@
 #include "node/admin/audit/access_trace.h"
 
-#include "node/admin/access/access_walk.h"
-#include "node/runtime/address.h"
+#include "node/identity/access/access_walk.h"
+#include "node/core/runtime/address.h"
 #include "store/sieve.h"
 
 #include <ctype.h>

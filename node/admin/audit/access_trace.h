@@ -2,8 +2,8 @@
 #ifndef NODE_ADMIN_ACCESS_TRACE_H
 #define NODE_ADMIN_ACCESS_TRACE_H
 
-#include "node/admin/access/access.h"
-#include "node/trace/trail.h"
+#include "node/identity/access/access.h"
+#include "node/core/trace/trail.h"
 
 /* Adds a key for each name of the principal's domains: a search term for the notes that concern them. */
 void access_trace_term(struct store_view *v, const struct principal *p, struct keys *term);

@@ -1,10 +1,10 @@
 #include "node/admin/audit/query.h"
 
-#include "node/admin/access/access.h"
+#include "node/identity/access/access.h"
 #include "node/admin/audit/records.h"
 #include "node/admin/refusal.h"
-#include "node/directory/domain_tenure.h"
-#include "node/trace/audit_event.h"
+#include "node/identity/directory/domain_tenure.h"
+#include "node/core/trace/audit_event.h"
 
 #include <stdlib.h>
 

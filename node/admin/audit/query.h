@@ -4,7 +4,7 @@
 #define NODE_ADMIN_AUDIT_QUERY_H
 
 #include "node/admin/admin.h"
-#include "node/trace/trail.h"
+#include "node/core/trace/trail.h"
 
 struct audit_match;
 struct audit_query {

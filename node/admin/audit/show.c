@@ -4,7 +4,7 @@
 #include "node/admin/audit/records.h"
 #include "node/admin/audit/steps.h"
 #include "node/admin/common/moment.h"
-#include "node/trace/audit_event.h"
+#include "node/core/trace/audit_event.h"
 
 enum { WAIT_MS = 20000, QUERIES = 0x6175 /* one thread for all */ };
 

@@ -3,7 +3,7 @@
 #define NODE_ADMIN_STEPS_H
 
 #include "node/admin/admin.h"
-#include "node/trace/trail.h"
+#include "node/core/trace/trail.h"
 
 struct steps_context {
     struct store *store;

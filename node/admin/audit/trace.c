@@ -3,7 +3,7 @@
 #include "node/admin/audit/access_trace.h"
 #include "node/admin/audit/steps.h"
 #include "node/admin/common/moment.h"
-#include "node/runtime/address.h"
+#include "node/core/runtime/address.h"
 #include "store/ownership.h"
 
 #include <stdio.h>

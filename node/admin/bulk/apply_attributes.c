@@ -3,7 +3,7 @@
 #include "node/admin/bulk/apply_record.h"
 #include "node/admin/bulk/apply_type.h"
 #include "node/admin/bulk/attribute_fields.h"
-#include "node/auth/web_login.h"
+#include "node/identity/auth/web_login.h"
 #include "store/domain_limits.h"
 
 #include <stdlib.h>

@@ -2,8 +2,8 @@
 #include "node/admin/bulk/apply.h"
 #include "node/admin/common/account_fields.h"
 #include "node/admin/common/text_check.h"
-#include "node/auth/foreign.h"
-#include "node/auth/policy.h"
+#include "node/identity/auth/foreign.h"
+#include "node/identity/auth/policy.h"
 #include "protocol/admin/invisible.h"
 
 bool apply_names_check(struct apply *a, struct store_view *v, const struct apply_item *i)

@@ -1,6 +1,6 @@
 /* Domain aliases in an accounts file: {"domain": "example.net", "alias_of": "example.org"}. Any thread. */
 #include "node/admin/bulk/apply.h"
-#include "node/runtime/address.h"
+#include "node/core/runtime/address.h"
 #include "store/domain_place.h"
 #include "store/domains.h"
 

@@ -1,6 +1,6 @@
 #include "node/admin/bulk/apply_import.h"
 
-#include "node/admin/access/access.h"
+#include "node/identity/access/access.h"
 
 static size_t members_count(const json_t *object, const char *const *names)
 {

@@ -1,11 +1,11 @@
 /* Lines of a declaration into items: JSON, names in the state's form, values that make sense by themselves. */
 #include "node/admin/bulk/apply_attributes.h"
 #include "base/domain_part.h"
-#include "node/admin/access/access.h"
+#include "node/identity/access/access.h"
 #include "node/admin/bulk/apply_import.h"
 #include "node/admin/bulk/apply_type.h"
 #include "node/admin/common/account_fields.h"
-#include "node/runtime/address.h"
+#include "node/core/runtime/address.h"
 #include "base/spool.h"
 #include "protocol/admin/invisible.h"
 #include "protocol/admin/size.h"

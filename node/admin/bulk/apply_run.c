@@ -8,9 +8,9 @@
 #include "node/admin/cluster/settings.h"
 #include "node/admin/common/account_fields.h"
 #include "node/admin/refusal.h"
-#include "node/auth/password.h"
-#include "node/auth/web_login_write.h"
-#include "node/runtime/proposal.h"
+#include "node/identity/auth/password.h"
+#include "node/identity/auth/web_login_write.h"
+#include "node/core/runtime/proposal.h"
 
 #include <stdio.h>
 

@@ -1,7 +1,7 @@
 /* Shared mailboxes in a declaration: a line an account, with all its members and what each may. */
 #include "node/admin/accounts/share.h"
 #include "node/admin/bulk/apply_type.h"
-#include "node/runtime/address.h"
+#include "node/core/runtime/address.h"
 
 #include <stdio.h>
 

@@ -1,7 +1,7 @@
 #include "node/admin/bulk/apply_type.h"
 
 #include "base/escape.h"
-#include "node/runtime/address.h"
+#include "node/core/runtime/address.h"
 #include "base/spool.h"
 
 #include <stdio.h>

@@ -4,7 +4,7 @@
 #include "node/admin/cluster/settings.h"
 #include "node/admin/common/account_fields.h"
 #include "node/admin/directory/directory_sync.h"
-#include "node/cluster/srs_setting.h"
+#include "node/core/cluster/srs_setting.h"
 #include "protocol/admin/size.h"
 #include "store/domains.h"
 

@@ -12,7 +12,7 @@
 #include "node/admin/logins/app_passwords.h"
 #include "node/admin/logins/totp_policy.h"
 #include "node/admin/mail/expiry_rules.h"
-#include "node/auth/protocols.h"
+#include "node/identity/auth/protocols.h"
 #include "protocol/admin/display_name.h"
 #include "store/domain_limits.h"
 

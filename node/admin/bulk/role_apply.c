@@ -1,7 +1,7 @@
 /* Roles in an accounts file: {"grant": ADDRESS, "role": ROLE, "domains": [...]}. The role "none" revokes. */
 #include "base/hash.h"
-#include "node/admin/access/link_record.h"
-#include "node/admin/access/role_grant.h"
+#include "node/identity/access/link_record.h"
+#include "node/identity/access/role_grant.h"
 #include "node/admin/bulk/apply_type.h"
 
 #define WHAT "the role"

@@ -1,8 +1,8 @@
 /* The certificates that the cluster gets by itself: how they are, and new ones before their time. */
 #include "base/clock.h"
 #include "node/admin/admin.h"
-#include "node/tls/tls.h"
-#include "node/tls/certificates.h"
+#include "node/frontend/tls/tls.h"
+#include "node/frontend/tls/certificates.h"
 #include "store/command.pb-c.h"
 
 /* The wish, and a view on the state; or the call has failed. */

@@ -1,6 +1,6 @@
 /* The operator's confirmation of a clock jump. Main loop. */
 #include "node/admin/admin.h"
-#include "node/cluster/setting.h"
+#include "node/core/cluster/setting.h"
 
 #include <inttypes.h>
 #include <stdio.h>

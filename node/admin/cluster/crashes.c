@@ -1,9 +1,9 @@
 /* mailctl crash: shows crash records, and lifts their blocks. None of it needs a quorum. Main loop. */
 #include "node/admin/admin.h"
-#include "node/cluster/crash_sync.h"
-#include "node/crash/blocks.h"
-#include "node/crash/records.h"
-#include "node/crash/report.h"
+#include "node/core/cluster/crash_sync.h"
+#include "node/core/crash/blocks.h"
+#include "node/core/crash/records.h"
+#include "node/core/crash/report.h"
 #include "protocol/mime/opaque.h"
 #include "protocol/mime/record.h"
 

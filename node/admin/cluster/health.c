@@ -1,7 +1,7 @@
 /* The operation `cluster health`. Main thread. */
 #include "node/admin/admin.h"
 
-#include "node/cluster/health_report.h"
+#include "node/core/cluster/health_report.h"
 
 struct health_call {
     struct health_report_request request;

@@ -1,10 +1,10 @@
-/* mailctl cluster restart: starts, shows and cancels a rolling restart (node/cluster/rolling_restart.h). Main loop. */
+/* mailctl cluster restart: starts, shows and cancels a rolling restart (node/core/cluster/rolling_restart.h). Main loop. */
 #include "base/utc.h"
 #include "node/admin/common/attributes.h"
 #include "node/admin/steps.h"
-#include "node/cluster/rolling_restart.h"
-#include "node/cluster/stop_risks.h"
-#include "node/settings/settings.h"
+#include "node/core/cluster/rolling_restart.h"
+#include "node/core/cluster/stop_risks.h"
+#include "node/core/settings/settings.h"
 #include "store/conditions.h"
 
 enum { STATUS_WAIT_MS = 3000, SETTLE_S = 5, STEP_TIMEOUT_S = 600, SECONDS_MAX = 86400 };

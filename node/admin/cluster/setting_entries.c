@@ -6,8 +6,8 @@
 #include "node/admin/common/mail.h"
 #include "node/admin/common/text_check.h"
 #include "node/admin/preview/effects.h"
-#include "node/cluster/sealed.h"
-#include "node/cluster/setting.h"
+#include "node/core/cluster/sealed.h"
+#include "node/core/cluster/setting.h"
 
 enum shape {
     WORDS,

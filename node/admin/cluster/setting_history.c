@@ -3,8 +3,8 @@
 #include "node/admin/common/mail.h"
 #include "node/admin/preview/effects.h"
 #include "node/admin/steps.h"
-#include "node/cluster/sealed.h"
-#include "node/trace/audit_event.h"
+#include "node/core/cluster/sealed.h"
+#include "node/core/trace/audit_event.h"
 
 enum { CHANGES_MAX = 20, VIEW_RECORDS = 2000 };
 

@@ -2,7 +2,7 @@
 #ifndef NODE_ADMIN_SETTINGS_H
 #define NODE_ADMIN_SETTINGS_H
 
-#include "node/settings/settings.h"
+#include "node/core/settings/settings.h"
 
 struct replication;
 
@@ -21,7 +21,7 @@ extern const struct setting settings[]; /* from protocol/admin/settings.def */
 extern const size_t setting_n;
 
 const struct setting *setting_find(const char *name); /* NULL: no such one */
-/* Appends the value with its addresses and host names in the store's spelling (node/runtime/address.h). Any thread. */
+/* Appends the value with its addresses and host names in the store's spelling (node/core/runtime/address.h). Any thread. */
 void setting_respell(struct store_view *v, const struct setting *known, struct slice value, struct buf *out);
 /* Runs the validator, and checks that sealed URLs can be decrypted. Any thread, of a member. */
 int setting_check(struct replication *r, struct store_view *v, const struct setting *known, struct slice value,

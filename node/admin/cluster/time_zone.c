@@ -2,7 +2,7 @@
 #include "node/admin/cluster/time_zone.h"
 
 #include "node/admin/admin.h"
-#include "node/cluster/notices.h"
+#include "node/core/cluster/notices.h"
 #include "protocol/admin/date.h"
 
 enum { FORMAT_TIME_ZONE = 4 };

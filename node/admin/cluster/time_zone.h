@@ -2,7 +2,7 @@
 #ifndef NODE_ADMIN_TIME_ZONE_H
 #define NODE_ADMIN_TIME_ZONE_H
 
-#include "node/settings/settings.h"
+#include "node/core/settings/settings.h"
 
 setting_validator time_zone_check;
 

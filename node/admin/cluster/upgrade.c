@@ -1,8 +1,8 @@
 /* Upgrades: who has which version, and when the newer format begins (docs/internals/formats.md). */
 #include "base/log.h"
 #include "node/admin/admin.h"
-#include "node/cluster/emailid.h"
-#include "node/cluster/upgrade.h"
+#include "node/core/cluster/emailid.h"
+#include "node/core/cluster/upgrade.h"
 #include "store/command.pb-c.h"
 
 #include <stdio.h>

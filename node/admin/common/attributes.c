@@ -1,6 +1,6 @@
 #include "node/admin/common/attributes.h"
 
-#include "node/runtime/address.h"
+#include "node/core/runtime/address.h"
 #include "store/command.pb-c.h"
 
 #include <stdio.h>

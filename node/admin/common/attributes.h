@@ -53,7 +53,7 @@ struct admin_attribute_replacement {
     const char *hint;                 /* for a refusal; may be NULL */
 };
 /* As admin_attribute_set, but the call fails with ERR_CONFLICT if the value is no longer `before`. It is not retried, because the
- * operator's request may not fit the new value; node/runtime/attribute_update.h retries. */
+ * operator's request may not fit the new value; node/core/runtime/attribute_update.h retries. */
 void admin_attribute_replace(struct admin_call *c, const struct admin_attribute_replacement *r, const char *name_key);
 /* Proposes a command that prepares for the call's main one. Then `then`, or the call fails. */
 void admin_propose_first(struct admin_call *c, const admin_command *command, const char *name_key, admin_handler *then);

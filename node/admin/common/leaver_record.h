@@ -25,8 +25,8 @@
 #ifndef NODE_ADMIN_LEAVER_RECORD_H
 #define NODE_ADMIN_LEAVER_RECORD_H
 
-#include "node/admin/access/principal.h"
-#include "node/auth/account_kind.h"
+#include "node/identity/access/principal.h"
+#include "node/identity/auth/account_kind.h"
 
 #include <jansson.h>
 

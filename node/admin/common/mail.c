@@ -1,9 +1,9 @@
 /* What the handlers for domains, users, aliases and mailboxes share. Main loop. */
 #include "node/admin/common/mail.h"
 
-#include "node/admin/access/access.h"
-#include "node/admin/common/referrers.h"
-#include "node/directory/old_login.h"
+#include "node/identity/access/access.h"
+#include "node/identity/references/referrers.h"
+#include "node/identity/directory/old_login.h"
 #include "store/domain_place.h"
 #include "store/hidden.h"
 

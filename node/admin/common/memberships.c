@@ -2,8 +2,8 @@
 #include "node/admin/common/memberships.h"
 
 #include "node/admin/admin.h"
-#include "node/admin/common/places.h"
-#include "node/directory/old_login.h"
+#include "node/identity/references/places.h"
+#include "node/identity/directory/old_login.h"
 #include "store/account_names.h"
 
 struct search {

@@ -3,7 +3,7 @@
 #ifndef NODE_ADMIN_MEMBERSHIPS_H
 #define NODE_ADMIN_MEMBERSHIPS_H
 
-#include "node/admin/access/principal.h"
+#include "node/identity/access/principal.h"
 #include "store/store.h"
 
 #include <jansson.h>

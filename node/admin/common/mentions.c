@@ -1,11 +1,11 @@
 /* Finds the places that spell out an address or a domain. */
 #include "node/admin/common/mentions.h"
 
-#include "node/admin/access/role_grant.h"
-#include "node/admin/access/token_record.h"
+#include "node/identity/access/role_grant.h"
+#include "node/identity/access/token_record.h"
 #include "node/admin/admin.h"
-#include "node/admin/common/places.h"
-#include "node/admin/common/referrers.h"
+#include "node/identity/references/places.h"
+#include "node/identity/references/referrers.h"
 #include "store/address_change.h"
 #include "store/dormant.h"
 

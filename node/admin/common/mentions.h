@@ -3,7 +3,7 @@
 #ifndef NODE_ADMIN_MENTIONS_H
 #define NODE_ADMIN_MENTIONS_H
 
-#include "node/admin/access/principal.h"
+#include "node/identity/access/principal.h"
 #include "store/store.h"
 
 #include <jansson.h>

@@ -1,9 +1,9 @@
 /* The common parts of the operations that rename. Main loop. */
 #include "node/admin/common/rename.h"
 
-#include "node/admin/common/referrers.h"
+#include "node/identity/references/referrers.h"
 #include "node/admin/common/text_check.h"
-#include "node/directory/sync/attributes.h"
+#include "node/identity/directory/sync/attributes.h"
 #include "store/domains.h"
 
 #include <stdio.h>

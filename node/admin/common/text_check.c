@@ -1,6 +1,6 @@
 #include "node/admin/common/text_check.h"
 
-#include "node/settings/settings.h"
+#include "node/core/settings/settings.h"
 #include "protocol/admin/invisible.h"
 #include "protocol/mime/idn.h"
 #include "store/domain_place.h"

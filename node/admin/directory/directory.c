@@ -1,11 +1,11 @@
 #include "node/admin/directory/directory.h"
 
 #include "node/admin/common/attributes.h"
-#include "node/cluster/sealed.h"
-#include "node/directory/ldap/client_cert.h"
-#include "node/directory/ldap/diagnosis.h"
-#include "node/directory/ldap/service.h"
-#include "node/directory/ldap/stream.h"
+#include "node/core/cluster/sealed.h"
+#include "node/identity/directory/ldap/client_cert.h"
+#include "node/identity/directory/ldap/diagnosis.h"
+#include "node/identity/directory/ldap/service.h"
+#include "node/identity/directory/ldap/stream.h"
 #include "store/command.pb-c.h"
 
 #include <stdio.h>

@@ -3,7 +3,7 @@
 #define NODE_ADMIN_DIRECTORY_H
 
 #include "node/admin/admin.h"
-#include "node/directory/credential.h"
+#include "node/identity/directory/credential.h"
 
 /* attribute_field.value_read, format and value_write. Any thread; an error is valid until the thread's next call. */
 const char *directory_field_read(const json_t *given, struct buf *out);

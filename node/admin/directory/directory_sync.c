@@ -1,12 +1,12 @@
-/* The sync runs on the leader, so both commands poll the leader (node/directory/sync/service.h). */
+/* The sync runs on the leader, so both commands poll the leader (node/identity/directory/sync/service.h). */
 #include "node/admin/directory/directory_sync.h"
 
 #include "base/clock.h"
-#include "node/admin/access/access.h"
+#include "node/identity/access/access.h"
 #include "node/admin/common/attributes.h"
-#include "node/auth/lockout.h"
-#include "node/auth/session_credential.h"
-#include "node/directory/sync/attributes.h"
+#include "node/identity/auth/lockout.h"
+#include "node/identity/auth/session_credential.h"
+#include "node/identity/directory/sync/attributes.h"
 #include "store/command.pb-c.h"
 #include "store/domain_place.h"
 #include "store/domains.h"

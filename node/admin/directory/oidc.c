@@ -2,8 +2,8 @@
 
 #include "node/admin/common/attributes.h"
 #include "node/admin/logins/session.h"
-#include "node/directory/oidc/config.h"
-#include "node/directory/oidc/service.h"
+#include "node/identity/directory/oidc/config.h"
+#include "node/identity/directory/oidc/service.h"
 #include "store/command.pb-c.h"
 #include "store/domains.h"
 

@@ -3,7 +3,7 @@
 #define NODE_ADMIN_OIDC_H
 
 #include "node/admin/admin.h"
-#include "node/directory/credential.h"
+#include "node/identity/directory/credential.h"
 
 /* attribute_field.value_read and value_write. Any thread. */
 const char *oidc_field_read(const json_t *given, struct buf *out);

@@ -1,9 +1,9 @@
 /* Keys that sign a domain's mail. */
 #include "node/admin/domains/dkim.h"
-#include "node/cluster/setting.h"
+#include "node/core/cluster/setting.h"
 #include "node/admin/admin.h"
-#include "node/domain/check.h"
-#include "node/outbound/dkim_keys.h"
+#include "node/transport/domain/check.h"
+#include "node/core/settings/dkim_keys.h"
 #include "store/command.pb-c.h"
 #include "store/domain_place.h"
 #include "store/domains.h"

@@ -1,11 +1,11 @@
 /* mailctl domain alias add, list and remove. Main loop. */
-#include "node/admin/access/access_walk.h"
+#include "node/identity/access/access_walk.h"
 #include "node/admin/common/mentions.h"
 #include "node/admin/common/rename.h"
 #include "node/admin/domains/dkim.h"
 #include "node/admin/domains/domain_claim.h"
 #include "node/admin/domains/domain_removal.h"
-#include "node/outbound/dkim_keys.h"
+#include "node/core/settings/dkim_keys.h"
 #include "store/command.pb-c.h"
 #include "store/domain_place.h"
 #include "store/domains.h"

@@ -1,7 +1,7 @@
 #include "node/admin/domains/domain_removal.h"
 
-#include "node/outbound/queue/plan/sender_route.h"
-#include "node/settings/settings.h"
+#include "node/transport/outbound/queue/plan/sender_route.h"
+#include "node/core/settings/settings.h"
 
 bool domain_removal_allowed(struct admin_call *c, const char *name)
 {

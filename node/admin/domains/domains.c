@@ -1,11 +1,11 @@
 /* mailctl domain add, list and remove. Main loop. */
-#include "node/admin/access/access_walk.h"
+#include "node/identity/access/access_walk.h"
 #include "node/admin/common/mail.h"
-#include "node/admin/common/referrers.h"
+#include "node/identity/references/referrers.h"
 #include "node/admin/common/text_check.h"
 #include "node/admin/domains/domain_claim.h"
 #include "node/admin/domains/domain_removal.h"
-#include "node/directory/directory.h"
+#include "node/identity/directory/directory.h"
 #include "store/old_server.h"
 #include "store/domains.h"
 

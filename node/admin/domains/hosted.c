@@ -1,14 +1,14 @@
 /* mailctl domain limit, postmaster, suspend and resume. Main loop. */
 #include "node/admin/domains/hosted.h"
 
-#include "node/admin/access/access.h"
+#include "node/identity/access/access.h"
 #include "node/admin/common/attributes.h"
 #include "node/admin/common/mail.h"
 #include "node/admin/common/text_check.h"
 #include "node/admin/logins/session.h"
-#include "node/auth/web_login.h"
-#include "node/directory/directory.h"
-#include "node/runtime/address.h"
+#include "node/identity/auth/web_login.h"
+#include "node/identity/directory/directory.h"
+#include "node/core/runtime/address.h"
 #include "store/domain_limits.h"
 #include "store/lists.h"
 

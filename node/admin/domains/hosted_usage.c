@@ -1,5 +1,5 @@
 /* mailctl domain show and domain usage. Main loop; the addresses are read in steps on the compute pool. */
-#include "node/admin/access/access_walk.h"
+#include "node/identity/access/access_walk.h"
 #include "node/admin/common/attributes.h"
 #include "node/admin/common/mail.h"
 #include "node/admin/domains/hosted.h"

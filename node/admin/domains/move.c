@@ -1,9 +1,9 @@
-/* `domain move` and its subcommands. They only change and watch the move's record; the leader does the work (node/move). */
+/* `domain move` and its subcommands. They only change and watch the move's record; the leader does the work (node/pairing/move). */
 #include "node/admin/common/mail.h"
 #include "node/admin/common/preview.h"
 #include "node/admin/steps.h"
-#include "node/move/check.h"
-#include "node/move/record.h"
+#include "node/pairing/move/check.h"
+#include "node/pairing/move/record.h"
 #include "node/pairing/routes.h"
 #include "store/domain_place.h"
 #include "store/domains.h"

@@ -1,7 +1,7 @@
 #include "node/admin/domains/old_server.h"
 
 #include "node/admin/common/attributes.h"
-#include "node/outbound/queue/plan/old_server.h"
+#include "node/transport/outbound/queue/plan/old_server.h"
 #include "store/queue.h"
 
 static bool is_none(struct slice text)

@@ -1,8 +1,8 @@
 /* Shows which paired cluster owns a domain, and lets the operator settle what the clusters cannot. Main loop. */
 #include "node/admin/steps.h"
-#include "node/backup/age.h"
-#include "node/ownership/peer.h"
-#include "node/ownership/survey.h"
+#include "node/core/backup/age.h"
+#include "node/pairing/ownership/peer.h"
+#include "node/pairing/ownership/survey.h"
 
 static struct slice domain_of(const struct admin_call *c, char text[ADMIN_ADDRESS_MAX])
 {

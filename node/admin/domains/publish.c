@@ -2,9 +2,9 @@
 #include "node/admin/domains/publish.h"
 #include "node/admin/admin.h"
 #include "node/admin/domains/dmarc_advice.h"
-#include "node/domain/check.h"
-#include "node/domain/topology.h"
-#include "node/tls/tls.h"
+#include "node/transport/domain/check.h"
+#include "node/transport/domain/topology.h"
+#include "node/frontend/tls/tls.h"
 
 enum { WAIT_MS = 2000 };
 

@@ -3,11 +3,11 @@
 #include "node/admin/domains/reports.h"
 
 #include "base/clock.h"
-#include "node/admin/access/access.h"
+#include "node/identity/access/access.h"
 #include "node/admin/common/moment.h"
-#include "node/directory/directory.h"
-#include "node/domain/report_scan.h"
-#include "node/runtime/body_source.h"
+#include "node/identity/directory/directory.h"
+#include "node/transport/domain/report_scan.h"
+#include "node/core/runtime/body_source.h"
 #include "store/domain_place.h"
 
 #include <stdio.h>

@@ -4,7 +4,7 @@
 #include "node/admin/common/attributes.h"
 #include "node/admin/common/list_edit.h"
 #include "node/admin/common/mail.h"
-#include "node/senders/entry.h"
+#include "node/transport/senders/entry.h"
 
 /* ---- JSON forms ---- */
 

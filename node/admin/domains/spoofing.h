@@ -3,7 +3,7 @@
 #define NODE_ADMIN_DOMAINS_SPOOFING_H
 
 #include "node/admin/admin.h"
-#include "node/senders/spoofing.h"
+#include "node/transport/senders/spoofing.h"
 
 const char *spoofing_field_read(const json_t *given, struct buf *out);
 const char *spoofing_except_field_read(const json_t *given, struct buf *out);

@@ -1,17 +1,17 @@
 /* The life cycle of a user's lock, credentials and API tokens. Main loop.
  *
- * A leaver's credentials are not changed: node/auth/admission.c refuses a leaver, so an undo brings them all back. API tokens do not
+ * A leaver's credentials are not changed: node/identity/auth/admission.c refuses a leaver, so an undo brings them all back. API tokens do not
  * depend on their maker's account. They move into its attributes, where they have no effect and are deleted with it. */
-#include "node/admin/access/credentials.h"
+#include "node/identity/access/credentials.h"
 #include "node/admin/accounts/user_credentials.h"
 #include "node/admin/lifecycle/parts.h"
-#include "node/auth/admission.h"
-#include "node/auth/link_attribute.h"
-#include "node/auth/password_history_write.h"
-#include "node/auth/session_credential.h"
-#include "node/auth/totp_state.h"
-#include "node/auth/web_login.h"
-#include "node/directory/sync/attributes.h"
+#include "node/identity/auth/admission.h"
+#include "node/identity/auth/link_attribute.h"
+#include "node/identity/auth/password_history_write.h"
+#include "node/identity/auth/session_credential.h"
+#include "node/identity/auth/totp_state.h"
+#include "node/identity/auth/web_login.h"
+#include "node/identity/directory/sync/attributes.h"
 
 /* ---- the lock ---- */
 

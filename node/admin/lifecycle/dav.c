@@ -1,8 +1,8 @@
 /* The life cycle of the access that others have to a user's calendars and address books. Main loop. */
 #include "base/hash.h"
 #include "node/admin/lifecycle/secured_items.h"
-#include "node/sharing/colleagues.h"
-#include "node/sharing/grants.h"
+#include "node/identity/sharing/colleagues.h"
+#include "node/identity/sharing/grants.h"
 
 #include <inttypes.h>
 #include <stdio.h>

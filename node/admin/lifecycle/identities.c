@@ -1,4 +1,4 @@
-/* What `user secure` does to JMAP identities (node/jmap/identity.c), push subscriptions and preferences. Clients add an identity's Bcc,
+/* What `user secure` does to JMAP identities (node/frontend/jmap/identity.c), push subscriptions and preferences. Clients add an identity's Bcc,
  * Reply-To and signature to every new message, and remote images tell their sender when and where the user reads. Main loop. */
 #include "node/admin/lifecycle/secured_items.h"
 #include "store/email.h"

@@ -4,8 +4,8 @@
 #include "node/admin/common/leaver_export.h"
 #include "node/admin/common/mail.h"
 #include "node/admin/logins/session.h"
-#include "node/auth/link_attribute.h"
-#include "node/auth/web_login.h"
+#include "node/identity/auth/link_attribute.h"
+#include "node/identity/auth/web_login.h"
 
 #define SHOW_HINT "see: mailctl user show ADDRESS"
 

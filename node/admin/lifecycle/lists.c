@@ -2,8 +2,8 @@
 #include "node/admin/common/account_fields.h"
 #include "node/admin/common/memberships.h"
 #include "node/admin/lifecycle/parts.h"
-#include "node/directory/domain_tenure.h"
-#include "node/directory/sync/attributes.h"
+#include "node/identity/directory/domain_tenure.h"
+#include "node/identity/directory/sync/attributes.h"
 #include "store/address.h"
 #include "store/domains.h"
 

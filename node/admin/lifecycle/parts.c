@@ -2,7 +2,7 @@
 #include "node/admin/lifecycle/parts.h"
 
 #include "node/admin/common/mail.h"
-#include "node/directory/sync/attributes.h"
+#include "node/identity/directory/sync/attributes.h"
 #include "store/account_parts.h"
 
 #include <stdlib.h>

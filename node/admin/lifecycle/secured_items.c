@@ -5,7 +5,7 @@
 #include "node/admin/audit.h"
 #include "node/admin/common/attributes.h"
 #include "node/admin/common/mail.h"
-#include "node/senders/entry.h"
+#include "node/transport/senders/entry.h"
 #include "store/preferences.h"
 
 #include <inttypes.h>

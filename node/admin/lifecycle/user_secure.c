@@ -1,6 +1,6 @@
 /* mailctl user secure and user credentials revoke. Both can be repeated after any failure. Main loop. */
-#include "node/admin/access/link_record.h"
-#include "node/admin/access/role_grant.h"
+#include "node/identity/access/link_record.h"
+#include "node/identity/access/role_grant.h"
 #include "node/admin/accounts/old_login.h"
 #include "node/admin/accounts/user_credentials.h"
 #include "node/admin/common/attributes.h"
@@ -10,10 +10,10 @@
 #include "node/admin/lifecycle/secure_findings.h"
 #include "node/admin/lifecycle/secured_items.h"
 #include "node/admin/logins/session.h"
-#include "node/auth/admission.h"
-#include "node/auth/second_factor.h"
-#include "node/auth/web_login.h"
-#include "node/senders/entry.h"
+#include "node/identity/auth/admission.h"
+#include "node/identity/auth/second_factor.h"
+#include "node/identity/auth/web_login.h"
+#include "node/transport/senders/entry.h"
 #include "protocol/admin/display_name.h"
 #include "store/secured.h"
 

@@ -1,8 +1,8 @@
 /* The JSON forms of app passwords. */
 #include "node/admin/logins/app_passwords.h"
-#include "node/auth/protocols.h"
-#include "node/auth/session_credential.h"
-#include "node/directory/address_tenure.h"
+#include "node/identity/auth/protocols.h"
+#include "node/identity/auth/session_credential.h"
+#include "node/identity/directory/address_tenure.h"
 #include "store/clock_gap.h"
 
 #define HASH_PREFIX "sha256:"

@@ -4,8 +4,8 @@
 #include "node/admin/common/attributes.h"
 #include "node/admin/common/mail.h"
 #include "node/admin/logins/session.h"
-#include "node/auth/protocols.h"
-#include "node/auth/activity.h"
+#include "node/identity/auth/protocols.h"
+#include "node/identity/auth/activity.h"
 #include "protocol/admin/duration.h"
 
 #include <stdio.h>

@@ -1,9 +1,9 @@
-/* App passwords (node/auth/app_password.h) in mailctl: the commands, and the fields of apply and export. */
+/* App passwords (node/identity/auth/app_password.h) in mailctl: the commands, and the fields of apply and export. */
 #ifndef NODE_ADMIN_APP_PASSWORDS_H
 #define NODE_ADMIN_APP_PASSWORDS_H
 
 #include "node/admin/admin.h"
-#include "node/auth/app_password.h"
+#include "node/identity/auth/app_password.h"
 
 /* ---- app_password_fields.c; any thread ---- */
 

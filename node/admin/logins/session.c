@@ -1,7 +1,7 @@
 /* Sessions of all nodes: seen, and ended. */
 #include "base/clock.h"
 #include "node/admin/logins/session.h"
-#include "node/admin/access/access.h"
+#include "node/identity/access/access.h"
 #include "node/admin/admin.h"
 #include "node/admin/logins/web_logins.h"
 #include "store/domains.h"

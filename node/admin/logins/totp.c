@@ -1,8 +1,8 @@
-/* mailctl user totp: arguments and answers of the operations in node/auth/totp.h. Main loop. */
+/* mailctl user totp: arguments and answers of the operations in node/identity/auth/totp.h. Main loop. */
 #include "node/admin/admin.h"
 
 #include "node/admin/common/attributes.h"
-#include "node/auth/totp.h"
+#include "node/identity/auth/totp.h"
 
 #include <qrencode.h>
 

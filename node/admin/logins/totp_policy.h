@@ -2,7 +2,7 @@
 #ifndef NODE_ADMIN_TOTP_POLICY_H
 #define NODE_ADMIN_TOTP_POLICY_H
 
-#include "node/auth/second_factor.h"
+#include "node/identity/auth/second_factor.h"
 
 #include <jansson.h>
 

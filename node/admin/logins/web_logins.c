@@ -1,8 +1,8 @@
 #include "node/admin/logins/web_logins.h"
 
 #include "node/admin/common/attributes.h"
-#include "node/auth/protocols.h"
-#include "node/auth/web_login_write.h"
+#include "node/identity/auth/protocols.h"
+#include "node/identity/auth/web_login_write.h"
 
 #include <stdlib.h>
 

@@ -1,7 +1,7 @@
 #include "node/admin/mail/body_range.h"
 
 #include "base/clock.h"
-#include "node/runtime/body_source.h"
+#include "node/core/runtime/body_source.h"
 
 enum { FETCH_WAIT_MS = 10000 };
 

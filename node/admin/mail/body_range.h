@@ -3,7 +3,7 @@
 #ifndef NODE_ADMIN_BODY_RANGE_H
 #define NODE_ADMIN_BODY_RANGE_H
 
-#include "node/runtime/services.h"
+#include "node/core/runtime/services.h"
 #include "protocol/read_hint.h"
 
 /* All zero at first. */

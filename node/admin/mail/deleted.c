@@ -13,8 +13,8 @@
 #include "node/admin/common/moment.h"
 #include "node/admin/mail/deleted_items.h"
 #include "node/admin/refusal.h"
-#include "node/runtime/proposal.h"
-#include "node/trace/trace.h"
+#include "node/core/runtime/proposal.h"
+#include "node/core/trace/trace.h"
 #include "protocol/mime/opaque.h"
 #include "protocol/mime/summary.h"
 

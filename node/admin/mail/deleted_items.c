@@ -5,7 +5,7 @@
 #include "node/admin/common/mail.h"
 #include "node/admin/common/moment.h"
 #include "node/admin/steps.h"
-#include "node/calendar/booking.h"
+#include "node/groupware/calendar/booking.h"
 #include "protocol/ical/tree.h"
 #include "store/dav_kept.h"
 #include "store/dav_restore.h"

@@ -2,7 +2,7 @@
 
 #include "base/base64.h"
 #include "node/admin/admin.h"
-#include "node/import/collection_name.h"
+#include "node/transfer/import/collection_name.h"
 #include "protocol/zip/zip_writer.h"
 #include "store/dav_kept.h"
 

@@ -1,7 +1,7 @@
-/* mailctl import: the connection becomes an import's (node/import). */
+/* mailctl import: the connection becomes an import's (node/transfer/import). */
 #include "node/admin/admin.h"
 #include "node/admin/refusal.h"
-#include "node/auth/foreign.h"
+#include "node/identity/auth/foreign.h"
 #include "store/domain_place.h"
 
 static void import_found(struct admin_call *c)

@@ -2,9 +2,9 @@
  * compute pool. A delivery to many has several records, and only the first one has the results of the checks. */
 #include "node/admin/mail/junk_reasons.h"
 
-#include "node/admin/access/access.h"
-#include "node/trace/note.h"
-#include "node/trace/search.h"
+#include "node/identity/access/access.h"
+#include "node/core/trace/note.h"
+#include "node/core/trace/search.h"
 
 enum { WAIT_MS = 10000, MARGIN_MS = 3600 * 1000 /* between a message's date of arrival and its record */ };
 
@@ -68,7 +68,7 @@ static void copies_match(struct inquiry *q, const struct note_view *v)
     }
 }
 
-/* The words of "flagged=dmarc,filter" (node/inbound/checks/verdict.c). */
+/* The words of "flagged=dmarc,filter" (node/transport/inbound/checks/verdict.c). */
 static void flagged_read(struct slice checks, json_t *reasons)
 {
     const struct slice prefix = SLICE_LITERAL("flagged=");

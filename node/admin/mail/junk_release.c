@@ -3,7 +3,7 @@
 #include "node/admin/audit.h"
 #include "node/admin/common/mail.h"
 #include "node/admin/refusal.h"
-#include "node/trace/trace.h"
+#include "node/core/trace/trace.h"
 #include "protocol/backend.h"
 
 #define RELEASE_HINT "it may have been moved or deleted; see: mailctl junk list"

@@ -7,12 +7,12 @@
  * Nothing is stored about a purge. What is done no longer matches, so running the command again resumes it. Its undo command
  * names the range of log indexes in which it ran: the MODSEQ of each retained message tells the index that deleted it. */
 #include "base/clock.h"
-#include "node/admin/access/access.h"
+#include "node/identity/access/access.h"
 #include "node/admin/common/moment.h"
 #include "node/admin/mail/mail_tools.h"
 #include "node/admin/refusal.h"
-#include "node/runtime/proposal.h"
-#include "node/trace/trace.h"
+#include "node/core/runtime/proposal.h"
+#include "node/core/trace/trace.h"
 #include "store/modseq.h"
 
 enum {

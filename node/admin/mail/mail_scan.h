@@ -3,10 +3,10 @@
 #ifndef NODE_ADMIN_MAIL_SCAN_H
 #define NODE_ADMIN_MAIL_SCAN_H
 
-#include "node/admin/access/principal.h"
+#include "node/identity/access/principal.h"
 #include "node/admin/mail/body_range.h"
 #include "node/admin/mail/mail_query.h"
-#include "node/runtime/services.h"
+#include "node/core/runtime/services.h"
 #include "protocol/text_lookup.h"
 
 /* The last message that was examined. All zero: the start. */

@@ -1,5 +1,5 @@
 /* The node's side of mailctl user export: pages of the account stream, which mailctl (ctl/user_export.c) turns into files, and the API
- * (node/http/api/bulk_download.c) into an archive. The node keeps no state between them, and never opens `dir`.
+ * (node/admin/api/bulk_download.c) into an archive. The node keeps no state between them, and never opens `dir`.
  * `calendar export` and `contacts export` use the same steps.
  * Each runs on the low-priority pool with one view.
  *
@@ -26,7 +26,7 @@
 #include "node/admin/mail/body_range.h"
 #include "node/admin/mail/export_dav.h"
 #include "node/admin/mail/mail_tools.h"
-#include "node/auth/account_kind.h"
+#include "node/identity/auth/account_kind.h"
 #include "store/account_stream.h"
 
 #include <inttypes.h>

@@ -1,4 +1,4 @@
-/* mailctl migration: the commands change the replicated state, and the leader's runner (node/migration) does the work. Main loop. */
+/* mailctl migration: the commands change the replicated state, and the leader's runner (node/transfer/migration) does the work. Main loop. */
 #include "base/hash.h"
 #include "node/admin/domains/old_server.h"
 #include "node/admin/migration/source.h"

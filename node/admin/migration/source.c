@@ -1,6 +1,6 @@
 #include "node/admin/migration/source.h"
 
-#include "node/migration/child.h"
+#include "node/transfer/migration/child.h"
 #include "protocol/admin/groupware.h"
 #include "protocol/oauth/oauth.h"
 

@@ -2,7 +2,7 @@
 
 #include "base/clock.h"
 #include "base/domain_part.h"
-#include "node/admin/access/access.h"
+#include "node/identity/access/access.h"
 #include "node/admin/common/attributes.h"
 #include "store/everyone.h"
 

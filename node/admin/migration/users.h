@@ -3,7 +3,7 @@
 #define NODE_ADMIN_MIGRATION_USERS_H
 
 #include "node/admin/steps.h"
-#include "node/migration/state.h"
+#include "node/transfer/migration/state.h"
 
 /* The argument "domain", which migration_open makes canonical. */
 struct slice migration_domain(const struct admin_call *c);

@@ -1,10 +1,10 @@
 /* Operations on the built-in alerts. None needs a quorum. Main loop. */
-#include "node/monitor/alerts.h"
+#include "node/operations/monitor/alerts.h"
 
 #include "node/admin/steps.h"
-#include "node/monitor/alert_format.h"
-#include "node/monitor/alert_problems.h"
-#include "node/monitor/probe.h"
+#include "node/operations/monitor/alert_format.h"
+#include "node/operations/monitor/alert_problems.h"
+#include "node/operations/monitor/probe.h"
 #include "protocol/admin/duration.h"
 
 enum { SILENCE_MAX_MS = 7 * 86400 * 1000 };

@@ -1,5 +1,5 @@
 /* mailctl probe: one round of the built-in probe, now. Main loop. */
-#include "node/monitor/probe.h"
+#include "node/operations/monitor/probe.h"
 
 #include "node/admin/steps.h"
 

@@ -1,8 +1,8 @@
 /* mailctl uptime. Main loop; the report is computed on the compute pool. */
 #include "node/admin/steps.h"
-#include "node/monitor/uptime_record.h"
-#include "node/monitor/uptime_requests.h"
-#include "node/monitor/uptime_store.h"
+#include "node/operations/monitor/uptime_record.h"
+#include "node/operations/monitor/uptime_requests.h"
+#include "node/operations/monitor/uptime_store.h"
 #include "protocol/admin/date.h"
 #include "protocol/admin/duration.h"
 

@@ -1,10 +1,10 @@
 /* Previews of operations that remove or change a way to log in, or a name at which mail arrives. Compute threads. */
 #include "node/admin/common/attributes.h"
 #include "node/admin/common/preview.h"
-#include "node/auth/account_role.h"
-#include "node/auth/admission.h"
-#include "node/auth/app_password.h"
-#include "node/auth/session_credential.h"
+#include "node/identity/auth/account_role.h"
+#include "node/identity/auth/admission.h"
+#include "node/identity/auth/app_password.h"
+#include "node/identity/auth/session_credential.h"
 #include "store/dav.h"
 #include "store/domains.h"
 

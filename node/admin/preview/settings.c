@@ -1,5 +1,5 @@
 /* The preview of `settings set`. Compute threads. */
-#include "node/settings/settings.h"
+#include "node/core/settings/settings.h"
 
 #include "node/admin/preview/effects.h"
 #include "store/domain_limits.h"

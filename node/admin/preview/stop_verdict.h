@@ -3,7 +3,7 @@
 #define NODE_ADMIN_STOP_VERDICT_H
 
 #include "node/admin/admin.h"
-#include "node/cluster/stop_risks.h"
+#include "node/core/cluster/stop_risks.h"
 
 /* After admin_status. Adds ok_to_stop, risks and notes to admin_result, for the member that the argument "name" names, or this one.
  * False: there is no such member, and nothing is added. */

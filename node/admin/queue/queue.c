@@ -1,7 +1,7 @@
 /* The queue, for operators: what waits, why, and what to do with it. */
 #include "node/admin/queue/queue.h"
-#include "node/admin/access/access.h"
-#include "node/runtime/proposal.h"
+#include "node/identity/access/access.h"
+#include "node/core/runtime/proposal.h"
 
 enum { LIST_DEFAULT = 100, LIST_MAX = 2000, DESTINATIONS_SHOWN = 50 };
 

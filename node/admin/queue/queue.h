@@ -3,7 +3,7 @@
 #define NODE_ADMIN_QUEUE_H
 
 #include "node/admin/admin.h"
-#include "node/runtime/address.h"
+#include "node/core/runtime/address.h"
 #include "store/queue.h"
 
 enum { QUEUE_IDS_MAX = 1000 };

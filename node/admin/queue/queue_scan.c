@@ -1,8 +1,8 @@
 /* All of the queue that the arguments of a call name. On the compute pool: a queue may be long. */
-#include "node/admin/access/access.h"
+#include "node/identity/access/access.h"
 #include "node/admin/queue/queue.h"
-#include "node/directory/domain_tenure.h"
-#include "node/outbound/queue/plan/policy.h"
+#include "node/identity/directory/domain_tenure.h"
+#include "node/transport/outbound/queue/plan/policy.h"
 #include "protocol/mime/idn.h"
 #include "store/command.pb-c.h"
 #include "store/queue_handover.h"

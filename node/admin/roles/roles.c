@@ -1,7 +1,7 @@
 /* mailctl role. Main loop. */
 #include "node/admin/roles/roles.h"
 
-#include "node/admin/access/link_record.h"
+#include "node/identity/access/link_record.h"
 #include "node/admin/common/attributes.h"
 #include "node/admin/common/mail.h"
 #include "store/domains.h"

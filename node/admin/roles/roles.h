@@ -2,7 +2,7 @@
 #ifndef NODE_ADMIN_ROLES_H
 #define NODE_ADMIN_ROLES_H
 
-#include "node/admin/access/role_grant.h"
+#include "node/identity/access/role_grant.h"
 #include "node/admin/admin.h"
 
 /* Reads the arguments "role" and "domain", which must not exceed the caller's own role. False: the call has failed, or a domain

@@ -1,10 +1,10 @@
 /* mailctl token. Main loop. */
-#include "node/admin/access/credentials.h"
+#include "node/identity/access/credentials.h"
 #include "node/admin/common/attributes.h"
 #include "node/admin/common/mail.h"
 #include "node/admin/roles/roles.h"
-#include "node/auth/admission.h"
-#include "node/auth/app_password.h"
+#include "node/identity/auth/admission.h"
+#include "node/identity/auth/app_password.h"
 #include "protocol/mime/keys.h"
 #include "store/domains.h"
 #include "store/ownership.h"

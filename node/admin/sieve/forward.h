@@ -3,7 +3,7 @@
 #define NODE_ADMIN_FORWARD_H
 
 #include "base/err.h"
-#include "node/admin/access/principal.h"
+#include "node/identity/access/principal.h"
 #include "store/command.pb-c.h"
 #include "store/sieve.h"
 

@@ -3,7 +3,7 @@
 #define NODE_ADMIN_SET_BY_H
 
 #include "base/err.h"
-#include "node/admin/access/principal.h"
+#include "node/identity/access/principal.h"
 
 #include <jansson.h>
 #include <string.h>

@@ -2,11 +2,11 @@
 #include "node/admin/sieve/sieve.h"
 
 #include "base/base64.h"
-#include "node/admin/access/access_walk.h"
+#include "node/identity/access/access_walk.h"
 #include "node/admin/sieve/forward.h"
 #include "node/admin/sieve/script_owner.h"
 #include "node/admin/sieve/vacation.h"
-#include "node/delivery/sieve/operator.h"
+#include "node/transport/delivery/sieve/operator.h"
 #include "protocol/sieve/sieve.h"
 
 enum { PAGE_OWNERS = 1000, PAGE_BYTES = 128 << 10, ROW_BYTES = 100 };

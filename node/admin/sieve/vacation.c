@@ -4,7 +4,7 @@
 #include "node/admin/sieve/script_owner.h"
 #include "node/admin/sieve/set_by.h"
 #include "node/admin/sieve/sieve.h"
-#include "node/delivery/sieve/operator.h"
+#include "node/transport/delivery/sieve/operator.h"
 #include "protocol/admin/date.h"
 #include "protocol/admin/duration.h"
 

@@ -1,10 +1,10 @@
 /* The commands that write, list and verify backups, of a directory or of the bucket. */
 #include "node/admin/storage/backup_sources.h"
 #include "node/admin/storage/backup_status.h"
-#include "node/backup/bucket_run.h"
-#include "node/backup/bucket_state.h"
-#include "node/backup/directory_run.h"
-#include "node/objectstore/storage.h"
+#include "node/transfer/backup/bucket_run.h"
+#include "node/core/backup/bucket_state.h"
+#include "node/transfer/backup/directory_run.h"
+#include "node/mailbox/objectstore/storage.h"
 
 /* ---- on the job's thread ---- */
 

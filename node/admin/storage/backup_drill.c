@@ -1,7 +1,7 @@
 /* mailctl backup drill. */
 #include "node/admin/storage/backup_flow.h"
-#include "node/backup/bucket_state.h"
-#include "node/backup/drill.h"
+#include "node/core/backup/bucket_state.h"
+#include "node/transfer/backup/drill.h"
 
 static void drill_work(struct flow *f)
 {

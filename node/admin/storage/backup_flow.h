@@ -1,11 +1,11 @@
-/* Runs a command that reads or writes a backup as a job (node/backup/job.h), which ends with its mailctl. */
+/* Runs a command that reads or writes a backup as a job (node/transfer/backup/job.h), which ends with its mailctl. */
 #ifndef NODE_ADMIN_STORAGE_BACKUP_FLOW_H
 #define NODE_ADMIN_STORAGE_BACKUP_FLOW_H
 
 #include "node/admin/admin.h"
-#include "node/backup/place.h"
-#include "node/backup/records.h"
-#include "node/backup/scratch.h"
+#include "node/transfer/backup/place.h"
+#include "node/transfer/backup/records.h"
+#include "node/transfer/backup/scratch.h"
 
 struct flow;
 /* On the job's thread, with the place open. Sets `status`, and `answer` or `e`. */

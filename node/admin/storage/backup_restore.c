@@ -2,7 +2,7 @@
 #include "base/utc.h"
 #include "node/admin/common/mail.h"
 #include "node/admin/storage/backup_sources.h"
-#include "node/transfer/restore.h"
+#include "node/transfer/stream/restore.h"
 
 enum { SKIPPED_LISTED_MAX = 200 }; /* keeps the answer below ADMIN_LINE_MAX */
 

@@ -1,6 +1,6 @@
 #include "node/admin/storage/backup_sources.h"
 
-#include "node/backup/bucket_state.h"
+#include "node/core/backup/bucket_state.h"
 
 #define SOURCE_BUCKET "bucket" /* a directory's path is absolute */
 

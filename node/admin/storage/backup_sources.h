@@ -1,5 +1,5 @@
 /* The backups that can be read without access to a node's file system: the bucket, and the directories into which the cluster has
- * written a backup (node/backup/records.h). Main loop. */
+ * written a backup (node/transfer/backup/records.h). Main loop. */
 #ifndef NODE_ADMIN_STORAGE_BACKUP_SOURCES_H
 #define NODE_ADMIN_STORAGE_BACKUP_SOURCES_H
 

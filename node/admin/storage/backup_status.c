@@ -2,10 +2,10 @@
  * and the last drill from the cluster's records. Main loop. */
 #include "node/admin/storage/backup_status.h"
 
-#include "node/backup/bucket_state.h"
-#include "node/backup/records.h"
-#include "node/objectstore/storage_config.h"
-#include "node/trace/trail.h"
+#include "node/core/backup/bucket_state.h"
+#include "node/transfer/backup/records.h"
+#include "node/mailbox/objectstore/storage_config.h"
+#include "node/core/trace/trail.h"
 #include "store/audit.h"
 
 enum { WAIT_MS = 5000, ROWS_MAX = 50 };

@@ -4,7 +4,7 @@
 
 #include "base/utc.h"
 #include "node/admin/admin.h"
-#include "node/objectstore/storage.h"
+#include "node/mailbox/objectstore/storage.h"
 
 /* For `mailctl status`: the bucket's endpoint, region and name, or null. Main loop. */
 json_t *admin_storage_summary(const struct services *s);

@@ -2,11 +2,11 @@
  * backup itself are in backup.c and backup_restore.c. */
 #include "node/admin/storage/storage.h"
 
-#include "node/backup/bucket_state.h"
-#include "node/backup/records.h"
-#include "node/objectstore/probe.h"
+#include "node/core/backup/bucket_state.h"
+#include "node/transfer/backup/records.h"
+#include "node/mailbox/objectstore/probe.h"
 #include "store/backup.h"
-#include "node/backup/schedule.h"
+#include "node/transfer/backup/schedule.h"
 
 static int no_bucket(struct storage_command *c, struct err_detail *e)
 {

@@ -2,8 +2,8 @@
 #include "node/admin/storage/storage.h"
 
 #include "base/clock.h"
-#include "node/objectstore/probe.h"
-#include "node/objectstore/relocation.h"
+#include "node/mailbox/objectstore/probe.h"
+#include "node/mailbox/objectstore/relocation.h"
 
 void storage_quirks_note(struct storage_command *c, const struct storage_config *config, const struct bucket_probe *p)
 {

@@ -1,7 +1,7 @@
 /* `storage claim`, on the command's thread. store/cold/claim.c has the rules. */
 #include "node/admin/storage/storage.h"
 
-#include "node/objectstore/tiering.h"
+#include "node/mailbox/objectstore/tiering.h"
 
 void storage_claim_describe(struct storage_command *c, const struct cold_claim *claim)
 {

@@ -1,8 +1,8 @@
 /* `storage key export`, `import` and `rotate`, on the command's thread. */
 #include "node/admin/storage/storage.h"
 
-#include "node/backup/bucket_state.h"
-#include "node/cluster/writes.h"
+#include "node/core/backup/bucket_state.h"
+#include "node/core/cluster/writes.h"
 
 enum { RECORD_WAIT_MS = 2000 };
 

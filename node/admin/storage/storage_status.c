@@ -1,9 +1,9 @@
 /* `storage status`: the nodes' problems are collected on the main loop, and the packs counted on the command's thread. */
 #include "node/admin/storage/storage.h"
 
-#include "node/cluster/problems.h"
-#include "node/objectstore/monitor.h"
-#include "node/settings/settings.h"
+#include "node/core/cluster/problems.h"
+#include "node/mailbox/objectstore/monitor.h"
+#include "node/core/settings/settings.h"
 
 enum { NODES_WAIT_MS = 1000, DAMAGED_LISTED_MAX = 100 };
 

@@ -11,14 +11,15 @@ from support.ldap import Slapd
 sys.path.append(os.path.join(TOP, "tests", "sim"))
 import mutation  # noqa: E402
 
-ADMISSION = "node/auth/admission.c"
+ADMISSION = "node/identity/auth/admission.c"
 # The credential: the loss, the file, its exact text, and the new text.
 MUTANTS = {
     "password": ("domain suspended", ADMISSION, "    return of_kind != ADMITTED ?",
                  "    return of_kind != ADMITTED || c->kind == CREDENTIAL_LOCAL_PASSWORD ?"),
-    "cached password": ("new password", "node/auth/login.c", "password_proof(login_secret(l), whose, buf_slice(&l->verifier))",
+    "cached password": ("new password", "node/identity/auth/login.c", "password_proof(login_secret(l), whose, buf_slice(&l->verifier))",
                         'password_proof(login_secret(l), whose, SLICE_LITERAL(""))'),
-    "cached directory password": ("new directory password, login", "node/auth/directory_password.c", "get_le32(key.bytes) ^ generation",
+    "cached directory password": ("new directory password, login", "node/identity/auth/directory_password.c",
+                                  "get_le32(key.bytes) ^ generation",
                                   "get_le32(key.bytes)"),
     "app password": ("protocols off", ADMISSION, "    return of_kind != ADMITTED ?",
                      "    return of_kind != ADMITTED || c->kind == CREDENTIAL_APP_PASSWORD ?"),
@@ -28,9 +29,9 @@ MUTANTS = {
     "api token": ("secured", "node/admin/accounts/user_credentials.c", "token_maker(s->v, &t) != s->maker", "true"),
     "domain's api token": ("domain suspended", ADMISSION, "c->domain_n && !c->read_only ? DENIED_SUSPENDED : ADMITTED", "ADMITTED"),
     "link for another user": ("lock", ADMISSION, "account_admit(v, &maker, NULL) != ADMITTED", "false"),
-    "directory connection": ("new directory password, login", "node/auth/password_history_write.c",
+    "directory connection": ("new directory password, login", "node/identity/auth/password_history_write.c",
                              "->notify = h.generation != w->generation", "->notify = false"),
-    "token stream": ("token removed", "node/http/api/health_events.c", " && api_is_still_authorized(s->request)", ""),
+    "token stream": ("token removed", "node/admin/api/health_events.c", " && api_is_still_authorized(s->request)", ""),
 }
 
 

@@ -11,7 +11,7 @@ from pathlib import Path
 from support.cluster import check, wait_for
 from support.mail import Imap
 
-BATCH = 64  # INDEX_BATCH of node/search/indexer.h
+BATCH = 64  # INDEX_BATCH of node/mailbox/search/indexer.h
 CRASHES, HANGS = 2, 3  # UIDs
 IDS = r"account=[1-9]\d* mailbox=[1-9]\d*"
 

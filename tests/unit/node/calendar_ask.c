@@ -1,9 +1,9 @@
 /* For tests/recurrences. Each line of input is [data, zone, start, end] in JSON. The answer is the reason for a refusal, or the
  * span, the instances according to the data, and those according to the summary. */
-#include "node/calendar/calendar.h"
-#include "node/calendar/child.h"
-#include "node/sandbox/child.h"
-#include "node/sandbox/parsers.h"
+#include "node/groupware/calendar/calendar.h"
+#include "node/groupware/calendar/child.h"
+#include "node/core/sandbox/child.h"
+#include "node/core/sandbox/parsers.h"
 
 #include <jansson.h>
 

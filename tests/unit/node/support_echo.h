@@ -5,7 +5,7 @@
 #define TEST_SUPPORT_ECHO_H
 
 #include "io/loop.h"
-#include "node/listener/listener.h"
+#include "node/frontend/listener/listener.h"
 
 extern _Atomic int echo_alive, echo_drained, echo_tls_started;
 extern _Atomic unsigned echo_turns; /* of sessions that spin */

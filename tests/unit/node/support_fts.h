@@ -2,7 +2,7 @@
 #ifndef SUPPORT_FTS_H
 #define SUPPORT_FTS_H
 
-#include "node/search/fts/fts.h"
+#include "node/mailbox/search/fts/fts.h"
 #include "protocol/fts/document.h"
 #include "protocol/mime/summary.h"
 #include "tests/unit/protocol/support_search.h"

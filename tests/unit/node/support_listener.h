@@ -3,7 +3,7 @@
 #define TEST_SUPPORT_LISTENER_H
 
 #include "base/clock.h"
-#include "node/listener/internal.h"
+#include "node/frontend/listener/internal.h"
 #include "tests/unit/node/support_echo.h"
 
 #include <setjmp.h>

@@ -1,5 +1,5 @@
 /* Domains become A-labels, and local parts get the normal form in which the store has them. */
-#include "node/runtime/address.h"
+#include "node/core/runtime/address.h"
 
 #include "protocol/mime/idn.h"
 #include "tests/unit/store/support_state.h"

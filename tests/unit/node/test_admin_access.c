@@ -1,7 +1,7 @@
 /* Access rules against the arguments of their verbs, and authorization against a store with two domains. */
-#include "node/admin/access/access_walk.h"
-#include "node/admin/access/credentials.h"
-#include "node/admin/access/role_grant.h"
+#include "node/identity/access/access_walk.h"
+#include "node/identity/access/credentials.h"
+#include "node/identity/access/role_grant.h"
 #include "store/domain_limits.h"
 #include "tests/unit/store/support_state.h"
 

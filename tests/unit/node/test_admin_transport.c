@@ -1,8 +1,8 @@
 /* Administrative operations through a transport that is not a socket, on a node that has not joined a cluster. */
 #include "node/admin/transport.h"
 
-#include "node/trace/search.h"
-#include "node/trace/trace.h"
+#include "node/core/trace/search.h"
+#include "node/core/trace/trace.h"
 #include "tests/unit/support_folder.h"
 
 #include <setjmp.h>

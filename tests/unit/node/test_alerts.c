@@ -1,7 +1,7 @@
 /* Alerts in simulated time: from the members' status to the notifications of one channel, and their forms. */
-#include "node/monitor/alert_format.h"
-#include "node/monitor/alert_outage.h"
-#include "node/monitor/alert_problems.h"
+#include "node/operations/monitor/alert_format.h"
+#include "node/operations/monitor/alert_outage.h"
+#include "node/operations/monitor/alert_problems.h"
 #include "tests/unit/support_folder.h"
 
 #include <setjmp.h>

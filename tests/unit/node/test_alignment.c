@@ -1,5 +1,5 @@
-/* Which domains could authenticate a From (node/outbound/alignment.h). */
-#include "node/outbound/alignment.h"
+/* Which domains could authenticate a From (node/transport/outbound/alignment.h). */
+#include "node/transport/outbound/alignment.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

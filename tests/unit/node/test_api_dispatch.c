@@ -1,7 +1,7 @@
 /* The list of the API's routes and endpoints as a whole, and the grouping of problems in the health data. */
-#include "node/admin/access/access.h"
-#include "node/cluster/health_report.h"
-#include "node/http/api/targets.h"
+#include "node/identity/access/access.h"
+#include "node/core/cluster/health_report.h"
+#include "node/admin/api/targets.h"
 #include "protocol/admin/route_schema.h"
 
 #include <setjmp.h>

@@ -1,8 +1,8 @@
 /* App passwords: their text, the stored list, the time of last use, and the credential that a session keeps. */
-#include "node/auth/app_password.h"
-#include "node/auth/password.h"
-#include "node/auth/session_credential.h"
-#include "node/auth/unusual.h"
+#include "node/identity/auth/app_password.h"
+#include "node/identity/auth/password.h"
+#include "node/identity/auth/session_credential.h"
+#include "node/identity/auth/unusual.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,5 @@
 /* Attribute updates against a store. The test stands in for replication, and lets a rival write between a read and its proposal. */
-#include "node/runtime/attribute_update.h"
+#include "node/core/runtime/attribute_update.h"
 #include "tests/unit/store/support_state.h"
 
 #define NAME "test.letters"

@@ -1,7 +1,7 @@
 /* Password hashes and proofs. */
 #include "base/err.h"
-#include "node/auth/password.h"
-#include "node/runtime/client.h"
+#include "node/identity/auth/password.h"
+#include "node/core/runtime/client.h"
 
 #include <argon2.h>
 #include <setjmp.h>

@@ -1,9 +1,9 @@
 /* A message on its way in: whatever the portions, the same comes of it; it stops when the pool is slow, counts in the budget,
  * and leaves nothing behind. */
-#include "node/delivery/body_in.h"
+#include "node/transport/delivery/body_in.h"
 
 #include "node/backend.h"
-#include "node/mailstore/mailstore.h"
+#include "node/mailbox/mailstore/mailstore.h"
 #include "protocol/mime/binary.h"
 #include "protocol/mime/summary.h"
 #include "protocol/mime/text.h"

@@ -1,5 +1,5 @@
 /* When it is full, whoever holds most gives way to whoever holds less. */
-#include "node/runtime/budget.h"
+#include "node/core/runtime/budget.h"
 
 #include "base/task.h"
 

@@ -1,10 +1,10 @@
 /* Recurrences, zones and time ranges, through real calendar processes. tests/recurrences covers ordinary rules. */
-#include "node/calendar/child.h"
-#include "node/calendar/series.h"
-#include "node/calendar/zone_names.h"
-#include "node/runtime/coroutine.h"
-#include "node/sandbox/child.h"
-#include "node/sandbox/parsers.h"
+#include "node/groupware/calendar/child.h"
+#include "node/groupware/calendar/series.h"
+#include "node/groupware/calendar/zone_names.h"
+#include "node/core/runtime/coroutine.h"
+#include "node/core/sandbox/child.h"
+#include "node/core/sandbox/parsers.h"
 
 #include <semaphore.h>
 #include <setjmp.h>

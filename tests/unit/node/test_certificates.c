@@ -1,8 +1,8 @@
 /* Certificates that the cluster gets by itself: what the operator may wish, what is kept, and when the next one is due. */
-#include "node/tls/acme/acme.h"
-#include "node/tls/acme/client.h"
-#include "node/tls/acme/renewal.h"
-#include "node/tls/certificates.h"
+#include "node/frontend/tls/acme/acme.h"
+#include "node/frontend/tls/acme/client.h"
+#include "node/frontend/tls/acme/renewal.h"
+#include "node/frontend/tls/certificates.h"
 #include "tests/unit/store/support_state.h"
 
 static void wishes(void **state)

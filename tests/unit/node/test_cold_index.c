@@ -1,5 +1,5 @@
 /* The cold index: abridged headers, the format of entries, conversion, garbage collection and eviction. */
-#include "node/search/cold/cold_index.h"
+#include "node/mailbox/search/cold/cold_index.h"
 #include "protocol/mime/pick.h"
 #include "tests/unit/store/support_cold.h"
 

@@ -1,5 +1,5 @@
 /* RFC 4978 over real connections: portions that go over any border, bombs, what is no DEFLATE; the packer by itself. */
-#include "node/listener/compress.h"
+#include "node/frontend/listener/compress.h"
 #include "tests/unit/node/support_listener.h"
 #include "tests/unit/support_dice.h"
 

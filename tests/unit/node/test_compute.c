@@ -1,5 +1,5 @@
 /* Turns of the compute pool. Order is noted by the jobs themselves; nothing here depends on how long anything takes. */
-#include "node/runtime/compute.h"
+#include "node/core/runtime/compute.h"
 
 #include "base/err.h"
 #include "base/mem.h"

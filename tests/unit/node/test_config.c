@@ -1,5 +1,5 @@
 /* Configuration files and what is said about bad ones. */
-#include "node/config/config.h"
+#include "node/core/config/config.h"
 
 #include "base/buf.h"
 #include "tests/unit/support_folder.h"

@@ -1,6 +1,6 @@
 /* What a converter of attachments can do, and what not: it may be anybody's by then. */
-#include "node/search/texts/convert.h"
-#include "node/sandbox/sandbox.h"
+#include "node/mailbox/search/texts/convert.h"
+#include "node/core/sandbox/sandbox.h"
 
 #include "base/clock.h"
 #include "tests/unit/node/support_sandbox.h"

@@ -1,8 +1,8 @@
 /* Crash records: which blocks follow from them, and how sets merge. */
 #include "tests/unit/store/support_state.h"
 
-#include "node/crash/handler.h"
-#include "node/crash/records.h"
+#include "node/core/crash/handler.h"
+#include "node/core/crash/records.h"
 
 #include <fcntl.h>
 #include <sys/prctl.h>

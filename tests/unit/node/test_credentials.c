@@ -1,10 +1,10 @@
 /* API tokens, grants and one-time links against a store: their stored form, expiry, and secrets that are almost right. */
 #include "base/hash.h"
-#include "node/admin/access/credentials.h"
-#include "node/admin/access/link_record.h"
-#include "node/admin/access/role_grant.h"
-#include "node/admin/access/token_record.h"
-#include "node/directory/address_tenure.h"
+#include "node/identity/access/credentials.h"
+#include "node/identity/access/link_record.h"
+#include "node/identity/access/role_grant.h"
+#include "node/identity/access/token_record.h"
+#include "node/identity/directory/address_tenure.h"
 #include "tests/unit/store/support_state.h"
 
 #define GRANT_BYTES "\1\10\0\0\0helpdesk\1\1\7\0\0\0\0\0\0\0\11\0\0\0a.example"

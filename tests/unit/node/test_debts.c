@@ -1,5 +1,5 @@
 /* What may be done so often, by everybody's word together: never more than was said in any period, however many there are. */
-#include "node/cluster/debts.h"
+#include "node/core/cluster/debts.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

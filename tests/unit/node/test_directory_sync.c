@@ -3,8 +3,8 @@
 #include "tests/unit/store/support_sieve.h"
 
 #include "base/clock.h"
-#include "node/directory/address_tenure.h"
-#include "node/directory/sync/plan.h"
+#include "node/identity/directory/address_tenure.h"
+#include "node/identity/directory/sync/plan.h"
 #include "store/domain_limits.h"
 #include "store/domains.h"
 #include "store/lists.h"

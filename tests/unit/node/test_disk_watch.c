@@ -1,5 +1,5 @@
 /* Early warnings about the disk, in simulated time. */
-#include "node/monitor/disk_watch.h"
+#include "node/operations/monitor/disk_watch.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

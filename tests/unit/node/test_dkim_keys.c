@@ -1,5 +1,5 @@
 /* The keys of a domain as the setting has them. */
-#include "node/outbound/dkim_keys.h"
+#include "node/core/settings/dkim_keys.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,6 +1,6 @@
 /* DMARC results are counted in bounded memory, and the number of reports is limited. */
-#include "node/inbound/checks/dmarc_tally.h"
-#include "node/outbound/queue/report_bounds.h"
+#include "node/transport/inbound/checks/dmarc_tally.h"
+#include "node/transport/outbound/queue/report_bounds.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

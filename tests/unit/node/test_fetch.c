@@ -1,5 +1,5 @@
-/* node/runtime/fetch: requests, responses, limits, TLS verification and the private-address guard, against a server on loopback. */
-#include "node/runtime/fetch.h"
+/* node/core/runtime/fetch: requests, responses, limits, TLS verification and the private-address guard, against a server on loopback. */
+#include "node/core/runtime/fetch.h"
 
 #include "io/dns.h"
 #include "tests/unit/io/support_io.h"

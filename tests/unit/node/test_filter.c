@@ -1,8 +1,8 @@
-/* node/inbound/filter: what rspamd is asked, what it may answer, and a filter that is slow, talks nonsense or is gone. */
-#include "node/inbound/filter/filter.h"
+/* node/transport/inbound/filter: what rspamd is asked, what it may answer, and a filter that is slow, talks nonsense or is gone. */
+#include "node/transport/inbound/filter/filter.h"
 
 #include "io/stream.h"
-#include "node/inbound/filter/teacher.h"
+#include "node/transport/inbound/filter/teacher.h"
 #include "tests/unit/support_folder.h"
 
 #include <setjmp.h>

@@ -1,5 +1,5 @@
 /* The fingerprint of a delivery: nodes must agree on it, however the message was split. */
-#include "node/delivery/fingerprint.h"
+#include "node/transport/delivery/fingerprint.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

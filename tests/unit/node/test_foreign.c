@@ -5,7 +5,7 @@
 #include <stdint.h>
 #include <cmocka.h>
 
-#include "node/auth/foreign.h"
+#include "node/identity/auth/foreign.h"
 
 #include <stdio.h>
 

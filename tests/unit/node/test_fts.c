@@ -1,6 +1,6 @@
 /* The full-text index of one account: purging, damage, crashes, limits, and what a search costs. */
 #include "base/hash.h"
-#include "node/search/fts/internal.h"
+#include "node/mailbox/search/fts/internal.h"
 #include "tests/unit/node/support_fts.h"
 #include "tests/unit/support_dice.h"
 #include "tests/unit/support_folder.h"

@@ -1,8 +1,8 @@
 /* What guessing costs: by account, by network, over nodes, and not for who is at home. */
 #include "base/hash.h"
-#include "node/auth/guesses.h"
-#include "node/runtime/client.h"
-#include "node/cluster/tell.h"
+#include "node/identity/auth/guesses.h"
+#include "node/core/runtime/client.h"
+#include "node/core/cluster/tell.h"
 #include "replication/replication.h"
 
 #include <setjmp.h>

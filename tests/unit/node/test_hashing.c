@@ -1,9 +1,9 @@
 /* The queue for password hashing: who guesses waits behind himself, and not before others. */
-#include "node/auth/hashing.h"
+#include "node/identity/auth/hashing.h"
 
 #include "base/err.h"
-#include "node/runtime/metrics.h"
-#include "node/runtime/services.h"
+#include "node/core/runtime/metrics.h"
+#include "node/core/runtime/services.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

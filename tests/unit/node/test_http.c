@@ -1,4 +1,4 @@
-#include "node/http/http.h"
+#include "node/frontend/http/http.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

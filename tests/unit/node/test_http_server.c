@@ -1,7 +1,7 @@
 /* Requests that cross from a web listener's worker to a handler, and what happens when either side ends first. All tests run twice:
  * with the handlers on the main loop, and on the workers. */
 #include "base/log.h"
-#include "node/http/internal.h"
+#include "node/frontend/http/internal.h"
 #include "tests/unit/node/support_listener.h"
 
 #include <stdio.h>

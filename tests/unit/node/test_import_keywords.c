@@ -1,7 +1,7 @@
 /* Which keywords an import keeps when the mailbox has no room for more. */
 #include "tests/unit/store/support_state.h"
 
-#include "node/import/keywords.h"
+#include "node/transfer/import/keywords.h"
 
 /* A source mailbox with 70 keywords, and a cluster that allows 64. */
 static void known_keywords_are_kept(void **state)

@@ -5,7 +5,7 @@
 #include <stdint.h>
 #include <cmocka.h>
 
-#include "node/import/loss.h"
+#include "node/transfer/import/loss.h"
 
 /* `first` messages came with one command, and the rest with a second. The source lacks `missing` from UID `from` on. */
 static void limits(void **state)

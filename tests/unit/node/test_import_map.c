@@ -5,8 +5,8 @@
 #include <stdint.h>
 #include <cmocka.h>
 
-#include "node/import/flag_state.h"
-#include "node/import/map.h"
+#include "node/transfer/import/flag_state.h"
+#include "node/transfer/import/map.h"
 #include "store/attributes.h"
 
 static void golden_bytes(void **state)

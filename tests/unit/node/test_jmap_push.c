@@ -1,6 +1,6 @@
 /* The pure parts of push subscriptions: the check of URLs, and encryption by the example of RFC 8291. Nothing is connected to. */
 #include "base/base64.h"
-#include "node/jmap/push.h"
+#include "node/frontend/jmap/push.h"
 #include "protocol/jmap/webpush.h"
 
 #include <openssl/evp.h>

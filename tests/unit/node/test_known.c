@@ -1,7 +1,7 @@
 /* Logins that the cluster knows, and the secrets under them: several nodes in one process, in simulated time. */
 #include "base/hash.h"
-#include "node/auth/known.h"
-#include "node/runtime/known_table.h"
+#include "node/identity/auth/known.h"
+#include "node/core/runtime/known_table.h"
 #include "replication/replication.h"
 
 #include <setjmp.h>

@@ -1,4 +1,4 @@
-#include "node/runtime/lanes.h"
+#include "node/core/runtime/lanes.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

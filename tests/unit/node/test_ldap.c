@@ -1,5 +1,5 @@
 /* LDAP configuration and mapping, and the client against a scripted server for replies that slapd and Samba never send. */
-#include "node/directory/ldap/mapping.h"
+#include "node/identity/directory/ldap/mapping.h"
 
 #include <ldap.h>
 #include <netinet/in.h>

@@ -1,5 +1,5 @@
-/* node/inbound/filter/lessons: what waits to be learnt is bounded, in all and by user, and the last word counts. */
-#include "node/inbound/filter/lessons.h"
+/* node/transport/inbound/filter/lessons: what waits to be learnt is bounded, in all and by user, and the last word counts. */
+#include "node/transport/inbound/filter/lessons.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

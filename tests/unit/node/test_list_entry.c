@@ -1,5 +1,5 @@
 /* Entries of check.lists: syntax, return codes, and what senders may learn of the zone. */
-#include "node/inbound/checks/list_entry.h"
+#include "node/transport/inbound/checks/list_entry.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

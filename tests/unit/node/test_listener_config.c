@@ -1,4 +1,4 @@
-#include "node/listener/listener.h"
+#include "node/frontend/listener/listener.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

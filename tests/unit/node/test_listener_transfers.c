@@ -1,5 +1,5 @@
 /* A drain waits for transfers, but only for those, and only up to its limit. */
-#include "node/listener/transfer.h"
+#include "node/frontend/listener/transfer.h"
 #include "tests/unit/node/support_listener.h"
 
 #include <sys/socket.h>

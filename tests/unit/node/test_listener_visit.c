@@ -1,5 +1,5 @@
 /* Sessions seen and ended from outside: of one account, of one id, on all workers. */
-#include "node/listener/visit.h"
+#include "node/frontend/listener/visit.h"
 #include "tests/unit/node/support_listener.h"
 
 static _Atomic uint64_t next_account;

@@ -1,5 +1,5 @@
 /* Which threads count as hung. */
-#include "node/listener/liveness.h"
+#include "node/frontend/listener/liveness.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

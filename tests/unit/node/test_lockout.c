@@ -1,5 +1,5 @@
 /* Lockout protection against a model of Active Directory's counter of failed binds, under a fake clock. */
-#include "node/auth/lockout.h"
+#include "node/identity/auth/lockout.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,6 +1,6 @@
-/* node/inbound/checks: what follows from what DNS and signatures say of a message. DNS is a table here, asked by the thread of checks. */
-#include "node/inbound/checks/checks.h"
-#include "node/cluster/debts.h"
+/* node/transport/inbound/checks: what follows from what DNS and signatures say of a message. DNS is a table here, asked by the thread of checks. */
+#include "node/transport/inbound/checks/checks.h"
+#include "node/core/cluster/debts.h"
 
 #include "base/base64.h"
 #include "io/dns.h"

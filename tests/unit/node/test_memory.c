@@ -1,5 +1,5 @@
 /* The memory limit of a cgroup, read from directory trees that stand for /proc and /sys. */
-#include "node/runtime/memory.h"
+#include "node/core/runtime/memory.h"
 #include "tests/unit/support_folder.h"
 
 #include <setjmp.h>

@@ -1,4 +1,4 @@
-#include "node/runtime/metrics.h"
+#include "node/core/runtime/metrics.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

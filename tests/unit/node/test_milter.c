@@ -1,5 +1,5 @@
-/* node/inbound/filter: milters. What they may answer, what they are told, and ones that are slow, talk nonsense or are gone. */
-#include "node/inbound/filter/milter.h"
+/* node/transport/inbound/filter: milters. What they may answer, what they are told, and ones that are slow, talk nonsense or are gone. */
+#include "node/transport/inbound/filter/milter.h"
 
 #include "io/stream.h"
 #include "tests/unit/support_folder.h"

@@ -1,5 +1,5 @@
 /* A milter's replacement body: line ends, pieces and the memory budget. */
-#include "node/inbound/checks/new_body.h"
+#include "node/transport/inbound/checks/new_body.h"
 
 #include "base/buf.h"
 

@@ -1,5 +1,5 @@
-/* node/inbound/checks: how many different messages of a user were refused. */
-#include "node/inbound/checks/offenders.h"
+/* node/transport/inbound/checks: how many different messages of a user were refused. */
+#include "node/transport/inbound/checks/offenders.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,6 +1,6 @@
 /* A domain's OpenID Connect configuration, which endpoints of a discovery document may be used, and the hosts file. */
-#include "node/directory/oidc/config.h"
-#include "node/directory/oidc/hosts.h"
+#include "node/identity/directory/oidc/config.h"
+#include "node/identity/directory/oidc/hosts.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,5 @@
 /* Which commands are acknowledged in one zone although acknowledge.zones is 2. */
-#include "node/runtime/one_zone.h"
+#include "node/core/runtime/one_zone.h"
 #include "store/email.h"
 
 #include <setjmp.h>

@@ -1,9 +1,9 @@
 /* Which writes wait for their account's turn, and how much a user may save. */
 #include "tests/unit/store/support_state.h"
 
-#include "node/mailstore/intake.h"
-#include "node/mailstore/pace.h"
-#include "node/cluster/debts.h"
+#include "node/mailbox/mailstore/intake.h"
+#include "node/mailbox/mailstore/pace.h"
+#include "node/core/cluster/debts.h"
 #include "protocol/backend_mailbox.h"
 
 enum { MB = 1 << 20 };

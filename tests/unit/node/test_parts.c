@@ -1,5 +1,5 @@
 /* A delivery to very many accounts in parts: each account is in one, with its own place and result. */
-#include "node/delivery/parts.h"
+#include "node/transport/delivery/parts.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,5 @@
 /* Sequences of a directory's answers, and which passwords they leave in use. */
-#include "node/auth/password_history.h"
+#include "node/identity/auth/password_history.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

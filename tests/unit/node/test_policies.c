@@ -2,7 +2,7 @@
  * policies do when they are there is shown by tests/cluster/run mail-secure. */
 #include "base/mem.h"
 #include "base/task.h"
-#include "node/outbound/queue/deliver/policies.h"
+#include "node/transport/outbound/queue/deliver/policies.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

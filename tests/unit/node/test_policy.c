@@ -1,4 +1,4 @@
-#include "node/auth/policy.h"
+#include "node/identity/auth/policy.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,5 @@
 /* Problem codes in a cluster whose nodes run different releases. */
-#include "node/cluster/problems.h"
+#include "node/core/cluster/problems.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,7 +1,7 @@
 /* What the status page says of each problem, and which command it shows. */
-#include "node/cluster/problems.h"
+#include "node/core/cluster/problems.h"
 
-#include "node/cluster/problem_table.h"
+#include "node/core/cluster/problem_table.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

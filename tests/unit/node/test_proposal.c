@@ -1,8 +1,8 @@
 /* Proposals: what a caller learns of each outcome. The test answers in place of replication. */
-#include "node/runtime/proposal.h"
+#include "node/core/runtime/proposal.h"
 
 #include "base/mem.h"
-#include "node/runtime/waiter.h"
+#include "node/core/runtime/waiter.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

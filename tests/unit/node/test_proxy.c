@@ -1,4 +1,4 @@
-#include "node/listener/proxy.h"
+#include "node/core/runtime/proxy.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,8 +1,8 @@
 /* What follows from a host's replies: the kind of refusal, the next transaction or host, the backoff. */
-#include "node/outbound/queue/deliver/backoff.h"
-#include "node/outbound/queue/deliver/rcpt_batch.h"
-#include "node/outbound/queue/deliver/refusal.h"
-#include "node/outbound/queue/deliver/rejections.h"
+#include "node/transport/outbound/queue/deliver/backoff.h"
+#include "node/transport/outbound/queue/deliver/rcpt_batch.h"
+#include "node/transport/outbound/queue/deliver/refusal.h"
+#include "node/transport/outbound/queue/deliver/rejections.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,7 +1,7 @@
 /* One connection to a mail host: a server on loopback that follows a script. */
 #include "base/task.h"
-#include "node/tls/tls.h"
-#include "node/outbound/queue/deliver/conn.h"
+#include "node/frontend/tls/tls.h"
+#include "node/transport/outbound/queue/deliver/conn.h"
 #include "tests/unit/support_folder.h"
 
 #include <setjmp.h>

@@ -1,7 +1,7 @@
 /* Which certificates TLSA records take: handshakes in memory, with a chain of the test's own. */
 #include "base/buf.h"
 #include "io/certificate.h"
-#include "node/outbound/queue/deliver/dane.h"
+#include "node/transport/outbound/queue/deliver/dane.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,6 +1,6 @@
 /* Notices whose bodies go ahead: kept for one command, and put again when it came too late. Replication is this test's:
  * every body finds its majority. */
-#include "node/outbound/queue/deliver/notice.h"
+#include "node/transport/outbound/queue/deliver/notice.h"
 #include "node/pairing/link.h"
 #include "protocol/smtp/dsn.h"
 

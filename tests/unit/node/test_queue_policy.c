@@ -1,7 +1,7 @@
 /* What the queue does when: schedules, expiry, notices, shares; and the settings' texts. */
 #include "base/err.h"
-#include "node/outbound/queue/plan/policy.h"
-#include "node/outbound/queue/plan/settings.h"
+#include "node/transport/outbound/queue/plan/policy.h"
+#include "node/transport/outbound/queue/plan/settings.h"
 #include "store/queue.h"
 
 #include <setjmp.h>

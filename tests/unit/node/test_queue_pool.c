@@ -1,5 +1,5 @@
 /* Connections to mail hosts, shared: a server on loopback that agrees to all. */
-#include "node/outbound/queue/deliver/pool.h"
+#include "node/transport/outbound/queue/deliver/pool.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

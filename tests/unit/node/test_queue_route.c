@@ -1,5 +1,5 @@
 /* Routes, sources, static hosts: what is understood, what is refused, what wins. */
-#include "node/outbound/queue/plan/route.h"
+#include "node/core/settings/route.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,6 +1,6 @@
 /* Which delivery begins next, and how much is leased to a node: no next hop takes all. */
 #include "base/task.h"
-#include "node/outbound/queue/plan/turns.h"
+#include "node/transport/outbound/queue/plan/turns.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

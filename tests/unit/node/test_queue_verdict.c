@@ -1,6 +1,6 @@
 /* What an attempt comes to: when what is refused is tried again all the same. */
 #include "base/clock.h"
-#include "node/outbound/queue/deliver/verdict.h"
+#include "node/transport/outbound/queue/deliver/verdict.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

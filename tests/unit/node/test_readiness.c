@@ -1,6 +1,6 @@
 /* When a node leaves service, and how the nodes' configurations are compared. */
-#include "node/readiness/config_file.h"
-#include "node/readiness/listener_match.h"
+#include "node/operations/readiness/config_file.h"
+#include "node/operations/readiness/listener_match.h"
 #include "tests/unit/support_folder.h"
 
 #include <setjmp.h>

@@ -1,4 +1,4 @@
-#include "node/runtime/recent.h"
+#include "node/core/runtime/recent.h"
 
 #include "base/buf.h"
 

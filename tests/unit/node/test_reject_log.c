@@ -1,5 +1,5 @@
 /* The rate limit on logged rejections, in simulated time. */
-#include "node/delivery/reject_log.h"
+#include "node/transport/delivery/reject_log.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,8 +1,8 @@
 /* relay.networks and relay.senders, the detection of load balancers, and the pure parts of recipient verification. */
-#include "node/outbound/queue/deliver/callout_cache.h"
-#include "node/outbound/queue/plan/old_server.h"
-#include "node/relay/balancers.h"
-#include "node/relay/networks.h"
+#include "node/transport/outbound/queue/deliver/callout_cache.h"
+#include "node/transport/outbound/queue/plan/old_server.h"
+#include "node/transport/relay/balancers.h"
+#include "node/transport/relay/networks.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,5 @@
 /* Who differs from most of the others. */
-#include "node/maintenance/replicas.h"
+#include "node/operations/maintenance/replicas.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

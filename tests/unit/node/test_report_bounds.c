@@ -1,5 +1,5 @@
 /* Reports about TLS are no way to have strangers written to in thousands. */
-#include "node/outbound/queue/report_bounds.h"
+#include "node/transport/outbound/queue/report_bounds.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,4 +1,4 @@
-#include "node/runtime/rounds.h"
+#include "node/core/runtime/rounds.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,7 +1,7 @@
 /* The pure parts of the S3 client: signatures, the checks of responses, back-off, and the circuit breaker. */
-#include "node/objectstore/breaker.h"
-#include "node/objectstore/s3_response.h"
-#include "node/objectstore/sigv4.h"
+#include "node/mailbox/objectstore/breaker.h"
+#include "node/mailbox/objectstore/s3_response.h"
+#include "node/mailbox/objectstore/sigv4.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,8 +1,8 @@
 /* Listings and Object Lock, against a scripted server. */
 #include "base/task.h"
-#include "node/objectstore/s3_listing.h"
-#include "node/objectstore/s3_lock.h"
-#include "node/objectstore/s3_xml.h"
+#include "node/mailbox/objectstore/s3_listing.h"
+#include "node/mailbox/objectstore/s3_lock.h"
+#include "node/mailbox/objectstore/s3_xml.h"
 
 #include <inttypes.h>
 #include <setjmp.h>

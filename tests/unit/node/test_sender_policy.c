@@ -1,9 +1,9 @@
 /* Block and allow entries, and the senders of distribution lists, against a real store. */
 #include "tests/unit/store/support_attributes.h"
 
-#include "node/senders/entry.h"
-#include "node/senders/match.h"
-#include "node/senders/policy.h"
+#include "node/transport/senders/entry.h"
+#include "node/transport/senders/match.h"
+#include "node/transport/senders/policy.h"
 
 enum { ANN = 1, BOB, CY, DI };
 

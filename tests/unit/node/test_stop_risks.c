@@ -1,5 +1,5 @@
 /* Whether a node can be stopped. */
-#include "node/cluster/stop_risks.h"
+#include "node/core/cluster/stop_risks.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,6 +1,6 @@
 /* A bucket's description, and the text form of the storage keys. */
-#include "node/objectstore/storage_config.h"
-#include "node/objectstore/storage_keys.h"
+#include "node/mailbox/objectstore/storage_config.h"
+#include "node/mailbox/objectstore/storage_keys.h"
 
 #include <ctype.h>
 #include <setjmp.h>

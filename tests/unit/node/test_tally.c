@@ -1,5 +1,5 @@
 /* What deliveries met of TLS is counted within its limits, whoever the mail is for. */
-#include "node/outbound/queue/deliver/tally.h"
+#include "node/transport/outbound/queue/deliver/tally.h"
 
 #include "base/mem.h"
 

@@ -1,9 +1,9 @@
-#include "node/tls/tls.h"
+#include "node/frontend/tls/tls.h"
 
 #include "base/buf.h"
 #include "base/clock.h"
-#include "node/tls/tls_identity.h"
-#include "node/cluster/secrets.h"
+#include "node/frontend/tls/tls_identity.h"
+#include "node/core/cluster/secrets.h"
 #include "tests/unit/support_folder.h"
 
 #include <setjmp.h>

@@ -1,5 +1,5 @@
 /* TOTP codes against the RFCs' test vectors, and the rules for replay, throttling and recovery codes. */
-#include "node/auth/totp_state.h"
+#include "node/identity/auth/totp_state.h"
 
 #include "base/err.h"
 

@@ -1,7 +1,7 @@
 /* Notes from many threads at once: found a moment later, nobody pushes out others', and nobody waits. */
-#include "node/trace/trace.h"
+#include "node/core/trace/trace.h"
 
-#include "node/trace/search.h"
+#include "node/core/trace/search.h"
 #include "tests/unit/support_folder.h"
 
 #include <setjmp.h>

@@ -1,11 +1,11 @@
 /* Files of notes: found again after damage, ends in the middle and full disks; the oldest go. */
-#include "node/trace/files.h"
+#include "node/core/trace/files.h"
 
 #include "base/clock.h"
 #include "base/mem.h"
-#include "node/trace/filter.h"
-#include "node/trace/search.h"
-#include "node/trace/note.h"
+#include "node/core/trace/filter.h"
+#include "node/core/trace/search.h"
+#include "node/core/trace/note.h"
 #include "tests/unit/support_folder.h"
 
 #include <setjmp.h>

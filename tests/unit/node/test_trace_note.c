@@ -1,5 +1,5 @@
 /* Notes as they are on disk, and what they are found by. */
-#include "node/trace/note.h"
+#include "node/core/trace/note.h"
 
 #include "base/buf.h"
 #include "tests/unit/support_dice.h"

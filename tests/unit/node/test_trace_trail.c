@@ -1,7 +1,7 @@
 /* Messages are followed through the notes of several nodes: a folder each, asked as nodes are. */
-#include "node/trace/trail.h"
+#include "node/core/trace/trail.h"
 
-#include "node/trace/files.h"
+#include "node/core/trace/files.h"
 #include "tests/unit/support_dice.h"
 #include "tests/unit/support_folder.h"
 

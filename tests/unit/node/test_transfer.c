@@ -1,7 +1,7 @@
 /* The account stream, driven by the table of parts. An account with data in every part goes through each pair of the store's events,
  * and is then dumped, removed and loaded, with an interruption at every command. The scenario account-lifecycle does the same with
  * the events that need a node. */
-#include "node/transfer/transfer.h"
+#include "node/transfer/stream/transfer.h"
 #include "store/account_parts.h"
 #include "store/hidden.h"
 #include "store/user_addresses.h"

@@ -1,4 +1,4 @@
-#include "node/listener/tunnel_frame.h"
+#include "node/frontend/listener/tunnel_frame.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,7 +1,7 @@
 /* Account activity: the stored record, the table of pending activity, and the detector under a fake clock. */
 #include "base/hash.h"
-#include "node/auth/protocols.h"
-#include "node/auth/unusual.h"
+#include "node/identity/auth/protocols.h"
+#include "node/identity/auth/unusual.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,5 @@
 /* Who holds an upgrade up, as operators are told. */
-#include "node/cluster/upgrade.h"
+#include "node/core/cluster/upgrade.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

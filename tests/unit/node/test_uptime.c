@@ -1,8 +1,8 @@
 /* Uptime records: their format, merging, and the arithmetic of the report. */
-#include "node/monitor/uptime_file.h"
-#include "node/monitor/uptime_record.h"
-#include "node/monitor/uptime_sample.h"
-#include "node/monitor/uptime_store.h"
+#include "node/operations/monitor/uptime_file.h"
+#include "node/operations/monitor/uptime_record.h"
+#include "node/operations/monitor/uptime_sample.h"
+#include "node/operations/monitor/uptime_store.h"
 #include "tests/unit/support_dice.h"
 #include "tests/unit/support_folder.h"
 

@@ -1,6 +1,6 @@
 /* When the error budget burns fast enough for a page, and what must not cause one. */
-#include "node/monitor/uptime_burn.h"
-#include "node/monitor/uptime_record.h"
+#include "node/operations/monitor/uptime_burn.h"
+#include "node/operations/monitor/uptime_record.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,7 +1,7 @@
 /* Uptime records in the metadata store: repeated and concurrent merges, and pruning. */
-#include "node/monitor/probe_passes.h"
-#include "node/monitor/uptime_record.h"
-#include "node/monitor/uptime_store.h"
+#include "node/operations/monitor/probe_passes.h"
+#include "node/operations/monitor/uptime_record.h"
+#include "node/operations/monitor/uptime_store.h"
 #include "store/command.pb-c.h"
 #include "tests/unit/support_folder.h"
 

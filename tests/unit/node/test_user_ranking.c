@@ -2,8 +2,8 @@
 #include "tests/unit/store/support_state.h"
 
 #include "node/admin/accounts/user_ranking.h"
-#include "node/auth/account_kind.h"
-#include "node/auth/activity.h"
+#include "node/identity/auth/account_kind.h"
+#include "node/identity/auth/activity.h"
 
 #include <stdio.h>
 

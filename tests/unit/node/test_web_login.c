@@ -1,8 +1,8 @@
 /* Web logins: their stored form, their limits, and what ends them in a real store. */
 #include "tests/unit/store/support_attributes.h"
 
-#include "node/auth/web_login_write.h"
-#include "node/directory/credential.h"
+#include "node/identity/auth/web_login_write.h"
+#include "node/identity/directory/credential.h"
 #include "store/domain_limits.h"
 
 #define NOW_MS INT64_C(1800000000000)

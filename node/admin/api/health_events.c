@@ -1,0 +1,73 @@
+/* The endpoint "health events": the data of `cluster health` as server-sent events. */
+#include "node/core/cluster/health_report.h"
+#include "node/admin/api/request.h"
+
+/* A stream ends after about a minute, or with its credential. */
+enum { INTERVAL_MS = 2000, EVENTS_MAX = 30 };
+
+struct stream {
+    struct api_request *request;
+    struct health_report_request report;
+    uv_timer_t timer; /* inactive while the report is being made */
+    unsigned sent;
+};
+
+static void stream_closed(uv_handle_t *h)
+{
+    mem_free(h->data);
+}
+
+static void stream_end(struct stream *s)
+{
+    s->request->call->on_gone = NULL;
+    http_call_stream_end(s->request->call);
+    api_request_free(s->request);
+    uv_close((uv_handle_t *)&s->timer, stream_closed);
+}
+
+static void interval_over(uv_timer_t *timer)
+{
+    struct stream *s = timer->data;
+    health_report_get(s->request->host->health_report, &s->report);
+}
+
+static void report_got(struct health_report_request *report, json_t *data)
+{
+    struct stream *s = container_of(report, struct stream, report);
+    bool wanted = !s->request->call->gone && api_is_still_authorized(s->request);
+    if (wanted && api_event(s->request, "health", data) && ++s->sent < EVENTS_MAX)
+        uv_timer_start(&s->timer, interval_over, INTERVAL_MS, 0);
+    else
+        stream_end(s);
+}
+
+static void client_gone(struct http_call *call)
+{
+    struct stream *s = call->owner;
+    if (uv_is_active((uv_handle_t *)&s->timer))
+        stream_end(s);
+}
+
+static void health_events(struct api_request *r)
+{
+    struct stream *s = mem_zalloc(sizeof *s);
+    s->request = r;
+    s->report.done = report_got;
+    uv_timer_init(&r->host->loop->uv, &s->timer);
+    s->timer.data = s;
+    r->call->owner = s;
+    r->call->on_gone = client_gone;
+    http_call_stream_begin(r->call, 200, "text/event-stream");
+    interval_over(&s->timer);
+}
+
+const struct api_endpoint api_health_endpoints[] = {
+    {.name = "health events",
+     .method = "GET",
+     .path = "/health/events",
+     .summary = "Send the result of `cluster health` as a `health` event every two seconds, for a minute",
+     .needs = "cluster health",
+     .response_schema = "{'type':'string'}",
+     .response_type = "text/event-stream",
+     .run = health_events},
+    {0}};

@@ -1,0 +1,82 @@
+/* What the handlers of web logins share. Main thread. */
+#ifndef NODE_HTTP_API_SESSION_H
+#define NODE_HTTP_API_SESSION_H
+
+#include "node/identity/auth/login.h"
+#include "node/identity/auth/routed_secret.h"
+#include "node/identity/auth/totp.h"
+#include "node/identity/auth/web_login_write.h"
+#include "node/admin/api/endpoint.h"
+#include "node/frontend/http/cookie.h"
+
+#define SESSION_COOKIE_ATTRIBUTES "; Path=/; Secure; HttpOnly; SameSite=Strict"
+
+/* ---- session_authenticate.c ---- */
+
+/* Finds the valid login of the request's cookie in this node's state. Returns its account, or 0. */
+uint64_t session_login_find(const struct api_request *r, struct web_login *login_r);
+/* The principal of a login on the request's port. 0 or ERR_NOTFOUND. */
+int session_principal(const struct api_request *r, struct store_view *v, uint64_t account,
+                      const struct web_login *login, struct principal *p_r);
+/* Ends the request with 401. */
+void session_unauthorized(struct api_request *r, const char *code, const char *hint, const char *text);
+/* Ends the request with 503. */
+void session_unavailable(struct api_request *r);
+/* False: the request has ended, because the browser says that a page of another origin has sent it. */
+bool session_origin_check(struct api_request *r);
+
+/* ---- session_flow.c ---- */
+
+/* The state of a request that checks credentials or changes a login. Each step either calls the next one, or ends the request and
+ * frees the flow. */
+struct session_flow;
+typedef void session_step(struct session_flow *f);
+struct session_flow {
+    struct api_request *request;
+    const char *command; /* for the audit log */
+    session_step *then;
+    bool with_code;
+    bool
+        may_enroll; /* the result is a login that is confined to the enrollment, if its user lacks a required second factor */
+    bool second_factor; /* for web_login.second_factor, once the credentials are accepted */
+    bool password_changed;
+    bool one_zone; /* only one zone has the new password */
+    uint8_t page;  /* to which the browser returns after an OIDC login (session_oidc.c) */
+    struct login_request check;
+    struct totp_request totp;
+    struct web_login_write write; /* write.account and write.login: the request's login, if it has one */
+    struct web_cookie cookie;     /* to be set; account 0: none */
+};
+
+struct session_flow *session_flow_new(struct api_request *r, const char *command);
+/* The same for a request that must have a login. NULL: the request has ended. */
+struct session_flow *session_flow_of_login(struct api_request *r, const char *command);
+/* Returns the request, which the caller must end. */
+struct api_request *session_flow_free(struct session_flow *f);
+
+/* Checks the password in that argument, and then, if asked to and the user has a second factor, the argument "code". */
+void session_credentials_check(struct session_flow *f, const char *address, const char *argument, bool with_code,
+                               session_step *then);
+/* Ends the request with 403: its user must first set up a second factor. */
+void session_enrollment_demand(struct api_request *r);
+/* Fills in f->write and f->cookie for a new login. */
+void session_login_prepare(struct session_flow *f, uint64_t account, bool oidc);
+/* Runs f->write, and `then` whatever its status is. */
+void session_write(struct session_flow *f, enum web_login_action action, session_step *then);
+/* After a write that succeeded: sets f->cookie, if any, and adds the audit record. */
+void session_commit(struct session_flow *f);
+/* The step after a write: session_commit and the answer of "session show", or the problem. */
+void session_finish(struct session_flow *f);
+/* Ends the request with the problem for the status of a write. */
+void session_write_failed(struct api_request *r, int status);
+/* Ends the request with the answer of "session show". f: NULL for a token. */
+void session_respond(struct api_request *r, const struct session_flow *f);
+
+/* ---- handlers of api_session_endpoints ---- */
+
+void session_password(struct api_request *r); /* session_password.c */
+void session_password_form(struct api_request *r);
+void session_oidc(struct api_request *r); /* session_oidc.c */
+void session_oidc_callback(struct api_request *r);
+
+#endif

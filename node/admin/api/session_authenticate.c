@@ -1,0 +1,238 @@
+/* Authentication of API requests by bearer token (RFC 6750) or cookie (RFC 6265), and their protection against cross-site request
+ * forgery. Main thread. */
+#include "base/base64.h"
+#include "base/clock.h"
+#include "base/mem.h"
+#include "node/identity/access/credentials.h"
+#include "node/identity/auth/second_factor.h"
+#include "node/frontend/http/cookie.h"
+#include "node/admin/api/request.h"
+#include "node/admin/api/session.h"
+#include "protocol/http/request.h"
+
+enum {
+    BARRIER_WAIT_MS = 10 * 1000,
+    BARRIER_WAIT_HEALTH_MS = 1000, /* after which this node's own state decides */
+    TOKEN_MAX = 512,
+};
+
+struct authentication {
+    struct read_barrier barrier;
+    struct api_request *request;
+    void (*then)(struct api_request *r);
+};
+
+/* ---- header fields ---- */
+
+/* Other schemes are ignored: a proxy in front may ask the browser for a password of its own. */
+static bool bearer_read(const struct http_call *call, struct slice *token_r)
+{
+    struct slice field = http_call_header(call, "Authorization");
+    bool bearer = slice_ieq(slice_word(&field), SLICE_LITERAL("Bearer"));
+    *token_r = slice_trim(field);
+    return bearer;
+}
+
+/* b64token (RFC 6750 2.1) */
+static bool token_is_well_formed(struct slice token)
+{
+    for (size_t i = 0; i < token.n; i++)
+        if (base64_value(token.p[i]) < 0 && slice_find(SLICE_LITERAL("-._~="), token.p[i]) == 5)
+            return false;
+    return token.n > 0 && token.n <= TOKEN_MAX;
+}
+
+static bool only_reads(const struct http_call *call)
+{
+    return strcmp(call->method, "GET") == 0;
+}
+
+/* The health of the cluster is needed most when there is no quorum. Nothing else is worth accepting a credential that may have been
+ * revoked while this node was cut off. */
+static bool works_without_quorum(struct api_request *r)
+{
+    static const char *const names[] = {"session show", "status", "cluster health", "health events"};
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+        if (strcmp(api_exchange_of(r)->target.name, names[i]) == 0)
+            return true;
+    return false;
+}
+
+/* ---- refusals ---- */
+
+void session_unauthorized(struct api_request *r, const char *code, const char *hint, const char *text)
+{
+    struct slice token;
+    http_call_add_header(r->call, "WWW-Authenticate", "Bearer realm=\"merlion\"%s",
+                         bearer_read(r->call, &token) ? ", error=\"invalid_token\"" : "");
+    api_problem(r, 401, code, hint, "%s", text);
+}
+
+void session_unavailable(struct api_request *r)
+{
+    api_problem(r, 503, "unavailable", "try again in a moment", "the credentials cannot be checked now");
+}
+
+static void token_refuse(struct api_request *r)
+{
+    session_unauthorized(r, "denied", "see: mailctl token list",
+                         "the token is unknown, revoked or expired, or its domain is suspended");
+}
+
+static void csrf_refuse(struct api_request *r)
+{
+    api_problem(r, 403, "csrf", "reload the page", "the header field X-CSRF-Token is missing or wrong");
+}
+
+bool session_origin_check(struct api_request *r)
+{
+    bool cross = cookie_is_cross_origin(r->call);
+    if (cross)
+        api_problem(r, 403, "csrf", NULL, "the request comes from a page of another origin");
+    return !cross;
+}
+
+/* ---- logins ---- */
+
+static int64_t now_ms(const struct api_request *r)
+{
+    return replication_clock_ms(r->host->services->replication);
+}
+
+uint64_t session_login_find(const struct api_request *r, struct web_login *login_r)
+{
+    struct store_view *v = NULL;
+    if (!admin_is_member(r->host) || store_view_open(r->host->services->store, &v) != 0)
+        return 0;
+    uint64_t account = cookie_login_find(r->call, v, now_ms(r), login_r);
+    store_view_close(&v);
+    return account;
+}
+
+/* A browser sends its cookie to all ports of a host, so both the port of the login and the present one must allow a role. */
+int session_principal(const struct api_request *r, struct store_view *v, uint64_t account,
+                      const struct web_login *login, struct principal *p_r)
+{
+    int rc = principal_of_account(v, account, p_r);
+    if (rc != 0)
+        return rc;
+    p_r->login = login->id;
+    p_r->must_enroll = second_factor_of_login(v, account, login) != SECOND_FACTOR_SATISFIED;
+    if (p_r->must_enroll || !login->privileged || !(r->call->surfaces & HTTP_SURFACE_ADMIN)) {
+        p_r->role = ROLE_USER;
+        p_r->confined = false;
+        p_r->domain_n = 0;
+    }
+    p_r->fresh = web_login_is_fresh(login, now_ms(r));
+    return 0;
+}
+
+static void touched(struct task *t)
+{
+    mem_free(container_of(t, struct web_login_write, task));
+}
+
+/* The request does not wait for it. */
+static void login_touch(const struct api_request *r, const struct web_login *login)
+{
+    if (now_ms(r) < login->seen_ms + WEB_SEEN_INTERVAL_MS)
+        return;
+    struct web_login_write *write = mem_alloc(sizeof *write);
+    *write = (struct web_login_write){.task.run = touched,
+                                      .home = &r->host->loop->queue,
+                                      .action = WEB_LOGIN_TOUCH,
+                                      .account = r->principal.account,
+                                      .login.id = login->id};
+    web_login_write_start(r->host->services, write);
+}
+
+/* ---- the check ---- */
+
+static int principal_read(const struct api_request *r, struct principal *p_r, struct web_login *login_r)
+{
+    struct store_view *v = NULL;
+    struct slice token;
+    int rc = 0;
+    if (!admin_is_member(r->host) || store_view_open(r->host->services->store, &v) != 0)
+        return ERR_UNAVAILABLE;
+    if (bearer_read(r->call, &token)) {
+        rc = principal_of_token(v, token, now_ms(r), p_r);
+    } else {
+        uint64_t account = cookie_login_find(r->call, v, now_ms(r), login_r);
+        rc = account ? session_principal(r, v, account, login_r, p_r) : ERR_DENIED;
+    }
+    store_view_close(&v);
+    return rc == 0 ? 0 : ERR_DENIED;
+}
+
+bool api_is_still_authorized(const struct api_request *r)
+{
+    struct principal now = {0};
+    struct web_login login;
+    int rc = principal_read(r, &now, &login);
+    if (rc != 0)
+        return rc == ERR_UNAVAILABLE;
+    /* The names of domains may change during the request, by a rename. */
+    return now.role == r->principal.role && now.confined == r->principal.confined &&
+           now.domain_n >= r->principal.domain_n;
+}
+
+static void synced(struct task *t)
+{
+    struct authentication *a = container_of(t, struct authentication, barrier.task);
+    struct api_request *r = a->request;
+    void (*then)(struct api_request *) = a->then;
+    bool current = a->barrier.status == 0;
+    struct web_login login = {0};
+    struct slice token;
+    mem_free(a);
+    int rc = current || works_without_quorum(r) ? principal_read(r, &r->principal, &login) : ERR_UNAVAILABLE;
+    /* A node that lags may not know a new credential yet, and must not tell the client to discard it. */
+    if (rc == ERR_UNAVAILABLE || (rc != 0 && !current)) {
+        session_unavailable(r);
+    } else if (rc != 0 && bearer_read(r->call, &token)) {
+        token_refuse(r);
+    } else if (rc != 0) {
+        session_unauthorized(r, "denied", "log in again", "the login has ended");
+    } else if (login.id && !only_reads(r->call) && !cookie_csrf_matches(r->call, &login)) {
+        csrf_refuse(r);
+    } else {
+        if (login.id && current)
+            login_touch(r, &login);
+        then(r);
+    }
+}
+
+/* What can be refused without the cluster. False: the request has ended. */
+static bool form_check(struct api_request *r)
+{
+    struct slice token;
+    bool bearer = bearer_read(r->call, &token);
+    if (bearer && !(r->call->surfaces & HTTP_SURFACE_ADMIN))
+        session_unauthorized(r, "denied", "use a port with admin = yes", "this port does not accept tokens");
+    else if (bearer && !token_is_well_formed(token))
+        token_refuse(r);
+    else if (!bearer && !cookie_is_present(r->call))
+        session_unauthorized(r, "denied", "log in, or send the header field Authorization: Bearer TOKEN",
+                             "authentication is required");
+    else if (!bearer && !only_reads(r->call) && !cookie_csrf_is_present(r->call))
+        csrf_refuse(r);
+    else if (!admin_is_member(r->host))
+        session_unavailable(r);
+    else
+        return true;
+    return false;
+}
+
+void api_authenticate(struct api_request *r, void (*then)(struct api_request *r))
+{
+    if (!form_check(r))
+        return;
+    struct authentication *a = mem_zalloc(sizeof *a);
+    a->request = r;
+    a->then = then;
+    a->barrier.task.run = synced;
+    a->barrier.home = &r->host->loop->queue;
+    a->barrier.deadline_ms = clock_steady_ms() + (works_without_quorum(r) ? BARRIER_WAIT_HEALTH_MS : BARRIER_WAIT_MS);
+    replication_read(r->host->services->replication, &a->barrier);
+}

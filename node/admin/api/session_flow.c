@@ -1,0 +1,336 @@
+/* The steps of which logins, re-authentications and password changes consist. Main thread.
+ *
+ *   password (login.h) ─► second factor (totp.h) ─► write (web_login_write.h) ─► cookie, audit record, answer */
+#include "base/log.h"
+#include "base/mem.h"
+#include "node/identity/access/credentials.h"
+#include "node/admin/audit.h"
+#include "node/identity/auth/auth.h"
+#include "node/identity/auth/second_factor.h"
+#include "node/identity/auth/session_credential.h"
+#include "node/admin/api/session.h"
+#include "node/pairing/routes.h"
+#include "protocol/admin/display_name.h"
+
+struct session_flow *session_flow_new(struct api_request *r, const char *command)
+{
+    struct session_flow *f = mem_zalloc(sizeof *f);
+    f->request = r;
+    f->command = command;
+    return f;
+}
+
+struct api_request *session_flow_free(struct session_flow *f)
+{
+    struct api_request *r = f->request;
+    mem_wipe(f, sizeof *f);
+    mem_free(f);
+    return r;
+}
+
+struct session_flow *session_flow_of_login(struct api_request *r, const char *command)
+{
+    if (r->principal.account == 0) {
+        api_problem(r, 400, "invalid", NULL, "this request needs a web login, not a token");
+        return NULL;
+    }
+    struct session_flow *f = session_flow_new(r, command);
+    f->write.account = session_login_find(r, &f->write.login);
+    if (f->write.account)
+        return f;
+    session_write_failed(session_flow_free(f), ERR_NOTFOUND);
+    return NULL;
+}
+
+/* ---- credentials ---- */
+
+/* A client that has a login keeps it, so it does not get 401. */
+static void credentials_refuse(struct session_flow *f, const char *code, const char *text)
+{
+    struct api_request *r = session_flow_free(f);
+    if (r->principal.account)
+        api_problem(r, 403, code, NULL, "%s", text);
+    else
+        session_unauthorized(r, code, NULL, text);
+}
+
+void session_enrollment_demand(struct api_request *r)
+{
+    api_problem(r, 403, "enrollment-required", "log in to self-service or the console, and set up an authenticator app",
+                "a second factor is required, and you have none yet");
+}
+
+static void throttled_refuse(struct session_flow *f, int64_t wait_s)
+{
+    struct api_request *r = session_flow_free(f);
+    http_call_add_header(r->call, "Retry-After", "%lld", (long long)wait_s);
+    api_problem(r, 429, "busy", NULL, "too many attempts: try again in %lld seconds", (long long)wait_s);
+}
+
+static void code_checked(struct task *t)
+{
+    struct session_flow *f = container_of(t, struct session_flow, totp.task);
+    int status = f->totp.status;
+    if (status == ERR_DENIED || status == ERR_BUSY)
+        login_refusal_report(f->check.services, f->check.address, f->request->call->client,
+                             status == ERR_BUSY ? REFUSED_CODE_THROTTLED : REFUSED_CODE, f->totp.why.text);
+    if (status == 0)
+        f->then(f);
+    else if (status == ERR_BUSY)
+        throttled_refuse(f, f->totp.summary.wait_ms / 1000 + 1);
+    else if (status == ERR_DENIED)
+        credentials_refuse(f, "denied", "the code is wrong, or was already used");
+    else
+        session_unavailable(session_flow_free(f));
+}
+
+/* Where a second factor is required, a password alone only leads to its enrollment. */
+static bool password_alone_suffices(const struct session_flow *f, struct store_view *v)
+{
+    struct store_account a;
+    return f->may_enroll || (store_account_get(v, f->check.account, &a) == 0 && !second_factor_required(v, &a));
+}
+
+static void code_check(struct session_flow *f)
+{
+    const struct admin_host *host = f->request->host;
+    struct slice code = slice_str(api_string(f->request, "code"));
+    struct store_view *v = NULL;
+    if (!admin_is_member(host) || store_view_open(host->services->store, &v) != 0) {
+        session_unavailable(session_flow_free(f));
+        return;
+    }
+    bool enrolled = second_factor_enrolled(v, f->check.account);
+    bool suffices = password_alone_suffices(f, v);
+    f->second_factor = enrolled && store_view_format(v) >= STORE_FORMAT_SECOND_FACTOR;
+    store_view_close(&v);
+    if (!enrolled && suffices) {
+        f->then(f);
+    } else if (!enrolled) {
+        session_enrollment_demand(session_flow_free(f));
+    } else if (code.n == 0) {
+        credentials_refuse(f, "totp-required", "a code of the authenticator app, or a recovery code, is required");
+    } else if (!totp_input_parse(code, &f->totp.input)) {
+        credentials_refuse(f, "denied", "a code has 6 digits; a recovery code has 4 groups of 4 characters");
+    } else {
+        f->totp.task.run = code_checked;
+        f->totp.home = &host->loop->queue;
+        f->totp.action = TOTP_VERIFY;
+        f->totp.account = f->check.account;
+        totp_request_start(host->services, &f->totp);
+    }
+}
+
+static void password_checked(struct login_request *check)
+{
+    enum { RETRY_S = 10 };
+    struct session_flow *f = container_of(check, struct session_flow, check);
+    bool other_account = f->write.account && f->write.account != check->account;
+    f->write.password_version = check->password_version;
+    if (f->password_changed && check->status != 0)
+        session_unauthorized(session_flow_free(f), "denied", NULL, "the password was changed: log in again");
+    else if (check->status == ERR_BUSY)
+        throttled_refuse(f, RETRY_S);
+    else if (check->status != 0 && check->status != ERR_DENIED)
+        session_unavailable(session_flow_free(f));
+    else if (check->protocol_off)
+        credentials_refuse(f, "denied", "the domain is suspended");
+    else if (check->status != 0 || other_account)
+        credentials_refuse(f, "denied",
+                           f->write.account ? "the password is wrong" : "the address or password is wrong");
+    else if (f->with_code)
+        code_check(f);
+    else
+        f->then(f);
+}
+
+void session_credentials_check(struct session_flow *f, const char *address, const char *argument, bool with_code,
+                               session_step *then)
+{
+    struct api_request *r = f->request;
+    const char *password = api_string(r, argument);
+    if (!address || !password) {
+        api_problem(session_flow_free(f), 400, "invalid", NULL, "\"%s\" is required, as a string",
+                    address ? argument : "address");
+        return;
+    }
+    if (!admin_is_member(r->host)) {
+        session_unavailable(session_flow_free(f));
+        return;
+    }
+    f->then = then;
+    f->with_code = with_code;
+    f->check = (struct login_request){.services = r->host->services,
+                                      .loop = r->host->loop,
+                                      .done = password_checked,
+                                      .user = slice_trim(slice_str(address)),
+                                      .secret = slice_str(password),
+                                      .client = slice_str(r->call->client),
+                                      .session = LOGIN_WEB_SESSION,
+                                      .no_wait = true /* waiting requests would fill the API's limits */};
+    login_check(&f->check);
+}
+
+/* ---- writes ---- */
+
+static bool has_role(const struct api_request *r, uint64_t account)
+{
+    struct store_view *v = NULL;
+    struct principal p;
+    if (store_view_open(r->host->services->store, &v) != 0)
+        return false;
+    bool found = principal_of_account(v, account, &p) == 0 && p.role != ROLE_USER;
+    store_view_close(&v);
+    return found;
+}
+
+void session_login_prepare(struct session_flow *f, uint64_t account, bool oidc)
+{
+    const struct api_request *r = f->request;
+    struct web_login previous;
+    f->cookie = web_cookie_generate(account);
+    f->write.account = account;
+    f->write.replaces = session_login_find(r, &previous) == account ? previous.id : 0;
+    f->write.login = web_login_make(&f->cookie, slice_str(r->call->client), http_call_header(r->call, "User-Agent"),
+                                    replication_clock_ms(r->host->services->replication));
+    f->write.login.privileged = (r->call->surfaces & HTTP_SURFACE_ADMIN) && has_role(r, account);
+    f->write.login.oidc = oidc;
+    f->write.login.second_factor = f->second_factor;
+}
+
+static void written(struct task *t)
+{
+    struct session_flow *f = container_of(t, struct session_flow, write.task);
+    f->then(f);
+}
+
+void session_write(struct session_flow *f, enum web_login_action action, session_step *then)
+{
+    f->then = then;
+    f->write.task.run = written;
+    f->write.home = &f->request->host->loop->queue;
+    f->write.action = action;
+    web_login_write_start(f->request->host->services, &f->write);
+}
+
+static void audit(const struct session_flow *f, struct slice address)
+{
+    const struct api_request *r = f->request;
+    char id[WEB_LOGIN_ID_TEXT_SIZE];
+    struct note n;
+    web_login_id_format(f->write.login.id, id);
+    audit_login_begin(&n, address, f->command);
+    note_text(&n, NOTE_WORD, address);
+    note_text(&n, NOTE_OPTION, SLICE_LITERAL("--id"));
+    note_text(&n, NOTE_WORD, slice_str(id));
+    note_text(&n, NOTE_OPTION, SLICE_LITERAL("--client"));
+    note_text(&n, NOTE_WORD, slice_str(r->call->client));
+    audit_add_limited(r->host, &n);
+    log_event(LOG_INFO, "web login", LOG_S("action", f->command), LOG_B("account", address),
+              LOG_S("client", r->call->client), LOG_S("id", id));
+}
+
+static void cookie_set(struct session_flow *f, struct slice address)
+{
+    const struct services *s = f->request->host->services;
+    char text[WEB_COOKIE_TEXT_SIZE];
+    logins_count_web(s, f->cookie.account, slice_str(f->request->call->client));
+    web_cookie_format(&f->cookie, text);
+    http_call_add_header(f->request->call, "Set-Cookie", SESSION_COOKIE "=%s%s" SESSION_COOKIE_ATTRIBUTES, text,
+                         routed_secret_suffix(pair_any(s), address).text);
+    mem_wipe(text, sizeof text);
+}
+
+void session_commit(struct session_flow *f)
+{
+    struct store_view *v = NULL;
+    struct store_account account;
+    bool found = store_view_open(f->request->host->services->store, &v) == 0 &&
+                 store_account_get(v, f->write.account, &account) == 0;
+    if (f->cookie.account)
+        cookie_set(f, found ? account.address : SLICE_LITERAL(""));
+    if (found)
+        audit(f, account.address);
+    if (v)
+        store_view_close(&v);
+}
+
+void session_write_failed(struct api_request *r, int status)
+{
+    if (status == ERR_DENIED || status == ERR_NOTFOUND)
+        session_unauthorized(r, "denied", "log in again", "the login has ended");
+    else if (status == ERR_VERSION)
+        api_operation_failed(r, status, "web logins require a finalized upgrade",
+                             "upgrade all nodes, then run: mailctl upgrade finalize");
+    else
+        api_problem(r, 503, "unavailable", "try again in a moment", "cannot store the login: %s", err_text(status));
+}
+
+void session_finish(struct session_flow *f)
+{
+    if (f->write.status != 0) {
+        session_write_failed(f->request, f->write.status);
+    } else {
+        session_commit(f);
+        session_respond(f->request, f);
+    }
+    session_flow_free(f);
+}
+
+/* ---- the answer ---- */
+
+static json_t *principal_describe(const struct principal *p)
+{
+    json_t *domains = p->confined ? json_array() : json_null();
+    for (unsigned i = 0; p->confined && i < p->domain_n; i++)
+        json_array_append_new(domains, admin_text(slice_str(p->domains[i])));
+    return json_pack("{s:s, s:o, s:b, s:o}", "role", admin_role_name(p->role), "domains", domains, "fresh", p->fresh,
+                     "operations", api_operations_of(p));
+}
+
+/* NULL: the account is gone. */
+static json_t *login_describe(const struct api_request *r, struct store_view *v, uint64_t account,
+                              const struct web_login *login)
+{
+    struct store_account a;
+    struct principal p;
+    struct slice name;
+    char id[WEB_LOGIN_ID_TEXT_SIZE];
+    char csrf[2 * WEB_CSRF_SIZE + 1];
+    if (store_account_get(v, account, &a) != 0 || session_principal(r, v, account, login, &p) != 0)
+        return NULL;
+    (void)store_attribute_get(v, owner_account(account), SLICE_LITERAL(DISPLAY_NAME_ATTRIBUTE), &name);
+    web_login_id_format(login->id, id);
+    hex_encode(slice_make(login->csrf, sizeof login->csrf), csrf);
+    json_t *data = json_pack("{s:s, s:o, s:o, s:s, s:b, s:s, s:s}", "id", id, "address", admin_text(a.address), "name",
+                             admin_text(name), "csrf", csrf, "totp", second_factor_enrolled(v, account), "password",
+                             account_uses_directory(v, &a, NULL) ? "directory" : "local", "login",
+                             login->oidc ? "oidc" : "password");
+    json_object_set_new(data, "totp_required", json_boolean(second_factor_required(v, &a)));
+    json_object_set_new(data, "must_enroll", json_boolean(p.must_enroll));
+    json_object_update_new(data, principal_describe(&p));
+    return data;
+}
+
+void session_respond(struct api_request *r, const struct session_flow *f)
+{
+    struct store_view *v = NULL;
+    if (!f) {
+        json_t *data = json_pack("{s:o, s:s}", "name", admin_text(slice_str(r->principal.name)), "login", "token");
+        json_object_update_new(data, principal_describe(&r->principal));
+        api_respond(r, 200, data);
+        return;
+    }
+    if (store_view_open(r->host->services->store, &v) != 0) {
+        session_unavailable(r);
+        return;
+    }
+    json_t *data = login_describe(r, v, f->write.account, &f->write.login);
+    store_view_close(&v);
+    if (data && f->one_zone)
+        json_object_set_new(data, "one_zone", json_true());
+    if (data)
+        api_respond(r, 200, data);
+    else
+        session_write_failed(r, ERR_NOTFOUND);
+}

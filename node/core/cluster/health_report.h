@@ -1,0 +1,43 @@
+/* The cluster's health for people, as /status.json and `cluster health` give it: nodes, problems with advice, mail and the queue.
+ * It has counts and the names of nodes, but no users, addresses or subjects. All who ask within a second share one query to the
+ * members. Main thread. */
+#ifndef NODE_CLUSTER_HEALTH_REPORT_H
+#define NODE_CLUSTER_HEALTH_REPORT_H
+
+#include "base/list.h"
+#include "node/core/runtime/metrics.h"
+#include "node/core/runtime/services.h"
+
+#include <jansson.h>
+
+struct health_report;
+
+/* All that this points to outlives the report. */
+struct health_report_source {
+    struct services *services;
+    struct task_queue *home;
+    const char *node;
+    const char *const *not_ready; /* why this node cannot write; NULL there if it can */
+    const struct replication_now *now;
+    const bool *probe_passes; /* on any node */
+};
+
+struct health_report_request {
+    /* `data` is shared: it may be referenced, but not changed. */
+    void (*done)(struct health_report_request *request, json_t *data);
+    struct list link;
+};
+
+struct health_report *health_report_new(const struct health_report_source *source);
+/* Calls request->done exactly once, within about a second, and possibly before it returns. */
+void health_report_get(struct health_report *r, struct health_report_request *request);
+/* Registers merlion_problems and merlion_queue_quarantined. */
+void health_report_metrics(struct health_report *r, struct metrics *m);
+/* After the loop has ended. */
+void health_report_free(struct health_report **r);
+
+/* Replaces the problems that all of `node_n` nodes share with one entry each. A problem is an object with "node", "nodes", "code",
+ * "title" and "advice", whose title begins with the node's name. */
+void health_report_group(json_t *problems, size_t node_n);
+
+#endif

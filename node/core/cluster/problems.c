@@ -1,0 +1,348 @@
+#include "node/core/cluster/problems.h"
+
+#include "node/core/cluster/problem_table.h"
+#include "node/core/cluster/redundancy.h"
+#include "node/core/cluster/srs_setting.h"
+#include "node/core/cluster/zones.h"
+#include "node/core/crash/records.h"
+#include "node/core/crash/report.h"
+#include "node/core/settings/journal.h"
+#include "store/forwards.h"
+#include "store/queue.h"
+
+#include <ctype.h>
+#include <pthread.h>
+#include <stdio.h>
+
+enum { RENEWAL_MS = 60 * 1000 /* takes some seconds */ };
+enum { FORWARD_STEPS = 20000 /* a few milliseconds */ };
+
+static const char *code_of_old_text(struct slice text)
+{
+    for (size_t i = 0; i < problem_kind_count; i++)
+        if (problem_kinds[i].old_prefix && slice_istarts(text, slice_str(problem_kinds[i].old_prefix)))
+            return problem_kinds[i].code;
+    return "unknown";
+}
+
+/* ---- what there is ---- */
+
+/* A state that is no passing one. */
+static bool is_trouble(const struct member_status *m)
+{
+    static const char *const troubles[] = {"unreachable", "no-answer",  "refused",    "no-leader",
+                                           "disk-full",   "state-full", "memory-full"};
+    for (size_t i = 0; i < sizeof troubles / sizeof troubles[0]; i++)
+        if (strcmp(m->state, troubles[i]) == 0)
+            return true;
+    return false;
+}
+
+static size_t find(struct slice text, const char *mark)
+{
+    size_t n = strlen(mark);
+    for (size_t i = 0; i + n <= text.n; i++)
+        if (memcmp(text.p + i, mark, n) == 0)
+            return i;
+    return text.n;
+}
+
+const char *problems_member_state(const struct member_status *m)
+{
+    bool has_left = strcmp(m->state, "ok") == 0 && strstr(m->problems.codes, PROBLEM_OUT_OF_SERVICE);
+    return has_left ? PROBLEM_OUT_OF_SERVICE : m->state;
+}
+
+void problems_find_member(const struct member_status *m, problem_each *each, void *arg)
+{
+    struct slice rest = slice_str(m->problems.texts), codes = slice_str(m->problems.codes);
+    if (is_trouble(m))
+        each(arg, m->name, m->state, slice_str(m->state));
+    if (m->lost)
+        each(arg, m->name, "bodies-lost", SLICE_LITERAL("mail is lost: no reachable node has the message bodies"));
+    while (rest.n) {
+        char code[sizeof m->problems.codes];
+        struct slice text = slice_first(rest, find(rest, "; ")), word = slice_word(&codes);
+        snprintf(code, sizeof code, "%.*s", (int)word.n, word.n ? (const char *)word.p : "");
+        each(arg, m->name, code[0] ? code : code_of_old_text(text), text);
+        rest = slice_from(rest, text.n + 2);
+    }
+}
+
+static bool votes_in(const struct member_status *m, const char *zone)
+{
+    return m->role == 1 && (!zone || strcmp(m->zone, zone) == 0);
+}
+
+static unsigned voters_in(const struct replication_status *s, const char *zone)
+{
+    unsigned n = 0;
+    for (unsigned i = 0; i < s->n; i++)
+        n += votes_in(&s->members[i], zone);
+    return n;
+}
+
+static bool is_first_of_zone(const struct replication_status *s, unsigned at)
+{
+    for (unsigned i = 0; i < at; i++)
+        if (votes_in(&s->members[i], s->members[at].zone))
+            return false;
+    return votes_in(&s->members[at], s->members[at].zone);
+}
+
+/* Said where there are several zones: then one more node, or one that is moved, helps. */
+static void places_judge(const struct replication_status *s, problem_each *each, void *arg)
+{
+    unsigned voters = voters_in(s, NULL);
+    for (unsigned i = 0; i < s->n; i++) {
+        const char *zone = s->members[i].zone;
+        unsigned here = voters_in(s, zone);
+        if (zone[0] && is_first_of_zone(s, i) && here < voters && voters - here < voters / 2 + 1)
+            each(arg, zone, "zone-holds-quorum",
+                 SLICE_LITERAL(
+                     "losing this zone loses the quorum and stops mail service: spread the nodes over three zones"));
+    }
+}
+
+static void duties_judge(const struct replication_status *s, problem_each *each, void *arg)
+{
+    bool serves = false, sends = false;
+    if (s->leader == 0 || voters_in(s, NULL) == 0)
+        return;
+    for (unsigned i = 0; i < s->n; i++) {
+        const struct member_status *m = &s->members[i];
+        bool works = (m->role == 0 || m->role == 1) && (m->self || m->reachable);
+        serves = serves || (works && !m->limits.no_clients);
+        sends = sends || (works && !m->limits.no_deliveries);
+    }
+    if (!serves)
+        each(arg, "cluster", "no-node-serves",
+             SLICE_LITERAL("no client is served, because every reachable node has clients = no: start a node that "
+                           "serves them, or remove that line from one maild.conf and restart the node"));
+    if (!sends)
+        each(arg, "cluster", "no-node-sends",
+             SLICE_LITERAL("outbound mail waits, because every reachable node has deliveries = 0: start a node that "
+                           "sends, or remove that line from one maild.conf and restart the node"));
+}
+
+static const struct limit {
+    const char *key;
+    size_t offset; /* in struct member_limits */
+    uint64_t unit;
+} limits[] = {
+    {"state_max_mb", offsetof(struct member_limits, state_max_bytes), 1 << 20},
+    {"message_size_mb", offsetof(struct member_limits, message_max_bytes), 1 << 20},
+    {"recipients", offsetof(struct member_limits, recipients_max), 1},
+};
+
+bool problems_compare_limit(const char *key)
+{
+    for (size_t i = 0; i < sizeof limits / sizeof limits[0]; i++)
+        if (strcmp(limits[i].key, key) == 0)
+            return true;
+    return false;
+}
+
+/* Appends "n1 50, n2 50, n3 10"; returns whether the values differ. */
+static bool limit_values(const struct replication_status *s, const struct limit *l, struct buf *out)
+{
+    const uint64_t *first = NULL;
+    bool differ = false;
+    for (unsigned i = 0; i < s->n; i++) {
+        const struct member_status *m = &s->members[i];
+        const uint64_t *value = (const void *)((const char *)&m->limits + l->offset);
+        if (!m->limits.known || !m->name[0])
+            continue;
+        buf_printf(out, "%s%s ", first ? ", " : "", m->name);
+        if (*value)
+            buf_printf(out, "%llu", (unsigned long long)(*value / l->unit));
+        else
+            buf_append_str(out, "none");
+        first = first ? first : value;
+        differ = differ || *value != *first;
+    }
+    return differ;
+}
+
+void problems_find_limits(const struct replication_status *s, problem_each *each, void *arg)
+{
+    for (size_t i = 0; i < sizeof limits / sizeof limits[0]; i++) {
+        struct buf text = {0};
+        buf_printf(&text, "the limit %s differs between nodes (", limits[i].key);
+        bool differ = limit_values(s, &limits[i], &text);
+        buf_append_str(
+            &text,
+            "): senders may get different answers from different nodes. Set the same value in each maild.conf, and "
+            "restart the nodes that change");
+        if (differ)
+            each(arg, "cluster", "limits-differ", buf_slice(&text));
+        buf_close(&text);
+    }
+}
+
+/* Whoever has an old certificate is let in with it until the node has a new one. */
+static void unrenewed(const struct replication_status *s, struct services *services, problem_each *each, void *arg)
+{
+    struct store_view *v;
+    struct slice value;
+    uint64_t since = 0;
+    int64_t now = replication_time_ms(services->replication);
+    if (store_view_open(services->store, &v))
+        return;
+    if (store_setting_get(v, SLICE_LITERAL("member.renew"), &value) == 0 && slice_u64(value, INT64_MAX, &since))
+        since = 0;
+    for (unsigned i = 0; since && i < s->n; i++) {
+        const struct member_status *m = &s->members[i];
+        struct store_member x;
+        bool old = store_member_get(v, m->id, &x) == 0 && x.instance != 0 && x.pinned_ms < (int64_t)since;
+        if (old && (!(m->reachable || m->self) || now - (int64_t)since > RENEWAL_MS))
+            each(arg, m->name, "node-certificate-not-renewed",
+                 SLICE_LITERAL("its node certificate is not renewed yet, so the old one is still valid: bring the node "
+                               "back or, if its disk is compromised, run mailctl member remove --compromised"));
+    }
+    store_view_close(&v);
+}
+
+static void journal(struct services *services, problem_each *each, void *arg)
+{
+    struct store_view *v;
+    if (store_view_open(services->store, &v))
+        return;
+    bool broken = journal_is_broken(v), required = journal_is_required(v);
+    store_view_close(&v);
+    if (broken)
+        each(arg, "journal.to", "journal-undeliverable",
+             required ? SLICE_LITERAL("journal copies cannot be delivered, so mail that must be journaled is deferred: "
+                                      "check that the journal mailbox exists and is not full")
+                      : SLICE_LITERAL("journal copies cannot be delivered, so mail is not journaled: check that the "
+                                      "journal mailbox exists and is not full"));
+}
+
+static void space(struct services *services, problem_each *each, void *arg)
+{
+    struct replication_now now;
+    replication_now(services->replication, &now);
+    if (now.others_full)
+        each(arg, "cluster", "cluster-disk-full",
+             SLICE_LITERAL("no node accepts new mail, because too few have free disk space: free up disk space. "
+                           "Reading and deleting still work"));
+}
+
+/* Journal copies that the archive refuses, and failed mail that has no postmaster to go to. */
+static void queue_stuck(struct services *services, problem_each *each, void *arg)
+{
+    struct store_view *v;
+    struct store_queue_totals t;
+    char text[240];
+    if (store_view_open(services->store, &v))
+        return;
+    store_queue_totals(v, &t);
+    store_view_close(&v);
+    int n = snprintf(text, sizeof text,
+                     "journal copies are not reaching the archive, %llu queued: mailctl queue list shows its replies. "
+                     "They are retried automatically, or immediately with mailctl queue flush",
+                     (unsigned long long)t.late);
+    if (t.late)
+        each(arg, "journal.to", "journal-delayed", slice_make(text, (size_t)n));
+    n = snprintf(
+        text, sizeof text,
+        "failed mail cannot be bounced, %llu deliveries stay queued: set a local mailbox with mailctl settings "
+        "set postmaster ADDRESS, then run mailctl queue flush",
+        (unsigned long long)t.unreported);
+    if (t.unreported)
+        each(arg, "postmaster", "bounce-undeliverable", slice_make(text, (size_t)n));
+}
+
+/* Each call continues the search of the previous one, so a large directory takes several. */
+static bool has_forward(struct store_view *v)
+{
+    static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+    static struct store_forward_search search;
+    pthread_mutex_lock(&lock);
+    bool found = store_forward_find(v, &search, FORWARD_STEPS);
+    pthread_mutex_unlock(&lock);
+    return found;
+}
+
+static void forwards(struct services *services, problem_each *each, void *arg)
+{
+    struct store_view *v;
+    struct srs_setting srs;
+    if (store_view_open(services->store, &v))
+        return;
+    int rc = srs_setting_open(services->replication, v, &srs);
+    bool unprotected = rc != 0 && rc != ERR_UNAVAILABLE && !srs.is_off && has_forward(v);
+    buf_wipe(&srs.text);
+    store_view_close(&v);
+    if (unprotected)
+        each(arg, "queue.srs", "forwards-without-srs",
+             SLICE_LITERAL("aliases forward to other servers without SRS, so that mail fails SPF there: run mailctl "
+                           "settings set queue.srs auto, or set it to off to hide this warning"));
+}
+
+/* The newest few of each kind. */
+static void crashes(struct services *services, problem_each *each, void *arg)
+{
+    enum { NAMED_MAX = 5 };
+    json_t *rows = crash_report(services->store);
+    unsigned named[2] = {0};
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const json_t *row = json_array_get(rows, i);
+        const char *code = crash_report_problem(row);
+        bool is_message = code && strcmp(code, PROBLEM_MESSAGE_BLOCKED) == 0;
+        struct buf text = {0};
+        if (!code || named[is_message]++ >= NAMED_MAX)
+            continue;
+        buf_printf(&text, "crash in %s, which %s: see mailctl crash show %s", crash_record_text(row, "serving"),
+                   is_message ? "is no longer parsed" : "now gets a temporary error", crash_record_text(row, "id"));
+        each(arg, crash_record_text(row, "node"), code, buf_slice(&text));
+        buf_close(&text);
+    }
+    json_decref(rows);
+}
+
+void problems_find(const struct replication_status *s, struct services *services, problem_each *each, void *arg)
+{
+    for (unsigned i = 0; i < s->n; i++)
+        if (s->members[i].name[0]) /* else it was removed a moment ago */
+            problems_find_member(&s->members[i], each, arg);
+    space(services, each, arg);
+    unrenewed(s, services, each, arg);
+    redundancy_problems_find(s, services, each, arg);
+    places_judge(s, each, arg);
+    zones_problems_find(services->replication, each, arg);
+    duties_judge(s, each, arg);
+    problems_find_limits(s, each, arg);
+    journal(services, each, arg);
+    queue_stuck(services, each, arg);
+    forwards(services, each, arg);
+    crashes(services, each, arg);
+}
+
+/* ---- what to do ---- */
+
+/* "its clock is 75 s ahead: synchronize it …" */
+static void own_words(const char *node, struct slice what, struct problem_advice *a)
+{
+    size_t colon = find(what, ": ");
+    struct slice rest = slice_from(what, colon + 2);
+    snprintf(a->title, sizeof a->title, "%s: %.*s", node, (int)colon, (const char *)what.p);
+    snprintf(a->advice, sizeof a->advice, "%.*s", (int)rest.n, rest.n ? (const char *)rest.p : "");
+    a->advice[0] = (char)toupper((unsigned char)a->advice[0]);
+}
+
+bool problem_explain(const char *node, const char *code, struct slice what, bool led, struct problem_advice *a_r)
+{
+    const struct problem_kind *r =
+        !led && strcmp(code, "unreachable") == 0 ? &problem_unreachable_without_leader : problem_kind_find(code);
+    *a_r = (struct problem_advice){
+        .command = r->command ? r->command : "", .fix = r->fix ? r->fix : "", .runbook = r->runbook, .grave = r->grave};
+    own_words(node, what, a_r);
+    if (r->says)
+        snprintf(a_r->title, sizeof a_r->title, "%s %s", node, r->says);
+    if (r->advice)
+        snprintf(a_r->advice, sizeof a_r->advice, "%s", r->advice);
+    a_r->here = strncmp(r->fix ? r->fix : a_r->command, "mailctl ", 8) == 0;
+    /* Its own words say why, or those about the nodes that lack. */
+    return strcmp(code, "refused") != 0 && strcmp(code, "no-leader") != 0;
+}

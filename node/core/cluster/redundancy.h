@@ -1,0 +1,15 @@
+/* Problems of too few voters. A node counts once it has joined and caught up. Any thread. */
+#ifndef NODE_CLUSTER_REDUNDANCY_H
+#define NODE_CLUSTER_REDUNDANCY_H
+
+#include "node/core/cluster/problems.h"
+
+#define PROBLEM_TWO_VOTERS "two-voters"
+#define PROBLEM_VOTER_MISSING "voter-missing"
+
+void redundancy_problems_find(const struct replication_status *s, struct services *services, problem_each *each,
+                              void *arg);
+/* A node is on its way into a cluster that has never lost a member. */
+bool redundancy_is_growing(const struct replication_status *s);
+
+#endif

@@ -1,0 +1,300 @@
+#include "node/core/cluster/rolling_restart.h"
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "node/core/cluster/problems.h"
+#include "node/core/cluster/stop_risks.h"
+#include "node/core/cluster/writes.h"
+#include "node/core/runtime/installed.h"
+#include "node/core/runtime/rounds.h"
+
+#include <stdlib.h>
+#include <unistd.h>
+
+#define RESTART_SETTING "member.restart"
+#define FIRST_RELEASE "0.7" /* that takes part */
+
+enum { WAIT_MS = 2000, POLL_US = 200 * 1000 };
+
+struct restarter {
+    struct rounds rounds;
+    struct services *services;
+    const char *config_path;
+    _Atomic bool is_due;
+    /* The thread's. */
+    struct waiter waiter;
+    struct replication_status status;
+    int64_t ready_since_ms; /* steady clock; 0: not ready */
+};
+
+/* ---- the record ---- */
+
+static const char *text_of(const json_t *object, const char *key)
+{
+    const char *text = json_string_value(json_object_get(object, key));
+    return text ? text : "";
+}
+
+static int64_t number_of(const json_t *object, const char *key)
+{
+    return json_integer_value(json_object_get(object, key));
+}
+
+static bool is_in(const json_t *object, const char *state)
+{
+    return strcmp(text_of(object, "state"), state) == 0;
+}
+
+/* The first one in that state, other than `except`. */
+static json_t *row_in(const json_t *run, const char *state, const json_t *except)
+{
+    const json_t *rows = json_object_get(run, "nodes");
+    for (size_t i = 0; i < json_array_size(rows); i++)
+        if (json_array_get(rows, i) != except && is_in(json_array_get(rows, i), state))
+            return json_array_get(rows, i);
+    return NULL;
+}
+
+static json_t *row_of(const json_t *run, uint64_t id)
+{
+    const json_t *rows = json_object_get(run, "nodes");
+    for (size_t i = 0; i < json_array_size(rows); i++)
+        if ((uint64_t)number_of(json_array_get(rows, i), "id") == id)
+            return json_array_get(rows, i);
+    return NULL;
+}
+
+json_t *restart_record_read(struct store_view *v, struct arena *a, struct slice *stored_r)
+{
+    bool exists = store_setting_get(v, SLICE_LITERAL(RESTART_SETTING), stored_r) == 0;
+    *stored_r = exists ? arena_copy(a, *stored_r) : (struct slice){0};
+    return exists ? json_loadb((const char *)stored_r->p, stored_r->n, 0, NULL) : NULL;
+}
+
+void restart_record_command(const json_t *run, struct slice stored, struct arena *a, struct setting_command *command_r)
+{
+    size_t size = json_dumpb(run, NULL, 0, JSON_COMPACT);
+    char *text = arena_alloc(a, size);
+    setting_command(command_r, RESTART_SETTING, slice_make(text, json_dumpb(run, text, size, JSON_COMPACT)));
+    command_r->one.has_expected = true;
+    command_r->one.expected = (ProtobufCBinaryData){stored.n, (uint8_t *)(uintptr_t)stored.p};
+}
+
+bool restart_is_running(const json_t *run)
+{
+    return is_in(run, "running");
+}
+
+void restart_deadline_renew(json_t *run, int64_t now_ms)
+{
+    int64_t seconds = number_of(run, "step_timeout_s") + number_of(run, "settle_s");
+    json_object_set_new(run, "deadline_ms", json_integer(now_ms + 1000 * seconds));
+}
+
+void restart_end(json_t *run, const char *state, int64_t now_ms)
+{
+    json_object_update_new(run, json_pack("{s:s, s:I}", "state", state, "ended_ms", (json_int_t)now_ms));
+}
+
+/* ---- steps: each may change the record, which is then written ---- */
+
+static void row_move(struct restarter *r, json_t *run, json_t *row, const char *state)
+{
+    json_object_update_new(row, json_pack("{s:s, s:s}", "state", state, "detail", ""));
+    restart_deadline_renew(run, replication_clock_ms(r->services->replication));
+}
+
+static void row_fail(struct restarter *r, json_t *run, json_t *row, const char *what)
+{
+    const char *detail = text_of(row, "detail");
+    json_object_set_new(run, "error",
+                        json_sprintf("%s %s%s%s", text_of(row, "name"), what, *detail ? ": " : "", detail));
+    row_move(r, run, row, "failed");
+    restart_end(run, "failed", replication_clock_ms(r->services->replication));
+}
+
+static void expire(struct restarter *r, json_t *run)
+{
+    json_t *row = row_in(run, "restarting", NULL);
+    if (row) {
+        row_fail(r, run, row, "did not return ready in time");
+    } else if ((row = row_in(run, "pending", NULL))) {
+        row_fail(r, run, row, "did not check its configuration in time");
+    } else {
+        row = row_in(run, "checked", NULL);
+        json_t *other = row_in(run, "checked", row); /* the leader may only be waiting for that one */
+        row_fail(r, run, other && !*text_of(row, "detail") ? other : row, "did not get to stop in time");
+    }
+}
+
+/* False: the run has failed. */
+static bool installed_check(struct restarter *r, json_t *run, json_t *own)
+{
+    struct err_detail said;
+    const char *failure = "has no maild that runs";
+    if (installed_run("--version", r->config_path, &said) == 0) {
+        const char *version = strrchr(said.text, ' ') ? strrchr(said.text, ' ') + 1 : said.text;
+        json_object_set_new(own, "installed", json_string(version));
+        if (strverscmp(version, FIRST_RELEASE) < 0)
+            failure = "has a release installed that must be restarted by hand";
+        else if (installed_run("--check-config", r->config_path, &said))
+            failure = "has a configuration that the installed maild rejects";
+        else
+            return true;
+    }
+    json_object_set_new(own, "detail", json_string(said.text));
+    row_fail(r, run, own, failure);
+    return false;
+}
+
+static void status_got(struct task *t)
+{
+    container_of(t, struct restarter, status.task)->waiter.away--;
+}
+
+/* NULL: this node is stopping. */
+static const struct member_status *status_ask(struct restarter *r)
+{
+    r->status = (struct replication_status){.task.run = status_got, .home = &r->waiter.home, .timeout_ms = WAIT_MS};
+    r->waiter.away++;
+    replication_status(r->services->replication, &r->status);
+    waiter_wait(&r->waiter);
+    return stop_member_find(&r->status, NULL);
+}
+
+static void turn_take(struct restarter *r, json_t *run, json_t *own, const struct replication_now *now)
+{
+    bool is_free = !row_in(run, "pending", NULL) && !row_in(run, "restarting", NULL);
+    const struct member_status *self = is_free ? status_ask(r) : NULL;
+    if (!self)
+        return;
+    const struct stop_risks risks = stop_risks_now(r->services->replication, &r->status, self);
+    bool accepts_risks = risks.others_available && json_is_true(json_object_get(run, "allow_outage"));
+    const char *risk = accepts_risks ? NULL : stop_risks_first(&risks);
+    json_object_set_new(own, "detail", json_string(risk ? risk : ""));
+    if (risk || (self->leader && row_in(run, "checked", own)))
+        return;
+    if (installed_check(r, run, own)) { /* again: the files may have changed meanwhile */
+        json_object_set_new(own, "boot", json_integer((json_int_t)now->boot));
+        row_move(r, run, own, "restarting");
+    }
+}
+
+/* The pause lets load balancers notice the node, and shows one that fails soon after its start. */
+static void return_report(struct restarter *r, json_t *run, json_t *own)
+{
+    const struct member_status *self = status_ask(r);
+    const char *state = self ? problems_member_state(self) : "stopping";
+    if (strcmp(state, "ok") != 0) {
+        r->ready_since_ms = 0;
+        json_object_set_new(own, "detail", json_string(state));
+        return;
+    }
+    if (!r->ready_since_ms)
+        r->ready_since_ms = clock_steady_ms();
+    json_object_update_new(own, json_pack("{s:s, s:s}", "version", MERLION_VERSION, "detail", ""));
+    if (clock_steady_ms() - r->ready_since_ms < 1000 * number_of(run, "settle_s"))
+        return;
+    row_move(r, run, own, "done");
+    if (!row_in(run, "checked", NULL))
+        restart_end(run, "done", replication_clock_ms(r->services->replication));
+}
+
+static void step(struct restarter *r, json_t *run, const struct replication_now *now)
+{
+    json_t *own = row_of(run, now->id);
+    if (replication_clock_ms(r->services->replication) > number_of(run, "deadline_ms"))
+        expire(r, run);
+    else if (is_in(own, "pending") && installed_check(r, run, own))
+        row_move(r, run, own, "checked");
+    else if (is_in(own, "checked"))
+        turn_take(r, run, own, now);
+    else if (is_in(own, "restarting") && (uint64_t)number_of(own, "boot") == now->boot)
+        r->is_due = true;
+    else if (is_in(own, "restarting"))
+        return_report(r, run, own);
+}
+
+/* ---- the thread ---- */
+
+/* After a conflict or any other failure, the next round decides again. */
+static void record_write(struct restarter *r, const json_t *run, struct slice stored, struct arena *a)
+{
+    struct setting_command set;
+    struct err_detail e;
+    restart_record_command(run, stored, a, &set);
+    if (slice_eq(stored, slice_make(set.one.value.data, set.one.value.len)) ||
+        write_command(r->services, &r->waiter, &set.command, NULL, NULL, &e) || restart_is_running(run))
+        return;
+    if (is_in(run, "done"))
+        log_event(LOG_INFO, "rolling restart done");
+    else
+        log_event(LOG_ERROR, "rolling restart failed", LOG_S("why", text_of(run, "error")));
+}
+
+static json_t *record_get(struct restarter *r, struct arena *a, struct slice *stored_r)
+{
+    struct store_view *v;
+    if (store_view_open(r->services->store, &v))
+        return NULL;
+    json_t *run = restart_record_read(v, a, stored_r);
+    store_view_close(&v);
+    return run;
+}
+
+/* Returns whether a run was under way. Only then is a read barrier worth its cost. */
+static bool round_run(struct restarter *r)
+{
+    struct arena arena = {0};
+    struct slice stored = {0};
+    struct err_detail e;
+    struct replication_now now;
+    json_t *run = record_get(r, &arena, &stored);
+    bool was_running = restart_is_running(run);
+    json_decref(run);
+    run = was_running && read_barrier_wait(r->services, WAIT_MS, &e) == 0 ? record_get(r, &arena, &stored) : NULL;
+    replication_now(r->services->replication, &now);
+    if (restart_is_running(run) && now.clock_known) {
+        step(r, run, &now);
+        record_write(r, run, stored, &arena);
+    } else {
+        r->ready_since_ms = 0;
+    }
+    json_decref(run);
+    arena_close(&arena);
+    return was_running;
+}
+
+static void work(void *arg)
+{
+    struct restarter *r = arg;
+    while (!r->is_due && !rounds_stopped(&r->rounds) && round_run(r))
+        usleep(POLL_US);
+}
+
+struct restarter *restarter_start(struct services *s, const char *config_path)
+{
+    struct restarter *r = mem_zalloc(sizeof *r);
+    r->services = s;
+    r->config_path = config_path;
+    waiter_init(&r->waiter);
+    r->waiter.wait_ms = WAIT_MS;
+    r->rounds = (struct rounds){.name = "restarter", .rest_s = 1, .work = work, .arg = r};
+    rounds_start(&r->rounds);
+    return r;
+}
+
+bool restarter_is_due(const struct restarter *r)
+{
+    return r && r->is_due;
+}
+
+void restarter_stop(struct restarter **r)
+{
+    if (!*r)
+        return;
+    rounds_stop(&(*r)->rounds);
+    waiter_close(&(*r)->waiter);
+    mem_free(*r);
+    *r = NULL;
+}

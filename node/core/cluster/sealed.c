@@ -1,0 +1,114 @@
+#include "node/core/cluster/sealed.h"
+
+#include "base/base64.h"
+
+static const char prefix[] = "sealed:";
+enum { SECRET_MAX = 64 * 1024 };
+
+bool secret_is_sealed(struct slice s)
+{
+    return slice_eq(slice_first(s, sizeof prefix - 1), slice_str(prefix));
+}
+
+void secret_seal(struct replication *r, const char *setting, struct slice secret, struct buf *out)
+{
+    struct buf sealed = {0};
+    if (secret_is_sealed(secret)) {
+        buf_append_slice(out, secret);
+        return;
+    }
+    replication_seal(r, slice_str(setting), secret, &sealed);
+    buf_append_str(out, prefix);
+    base64url_encode(buf_slice(&sealed), out);
+    buf_close(&sealed);
+}
+
+int secret_open(struct replication *r, const char *setting, struct slice sealed, struct buf *out)
+{
+    struct buf raw = {0};
+    int rc = secret_is_sealed(sealed) ? base64url_decode(slice_from(sealed, sizeof prefix - 1), SECRET_MAX, &raw)
+                                      : ERR_CORRUPT;
+    if (rc == 0)
+        rc = replication_open(r, slice_str(setting), buf_slice(&raw), out);
+    buf_close(&raw);
+    return rc == ERR_UNAVAILABLE ? rc : rc ? ERR_CORRUPT : 0;
+}
+
+bool secret_has_current_key(struct replication *r, struct slice sealed)
+{
+    enum { KEY_ID_N = 5 }; /* the format and the key's number come first (replication/identity/seal.c) */
+    struct buf raw = {0}, fresh = {0};
+    replication_seal(r, SLICE_LITERAL("probe"), SLICE_LITERAL("probe"), &fresh);
+    bool same = secret_is_sealed(sealed) &&
+                base64url_decode(slice_from(sealed, sizeof prefix - 1), SECRET_MAX, &raw) == 0 &&
+                slice_eq(slice_first(buf_slice(&raw), KEY_ID_N), slice_first(buf_slice(&fresh), KEY_ID_N));
+    buf_close(&raw);
+    buf_close(&fresh);
+    return same;
+}
+
+/* Each word "KEY=value" with another value, all else as it is. */
+static int words_change(struct replication *r, const char *setting, const char *key, struct slice text,
+                        int (*change)(struct replication *r, const char *setting, struct slice value, struct buf *out),
+                        struct buf *out)
+{
+    size_t n = strlen(key);
+    int rc = 0;
+    while (text.n && rc == 0) {
+        size_t end = 0;
+        while (end < text.n && text.p[end] > ' ')
+            end++;
+        struct slice word = slice_first(text, end);
+        if (slice_eq(slice_first(word, n), slice_str(key))) {
+            buf_append_str(out, key);
+            rc = change(r, setting, slice_from(word, n), out);
+        } else {
+            buf_append_slice(out, word);
+        }
+        buf_append_slice(out, slice_first(slice_from(text, end), 1)); /* what ended the word */
+        text = slice_from(text, end + 1);
+    }
+    return rc;
+}
+
+static int seal(struct replication *r, const char *setting, struct slice value, struct buf *out)
+{
+    secret_seal(r, setting, value, out);
+    return 0;
+}
+
+void secret_seal_words(struct replication *r, const char *setting, const char *key, struct slice text, struct buf *out)
+{
+    words_change(r, setting, key, text, seal, out);
+}
+
+static int open_if_sealed(struct replication *r, const char *setting, struct slice value, struct buf *out)
+{
+    if (secret_is_sealed(value))
+        return secret_open(r, setting, value, out);
+    buf_append_slice(out, value);
+    return 0;
+}
+
+int secret_open_words(struct replication *r, const char *setting, const char *key, struct slice text, struct buf *out)
+{
+    return words_change(r, setting, key, text, open_if_sealed, out);
+}
+
+bool secret_is_url(struct slice word)
+{
+    return slice_istarts(word, SLICE_LITERAL("https://")) || slice_istarts(word, SLICE_LITERAL("http://"));
+}
+
+static int seal_if_url(struct replication *r, const char *setting, struct slice word, struct buf *out)
+{
+    if (secret_is_url(word))
+        return seal(r, setting, word, out);
+    buf_append_slice(out, word);
+    return 0;
+}
+
+void secret_seal_urls(struct replication *r, const char *setting, struct slice text, struct buf *out)
+{
+    words_change(r, setting, "", text, seal_if_url, out);
+}

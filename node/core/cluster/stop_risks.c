@@ -1,0 +1,102 @@
+#include "node/core/cluster/stop_risks.h"
+
+#include "replication/health.h"
+
+#include <stdio.h>
+
+enum { VOTER = 1 };
+
+/* The replicas that would be left. */
+struct rest {
+    unsigned voters;
+    const char *zone;
+    bool has_second_zone, serves_clients, has_all_bodies;
+    char absent[160]; /* "; node3 is unreachable", for each one that does not count */
+};
+
+/* It votes and stores mail. A draining node does too, but it may stop at any moment. */
+static bool is_available(const struct member_status *m)
+{
+    static const char *const states[] = {"ok", "starting", "catching-up", "slow", "state-full", "memory-full"};
+    if (strstr(m->problems.codes, PROBLEM_DISK_STALLED) || strstr(m->problems.codes, PROBLEM_TORN_LOG))
+        return false;
+    for (size_t i = 0; i < sizeof states / sizeof states[0]; i++)
+        if (strcmp(m->state, states[i]) == 0)
+            return true;
+    return false;
+}
+
+/* Members report only how many bodies they lack. So one of them must lack none, apart from those that no node has. */
+static bool has_all_bodies(const struct member_status *m, const struct member_status *stopped)
+{
+    return m->lag_ms == 0 && m->missing <= m->lost && m->missing <= stopped->missing;
+}
+
+static void rest_add(struct rest *r, const struct member_status *m, const struct member_status *stopped)
+{
+    size_t at = strlen(r->absent);
+    r->serves_clients |= strcmp(m->state, "ok") == 0 && !m->limits.no_clients;
+    if (!is_available(m)) {
+        (void)snprintf(r->absent + at, sizeof r->absent - at, "; %s is not available (%s)", m->name, m->state);
+        return;
+    }
+    r->voters += m->role == VOTER;
+    r->has_all_bodies |= has_all_bodies(m, stopped);
+    if (m->zone[0]) {
+        r->has_second_zone |= r->zone && strcmp(r->zone, m->zone) != 0;
+        r->zone = m->zone;
+    }
+}
+
+struct stop_risks stop_risks_find(const struct replication_status *s, const struct member_status *stopped,
+                                  bool needs_two_zones)
+{
+    struct rest rest = {0};
+    unsigned voters = 0;
+    for (const struct member_status *m = s->members; m < s->members + s->n; m++) {
+        voters += m->role == VOTER;
+        if (m != stopped && member_is_replica(m))
+            rest_add(&rest, m, stopped);
+    }
+    struct stop_risks risks = {.others_available = !rest.absent[0]};
+    const size_t size = sizeof risks.texts[0];
+    if (rest.voters <= voters / 2)
+        (void)snprintf(
+            risks.texts[STOP_QUORUM], size,
+            "All mail and logins would stop, because the quorum needs %u of %u voters and %u would be left%s",
+            voters / 2 + 1, voters, rest.voters, rest.absent);
+    if (needs_two_zones && !rest.has_second_zone)
+        (void)snprintf(risks.texts[STOP_ZONES], size,
+                       "New mail would be deferred, because acknowledge.zones is 2 and no second zone would be left%s",
+                       rest.absent);
+    if (!rest.serves_clients)
+        (void)snprintf(risks.texts[STOP_CLIENTS], size, "No other node serves clients");
+    if (!rest.has_all_bodies)
+        (void)snprintf(risks.texts[STOP_BODIES], size,
+                       "Some mail could be unreadable, because no other available node has all message bodies");
+    return risks;
+}
+
+struct stop_risks stop_risks_now(struct replication *r, const struct replication_status *s,
+                                 const struct member_status *stopped)
+{
+    struct replication_health h;
+    replication_health(r, &h);
+    return stop_risks_find(s, stopped, h.zones_wanted && !h.zone_degraded);
+}
+
+const char *stop_risks_first(const struct stop_risks *risks)
+{
+    for (unsigned i = 0; i < STOP_RISKS; i++)
+        if (risks->texts[i][0])
+            return risks->texts[i];
+    return NULL;
+}
+
+const struct member_status *stop_member_find(const struct replication_status *s, const char *name)
+{
+    for (const struct member_status *m = s->members; m < s->members + s->n; m++)
+        if (name ? strcmp(m->name, name) == 0 : m->self)
+            return m;
+    return NULL;
+}

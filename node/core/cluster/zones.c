@@ -1,0 +1,133 @@
+#include "node/core/cluster/zones.h"
+
+#include "base/utc.h"
+#include "node/core/settings/settings.h"
+#include "replication/health.h"
+
+#include <stdio.h>
+
+static struct lag exposure(const struct replication_health *h)
+{
+    return h->one_zone.messages ? h->one_zone : (struct lag){0};
+}
+
+/* In whole seconds, so that it does not change from one call to the next. */
+static int64_t since_ms(struct replication *r, const struct lag *lag)
+{
+    return (replication_clock_ms(r) - lag->ms) / 1000 * 1000;
+}
+
+json_t *zones_json(struct replication *r)
+{
+    struct replication_health h;
+    replication_health(r, &h);
+    struct lag lag = exposure(&h);
+    return json_pack("{s:i, s:i, s:b, s:b, s:{s:I, s:I, s:I, s:o, s:b}}", "count", (int)h.zones, "required",
+                     h.zones_wanted ? 2 : 1, "away", h.zone_away, "degraded", h.zone_degraded, "one_zone", "messages",
+                     (json_int_t)lag.messages, "bytes", (json_int_t)lag.bytes, "age_ms", (json_int_t)lag.ms, "since_ms",
+                     lag.messages ? json_integer(since_ms(r, &lag)) : json_null(), "at_least", lag.at_least);
+}
+
+/* ---- problems ---- */
+
+static void exposure_tell(struct replication *r, const struct lag *lag, problem_each *each, void *arg)
+{
+    char since[UTC_TEXT_SIZE];
+    char text[400];
+    utc_text(since_ms(r, lag), UTC_MINUTE, since);
+    (void)snprintf(text, sizeof text,
+                   "%s%llu acknowledged message%s (%.1f MiB) %s in one zone only, since %s: losing that zone now loses "
+                   "this mail. Bring the other zone's nodes or the link to them back",
+                   lag->at_least ? "at least " : "", (unsigned long long)lag->messages, lag->messages == 1 ? "" : "s",
+                   (double)lag->bytes / (1 << 20), lag->messages == 1 ? "is" : "are", since);
+    each(arg, "cluster", PROBLEM_ONE_ZONE, slice_str(text));
+}
+
+void zones_problems_find(struct replication *r, problem_each *each, void *arg)
+{
+    struct replication_health h;
+    replication_health(r, &h);
+    const char *remedy = h.zones < 2 ? "add a node in another zone, or check [node] zone in each maild.conf"
+                                     : "bring the other zone back";
+    char text[320];
+    if (h.zone_degraded)
+        (void)snprintf(text, sizeof text,
+                       "writes are acknowledged in one zone, as acknowledge.degrade_after_s allows: %s. Two zones are "
+                       "required again once it has caught up",
+                       remedy);
+    else
+        (void)snprintf(text, sizeof text,
+                       "new mail and changes are refused, because no second zone can store them: %s, or accept the "
+                       "risk with mailctl settings set acknowledge.zones 1",
+                       remedy);
+    if (h.zone_degraded || h.zone_away)
+        each(arg, "cluster", h.zone_degraded ? PROBLEM_DEGRADED : PROBLEM_ZONE_AWAY, slice_str(text));
+    if (exposure(&h).ms >= ONE_ZONE_NOTICE_MS)
+        exposure_tell(r, &h.one_zone, each, arg);
+}
+
+/* ---- settings ---- */
+
+struct zone_search {
+    struct store_view *v;
+    struct slice except; /* the name of a member that does not count */
+    struct slice first;
+    bool found_second;
+};
+
+static bool member_zone_take(void *arg, const struct store_member *m)
+{
+    struct zone_search *s = arg;
+    char name[64];
+    struct slice zone;
+    (void)snprintf(name, sizeof name, MEMBER_ZONE_SETTING, (unsigned long long)m->id);
+    if (slice_eq(m->name, s->except) || store_setting_get(s->v, slice_str(name), &zone) != 0)
+        return true;
+    s->found_second = s->first.n != 0 && !slice_eq(s->first, zone);
+    s->first = zone;
+    return !s->found_second;
+}
+
+const char *zones_departure_warning(struct store *s, const char *member)
+{
+    struct zone_search search = {.except = slice_str(member)};
+    struct slice zones;
+    if (store_view_open(s, &search.v) != 0)
+        return NULL;
+    bool wanted =
+        store_setting_get(search.v, SLICE_LITERAL(ZONES_SETTING), &zones) == 0 && slice_eq(zones, SLICE_LITERAL("2"));
+    store_member_each(search.v, member_zone_take, &search);
+    store_view_close(&search.v);
+    if (!wanted || search.found_second)
+        return NULL;
+    return "WARNING: no second zone is left, and acknowledge.zones is 2, so new mail and changes are refused. Add a "
+           "node "
+           "in another zone, or run: mailctl settings set acknowledge.zones 1";
+}
+
+int zones_setting_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
+{
+    struct zone_search search = {.v = v};
+    bool two = slice_eq(value, SLICE_LITERAL("2"));
+    if (!two && !slice_eq(value, SLICE_LITERAL("1")))
+        return err_set(e, ERR_INVALID, "%s: expected 1 or 2", name);
+    int rc = setting_format_check(v, name, STORE_FORMAT_ZONES, e);
+    if (rc != 0 || !two)
+        return rc;
+    store_member_each(v, member_zone_take, &search);
+    if (search.found_second)
+        return 0;
+    return err_set(e, ERR_INVALID,
+                   "%s = 2 would refuse all mail, because the nodes are not in two zones: set [node] zone in each "
+                   "maild.conf, restart the nodes, and check with mailctl member list",
+                   name);
+}
+
+int zones_degrade_setting_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
+{
+    uint64_t seconds;
+    if (slice_u64(value, ZONES_DEGRADE_MAX_S, &seconds) != 0)
+        return err_set(e, ERR_INVALID, "%s: expected a number from 0 to %d (seconds; 0 means never)", name,
+                       ZONES_DEGRADE_MAX_S);
+    return setting_format_check(v, name, STORE_FORMAT_ZONES, e);
+}

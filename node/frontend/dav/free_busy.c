@@ -1,0 +1,269 @@
+/* Busy times: the free-busy-query report (RFC 4791 7.10) and requests to the outbox (RFC 6638 section 5). On the request's
+ * coroutine. */
+#include "node/groupware/calendar/default_zone.h"
+#include "node/frontend/dav/sharing.h"
+#include "node/identity/sharing/colleagues.h"
+#include "protocol/dav/query.h"
+
+enum { BATCH_ITEMS = 32, ATTENDEES_MAX = 100, REQUEST_BYTES_MAX = 64 * 1024 };
+
+/* The busy time of one account. */
+struct busy {
+    struct dav_request *request;
+    struct ical_range range;
+    struct slice masked_uid; /* the meeting that is being planned */
+    struct store_account owner;
+    struct slice zone;
+    struct dav_item batch[BATCH_ITEMS];
+    size_t batch_n;
+    struct buf periods; /* of struct ical_instance */
+};
+
+bool dav_calendar_is_opaque(struct dav_request *r, const struct dav_collection *c)
+{
+    static const char mark[] = "<C:transparent";
+    struct slice value;
+    return c->kind == DAV_KIND_CALENDAR &&
+           !(dav_properties_find(store_dav_properties(dav_view(r), c),
+                                 SLICE_LITERAL("{urn:ietf:params:xml:ns:caldav}schedule-calendar-transp"), &value) &&
+             memmem(value.p, value.n, mark, strlen(mark)));
+}
+
+static bool may_continue(const struct busy *b, size_t other_bytes)
+{
+    struct dav_request *r = b->request;
+    return !dav_has_ended(r) && dav_memory_charge(r, buf_len(&b->periods) + other_bytes) && jmap_yield(r->call);
+}
+
+static struct slice data_read(const struct busy *b, const struct dav_item *item, struct arena *a)
+{
+    struct buf data = {0};
+    int rc = store_dav_item_read(dav_view(b->request), item, &data);
+    struct slice text = arena_copy(a, buf_slice(&data));
+    if (rc)
+        dav_refuse_error(b->request, rc);
+    buf_close(&data);
+    return text;
+}
+
+/* Only the asker's own meeting, or else masking would tell who attends others. */
+static bool is_masked(const struct busy *b, const struct ical_node *entry)
+{
+    struct store_account asker;
+    struct store_view *v = dav_view(b->request);
+    return b->masked_uid.n && slice_eq(ical_value(entry, "UID"), b->masked_uid) &&
+           store_account_get(v, b->request->target.home, &asker) == 0 &&
+           (asker.id == b->owner.id || calendar_address_is(v, &asker, ical_value(entry, "ORGANIZER")));
+}
+
+/* A declined invitation is free time, and one that is not accepted yet is tentative. */
+static enum ical_busy answer_of(const struct busy *b, const struct ical_node *entry)
+{
+    struct store_view *v = dav_view(b->request);
+    if (is_masked(b, entry))
+        return ICAL_FREE;
+    if (calendar_address_is(v, &b->owner, ical_value(entry, "ORGANIZER")))
+        return ICAL_BUSY;
+    ICAL_EACH_PROPERTY(attendee, entry, "ATTENDEE") {
+        if (!ical_param_is(attendee, "PARTSTAT", "ACCEPTED") && calendar_address_is(v, &b->owner, attendee->value))
+            return ical_param_is(attendee, "PARTSTAT", "DECLINED") ? ICAL_FREE : ICAL_BUSY_TENTATIVE;
+    }
+    return ICAL_BUSY;
+}
+
+static void answers_apply(const struct busy *b, const struct dav_item *item, const struct calendar_item *times)
+{
+    struct arena arena = {0};
+    struct buf answers = {0};
+    const struct ical_node *calendar = ical_component(ical_parse(&arena, data_read(b, item, &arena)), NULL);
+    ICAL_EACH_ENTRY(entry, calendar) {
+        buf_append_byte(&answers, (uint8_t)answer_of(b, entry));
+    }
+    struct slice by_entry = buf_slice(&answers);
+    for (size_t k = 0; by_entry.p && k < times->instance_n; k++) {
+        struct ical_instance *i = &times->instances[k];
+        if (i->busy != ICAL_FREE && i->entry < by_entry.n && by_entry.p[i->entry] != ICAL_BUSY)
+            i->busy = by_entry.p[i->entry];
+    }
+    buf_close(&answers);
+    arena_close(&arena);
+}
+
+static void batch_run(struct busy *b)
+{
+    struct arena arena = {0};
+    struct ical_instance *periods;
+    struct calendar_item times[BATCH_ITEMS] = {0};
+    struct calendar_caller caller = dav_calendar_caller(b->request);
+    caller.arena = &arena;
+    caller.zone = b->zone;
+    for (size_t i = 0; i < b->batch_n; i++)
+        times[i].text = b->batch[i].summary.n ? b->batch[i].summary : data_read(b, &b->batch[i], &arena);
+    int rc = calendar_instances(&caller, b->range, times, b->batch_n);
+    if (rc)
+        dav_refuse_error(b->request, rc);
+    for (size_t i = 0; i < b->batch_n && may_continue(b, arena.total); i++) {
+        struct ical_instance span = {
+            .start = b->batch[i].start_s, .end = b->batch[i].end_s, .busy = ICAL_BUSY_TENTATIVE};
+        if (times[i].is_incomplete) /* time that is not known must not look free */
+            times[i] = (struct calendar_item){.instances = memcpy(arena_alloc(&arena, sizeof span), &span, sizeof span),
+                                              .instance_n = 1};
+        else if (times[i].instance_n)
+            answers_apply(b, &b->batch[i], &times[i]);
+        size_t n = calendar_busy_periods(&arena, b->range, &times[i], 1, &periods);
+        buf_append(&b->periods, periods, n * sizeof *periods);
+    }
+    b->batch_n = 0;
+    arena_close(&arena);
+}
+
+static bool item_add(void *arg, const struct dav_item *item)
+{
+    struct busy *b = arg;
+    if (item->component & (DAV_VEVENT | DAV_VFREEBUSY))
+        b->batch[b->batch_n++] = *item;
+    if (b->batch_n == BATCH_ITEMS)
+        batch_run(b);
+    return may_continue(b, 0);
+}
+
+/* A calendar that is asked for by name counts even if it is transparent. */
+static bool calendar_add(void *arg, const struct dav_collection *c)
+{
+    struct busy *b = arg;
+    struct dav_request *r = b->request;
+    bool counts = r->target.type == DAV_CALENDAR ? c->id == r->target.collection.id : dav_calendar_is_opaque(r, c);
+    if (!counts || !c->items || !dav_collection_level(r, c))
+        return true;
+    b->zone =
+        dav_property_text(r, &(struct dav_resource){.type = DAV_CALENDAR, .collection = *c}, "C:calendar-timezone");
+    if (!b->zone.n)
+        b->zone = calendar_default_zone(dav_view(r), r->arena);
+    store_dav_span_each(dav_view(r), c, b->range.start, b->range.end, item_add, b);
+    if (b->batch_n && may_continue(b, 0))
+        batch_run(b);
+    return may_continue(b, 0);
+}
+
+static void period_add(struct ical_node *reply, const struct ical_instance *period)
+{
+    static const char *const types[] = {"FREE", "BUSY", "BUSY-TENTATIVE", "BUSY-UNAVAILABLE"};
+    char text[2 * ICAL_TIME_TEXT_SIZE];
+    size_t n = ical_time_text(period->start, ICAL_FORM_UTC, text).n;
+    text[n] = '/';
+    ical_time_text(period->end, ICAL_FORM_UTC, text + n + 1);
+    ical_param_set(ical_add(reply, "FREEBUSY", slice_str(text)), "FBTYPE", slice_str(types[period->busy]));
+}
+
+/* A VFREEBUSY in its VCALENDAR. */
+static struct ical_node *reply_make(struct busy *b, struct slice uid)
+{
+    char text[ICAL_TIME_TEXT_SIZE];
+    struct dav_request *r = b->request;
+    struct ical_instance *periods;
+    struct ical_node *calendar = ical_new(r->arena, "VCALENDAR");
+    ical_add(calendar, "VERSION", SLICE_LITERAL("2.0"));
+    ical_add(calendar, "PRODID", SLICE_LITERAL("-//Merlion//EN"));
+    struct ical_node *reply = ical_add_component(calendar, "VFREEBUSY");
+    ical_add(reply, "UID", uid);
+    ical_add(reply, "DTSTAMP",
+             ical_time_text(replication_clock_ms(jmap_services(r->call)->replication) / 1000, ICAL_FORM_UTC, text));
+    ical_add(reply, "DTSTART", ical_time_text(b->range.start, ICAL_FORM_UTC, text));
+    ical_add(reply, "DTEND", ical_time_text(b->range.end, ICAL_FORM_UTC, text));
+    store_dav_collection_each(dav_view(r), b->owner.id, calendar_add, b);
+    const struct calendar_item all = {.instances = (void *)b->periods.base,
+                                      .instance_n = buf_len(&b->periods) / sizeof *periods};
+    size_t n = may_continue(b, 0) ? calendar_busy_periods(r->arena, b->range, &all, 1, &periods) : 0;
+    for (size_t i = 0; i < n && may_continue(b, 0); i++)
+        period_add(reply, &periods[i]);
+    buf_close(&b->periods);
+    return reply;
+}
+
+void dav_free_busy_query(struct dav_request *r)
+{
+    struct busy b = {.request = r};
+    if (!dav_range_read(xml_child(r->xml, "C:time-range"), &b.range)) {
+        dav_refuse(r, 400, "a range needs a start and a later end, in UTC");
+    } else if (store_account_get(dav_view(r), r->target.collection.account, &b.owner) == 0) {
+        const struct ical_node *reply = reply_make(&b, slice_str(r->target.href));
+        dav_begin(r, 200, DAV_TYPE_CALENDAR);
+        ical_write(reply->parent, &r->out);
+        dav_end(r);
+    }
+}
+
+/* ---- the outbox ---- */
+
+static bool range_read(const struct ical_node *request, struct ical_range *range_r)
+{
+    struct ical_time start;
+    struct ical_time end;
+    if (!ical_time_read(ical_value(request, "DTSTART"), &start) || !ical_time_read(ical_value(request, "DTEND"), &end))
+        return false;
+    *range_r = (struct ical_range){start.s, end.s};
+    return start.form == ICAL_FORM_UTC && end.form == ICAL_FORM_UTC && start.s < end.s;
+}
+
+static bool request_check(struct dav_request *r, const struct ical_node *calendar, struct ical_range *range_r)
+{
+    struct store_account owner;
+    size_t attendees = 0;
+    const struct ical_node *request = ical_component(calendar, "VFREEBUSY");
+    ICAL_EACH_PROPERTY(attendee, request, "ATTENDEE") {
+        attendees++;
+    }
+    if (!slice_istarts(dav_header(r, "Content-Type"), SLICE_LITERAL("text/calendar")))
+        return dav_refuse_condition(r, 403, "C:supported-calendar-data", NULL,
+                                    "the Content-Type must be text/calendar");
+    if (!calendar || calendar->is_unclosed)
+        return dav_refuse_condition(r, 403, "C:valid-calendar-data", NULL,
+                                    "the body must be a VCALENDAR of at most 64 KiB");
+    if (!ical_value_is(calendar, "METHOD", "REQUEST") || !attendees || !range_read(request, range_r))
+        return dav_refuse_condition(r, 403, "C:valid-scheduling-message", NULL,
+                                    "the outbox takes only a VFREEBUSY request with attendees and a range in UTC");
+    if (attendees > ATTENDEES_MAX)
+        return dav_refuse_condition(r, 403, "C:max-attendees-per-instance", NULL,
+                                    dav_printf(r, "ask for at most %d attendees at once", ATTENDEES_MAX));
+    return (store_account_get(dav_view(r), r->target.home, &owner) == 0 &&
+            calendar_address_is(dav_view(r), &owner, ical_value(request, "ORGANIZER"))) ||
+           dav_refuse_condition(r, 403, "C:valid-organizer", NULL, "the organizer must be the owner of the outbox");
+}
+
+/* Outsiders, other customers and unknown addresses get the same answer. */
+static void attendee_respond(struct busy *b, const struct ical_node *request, struct slice address)
+{
+    struct dav_request *r = b->request;
+    bool is_known =
+        colleague_find(dav_view(r), r->user, address, &b->owner) && dav_account_level(r, DAV_CALENDAR_HOME, &b->owner);
+    buf_append_str(&r->out, "<C:response><C:recipient>");
+    xml_put_element(&r->out, "D:href", address);
+    buf_printf(&r->out, "</C:recipient><C:request-status>%s</C:request-status>",
+               is_known ? "2.0;Success" : "3.7;Invalid calendar user");
+    if (is_known) {
+        struct ical_node *reply = reply_make(b, ical_value(request, "UID"));
+        ical_add(reply->parent, "METHOD", SLICE_LITERAL("REPLY"));
+        ical_add(reply, "ORGANIZER", ical_value(request, "ORGANIZER"));
+        ical_add(reply, "ATTENDEE", address);
+        xml_put_element(&r->out, "C:calendar-data", ical_written(reply->parent));
+    }
+    buf_append_str(&r->out, "</C:response>");
+}
+
+void dav_outbox_post(struct dav_request *r)
+{
+    struct busy b = {.request = r};
+    const struct ical_node *calendar =
+        ical_component(ical_parse(r->arena, slice_first(r->body, REQUEST_BYTES_MAX)), "VCALENDAR");
+    const struct ical_node *request = ical_component(calendar, "VFREEBUSY");
+    if (!dav_require(r, &r->target, DAV_LEVEL_WRITE, "C:schedule-send-freebusy") ||
+        !request_check(r, calendar, &b.range))
+        return;
+    r->asks_busy_times = true;
+    b.masked_uid = ical_value(request, "X-CALENDARSERVER-MASK-UID");
+    dav_xml_begin(r, 200, "C:schedule-response");
+    for (const struct ical_node *a = ical_property(request, "ATTENDEE"); a && dav_flush(r);
+         a = ical_next(a, "ATTENDEE"))
+        attendee_respond(&b, request, slice_trim(a->value));
+    dav_end(r);
+}

@@ -1,0 +1,106 @@
+/* Items, ETags and sync tokens as the user may see them: whole, reduced to their times, or made from the directory. On the request's
+ * coroutine. */
+#include "node/frontend/dav/directory.h"
+#include "protocol/ical/redact.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+static bool flags_add(void *flags, const struct dav_item *item)
+{
+    *(uint32_t *)flags |= item->flags;
+    return true;
+}
+
+bool dav_item_is_whole(struct dav_request *r, const struct dav_resource *item)
+{
+    uint32_t flags = item->item.flags;
+    if (item->level == DAV_LEVEL_OWNER || item->type != DAV_EVENT)
+        return true;
+    if (item->collection.kind == DAV_KIND_INBOX) /* the event may have become private after this message */
+        store_dav_uid_each(dav_view(r), item->collection.account, item->item.uid, flags_add, &flags);
+    return item->level >= DAV_LEVEL_READ && !(flags & DAV_ITEM_PRIVATE);
+}
+
+struct slice dav_item_schedule_tag(struct dav_request *r, const struct dav_resource *item)
+{
+    return dav_item_is_whole(r, item) ? item->item.schedule_tag : SLICE_LITERAL("");
+}
+
+int dav_item_find(struct dav_request *r, const struct dav_resource *collection, struct slice name,
+                  struct dav_item *item_r)
+{
+    if (dav_is_directory(collection))
+        return dav_directory_find(r, name, item_r);
+    return store_dav_item_find(dav_view(r), &collection->collection, name, item_r);
+}
+
+void dav_item_each(struct dav_request *r, const struct dav_resource *collection, struct slice after,
+                   dav_item_visitor *each, void *arg)
+{
+    if (dav_is_directory(collection))
+        dav_directory_each(r, after, each, arg);
+    else
+        store_dav_item_each(dav_view(r), &collection->collection, after, each, arg);
+}
+
+int dav_item_read(struct dav_request *r, const struct dav_resource *item, struct buf *out)
+{
+    struct buf whole = {0};
+    if (dav_is_directory(item))
+        return dav_directory_read(r, &item->item, out);
+    if (dav_item_is_whole(r, item))
+        return store_dav_item_read(dav_view(r), &item->item, out);
+    int rc = store_dav_item_read(dav_view(r), &item->item, &whole);
+    if (rc == 0)
+        ical_redact(buf_slice(&whole), out);
+    buf_close(&whole);
+    return rc;
+}
+
+/* The stored ETag is a hash of the content, which would confirm a guess of it. */
+char *dav_item_etag(struct dav_request *r, const struct dav_resource *item, char etag_r[DAV_USER_ETAG_SIZE])
+{
+    const struct dav_item *i = &item->item;
+    if (dav_item_is_whole(r, item))
+        (void)snprintf(etag_r, DAV_USER_ETAG_SIZE, "\"%.*s\"", (int)i->etag.n, (const char *)i->etag.p);
+    else
+        (void)snprintf(etag_r, DAV_USER_ETAG_SIZE, "\"busy-%" PRIu64 "-%" PRId64 "\"", i->version, i->modified_ms);
+    return etag_r;
+}
+
+/* All items change for a user whose level becomes or ceases to be DAV_LEVEL_BUSY, so the tokens of one are not valid for the other. */
+static struct slice token_suffix(const struct dav_resource *collection)
+{
+    return slice_str(collection->level == DAV_LEVEL_BUSY ? "/busy" : "");
+}
+
+static char *token_finish(const struct dav_resource *collection, char token[DAV_USER_TOKEN_SIZE])
+{
+    struct slice suffix = token_suffix(collection);
+    memcpy(token + strlen(token), suffix.p, suffix.n + 1);
+    return token;
+}
+
+char *dav_token(struct dav_request *r, const struct dav_resource *collection, char token_r[DAV_USER_TOKEN_SIZE])
+{
+    if (dav_is_directory(collection))
+        return dav_directory_token(r, token_r);
+    return token_finish(collection, store_dav_token(dav_view(r), &collection->collection, token_r));
+}
+
+int dav_changes(struct dav_request *r, const struct dav_resource *collection, struct slice token,
+                bool (*each)(void *arg, struct slice name, const struct dav_item *item), void *arg,
+                char token_r[DAV_USER_TOKEN_SIZE])
+{
+    struct slice suffix = token.n ? token_suffix(collection) : token;
+    if (dav_is_directory(collection))
+        return dav_directory_changes(r, token, each, arg, token_r);
+    if (token.n && (token.n <= suffix.n || !slice_eq(slice_from(token, token.n - suffix.n), suffix)))
+        return ERR_STALE;
+    int rc = store_dav_changes(dav_view(r), &collection->collection, slice_first(token, token.n - suffix.n), each, arg,
+                               token_r);
+    if (rc >= 0)
+        token_finish(collection, token_r);
+    return rc;
+}

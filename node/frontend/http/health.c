@@ -1,0 +1,275 @@
+#include "node/frontend/http/health.h"
+
+#include "base/clock.h"
+#include "node/frontend/http/health_metrics.h"
+#include "node/frontend/listener/proxy_watch.h"
+#include "node/transport/relay/relay.h"
+#include "node/core/runtime/recent.h"
+
+enum { METRICS_MS = 25, METRICS_AT_ONCE = 4 }; /* made so often, and so many in a row */
+
+static void healthz(void *arg, struct http_reply *reply)
+{
+    (void)arg;
+    buf_append_str(&reply->body, "alive\n");
+}
+
+/* 404 tells balancers, as they have it, to let sessions end and to begin none; 503, to use another node. */
+static void readiness_reply(const struct health *h, const char *why_not, struct http_reply *reply)
+{
+    relay_note_health_check(h->services->relay, reply->client);
+    proxy_watch_health_check(h->proxy_watch, reply->client);
+    reply->status = h->draining ? 404 : why_not ? 503 : 200;
+    buf_printf(&reply->body, "%s\n", why_not ? why_not : "ready");
+}
+
+static void readyz(void *arg, struct http_reply *reply)
+{
+    const struct health *h = arg;
+    readiness_reply(h, h->not_ready, reply);
+}
+
+static void readyz_read(void *arg, struct http_reply *reply)
+{
+    const struct health *h = arg;
+    readiness_reply(h, h->not_read_ready, reply);
+}
+
+/* It costs some milliseconds, which new mail connections wait for, too: who asks on and on gets what is a moment old. */
+static void metrics_route(void *arg, struct http_reply *reply)
+{
+    struct health *h = arg;
+    int64_t now = clock_steady_ms();
+    reply->content_type = "text/plain; version=0.0.4; charset=utf-8";
+    if (h->paid_ms < now - METRICS_AT_ONCE * METRICS_MS)
+        h->paid_ms = now - METRICS_AT_ONCE * METRICS_MS;
+    if (h->paid_ms + METRICS_MS <= now) {
+        h->paid_ms += METRICS_MS;
+        blob_stats(h->services->blobs, &h->blobs);
+        store_stats(h->services->store, &h->store);
+        buf_clear(&h->text);
+        metrics_write(h->metrics, &h->text);
+    }
+    buf_append_slice(&reply->body, buf_slice(&h->text));
+}
+
+void health_close(struct health *h)
+{
+    buf_close(&h->text);
+}
+
+/* Why a node that serves reads refuses mail; NULL: it does not. merlion-setup recognizes these by the words "new mail". */
+static const char *full_reason(const struct health *h)
+{
+    if (h->replication.disk_stalled)
+        return "the disk is stalled: new mail waits";
+    if (replication_zone_refuses(h->services->replication))
+        return "no second zone can store new mail (acknowledge.zones)";
+    if (h->now.others_full)
+        return "no node accepts new mail, because too few have free disk space";
+    if (h->now.disk_full)
+        return "disk full: other nodes accept new mail";
+    if (h->now.state_full)
+        return "metadata size limit reached (state_max_mb): new mail is refused";
+    return atomic_load(&h->services->memory_full) ? "memory limit reached (memory_mb): new mail is refused" : NULL;
+}
+
+/* NULL: it is not slow, or the others are no better. */
+static const char *slow_reason(const struct replication_health *h)
+{
+    static const char *const reasons[SLOW_CAUSES] = {
+        [SLOW_DISK] = "slow: its disk is much slower than the other nodes'",
+        [SLOW_CPU] = "slow: it gets much less CPU time than the other nodes",
+        [SLOW_RESERVE] = "checking its data after a crash: other nodes serve clients",
+        [SLOW_LINK] = "slow: its links to the other nodes are slow or lose packets"};
+    return h->unresponsive ? "slow: replication is blocked, probably by the disk" : h->unfit ? reasons[h->cause] : NULL;
+}
+
+/* A node that has just started or joined has not heard from the leader yet. That says nothing about the quorum. */
+static const char *leaderless_reason(const struct health *h)
+{
+    enum { FIRST_CONTACT_MS = 15000 };
+    bool is_early = !h->had_leader && clock_steady_ms() - h->member_ms < FIRST_CONTACT_MS;
+    return is_early ? "no leader is known yet: contacting the other nodes" : "no leader is known: no quorum";
+}
+
+void health_set(struct health *h, bool member, const struct replication_now *now, bool serving, bool draining)
+{
+    if (!h->services) /* without [http] nobody asks */
+        return;
+    h->now = *now;
+    replication_health(h->services->replication, &h->replication);
+    const char *slow = slow_reason(&h->replication);
+    h->draining = member && draining;
+    h->had_leader |= member && now->has_leader;
+    if (member && !h->member_ms)
+        h->member_ms = clock_steady_ms();
+    /* Otherwise a load balancer would end the sessions of every node during an election. */
+    bool rides_out = h->could_read && h->replication.expects_leader;
+    h->not_read_ready = !member               ? h->services->given_up ? REPLICATION_FENCED : "belongs to no cluster"
+                        : draining            ? "draining"
+                        : now->healing        ? "healing: rebuilding the corrupt metadata store"
+                        : now->syncing        ? "syncing metadata from a peer"
+                        : now->refused        ? "rejected by the cluster: see this node's log for the reason"
+                        : h->all_workers_hung ? "no worker thread answers"
+                        : slow                ? slow
+                        : now->stuck          ? "disk full: cannot apply changes from other nodes"
+                        : !now->has_leader && !rides_out ? leaderless_reason(h)
+                        : !now->writable && !rides_out
+                            ? "no contact with the leader (or, on the leader, with a majority): writes would fail"
+                        : !serving    ? "not serving yet"
+                        : !h->clients ? "serves no clients (clients = no)"
+                                      : NULL;
+    h->not_ready = h->not_read_ready ? h->not_read_ready : full_reason(h);
+    h->could_read = !h->not_read_ready;
+    h->could_write = !h->not_ready;
+    h->not_read_ready = h->could_read ? h->left_reads : h->not_read_ready;
+    h->not_ready = h->could_write ? h->left_writes : h->not_ready;
+}
+
+static double read_seconds(void *arg)
+{
+    return (double)*(const uint64_t *)arg / 1000;
+}
+
+static double read_unsigned(void *arg)
+{
+    return *(const unsigned *)arg;
+}
+
+static double read_ready(void *arg)
+{
+    return *(const char **)arg == NULL;
+}
+
+/* Behind the middle one of the members' clocks: less than 0. */
+static double read_clock(void *arg)
+{
+    return (double)(clock_wall_ms() - replication_median_ms(((struct services *)arg)->replication)) / 1000;
+}
+
+static double read_clock_jump(void *arg)
+{
+    return (double)replication_clock_jump_ms(((struct services *)arg)->replication) / 1000;
+}
+
+static double read_scrub_age(void *arg)
+{
+    const struct scrub_status *s = arg;
+    int64_t since = s->completed_ms ? s->completed_ms : s->first_ms, now = clock_wall_ms();
+    return since && since < now ? (double)(now - since) / 1000 : 0;
+}
+
+static double read_in_flight(void *arg)
+{
+    return (double)budget_used(((struct services *)arg)->budget);
+}
+
+static double read_cache(void *arg)
+{
+    return (double)recent_bytes(arg);
+}
+
+static double read_upkeep(void *arg)
+{
+    return services_have_chores(arg);
+}
+
+static double read_memory_full(void *arg)
+{
+    return atomic_load(&((struct services *)arg)->memory_full);
+}
+
+void health_init(struct health *h, struct metrics *m, struct services *s, bool clients)
+{
+    *h = (struct health){
+        .metrics = m, .services = s, .clients = clients, .not_ready = "starting", .not_read_ready = "starting"};
+    h->routes[0] = (struct http_route){"/healthz", healthz, h, NULL};
+    h->routes[1] = (struct http_route){"/readyz", readyz, h, NULL};
+    h->routes[2] = (struct http_route){"/metrics", metrics_route, h, NULL};
+    h->routes[3] = (struct http_route){"/readyz/read", readyz_read, h, NULL};
+    const struct {
+        const char *name, *help;
+        uint64_t *field;
+        bool counter;
+    } numbers[] = {
+        {"merlion_raft_term", "Current Raft term", &h->now.term, false},
+        {"merlion_raft_commit_index", "Highest committed Raft log index known to this node", &h->now.commit, false},
+        {"merlion_raft_applied_index", "Highest Raft log index applied on this node", &h->now.applied, false},
+        {"merlion_bodies_missing", "Message bodies that are referenced but not yet stored on this node",
+         &h->now.missing, false},
+        {"merlion_bodies_lost", "Missing message bodies that no reachable member has", &h->now.lost, false},
+        {"merlion_scrub_checked_bodies", "Message bodies checked in the current scrub pass", &h->now.scrub.checked,
+         false},
+        {"merlion_scrub_pass_bodies", "Message bodies in the current scrub pass; 0 between passes", &h->now.scrub.total,
+         false},
+        {"merlion_proposals_total", "Commands proposed through this node", &h->now.proposals, true},
+        {"merlion_raft_entries_total", "Raft log entries created by this node as leader", &h->now.entries, true},
+        {"merlion_forwards_total", "Commands forwarded to the leader", &h->now.forwards, true},
+        {"merlion_elections_total", "Leader changes seen by this node", &h->now.elections, true},
+        {"merlion_read_barriers_total", "Linearizable reads confirmed", &h->now.read_barriers, true},
+        {"merlion_state_transfers_total", "Metadata transfers received from peers", &h->now.transfers, true},
+        {"merlion_blob_bodies", "Message bodies in the blob log", &h->blobs.bodies, false},
+        {"merlion_blob_bytes", "Bytes in the blob log", &h->blobs.bytes, false},
+        {"merlion_blob_segments", "Segment files in the blob log", &h->blobs.segments, false},
+        {"merlion_blob_appends_total", "Message bodies appended to the blob log", &h->blobs.appends, true},
+        {"merlion_blob_syncs_total", "Disk syncs of the blob log", &h->blobs.syncs, true},
+        {"merlion_blob_corrupt_total", "Corrupt message bodies detected", &h->blobs.corrupt, true},
+        {"merlion_disk_free_bytes", "Free space on the file system of the data directory", &h->blobs.free_bytes, false},
+        {"merlion_accounts", "Accounts in the cluster", &h->store.accounts, false},
+        {"merlion_users_stopped", "Users who can log in but whose sending is suspended", &h->store.stopped_users,
+         false},
+        {"merlion_mailboxes", "Mailboxes in the cluster", &h->store.mailboxes, false},
+        {"merlion_messages", "Messages in the cluster's mailboxes", &h->store.messages, false},
+        {"merlion_state_bytes", "Size of the metadata store, which excludes message bodies", &h->store.used, false},
+        {"merlion_store_map_used_bytes", "Deprecated: the same as merlion_state_bytes", &h->store.used, false},
+        {"merlion_store_map_size_bytes",
+         "Deprecated: address space of the metadata store. It exceeds the disk, so alert on merlion_state_full instead",
+         &h->store.map, false},
+        {"merlion_raft_oldest_write_ms", "Deprecated: merlion_raft_oldest_write_seconds in milliseconds",
+         &h->now.oldest_write_ms, false},
+    };
+    for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++)
+        (numbers[i].counter ? metrics_counter_read : metrics_gauge)(m, numbers[i].name, numbers[i].help, NULL,
+                                                                    metrics_read_u64, numbers[i].field);
+    metrics_gauge(m, "merlion_raft_oldest_write_seconds", "Age of the oldest pending write to the Raft log", NULL,
+                  read_seconds, &h->now.oldest_write_ms);
+    metrics_gauge(m, "merlion_scrub_age_seconds", "Time since the last complete scrub pass, or since the first began",
+                  NULL, read_scrub_age, &h->now.scrub);
+    metrics_gauge(m, "merlion_voters", "Voting members of the cluster", NULL, read_unsigned, &h->now.voters);
+    metrics_gauge(m, "merlion_voters_reachable", "Voters that this node is connected to, including itself", NULL,
+                  read_unsigned, &h->now.voters_reachable);
+    metrics_gauge(m, "merlion_clock_offset_seconds", "This node's clock minus the median of the members' clocks", NULL,
+                  read_clock, s);
+    metrics_gauge(m, "merlion_clock_jump_seconds",
+                  "A jump of the members' clocks that is neither corrected nor confirmed; 0 if there is none", NULL,
+                  read_clock_jump, s);
+    metrics_gauge(m, "merlion_ready", "1 when /readyz reports ready: clients are served and writes succeed", NULL,
+                  read_ready, &h->not_ready);
+    metrics_gauge(m, "merlion_read_ready", "1 when /readyz/read reports ready: logins, reads and deletions succeed",
+                  NULL, read_ready, &h->not_read_ready);
+    metrics_gauge(m, "merlion_serves_clients", "0 on a node with clients = no, which is never ready", NULL,
+                  metrics_read_bool, &h->clients);
+    metrics_gauge(m, "merlion_workers_hung", "Worker threads that do not answer, and get no new clients", NULL,
+                  read_unsigned, &h->workers_hung);
+    health_metrics_add(m, &h->replication);
+    metrics_gauge(m, "merlion_leader", "1 on the Raft leader", NULL, metrics_read_bool, &h->now.is_leader);
+    metrics_gauge(m, "merlion_has_leader", "1 when a leader is known", NULL, metrics_read_bool, &h->now.has_leader);
+    metrics_gauge(m, "merlion_syncing", "1 while this node copies the metadata store from a peer", NULL,
+                  metrics_read_bool, &h->now.syncing);
+    metrics_gauge(m, "merlion_disk_full", "1 while new mail is rejected for lack of disk space", NULL,
+                  metrics_read_bool, &h->now.disk_full);
+    metrics_gauge(m, "merlion_state_full",
+                  "1 while new mail is rejected because the metadata store is at its size limit", NULL,
+                  metrics_read_bool, &h->now.state_full);
+    metrics_gauge(m, "merlion_upkeep_pending", "1 while background cleanup of deleted data is pending", NULL,
+                  read_upkeep, s);
+    metrics_gauge(m, "merlion_memory_full", "1 while new mail is rejected for lack of memory", NULL, read_memory_full,
+                  s);
+    metrics_gauge(m, "merlion_in_flight_bytes", "Memory used by incoming messages, complete or partial", NULL,
+                  read_in_flight, s);
+    const char *help = "Memory used by the caches of pieces of large messages, of headers and of sort orders";
+    metrics_gauge(m, "merlion_cache_bytes", help, "cache=\"pieces\"", read_cache, s->recent);
+    metrics_gauge(m, "merlion_cache_bytes", help, "cache=\"headers\"", read_cache, s->fronts);
+    metrics_gauge(m, "merlion_cache_bytes", help, "cache=\"orders\"", read_cache, s->orders);
+}

@@ -1,0 +1,128 @@
+/* The host of a submission session without a connection. On the request's coroutine. */
+#include "node/frontend/jmap/send.h"
+
+#include "node/frontend/jmap/internal.h"
+
+#include <stdio.h>
+
+/* ---- the host ---- */
+
+static void woken(struct task *t)
+{
+    jmap_wake(container_of(t, struct jmap_sending, wake)->call);
+}
+
+/* Only a wait for the session ends, not one for the blob. */
+static void host_wake(struct session_host *h)
+{
+    struct jmap_sending *s = container_of(h, struct jmap_sending, smtp.host);
+    if (s->is_waiting)
+        task_post(home_of(worker_of(jmap_backend(s->call))), &s->wake);
+    s->is_waiting = false;
+}
+
+static void host_wait(struct smtp_submit *smtp)
+{
+    struct jmap_sending *s = container_of(smtp, struct jmap_sending, smtp);
+    s->is_waiting = true;
+    jmap_wait(s->call);
+}
+
+static int64_t host_now_ms(struct session_host *h)
+{
+    return replication_clock_ms(jmap_services(container_of(h, struct jmap_sending, smtp.host)->call)->replication);
+}
+
+static bool host_turn_over(struct session_host *h)
+{
+    (void)h; /* the request yields between pieces */
+    return false;
+}
+
+/* ---- the write ---- */
+
+static void recipients_pack(struct jmap_sending *s, Merlion__Submitted *out)
+{
+    const struct smtp_client_mail *mail = s->smtp.mail;
+    struct arena *a = &s->call->arena;
+    out->recipients = arena_alloc(a, mail->n * sizeof(Merlion__SubmittedRecipient *));
+    for (size_t i = 0; i < mail->n; i++) {
+        if (mail->recipients[i].outcome.kind != SMTP_DELIVERED)
+            continue;
+        struct smtp_submit_target target = smtp_submit_target(&s->smtp, out->n_recipients);
+        Merlion__SubmittedRecipient *r = out->recipients[out->n_recipients++] = arena_alloc(a, sizeof *r);
+        merlion__submitted_recipient__init(r);
+        r->address = arena_str(a, mail->recipients[i].address);
+        r->account = target.account;
+        r->queued = target.is_remote;
+    }
+}
+
+/* A submission is not taken for the retry of an equal one: ifInState is for that. The exception is a delayed message that may take
+ * several commands, as it is repeated if its node dies between them. */
+static int host_write(struct smtp_submit *smtp, struct write *w)
+{
+    struct jmap_sending *s = container_of(smtp, struct jmap_sending, smtp);
+    Merlion__Submitted submitted = MERLION__SUBMITTED__INIT;
+    struct mailstore_write write = {.w = *w, .object = s->object, .submitted = &submitted};
+    submitted.item = s->item;
+    submitted.attempt = s->attempt;
+    recipients_pack(s, &submitted);
+    write.w.identified = s->item && w->account_n > 1;
+    s->status = jmap_write(s->call, &write);
+    s->object_id = write.commands ? write.object_id : 0;
+    s->needs_parts = write.needs_parts;
+    memcpy(w->receipt, write.w.receipt, sizeof w->receipt);
+    w->identified = write.w.identified;
+    return s->status;
+}
+
+/* ---- the transaction ---- */
+
+static bool envelope_send(struct jmap_sending *s)
+{
+    struct smtp_client_mail *mail = s->smtp.mail;
+    size_t accepted = 0;
+    if (!smtp_submit_sender(&s->smtp))
+        return false;
+    for (size_t i = 0; i < mail->n && jmap_yield(s->call); i++)
+        accepted += smtp_submit_recipient(&s->smtp, &mail->recipients[i]);
+    return !jmap_failed(s->call) && (s->item ? accepted > 0 : accepted == mail->n);
+}
+
+static bool content_send(struct jmap_sending *s)
+{
+    smtp_submit_begin(&s->smtp, s->smtp.is_trial ? s->header.n : s->blob.body.size);
+    if (s->smtp.is_trial)
+        (void)smtp_submit_feed(&s->smtp, s->header);
+    else
+        (void)jmap_blob_read(s->call, &s->blob, smtp_submit_feed, &s->smtp);
+    return s->smtp.refusal == SUBMIT_ACCEPTED;
+}
+
+/* One connection may send many messages, and each needs a transaction id of its own. */
+static struct session_peer peer_of(struct jmap_call *c)
+{
+    struct session_peer peer = jmap_client(c)->session->peer;
+    uint64_t random;
+    random_bytes(&random, sizeof random);
+    snprintf(peer.id, sizeof peer.id, "j%015llx", (unsigned long long)(random >> 4));
+    return peer;
+}
+
+bool jmap_send(struct jmap_call *c, struct jmap_sending *s)
+{
+    struct session_peer peer = peer_of(c);
+    s->call = c;
+    s->wake.run = woken;
+    s->smtp.host = (struct session_host){
+        .wake = host_wake, .released = host_wake, .now_ms = host_now_ms, .turn_over = host_turn_over};
+    s->smtp.wait = host_wait;
+    s->smtp.write = host_write;
+    smtp_submit_open(&s->smtp, jmap_backend(c), &peer, jmap_limits(c), jmap_user(c), jmap_user_address(c), "jmap");
+    bool is_accepted = envelope_send(s) && content_send(s);
+    if (is_accepted && !s->smtp.is_trial)
+        counter_add(jmap_context_of(c)->server->sent, 1);
+    smtp_submit_close(&s->smtp);
+    return is_accepted;
+}

@@ -1,0 +1,226 @@
+/* Works out whom an organizer's change concerns (RFC 6638 3.2.1). On a scheduler. */
+#include "node/groupware/scheduling/internal.h"
+
+#include <stdlib.h>
+
+struct invitees {
+    struct scheduler *scheduler;
+    struct number_map colleagues, lists; /* by itip_address_key; a colleague's value is the account */
+    struct number_map lost;              /* the same: addresses that no longer lead to who was invited */
+    struct number_map places;            /* the same, in `mails` */
+    struct buf mails;                    /* struct schedule_mail, one for each address */
+    struct number_map listed[2];         /* the members of lists that are invited to all occurrences: now, and before */
+    size_t named_before;                 /* these come first in `mails` */
+    uint64_t entries;
+    bool is_changed, may_mail;
+};
+
+static struct schedule_mail *invitee_of(struct invitees *v, struct slice address)
+{
+    uint64_t key = itip_address_key(address), place = v->places.n;
+    if (!number_map_get(&v->places, key, &place)) {
+        struct schedule_mail mail = {.to = address,
+                                     .is_outside = !number_map_get(&v->colleagues, key, NULL) &&
+                                                   !number_map_get(&v->lists, key, NULL)};
+        number_map_add(&v->places, key, place);
+        buf_append(&v->mails, &mail, sizeof mail);
+    }
+    return (struct schedule_mail *)v->mails.base + place;
+}
+
+/* Of the lost addresses, those with SCHEDULE-FORCE-SEND invite their new owner, who has not answered yet. */
+static void lost_renew(const struct itip_meeting *m, const struct bindings *b)
+{
+    struct number_map forced = {0}; /* the value: it was lost */
+    ICAL_EACH_ENTRY(entry, m->top) {
+        ICAL_EACH_PROPERTY(attendee, entry, "ATTENDEE") {
+            uint64_t key = itip_address_key(itip_address(attendee));
+            if (ical_param_is(attendee, "SCHEDULE-FORCE-SEND", "REQUEST") && !number_map_get(&forced, key, NULL))
+                number_map_add(&forced, key, binding_is_lost(b, itip_address(attendee)));
+        }
+    }
+    ICAL_EACH_ENTRY(entry, m->top) {
+        ICAL_EACH_PROPERTY(attendee, entry, "ATTENDEE") {
+            uint64_t was_lost = 0;
+            if (!number_map_get(&forced, itip_address_key(itip_address(attendee)), &was_lost) || !was_lost)
+                continue;
+            binding_drop(b, itip_address(attendee));
+            ical_param_set(attendee, "SCHEDULE-FORCE-SEND", SLICE_LITERAL("REQUEST"));
+            ical_param_set(attendee, "PARTSTAT", SLICE_LITERAL("NEEDS-ACTION"));
+        }
+    }
+    number_map_close(&forced);
+}
+
+/* They count as colleagues without an account, so that the organizer's client cannot apply a mailed answer either. */
+static void lost_find(struct invitees *v, const struct bindings *b)
+{
+    for (size_t i = 0; i < b->lines.n; i++) {
+        struct slice address = itip_address(b->lines.slots[i].node);
+        if (binding_is_lost(b, address)) {
+            number_map_add(&v->lost, itip_address_key(address), 0);
+            number_map_add(&v->colleagues, itip_address_key(address), 0);
+        }
+        scheduler_yield(v->scheduler);
+    }
+}
+
+static bool is_unreachable(const struct invitees *v, struct slice address)
+{
+    return address.n == 0 || number_map_get(&v->lost, itip_address_key(address), NULL);
+}
+
+/* A step that fails corrects this. */
+static const char *status_expected(struct invitees *v, const struct schedule_mail *mail)
+{
+    if (is_unreachable(v, mail->to))
+        return STATUS_UNKNOWN_USER;
+    return !mail->is_outside ? STATUS_DELIVERED : v->may_mail ? STATUS_SENT : STATUS_REJECTED;
+}
+
+static void invitees_add(struct invitees *v, const struct itip_meeting *m, const struct itip_party *owner, bool is_new)
+{
+    for (size_t i = 0; m && i < m->entries.n; i++) {
+        struct number_map seen = {0};
+        v->entries++;
+        ICAL_EACH_PROPERTY(attendee, m->entries.slots[i].node, "ATTENDEE") {
+            if (!itip_is_server_agent(attendee) || itip_party_has(owner, attendee, false))
+                continue;
+            struct schedule_mail *mail = invitee_of(v, itip_address(attendee));
+            if (number_map_add(&seen, itip_address_key(mail->to), 0))
+                mail->group += checksum64(slice_make(&v->entries, sizeof v->entries));
+            if (!is_new)
+                continue;
+            /* An invitation that did not go out is tried again with the next change. */
+            bool has_failed =
+                mail->is_outside && slice_cmp(ical_param(attendee, "SCHEDULE-STATUS"), SLICE_LITERAL("3")) > 0;
+            mail->is_forced |=
+                ical_param_is(attendee, "SCHEDULE-FORCE-SEND", "REQUEST") || (has_failed && v->is_changed);
+            ical_param_remove(attendee, "SCHEDULE-FORCE-SEND");
+            if (mail->is_forced || v->is_changed)
+                ical_param_set(attendee, "SCHEDULE-STATUS", slice_str(status_expected(v, mail)));
+        }
+        number_map_close(&seen);
+        scheduler_yield(v->scheduler);
+    }
+}
+
+static void listed_find(struct scheduler *s, const struct itip_meeting *m, const struct roster *roster,
+                        struct number_map *accounts)
+{
+    struct number_map counts = {0}; /* of the entries that name a list */
+    for (size_t i = 0; m && i < roster->n; i++) {
+        const struct roster_member *member = &roster->members[i];
+        uint64_t key = itip_address_key(member->address);
+        uint64_t n = 0;
+        if (member->is_list && !number_map_get(&counts, key, &n)) {
+            ICAL_EACH_ENTRY(entry, m->top)
+                n += itip_attendee(entry, &(struct itip_party){.address = member->address}, false) != NULL;
+            number_map_add(&counts, key, n);
+        }
+        if (n == m->entries.n)
+            number_map_add(accounts, member->account, 0);
+        scheduler_yield(s);
+    }
+    number_map_close(&counts);
+}
+
+/* Rooms come first, so that the others' copies have their answers. */
+static struct slice accounts_list(struct invitees *v, const struct roster rosters[2])
+{
+    struct number_map seen = {0};
+    struct buf rooms = {0}, people = {0};
+    for (size_t k = 0; k < 2; k++) {
+        for (size_t i = 0; i < rosters[k].n; i++) {
+            uint64_t account = rosters[k].members[i].account;
+            bool is_forced = invitee_of(v, rosters[k].members[i].address)->is_forced;
+            if ((v->is_changed || is_forced) && number_map_add(&seen, account, 0))
+                buf_put_u64(room_get(v->scheduler->view, account, NULL) ? &rooms : &people,
+                            account | (is_forced ? ACCOUNT_FORCED : 0));
+        }
+    }
+    buf_append_slice(&rooms, buf_slice(&people));
+    buf_close(&people);
+    number_map_close(&seen);
+    return plan_take(v->scheduler, &rooms);
+}
+
+/* Colleagues come first, as no rate limit holds up their mail. A series is canceled before its remaining occurrences are sent. */
+static int mail_compare(const void *a, const void *b)
+{
+    const struct schedule_mail *x = a, *y = b;
+    if (x->is_outside != y->is_outside)
+        return x->is_outside - y->is_outside;
+    if (x->method != y->method)
+        return x->method == ITIP_CANCEL ? -1 : 1;
+    if (x->group != y->group)
+        return x->group < y->group ? -1 : 1;
+    return x->is_forced != y->is_forced ? x->is_forced - y->is_forced : slice_cmp(x->to, y->to);
+}
+
+/* A step finds out whether a listed mail has anything to say. A list's mail also serves the members who are named. If the list
+ * is removed, they get its cancellation, and so need a new invitation. */
+static struct slice mails_list(struct invitees *v, const struct itip_edit *edit)
+{
+    struct schedule_mail *mails = arena_alloc(&v->scheduler->arena, 2 * buf_len(&v->mails) + 1);
+    struct buf out = {0};
+    size_t n = 0;
+    bool is_resent = !edit->before || !edit->after ||
+                     !itip_same(&v->scheduler->itip, edit->before->master, edit->after->master, ITIP_CONTENT);
+    for (size_t i = 0; v->may_mail && i < v->places.n; i++) {
+        struct schedule_mail mail = ((struct schedule_mail *)v->mails.base)[i];
+        uint64_t account = 0;
+        bool is_room = number_map_get(&v->colleagues, itip_address_key(mail.to), &account) &&
+                       room_get(v->scheduler->view, account, NULL);
+        if (is_room || is_unreachable(v, mail.to) || !(v->is_changed || mail.is_forced))
+            continue;
+        bool is_listed = account && number_map_get(&v->listed[0], account, NULL);
+        bool was_listed = account && number_map_get(&v->listed[1], account, NULL);
+        bool is_served = is_listed && (is_resent || !was_listed || i < v->named_before);
+        mail.mark = binding_mark(v->scheduler->view, &v->scheduler->arena, mail.to);
+        mail.is_forced |= was_listed && !is_listed;
+        if (edit->after && (mail.is_forced || !is_served))
+            mails[n++] = mail;
+        mail.method = ITIP_CANCEL;
+        if (edit->before && !is_listed && !was_listed)
+            mails[n++] = mail;
+    }
+    qsort(mails, n, sizeof *mails, mail_compare);
+    for (size_t i = 0; i < n; i++)
+        schedule_mail_write(&mails[i], &out);
+    return plan_take(v->scheduler, &out);
+}
+
+void organize(struct scheduler *s, struct itip_edit edit, const struct bindings *b, bool may_mail,
+              struct schedule_job *job)
+{
+    struct invitees v = {.scheduler = s, .may_mail = may_mail};
+    if (edit.after)
+        lost_renew(edit.after, b);
+    lost_find(&v, b);
+    const struct roster rosters[2] = {roster_make(s, edit.after, b), roster_make(s, edit.before, b)};
+    for (size_t k = 0; k < 2; k++) {
+        for (size_t i = 0; i < rosters[k].n; i++) {
+            const struct roster_member *m = &rosters[k].members[i];
+            number_map_add(m->is_list ? &v.lists : &v.colleagues, itip_address_key(m->address), m->account);
+        }
+    }
+    listed_find(s, edit.after, &rosters[0], &v.listed[0]);
+    listed_find(s, edit.before, &rosters[1], &v.listed[1]);
+    edit.colleagues = &v.colleagues;
+    if (edit.after)
+        itip_organizer_edit(&s->itip, &edit);
+    v.is_changed = !itip_same_meeting(&s->itip, edit.before, edit.after, ITIP_CONTENT | ITIP_ATTENDEES | ITIP_ANSWERS);
+    invitees_add(&v, edit.before, edit.owner, false);
+    v.named_before = v.places.n;
+    invitees_add(&v, edit.after, edit.owner, true);
+    job->accounts = accounts_list(&v, rosters);
+    job->mails = mails_list(&v, &edit);
+    number_map_close(&v.colleagues);
+    number_map_close(&v.lists);
+    number_map_close(&v.lost);
+    number_map_close(&v.listed[0]);
+    number_map_close(&v.listed[1]);
+    number_map_close(&v.places);
+    buf_close(&v.mails);
+}

@@ -1,0 +1,47 @@
+/* Implicit scheduling (RFC 6638), room bookings, and the jobs of store/schedule.h (docs/internals/calendars.md). */
+#ifndef NODE_SCHEDULING_SCHEDULING_H
+#define NODE_SCHEDULING_SCHEDULING_H
+
+#include "node/core/runtime/metrics.h"
+#include "node/core/runtime/worker_backend.h"
+#include "protocol/session.h"
+#include "store/dav.h"
+
+/* ---- on the main thread ---- */
+
+/* Sets services->scheduling. The arguments must outlive it. */
+void scheduling_init(struct services *services, struct metrics *metrics, const struct session_limits *limits,
+                     const char *hostname);
+void scheduling_close(struct services *services);
+/* Call it often on the leader, which continues the jobs that other nodes have left. */
+void scheduling_tick(struct services *services);
+struct member_problems;
+/* On the leader: reports the jobs that still fail after five minutes. */
+void scheduling_problems(struct services *services, struct member_problems *out);
+/* No further step begins. False: one is still running, so call it again. */
+bool scheduling_stop(struct services *services);
+
+/* ---- on a worker ---- */
+
+/* A PUT or DELETE in a calendar. Nothing may point into a view. */
+struct scheduling_write {
+    struct task done;
+    const struct session_peer *peer;
+    uint64_t actor;
+    struct dav_item target; /* account, collection, name, and the version that is replaced, or 0 */
+    struct slice content;   /* valid; empty for a deletion */
+    bool schedules;         /* false: only a room's bookings are checked */
+    bool replies, merges;   /* Schedule-Reply; If-Schedule-Tag-Match */
+    bool may_mail;          /* the login may submit mail */
+
+    int status;                     /* ERR_CONFLICT: the target has changed */
+    const char *condition, *reason; /* of a refusal by the rules of scheduling */
+    char etag[DAV_TAG_MAX + 1];     /* empty if the content was changed */
+    char schedule_tag[DAV_TAG_MAX + 1];
+};
+/* False: this content cannot be a scheduling object. */
+bool scheduling_concerns(struct slice content);
+/* Commits the write with its effects, and posts w->done to the worker. */
+void scheduling_write(struct worker_backend *worker, struct scheduling_write *w);
+
+#endif

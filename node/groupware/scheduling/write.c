@@ -1,0 +1,240 @@
+/* A client's PUT or DELETE of a scheduling object (RFC 6638 3.2), or in a room's calendar. On a scheduler. */
+#include "node/groupware/scheduling/internal.h"
+
+#include <stdio.h>
+
+enum {
+    RESPONSE_WAIT_MS = 3000, /* for the steps after the commit */
+    USER_JOBS_MAX = 100,     /* no quota counts them */
+};
+
+struct change {
+    struct scheduler *scheduler;
+    struct scheduling_write *write;
+    struct copy old, now;
+    const struct itip_party *party;
+    struct schedule_job job;
+};
+
+bool scheduling_concerns(struct slice content)
+{
+    for (struct slice rest = content; rest.n > 0; rest = slice_from(rest, slice_find(rest, '\n') + 1))
+        if (slice_istarts(rest, SLICE_LITERAL("ORGANIZER")))
+            return true;
+    return false;
+}
+
+static bool refuse(struct change *c, const char *condition, const char *reason)
+{
+    if (c->scheduler->error == 0) {
+        c->write->condition = condition;
+        c->write->reason = reason;
+    }
+    return plan_check(c->scheduler, ERR_DENIED);
+}
+
+static void as_organizer(struct change *c, const struct itip_meeting *before, struct itip_meeting *after)
+{
+    struct scheduler *s = c->scheduler;
+    struct schedule_job *job = &c->job;
+    struct store_account actor;
+    job->kind = SCHEDULE_CHANGE;
+    job->organizer = job->owner;
+    job->from = itip_address(itip_organizer(after ? after : before));
+    organize(s, (struct itip_edit){.before = before, .after = after, .owner = c->party, .merges = c->write->merges},
+             &c->old.bindings, c->write->may_mail, job);
+    if (after && (job->accounts.n || job->mails.n) &&
+        (store_account_get(s->view, job->actor, &actor) != 0 || actor.state != ACCOUNT_ACTIVE))
+        refuse(c, "D:need-privileges", "the user is suspended, and cannot send invitations");
+    s->bytes = 2 * (c->old.text.n + c->now.text.n) + job->accounts.n + job->mails.n;
+    deliver_copies(s, job, after, &c->old.bindings);
+    job->accounts = slice_from(job->accounts, s->step.progress * sizeof(uint64_t));
+    s->step.progress = 0;
+    if (before && job->mails.n)
+        job->before = ical_written(before->top);
+    if (after && job->mails.n)
+        job->after = ical_written(after->top);
+}
+
+static bool force_take(const struct itip_meeting *m)
+{
+    bool is_forced = false;
+    ICAL_EACH_ENTRY(entry, m->top) {
+        ICAL_EACH_PROPERTY(organizer, entry, "ORGANIZER") {
+            is_forced |= ical_param_is(organizer, "SCHEDULE-FORCE-SEND", "REPLY");
+            ical_param_remove(organizer, "SCHEDULE-FORCE-SEND");
+        }
+    }
+    return is_forced;
+}
+
+/* If the organizer's copy is elsewhere, the client may apply updates that the server could not verify. */
+static void as_attendee(struct change *c, const struct itip_meeting *before, struct itip_meeting *after)
+{
+    struct scheduler *s = c->scheduler;
+    struct itip *t = &s->itip;
+    const struct ical_node *line = itip_organizer(after ? after : before);
+    struct itip_party named = {.address = itip_address(line)};
+    struct store_account account;
+    struct copy organizer;
+    bool is_colleague = colleague_find(s->view, c->job.owner, named.address, &account);
+    bool is_here = is_colleague && copy_find(s, account.id, c->job.uid, 0, &organizer) &&
+                   copy_is_organized_by(s, &organizer, &account);
+    bool is_room = room_get(s->view, c->job.owner, NULL); /* its organizer must always be told */
+    if (named.address.n == 0 || (!is_room && (!itip_is_server_agent(line) || (!after && !c->write->replies))))
+        return;
+    bool is_gone = is_colleague ? !copy_is_organized_by(s, &c->old, &account) /* the address has a new owner */
+                                : c->old.organizer_id.n > 0 && !copy_organizer_find(s, &c->old, &account);
+    if (before && is_gone) {
+        status_set(after, "ORGANIZER", &named, STATUS_UNKNOWN_USER);
+        return;
+    }
+    if (before && after && itip_is_moved(t, before, after) &&
+        (is_room ||
+         (is_here && itip_is_moved(t, organizer.meeting, after) && itip_view(t, organizer.meeting, c->party))))
+        refuse(c, "C:allowed-attendee-scheduling-object-change", "only the organizer can move a meeting");
+    itip_sequences_keep(t, before, after);
+    if (after)
+        itip_attendee_edit(
+            t, &(struct itip_edit){.before = before, .after = after, .owner = c->party, .merges = c->write->merges});
+    if (is_room && before && after && itip_is_canceled(after->master))
+        after = NULL;
+    const struct itip_meeting *reply = itip_reply(t, after && force_take(after) ? NULL : before, after, c->party);
+    if (!reply || itip_is_exhausted(t))
+        return;
+    c->job.kind = SCHEDULE_REPLY;
+    bool is_delivered = is_here && deliver_reply(s, &organizer, reply, c->job.owner, (struct slice){0}, &c->job);
+    if (c->write->may_mail)
+        outgoing_reply_add(s, &c->job, reply, !is_delivered);
+    status_set(after, "ORGANIZER", &named,
+               is_delivered         ? STATUS_DELIVERED
+               : c->write->may_mail ? STATUS_SENT
+                                    : STATUS_REJECTED);
+}
+
+static bool is_invitation(const struct change *c, const struct itip_meeting *m)
+{
+    for (size_t i = 0; m && i < m->entries.n; i++)
+        if (itip_attendee(m->entries.slots[i].node, c->party, false))
+            return itip_organizer(m) != NULL;
+    return false;
+}
+
+static bool has_attendees(const struct itip_meeting *m)
+{
+    for (size_t i = 0; m && i < m->entries.n; i++)
+        if (ical_property(m->entries.slots[i].node, "ATTENDEE"))
+            return true;
+    return false;
+}
+
+static void schedule(struct change *c, const struct copy *twin)
+{
+    struct scheduler *s = c->scheduler;
+    struct itip_meeting *before = c->old.meeting, *after = c->now.meeting;
+    bool organized = copy_is_organized_by(s, &c->old, &c->old.account),
+         organizes = copy_is_organized_by(s, &c->now, &c->old.account);
+    bool attended = !organized && is_invitation(c, before), attends = !organizes && is_invitation(c, after);
+    bool has_twin = itip_organizer(twin->meeting) != NULL;
+    if (after && !itip_has_one_organizer(after))
+        refuse(c, "C:same-organizer-in-all-components", "all occurrences must have the same organizer");
+    else if (has_twin && (organizes || attends) && !organized && !attended)
+        refuse(c, "C:unique-scheduling-object-resource", "another calendar has a meeting with this UID");
+    else if (attended && itip_organizer(after) &&
+             !slice_ieq(itip_address(itip_organizer(before)), itip_address(itip_organizer(after))))
+        refuse(c, "C:allowed-attendee-scheduling-object-change", "an attendee cannot change the organizer");
+    else if (organized && !organizes && itip_organizer(after) && has_attendees(before))
+        refuse(c, "C:allowed-organizer-scheduling-object-change", "a meeting cannot be handed to another organizer");
+    else if (has_twin && !after)
+        return; /* the meeting stays in another calendar */
+    else if (organized || organizes)
+        as_organizer(c, organized ? before : NULL, organizes ? after : NULL);
+    else if (attended || attends)
+        as_attendee(c, attended ? before : NULL, attends ? after : NULL);
+}
+
+static bool target_read(struct change *c)
+{
+    struct scheduler *s = c->scheduler;
+    const struct dav_item *target = &c->write->target;
+    struct dav_collection collection;
+    struct dav_item found;
+    c->old.item = *target;
+    if (store_account_get(s->view, target->account, &c->old.account) != 0 ||
+        store_dav_collection_get(s->view, target->account, target->collection, &collection) != 0 ||
+        (store_dav_item_find(s->view, &collection, target->name, &found) == 0 ? found.version : 0) != target->version)
+        return false;
+    if (target->version)
+        c->old.item = found;
+    copy_read(s, &c->old);
+    c->now.text = c->write->content;
+    c->now.meeting = meeting_parse(s, c->now.text);
+    renames_apply(s, &c->old, c->now.meeting);
+    if (slice_ieq(itip_address(itip_organizer(c->old.meeting)), itip_address(itip_organizer(c->now.meeting))))
+        c->now.organizer_id = c->old.organizer_id;
+    c->job.uid = c->now.meeting ? ical_value(c->now.meeting->entries.slots[0].node, "UID") : c->old.item.uid;
+    c->party = party_make(s, &c->old.account, c->old.meeting, c->now.meeting, NULL);
+    return true;
+}
+
+static void change_plan(struct change *c)
+{
+    struct scheduler *s = c->scheduler;
+    struct scheduling_write *w = c->write;
+    struct itip_meeting *after = c->now.meeting;
+    const struct itip_meeting *any = after ? after : c->old.meeting;
+    bool is_event = any && ical_component(any->top, "VEVENT");
+    struct copy twin;
+    (void)copy_find(s, c->job.owner, c->job.uid, w->target.version, &twin);
+    bool is_room = room_get(s->view, c->job.owner, NULL);
+    if ((w->schedules || (is_room && w->target.version)) && any && (is_event || ical_component(any->top, "VTODO")))
+        schedule(c, &twin);
+    if (after && is_event && is_room && !room_admits(s, &c->old, after, c->party))
+        refuse(c, NULL,
+               w->target.collection == DAV_ID_CALENDAR ? "the room is already booked at that time"
+                                                       : "a room is booked only in its default calendar");
+    if (after && c->job.mails.n && jobs_count(s, w->actor) >= USER_JOBS_MAX)
+        plan_check(s, ERR_BUSY);
+    plan_job_add(s, &c->job);
+    c->old.organizer_id = c->now.organizer_id;
+    c->old.item.uid = twin.item.version ? SLICE_LITERAL("") : c->job.uid; /* for if_no_uid */
+    Merlion__DavChange *own = w->content.n == 0 ? copy_change(s, &c->old, DAV_ACTION(DELETE))
+                              : after           ? copy_put(s, &c->old, after, false)
+                                                : NULL;
+    if (!own) {
+        refuse(c, "C:max-resource-size", "the meeting is too large to be scheduled");
+        return;
+    }
+    /* A user who is over quota can still answer, within the allowance that let the invitation in. */
+    own->by_server = c->job.kind == SCHEDULE_REPLY && after && w->target.version && w->actor == c->job.owner;
+    snprintf(w->etag, sizeof w->etag, "%s", own->item && !copy_is_edited(&c->now) ? own->item->etag : "");
+    snprintf(w->schedule_tag, sizeof w->schedule_tag, "%s", own->item ? own->item->schedule_tag : "");
+}
+
+static void write_run(struct scheduler *s)
+{
+    struct scheduling_write *w = s->arg;
+    uint64_t key = 0;
+    s->peer = *w->peer;
+    s->peer_account = s->client.account = w->actor;
+    w->status = ERR_CONFLICT;
+    for (unsigned i = 0; i < ATTEMPTS_MAX && w->status == ERR_CONFLICT; i++) {
+        struct change c = {.scheduler = s, .write = w, .job = {.owner = w->target.account, .actor = w->actor}};
+        if (plan_begin(s, w->actor) != 0 || !target_read(&c)) {
+            w->status = s->error ? s->error : ERR_CONFLICT;
+            return;
+        }
+        change_plan(&c);
+        key = imip_key(c.job.uid);
+        w->status = plan_commit(s);
+    }
+    if (w->status == 0 && s->step.add.len > 0) {
+        scheduler_release_after(s, RESPONSE_WAIT_MS);
+        jobs_run(s, key);
+    }
+}
+
+void scheduling_write(struct worker_backend *worker, struct scheduling_write *w)
+{
+    scheduler_start(worker, write_run, w, &w->done);
+}

@@ -1,0 +1,75 @@
+#include "node/identity/auth/second_factor.h"
+
+#include "node/identity/auth/account_role.h"
+#include "node/identity/auth/totp_state.h"
+#include "store/domains.h"
+
+#define ALL "all"
+
+unsigned second_factor_word_parse(struct slice word)
+{
+    for (enum admin_role role = ROLE_USER + 1; role < ROLE_COUNT; role++)
+        if (slice_eq(word, slice_str(admin_role_name(role))))
+            return 1U << role;
+    return slice_eq(word, SLICE_LITERAL(ALL)) ? SECOND_FACTOR_ALL : 0;
+}
+
+unsigned second_factor_roles_parse(struct slice words)
+{
+    unsigned roles = 0;
+    for (struct slice word = slice_word(&words); word.n > 0; word = slice_word(&words)) {
+        unsigned named = second_factor_word_parse(word);
+        roles |= named ? named : SECOND_FACTOR_ALL;
+    }
+    return roles;
+}
+
+void second_factor_roles_format(unsigned roles, struct buf *out)
+{
+    const char *separator = "";
+    if (roles == SECOND_FACTOR_ALL) {
+        buf_append_str(out, ALL);
+        return;
+    }
+    for (enum admin_role role = ROLE_COUNT - 1; role > ROLE_USER; role--)
+        if (roles & 1U << role) {
+            buf_printf(out, "%s%s", separator, admin_role_name(role));
+            separator = " ";
+        }
+}
+
+unsigned second_factor_roles_of(struct store_view *v, struct attribute_owner owner)
+{
+    struct slice value;
+    if (store_view_format(v) < STORE_FORMAT_SECOND_FACTOR) /* a restore may have brought the attribute */
+        return 0;
+    (void)store_attribute_get(v, owner, SLICE_LITERAL(SECOND_FACTOR_ATTRIBUTE), &value);
+    return second_factor_roles_parse(value);
+}
+
+bool second_factor_required(struct store_view *v, const struct store_account *a)
+{
+    struct slice domain = store_domain_primary(v, slice_from(a->address, slice_find(a->address, '@') + 1));
+    unsigned roles = second_factor_roles_of(v, owner_cluster()) | second_factor_roles_of(v, owner_domain(domain));
+    return roles != 0 && (roles & 1U << account_role(v, a->id)) != 0;
+}
+
+bool second_factor_enrolled(struct store_view *v, uint64_t account)
+{
+    struct slice value;
+    struct totp_state state;
+    (void)store_attribute_get(v, owner_account(account), SLICE_LITERAL(ATTRIBUTE_TOTP), &value);
+    return totp_state_decode(value, &state) != 0 || state.secret.n > 0;
+}
+
+enum second_factor_verdict second_factor_of_login(struct store_view *v, uint64_t account, const struct web_login *login)
+{
+    struct store_account a;
+    if (store_account_get(v, account, &a) != 0)
+        return SECOND_FACTOR_UNPROVEN;
+    if (login->oidc || !second_factor_required(v, &a))
+        return SECOND_FACTOR_SATISFIED;
+    if (!second_factor_enrolled(v, account))
+        return SECOND_FACTOR_ENROLL;
+    return login->second_factor ? SECOND_FACTOR_SATISFIED : SECOND_FACTOR_UNPROVEN;
+}

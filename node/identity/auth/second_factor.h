@@ -1,0 +1,41 @@
+/* Of whom a second factor is required, and what that means for a web login. Any thread.
+ *
+ * The cluster and each domain name the roles that need one. A user needs one if the cluster or the user's own domain says so, so a
+ * domain cannot lift the cluster's requirement. */
+#ifndef NODE_AUTH_SECOND_FACTOR_H
+#define NODE_AUTH_SECOND_FACTOR_H
+
+#include "node/identity/auth/web_login.h"
+#include "protocol/admin/role.h"
+
+/* Of the cluster or a domain: "all", or names of roles separated by spaces. */
+#define SECOND_FACTOR_ATTRIBUTE "totp-required"
+/* Earlier releases would not enforce it. */
+enum { STORE_FORMAT_SECOND_FACTOR = 4 };
+
+/* A requirement is a set of 1 << role. ROLE_USER is in it only together with all other roles. */
+enum { SECOND_FACTOR_ALL = (1 << ROLE_COUNT) - (1 << ROLE_USER) };
+
+/* "all", or a role other than "user". 0: neither. */
+unsigned second_factor_word_parse(struct slice word);
+/* Of a stored value. A word that this release does not know counts as "all". */
+unsigned second_factor_roles_parse(struct slice words);
+/* Appends the stored form; nothing for the empty set. */
+void second_factor_roles_format(unsigned roles, struct buf *out);
+/* What the cluster or a domain itself requires. */
+unsigned second_factor_roles_of(struct store_view *v, struct attribute_owner owner);
+
+/* Uses only the id and the address of the account. */
+bool second_factor_required(struct store_view *v, const struct store_account *a);
+/* A second factor that cannot be read counts as one. An unconfirmed enrollment does not. */
+bool second_factor_enrolled(struct store_view *v, uint64_t account);
+
+enum second_factor_verdict {
+    SECOND_FACTOR_SATISFIED, /* none is required, the login has presented it, or an OpenID provider vouches for the login */
+    SECOND_FACTOR_ENROLL,   /* the user has none yet: the login may only set one up */
+    SECOND_FACTOR_UNPROVEN, /* the user has one that this login never presented: it must be refused */
+};
+enum second_factor_verdict second_factor_of_login(struct store_view *v, uint64_t account,
+                                                  const struct web_login *login);
+
+#endif

@@ -1,0 +1,153 @@
+#include "node/identity/auth/web_login_write.h"
+
+#include "base/mem.h"
+#include "node/identity/auth/admission.h"
+#include "node/identity/auth/link_attribute.h"
+#include "node/core/runtime/attribute_update.h"
+
+/* Each round has a winner, so this many writers of one account all succeed. */
+enum { ROUNDS_MAX = 50 };
+
+struct operation {
+    struct attribute_update update;
+    struct web_login_write *write;
+};
+
+/* ---- decisions ---- */
+
+/* The login has the stamp of the old password, so it is looked up before the list is pruned. */
+static int carry_over(struct web_login_write *w, struct web_logins *list, uint64_t stamp, int64_t now_ms)
+{
+    const struct web_login *found = web_logins_find(list, w->login.id);
+    if (!found)
+        return ERR_NOTFOUND;
+    struct web_login login = *found;
+    login.cookie_hash = w->login.cookie_hash;
+    login.stamp = stamp;
+    login.seen_ms = login.authenticated_ms = now_ms;
+    list->n = 1;
+    w->login = list->all[0] = login;
+    return 0;
+}
+
+static int add(struct web_login_write *w, struct web_logins *list, uint64_t stamp)
+{
+    struct web_login *previous = web_logins_find(list, w->replaces);
+    if (previous)
+        web_logins_remove(list, previous);
+    w->login.stamp = stamp;
+    web_logins_add(list, &w->login);
+    return 0;
+}
+
+int web_login_write_apply(struct web_login_write *w, struct web_logins *list, uint64_t stamp, int64_t now_ms)
+{
+    if (stamp == 0 && w->action != WEB_LOGIN_REMOVE)
+        return ERR_DENIED;
+    if (w->action == WEB_LOGIN_CARRY_OVER)
+        return carry_over(w, list, stamp, now_ms);
+    web_logins_prune(list, stamp, now_ms);
+    if (w->action == WEB_LOGIN_ADD)
+        return add(w, list, stamp);
+    if (w->action == WEB_LOGIN_REMOVE && w->login.id == 0) {
+        w->removed = list->n;
+        list->n = 0;
+        return 0;
+    }
+    struct web_login *login = web_logins_find(list, w->login.id);
+    if (!login)
+        return ERR_NOTFOUND;
+    if (w->action == WEB_LOGIN_REMOVE) {
+        w->removed = 1;
+        web_logins_remove(list, login);
+        return 0;
+    }
+    if (w->action == WEB_LOGIN_REAUTHENTICATE)
+        login->seen_ms = login->authenticated_ms = now_ms;
+    else if (now_ms >= login->seen_ms + WEB_SEEN_INTERVAL_MS)
+        login->seen_ms = now_ms;
+    w->login = *login;
+    return 0;
+}
+
+/* ---- the update ---- */
+
+static void history_change_add(struct operation *op, struct store_view *v, Merlion__AttributesSet *set)
+{
+    struct attribute_owner owner = owner_account(op->write->account);
+    struct slice before;
+    struct buf after = {0};
+    (void)store_attribute_get(v, owner, SLICE_LITERAL(WEB_HISTORY_ATTRIBUTE), &before);
+    web_history_add(before, &op->write->login, &after);
+    attributes_command_add(&op->update.arena, set, owner, SLICE_LITERAL(WEB_HISTORY_ATTRIBUTE), buf_slice(&after));
+    buf_close(&after);
+}
+
+/* A one-time link must not outlive a lock either. */
+static bool link_is_void(struct store_view *v, uint64_t id)
+{
+    struct store_account account;
+    struct slice link;
+    return store_account_get(v, id, &account) == 0 && !account_logs_in(account.state) &&
+           store_attribute_get(v, owner_account(id), SLICE_LITERAL(LINK_ATTRIBUTE), &link) == 0;
+}
+
+static void list_write(struct operation *op, struct store_view *v, struct slice list)
+{
+    const struct web_login_write *w = op->write;
+    /* Ending all logins must not lose a race against somebody who keeps logging in. */
+    bool ends_all = w->action == WEB_LOGIN_REMOVE && w->login.id == 0;
+    Merlion__AttributesSet *set =
+        ends_all ? attribute_update_overwrite(&op->update, list) : attribute_update_write(&op->update, list);
+    if (w->action == WEB_LOGIN_ADD)
+        history_change_add(op, v, set);
+    if (link_is_void(v, w->account))
+        attributes_command_add(&op->update.arena, set, op->update.owner, SLICE_LITERAL(LINK_ATTRIBUTE),
+                               SLICE_LITERAL(""));
+}
+
+static int update_decide(struct attribute_update *u, struct store_view *v, struct slice before)
+{
+    struct operation *op = container_of(u, struct operation, update);
+    struct web_login_write *w = op->write;
+    struct store_account account;
+    struct web_logins list;
+    struct buf after = {0};
+    if (w->action != WEB_LOGIN_REMOVE && store_view_format(v) < STORE_FORMAT_ATTRIBUTES)
+        return ERR_VERSION;
+    if (store_account_get(v, w->account, &account) != 0)
+        return ERR_NOTFOUND;
+    if (w->password_version && w->password_version != account_password_version(v, &account))
+        return ERR_DENIED;
+    web_logins_decode(before, &list);
+    int rc =
+        web_login_write_apply(w, &list, web_login_stamp(v, &account), replication_clock_ms(u->services->replication));
+    web_logins_encode(&list, &after);
+    if (rc == 0 && (!slice_eq(before, buf_slice(&after)) || link_is_void(v, w->account)))
+        list_write(op, v, buf_slice(&after));
+    buf_close(&after);
+    return rc;
+}
+
+static void update_done(struct attribute_update *u, enum attribute_update_outcome outcome, int status)
+{
+    struct operation *op = container_of(u, struct operation, update);
+    (void)outcome;
+    op->write->status = status;
+    task_post(op->write->home, &op->write->task);
+    mem_free(op);
+}
+
+void web_login_write_start(struct services *services, struct web_login_write *write)
+{
+    struct operation *op = mem_zalloc(sizeof *op);
+    op->write = write;
+    op->update = (struct attribute_update){.services = services,
+                                           .home = write->home,
+                                           .owner = owner_account(write->account),
+                                           .name = WEB_LOGINS_ATTRIBUTE,
+                                           .rounds_max = ROUNDS_MAX,
+                                           .decide = update_decide,
+                                           .done = update_done};
+    attribute_update_start(&op->update);
+}

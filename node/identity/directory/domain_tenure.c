@@ -1,0 +1,31 @@
+#include "node/identity/directory/domain_tenure.h"
+
+#include "node/core/runtime/address.h"
+#include "store/arrival.h"
+#include "store/domains.h"
+
+#include <ctype.h>
+
+static struct slice name_of(struct slice address_or_domain, char name[ADDRESS_TEXT_MAX])
+{
+    size_t at = address_or_domain.n;
+    while (at > 0 && address_or_domain.p[at - 1] != '@')
+        at--;
+    address_ascii(slice_from(address_or_domain, at), name);
+    for (char *c = name; *c; c++)
+        *c = (char)tolower((unsigned char)*c);
+    return slice_str(name);
+}
+
+int64_t domain_tenure_start_ms(struct store_view *v, struct slice address_or_domain)
+{
+    char text[ADDRESS_TEXT_MAX];
+    return store_domain_since_ms(v, name_of(address_or_domain, text));
+}
+
+bool domain_tenure_covers(struct store_view *v, struct slice address_or_domain, int64_t time_ms, int64_t stored_ms)
+{
+    char text[ADDRESS_TEXT_MAX];
+    const struct slice name = name_of(address_or_domain, text);
+    return time_ms >= store_domain_since_ms(v, name) && stored_ms >= store_domain_hosted_ms(v, name);
+}

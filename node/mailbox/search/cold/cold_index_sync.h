@@ -1,0 +1,15 @@
+/* Copies what the cold index lacks from the other nodes, so that a new node need not read the bucket to list cold mail, and converts
+ * the entries of an earlier format. Main thread; the work is done on the low-priority pool. */
+#ifndef NODE_SEARCH_COLD_COLD_INDEX_SYNC_H
+#define NODE_SEARCH_COLD_COLD_INDEX_SYNC_H
+
+#include "node/core/cluster/questions.h"
+
+struct cold_index_sync;
+/* Also answers the other nodes. */
+struct cold_index_sync *cold_index_sync_new(struct services *s, struct questions *questions);
+/* A few times a second. */
+void cold_index_sync_tick(struct cold_index_sync *y);
+void cold_index_sync_free(struct cold_index_sync **y); /* after the loop has ended */
+
+#endif

@@ -1,0 +1,148 @@
+/* Finds the documents of a shard that can match a term, by expanding its pieces over the vocabularies and looking them up in FTS5. */
+#include "node/mailbox/search/fts/internal.h"
+#include "protocol/fts/vocabulary.h"
+
+enum { LOOKUP_COST = 8 };  /* in documents that can be scanned in the same time */
+enum { LOOKUPS_MIN = 16 }; /* scattered documents cost a block each */
+
+struct finder {
+    struct fts *f;
+    const struct shard *shard;
+    const struct fts_pattern *pattern;
+    struct candidates *result;
+    sqlite3_stmt *match;
+    struct buf query, vocabulary;
+    bool is_probed;
+};
+
+static size_t set_count(const struct slot_set *s)
+{
+    size_t n = 0;
+    for (unsigned i = 0; i < SLOT_SET_WORDS; i++)
+        n += (size_t)__builtin_popcountll(s->words[i]);
+    return n;
+}
+
+static void set_unite(struct slot_set *s, const struct slot_set *other)
+{
+    for (unsigned i = 0; i < SLOT_SET_WORDS; i++)
+        s->words[i] |= other->words[i];
+}
+
+static void set_intersect(struct slot_set *s, const struct slot_set *other)
+{
+    for (unsigned i = 0; i < SLOT_SET_WORDS; i++)
+        s->words[i] &= other->words[i];
+}
+
+static void set_add_range(struct slot_set *s, uint32_t from, uint32_t end)
+{
+    for (uint32_t slot = from; slot < end; slot++)
+        slot_set_add(s, slot);
+}
+
+/* No token has a quotation mark. */
+static void token_find(struct finder *x, unsigned field, struct slice token, bool is_prefix, struct slot_set *out)
+{
+    buf_truncate(&x->query, 0);
+    buf_printf(&x->query, "\"%c%.*s\"%s", field_letter(field), (int)token.n, token.p, is_prefix ? "*" : "");
+    fts_check(x->f,
+              sqlite3_bind_text(x->match, 1, (const char *)x->query.base, (int)buf_len(&x->query), SQLITE_STATIC));
+    while (fts_row(x->f, x->match))
+        slot_set_add(out, (uint64_t)sqlite3_column_int64(x->match, 0));
+}
+
+/* Adds the documents with a token that contains the piece. False: that takes more than `limit` lookups, and nothing is added. */
+static bool piece_expand(struct finder *x, unsigned field, const struct fts_piece *piece, size_t limit,
+                         struct slot_set *out)
+{
+    struct slice word;
+    size_t n = 0;
+
+    if (piece->kind == FTS_BIGRAM || piece->kind == FTS_SIGN) {
+        token_find(x, field, piece->text, piece->kind == FTS_SIGN, out);
+        return true;
+    }
+    buf_truncate(&x->vocabulary, 0);
+    fts_compressed_get(x->f, shard_blob(x->shard, BLOB_VOCABULARY + field), &x->vocabulary);
+    for (struct slice rest = buf_slice(&x->vocabulary); fts_vocabulary_find(&rest, piece->anchored, &word);)
+        if (++n > limit)
+            return false;
+    for (struct slice rest = buf_slice(&x->vocabulary); n > 0 && fts_vocabulary_find(&rest, piece->anchored, &word);
+         n--)
+        token_find(x, field, word, false, out);
+    return true;
+}
+
+static void noise_probe(struct finder *x)
+{
+    if (!x->is_probed)
+        matrix_probe(x->f, x->shard, x->pattern, x->result->noise);
+    x->is_probed = true;
+}
+
+/* Adds the documents that may have a piece in the noise of the field. */
+static void noise_find(struct finder *x, unsigned field, unsigned piece, struct slot_set *out)
+{
+    struct slot_set noisy = {0};
+
+    if (field == FTS_FIELD_HIDDEN && x->pattern->is_one_piece)
+        out = &x->result->in_header; /* their text would tell no more */
+    if (field == FTS_FIELD_HIDDEN)
+        memset(&noisy, 0xff, sizeof noisy);
+    else
+        token_find(x, field, SLICE_LITERAL(MARK_NOISE), false, &noisy);
+    if (set_count(&noisy) == 0)
+        return;
+    noise_probe(x);
+    set_intersect(&noisy, &x->result->noise[piece]);
+    set_unite(out, &noisy);
+}
+
+/* Adds the documents that may have a piece in the field. */
+static void piece_find(struct finder *x, unsigned field, unsigned piece, size_t limit, struct slot_set *out)
+{
+    const struct fts_pattern *p = x->pattern;
+    bool is_certain = p->is_one_piece && p->deciding >> field & 1;
+
+    if (!piece_expand(x, field, &p->pieces[piece], limit, is_certain ? &x->result->certain : out))
+        memset(out, 0xff, sizeof *out);
+    token_find(x, field, SLICE_LITERAL(MARK_UNLISTED), false, out);
+    if (p->pieces[piece].may_be_noise)
+        noise_find(x, field, piece, out);
+}
+
+/* Adds the inverted documents that may have every piece in these fields. */
+static void fields_search(struct finder *x, unsigned fields)
+{
+    struct slot_set left = {0};
+
+    if (!fields)
+        return;
+    set_add_range(&left, 0, x->shard->inverted);
+    for (unsigned piece = 0; piece < x->pattern->piece_n && set_count(&left) > 1; piece++) {
+        struct slot_set found = {0};
+        for (unsigned field = 0; field < FTS_FIELDS; field++)
+            if (fields >> field & 1)
+                piece_find(x, field, piece, LOOKUPS_MIN + set_count(&left) / LOOKUP_COST, &found);
+        set_intersect(&left, &found);
+    }
+    set_unite(&x->result->possible, &left);
+}
+
+void candidates_find(struct fts *f, const struct shard *s, const struct fts_pattern *p, struct candidates *c_r)
+{
+    struct finder x = {.f = f, .shard = s, .pattern = p, .result = c_r};
+
+    memset(c_r, 0, sizeof *c_r);
+    set_add_range(&c_r->possible, s->inverted, s->count);
+    if (p->hinting)
+        noise_probe(&x);
+    if (s->inverted == 0 || !(x.match = fts_prepare(f, "SELECT rowid FROM " POSTINGS "(?)", (long long)s->id)))
+        return;
+    fields_search(&x, p->deciding & ~p->hinting);
+    fields_search(&x, p->hinting);
+    sqlite3_finalize(x.match);
+    buf_close(&x.query);
+    buf_close(&x.vocabulary);
+}

@@ -1,0 +1,86 @@
+/* Decides what a shard needs next. New documents wait for a batch, because inverting a few costs more than scanning them. */
+#include "node/mailbox/search/fts/internal.h"
+
+enum { INVERT_BATCH = 512, SLICE_BATCH = 2048 };
+
+enum step { STEP_NONE, STEP_INVERT, STEP_SLICE, STEP_MERGE };
+
+static enum step step_due(const struct shard *s)
+{
+    bool is_full = shard_is_full(s);
+
+    if (s->count - s->inverted >= (is_full ? 1 : INVERT_BATCH))
+        return STEP_INVERT;
+    if (s->count - s->sliced >= (is_full ? 1 : SLICE_BATCH))
+        return STEP_SLICE;
+    return is_full ? STEP_MERGE : STEP_NONE;
+}
+
+static bool shard_advance(struct fts *f)
+{
+    int64_t id = fts_number(f, fts_sql(f, "SELECT min(id) FROM shards WHERE NOT finished", 0, NULL));
+    struct shard peek = {0};
+    enum step step = shard_load(f, id, &peek) ? step_due(&peek) : STEP_NONE;
+
+    buf_close(&peek.entries);
+    if (step == STEP_NONE)
+        return false;
+    struct shard *s = shard_change(f, id);
+    if (step == STEP_INVERT)
+        postings_extend(f, s);
+    else if (step == STEP_SLICE)
+        matrix_rewrite(f, s);
+    else
+        s->is_finished = !postings_merge(f, s);
+    return true;
+}
+
+static int64_t shard_to_purge(struct fts *f)
+{
+    shard_save(f);
+    return fts_number(f, fts_sql(f, "SELECT min(id) FROM shards WHERE removed", 0, NULL));
+}
+
+/* The last shard stays, so that its id is not used again. */
+static bool shard_is_needed(struct fts *f, const struct shard *s)
+{
+    for (uint32_t slot = 0; slot < s->count; slot++)
+        if (shard_entry(s, slot))
+            return true;
+    return !fts_number(f, FTS_SQL(f, "SELECT id FROM shards WHERE id > ?", s->id));
+}
+
+static bool shard_purge(struct fts *f)
+{
+    int64_t id = shard_to_purge(f);
+    if (!id)
+        return false;
+    struct shard *s = shard_change(f, id);
+    postings_drop(f, s);
+    s->removed = 0;
+    s->is_finished = false;
+    if (!shard_is_needed(f, s)) {
+        fts_blobs_delete(f, shard_blob(s, 0), shard_blob(s, SHARD_BLOBS));
+        fts_row(f, FTS_SQL(f, "DELETE FROM shards WHERE id = ?", id));
+        fts_row(f, FTS_SQL(f, "DELETE FROM blocks WHERE place >= ? AND place < ?", shard_place(s, 0),
+                           shard_place(s, SHARD_SLOTS)));
+        s->id = 0;
+    } else if (s->sliced) {
+        matrix_rewrite(f, s);
+    }
+    return true;
+}
+
+int fts_needs_purge(struct fts *f)
+{
+    return shard_to_purge(f) ? 1 : f->error;
+}
+
+int fts_maintain(struct fts *f, enum fts_work work)
+{
+    fts_write_begin(f);
+    shard_save(f);
+    /* In this order, a purge leaves only one shard at a time to be scanned. */
+    bool has_worked = shard_advance(f) || (work == FTS_PURGE && shard_purge(f));
+    return fts_commit(f) ? f->error : has_worked;
+}

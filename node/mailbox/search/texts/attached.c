@@ -1,0 +1,270 @@
+#include "node/mailbox/search/texts/attached.h"
+
+#include "node/mailbox/search/texts/old_index.h"
+
+#include <dirent.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+enum { HEAD = 20, AT_SUM = 8, AT_BITS = 16, PATH_ROOM = 4200, PROGRAM_MAX = 1 << 20, HEX = 2 * BODY_HASH_SIZE };
+
+struct attached {
+    uint64_t mark;
+    char folder[PATH_ROOM - 100];
+};
+
+/* What the program is, not when it was installed: a script may be another one tomorrow. */
+static uint64_t program_mark(const char *program)
+{
+    struct buf b = {0};
+    int fd = open(program, O_RDONLY | O_CLOEXEC);
+    ssize_t n = fd < 0 ? -1 : read(fd, buf_reserve(&b, PROGRAM_MAX), PROGRAM_MAX);
+    buf_commit(&b, n > 0 ? (size_t)n : 0);
+    if (fd >= 0)
+        close(fd);
+    buf_append_str(&b, program);
+    buf_put_u64(&b, old_index_mark());
+    uint64_t mark = checksum64(buf_slice(&b));
+    buf_close(&b);
+    return mark;
+}
+
+struct attached *attached_open(const char *dir, const char *program)
+{
+    struct attached *a = mem_zalloc(sizeof *a);
+    a->mark = program ? program_mark(program) : 0;
+    snprintf(a->folder, sizeof a->folder, "%s/texts/attached", dir);
+    return a;
+}
+
+void attached_close(struct attached **a)
+{
+    mem_free(*a);
+    *a = NULL;
+}
+
+uint64_t attached_mark(const struct attached *a)
+{
+    return a ? a->mark : 0;
+}
+
+static void path_of(const struct attached *a, const struct body_hash *hash, char path[PATH_ROOM])
+{
+    char name[HEX + 1];
+    hex_encode(slice_make(hash->b, BODY_HASH_SIZE), name);
+    snprintf(path, PATH_ROOM, "%s/%.2s/%s", a->folder, name, name);
+}
+
+/* ---- reading ---- */
+
+/* The whole file, at most so much of it; NULL: there is none of this mark. */
+static struct bytes *file_read(const struct attached *a, const char *path, size_t max)
+{
+    struct stat st;
+    struct bytes *b = NULL;
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (fd >= 0 && fstat(fd, &st) == 0 && st.st_size >= HEAD) {
+        b = bytes_new((size_t)st.st_size < max ? (size_t)st.st_size : max);
+        if (pread(fd, b->p, b->n, 0) != (ssize_t)b->n || get_le64(b->p) != a->mark)
+            bytes_unref(&b);
+    }
+    if (fd >= 0)
+        close(fd);
+    return b;
+}
+
+struct bytes *attached_read(const struct attached *a, const struct body_hash *hash, struct slice *text_r)
+{
+    char path[PATH_ROOM];
+    path_of(a, hash, path);
+    struct bytes *b = file_read(a, path, SIZE_MAX);
+    if (!b)
+        return NULL;
+    struct slice rest = slice_from(bytes_slice(b), HEAD);
+    uint32_t bits = get_le32(b->p + AT_BITS);
+    *text_r = slice_from(rest, bits);
+    bool whole = checksum64(slice_from(bytes_slice(b), AT_BITS)) == get_le64(b->p + AT_SUM);
+    if (!whole) { /* a power cut: it is made again when all mail is looked at anew */
+        (void)unlink(path);
+        attached_end(a);
+    }
+    if (!whole || text_r->n == 0)
+        bytes_unref(&b);
+    return b;
+}
+
+bool attached_has(const struct attached *a, const struct body_hash *hash)
+{
+    char path[PATH_ROOM];
+    path_of(a, hash, path);
+    struct bytes *head = file_read(a, path, HEAD);
+    bool has = head != NULL;
+    bytes_unref(&head);
+    return has;
+}
+
+/* ---- writing ---- */
+
+/* All folders above a file: they may have been removed at any time. */
+static void folders_make(const struct attached *a, const char *path)
+{
+    for (const char *at = path + strlen(a->folder) - strlen("/texts/attached"); (at = strchr(at + 1, '/')) != NULL;) {
+        char folder[PATH_ROOM];
+        snprintf(folder, sizeof folder, "%.*s", (int)(at - path), path);
+        (void)mkdir(folder, 0700);
+    }
+}
+
+/* There whole or not at all, but for a power cut: then its checksum is wrong. */
+static int file_write(const struct attached *a, const char *path, struct slice octets)
+{
+    char new[PATH_ROOM];
+    snprintf(new, sizeof new, "%s/new", a->folder);
+    int fd = open(new, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    bool written = fd >= 0 && write(fd, octets.p, octets.n) == (ssize_t)octets.n;
+    if (fd >= 0)
+        written = close(fd) == 0 && written;
+    return written && rename(new, path) == 0 ? 0 : ERR_IO;
+}
+
+int attached_add(const struct attached *a, const struct body_hash *hash, struct slice text)
+{
+    struct buf b = {0};
+    char path[PATH_ROOM];
+    buf_put_u64(&b, a->mark);
+    buf_put_u64(&b, 0);
+    buf_put_u32(&b, 8);
+    buf_put_u64(&b, UINT64_MAX);
+    buf_append_slice(&b, text);
+    put_le64(b.base + b.start + AT_SUM, checksum64(slice_from(buf_slice(&b), AT_BITS)));
+    path_of(a, hash, path);
+    folders_make(a, path);
+    int r = file_write(a, path, buf_slice(&b));
+    buf_close(&b);
+    return r;
+}
+
+static void path_done(const struct attached *a, char path[PATH_ROOM])
+{
+    snprintf(path, PATH_ROOM, "%s/done", a->folder);
+}
+
+static void path_cold_done(const struct attached *a, char path[PATH_ROOM])
+{
+    snprintf(path, PATH_ROOM, "%s/done-cold", a->folder);
+}
+
+static void path_deferred(const struct attached *a, char path[PATH_ROOM])
+{
+    snprintf(path, PATH_ROOM, "%s/deferred", a->folder);
+}
+
+bool attached_any(const struct attached *a)
+{
+    char path[PATH_ROOM];
+    path_done(a, path);
+    return access(path, F_OK) == 0;
+}
+
+void attached_end(const struct attached *a)
+{
+    char path[PATH_ROOM];
+    path_done(a, path);
+    (void)unlink(path);
+    path_cold_done(a, path);
+    (void)unlink(path);
+    path_deferred(a, path);
+    (void)unlink(path);
+    (void)rmdir(a->folder);
+}
+
+static uint64_t position_read(const struct attached *a, const char *path)
+{
+    struct bytes *b = file_read(a, path, HEAD);
+    uint64_t done = b && b->n == HEAD ? get_le64(b->p + AT_SUM) : 0;
+    bytes_unref(&b);
+    return done;
+}
+
+static void position_write(const struct attached *a, const char *path, uint64_t email_id)
+{
+    struct buf b = {0};
+    folders_make(a, path);
+    buf_put_u64(&b, a->mark);
+    buf_put_u64(&b, email_id);
+    buf_put_u32(&b, 0);
+    (void)file_write(a, path, buf_slice(&b)); /* else some are looked at again */
+    buf_close(&b);
+}
+
+uint64_t attached_done(const struct attached *a)
+{
+    char path[PATH_ROOM];
+    path_done(a, path);
+    return position_read(a, path);
+}
+
+void attached_done_set(const struct attached *a, uint64_t email_id)
+{
+    char path[PATH_ROOM];
+    path_done(a, path);
+    position_write(a, path, email_id);
+}
+
+uint64_t attached_cold_done(const struct attached *a)
+{
+    char path[PATH_ROOM];
+    path_cold_done(a, path);
+    return position_read(a, path);
+}
+
+void attached_cold_done_set(const struct attached *a, uint64_t email_id)
+{
+    char path[PATH_ROOM];
+    path_cold_done(a, path);
+    position_write(a, path, email_id);
+}
+
+void attached_deferred(const struct attached *a, struct buf *hashes)
+{
+    char path[PATH_ROOM];
+    path_deferred(a, path);
+    struct bytes *b = file_read(a, path, SIZE_MAX);
+    buf_append_slice(hashes, slice_from(bytes_slice(b), HEAD));
+    bytes_unref(&b);
+}
+
+int attached_deferred_set(const struct attached *a, struct slice hashes)
+{
+    struct buf b = {0};
+    char path[PATH_ROOM];
+    path_deferred(a, path);
+    folders_make(a, path);
+    buf_put_u64(&b, a->mark);
+    buf_put_u64(&b, 0);
+    buf_put_bytes(&b, hashes);
+    int r = file_write(a, path, buf_slice(&b));
+    buf_close(&b);
+    return r;
+}
+
+/* ---- those that nobody needs ---- */
+
+void attached_sweep(const struct attached *a, unsigned part, bool (*wanted)(void *arg, const struct body_hash *hash),
+                    void *arg)
+{
+    char path[PATH_ROOM];
+    struct body_hash hash;
+    snprintf(path, sizeof path, "%s/%02x", a->folder, part);
+    DIR *d = opendir(path);
+    for (struct dirent *f; d && (f = readdir(d)) != NULL;)
+        if (strlen(f->d_name) == HEX && hex_decode(slice_str(f->d_name), hash.b, sizeof hash.b) == 0 &&
+            !(wanted && wanted(arg, &hash)))
+            (void)unlinkat(dirfd(d), f->d_name, 0);
+    if (d)
+        closedir(d);
+    if (!wanted)
+        (void)rmdir(path);
+}

@@ -1,0 +1,164 @@
+#include "node/operations/maintenance/domain_meter.h"
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "node/core/cluster/writes.h"
+#include "node/core/runtime/rounds.h"
+#include "store/domain_limits.h"
+#include "store/waiting.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+enum {
+    REST_S = 2,
+    REST_FACTOR = 10,      /* a rest is also this many times as long as the reading before it */
+    STEP_ADDRESSES = 1000, /* in one view */
+    WRITE_WAIT_MS = 2000,
+};
+
+struct domain_meter {
+    struct rounds rounds;
+    struct services *services;
+    uint64_t index; /* applied when the last complete pass began */
+    int64_t next_ms;
+    int64_t writing_ms; /* of this pass */
+};
+
+struct reading {
+    char name[256];           /* empty: before the first domain */
+    uint64_t quota, measured; /* as stored */
+    bool found;
+};
+
+static bool domain_take(void *arg, struct attribute_owner owner)
+{
+    struct reading *r = arg;
+    snprintf(r->name, sizeof r->name, "%.*s", (int)owner.name.n, (const char *)owner.name.p);
+    r->found = true;
+    return false;
+}
+
+/* Advances to the next domain that has attributes. */
+static int domain_next(struct domain_meter *m, struct reading *r)
+{
+    struct store_view *v;
+    const struct reading previous = *r;
+    const struct attribute_owner after = owner_domain(slice_str(previous.name));
+    int rc = store_view_open(m->services->store, &v);
+    if (rc)
+        return rc;
+    r->found = false;
+    store_attribute_owner_each(v, OWNER_DOMAIN, after.name.n ? &after : NULL, domain_take, r);
+    if (r->found) {
+        r->quota = store_domain_number(v, slice_str(r->name), DOMAIN_QUOTA);
+        r->measured = store_domain_number(v, slice_str(r->name), DOMAIN_MEASURED);
+    }
+    store_view_close(&v);
+    return 0;
+}
+
+static int usage_read(struct domain_meter *m, const char *domain, struct store_domain_usage *u)
+{
+    for (bool more = true; more;) {
+        struct store_view *v;
+        int rc = rounds_stopped(&m->rounds) ? ERR_CANCELED : store_view_open(m->services->store, &v);
+        if (rc)
+            return rc;
+        more = store_domain_usage_step(v, slice_str(domain), u, STEP_ADDRESSES);
+        store_view_close(&v);
+    }
+    return 0;
+}
+
+/* bytes 0: the domain is not full. */
+static int publish(struct domain_meter *m, const char *domain, uint64_t bytes)
+{
+    char text[24] = "";
+    struct arena arena = {0};
+    struct waiter waiter;
+    struct err_detail e;
+    Merlion__Command command;
+    int64_t begun_ms = clock_steady_ms();
+    if (bytes)
+        snprintf(text, sizeof text, "%" PRIu64, bytes);
+    attributes_command_add(&arena, attributes_command(&arena, &command), owner_domain(slice_str(domain)),
+                           SLICE_LITERAL(DOMAIN_MEASURED), slice_str(text));
+    waiter_init(&waiter);
+    waiter.wait_ms = WRITE_WAIT_MS;
+    int rc = write_command(m->services, &waiter, &command, NULL, NULL, &e);
+    waiter_close(&waiter);
+    arena_close(&arena);
+    m->writing_ms += clock_steady_ms() - begun_ms;
+    return rc;
+}
+
+/* How many of the limits have been reached. */
+static int level_of(uint64_t bytes, uint64_t quota)
+{
+    return (bytes >= quota) + (bytes >= allowance_bytes(quota)) + (bytes >= allowance_trash(quota));
+}
+
+static int domain_measure(struct domain_meter *m, const struct reading *r)
+{
+    struct store_domain_usage u = {0};
+    int rc = r->quota ? usage_read(m, r->name, &u) : 0;
+    bool full = r->quota && u.bytes >= r->quota;
+    if (rc || u.renaming || (full ? level_of(r->measured, r->quota) == level_of(u.bytes, r->quota) : r->measured == 0))
+        return rc;
+    rc = publish(m, r->name, full ? u.bytes : 0);
+    if (rc == 0 && full)
+        log_event(LOG_WARN, "domain over quota", LOG_S("domain", r->name), LOG_U("bytes", u.bytes),
+                  LOG_U("quota", r->quota));
+    else if (rc == 0)
+        log_event(LOG_INFO, "domain within quota", LOG_S("domain", r->name));
+    return rc;
+}
+
+/* After an error, the next pass starts again. */
+static int pass_run(struct domain_meter *m)
+{
+    struct reading r = {0};
+    int rc = domain_next(m, &r);
+    while (rc == 0 && r.found) {
+        rc = domain_measure(m, &r);
+        if (rc == 0)
+            rc = domain_next(m, &r);
+    }
+    return rc;
+}
+
+static void meter_work(void *arg)
+{
+    struct domain_meter *m = arg;
+    struct replication_now now;
+    struct store_view *v;
+    int64_t begun_ms = clock_steady_ms();
+    replication_now(m->services->replication, &now);
+    if (!now.is_leader || begun_ms < m->next_ms || store_view_open(m->services->store, &v))
+        return;
+    uint64_t index = store_view_index(v);
+    store_view_close(&v);
+    m->writing_ms = 0;
+    if (index != m->index && pass_run(m) == 0)
+        m->index = index;
+    int64_t ended_ms = clock_steady_ms();
+    m->next_ms = ended_ms + REST_FACTOR * (ended_ms - begun_ms - m->writing_ms);
+}
+
+struct domain_meter *domain_meter_start(struct services *s)
+{
+    struct domain_meter *m = mem_zalloc(sizeof *m);
+    m->services = s;
+    m->rounds = (struct rounds){.name = "domain meter", .rest_s = REST_S, .work = meter_work, .arg = m};
+    rounds_start(&m->rounds);
+    return m;
+}
+
+void domain_meter_stop(struct domain_meter **m)
+{
+    if (*m)
+        rounds_stop(&(*m)->rounds);
+    mem_free(*m);
+    *m = NULL;
+}

@@ -1,0 +1,452 @@
+/* Schedules the probe's rounds, and turns their results into samples, problems, metrics and heartbeats. */
+#include "node/operations/monitor/probe.h"
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "io/loop.h"
+#include "node/core/cluster/problems.h"
+#include "node/core/config/config.h"
+#include "node/operations/monitor/probe_check.h"
+#include "node/operations/monitor/probe_heartbeat.h"
+#include "node/core/runtime/metrics.h"
+#include "node/frontend/tls/tls.h"
+
+#include <inttypes.h>
+#include <jansson.h>
+#include <openssl/err.h>
+#include <stdio.h>
+
+enum {
+    TIMEOUT_EXTRA_MS = 2000, /* a check may take this much longer than the interval, */
+    TIMEOUT_MAX_MS = 10000,  /* up to this */
+    ROUNDS_MAX = 16,         /* in progress; requests get half of them */
+    FAILURES_MIN = 2,        /* in a row, for a problem */
+    HEARTBEAT_INTERVALS = 6,
+};
+
+struct round {
+    struct list link;
+    struct probe_client client;
+    struct probe_check *checks[PROBE_PROTOCOLS]; /* in progress */
+    struct probe_report report;
+    bool scheduled; /* otherwise it was requested, and is no sample */
+    bool excused;   /* a failure is explained by the node's own state, which is reported anyway */
+};
+
+struct probe {
+    struct services *services;
+    const struct config *config;
+    struct tls *tls;
+    SSL_CTX *trust; /* loaded at its first use */
+    struct heartbeat heartbeat;
+    struct probe_passes passes;
+    probe_observer *observer;
+    void *observer_arg;
+
+    struct probe_plan plan;
+    struct list rounds; /* in progress, oldest first */
+    uint64_t started, ended;
+    bool requested;
+    int64_t scheduled_ms; /* the last interval that has a round */
+    struct probe_report last;
+    struct probe_sample counted; /* its sample, without the failures of checks that have never passed */
+    bool is_good;                /* that has no failure, and the node has no other sign of an outage */
+    unsigned failures;           /* rounds in a row */
+};
+
+/* ---- results ---- */
+
+/* PROBE_PROTOCOLS if there is none. */
+static enum probe_protocol first_failure(const struct probe_sample *s)
+{
+    unsigned i = 0;
+    while (i < PROBE_PROTOCOLS && !s->results[i].reason[0])
+        i++;
+    return i;
+}
+
+static bool has_success(const struct probe_sample *s)
+{
+    bool any = false;
+    for (unsigned i = 0; i < PROBE_PROTOCOLS; i++)
+        any = any || s->results[i].state == PROBE_UP;
+    return any;
+}
+
+/* An obstacle is no failure of a check, and stays. */
+static bool has_never_passed(const struct probe_report *r, enum probe_protocol i)
+{
+    return r->sample.results[i].state == PROBE_DOWN && !r->details[i].has_passed;
+}
+
+static struct probe_sample sample_counted(const struct probe_report *r, enum probe_protocol first_excused)
+{
+    struct probe_sample s = r->sample;
+    for (unsigned i = first_excused; i < PROBE_PROTOCOLS; i++)
+        if (has_never_passed(r, i))
+            s.results[i] = (struct probe_result){.state = PROBE_NOT_MEASURED};
+    return s;
+}
+
+bool probe_report_is_good(const struct probe_report *report)
+{
+    struct probe_sample s = sample_counted(report, PROBE_SMTP);
+    return has_success(&s) && first_failure(&s) == PROBE_PROTOCOLS;
+}
+
+/* Names all failed protocols, and the first one's reason. */
+static void failure_describe(const struct probe_sample *s, struct err_detail *e)
+{
+    struct buf names = {0};
+    enum probe_protocol first = first_failure(s);
+    for (unsigned i = 0; i < PROBE_PROTOCOLS; i++)
+        if (s->results[i].state == PROBE_DOWN)
+            buf_printf(&names, "%s%s", buf_len(&names) ? ", " : " for ", probe_protocol_name(i));
+    buf_append_byte(&names, 0);
+    if (first == PROBE_PROTOCOLS)
+        err_set(e, 0, "the probe has no result yet");
+    else
+        err_set(e, 0, "the probe fails%s: %s", (const char *)buf_slice(&names).p, s->results[first].reason);
+    buf_close(&names);
+}
+
+static void failures_count(struct probe *p, const struct round *r)
+{
+    struct err_detail e;
+    bool good = first_failure(&p->counted) == PROBE_PROTOCOLS;
+    if (good && p->failures >= FAILURES_MIN)
+        log_event(LOG_INFO, "probe succeeds again");
+    p->failures = good || r->excused ? 0 : p->failures + 1;
+    if (p->failures == FAILURES_MIN) {
+        failure_describe(&p->counted, &e);
+        log_event(LOG_WARN, "probe failed", LOG_S("why", e.text));
+    }
+}
+
+static void problems_add(struct probe *p, struct member_problems *problems)
+{
+    struct err_detail e;
+    if (p->failures >= FAILURES_MIN) {
+        failure_describe(&p->counted, &e);
+        member_problems_add(problems, PROBLEM_PROBE_FAILING, "%s", e.text);
+    }
+    if (p->heartbeat.failures >= FAILURES_MIN && heartbeat_refresh(&p->heartbeat))
+        member_problems_add(problems, PROBLEM_HEARTBEAT_FAILING, "cannot call the heartbeat URL: %s",
+                            p->heartbeat.why.text);
+}
+
+static void success_write(void *arg, const char *name, struct buf *out)
+{
+    const struct probe *p = arg;
+    for (unsigned i = 0; p->plan.enabled && i < PROBE_PROTOCOLS; i++) {
+        const struct probe_result *r = &p->counted.results[i];
+        if (r->state == PROBE_UP || r->reason[0])
+            metrics_sample_write(out, name, "protocol", probe_protocol_name(i), r->state == PROBE_UP);
+    }
+}
+
+static void duration_write(void *arg, const char *name, struct buf *out)
+{
+    const struct probe *p = arg;
+    for (unsigned i = 0; p->plan.enabled && i < PROBE_PROTOCOLS; i++)
+        if (p->last.sample.results[i].state != PROBE_NOT_MEASURED)
+            metrics_sample_write(out, name, "protocol", probe_protocol_name(i), (double)p->last.details[i].ms / 1000);
+}
+
+/* ---- rounds ---- */
+
+/* The system's CAs and those of [queue] ca_file. If either cannot be read, certificates fail to verify, which is reported. */
+static SSL_CTX *trust_get(struct probe *p)
+{
+    if (p->trust)
+        return p->trust;
+    if (fetch_trust(&p->trust, NULL) == ERR_NOMEM)
+        mem_lacking(0);
+    if (p->config->queue_ca_file && SSL_CTX_load_verify_file(p->trust, p->config->queue_ca_file) != 1)
+        ERR_clear_error();
+    return p->trust;
+}
+
+static void generated_find(void *only_generated, const struct tls_shown *s)
+{
+    *(bool *)only_generated &= s->generated;
+}
+
+static void client_prepare(struct probe *p, struct probe_client *c)
+{
+    uint64_t random;
+    random_bytes(&random, sizeof random);
+    (void)snprintf(c->subject, sizeof c->subject, "%016" PRIx64, random);
+    c->plan = p->plan;
+    c->password = probe_token_make(p->services, PROBE_TOKEN_PASSWORD);
+    c->mark = probe_token_make(p->services, PROBE_TOKEN_MARK);
+    c->sender = probe_token_make(p->services, PROBE_TOKEN_SENDER);
+    c->timeout_ms = p->plan.interval_ms + TIMEOUT_EXTRA_MS;
+    if (c->timeout_ms > TIMEOUT_MAX_MS)
+        c->timeout_ms = TIMEOUT_MAX_MS;
+    c->trust = trust_get(p);
+    c->accepts_self_signed = true; /* while the node itself has nothing better, which is a problem of its own */
+    tls_each(p->tls, generated_find, &c->accepts_self_signed);
+}
+
+static void check_start(struct round *r, enum probe_protocol i)
+{
+    const struct probe_plan *plan = &r->client.plan;
+    if (plan->targets[i].port == 0)
+        return;
+    (void)snprintf(r->report.details[i].server, sizeof r->report.details[i].server, "%.255s:%u%s%.255s", plan->name,
+                   plan->targets[i].port, plan->public_address ? "" : " via ",
+                   plan->public_address ? "" : plan->targets[i].hosts);
+    r->checks[i] = probe_check_start(&r->client, i,
+                                     r->report.sample.results[PROBE_SUBMISSION].state == PROBE_UP &&
+                                         !r->report.details[PROBE_SUBMISSION].is_paired);
+}
+
+static void round_start(struct probe *p, int64_t time_ms, bool scheduled)
+{
+    struct store_view *v;
+    if (store_view_open(p->services->store, &v))
+        return;
+    struct round *r = mem_zalloc(sizeof *r);
+    list_append(&p->rounds, &r->link);
+    p->started++;
+    p->requested = false;
+    r->scheduled = scheduled;
+    r->report.sample = (struct probe_sample){
+        .time_ms = time_ms, .interval_ms = p->plan.interval_ms, .public_address = p->plan.public_address};
+    if (p->plan.enabled)
+        probe_passes_read(&p->passes, v, &p->plan, &r->client.history);
+    probe_plan_clusters_read(p->services, v, &p->plan);
+    store_view_close(&v);
+    if (!p->plan.obstacle)
+        client_prepare(p, &r->client);
+    r->report.accepts_self_signed = r->client.accepts_self_signed;
+    for (unsigned i = 0; i < PROBE_PROTOCOLS; i++)
+        if (p->plan.obstacle && i < PROBE_FIRST_PROTOCOLS)
+            (void)snprintf(r->report.sample.results[i].reason, PROBE_REASON_MAX, "%s", p->plan.obstacle);
+        else if (i != PROBE_IMAP || !r->checks[PROBE_SUBMISSION])
+            check_start(r, i);
+}
+
+static void check_end(struct probe *p, struct round *r, enum probe_protocol i)
+{
+    struct probe_outcome o = probe_check_end(&r->checks[i]);
+    r->report.sample.results[i] = o.result;
+    r->report.details[i].ms = o.ms;
+    r->report.details[i].is_paired = o.peer == PROBE_PEER_PAIRED;
+    if (o.result.state == PROBE_UP)
+        probe_passes_add(&p->passes, &r->client.plan, i, o.peer == PROBE_PEER_OWN);
+}
+
+/* True: all its checks have ended. */
+static bool round_advance(struct probe *p, struct round *r)
+{
+    bool ended = true;
+    for (unsigned i = 0; i < PROBE_PROTOCOLS; i++) {
+        if (r->checks[i] && probe_check_poll(r->checks[i])) {
+            check_end(p, r, i);
+            if (i == PROBE_SUBMISSION)
+                check_start(r, PROBE_IMAP);
+        }
+        ended = ended && !r->checks[i];
+    }
+    return ended;
+}
+
+static void round_free(struct round *r)
+{
+    for (unsigned i = 0; i < PROBE_PROTOCOLS; i++)
+        if (r->checks[i])
+            probe_check_end(&r->checks[i]);
+    list_remove(&r->link);
+    mem_wipe(&r->client.password, sizeof r->client.password);
+    mem_free(r);
+}
+
+static void heartbeat_follow(struct probe *p, const struct probe_sample *s)
+{
+    int64_t now = clock_steady_ms();
+    if (!p->is_good || !heartbeat_refresh(&p->heartbeat) || now < p->heartbeat.due_ms)
+        return;
+    p->heartbeat.due_ms = now + HEARTBEAT_INTERVALS * s->interval_ms - s->interval_ms / 2;
+    heartbeat_call(&p->heartbeat, trust_get(p), NULL, NULL);
+}
+
+/* Nodes serve pages without a quorum, and a paired cluster answers, but nobody can log in. Another protocol's login shows a quorum
+ * that this node cannot see. */
+static void quorum_require(struct probe_report *r)
+{
+    struct probe_result *results = r->sample.results;
+    bool has_quorum = !r->sample.cut_off;
+    for (unsigned i = 0; i < PROBE_PROTOCOLS; i++)
+        has_quorum = has_quorum || (i != PROBE_HTTPS && !r->details[i].is_paired && results[i].state == PROBE_UP);
+    for (unsigned i = 0; i < PROBE_PROTOCOLS; i++) {
+        if (has_quorum || results[i].state != PROBE_UP)
+            continue;
+        results[i].state = PROBE_DOWN;
+        (void)snprintf(results[i].reason, PROBE_REASON_MAX, "%s, but logins need a quorum",
+                       r->details[i].is_paired ? "a paired cluster answers" : "pages load");
+    }
+}
+
+static void round_end(struct probe *p, struct round *r)
+{
+    for (unsigned i = 0; i < PROBE_PROTOCOLS; i++)
+        r->report.details[i].has_passed =
+            r->client.history.has_passed[i] || r->report.sample.results[i].state == PROBE_UP;
+    quorum_require(&r->report);
+    p->ended++;
+    p->last = r->report;
+    p->counted = sample_counted(&r->report, 0);
+    p->is_good = first_failure(&p->counted) == PROBE_PROTOCOLS && (has_success(&p->counted) || !r->excused);
+    failures_count(p, r);
+    heartbeat_follow(p, &p->counted);
+    if (r->scheduled && p->observer)
+        p->observer(p->observer_arg, &p->counted);
+    round_free(r);
+}
+
+/* A small correction of the cluster's time must not repeat an interval. */
+static void rounds_schedule(struct probe *p)
+{
+    int64_t now = replication_clock_ms(p->services->replication), start = now - now % p->plan.interval_ms;
+    bool due = start > p->scheduled_ms || start < p->scheduled_ms - p->plan.interval_ms;
+    if (p->plan.enabled && due && p->started - p->ended < ROUNDS_MAX) {
+        p->scheduled_ms = start;
+        round_start(p, start, true);
+    } else if (p->requested && p->started - p->ended < ROUNDS_MAX / 2) {
+        round_start(p, now, false);
+    }
+}
+
+void probe_tick(struct probe *p, const struct replication_now *now, bool serving, struct member_problems *problems)
+{
+    struct store_view *v;
+    if (store_view_open(p->services->store, &v) == 0) {
+        probe_plan_read(p->services, p->config, v, &p->plan);
+        store_view_close(&v);
+        rounds_schedule(p);
+    }
+    LIST_EACH(it, next, &p->rounds) {
+        struct round *r = container_of(it, struct round, link);
+        r->report.sample.cut_off |= !now->writable;
+        r->excused |= !now->writable || !serving || !p->plan.enabled;
+        if (round_advance(p, r) && it == p->rounds.next)
+            round_end(p, r);
+    }
+    if (p->plan.enabled)
+        problems_add(p, problems);
+    else
+        p->failures = 0;
+}
+
+/* ---- for other modules ---- */
+
+uint64_t probe_request(struct probe *p)
+{
+    p->requested = true;
+    return p->started + 1;
+}
+
+const struct probe_report *probe_report(const struct probe *p, uint64_t round)
+{
+    return p->ended >= round ? &p->last : NULL;
+}
+
+bool probe_works(const struct probe *p)
+{
+    const struct probe_result *r = p->last.sample.results;
+    return p->plan.enabled && r[PROBE_SUBMISSION].state == PROBE_UP && r[PROBE_IMAP].state == PROBE_UP;
+}
+
+bool probe_sees_service(const struct probe *p)
+{
+    static const enum probe_protocol essential[] = {PROBE_SUBMISSION, PROBE_IMAP, PROBE_SMTP};
+    for (size_t i = 0; i < sizeof essential / sizeof essential[0]; i++)
+        if (p->counted.results[essential[i]].reason[0] && p->last.details[essential[i]].has_passed)
+            return false;
+    return probe_works(p) || (p->plan.enabled && p->ended > 0 && !p->counted.cut_off);
+}
+
+json_t *probe_notice(const struct probe *p)
+{
+    struct buf names = {0};
+    const char *reason = NULL;
+    for (unsigned i = 0; p->plan.enabled && i < PROBE_PROTOCOLS; i++) {
+        if (!has_never_passed(&p->last, i))
+            continue;
+        buf_printf(&names, "%s%s", reason ? ", " : "", probe_protocol_name(i));
+        reason = reason ? reason : p->last.sample.results[i].reason;
+    }
+    if (!reason)
+        return NULL;
+    json_t *text =
+        json_sprintf("the probe has never passed for %.*s (%s). Until it does, outages there go unnoticed. See "
+                     "mailctl probe",
+                     (int)buf_len(&names), (const char *)buf_slice(&names).p, reason);
+    buf_close(&names);
+    return json_pack("{s:s, s:[], s:o}", "code", "probe-never-passed", "nodes", "text", text);
+}
+
+void probe_replicate(struct probe *p)
+{
+    probe_passes_replicate(&p->passes, p->services);
+}
+
+void probe_observe(struct probe *p, probe_observer *observer, void *arg)
+{
+    p->observer = observer;
+    p->observer_arg = arg;
+}
+
+bool probe_heartbeat_test(struct probe *p, probe_heartbeat_done *done, void *arg)
+{
+    struct err_detail e;
+    if (!heartbeat_refresh(&p->heartbeat))
+        return false;
+    if (p->plan.obstacle) {
+        done(arg, p->plan.obstacle);
+    } else if (p->is_good) {
+        heartbeat_call(&p->heartbeat, trust_get(p), done, arg);
+    } else {
+        failure_describe(&p->counted, &e);
+        done(arg, e.text);
+    }
+    return true;
+}
+
+struct probe *probe_new(struct services *s, const struct config *c, struct tls *tls, struct loop *loop,
+                        struct metrics *m)
+{
+    struct probe *p = mem_alloc(sizeof *p);
+    *p = (struct probe){.services = s, .config = c, .tls = tls};
+    list_init(&p->rounds);
+    probe_passes_init(&p->passes);
+    heartbeat_init(&p->heartbeat, s, &loop->uv);
+    metrics_gauge_family(
+        m, "merlion_probe_success",
+        "1 if this node's last probe of the protocol succeeded. Absent while the node does not probe, and until "
+        "the check has passed once",
+        success_write, p);
+    metrics_gauge_family(m, "merlion_probe_duration_seconds", "Duration of this node's last probe of the protocol",
+                         duration_write, p);
+    return p;
+}
+
+void probe_stop(struct probe *p)
+{
+    p->plan = (struct probe_plan){.obstacle = "the node is stopping"};
+    LIST_EACH(it, next, &p->rounds)
+        round_free(container_of(it, struct round, link));
+    heartbeat_close(&p->heartbeat);
+}
+
+void probe_free(struct probe **p)
+{
+    if (!*p)
+        return;
+    SSL_CTX_free((*p)->trust);
+    probe_passes_close(&(*p)->passes);
+    mem_free(*p);
+    *p = NULL;
+}

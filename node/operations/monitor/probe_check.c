@@ -1,0 +1,448 @@
+#include "node/operations/monitor/probe_check.h"
+
+#include "base/clock.h"
+#include "base/libcurl.h"
+#include "base/probe_account.h"
+#include "io/resolver.h"
+#include "node/frontend/listener/probe_sockets.h"
+#include "node/core/runtime/tls_groups.h"
+#include "node/frontend/tls/tls_mark.h"
+#include "protocol/cluster_tag.h"
+
+#include <openssl/x509v3.h>
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#define SET(c, option, value) LIBCURL_SET(&(c)->curl, option, value)
+
+enum { ABORT_POLL_MS = 1 };
+
+struct probe_check {
+    struct probe_client *client;
+    const struct probe_target *target;
+    enum probe_protocol protocol;
+    bool submitted, has_thread;
+    int64_t began_ms;
+    pthread_t thread;
+    _Atomic bool aborted, ended;
+
+    /* The thread's own, until it has ended. */
+    struct libcurl_request curl;
+    struct curl_slist *connect_to, *resolve, *recipients;
+    struct slice upload;
+    char download[PROBE_MESSAGE_BYTES_MAX]; /* its beginning, as a string */
+    char refusal[PROBE_REASON_MAX];         /* the server's first negative reply */
+    int certificate_error;
+    bool is_greeted, is_declined; /* the connection; declined: it has been closed because of its greeting */
+    enum probe_peer peer;
+    int status;
+    struct err_detail why;
+    int64_t ms;
+};
+
+static int64_t remaining_ms(const struct probe_check *c)
+{
+    return c->began_ms + c->client->timeout_ms - clock_steady_ms();
+}
+
+static void text_append(char *text, size_t size, struct slice more)
+{
+    size_t n = strlen(text);
+    more = slice_first(more, size - 1 - n);
+    memcpy(text + n, more.p, more.n);
+    text[n + more.n] = 0;
+}
+
+/* ---- libcurl's callbacks ---- */
+
+static curl_socket_t socket_open(void *arg, curlsocktype purpose, struct curl_sockaddr *to)
+{
+    struct probe_check *c = arg;
+    (void)purpose;
+    c->is_greeted = false;
+    return atomic_load(&c->aborted) ? CURL_SOCKET_BAD : probe_socket_open(c, to->family);
+}
+
+static int socket_close(void *arg, curl_socket_t fd)
+{
+    (void)arg;
+    probe_socket_close(fd);
+    return 0;
+}
+
+static int certificate_verify(X509_STORE_CTX *chain, void *arg)
+{
+    struct probe_check *c = arg;
+    X509 *own = X509_STORE_CTX_get0_cert(chain);
+    X509_VERIFY_PARAM *rules = X509_STORE_CTX_get0_param(chain);
+    const char *name = c->client->plan.name;
+    if (c->protocol == PROBE_SMTP) /* opportunistic TLS, as other servers use it (RFC 7435) */
+        return 1;
+    if (c->client->accepts_self_signed && X509_self_signed(own, 1) == 1 &&
+        X509_cmp_current_time(X509_get0_notAfter(own)) > 0)
+        return 1;
+    if ((X509_VERIFY_PARAM_set1_ip_asc(rules, name) == 1 || X509_VERIFY_PARAM_set1_host(rules, name, 0) == 1) &&
+        X509_verify_cert(chain) == 1)
+        return 1;
+    c->certificate_error = X509_STORE_CTX_get_error(chain);
+    return 0;
+}
+
+static CURLcode tls_prepare(CURL *easy, void *ctx, void *arg)
+{
+    struct probe_check *c = arg;
+    (void)easy;
+    tls_groups_set(ctx);
+    SSL_CTX_set_cert_verify_callback(ctx, certificate_verify, c);
+    bool ready = SSL_CTX_set1_verify_cert_store(ctx, SSL_CTX_get_cert_store(c->client->trust)) == 1 &&
+                 tls_mark_send(ctx, c->client->mark.text);
+    return ready ? CURLE_OK : CURLE_OUT_OF_MEMORY;
+}
+
+/* In SMTP, POP3 or IMAP. */
+static bool is_refusal(struct slice line)
+{
+    struct slice first = slice_word(&line), second = slice_word(&line);
+    return (first.n > 0 && strchr("45-", first.p[0])) || slice_eq(second, SLICE_LITERAL("NO")) ||
+           slice_eq(second, SLICE_LITERAL("BAD")) ||
+           (slice_eq(second, SLICE_LITERAL("BYE")) && slice_find(line, '[') < line.n);
+}
+
+static enum probe_peer peer_of(const struct probe_plan *plan, struct slice line)
+{
+    uint64_t cluster = cluster_tag_read(line);
+    if (cluster == 0)
+        return PROBE_PEER_UNTAGGED;
+    for (unsigned i = 0; i < PAIR_PEERS_MAX; i++)
+        if (plan->paired[i] == cluster)
+            return PROBE_PEER_PAIRED;
+    return cluster == plan->cluster ? PROBE_PEER_OWN : PROBE_PEER_FOREIGN;
+}
+
+static bool is_own_cluster(const struct probe_check *c)
+{
+    return c->peer == PROBE_PEER_OWN || (c->peer == PROBE_PEER_UNTAGGED && !c->client->history.needs_tag[c->protocol]);
+}
+
+/* Any other server gets no command at all. */
+static size_t reply_received(const char *data, size_t size, size_t n, void *arg)
+{
+    struct probe_check *c = arg;
+    struct slice line = slice_make(data, size * n);
+    if (!c->refusal[0] && is_refusal(line))
+        text_append(c->refusal, sizeof c->refusal, slice_first(line, slice_find(line, '\r')));
+    if (!c->is_greeted) {
+        c->is_greeted = true;
+        c->peer = peer_of(&c->client->plan, line);
+        c->is_declined = !is_own_cluster(c);
+    }
+    if (c->is_declined)
+        probe_sockets_shutdown(c);
+    return c->is_declined ? 0 : line.n;
+}
+
+static size_t field_received(const char *data, size_t size, size_t n, void *arg)
+{
+    struct probe_check *c = arg;
+    struct slice line = slice_make(data, size * n);
+    if (slice_istarts(line, SLICE_LITERAL(CLUSTER_TAG_REQUEST_FIELD ":")))
+        c->peer = peer_of(&c->client->plan, line);
+    return line.n;
+}
+
+static size_t data_received(const char *data, size_t size, size_t n, void *arg)
+{
+    struct probe_check *c = arg;
+    text_append(c->download, sizeof c->download, slice_make(data, size * n));
+    return size * n;
+}
+
+static size_t data_wanted(char *out, size_t size, size_t n, void *arg)
+{
+    struct probe_check *c = arg;
+    struct slice piece = slice_first(c->upload, size * n);
+    memcpy(out, piece.p, piece.n);
+    c->upload = slice_from(c->upload, piece.n);
+    return piece.n;
+}
+
+/* ---- the connection ---- */
+
+static bool is_aborted(void *arg)
+{
+    return atomic_load(&((struct probe_check *)arg)->aborted);
+}
+
+static void host_resolve(struct probe_check *c, struct slice name, struct buf *list)
+{
+    struct resolver_answer found;
+    char address[INET6_ADDRSTRLEN], *host = mem_strndup(name);
+    resolver_wait(host, (struct resolver_wait_options){.abandoned = is_aborted, .arg = c}, &found);
+    for (unsigned i = 0; i < found.n; i++) {
+        resolver_address_text(&found.addresses[i], address);
+        buf_printf(list, strchr(address, ':') ? "%s[%s]" : "%s%s", buf_len(list) ? "," : "", address);
+    }
+    if (found.n == 0)
+        err_set(&c->why, 0, "cannot resolve %s: %s", host, found.error);
+    mem_free(host);
+}
+
+/* libcurl connects to a placeholder that has these addresses. The URL's host is only for SNI and the Host header. */
+static int addresses_set(struct probe_check *c)
+{
+    struct buf list = {0};
+    for (struct slice rest = slice_str(c->target->hosts), host; (host = slice_word(&rest)).n > 0;)
+        host_resolve(c, host, &list);
+    if (buf_len(&list) == 0)
+        return ERR_UNAVAILABLE;
+    libcurl_list_add(&c->connect_to, "::server.invalid:");
+    libcurl_list_add(&c->resolve, "server.invalid:%u:%.*s", c->target->port, (int)buf_len(&list),
+                     (const char *)buf_slice(&list).p);
+    buf_close(&list);
+    SET(c, CURLOPT_CONNECT_TO, c->connect_to);
+    SET(c, CURLOPT_RESOLVE, c->resolve);
+    return 0;
+}
+
+static void login_set(struct probe_check *c)
+{
+    SET(c, CURLOPT_USERNAME, PROBE_ADDRESS);
+    SET(c, CURLOPT_PASSWORD, c->client->password.text);
+}
+
+static void options_set(struct probe_check *c)
+{
+    bool is_http = c->protocol == PROBE_HTTPS || c->protocol == PROBE_DAV;
+    SET(c, CURLOPT_PROTOCOLS_STR, "smtp,smtps,imap,imaps,pop3,pop3s,https");
+    SET(c, CURLOPT_OPENSOCKETFUNCTION, socket_open);
+    SET(c, CURLOPT_OPENSOCKETDATA, c);
+    SET(c, CURLOPT_CLOSESOCKETFUNCTION, socket_close);
+    SET(c, CURLOPT_USE_SSL, (long)(c->protocol == PROBE_SMTP ? CURLUSESSL_TRY : CURLUSESSL_ALL));
+    SET(c, CURLOPT_CAINFO, (const char *)NULL);
+    SET(c, CURLOPT_CAPATH, (const char *)NULL);
+    SET(c, CURLOPT_SSL_VERIFYHOST, 0L); /* certificate_verify checks the name */
+    SET(c, CURLOPT_SSL_CTX_FUNCTION, tls_prepare);
+    SET(c, CURLOPT_SSL_CTX_DATA, c);
+    SET(c, CURLOPT_WRITEFUNCTION, data_received);
+    SET(c, CURLOPT_WRITEDATA, c);
+    SET(c, CURLOPT_HEADERFUNCTION, is_http ? field_received : reply_received);
+    SET(c, CURLOPT_HEADERDATA, c);
+    if (is_http) {
+        libcurl_list_add(&c->curl.headers, CLUSTER_TAG_REQUEST_FIELD ": 1");
+        libcurl_list_add(&c->curl.headers, "Depth: 0");
+        SET(c, CURLOPT_HTTPHEADER, c->curl.headers);
+    } else if (c->protocol != PROBE_SMTP) {
+        login_set(c);
+        SET(c, CURLOPT_LOGIN_OPTIONS, "AUTH=PLAIN");
+    }
+}
+
+/* The probe cannot log in at a paired cluster, which would pass a user on to this one. */
+static int other_server_judge(struct probe_check *c)
+{
+    if (c->peer == PROBE_PEER_PAIRED)
+        return 0;
+    return err_set(&c->why, ERR_UNAVAILABLE, "%s port %u leads to another %s", c->target->hosts, c->target->port,
+                   c->peer == PROBE_PEER_FOREIGN ? "cluster" : "server");
+}
+
+static int failure_describe(struct probe_check *c, CURLcode result)
+{
+    int cause = (int)libcurl_info(&c->curl, CURLINFO_OS_ERRNO);
+    if (c->certificate_error)
+        return err_set(&c->why, ERR_UNAVAILABLE, "invalid TLS certificate for %s: %s", c->client->plan.name,
+                       X509_verify_cert_error_string(c->certificate_error));
+    if (c->refusal[0])
+        return err_set(&c->why, ERR_UNAVAILABLE, "the server replied: %s", c->refusal);
+    if (c->is_declined)
+        return other_server_judge(c);
+    if (result == CURLE_OPERATION_TIMEDOUT || is_aborted(c))
+        return err_set(&c->why, ERR_UNAVAILABLE, "no answer within %d s", (int)(c->client->timeout_ms / 1000));
+    if (result == CURLE_COULDNT_CONNECT)
+        return err_set(&c->why, ERR_UNAVAILABLE, "cannot connect to %s port %u: %s", c->target->hosts, c->target->port,
+                       cause ? uv_strerror(-cause) : "unreachable");
+    if (result == CURLE_SSL_CONNECT_ERROR)
+        return err_set(&c->why, ERR_UNAVAILABLE, "the TLS handshake failed; a load balancer may have no ready node");
+    return err_set(&c->why, ERR_UNAVAILABLE, "%s", libcurl_error_text(&c->curl, result));
+}
+
+/* scheme: without its "s". Later requests of a check use the first one's connection. */
+static int request(struct probe_check *c, const char *scheme, const char *path)
+{
+    char url[2 * PROBE_HOSTS_SIZE];
+    int64_t ms = remaining_ms(c);
+    (void)snprintf(url, sizeof url, "%s%s://%s:%u/%s", scheme, c->target->starttls ? "" : "s", c->client->plan.name,
+                   c->target->port, path);
+    SET(c, CURLOPT_URL, url);
+    SET(c, CURLOPT_TIMEOUT_MS, (long)(ms > 0 ? ms : 1));
+    if (libcurl_options_check(&c->curl, &c->why))
+        return ERR_INVALID;
+    c->download[0] = 0;
+    CURLcode result = curl_easy_perform(c->curl.easy);
+    return result == CURLE_OK ? 0 : failure_describe(c, result);
+}
+
+/* ---- the protocols. ERR_UNAVAILABLE is the service's failure; any other error is the probe's ---- */
+
+static int message_send(struct probe_check *c, const char *sender, const char *subject)
+{
+    struct buf message = {0};
+    buf_printf(&message, "From: <" PROBE_ADDRESS ">\r\nTo: <" PROBE_ADDRESS ">\r\nSubject: %s\r\n\r\n%s\r\n", subject,
+               c->client->subject);
+    c->upload = buf_slice(&message);
+    libcurl_list_add(&c->recipients, PROBE_ADDRESS);
+    SET(c, CURLOPT_MAIL_FROM, sender);
+    SET(c, CURLOPT_MAIL_RCPT, c->recipients);
+    SET(c, CURLOPT_UPLOAD, 1L);
+    SET(c, CURLOPT_READFUNCTION, data_wanted);
+    SET(c, CURLOPT_READDATA, c);
+    int rc = request(c, "smtp", "merlion.invalid"); /* the name for EHLO */
+    buf_close(&message);
+    return rc;
+}
+
+static int submission_check(struct probe_check *c)
+{
+    return message_send(c, PROBE_ADDRESS, c->client->subject);
+}
+
+/* Its subject differs, so that IMAP cannot take it for the submitted message. */
+static int smtp_check(struct probe_check *c)
+{
+    char sender[sizeof c->client->sender.text + sizeof PROBE_SENDER_DOMAIN];
+    (void)snprintf(sender, sizeof sender, "%s" PROBE_SENDER_DOMAIN, c->client->sender.text);
+    return message_send(c, sender, "inbound");
+}
+
+static int imap_check(struct probe_check *c)
+{
+    static const char found[] = "* SEARCH ";
+    char text[64];
+    (void)snprintf(text, sizeof text, "UID SEARCH SUBJECT %s", c->client->subject);
+    SET(c, CURLOPT_CUSTOMREQUEST, text);
+    int rc = request(c, "imap", "INBOX");
+    if (rc || !c->submitted || c->is_declined)
+        return rc;
+    const char *uids = strstr(c->download, found);
+    if (!uids)
+        return err_set(&c->why, ERR_UNAVAILABLE, "the submitted message is not in INBOX");
+    (void)snprintf(text, sizeof text, "INBOX;UID=%lu;SECTION=TEXT", strtoul(uids + strlen(found), NULL, 10));
+    SET(c, CURLOPT_CUSTOMREQUEST, (const char *)NULL);
+    rc = request(c, "imap", text);
+    if (rc == 0 && !c->is_declined && !strstr(c->download, c->client->subject))
+        return err_set(&c->why, ERR_UNAVAILABLE, "the fetched message differs from the submitted one");
+    return rc;
+}
+
+static int pop3_check(struct probe_check *c)
+{
+    SET(c, CURLOPT_CUSTOMREQUEST, "STAT");
+    SET(c, CURLOPT_NOBODY, 1L);
+    return request(c, "pop3", "");
+}
+
+static int status_refuse(struct probe_check *c, long status)
+{
+    return err_set(&c->why, ERR_UNAVAILABLE, "the server replied with status %ld", status);
+}
+
+/* A listener without self-service has no page there. */
+static int https_check(struct probe_check *c)
+{
+    int rc = request(c, "http", "");
+    long status = libcurl_info(&c->curl, CURLINFO_RESPONSE_CODE);
+    if (rc == 0 && status >= 400 && status != 404)
+        return status_refuse(c, status);
+    return rc || is_own_cluster(c) ? rc : other_server_judge(c);
+}
+
+/* The first request has no password, and shows whose server this is. */
+static int dav_check(struct probe_check *c)
+{
+    enum { MULTI_STATUS = 207 };
+    SET(c, CURLOPT_CUSTOMREQUEST, "OPTIONS");
+    int rc = https_check(c);
+    if (rc || !is_own_cluster(c))
+        return rc;
+    login_set(c);
+    SET(c, CURLOPT_CUSTOMREQUEST, "PROPFIND");
+    rc = request(c, "http", "dav/");
+    long status = libcurl_info(&c->curl, CURLINFO_RESPONSE_CODE);
+    return rc || status == MULTI_STATUS || c->peer == PROBE_PEER_PAIRED ? rc : status_refuse(c, status);
+}
+
+/* ---- the thread ---- */
+
+static void *check_run(void *arg)
+{
+    static int (*const checks[PROBE_PROTOCOLS])(struct probe_check * c) = {
+        [PROBE_SUBMISSION] = submission_check, [PROBE_IMAP] = imap_check, [PROBE_POP3] = pop3_check,
+        [PROBE_HTTPS] = https_check,           [PROBE_SMTP] = smtp_check, [PROBE_DAV] = dav_check};
+    struct probe_check *c = arg;
+    pthread_setname_np(pthread_self(), "probe");
+    libcurl_request_begin(&c->curl, "merlion-probe");
+    options_set(c);
+    c->status = addresses_set(c);
+    if (c->status == 0)
+        c->status = checks[c->protocol](c);
+    c->ms = clock_steady_ms() - c->began_ms;
+    libcurl_request_close(&c->curl);
+    curl_slist_free_all(c->connect_to);
+    curl_slist_free_all(c->resolve);
+    curl_slist_free_all(c->recipients);
+    atomic_store(&c->ended, true);
+    return NULL;
+}
+
+struct probe_check *probe_check_start(struct probe_client *client, enum probe_protocol protocol, bool submitted)
+{
+    ENSURE(!libcurl_load());
+    struct probe_check *c = mem_zalloc(sizeof *c);
+    c->client = client;
+    c->target = &client->plan.targets[protocol];
+    c->protocol = protocol;
+    c->submitted = submitted;
+    c->began_ms = clock_steady_ms();
+    c->has_thread = pthread_create(&c->thread, NULL, check_run, c) == 0;
+    if (!c->has_thread) {
+        c->status = err_set(&c->why, ERR_NOMEM, "cannot start a thread");
+        atomic_store(&c->ended, true);
+    }
+    return c;
+}
+
+/* libcurl's timeout covers neither the name lookup nor the logout. */
+static void check_abort(struct probe_check *c)
+{
+    atomic_store(&c->aborted, true);
+    probe_sockets_shutdown(c);
+}
+
+bool probe_check_poll(struct probe_check *c)
+{
+    if (remaining_ms(c) < 0)
+        check_abort(c);
+    return atomic_load(&c->ended);
+}
+
+struct probe_outcome probe_check_end(struct probe_check **check)
+{
+    struct probe_check *c = *check;
+    *check = NULL;
+    for (; !atomic_load(&c->ended); uv_sleep(ABORT_POLL_MS)) /* a socket may be just about to connect */
+        check_abort(c);
+    if (c->has_thread)
+        pthread_join(c->thread, NULL);
+    struct probe_outcome o = {.result.state = PROBE_UP, .peer = c->peer, .ms = c->ms};
+    if (c->status) {
+        o.result.state = c->status == ERR_UNAVAILABLE ? PROBE_DOWN : PROBE_NOT_MEASURED;
+        text_append(o.result.reason, sizeof o.result.reason, slice_str(c->why.text));
+    }
+    for (char *p = o.result.reason; *p; p++)
+        if (*p < ' ' || *p > '~')
+            *p = '?';
+    mem_free(c);
+    return o;
+}

@@ -1,0 +1,104 @@
+#include "node/operations/monitor/probe_heartbeat.h"
+
+#include "base/probe_account.h"
+#include "node/core/cluster/sealed.h"
+
+enum { RESPONSE_MAX = 64 * 1024 };
+
+struct call {
+    struct list link;
+    struct fetch fetch;
+    struct heartbeat *heartbeat;
+    probe_heartbeat_done *done;
+    void *arg;
+};
+
+/* The message quotes nothing, because it goes to the log. */
+int heartbeat_url_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
+{
+    bool one_word = slice_find(value, ' ') == value.n;
+    if (!one_word || !(secret_is_url(value) || secret_is_sealed(value)))
+        return err_set(e, ERR_INVALID, "%s: expected one HTTP or HTTPS URL", name);
+    return setting_format_check(v, name, STORE_FORMAT_PROBE, e);
+}
+
+static void call_end(struct call *c, const char *error)
+{
+    struct heartbeat *h = c->heartbeat;
+    h->failures = error ? h->failures + 1 : 0;
+    if (error)
+        err_set(&h->why, 0, "%s", error);
+    list_remove(&c->link);
+    if (c->done)
+        c->done(c->arg, error);
+    mem_free(c);
+}
+
+static void call_answered(struct fetch *f, const struct fetch_response *r, const char *why)
+{
+    struct err_detail e;
+    if (r && r->status / 100 != 2) {
+        err_set(&e, 0, "the web server responded with status %d", r->status);
+        why = e.text;
+    }
+    call_end(container_of(f, struct call, fetch), why);
+}
+
+static int url_read(const struct services *s, struct buf *url)
+{
+    struct store_view *v;
+    int rc = store_view_open(s->store, &v);
+    if (rc)
+        return rc;
+    rc = secret_open(s->replication, setting_name(SETTING_HEARTBEAT_URL), setting_value(v, SETTING_HEARTBEAT_URL), url);
+    store_view_close(&v);
+    buf_append_byte(url, 0);
+    return rc;
+}
+
+void heartbeat_call(struct heartbeat *h, SSL_CTX *trust, probe_heartbeat_done *done, void *arg)
+{
+    struct buf url = {0};
+    struct call *c = mem_alloc(sizeof *c);
+    *c = (struct call){.fetch = {.trust = trust, .body_max = RESPONSE_MAX, .any_status = true, .done = call_answered},
+                       .heartbeat = h,
+                       .done = done,
+                       .arg = arg};
+    list_append(&h->calls, &c->link);
+    if (url_read(h->services, &url)) {
+        call_end(c, "cannot decrypt heartbeat.url; set it again");
+    } else {
+        c->fetch.url = (const char *)buf_slice(&url).p;
+        fetch_begin(&c->fetch, h->client);
+    }
+    buf_wipe(&url);
+}
+
+bool heartbeat_refresh(struct heartbeat *h)
+{
+    struct store_view *v;
+    if (store_view_open(h->services->store, &v))
+        return h->url_checksum != 0;
+    struct slice url = setting_value(v, SETTING_HEARTBEAT_URL);
+    uint64_t checksum = url.n > 0 ? checksum64(url) : 0;
+    store_view_close(&v);
+    if (checksum != h->url_checksum) {
+        h->url_checksum = checksum;
+        h->due_ms = 0;
+        h->failures = 0;
+    }
+    return checksum != 0;
+}
+
+void heartbeat_init(struct heartbeat *h, struct services *s, uv_loop_t *loop)
+{
+    *h = (struct heartbeat){.services = s, .client = fetch_client_new(loop)};
+    list_init(&h->calls);
+}
+
+void heartbeat_close(struct heartbeat *h)
+{
+    fetch_client_free(&h->client);
+    LIST_EACH(it, next, &h->calls)
+        call_end(container_of(it, struct call, link), "the node is stopping");
+}

@@ -1,0 +1,30 @@
+/* Calls to the URL of the setting heartbeat.url, a dead man's switch. Main thread. */
+#ifndef NODE_MONITOR_PROBE_HEARTBEAT_H
+#define NODE_MONITOR_PROBE_HEARTBEAT_H
+
+#include "base/list.h"
+#include "node/operations/monitor/probe.h"
+#include "node/core/runtime/fetch.h"
+#include "node/core/settings/settings.h"
+
+struct heartbeat {
+    struct services *services;
+    struct fetch_client *client;
+    struct list calls;
+    uint64_t url_checksum; /* of the stored setting; 0: there is none */
+    int64_t due_ms;        /* steady clock */
+    unsigned failures;     /* in a row */
+    struct err_detail why; /* of the last failure */
+};
+
+setting_validator heartbeat_url_check;
+
+void heartbeat_init(struct heartbeat *h, struct services *s, uv_loop_t *loop);
+/* Calls in progress end with an error. */
+void heartbeat_close(struct heartbeat *h);
+/* Is a URL set? A new one is due at once, and has no failures. */
+bool heartbeat_refresh(struct heartbeat *h);
+/* `done` may be NULL. */
+void heartbeat_call(struct heartbeat *h, SSL_CTX *trust, probe_heartbeat_done *done, void *arg);
+
+#endif

@@ -1,0 +1,51 @@
+/* Which checks of the probe have ever passed. Only their failures are outages.
+ *
+ * Each host name of clients.server has its own record, the cluster attribute "probe.passed/NAME", because a new name may still
+ * belong to another server. Until the first record exists, the uptime records tell what has passed.
+ *
+ *   record = u8 version (1), and for each protocol: u8 routes, u16 tagged_port
+ *
+ * Main thread, unless noted. */
+#ifndef NODE_MONITOR_PROBE_PASSES_H
+#define NODE_MONITOR_PROBE_PASSES_H
+
+#include "node/operations/monitor/probe_plan.h"
+
+#include <pthread.h>
+
+enum { PROBE_ROUTE_INTERNAL = 1, PROBE_ROUTE_PUBLIC = 2 };
+
+struct probe_pass {
+    uint8_t routes;       /* by which the check has passed */
+    uint16_t tagged_port; /* where it last passed and saw the cluster's ID (protocol/cluster_tag.h), or 0 */
+};
+
+/* What this node has seen since its start. */
+struct probe_passes {
+    pthread_mutex_t lock;
+    char name[PROBE_HOSTS_SIZE];
+    struct probe_pass own[PROBE_PROTOCOLS];
+    uint64_t changes, replicated;
+};
+
+/* What a round may assume. */
+struct probe_history {
+    bool has_passed[PROBE_PROTOCOLS];
+    /* Release 0.6.0 and mail proxies send no cluster ID, so a check that has passed needs one only where it has seen one. */
+    bool needs_tag[PROBE_PROTOCOLS];
+};
+
+void probe_passes_init(struct probe_passes *p);
+void probe_passes_close(struct probe_passes *p);
+void probe_passes_read(struct probe_passes *p, struct store_view *v, const struct probe_plan *plan,
+                       struct probe_history *history_r);
+void probe_passes_add(struct probe_passes *p, const struct probe_plan *plan, enum probe_protocol protocol,
+                      bool is_tagged);
+/* Writes what is new to the replicated state. Blocks: not on the main thread. */
+void probe_passes_replicate(struct probe_passes *p, struct services *s);
+
+/* Merges a stored record into `passes`; a port that is set there stays. Pure, as is the next. */
+void probe_passes_decode(struct slice record, struct probe_pass passes[PROBE_PROTOCOLS]);
+void probe_passes_encode(const struct probe_pass passes[PROBE_PROTOCOLS], struct buf *out);
+
+#endif

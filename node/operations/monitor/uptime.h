@@ -1,0 +1,27 @@
+/* Records the probe's samples and the request counts for the availability report. Main thread; a thread of its own does the writing.
+ *
+ *   sample ─► pending records ─► DIR/uptime, within a second
+ *                   ├──────────► the replicated state, every few minutes and after any change of members or leader
+ *                   └──────────► the answer to QUESTION_UPTIME, so that a report is current */
+#ifndef NODE_MONITOR_UPTIME_H
+#define NODE_MONITOR_UPTIME_H
+
+#include "node/core/cluster/health_report.h"
+#include "node/core/cluster/questions.h"
+#include "node/operations/monitor/probe.h"
+
+struct uptime;
+
+/* The arguments must stay until uptime_stop. */
+struct uptime *uptime_new(struct services *s, const char *data_dir, struct probe *probe, struct health_report *health,
+                          struct questions *questions);
+/* Once the node is a member. */
+void uptime_start(struct uptime *u);
+/* A few times a second. Reports an error budget that burns fast. */
+void uptime_tick(struct uptime *u, const struct replication_now *now, struct member_problems *problems);
+/* Before replication stops. NULL is fine. */
+void uptime_stop(struct uptime *u);
+/* After the loop has ended. */
+void uptime_free(struct uptime **u);
+
+#endif

@@ -1,0 +1,115 @@
+#include "node/operations/readiness/config_file.h"
+
+#include "base/buf.h"
+#include "base/clock.h"
+
+#include <stdio.h>
+
+enum { POLL_MS = 2000, KEYS_NAMED = 3 };
+
+static bool is_tls_key(const char *id)
+{
+    return strncmp(id, "[tls", 4) == 0;
+}
+
+static bool is_reloadable(const char *id)
+{
+    return is_tls_key(id) || strncmp(id, "[node] log_", 11) == 0;
+}
+
+/* A new object whose keys are the IDs that differ. */
+static json_t *changes_find(json_t *running, json_t *fresh)
+{
+    json_t *changes = json_copy(running), *value, *next;
+    const char *id;
+    json_object_update_missing(changes, fresh);
+    json_object_foreach_safe(changes, next, id, value) {
+        if (json_equal(json_object_get(running, id), json_object_get(fresh, id)))
+            json_object_del(changes, id);
+    }
+    return changes;
+}
+
+static void pending_describe(struct config_file *f, const struct config *fresh)
+{
+    json_t *values = config_describe(fresh), *changes = changes_find(f->running, values), *value;
+    struct buf keys = {0};
+    const char *id;
+    bool needs_restart = false;
+    unsigned n = 0;
+    json_object_foreach(changes, id, value)
+    {
+        needs_restart |= !is_reloadable(id);
+        if (n++ < KEYS_NAMED)
+            buf_printf(&keys, "%s%s", n > 1 ? ", " : "", id);
+    }
+    if (n > KEYS_NAMED)
+        buf_printf(&keys, " and %u more", n - KEYS_NAMED);
+    f->code = "restart-pending";
+    f->text[0] = 0;
+    if (n > 0)
+        (void)snprintf(f->text, sizeof f->text, "changes in maild.conf are not in effect: %.*s. Run systemctl %s maild",
+                       (int)buf_len(&keys), (const char *)buf_slice(&keys).p, needs_restart ? "restart" : "reload");
+    buf_close(&keys);
+    json_decref(changes);
+    json_decref(values);
+}
+
+/* The cause can name paths, so only the log has it. */
+static void notice_update(struct config_file *f, const struct config *fresh)
+{
+    if (fresh && !f->has_reload_failed) {
+        pending_describe(f, fresh);
+        return;
+    }
+    f->code = "config-invalid";
+    (void)snprintf(f->text, sizeof f->text, "%s. Run maild --check-config there, and then systemctl reload maild",
+                   fresh ? "the last reload failed, so the earlier certificates are still in use"
+                         : "maild.conf is unreadable or has an error, so it is not in effect and a restart would fail");
+}
+
+bool config_file_poll(struct config_file *f)
+{
+    struct stat st = {0};
+    struct config *fresh;
+    struct err_detail e;
+    if (clock_steady_ms() < f->due_ms)
+        return false;
+    f->due_ms = clock_steady_ms() + POLL_MS;
+    bool is_file = stat(f->path, &st) != 0 || S_ISREG(st.st_mode); /* a pipe cannot be read again */
+    if (!is_file || (st.st_ino == f->seen.st_ino && st.st_size == f->seen.st_size && st.st_mode == f->seen.st_mode &&
+                     memcmp(&st.st_ctim, &f->seen.st_ctim, sizeof st.st_ctim) == 0))
+        return false;
+    f->seen = st;
+    notice_update(f, config_load(f->path, &fresh, &e) ? NULL : fresh);
+    config_free(&fresh);
+    return true;
+}
+
+void config_file_reloaded(struct config_file *f, const struct config *fresh, bool has_tls)
+{
+    f->has_reload_failed = !has_tls;
+    if (fresh) {
+        json_t *values = config_describe(fresh), *changes = changes_find(f->running, values), *value;
+        const char *id;
+        json_object_foreach(changes, id, value)
+        {
+            if (is_reloadable(id) && (has_tls || !is_tls_key(id)) &&
+                json_object_set(f->running, id, json_object_get(values, id)) != 0)
+                json_object_del(f->running, id);
+        }
+        json_decref(changes);
+        json_decref(values);
+    }
+    notice_update(f, fresh);
+}
+
+void config_file_init(struct config_file *f, const struct config *c)
+{
+    *f = (struct config_file){.path = c->path, .running = config_describe(c), .code = ""};
+}
+
+void config_file_close(struct config_file *f)
+{
+    json_decref(f->running);
+}

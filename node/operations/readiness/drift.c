@@ -1,0 +1,236 @@
+#include "node/operations/readiness/drift.h"
+
+#include "base/inside.h"
+#include "node/core/cluster/problems.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+enum { KEYS_NAMED = 3, CAPACITY_FACTOR = 10 };
+
+/* One key on all nodes. */
+struct column {
+    const char *id;
+    const struct config_key *key;
+    unsigned n, compared;
+    const char *values[REPLICATION_MEMBERS_MAX + 1]; /* NULL: the node is not compared */
+};
+
+/* Each node has its own address. Only the port, and whether other machines can reach it, are comparable. */
+static bool listens_alike(const char *a, const char *b)
+{
+    struct listener_config l[2];
+    struct inside_address address;
+    bool is_loopback[2];
+    for (unsigned i = 0; i < 2; i++) {
+        if (listener_address_parse(slice_str(i ? b : a), &l[i]))
+            return false;
+        is_loopback[i] = inside_parse(l[i].address, &address) && inside_loopback(&address);
+    }
+    return l[0].port == l[1].port && is_loopback[0] == is_loopback[1];
+}
+
+static bool are_equal(const struct column *c, unsigned a, unsigned b)
+{
+    if (!c->values[a] || !c->values[b])
+        return false;
+    return c->key->kind == VALUE_ADDRESS ? listens_alike(c->values[a], c->values[b])
+                                         : strcmp(c->values[a], c->values[b]) == 0;
+}
+
+/* presence: compares only whether the nodes have the key. False if this release does not know it. */
+static bool column_read(const struct node_configs *all, const char *id, bool presence, struct column *c)
+{
+    char section[CONFIG_ID_MAX];
+    *c = (struct column){.id = id, .key = config_key_of_id(id, section), .n = all->n};
+    for (unsigned i = 0; c->key && i < all->n; i++) {
+        const char *value = json_string_value(json_object_get(all->nodes[i].values, id));
+        if (presence || c->key->agreement == AGREE_PRESENCE)
+            value = value && value[0] ? "set" : "not set";
+        if (value && (all->nodes[i].config->clients || strcmp(section, "peer") == 0)) {
+            c->values[i] = value;
+            c->compared++;
+        }
+    }
+    return c->key != NULL;
+}
+
+static bool agrees_with_most(const struct column *c, unsigned node)
+{
+    unsigned equal = 0;
+    for (unsigned i = 0; i < c->n; i++)
+        equal += are_equal(c, node, i);
+    return 2 * equal > c->compared;
+}
+
+/* Another node with a different value, preferably one that agrees with most. c->n: there is none. */
+static unsigned opponent_find(const struct column *c, unsigned node)
+{
+    unsigned found = c->n;
+    if (!c->values[node] || agrees_with_most(c, node))
+        return found;
+    for (unsigned i = 0; i < c->n; i++)
+        if (c->values[i] && !are_equal(c, node, i) && (found == c->n || agrees_with_most(c, i)))
+            found = i;
+    return found;
+}
+
+struct list_text {
+    struct buf *out;
+    unsigned n;
+};
+
+static void difference_add(struct list_text *list, const struct node_configs *all, const struct column *c,
+                           unsigned node, unsigned other)
+{
+    const char *name = all->nodes[other].config->name, *comma = list->n ? ", " : "";
+    if (list->n++ >= KEYS_NAMED)
+        return;
+    if (c->key->kind == VALUE_ADDRESS || c->key->kind == VALUE_NETWORKS)
+        buf_printf(list->out, "%s%s is not as on %s", comma, c->id, name);
+    else
+        buf_printf(list->out, "%s%s is %s (%s on %s)", comma, c->id, c->values[node], c->values[other], name);
+}
+
+static void list_end(const struct list_text *list)
+{
+    if (list->n > KEYS_NAMED)
+        buf_printf(list->out, " and %u more", list->n - KEYS_NAMED);
+}
+
+static bool must_be_equal(const struct config_key *k)
+{
+    return k->agreement == AGREE_EQUAL || k->agreement == AGREE_LIMIT;
+}
+
+void drift_describe(const struct node_configs *all, struct buf *out)
+{
+    struct list_text list = {out, 0};
+    struct column c;
+    const char *id;
+    json_t *value;
+    json_object_foreach(all->nodes[0].values, id, value)
+    {
+        if (!column_read(all, id, false, &c) || !must_be_equal(c.key) || problems_compare_limit(c.key->name))
+            continue;
+        unsigned other = opponent_find(&c, 0);
+        if (other < c.n)
+            difference_add(&list, all, &c, 0, other);
+    }
+    list_end(&list);
+}
+
+/* Every listener has a protocol, so that key shows which listeners a node has. */
+static void variations_describe(const struct node_configs *all, json_t *ids, unsigned node, struct buf *out)
+{
+    struct list_text list = {out, 0};
+    struct column c;
+    const char *id;
+    json_t *value;
+    json_object_foreach(ids, id, value)
+    {
+        if (!column_read(all, id, false, &c) || c.key->agreement == AGREE_OWN)
+            continue;
+        if (c.key->kind == VALUE_PROTOCOL)
+            column_read(all, id, true, &c);
+        else if (must_be_equal(c.key))
+            continue;
+        unsigned other = opponent_find(&c, node);
+        if (other < c.n && agrees_with_most(&c, other))
+            difference_add(&list, all, &c, node, other);
+    }
+    list_end(&list);
+}
+
+static void notice_add(json_t *notices, const char *code, const char *node, json_t *text)
+{
+    json_array_append_new(notices, json_pack("{s:s, s:[s], s:o}", "code", code, "nodes", node, "text", text));
+}
+
+/* The bits of test_results.balancers that most nodes have. */
+static uint64_t common_balancers(const struct node_configs *all)
+{
+    uint64_t common = 0;
+    for (uint64_t bit = 1; bit; bit <<= 1) {
+        unsigned serving = 0, checked = 0;
+        for (unsigned i = 0; i < all->n; i++) {
+            serving += all->nodes[i].config->clients;
+            checked += all->nodes[i].config->clients && (all->nodes[i].results.balancers & bit);
+        }
+        common |= 2 * checked > serving ? bit : 0;
+    }
+    return common;
+}
+
+void drift_notices(const struct node_configs *all, json_t *notices)
+{
+    const uint64_t balancers = common_balancers(all);
+    json_t *ids = json_object();
+    for (unsigned i = 0; i < all->n; i++)
+        json_object_update_missing(ids, all->nodes[i].values);
+    for (unsigned i = 0; i < all->n; i++) {
+        const struct node_config *node = &all->nodes[i];
+        struct buf keys = {0};
+        variations_describe(all, ids, i, &keys);
+        if (buf_len(&keys) > 0)
+            notice_add(notices, "config-varies", node->config->name,
+                       json_sprintf("maild.conf of %s differs from that of most nodes: %.*s", node->config->name,
+                                    (int)buf_len(&keys), (const char *)buf_slice(&keys).p));
+        if (node->file[0])
+            notice_add(notices, node->file_code, node->config->name,
+                       json_sprintf("%s: %s", node->config->name, node->file));
+        if (balancers && (node->results.serves & DUTIES_CLIENTS) && !(node->results.balancers & balancers))
+            notice_add(notices, "not-behind-balancer", node->config->name,
+                       json_sprintf("the load balancer does not check the health of %s, so it probably sends it no "
+                                    "clients. Check its server list, the firewall, and [http] listen on that node",
+                                    node->config->name));
+        buf_close(&keys);
+    }
+    json_decref(ids);
+}
+
+static unsigned long long number_of(const char *value)
+{
+    return value ? strtoull(value, NULL, 10) : 0;
+}
+
+/* The highest value that most nodes have at least. */
+static unsigned long long reached_by_most(const struct column *c)
+{
+    unsigned long long best = 0;
+    for (unsigned i = 0; i < c->n; i++) {
+        unsigned long long value = number_of(c->values[i]);
+        unsigned reaching = 0;
+        for (unsigned k = 0; k < c->n; k++)
+            reaching += number_of(c->values[k]) >= value;
+        if (2 * reaching > c->compared && value > best)
+            best = value;
+    }
+    return best;
+}
+
+json_t *drift_limits(const struct node_configs *all)
+{
+    json_t *raised = json_copy(all->nodes[0].values), *value;
+    struct column c;
+    const char *id;
+    json_object_foreach(all->nodes[0].values, id, value)
+    {
+        if (column_read(all, id, false, &c) && c.key->agreement == AGREE_LIMIT && c.values[0] &&
+            reached_by_most(&c) > number_of(c.values[0]))
+            json_object_set_new(raised, id, json_sprintf("%llu", reached_by_most(&c)));
+    }
+    return raised;
+}
+
+void drift_capacity_test(const struct node_configs *all, const char *id, struct fault *fault)
+{
+    struct column c;
+    if (column_read(all, id, false, &c) && c.values[0] &&
+        reached_by_most(&c) >= CAPACITY_FACTOR * number_of(c.values[0]))
+        fault_add(
+            fault, DUTIES_CLIENTS,
+            "it has refused clients because %s is %s, but most nodes have %llu. Raise it in maild.conf and restart "
+            "maild, or lower it on the other nodes too",
+            id, c.values[0], reached_by_most(&c));
+}

@@ -1,0 +1,351 @@
+#include "node/operations/readiness/readiness.h"
+
+#include "base/clock.h"
+#include "io/loop.h"
+#include "node/core/cluster/problems.h"
+#include "node/identity/directory/ldap/service.h"
+#include "node/frontend/listener/capacity.h"
+#include "node/operations/readiness/config_file.h"
+#include "node/operations/readiness/dependencies.h"
+#include "node/operations/readiness/listener_match.h"
+#include "node/operations/readiness/peers.h"
+#include "node/operations/readiness/self_test.h"
+#include "node/operations/readiness/sni_test.h"
+#include "node/core/runtime/request_counts.h"
+
+#include <stdio.h>
+
+enum {
+    REQUEST_MS = 5000, /* between tests on request */
+    COMPARE_MS = 1000, /* the longest that a start waits for the other nodes' reports */
+    SNI_MS = 10000,
+    RETURN_MS = 2000, /* a fault must have been gone for so long */
+    /* Messages that choke a filter make it count as silent until the next ping, a second later. */
+    FILTER_CONFIRM_MS = 3000,
+    WRITE_WAIT_MIN_MS = 1000, /* with less, writes time out on a node that is merely busy */
+};
+
+struct test_state {
+    struct fault fault; /* confirmed */
+    int64_t failing_ms; /* since when it fails; 0: it does not */
+    int64_t failed_ms;  /* when it last did */
+    int64_t doubted_ms; /* since when another node fails it; 0: none does */
+    int64_t request_ms; /* when it may be requested again */
+};
+
+struct readiness {
+    struct readiness_host host;
+    struct readiness_peers *peers;
+    struct self_test *self_test;
+    struct dependencies dependencies;
+    struct config_file file;
+
+    uint64_t compared;      /* the generation of configurations that these two are from */
+    struct buf differences; /* drift_describe */
+    json_t *limits;
+    int64_t wait_until_ms;
+    struct fault sni;
+    int64_t sni_ms; /* of its last test; 0: it is due */
+
+    struct test_state tests[TESTS];
+    enum test ejected_by[DUTIES]; /* 0: it has not left the duty */
+    char why_not[DUTIES][FAULT_TEXT_MAX + 20];
+};
+
+/* ---- the configuration ---- */
+
+static void config_publish(struct readiness *r)
+{
+    const struct node_config own = {.values = r->file.running,
+                                    .file = r->file.text,
+                                    .file_code = r->file.code,
+                                    .sni_names = sni_names(r->host.tls)};
+    readiness_peers_config_set(r->peers, &own);
+    json_decref(own.sni_names);
+    r->sni_ms = 0;
+}
+
+static void configs_compare(struct readiness *r, const struct node_configs *all)
+{
+    r->sni_ms = 0;
+    buf_clear(&r->differences);
+    drift_describe(all, &r->differences);
+    json_t *limits = drift_limits(all);
+    if (!json_equal(limits, r->limits)) {
+        struct config *c = config_from_description(limits);
+        r->host.limits_changed(r->host.arg, c);
+        config_free(&c);
+    }
+    json_decref(r->limits);
+    r->limits = limits;
+}
+
+const char *readiness_reloaded(struct readiness *r, const struct config *fresh, bool has_tls)
+{
+    config_file_reloaded(&r->file, fresh, has_tls);
+    config_publish(r);
+    if (r->self_test)
+        self_test_repeat(r->self_test);
+    return r->file.text;
+}
+
+void readiness_notices(const struct readiness *r, json_t *notices)
+{
+    struct node_configs all;
+    readiness_peers_configs(r->peers, &all);
+    drift_notices(&all, notices);
+}
+
+/* ---- tests ---- */
+
+static bool is_of_self_test(enum test test)
+{
+    return test == TEST_SESSION || test == TEST_CERTIFICATE_DATES || test == TEST_CERTIFICATE_ISSUER ||
+           test == TEST_CERTIFICATE_NAME || test == TEST_CERTIFICATE_TRUST;
+}
+
+static bool has_failed_a_request(void)
+{
+    for (unsigned i = 0; i < REQUEST_PROTOCOLS; i++)
+        if (request_totals_get(i).failed > 0)
+            return true;
+    return false;
+}
+
+static void capacity_test(const struct readiness *r, const struct node_configs *all, struct fault *fault)
+{
+    const char *ids[LISTENERS_LIMITS];
+    for (unsigned i = listeners_limits_reached(r->host.listeners, ids); i-- > 0;)
+        drift_capacity_test(all, ids[i], fault);
+    if (r->host.config->write_wait_ms < WRITE_WAIT_MIN_MS && has_failed_a_request())
+        drift_capacity_test(all, "[limits] write_wait_ms", fault);
+}
+
+static bool has_filter(const struct config *c, enum test test)
+{
+    return (test == TEST_FILTER ? c->filter_rspamd : c->filter_milter) != NULL;
+}
+
+/* Otherwise a node without the filter must not draw the mail that the others defer. */
+static bool most_do_without(const struct node_configs *all, enum test test)
+{
+    unsigned serving = 0, without = 0;
+    for (unsigned i = 0; i < all->n; i++) {
+        serving += all->nodes[i].config->clients;
+        without += all->nodes[i].config->clients && !has_filter(all->nodes[i].config, test);
+    }
+    return 2 * without > serving;
+}
+
+static int64_t sni_result(struct readiness *r, const struct node_configs *all, struct fault *fault)
+{
+    if (!r->sni_ms || clock_steady_ms() - r->sni_ms >= SNI_MS) {
+        r->sni_ms = clock_steady_ms();
+        r->sni = (struct fault){0};
+        sni_test(r->host.tls, all, (time_t)(replication_clock_ms(r->host.services->replication) / 1000), &r->sni);
+    }
+    *fault = r->sni;
+    return r->sni_ms;
+}
+
+/* Returns when the test last passed. */
+static int64_t result_read(struct readiness *r, const struct node_configs *all, enum test test, struct fault *fault)
+{
+    if (is_of_self_test(test))
+        return self_test_result(r->self_test, test, fault);
+    if ((test == TEST_FILTER || test == TEST_MILTER) && !has_filter(r->host.config, test))
+        return most_do_without(all, test) ? clock_steady_ms() : 0;
+    if (test == TEST_SNI)
+        return sni_result(r, all, fault);
+    if (test == TEST_CAPACITY)
+        capacity_test(r, all, fault);
+    else if (test == TEST_LISTENERS)
+        listener_match_test(all, listeners_proxy_watch(r->host.listeners), fault);
+    else
+        return dependency_result(&r->dependencies, test, fault);
+    return clock_steady_ms();
+}
+
+static void fault_follow(struct test_state *s, const struct fault *seen, int64_t confirm_ms, int64_t now)
+{
+    s->failing_ms = !seen->duties ? 0 : s->failing_ms ? s->failing_ms : now;
+    if (seen->duties && (s->fault.duties || now - s->failing_ms >= confirm_ms)) {
+        s->fault = *seen;
+        s->failed_ms = now;
+    } else if (now - s->failed_ms >= RETURN_MS) {
+        s->fault.duties = 0;
+    }
+}
+
+static void test_request(struct readiness *r, enum test test, int64_t now)
+{
+    if (now < r->tests[test].request_ms)
+        return;
+    r->tests[test].request_ms = now + REQUEST_MS;
+    if (is_of_self_test(test))
+        self_test_repeat(r->self_test);
+    else if (test == TEST_SNI)
+        r->sni_ms = 0;
+    else
+        dependency_test(&r->dependencies, test);
+}
+
+/* A result from before another node's failure proves nothing: the cause may be one that all nodes share. */
+static void test_run(struct readiness *r, const struct node_configs *all, enum test test, bool is_doubted,
+                     struct test_results *own)
+{
+    const int64_t now = clock_steady_ms();
+    struct test_state *s = &r->tests[test];
+    struct fault seen = {0};
+    if (is_doubted && !s->doubted_ms)
+        s->request_ms = 0;
+    s->doubted_ms = !is_doubted ? 0 : s->doubted_ms ? s->doubted_ms : now;
+    int64_t passed_ms = result_read(r, all, test, &seen);
+    fault_follow(s, &seen, test == TEST_FILTER || test == TEST_MILTER ? FILTER_CONFIRM_MS : 0, now);
+    bool fails = seen.duties || s->fault.duties;
+    bool passes = !fails && passed_ms >= (is_doubted ? s->doubted_ms : now);
+    if ((is_doubted && !passes && !fails) || (all->n > 1 && dependency_needs_test(test)))
+        test_request(r, test, now);
+    own->passed |= (uint32_t)passes << test;
+    for (unsigned d = 0; d < DUTIES; d++)
+        own->failed[d] |= (s->fault.duties >> d & 1U) << test;
+}
+
+static uint64_t balancers_hash(const struct readiness *r)
+{
+    struct balancer_list balancers;
+    uint64_t bits = 0;
+    proxy_watch_balancers(listeners_proxy_watch(r->host.listeners), &balancers);
+    for (unsigned i = 0; i < balancers.n; i++)
+        bits |= (uint64_t)1 << checksum64(slice_str(balancers.addresses[i])) % 64;
+    return bits;
+}
+
+/* ---- the decision ---- */
+
+static void duty_decide(struct readiness *r, enum duty d, enum test ejected_by)
+{
+    static const char *const names[DUTIES] = {"read", "write", "outbound"};
+    if (ejected_by && !r->ejected_by[d])
+        log_event(LOG_WARN, "leaving service", LOG_S("duty", names[d]), LOG_S("why", r->tests[ejected_by].fault.text));
+    else if (!ejected_by && r->ejected_by[d])
+        log_event(LOG_INFO, "returning to service", LOG_S("duty", names[d]));
+    r->ejected_by[d] = ejected_by;
+    if (ejected_by)
+        (void)snprintf(r->why_not[d], sizeof r->why_not[d], "out of service: %s", r->tests[ejected_by].fault.text);
+}
+
+/* The other tests have problem codes of their own, or mean something only in comparison. */
+static void problems_add(const struct readiness *r, struct member_problems *out)
+{
+    static const char *const duties[DUTIES] = {"all clients", "new mail", "outbound mail"};
+    static const enum test unreported[] = {TEST_LISTENERS, TEST_SESSION, TEST_INODES};
+    unsigned d = 0;
+    while (d < DUTIES && !r->ejected_by[d])
+        d++;
+    if (d < DUTIES)
+        member_problems_add(out, PROBLEM_OUT_OF_SERVICE, "it leaves %s to the other nodes: %s", duties[d],
+                            r->tests[r->ejected_by[d]].fault.text);
+    for (size_t i = 0; i < sizeof unreported / sizeof unreported[0]; i++)
+        if (r->tests[unreported[i]].fault.duties && (d == DUTIES || r->ejected_by[d] != unreported[i]))
+            member_problems_add(out, PROBLEM_SELF_TEST, "it fails a test of its own service: %s",
+                                r->tests[unreported[i]].fault.text);
+    if (buf_len(&r->differences) > 0)
+        member_problems_add(out, PROBLEM_CONFIG_DIFFERS,
+                            "its maild.conf differs in keys that must be equal on all nodes: %.*s. Give all nodes "
+                            "the same values, and restart those that change",
+                            (int)buf_len(&r->differences), (const char *)buf_slice(&r->differences).p);
+}
+
+void readiness_tick(struct readiness *r, unsigned serves, struct member_problems *problems)
+{
+    const struct config *c = r->host.config;
+    const unsigned offered = (c->clients ? DUTIES_CLIENTS : 0) | (c->queue_deliveries ? DUTIES_OUTBOUND : 0);
+    struct node_configs all;
+    struct test_results peers[REPLICATION_MEMBERS_MAX];
+    struct test_results own = {.serves = serves & offered,
+                               .balancers = balancers_hash(r),
+                               .account = ldap_service_failing_account(r->host.services->ldap)};
+    if (config_file_poll(&r->file))
+        config_publish(r);
+    uint64_t generation = readiness_peers_configs(r->peers, &all);
+    if (all.n == 0)
+        return;
+    if (generation != r->compared)
+        configs_compare(r, &all);
+    r->compared = generation;
+
+    unsigned n = readiness_peers_results(r->peers, peers);
+    uint32_t doubted = 0;
+    for (unsigned i = 0; i < n; i++) {
+        doubted |= peers[i].failed[DUTY_READ] | peers[i].failed[DUTY_WRITE] | peers[i].failed[DUTY_OUTBOUND];
+        r->dependencies.account = peers[i].account ? peers[i].account : r->dependencies.account;
+    }
+    self_test_tick(r->self_test, all.n > 1 && !listeners_are_full(r->host.listeners) ? own.serves : 0);
+    for (unsigned test = 1; test < TESTS; test++)
+        test_run(r, &all, (enum test)test, doubted >> test & 1, &own);
+    readiness_peers_tell(r->peers, &own);
+    for (unsigned d = 0; d < DUTIES; d++)
+        duty_decide(r, d, offered >> d & 1 ? test_that_ejects(&own, peers, n, d) : 0);
+    problems_add(r, problems);
+}
+
+bool readiness_has_compared(struct readiness *r, unsigned voters_reachable)
+{
+    struct test_results peers[REPLICATION_MEMBERS_MAX];
+    struct node_configs all;
+    readiness_peers_configs(r->peers, &all);
+    if (!r->wait_until_ms)
+        r->wait_until_ms = clock_steady_ms() + COMPARE_MS;
+    return (all.n >= voters_reachable && readiness_peers_results(r->peers, peers) + 1 >= voters_reachable) ||
+           clock_steady_ms() >= r->wait_until_ms;
+}
+
+const char *readiness_why_not(const struct readiness *r, enum duty d)
+{
+    return r->ejected_by[d] ? r->why_not[d] : NULL;
+}
+
+/* ---- life ---- */
+
+void readiness_told(struct readiness *r, uint64_t member, struct slice bytes)
+{
+    readiness_peers_told(r->peers, member, bytes);
+}
+
+void readiness_member_up(struct readiness *r, uint64_t member)
+{
+    readiness_peers_member_up(r->peers, member);
+}
+
+struct readiness *readiness_new(const struct readiness_host *host)
+{
+    struct readiness *r = mem_zalloc(sizeof *r);
+    r->host = *host;
+    r->peers = readiness_peers_new(host->services, &host->loop->queue);
+    r->self_test = self_test_new(host->services, host->config, &host->loop->uv);
+    r->dependencies =
+        (struct dependencies){.services = host->services, .config = host->config, .loop = &host->loop->uv};
+    config_file_init(&r->file, host->config);
+    r->limits = json_copy(r->file.running);
+    config_publish(r);
+    return r;
+}
+
+void readiness_stop(struct readiness *r)
+{
+    self_test_free(&r->self_test);
+    dependencies_close(&r->dependencies);
+}
+
+void readiness_free(struct readiness **r)
+{
+    if (!*r)
+        return;
+    readiness_peers_free(&(*r)->peers);
+    config_file_close(&(*r)->file);
+    buf_close(&(*r)->differences);
+    json_decref((*r)->limits);
+    mem_free(*r);
+    *r = NULL;
+}

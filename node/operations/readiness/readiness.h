@@ -1,0 +1,51 @@
+/* Readiness: a node tests itself, compares the results and its configuration with the other members', and leaves a duty that it
+ * cannot do while another node can (docs/guide/failover.md). It keeps voting and replicating. Main thread, unless noted.
+ *
+ *   self_test ───────┐                       ┌──► /readyz, /readyz/read, the queue
+ *   dependencies ────┼──► faults ──► tests.h ┤
+ *   listener_match ──┤      ▲           ▲    └──► problems and notices
+ *   drift ───────────┘      └── peers ──┘ */
+#ifndef NODE_READINESS_READINESS_H
+#define NODE_READINESS_READINESS_H
+
+#include "node/core/config/config.h"
+#include "node/operations/readiness/tests.h"
+#include "node/core/runtime/services.h"
+
+#include <jansson.h>
+
+struct readiness;
+
+/* All that this points to outlives the readiness. */
+struct readiness_host {
+    struct services *services;
+    const struct config *config;
+    struct loop *loop;
+    struct listeners *listeners;
+    struct tls *tls;
+    /* The limits of new sessions are now those of `c`, which is valid during the call. */
+    void (*limits_changed)(void *arg, const struct config *c);
+    void *arg;
+};
+
+struct readiness *readiness_new(const struct readiness_host *host);
+void readiness_stop(struct readiness *r);  /* while the loop still runs; no tick may follow */
+void readiness_free(struct readiness **r); /* after it has ended */
+
+/* A few times a second, on a member. serves: a bit for each duty that nothing else keeps the node from. */
+void readiness_tick(struct readiness *r, unsigned serves, struct member_problems *problems);
+/* Whether the node may open its listeners: it has compared itself with the voters that it reaches, itself included, or has waited
+ * long enough for those of an earlier release. */
+bool readiness_has_compared(struct readiness *r, unsigned voters_reachable);
+/* Why the node has left this duty, or NULL. The pointer stays valid, but the text changes with the next tick. */
+const char *readiness_why_not(const struct readiness *r, enum duty d);
+/* Appends the notices about the configuration of all members. */
+void readiness_notices(const struct readiness *r, json_t *notices);
+/* After SIGHUP, as config_file_reloaded. Returns what is not in effect, or "". */
+const char *readiness_reloaded(struct readiness *r, const struct config *fresh, bool has_tls);
+
+/* Any thread: the events of replication_config. */
+void readiness_told(struct readiness *r, uint64_t member, struct slice bytes);
+void readiness_member_up(struct readiness *r, uint64_t member);
+
+#endif

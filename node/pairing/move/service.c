@@ -1,0 +1,83 @@
+/* Starts the movers, and reports those that are stuck (service.h). */
+#include "node/pairing/move/service.h"
+
+#include "node/core/cluster/problems.h"
+#include "node/pairing/move/address_changes.h"
+#include "node/pairing/move/audit_copy.h"
+#include "node/pairing/move/check.h"
+#include "node/pairing/move/copy.h"
+#include "node/pairing/move/mover.h"
+#include "node/pairing/move/record.h"
+#include "node/pairing/move/queue.h"
+#include "node/pairing/move/users_check.h"
+#include "node/pairing/ownership/peer.h"
+
+struct move_service {
+    struct services *services;
+    const struct config *config;
+    struct pair_receiver *receiver;
+    struct queue_handover handover;
+    struct address_change_sender changes;
+    json_t *running;  /* records by domain */
+    json_t *starting; /* for the job that is being started */
+};
+
+static void job_run(struct pair_job *job, void *arg)
+{
+    struct move_service *service = arg;
+    json_t *record = json_incref(service->starting);
+    json_object_set(service->running, move_text(record, "domain"), record);
+    mover_run(job, service->config, record);
+    json_object_del(service->running, move_text(record, "domain"));
+    json_decref(record);
+}
+
+void move_service_tick(struct move_service *service, const struct replication_now *now,
+                       struct member_problems *problems)
+{
+    struct store_view *v;
+    const json_t *stuck = NULL;
+    pair_receiver_tick(service->receiver);
+    queue_handover_tick(&service->handover, service->services, now);
+    address_changes_tick(&service->changes, service->services, now->is_leader && now->writable);
+    if (!now->is_leader || !now->writable || store_view_open(service->services->store, &v))
+        return;
+    json_t *records = move_records(v);
+    store_view_close(&v);
+    for (size_t i = 0; i < json_array_size(records); i++) {
+        service->starting = json_array_get(records, i);
+        if (move_flag(service->starting, "stuck"))
+            stuck = service->starting;
+        if (!json_object_get(service->running, move_text(service->starting, "domain")))
+            pair_job_start(service->services, job_run, service);
+    }
+    if (stuck)
+        member_problems_add(problems, PROBLEM_MOVE_STUCK, "the move of %s to %s is stuck", move_text(stuck, "domain"),
+                            move_text(stuck, "to"));
+    json_decref(records);
+}
+
+struct move_service *move_service_new(struct services *s, const struct config *config)
+{
+    struct move_service *service = mem_alloc(sizeof *service);
+    *service = (struct move_service){s, config, pair_receiver_new(s), .running = json_object()};
+    ownership_methods_add(s);
+    pair_method_add(s, MOVE_METHOD_CHECK, move_check_receive, (void *)config);
+    pair_method_add(s, MOVE_METHOD_USERS, move_users_receive, NULL);
+    pair_method_add(s, MOVE_METHOD_OFFER, move_offer_receive, (void *)config);
+    pair_method_add(s, MOVE_METHOD_AUDIT, move_audit_receive, NULL);
+    pair_method_add(s, MOVE_METHOD_PAGE, move_page_receive, (void *)config);
+    pair_method_add(s, QUEUE_HANDOVER_METHOD, queue_handover_serve, NULL);
+    pair_method_add(s, ADDRESS_CHANGE_METHOD, address_change_serve, NULL);
+    return service;
+}
+
+void move_service_free(struct move_service **service)
+{
+    if (!*service)
+        return;
+    pair_receiver_free(&(*service)->receiver);
+    json_decref((*service)->running);
+    mem_free(*service);
+    *service = NULL;
+}

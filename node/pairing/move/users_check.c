@@ -1,0 +1,94 @@
+/* Finds the users whom a move's target already has (users_check.h). */
+#include "node/pairing/move/users_check.h"
+
+#include "node/pairing/move/finding.h"
+#include "store/address.h"
+#include "store/moved_account.h"
+#include "store/ownership.h"
+
+enum { DOMAIN_BYTES_MAX = 255 };
+
+struct users_check {
+    struct pair_job *job;
+    void (*read)(struct users_check *k, struct store_view *v);
+    struct slice domain;
+    struct reader ids; /* at the target */
+    struct buf *out;
+    int status;
+};
+
+static void view_read(void *arg)
+{
+    struct users_check *k = arg;
+    struct store_view *v;
+    k->status = store_view_open(pair_job_services(k->job)->store, &v);
+    if (k->status)
+        return;
+    k->read(k, v);
+    store_view_close(&v);
+}
+
+static int check_read(struct users_check *k)
+{
+    int rc = pair_job_sync(k->job);
+    rc = rc ? rc : pair_job_work(k->job, 1, view_read, k);
+    return rc ? rc : k->status;
+}
+
+static void request_write(struct users_check *k, struct store_view *v)
+{
+    buf_put_bytes(k->out, k->domain);
+    store_account_ids_write(v, k->domain, k->out);
+}
+
+int move_users_check(struct pair_job *job, uint64_t cluster, struct slice domain, json_t *findings,
+                     struct err_detail *e)
+{
+    struct buf request = {0};
+    int rc = check_read(&(struct users_check){job, request_write, domain, .out = &request});
+    struct pair_call call = {.cluster = cluster, .method = MOVE_METHOD_USERS, .request = buf_slice(&request)};
+    rc = rc ? rc : pair_job_call(job, &call);
+    json_t *found = rc ? NULL : json_loadb((const char *)buf_slice(&call.reply).p, buf_len(&call.reply), 0, NULL);
+    if (rc == 0 && json_array_extend(findings, found))
+        rc = ERR_PROTOCOL;
+    json_decref(found);
+    buf_close(&request);
+    buf_close(&call.reply);
+    return rc && rc != ERR_VERSION ? err_set(e, rc, "cannot check the target's users: %s", err_text(rc)) : 0;
+}
+
+static int text_append(const char *text, size_t n, void *buf)
+{
+    buf_append(buf, text, n);
+    return 0;
+}
+
+static void reply_write(struct users_check *k, struct store_view *v)
+{
+    static const struct finding_type in_copy = {
+        "renamed-user", FINDING_BLOCKS,
+        "the target keeps this user in its old copy of that domain: move the domain there first, or run mailctl domain "
+        "purge for it on the target"};
+    static const struct finding_type in_use = {
+        "renamed-user", FINDING_BLOCKS, "the target serves the same user under this address: remove one of the two"};
+    json_t *findings = json_array();
+    while (k->ids.in.n >= sizeof(uint64_t)) {
+        struct store_account a;
+        if (store_account_get_global(v, read_u64(&k->ids), &a))
+            continue;
+        const struct slice domain = address_domain(a.address);
+        const struct ownership o = store_ownership(v, domain);
+        const bool is_going = o.state == OWNERSHIP_INCOMING || o.state == OWNERSHIP_PURGING; /* from that copy */
+        if (!slice_eq(domain, k->domain) && !is_going)
+            finding_add(findings, ownership_is_elsewhere(&o) ? in_copy : in_use, a.address, domain);
+    }
+    json_dump_callback(findings, text_append, k->out, JSON_COMPACT);
+    json_decref(findings);
+}
+
+int move_users_receive(struct pair_request *r)
+{
+    struct users_check k = {r->job, reply_write, .ids = {.in = r->payload}, .out = &r->reply};
+    k.domain = read_bytes(&k.ids, DOMAIN_BYTES_MAX);
+    return k.ids.failed ? ERR_PROTOCOL : check_read(&k);
+}

@@ -1,0 +1,118 @@
+#include "node/pairing/ownership/watch.h"
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "node/core/cluster/problems.h"
+#include "node/pairing/ownership/peer.h"
+
+#include <stdio.h>
+
+enum { SURVEY_MS = 5000, RETRY_MS = 1000 };
+
+struct freeze {
+    char domain[256];
+    struct ownership record;
+};
+
+static bool has_ended(struct services *s, const struct freeze *f)
+{
+    struct store_view *v;
+    if (store_view_open(s->store, &v))
+        return false;
+    bool has = store_ownership(v, slice_str(f->domain)).version != f->record.version;
+    store_view_close(&v);
+    return has;
+}
+
+/* On the steady clock, and without the link: neither a wrong time nor a stuck mover prolongs a freeze. */
+static void freeze_limit(struct pair_job *job, void *arg)
+{
+    const struct freeze f = *(struct freeze *)arg;
+    const struct ownership_change thaw = {.action = OWNERSHIP_THAW, .version = f.record.version};
+    struct err_detail e;
+    for (unsigned ms = f.record.freeze_ms; pair_job_sleep(job, ms) == 0 && !has_ended(pair_job_services(job), &f);
+         ms = RETRY_MS)
+        if (ownership_commit(job, slice_str(f.domain), &thaw, &e) == 0)
+            log_event(LOG_WARN, "domain freeze timed out", LOG_S("domain", f.domain));
+}
+
+struct freeze_scan {
+    struct services *services;
+    uint64_t timed, newest;
+};
+
+static bool freeze_found(void *arg, struct slice domain, const struct ownership *o)
+{
+    struct freeze_scan *scan = arg;
+    struct freeze f = {.record = *o};
+    (void)snprintf(f.domain, sizeof f.domain, "%.*s", (int)domain.n, (const char *)domain.p);
+    if (o->version > scan->timed)
+        pair_job_start(scan->services, freeze_limit, &f);
+    if (o->version > scan->newest)
+        scan->newest = o->version;
+    return true;
+}
+
+static void survey_run(struct pair_job *job, void *arg)
+{
+    struct ownership_watch *w = arg;
+    struct ownership_survey survey;
+    struct err_detail e;
+    int rc = ownership_survey(job, false, &survey);
+    const struct ownership_change confirm = {.action = OWNERSHIP_CONFIRM, .version = survey.unconfirmed};
+    if (rc == 0)
+        w->last = survey;
+    if (survey.is_agreed && !survey.lacks_pairing && ownership_commit(job, SLICE_LITERAL(""), &confirm, &e) == 0)
+        log_event(LOG_INFO, "paired clusters have confirmed the domains");
+    const bool is_urgent = rc || survey.unconfirmed || survey.lost.count || survey.doubled.count;
+    w->survey_due_ms = clock_steady_ms() + (is_urgent ? RETRY_MS : SURVEY_MS);
+    w->is_surveying = false;
+}
+
+static void problems_add(const struct ownership_survey *s, bool is_unconfirmed, struct member_problems *out)
+{
+    if (is_unconfirmed && s->lacks_pairing)
+        member_problems_add(out, PROBLEM_DOMAINS_UNCONFIRMED,
+                            "no domain accepts writes: the pairings differ from those before the restore");
+    else if (is_unconfirmed)
+        member_problems_add(out, PROBLEM_DOMAINS_UNCONFIRMED, "no domain accepts writes: waiting for %s",
+                            s->undecided.count ? s->undecided.cluster : "the paired clusters");
+    if (s->lost.count)
+        member_problems_add(out, PROBLEM_DOMAIN_LOST, "domains that their owner has lost: %u, such as %s in cluster %s",
+                            s->lost.count, s->lost.domain, s->lost.cluster);
+    if (s->doubled.count)
+        member_problems_add(out, PROBLEM_DOMAIN_DOUBLED,
+                            "domains that another cluster serves too: %u, such as %s in %s", s->doubled.count,
+                            s->doubled.domain, s->doubled.cluster);
+    if (s->kept.count)
+        member_problems_add(out, PROBLEM_DOMAIN_COPY_KEPT,
+                            "copies of domains that may have mail which their owner lacks: %u, such as %s",
+                            s->kept.count, s->kept.domain);
+    else if (s->unbacked.count)
+        member_problems_add(out, PROBLEM_DOMAIN_COPY_KEPT,
+                            "copies of domains whose owner confirms no backup: %u, such as %s in %s", s->unbacked.count,
+                            s->unbacked.domain, s->unbacked.cluster);
+}
+
+void ownership_watch_tick(struct ownership_watch *w, struct services *s, bool is_leader,
+                          struct member_problems *problems)
+{
+    struct store_view *v;
+    struct freeze_scan scan = {s, w->frozen_version, w->frozen_version};
+    if (store_view_open(s->store, &v))
+        return;
+    const bool is_in_use = store_ownership_in_use(v), is_unconfirmed = is_in_use && store_unconfirmed(v);
+    if (is_in_use)
+        store_frozen_each(v, freeze_found, &scan);
+    store_view_close(&v);
+    w->frozen_version = scan.newest;
+    if (!is_leader || !is_in_use) {
+        w->last = (struct ownership_survey){0};
+        return;
+    }
+    problems_add(&w->last, is_unconfirmed, problems);
+    if (!w->is_surveying && clock_steady_ms() >= w->survey_due_ms) {
+        w->is_surveying = true;
+        pair_job_start(s, survey_run, w);
+    }
+}

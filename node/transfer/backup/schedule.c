@@ -1,0 +1,291 @@
+#include "node/transfer/backup/schedule.h"
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "node/core/backup/age.h"
+#include "node/transfer/backup/bucket_run.h"
+#include "node/core/backup/bucket_state.h"
+#include "node/transfer/backup/directory_run.h"
+#include "node/transfer/backup/drill.h"
+#include "node/core/cluster/problems.h"
+#include "node/core/settings/settings.h"
+#include "node/mailbox/objectstore/storage.h"
+
+/* The pauses are for an outcome that could not be recorded. */
+enum { PAUSE_MS = 5000, DIRECTORY_PAUSE_MS = 600 * 1000, DRILL_PAUSE_MS = 3600 * 1000, DAY_MS = 24 * 3600 * 1000 };
+
+struct backup_schedule {
+    struct services *services;
+    struct jobs *jobs; /* its own, so that a long backup keeps no operator from restoring mail */
+    struct job job;
+    struct bucket_order order;
+    int64_t pause_ms;     /* steady */
+    json_t *directory;    /* the record of the directory that `job` backs up to */
+    int64_t directory_ms; /* steady: none is looked for until then */
+    bool has_failed;      /* that backup */
+
+    struct jobs *drill_jobs; /* and a long drill delays no backup */
+    struct job drill_job;
+    struct drill_order drill;
+    json_t *drilled; /* the record of the directory that is being drilled */
+    int64_t drilled_ms;
+};
+
+bool bucket_key_is_unexported(const struct services *s, const struct bucket_state *st)
+{
+    if (buf_len(&st->bucket) == 0 || !s->storage)
+        return false;
+    const struct cold_access *access = storage_access(s->storage);
+    struct store_view *v;
+    uint8_t key[COLD_KEY_SIZE];
+    char newest[sizeof "01234567"];
+    uint32_t id = 0;
+    const int rc = access->key(access->arg, &id, key, NULL);
+    mem_wipe(key, sizeof key);
+    if (rc || store_view_open(s->store, &v))
+        return false;
+    (void)snprintf(newest, sizeof newest, "%08x", id);
+    struct slice last;
+    const bool exported =
+        store_setting_get(v, SLICE_LITERAL(BACKUP_KEY_EXPORTED), &last) == 0 && slice_eq(last, slice_str(newest));
+    store_view_close(&v);
+    return !exported;
+}
+
+static void work(struct job *j)
+{
+    struct backup_schedule *b = container_of(j, struct backup_schedule, job);
+    struct err_detail e = {""};
+    json_t *result;
+    bucket_run(b->services, &b->order, j, &result, &e);
+    json_decref(result);
+}
+
+static void tick(struct job *j)
+{
+    (void)j;
+}
+
+static void done(struct job *j)
+{
+    container_of(j, struct backup_schedule, job)->pause_ms = clock_steady_ms() + PAUSE_MS;
+}
+
+/* With the options of the last run. It removes no restore point: that is left to the timer's --keep. */
+static void directory_work(struct job *j)
+{
+    struct backup_schedule *b = container_of(j, struct backup_schedule, job);
+    const struct backup_destination d = {b->order.node, backup_record_text(b->directory, "folder")};
+    struct node_place place;
+    struct backup_result r;
+    struct err_detail e = {""};
+    bool is_recorded = false;
+    const struct backup_order o = {.place = &place.place,
+                                   .data = b->order.data,
+                                   .reserve_bytes = 2 * b->drill.scratch.reserve_bytes,
+                                   .no_keys = json_is_true(json_object_get(b->directory, "no_keys")),
+                                   .encrypt = json_is_true(json_object_get(b->directory, "encrypted")),
+                                   .scheduled = true};
+    node_place_directory(b->services, d.folder, &j->watch, &place);
+    if (directory_run(b->services, &d, o, j, &r, &is_recorded, &e))
+        log_event(LOG_WARN, "backup after pairing failed", LOG_S("folder", d.folder), LOG_S("why", e.text));
+    node_place_close(&place);
+    b->has_failed = !is_recorded;
+}
+
+static void directory_done(struct job *j)
+{
+    struct backup_schedule *b = container_of(j, struct backup_schedule, job);
+    json_decref(b->directory);
+    b->directory_ms = clock_steady_ms() + (b->has_failed ? DIRECTORY_PAUSE_MS : PAUSE_MS);
+}
+
+/* A restore knows of a pairing only if some restore point has it. A directory that was used once is left alone. */
+static void directory_tick(struct backup_schedule *b, uint64_t member)
+{
+    if (jobs_busy(b->jobs) || clock_steady_ms() < b->directory_ms)
+        return;
+    b->directory_ms = clock_steady_ms() + PAUSE_MS;
+    b->directory = backup_directory_unpaired(b->services, member);
+    if (!b->directory)
+        return;
+    b->job = (struct job){.work = directory_work, .tick = tick, .done = directory_done};
+    job_start(b->jobs, &b->job);
+}
+
+static void drill_work(struct job *j)
+{
+    struct backup_schedule *b = container_of(j, struct backup_schedule, drill_job);
+    struct node_place place;
+    struct err_detail e = {""};
+    json_t *result = NULL;
+    if (node_place_open(b->services, b->drill.destination.folder, &j->stop, &j->watch, &place, &e) == 0)
+        drill_run(b->services, &b->drill, &place, j, &result, &e);
+    else
+        drill_failure_record(b->services, &b->drill, e.text);
+    node_place_close(&place);
+    json_decref(result);
+}
+
+static void drill_done(struct job *j)
+{
+    struct backup_schedule *b = container_of(j, struct backup_schedule, drill_job);
+    json_decref(b->drilled);
+    b->drilled = NULL;
+}
+
+/* A failed drill is repeated after a day. */
+static bool drill_is_due(const struct services *s, int64_t now_ms)
+{
+    struct store_view *v;
+    if (store_view_open(s->store, &v) != 0)
+        return false;
+    const int64_t days = (int64_t)setting_number(v, SETTING_BACKUP_DRILL_DAYS, UINT16_MAX);
+    store_view_close(&v);
+    json_t *last = days ? backup_record_get(s, BACKUP_DRILL) : NULL;
+    const int64_t last_ms = backup_record_number(last, "time_ms");
+    const int64_t due_ms = last_ms + (backup_record_text(last, "error") ? 1 : days) * DAY_MS;
+    json_decref(last);
+    return days && (now_ms >= due_ms || backup_time_is_future(last_ms, now_ms));
+}
+
+static void drill_tick(struct backup_schedule *b, bool is_leader)
+{
+    const int64_t now_ms = replication_trusted_ms(b->services->replication);
+    struct bucket_state st;
+    if (jobs_busy(b->drill_jobs) || llabs(now_ms - b->drilled_ms) < DRILL_PAUSE_MS ||
+        !drill_is_due(b->services, now_ms))
+        return;
+    bool ours = bucket_state_read(b->services, &st, NULL) == 0 && is_leader && st.result;
+    if (buf_len(&st.bucket) == 0) {
+        json_t *all = backup_record_get(b->services, BACKUP_DIRECTORIES);
+        ours = slice_eq(slice_str(backup_record_text(json_array_get(all, 0), "node")), slice_str(b->order.node));
+        b->drilled = ours ? json_incref(json_array_get(all, 0)) : NULL;
+        json_decref(all);
+    }
+    bucket_state_close(&st);
+    if (!ours)
+        return;
+    b->drilled_ms = now_ms;
+    b->drill.destination.folder = backup_record_text(b->drilled, "folder");
+    b->drill_job = (struct job){.work = drill_work, .tick = tick, .done = drill_done};
+    job_start(b->drill_jobs, &b->drill_job);
+}
+
+struct backup_schedule *backup_schedule_new(struct services *s, struct loop *loop, const char *node, const char *data,
+                                            uint64_t reserve_bytes)
+{
+    struct backup_schedule *b = mem_zalloc(sizeof *b);
+    b->services = s;
+    b->jobs = jobs_new(loop);
+    b->order = (struct bucket_order){.node = node, .data = data, .reserve_bytes = 2 * reserve_bytes, .scheduled = true};
+    b->drill_jobs = jobs_new(loop);
+    b->drill = (struct drill_order){.destination.node = node, .scratch = {data, reserve_bytes, SCRATCH_SCHEDULE}};
+    return b;
+}
+
+/* A drill needs a backup in the bucket, or without one in a directory. */
+static bool has_nothing_to_drill(const struct services *s, const struct bucket_state *st)
+{
+    if (buf_len(&st->bucket))
+        return !st->result && !st->next_ms && !st->paused && !st->alive;
+    json_t *directories = backup_record_get(s, BACKUP_DIRECTORIES);
+    const bool none = json_array_size(directories) == 0;
+    json_decref(directories);
+    return none;
+}
+
+static const char *obstacle_of(const struct services *s, const struct bucket_state *st)
+{
+    struct store_view *v;
+    struct slice value;
+    if (store_view_open(s->store, &v) != 0)
+        return NULL;
+    const bool minutes = setting_number(v, SETTING_BACKUP_EVERY_MINUTES, UINT16_MAX) > 0;
+    const bool hours = setting_number(v, SETTING_BACKUP_EVERY_HOURS, UINT16_MAX) > 0;
+    const bool drills = setting_number(v, SETTING_BACKUP_DRILL_DAYS, UINT16_MAX) > 0;
+    const bool hours_are_set = store_setting_get(v, slice_str(setting_name(SETTING_BACKUP_EVERY_HOURS)), &value) == 0;
+    store_view_close(&v);
+    if (buf_len(&st->bucket) == 0 && (minutes || (hours && hours_are_set)))
+        return "scheduled backups cannot run without a bucket: run mailctl storage backup set, or clear "
+               "backup.every_minutes and backup.every_hours with mailctl settings set NAME ''";
+    if (minutes && !hours)
+        return "backups every few minutes do not run while backup.every_hours is 0: raise that setting, or set "
+               "backup.every_minutes to 0";
+    if (drills && has_nothing_to_drill(s, st))
+        return "scheduled restore drills cannot run without a backup: back up to a bucket or a directory, or set "
+               "backup.drill_days to 0";
+    return NULL;
+}
+
+const char *backup_schedule_obstacle(const struct services *s)
+{
+    struct bucket_state st;
+    const char *obstacle = bucket_state_read(s, &st, NULL) == 0 ? obstacle_of(s, &st) : NULL;
+    bucket_state_close(&st);
+    return obstacle;
+}
+
+static void problems_add(const struct services *s, const struct bucket_state *st, struct member_problems *problems)
+{
+    const char *error = json_string_value(json_object_get(st->failure, "error"));
+    const json_int_t lost = json_integer_value(json_object_get(st->result, "lost"));
+    if (st->paused)
+        member_problems_add(problems, PROBLEM_BACKUP_PAUSED, "backups to the bucket are paused: %s", st->paused);
+    else if (error)
+        member_problems_add(problems, PROBLEM_BACKUP_FAILING, "the last backup to the bucket failed: %s", error);
+    else if (lost)
+        member_problems_add(problems, PROBLEM_BACKUP_FAILING, "message bodies that the last backup lacks: %lld",
+                            (long long)lost);
+    const char *obstacle = obstacle_of(s, st);
+    if (obstacle)
+        member_problems_add(problems, PROBLEM_BACKUP_SCHEDULE, "%s", obstacle);
+    json_t *damage = buf_len(&st->bucket) && !st->paused ? backup_damage_get(s, BACKUP_BUCKET_DAMAGE) : NULL;
+    if (st->damaged && !st->paused)
+        member_problems_add(problems, PROBLEM_BACKUP_DAMAGED, "the backup in the bucket is damaged");
+    else if (damage)
+        member_problems_add(problems, PROBLEM_BACKUP_DAMAGED, "in the backup bucket, %s",
+                            backup_record_text(damage, "text"));
+    json_decref(damage);
+    if (!st->paused && bucket_key_is_unexported(s, st))
+        member_problems_add(problems, PROBLEM_BACKUP_KEY, "a restore would need a storage key that was never exported");
+    backup_records_problems(s, buf_len(&st->bucket) > 0, problems);
+}
+
+void backup_schedule_tick(struct backup_schedule *b, const struct replication_now *now,
+                          struct member_problems *problems)
+{
+    struct bucket_state st;
+    if (!now->clock_known || !b->services->storage)
+        return;
+    if (now->writable) {
+        directory_tick(b, now->id);
+        drill_tick(b, now->is_leader);
+    }
+    if (!now->is_leader)
+        return;
+    if (bucket_state_read(b->services, &st, NULL) == 0)
+        problems_add(b->services, &st, problems);
+    const bool due = st.next_ms && !st.alive && st.next_ms <= replication_trusted_ms(b->services->replication);
+    bucket_state_close(&st);
+    if (due && !jobs_busy(b->jobs) && clock_steady_ms() >= b->pause_ms) {
+        b->job = (struct job){.work = work, .tick = tick, .done = done};
+        job_start(b->jobs, &b->job);
+    }
+}
+
+void backup_schedule_stop(struct backup_schedule *b)
+{
+    jobs_stop(b->jobs);
+    jobs_stop(b->drill_jobs);
+}
+
+void backup_schedule_free(struct backup_schedule **b)
+{
+    if (*b) {
+        jobs_free(&(*b)->jobs);
+        jobs_free(&(*b)->drill_jobs);
+    }
+    mem_free(*b);
+    *b = NULL;
+}

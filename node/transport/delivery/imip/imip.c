@@ -1,0 +1,248 @@
+#include "node/transport/delivery/imip/imip.h"
+
+#include "base/domain_part.h"
+#include "store/domain_place.h"
+#include "store/schedule_job.h"
+#include "node/transport/delivery/sieve/blob.h"
+#include "node/identity/sharing/colleagues.h"
+#include "protocol/backend_delivery.h"
+#include "protocol/ical/validate.h"
+#include "protocol/itip/itip.h"
+#include "protocol/mime/charset.h"
+#include "protocol/mime/record.h"
+#include "protocol/mime/transfer.h"
+#include "protocol/smtp/submit.h"
+#include "store/dav.h"
+
+enum { ENCODED_MAX = 2 * ICAL_SIZE_MAX, HEADER_MAX = 256 * 1024, COMMAND_RESERVE = 64 * 1024 };
+
+struct imip {
+    struct compute_job work;
+    struct worker_backend *worker;
+    const struct write *write;
+    const struct body_ending *message;
+    void (*done)(void *arg);
+    void *arg;
+    struct mime_record part;
+    uint64_t header_n;
+    struct arena arena;
+    struct schedule_job job; /* `after` is empty unless the part is usable */
+    unsigned authors;
+    bool is_reply, has_job;
+    uint64_t key;
+};
+
+uint64_t imip_key(struct slice uid)
+{
+    return checksum64(uid);
+}
+
+/* ---- reading, on the compute pool ---- */
+
+/* An invitation within a forwarded message or a bounce is not the sender's. */
+static bool part_find(struct reader *r, const struct mime_record *part, struct mime_record *found_r)
+{
+    if (part->kind == MIME_LEAF) {
+        *found_r = *part;
+        return slice_eq(part->subtype, SLICE_LITERAL("calendar")) || slice_eq(part->subtype, SLICE_LITERAL("ics"));
+    }
+    if (part->kind == MIME_MESSAGE)
+        mime_record_skip_children(r, part);
+    for (uint64_t i = 0; part->kind == MIME_MULTIPART && i < part->child_n && !r->failed; i++) {
+        struct mime_record child;
+        mime_record_read(r, part->body_at, &child);
+        if (part_find(r, &child, found_r))
+            return true;
+    }
+    return false;
+}
+
+/* Empty after an error of the disk. */
+static void range_read(const struct imip *m, uint64_t at, uint64_t n, struct buf *out)
+{
+    struct sieve_blob blob = {.record = m->message->result.record, .draft = m->message->draft};
+    struct slice bytes;
+    while (buf_len(out) < n && sieve_blob_reader(&blob).read(&blob, at + buf_len(out), &bytes) == 0)
+        buf_append_slice(out, slice_first(bytes, n - buf_len(out)));
+    bytes_unref(&blob.piece);
+    if (buf_len(out) < n)
+        buf_clear(out);
+}
+
+static struct slice part_decode(struct imip *m)
+{
+    struct buf text = {0}, decoded = {0};
+    struct transfer transfer = {0};
+    struct charset charset;
+    range_read(m, m->part.body_at, m->part.body_n, &text);
+    transfer_open(&transfer, m->part.encoding);
+    transfer_feed(&transfer, buf_slice(&text), &decoded);
+    transfer_end(&transfer, &decoded);
+    transfer_close(&transfer);
+    buf_clear(&text);
+    if (charset_open(&charset, m->part.charset) == 0) {
+        charset_feed(&charset, buf_slice(&decoded), &text);
+        charset_end(&charset, &text);
+        charset_close(&charset);
+    }
+    struct slice result = arena_copy(&m->arena, buf_slice(&text));
+    buf_close(&text);
+    buf_close(&decoded);
+    return result;
+}
+
+static void author_take(void *arg, const char *address, bool is_valid)
+{
+    struct imip *m = arg;
+    m->job.from = m->authors++ == 0 && is_valid ? arena_copy(&m->arena, slice_str(address)) : (struct slice){0};
+}
+
+/* By a login or by DMARC. A domain without a DMARC record needs a pass of DKIM or SPF for exactly its name. */
+static bool is_author_verified(const struct imip *m)
+{
+    const struct delivery_envelope *e = m->write->envelope;
+    struct slice domain = domain_part(m->job.from);
+    if (m->write->submitter || e->verdict.result == VERDICT_LOCAL)
+        return e->verdict.result == VERDICT_LOCAL;
+    return e->verdict.result == VERDICT_PASS || verdict_is_signer(&e->verdict, domain) ||
+           (e->sender_verified && slice_ieq(domain_part(m->write->sender), domain));
+}
+
+static void message_read(struct compute_job *work)
+{
+    struct imip *m = container_of(work, struct imip, work);
+    struct buf header = {0};
+    struct arena tree = {0};
+    struct ical_object object;
+    range_read(m, 0, m->header_n, &header);
+    smtp_header_address_each(buf_slice(&header), "From", author_take, m);
+    buf_close(&header);
+    if (m->job.from.n == 0 || !is_author_verified(m))
+        return;
+    struct slice text = part_decode(m);
+    if (ical_validate(&tree, text, ICAL_ALLOW_METHOD, &object) == ICAL_VALID &&
+        (object.type & (ICAL_EVENT | ICAL_TODO)) && itip_method_of(object.top) < ITIP_METHODS) {
+        m->job.after = text;
+        m->job.uid = arena_copy(&m->arena, object.uid);
+        m->is_reply = itip_method_of(object.top) == ITIP_REPLY;
+    }
+    arena_close(&tree);
+}
+
+static void ended(struct task *t)
+{
+    struct imip *m = container_of(t, struct imip, work.task);
+    m->done(m->arg);
+}
+
+struct imip *imip_begin(struct worker_backend *worker, const struct write *w, const struct body_ending *message,
+                        void (*done)(void *arg), void *arg)
+{
+    struct mime_record root, part;
+    struct reader r;
+    if (!w->envelope || w->envelope->is_redirect || w->envelope->verdict.result == VERDICT_UNKNOWN ||
+        w->envelope->verdict.result == VERDICT_FAIL)
+        return NULL;
+    (void)mime_summary_open(buf_slice(&message->result.summary), &r);
+    mime_record_read(&r, 0, &root);
+    if (!part_find(&r, &root, &part) || part.body_n > ENCODED_MAX || root.header_n > HEADER_MAX ||
+        !worker->services->scheduling || store_format(worker->services->store) < STORE_FORMAT_DAV)
+        return NULL;
+    struct imip *m = mem_alloc(sizeof *m);
+    *m = (struct imip){
+        .work = {.task.run = ended, .work = message_read, .home = home_of(worker), .account = w->op.client->account},
+        .worker = worker,
+        .write = w,
+        .message = message,
+        .done = done,
+        .arg = arg,
+        .part = part,
+        .header_n = root.header_n,
+        .job = {.kind = SCHEDULE_INCOMING, .actor = w->submitter}};
+    compute_submit(worker->services->compute, &m->work);
+    return m;
+}
+
+/* ---- the job ---- */
+
+static bool is_unwanted(struct store_view *v, uint64_t account, const Merlion__SieveStore *store)
+{
+    struct store_mailbox mailbox;
+    struct slice name = slice_str(store->mailbox);
+    uint32_t use = name.n > 0 && store_mailbox_find(v, account, name, &mailbox) == 0 ? mailbox.use : store->use;
+    return use == USE_JUNK || use == USE_TRASH;
+}
+
+static bool is_kept(struct store_view *v, const Merlion__Deliver *d, size_t at)
+{
+    if (d->n_places > 0 && d->places[at]->use != USE_NONE)
+        return false;
+    for (size_t i = 0; i < d->n_sieve; i++) {
+        const Merlion__SieveEffects *e = d->sieve[i];
+        if (e->account != d->accounts[at])
+            continue;
+        for (size_t k = 0; k < e->n_stores; k++)
+            if (is_unwanted(v, e->account, e->stores[k]))
+                return false;
+        return e->n_stores > 0;
+    }
+    return true;
+}
+
+static void accounts_list(struct imip *m, struct store_view *v, const Merlion__Command *command, struct buf *out)
+{
+    const Merlion__Deliver *d = command->deliver;
+    bool is_implicit = command->schedule != NULL; /* colleagues have their copies already */
+    struct slice domain;
+    /* A local or paired address needs a login: a signature can be replayed, and SPF may list shared servers. */
+    if (m->write->envelope->verdict.result != VERDICT_LOCAL &&
+        (!store_domain_form(&m->arena, domain_part(m->job.from), &domain) ||
+         store_domain_place(v, domain) != DOMAIN_OUTSIDE))
+        return;
+    for (size_t i = 0; i < d->n_accounts; i++)
+        if (d->accounts[i] != d->submitter && is_kept(v, d, i) &&
+            !(is_implicit && colleague_is(v, d->submitter, d->accounts[i])))
+            buf_put_u64(out, d->accounts[i]);
+    if (m->is_reply && d->submitter && !is_implicit)
+        buf_put_u64(out, d->submitter);
+}
+
+void imip_pack(struct imip *m, struct arena *a, Merlion__Command *command)
+{
+    struct store_view *v;
+    struct buf accounts = {0};
+    if (m->job.after.n == 0 ||
+        merlion__command__get_packed_size(command) + m->job.after.n + COMMAND_RESERVE > COMMAND_MAX ||
+        store_view_open(m->worker->services->store, &v) != 0)
+        return;
+    accounts_list(m, v, command, &accounts);
+    store_view_close(&v);
+    if (buf_len(&accounts) > 0) {
+        m->job.accounts = buf_slice(&accounts);
+        m->job.created_s = replication_clock_ms(m->worker->services->replication) / 1000;
+        struct slice packed = schedule_job_pack(a, &m->job);
+        if (!command->schedule)
+            merlion__schedule_step__init(command->schedule = arena_alloc(a, sizeof *command->schedule));
+        command->schedule->add = (ProtobufCBinaryData){packed.n, (uint8_t *)packed.p};
+        m->has_job = true;
+    }
+    buf_close(&accounts);
+}
+
+bool imip_apply(struct imip *m, void (*done)(void *arg))
+{
+    if (!m->has_job)
+        return false;
+    m->done = done;
+    m->key = imip_key(m->job.uid);
+    m->worker->services->scheduling->delivered(m->worker, &m->key, &m->work.task);
+    return true;
+}
+
+void imip_free(struct imip **m)
+{
+    if (*m)
+        arena_close(&(*m)->arena);
+    mem_free(*m);
+    *m = NULL;
+}

@@ -1,0 +1,141 @@
+#include "node/transport/delivery/stage.h"
+
+#include "protocol/mime/summary.h"
+#include "store/bodies.h"
+
+struct stage {
+    uint64_t ours; /* still to come */
+    uint32_t format;
+    bool delivery;
+    struct body_hasher name;
+    struct fingerprint came;
+    struct mime_summary *summary;
+    struct blob_encoder record;
+    bool parted; /* blocks of it were taken out */
+    bool packer;
+};
+
+static void name_feed(struct stage *s, struct slice octets)
+{
+    body_hasher_feed(&s->name, octets);
+}
+
+static void name_end(struct stage *s, struct stage_result *r)
+{
+    r->name = body_hasher_end(&s->name);
+}
+
+static void came_feed(struct stage *s, struct slice octets)
+{
+    size_t skip = s->ours < octets.n ? (size_t)s->ours : octets.n;
+    s->ours -= skip;
+    if (s->delivery)
+        fingerprint_feed(&s->came, slice_from(octets, skip));
+}
+
+static void came_end(struct stage *s, struct stage_result *r)
+{
+    if (s->delivery)
+        r->came = fingerprint_end(&s->came);
+}
+
+static void summary_feed(struct stage *s, struct slice octets)
+{
+    mime_summary_feed(s->summary, octets);
+}
+
+static void summary_end(struct stage *s, struct stage_result *r)
+{
+    mime_summary_end(s->summary, &r->summary);
+}
+
+static void record_feed(struct stage *s, struct slice octets)
+{
+    blob_encode_block_for(&s->record, octets, s->format);
+}
+
+/* After the name. */
+static void record_end(struct stage *s, struct stage_result *r)
+{
+    if (!s->parted)
+        r->record = blob_encode_end(&s->record, &r->name);
+}
+
+static const struct reader_ops {
+    void (*feed)(struct stage *s, struct slice octets);
+    void (*end)(struct stage *s, struct stage_result *r);
+} readers[] = {
+    {name_feed, name_end},
+    {came_feed, came_end},
+    {summary_feed, summary_end},
+    {record_feed, record_end},
+};
+enum { READERS = sizeof readers / sizeof readers[0] };
+
+struct stage *stage_new(uint32_t format, uint64_t ours, struct fingerprint *came)
+{
+    struct stage *s = mem_zalloc(sizeof *s);
+    s->ours = ours;
+    s->format = format;
+    s->delivery = came != NULL;
+    if (came) {
+        s->came = *came;
+        *came = (struct fingerprint){0};
+    }
+    s->summary = mime_summary_new();
+    return s;
+}
+
+struct stage *stage_new_packer(uint32_t format)
+{
+    struct stage *s = mem_zalloc(sizeof *s);
+    s->format = format;
+    s->packer = true;
+    return s;
+}
+
+void stage_free(struct stage **sp)
+{
+    struct stage *s = *sp;
+    *sp = NULL;
+    if (!s)
+        return;
+    body_hasher_drop(&s->name);
+    fingerprint_close(&s->came);
+    mime_summary_free(&s->summary);
+    blob_encode_drop(&s->record);
+    mem_free(s);
+}
+
+void stage_feed(struct stage *s, struct slice octets)
+{
+    if (s->packer)
+        record_feed(s, octets);
+    for (size_t i = 0; i < READERS && !s->packer; i++)
+        readers[i].feed(s, octets);
+}
+
+uint64_t stage_held(const struct stage *s)
+{
+    return s->record.record ? s->record.record->n : 0;
+}
+
+void stage_blocks_take(struct stage *s, struct blob_encoder *e_r)
+{
+    *e_r = s->record;
+    s->record = (struct blob_encoder){0};
+    s->parted = true;
+}
+
+void stage_end(struct stage *s, struct stage_result *r)
+{
+    *r = (struct stage_result){0};
+    for (size_t i = 0; i < READERS; i++)
+        readers[i].end(s, r);
+}
+
+void stage_result_close(struct stage_result *r)
+{
+    buf_close(&r->summary);
+    bytes_unref(&r->record);
+}

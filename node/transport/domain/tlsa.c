@@ -1,0 +1,81 @@
+#include "node/transport/domain/tlsa.h"
+
+#include <openssl/sha.h>
+#include <openssl/x509v3.h>
+
+enum { USAGE, SELECTOR, MATCHING, DATA }; /* of a record: RFC 6698 2.1 */
+enum { USAGE_AUTHORITY = 2, USAGE_END = 3 };
+enum { SELECT_ALL, SELECT_KEY };
+enum { MATCH_WHOLE, MATCH_SHA256, MATCH_SHA512 };
+
+static X509 *chain_next(struct slice *chain)
+{
+    const unsigned char *at = chain->p;
+    X509 *x = chain->n ? d2i_X509(NULL, &at, (long)chain->n) : NULL;
+    if (x)
+        *chain = slice_from(*chain, (size_t)(at - chain->p));
+    return x;
+}
+
+static void data_write(X509 *x, uint8_t selector, uint8_t matching, struct buf *out)
+{
+    unsigned char *der = NULL, hash[SHA512_DIGEST_LENGTH];
+    int n = selector == SELECT_KEY ? i2d_X509_PUBKEY(X509_get_X509_PUBKEY(x), &der) : i2d_X509(x, &der);
+    if (n <= 0)
+        return;
+    if (matching == MATCH_WHOLE)
+        buf_append(out, der, (size_t)n);
+    else if (matching == MATCH_SHA256)
+        buf_append(out, SHA256(der, (size_t)n, hash), SHA256_DIGEST_LENGTH);
+    else
+        buf_append(out, SHA512(der, (size_t)n, hash), SHA512_DIGEST_LENGTH);
+    OPENSSL_free(der);
+}
+
+bool tlsa_text_write(struct slice chain, struct buf *out)
+{
+    struct buf data = {0};
+    X509 *x = chain_next(&chain);
+    if (!x)
+        return false;
+    data_write(x, SELECT_KEY, MATCH_SHA256, &data);
+    buf_printf(out, "%d %d %d ", USAGE_END, SELECT_KEY, MATCH_SHA256);
+    for (size_t i = 0; i < buf_len(&data); i++)
+        buf_printf(out, "%02x", buf_slice(&data).p[i]);
+    buf_close(&data);
+    X509_free(x);
+    return true;
+}
+
+bool tlsa_chain_is_for(struct slice chain, const char *host)
+{
+    X509 *x = chain_next(&chain);
+    bool named = x && X509_check_host(x, host, 0, 0, NULL) == 1;
+    X509_free(x);
+    return named;
+}
+
+static bool names(struct slice record, X509 *x)
+{
+    struct buf data = {0};
+    data_write(x, record.p[SELECTOR], record.p[MATCHING], &data);
+    bool same = slice_eq(buf_slice(&data), slice_from(record, DATA));
+    buf_close(&data);
+    return same;
+}
+
+bool tlsa_matches(struct slice record, struct slice chain, const char *host, const char *domain)
+{
+    X509 *x = record.p[SELECTOR] <= SELECT_KEY && record.p[MATCHING] <= MATCH_SHA512 ? chain_next(&chain) : NULL;
+    if (!x)
+        return false;
+    bool found = record.p[USAGE] == USAGE_END && names(record, x);
+    bool above = record.p[USAGE] == USAGE_AUTHORITY &&
+                 (X509_check_host(x, host, 0, 0, NULL) == 1 || X509_check_host(x, domain, 0, 0, NULL) == 1);
+    X509_free(x);
+    while (above && !found && (x = chain_next(&chain)) != NULL) {
+        found = names(record, x);
+        X509_free(x);
+    }
+    return found;
+}

@@ -1,0 +1,21 @@
+/* How mail reaches the nodes and leaves them: directly or through a load balancer, and from which source addresses. The MX and SPF
+ * records follow from it. Main thread. */
+#ifndef NODE_DOMAIN_TOPOLOGY_H
+#define NODE_DOMAIN_TOPOLOGY_H
+
+#include "node/core/cluster/questions.h"
+#include "node/transport/domain/records.h"
+
+/* Answers QUESTION_TOPOLOGY: u8 proxied, then as bytes the IPv4 and the IPv6 address that the kernel chooses for connections to the
+ * Internet (empty: no route). proxied: this node's SMTP listener requires a PROXY header. */
+void domain_topology_answer(bool proxied, struct asked *a);
+/* Adds the MX and SPF records, ahead of all others. q: the answers to QUESTION_TOPOLOGY. A node that gave none, as those of older
+ * releases, is taken to be configured like this one. */
+void domain_topology_add(struct domain_records *r, struct services *s, const struct replication_status *status,
+                         const struct question *q);
+
+/* Is it a private address, which remote servers see only after NAT? */
+bool domain_source_is_private(const char *address);
+bool domain_address_is_loopback(const char *address);
+
+#endif

@@ -1,0 +1,181 @@
+#include "node/transport/inbound/checks/internal.h"
+
+#include "base/inside.h"
+
+#include <stdio.h>
+
+enum { NETWORK_TEXT_MAX = 64 };
+static const char *const obeying[] = {[OBEY_WISHES] = "obey", [OBEY_JUNK] = "junk", [OBEY_MARK] = "mark"};
+
+bool setting_word_next(struct slice *rest, struct slice *word_r)
+{
+    size_t n = 0;
+    while (rest->n > 0 && (rest->p[0] <= ' ' || rest->p[0] == ','))
+        *rest = slice_from(*rest, 1);
+    while (n < rest->n && rest->p[n] > ' ' && rest->p[n] != ',')
+        n++;
+    *word_r = slice_first(*rest, n);
+    *rest = slice_from(*rest, n);
+    return n > 0;
+}
+
+/* ---- networks ---- */
+
+struct network {
+    struct inside_address address;
+    uint64_t bits;
+};
+
+/* "192.0.2.0/24", "2001:db8::1" */
+static bool network_read(struct slice word, struct network *n_r)
+{
+    char text[NETWORK_TEXT_MAX];
+    size_t slash = slice_find(word, '/');
+    snprintf(text, sizeof text, "%.*s", (int)slice_first(word, slash).n, (const char *)word.p);
+    bool four = !strchr(text, ':');
+    n_r->bits = four ? 32 : 128;
+    if (slash >= sizeof text || !inside_parse(text, &n_r->address) ||
+        (slash < word.n && slice_u64(slice_from(word, slash + 1), n_r->bits, &n_r->bits)))
+        return false;
+    n_r->bits += four ? 96 : 0;
+    return true;
+}
+
+static bool within(const struct inside_address *a, const struct network *n)
+{
+    unsigned whole = (unsigned)n->bits / 8, rest = n->bits % 8;
+    if (memcmp(a->b, n->address.b, whole) != 0)
+        return false;
+    return rest == 0 || (a->b[whole] ^ n->address.b[whole]) >> (8 - rest) == 0;
+}
+
+static bool networks_have(struct slice list, const char *client, bool with_private)
+{
+    struct slice word;
+    struct network n;
+    struct inside_address a;
+    bool known = inside_parse(client, &a);
+    while (setting_word_next(&list, &word))
+        if (slice_eq(word, SLICE_LITERAL("private")) ? with_private && inside_private(client)
+                                                     : known && network_read(word, &n) && within(&a, &n))
+            return true;
+    return false;
+}
+
+bool setting_networks_have(struct slice list, const char *client)
+{
+    return networks_have(list, client, true);
+}
+
+bool checks_lists_as_trusted(struct services *s, const char *address)
+{
+    struct store_view *v;
+    if (store_view_open(s->store, &v))
+        return false;
+    bool listed = networks_have(setting_value(v, SETTING_CHECK_TRUSTED), address, false);
+    store_view_close(&v);
+    return listed;
+}
+
+bool checks_wanted(struct services *s, const char *client)
+{
+    struct store_view *v;
+    if (store_view_open(s->store, &v))
+        return false;
+    bool wanted = !setting_equals(v, SETTING_CHECK_MAIL, "no") &&
+                  !setting_networks_have(setting_value(v, SETTING_CHECK_TRUSTED), client);
+    store_view_close(&v);
+    return wanted;
+}
+
+static bool is_set(struct services *s, enum setting_id id, const char *value)
+{
+    struct store_view *v;
+    if (store_view_open(s->store, &v))
+        return false;
+    bool set = setting_equals(v, id, value);
+    store_view_close(&v);
+    return set;
+}
+
+bool checks_wanted_of_users(struct services *s)
+{
+    return (s->checks->filter || s->checks->milter_n) && !is_set(s, SETTING_FILTER_USERS, "no");
+}
+
+unsigned checks_stop_after(struct services *s)
+{
+    struct store_view *v;
+    if (store_view_open(s->store, &v))
+        return 0;
+    uint64_t n = setting_number(v, SETTING_FILTER_STOP_AFTER, CHECK_STOP_MAX);
+    store_view_close(&v);
+    return (unsigned)n;
+}
+
+/* ---- what is done about it ---- */
+
+/* "example.org", or ".example.org" for those below it. */
+static bool excepted(struct slice list, struct slice domain)
+{
+    struct slice word;
+    while (setting_word_next(&list, &word)) {
+        bool below = word.p[0] == '.' && domain.n > word.n;
+        if (slice_ieq(word, below ? slice_from(domain, domain.n - word.n) : domain))
+            return true;
+    }
+    return false;
+}
+
+enum dmarc_obeying setting_obeying(struct services *s, const char *author)
+{
+    struct store_view *v;
+    enum dmarc_obeying o = OBEY_WISHES;
+    if (store_view_open(s->store, &v))
+        return OBEY_MARK;
+    for (unsigned i = 0; i <= OBEY_MARK; i++)
+        if (setting_equals(v, SETTING_CHECK_DMARC, obeying[i]))
+            o = (enum dmarc_obeying)i;
+    if (excepted(setting_value(v, SETTING_CHECK_EXCEPT), slice_str(author)))
+        o = OBEY_MARK;
+    store_view_close(&v);
+    return o;
+}
+
+bool setting_checks_mail(struct services *s)
+{
+    return !is_set(s, SETTING_CHECK_MAIL, "no");
+}
+
+bool setting_filter_defers(struct services *s)
+{
+    return is_set(s, SETTING_FILTER_ON_FAILURE, "defer");
+}
+
+/* ---- when they are set ---- */
+
+int networks_setting_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
+{
+    struct slice word;
+    struct network n;
+    (void)v;
+    while (setting_word_next(&value, &word))
+        if (!slice_eq(word, SLICE_LITERAL("private")) && !slice_eq(word, SLICE_LITERAL("none")) &&
+            !network_read(word, &n))
+            return err_set(e, ERR_INVALID,
+                           "%s: expected networks such as \"private 192.0.2.0/24\", or none, but got %.*s", name,
+                           (int)slice_first(word, NETWORK_TEXT_MAX).n, (const char *)word.p);
+    return 0;
+}
+
+int except_setting_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
+{
+    struct slice word;
+    (void)v;
+    while (setting_word_next(&value, &word))
+        if (slice_find(slice_from(word, 1), '.') == word.n - 1 || slice_find(word, '@') < word.n ||
+            slice_find(word, '*') < word.n)
+            return err_set(e, ERR_INVALID, "%s: expected domains such as \"example.org .example.com\", but got %.*s",
+                           name, (int)slice_first(word, NETWORK_TEXT_MAX).n, (const char *)word.p);
+    return 0;
+}

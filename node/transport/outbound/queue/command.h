@@ -1,0 +1,25 @@
+/* One command of the runner at a time: packed, proposed, and its answer unpacked. The queue's thread. */
+#ifndef NODE_OUTBOUND_QUEUE_COMMAND_H
+#define NODE_OUTBOUND_QUEUE_COMMAND_H
+
+#include "node/transport/outbound/queue/deliver/ground.h"
+#include "node/core/runtime/proposal.h"
+
+struct queue_command {
+    struct ground *ground;
+    struct proposal proposal;
+    /* status: of getting it committed, else the result's own. r: NULL when not committed. */
+    void (*done)(struct queue_command *c, int status, const Merlion__Result *r);
+    bool busy;
+};
+
+/* Not while it is busy. m is the caller's. */
+void queue_command_send(struct queue_command *c, struct ground *g, const Merlion__Command *m,
+                        void (*done)(struct queue_command *c, int status, const Merlion__Result *r));
+/* The same, with one setting. */
+void queue_setting_send(struct queue_command *c, struct ground *g, const char *name, struct slice value,
+                        void (*done)(struct queue_command *c, int status, const Merlion__Result *r));
+/* This boot of this node, as commands name it. */
+Merlion__QueueHolder queue_command_holder(const struct ground *g);
+
+#endif

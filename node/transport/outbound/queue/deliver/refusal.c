@@ -1,0 +1,103 @@
+#include "node/transport/outbound/queue/deliver/refusal.h"
+
+#include <string.h>
+
+/* Many servers give no enhanced status code, or the generic X.7.1, so the text counts too. Lists end with NULL. */
+static const char *const too_many_words[] = {"too many recipients", "too many rcpt", NULL};
+static const char *const rate_words[] = {"rate limit", "ratelimit",    "rate-limit",        "throttl", "slow down",
+                                         "too fast",   "unusual rate", "unexpected volume", NULL};
+static const char *const source_words[] = {
+    "reverse dns", "reverse host", "rdns",        "ptr ",          "ipv6",      "your ip",
+    "sending ip",  "ip address",   "client host", "blocked using", "blocklist", "block list",
+    "blacklist",   "dnsbl",        "spamhaus",    "spf",           NULL};
+/* Gmail's and Microsoft's codes for the rate limit of an IP address. */
+static const char *const rate_codes[] = {"4.7.28", "4.7.650", NULL};
+/* RFC 7372: SPF, reverse DNS, several checks. Gmail uses 5.7.27 for SPF. */
+static const char *const source_codes[] = {"5.7.23", "5.7.25", "5.7.26", "5.7.27", NULL};
+/* RFC 3463: the recipient's address or mailbox is the cause, whatever the text says. */
+static const char *const mailbox_codes[] = {"4.2.1", "4.2.2", "5.1.1", "5.2.1", NULL};
+
+static bool says(const struct smtp_outcome *o, const char *const *words)
+{
+    for (; *words; words++)
+        if (strcasestr(o->text, *words))
+            return true;
+    return false;
+}
+
+/* Does the reply itself carry this enhanced status code? o->enhanced may be one that the client supplied. */
+static bool gives(const struct smtp_outcome *o, const char *code)
+{
+    size_t n = strlen(code);
+    return strncmp(o->text, code, n) == 0 && (o->text[n] == ' ' || o->text[n] == ';' || o->text[n] == 0);
+}
+
+static bool gives_any(const struct smtp_outcome *o, const char *const *codes)
+{
+    for (; *codes; codes++)
+        if (gives(o, *codes))
+            return true;
+    return false;
+}
+
+static enum refusal temporary_classify(const struct smtp_outcome *o)
+{
+    bool rate = says(o, rate_words);
+    if (gives_any(o, rate_codes) || (o->code == 421 && rate))
+        return REFUSAL_THROTTLE;
+    if (o->code == 421 || rate)
+        return REFUSAL_BUSY;
+    return o->code == 452 || o->code == 552 ? REFUSAL_MAYBE_TOO_MANY : REFUSAL_PLAIN;
+}
+
+enum refusal refusal_classify(const struct smtp_outcome *o)
+{
+    if (o->code < 400 || (o->code != 421 && gives_any(o, mailbox_codes)))
+        return REFUSAL_PLAIN;
+    if (gives(o, "4.5.3") || gives(o, "5.5.3") || says(o, too_many_words))
+        return REFUSAL_TOO_MANY;
+    if (o->kind == SMTP_DEFERRED)
+        return temporary_classify(o);
+    if (o->code == 530 || o->code == 538)
+        return REFUSAL_SESSION;
+    return gives_any(o, source_codes) || says(o, source_words) ? REFUSAL_SOURCE : REFUSAL_PLAIN;
+}
+
+/* Postfix and Microsoft 365 say "Recipient address rejected" with 5.7.1 and 5.4.1 too. */
+static const char *const recipient_words[] = {"user unknown",
+                                              "unknown user",
+                                              "unknown recipient",
+                                              "no such",
+                                              "not exist",
+                                              "invalid recipient",
+                                              "mailbox unavailable",
+                                              "mailbox full",
+                                              "over quota",
+                                              "recipient address rejected",
+                                              NULL};
+static const char *const policy_words[] = {"dkim",   "dmarc", "reputation", "spam",   "blocked", "banned",
+                                           "listed", "relay", "policy",     "sender", "helo",    NULL};
+/* RFC 3463: the sender's address. */
+static const char *const sender_codes[] = {"5.1.7", "5.1.8", NULL};
+
+static bool gives_subject(const struct smtp_outcome *o, const char *subjects)
+{
+    const char *t = o->text;
+    return (t[0] == '4' || t[0] == '5') && t[1] == '.' && t[2] && strchr(subjects, t[2]) && t[3] == '.';
+}
+
+bool refusal_is_of_sender(const struct smtp_outcome *o, bool at_rcpt)
+{
+    const bool is_login = o->code == 534 || o->code == 535;
+    if (o->code < 400 || is_login || gives_any(o, mailbox_codes) || refusal_classify(o) == REFUSAL_TOO_MANY)
+        return false;
+    if (gives_any(o, source_codes) || gives_any(o, sender_codes) || says(o, source_words))
+        return true;
+    if (o->code < 500 || says(o, recipient_words))
+        return false;
+    if (gives_subject(o, "12")) /* an address or a mailbox */
+        return strcasestr(o->text, "sender") != NULL;
+    if (gives_subject(o, "7") || says(o, policy_words))
+        return true;
+    return !at_rcpt && o->code != 552 && !gives_subject(o, "346");
+}
