@@ -116,10 +116,10 @@ function(floor name)
   target_compile_options(${name} PRIVATE ${fuzzer_coverage})
   target_link_libraries(${name} PUBLIC options ${ARGN})
 endfunction()
-floor(base PkgConfig::SSL PkgConfig::XXH)
+floor(base PkgConfig::SSL PkgConfig::XXH PkgConfig::JANSSON)
 floor(io base PkgConfig::UV PkgConfig::SSL PkgConfig::CARES)
 target_compile_definitions(io PUBLIC CARES_NO_DEPRECATED) # what replaces those calls is not in Debian 12
-floor(protocol base llhttp PkgConfig::UTF8 PkgConfig::IDN2 PkgConfig::JANSSON PkgConfig::PCRE2 PkgConfig::ZLIB PkgConfig::EXPAT PkgConfig::ZIP)
+floor(protocol base llhttp PkgConfig::UTF8 PkgConfig::IDN2 PkgConfig::PCRE2 PkgConfig::ZLIB PkgConfig::EXPAT PkgConfig::ZIP)
 floor(store base command ${LMDB_LIBRARY} PkgConfig::LZ4 PkgConfig::UTF8)
 floor(replication io store PkgConfig::RAFT)
 floor(node replication protocol PkgConfig::SYSTEMD PkgConfig::ARGON2 PkgConfig::ZLIB ${CRYPT_LIBRARY}

@@ -1,5 +1,6 @@
 #include "ctl/audit_dump.h"
 
+#include "base/json.h"
 #include "base/utc.h"
 #include "ctl/connection.h"
 #include "protocol/csv/csv_cell.h"
@@ -25,7 +26,7 @@ static void csv_write(const json_t *record)
 {
     struct buf line = {0};
     char time[UTC_TEXT_SIZE];
-    buf_append_str(&line, utc_text(json_integer_value(json_object_get(record, "time_ms")), UTC_RFC3339, time));
+    buf_append_str(&line, utc_text(json_get_int(record, "time_ms"), UTC_RFC3339, time));
     for (size_t i = 0; i < COLUMN_N; i++) {
         const json_t *value = json_object_get(record, columns[i]);
         buf_append_byte(&line, ',');
@@ -54,7 +55,7 @@ static void page_write(const json_t *records, bool csv)
 static enum ctl_exit pages_write(const struct options *o, struct connection *c, json_t *args)
 {
     struct err_detail detail;
-    bool csv = slice_eq(slice_str(json_string_value(json_object_get(args, "format"))), SLICE_LITERAL("csv"));
+    bool csv = slice_eq(json_get_slice(args, "format"), SLICE_LITERAL("csv"));
     for (bool first = true, more = true; more; first = false) {
         struct admin_answer answer;
         int rc = connection_ask(c, o->verb->name, args, &answer, &detail);

@@ -1,5 +1,6 @@
 #include "ctl/commands.h"
 
+#include "base/json.h"
 #include "ctl/apply.h"
 #include "ctl/audit_dump.h"
 #include "ctl/directory.h"
@@ -19,7 +20,7 @@
 /* "-": passwords of smarthosts are not for the command line. */
 static int setting_value_read(struct options *o, struct err_detail *detail)
 {
-    const char *value = json_string_value(json_object_get(o->args, "value"));
+    const char *value = json_get_string(o->args, "value");
     struct buf text = {0};
 
     if (!value || strcmp(value, "-") != 0)
@@ -52,8 +53,8 @@ static int source_password_read(struct options *o, struct err_detail *e)
 /* One setting takes effect on mail at once. */
 static int setting_confirm(struct options *o, struct err_detail *e)
 {
-    const char *name = json_string_value(json_object_get(o->args, "name"));
-    const char *value = json_string_value(json_object_get(o->args, "value"));
+    const char *name = json_get_string(o->args, "name");
+    const char *value = json_get_string(o->args, "value");
     char question[200];
 
     if (!name || strcmp(name, "deleted.days") != 0 || !value || !*value || command_is_harmless(o))
@@ -65,7 +66,7 @@ static int setting_confirm(struct options *o, struct err_detail *e)
 
 static void setting_epilogue(const struct options *o, const json_t *data)
 {
-    const char *previous = json_string_value(json_object_get(data, "previous"));
+    const char *previous = json_get_string(data, "previous");
 
     (void)o;
     if (!previous)
@@ -80,10 +81,10 @@ static void setting_epilogue(const struct options *o, const json_t *data)
 
 static void backup_epilogue(const struct options *o, const json_t *data)
 {
-    const char *folder = json_string_value(json_object_get(o->args, "folder"));
+    const char *folder = json_get_string(o->args, "folder");
     struct buf out = {0};
 
-    if (json_is_true(json_object_get(data, "encrypted")))
+    if (json_get_bool(data, "encrypted"))
         buf_printf(&out, "%s is encrypted. A restore needs the keys: mailctl storage key export\n", folder);
     else
         buf_printf(&out, "Anyone who can read %s can read all mail: encrypt off-site copies.\n", folder);
@@ -93,7 +94,7 @@ static void backup_epilogue(const struct options *o, const json_t *data)
 
 static void vacation_epilogue(const struct options *o, const json_t *data)
 {
-    const char *text = json_string_value(json_object_get(data, "text"));
+    const char *text = json_get_string(data, "text");
 
     (void)o;
     if (!text)
@@ -111,14 +112,14 @@ static enum ctl_exit status_exit(const json_t *data)
 
 static enum ctl_exit verify_exit(const json_t *data)
 {
-    if (json_is_true(json_object_get(data, "same")))
+    if (json_get_bool(data, "same"))
         return CTL_OK;
     return json_is_false(json_object_get(data, "differ")) ? CTL_UNAVAILABLE : CTL_FAILED;
 }
 
 static enum ctl_exit domain_check_exit(const json_t *data)
 {
-    return json_integer_value(json_object_get(data, "unknown")) ? CTL_UNAVAILABLE : CTL_OK;
+    return json_get_int(data, "unknown") ? CTL_UNAVAILABLE : CTL_OK;
 }
 
 static const struct command commands[] = {

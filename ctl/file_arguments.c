@@ -1,6 +1,7 @@
 #include "ctl/file_arguments.h"
 
 #include "base/base64.h"
+#include "base/json.h"
 #include "ctl/text_file.h"
 
 #include <ctype.h>
@@ -49,7 +50,7 @@ int file_arguments_read(const struct admin_verb *verb, json_t *args, struct err_
     for (const struct admin_arg *a = verb->args; rc == 0 && a < verb->args + ADMIN_ARGS_MAX && a->name; a++) {
         char option[64];
         snprintf(option, sizeof option, "%s_file", a->name);
-        const char *path = json_string_value(json_object_get(args, option));
+        const char *path = json_get_string(args, option);
         if (a->inner && path && path[0] && !json_object_get(args, a->name))
             rc = strcmp(a->name, "logo") == 0 ? image_read(path, a->name, args, e) : file_read(path, a->name, args, e);
     }

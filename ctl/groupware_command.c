@@ -1,5 +1,6 @@
 #include "ctl/groupware_command.h"
 
+#include "base/json.h"
 #include "ctl/connection.h"
 #include "ctl/import_report.h"
 #include "protocol/admin/groupware.h"
@@ -7,11 +8,6 @@
 
 #include <errno.h>
 #include <unistd.h>
-
-static const char *text(const json_t *object, const char *name)
-{
-    return json_string_value(json_object_get(object, name));
-}
 
 bool groupware_is_contacts(const struct options *o)
 {
@@ -26,7 +22,7 @@ int groupware_options_check(const struct options *o, struct err_detail *e)
     for (size_t i = 0; i < json_array_size(sources); i++)
         if (groupware_server_parse(json_string_value(json_array_get(sources, i)), false, &server, e))
             return ERR_INVALID;
-    if (charset_open(&charset, slice_str(text(o->args, "charset"))) != 0)
+    if (charset_open(&charset, json_get_slice(o->args, "charset")) != 0)
         return err_set(e, ERR_INVALID, "--charset: use a name such as windows-1250, gbk or shift_jis");
     charset_close(&charset);
     return 0;
@@ -58,16 +54,16 @@ int groupware_users_list(const struct options *o, struct moving pattern, bool mu
     const bool is_directory =
         !groupware_is_server(pattern.from) && !strstr(pattern.from, "%u") && !strstr(pattern.from, "%n");
     json_t *path = json_sprintf("%s%s", pattern.from, is_directory ? "/%u" : "");
-    json_t *args = json_pack("{s:s*}", "domain", text(o->args, "domain"));
+    json_t *args = json_pack("{s:s*}", "domain", json_get_string(o->args, "domain"));
     pattern.from = json_string_value(path);
     int rc = connection_open(&c, o, o->timeout_s, e);
-    if (rc == 0 && !text(o->args, "domain") && strstr(pattern.from, "%n") && !strstr(pattern.from, "%d"))
+    if (rc == 0 && !json_get_string(o->args, "domain") && strstr(pattern.from, "%n") && !strstr(pattern.from, "%d"))
         rc = err_set(e, ERR_INVALID, "%%n is the same for users of several domains: add %%d, or use --domain");
     for (bool has_more = true; has_more && rc == 0 && (rc = connection_ask(&c, "user list", args, &page, e)) == 0;) {
         const json_t *users = json_object_get(page.data, "users");
         rc = page.kind == ADMIN_ERROR ? err_set(e, page.code, "%s", page.text) : 0;
         for (size_t i = 0; i < json_array_size(users); i++) {
-            pattern.account = text(json_array_get(users, i), "address");
+            pattern.account = json_get_string(json_array_get(users, i), "address");
             user_add(a, pattern, must_exist);
         }
         has_more = json_object_set(args, "after", json_object_get(page.data, "after")) == 0;
@@ -102,19 +98,20 @@ bool groupware_row_add(const struct options *o, const struct groupware_result *r
     json_int_t differences = 0;
     if (!r->has_run)
         return !r->is_partial;
-    for (size_t i = 0; i < 2 && json_is_true(json_object_get(o->args, "compare")); i++)
+    for (size_t i = 0; i < 2 && json_get_bool(o->args, "compare"); i++)
         differences += r->counts[i].added + r->counts[i].changed + r->counts[i].removed;
     const bool is_whole = !r->is_partial && !r->e.text[0] && differences == 0;
     json_object_set_new(row, "groupware",
                         json_pack("{s:I, s:I, s:I, s:b, s:o}", "calendar_items", settled(&r->counts[0]), "contacts",
                                   settled(&r->counts[1]), "differences", differences, "whole", is_whole, "error",
                                   report_string(r->e.text)));
-    json_array_append_new(notes, json_sprintf("%s: calendar items: %lld, contacts: %lld%s%s", text(row, "user"),
-                                              settled(&r->counts[0]), settled(&r->counts[1]),
-                                              r->e.text[0]  ? "; "
-                                              : differences ? "; some differ"
-                                                            : "",
-                                              text(json_object_get(row, "groupware"), "error")));
+    json_array_append_new(notes,
+                          json_sprintf("%s: calendar items: %lld, contacts: %lld%s%s", json_get_string(row, "user"),
+                                       settled(&r->counts[0]), settled(&r->counts[1]),
+                                       r->e.text[0]  ? "; "
+                                       : differences ? "; some differ"
+                                                     : "",
+                                       json_get_string(json_object_get(row, "groupware"), "error")));
     if (!is_whole)
         json_object_set_new(row, "equal", json_false());
     return is_whole;

@@ -1,6 +1,7 @@
 #include "ctl/groupware_export.h"
 
 #include "base/hash.h"
+#include "base/json.h"
 #include "ctl/connection.h"
 #include "ctl/export/format.h"
 #include "ctl/groupware_command.h"
@@ -26,11 +27,6 @@ struct exporter {
     json_int_t collections, items;
     struct err_detail e;
 };
-
-static const char *text(const json_t *object, const char *name)
-{
-    return json_string_value(json_object_get(object, name));
-}
 
 /* ---- files ---- */
 
@@ -79,11 +75,11 @@ static bool has_suffix(const char *path, enum writer_format format)
 
 static enum writer_format format_of(const struct options *o)
 {
-    const char *format = text(o->args, "format");
+    const char *format = json_get_string(o->args, "format");
     if (!groupware_is_contacts(o))
         return WRITE_ICS;
     if (!format)
-        return has_suffix(text(o->args, "to"), WRITE_OUTLOOK_CSV) ? WRITE_OUTLOOK_CSV : WRITE_VCF;
+        return has_suffix(json_get_string(o->args, "to"), WRITE_OUTLOOK_CSV) ? WRITE_OUTLOOK_CSV : WRITE_VCF;
     return strcmp(format, "outlook") == 0  ? WRITE_OUTLOOK_CSV
            : strcmp(format, "google") == 0 ? WRITE_GOOGLE_CSV
                                            : WRITE_VCF;
@@ -111,15 +107,16 @@ static int ask(struct exporter *x, const char *step, json_t *args, json_t **data
 
 static int page_take(struct exporter *x, const json_t *page)
 {
-    const char *only = text(x->options->args, "only");
-    const bool is_last = json_is_true(json_object_get(page, "last"));
-    if (only && !slice_eq(slice_str(only), slice_str(text(page, "name"))))
+    const char *only = json_get_string(x->options->args, "only");
+    const bool is_last = json_get_bool(page, "last");
+    if (only && !slice_eq(slice_str(only), json_get_slice(page, "name")))
         return 0;
     x->collections += is_last;
     x->items += (json_int_t)interchange_write_page(&x->writer, page, &x->text);
     if (!is_last || x->writer.is_one_file)
         return 0;
-    json_t *path = json_sprintf("%s/%s%s", x->who->from, text(page, "file"), interchange_suffix(x->writer.format));
+    json_t *path =
+        json_sprintf("%s/%s%s", x->who->from, json_get_string(page, "file"), interchange_suffix(x->writer.format));
     int rc = file_replace(x, json_string_value(path));
     json_decref(path);
     return rc;
@@ -127,13 +124,13 @@ static int page_take(struct exporter *x, const json_t *page)
 
 static int pages_take(struct exporter *x)
 {
-    const char *only = text(x->options->args, "only");
+    const char *only = json_get_string(x->options->args, "only");
     int rc = 0;
     if (x->writer.is_one_file)
         interchange_write_begin(&x->writer, slice_str(only), SLICE_LITERAL(""), &x->text);
     for (json_t *next = json_object(), *page = NULL; next && (rc = ask(x, "dav", next, &page)) == 0;
          json_decref(page)) {
-        rc = text(page, "file") ? page_take(x, page) : 0;
+        rc = json_get_string(page, "file") ? page_take(x, page) : 0;
         next = rc ? NULL : json_incref(json_object_get(page, "next"));
     }
     interchange_write_end(&x->writer, &x->text);
@@ -169,8 +166,8 @@ static int user_export(struct exporter *x)
 
 static int users_take(const struct options *o, struct accounts *a, struct err_detail *e)
 {
-    const struct moving m = {.account = text(o->args, "user"), .from = text(o->args, "to")};
-    if (!m.account == !(json_is_true(json_object_get(o->args, "all")) || text(o->args, "domain")))
+    const struct moving m = {.account = json_get_string(o->args, "user"), .from = json_get_string(o->args, "to")};
+    if (!m.account == !(json_get_bool(o->args, "all") || json_get_string(o->args, "domain")))
         return err_set(e, ERR_INVALID, "specify either --user ADDRESS, --domain DOMAIN or --all");
     if (strcmp(m.from, "-") == 0 || groupware_is_server(m.from))
         return err_set(e, ERR_INVALID, "TO must be a file or a directory, such as ./%s", m.from);
@@ -200,7 +197,7 @@ int groupware_export_run(const struct options *o, json_t **data_r, struct err_de
         const int status = user_export(&x);
         fputs(shows_progress ? "\r\033[K" : "", stderr);
         is_whole &= status == 0;
-        if (status && text(o->args, "user"))
+        if (status && json_get_string(o->args, "user"))
             rc = err_set(e, status, "%s", x.e.text);
         if (x.writer.omitted)
             json_array_append_new(notes, json_sprintf("%s: CSV cannot hold groups. Left out: %llu", x.who->account,

@@ -1,11 +1,12 @@
 /* Sends a user's messages to the node in batches, and counts its answers. On the thread of that user's import. */
+#include "base/json.h"
 #include "ctl/hand_in_internal.h"
 #include "ctl/import_request.h"
 
 static void refusal_report(struct handing *x, const json_t *refusal, struct slice octets)
 {
-    size_t at = (size_t)json_integer_value(json_object_get(refusal, "at"));
-    const char *why = json_string_value(json_object_get(refusal, "error"));
+    size_t at = (size_t)json_get_int(refusal, "at");
+    const char *why = json_get_string(refusal, "error");
     if (at >= json_array_size(x->told))
         return;
     for (size_t i = 0; i < at; i++)
@@ -13,7 +14,7 @@ static void refusal_report(struct handing *x, const json_t *refusal, struct slic
     const struct pending *p = &x->pending[at];
     const struct source_text text = {
         .origin = p->origin, .octets = slice_first(octets, p->size), .time_ms = p->time_ms};
-    handing_message_report(x, json_is_true(json_object_get(refusal, "added")) ? REPORT_KEYWORDS : REPORT_MESSAGE,
+    handing_message_report(x, json_get_bool(refusal, "added") ? REPORT_KEYWORDS : REPORT_MESSAGE,
                            &(struct source_message){.uid = p->uid}, &text, why);
 }
 

@@ -1,5 +1,6 @@
 /* Connects the sources of calendars and contacts (ctl/groupware) to an import's connection, credentials and report. */
 #include "base/clock.h"
+#include "base/json.h"
 #include "base/task.h"
 #include "base/percent.h"
 #include "ctl/groupware/sources.h"
@@ -18,7 +19,7 @@ struct transfer {
 
 static const char *option(const struct handing *x, const char *name)
 {
-    return json_string_value(json_object_get(x->h->o->args, name));
+    return json_get_string(x->h->o->args, name);
 }
 
 static int node_ask(struct upload *u, json_t *line, struct slice data, json_t **answer_r)

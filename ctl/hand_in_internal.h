@@ -2,6 +2,7 @@
 #ifndef CTL_HAND_IN_INTERNAL_H
 #define CTL_HAND_IN_INTERNAL_H
 
+#include "base/json.h"
 #include "ctl/connection.h"
 #include "ctl/hand_in.h"
 #include "ctl/source/source.h"
@@ -66,12 +67,12 @@ struct handing {
 
 static inline bool handing_option(const struct handing *x, const char *name)
 {
-    return json_is_true(json_object_get(x->h->o->args, name));
+    return json_get_bool(x->h->o->args, name);
 }
 
 static inline json_int_t number_of(const struct admin_answer *a, const char *name)
 {
-    return json_integer_value(json_object_get(a->data, name));
+    return json_get_int(a->data, name);
 }
 
 /* Takes line. octets may be empty. 0 with the answer's data, which is in a. */

@@ -1,6 +1,7 @@
 /* The end of a user's import: decides for each mailbox whether the source's flag changes and deletions are applied, and reports every
  * difference that remains. A message that the source lacks was either deleted there, or lost by a bad copy. On the thread of that
  * user's import. */
+#include "base/json.h"
 #include "ctl/hand_in_internal.h"
 #include "protocol/backend.h"
 #include "protocol/imap/text.h"
@@ -169,7 +170,7 @@ static int survey(struct handing *x, json_int_t next, size_t known, struct compa
             return rc;
         c->missing = c->lost = number_of(&a, "missing");
         c->last_missing = number_of(&a, "last_missing");
-        c->is_large = json_is_true(json_object_get(a.data, "large"));
+        c->is_large = json_get_bool(a.data, "large");
         admin_answer_close(&a);
         from = to + 1;
     }
@@ -179,9 +180,9 @@ static int survey(struct handing *x, json_int_t next, size_t known, struct compa
 int handing_mirror_decide(struct handing *x, const json_t *target, size_t known)
 {
     struct comparison c = {.stored = x->run.mirrored, .is_recognized = true};
-    if (!known || !c.stored || x->h->new_since_ms || !json_is_true(json_object_get(target, "follows")))
+    if (!known || !c.stored || x->h->new_since_ms || !json_get_bool(target, "follows"))
         return 0;
-    int rc = survey(x, json_integer_value(json_object_get(target, "next")), known, &c);
+    int rc = survey(x, json_get_int(target, "next"), known, &c);
     if (rc)
         return rc;
     x->run.is_incomplete = x->source->is_incomplete;

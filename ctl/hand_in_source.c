@@ -1,5 +1,6 @@
 /* Opens a user's source, and makes the passes over it that copy nothing: --check, and the second listing after the last run. On the
  * thread of that user's import. */
+#include "base/json.h"
 #include "ctl/hand_in_internal.h"
 #include "ctl/import_folders.h"
 
@@ -16,7 +17,7 @@ int handing_source_open(struct handing *x, source_reporter *report)
                                          .password = h->who->password,
                                          .token_get = h->tokens ? import_token_get : NULL,
                                          .token_arg = h->tokens,
-                                         .uidl_format = json_string_value(json_object_get(h->o->args, "uidl")),
+                                         .uidl_format = json_get_string(h->o->args, "uidl"),
                                          .last = handing_option(x, "last") || handing_option(x, "compare"),
                                          .insecure = handing_option(x, "insecure"),
                                          .is_public_only = handing_option(x, "public_only"),
@@ -46,8 +47,8 @@ int handing_source_name(struct handing *x)
     int rc = handing_ask(x, line, slice_make(NULL, 0), &a);
     if (rc)
         return rc;
-    x->map_is_saved = json_is_true(json_object_get(a.data, "saved"));
-    x->h->quota_bytes = json_integer_value(json_object_get(a.data, "quota"));
+    x->map_is_saved = json_get_bool(a.data, "saved");
+    x->h->quota_bytes = json_get_int(a.data, "quota");
     admin_answer_close(&a);
     return 0;
 }

@@ -3,6 +3,7 @@
  * An equal UIDVALIDITY does not identify a mailbox: servers take it from the clock, and an old copy has the same one. The first and
  * the last messages that both sides should have are therefore sent to the node as samples, with a few in between. Only a source
  * that they confirm continues the mailbox's UIDs. Any other is imported by content. */
+#include "base/json.h"
 #include "ctl/hand_in_internal.h"
 #include "ctl/import_request.h"
 
@@ -53,7 +54,7 @@ static int sample_send(void *arg, const struct source_message *m, const struct s
     int rc = handing_ask(s->x, line, text->octets, &a);
     if (rc)
         return rc;
-    struct slice verdict = slice_str(json_string_value(json_object_get(a.data, "verdict")));
+    struct slice verdict = json_get_slice(a.data, "verdict");
     s->has_same |= slice_eq(verdict, SLICE_LITERAL("same"));
     s->has_different |= slice_eq(verdict, SLICE_LITERAL("different"));
     s->has_moved |= slice_eq(verdict, SLICE_LITERAL("moved"));
@@ -108,20 +109,20 @@ int handing_verify(struct handing *x, const json_t *target, size_t known)
     const struct source *source = x->source;
     const json_t *mirrored = json_object_get(target, "mirrored");
     struct sampling s = {.x = x};
-    json_int_t next = json_integer_value(json_object_get(target, "next"));
-    bool follows = json_is_true(json_object_get(target, "follows"));
+    json_int_t next = json_get_int(target, "next");
+    bool follows = json_get_bool(target, "follows");
     if (next <= 1 || (follows && mirrored && json_integer_value(mirrored) == 0))
         return 0; /* there is no mail that could be another source's */
     if (source->message_n == 0) {
         x->run.uidvalidity = 0; /* its UIDNEXT may be another mailbox's */
         return 0;
     }
-    bool is_mapped = json_is_true(json_object_get(target, "mapped"));
+    bool is_mapped = json_get_bool(target, "mapped");
     if (is_mapped && (known == 0 || source->message[0].id))
         return 0; /* nothing is taken as imported, or the node compares ids instead */
     bool is_mapped_server = is_mapped && hand_in_is_imap(x->h->who);
     bool is_behind = source->uidnext && source->uidnext < next && source->message[source->message_n - 1].uid < next - 1;
-    bool can_compare = json_is_true(json_object_get(target, "verifies"));
+    bool can_compare = json_get_bool(target, "verifies");
     int rc = can_compare ? samples_compare(&s, known, !follows && !is_mapped_server) : 0;
     if (rc)
         return rc;

@@ -1,19 +1,15 @@
 #include "ctl/harmless.h"
 
+#include "base/json.h"
 #include "ctl/connection.h"
-
-static struct slice text_of(const json_t *object, const char *key)
-{
-    return slice_str(json_string_value(json_object_get(object, key)));
-}
 
 static bool is_not_lower(const json_t *args, const json_t *setting)
 {
-    struct slice current = text_of(setting, text_of(setting, "value").n ? "value" : "default");
+    struct slice current = json_get_slice(setting, json_get_slice(setting, "value").n ? "value" : "default");
     uint64_t before;
     uint64_t after;
-    return slice_u64(current, UINT32_MAX, &before) == 0 && slice_u64(text_of(args, "value"), UINT32_MAX, &after) == 0 &&
-           after >= before;
+    return slice_u64(current, UINT32_MAX, &before) == 0 &&
+           slice_u64(json_get_slice(args, "value"), UINT32_MAX, &after) == 0 && after >= before;
 }
 
 static bool is_not_held(const json_t *args, const json_t *user)

@@ -2,6 +2,7 @@
 #include "ctl/import_report.h"
 
 #include "base/escape.h"
+#include "base/json.h"
 #include "protocol/mime/text.h"
 
 #include <fcntl.h>
@@ -90,20 +91,15 @@ static json_t *entry_json(const struct report_entry *e)
 
 /* ---- an entry as a line ---- */
 
-static const char *member(const json_t *object, const char *name)
-{
-    return json_string_value(json_object_get(object, name));
-}
-
 /* ann@example.org: INBOX, UID 7, cur/123.host (Subject: Hello; Message-ID: <a@b>): the message is empty */
 static json_t *entry_line(const json_t *object)
 {
     static const char *const details[][2] = {{"subject", "Subject"}, {"message_id", "Message-ID"}, {"date", "Date"}};
     struct buf b = {0};
-    const char *mailbox = member(object, "mailbox"), *origin = member(object, "origin");
-    json_int_t uid = json_integer_value(json_object_get(object, "uid"));
+    const char *mailbox = json_get_string(object, "mailbox"), *origin = json_get_string(object, "origin");
+    json_int_t uid = json_get_int(object, "uid");
     unsigned shown = 0;
-    buf_append_str(&b, member(object, "user"));
+    buf_append_str(&b, json_get_string(object, "user"));
     if (mailbox)
         buf_printf(&b, ": %s", mailbox);
     if (uid)
@@ -111,9 +107,9 @@ static json_t *entry_line(const json_t *object)
     if (origin)
         buf_printf(&b, "%s%s", mailbox ? ", " : ": ", origin);
     for (size_t i = 0; i < sizeof details / sizeof details[0]; i++)
-        if (member(object, details[i][0]))
-            buf_printf(&b, "%s%s: %s", shown++ ? "; " : " (", details[i][1], member(object, details[i][0]));
-    buf_printf(&b, "%s: %s", shown ? ")" : "", member(object, "reason"));
+        if (json_get_string(object, details[i][0]))
+            buf_printf(&b, "%s%s: %s", shown++ ? "; " : " (", details[i][1], json_get_string(object, details[i][0]));
+    buf_printf(&b, "%s: %s", shown ? ")" : "", json_get_string(object, "reason"));
     json_t *line = escaped(buf_slice(&b));
     buf_close(&b);
     return line;

@@ -1,5 +1,6 @@
 #include "ctl/import_sieve.h"
 
+#include "base/json.h"
 #include "base/utf8.h"
 #include "ctl/script_transfer.h"
 #include "ctl/source/dovecot_sieve.h"
@@ -112,7 +113,7 @@ static int script_import(struct transfer *t, const struct dovecot_script *script
 
 static void scripts_import(struct hand_in *h, const struct dovecot_scripts *scripts)
 {
-    struct transfer t = {.h = h, .dry = json_is_true(json_object_get(h->o->args, "dry_run"))};
+    struct transfer t = {.h = h, .dry = json_get_bool(h->o->args, "dry_run")};
     struct err_detail e;
     int rc = connection_open(&t.c, h->o, h->o->timeout_s, &e);
     bool connected = rc == 0;

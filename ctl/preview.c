@@ -1,5 +1,6 @@
 #include "ctl/preview.h"
 
+#include "base/json.h"
 #include "ctl/connection.h"
 #include "ctl/prompt.h"
 #include "ctl/run.h"
@@ -7,24 +8,14 @@
 
 #include <stdlib.h>
 
-static long long number(const json_t *effect, const char *key)
-{
-    return json_integer_value(json_object_get(effect, key));
-}
-
-static struct slice text(const json_t *effect, const char *key)
-{
-    return slice_str(json_string_value(json_object_get(effect, key)));
-}
-
 /* "7 users (a, b, c, d, e and 2 more)" */
 static void names_write(const json_t *effect, struct buf *out)
 {
     const json_t *names = json_object_get(effect, "names");
-    long long more = number(effect, "count") - (long long)json_array_size(names);
+    long long more = json_get_int(effect, "count") - (long long)json_array_size(names);
 
-    buf_printf(out, "%lld ", number(effect, "count"));
-    buf_append_slice(out, text(effect, "unit"));
+    buf_printf(out, "%lld ", json_get_int(effect, "count"));
+    buf_append_slice(out, json_get_slice(effect, "unit"));
     for (size_t i = 0; i < json_array_size(names); i++) {
         buf_append_str(out, i ? ", " : " (");
         show_text(NULL, slice_str(json_string_value(json_array_get(names, i))), out);
@@ -36,17 +27,17 @@ static void names_write(const json_t *effect, struct buf *out)
 
 static void effect_write(const json_t *effect, bool complete, struct buf *out)
 {
-    long long messages = number(effect, "messages");
+    long long messages = json_get_int(effect, "messages");
 
-    buf_append_slice(out, text(effect, "title"));
-    if (messages || number(effect, "count"))
+    buf_append_slice(out, json_get_slice(effect, "title"));
+    if (messages || json_get_int(effect, "count"))
         buf_append_str(out, complete ? ": " : ": at least ");
     if (messages) {
         buf_printf(out, "%lld message%s (", messages, messages == 1 ? "" : "s");
-        show_bytes((uint64_t)number(effect, "bytes"), out);
-        buf_append_str(out, number(effect, "count") ? ") of " : ")");
+        show_bytes(json_get_u64(effect, "bytes"), out);
+        buf_append_str(out, json_get_int(effect, "count") ? ") of " : ")");
     }
-    if (number(effect, "count"))
+    if (json_get_int(effect, "count"))
         names_write(effect, out);
     buf_append_str(out, ".\n");
 }

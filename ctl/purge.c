@@ -1,16 +1,12 @@
 #include "ctl/purge.h"
 
+#include "base/json.h"
 #include "ctl/connection.h"
 #include "ctl/prompt.h"
 #include "ctl/run.h"
 #include "ctl/show.h"
 
 #include <unistd.h>
-
-static long long number(const json_t *data, const char *key)
-{
-    return json_integer_value(json_object_get(data, key));
-}
 
 static int question_ask(const struct options *o, const json_t *data, struct err_detail *e)
 {
@@ -21,13 +17,13 @@ static int question_ask(const struct options *o, const json_t *data, struct err_
         ctl_print_escaped(stderr, buf_slice(&notes));
     buf_close(&notes);
     (void)snprintf(question, sizeof question, "Matching messages: %lld, in %lld mailboxes of %lld users. Purge them?",
-                   number(data, "messages"), number(data, "mailboxes"), number(data, "users"));
+                   json_get_int(data, "messages"), json_get_int(data, "mailboxes"), json_get_int(data, "users"));
     return confirm(question, e);
 }
 
 static void progress_show(const json_t *progress)
 {
-    (void)fprintf(stderr, "\r\033[Kmessages examined: %lld", number(progress, "bodies"));
+    (void)fprintf(stderr, "\r\033[Kmessages examined: %lld", json_get_int(progress, "bodies"));
 }
 
 static int count_ask(const struct options *o, struct admin_answer *answer_r, struct err_detail *e)
@@ -57,7 +53,7 @@ int purge_confirm(struct options *o, struct err_detail *e)
         return rc;
     if (answer.kind == ADMIN_ERROR)
         rc = err_set(e, answer.code, "%s%s%s", answer.text, answer.hint ? "; " : "", answer.hint ? answer.hint : "");
-    else if (number(answer.data, "messages") == 0)
+    else if (json_get_int(answer.data, "messages") == 0)
         json_object_set_new(o->args, "dry_run", json_true());
     else
         rc = question_ask(o, answer.data, e);

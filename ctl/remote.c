@@ -1,5 +1,6 @@
 #include "ctl/remote.h"
 
+#include "base/json.h"
 #include "base/mem.h"
 #include "base/percent.h"
 #include "base/task.h"
@@ -134,13 +135,13 @@ static int code_of_status(json_int_t status)
 
 static struct admin_answer problem_answer(json_t *problem)
 {
-    const char *name = json_string_value(json_object_get(problem, "code"));
-    const char *detail = json_string_value(json_object_get(problem, "detail"));
+    const char *name = json_get_string(problem, "code");
+    const char *detail = json_get_string(problem, "detail");
     struct admin_answer a = {.kind = ADMIN_ERROR,
                              .root = json_incref(problem),
                              .text = detail ? detail : "the request failed",
-                             .hint = json_string_value(json_object_get(problem, "hint")),
-                             .code = code_of_status(json_integer_value(json_object_get(problem, "status")))};
+                             .hint = json_get_string(problem, "hint"),
+                             .code = code_of_status(json_get_int(problem, "status"))};
     for (int i = 1; name && i < ERR_COUNT; i++)
         if (strcmp(err_name(-i), name) == 0)
             a.code = -i;

@@ -1,16 +1,11 @@
 #include "ctl/remote_steps.h"
 
 #include "base/base64.h"
+#include "base/json.h"
 #include "ctl/remote.h"
 #include "protocol/admin/routes.h"
 
 #define SCRIPT_PATH "/sieve/{owner}/scripts/{name}"
-
-static const char *text_of(const json_t *object, const char *name)
-{
-    const char *text = json_string_value(json_object_get(object, name));
-    return text ? text : "";
-}
 
 static json_t *string_of(struct slice text)
 {
@@ -119,13 +114,13 @@ static json_t *lines_of(const json_t *result)
 static int apply_step(struct connection *c, const char *verb, json_t *args, struct admin_answer *answer_r,
                       struct err_detail *e)
 {
-    const char *step = text_of(args, "step");
+    const char *step = json_get_text(args, "step");
     if (strcmp(step, "plan") == 0)
         return plan_step(c, verb, args, answer_r, e);
     if (strcmp(step, "run") == 0)
         return run_step(c, verb, answer_r, e);
     if (strcmp(step, "text") == 0)
-        buf_append_str(&c->remote->text, text_of(args, "text"));
+        buf_append_str(&c->remote->text, json_get_text(args, "text"));
     *answer_r = remote_answer(strcmp(step, "lines") == 0 ? lines_of(c->remote->result) : NULL);
     return 0;
 }
@@ -133,7 +128,7 @@ static int apply_step(struct connection *c, const char *verb, json_t *args, stru
 static int export_step(struct connection *c, const char *verb, json_t *args, struct admin_answer *answer_r,
                        struct err_detail *e)
 {
-    bool hashes = json_is_true(json_object_get(args, "hashes"));
+    bool hashes = json_get_bool(args, "hashes");
     const char *target = hashes ? ADMIN_ROUTE_PREFIX "/export?hashes=true" : ADMIN_ROUTE_PREFIX "/export";
     (void)verb;
     int rc = remote_request(c, "GET", slice_str(target), NULL, answer_r, e);
@@ -166,7 +161,7 @@ static int put_step(struct connection *c, const char *verb, json_t *args, struct
 {
     static const char *const omitted[] = {"owner", "name", "offset"};
     (void)verb;
-    ENSURE(base64_decode(slice_str(text_of(args, "base64")), ADMIN_SCRIPT_CHUNK, &c->remote->text) == 0);
+    ENSURE(base64_decode(slice_str(json_get_text(args, "base64")), ADMIN_SCRIPT_CHUNK, &c->remote->text) == 0);
     if (json_object_get(args, "step")) { /* more chunks follow */
         *answer_r = remote_answer(NULL);
         return 0;
@@ -184,7 +179,7 @@ static json_t *active_name(const json_t *list)
 {
     const json_t *rows = json_object_get(list, "scripts");
     for (size_t i = 0; i < json_array_size(rows); i++)
-        if (strcmp(text_of(json_array_get(rows, i), "role"), "active") == 0)
+        if (strcmp(json_get_text(json_array_get(rows, i), "role"), "active") == 0)
             return json_object_get(json_array_get(rows, i), "name");
     return NULL;
 }
@@ -217,15 +212,15 @@ static int get_step(struct connection *c, const char *verb, json_t *args, struct
                     struct err_detail *e)
 {
     struct remote *r = c->remote;
-    size_t offset = (size_t)json_integer_value(json_object_get(args, "offset"));
+    size_t offset = (size_t)json_get_int(args, "offset");
     (void)verb;
     if (offset == 0) {
         int rc = script_read(c, args, answer_r, e);
         if (rc || !result_keep(answer_r, &r->result))
             return rc;
-        struct slice encoded = slice_str(text_of(r->result, "base64"));
+        struct slice encoded = slice_str(json_get_text(r->result, "base64"));
         if (encoded.n == 0)
-            buf_append_str(&r->text, text_of(r->result, "text"));
+            buf_append_str(&r->text, json_get_text(r->result, "text"));
         else if (base64_decode(encoded, encoded.n, &r->text))
             return err_set(e, ERR_PROTOCOL, "malformed response: the script is not in base64");
         json_object_del(r->result, "text");

@@ -1,6 +1,7 @@
 #include "ctl/restart.h"
 
 #include "base/clock.h"
+#include "base/json.h"
 #include "ctl/connection.h"
 #include "ctl/run.h"
 
@@ -10,7 +11,7 @@ enum { POLL_US = 300 * 1000 };
 
 static const char *text(const json_t *object, const char *key)
 {
-    const char *value = json_string_value(json_object_get(object, key));
+    const char *value = json_get_string(object, key);
 
     return value ? value : "";
 }

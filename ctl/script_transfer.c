@@ -1,6 +1,7 @@
 #include "ctl/script_transfer.h"
 
 #include "base/base64.h"
+#include "base/json.h"
 
 int script_send(struct connection *c, json_t *args, struct slice text, struct admin_answer *answer_r,
                 struct err_detail *e)
@@ -25,7 +26,7 @@ int script_send(struct connection *c, json_t *args, struct slice text, struct ad
 
 static json_int_t number(const struct admin_answer *a, const char *name)
 {
-    return json_integer_value(json_object_get(a->data, name));
+    return json_get_int(a->data, name);
 }
 
 int script_fetch(struct connection *c, json_t *args, struct buf *text, struct admin_answer *answer_r,
@@ -40,7 +41,7 @@ int script_fetch(struct connection *c, json_t *args, struct buf *text, struct ad
         json_decref(request);
         if (rc != 0 || answer_r->kind == ADMIN_ERROR)
             return rc;
-        struct slice encoded = slice_str(json_string_value(json_object_get(answer_r->data, "base64")));
+        struct slice encoded = json_get_slice(answer_r->data, "base64");
         if (offset > 0 && version != number(answer_r, "version"))
             rc = err_set(e, ERR_BUSY, "the script was replaced while it was being read: try again");
         else if (base64_decode(encoded, ADMIN_SCRIPT_CHUNK, text) == 0 &&

@@ -2,6 +2,7 @@
 
 #include "base/err.h"
 #include "base/escape.h"
+#include "base/json.h"
 #include "ctl/show_reports.h"
 #include "ctl/show_uptime.h"
 #include "ctl/table.h"
@@ -61,10 +62,7 @@ static void show_any(const json_t *value, struct buf *out)
     } else if (json_is_boolean(value)) {
         buf_append_str(out, json_is_true(value) ? "yes" : "no");
     } else if (value && !json_is_null(value)) {
-        char *text = json_dumps(value, JSON_COMPACT | JSON_ENCODE_ANY);
-        if (text)
-            buf_append_str(out, text);
-        free(text);
+        json_append(out, value, JSON_COMPACT | JSON_ENCODE_ANY);
     }
 }
 

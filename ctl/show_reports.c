@@ -1,5 +1,6 @@
 #include "ctl/show_reports.h"
 
+#include "base/json.h"
 #include "ctl/show.h"
 
 /* Each is shown like the result of a command; `name` is its heading. */
@@ -40,7 +41,7 @@ static const struct admin_verb tables[] = {
 
 static long long number_of(const json_t *data, const char *group, const char *key)
 {
-    return json_integer_value(json_object_get(json_object_get(data, group), key));
+    return json_get_int(json_object_get(data, group), key);
 }
 
 static void totals_write(const json_t *data, struct buf *out)

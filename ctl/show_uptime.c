@@ -1,5 +1,6 @@
 #include "ctl/show_uptime.h"
 
+#include "base/json.h"
 #include "ctl/show.h"
 
 #include <stdlib.h>
@@ -38,7 +39,7 @@ static const struct admin_verb tables[] = {
 static void duration_reword(json_t *row, const char *key, const char *suffix)
 {
     struct buf text = {0};
-    show_duration(llabs(json_integer_value(json_object_get(row, key))), &text);
+    show_duration(llabs(json_get_int(row, key)), &text);
     buf_append_str(&text, suffix);
     json_object_set_new(row, key, json_stringn((const char *)buf_slice(&text).p, buf_len(&text)));
     buf_close(&text);
@@ -49,9 +50,9 @@ static void table_show(const struct admin_verb *table, json_t *data, struct buf 
     const json_t *rows = json_object_get(data, table->rows);
     for (size_t i = 0; i < json_array_size(rows); i++) {
         json_t *row = json_array_get(rows, i);
-        if (json_integer_value(json_object_get(row, "budget_left_ms")) < 0)
+        if (json_get_int(row, "budget_left_ms") < 0)
             duration_reword(row, "budget_left_ms", " over");
-        if (json_is_true(json_object_get(row, "ongoing")))
+        if (json_get_bool(row, "ongoing"))
             duration_reword(row, "duration_ms", " so far");
     }
     if (json_array_size(rows)) {
@@ -63,7 +64,7 @@ static void table_show(const struct admin_verb *table, json_t *data, struct buf 
 void show_uptime(const json_t *data, struct buf *out)
 {
     json_t *copy = json_deep_copy(data);
-    buf_append_slice(out, slice_str(json_string_value(json_object_get(data, "csv"))));
+    buf_append_slice(out, json_get_slice(data, "csv"));
     for (size_t i = 0; i < sizeof tables / sizeof tables[0]; i++)
         table_show(&tables[i], copy, out);
     if (buf_len(out) && json_array_size(json_object_get(data, "notes")))

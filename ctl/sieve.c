@@ -1,6 +1,7 @@
 #include "ctl/sieve.h"
 
 #include "base/base64.h"
+#include "base/json.h"
 #include "base/utf8.h"
 #include "ctl/run.h"
 #include "ctl/script_transfer.h"
@@ -12,7 +13,7 @@ enum { WIDEST_CHARACTER = 4, VACATION_FILE_MAX = 128 * 1024 + 2 /* 64 KiB as UTF
 
 static const char *arg(const struct options *o, const char *name)
 {
-    return json_string_value(json_object_get(o->args, name));
+    return json_get_string(o->args, name);
 }
 
 static int script_file_read(const char *path, struct buf *text, struct err_detail *why)

@@ -1,4 +1,5 @@
 /* mailctl sieve test: runs a script on a message file and prints the actions, without a node. Main thread. */
+#include "base/json.h"
 #include "ctl/run.h"
 #include "ctl/sieve.h"
 #include "ctl/source/line_ends.h"
@@ -23,7 +24,7 @@ struct trial {
 
 static const char *arg(const struct options *o, const char *name)
 {
-    return json_string_value(json_object_get(o->args, name));
+    return json_get_string(o->args, name);
 }
 
 /* ---- the message and its envelope ---- */

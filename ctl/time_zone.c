@@ -1,5 +1,6 @@
 #include "ctl/time_zone.h"
 
+#include "base/json.h"
 #include "ctl/connection.h"
 #include "protocol/admin/date.h"
 
@@ -36,7 +37,7 @@ static void setting_ask(void)
     if (!o || connection_open(&c, o, ASK_TIMEOUT_S, &ignored) != 0)
         return;
     if (connection_ask(&c, "cluster time", NULL, &answer, &ignored) == 0) {
-        const char *name = json_string_value(json_object_get(answer.data, "time_zone"));
+        const char *name = json_get_string(answer.data, "time_zone");
         if (name && strcmp(name, "UTC") != 0)
             zone_choose(name);
         admin_answer_close(&answer);
@@ -151,7 +152,7 @@ static json_t *with_offset(const char *text, const struct date *d, bool is_last_
 
 static void date_take(struct options *o, const struct admin_arg *a)
 {
-    const char *text = json_string_value(json_object_get(o->args, a->name));
+    const char *text = json_get_string(o->args, a->name);
     struct date d;
 
     if (!text || !date_read(text, &d) || d.has_offset)

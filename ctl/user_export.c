@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/escape.h"
 #include "base/hash.h"
+#include "base/json.h"
 #include "base/mem.h"
 #include "ctl/connection.h"
 #include "ctl/export/file_names.h"
@@ -40,17 +41,6 @@ struct user_export {
     int64_t checkpoint_ms, progress_ms;
     bool is_changing, has_shown_progress;
 };
-
-static uint64_t number(const json_t *object, const char *key)
-{
-    return (uint64_t)json_integer_value(json_object_get(object, key));
-}
-
-static const char *text(const json_t *object, const char *key)
-{
-    const char *value = json_string_value(json_object_get(object, key));
-    return value ? value : "";
-}
 
 static int malformed(struct user_export *x, const char *what)
 {
@@ -89,9 +79,9 @@ static void progress_show(struct user_export *x)
     x->has_shown_progress = true;
     show_bytes(x->done_bytes + x->offset, &size);
     buf_append_str(&size, " of ");
-    show_bytes(number(x->account.data, "size"), &size);
+    show_bytes(json_get_u64(x->account.data, "size"), &size);
     (void)fprintf(stderr, "\r\033[Kexporting: %llu of %llu messages, %.*s", (unsigned long long)x->done,
-                  (unsigned long long)number(x->account.data, "messages"), (int)buf_len(&size),
+                  (unsigned long long)json_get_u64(x->account.data, "messages"), (int)buf_len(&size),
                   (const char *)buf_slice(&size).p);
     buf_close(&size);
 }
@@ -107,11 +97,11 @@ static int message_discard(struct user_export *x)
 
 static int message_begin(struct user_export *x, const json_t *row, const json_t *keyword_names)
 {
-    const struct archive_message m = {.uid = (uint32_t)number(row, "uid"),
-                                      .flags = (uint32_t)number(row, "flags"),
-                                      .received_ms = (int64_t)number(row, "received_ms"),
-                                      .size = number(row, "size"),
-                                      .uidl = json_string_value(json_object_get(row, "uidl")),
+    const struct archive_message m = {.uid = (uint32_t)json_get_u64(row, "uid"),
+                                      .flags = (uint32_t)json_get_u64(row, "flags"),
+                                      .received_ms = (int64_t)json_get_u64(row, "received_ms"),
+                                      .size = json_get_u64(row, "size"),
+                                      .uidl = json_get_string(row, "uidl"),
                                       .keyword_names = keyword_names,
                                       .keywords = json_object_get(row, "keywords")};
     return archive_message_begin(&x->archive, &m);
@@ -122,7 +112,7 @@ static int message_end(struct user_export *x, const json_t *row)
     char sha256[2 * BODY_HASH_SIZE + 1];
     struct body_hash hash = body_hasher_end(&x->hasher);
     hex_encode(slice_make(hash.b, sizeof hash.b), sha256);
-    if (strcmp(sha256, text(row, "sha256")) != 0)
+    if (strcmp(sha256, json_get_text(row, "sha256")) != 0)
         return malformed(x, "a message that does not match its checksum");
     x->done++;
     x->added++;
@@ -140,15 +130,15 @@ static int piece_take(struct user_export *x, const json_t *row, const json_t *ke
 {
     struct archive *a = &x->archive;
     bool is_lost = json_is_null(json_object_get(row, "data"));
-    int rc = is_lost || number(row, "uid") != a->uid ? message_discard(x) : 0; /* it was expunged meanwhile */
+    int rc = is_lost || json_get_u64(row, "uid") != a->uid ? message_discard(x) : 0; /* it was expunged meanwhile */
     if (is_lost) {
         a->current->lost++;
-        a->current->last_uid = number(row, "uid");
+        a->current->last_uid = json_get_u64(row, "uid");
         return rc;
     }
     buf_truncate(&x->data, 0);
-    if (number(row, "uid") <= a->current->last_uid || number(row, "offset") != x->offset ||
-        base64_decode(slice_str(text(row, "data")), ADMIN_LINE_MAX, &x->data))
+    if (json_get_u64(row, "uid") <= a->current->last_uid || json_get_u64(row, "offset") != x->offset ||
+        base64_decode(slice_str(json_get_text(row, "data")), ADMIN_LINE_MAX, &x->data))
         return malformed(x, "a malformed part of a message");
     if (rc == 0 && a->uid == 0)
         rc = message_begin(x, row, keyword_names);
@@ -156,7 +146,7 @@ static int piece_take(struct user_export *x, const json_t *row, const json_t *ke
         rc = archive_message_write(a, buf_slice(&x->data));
     body_hasher_feed(&x->hasher, buf_slice(&x->data));
     x->offset += buf_len(&x->data);
-    return rc == 0 && x->offset >= number(row, "size") ? message_end(x, row) : rc;
+    return rc == 0 && x->offset >= json_get_u64(row, "size") ? message_end(x, row) : rc;
 }
 
 static int page_export(struct user_export *x, const struct archive_mailbox *m, bool *has_more_r)
@@ -171,10 +161,10 @@ static int page_export(struct user_export *x, const struct archive_mailbox *m, b
         return rc;
     const json_t *rows = json_object_get(page.data, "messages");
     /* Otherwise it is gone, or the next listing reports the change. */
-    bool is_same = number(page.data, "uidvalidity") == m->uidvalidity;
+    bool is_same = json_get_u64(page.data, "uidvalidity") == m->uidvalidity;
     for (size_t i = 0; is_same && i < json_array_size(rows) && rc == 0; i++)
         rc = piece_take(x, json_array_get(rows, i), json_object_get(page.data, "keywords"));
-    *has_more_r = is_same && json_is_true(json_object_get(page.data, "more"));
+    *has_more_r = is_same && json_get_bool(page.data, "more");
     admin_answer_close(&page);
     progress_show(x);
     return rc;
@@ -200,13 +190,13 @@ static int mailbox_export(struct user_export *x, struct archive_mailbox *m)
 
 static int mailbox_take(struct user_export *x, const json_t *row)
 {
-    const struct archive_mailbox m = {.name = (char *)(uintptr_t)text(row, "name"),
-                                      .id = number(row, "id"),
-                                      .uidvalidity = number(row, "uidvalidity"),
-                                      .uidnext = number(row, "uidnext"),
-                                      .use = number(row, "use"),
-                                      .subscribed = json_is_true(json_object_get(row, "subscribed"))};
-    if (json_is_true(json_object_get(row, "selectable")))
+    const struct archive_mailbox m = {.name = (char *)(uintptr_t)json_get_text(row, "name"),
+                                      .id = json_get_u64(row, "id"),
+                                      .uidvalidity = json_get_u64(row, "uidvalidity"),
+                                      .uidnext = json_get_u64(row, "uidnext"),
+                                      .use = json_get_u64(row, "use"),
+                                      .subscribed = json_get_bool(row, "subscribed")};
+    if (json_get_bool(row, "selectable"))
         return archive_mailbox_set(&x->archive, &m);
     if (m.subscribed)
         json_array_append(x->extra_subscriptions, json_object_get(row, "name"));
@@ -227,8 +217,8 @@ static int mailboxes_list(struct user_export *x)
             row = json_array_get(rows, i);
             rc = mailbox_take(x, row);
         }
-        bool has_more = rc == 0 && json_is_true(json_object_get(page.data, "more"));
-        args = has_more ? json_pack("{s:s}", "after", text(row, "name")) : NULL;
+        bool has_more = rc == 0 && json_get_bool(page.data, "more");
+        args = has_more ? json_pack("{s:s}", "after", json_get_text(row, "name")) : NULL;
         admin_answer_close(&page);
     }
     x->scanned = mem_realloc(x->scanned, (x->archive.mailbox_n + 1) * sizeof *x->scanned);
@@ -266,21 +256,22 @@ static int script_export(struct user_export *x, const json_t *script)
     int rc = 0;
     bool is_renamed = false;
     buf_truncate(&x->data, 0);
-    while (rc == 0 && buf_len(&x->data) < number(script, "size")) {
+    while (rc == 0 && buf_len(&x->data) < json_get_u64(script, "size")) {
         struct admin_answer piece;
         size_t had = buf_len(&x->data);
         rc = ask(x, "script",
-                 json_pack("{s:I, s:I}", "id", (json_int_t)number(script, "version"), "offset", (json_int_t)had),
+                 json_pack("{s:I, s:I}", "id", (json_int_t)json_get_u64(script, "version"), "offset", (json_int_t)had),
                  &piece);
         if (rc)
             return rc;
-        if (base64_decode(slice_str(text(piece.data, "data")), ADMIN_LINE_MAX, &x->data) || buf_len(&x->data) == had)
+        if (base64_decode(slice_str(json_get_text(piece.data, "data")), ADMIN_LINE_MAX, &x->data) ||
+            buf_len(&x->data) == had)
             rc = malformed(x, "a malformed part of a script");
         admin_answer_close(&piece);
     }
     if (rc == 0)
-        rc = archive_script_write(&x->archive, text(script, "name"), buf_slice(&x->data),
-                                  json_is_true(json_object_get(script, "active")), &is_renamed);
+        rc = archive_script_write(&x->archive, json_get_text(script, "name"), buf_slice(&x->data),
+                                  json_get_bool(script, "active"), &is_renamed);
     x->renamed_scripts += is_renamed;
     return rc;
 }
@@ -296,8 +287,8 @@ static int collections_export(struct user_export *x)
     for (json_t *next = json_object(); next && (rc = ask(x, "dav", next, &page)) == 0; admin_answer_close(&page)) {
         const size_t n = interchange_write_page(&w, page.data, &x->data);
         *(w.format == WRITE_ICS ? &x->calendar_items : &x->contacts) += (json_int_t)n;
-        if (json_is_true(json_object_get(page.data, "last"))) {
-            json_t *path = json_sprintf("%s%s", text(page.data, "file"), interchange_suffix(w.format));
+        if (json_get_bool(page.data, "last")) {
+            json_t *path = json_sprintf("%s%s", json_get_text(page.data, "file"), interchange_suffix(w.format));
             rc = archive_file_write(&x->archive, json_string_value(path), buf_slice(&x->data));
             buf_clear(&x->data);
             json_decref(path);
@@ -319,14 +310,14 @@ static void note_add(json_t *data, uint64_t count, const char *note)
 
 static void notes_add(const struct user_export *x, json_t *data, uint64_t escaped)
 {
-    note_add(data, number(data, "lost"),
+    note_add(data, json_get_u64(data, "lost"),
              "INCOMPLETE: see mailctl status, repair with mailctl restore, and export to a new directory. Messages "
              "left out because no reachable node has their body");
-    note_add(data, number(data, "without_keywords"),
+    note_add(data, json_get_u64(data, "without_keywords"),
              x->archive.format == &archive_maildir
                  ? "A Maildir holds 26 keywords per mailbox; --format mbox has no such limit. Messages that lack some"
                  : "An mbox file cannot hold a keyword with a comma. Messages that lack one");
-    note_add(data, number(data, "altered"),
+    note_add(data, json_get_u64(data, "altered"),
              "--format maildir keeps every byte. Messages that got a final line end or a \">\" in the mbox file");
     note_add(data, escaped,
              "mailctl import restores all names. Mailboxes whose names other programs will show escaped or shortened");
@@ -350,12 +341,12 @@ static json_t *result_make(const struct user_export *x)
         escaped += !export_path_is_plain(m->path, m->name);
     }
     json_t *data = json_pack(
-        "{s:s, s:s, s:o, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:[]}", "address", text(x->account.data, "address"),
-        "format", a->format->name, "path", json_sprintf("%s/%s", a->shown, a->format->directory), "mailboxes",
-        (json_int_t)a->mailbox_n, "messages", (json_int_t)x->done, "size", (json_int_t)x->done_bytes, "added",
-        (json_int_t)x->added, "scripts", (json_int_t)json_array_size(json_object_get(x->account.data, "scripts")),
-        "lost", (json_int_t)lost, "altered", (json_int_t)altered, "without_keywords", (json_int_t)without_keywords,
-        "notes");
+        "{s:s, s:s, s:o, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:[]}", "address",
+        json_get_text(x->account.data, "address"), "format", a->format->name, "path",
+        json_sprintf("%s/%s", a->shown, a->format->directory), "mailboxes", (json_int_t)a->mailbox_n, "messages",
+        (json_int_t)x->done, "size", (json_int_t)x->done_bytes, "added", (json_int_t)x->added, "scripts",
+        (json_int_t)json_array_size(json_object_get(x->account.data, "scripts")), "lost", (json_int_t)lost, "altered",
+        (json_int_t)altered, "without_keywords", (json_int_t)without_keywords, "notes");
     json_object_update_new(data, json_pack("{s:I, s:I}", "calendar_items", x->calendar_items, "contacts", x->contacts));
     notes_add(x, data, escaped);
     return data;
@@ -390,11 +381,12 @@ static int account_export(struct user_export *x)
 static int archive_fill(struct user_export *x, json_t **data_r)
 {
     const json_t *args = x->options->args;
-    const struct archive_format *format = strcmp(text(args, "format"), "mbox") == 0 ? &archive_mbox : &archive_maildir;
+    const struct archive_format *format =
+        strcmp(json_get_text(args, "format"), "mbox") == 0 ? &archive_mbox : &archive_maildir;
     /* Not the address, which can change. */
-    json_t *owner = json_pack("{s:I, s:I}", "account", (json_int_t)number(x->account.data, "account"), "created_ms",
-                              (json_int_t)number(x->account.data, "created_ms"));
-    int rc = archive_open(&x->archive, text(args, "dir"), format, owner);
+    json_t *owner = json_pack("{s:I, s:I}", "account", (json_int_t)json_get_u64(x->account.data, "account"),
+                              "created_ms", (json_int_t)json_get_u64(x->account.data, "created_ms"));
+    int rc = archive_open(&x->archive, json_get_text(args, "dir"), format, owner);
     if (rc)
         *x->error = x->archive.error;
     else
@@ -414,7 +406,7 @@ static void outcome_report(struct user_export *x, int rc, const json_t *data)
     json_t *args = json_object();
     if (rc)
         escape_text(slice_str(x->error->text), ESCAPE_LINE, &why);
-    else if (number(data, "lost") > 0)
+    else if (json_get_u64(data, "lost") > 0)
         buf_append_str(&why, "incomplete: message bodies are lost");
     if (buf_len(&why) > 0)
         json_object_set_new(args, "error", json_stringn((const char *)buf_slice(&why).p, buf_len(&why)));

@@ -1,5 +1,6 @@
 #include "ctl/export/archive.h"
 
+#include "base/json.h"
 #include "ctl/export/file_names.h"
 #include "ctl/export/format.h"
 #include "ctl/source/export_marks.h"
@@ -188,7 +189,7 @@ static int checkpoint_take(struct archive *a, json_t *root, bool *is_closed_r)
         struct archive_mailbox *m = mailbox_add(a, name, path);
         json_array_extend(m->letters, letters);
         for (size_t k = 0; k < sizeof numbers / sizeof numbers[0]; k++)
-            *number_of(m, k) = (uint64_t)json_integer_value(json_object_get(row, numbers[k].key));
+            *number_of(m, k) = json_get_u64(row, numbers[k].key);
     }
     *is_closed_r = is_closed;
     return 0;

@@ -1,6 +1,7 @@
 /* A CalDAV and CardDAV client that copies a user's own collections. It lists ETags, and fetches what is new or changed. */
 #include "ctl/groupware/sources.h"
 
+#include "base/json.h"
 #include "base/task.h"
 #include "base/percent.h"
 #include "protocol/dav/xml.h"
@@ -80,34 +81,30 @@ static const char *last_segment(struct client *c, struct slice path)
 
 /* ---- items ---- */
 
-static const char *member(const json_t *entry, const char *name)
-{
-    return json_string_value(json_object_get(entry, name));
-}
-
 static void item_take(struct interchange_reader *r, const struct interchange_item *item)
 {
     struct client *c = container_of(r, struct client, reader);
     struct interchange_item copy = *item;
     copy.line = 0;
-    upload_item(c->upload, r->is_single ? c->entry : NULL, member(c->entry, "id"), &copy);
+    upload_item(c->upload, r->is_single ? c->entry : NULL, json_get_string(c->entry, "id"), &copy);
     c->items++;
 }
 
 /* One odd item can spoil the response to a multiget, so each that it lacks is fetched by itself. */
 static int entry_copy(struct client *c, const json_t *entry, struct slice text)
 {
-    int rc = text.n ? 0 : web_run(c->web, (struct web_request){.link = member(entry, "path")});
+    int rc = text.n ? 0 : web_run(c->web, (struct web_request){.link = json_get_string(entry, "path")});
     if (rc && !web_can_continue(c->web, rc))
         return rc;
-    c->reader = (struct interchange_reader){.item = item_take, .uid_seed = slice_str(member(entry, "id"))};
+    c->reader = (struct interchange_reader){.item = item_take, .uid_seed = json_get_slice(entry, "id")};
     c->entry = entry;
     c->items = 0;
     if (rc == 0)
         (c->upload->is_contacts ? interchange_vcf_read
                                 : interchange_ics_read)(&c->reader, text.n ? text : buf_slice(&c->web->body));
     if (c->items == 0)
-        upload_skip(c->upload, member(entry, "id"), rc ? c->web->e->text : "it is neither an event nor a contact");
+        upload_skip(c->upload, json_get_string(entry, "id"),
+                    rc ? c->web->e->text : "it is neither an event nor a contact");
     return 0;
 }
 
@@ -121,14 +118,14 @@ static int batch_copy(struct client *c, const char *path, const json_t *entries,
     buf_printf(&body, "<?xml version=\"1.0\"?><%s" DAV_XMLNS "><D:prop><D:getetag/><%s/></D:prop>",
                c->dialect->multiget, c->dialect->data);
     for (; n < MULTIGET_MAX && first + n < json_array_size(entries); n++)
-        xml_put_element(&body, "D:href", slice_str(member(json_array_get(entries, first + n), "path")));
+        xml_put_element(&body, "D:href", json_get_slice(json_array_get(entries, first + n), "path"));
     xml_put_close(&body, c->dialect->multiget);
     int rc = multistatus_get(c, (struct web_request){"REPORT", path, "Depth: 1", buf_slice(&body)}, &a, &root);
     rc = web_can_continue(c->web, rc) ? 0 : rc;
     XML_EACH(response, root, "D:response") {
         const char *id = last_segment(c, href(response));
         for (size_t i = 0; i < n; i++)
-            if (strcmp(id, member(json_array_get(entries, first + i), "id")) == 0)
+            if (strcmp(id, json_get_string(json_array_get(entries, first + i), "id")) == 0)
                 texts[i] = xml_value(property(response, c->dialect->data));
     }
     for (size_t i = 0; i < n && rc == 0; i++)

@@ -1,5 +1,6 @@
 /* A client of Microsoft Graph v1.0 that copies a user's calendars and contact folders. It lists change keys, and fetches what is
  * new or changed. */
+#include "base/json.h"
 #include "base/percent.h"
 #include "ctl/groupware/graph_convert.h"
 #include "ctl/groupware/sources.h"
@@ -35,7 +36,7 @@ static int pages_walk(struct client *c, const char *link, int (*each)(struct cli
             rc = err_set(c->web->e, ERR_PROTOCOL, "the list from Graph is malformed or has no end");
         for (size_t i = 0; i < json_array_size(values) && rc == 0; i++)
             rc = each(c, json_array_get(values, i), arg);
-        link = web_link(c->web, "%s", graph_text(page, "@odata.nextLink"));
+        link = web_link(c->web, "%s", json_get_text(page, "@odata.nextLink"));
         json_decref(page);
     }
     return rc;
@@ -51,7 +52,7 @@ static int collect(struct client *c, json_t *value, json_t *list)
 static const char *link_of(struct client *c, const char *base, const json_t *object, const char *rest)
 {
     struct buf id = {0};
-    percent_encode(slice_str(graph_text(object, "id")), PERCENT_UNRESERVED "=", &id);
+    percent_encode(slice_str(json_get_text(object, "id")), PERCENT_UNRESERVED "=", &id);
     buf_append_byte(&id, 0);
     const char *link = web_link(c->web, "%s/%s%s", base, (const char *)buf_slice(&id).p, rest);
     buf_close(&id);
@@ -74,7 +75,8 @@ static int contact_read(struct client *c, json_t *contact, struct arena *a, stru
     struct ical_node *card = graph_contact_convert(a, contact);
     int rc = web_run(c->web, (struct web_request){.link = link_of(c, c->items, contact, "/photo/$value")});
     if (rc == 0 && buf_len(&c->web->body) && !card_photo_set(card, buf_slice(&c->web->body)))
-        c->upload->report(c->upload, true, graph_text(contact, "displayName"), "the photo is too large, and left out");
+        c->upload->report(c->upload, true, json_get_text(contact, "displayName"),
+                          "the photo is too large, and left out");
     item->uid = ical_value(card, "UID");
     item->text = ical_written(card);
     return rc == ERR_NOTFOUND ? 0 : rc;
@@ -83,7 +85,7 @@ static int contact_read(struct client *c, json_t *contact, struct arena *a, stru
 static const char *zone_of(struct client *c, const json_t *event)
 {
     const json_t *range = json_object_get(json_object_get(event, "recurrence"), "range");
-    const char *names[] = {graph_text(range, "recurrenceTimeZone"), graph_text(event, "originalStartTimeZone")},
+    const char *names[] = {json_get_text(range, "recurrenceTimeZone"), json_get_text(event, "originalStartTimeZone")},
                *zone = "";
     for (size_t i = 0; range && i < 2 && !zone[0]; i++)
         zone = upload_zone_name(c->upload, &c->web->arena,
@@ -110,8 +112,8 @@ static int event_read(struct client *c, json_t *event, struct arena *a, struct i
 /* wanted: entries by id. Takes this one out. */
 static int item_copy(struct client *c, json_t *value, json_t *wanted)
 {
-    const char *title = graph_text(value, c->upload->is_contacts ? "displayName" : "subject");
-    const json_t *entry = json_object_get(wanted, graph_text(value, "id"));
+    const char *title = json_get_text(value, c->upload->is_contacts ? "displayName" : "subject");
+    const json_t *entry = json_object_get(wanted, json_get_text(value, "id"));
     struct interchange_item item = {.title = slice_str(title)};
     struct arena a = {0};
     if (!entry)
@@ -119,7 +121,7 @@ static int item_copy(struct client *c, json_t *value, json_t *wanted)
     int rc = (c->upload->is_contacts ? contact_read : event_read)(c, value, &a, &item);
     if (rc == 0)
         upload_item(c->upload, entry, c->name, &item);
-    json_object_del(wanted, graph_text(value, "id"));
+    json_object_del(wanted, json_get_text(value, "id"));
     arena_close(&a);
     return failure_take(c, rc, title);
 }
@@ -130,18 +132,18 @@ static int items_copy(struct client *c, const json_t *entries)
     json_t *wanted = json_object();
     int rc = 0;
     for (size_t i = 0; i < json_array_size(entries); i++)
-        json_object_set(wanted, graph_text(json_array_get(entries, i), "id"), json_array_get(entries, i));
+        json_object_set(wanted, json_get_text(json_array_get(entries, i), "id"), json_array_get(entries, i));
     if (json_object_size(wanted) > SINGLE_FETCHES_MAX)
         rc = pages_walk(c, web_link(c->web, "%s?$top=100", c->items), item_copy, wanted);
     rc = web_can_continue(c->web, rc) ? 0 : rc;
     for (size_t i = 0; i < json_array_size(entries) && rc == 0 && !c->upload->status; i++) {
         json_t *value, *entry = json_array_get(entries, i);
-        if (!json_object_get(wanted, graph_text(entry, "id")))
+        if (!json_object_get(wanted, json_get_text(entry, "id")))
             continue;
         rc = object_get(c, link_of(c, c->items, entry, ""), &value);
-        if (rc == 0 && strcmp(graph_text(value, "id"), graph_text(entry, "id")) != 0)
+        if (rc == 0 && strcmp(json_get_text(value, "id"), json_get_text(entry, "id")) != 0)
             rc = err_set(c->web->e, ERR_PROTOCOL, "Graph sent another item");
-        rc = rc ? failure_take(c, rc, graph_text(entry, "id")) : item_copy(c, value, wanted);
+        rc = rc ? failure_take(c, rc, json_get_text(entry, "id")) : item_copy(c, value, wanted);
         json_decref(value);
     }
     json_decref(wanted);
@@ -174,14 +176,14 @@ static int calendars_copy(struct client *c, json_t *list)
     const char *base = web_link(c->web, "%s/calendars", c->user), *user = "";
     int rc = pages_walk(c, base, collect, list);
     for (size_t i = 0; i < json_array_size(list); i++)
-        if (json_is_true(json_object_get(json_array_get(list, i), "isDefaultCalendar")))
-            user = graph_text(json_object_get(json_array_get(list, i), "owner"), "address");
+        if (json_get_bool(json_array_get(list, i), "isDefaultCalendar"))
+            user = json_get_text(json_object_get(json_array_get(list, i), "owner"), "address");
     for (size_t i = 0; i < json_array_size(list) && rc == 0; i++) {
         const json_t *calendar = json_array_get(list, i);
-        const char *owner = graph_text(json_object_get(calendar, "owner"), "address");
-        const struct upload_collection to = {graph_text(calendar, "id"), graph_text(calendar, "name"),
-                                             graph_text(calendar, "hexColor"),
-                                             json_is_true(json_object_get(calendar, "isDefaultCalendar"))};
+        const char *owner = json_get_text(json_object_get(calendar, "owner"), "address");
+        const struct upload_collection to = {json_get_text(calendar, "id"), json_get_text(calendar, "name"),
+                                             json_get_text(calendar, "hexColor"),
+                                             json_get_bool(calendar, "isDefaultCalendar")};
         if (owner[0] && user[0] && strcasecmp(owner, user) != 0)
             c->upload->report(c->upload, true, to.name, "left out, because it is not the user's own");
         else
@@ -201,10 +203,10 @@ static int folders_copy(struct client *c, json_t *list)
         rc = i < FOLDERS_MAX ? pages_walk(c, link_of(c, base, folder, "/childFolders"), collect, list)
                              : err_set(c->web->e, ERR_TOOBIG, "there are too many contact folders");
         if (rc == 0)
-            rc = collection_copy(
-                c,
-                (struct upload_collection){.key = graph_text(folder, "id"), .name = graph_text(folder, "displayName")},
-                link_of(c, base, folder, "/contacts"));
+            rc = collection_copy(c,
+                                 (struct upload_collection){.key = json_get_text(folder, "id"),
+                                                            .name = json_get_text(folder, "displayName")},
+                                 link_of(c, base, folder, "/contacts"));
     }
     return rc;
 }

@@ -1,5 +1,6 @@
 /* Graph's contact resource as vCard 3. */
 #include "base/hash.h"
+#include "base/json.h"
 #include "ctl/groupware/graph_convert.h"
 #include "protocol/interchange/card.h"
 
@@ -42,12 +43,6 @@ static const struct field {
     {"X-MS-OFFICE", "", "officeLocation", {0}},
 };
 
-const char *graph_text(const json_t *object, const char *name)
-{
-    const char *text = json_string_value(json_object_get(object, name));
-    return text ? text : "";
-}
-
 void graph_categories_add(struct ical_node *component, const json_t *object)
 {
     const json_t *names = json_object_get(object, "categories");
@@ -66,7 +61,7 @@ static void value_add(struct ical_node *card, const struct field *f, const json_
     struct slice parts[PARTS_MAX] = {slice_str(json_string_value(value))};
     size_t n = 0;
     for (; n < PARTS_MAX && f->parts[n]; n++)
-        parts[n] = slice_str(graph_text(value, f->parts[n]));
+        parts[n] = slice_str(json_get_text(value, f->parts[n]));
     card_add(card, f->property, f->types, parts, n ? n : 1);
 }
 
@@ -74,7 +69,7 @@ struct ical_node *graph_contact_convert(struct arena *a, const json_t *contact)
 {
     struct ical_node *card = card_new(a);
     char text[32];
-    snprintf(text, sizeof text, "graph-%016" PRIx64, checksum64(slice_str(graph_text(contact, "id"))));
+    snprintf(text, sizeof text, "graph-%016" PRIx64, checksum64(slice_str(json_get_text(contact, "id"))));
     ical_add(card, "UID", slice_str(text));
     for (const struct field *f = fields; f < fields + sizeof fields / sizeof fields[0]; f++) {
         const json_t *value = f->member ? json_object_get(contact, f->member) : contact;
@@ -83,7 +78,7 @@ struct ical_node *graph_contact_convert(struct arena *a, const json_t *contact)
             value_add(card, f, json_array_get(value, i));
     }
     int64_t birthday_s;
-    if (graph_time_read(graph_text(contact, "birthday"), &birthday_s)) {
+    if (graph_time_read(json_get_text(contact, "birthday"), &birthday_s)) {
         const struct ical_date d = ical_date_of_day(graph_nearest_day(birthday_s));
         snprintf(text, sizeof text, "%04d-%02d-%02d", d.year % 10000, d.month % 100, d.day % 100);
         ical_add(card, "BDAY", slice_str(text));

@@ -14,8 +14,6 @@
     "hasAttachments,lastModifiedDateTime,recurrence,originalStart,occurrenceId,cancelledOccurrences,"                  \
     "exceptionOccurrences"
 
-/* "" if it is missing. */
-const char *graph_text(const json_t *object, const char *name);
 /* An ISO 8601 date, or date and time. */
 bool graph_time_read(const char *text, int64_t *s_r);
 /* Exchange stores a date as midnight in some zone, or as about noon in UTC. */

@@ -1,5 +1,6 @@
 /* Graph's event resource as iCalendar. A series is written in its own time zone, so that it follows daylight saving time. */
 #include "base/hash.h"
+#include "base/json.h"
 #include "ctl/groupware/graph_convert.h"
 
 #include <ctype.h>
@@ -16,17 +17,12 @@ struct series {
 
 static bool is(const json_t *object, const char *name, const char *value)
 {
-    return strcasecmp(graph_text(object, name), value) == 0;
-}
-
-static bool flag(const json_t *object, const char *name)
-{
-    return json_is_true(json_object_get(object, name));
+    return strcasecmp(json_get_text(object, name), value) == 0;
 }
 
 static int number(const json_t *object, const char *name)
 {
-    return (int)json_integer_value(json_object_get(object, name));
+    return (int)json_get_int(object, name);
 }
 
 /* ---- times ---- */
@@ -55,8 +51,8 @@ static int64_t time_of(struct series *s, const char *text)
 static int64_t local_time_of(struct series *s, const json_t *event, const char *name)
 {
     const json_t *time = json_object_get(event, name);
-    const int64_t utc_s = time_of(s, graph_text(time, "dateTime"));
-    if (flag(event, "isAllDay"))
+    const int64_t utc_s = time_of(s, json_get_text(time, "dateTime"));
+    if (json_get_bool(event, "isAllDay"))
         return graph_nearest_day(utc_s) * ICAL_DAY_S;
     if (!is(time, "timeZone", "UTC"))
         s->refusal = "Graph did not give its time in UTC";
@@ -103,8 +99,8 @@ static void weekdays_write(const json_t *pattern, struct buf *rule)
         weekday_write(json_string_value(json_array_get(days, i)), rule);
     }
     if (is_weekly) {
-        buf_append_str(rule, graph_text(pattern, "firstDayOfWeek")[0] ? ";WKST=" : ";WKST=SU");
-        weekday_write(graph_text(pattern, "firstDayOfWeek"), rule);
+        buf_append_str(rule, json_get_text(pattern, "firstDayOfWeek")[0] ? ";WKST=" : ";WKST=SU");
+        weekday_write(json_get_text(pattern, "firstDayOfWeek"), rule);
     } else if (json_array_size(days) > 1) {
         buf_printf(rule, ";BYSETPOS=%d", position);
     }
@@ -122,7 +118,7 @@ static void month_day_write(int day, bool includes_february, struct buf *rule)
 static void rule_add(struct series *s, struct ical_node *entry, const json_t *recurrence)
 {
     const json_t *pattern = json_object_get(recurrence, "pattern"), *range = json_object_get(recurrence, "range");
-    const char *type = graph_text(pattern, "type");
+    const char *type = json_get_text(pattern, "type");
     const bool is_yearly = strstr(type, "Yearly");
     const char *frequency = is_yearly                       ? "YEARLY"
                             : strstr(type, "Monthly")       ? "MONTHLY"
@@ -144,7 +140,7 @@ static void rule_add(struct series *s, struct ical_node *entry, const json_t *re
     if (is(range, "type", "numbered"))
         buf_printf(&rule, ";COUNT=%d", number(range, "numberOfOccurrences"));
     if (is(range, "type", "endDate")) {
-        const int64_t end_s = tzif_to_utc(&s->zone, time_of(s, graph_text(range, "endDate")) + ICAL_DAY_S - 1);
+        const int64_t end_s = tzif_to_utc(&s->zone, time_of(s, json_get_text(range, "endDate")) + ICAL_DAY_S - 1);
         buf_printf(&rule, ";UNTIL=%s",
                    (const char *)ical_time_text(end_s, s->is_all_day ? ICAL_FORM_DATE : ICAL_FORM_UTC, text).p);
     }
@@ -182,13 +178,13 @@ static void people_add(const struct series *s, struct ical_node *entry, const js
     const json_t *attendees = json_object_get(event, "attendees");
     const json_t *who = json_object_get(json_object_get(event, "organizer"), "emailAddress");
     if (json_array_size(attendees) || json_is_false(json_object_get(event, "isOrganizer")))
-        person_add(entry, "ORGANIZER", flag(event, "isOrganizer") ? s->user : graph_text(who, "address"),
-                   graph_text(who, "name"));
+        person_add(entry, "ORGANIZER", json_get_bool(event, "isOrganizer") ? s->user : json_get_text(who, "address"),
+                   json_get_text(who, "name"));
     for (size_t i = 0; i < json_array_size(attendees); i++) {
         const json_t *attendee = json_array_get(attendees, i);
         who = json_object_get(attendee, "emailAddress");
         const json_t *own = is(who, "address", s->user) ? json_object_get(event, "responseStatus") : NULL;
-        struct ical_node *p = person_add(entry, "ATTENDEE", graph_text(who, "address"), graph_text(who, "name"));
+        struct ical_node *p = person_add(entry, "ATTENDEE", json_get_text(who, "address"), json_get_text(who, "name"));
         ical_param_set(p, "PARTSTAT", slice_str(participation(own ? own : json_object_get(attendee, "status"))));
         if (is(attendee, "type", "optional"))
             ical_param_set(p, "ROLE", SLICE_LITERAL("OPT-PARTICIPANT"));
@@ -206,25 +202,25 @@ static void text_add(struct ical_node *entry, const char *name, const char *text
 static void details_add(const struct series *s, struct ical_node *entry, const json_t *event)
 {
     struct buf text = {0};
-    buf_printf(&text, "%s%s%s%c", graph_text(json_object_get(event, "body"), "content"), s->remark,
-               flag(event, "hasAttachments") ? "\n[Attachments were not copied from Microsoft 365.]" : "", 0);
-    text_add(entry, "SUMMARY", graph_text(event, "subject"));
+    buf_printf(&text, "%s%s%s%c", json_get_text(json_object_get(event, "body"), "content"), s->remark,
+               json_get_bool(event, "hasAttachments") ? "\n[Attachments were not copied from Microsoft 365.]" : "", 0);
+    text_add(entry, "SUMMARY", json_get_text(event, "subject"));
     text_add(entry, "DESCRIPTION", (const char *)buf_slice(&text).p);
-    text_add(entry, "LOCATION", graph_text(json_object_get(event, "location"), "displayName"));
-    text_add(entry, "URL", graph_text(json_object_get(event, "onlineMeeting"), "joinUrl"));
+    text_add(entry, "LOCATION", json_get_text(json_object_get(event, "location"), "displayName"));
+    text_add(entry, "URL", json_get_text(json_object_get(event, "onlineMeeting"), "joinUrl"));
     text_add(entry, "CLASS",
              is(event, "sensitivity", "confidential")                                      ? "CONFIDENTIAL"
              : is(event, "sensitivity", "private") || is(event, "sensitivity", "personal") ? "PRIVATE"
                                                                                            : "");
     text_add(entry, "STATUS",
-             flag(event, "isCancelled")         ? "CANCELLED"
-             : is(event, "showAs", "tentative") ? "TENTATIVE"
-                                                : "");
+             json_get_bool(event, "isCancelled") ? "CANCELLED"
+             : is(event, "showAs", "tentative")  ? "TENTATIVE"
+                                                 : "");
     text_add(entry, "TRANSP",
              is(event, "showAs", "free") || is(event, "showAs", "workingElsewhere") ? "TRANSPARENT" : "");
     text_add(entry, "PRIORITY", is(event, "importance", "high") ? "1" : is(event, "importance", "low") ? "9" : "");
     graph_categories_add(entry, event);
-    if (flag(event, "isReminderOn")) {
+    if (json_get_bool(event, "isReminderOn")) {
         const long minutes = number(event, "reminderMinutesBeforeStart");
         struct ical_node *alarm = ical_add_component(entry, "VALARM");
         buf_clear(&text);
@@ -241,11 +237,11 @@ static struct ical_node *entry_add(struct series *s, const json_t *event)
     struct ical_node *entry = ical_add_component(s->calendar, "VEVENT");
     char text[ICAL_TIME_TEXT_SIZE];
     int64_t modified_s;
-    (void)graph_time_read(graph_text(event, "lastModifiedDateTime"), &modified_s);
+    (void)graph_time_read(json_get_text(event, "lastModifiedDateTime"), &modified_s);
     ical_add(entry, "UID", s->uid);
     ical_add(entry, "DTSTAMP", ical_time_text(modified_s, ICAL_FORM_UTC, text));
-    time_add(s, entry, "DTSTART", local_time_of(s, event, "start"), flag(event, "isAllDay"));
-    time_add(s, entry, "DTEND", local_time_of(s, event, "end"), flag(event, "isAllDay"));
+    time_add(s, entry, "DTSTART", local_time_of(s, event, "start"), json_get_bool(event, "isAllDay"));
+    time_add(s, entry, "DTEND", local_time_of(s, event, "end"), json_get_bool(event, "isAllDay"));
     people_add(s, entry, event);
     details_add(s, entry, event);
     return entry;
@@ -257,12 +253,12 @@ static struct ical_node *entry_add(struct series *s, const json_t *event)
 static struct slice uid_of(struct arena *a, const json_t *event)
 {
     static const char marker[] = "7643616C2D55696401000000";
-    const char *uid = graph_text(event, "iCalUId"), *found = strcasestr(uid, marker);
+    const char *uid = json_get_text(event, "iCalUId"), *found = strcasestr(uid, marker);
     const struct slice hex = slice_str(found ? found + strlen(marker) : "");
     char *inner = arena_alloc(a, hex.n / 2 + 1);
     if (hex_decode(hex, (uint8_t *)inner, hex.n / 2) == 0 && inner[0])
         return slice_str(inner);
-    return arena_copy(a, slice_str(uid[0] ? uid : graph_text(event, "id")));
+    return arena_copy(a, slice_str(uid[0] ? uid : json_get_text(event, "id")));
 }
 
 static void zone_choose(struct series *s, const json_t *event, const char *name)
@@ -272,7 +268,7 @@ static void zone_choose(struct series *s, const json_t *event, const char *name)
     if (name[0] && tzif_open(slice_str(name), &s->zone)) {
         s->zone_name = name;
         vtimezone_add(s->calendar, name, &s->zone, utc_s);
-    } else if (ical_floor_div(utc_s - time_of(s, graph_text(range, "startDate")), ICAL_DAY_S) == 0) {
+    } else if (ical_floor_div(utc_s - time_of(s, json_get_text(range, "startDate")), ICAL_DAY_S) == 0) {
         s->remark = "\n[The time zone of this series is unknown. It does not follow daylight saving time.]";
     } else {
         s->refusal = "its time zone is unknown: choose a standard one in Outlook";
@@ -286,9 +282,9 @@ static void exception_add(struct series *s, json_t *series, json_t *exception)
 {
     json_t *event = json_copy(series);
     json_object_update(event, exception);
-    const char *id = graph_text(exception, "occurrenceId");
+    const char *id = json_get_text(exception, "occurrenceId");
     const int64_t original_s =
-        id[0] ? occurrence_time(s, id) : tzif_to_local(&s->zone, time_of(s, graph_text(exception, "originalStart")));
+        id[0] ? occurrence_time(s, id) : tzif_to_local(&s->zone, time_of(s, json_get_text(exception, "originalStart")));
     time_add(s, entry_add(s, event), "RECURRENCE-ID",
              s->is_all_day ? graph_nearest_day(original_s) * ICAL_DAY_S : original_s, s->is_all_day);
     json_decref(event);
@@ -304,7 +300,7 @@ void graph_event_convert(struct arena *a, json_t *event, const char *user, const
                        .user = user,
                        .zone_name = "",
                        .uid = uid_of(a, event),
-                       .is_all_day = flag(event, "isAllDay"),
+                       .is_all_day = json_get_bool(event, "isAllDay"),
                        .remark = ""};
     text_add(s.calendar, "VERSION", "2.0");
     text_add(s.calendar, "PRODID", INTERCHANGE_PRODUCT);

@@ -1,6 +1,7 @@
 #include "ctl/groupware/upload.h"
 
 #include "base/hash.h"
+#include "base/json.h"
 #include "protocol/admin/import.h"
 
 static json_t *ask(struct upload *u, json_t *line, struct slice data)
@@ -21,7 +22,7 @@ static json_int_t digest(struct slice text)
 
 static json_int_t member_digest(const json_t *entry, const char *name)
 {
-    return digest(slice_str(json_string_value(json_object_get(entry, name))));
+    return digest(json_get_slice(entry, name));
 }
 
 void upload_skip(struct upload *u, const char *what, const char *reason)
@@ -69,7 +70,7 @@ bool upload_collection(struct upload *u, struct upload_collection c)
             json_pack("{s:I, s:b, s:o*, s:o*, s:b, s:b}", "collection", id, "contacts", u->is_contacts, "name",
                       json_string(name), "color", json_string(c.color), "dry", u->is_dry, "overwrite", u->overwrites),
             SLICE_LITERAL(""));
-    const char *refusal = json_string_value(json_object_get(answer, "refusal"));
+    const char *refusal = json_get_string(answer, "refusal");
     if (refusal)
         upload_skip(u, name, refusal);
     u->collection = answer && !refusal ? (uint64_t)id : 0;
@@ -155,8 +156,8 @@ void upload_prune(struct upload *u, const char *name)
     if (u->deletions == DELETE_NONE)
         return;
     json_t *answer = ask(u, json_pack("{s:b}", "prune", u->deletions == DELETE_ANY), SLICE_LITERAL(""));
-    u->counts.removed += json_integer_value(json_object_get(answer, "removed"));
-    if (json_integer_value(json_object_get(answer, "withheld")))
+    u->counts.removed += json_get_int(answer, "removed");
+    if (json_get_int(answer, "withheld"))
         u->report(u, false, name,
                   "the source lacks many of the items imported earlier: add --allow-deletions if they were deleted");
     json_decref(answer);
@@ -165,7 +166,7 @@ void upload_prune(struct upload *u, const char *name)
 const char *upload_zone_name(struct upload *u, struct arena *a, const char *name)
 {
     json_t *answer = ask(u, json_pack("{s:s}", "zone", name), SLICE_LITERAL(""));
-    name = arena_str(a, slice_str(json_string_value(json_object_get(answer, "name"))));
+    name = arena_str(a, json_get_slice(answer, "name"));
     json_decref(answer);
     return name;
 }

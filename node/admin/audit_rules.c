@@ -1,5 +1,7 @@
 #include "node/admin/audit_rules.h"
 
+#include "base/json.h"
+
 #include <string.h>
 
 static bool has(const struct admin_request *r, enum audit_rule rule)
@@ -50,5 +52,5 @@ bool audit_transfer_continues(const struct admin_request *r)
 
 bool audit_transfer_has_more(const struct admin_request *r, const json_t *data)
 {
-    return has(r, AUDIT_PAGED) ? json_is_true(json_object_get(data, "more")) : !step_is(r, "end");
+    return has(r, AUDIT_PAGED) ? json_get_bool(data, "more") : !step_is(r, "end");
 }

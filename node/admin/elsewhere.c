@@ -1,5 +1,6 @@
 #include "node/admin/elsewhere.h"
 
+#include "base/json.h"
 #include "node/pairing/routes.h"
 
 static bool argument_hint(struct store_view *v, const char *value, struct err_detail *hint_r)
@@ -24,7 +25,7 @@ bool admin_elsewhere_hint(const struct admin_call *c, struct err_detail *hint_r)
         store_view_open(c->host->services->store, &v))
         return false;
     for (const struct admin_arg *a = args; a < args + ADMIN_ARGS_MAX && a->name && !is_found; a++) {
-        const char *value = a->idn ? json_string_value(json_object_get(c->request.args, a->name)) : NULL;
+        const char *value = a->idn ? json_get_string(c->request.args, a->name) : NULL;
         is_found = value && argument_hint(v, value, hint_r);
     }
     store_view_close(&v);

@@ -1,5 +1,6 @@
 #include "node/admin/zone_rules.h"
 
+#include "base/json.h"
 #include "node/admin/audit_rules.h"
 
 #include <string.h>
@@ -14,8 +15,7 @@ enum zone_need zone_need_of_request(const struct admin_request *r)
 static bool is_empty_plan(const struct admin_request *r, const json_t *data)
 {
     const char *step = admin_arg_string(r, "step");
-    return step && strcmp(step, "plan") == 0 && json_integer_value(json_object_get(data, "changes")) == 0 &&
-           json_integer_value(json_object_get(data, "wrong")) == 0;
+    return step && strcmp(step, "plan") == 0 && json_get_int(data, "changes") == 0 && json_get_int(data, "wrong") == 0;
 }
 
 enum zone_need zone_need_of_result(const struct admin_request *r, const json_t *data)

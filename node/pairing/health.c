@@ -1,5 +1,6 @@
 /* The size and health of a paired cluster, for `pair list`. METHOD_HEALTH returns only the counts in `fields`, each a u64.
  * Main loop. */
+#include "base/json.h"
 #include "node/core/cluster/health_report.h"
 #include "node/pairing/internal.h"
 
@@ -52,7 +53,7 @@ void pair_describe(struct pair_job *job, uint64_t cluster, json_t *row)
     for (unsigned k = 0; k < FIELD_N; k++)
         json_object_set_new(row, fields[k], rc ? json_null() : json_integer((json_int_t)(read_u64(&in) & INT64_MAX)));
     buf_close(&call.reply);
-    bool has_problems = json_integer_value(json_object_get(row, "problems")) > 0;
+    bool has_problems = json_get_int(row, "problems") > 0;
     json_object_set_new(row, "health", json_string(rc ? "unreachable" : has_problems ? "degraded" : "ok"));
     json_object_set_new(row, "error", rc ? json_string(call.why.text) : json_null());
     domains_describe(job, cluster, row);

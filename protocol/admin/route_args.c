@@ -1,5 +1,6 @@
 #include "protocol/admin/route_args.h"
 
+#include "base/json.h"
 #include "base/percent.h"
 #include "protocol/admin/size.h"
 
@@ -197,7 +198,7 @@ int route_args_check_members(json_t *schema, json_t *args, struct err_detail *e)
     for (void *at = json_object_iter(args); properties && at; at = json_object_iter_next(args, at)) {
         const char *name = json_object_iter_key(at);
         json_t *property = json_object_get(properties, name);
-        const char *type = json_string_value(json_object_get(property, "type"));
+        const char *type = json_get_string(property, "type");
         if (!property)
             return err_set(e, ERR_INVALID, "unknown parameter: %.64s", name);
         if (type && !has_type(json_object_iter_value(at), type))

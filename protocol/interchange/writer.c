@@ -2,6 +2,7 @@
 
 #include "base/base64.h"
 #include "base/hash.h"
+#include "base/json.h"
 #include "protocol/interchange/columns.h"
 #include "protocol/interchange/internal.h"
 
@@ -101,15 +102,14 @@ size_t interchange_write_page(struct interchange_writer *w, const json_t *page, 
     const json_t *items = json_object_get(page, "items");
     struct buf text = {0};
     if (!dialect(w))
-        w->format = json_is_true(json_object_get(page, "contacts")) ? WRITE_VCF : WRITE_ICS;
-    if (json_is_true(json_object_get(page, "first")) && !w->is_one_file)
-        interchange_write_begin(w, slice_str(json_string_value(json_object_get(page, "name"))),
-                                slice_str(json_string_value(json_object_get(page, "color"))), out);
+        w->format = json_get_bool(page, "contacts") ? WRITE_VCF : WRITE_ICS;
+    if (json_get_bool(page, "first") && !w->is_one_file)
+        interchange_write_begin(w, json_get_slice(page, "name"), json_get_slice(page, "color"), out);
     for (size_t i = 0; i < json_array_size(items); i++, buf_clear(&text)) {
         (void)base64_decode(slice_str(json_string_value(json_array_get(items, i))), SIZE_MAX, &text);
         interchange_write_item(w, buf_slice(&text), out);
     }
-    if (json_is_true(json_object_get(page, "last")) && !w->is_one_file)
+    if (json_get_bool(page, "last") && !w->is_one_file)
         interchange_write_end(w, out);
     buf_close(&text);
     return json_array_size(items);

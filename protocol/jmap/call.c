@@ -2,6 +2,7 @@
 #include "protocol/jmap/call.h"
 
 #include "base/err.h"
+#include "base/json.h"
 #include "protocol/jmap/limits.h"
 #include "protocol/jmap/reference.h"
 
@@ -89,7 +90,7 @@ int64_t jmap_arg_int(const struct jmap_call *c, const char *name, int64_t fallba
 
 bool jmap_arg_true(const struct jmap_call *c, const char *name)
 {
-    return json_is_true(json_object_get(c->args, name));
+    return json_get_bool(c->args, name);
 }
 
 void jmap_created_add(struct jmap_call *c, const char *creation_id, const char *id)
@@ -99,7 +100,7 @@ void jmap_created_add(struct jmap_call *c, const char *creation_id, const char *
 
 const char *jmap_id_resolve(const struct jmap_call *c, const char *id)
 {
-    const char *created = id[0] == '#' ? json_string_value(json_object_get(c->created_ids, id + 1)) : NULL;
+    const char *created = id[0] == '#' ? json_get_string(c->created_ids, id + 1) : NULL;
     return created ? created : id;
 }
 

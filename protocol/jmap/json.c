@@ -2,6 +2,7 @@
 #include "protocol/jmap/json.h"
 
 #include "base/err.h"
+#include "base/json.h"
 #include "base/utc.h"
 #include "base/utf8.h"
 #include "protocol/mime/date.h"
@@ -160,12 +161,6 @@ size_t jmap_json_size(const json_t *value, size_t max)
     return size;
 }
 
-static int text_append(const char *text, size_t n, void *out)
-{
-    buf_append(out, text, n);
-    return 0;
-}
-
 static void string_write(struct slice text, struct buf *out)
 {
     size_t done = 0;
@@ -224,5 +219,5 @@ void jmap_json_write(const json_t *value, struct buf *out)
     else if (json_is_integer(value) && json_integer_value(value) >= 0)
         buf_append_u64(out, (uint64_t)json_integer_value(value));
     else
-        ENSURE(json_dump_callback(value, text_append, out, JSON_ENCODE_ANY) == 0);
+        ENSURE(json_append(out, value, JSON_ENCODE_ANY));
 }

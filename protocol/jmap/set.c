@@ -2,6 +2,7 @@
 #include "protocol/jmap/set.h"
 
 #include "base/err.h"
+#include "base/json.h"
 #include "protocol/jmap/limits.h"
 #include "protocol/jmap/patch.h"
 
@@ -56,7 +57,7 @@ static struct jmap_change *change_new(struct set *s, enum jmap_change_kind kind,
 
 static void success_record(struct set *s, struct jmap_change *change)
 {
-    const char *id = change->kind == JMAP_CREATED ? json_string_value(json_object_get(change->result, "id")) : NULL;
+    const char *id = change->kind == JMAP_CREATED ? json_get_string(change->result, "id") : NULL;
     ENSURE(id || change->kind != JMAP_CREATED);
     if (id) {
         jmap_created_add(s->call, change->id, id);
@@ -135,7 +136,7 @@ static void record_create(struct set *s, const char *creation_id, json_t *record
 static bool record_waits(const struct set *s, json_t *record, const json_t *waiting)
 {
     for (const struct jmap_field *f = s->call->type->properties; f->name; f++) {
-        const char *id = f->kind == JMAP_ID ? json_string_value(json_object_get(record, f->name)) : NULL;
+        const char *id = f->kind == JMAP_ID ? json_get_string(record, f->name) : NULL;
         if (id && id[0] == '#' && json_object_get(waiting, id + 1))
             return true;
     }
@@ -170,7 +171,7 @@ static void creates_run(struct set *s, json_t *creates)
 static struct jmap_change *change_of_id(struct set *s, enum jmap_change_kind kind, const char *given)
 {
     const char *id = arena_str(&s->call->arena, slice_str(jmap_id_resolve(s->call, given)));
-    if (json_integer_value(json_object_get(s->seen, id)) == kind)
+    if (json_get_int(s->seen, id) == kind)
         return NULL;
     json_object_set_new(s->seen, id, json_integer(kind));
     return change_new(s, kind, id);

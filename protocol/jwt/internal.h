@@ -2,6 +2,7 @@
 #ifndef PROTOCOL_JWT_INTERNAL_H
 #define PROTOCOL_JWT_INTERNAL_H
 
+#include "base/json.h"
 #include "protocol/jwt/jwt.h"
 
 #include <openssl/evp.h>
@@ -32,15 +33,9 @@ struct jwks {
 /* The size of a curve's coordinates, and of each half of its signatures, in bytes. */
 size_t jwk_coordinate_size(enum jwk_type type);
 
-/* NULL if the member is missing or no string. */
-static inline const char *member_text(const json_t *object, const char *name)
-{
-    return json_string_value(json_object_get(object, name));
-}
-
 static inline bool member_is(const json_t *object, const char *name, const char *value)
 {
-    const char *text = member_text(object, name);
+    const char *text = json_get_string(object, name);
     return text && strcmp(text, value) == 0;
 }
 

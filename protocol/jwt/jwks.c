@@ -2,6 +2,7 @@
 #include "protocol/jwt/internal.h"
 
 #include "base/base64.h"
+#include "base/json.h"
 #include "base/mem.h"
 
 #include <openssl/core_names.h>
@@ -27,7 +28,7 @@ size_t jwk_coordinate_size(enum jwk_type type)
 /* Appends the member's bytes and returns their number; 0 if it is malformed. Padding is tolerated. */
 static size_t bytes_read(const json_t *jwk, const char *name, struct buf *out)
 {
-    struct slice text = slice_str(member_text(jwk, name));
+    struct slice text = json_get_slice(jwk, name);
     size_t before = buf_len(out);
     while (text.n > 0 && text.p[text.n - 1] == '=')
         text.n--;
@@ -112,7 +113,7 @@ static bool is_for_signatures(const json_t *jwk)
 
 static bool key_read(const json_t *jwk, struct jwk *key_r)
 {
-    key_r->algorithm = jwt_algorithm_find(member_text(jwk, "alg"));
+    key_r->algorithm = jwt_algorithm_find(json_get_string(jwk, "alg"));
     if (!is_for_signatures(jwk) || !type_read(jwk, &key_r->type) || (json_object_get(jwk, "alg") && !key_r->algorithm))
         return false;
     OSSL_PARAM_BLD *builder = OSSL_PARAM_BLD_new();
@@ -124,7 +125,7 @@ static bool key_read(const json_t *jwk, struct jwk *key_r)
     OSSL_PARAM_BLD_free(builder);
     ERR_clear_error();
     if (key_r->key)
-        key_r->id = mem_strndup(slice_str(member_text(jwk, "kid")));
+        key_r->id = mem_strndup(json_get_slice(jwk, "kid"));
     return key_r->key != NULL;
 }
 

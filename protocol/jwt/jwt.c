@@ -2,6 +2,7 @@
 #include "protocol/jwt/internal.h"
 
 #include "base/base64.h"
+#include "base/json.h"
 
 #include <openssl/ec.h>
 #include <openssl/err.h>
@@ -56,7 +57,7 @@ int jwt_parse(struct slice token, struct jwt *jwt_r)
         return ERR_INVALID;
     }
     jwt_r->claims = part_parse(payload);
-    jwt_r->algorithm = jwt_algorithm_find(member_text(jwt_r->header, "alg"));
+    jwt_r->algorithm = jwt_algorithm_find(json_get_string(jwt_r->header, "alg"));
     jwt_r->signed_part = slice_first(token, header.n + 1 + payload.n);
     return 0;
 }
@@ -142,7 +143,7 @@ static bool key_fits(const struct jwk *key, const struct jwt_algorithm *algorith
 
 int jwt_verify(const struct jwt *jwt, const struct jwks *keys)
 {
-    const char *id = member_text(jwt->header, "kid");
+    const char *id = json_get_string(jwt->header, "kid");
     bool id_known = false;
     unsigned tried = 0;
     if (!jwt->algorithm)

@@ -4,6 +4,7 @@
 #include "base/base64.h"
 #include "base/escape.h"
 #include "base/hash.h"
+#include "base/json.h"
 #include "base/mem.h"
 #include "base/percent.h"
 #include "base/sign.h"
@@ -17,7 +18,7 @@ enum { LIFETIME_S = 3600, LIFETIME_MAX_S = 86400, CLOCK_SKEW_S = 60, TENANT_MAX 
 /* NULL unless it is a string that is not empty. */
 static const char *member(const json_t *object, const char *name)
 {
-    const char *value = json_string_value(json_object_get(object, name));
+    const char *value = json_get_string(object, name);
     return value && value[0] ? value : NULL;
 }
 
@@ -261,7 +262,7 @@ static int64_t lifetime_s(const json_t *response)
 {
     uint64_t seconds;
     if (slice_u64(slice_str(member(response, "expires_in")), LIFETIME_MAX_S, &seconds) != 0)
-        seconds = (uint64_t)json_integer_value(json_object_get(response, "expires_in"));
+        seconds = json_get_u64(response, "expires_in");
     return seconds > 0 && seconds <= LIFETIME_MAX_S ? (int64_t)seconds : LIFETIME_S;
 }
 

@@ -1,19 +1,15 @@
 /* The JSON of a TLS report (RFC 8460 4.4), read with jansson, which limits nesting. */
 #include "protocol/report/internal.h"
 
+#include "base/json.h"
 #include "protocol/mime/date.h"
 
 #include <jansson.h>
 
-static struct slice string_get(const json_t *object, const char *key)
-{
-    return slice_str(json_string_value(json_object_get(object, key)));
-}
-
 static int64_t time_get(const json_t *range, const char *key)
 {
     struct mime_date date;
-    return mime_date_parse(string_get(range, key), &date) ? date.ms / 1000 : -1;
+    return mime_date_parse(json_get_slice(range, key), &date) ? date.ms / 1000 : -1;
 }
 
 /* A missing count is 0. */
@@ -30,8 +26,8 @@ static int count_get(const json_t *object, const char *key, uint64_t *count_r, s
 static int failure_read(const json_t *failure, const char *domain, struct report *r, struct err_detail *e)
 {
     struct report_record record = {.domain = domain,
-                                   .failure = report_text(r, string_get(failure, "result-type")),
-                                   .host = report_text(r, string_get(failure, "receiving-mx-hostname"))};
+                                   .failure = report_text(r, json_get_slice(failure, "result-type")),
+                                   .host = report_text(r, json_get_slice(failure, "receiving-mx-hostname"))};
     int rc = count_get(failure, "failed-session-count", &record.count, e);
     return rc ? rc : report_record_add(r, &record, e);
 }
@@ -39,7 +35,7 @@ static int failure_read(const json_t *failure, const char *domain, struct report
 static int policy_read(const json_t *policy, struct report *r, struct err_detail *e)
 {
     const json_t *summary = json_object_get(policy, "summary"), *failures = json_object_get(policy, "failure-details");
-    struct slice domain = string_get(json_object_get(policy, "policy"), "policy-domain");
+    struct slice domain = json_get_slice(json_object_get(policy, "policy"), "policy-domain");
     if (domain.n == 0 || !json_is_object(summary))
         return err_set(e, ERR_PROTOCOL, "a policy lacks its domain or its summary");
     struct report_record totals = {.domain = report_text(r, domain)};
@@ -64,8 +60,8 @@ int report_json_read(struct slice json, struct report *r, struct err_detail *e)
     if (!root)
         return err_set(e, ERR_PROTOCOL, "invalid JSON in line %d", error.line);
     const json_t *range = json_object_get(root, "date-range"), *policies = json_object_get(root, "policies");
-    r->organization = report_text(r, string_get(root, "organization-name"));
-    r->id = report_text(r, string_get(root, "report-id"));
+    r->organization = report_text(r, json_get_slice(root, "organization-name"));
+    r->id = report_text(r, json_get_slice(root, "report-id"));
     r->begin_s = time_get(range, "start-datetime");
     r->end_s = time_get(range, "end-datetime");
     int rc = json_is_array(policies) ? 0 : err_set(e, ERR_PROTOCOL, "JSON without a list of policies");

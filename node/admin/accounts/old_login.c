@@ -1,5 +1,6 @@
 #include "node/admin/accounts/old_login.h"
 
+#include "base/json.h"
 #include "node/identity/access/access.h"
 #include "node/admin/common/attributes.h"
 #include "node/admin/common/mail.h"
@@ -50,7 +51,7 @@ static bool alias_visit(void *arg, struct attribute_owner alias)
 
 static json_t *old_logins_scan(const struct admin_call *c)
 {
-    struct search s = {.p = &c->principal, .account = (uint64_t)json_integer_value(json_object_get(c->answer, "id"))};
+    struct search s = {.p = &c->principal, .account = json_get_u64(c->answer, "id")};
     if (store_view_open(c->host->services->store, &s.v))
         return NULL;
     s.now_ms = replication_clock_ms(c->host->services->replication);
@@ -66,10 +67,10 @@ static void old_logins_scanned(struct admin_call *c, json_t *found)
         char when[32];
         struct tm tm = {0};
         const json_t *login = json_array_get(found, i);
-        gmtime_r(&(time_t){json_integer_value(json_object_get(login, "until_ms")) / 1000}, &tm);
+        gmtime_r(&(time_t){json_get_int(login, "until_ms") / 1000}, &tm);
         strftime(when, sizeof when, "%Y-%m-%d %H:%M UTC", &tm);
-        admin_note(c->answer, json_sprintf("The old address %s logs in until %s.",
-                                           json_string_value(json_object_get(login, "address")), when));
+        admin_note(c->answer,
+                   json_sprintf("The old address %s logs in until %s.", json_get_string(login, "address"), when));
     }
     if (found)
         json_object_set_new(c->answer, "old_logins", found);

@@ -1,6 +1,7 @@
 /* Collects what refers to one account: the places of store/address_places.h, and the rights of its id. */
 #include "node/admin/accounts/references.h"
 
+#include "base/json.h"
 #include "node/identity/access/access_walk.h"
 #include "node/identity/access/credentials.h"
 #include "node/identity/access/token_record.h"
@@ -245,8 +246,7 @@ json_t *references_find_in_options(struct store_view *v, const struct principal 
 
 bool reference_empties_postmaster(const json_t *reference)
 {
-    return strcmp(json_string_value(json_object_get(reference, "kind")), "alias") == 0 &&
-           strcmp(json_string_value(json_object_get(reference, "on_removal")), "emptied") == 0 &&
-           slice_istarts(slice_str(json_string_value(json_object_get(reference, "name"))),
-                         SLICE_LITERAL("postmaster@"));
+    return strcmp(json_get_string(reference, "kind"), "alias") == 0 &&
+           strcmp(json_get_string(reference, "on_removal"), "emptied") == 0 &&
+           slice_istarts(json_get_slice(reference, "name"), SLICE_LITERAL("postmaster@"));
 }

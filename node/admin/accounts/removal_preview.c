@@ -1,4 +1,5 @@
 /* The previews of `user remove` and `alias remove`: the user's mail, and what refers to the address. */
+#include "base/json.h"
 #include "node/admin/common/preview.h"
 #include "node/admin/accounts/references.h"
 #include "node/admin/common/mail.h"
@@ -44,21 +45,16 @@ static const struct {
     {"setting", NULL, {"setting-changed", "Settings no longer name the address", "setting", "settings"}},
 };
 
-static const char *member(const json_t *reference, const char *key)
-{
-    return json_string_value(json_object_get(reference, key));
-}
-
 static void reference_add(struct preview *p, const json_t *reference)
 {
     if (reference_empties_postmaster(reference)) {
-        preview_add(p, &postmaster, slice_str(member(reference, "name")), 0, 0);
+        preview_add(p, &postmaster, json_get_slice(reference, "name"), 0, 0);
         return;
     }
     for (size_t i = 0; i < sizeof effects / sizeof *effects; i++)
-        if ((!effects[i].kind || strcmp(effects[i].kind, member(reference, "kind")) == 0) &&
-            (!effects[i].on_removal || strcmp(effects[i].on_removal, member(reference, "on_removal")) == 0)) {
-            preview_add(p, &effects[i].effect, slice_str(member(reference, "name")), 0, 0);
+        if ((!effects[i].kind || strcmp(effects[i].kind, json_get_string(reference, "kind")) == 0) &&
+            (!effects[i].on_removal || strcmp(effects[i].on_removal, json_get_string(reference, "on_removal")) == 0)) {
+            preview_add(p, &effects[i].effect, json_get_slice(reference, "name"), 0, 0);
             return;
         }
 }

@@ -2,6 +2,7 @@
 #include "node/admin/accounts/user_credentials.h"
 
 #include "base/hash.h"
+#include "base/json.h"
 #include "node/identity/access/credentials.h"
 #include "node/admin/common/leaver_record.h"
 #include "node/admin/common/mail.h"
@@ -114,10 +115,10 @@ static void names_append(struct buf *out, const char *what, const json_t *names)
 static void credentials_word(const json_t *valid, struct buf *out)
 {
     names_append(out, "; app passwords ", json_object_get(valid, "app_passwords"));
-    if (json_is_true(json_object_get(valid, "oauth_tokens")))
+    if (json_get_bool(valid, "oauth_tokens"))
         buf_append_str(out, "; any OAuth tokens from the domain's provider");
     names_append(out, "; the user's API tokens ", json_object_get(valid, "api_tokens"));
-    if (json_integer_value(json_object_get(valid, "other_api_tokens")))
+    if (json_get_int(valid, "other_api_tokens"))
         buf_append_str(out, "; API tokens that the user has made, which only an administrator can revoke");
 }
 
@@ -158,7 +159,7 @@ void user_api_tokens_report(struct admin_call *c, json_t *data)
 
 void user_orphaned_tokens_report(struct admin_call *c, json_t *data)
 {
-    struct token_search search = {.maker = (uint64_t)json_integer_value(json_object_get(data, "id"))};
+    struct token_search search = {.maker = json_get_u64(data, "id")};
     if (search.maker == 0 || store_view_open(c->host->services->store, &search.v))
         return;
     unsigned n = tokens_search(c, search);

@@ -2,6 +2,7 @@
 #include "node/admin/accounts/user_references.h"
 
 #include "base/clock.h"
+#include "base/json.h"
 #include "node/admin/common/mail.h"
 #include "node/admin/accounts/references.h"
 #include "node/identity/references/referrers.h"
@@ -74,9 +75,9 @@ static void options_scanned(struct admin_call *c, json_t *found)
     json_t *added = json_array();
     for (size_t i = 0; i < json_array_size(found) && json_array_size(inherits) < REFERRERS_MAX; i++) {
         const json_t *r = json_array_get(found, i);
-        const char *kind = json_string_value(json_object_get(r, "kind"));
-        const char *name = json_string_value(json_object_get(r, "name"));
-        const char *detail = json_string_value(json_object_get(r, "detail"));
+        const char *kind = json_get_string(r, "kind");
+        const char *name = json_get_string(r, "name");
+        const char *detail = json_get_string(r, "detail");
         json_t *entry = json_pack("{s:s, s:o}", "kind", kind, "name",
                                   strcmp(kind, "script") ? json_string(name) : json_sprintf("%s of %s", detail, name));
         if (!referrers_have(inherits, entry)) {
@@ -154,8 +155,8 @@ static bool sweep_is_pending(struct admin_call *c, const char *removed, const js
     bool pending = store_removal_pending(v, admin_lower(removed, address));
     for (size_t i = 0; i < json_array_size(found) && !pending; i++) {
         const json_t *r = json_array_get(found, i);
-        pending = strcmp(json_string_value(json_object_get(r, "kind")), "alias") == 0 &&
-                  store_removal_pending(v, slice_str(json_string_value(json_object_get(r, "name"))));
+        pending =
+            strcmp(json_get_string(r, "kind"), "alias") == 0 && store_removal_pending(v, json_get_slice(r, "name"));
     }
     store_view_close(&v);
     return pending;

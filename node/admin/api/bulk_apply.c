@@ -2,6 +2,7 @@
  * a pool.
  *
  *   decode ──► text... ──► plan ──► lines... ──► passwords, lines... ──► run ──► lines... */
+#include "base/json.h"
 #include "node/admin/zone_rules.h"
 #include "node/admin/api/bulk_sequence.h"
 
@@ -60,11 +61,6 @@ static void upload_free(struct sequence *s)
     buf_close(&u->records);
     json_decref(u->result);
     mem_free(u);
-}
-
-static json_int_t number(const json_t *object, const char *name)
-{
-    return json_integer_value(json_object_get(object, name));
 }
 
 /* Takes the reference to args. */
@@ -146,7 +142,7 @@ static void error_send(struct upload *u, int err, const char *text)
 {
     json_object_set_new(u->result, "error_code", json_string(err_name(err)));
     element_add(u, &u->errors, slice_str(text));
-    if (number(u->result, "error_count") == 0)
+    if (json_get_int(u->result, "error_count") == 0)
         json_object_set_new(u->result, "error_count", json_integer(1));
     body_build(u);
     body_send(&u->sequence, NULL);
@@ -158,12 +154,12 @@ static void lines_take(struct sequence *s, json_t *data)
 {
     struct upload *u = upload_of(s);
 
-    buf_append_str(&u->partial, json_string_value(json_object_get(data, "text")));
+    buf_append_str(&u->partial, json_get_string(data, "text"));
     for (size_t n; (n = slice_find(buf_slice(&u->partial), '\n')) < buf_len(&u->partial);) {
         element_add(u, u->into, slice_first(buf_slice(&u->partial), n));
         buf_consume(&u->partial, n + 1);
     }
-    if (json_is_true(json_object_get(data, "more")))
+    if (json_get_bool(data, "more"))
         step_call(u, "lines", json_object(), lines_take);
     else
         u->fetched(u);
@@ -181,9 +177,9 @@ static void lines_fetch(struct upload *u, const char *step, struct buf *into, vo
 static void run_done(struct sequence *s, json_t *data)
 {
     struct upload *u = upload_of(s);
-    json_object_set_new(u->result, "made", json_integer(number(data, "made")));
-    json_object_set_new(u->result, "error_count", json_integer(number(data, "wrong")));
-    if (number(data, "wrong") == 0) {
+    json_object_set_new(u->result, "made", json_integer(json_get_int(data, "made")));
+    json_object_set_new(u->result, "error_count", json_integer(json_get_int(data, "wrong")));
+    if (json_get_int(data, "wrong") == 0) {
         result_send(u);
         return;
     }
@@ -213,7 +209,7 @@ static void run_start(struct upload *u)
         sequence_event(&u->sequence, "passwords", buf_slice(&event));
         buf_wipe(&event);
     }
-    buf_printf(&event, "{\"done\":0,\"of\":%" JSON_INTEGER_FORMAT "}", number(u->result, "to_make"));
+    buf_printf(&event, "{\"done\":0,\"of\":%" JSON_INTEGER_FORMAT "}", json_get_int(u->result, "to_make"));
     sequence_event(&u->sequence, "progress", buf_slice(&event));
     buf_close(&event);
     json_object_set_new(u->result, "made", json_null());
@@ -225,9 +221,9 @@ static void run_start(struct upload *u)
 
 static void changes_fetched(struct upload *u)
 {
-    if (u->dry_run || number(u->result, "to_make") == 0)
+    if (u->dry_run || json_get_int(u->result, "to_make") == 0)
         result_send(u);
-    else if (json_is_true(json_object_get(u->result, "generates_passwords")))
+    else if (json_get_bool(u->result, "generates_passwords"))
         lines_fetch(u, "passwords", &u->passwords, run_start);
     else
         run_start(u);
@@ -241,7 +237,7 @@ static void records_take(struct sequence *s, json_t *data)
     ENSURE(elements);
     buf_printf(&u->records, "%s%s", buf_len(&u->records) ? "," : "", elements);
     free(elements);
-    if (json_is_true(json_object_get(data, "more")))
+    if (json_get_bool(data, "more"))
         step_call(u, "records", json_object(), records_take);
     else
         changes_fetched(u);
@@ -249,8 +245,8 @@ static void records_take(struct sequence *s, json_t *data)
 
 static void invalid_refuse(struct sequence *s, json_t *data)
 {
-    const char *lines = json_string_value(json_object_get(data, "text"));
-    json_int_t n = number(upload_of(s)->result, "error_count");
+    const char *lines = json_get_string(data, "text");
+    json_int_t n = json_get_int(upload_of(s)->result, "error_count");
     struct buf text = {0};
 
     buf_append(&text, lines, strcspn(lines, "\n"));
@@ -264,9 +260,9 @@ static void invalid_refuse(struct sequence *s, json_t *data)
 static void planned(struct sequence *s, json_t *data)
 {
     struct upload *u = upload_of(s);
-    json_int_t kept = number(data, "passwords_kept");
+    json_int_t kept = json_get_int(data, "passwords_kept");
 
-    if (number(data, "wrong") > 0) {
+    if (json_get_int(data, "wrong") > 0) {
         json_object_set(u->result, "error_count", json_object_get(data, "wrong"));
         json_object_set(u->result, "error_details", json_object_get(data, "error_details"));
         json_object_set_new(u->result, "error_code", json_string(err_name(ERR_INVALID)));
@@ -276,7 +272,7 @@ static void planned(struct sequence *s, json_t *data)
             step_call(u, "lines", json_object(), invalid_refuse);
         return;
     }
-    if (json_is_true(json_object_get(data, "one_zone"))) {
+    if (json_get_bool(data, "one_zone")) {
         if (!u->dry_run) {
             sequence_fail(s, ERR_TIMEOUT, ZONE_UNCONFIRMED_TEXT, "see: mailctl status");
             return;
@@ -385,8 +381,8 @@ static void upload_start(struct api_request *r, const struct endpoint_kind *kind
     u->result =
         json_pack("{s:[], s:i, s:i, s:i, s:n, s:b, s:i, s:n, s:[]}", "notes", "to_make", 0, "made", 0, "error_count", 0,
                   "question", "generates_passwords", false, "passwords_kept", 0, "error_code", "error_details");
-    u->dry_run = json_is_true(json_object_get(r->args, "dry_run"));
-    u->wants_records = json_is_true(json_object_get(r->args, "records"));
+    u->dry_run = json_get_bool(r->args, "dry_run");
+    u->wants_records = json_get_bool(r->args, "records");
     api_events_begin(r);
     if (file_check(u, r->args, &why) != 0)
         sequence_fail(s, ERR_INVALID, why.text, NULL);

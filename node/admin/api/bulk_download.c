@@ -7,6 +7,7 @@
  * After any failure the response lacks both its last chunk and the end of the archive. */
 #include "base/base64.h"
 #include "base/clock.h"
+#include "base/json.h"
 #include "node/admin/api/bulk_sequence.h"
 #include "base/spool.h"
 #include "protocol/interchange/writer.h"
@@ -48,16 +49,6 @@ static struct download *download_of(struct sequence *s)
     return container_of(s, struct download, sequence);
 }
 
-static uint64_t number(const json_t *object, const char *key)
-{
-    return (uint64_t)json_integer_value(json_object_get(object, key));
-}
-
-static struct slice text(const json_t *object, const char *key)
-{
-    return slice_str(json_string_value(json_object_get(object, key)));
-}
-
 static const json_t *mailbox_of(const struct download *d)
 {
     return json_array_get(json_object_get(d->mailboxes, "mailboxes"), d->position);
@@ -85,10 +76,10 @@ static void file_end(struct download *d)
 static void message_begin(struct download *d, const json_t *row)
 {
     struct buf path = {0};
-    d->uid = number(row, "uid");
-    zip_directory_path(text(mailbox_of(d), "name"), &path);
-    buf_printf(&path, "%" PRIu64 "-%06" PRIu64 ".eml", number(mailbox_of(d), "id"), d->uid);
-    zip_entry_begin(&d->zip, buf_slice(&path), (int64_t)number(row, "received_ms"), &d->out);
+    d->uid = json_get_u64(row, "uid");
+    zip_directory_path(json_get_slice(mailbox_of(d), "name"), &path);
+    buf_printf(&path, "%" PRIu64 "-%06" PRIu64 ".eml", json_get_u64(mailbox_of(d), "id"), d->uid);
+    zip_entry_begin(&d->zip, buf_slice(&path), (int64_t)json_get_u64(row, "received_ms"), &d->out);
     buf_close(&path);
 }
 
@@ -97,14 +88,14 @@ static int piece_write(struct download *d, const json_t *row)
     struct buf data = {0};
     if (!json_is_string(json_object_get(row, "data")))
         return err_set(&d->error, ERR_CORRUPT, "no reachable node has the body of a message");
-    if (number(row, "size") > ZIP_ENTRY_MAX)
+    if (json_get_u64(row, "size") > ZIP_ENTRY_MAX)
         return err_set(&d->error, ERR_TOOBIG, "a message is too large for the archive");
     if (buf_len(&d->zip.path) == 0)
         message_begin(d, row);
-    ENSURE(base64_decode(text(row, "data"), SIZE_MAX, &data) == 0);
+    ENSURE(base64_decode(json_get_slice(row, "data"), SIZE_MAX, &data) == 0);
     zip_entry_write(&d->zip, buf_slice(&data), &d->out);
     buf_close(&data);
-    if (d->zip.size == number(row, "size")) {
+    if (d->zip.size == json_get_u64(row, "size")) {
         file_end(d);
         d->uid++;
     }
@@ -115,7 +106,7 @@ static void messages_write(struct sequence *s)
 {
     struct download *d = download_of(s);
     const json_t *rows = json_object_get(s->data, "messages");
-    if (buf_len(&d->zip.path) && number(json_array_get(rows, 0), "uid") != d->uid)
+    if (buf_len(&d->zip.path) && json_get_u64(json_array_get(rows, 0), "uid") != d->uid)
         d->status = err_set(&d->error, ERR_BUSY, "a message was moved or deleted while it was exported");
     for (size_t i = 0; i < json_array_size(rows) && d->status == 0; i++)
         d->status = piece_write(d, json_array_get(rows, i));
@@ -125,7 +116,7 @@ static void mailbox_write(struct sequence *s)
 {
     struct download *d = download_of(s);
     struct buf path = {0};
-    zip_directory_path(text(mailbox_of(d), "name"), &path);
+    zip_directory_path(json_get_slice(mailbox_of(d), "name"), &path);
     zip_entry_begin(&d->zip, buf_slice(&path), clock_wall_ms(), &d->out);
     file_end(d);
     buf_close(&path);
@@ -136,7 +127,7 @@ static void page_write(struct sequence *s)
     struct download *d = download_of(s);
     struct buf data = {0}, path = {0};
     interchange_write_page(&d->writer, s->data, &data);
-    buf_append_slice(&path, text(s->data, "file"));
+    buf_append_slice(&path, json_get_slice(s->data, "file"));
     buf_append_str(&path, interchange_suffix(d->writer.format));
     if (buf_len(&d->zip.path) == 0)
         zip_entry_begin(&d->zip, buf_slice(&path), clock_wall_ms(), &d->out);
@@ -144,7 +135,7 @@ static void page_write(struct sequence *s)
         d->status = err_set(&d->error, ERR_TOOBIG, "a calendar or address book is too large for the archive");
     else if (buf_len(&data))
         zip_entry_write(&d->zip, buf_slice(&data), &d->out);
-    if (json_is_true(json_object_get(s->data, "last")))
+    if (json_get_bool(s->data, "last"))
         file_end(d);
     buf_close(&data);
     buf_close(&path);
@@ -273,15 +264,14 @@ static void messages_fetch(struct download *d);
 
 static void messages_take(struct sequence *s, json_t *data)
 {
-    output_make(download_of(s), messages_write,
-                json_is_true(json_object_get(data, "more")) ? messages_fetch : mailbox_done);
+    output_make(download_of(s), messages_write, json_get_bool(data, "more") ? messages_fetch : mailbox_done);
 }
 
 static void messages_fetch(struct download *d)
 {
     step_call(d, "messages",
-              json_pack("{s:I, s:I, s:I, s:I}", "id", (json_int_t)number(mailbox_of(d), "id"), "uid",
-                        (json_int_t)d->uid, "end", (json_int_t)number(mailbox_of(d), "uidnext"), "offset",
+              json_pack("{s:I, s:I, s:I, s:I}", "id", (json_int_t)json_get_u64(mailbox_of(d), "id"), "uid",
+                        (json_int_t)d->uid, "end", (json_int_t)json_get_u64(mailbox_of(d), "uidnext"), "offset",
                         (json_int_t)(buf_len(&d->zip.path) ? d->zip.size : 0)),
               messages_take);
 }
@@ -306,9 +296,9 @@ static void pass_begin(struct download *d)
 static bool mailbox_begin(struct download *d, const json_t *mailbox)
 {
     char id[24];
-    (void)snprintf(id, sizeof id, "%" PRIu64, number(mailbox, "id"));
-    uint64_t exported = number(d->exported, id);
-    if (!json_is_true(json_object_get(mailbox, "selectable")) || exported == number(mailbox, "uidnext"))
+    (void)snprintf(id, sizeof id, "%" PRIu64, json_get_u64(mailbox, "id"));
+    uint64_t exported = json_get_u64(d->exported, id);
+    if (!json_get_bool(mailbox, "selectable") || exported == json_get_u64(mailbox, "uidnext"))
         return false;
     json_object_set(d->exported, id, json_object_get(mailbox, "uidnext"));
     d->has_news = true;
@@ -326,7 +316,7 @@ static void mailbox_next(struct download *d)
         if (mailbox_begin(d, mailbox_of(d)))
             return;
     d->position--;
-    if (json_is_true(json_object_get(d->mailboxes, "more")))
+    if (json_get_bool(d->mailboxes, "more"))
         step_call(d, "mailboxes", json_pack("{s:O}", "after", json_object_get(mailbox_of(d), "name")), mailboxes_take);
     else if (d->has_news && d->pass < PASSES_MAX)
         pass_begin(d);
@@ -350,9 +340,9 @@ static void response_begin(struct sequence *s, json_t *data)
     struct http_call *call = s->request->call;
     json_object_set(d->common, "account", json_object_get(data, "account"));
     json_object_set(d->common, "ticket", json_object_get(data, "ticket"));
-    file_name_add(call, text(data, "address"));
+    file_name_add(call, json_get_slice(data, "address"));
     http_call_add_header(call, "X-Estimated-Length", "%" PRIu64,
-                         number(data, "size") + MESSAGE_OVERHEAD * number(data, "messages"));
+                         json_get_u64(data, "size") + MESSAGE_OVERHEAD * json_get_u64(data, "messages"));
     call->owner = d;
     d->is_streaming = true;
     http_call_stream_begin(call, 200, "application/zip");

@@ -1,5 +1,6 @@
 /* The endpoint "export": fetches the pieces of the operation as fast as the client reads them. The response has a length, so that
  * no client takes a part of it for the whole and prunes the rest. Main thread. */
+#include "base/json.h"
 #include "node/admin/api/bulk_sequence.h"
 
 /* A piece has 128 KiB. The operation, its result and the connection each hold one or two. */
@@ -37,7 +38,7 @@ static void piece_send(struct sequence *s, json_t *data)
     const json_t *text = json_object_get(data, "text");
 
     http_call_stream_write(call, slice_make(json_string_value(text), json_string_length(text)));
-    if (json_is_true(json_object_get(data, "more"))) {
+    if (json_get_bool(data, "more")) {
         http_call_stream_wait(call, piece_fetch);
         return;
     }
@@ -47,7 +48,7 @@ static void piece_send(struct sequence *s, json_t *data)
 
 static void response_begin(struct sequence *s, json_t *data)
 {
-    uint64_t size = (uint64_t)json_integer_value(json_object_get(data, "size"));
+    uint64_t size = json_get_u64(data, "size");
 
     s->failed = export_abort;
     s->request->call->owner = s;

@@ -1,5 +1,6 @@
 #include "node/admin/api/bulk_sequence.h"
 
+#include "base/json.h"
 #include "node/admin/api/request.h"
 
 /* ---- responses ---- */
@@ -57,8 +58,7 @@ static void resume(struct task *t)
     struct sequence *s = container_of(t, struct sequence, job.task);
 
     if (s->err)
-        failure_pass(s, s->err, json_string_value(json_object_get(s->data, "text")),
-                     json_string_value(json_object_get(s->data, "hint")));
+        failure_pass(s, s->err, json_get_string(s->data, "text"), json_get_string(s->data, "hint"));
     else if (s->request->call->gone)
         failure_pass(s, ERR_CANCELED, "the request was interrupted", "send it again, to any node");
     else

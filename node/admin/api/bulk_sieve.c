@@ -2,6 +2,7 @@
 #include "node/admin/api/bulk_sequence.h"
 
 #include "base/base64.h"
+#include "base/json.h"
 #include "base/utf8.h"
 #include "store/sieve.h"
 
@@ -53,7 +54,7 @@ static json_t *chunk_arguments(const struct sequence *s, size_t offset)
 static void chunk_take(struct sequence *s, json_t *data)
 {
     struct transfer *t = transfer_of(s);
-    json_int_t version = json_integer_value(json_object_get(data, "version"));
+    json_int_t version = json_get_int(data, "version");
 
     if (t->version && t->version != version) {
         sequence_fail(s, ERR_CONFLICT, "the script was replaced while it was being read", CHANGED_HINT);
@@ -61,7 +62,7 @@ static void chunk_take(struct sequence *s, json_t *data)
     }
     t->version = version;
     ENSURE(base64_decode(string_slice(json_object_get(data, "base64")), ADMIN_SCRIPT_CHUNK, &t->stored) == 0);
-    if ((json_int_t)buf_len(&t->stored) < json_integer_value(json_object_get(data, "size")))
+    if ((json_int_t)buf_len(&t->stored) < json_get_int(data, "size"))
         sequence_call(s, "sieve get", chunk_arguments(s, buf_len(&t->stored)), chunk_take);
     else
         t->read(s, data);

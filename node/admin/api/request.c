@@ -2,6 +2,7 @@
 #include "node/admin/api/request.h"
 
 #include "base/hash.h"
+#include "base/json.h"
 #include "node/core/runtime/client.h"
 
 #include <stdarg.h>
@@ -47,7 +48,7 @@ void api_request_free(struct api_request *r)
 
 const char *api_string(const struct api_request *r, const char *name)
 {
-    return json_string_value(json_object_get(r->args, name));
+    return json_get_string(r->args, name);
 }
 
 /* ---- limits ---- */

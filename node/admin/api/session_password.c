@@ -3,6 +3,7 @@
  *   the current password and the code ─► user passwd ─► with a login: the new password ─► the login is carried over
  *
  * The second check binds the login to the new hash only if nobody else has set another password meanwhile. */
+#include "base/json.h"
 #include "base/mem.h"
 #include "node/admin/transport.h"
 #include "node/identity/auth/session_credential.h"
@@ -35,7 +36,7 @@ static void login_carry_over(struct session_flow *f)
 static void changed(struct admin_client *client, json_t *data)
 {
     struct session_flow *f = change_free(client);
-    f->one_zone = json_is_true(json_object_get(data, "one_zone"));
+    f->one_zone = json_get_bool(data, "one_zone");
     f->password_changed = true;
     if (f->write.account) {
         session_credentials_check(f, f->request->principal.name, "password", false, login_carry_over);

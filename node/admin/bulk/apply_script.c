@@ -1,6 +1,7 @@
 /* Sieve scripts in an accounts file: {"script": NAME, "owner": OWNER, "role": ROLE, "text": TEXT}. A script that is not
  * valid UTF-8 has "base64" instead of "text". */
 #include "base/base64.h"
+#include "base/json.h"
 #include "base/utf8.h"
 #include "node/admin/bulk/apply_type.h"
 #include "node/admin/sieve/script_owner.h"
@@ -82,7 +83,7 @@ static Merlion__Command *delete_command(const struct apply_change *change, struc
 
 static const char *field(const struct apply_line *line, const char *name)
 {
-    return json_string_value(json_object_get(line->object, name));
+    return json_get_string(line->object, name);
 }
 
 static const char *script_what(struct slice name, char out[WHAT_MAX])

@@ -1,6 +1,7 @@
 #include "node/admin/bulk/apply_type.h"
 
 #include "base/escape.h"
+#include "base/json.h"
 #include "node/core/runtime/address.h"
 #include "base/spool.h"
 
@@ -74,7 +75,7 @@ bool apply_types_read(struct apply *a, unsigned number, json_t *object)
         }
     if (keys != 1)
         return false;
-    line.name = json_string_value(json_object_get(object, line.type->key));
+    line.name = json_get_string(object, line.type->key);
     if (!line.name) {
         apply_wrong(a, number, "%s: expected a string", line.type->key);
     } else if (fields_check(a, &line)) {
@@ -105,8 +106,7 @@ void apply_change_add(struct apply *a, const struct apply_change *change, const 
     enum apply_step step = copy->first ? APPLY_TYPE_FIRST : APPLY_TYPE_SECOND;
     apply_list_add(&a->changes[copy->before_users ? APPLY_TYPE_BEFORE_USERS : step], item);
     if (copy->pruned)
-        json_object_set_new(a->pruned, copy->pruned,
-                            json_integer(json_integer_value(json_object_get(a->pruned, copy->pruned)) + 1));
+        json_object_set_new(a->pruned, copy->pruned, json_integer(json_get_int(a->pruned, copy->pruned) + 1));
     va_start(ap, format);
     vsnprintf(text, sizeof text, format, ap);
     va_end(ap);
@@ -151,7 +151,7 @@ static json_t *declaration_key(const char *what, struct slice subject)
 bool apply_line_declare(struct apply *a, const struct apply_line *line, const char *what, const char *subject)
 {
     json_t *key = declaration_key(what, slice_str(subject));
-    json_int_t earlier = json_integer_value(json_object_get(a->declared, json_string_value(key)));
+    json_int_t earlier = json_get_int(a->declared, json_string_value(key));
 
     if (earlier)
         apply_wrong(a, line->number, "%s is already declared on line %u", json_string_value(key), (unsigned)earlier);

@@ -1,5 +1,6 @@
 /* Roles in an accounts file: {"grant": ADDRESS, "role": ROLE, "domains": [...]}. The role "none" revokes. */
 #include "base/hash.h"
+#include "base/json.h"
 #include "node/identity/access/link_record.h"
 #include "node/identity/access/role_grant.h"
 #include "node/admin/bulk/apply_type.h"
@@ -113,7 +114,7 @@ static void role_plan(struct apply *a, struct store_view *v, const struct apply_
     struct store_account account;
     struct grant wanted = {0};
     struct grant present;
-    const char *role = json_string_value(json_object_get(line->object, "role"));
+    const char *role = json_get_string(line->object, "role");
     const char *address = apply_line_user(a, v, line, line->name);
     if (!address || !apply_line_format_check(a, v, line, STORE_FORMAT_ATTRIBUTES) ||
         !apply_line_declare(a, line, WHAT, address))

@@ -1,4 +1,5 @@
 /* The preview of `cluster confirm-time`: what becomes due when the clocks are trusted. Counts on a compute thread. */
+#include "base/json.h"
 #include "base/mem.h"
 #include "base/utc.h"
 #include "node/admin/common/leaver_record.h"
@@ -26,7 +27,7 @@ static void leaver_add(struct preview *p, const struct store_account *a, const v
     static const struct effect e = {"leaver-deleted", "Leavers are deleted with their mail", "user", "users"};
     const struct times *t = arg;
     json_t *record = leaver_record_get(p->view, a->id);
-    const int64_t delete_ms = record ? leaver_number(record, "delete_ms") : 0;
+    const int64_t delete_ms = record ? json_get_int(record, "delete_ms") : 0;
     if (delete_ms && delete_ms <= t->clocks_ms && !leaver_deletion_obstacle(p->view, a, record))
         preview_add(p, &e, a->address, 0, 0);
     json_decref(record);

@@ -1,4 +1,5 @@
 /* mailctl crash: shows crash records, and lifts their blocks. None of it needs a quorum. Main loop. */
+#include "base/json.h"
 #include "node/admin/admin.h"
 #include "node/core/cluster/crash_sync.h"
 #include "node/core/crash/blocks.h"
@@ -42,7 +43,7 @@ static void crash_show(struct admin_call *c)
     struct store *store = c->host->services->store;
     json_t *rows = crash_report(store), *row = NULL;
     for (size_t i = 0; i < json_array_size(rows) && !row; i++)
-        if (strcmp(crash_record_text(json_array_get(rows, i), "id"), admin_arg_string(&c->request, "id")) == 0)
+        if (strcmp(json_get_text(json_array_get(rows, i), "id"), admin_arg_string(&c->request, "id")) == 0)
             row = json_incref(json_array_get(rows, i));
     json_decref(rows);
     if (!row) {

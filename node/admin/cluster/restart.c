@@ -1,4 +1,5 @@
 /* mailctl cluster restart: starts, shows and cancels a rolling restart (node/core/cluster/rolling_restart.h). Main loop. */
+#include "base/json.h"
 #include "base/utc.h"
 #include "node/admin/common/attributes.h"
 #include "node/admin/steps.h"
@@ -35,14 +36,14 @@ static json_int_t pause_find(struct admin_call *c, const json_t *run)
     char since[UTC_TEXT_SIZE], until[UTC_TEXT_SIZE];
     json_t *report = NULL;
     struct err_detail e;
-    utc_text(json_integer_value(json_object_get(run, "started_ms")), UTC_RFC3339, since);
-    utc_text(json_integer_value(json_object_get(run, "ended_ms")) + 1000, UTC_RFC3339, until);
+    utc_text(json_get_int(run, "started_ms"), UTC_RFC3339, since);
+    utc_text(json_get_int(run, "ended_ms") + 1000, UTC_RFC3339, until);
     (void)admin_invoke(c, &c->principal, "uptime", json_pack("{s:s, s:s}", "since", since, "until", until), &report,
                        &e);
     const json_t *incidents = json_object_get(report, "incidents");
     json_int_t longest_ms = json_array_size(json_object_get(report, "protocols")) ? 0 : -1;
     for (size_t i = 0; i < json_array_size(incidents); i++) { /* time without a measurement counts, as it does there */
-        json_int_t ms = json_integer_value(json_object_get(json_array_get(incidents, i), "duration_ms"));
+        json_int_t ms = json_get_int(json_array_get(incidents, i), "duration_ms");
         longest_ms = ms > longest_ms ? ms : longest_ms;
     }
     return longest_ms;
@@ -50,7 +51,7 @@ static json_int_t pause_find(struct admin_call *c, const json_t *run)
 
 static void pause_add(struct admin_call *c, json_t *run)
 {
-    json_int_t interval_s = json_integer_value(json_object_get(run, "probe_interval_s"));
+    json_int_t interval_s = json_get_int(run, "probe_interval_s");
     json_int_t ms = interval_s ? pause_find(c, run) : -1;
     json_object_set_new(run, "longest_pause_ms", ms < 0 ? json_null() : json_integer(ms));
     if (!interval_s)
@@ -68,10 +69,10 @@ static void pause_add(struct admin_call *c, json_t *run)
 static void answer(struct admin_call *c, json_t *run)
 {
     const json_t *rows = json_object_get(run, "nodes");
-    const char *error = json_string_value(json_object_get(run, "error"));
+    const char *error = json_get_string(run, "error");
     for (size_t i = 0; i < json_array_size(rows); i++) {
         json_t *row = json_array_get(rows, i);
-        const char *state = json_string_value(json_object_get(row, "state"));
+        const char *state = json_get_string(row, "state");
         json_object_del(row, "id");
         json_object_del(row, "boot");
         if (!restart_is_running(run) && state && strcmp(state, "restarting") == 0)

@@ -1,5 +1,6 @@
 #include "node/admin/common/leaver_record.h"
 
+#include "base/json.h"
 #include "base/utc.h"
 #include "node/identity/access/access.h"
 #include "node/admin/common/leaver_export.h"
@@ -18,25 +19,9 @@
 
 enum { RESTORE_MS = 60 * 1000 }; /* within which a restored account has its forward back */
 
-int64_t leaver_number(const json_t *object, const char *key)
-{
-    return json_integer_value(json_object_get(object, key));
-}
-
-bool leaver_flag(const json_t *object, const char *key)
-{
-    return json_is_true(json_object_get(object, key));
-}
-
-const char *leaver_text(const json_t *object, const char *key)
-{
-    const char *text = json_string_value(json_object_get(object, key));
-    return text ? text : "";
-}
-
 bool leaver_state_is(const json_t *record, const char *state)
 {
-    return strcmp(leaver_text(record, "state"), state) == 0;
+    return strcmp(json_get_text(record, "state"), state) == 0;
 }
 
 /* ---- the stored record has the leaver's public ids, which stay when the domain moves ---- */
@@ -96,7 +81,7 @@ static int64_t released_s(struct store_view *v, const json_t *user)
 {
     char lower[ADMIN_ADDRESS_MAX];
     struct arena arena = {0};
-    struct slice address = admin_lower(leaver_text(user, "address"), lower);
+    struct slice address = admin_lower(json_get_text(user, "address"), lower);
     size_t at = slice_find(address, '@');
     size_t plus = slice_find(slice_first(address, at), '+');
     if (store_view_format(v) < STORE_FORMAT_ALIAS_REMOVAL ||
@@ -112,7 +97,7 @@ static int64_t released_s(struct store_view *v, const json_t *user)
 
 bool leaver_user_is_released(struct store_view *v, const json_t *user)
 {
-    return json_object_get(user, "released_s") && leaver_number(user, "released_s") != released_s(v, user);
+    return json_object_get(user, "released_s") && json_get_int(user, "released_s") != released_s(v, user);
 }
 
 json_t *leaver_user_make(struct store_view *v, struct slice address)
@@ -120,7 +105,7 @@ json_t *leaver_user_make(struct store_view *v, struct slice address)
     char lower[ADMIN_ADDRESS_MAX];
     struct store_account a;
     json_t *user = json_pack("{s:o}", "address", admin_text(address));
-    if (store_account_find(v, admin_lower(leaver_text(user, "address"), lower), &a) == 0)
+    if (store_account_find(v, admin_lower(json_get_text(user, "address"), lower), &a) == 0)
         json_object_update_new(user,
                                json_pack("{s:I, s:I}", "id", (json_int_t)a.id, "created_ms", (json_int_t)a.created_ms));
     else if (released_s(v, user) >= 0)
@@ -133,12 +118,12 @@ bool leaver_user_find(struct store_view *v, const json_t *user, struct store_acc
 {
     char identity[IDENTITY_TEXT_SIZE];
     char lower[ADMIN_ADDRESS_MAX];
-    uint64_t id = (uint64_t)leaver_number(user, "id");
-    int64_t created_ms = leaver_number(user, "created_ms");
+    uint64_t id = json_get_u64(user, "id");
+    int64_t created_ms = json_get_int(user, "created_ms");
     if (store_account_get(v, id, account_r) == 0 && account_r->created_ms == created_ms)
         return true;
     snprintf(identity, sizeof identity, "%llu %lld", (unsigned long long)id, (long long)created_ms);
-    const struct account_ref restored = {id, admin_lower(leaver_text(user, "address"), lower), slice_str(identity)};
+    const struct account_ref restored = {id, admin_lower(json_get_text(user, "address"), lower), slice_str(identity)};
     return id && account_ref_find(v, &restored, account_r) == 0 && !account_is_loading(account_r);
 }
 
@@ -173,28 +158,28 @@ const char *leaver_deletion_obstacle(struct store_view *v, const struct store_ac
 {
     if (a->held)
         return "hold";
-    const char *export = leaver_flag(record, "export") ? export_obstacle(leaver_exports_get(v, a->id)) : NULL;
+    const char *export = json_get_bool(record, "export") ? export_obstacle(leaver_exports_get(v, a->id)) : NULL;
     if (export)
         return export;
     /* The sync would add the user again, and let them log in. */
     if (account_uses_directory(v, a, NULL) && sync_attribute(v, owner_account(a->id), ATTRIBUTE_DIRECTORY_STATE).n == 0)
         return "directory";
-    return is_restored_late(v, a, leaver_number(record, "delete_ms")) ? "restore" : NULL;
+    return is_restored_late(v, a, json_get_int(record, "delete_ms")) ? "restore" : NULL;
 }
 
 static bool has_come(const json_t *record, const char *key, int64_t now_ms)
 {
-    return leaver_number(record, key) != 0 && now_ms >= leaver_number(record, key);
+    return json_get_int(record, key) != 0 && now_ms >= json_get_int(record, key);
 }
 
 enum leaver_duty leaver_duty(struct store_view *v, const struct store_account *a, const json_t *record, int64_t now_ms)
 {
-    bool is_being_restored = a->created_ms > leaver_number(record, "since_ms") && now_ms < a->created_ms + RESTORE_MS;
-    if (now_ms < leaver_number(record, "lease_ms") || is_being_restored)
+    bool is_being_restored = a->created_ms > json_get_int(record, "since_ms") && now_ms < a->created_ms + RESTORE_MS;
+    if (now_ms < json_get_int(record, "lease_ms") || is_being_restored)
         return LEAVER_NOTHING;
     if (leaver_state_is(record, LEAVER_LEAVING) || leaver_state_is(record, LEAVER_RETURNING))
-        return now_ms < leaver_number(record, "retry_ms") ? LEAVER_NOTHING : LEAVER_RESUME;
-    if (has_come(record, "until_ms", now_ms) && (leaver_flag(record, "forwards") || leaver_flag(record, "replies")))
+        return now_ms < json_get_int(record, "retry_ms") ? LEAVER_NOTHING : LEAVER_RESUME;
+    if (has_come(record, "until_ms", now_ms) && (json_get_bool(record, "forwards") || json_get_bool(record, "replies")))
         return LEAVER_END_FORWARD;
     return has_come(record, "delete_ms", now_ms) && !leaver_deletion_obstacle(v, a, record) ? LEAVER_DELETE
                                                                                             : LEAVER_NOTHING;
@@ -249,12 +234,12 @@ static void deletion_note(json_t *answer, const json_t *leaver)
         {"directory", "The deletion waits until the user's directory entry is disabled or removed."},
         {"restore", "The account was restored after its deletion was due. To delete it, give a new --delete-after."},
     };
-    if (leaver_number(leaver, "delete_ms"))
-        time_note(answer, "The account and its mail are deleted after", leaver_number(leaver, "delete_ms"));
+    if (json_get_int(leaver, "delete_ms"))
+        time_note(answer, "The account and its mail are deleted after", json_get_int(leaver, "delete_ms"));
     else
         admin_note(answer, json_string("No deletion is scheduled."));
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
-        if (strcmp(texts[i][0], leaver_text(leaver, "deletion_waits_for")) == 0)
+        if (strcmp(texts[i][0], json_get_text(leaver, "deletion_waits_for")) == 0)
             admin_note(answer, json_string(texts[i][1]));
 }
 
@@ -280,18 +265,18 @@ void leaver_show(struct store_view *v, const struct principal *p, const struct s
     json_t *record = leaver_record_get(v, a->id);
     if (!record)
         return;
-    int64_t until_ms = leaver_number(record, "until_ms");
-    int64_t delete_ms = leaver_number(record, "delete_ms");
-    bool forwards = leaver_flag(record, "forwards");
-    bool replies = leaver_flag(record, "replies");
+    int64_t until_ms = json_get_int(record, "until_ms");
+    int64_t delete_ms = json_get_int(record, "delete_ms");
+    bool forwards = json_get_bool(record, "forwards");
+    bool replies = json_get_bool(record, "replies");
     struct leaver_exports exports = leaver_exports_get(v, a->id);
     json_t *leaver = json_pack(
-        "{s:s, s:I, s:b, s:b, s:o, s:o, s:s?, s:b, s:o, s:o, s:b, s:o, s:o}", "state", leaver_text(record, "state"),
-        "since_ms", (json_int_t)leaver_number(record, "since_ms"), "forwards", forwards, "replies", replies, "until_ms",
+        "{s:s, s:I, s:b, s:b, s:o, s:o, s:s?, s:b, s:o, s:o, s:b, s:o, s:o}", "state", json_get_text(record, "state"),
+        "since_ms", (json_int_t)json_get_int(record, "since_ms"), "forwards", forwards, "replies", replies, "until_ms",
         time_or_null(until_ms), "delete_ms", time_or_null(delete_ms), "deletion_waits_for",
-        delete_ms ? leaver_deletion_obstacle(v, a, record) : NULL, "export", leaver_flag(record, "export"),
+        delete_ms ? leaver_deletion_obstacle(v, a, record) : NULL, "export", json_get_bool(record, "export"),
         "exported_ms", time_or_null(exports.exported_ms), "downloaded_ms", time_or_null(exports.downloaded_ms),
-        "delete_handed", leaver_flag(record, "delete_handed"), "handed_to", colleagues_show(v, p, record), "lists",
+        "delete_handed", json_get_bool(record, "delete_handed"), "handed_to", colleagues_show(v, p, record), "lists",
         lists_show(v, p, record));
     json_object_set_new(answer, "leaver", leaver);
     if (until_ms && (forwards || replies))

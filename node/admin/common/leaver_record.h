@@ -42,10 +42,6 @@
 #define LEAVER_LEFT "left"
 #define LEAVER_RETURNING "returning"
 
-/* Members of a record, or of a part of it: 0, false or "" if they are missing. */
-int64_t leaver_number(const json_t *object, const char *key);
-bool leaver_flag(const json_t *object, const char *key);
-const char *leaver_text(const json_t *object, const char *key);
 bool leaver_state_is(const json_t *record, const char *state);
 
 /* A new reference; NULL if the account is no leaver. The view must have no viewer (store_view_as). */

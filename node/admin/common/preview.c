@@ -1,6 +1,7 @@
 /* Runs previews, and collects their effects. */
 #include "node/admin/common/preview.h"
 
+#include "base/json.h"
 #include "node/admin/common/attributes.h"
 
 /* ---- effects ---- */
@@ -18,7 +19,7 @@ static json_t *effect_row(struct preview *p, const struct effect *e)
         p->effects = json_array();
     for (size_t i = 0; i < json_array_size(p->effects); i++) {
         json_t *row = json_array_get(p->effects, i);
-        if (strcmp(json_string_value(json_object_get(row, "code")), e->code) == 0)
+        if (strcmp(json_get_string(row, "code"), e->code) == 0)
             return row;
     }
     json_t *row = json_pack("{s:s, s:s, s:s, s:i, s:[], s:i, s:i}", "code", e->code, "title", e->title, "unit", "",

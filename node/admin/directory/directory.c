@@ -1,5 +1,6 @@
 #include "node/admin/directory/directory.h"
 
+#include "base/json.h"
 #include "node/admin/common/attributes.h"
 #include "node/core/cluster/sealed.h"
 #include "node/identity/directory/ldap/client_cert.h"
@@ -44,10 +45,7 @@ static int object_store(const json_t *object, struct buf *out, struct err_detail
     if (rc)
         return rc;
     ldap_config_close(&config);
-    char *text = json_dumps(object, JSON_COMPACT | JSON_SORT_KEYS);
-    ENSURE(text);
-    buf_append_str(out, text);
-    free(text);
+    ENSURE(json_append(out, object, JSON_COMPACT | JSON_SORT_KEYS));
     return 0;
 }
 

@@ -2,6 +2,7 @@
 #include "node/admin/directory/directory_sync.h"
 
 #include "base/clock.h"
+#include "base/json.h"
 #include "node/identity/access/access.h"
 #include "node/admin/common/attributes.h"
 #include "node/identity/auth/lockout.h"
@@ -35,7 +36,7 @@ static void answer_take(struct admin_call *c, const json_t *answer)
 {
     json_t *progress = json_object_get(answer, "progress");
     json_t *data = json_object_get(answer, "data");
-    const char *error = json_string_value(json_object_get(answer, "error"));
+    const char *error = json_get_string(answer, "error");
     if (progress)
         c->deadline_ms = clock_steady_ms() + LEADER_MS;
     if (!data && !error &&
@@ -45,8 +46,7 @@ static void answer_take(struct admin_call *c, const json_t *answer)
     }
     json_decref(c->answer);
     if (error)
-        admin_fail(c, (int)json_integer_value(json_object_get(answer, "code")),
-                   json_string_value(json_object_get(answer, "hint")), "%s", error);
+        admin_fail(c, (int)json_get_int(answer, "code"), json_get_string(answer, "hint"), "%s", error);
     else
         admin_ok(c, json_incref(data)); /* without data the client has gone, and the sync continues */
 }
@@ -91,9 +91,7 @@ static void leader_ask(struct admin_call *c)
         .task.run = answered, .home = &c->host->loop->queue, .kind = QUESTION_DIRECTORY_SYNC, .wait_ms = ANSWER_MS};
     store_member_each(v, follower_exclude, p);
     store_view_close(&v);
-    char *text = json_dumps(c->answer, JSON_COMPACT);
-    buf_append_slice(&p->question.ask, slice_str(text));
-    free(text);
+    json_append(&p->question.ask, c->answer, JSON_COMPACT);
     questions_ask(c->host->questions, &p->question);
 }
 
@@ -124,7 +122,7 @@ static json_t *canonical(struct store_view *v, json_t *given)
 static bool domain_take(struct admin_call *c, struct store_view *v, json_t *question)
 {
     json_object_set_new(question, "domain", canonical(v, json_object_get(c->request.args, "domain")));
-    const char *domain = json_string_value(json_object_get(question, "domain"));
+    const char *domain = json_get_string(question, "domain");
     if (store_domain_place(v, slice_str(domain)) != DOMAIN_HERE)
         admin_fail(c, ERR_NOTFOUND, "see: mailctl domain list", "no such domain: %s", domain);
     else if (sync_attribute(v, owner_domain(slice_str(domain)), ATTRIBUTE_LDAP).n == 0)
@@ -137,7 +135,7 @@ static bool domain_take(struct admin_call *c, struct store_view *v, json_t *ques
 static bool adopt_take(struct admin_call *c, struct store_view *v, json_t *question)
 {
     const json_t *given = json_object_get(c->request.args, "adopt");
-    const char *domain = json_string_value(json_object_get(question, "domain"));
+    const char *domain = json_get_string(question, "domain");
     json_t *adopt = json_array();
     json_object_set_new(question, "adopt", adopt);
     if (json_array_size(given) > ADOPT_MAX) {

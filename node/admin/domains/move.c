@@ -1,4 +1,5 @@
 /* `domain move` and its subcommands. They only change and watch the move's record; the leader does the work (node/pairing/move). */
+#include "base/json.h"
 #include "node/admin/common/mail.h"
 #include "node/admin/common/preview.h"
 #include "node/admin/steps.h"
@@ -27,15 +28,15 @@ static struct store_view *view_synced(struct admin_call *c)
 
 static bool phase_is(const json_t *row, const char *phase)
 {
-    return strcmp(move_text(row, "phase"), phase) == 0;
+    return strcmp(json_get_text(row, "phase"), phase) == 0;
 }
 
 /* The mover reports nothing while writes are paused, so the last phases come from the ownership record. */
 static const char *phase_of(struct store_view *v, const json_t *record)
 {
-    const struct ownership o = store_ownership(v, slice_str(move_text(record, "domain")));
-    if (move_number(record, "ended_ms") || o.move != move_number(record, "id") || o.state < OWNERSHIP_FROZEN)
-        return move_text(record, "phase");
+    const struct ownership o = store_ownership(v, slice_str(json_get_text(record, "domain")));
+    if (json_get_u64(record, "ended_ms") || o.move != json_get_u64(record, "id") || o.state < OWNERSHIP_FROZEN)
+        return json_get_text(record, "phase");
     return o.state == OWNERSHIP_FROZEN ? "frozen" : o.state == OWNERSHIP_SWITCHED ? "switched" : "finishing";
 }
 
@@ -43,13 +44,14 @@ static json_t *row_make(struct store_view *v, const json_t *record)
 {
     static const char *const numbers[] = {"messages", "total_messages", "sent_bytes", "rate"};
     static const char *const times[] = {"started_ms", "ended_ms", "pause_ms"};
-    json_t *row = json_pack("{s:s, s:s, s:s, s:b, s:s}", "domain", move_text(record, "domain"), "to",
-                            move_text(record, "to"), "phase", phase_of(v, record), "stuck", move_flag(record, "stuck"),
-                            "error", move_text(record, "error"));
+    json_t *row = json_pack("{s:s, s:s, s:s, s:b, s:s}", "domain", json_get_text(record, "domain"), "to",
+                            json_get_text(record, "to"), "phase", phase_of(v, record), "stuck",
+                            json_get_bool(record, "stuck"), "error", json_get_text(record, "error"));
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++)
-        move_number_set(row, numbers[i], move_number(record, numbers[i]));
+        move_number_set(row, numbers[i], json_get_u64(record, numbers[i]));
     for (size_t i = 0; i < sizeof times / sizeof *times; i++)
-        json_object_set(row, times[i], move_number(record, times[i]) ? json_object_get(record, times[i]) : json_null());
+        json_object_set(row, times[i],
+                        json_get_u64(record, times[i]) ? json_object_get(record, times[i]) : json_null());
     return row;
 }
 
@@ -130,8 +132,8 @@ static void move_count(struct preview *p)
     preview_add_users(p, owner_domain(domain), &reconnect);
     preflight_ties(p->view, domain, ties);
     for (size_t i = 0; i < json_array_size(ties); i++)
-        if (strcmp(move_text(json_array_get(ties, i), "severity"), FINDING_LOSS) == 0)
-            preview_add(p, &cut, slice_str(move_text(json_array_get(ties, i), "subject")), 0, 0);
+        if (strcmp(json_get_text(json_array_get(ties, i), "severity"), FINDING_LOSS) == 0)
+            preview_add(p, &cut, slice_str(json_get_text(json_array_get(ties, i), "subject")), 0, 0);
     json_decref(ties);
 }
 ADMIN_PREVIEW(domain_move, move_count)
@@ -149,12 +151,12 @@ static bool order_commit(struct admin_call *c, json_t *order, bool is_new)
         if (!v)
             return false;
         json_t *before = is_new ? NULL : admin_own(c, move_record_get(v, MOVE_ACTIVE_ATTRIBUTE, domain_name(c)));
-        if (!is_new && move_number(before, "id") != move_number(order, "id"))
+        if (!is_new && json_get_u64(before, "id") != json_get_u64(order, "id"))
             return true;
         json_t *after = admin_own(c, is_new ? json_object() : json_copy(before));
         json_object_update(after, order);
         json_object_del(after, "stuck");
-        move_number_set(after, "serial", move_number(before, "serial") + 1);
+        move_number_set(after, "serial", json_get_u64(before, "serial") + 1);
         move_record_command(admin_arena(c), &command, before, after);
         rc = admin_try(c, &command, &outcome);
     }
@@ -171,13 +173,13 @@ static bool outcome_report(struct admin_call *c, json_t *row, const char *goal)
         admin_ok(c, json_incref(row));
     else if (has_switched && strcmp(goal, "done") != 0)
         admin_fail(c, ERR_CONFLICT, "move it back from there", "too late: the domain has switched to %s",
-                   move_text(row, "to"));
+                   json_get_text(row, "to"));
     else if (phase_is(row, "canceled"))
         admin_fail(c, ERR_CONFLICT, NULL, "the move was canceled");
     else if (phase_is(row, "failed"))
-        admin_fail(c, ERR_CONFLICT, NULL, "the move has failed: %s", move_text(row, "error"));
-    else if (move_flag(row, "stuck"))
-        admin_fail(c, ERR_CONFLICT, CONTINUES_HINT, "the move is stuck: %s", move_text(row, "error"));
+        admin_fail(c, ERR_CONFLICT, NULL, "the move has failed: %s", json_get_text(row, "error"));
+    else if (json_get_bool(row, "stuck"))
+        admin_fail(c, ERR_CONFLICT, CONTINUES_HINT, "the move is stuck: %s", json_get_text(row, "error"));
     else if (!admin_progress(c, json_pack("{s:O, s:O, s:O, s:O}", "what", json_object_get(row, "phase"), "bodies",
                                           json_object_get(row, "messages"), "total",
                                           json_object_get(row, "total_messages"), "bytes",
@@ -193,7 +195,7 @@ static void watch(struct admin_call *c, uint64_t id, const char *goal)
     const char *domain = domain_name(c);
     for (struct store_view *v = admin_view(c); v; v = admin_view(c)) {
         json_t *record = last_record(v, domain);
-        json_t *row = move_number(record, "id") == id ? row_make(v, record) : NULL;
+        json_t *row = json_get_u64(record, "id") == id ? row_make(v, record) : NULL;
         const bool has_ended = !row || outcome_report(c, row, goal);
         if (!row)
             admin_fail(c, ERR_CONFLICT, NULL, "another move of %s has begun", domain);
@@ -228,7 +230,7 @@ static json_t *order_new(struct admin_call *c, struct checking *k)
     random_bytes(&id, sizeof id);
     move_number_set(order, "id", id | 1);
     move_number_set(order, "cluster", k->peer.cluster);
-    move_number_set(order, "total_messages", move_number(k->result, "messages"));
+    move_number_set(order, "total_messages", json_get_u64(k->result, "messages"));
     move_number_set(order, "started_ms", (uint64_t)replication_clock_ms(c->host->services->replication));
     return admin_own(c, order);
 }
@@ -255,14 +257,14 @@ ADMIN_COROUTINE(move)
         return;
     const json_t *last = admin_own(c, last_record(admin_view(c), k.domain));
     const struct ownership o = store_ownership(admin_view(c), slice_str(k.domain));
-    const bool is_active = last && !move_number(last, "ended_ms"),
-               is_same = move_number(last, "cluster") == k.peer.cluster;
+    const bool is_active = last && !json_get_u64(last, "ended_ms"),
+               is_same = json_get_u64(last, "cluster") == k.peer.cluster;
     const bool is_done = is_same && phase_is(last, "done") && ownership_is_elsewhere(&o) &&
-                         o.move == move_number(last, "id") &&
+                         o.move == json_get_u64(last, "id") &&
                          pair_route_find(admin_view(c), slice_str(k.domain)).cluster == k.peer.cluster;
-    if (is_active && (!is_same || (move_flag(last, "canceled") && !ownership_is_elsewhere(&o)))) {
+    if (is_active && (!is_same || (json_get_bool(last, "canceled") && !ownership_is_elsewhere(&o)))) {
         admin_fail(c, ERR_CONFLICT, "see mailctl domain move status", "the move of %s to %s has not ended yet",
-                   k.domain, move_text(last, "to"));
+                   k.domain, json_get_text(last, "to"));
         return;
     }
     json_t *order = is_active || is_done ? order_for(c, last) : order_new(c, &k);
@@ -277,7 +279,7 @@ ADMIN_COROUTINE(move)
         move_number_set(order, "max_pause", admin_arg_size(&c->request, "max_pause"));
     const char *goal = no_switch ? "ready" : "done";
     if (order_commit(c, order, !is_active && !is_done))
-        watch(c, move_number(order, "id"), admin_arg_bool(&c->request, "background") ? NULL : goal);
+        watch(c, json_get_u64(order, "id"), admin_arg_bool(&c->request, "background") ? NULL : goal);
 }
 
 /* NULL: the call has failed. */
@@ -299,7 +301,7 @@ ADMIN_COROUTINE(cancel)
     json_t *order = order_for(c, record);
     json_object_set_new(order, "canceled", json_true());
     if (order_commit(c, order, false))
-        watch(c, move_number(order, "id"), "canceled");
+        watch(c, json_get_u64(order, "id"), "canceled");
 }
 
 ADMIN_COROUTINE(status)
@@ -314,7 +316,7 @@ ADMIN_COROUTINE(status)
     int failing = 0;
     for (size_t i = 0; i < json_array_size(records); i++) {
         json_t *row = row_make(v, json_array_get(records, i));
-        failing += move_flag(row, "stuck") || phase_is(row, "failed");
+        failing += json_get_bool(row, "stuck") || phase_is(row, "failed");
         json_array_append_new(rows, row);
     }
     admin_ok(c, json_pack("{s:o, s:i}", "moves", rows, "failing", failing));

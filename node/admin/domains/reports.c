@@ -3,6 +3,7 @@
 #include "node/admin/domains/reports.h"
 
 #include "base/clock.h"
+#include "base/json.h"
 #include "node/identity/access/access.h"
 #include "node/admin/common/moment.h"
 #include "node/identity/directory/directory.h"
@@ -66,7 +67,7 @@ static void scan_fail(struct reports_call *r, int status, const char *hint, cons
 
 static json_int_t total_of(const json_t *result, const char *list)
 {
-    return json_integer_value(json_object_get(json_object_get(result, "totals"), list));
+    return json_get_int(json_object_get(result, "totals"), list);
 }
 
 static void setup_explain(const struct reports_call *r, json_t *notes)
@@ -91,7 +92,7 @@ static json_t *notes_of(const struct reports_call *r, const json_t *result)
                                                   REPORT_SUMMARY_REPORTS_MAX, SCAN_MINUTES_MAX));
     else if (total_of(result, "reporters") + total_of(result, "unreadable") == 0)
         setup_explain(r, notes);
-    if (json_integer_value(json_object_get(result, "unauthenticated")) && !r->scan.query.unauthenticated)
+    if (json_get_int(result, "unauthenticated") && !r->scan.query.unauthenticated)
         json_array_append_new(notes, json_string("Unauthenticated reports may be forged, so they are only listed by "
                                                  "reporter. To count them, add --unauthenticated."));
     return notes;
@@ -201,7 +202,7 @@ static bool query_read(struct reports_call *r)
     *q = (struct report_query){.domain = r->domain,
                                .since_ms = INT64_MIN,
                                .until_ms = INT64_MAX,
-                               .unauthenticated = json_is_true(json_object_get(c->request.args, "unauthenticated")),
+                               .unauthenticated = json_get_bool(c->request.args, "unauthenticated"),
                                .limit = limit ? (size_t)json_integer_value(limit) : LIMIT_DEFAULT};
     if (q->limit < 1 || q->limit > REPORT_SUMMARY_LIMIT_MAX) {
         admin_fail(c, ERR_INVALID, NULL, "--limit must be between 1 and %d", REPORT_SUMMARY_LIMIT_MAX);

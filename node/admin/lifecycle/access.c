@@ -2,6 +2,7 @@
  *
  * A leaver's credentials are not changed: node/identity/auth/admission.c refuses a leaver, so an undo brings them all back. API tokens do not
  * depend on their maker's account. They move into its attributes, where they have no effect and are deleted with it. */
+#include "base/json.h"
 #include "node/identity/access/credentials.h"
 #include "node/admin/accounts/user_credentials.h"
 #include "node/admin/lifecycle/parts.h"
@@ -116,7 +117,7 @@ static bool token_suspend(void *arg, struct slice key, struct slice stored)
 bool lifecycle_may_be_secured(const struct lifecycle *l)
 {
     int64_t ms = credentials_revoked_ms(l->view, l->account.id);
-    return ms > leaver_number(l->record, "since_ms") && ms > leaver_number(l->record, "revoked_ms");
+    return ms > json_get_int(l->record, "since_ms") && ms > json_get_int(l->record, "revoked_ms");
 }
 
 /* A new token that has taken the name stays. */

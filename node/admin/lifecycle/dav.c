@@ -1,5 +1,6 @@
 /* The life cycle of the access that others have to a user's calendars and address books. Main loop. */
 #include "base/hash.h"
+#include "base/json.h"
 #include "node/admin/lifecycle/secured_items.h"
 #include "node/identity/sharing/colleagues.h"
 #include "node/identity/sharing/grants.h"
@@ -25,7 +26,7 @@ static bool collection_hand(void *arg, const struct dav_collection *c)
     char key[24];
     (void)snprintf(key, sizeof key, "%" PRIx64, checksum64(c->name) ^ c->kind);
     uint8_t level = store_dav_grant_get(h->l->view, c, h->colleague, &g) ? DAV_LEVEL_NONE : g.level;
-    enum dav_level earlier = (enum dav_level)leaver_number(h->earlier, key);
+    enum dav_level earlier = (enum dav_level)json_get_int(h->earlier, key);
     if (h->step == HANDOVER_REMEMBER && level)
         json_object_set_new(h->earlier, key, json_integer(level));
     if (h->step == HANDOVER_GIVE && level < DAV_LEVEL_READ && c->kind != DAV_KIND_INBOX)
@@ -112,12 +113,12 @@ int secured_grant_restore(struct lifecycle *l, const json_t *item, Merlion__Comm
     struct store_account grantee;
     struct dav_collection c;
     struct dav_grant g;
-    enum dav_level level = (enum dav_level)leaver_number(item, "level");
+    enum dav_level level = (enum dav_level)json_get_int(item, "level");
     if (!leaver_user_find(l->view, json_object_get(item, "user"), &grantee) ||
         !colleague_is(l->view, l->account.id, grantee.id))
         return err_set(e, ERR_NOTFOUND, "the colleague has been removed, or is in another domain");
-    if (store_dav_collection_find(l->view, l->account.id, (enum dav_kind)leaver_number(item, "collection_kind"),
-                                  slice_str(leaver_text(item, "value")), &c) != 0)
+    if (store_dav_collection_find(l->view, l->account.id, (enum dav_kind)json_get_int(item, "collection_kind"),
+                                  slice_str(json_get_text(item, "value")), &c) != 0)
         return err_set(e, ERR_NOTFOUND, "the calendar or address book has been deleted");
     if (store_dav_grant_get(l->view, &c, grantee.id, &g) == 0 && g.level >= level)
         return 0;

@@ -1,5 +1,6 @@
 /* What `user secure` does to JMAP identities (node/frontend/jmap/identity.c), push subscriptions and preferences. Clients add an identity's Bcc,
  * Reply-To and signature to every new message, and remote images tell their sender when and where the user reads. Main loop. */
+#include "base/json.h"
 #include "node/admin/lifecycle/secured_items.h"
 #include "store/email.h"
 #include "store/preferences.h"
@@ -44,8 +45,8 @@ static void target_list(json_t *listed, const char *address)
 static void member_keep(struct lifecycle *l, const char *kind, const json_t *identity, const char *key,
                         const char *value, json_t *entry)
 {
-    struct slice email = slice_str(leaver_text(identity, "email"));
-    bool is_own = leaver_number(identity, OWN_NUMBER) > 0 && slice_eq(email, l->account.address);
+    struct slice email = slice_str(json_get_text(identity, "email"));
+    bool is_own = json_get_int(identity, OWN_NUMBER) > 0 && slice_eq(email, l->account.address);
     secured_item_keep(l, kind, email, slice_str(value),
                       json_pack("{s:I, s:b, s:s, s:O*}", "identity", (json_int_t)l->parts[l->part].done, "own", is_own,
                                 "member", key, "entry", entry));
@@ -57,8 +58,8 @@ static bool targets_clear(struct lifecycle *l, json_t *identity, const char *key
     const json_t *targets = json_object_get(identity, key);
     for (size_t i = 0; i < json_array_size(targets); i++) {
         json_t *target = json_array_get(targets, i);
-        target_list(json_object_get(admin_result(l->call), "identity_targets"), leaver_text(target, "email"));
-        member_keep(l, strcmp(key, "bcc") == 0 ? "bcc" : "reply-to", identity, key, leaver_text(target, "email"),
+        target_list(json_object_get(admin_result(l->call), "identity_targets"), json_get_text(target, "email"));
+        member_keep(l, strcmp(key, "bcc") == 0 ? "bcc" : "reply-to", identity, key, json_get_text(target, "email"),
                     target);
     }
     return json_array_size(targets) > 0 && json_object_set_new(identity, key, json_null()) == 0;
@@ -68,8 +69,9 @@ static bool signature_clear(struct lifecycle *l, json_t *identity, const char *k
 {
     if (json_string_length(json_object_get(identity, key)) == 0)
         return false;
-    lifecycle_removed(l, "signature", slice_str(leaver_text(identity, "email")), slice_str(leaver_text(identity, key)));
-    member_keep(l, "signature", identity, key, leaver_text(identity, key), NULL);
+    lifecycle_removed(l, "signature", slice_str(json_get_text(identity, "email")),
+                      slice_str(json_get_text(identity, key)));
+    member_keep(l, "signature", identity, key, json_get_text(identity, key), NULL);
     return json_object_set_new(identity, key, json_string("")) == 0;
 }
 
@@ -86,7 +88,7 @@ static bool identity_clear(void *arg, const struct store_object *o)
 {
     struct search *s = arg;
     json_t *identity = object_parse(o);
-    struct slice name = slice_str(leaver_text(identity, "name"));
+    struct slice name = slice_str(json_get_text(identity, "name"));
     s->l->parts[s->l->part].done = o->id; /* also for member_keep */
     bool changed = targets_clear(s->l, identity, "bcc");
     changed |= targets_clear(s->l, identity, "replyTo");
@@ -103,7 +105,8 @@ static bool subscription_destroy(void *arg, const struct store_object *o)
 {
     struct search *s = arg;
     json_t *subscription = object_parse(o);
-    lifecycle_removed(s->l, "push-subscription", slice_str(leaver_text(subscription, "deviceClientId")), slice_str(""));
+    lifecycle_removed(s->l, "push-subscription", slice_str(json_get_text(subscription, "deviceClientId")),
+                      slice_str(""));
     object_command(s, EMAIL_TYPE_PUSH, o->id)->destroy = true;
     json_decref(subscription);
     return false;
@@ -145,8 +148,8 @@ static bool own_see(void *arg, const struct store_object *o)
 {
     struct own_search *s = arg;
     json_t *identity = object_parse(o);
-    if (leaver_number(identity, OWN_NUMBER) > s->number)
-        *s = (struct own_search){o->id, leaver_number(identity, OWN_NUMBER)};
+    if (json_get_int(identity, OWN_NUMBER) > s->number)
+        *s = (struct own_search){o->id, json_get_int(identity, OWN_NUMBER)};
     json_decref(identity);
     return true;
 }
@@ -154,8 +157,8 @@ static bool own_see(void *arg, const struct store_object *o)
 /* A rename gives the user a new identity, which succeeds the one before. */
 static uint64_t identity_now(const struct lifecycle *l, const json_t *item)
 {
-    struct own_search s = {.id = (uint64_t)leaver_number(item, "identity")};
-    if (leaver_flag(item, "own"))
+    struct own_search s = {.id = json_get_u64(item, "identity")};
+    if (json_get_bool(item, "own"))
         store_object_each(l->view, l->account.id, EMAIL_TYPE_IDENTITY, 0, own_see, &s);
     return s.id;
 }
@@ -165,15 +168,15 @@ int secured_identity_restore(struct lifecycle *l, const json_t *item, Merlion__C
 {
     struct search s = {.l = l};
     struct store_object o;
-    const char *key = leaver_text(item, "member");
+    const char *key = json_get_text(item, "member");
     json_t *entry = json_object_get(item, "entry");
     if (store_object_get(l->view, l->account.id, EMAIL_TYPE_IDENTITY, identity_now(l, item), &o))
         return err_set(e, ERR_NOTFOUND, "the identity has been deleted");
     json_t *identity = admin_own(l->call, object_parse(&o));
     if (entry ? !address_append(identity, key, entry)
-              : strcmp(leaver_text(identity, key), leaver_text(item, "value")) == 0)
+              : strcmp(json_get_text(identity, key), json_get_text(item, "value")) == 0)
         return 0;
-    if (!entry && leaver_text(identity, key)[0])
+    if (!entry && json_get_text(identity, key)[0])
         return err_set(e, ERR_CONFLICT, "the identity has another signature");
     if (!entry)
         json_object_set(identity, key, json_object_get(item, "value"));

@@ -1,6 +1,7 @@
 #include "node/admin/lifecycle/leaver_run.h"
 
 #include "base/hash.h"
+#include "base/json.h"
 #include "node/admin/common/leaver_export.h"
 #include "node/admin/common/mail.h"
 #include "node/admin/logins/session.h"
@@ -25,7 +26,7 @@ static int64_t now_ms(const struct lifecycle *l)
 
 int64_t leaver_lease_left_ms(const struct lifecycle *l)
 {
-    return leaver_number(l->record, "lease_ms") - now_ms(l);
+    return json_get_int(l->record, "lease_ms") - now_ms(l);
 }
 
 bool leaver_read(struct lifecycle *l)
@@ -42,10 +43,10 @@ bool leaver_read(struct lifecycle *l)
 /* lifecycle_read for the holder of the lease. */
 static bool holder_read(struct lifecycle *l)
 {
-    int64_t lease = leaver_number(l->record, "lease");
+    int64_t lease = json_get_int(l->record, "lease");
     if (!lifecycle_read(l))
         return false;
-    if (leaver_number(l->record, "lease") == lease && l->call->tries++ < STEPS_MAX)
+    if (json_get_int(l->record, "lease") == lease && l->call->tries++ < STEPS_MAX)
         return true;
     admin_fail(l->call, ERR_CONFLICT, SHOW_HINT, "the account was changed at the same time");
     return false;
@@ -171,7 +172,7 @@ static void removal_conditions_set(struct lifecycle *l, Merlion__UserRemove *op)
     merlion__attribute__init(op->if_attribute);
     op->if_attribute->name = (ProtobufCBinaryData){strlen(LEAVER_ATTRIBUTE), (uint8_t *)LEAVER_ATTRIBUTE};
     op->if_attribute->value = (ProtobufCBinaryData){record.n, (uint8_t *)arena_str(&l->arena, record)};
-    op->has_if_usage = leaver_flag(l->record, "export");
+    op->has_if_usage = json_get_bool(l->record, "export");
     op->if_messages = l->account.messages;
     op->if_bytes = l->account.used_bytes;
 }
@@ -200,9 +201,9 @@ static void account_remove(struct lifecycle *l)
 static void forward_end(json_t *record)
 {
     json_t *todo = json_object();
-    if (leaver_flag(record, "forwards"))
+    if (json_get_bool(record, "forwards"))
         json_object_set_new(todo, "forward", json_object());
-    if (leaver_flag(record, "replies"))
+    if (json_get_bool(record, "replies"))
         json_object_set_new(todo, "reply", json_object());
     json_object_update_new(record, json_pack("{s:s, s:o, s:b, s:b}", "state", LEAVER_LEAVING, "todo", todo, "forwards",
                                              false, "replies", false));

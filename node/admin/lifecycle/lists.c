@@ -1,4 +1,5 @@
 /* Takes a leaver off their lists, and puts them back. Main loop. */
+#include "base/json.h"
 #include "node/admin/common/account_fields.h"
 #include "node/admin/common/memberships.h"
 #include "node/admin/lifecycle/parts.h"
@@ -12,16 +13,16 @@ enum { LIST_TARGETS_MAX = 1000 }; /* the store's limit for an alias */
 /* False: the list is gone, or its domain is another customer's by now. */
 static bool list_find(struct lifecycle *l, const json_t *membership, struct slice *alias_r, struct slice *targets_r)
 {
-    *alias_r = store_address_primary(l->view, &l->arena, slice_str(leaver_text(membership, "alias")));
+    *alias_r = store_address_primary(l->view, &l->arena, slice_str(json_get_text(membership, "alias")));
     return store_alias_find(l->view, *alias_r, targets_r) == 0 &&
-           domain_tenure_start_ms(l->view, slice_str(leaver_text(membership, "alias"))) <=
-               leaver_number(l->record, "since_ms");
+           domain_tenure_start_ms(l->view, slice_str(json_get_text(membership, "alias"))) <=
+               json_get_int(l->record, "since_ms");
 }
 
 /* The spelling that the list had, unless that no longer leads to the user alone. */
 static struct slice list_target(const struct lifecycle *l, const json_t *membership)
 {
-    struct slice target = slice_str(leaver_text(membership, "target"));
+    struct slice target = slice_str(json_get_text(membership, "target"));
     return membership_names(l->view, target, &l->account) ? target : l->account.address;
 }
 
@@ -38,14 +39,14 @@ static bool list_is_older(const struct lifecycle *l, struct slice alias)
 {
     uint64_t ms;
     return slice_u64(sync_attribute(l->view, owner_alias(alias), LEAVER_LIST_ATTRIBUTE), INT64_MAX, &ms) == 0 &&
-           (int64_t)ms <= leaver_number(l->record, "since_ms");
+           (int64_t)ms <= json_get_int(l->record, "since_ms");
 }
 
 static Merlion__Command *list_mark(struct lifecycle *l, struct slice alias)
 {
     char since[24];
     Merlion__Command *command = arena_alloc(&l->arena, sizeof *command);
-    snprintf(since, sizeof since, "%lld", (long long)leaver_number(l->record, "since_ms"));
+    snprintf(since, sizeof since, "%lld", (long long)json_get_int(l->record, "since_ms"));
     attributes_command_add(&l->arena, attributes_command(&l->arena, command), owner_alias(alias),
                            SLICE_LITERAL(LEAVER_LIST_ATTRIBUTE), slice_str(since));
     return command;

@@ -1,4 +1,5 @@
 /* The life cycle of a user's Sieve scripts, forward and vacation reply. Main loop. */
+#include "base/json.h"
 #include "node/admin/lifecycle/secured_items.h"
 #include "node/admin/sieve/forward.h"
 #include "node/admin/sieve/vacation.h"
@@ -46,11 +47,11 @@ static struct slice target_now(const struct lifecycle *l, const json_t *target)
 {
     char lower[ADMIN_ADDRESS_MAX];
     struct store_account a;
-    struct slice address = slice_str(leaver_text(target, "address"));
+    struct slice address = slice_str(json_get_text(target, "address"));
     if (leaver_user_find(l->view, target, &a))
         return slice_ieq(a.address, address) ? address : a.address;
-    bool is_lost = leaver_number(target, "id") || leaver_user_is_released(l->view, target) ||
-                   store_account_find(l->view, admin_lower(leaver_text(target, "address"), lower), &a) == 0;
+    bool is_lost = json_get_int(target, "id") || leaver_user_is_released(l->view, target) ||
+                   store_account_find(l->view, admin_lower(json_get_text(target, "address"), lower), &a) == 0;
     return is_lost ? slice_str("") : address;
 }
 
@@ -67,8 +68,8 @@ static Merlion__Command *forward_next(struct lifecycle *l, const json_t *given)
         buf_append_byte(&joined, 0);
     }
     struct store_forward is = lifecycle_forward(l);
-    struct store_forward wanted = {arena_copy(&l->arena, buf_slice(&joined)), leaver_flag(given, "keep"),
-                                   leaver_flag(given, "by_user")};
+    struct store_forward wanted = {arena_copy(&l->arena, buf_slice(&joined)), json_get_bool(given, "keep"),
+                                   json_get_bool(given, "by_user")};
     buf_close(&joined);
     bool same = slice_eq(is.targets, wanted.targets) &&
                 (wanted.targets.n == 0 || (is.keep == wanted.keep && is.by_user == wanted.by_user));
@@ -88,24 +89,24 @@ static Merlion__Command *vacation_next(struct lifecycle *l, const struct store_v
 /* given: NULL if at most the end changes. */
 static Merlion__Command *reply_next(struct lifecycle *l, const json_t *given)
 {
-    if (!given && !leaver_flag(l->record, "replies"))
+    if (!given && !json_get_bool(l->record, "replies"))
         return NULL;
     struct store_vacation wanted = vacation_of(l);
     if (given)
-        wanted = (struct store_vacation){.subject = slice_str(leaver_text(given, "subject")),
-                                         .text = slice_str(leaver_text(given, "text"))};
-    wanted.until_ms = leaver_number(l->record, "until_ms");
+        wanted = (struct store_vacation){.subject = slice_str(json_get_text(given, "subject")),
+                                         .text = slice_str(json_get_text(given, "text"))};
+    wanted.until_ms = json_get_int(l->record, "until_ms");
     return vacation_next(l, &wanted);
 }
 
 static Merlion__Command *vacation_restore_next(struct lifecycle *l, const json_t *was, struct slice text)
 {
-    return vacation_next(l, &(struct store_vacation){.subject = slice_str(leaver_text(was, "subject")),
+    return vacation_next(l, &(struct store_vacation){.subject = slice_str(json_get_text(was, "subject")),
                                                      .text = text,
-                                                     .from_ms = leaver_number(was, "from_ms"),
-                                                     .until_ms = leaver_number(was, "until_ms"),
-                                                     .interval_s = (uint32_t)leaver_number(was, "interval_s"),
-                                                     .by_user = leaver_flag(was, "by_user")});
+                                                     .from_ms = json_get_int(was, "from_ms"),
+                                                     .until_ms = json_get_int(was, "until_ms"),
+                                                     .interval_s = (uint32_t)json_get_int(was, "interval_s"),
+                                                     .by_user = json_get_bool(was, "by_user")});
 }
 
 void lifecycle_scripts_remember(struct lifecycle *l, json_t *was, Merlion__Command *command)
@@ -138,7 +139,7 @@ Merlion__Command *lifecycle_scripts_reinstate(struct lifecycle *l)
     if (!command)
         command =
             vacation_restore_next(l, lifecycle_was(l, "vacation"), lifecycle_attribute(l, LEAVER_VACATION_ATTRIBUTE));
-    return command ? command : script_next(l, leaver_text(json_object_get(l->record, "was"), "script"));
+    return command ? command : script_next(l, json_get_text(json_object_get(l->record, "was"), "script"));
 }
 
 /* ---- user secure ---- */
@@ -147,30 +148,31 @@ Merlion__Command *lifecycle_scripts_reinstate(struct lifecycle *l)
 static void forward_keep(struct lifecycle *l, const json_t *forward)
 {
     const json_t *targets = json_object_get(forward, "targets");
-    bool keep = leaver_flag(forward, "keep");
+    bool keep = json_get_bool(forward, "keep");
     for (size_t i = 0; i < json_array_size(targets); i++)
-        secured_item_keep(l, "forward", slice_str(leaver_text(json_array_get(targets, i), "address")),
+        secured_item_keep(l, "forward", slice_str(json_get_text(json_array_get(targets, i), "address")),
                           slice_str(keep ? "keeps a copy" : "keeps no copy"),
                           json_pack("{s:O, s:b, s:b}", "target", json_array_get(targets, i), "keep", keep, "by_user",
-                                    leaver_flag(forward, "by_user")));
+                                    json_get_bool(forward, "by_user")));
 }
 
 /* was: as lifecycle_scripts_remember makes it. */
 static void settings_keep(struct lifecycle *l, const json_t *was, struct slice reply)
 {
     const json_t *vacation = json_object_get(was, "vacation");
-    if (leaver_text(was, "script")[0])
-        secured_item_keep(l, "active-script", slice_str(leaver_text(was, "script")), SLICE_LITERAL(""), NULL);
+    if (json_get_text(was, "script")[0])
+        secured_item_keep(l, "active-script", slice_str(json_get_text(was, "script")), SLICE_LITERAL(""), NULL);
     forward_keep(l, json_object_get(was, "forward"));
     if (reply.n > 0)
-        secured_item_keep(l, "vacation", slice_str(leaver_text(vacation, "subject")), reply, json_deep_copy(vacation));
+        secured_item_keep(l, "vacation", slice_str(json_get_text(vacation, "subject")), reply,
+                          json_deep_copy(vacation));
 }
 
 void lifecycle_scripts_keep(struct lifecycle *l)
 {
     json_t *now = admin_own(l->call, json_object());
     lifecycle_scripts_remember(l, now, lifecycle_attributes(l));
-    settings_keep(l, now, leaver_flag(l->record, "replies") ? SLICE_LITERAL("") : vacation_of(l).text);
+    settings_keep(l, now, json_get_bool(l->record, "replies") ? SLICE_LITERAL("") : vacation_of(l).text);
     settings_keep(l, json_object_get(l->record, "was"), lifecycle_attribute(l, LEAVER_VACATION_ATTRIBUTE));
 }
 
@@ -178,7 +180,7 @@ void lifecycle_scripts_keep(struct lifecycle *l)
 static Merlion__Command *vacation_remove_next(struct lifecycle *l)
 {
     struct store_vacation v = vacation_of(l);
-    if (v.text.n && !leaver_flag(l->record, "replies")) {
+    if (v.text.n && !json_get_bool(l->record, "replies")) {
         lifecycle_removed(l, "vacation", v.subject, v.text);
         return vacation_next(l, &(struct store_vacation){0});
     }
@@ -206,8 +208,8 @@ int secured_forward_restore(struct lifecycle *l, const json_t *item, Merlion__Co
         return err_set(e, ERR_NOTFOUND, "the target has been removed, or its address has a new owner");
     json_t *list = admin_own(l->call, admin_texts(forward.targets));
     json_array_append_new(list, admin_text(target));
-    forward.keep = forward.targets.n > 0 ? forward.keep : leaver_flag(item, "keep");
-    forward.by_user = forward.by_user || leaver_flag(item, "by_user");
+    forward.keep = forward.targets.n > 0 ? forward.keep : json_get_bool(item, "keep");
+    forward.by_user = forward.by_user || json_get_bool(item, "by_user");
     struct slice added = slice_make(arena_str(&l->arena, target), target.n + 1);
     int rc = forward_targets_parse(&l->arena, arena_str(&l->arena, l->account.address), list, &forward.targets, e);
     rc = rc ? rc : forward_limit_check(&forward, e);
@@ -224,15 +226,15 @@ int secured_script_restore(struct lifecycle *l, const json_t *item, Merlion__Com
 {
     struct store_sieve sieve = lifecycle_sieve(l);
     struct store_script script;
-    if (store_script_find(&sieve, slice_str(leaver_text(item, "name")), &script) != 0)
+    if (store_script_find(&sieve, slice_str(json_get_text(item, "name")), &script) != 0)
         return err_set(e, ERR_NOTFOUND, "the script has been deleted or renamed");
-    *command_r = script_next(l, leaver_text(item, "name"));
+    *command_r = script_next(l, json_get_text(item, "name"));
     return *command_r && sieve.active.version ? err_set(e, ERR_CONFLICT, "another script is active") : 0;
 }
 
 int secured_vacation_restore(struct lifecycle *l, const json_t *item, Merlion__Command **command_r,
                              struct err_detail *e)
 {
-    *command_r = vacation_restore_next(l, item, slice_str(leaver_text(item, "value")));
+    *command_r = vacation_restore_next(l, item, slice_str(json_get_text(item, "value")));
     return *command_r && lifecycle_sieve(l).vacation ? err_set(e, ERR_CONFLICT, "another reply has been set") : 0;
 }

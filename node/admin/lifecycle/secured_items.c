@@ -2,6 +2,7 @@
 #include "node/admin/lifecycle/secured_items.h"
 
 #include "base/hash.h"
+#include "base/json.h"
 #include "node/admin/audit.h"
 #include "node/admin/common/attributes.h"
 #include "node/admin/common/mail.h"
@@ -38,7 +39,7 @@ static int64_t now_ms(const struct lifecycle *l)
 /* False: the kind has no room for it. */
 static bool room_take(struct lifecycle *l, const char *kind, size_t bytes)
 {
-    bytes = (size_t)leaver_number(l->item_bytes, kind) + (bytes < ITEM_BYTES_MIN ? ITEM_BYTES_MIN : bytes);
+    bytes = (size_t)json_get_int(l->item_bytes, kind) + (bytes < ITEM_BYTES_MIN ? ITEM_BYTES_MIN : bytes);
     return bytes <= KIND_BYTES_MAX && json_object_set_new(l->item_bytes, kind, json_integer((json_int_t)bytes)) == 0;
 }
 
@@ -46,11 +47,11 @@ static bool stored_see(void *arg, struct slice name, struct slice value)
 {
     struct lifecycle *l = arg;
     json_t *item = item_parse(value);
-    if (now_ms(l) - leaver_number(item, "time_ms") > (int64_t)KEPT_DAYS * 24 * 3600 * 1000) {
+    if (now_ms(l) - json_get_int(item, "time_ms") > (int64_t)KEPT_DAYS * 24 * 3600 * 1000) {
         json_object_set_new(l->unsaved_items, arena_str(&l->arena, name), json_string(""));
     } else {
         json_object_set_new(l->known_items, arena_str(&l->arena, name), json_true());
-        (void)room_take(l, leaver_text(item, "kind"), value.n);
+        (void)room_take(l, json_get_text(item, "kind"), value.n);
     }
     json_decref(item);
     return true;
@@ -78,7 +79,7 @@ static void item_add(struct lifecycle *l, json_t *item)
         return;
     json_object_set_new(item, "time_ms", json_integer(now_ms(l)));
     text = json_dumps(item, JSON_COMPACT);
-    if (text && strlen(text) <= ATTRIBUTE_VALUE_MAX && room_take(l, leaver_text(item, "kind"), strlen(text))) {
+    if (text && strlen(text) <= ATTRIBUTE_VALUE_MAX && room_take(l, json_get_text(item, "kind"), strlen(text))) {
         json_object_set_new(l->known_items, name, json_true());
         json_object_set_new(l->unsaved_items, name, json_string(text));
     } else {
@@ -119,7 +120,7 @@ void secured_items_report(struct lifecycle *l)
     json_t *report = admin_result(l->call);
     if (json_object_size(l->known_items) > 0)
         admin_note(report, json_sprintf("To put back what was the user's own, see: mailctl user secured list %s",
-                                        leaver_text(report, "address")));
+                                        json_get_text(report, "address")));
     if (l->has_lost_items)
         admin_note(report, json_string("Some of the removed settings were too many or too large to be kept."));
 }
@@ -128,16 +129,16 @@ void secured_items_report(struct lifecycle *l)
 
 static json_t *row_of(struct slice id, const json_t *item)
 {
-    return json_pack("{s:o, s:s, s:s, s:s, s:I}", "id", admin_text(id), "kind", leaver_text(item, "kind"), "name",
-                     leaver_text(item, "name"), "value", leaver_text(item, "value"), "time_ms",
-                     (json_int_t)leaver_number(item, "time_ms"));
+    return json_pack("{s:o, s:s, s:s, s:s, s:I}", "id", admin_text(id), "kind", json_get_text(item, "kind"), "name",
+                     json_get_text(item, "name"), "value", json_get_text(item, "value"), "time_ms",
+                     (json_int_t)json_get_int(item, "time_ms"));
 }
 
 static bool row_add(void *rows, struct slice name, struct slice value)
 {
     json_t *item = item_parse(value);
     size_t at = json_array_size(rows);
-    while (at > 0 && strcmp(leaver_text(json_array_get(rows, at - 1), "kind"), leaver_text(item, "kind")) > 0)
+    while (at > 0 && strcmp(json_get_text(json_array_get(rows, at - 1), "kind"), json_get_text(item, "kind")) > 0)
         at--;
     json_array_insert_new(rows, at, row_of(slice_from(name, strlen(SECURED_ITEM_ATTRIBUTE)), item));
     json_decref(item);
@@ -161,7 +162,7 @@ ADMIN_COROUTINE(secured_list)
 static int attribute_restore(struct lifecycle *l, const char *name, const json_t *item, Merlion__Command **command_r,
                              struct err_detail *e)
 {
-    struct slice value = slice_str(leaver_text(item, "value"));
+    struct slice value = slice_str(json_get_text(item, "value"));
     struct slice present = lifecycle_attribute(l, name);
     if (present.n > 0)
         return slice_eq(present, value) ? 0 : err_set(e, ERR_CONFLICT, "it has been set to something else since");
@@ -174,7 +175,7 @@ static int sender_rule_restore(struct lifecycle *l, const json_t *item, Merlion_
                                struct err_detail *e)
 {
     char name[ATTRIBUTE_NAME_MAX + 1];
-    snprintf(name, sizeof name, SENDER_ENTRY_PREFIX "%s", leaver_text(item, "name"));
+    snprintf(name, sizeof name, SENDER_ENTRY_PREFIX "%s", json_get_text(item, "name"));
     return attribute_restore(l, name, item, command_r, e);
 }
 
@@ -199,7 +200,7 @@ static const struct {
 static int item_plan(struct lifecycle *l, const json_t *item, Merlion__Command **command_r, struct err_detail *e)
 {
     for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++)
-        if (strcmp(kinds[i].kind, leaver_text(item, "kind")) == 0)
+        if (strcmp(kinds[i].kind, json_get_text(item, "kind")) == 0)
             return kinds[i].restore(l, item, command_r, e);
     return err_set(e, ERR_VERSION, "this release cannot restore that kind");
 }
@@ -223,7 +224,7 @@ static bool item_check(struct lifecycle *l, const char *id, const json_t *item, 
 static bool item_restore(struct lifecycle *l, const char *id, const json_t *item)
 {
     const char *hint = "see what is left: mailctl user secured list";
-    const char *words[] = {arg(l->call, "address"), leaver_text(item, "kind"), leaver_text(item, "name")};
+    const char *words[] = {arg(l->call, "address"), json_get_text(item, "kind"), json_get_text(item, "name")};
     struct note record;
     Merlion__Command *command = NULL;
     if (!lifecycle_read(l) || !item_check(l, id, item, &command) ||

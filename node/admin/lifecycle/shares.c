@@ -1,4 +1,5 @@
 /* The life cycle of the rights that others have in a user's mailboxes. Main loop. */
+#include "base/json.h"
 #include "node/admin/accounts/share.h"
 #include "node/admin/lifecycle/secured_items.h"
 #include "store/account_identity.h"
@@ -100,7 +101,7 @@ static bool acl_mailbox_find(const struct lifecycle *l, const json_t *entry, str
     const char *name = json_string_value(json_array_get(entry, 2));
     char text[IDENTITY_TEXT_SIZE];
     struct slice identity;
-    if (l->account.created_ms > leaver_number(l->record, "since_ms") &&
+    if (l->account.created_ms > json_get_int(l->record, "since_ms") &&
         store_setting_get(l->view, slice_str(account_identity_setting(l->account.id, text)), &identity) == 0)
         return name && store_mailbox_find(l->view, l->account.id, slice_str(name), m_r) == 0 && m_r->id;
     return store_mailbox_get(l->view, (uint64_t)json_integer_value(json_array_get(entry, 0)), m_r) == 0 &&
@@ -128,12 +129,12 @@ static Merlion__Command *take_back_next(struct lifecycle *l, const json_t *hande
     struct store_account colleague;
     struct store_sharing was = {0};
     bool is_same = leaver_user_find(l->view, handed, &colleague);
-    if (!is_same && store_account_find(l->view, slice_str(leaver_text(handed, "address")), &colleague) != 0)
+    if (!is_same && store_account_find(l->view, slice_str(json_get_text(handed, "address")), &colleague) != 0)
         return NULL;
     if (is_same)
-        was = (struct store_sharing){.rights = (uint32_t)leaver_number(handed, "rights"),
-                                     .send_as = leaver_flag(handed, "send_as"),
-                                     .common_seen = leaver_flag(handed, "common_seen")};
+        was = (struct store_sharing){.rights = (uint32_t)json_get_int(handed, "rights"),
+                                     .send_as = json_get_bool(handed, "send_as"),
+                                     .common_seen = json_get_bool(handed, "common_seen")};
     if (sharing_of(l, colleague.id, 0).rights != was.rights)
         return share_command(l, colleague.address, &was);
     return is_same ? acl_next(l, &colleague, json_object_get(handed, "acl")) : NULL;
@@ -226,13 +227,12 @@ int secured_rights_restore(struct lifecycle *l, const json_t *item, Merlion__Com
     if (!leaver_user_find(l->view, json_object_get(item, "user"), &member) ||
         !slice_eq(address_domain(member.address), address_domain(l->account.address)))
         return err_set(e, ERR_NOTFOUND, "the member has been removed, or is in another domain");
-    bool is_found = l->account.created_ms <= leaver_number(item, "time_ms") &&
-                    store_mailbox_get(l->view, (uint64_t)leaver_number(item, "mailbox"), &m) == 0 &&
-                    m.account == l->account.id;
-    if (!is_found && (store_mailbox_find(l->view, l->account.id, slice_str(leaver_text(item, "value")), &m) || !m.id))
+    bool is_found = l->account.created_ms <= json_get_int(item, "time_ms") &&
+                    store_mailbox_get(l->view, json_get_u64(item, "mailbox"), &m) == 0 && m.account == l->account.id;
+    if (!is_found && (store_mailbox_find(l->view, l->account.id, slice_str(json_get_text(item, "value")), &m) || !m.id))
         return err_set(e, ERR_NOTFOUND, "the mailbox has been deleted");
     uint32_t present = sharing_of(l, member.id, m.id).rights;
-    uint32_t wanted = present | (uint32_t)leaver_number(item, "rights");
+    uint32_t wanted = present | (uint32_t)json_get_int(item, "rights");
     *command_r = wanted == present ? NULL : rights_command(l, m.id, member.address, wanted);
     return 0;
 }

@@ -1,5 +1,6 @@
 /* mailctl user leave and user reinstate: they check the order and write it into the record, which leaver_run.c carries out.
  * Main loop. */
+#include "base/json.h"
 #include "node/identity/access/access.h"
 #include "node/admin/common/leaver_export.h"
 #include "node/admin/lifecycle/leaver_run.h"
@@ -86,7 +87,7 @@ static bool is_handed_to(const struct lifecycle *l, uint64_t colleague)
 {
     const json_t *handed = json_object_get(l->record, "handed");
     for (size_t i = 0; i < json_array_size(handed); i++)
-        if ((uint64_t)leaver_number(json_array_get(handed, i), "id") == colleague)
+        if (json_get_u64(json_array_get(handed, i), "id") == colleague)
             return true;
     return false;
 }
@@ -123,8 +124,8 @@ static int handover_check(struct admin_call *c, struct lifecycle *l, struct err_
 {
     if (json_object_get(c->request.args, "delete_handed"))
         json_object_set_new(l->record, "delete_handed", json_boolean(admin_arg_bool(&c->request, "delete_handed")));
-    if (!leaver_number(l->record, "delete_ms") || json_array_size(json_object_get(l->record, "handed")) == 0 ||
-        leaver_flag(l->record, "export") || leaver_flag(l->record, "delete_handed"))
+    if (!json_get_int(l->record, "delete_ms") || json_array_size(json_object_get(l->record, "handed")) == 0 ||
+        json_get_bool(l->record, "export") || json_get_bool(l->record, "delete_handed"))
         return 0;
     return err_set(e, ERR_INVALID,
                    "the deletion would also destroy the mail that is handed over: require an export (--export), "
@@ -148,8 +149,9 @@ static int download_confirm(struct admin_call *c, struct lifecycle *l, Merlion__
 
 static int until_check(struct admin_call *c, const struct lifecycle *l, struct err_detail *e)
 {
-    int64_t until_ms = leaver_number(l->record, "until_ms");
-    if (is_given(c, "until") && until_ms && !leaver_flag(l->record, "forwards") && !leaver_flag(l->record, "replies"))
+    int64_t until_ms = json_get_int(l->record, "until_ms");
+    if (is_given(c, "until") && until_ms && !json_get_bool(l->record, "forwards") &&
+        !json_get_bool(l->record, "replies"))
         return err_set(e, ERR_INVALID, "an end date needs a forward or a reply");
     if (!is_given(c, "until") && (is_given(c, "forward") || is_given(c, "reply")) && until_ms && until_ms <= now_ms(c))
         return err_set(e, ERR_INVALID, "the earlier end of the forward and reply has passed: give a new one");
@@ -171,7 +173,7 @@ static int order_take(struct admin_call *c, struct lifecycle *l, struct err_deta
 /* False: the call has failed. */
 static bool time_take(struct admin_call *c, struct lifecycle *l, const char *argument, const char *key)
 {
-    int64_t ms = leaver_number(l->record, key);
+    int64_t ms = json_get_int(l->record, key);
     return admin_end_from_call(c, argument, now_ms(c), &ms) &&
            json_object_set_new(l->record, key, json_integer(ms)) == 0;
 }
@@ -184,8 +186,8 @@ static json_t *sole_target_warnings(const struct lifecycle *l, const json_t *ref
     json_t *aliases = admin_own(l->call, json_array());
     for (size_t i = 0; i < json_array_size(referrers); i++) {
         json_t *r = json_array_get(referrers, i);
-        if (strcmp(leaver_text(r, "kind"), "alias") == 0 &&
-            store_text_leads_only_to(l->view, slice_str(leaver_text(r, "name")), &l->account))
+        if (strcmp(json_get_text(r, "kind"), "alias") == 0 &&
+            store_text_leads_only_to(l->view, slice_str(json_get_text(r, "name")), &l->account))
             json_array_append(aliases, r);
     }
     return referrers_notes(aliases, "has no other target, so its mail is forwarded too");
@@ -197,14 +199,14 @@ static void warnings_prepare(struct admin_call *c, const struct lifecycle *l, co
     struct store_queue_destination scheduled;
     json_t *notes = sole_target_warnings(l, referrers);
     json_t *valid = user_credentials_describe(c, l->view, &l->account);
-    int64_t delete_ms = leaver_number(l->record, "delete_ms");
-    if (leaver_number(valid, "other_api_tokens"))
+    int64_t delete_ms = json_get_int(l->record, "delete_ms");
+    if (json_get_int(valid, "other_api_tokens"))
         json_array_append_new(notes, json_string("API tokens that the user has made still work. Ask an administrator "
                                                  "to revoke them."));
     if (delete_ms && json_array_size(json_object_get(l->record, "handed")) && !is_given(c, "export_saved"))
         json_array_append_new(notes,
                               json_string("The colleague must copy what they want to keep before the deletion."));
-    if (delete_ms && leaver_number(l->record, "until_ms") > delete_ms)
+    if (delete_ms && json_get_int(l->record, "until_ms") > delete_ms)
         json_array_append_new(notes, json_string("The deletion also ends the forward and the reply."));
     if (store_queue_destination(l->view, delayed_destination(l->account.id, name), &scheduled) == 0 &&
         scheduled.waiting)
@@ -296,7 +298,7 @@ static bool undo_is_within_reach(const struct principal *p, struct lifecycle *l)
     struct store_account colleague;
     bool within = p->role == ROLE_ADMINISTRATOR || !lifecycle_roles_reinstate(l);
     for (size_t i = 0; within && i < json_array_size(lists); i++)
-        within = access_reaches(l->view, p, slice_str(leaver_text(json_array_get(lists, i), "alias")));
+        within = access_reaches(l->view, p, slice_str(json_get_text(json_array_get(lists, i), "alias")));
     for (size_t i = 0; within && i < json_array_size(handed); i++)
         within = !leaver_user_find(l->view, json_array_get(handed, i), &colleague) ||
                  access_reaches(l->view, p, colleague.address);
@@ -312,7 +314,7 @@ static void saved_withhold(struct lifecycle *l, Merlion__Command *command)
     admin_note(result, json_string("The account may have been secured after the user had left, so the user's forward, "
                                    "script, vacation reply and rights in single mailboxes are not restored."));
     for (size_t i = 0; i < json_array_size(targets); i++)
-        admin_note(result, json_sprintf("The forward was to %s", leaver_text(json_array_get(targets, i), "address")));
+        admin_note(result, json_sprintf("The forward was to %s", json_get_text(json_array_get(targets, i), "address")));
     if (json_string_length(lifecycle_was(l, "script")))
         admin_note(result, json_sprintf("The active script was %s", json_string_value(lifecycle_was(l, "script"))));
     if (reply.n)

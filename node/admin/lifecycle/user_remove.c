@@ -1,4 +1,5 @@
 /* mailctl user remove. The store drops the parts of the account, and sweeps the references to it (store/removal.h). Main loop. */
+#include "base/json.h"
 #include "node/admin/accounts/references.h"
 #include "node/admin/accounts/user_credentials.h"
 #include "node/admin/accounts/user_references.h"
@@ -20,16 +21,15 @@ static json_t *note_of(const json_t *reference)
         {"setting", "emptied", "The setting ", " named only this user: give it a new value."},
         {"script", "stays", "A Sieve script of ", " still has this address."},
     };
-    const char *kind = json_string_value(json_object_get(reference, "kind"));
-    const char *fate = json_string_value(json_object_get(reference, "on_removal"));
+    const char *kind = json_get_string(reference, "kind");
+    const char *fate = json_get_string(reference, "on_removal");
     if (reference_empties_postmaster(reference))
         return json_sprintf("The alias %s now has no target. Its mail goes to the setting postmaster or, without that, "
                             "to an ordinary user: run mailctl domain postmaster.",
-                            json_string_value(json_object_get(reference, "name")));
+                            json_get_string(reference, "name"));
     for (size_t i = 0; i < sizeof notes / sizeof *notes; i++)
         if (strcmp(kind, notes[i][0]) == 0 && strcmp(fate, notes[i][1]) == 0)
-            return json_sprintf("%s%s%s", notes[i][2], json_string_value(json_object_get(reference, "name")),
-                                notes[i][3]);
+            return json_sprintf("%s%s%s", notes[i][2], json_get_string(reference, "name"), notes[i][3]);
     return NULL;
 }
 

@@ -2,6 +2,7 @@
  *
  * The store has no index from an address to what refers to it, so the operation searches first and names the aliases and
  * catch-alls in the command. Forwards follow with a command each. A second search reports what is left. */
+#include "base/json.h"
 #include "node/admin/accounts/user_references.h"
 #include "node/admin/common/attributes.h"
 #include "node/admin/common/mail.h"
@@ -26,14 +27,9 @@ enum { CONFLICTS_MAX = 5 };
 
 _Static_assert((int)REFERRERS_MAX <= (int)RENAME_REFERRERS_MAX, "all that are found fit into the command");
 
-static const char *member(const json_t *referrer, const char *key)
-{
-    return json_string_value(json_object_get(referrer, key));
-}
-
 static bool is_kind(const json_t *referrer, const char *kind)
 {
-    return strcmp(member(referrer, "kind"), kind) == 0;
+    return strcmp(json_get_string(referrer, "kind"), kind) == 0;
 }
 
 /* ---- the report ---- */
@@ -56,7 +52,7 @@ static void members_note(struct admin_call *c)
     unsigned n = 0;
     if (!admin_is_member(c->host) || store_view_open(c->host->services->store, &v))
         return;
-    uint64_t account = (uint64_t)json_integer_value(json_object_get(c->answer, "id"));
+    uint64_t account = json_get_u64(c->answer, "id");
     store_member_rights_each(v, account, 0, member_count, &n);
     store_view_close(&v);
     if (n > 0)
@@ -107,7 +103,7 @@ static int forwards_retarget(struct admin_call *c, const json_t *referrers)
     op.to = arg(c, "new");
     for (size_t i = 0; i < json_array_size(referrers); i++) {
         const json_t *referrer = json_array_get(referrers, i);
-        op.account = (uint64_t)json_integer_value(json_object_get(referrer, "id"));
+        op.account = json_get_u64(referrer, "id");
         int rc = is_kind(referrer, "forward") ? admin_try(c, &command, &outcome) : 0;
         if (rc && !outcome.refused)
             return rc;
@@ -234,7 +230,7 @@ static bool login_keep(struct admin_call *c, struct old_login *login)
 {
     Merlion__Command command;
     struct admin_outcome outcome;
-    login->account = (uint64_t)json_integer_value(json_object_get(admin_result(c), "id"));
+    login->account = json_get_u64(admin_result(c), "id");
     json_object_set_new(admin_result(c), "login_until_ms", json_integer(login->until_ms));
     old_login_change(admin_arena(c), attributes_command(admin_arena(c), &command), slice_str(arg(c, "old")), login);
     int rc = admin_try(c, &command, &outcome);
@@ -251,7 +247,7 @@ static char **names_of(struct arena *a, const json_t *referrers, const char *kin
     char **names = arena_alloc(a, (json_array_size(referrers) + 1) * sizeof *names);
     for (size_t i = 0; i < json_array_size(referrers); i++)
         if (is_kind(json_array_get(referrers, i), kind))
-            names[(*n_r)++] = (char *)member(json_array_get(referrers, i), "name");
+            names[(*n_r)++] = (char *)json_get_string(json_array_get(referrers, i), "name");
     return names;
 }
 

@@ -1,4 +1,5 @@
 /* mailctl user secure and user credentials revoke. Both can be repeated after any failure. Main loop. */
+#include "base/json.h"
 #include "node/identity/access/link_record.h"
 #include "node/identity/access/role_grant.h"
 #include "node/admin/accounts/old_login.h"
@@ -25,7 +26,7 @@ enum { STEPS_MAX = 5000, LEASE_POLL_MS = 100 };
 /* command: of mailctl, to which the address is appended; may be NULL. A note is one line. */
 static void todo_add(json_t *report, const char *code, const char *text, const char *command)
 {
-    const char *address = json_string_value(json_object_get(report, "address"));
+    const char *address = json_get_string(report, "address");
     json_t *notes = json_object_get(report, "notes");
     json_array_append_new(json_object_get(report, "todo"), json_pack("{s:s, s:s}", "code", code, "text", text));
     json_array_append_new(notes, json_sprintf("To do: %s", text));
@@ -46,7 +47,7 @@ static void token_reviews_add(json_t *report)
 
 static void revocation_todos_add(json_t *report, struct store_view *v, const struct store_account *a)
 {
-    if (json_integer_value(json_object_get(report, "other_api_tokens")))
+    if (json_get_int(report, "other_api_tokens"))
         todo_add(report, "revoke-api-tokens", "Ask an administrator to revoke the API tokens that the user has made.",
                  "user credentials revoke");
     token_reviews_add(report);
@@ -99,7 +100,7 @@ static void recovery_todos_add(json_t *report, const struct lifecycle *l)
 {
     if (account_has_provider(l->view, &l->account))
         todo_add(report, "change-provider-password", "Change the user's password at the OpenID provider.", NULL);
-    if (leaver_flag(report, "password"))
+    if (json_get_bool(report, "password"))
         todo_add(report, "set-password", "Set a new password, or create a reset link after the unlock.", "user passwd");
     else
         todo_add(report, "change-directory-password",
@@ -113,8 +114,8 @@ static void removals_note(json_t *report, const char *key, const char *verb)
     const json_t *removed = json_object_get(report, key);
     for (size_t i = 0; i < json_array_size(removed); i++) {
         const json_t *r = json_array_get(removed, i);
-        admin_note(report, json_sprintf("%s %s %s%s%s", verb, leaver_text(r, "kind"), leaver_text(r, "name"),
-                                        leaver_text(r, "value")[0] ? ": " : "", leaver_text(r, "value")));
+        admin_note(report, json_sprintf("%s %s %s%s%s", verb, json_get_text(r, "kind"), json_get_text(r, "name"),
+                                        json_get_text(r, "value")[0] ? ": " : "", json_get_text(r, "value")));
     }
 }
 
@@ -133,7 +134,7 @@ static void saved_report(json_t *report, struct lifecycle *l)
     for (size_t i = 0; i < json_array_size(targets); i++)
         json_array_append(json_object_get(report, "forward"), json_object_get(json_array_get(targets, i), "address"));
     if (reply.n)
-        lifecycle_removed(l, "vacation", slice_str(leaver_text(lifecycle_was(l, "vacation"), "subject")), reply);
+        lifecycle_removed(l, "vacation", slice_str(json_get_text(lifecycle_was(l, "vacation"), "subject")), reply);
 }
 
 /* What is about to end. Hooks add to "removed" and "identity_targets". */
@@ -283,7 +284,7 @@ static bool account_secure(struct admin_call *c, struct lifecycle *l)
         return false;
     removals_note(report, "removed", "Removed");
     removals_note(report, "found_earlier", "An earlier run found the");
-    if (leaver_flag(report, "truncated"))
+    if (json_get_bool(report, "truncated"))
         admin_note(report, json_string("More was removed than is listed here."));
     secured_items_report(l);
     revocation_todos_add(report, l->view, &l->account);

@@ -2,6 +2,7 @@
  * compute pool. A delivery to many has several records, and only the first one has the results of the checks. */
 #include "node/admin/mail/junk_reasons.h"
 
+#include "base/json.h"
 #include "node/identity/access/access.h"
 #include "node/core/trace/note.h"
 #include "node/core/trace/search.h"
@@ -157,8 +158,8 @@ static void answered(struct task *t)
 
 static void row_add(struct inquiry *q, json_t *json, struct mail_position at, struct search_query *query)
 {
-    struct slice message_id = slice_str(json_string_value(json_object_get(json, "message_id")));
-    int64_t received_ms = json_integer_value(json_object_get(json, "received_ms"));
+    struct slice message_id = json_get_slice(json, "message_id");
+    int64_t received_ms = json_get_int(json, "received_ms");
     struct junk_row *row = &q->rows[q->row_n++];
     *row = (struct junk_row){json, at, message_id.n ? note_key_text(NOTE_MESSAGE_ID, message_id) : 0, 0, false, false};
     json_object_update_new(json, json_pack("{s:[], s:n}", "reasons", "checks"));

@@ -21,6 +21,7 @@
  * account and ticket of `run`, so that no mail is read without a record. The ticket ends with the mark of the account's mail
  * (leaver_export.h), which `end` stores for a leaver. */
 #include "base/base64.h"
+#include "base/json.h"
 #include "node/admin/common/leaver_export.h"
 #include "node/admin/common/attributes.h"
 #include "node/admin/mail/body_range.h"
@@ -133,7 +134,7 @@ static int script_read(struct export_step *x, struct store_view *v)
 
 static struct slice row_name(const json_t *rows, size_t i)
 {
-    return slice_str(json_string_value(json_object_get(json_array_get(rows, i), "name")));
+    return json_get_slice(json_array_get(rows, i), "name");
 }
 
 /* Keeps the page sorted. The stream nearly is, except for INBOX and very long names. */
@@ -246,11 +247,10 @@ static int bodies_add(struct export_step *x)
     int rc = 0;
     for (; x->row < json_array_size(rows) && rc == 0; x->row++) {
         json_t *row = json_array_get(rows, x->row);
-        uint64_t offset = (uint64_t)json_integer_value(json_object_get(row, "offset"));
-        uint64_t left = (uint64_t)json_integer_value(json_object_get(row, "size")) - offset;
+        uint64_t offset = json_get_u64(row, "offset");
+        uint64_t left = json_get_u64(row, "size") - offset;
         size_t room = DATA_MAX - x->data_bytes, count = left < room ? (size_t)left : room;
-        x->range.hint = (struct read_hint){.mailbox = number(x, "id"),
-                                           .uid = (uint32_t)json_integer_value(json_object_get(row, "uid"))};
+        x->range.hint = (struct read_hint){.mailbox = number(x, "id"), .uid = (uint32_t)json_get_int(row, "uid")};
         rc = body_copy(x, offset, count);
         if (rc == ERR_BUSY)
             return err_set(&x->error, rc, "stopped");

@@ -1,5 +1,6 @@
 /* mailctl migration: the commands change the replicated state, and the leader's runner (node/transfer/migration) does the work. Main loop. */
 #include "base/hash.h"
+#include "base/json.h"
 #include "node/admin/domains/old_server.h"
 #include "node/admin/migration/source.h"
 #include "node/admin/migration/users.h"
@@ -68,7 +69,7 @@ static bool job_write(struct admin_call *c, const json_t *before, const json_t *
     if (!batch_begin(&b, c, before, after))
         return false;
     const bool enrolls = json_object_get(after, "secret") && migration_source_is_confined(after);
-    batch_set(&b, SLICE_LITERAL(MIGRATION_ENROLL), slice_str(enrolls ? migration_text(after, "enroll") : ""));
+    batch_set(&b, SLICE_LITERAL(MIGRATION_ENROLL), slice_str(enrolls ? json_get_text(after, "enroll") : ""));
     return batch_commit(&b, false) == 0;
 }
 
@@ -130,17 +131,17 @@ static void status_answer(struct admin_call *c, enum migration_pass awaited)
          i++) {
         const json_t *row = json_array_get(rows, i), *details = json_object_get(row, "details");
         for (size_t k = 0; k < json_array_size(details); k++)
-            admin_note(status, json_sprintf("%s: %s", migration_text(row, "user"),
+            admin_note(status, json_sprintf("%s: %s", json_get_text(row, "user"),
                                             json_string_value(json_array_get(details, k))));
     }
-    if (!c->request.verb->looks && migration_number(status, "total") > (int64_t)json_array_size(rows))
+    if (!c->request.verb->looks && json_get_int(status, "total") > (int64_t)json_array_size(rows))
         admin_note(status, json_string("Failures are listed first. For all users, see: mailctl migration status"));
-    if (migration_number(status, "outside") > 0 && !admin_arg_given(&c->request, "after"))
+    if (json_get_int(status, "outside") > 0 && !admin_arg_given(&c->request, "after"))
         admin_note(
             status,
             json_sprintf("Users who are not in the migration: %lld. Add them with: mailctl migration start --user",
-                         (long long)migration_number(status, "outside")));
-    if (strcmp(migration_text(c->request.args, "delivery"), MIGRATION_OLD) == 0) {
+                         (long long)json_get_int(status, "outside")));
+    if (strcmp(json_get_text(c->request.args, "delivery"), MIGRATION_OLD) == 0) {
         if (!admin_view(c))
             return;
         if (store_old_server(admin_view(c), migration_domain(c)).n == 0)
@@ -155,7 +156,7 @@ static bool has_none(struct admin_call *c, const json_t *selection, const char *
     if (!json_object_get(selection, key))
         return true;
     admin_fail(c, strcmp(key, "superior") == 0 ? ERR_DENIED : ERR_CONFLICT, "see: mailctl migration status", "%s %s",
-               migration_text(selection, key), what);
+               json_get_text(selection, key), what);
     return false;
 }
 
@@ -194,20 +195,20 @@ static void check_edit(struct user_edit *e)
 static void start_edit(struct user_edit *e)
 {
     const char *delivery = admin_arg_string(e->request, "delivery");
-    const int64_t phase = migration_number(e->user, "phase");
+    const int64_t phase = json_get_int(e->user, "phase");
     if (delivery && phase < PHASE_CUTTING_OVER)
         e->entry.is_staged = strcmp(delivery, MIGRATION_OLD) == 0;
-    else if (phase < PHASE_COPIED && !migration_flag(e->user, "started") && e->account.messages == 0)
+    else if (phase < PHASE_COPIED && !json_get_bool(e->user, "started") && e->account.messages == 0)
         e->entry.is_staged = true;
     json_object_set_new(e->user, "started", json_true());
-    migration_pass_request(e->user, (enum migration_pass)migration_number(e->user, "request"));
+    migration_pass_request(e->user, (enum migration_pass)json_get_int(e->user, "request"));
 }
 
 static bool job_update(struct admin_call *c, json_t *job)
 {
     const char *delivery = admin_arg_string(&c->request, "delivery");
     const bool has_interval = admin_arg_given(&c->request, "interval");
-    const int64_t interval = has_interval ? migration_number(c->request.args, "interval") : INTERVAL_S;
+    const int64_t interval = has_interval ? json_get_int(c->request.args, "interval") : INTERVAL_S;
     if (interval < 1 || interval > INTERVAL_MAX_S) {
         admin_fail(c, ERR_INVALID, NULL, "--interval must be between 1 and %d seconds", INTERVAL_MAX_S);
         return false;
@@ -250,7 +251,7 @@ static bool enroll(struct admin_call *c, user_editor *edit)
         return false;
     json_t *job = admin_own(c, json_copy(before)), *others = json_object_get(selection, "others");
     /* Once the whole domain is enrolled, the others were taken out on purpose. */
-    if (!migration_names_users(c) && migration_flag(before, "all_enrolled"))
+    if (!migration_names_users(c) && json_get_bool(before, "all_enrolled"))
         json_array_clear(others);
     if (!job_update(c, job) || (!(migration_names_users(c) && json_equal(job, before)) && !manages_all(c, selection)) ||
         !may_enroll(c, job, others) || !sources_are_free(c, selection) || !job_write(c, before, job) ||
@@ -282,7 +283,7 @@ ADMIN_COROUTINE(start)
 /* Delivery switches first, so that the last pass finds a source that no longer changes. */
 static void cutover_edit(struct user_edit *e)
 {
-    if (migration_number(e->user, "phase") == PHASE_CUT_OVER)
+    if (json_get_int(e->user, "phase") == PHASE_CUT_OVER)
         return; /* the old mailbox may have been emptied since */
     e->entry.is_staged = false;
     migration_number_set(e->user, "phase", PHASE_CUTTING_OVER);
@@ -302,7 +303,7 @@ ADMIN_COROUTINE(cutover)
         admin_fail(
             c, ERR_CONFLICT,
             "add the user with mailctl migration start --user, or leave the user out with migration cancel --user",
-            "%s is not in the migration, and has not been copied", migration_text(selection, "omitted"));
+            "%s is not in the migration, and has not been copied", json_get_text(selection, "omitted"));
     else if (selection && has_none(c, selection, "uncopied", "cannot be cut over before the first copy is complete") &&
              users_change(c, job, json_object_get(selection, "enrolled"), cutover_edit))
         status_answer(c, PASS_LAST);
@@ -379,11 +380,11 @@ static bool late_mail_fetch(struct admin_call *c, const json_t *job, const json_
     }
     const json_t *result = users_change(c, job, accounts, late_edit) ? migration_status(c, PASS_LATE) : NULL;
     const json_t *first = json_array_get(json_object_get(result, "users"), 0);
-    if (migration_number(result, "failed") == 0)
+    if (json_get_int(result, "failed") == 0)
         return result != NULL;
     admin_fail(c, ERR_CONFLICT, "repeat the command; if the source no longer exists, use: mailctl migration cancel",
-               "late mail of %s was not fetched: %s", migration_text(first, "user"),
-               migration_text(first, "error")[0] ? migration_text(first, "error") : "interrupted");
+               "late mail of %s was not fetched: %s", json_get_text(first, "user"),
+               json_get_text(first, "error")[0] ? json_get_text(first, "error") : "interrupted");
     return false;
 }
 
@@ -392,7 +393,7 @@ ADMIN_COROUTINE(finish)
     json_t *job = migration_open(c, false), *selection = job ? enrolled_select(c) : NULL;
     if (selection && has_none(c, selection, "uncut", "is not cut over yet") &&
         (!json_object_get(job, "secret") || late_mail_fetch(c, job, json_object_get(selection, "enrolled"))))
-        job_remove(c, job, migration_text(selection, "omitted"));
+        job_remove(c, job, json_get_text(selection, "omitted"));
 }
 
 ADMIN_COROUTINE(cancel)

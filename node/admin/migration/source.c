@@ -1,5 +1,6 @@
 #include "node/admin/migration/source.h"
 
+#include "base/json.h"
 #include "node/transfer/migration/child.h"
 #include "protocol/admin/groupware.h"
 #include "protocol/oauth/oauth.h"
@@ -51,7 +52,7 @@ static json_t *groupware_choose(const struct admin_request *r)
 {
     static const char *const providers[][2] = {{"imap.gmail.com", "google"}, {"outlook.office365.com", "microsoft"}};
     json_t *servers = json_object_get(r->args, "groupware");
-    const char *host = basename(migration_text(r->args, "from"));
+    const char *host = basename(json_get_text(r->args, "from"));
     if (json_array_size(servers))
         return is_none(servers) ? NULL : json_incref(servers);
     for (size_t i = 0; i < sizeof providers / sizeof providers[0] && admin_arg_given(r, "oauth"); i++)
@@ -64,7 +65,7 @@ static int source_check(const struct admin_request *r, struct err_detail *e)
 {
     const char *login = admin_arg_string(r, "login");
     const json_t *renames = json_object_get(r->args, "rename");
-    if (!is_imap_url(migration_text(r->args, "from")))
+    if (!is_imap_url(json_get_text(r->args, "from")))
         return err_set(
             e, ERR_INVALID,
             "give the source as imaps://HOST[:PORT] or imap://HOST[:PORT], with its credentials and options");
@@ -109,10 +110,10 @@ bool migration_source_take(struct admin_call *c, json_t *job)
 
 bool migration_source_is_confined(const json_t *job)
 {
-    const char *login = migration_text(job, "login");
+    const char *login = json_get_text(job, "login");
     const json_t *servers = json_object_get(job, "groupware");
     struct groupware_server server = {.is_confined = !login[0] || strstr(login, "%u") || strstr(login, "%d")};
     for (size_t i = 0; i < json_array_size(servers) && server.is_confined; i++)
         (void)groupware_server_parse(json_string_value(json_array_get(servers, i)), false, &server, NULL);
-    return !migration_flag(job, "by_administrator") || server.is_confined;
+    return !json_get_bool(job, "by_administrator") || server.is_confined;
 }

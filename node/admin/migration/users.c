@@ -2,6 +2,7 @@
 
 #include "base/clock.h"
 #include "base/domain_part.h"
+#include "base/json.h"
 #include "node/identity/access/access.h"
 #include "node/admin/common/attributes.h"
 #include "store/everyone.h"
@@ -125,8 +126,8 @@ static json_t *scan(struct admin_call *c, json_t *(*run)(const struct admin_call
     json_t *result = admin_scan(c, run);
     if (result && !json_object_get(result, "code"))
         return result;
-    admin_fail(c, result ? (int)migration_number(result, "code") : ERR_CANCELED, NULL, "%s",
-               result ? migration_text(result, "error") : "this node is stopping");
+    admin_fail(c, result ? (int)json_get_int(result, "code") : ERR_CANCELED, NULL, "%s",
+               result ? json_get_text(result, "error") : "this node is stopping");
     return NULL;
 }
 
@@ -167,9 +168,9 @@ static void select_visit(struct walk *w, const struct store_account *a, const js
     if (!is_named || !is_managed || (!user && !other_select(w, a)))
         return;
     json_array_append_new(json_object_get(w->result, user ? "enrolled" : "others"), json_integer((json_int_t)a->id));
-    if (user && migration_number(user, "phase") < PHASE_COPIED)
+    if (user && json_get_int(user, "phase") < PHASE_COPIED)
         json_object_set_new(w->result, "uncopied", admin_text(a->address));
-    if (user && migration_number(user, "phase") < PHASE_CUT_OVER)
+    if (user && json_get_int(user, "phase") < PHASE_CUT_OVER)
         json_object_set_new(w->result, "uncut", admin_text(a->address));
 }
 
@@ -190,9 +191,9 @@ json_t *migration_select(struct admin_call *c)
 
 static const char *state_of(const json_t *job, const json_t *user)
 {
-    if (migration_text(user, "error_code")[0])
+    if (json_get_text(user, "error_code")[0])
         return migration_user_has_failed(user) ? "failed" : "paused";
-    switch (migration_number(user, "phase")) {
+    switch (json_get_int(user, "phase")) {
     case PHASE_NEW:
         return "checking";
     case PHASE_CHECKED:
@@ -213,15 +214,15 @@ static json_t *row_of(const struct walk *w, const struct store_account *a, const
                                          "extra",       "equal", "changed_here", "calendar_items", "contacts"};
     const json_t *progress = json_object_get(user, "progress");
     json_t *details = json_object_get(user, "details");
-    if (migration_number(progress, "term") != migration_number(w->call->result, "term"))
+    if (json_get_int(progress, "term") != json_get_int(w->call->result, "term"))
         progress = NULL; /* an earlier leader's */
     json_t *row =
         json_pack("{s:o, s:s, s:s, s:b, s:b, s:b, s:O?, s:s, s:s, s:o}", "user", admin_text(a->address), "state",
                   state_of(w->job, user), "delivery",
                   store_staged_address(w->view, a).n ? MIGRATION_OLD : MIGRATION_HERE, "running", progress != NULL,
-                  "pending", migration_number(user, "request") != 0, "throttled", migration_flag(progress, "throttled"),
-                  "left_ms", json_object_get(progress, "left_ms"), "error_code", migration_text(user, "error_code"),
-                  "error", migration_text(user, "error"), "details", details ? json_incref(details) : json_array());
+                  "pending", json_get_int(user, "request") != 0, "throttled", json_get_bool(progress, "throttled"),
+                  "left_ms", json_object_get(progress, "left_ms"), "error_code", json_get_text(user, "error_code"),
+                  "error", json_get_text(user, "error"), "details", details ? json_incref(details) : json_array());
     for (size_t i = 0; i < sizeof stored / sizeof stored[0]; i++)
         json_object_set_new(row, stored[i], json_pack("O?", json_object_get(user, stored[i])));
     return row;
@@ -229,24 +230,24 @@ static json_t *row_of(const struct walk *w, const struct store_account *a, const
 
 static void count(struct walk *w, const char *key, bool counts)
 {
-    migration_number_set(w->result, key, migration_number(w->result, key) + counts);
+    migration_number_set(w->result, key, json_get_int(w->result, key) + counts);
 }
 
 static bool has_failed(const json_t *user, int64_t awaited)
 {
     if (awaited == PASS_LAST)
-        return migration_number(user, "phase") != PHASE_CUT_OVER ||
-               strcmp(migration_text(user, "error_code"), MIGRATION_GROUPWARE_ERROR) == 0;
-    return awaited ? migration_number(user, "passed") != awaited : migration_user_has_failed(user);
+        return json_get_int(user, "phase") != PHASE_CUT_OVER ||
+               strcmp(json_get_text(user, "error_code"), MIGRATION_GROUPWARE_ERROR) == 0;
+    return awaited ? json_get_int(user, "passed") != awaited : migration_user_has_failed(user);
 }
 
 static bool is_listed(const struct walk *w, struct slice address, const json_t *user)
 {
     char lower[ADMIN_ADDRESS_MAX];
     const json_t *args = w->call->request.args;
-    const struct slice after = slice_str(migration_text(args, "after")),
-                       search = admin_lower(migration_text(args, "search"), lower);
-    const char *state = migration_text(args, "state");
+    const struct slice after = slice_str(json_get_text(args, "after")),
+                       search = admin_lower(json_get_text(args, "search"), lower);
+    const char *state = json_get_text(args, "state");
     return slice_cmp(slice_first(address, slice_find(address, '@')), slice_first(after, slice_find(after, '@'))) > 0 &&
            memmem(address.p, address.n, search.p, search.n) &&
            (!state[0] || strcmp(state, state_of(w->job, user)) == 0);
@@ -260,11 +261,11 @@ static void status_visit(struct walk *w, const struct store_account *a, const js
     count(w, "outside", is_named && !user);
     if (!user || !is_named)
         return;
-    const bool is_failure = has_failed(user, migration_number(w->call->result, "awaited"));
+    const bool is_failure = has_failed(user, json_get_int(w->call->result, "awaited"));
     count(w, "total", true);
-    count(w, "copied", migration_number(user, "phase") >= PHASE_COPIED);
-    count(w, "cut_over", migration_number(user, "phase") == PHASE_CUT_OVER);
-    count(w, "pending", migration_number(user, "request") != 0);
+    count(w, "copied", json_get_int(user, "phase") >= PHASE_COPIED);
+    count(w, "cut_over", json_get_int(user, "phase") == PHASE_CUT_OVER);
+    count(w, "pending", json_get_int(user, "request") != 0);
     count(w, "failed", is_failure);
     if (!is_listed(w, a->address, user))
         return;
@@ -314,7 +315,7 @@ json_t *migration_status(struct admin_call *c, enum migration_pass awaited)
     for (;;) {
         const int64_t begun_ms = clock_steady_ms();
         json_t *status = status_read(c, awaited);
-        const json_int_t total = migration_number(status, "total"), pending = migration_number(status, "pending");
+        const json_int_t total = json_get_int(status, "total"), pending = json_get_int(status, "pending");
         if (awaited == PASS_NONE || pending == 0)
             return status;
         const bool has_client =

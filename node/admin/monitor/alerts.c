@@ -1,6 +1,7 @@
 /* Operations on the built-in alerts. None needs a quorum. Main loop. */
 #include "node/operations/monitor/alerts.h"
 
+#include "base/json.h"
 #include "node/admin/steps.h"
 #include "node/operations/monitor/alert_format.h"
 #include "node/operations/monitor/alert_problems.h"
@@ -30,9 +31,9 @@ ADMIN_COROUTINE(alert_list)
     json_t *data = alerts_report(c->host->alerts), *channels = json_object_get(data, "channels");
     for (size_t i = 0; i < json_array_size(channels); i++) {
         const json_t *channel = json_array_get(channels, i);
-        const char *error = alert_text(channel, "error");
-        admin_note(data, json_sprintf("Channel: %s (%s)%s%s", alert_text(channel, "name"), alert_text(channel, "kind"),
-                                      error[0] ? " is failing: " : "", error));
+        const char *error = json_get_text(channel, "error");
+        admin_note(data, json_sprintf("Channel: %s (%s)%s%s", json_get_text(channel, "name"),
+                                      json_get_text(channel, "kind"), error[0] ? " is failing: " : "", error));
     }
     admin_ok(c, data);
 }
@@ -110,7 +111,7 @@ ADMIN_COROUTINE(alert_silence_set)
     if (duration_parse(slice_str(admin_arg_string(&c->request, "duration")), SILENCE_MAX_MS, &ms) != 0) {
         admin_fail(c, ERR_INVALID, NULL, "expected a duration of up to 7d, such as 30m or 2h, or 0 to end the silence");
     } else if (outbox_get(c)) {
-        int64_t until = alerts_silence(c->host->alerts, ms, alert_flag(c->request.args, "all"));
+        int64_t until = alerts_silence(c->host->alerts, ms, json_get_bool(c->request.args, "all"));
         admin_ok(c, json_pack("{s:o?}", "silenced_until_ms", until ? json_integer(until) : NULL));
     }
 }

@@ -1,4 +1,5 @@
 /* Previews of the operations that make a user a leaver or a shared mailbox. Compute threads. */
+#include "base/json.h"
 #include "node/admin/common/leaver_record.h"
 #include "node/admin/preview/effects.h"
 
@@ -9,7 +10,7 @@ void preview_overdue_leaver(struct preview *p, const struct store_account *a, bo
     static const struct effect e = {"leaver-deleted", "The leaver's deletion is due: account and mail are deleted now",
                                     "user", "users"};
     json_t *record = leaver_record_get(p->view, a->id);
-    int64_t delete_ms = leaver_number(record, "delete_ms");
+    int64_t delete_ms = json_get_int(record, "delete_ms");
     if (export_is_settled)
         json_object_del(record, "export");
     if (delete_ms && delete_ms <= p->now_ms && !leaver_deletion_obstacle(p->view, a, record))

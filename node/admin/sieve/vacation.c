@@ -1,6 +1,7 @@
 /* mailctl user vacation. The handler runs on the main loop. */
 #include "node/admin/sieve/vacation.h"
 
+#include "base/json.h"
 #include "node/admin/sieve/script_owner.h"
 #include "node/admin/sieve/set_by.h"
 #include "node/admin/sieve/sieve.h"
@@ -41,7 +42,7 @@ static const char *date_format(int64_t ms, bool is_end, char out[DATE_TEXT_MAX])
 
 static int date_take(const json_t *fields, const char *name, int64_t *ms_r, struct err_detail *e)
 {
-    const char *text = json_string_value(json_object_get(fields, name));
+    const char *text = json_get_string(fields, name);
     if (!text || date_parse(text, strcmp(name, "until") == 0, ms_r))
         return 0;
     return err_set(e, ERR_INVALID,
@@ -77,9 +78,9 @@ static int vacation_check(const struct store_vacation *v, struct err_detail *e)
 
 int vacation_parse(const json_t *fields, struct store_vacation *vacation, struct err_detail *e)
 {
-    const char *text = json_string_value(json_object_get(fields, "text"));
-    const char *subject = json_string_value(json_object_get(fields, "subject"));
-    const char *interval = json_string_value(json_object_get(fields, "interval"));
+    const char *text = json_get_string(fields, "text");
+    const char *subject = json_get_string(fields, "subject");
+    const char *interval = json_get_string(fields, "interval");
     int64_t interval_ms = 0;
 
     if (date_take(fields, "from", &vacation->from_ms, e) != 0 ||
@@ -180,7 +181,7 @@ static void duration_resolve(json_t *fields, const char *name, bool is_end, int6
 {
     char date[DATE_TEXT_MAX];
     int64_t ms;
-    if (duration_parse(slice_str(json_string_value(json_object_get(fields, name))), DURATION_MAX_MS, &ms) == 0)
+    if (duration_parse(json_get_slice(fields, name), DURATION_MAX_MS, &ms) == 0)
         json_object_set_new(fields, name, json_string(date_format(now_ms / 1000 * 1000 + ms, is_end, date)));
 }
 

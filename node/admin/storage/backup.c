@@ -1,4 +1,5 @@
 /* The commands that write, list and verify backups, of a directory or of the bucket. */
+#include "base/json.h"
 #include "node/admin/storage/backup_sources.h"
 #include "node/admin/storage/backup_status.h"
 #include "node/transfer/backup/bucket_run.h"
@@ -79,7 +80,7 @@ static void outcome_record(struct flow *f, bool damaged)
     const char *point = flow_arg(f, "point");
     json_t *last = f->destination.folder ? backup_directory_get(f->services, &f->destination)
                                          : backup_record_get(f->services, BACKUP_RESULT);
-    bool is_newest = !point || slice_eq(slice_str(point), slice_str(backup_record_text(last, "point")));
+    bool is_newest = !point || slice_eq(slice_str(point), slice_str(json_get_string(last, "point")));
     if (is_newest && backup_check_record(f->services, &f->destination, damaged, true, &why) != 0 && f->answer)
         flow_note(f, json_pack("s+", "mailctl status may not show this result: ", why.text));
     else if (is_newest && damaged && f->answer)

@@ -1,4 +1,5 @@
 /* The commands that restore mail from a backup into the running cluster. */
+#include "base/json.h"
 #include "base/utc.h"
 #include "node/admin/common/mail.h"
 #include "node/admin/storage/backup_sources.h"
@@ -194,12 +195,11 @@ static void restore_work(struct flow *f)
 static void user_restore_work(struct flow *f)
 {
     restore_run(f, true);
-    const json_int_t lost = json_integer_value(json_object_get(f->answer, "lost"));
+    const json_int_t lost = json_get_int(f->answer, "lost");
     if (f->status || lost == 0)
         return;
     f->status = err_set(&f->e, ERR_CORRUPT, "the backup lacks %lld messages, which %s lists. Restored: %lld", lost,
-                        json_string_value(json_object_get(f->answer, "losses_file")),
-                        json_integer_value(json_object_get(f->answer, "restored")));
+                        json_get_string(f->answer, "losses_file"), json_get_int(f->answer, "restored"));
     f->hint = "try another restore point or backup";
 }
 

@@ -1,5 +1,6 @@
 #include "node/admin/storage/backup_sources.h"
 
+#include "base/json.h"
 #include "node/core/backup/bucket_state.h"
 
 #define SOURCE_BUCKET "bucket" /* a directory's path is absolute */
@@ -27,9 +28,9 @@ static void sources_now(struct admin_call *c)
     bucket_state_close(&st);
     for (size_t i = 0; i < json_array_size(directories); i++) {
         const json_t *record = json_array_get(directories, i);
-        const char *node = backup_record_text(record, "node");
+        const char *node = json_get_string(record, "node");
         json_array_append_new(rows,
-                              json_pack("{s:s, s:s, s:b}", "source", backup_record_text(record, "folder"), "node", node,
+                              json_pack("{s:s, s:s, s:b}", "source", json_get_string(record, "folder"), "node", node,
                                         "readable", slice_eq(slice_str(node), slice_str(c->host->config->name))));
     }
     json_decref(directories);

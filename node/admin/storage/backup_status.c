@@ -2,6 +2,7 @@
  * and the last drill from the cluster's records. Main loop. */
 #include "node/admin/storage/backup_status.h"
 
+#include "base/json.h"
 #include "node/core/backup/bucket_state.h"
 #include "node/transfer/backup/records.h"
 #include "node/mailbox/objectstore/storage_config.h"
@@ -24,11 +25,11 @@ void admin_backup_result_record(struct admin_call *c, const json_t *answer)
     json_t *words = json_array();
 
     if (answer)
-        json_array_append_new(words, json_sprintf("point=%s", json_string_value(json_object_get(answer, "point"))));
+        json_array_append_new(words, json_sprintf("point=%s", json_get_string(answer, "point")));
     for (size_t i = 0; i < COUNT_N; i++)
         if (json_object_get(answer, counts[i]))
-            json_array_append_new(words, json_sprintf("%s=%" JSON_INTEGER_FORMAT, counts[i],
-                                                      json_integer_value(json_object_get(answer, counts[i]))));
+            json_array_append_new(words,
+                                  json_sprintf("%s=%" JSON_INTEGER_FORMAT, counts[i], json_get_int(answer, counts[i])));
     json_decref(c->audit.words);
     c->audit.words = words;
 }
@@ -51,9 +52,9 @@ static const char *outcome_of(const json_t *row)
 {
     if (json_is_string(json_object_get(row, "error")))
         return "failed";
-    if (json_integer_value(json_object_get(row, "damaged")) > 0)
+    if (json_get_int(row, "damaged") > 0)
         return "damaged";
-    return json_integer_value(json_object_get(row, "lost")) > 0 ? "incomplete" : "ok";
+    return json_get_int(row, "lost") > 0 ? "incomplete" : "ok";
 }
 
 static json_t *row_of(struct store_view *v, const struct trail_step *step, const char *kind)
@@ -83,21 +84,21 @@ static const char *or_empty(const char *text)
 /* Inserts a record of the cluster among the rows, which are newest first. A record without a folder is of the bucket. */
 static void record_insert(json_t *rows, const json_t *record, const char *kind, const char *bucket)
 {
-    const int64_t time_ms = backup_record_number(record, "time_ms");
-    const char *folder = backup_record_text(record, "folder");
+    const int64_t time_ms = json_get_int(record, "time_ms");
+    const char *folder = json_get_string(record, "folder");
     size_t at = 0;
     if (!record)
         return;
-    json_t *row = json_pack("{s:s, s:I, s:s, s:s, s:s, s:s?, s:s?}", "node",
-                            or_empty(backup_record_text(record, "node")), "time_ms", (json_int_t)time_ms, "kind", kind,
-                            "folder", or_empty(folder), "destination", folder ? folder : bucket, "error",
-                            backup_record_text(record, "error"), "point", backup_record_text(record, "point"));
+    json_t *row = json_pack("{s:s, s:I, s:s, s:s, s:s, s:s?, s:s?}", "node", or_empty(json_get_string(record, "node")),
+                            "time_ms", (json_int_t)time_ms, "kind", kind, "folder", or_empty(folder), "destination",
+                            folder ? folder : bucket, "error", json_get_string(record, "error"), "point",
+                            json_get_string(record, "point"));
     for (size_t i = 0; i < COUNT_N; i++) {
         json_t *count = json_object_get(record, counts[i]);
         json_object_set(row, counts[i], count ? count : json_null());
     }
     json_object_set_new(row, "outcome", json_string(outcome_of(row)));
-    while (at < json_array_size(rows) && backup_record_number(json_array_get(rows, at), "time_ms") > time_ms)
+    while (at < json_array_size(rows) && json_get_int(json_array_get(rows, at), "time_ms") > time_ms)
         at++;
     json_array_insert_new(rows, at, row);
 }

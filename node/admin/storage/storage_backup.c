@@ -2,6 +2,7 @@
  * backup itself are in backup.c and backup_restore.c. */
 #include "node/admin/storage/storage.h"
 
+#include "base/json.h"
 #include "node/core/backup/bucket_state.h"
 #include "node/transfer/backup/records.h"
 #include "node/mailbox/objectstore/probe.h"
@@ -137,7 +138,7 @@ static void member_copy(json_t *to, const char *name, const json_t *from, const 
 
 static void status_explain(struct storage_command *c, const struct bucket_state *st)
 {
-    const char *error = json_string_value(json_object_get(st->failure, "error"));
+    const char *error = json_get_string(st->failure, "error");
     if (buf_len(&st->bucket) == 0)
         storage_command_note(c, "No backup bucket is configured. See: mailctl storage backup set --help");
     else if (st->paused)
@@ -146,11 +147,9 @@ static void status_explain(struct storage_command *c, const struct bucket_state 
     else if (st->next_ms == 0)
         storage_command_note(c, "No backups are scheduled (backup.every_hours).");
     if (st->alive)
-        storage_command_note(c, "%s is %s: %lld of %lld messages.",
-                             json_string_value(json_object_get(st->alive, "node")),
-                             json_string_value(json_object_get(st->alive, "what")),
-                             (long long)json_integer_value(json_object_get(st->alive, "messages")),
-                             (long long)json_integer_value(json_object_get(st->alive, "total")));
+        storage_command_note(c, "%s is %s: %lld of %lld messages.", json_get_string(st->alive, "node"),
+                             json_get_string(st->alive, "what"), (long long)json_get_int(st->alive, "messages"),
+                             (long long)json_get_int(st->alive, "total"));
     if (error && !st->paused)
         storage_command_note(c, "The last backup failed: %s", error);
     if (st->damaged)
@@ -158,11 +157,11 @@ static void status_explain(struct storage_command *c, const struct bucket_state 
     json_t *damage = backup_damage_get(c->services, BACKUP_BUCKET_DAMAGE);
     if (damage)
         storage_command_note(c, "WARNING: a backup found that %s. A successful mailctl backup drill ends this report.",
-                             backup_record_text(damage, "text"));
+                             json_get_string(damage, "text"));
     json_decref(damage);
     if (bucket_key_is_unexported(c->services, st))
         storage_command_note(c, "WARNING: a restore needs the newest storage key. Save it: mailctl storage key export");
-    if (json_integer_value(json_object_get(st->result, "undeleted")))
+    if (json_get_int(st->result, "undeleted"))
         storage_command_note(c, "The last backup could not delete all unneeded objects. The next one tries again.");
 }
 

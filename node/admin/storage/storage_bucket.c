@@ -2,6 +2,7 @@
 #include "node/admin/storage/storage.h"
 
 #include "base/clock.h"
+#include "base/json.h"
 #include "node/mailbox/objectstore/probe.h"
 #include "node/mailbox/objectstore/relocation.h"
 
@@ -47,7 +48,7 @@ static bool steps_run(struct storage_command *c, const struct storage_config *co
     const bool passed = bucket_probe_run(config, &c->job.canceled, probe_r, NULL) == 0;
     for (unsigned i = 0; i < probe_r->n; i++)
         json_array_append_new(steps, step_json(&probe_r->steps[i]));
-    if (!passed || !json_is_true(json_object_get(c->args, "packs")))
+    if (!passed || !json_get_bool(c->args, "packs"))
         return passed;
     struct bucket_probe_step step = {.name = "packs"};
     const int64_t began_ms = clock_steady_ms();

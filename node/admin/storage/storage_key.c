@@ -1,6 +1,7 @@
 /* `storage key export`, `import` and `rotate`, on the command's thread. */
 #include "node/admin/storage/storage.h"
 
+#include "base/json.h"
 #include "node/core/backup/bucket_state.h"
 #include "node/core/cluster/writes.h"
 
@@ -25,8 +26,7 @@ static void export_record(const struct storage_command *c)
     struct waiter w;
     waiter_init(&w);
     w.wait_ms = RECORD_WAIT_MS;
-    write_setting(c->services, &w, BACKUP_KEY_EXPORTED, slice_str(json_string_value(json_object_get(c->answer, "key"))),
-                  NULL);
+    write_setting(c->services, &w, BACKUP_KEY_EXPORTED, json_get_slice(c->answer, "key"), NULL);
     waiter_close(&w);
 }
 
@@ -100,7 +100,7 @@ static int import_edit(void *arg, struct storage_change *change, struct err_deta
     struct storage_command *c = arg;
     struct storage_keys keys;
     struct storage_keys present;
-    int rc = storage_keys_parse(slice_str(json_string_value(json_object_get(c->args, "key"))), &keys, e);
+    int rc = storage_keys_parse(json_get_slice(c->args, "key"), &keys, e);
     if (rc == 0 && storage_keys_open(change->present.keys, c->services->replication, &present, NULL) == 0)
         rc = storage_keys_append(&keys, &present, e);
     if (rc == 0)

@@ -1,6 +1,7 @@
 /* `storage status`: the nodes' problems are collected on the main loop, and the packs counted on the command's thread. */
 #include "node/admin/storage/storage.h"
 
+#include "base/json.h"
 #include "node/core/cluster/problems.h"
 #include "node/mailbox/objectstore/monitor.h"
 #include "node/core/settings/settings.h"
@@ -134,9 +135,8 @@ static void problems_explain(struct storage_command *c)
     const json_t *damaged = json_object_get(c->answer, "damaged");
     for (size_t i = 0; i < json_array_size(problems); i++) {
         const json_t *p = json_array_get(problems, i);
-        storage_command_note(c, "PROBLEM on %s: %s. %s", json_string_value(json_object_get(p, "node")),
-                             json_string_value(json_object_get(p, "text")),
-                             json_string_value(json_object_get(p, "advice")));
+        storage_command_note(c, "PROBLEM on %s: %s. %s", json_get_string(p, "node"), json_get_string(p, "text"),
+                             json_get_string(p, "advice"));
     }
     for (size_t i = 0; i < json_array_size(damaged); i++)
         storage_command_note(c, "Missing or corrupt: %s", json_string_value(json_array_get(damaged, i)));

@@ -1,4 +1,5 @@
 /* `storage usage`: collects what each node says about its disk. It needs no quorum. Main loop. */
+#include "base/json.h"
 #include "node/admin/steps.h"
 #include "node/operations/monitor/disk_usage.h"
 
@@ -14,7 +15,7 @@ static void answer_add(json_t *result, json_t *name, struct slice answer)
         json_decref(row);
         return;
     }
-    if (json_integer_value(growth_ms) > json_integer_value(json_object_get(result, "growth_ms"))) {
+    if (json_integer_value(growth_ms) > json_get_int(result, "growth_ms")) {
         json_object_set(result, "growth_ms", growth_ms);
         json_object_set(result, "accounts", json_object_get(row, "accounts"));
     }

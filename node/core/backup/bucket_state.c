@@ -1,5 +1,6 @@
 #include "node/core/backup/bucket_state.h"
 
+#include "base/json.h"
 #include "node/core/backup/age.h"
 #include "node/core/cluster/writes.h"
 #include "node/core/settings/settings.h"
@@ -29,7 +30,7 @@ static json_t *json_of(struct store_view *v, const char *name)
 
 static int64_t time_of(const json_t *record)
 {
-    return json_integer_value(json_object_get(record, "time_ms"));
+    return json_get_int(record, "time_ms");
 }
 
 /* The first time after last_ms that is a whole number of intervals away from first_ms. */

@@ -1,6 +1,7 @@
 #include "node/core/cluster/health_report.h"
 
 #include "base/clock.h"
+#include "base/json.h"
 #include "node/core/cluster/notices.h"
 #include "node/core/cluster/problem_table.h"
 #include "node/core/cluster/problems.h"
@@ -70,21 +71,16 @@ static void problem_add(void *arg, const char *node, const char *code, struct sl
                                         a.grave || is_outage));
 }
 
-static const char *text_of(const json_t *problem, const char *key)
-{
-    return json_string_value(json_object_get(problem, key));
-}
-
 static const char *title_without_node(const json_t *problem)
 {
-    const char *title = text_of(problem, "title");
-    return title + strnlen(title, strlen(text_of(problem, "node")));
+    const char *title = json_get_string(problem, "title");
+    return title + strnlen(title, strlen(json_get_string(problem, "node")));
 }
 
 static bool is_same_problem(const json_t *a, const json_t *b)
 {
-    return strcmp(text_of(a, "code"), text_of(b, "code")) == 0 &&
-           strcmp(text_of(a, "advice"), text_of(b, "advice")) == 0 &&
+    return strcmp(json_get_string(a, "code"), json_get_string(b, "code")) == 0 &&
+           strcmp(json_get_string(a, "advice"), json_get_string(b, "advice")) == 0 &&
            strcmp(title_without_node(a), title_without_node(b)) == 0;
 }
 

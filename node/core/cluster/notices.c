@@ -1,5 +1,6 @@
 #include "node/core/cluster/notices.h"
 
+#include "base/json.h"
 #include "node/core/crash/report.h"
 #include "node/core/runtime/address.h"
 #include "node/core/settings/settings.h"
@@ -256,8 +257,7 @@ void notices_add(const struct replication_status *s, struct store *store, json_t
     json_array_append_new(notices, confirmations_notice(store));
     json_t *notes = json_array();
     for (size_t i = 0; i < json_array_size(notices); i++)
-        json_array_append_new(
-            notes, json_sprintf("Notice: %s", json_string_value(json_object_get(json_array_get(notices, i), "text"))));
+        json_array_append_new(notes, json_sprintf("Notice: %s", json_get_string(json_array_get(notices, i), "text")));
     if (json_array_size(notes) > 0)
         json_object_set(status, "notes", notes);
     json_object_set_new(status, "notices", notices);

@@ -1,5 +1,6 @@
 #include "node/core/cluster/problems.h"
 
+#include "base/json.h"
 #include "node/core/cluster/problem_table.h"
 #include "node/core/cluster/redundancy.h"
 #include "node/core/cluster/srs_setting.h"
@@ -293,9 +294,9 @@ static void crashes(struct services *services, problem_each *each, void *arg)
         struct buf text = {0};
         if (!code || named[is_message]++ >= NAMED_MAX)
             continue;
-        buf_printf(&text, "crash in %s, which %s: see mailctl crash show %s", crash_record_text(row, "serving"),
-                   is_message ? "is no longer parsed" : "now gets a temporary error", crash_record_text(row, "id"));
-        each(arg, crash_record_text(row, "node"), code, buf_slice(&text));
+        buf_printf(&text, "crash in %s, which %s: see mailctl crash show %s", json_get_text(row, "serving"),
+                   is_message ? "is no longer parsed" : "now gets a temporary error", json_get_text(row, "id"));
+        each(arg, json_get_text(row, "node"), code, buf_slice(&text));
         buf_close(&text);
     }
     json_decref(rows);

@@ -1,6 +1,7 @@
 #include "node/core/cluster/rolling_restart.h"
 
 #include "base/clock.h"
+#include "base/json.h"
 #include "base/log.h"
 #include "node/core/cluster/problems.h"
 #include "node/core/cluster/stop_risks.h"
@@ -29,20 +30,9 @@ struct restarter {
 
 /* ---- the record ---- */
 
-static const char *text_of(const json_t *object, const char *key)
-{
-    const char *text = json_string_value(json_object_get(object, key));
-    return text ? text : "";
-}
-
-static int64_t number_of(const json_t *object, const char *key)
-{
-    return json_integer_value(json_object_get(object, key));
-}
-
 static bool is_in(const json_t *object, const char *state)
 {
-    return strcmp(text_of(object, "state"), state) == 0;
+    return strcmp(json_get_text(object, "state"), state) == 0;
 }
 
 /* The first one in that state, other than `except`. */
@@ -59,7 +49,7 @@ static json_t *row_of(const json_t *run, uint64_t id)
 {
     const json_t *rows = json_object_get(run, "nodes");
     for (size_t i = 0; i < json_array_size(rows); i++)
-        if ((uint64_t)number_of(json_array_get(rows, i), "id") == id)
+        if (json_get_u64(json_array_get(rows, i), "id") == id)
             return json_array_get(rows, i);
     return NULL;
 }
@@ -87,7 +77,7 @@ bool restart_is_running(const json_t *run)
 
 void restart_deadline_renew(json_t *run, int64_t now_ms)
 {
-    int64_t seconds = number_of(run, "step_timeout_s") + number_of(run, "settle_s");
+    int64_t seconds = json_get_int(run, "step_timeout_s") + json_get_int(run, "settle_s");
     json_object_set_new(run, "deadline_ms", json_integer(now_ms + 1000 * seconds));
 }
 
@@ -106,9 +96,9 @@ static void row_move(struct restarter *r, json_t *run, json_t *row, const char *
 
 static void row_fail(struct restarter *r, json_t *run, json_t *row, const char *what)
 {
-    const char *detail = text_of(row, "detail");
+    const char *detail = json_get_text(row, "detail");
     json_object_set_new(run, "error",
-                        json_sprintf("%s %s%s%s", text_of(row, "name"), what, *detail ? ": " : "", detail));
+                        json_sprintf("%s %s%s%s", json_get_text(row, "name"), what, *detail ? ": " : "", detail));
     row_move(r, run, row, "failed");
     restart_end(run, "failed", replication_clock_ms(r->services->replication));
 }
@@ -123,7 +113,7 @@ static void expire(struct restarter *r, json_t *run)
     } else {
         row = row_in(run, "checked", NULL);
         json_t *other = row_in(run, "checked", row); /* the leader may only be waiting for that one */
-        row_fail(r, run, other && !*text_of(row, "detail") ? other : row, "did not get to stop in time");
+        row_fail(r, run, other && !*json_get_text(row, "detail") ? other : row, "did not get to stop in time");
     }
 }
 
@@ -169,7 +159,7 @@ static void turn_take(struct restarter *r, json_t *run, json_t *own, const struc
     if (!self)
         return;
     const struct stop_risks risks = stop_risks_now(r->services->replication, &r->status, self);
-    bool accepts_risks = risks.others_available && json_is_true(json_object_get(run, "allow_outage"));
+    bool accepts_risks = risks.others_available && json_get_bool(run, "allow_outage");
     const char *risk = accepts_risks ? NULL : stop_risks_first(&risks);
     json_object_set_new(own, "detail", json_string(risk ? risk : ""));
     if (risk || (self->leader && row_in(run, "checked", own)))
@@ -193,7 +183,7 @@ static void return_report(struct restarter *r, json_t *run, json_t *own)
     if (!r->ready_since_ms)
         r->ready_since_ms = clock_steady_ms();
     json_object_update_new(own, json_pack("{s:s, s:s}", "version", MERLION_VERSION, "detail", ""));
-    if (clock_steady_ms() - r->ready_since_ms < 1000 * number_of(run, "settle_s"))
+    if (clock_steady_ms() - r->ready_since_ms < 1000 * json_get_int(run, "settle_s"))
         return;
     row_move(r, run, own, "done");
     if (!row_in(run, "checked", NULL))
@@ -203,13 +193,13 @@ static void return_report(struct restarter *r, json_t *run, json_t *own)
 static void step(struct restarter *r, json_t *run, const struct replication_now *now)
 {
     json_t *own = row_of(run, now->id);
-    if (replication_clock_ms(r->services->replication) > number_of(run, "deadline_ms"))
+    if (replication_clock_ms(r->services->replication) > json_get_int(run, "deadline_ms"))
         expire(r, run);
     else if (is_in(own, "pending") && installed_check(r, run, own))
         row_move(r, run, own, "checked");
     else if (is_in(own, "checked"))
         turn_take(r, run, own, now);
-    else if (is_in(own, "restarting") && (uint64_t)number_of(own, "boot") == now->boot)
+    else if (is_in(own, "restarting") && json_get_u64(own, "boot") == now->boot)
         r->is_due = true;
     else if (is_in(own, "restarting"))
         return_report(r, run, own);
@@ -229,7 +219,7 @@ static void record_write(struct restarter *r, const json_t *run, struct slice st
     if (is_in(run, "done"))
         log_event(LOG_INFO, "rolling restart done");
     else
-        log_event(LOG_ERROR, "rolling restart failed", LOG_S("why", text_of(run, "error")));
+        log_event(LOG_ERROR, "rolling restart failed", LOG_S("why", json_get_text(run, "error")));
 }
 
 static json_t *record_get(struct restarter *r, struct arena *a, struct slice *stored_r)

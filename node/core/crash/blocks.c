@@ -3,6 +3,7 @@
 
 #include "base/clock.h"
 #include "base/crash_generation.h"
+#include "base/json.h"
 #include "base/log.h"
 #include "node/core/crash/handler.h"
 #include "node/core/crash/records.h"
@@ -59,7 +60,7 @@ void crashes_merge(json_t *set)
 
 void crashes_add(json_t *record)
 {
-    crashes_merge(json_pack("{s:o*}", crash_record_text(record, "id"), record));
+    crashes_merge(json_pack("{s:o*}", json_get_text(record, "id"), record));
 }
 
 int crashes_clear(const char *id, unsigned *cleared_r)
@@ -172,7 +173,7 @@ static void last_crash_load(void)
     if (!record)
         return;
     char *text = json_dumps(record, JSON_COMPACT);
-    log_event(LOG_ERROR, "restarted after a crash", LOG_S("crash", crash_record_text(record, "id")),
+    log_event(LOG_ERROR, "restarted after a crash", LOG_S("crash", json_get_text(record, "id")),
               LOG_S("record", text ? text : ""));
     free(text);
     crashes_add(record);

@@ -1,21 +1,16 @@
 /* Sets of crash records, and the policy that derives blocks from them. Pure. */
 #include "node/core/crash/records.h"
 
+#include "base/json.h"
 #include "base/mem.h"
 
 #include <stdlib.h>
 
 /* ---- records ---- */
 
-const char *crash_record_text(const json_t *record, const char *key)
-{
-    const char *text = json_string_value(json_object_get(record, key));
-    return text ? text : "";
-}
-
 int64_t crash_record_number(const json_t *record, const char *key)
 {
-    int64_t number = json_integer_value(json_object_get(record, key));
+    int64_t number = json_get_int(record, key);
     return number > 0 ? number : 0;
 }
 
@@ -26,16 +21,16 @@ bool crash_record_is_cleared(const json_t *record)
 
 struct crash_context crash_record_context(const json_t *record)
 {
-    struct crash_context c = {.request = {.protocol = json_string_value(json_object_get(record, "protocol")),
-                                          .command = json_string_value(json_object_get(record, "command")),
+    struct crash_context c = {.request = {.protocol = json_get_string(record, "protocol"),
+                                          .command = json_get_string(record, "command"),
                                           .account = (uint64_t)crash_record_number(record, "account"),
-                                          .fingerprint = strtoull(crash_record_text(record, "fingerprint"), NULL, 16)},
+                                          .fingerprint = strtoull(json_get_text(record, "fingerprint"), NULL, 16)},
                               .message.content = (uint64_t)crash_record_number(record, "content"),
                               .script = (uint64_t)crash_record_number(record, "script"),
-                              .peer = strtoull(crash_record_text(record, "peer"), NULL, 16)};
-    crash_text(c.request.client, sizeof c.request.client, crash_record_text(record, "client"));
-    crash_text(c.request.sender, sizeof c.request.sender, crash_record_text(record, "sender"));
-    (void)hex_decode(slice_str(crash_record_text(record, "hash")), c.message.hash.b, BODY_HASH_SIZE);
+                              .peer = strtoull(json_get_text(record, "peer"), NULL, 16)};
+    crash_text(c.request.client, sizeof c.request.client, json_get_text(record, "client"));
+    crash_text(c.request.sender, sizeof c.request.sender, json_get_text(record, "sender"));
+    (void)hex_decode(slice_str(json_get_text(record, "hash")), c.message.hash.b, BODY_HASH_SIZE);
     return c;
 }
 
@@ -49,7 +44,7 @@ static int by_importance(const void *a, const void *b)
         return crash_record_is_cleared(x) ? 1 : -1;
     if (x_ms != y_ms)
         return x_ms < y_ms ? 1 : -1;
-    return strcmp(crash_record_text(x, "id"), crash_record_text(y, "id"));
+    return strcmp(json_get_text(x, "id"), json_get_text(y, "id"));
 }
 
 json_t *crash_set_sorted(json_t *set)
@@ -72,7 +67,7 @@ static void trim(json_t *set)
     size_t bytes = strlen("{}");
     for (size_t i = 0; i < json_array_size(sorted); i++) {
         const json_t *record = json_array_get(sorted, i);
-        const char *id = crash_record_text(record, "id");
+        const char *id = json_get_text(record, "id");
         bytes += strlen("\"\":,") + strlen(id) + json_dumpb(record, NULL, 0, JSON_COMPACT) +
                  (crash_record_is_cleared(record) ? 0 : strlen(",\"cleared\":true"));
         if (bytes > CRASH_SET_BYTES_MAX)
@@ -86,7 +81,7 @@ bool crash_set_merge(json_t *set, json_t *other)
     json_t *before = json_deep_copy(set);
     for (void *it = json_object_iter(other); it; it = json_object_iter_next(other, it)) {
         json_t *record = json_deep_copy(json_object_iter_value(it));
-        const char *id = crash_record_text(record, "id");
+        const char *id = json_get_text(record, "id");
         if (json_object_get(set, id))
             json_object_update_missing(json_object_get(set, id), record);
         else if (id[0])
@@ -119,7 +114,7 @@ static const struct {
 
 static unsigned weight_of(const json_t *record, const struct crash_context *c)
 {
-    if (strcmp(crash_record_text(record, "cause"), CRASH_CAUSE_PARSER) == 0)
+    if (strcmp(json_get_text(record, "cause"), CRASH_CAUSE_PARSER) == 0)
         return 0;
     if (crash_key(c, CRASH_CONTENT) || crash_key(c, CRASH_HASH))
         return WEIGHT_MESSAGE;
@@ -133,7 +128,7 @@ static bool points_to_storage(const json_t *record)
     for (size_t i = 0; i < json_array_size(frames); i++)
         if (slice_istarts(slice_str(json_string_value(json_array_get(frames, i))), SLICE_LITERAL("liblmdb.")))
             return true;
-    return strcmp(crash_record_text(record, "cause"), "SIGBUS") == 0;
+    return strcmp(json_get_text(record, "cause"), "SIGBUS") == 0;
 }
 
 struct tally {
@@ -148,7 +143,7 @@ struct tally {
 static void record_count(struct tally *t, const json_t *record, int64_t now_ms)
 {
     const struct crash_context c = crash_record_context(record);
-    const char *node = crash_record_text(record, "node");
+    const char *node = json_get_text(record, "node");
     bool is_local = points_to_storage(record);
     int64_t age_ms = llabs(now_ms - crash_record_number(record, "time_ms")); /* its clock may have been ahead */
     for (enum crash_scope scope = 0; scope < CRASH_SCOPES; scope++) {

@@ -17,7 +17,6 @@ enum {
     CRASH_COUNTED_MS = 24 * 60 * 60 * 1000, /* how long a crash counts towards such a block */
 };
 
-const char *crash_record_text(const json_t *record, const char *key); /* "" if absent */
 int64_t crash_record_number(const json_t *record, const char *key);
 bool crash_record_is_cleared(const json_t *record);
 /* Its strings point into the record. */

@@ -2,6 +2,7 @@
 #include "node/core/crash/report.h"
 
 #include "base/clock.h"
+#include "base/json.h"
 #include "node/core/crash/blocks.h"
 #include "node/core/crash/records.h"
 #include "store/store.h"
@@ -54,7 +55,7 @@ static json_t *serving_json(const json_t *row)
                  {"peer", "a frame from ", 80}};
     struct buf b = {0};
     for (size_t i = 0; i < sizeof words / sizeof words[0]; i++) {
-        const char *value = crash_record_text(row, words[i].key);
+        const char *value = json_get_text(row, words[i].key);
         if (value[0])
             buf_printf(&b, "%s%s%.*s", buf_len(&b) ? " " : "", words[i].before, words[i].width, value);
     }
@@ -72,7 +73,7 @@ static json_t *row_json(struct store_view *v, const json_t *record, const struct
     const struct crash_context c = crash_record_context(record);
     json_t *row = json_object(), *backtrace = json_object_get(record, "backtrace");
     for (size_t i = 0; i < sizeof copied / sizeof copied[0]; i++)
-        json_object_set_new(row, copied[i], json_string(crash_record_text(record, copied[i])));
+        json_object_set_new(row, copied[i], json_string(json_get_text(record, copied[i])));
     json_object_set_new(row, "time_ms", json_integer(crash_record_number(record, "time_ms")));
     json_object_set_new(row, "user", user_json(v, c.request.account));
     json_object_set_new(row, "scripts_of", user_json(v, c.script));

@@ -1,4 +1,5 @@
 /* The response to a WebDAV request: whole, as a stream, or a refusal. On the request's coroutine. */
+#include "base/json.h"
 #include "node/identity/auth/auth.h"
 #include "node/frontend/dav/request.h"
 #include "node/frontend/jmap/context.h"
@@ -172,7 +173,7 @@ bool dav_refuse_error(struct dav_request *r, int error)
     };
     const struct refusal *f = refusals;
     if (jmap_failed(r->call))
-        return dav_refuse(r, 503, json_string_value(json_object_get(r->call->error, "description")));
+        return dav_refuse(r, 503, json_get_string(r->call->error, "description"));
     while (f->error && f->error != error)
         f++;
     return f->condition ? dav_refuse_condition(r, f->status, f->condition, NULL, f->reason)

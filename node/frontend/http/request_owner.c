@@ -1,6 +1,7 @@
 #include "node/frontend/http/request_owner.h"
 
 #include "base/base64.h"
+#include "base/json.h"
 #include "node/identity/auth/routed_secret.h"
 #include "node/frontend/http/call.h"
 #include "protocol/admin/route_args.h"
@@ -106,7 +107,7 @@ static void by_parameter(struct owner_search *o, const struct anonymous *endpoin
 {
     char user[ADDRESS_TEXT_MAX];
     json_t *args = parameters_decode(endpoint, r, body);
-    struct slice value = slice_trim(slice_str(json_string_value(json_object_get(args, endpoint->parameter))));
+    struct slice value = slice_trim(json_get_slice(args, endpoint->parameter));
     if (strcmp(endpoint->parameter, "address") == 0)
         owner_search_login(o, value, user);
     else if (strcmp(endpoint->parameter, "secret") == 0)

@@ -1,5 +1,6 @@
 /* The API endpoint (RFC 8620 section 3): reads a request, and dispatches its calls. On the request's coroutine. */
 #include "base/clock.h"
+#include "base/json.h"
 #include "base/log.h"
 #include "node/frontend/jmap/internal.h"
 #include "node/frontend/listener/limit.h"
@@ -33,7 +34,7 @@ static bool account_select(struct jmap_context *x, const struct jmap_method *m)
 
 static void outcome_report(struct jmap_context *x, const struct jmap_method *m)
 {
-    const char *type = json_string_value(json_object_get(x->call.error, "type"));
+    const char *type = json_get_string(x->call.error, "type");
     counter_add(x->server->calls[2 * (m - jmap_methods) + (type != NULL)], 1);
     if (type && !x->client.gone && (x->call.has_written || slice_istarts(slice_str(type), SLICE_LITERAL("server"))))
         log_event(LOG_INFO, "jmap call failed", LOG_S("session", x->session_id), LOG_S("user", x->address),

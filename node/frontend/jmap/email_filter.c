@@ -1,5 +1,6 @@
 #include "node/frontend/jmap/email_filter.h"
 
+#include "base/json.h"
 #include "protocol/jmap/parts.h"
 #include "protocol/jmap/terms.h"
 #include "protocol/mime/summary.h"
@@ -311,7 +312,7 @@ static void conditions_add(struct email_filter *f, struct search_key *all, json_
 static void node_add(struct email_filter *f, struct search_key *parent, json_t *json)
 {
     const json_t *operands = json_object_get(json, "conditions");
-    const char *kind = operands ? json_string_value(json_object_get(json, "operator")) : "AND";
+    const char *kind = operands ? json_get_string(json, "operator") : "AND";
     if (strcmp(kind, "NOT") == 0)
         parent = key_add(f, parent, SEARCH_NOT);
     if (strcmp(kind, "AND") != 0)

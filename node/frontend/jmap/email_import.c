@@ -1,5 +1,6 @@
 /* Email/copy and Email/import (RFC 8621 sections 4.7 and 4.8), which create Emails from stored messages. On the request's
  * coroutine. */
+#include "base/json.h"
 #include "node/frontend/jmap/email.h"
 #include "node/frontend/jmap/email_set.h"
 #include "node/frontend/jmap/incoming.h"
@@ -127,7 +128,7 @@ static void email_copy(struct jmap_call *c, struct jmap_change *change)
     struct store_email original;
     if (!from_state_check(c, from))
         return;
-    if (!jmap_email_find(c, &c->arena, from, json_string_value(json_object_get(change->values, "id")), &original)) {
+    if (!jmap_email_find(c, &c->arena, from, json_get_string(change->values, "id"), &original)) {
         jmap_refuse(change, "notFound", "the account to copy from has no Email with this id");
         return;
     }

@@ -2,6 +2,7 @@
  * new messages. On the request's coroutine. */
 #include "node/frontend/jmap/email_set.h"
 
+#include "base/json.h"
 #include "node/frontend/jmap/email.h"
 #include "node/frontend/jmap/snooze.h"
 #include "protocol/imap/emailid.h"
@@ -144,7 +145,7 @@ static void change_end(struct jmap_call *c, struct jmap_change *change, int stat
         return;
     }
     memcpy(hash.b, e->blob.data, sizeof hash.b);
-    create_end(c, change, status, &hash, (uint64_t)json_integer_value(json_object_get(change->result, "size")));
+    create_end(c, change, status, &hash, json_get_u64(change->result, "size"));
 }
 
 /* ---- writes ---- */

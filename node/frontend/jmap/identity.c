@@ -2,6 +2,7 @@
  *
  * Each address that the user may send as has an identity that cannot be deleted. Every method first creates and destroys those as
  * needed, so they have ordinary states and changes. Their ids follow from their addresses, so nodes that do this at once agree. */
+#include "base/json.h"
 #include "node/frontend/jmap/envelope.h"
 #include "node/frontend/jmap/methods.h"
 #include "node/frontend/jmap/submission.h"
@@ -46,7 +47,7 @@ struct survey {
 
 static json_int_t own_number(const json_t *record)
 {
-    return json_integer_value(json_object_get(record, OWN_NUMBER));
+    return json_get_int(record, OWN_NUMBER);
 }
 
 static bool default_check(void *arg, const struct store_object *o)

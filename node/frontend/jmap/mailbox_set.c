@@ -2,6 +2,7 @@
  *
  * A change takes a command for each property that differs. Each is planned from the present state, after all properties have been
  * checked. Commands name mailboxes by path, so they carry a guard, and are planned again if the state has moved on. */
+#include "base/json.h"
 #include "node/frontend/jmap/mailbox.h"
 #include "protocol/imap/text.h"
 
@@ -299,7 +300,7 @@ static bool edit_run(struct edit *e, bool (*plan)(struct edit *e))
     arena_close(&e->arena);
     if (e->change->error && e->has_written)
         jmap_fail(e->call, "serverPartialFail", "a mailbox was changed only in part: %s",
-                  json_string_value(json_object_get(e->change->error, "description")));
+                  json_get_string(e->change->error, "description"));
     return !e->change->error && !jmap_failed(e->call);
 }
 

@@ -1,4 +1,5 @@
 /* Posts a message to a push service (RFC 8030 section 5). On the push sender's loop. */
+#include "base/json.h"
 #include "base/log.h"
 #include "io/dns.h"
 #include "node/frontend/jmap/push.h"
@@ -87,7 +88,7 @@ struct push_post *push_post_begin(struct push_poster *p, uint64_t account, const
     if (push_poster_open(p) && body_make(keys, message, &body)) {
         post = mem_alloc(sizeof *post);
         *post = (struct push_post){.poster = p, .account = account, .done = done, .arg = arg};
-        post->fetch = (struct fetch){.url = json_string_value(json_object_get(subscription, "url")),
+        post->fetch = (struct fetch){.url = json_get_string(subscription, "url"),
                                      .type = "application/json",
                                      .post = buf_slice(&body),
                                      .headers = (const char *)buf_slice(&fields).p,

@@ -3,6 +3,7 @@
  *
  * What was sent last is in memory only, so a new leader sends every subscription all its states. */
 #include "base/clock.h"
+#include "base/json.h"
 #include "node/identity/auth/session_credential.h"
 #include "node/frontend/jmap/internal.h"
 #include "node/frontend/jmap/push.h"
@@ -167,7 +168,7 @@ static bool subscription_note(void *arg, const struct store_object *o)
 {
     const struct finding *f = arg;
     json_t *subscription = jmap_object_parse(o);
-    if (json_is_true(json_object_get(subscription, "isVerified")))
+    if (json_get_bool(subscription, "isVerified"))
         target_want(f->sender, f->user, o->id, false);
     json_decref(subscription);
     return true;

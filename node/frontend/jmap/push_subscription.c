@@ -1,5 +1,6 @@
 /* The PushSubscription data type (RFC 8620 section 7.2). On the request's coroutine. */
 #include "base/clock.h"
+#include "base/json.h"
 #include "node/core/cluster/debts.h"
 #include "node/frontend/jmap/internal.h"
 #include "node/frontend/jmap/push.h"
@@ -96,7 +97,7 @@ static json_t *subscription_find(struct jmap_call *c, const char *id, uint64_t *
 static json_t *subscription_get(struct jmap_call *c, const char *id, const json_t *wanted)
 {
     json_t *record = subscription_find(c, id, NULL);
-    bool is_verified = json_is_true(json_object_get(record, "isVerified"));
+    bool is_verified = json_get_bool(record, "isVerified");
     (void)wanted;
     if (record)
         json_object_set(record, "verificationCode", is_verified ? json_object_get(record, "code") : json_null());
@@ -142,7 +143,7 @@ static bool subscription_put(struct jmap_call *c, struct jmap_change *change, st
     }
     o->type = EMAIL_TYPE_PUSH;
     o->expires_ms = expires_ms(o->value);
-    if (!json_is_true(json_object_get(o->value, "isVerified")) && o->expires_ms > now + UNVERIFIED_MS)
+    if (!json_get_bool(o->value, "isVerified") && o->expires_ms > now + UNVERIFIED_MS)
         o->expires_ms = now + UNVERIFIED_MS;
     json_object_del(o->value, "verificationCode");
     int status = jmap_object_put(c, o);

@@ -1,4 +1,5 @@
 /* The cluster's VAPID key (RFC 9749). It is derived from the key that encrypts stored secrets, and is itself not stored. Any thread. */
+#include "base/json.h"
 #include "node/core/cluster/vapid_key.h"
 #include "node/frontend/jmap/push.h"
 #include "node/core/settings/settings.h"
@@ -61,7 +62,7 @@ const char *push_vapid_authorization(const struct services *s, json_t *tokens, s
         json_object_clear(tokens);
     if (!json_object_get(tokens, key))
         json_object_set_new(tokens, key, token_make(s, slice_first(buf_slice(&name), claims_n)));
-    const char *token = json_string_value(json_object_get(tokens, key));
+    const char *token = json_get_string(tokens, key);
     buf_close(&name);
     return token;
 }

@@ -1,5 +1,6 @@
 /* The Quota data type (RFC 9425): the account's limits for storage and messages. A state holds their numbers, so changes need no log.
  * On the request's coroutine. */
+#include "base/json.h"
 #include "node/frontend/jmap/methods.h"
 #include "node/frontend/jmap/method.h"
 #include "node/frontend/jmap/states.h"
@@ -151,7 +152,7 @@ static const char *const sorts[] = {"name", "used", NULL};
 static bool condition_holds(void *record, const char *name, const json_t *value)
 {
     if (strcmp(name, "name") == 0)
-        return strcasestr(json_string_value(json_object_get(record, name)), json_string_value(value)) != NULL;
+        return strcasestr(json_get_string(record, name), json_string_value(value)) != NULL;
     if (strcmp(name, "type") == 0)
         return jmap_strings_have(json_object_get(record, "types"), json_string_value(value));
     return json_equal(json_object_get(record, name), value);

@@ -1,5 +1,7 @@
 #include "node/frontend/jmap/snooze.h"
 
+#include "base/json.h"
+
 json_t *jmap_snooze_json(struct jmap_call *c, uint64_t handle)
 {
     struct snooze_record r;
@@ -11,7 +13,7 @@ json_t *jmap_snooze_json(struct jmap_call *c, uint64_t handle)
 static bool value_parse(struct jmap_call *c, json_t *value, Merlion__EmailSnooze *snooze)
 {
     const json_t *until = json_object_get(value, "until");
-    const char *mailbox = json_string_value(json_object_get(value, "mailboxId"));
+    const char *mailbox = json_get_string(value, "mailboxId");
     if (json_object_size(value) != 2 || !mailbox || !jmap_is(until, JMAP_UTC_DATE))
         return false;
     snooze->mailbox = jmap_mailbox_parse(c, jmap_id_resolve(c, mailbox));

@@ -1,6 +1,7 @@
 /* The EmailSubmission data type (RFC 8621 section 7). On the request's coroutine. */
 #include "node/frontend/jmap/submission.h"
 
+#include "base/json.h"
 #include "node/frontend/jmap/envelope.h"
 #include "node/frontend/jmap/methods.h"
 #include "protocol/jmap/query.h"
@@ -114,7 +115,7 @@ static json_t *record_find(struct jmap_call *c, uint64_t id)
     if (record)
         record_acknowledge(c, &o, record, true);
     if (record && c->data)
-        json_object_set(c->data, json_string_value(json_object_get(record, "id")), json_object_get(record, "emailId"));
+        json_object_set(c->data, json_get_string(record, "id"), json_object_get(record, "emailId"));
     return record;
 }
 
@@ -279,7 +280,7 @@ static const char *email_of_success(const struct jmap_call *c, const char *refer
     bool is_success = json_object_get(json_object_get(c->result, "updated"), id) ||
                       jmap_strings_have(json_object_get(c->result, "destroyed"), id) ||
                       (reference[0] == '#' && json_object_get(json_object_get(c->result, "created"), reference + 1));
-    return is_success ? json_string_value(json_object_get(c->data, id)) : NULL;
+    return is_success ? json_get_string(c->data, id) : NULL;
 }
 
 static void emails_change(struct jmap_call *c)

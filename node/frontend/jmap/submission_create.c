@@ -1,4 +1,5 @@
 /* Creates an EmailSubmission (RFC 8621 section 7.5): sends the Email, or queues it for later. On the request's coroutine. */
+#include "base/json.h"
 #include "base/log.h"
 #include "node/frontend/jmap/envelope.h"
 #include "node/frontend/jmap/send.h"
@@ -105,8 +106,8 @@ static bool prepare(struct creation *k)
 {
     struct jmap_call *c = k->call;
     const json_t *values = k->change->values;
-    const char *undo = json_string_value(json_object_get(values, "undoStatus"));
-    const char *identity = jmap_identity_address(c, json_string_value(json_object_get(values, "identityId")));
+    const char *undo = json_get_string(values, "undoStatus");
+    const char *identity = jmap_identity_address(c, json_get_string(values, "identityId"));
     uint64_t handle = store_email_handle(jmap_view(c), jmap_account(c), jmap_slice(json_object_get(values, "emailId")));
     if (undo && strcmp(undo, "pending") != 0 && strcmp(undo, "final") != 0)
         return jmap_refuse_property(k->change, "undoStatus", "the server sets this for a new submission");

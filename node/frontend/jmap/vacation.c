@@ -2,6 +2,7 @@
  *
  * That reply is plain text, and does not exist while it is off. What else a client has set is in an attribute of the account. Its
  * bodies are shown as long as the reply is off or has the text that they result in. */
+#include "base/json.h"
 #include "node/frontend/jmap/method.h"
 #include "node/frontend/jmap/methods.h"
 #include "node/frontend/jmap/states.h"
@@ -139,7 +140,7 @@ static bool reply_make(struct jmap_call *c, struct jmap_change *change, const js
     for (size_t i = 0; i < subject.n; i++)
         if (iscntrl(subject.p[i]) || i >= STORE_VACATION_SUBJECT_MAX)
             return jmap_refuse_property(change, "subject", "the subject must be one line of at most 900 bytes");
-    if (!json_is_true(json_object_get(record, "isEnabled")))
+    if (!json_get_bool(record, "isEnabled"))
         return true;
     if (!jmap_may_send(c))
         return jmap_refuse(change, "forbidden", "submission is turned off for this user or this app password");

@@ -1,5 +1,6 @@
 #include "node/identity/references/referrers.h"
 
+#include "base/json.h"
 #include "node/identity/access/access.h"
 #include "protocol/admin/text.h"
 #include "node/identity/references/places.h"
@@ -160,7 +161,7 @@ void referrers_confine(struct store *store, const struct principal *p, json_t *r
     }
     for (size_t i = json_array_size(referrers); i-- > 0;) {
         const json_t *referrer = json_array_get(referrers, i);
-        if (!access_reaches(v, p, slice_str(json_string_value(json_object_get(referrer, "name")))))
+        if (!access_reaches(v, p, json_get_slice(referrer, "name")))
             json_array_remove(referrers, i);
     }
     store_view_close(&v);
@@ -189,9 +190,9 @@ json_t *referrers_notes(const json_t *referrers, const char *predicate)
     size_t n = json_array_size(referrers);
     for (size_t i = 0; i < n && i < NOTES_MAX; i++) {
         const json_t *r = json_array_get(referrers, i);
-        const char *kind = json_string_value(json_object_get(r, "kind"));
-        json_array_append_new(notes, json_sprintf("The %s %s %s.", subject_of(kind),
-                                                  json_string_value(json_object_get(r, "name")), predicate));
+        const char *kind = json_get_string(r, "kind");
+        json_array_append_new(notes,
+                              json_sprintf("The %s %s %s.", subject_of(kind), json_get_string(r, "name"), predicate));
     }
     if (n > NOTES_MAX)
         json_array_append_new(

@@ -1,6 +1,7 @@
 /* Audit records of users' commands, in the words of the mailctl command that does the same, if there is one. Any thread. */
 #include "node/mailbox/mailstore/user_audit.h"
 
+#include "base/json.h"
 #include "node/identity/sharing/grants.h"
 #include "node/core/trace/audit_event.h"
 #include "node/core/trace/trace.h"
@@ -78,15 +79,10 @@ static void option_note(struct note *n, const char *option, struct slice value)
     note_text(n, NOTE_WORD, value);
 }
 
-static struct slice text_of(const json_t *object, const char *key)
-{
-    return slice_str(json_string_value(json_object_get(object, key)));
-}
-
 static void targets_note(struct note *n, const char *option, const json_t *targets)
 {
     for (size_t i = 0; i < json_array_size(targets) && i < TARGETS_MAX; i++)
-        option_note(n, option, text_of(json_array_get(targets, i), "email"));
+        option_note(n, option, json_get_slice(json_array_get(targets, i), "email"));
     if (json_array_size(targets) > TARGETS_MAX)
         note_text(n, NOTE_OPTION, SLICE_LITERAL("(and more)"));
 }
@@ -95,7 +91,7 @@ static void targets_note(struct note *n, const char *option, const json_t *targe
 static void object_note(struct note *n, const Merlion__ObjectSet *o)
 {
     json_t *value = json_loadb((const char *)o->value.data, o->value.len, JSON_ALLOW_NUL, NULL);
-    note_text(n, NOTE_WORD, text_of(value, o->type == EMAIL_TYPE_PUSH ? "deviceClientId" : "email"));
+    note_text(n, NOTE_WORD, json_get_slice(value, o->type == EMAIL_TYPE_PUSH ? "deviceClientId" : "email"));
     targets_note(n, "--bcc", json_object_get(value, "bcc"));
     targets_note(n, "--reply-to", json_object_get(value, "replyTo"));
     json_decref(value);

@@ -2,6 +2,7 @@
  * the sealed secret key. */
 #include "node/mailbox/objectstore/storage_config.h"
 
+#include "base/json.h"
 #include "node/core/runtime/fetch.h"
 #include "replication/replication.h"
 
@@ -217,9 +218,9 @@ int storage_config_check(const struct storage_config *c, struct err_detail *e)
 
 int storage_config_update(struct storage_config *c, const json_t *args, struct err_detail *e)
 {
-    const bool virtual_host = json_is_true(json_object_get(args, "virtual_host"));
-    const bool path_style = json_is_true(json_object_get(args, "path_style"));
-    const char *ca_file = json_string_value(json_object_get(args, "ca_file"));
+    const bool virtual_host = json_get_bool(args, "virtual_host");
+    const bool path_style = json_get_bool(args, "path_style");
+    const char *ca_file = json_get_string(args, "ca_file");
     int rc = ca_file && !*ca_file ? ca_set(c, SLICE_LITERAL(""), e) : 0;
     if (virtual_host && path_style)
         return err_set(e, ERR_INVALID, "--virtual-host and --path-style exclude each other");

@@ -1,6 +1,7 @@
 /* sweep_schedule.h */
 #include "node/operations/maintenance/sweep_schedule.h"
 
+#include "base/json.h"
 #include "base/log.h"
 #include "replication/node_file.h"
 
@@ -28,7 +29,7 @@ static int64_t record_load(const struct sweep_schedule *s, int64_t time_ms)
     char path[PATH_MAX];
     (void)snprintf(path, sizeof path, "%s/node/%s", s->data_dir, file_name);
     json_t *record = json_load_file(path, 0, NULL);
-    const int64_t begun_ms = json_integer_value(json_object_get(record, "begun_ms"));
+    const int64_t begun_ms = json_get_int(record, "begun_ms");
     json_decref(record);
     if (begun_ms > 0 && begun_ms <= time_ms)
         return begun_ms;

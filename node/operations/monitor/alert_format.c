@@ -1,5 +1,6 @@
 #include "node/operations/monitor/alert_format.h"
 
+#include "base/json.h"
 #include "base/utc.h"
 
 #define MANUAL "/usr/share/doc/merlion/"
@@ -17,7 +18,7 @@ static void problems_append(json_t *list, const json_t *incident, bool grave)
     const char *key;
     json_object_foreach(problems, key, problem)
     {
-        if (alert_flag(problem, "grave") != grave)
+        if (json_get_bool(problem, "grave") != grave)
             continue;
         json_t *shown = json_copy(problem);
         json_object_del(shown, "group");
@@ -33,13 +34,13 @@ json_t *alert_notification(const json_t *incident, json_int_t rev, const char *c
     bool resolved = rev % 2 == 1;
     problems_append(problems, incident, true);
     problems_append(problems, incident, false);
-    return json_pack("{s:s, s:s, s:s, s:b, s:s, s:s, s:s, s:s, s:s, s:s?, s:o}", "id", alert_text(incident, "id"),
-                     "group", alert_text(incident, "group"), "status", resolved ? "resolved" : "firing", "update",
-                     !resolved && rev > alert_number(incident, "first_rev"), "severity",
-                     alert_flag(incident, "grave") ? "page" : "ticket", "title",
-                     alert_text(json_array_get(problems, 0), "title"), "cluster", cluster, "host", host, "started_at",
-                     utc_text(alert_number(incident, "since_ms"), UTC_RFC3339, since), "ended_at",
-                     resolved ? utc_text(alert_number(incident, "ended_ms"), UTC_RFC3339, ended) : NULL, "problems",
+    return json_pack("{s:s, s:s, s:s, s:b, s:s, s:s, s:s, s:s, s:s, s:s?, s:o}", "id", json_get_text(incident, "id"),
+                     "group", json_get_text(incident, "group"), "status", resolved ? "resolved" : "firing", "update",
+                     !resolved && rev > json_get_int(incident, "first_rev"), "severity",
+                     json_get_bool(incident, "grave") ? "page" : "ticket", "title",
+                     json_get_text(json_array_get(problems, 0), "title"), "cluster", cluster, "host", host,
+                     "started_at", utc_text(json_get_int(incident, "since_ms"), UTC_RFC3339, since), "ended_at",
+                     resolved ? utc_text(json_get_int(incident, "ended_ms"), UTC_RFC3339, ended) : NULL, "problems",
                      problems);
 }
 
@@ -60,7 +61,7 @@ json_t *alert_test_notification(const char *node, int64_t clock_ms, const char *
 
 static bool has(const json_t *n, const char *key, const char *value)
 {
-    return strcmp(alert_text(n, key), value) == 0;
+    return strcmp(json_get_text(n, key), value) == 0;
 }
 
 static void subject_write(const json_t *n, struct buf *out)
@@ -69,15 +70,16 @@ static void subject_write(const json_t *n, struct buf *out)
     const char *word = has(n, "severity", "page") ? "CRITICAL" : "WARNING";
     if (!has(n, "status", "firing"))
         word = has(n, "status", "test") ? "TEST" : "RESOLVED";
-    buf_printf(out, "[Merlion] %s%s: %s", word, alert_flag(n, "update") ? " (update)" : "", alert_text(n, "title"));
+    buf_printf(out, "[Merlion] %s%s: %s", word, json_get_bool(n, "update") ? " (update)" : "",
+               json_get_text(n, "title"));
     if (count > 1)
         buf_printf(out, " (and %zu more)", count - 1);
 }
 
 static void line_write(const char *label, const json_t *object, const char *key, struct buf *out)
 {
-    if (alert_text(object, key)[0])
-        buf_printf(out, "%s%s\n", label, alert_text(object, key));
+    if (json_get_text(object, key)[0])
+        buf_printf(out, "%s%s\n", label, json_get_text(object, key));
 }
 
 static void nodes_write(const char *before, const json_t *nodes, const char *after, struct buf *out)
@@ -96,9 +98,9 @@ static void problem_write(const json_t *problem, struct buf *out)
     if (json_array_size(nodes) > 1)
         nodes_write("Nodes: ", nodes, "\n", out);
     line_write("", problem, "advice", out);
-    if (!has(problem, "command", alert_text(problem, "fix")))
+    if (!has(problem, "command", json_get_text(problem, "fix")))
         line_write("Next step: ", problem, "command", out);
-    const char *fix = alert_text(problem, "fix");
+    const char *fix = json_get_text(problem, "fix");
     bool is_local = fix[0] && !slice_istarts(slice_str(fix), SLICE_LITERAL("mailctl "));
     if (is_local)
         nodes_write("Fix on ", nodes, ": ", out);
@@ -121,8 +123,8 @@ static void text_write(const json_t *n, size_t problems_max, struct buf *out)
         buf_append_str(out, "mailctl status lists further problems.\n\n");
     line_write("Started: ", n, "started_at", out);
     line_write("Ended: ", n, "ended_at", out);
-    buf_printf(out, "Incident %s of cluster %s, sent by %s\n\n", alert_text(n, "id"), alert_text(n, "cluster"),
-               alert_text(n, "host"));
+    buf_printf(out, "Incident %s of cluster %s, sent by %s\n\n", json_get_text(n, "id"), json_get_text(n, "cluster"),
+               json_get_text(n, "host"));
 }
 
 void alert_format_mail(const json_t *notification, struct buf *out)
@@ -230,12 +232,12 @@ static json_t *alertmanager_alert(const json_t *n, const char *severity, const c
 {
     struct buf text = {0};
     text_write(n, SIZE_MAX, &text);
-    const char *runbook = alert_text(json_array_get(json_object_get(n, "problems"), 0), "runbook");
+    const char *runbook = json_get_text(json_array_get(json_object_get(n, "problems"), 0), "runbook");
     json_t *alert =
         json_pack("{s:{s:s, s:s, s:s, s:s, s:s}, s:{s:s, s:o, s:s+}, s:s*}", "labels", "alertname", "MerlionIncident",
-                  "cluster", alert_text(n, "cluster"), "group", alert_text(n, "group"), "incident", alert_text(n, "id"),
-                  "severity", severity, "annotations", "summary", alert_text(n, "title"), "description",
-                  string_of(buf_slice(&text)), "runbook", MANUAL, runbook, "endsAt", ends_at);
+                  "cluster", json_get_text(n, "cluster"), "group", json_get_text(n, "group"), "incident",
+                  json_get_text(n, "id"), "severity", severity, "annotations", "summary", json_get_text(n, "title"),
+                  "description", string_of(buf_slice(&text)), "runbook", MANUAL, runbook, "endsAt", ends_at);
     buf_close(&text);
     return alert;
 }
@@ -246,7 +248,7 @@ json_t *alert_format_alertmanager(const json_t *notification, bool regraded, int
     const char *other = has(notification, "severity", "page") ? "ticket" : "page";
     utc_text(ended_ms, UTC_RFC3339, end);
     return json_pack("[o, o*]",
-                     alertmanager_alert(notification, alert_text(notification, "severity"),
+                     alertmanager_alert(notification, json_get_text(notification, "severity"),
                                         has(notification, "status", "resolved") ? end : NULL),
                      regraded ? alertmanager_alert(notification, other, end) : NULL);
 }

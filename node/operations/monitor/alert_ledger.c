@@ -1,5 +1,7 @@
 #include "node/operations/monitor/alert_ledger.h"
 
+#include "base/json.h"
+
 #include <stdio.h>
 
 enum { VERSION = 1, KEY_SIZE = 400 };
@@ -10,29 +12,18 @@ static const char *key_of(const char *kind, const char *name, char key_r[KEY_SIZ
     return key_r;
 }
 
-static int piece_append(const char *piece, size_t n, void *out)
-{
-    buf_append(out, piece, n);
-    return 0;
-}
-
-void alert_json_write(const json_t *value, struct buf *out)
-{
-    json_dump_callback(value, piece_append, out, JSON_COMPACT);
-}
-
 /* Both sides of a partition may write one revision. The majority's view wins, and any other tie ends alike on all nodes. */
 static bool wins(const json_t *record, const json_t *present)
 {
-    if (alert_number(record, "rev") != alert_number(present, "rev"))
-        return alert_number(record, "rev") > alert_number(present, "rev");
+    if (json_get_int(record, "rev") != json_get_int(present, "rev"))
+        return json_get_int(record, "rev") > json_get_int(present, "rev");
     if (!present || json_equal(record, present))
         return false;
-    if (alert_flag(record, "quorum") != alert_flag(present, "quorum"))
-        return alert_flag(record, "quorum");
+    if (json_get_bool(record, "quorum") != json_get_bool(present, "quorum"))
+        return json_get_bool(record, "quorum");
     struct buf a = {0}, b = {0};
-    alert_json_write(record, &a);
-    alert_json_write(present, &b);
+    json_append(&a, record, JSON_COMPACT);
+    json_append(&b, present, JSON_COMPACT);
     bool greater = slice_cmp(buf_slice(&a), buf_slice(&b)) > 0;
     buf_close(&a);
     buf_close(&b);
@@ -41,7 +32,7 @@ static bool wins(const json_t *record, const json_t *present)
 
 static bool offer(struct alert_ledger *l, const char *key, json_t *record)
 {
-    if (alert_number(record, "rev") > INT32_MAX || !wins(record, json_object_get(l->records, key)))
+    if (json_get_int(record, "rev") > INT32_MAX || !wins(record, json_object_get(l->records, key)))
         return false;
     json_object_set(l->records, key, record);
     l->unsaved = true;
@@ -58,7 +49,7 @@ void alert_ledger_put(struct alert_ledger *l, const char *kind, const char *name
 {
     char key[KEY_SIZE];
     if (!json_object_get(record, "rev"))
-        json_object_set_new(record, "rev", json_integer(alert_number(alert_ledger_get(l, kind, name), "rev") + 1));
+        json_object_set_new(record, "rev", json_integer(json_get_int(alert_ledger_get(l, kind, name), "rev") + 1));
     l->unannounced |= offer(l, key_of(kind, name, key), record);
     json_decref(record);
 }
@@ -85,7 +76,7 @@ void alert_ledger_merge(struct alert_ledger *l, const json_t *packed)
 {
     json_t *records = json_object_get(packed, "records"), *record;
     const char *key;
-    if (alert_number(packed, "version") != VERSION)
+    if (json_get_int(packed, "version") != VERSION)
         return;
     json_object_foreach(records, key, record)
     {

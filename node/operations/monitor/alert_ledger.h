@@ -32,22 +32,4 @@ json_t *alert_ledger_pack(const struct alert_ledger *l);
 /* Ignores anything else, including NULL. */
 void alert_ledger_merge(struct alert_ledger *l, const json_t *packed);
 
-void alert_json_write(const json_t *value, struct buf *out);
-
-static inline const char *alert_text(const json_t *object, const char *key)
-{
-    const char *text = json_string_value(json_object_get(object, key));
-    return text ? text : "";
-}
-
-static inline json_int_t alert_number(const json_t *object, const char *key)
-{
-    return json_integer_value(json_object_get(object, key));
-}
-
-static inline bool alert_flag(const json_t *object, const char *key)
-{
-    return json_is_true(json_object_get(object, key));
-}
-
 #endif

@@ -1,5 +1,6 @@
 #include "node/operations/monitor/alert_outage.h"
 
+#include "base/json.h"
 #include "base/utc.h"
 #include "node/core/crash/records.h"
 #include "node/operations/monitor/alert_problems.h"
@@ -75,13 +76,13 @@ static struct period period_of(json_t *const *answers, unsigned n, const struct 
     struct period p = {.to_ms = n > 0 ? INT64_MAX : 0, .back_ms = o->clock_ms};
     for (unsigned i = 0; i < n; i++) {
         const json_t *a = json_object_get(answers[i], "absence");
-        const int64_t from_ms = alert_number(a, "from_ms");
-        const int64_t unseen_ms = alert_flag(a, "stopped") ? 0 : alert_round_ms(o->delay_ms);
+        const int64_t from_ms = json_get_int(a, "from_ms");
+        const int64_t unseen_ms = json_get_bool(a, "stopped") ? 0 : alert_round_ms(o->delay_ms);
         p.from_ms = later(p.from_ms, from_ms);
-        p.due_ms = later(p.due_ms, later(from_ms + unseen_ms, alert_number(a, "silenced_until_ms")));
-        p.to_ms = earlier(p.to_ms, alert_number(a, "to_ms"));
-        if (alert_number(a, "back_ms"))
-            p.back_ms = earlier(p.back_ms, alert_number(a, "back_ms"));
+        p.due_ms = later(p.due_ms, later(from_ms + unseen_ms, json_get_int(a, "silenced_until_ms")));
+        p.to_ms = earlier(p.to_ms, json_get_int(a, "to_ms"));
+        if (json_get_int(a, "back_ms"))
+            p.back_ms = earlier(p.back_ms, json_get_int(a, "back_ms"));
     }
     return p;
 }
@@ -90,9 +91,9 @@ static const char *crash_cause(const json_t *crashes, const char *node, const js
 {
     for (size_t i = 0; i < json_array_size(crashes); i++) {
         const json_t *c = json_array_get(crashes, i);
-        if (strcmp(alert_text(c, "node"), node) == 0 && strcmp(alert_text(c, "cause"), CRASH_CAUSE_PARSER) != 0 &&
-            alert_number(c, "time_ms") >= alert_number(absence, "from_ms") - CRASH_SLACK_MS)
-            return alert_text(c, "cause");
+        if (strcmp(json_get_text(c, "node"), node) == 0 && strcmp(json_get_text(c, "cause"), CRASH_CAUSE_PARSER) != 0 &&
+            json_get_int(c, "time_ms") >= json_get_int(absence, "from_ms") - CRASH_SLACK_MS)
+            return json_get_text(c, "cause");
     }
     return NULL;
 }
@@ -101,10 +102,10 @@ static void cause_write(const json_t *answer, const json_t *crashes, struct buf 
 {
     char when[UTC_TEXT_SIZE];
     const json_t *absence = json_object_get(answer, "absence");
-    const char *node = alert_text(answer, "node"), *crash = crash_cause(crashes, node, absence);
-    const bool rebooted = alert_flag(absence, "rebooted");
-    utc_text(alert_number(absence, "from_ms"), UTC_RFC3339, when);
-    if (alert_flag(absence, "stopped"))
+    const char *node = json_get_text(answer, "node"), *crash = crash_cause(crashes, node, absence);
+    const bool rebooted = json_get_bool(absence, "rebooted");
+    utc_text(json_get_int(absence, "from_ms"), UTC_RFC3339, when);
+    if (json_get_bool(absence, "stopped"))
         buf_printf(out, "%s was stopped at %s%s. ", node, when, rebooted ? ", and its machine restarted" : "");
     else if (crash)
         buf_printf(out, "%s crashed at about %s (%s): see `mailctl crash list`. ", node, when, crash);
@@ -140,7 +141,7 @@ json_t *alert_outage_find(json_t *const *answers, unsigned n, const json_t *cras
 {
     const struct period p = period_of(answers, n, o);
     const json_t *last = alert_ledger_get(l, "incident", GROUP);
-    const bool is_known = alert_number(last, "since_ms") < p.to_ms && p.from_ms < alert_number(last, "over_ms");
+    const bool is_known = json_get_int(last, "since_ms") < p.to_ms && p.from_ms < json_get_int(last, "over_ms");
     if (p.to_ms - p.due_ms < o->delay_ms || is_known)
         return NULL;
     json_t *record = alert_incident_new(GROUP, last, p.from_ms, o);

@@ -1,6 +1,7 @@
 #include "node/operations/monitor/alert_outbox.h"
 
 #include "base/clock.h"
+#include "base/json.h"
 #include "base/log.h"
 #include "node/operations/monitor/alert_format.h"
 #include "node/operations/monitor/alert_problems.h"
@@ -30,14 +31,14 @@ static const char *own_name(const struct alert_outbox *o)
 
 static json_int_t failures_of(const struct alert_outbox *o, const char *channel)
 {
-    return alert_number(alert_ledger_get(o->ledger, "channel", channel), "failures");
+    return json_get_int(alert_ledger_get(o->ledger, "channel", channel), "failures");
 }
 
 const char *alert_outbox_error(const struct alert_outbox *o, const struct alert_channel *c)
 {
     if (c->error || failures_of(o, c->id) < FAILURES_REPORTED)
         return c->error;
-    return alert_text(alert_ledger_get(o->ledger, "channel", c->id), "error");
+    return json_get_text(alert_ledger_get(o->ledger, "channel", c->id), "error");
 }
 
 void alert_outbox_proven(struct alert_outbox *o, const char *channel)
@@ -49,9 +50,9 @@ void alert_outbox_proven(struct alert_outbox *o, const char *channel)
 static int64_t timer_age_ms(struct alert_outbox *o, const char *key, const json_t *record)
 {
     const json_t *timer = json_object_get(o->timers, key);
-    json_int_t rev = alert_number(record, "rev"), now = clock_steady_ms();
-    if (timer && alert_number(timer, "rev") == rev)
-        return now - alert_number(timer, "ms");
+    json_int_t rev = json_get_int(record, "rev"), now = clock_steady_ms();
+    if (timer && json_get_int(timer, "rev") == rev)
+        return now - json_get_int(timer, "ms");
     json_object_set_new(o->timers, key, json_pack("{s:I, s:I}", "rev", rev, "ms", now));
     return 0;
 }
@@ -59,7 +60,7 @@ static int64_t timer_age_ms(struct alert_outbox *o, const char *key, const json_
 static void result_record(const struct dispatch *d, const char *error)
 {
     struct alert_outbox *o = d->outbox;
-    const char *id = alert_text(d->incident, "id");
+    const char *id = json_get_text(d->incident, "id");
     counter_add(error ? o->failed : o->accepted, 1);
     if (error) {
         log_event(LOG_WARN, "alert not sent", LOG_S("incident", id), LOG_S("channel", d->name), LOG_S("why", error));
@@ -94,14 +95,14 @@ static void dispatch_begin(struct alert_outbox *o, const struct alert_channel *c
     json_int_t owed = alert_incident_owed(o->ledger, incident, c->id);
     *d = (struct dispatch){.outbox = o,
                            .incident = json_incref(incident),
-                           .rev = owed ? owed : alert_number(incident, "rev"),
+                           .rev = owed ? owed : json_get_int(incident, "rev"),
                            .is_refresh = owed == 0};
     memcpy(d->channel, c->id, sizeof d->channel);
     snprintf(d->name, sizeof d->name, "%s", c->name);
     snprintf(d->next_node, sizeof d->next_node, "%s", next_node);
     json_object_set_new(o->busy, c->id, json_true());
     json_t *n = alert_notification(incident, d->rev, o->cluster, o->sender.config->hostname);
-    alert_send(&o->sender, c, n, owed && alert_flag(incident, "regraded"), dispatch_done, d);
+    alert_send(&o->sender, c, n, owed && json_get_bool(incident, "regraded"), dispatch_done, d);
     json_decref(n);
 }
 
@@ -114,8 +115,8 @@ static void needless_ends_skip(struct alert_outbox *o, const struct alert_channe
         return;
     json_object_foreach(incidents, group, incident)
     {
-        if (alert_number(incident, "over_ms") && alert_incident_owed(o->ledger, incident, c->id) % 2 == 1)
-            alert_incident_sent(o->ledger, incident, c->id, alert_number(incident, "rev"));
+        if (json_get_int(incident, "over_ms") && alert_incident_owed(o->ledger, incident, c->id) % 2 == 1)
+            alert_incident_sent(o->ledger, incident, c->id, json_get_int(incident, "rev"));
     }
 }
 
@@ -127,7 +128,7 @@ static json_t *owed_find(const struct alert_outbox *o, const struct alert_channe
     json_object_foreach(incidents, group, incident)
     {
         if (alert_incident_owed(o->ledger, incident, c->id))
-            json_array_insert(owed, alert_flag(incident, "grave") ? 0 : json_array_size(owed), incident);
+            json_array_insert(owed, json_get_bool(incident, "grave") ? 0 : json_array_size(owed), incident);
     }
     size_t n = json_array_size(owed);
     incident = n > 0 ? json_array_get(owed, (size_t)failures_of(o, c->id) % n) : NULL;
@@ -159,11 +160,11 @@ static void channel_run(struct alert_outbox *o, const struct alert_channel *c, j
                         const struct alert_turn *t)
 {
     const json_t *state = alert_ledger_get(o->ledger, "channel", c->id);
-    json_int_t failures = alert_number(state, "failures");
+    json_int_t failures = json_get_int(state, "failures");
     int64_t pace_ms = t->delay_ms < REFRESH_MS ? t->delay_ms : REFRESH_MS;
     int64_t wait_ms = failures > 0 ? pace_ms / 12 << (failures > DOUBLINGS_MAX ? DOUBLINGS_MAX : failures - 1) : 0;
     unsigned at = t->node_n - 1;
-    while (at > 0 && strcmp(t->nodes[at], alert_text(state, "node")) != 0)
+    while (at > 0 && strcmp(t->nodes[at], json_get_text(state, "node")) != 0)
         at--;
     if (timer_age_ms(o, c->id, state) < wait_ms || strcmp(t->nodes[at], own_name(o)) != 0 ||
         json_object_get(t->busy, c->id) || c->error || (c->kind == ALERT_MAILBOX && !t->quorum))

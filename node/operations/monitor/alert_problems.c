@@ -1,5 +1,6 @@
 #include "node/operations/monitor/alert_problems.h"
 
+#include "base/json.h"
 #include "base/utf8.h"
 #include "node/core/cluster/redundancy.h"
 
@@ -102,7 +103,7 @@ static void quorum_loss_add(struct alert_problems *p)
 
 static bool is_drained(const struct alert_problems *p, const char *node)
 {
-    return alert_flag(alert_ledger_get(p->ledger, "drain", node), "on");
+    return json_get_bool(alert_ledger_get(p->ledger, "drain", node), "on");
 }
 
 static bool may_serve(const struct member_status *m)
@@ -141,7 +142,7 @@ static const char *unready_reason(const struct alert_problems *p, const struct m
 {
     const json_t *answer = json_object_get(p->observation->answers, m->name);
     if (json_object_get(answer, route))
-        return alert_text(answer, route);
+        return json_get_text(answer, route);
     return strcmp(m->state, "ok") == 0 || strcmp(m->state, "catching-up") == 0 ? "" : m->state;
 }
 

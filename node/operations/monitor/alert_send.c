@@ -1,5 +1,6 @@
 #include "node/operations/monitor/alert_send.h"
 
+#include "base/json.h"
 #include "node/operations/monitor/alert_format.h"
 #include "node/transport/outbound/from_domain.h"
 #include "node/transport/outbound/queue/deliver/direct.h"
@@ -56,7 +57,7 @@ static void webhook_post(struct sending *s);
 /* Alertmanager keeps an alert firing until its end, so an end by a clock that is ahead is sent again by the server's. */
 static bool repeat_for_clock(struct sending *s, const struct fetch_response *r)
 {
-    bool has_end = s->regraded || alert_text(s->notification, "ended_at")[0];
+    bool has_end = s->regraded || json_get_text(s->notification, "ended_at")[0];
     if (s->kind != ALERT_ALERTMANAGER || !has_end || s->is_repeat)
         return false;
     char *date = mem_strndup(fetch_header(r, "Date"));
@@ -116,7 +117,7 @@ static void webhook_post(struct sending *s)
     char *user = url_part_take(url, CURLUPART_USER), *password = url_part_take(url, CURLUPART_PASSWORD), *bare = NULL;
     if (user) /* any other URL may be signed, and goes out exactly as it was given */
         curl_url_get(url, CURLUPART_URL, &bare, 0);
-    alert_json_write(body, &text);
+    json_append(&text, body, JSON_COMPACT);
     s->fetch = (struct fetch){.url = bare ? bare : s->destination,
                               .type = "application/json",
                               .post = buf_slice(&text),
@@ -184,7 +185,7 @@ static void remote_send(struct sending *s, struct store_view *v)
 static void local_answered(struct proposal *p, int status, const Merlion__Result *result)
 {
     struct sending *s = container_of(p, struct sending, proposal);
-    bool needs_all = strcmp(alert_text(s->notification, "status"), "test") == 0;
+    bool needs_all = strcmp(json_get_text(s->notification, "status"), "test") == 0;
     char error[128];
     size_t n = status == 0 ? result->n_account_status : 0;
     for (size_t i = 0; i < n && (i == 0 || (status == 0) == needs_all); i++)

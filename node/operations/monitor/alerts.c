@@ -4,6 +4,7 @@
 #include "node/operations/monitor/alerts.h"
 
 #include "base/clock.h"
+#include "base/json.h"
 #include "base/log.h"
 #include "node/identity/auth/admission.h"
 #include "node/core/backup/age.h"
@@ -67,7 +68,7 @@ static void ledger_write(const struct alerts *a, json_t *more, struct buf *out)
 {
     json_t *packed = alert_ledger_pack(&a->ledger);
     json_object_update_new(packed, more);
-    alert_json_write(packed, out);
+    json_append(out, packed, JSON_COMPACT);
     json_decref(packed);
 }
 
@@ -152,7 +153,7 @@ static void absence_load(struct alerts *a)
     const json_t *silence = alert_ledger_get(&a->ledger, "silence", NULL);
     a->absence.last = alert_alive_read(a->config->data);
     a->absence.started_ms = a->served_ms = clock_steady_ms();
-    a->absence.silenced_until_ms = alert_flag(silence, "all") ? alert_number(silence, "until_ms") : 0;
+    a->absence.silenced_until_ms = json_get_bool(silence, "all") ? json_get_int(silence, "until_ms") : 0;
     store_position(a->services->store, &position);
     if (a->absence.last.clock_ms && a->absence.last.clock_ms < position.time_ms) /* as after a rollback to 0.6.0 */
         a->absence.last.clock_ms = position.time_ms;
@@ -212,7 +213,7 @@ static void outage_judge(struct alerts *a, json_t *const *answers, unsigned n)
     if (!record)
         a->absence.last = (struct alert_alive){0};
     else if (a->decides)
-        alert_ledger_put(&a->ledger, "incident", alert_text(record, "group"), json_incref(record));
+        alert_ledger_put(&a->ledger, "incident", json_get_text(record, "group"), json_incref(record));
     json_decref(record);
     json_decref(crashes);
 }
@@ -280,8 +281,8 @@ static void observe(struct alerts *a, json_t *const *answers, unsigned n)
     json_object_clear(a->seen.away);
     json_object_clear(a->seen.answers);
     for (unsigned i = 0; i < n; i++) {
-        p.probe_passes |= alert_flag(answers[i], "probe");
-        json_object_set(a->seen.answers, alert_text(answers[i], "node"), answers[i]);
+        p.probe_passes |= json_get_bool(answers[i], "probe");
+        json_object_set(a->seen.answers, json_get_text(answers[i], "node"), answers[i]);
     }
     a->any_probe_passes = p.probe_passes;
     alert_problems_begin(&p);
@@ -303,9 +304,9 @@ bool alerts_probe_passes(const struct alerts *a)
 static int by_rank(const void *left, const void *right)
 {
     const json_t *a = *(json_t *const *)left, *b = *(json_t *const *)right;
-    if (alert_number(a, "rank") != alert_number(b, "rank"))
-        return alert_number(a, "rank") > alert_number(b, "rank") ? -1 : 1;
-    return strcmp(alert_text(a, "node"), alert_text(b, "node"));
+    if (json_get_int(a, "rank") != json_get_int(b, "rank"))
+        return json_get_int(a, "rank") > json_get_int(b, "rank") ? -1 : 1;
+    return strcmp(json_get_text(a, "node"), json_get_text(b, "node"));
 }
 
 /* A node takes over only in its second round as the first, so that one late answer does not make two nodes send. */
@@ -315,10 +316,10 @@ static void act(struct alerts *a, json_t **answers, unsigned n)
     bool decided = a->decides;
     qsort((void *)answers, n, sizeof(json_t *), by_rank);
     for (unsigned i = 0; i < n; i++) {
-        enum rank least = alert_number(answers[0], "rank") >= RANK_QUORUM ? RANK_QUORUM : RANK_CUT_OFF;
+        enum rank least = json_get_int(answers[0], "rank") >= RANK_QUORUM ? RANK_QUORUM : RANK_CUT_OFF;
         json_object_update(turn.busy, json_object_get(answers[i], "busy"));
-        if (alert_number(answers[i], "rank") >= least)
-            turn.nodes[turn.node_n++] = alert_text(answers[i], "node");
+        if (json_get_int(answers[i], "rank") >= least)
+            turn.nodes[turn.node_n++] = json_get_text(answers[i], "node");
     }
     a->decides = turn.node_n > 0 && strcmp(turn.nodes[0], a->config->name) == 0;
     if (a->decides && decided)
@@ -390,7 +391,7 @@ void alerts_tick(struct alerts *a, const struct alerts_node *node, struct member
     a->node = *node;
     (void)snprintf(a->not_ready, sizeof a->not_ready, "%s", node->not_ready ? node->not_ready : "");
     (void)snprintf(a->not_read_ready, sizeof a->not_read_ready, "%s", node->not_read_ready ? node->not_read_ready : "");
-    if (!node->stopping && node->drained != alert_flag(alert_ledger_get(&a->ledger, "drain", a->config->name), "on"))
+    if (!node->stopping && node->drained != json_get_bool(alert_ledger_get(&a->ledger, "drain", a->config->name), "on"))
         alert_ledger_put(&a->ledger, "drain", a->config->name, json_pack("{s:b}", "on", node->drained));
     ledger_flush(a);
     channel_problem_add(a, found);
@@ -417,13 +418,13 @@ struct alert_outbox *alerts_outbox(struct alerts *a)
 
 static json_t *incident_row(const struct alerts *a, const json_t *incident)
 {
-    json_t *n = alert_notification(incident, alert_number(incident, "rev"), "", ""), *unsent = json_array();
+    json_t *n = alert_notification(incident, json_get_int(incident, "rev"), "", ""), *unsent = json_array();
     for (unsigned i = 0; i < a->outbox.channels.n; i++)
         if (alert_incident_owed(&a->ledger, incident, a->outbox.channels.list[i].id))
             json_array_append_new(unsent, alert_line(a->outbox.channels.list[i].name));
-    json_t *row = json_pack("{s:s, s:s, s:s, s:s, s:I, s:O?, s:o}", "id", alert_text(n, "id"), "state",
-                            alert_text(n, "status"), "severity", alert_text(n, "severity"), "title",
-                            alert_text(n, "title"), "since_ms", alert_number(incident, "since_ms"), "ended_ms",
+    json_t *row = json_pack("{s:s, s:s, s:s, s:s, s:I, s:O?, s:o}", "id", json_get_text(n, "id"), "state",
+                            json_get_text(n, "status"), "severity", json_get_text(n, "severity"), "title",
+                            json_get_text(n, "title"), "since_ms", json_get_int(incident, "since_ms"), "ended_ms",
                             json_object_get(incident, "ended_ms"), "unsent", unsent);
     json_decref(n);
     return row;
@@ -432,14 +433,14 @@ static json_t *incident_row(const struct alerts *a, const json_t *incident)
 /* NULL if the problem is part of an alert. */
 static json_t *waiting_row(const struct alerts *a, const char *key, const json_t *problem)
 {
-    const json_t *incident = alert_ledger_get(&a->ledger, "incident", alert_text(problem, "group"));
-    const char *state = alert_flag(problem, "planned") ? "maintenance" : "pending";
+    const json_t *incident = alert_ledger_get(&a->ledger, "incident", json_get_text(problem, "group"));
+    const char *state = json_get_bool(problem, "planned") ? "maintenance" : "pending";
     if (alert_incident_is_open(incident) && json_object_get(json_object_get(incident, "problems"), key))
         return NULL;
     return json_pack("{s:n, s:s, s:s, s:s, s:I, s:n, s:[]}", "id", "state",
                      alert_is_silenced(&a->ledger, problem, a->seen.clock_ms) ? "silenced" : state, "severity",
-                     alert_flag(problem, "grave") ? "page" : "ticket", "title", alert_text(problem, "title"),
-                     "since_ms", a->seen.clock_ms - alert_number(json_object_get(a->conditions, key), "age_ms"),
+                     json_get_bool(problem, "grave") ? "page" : "ticket", "title", json_get_text(problem, "title"),
+                     "since_ms", a->seen.clock_ms - json_get_int(json_object_get(a->conditions, key), "age_ms"),
                      "ended_ms", "unsent");
 }
 
@@ -466,7 +467,7 @@ json_t *alerts_report(struct alerts *a)
     }
     json_decref(incidents);
     return json_pack("{s:o, s:o, s:O?, s:b}", "alerts", rows, "channels", channels, "silenced_until_ms",
-                     json_object_get(silence, "until_ms"), "silenced_all", alert_flag(silence, "all"));
+                     json_object_get(silence, "until_ms"), "silenced_all", json_get_bool(silence, "all"));
 }
 
 int64_t alerts_silence(struct alerts *a, int64_t duration_ms, bool all)

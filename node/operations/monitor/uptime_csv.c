@@ -1,6 +1,7 @@
 /* The availability report as CSV: one table, whose first column says what each row is. Pure. */
 #include "node/operations/monitor/uptime_report.h"
 
+#include "base/json.h"
 #include "protocol/csv/csv_cell.h"
 
 /* After the column "record". A cell is the first of these members that the row has. */
@@ -55,7 +56,7 @@ static void requests_write(const json_t *rows, struct buf *out)
         const char *kind = i % 2 ? "served" : "attempted";
         json_t *row = json_copy(json_array_get(rows, i / 2));
         json_object_set_new(row, "kind", json_string(kind));
-        json_object_set_new(row, "text", json_sprintf("%lld", json_integer_value(json_object_get(row, kind))));
+        json_object_set_new(row, "text", json_sprintf("%lld", json_get_int(row, kind)));
         row_write("requests", row, out);
     }
 }
@@ -64,8 +65,7 @@ void uptime_report_csv(const json_t *report, struct buf *out)
 {
     static const char *const lists[][2] = {
         {"protocols", "protocol"}, {"days", "day"}, {"incidents", "incident"}, {"events", "event"}, {"notes", "note"}};
-    json_int_t covered_ms =
-        json_integer_value(json_object_get(report, "to_ms")) - json_integer_value(json_object_get(report, "from_ms"));
+    json_int_t covered_ms = json_get_int(report, "to_ms") - json_get_int(report, "from_ms");
     buf_append_str(out, "record");
     for (size_t i = 0; i < COLUMN_N; i++)
         buf_printf(out, ",%s", columns[i].title);

@@ -1,5 +1,6 @@
 #include "node/operations/monitor/uptime_events.h"
 
+#include "base/json.h"
 #include "node/transfer/backup/records.h"
 #include "node/operations/monitor/uptime_record.h"
 
@@ -50,8 +51,8 @@ static void release_poll(struct uptime_events *seen, struct store_view *v, uint6
 static void drill_poll(struct uptime_events *seen, struct services *s, struct buf *series)
 {
     json_t *drill = backup_record_get(s, BACKUP_DRILL);
-    int64_t time_ms = backup_record_number(drill, "time_ms");
-    const char *error = backup_record_text(drill, "error");
+    int64_t time_ms = json_get_int(drill, "time_ms");
+    const char *error = json_get_string(drill, "error");
     if (time_ms > 0 && time_ms != seen->drill_ms)
         event_add(series, time_ms, UPTIME_DRILL, "a restore drill %s%s", error ? "failed: " : "passed",
                   error ? error : "");

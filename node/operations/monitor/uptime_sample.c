@@ -1,5 +1,6 @@
 #include "node/operations/monitor/uptime_sample.h"
 
+#include "base/json.h"
 #include "node/operations/monitor/uptime_record.h"
 
 _Static_assert((int)PROBE_PROTOCOLS == UPTIME_PROTOCOLS, "another protocol needs a new version of the records");
@@ -26,9 +27,9 @@ static enum uptime_state state_of(const struct probe_sample *s, const struct pro
 /* A warning, such as of an old backup, explains no outage; and the probe's own problem only repeats its reason. */
 static bool can_explain(const json_t *problem)
 {
-    struct slice code = slice_str(json_string_value(json_object_get(problem, "code")));
+    struct slice code = json_get_slice(problem, "code");
     return slice_eq(code, SLICE_LITERAL("unreachable")) ||
-           (json_is_true(json_object_get(problem, "grave")) && !slice_eq(code, SLICE_LITERAL("probe-failing")));
+           (json_get_bool(problem, "grave") && !slice_eq(code, SLICE_LITERAL("probe-failing")));
 }
 
 static void cause_write(const struct probe_sample *s, const json_t *health, struct buf *out)
@@ -39,7 +40,7 @@ static void cause_write(const struct probe_sample *s, const json_t *health, stru
         buf_append_str(out, "no quorum");
     for (size_t i = 0; i < json_array_size(problems); i++) {
         const json_t *problem = json_array_get(problems, i);
-        const char *title = json_string_value(json_object_get(problem, "title"));
+        const char *title = json_get_string(problem, "title");
         if (title && can_explain(problem) && buf_len(out) + strlen(title) < PROBLEMS_TEXT_MAX)
             buf_printf(out, "%s%s", buf_len(out) ? "; " : "", title);
     }

@@ -1,6 +1,7 @@
 #include "node/operations/readiness/drift.h"
 
 #include "base/inside.h"
+#include "base/json.h"
 #include "node/core/cluster/problems.h"
 
 #include <stdio.h>
@@ -44,7 +45,7 @@ static bool column_read(const struct node_configs *all, const char *id, bool pre
     char section[CONFIG_ID_MAX];
     *c = (struct column){.id = id, .key = config_key_of_id(id, section), .n = all->n};
     for (unsigned i = 0; c->key && i < all->n; i++) {
-        const char *value = json_string_value(json_object_get(all->nodes[i].values, id));
+        const char *value = json_get_string(all->nodes[i].values, id);
         if (presence || c->key->agreement == AGREE_PRESENCE)
             value = value && value[0] ? "set" : "not set";
         if (value && (all->nodes[i].config->clients || strcmp(section, "peer") == 0)) {

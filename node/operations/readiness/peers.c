@@ -6,6 +6,7 @@
 #include "node/operations/readiness/peers.h"
 
 #include "base/clock.h"
+#include "base/json.h"
 #include "node/core/cluster/tell.h"
 
 enum { FORM_CONFIG = 1, FORM_RESULTS = 2, FORM_REQUEST = 3 };
@@ -45,12 +46,6 @@ static void peer_clear(struct peer *peer)
     *peer = (struct peer){0};
 }
 
-static const char *text_of(const json_t *message, const char *key)
-{
-    const char *text = json_string_value(json_object_get(message, key));
-    return text ? text : "";
-}
-
 static void peer_config_set(struct readiness_peers *p, struct peer *peer, struct slice json)
 {
     if (peer->checksum == checksum64(json))
@@ -74,19 +69,13 @@ static void tell(const struct readiness_peers *p, uint64_t member, struct slice 
         replication_tell(p->services->replication, member, message);
 }
 
-static int message_append(const char *bytes, size_t n, void *out)
-{
-    buf_append(out, bytes, n);
-    return 0;
-}
-
 void readiness_peers_config_set(struct readiness_peers *p, const struct node_config *own)
 {
     json_t *message = json_pack("{s:O, s:s, s:s, s:O}", "values", own->values, "file", own->file, "file_code",
                                 own->file_code, "sni_names", own->sni_names);
     buf_clear(&p->config_sent);
     buf_append(&p->config_sent, (const uint8_t[]){TELL_READINESS, FORM_CONFIG}, 2);
-    json_dump_callback(message, message_append, &p->config_sent, JSON_COMPACT);
+    json_append(&p->config_sent, message, JSON_COMPACT);
     json_decref(message);
     peer_config_set(p, &p->own, slice_from(buf_slice(&p->config_sent), 2));
 }
@@ -196,8 +185,8 @@ static void config_add(const struct peer *peer, struct node_configs *all)
     all->nodes[all->n++] = (struct node_config){
         .config = peer->config,
         .values = json_object_get(peer->message, "values"),
-        .file = text_of(peer->message, "file"),
-        .file_code = text_of(peer->message, "file_code"),
+        .file = json_get_text(peer->message, "file"),
+        .file_code = json_get_text(peer->message, "file_code"),
         .sni_names = json_object_get(peer->message, "sni_names"),
         .results = clock_steady_ms() < peer->results_until_ms ? peer->results : (struct test_results){0}};
 }

@@ -1,6 +1,7 @@
 /* Both ends of ADDRESS_CHANGE_METHOD (address_changes.h). Main loop, unless noted. */
 #include "node/pairing/move/address_changes.h"
 
+#include "base/json.h"
 #include "base/log.h"
 #include "node/identity/references/referrers.h"
 #include "node/pairing/ownership/survey.h"
@@ -100,8 +101,8 @@ static int owner_follow(struct follow *f, struct attribute_owner owner)
 
 static int referrer_follow(struct follow *f, const json_t *referrer)
 {
-    const char *kind = json_string_value(json_object_get(referrer, "kind"));
-    const struct slice name = slice_str(json_string_value(json_object_get(referrer, "name")));
+    const char *kind = json_get_string(referrer, "kind");
+    const struct slice name = json_get_slice(referrer, "name");
     if (strcmp(kind, "alias") == 0)
         return owner_follow(f, owner_alias(name));
     if (strcmp(kind, "catch-all") == 0)
@@ -110,7 +111,7 @@ static int referrer_follow(struct follow *f, const json_t *referrer)
     Merlion__Command command = MERLION__COMMAND__INIT;
     command.op_case = MERLION__COMMAND__OP_FORWARD_RETARGET;
     command.forward_retarget = &forward;
-    forward.account = (uint64_t)json_integer_value(json_object_get(referrer, "id"));
+    forward.account = json_get_u64(referrer, "id");
     forward.from = arena_str(&f->arena, f->change.address);
     forward.to = arena_str(&f->arena, f->change.new_address);
     return strcmp(kind, "forward") == 0 ? commit(f, &command) : 0;

@@ -1,6 +1,7 @@
 /* Whether a domain can move (check.h). Requests and replies are JSON. */
 #include "node/pairing/move/check.h"
 
+#include "base/json.h"
 #include "node/core/backup/age.h"
 #include "node/pairing/move/record.h"
 #include "node/pairing/move/users_check.h"
@@ -43,12 +44,6 @@ static int check_read(struct check *k)
     return rc ? rc : k->status;
 }
 
-static int text_append(const char *text, size_t n, void *buf)
-{
-    buf_append(buf, text, n);
-    return 0;
-}
-
 static uint64_t smaller(uint64_t a, uint64_t b)
 {
     return a < b ? a : b;
@@ -85,9 +80,9 @@ static uint64_t nodes_count(struct store_view *v)
 
 static void fit_finding(struct check *k, const char *kind, const char *other, const char *severity, json_t *effect)
 {
-    json_array_append_new(k->findings,
-                          json_pack("{s:s, s:s, s:s, s:o, s:s}", "kind", kind, "subject", move_text(k->offer, "domain"),
-                                    "other", other, "effect", effect, "severity", severity));
+    json_array_append_new(k->findings, json_pack("{s:s, s:s, s:s, s:o, s:s}", "kind", kind, "subject",
+                                                 json_get_text(k->offer, "domain"), "other", other, "effect", effect,
+                                                 "severity", severity));
 }
 
 /* ---- the source ---- */
@@ -130,7 +125,7 @@ static int offer_make(struct check *k, struct store_view *v)
 static int target_ask(struct check *k, struct err_detail *e)
 {
     struct buf request = {0};
-    json_dump_callback(k->offer, text_append, &request, JSON_COMPACT);
+    json_append(&request, k->offer, JSON_COMPACT);
     struct pair_call call = {
         .cluster = k->cluster, .method = MOVE_METHOD_CHECK, .request = buf_slice(&request), .timeout_ms = CHECK_MS};
     int rc = pair_job_call(k->job, &call);
@@ -157,7 +152,7 @@ int move_check(struct pair_job *job, const struct config *config, uint64_t clust
             json_string(
                 "The target runs 0.6.0: compare its nodes, backups and settings yourself, above all queue.routes"));
     for (size_t i = 0; i < sizeof sizes / sizeof *sizes; i++)
-        move_number_set(result, sizes[i], move_number(k.offer, sizes[i]));
+        move_number_set(result, sizes[i], json_get_u64(k.offer, sizes[i]));
     json_object_set_new(result, "findings", k.findings);
     json_decref(k.offer);
     return rc;
@@ -169,9 +164,10 @@ int move_findings_judge(const json_t *findings, bool accept_losses, struct err_d
     const json_t *f = blocker || accept_losses ? blocker : preflight_find(findings, FINDING_LOSS);
     if (!f)
         return 0;
-    const char *other = move_text(f, "other");
+    const char *other = json_get_text(f, "other");
     return err_set(e, ERR_INVALID, "the move %s: %s (%s%s%s): %s", blocker ? "is blocked" : "needs --accept-losses",
-                   move_text(f, "kind"), move_text(f, "subject"), other[0] ? ", " : "", other, move_text(f, "effect"));
+                   json_get_text(f, "kind"), json_get_text(f, "subject"), other[0] ? ", " : "", other,
+                   json_get_text(f, "effect"));
 }
 
 /* ---- the target ---- */
@@ -209,10 +205,10 @@ static void space_judge(struct check *k, struct store_view *v, const struct stor
 {
     struct store_tiering tiering;
     store_tiering_get(v, &tiering);
-    const uint64_t state = excess(move_number(k->offer, "messages"), present->messages) *
-                           smaller(move_number(k->offer, "message_state"), MESSAGE_STATE_MAX);
-    const uint64_t disk = state + smaller(excess(move_number(k->offer, "bytes"), present->bytes),
-                                          move_number(k->offer, "distinct_bytes"));
+    const uint64_t state = excess(json_get_u64(k->offer, "messages"), present->messages) *
+                           smaller(json_get_u64(k->offer, "message_state"), MESSAGE_STATE_MAX);
+    const uint64_t disk = state + smaller(excess(json_get_u64(k->offer, "bytes"), present->bytes),
+                                          json_get_u64(k->offer, "distinct_bytes"));
     const uint64_t state_free = state_available(pair_job_services(k->job), k->config);
     if (state >= state_free)
         fit_finding(k, "metadata-limit", "state_max_mb", FINDING_BLOCKS, shortage(state, state_free));
@@ -240,7 +236,7 @@ static void lost_bodies_judge(struct check *k)
 
 static void redundancy_judge(struct check *k, struct store_view *v)
 {
-    const uint64_t theirs = move_number(k->offer, "nodes"), ours = nodes_count(v);
+    const uint64_t theirs = json_get_u64(k->offer, "nodes"), ours = nodes_count(v);
     if (ours < theirs)
         fit_finding(k, "fewer-nodes", "", FINDING_NOTE,
                     json_sprintf("Its mail will be on fewer nodes: %" PRIu64 " instead of %" PRIu64, ours, theirs));
@@ -253,8 +249,8 @@ static void peers_judge(struct check *k, struct store_view *v)
     const json_t *peers = json_object_get(k->offer, "peers");
     for (size_t i = 0; i < json_array_size(peers) && i < PAIR_PEERS_MAX; i++) {
         const json_t *peer = json_array_get(peers, i);
-        if (pair_peer_get(v, move_number(peer, "cluster"), &(struct pair_peer){0}) != 0)
-            fit_finding(k, "unpaired", move_text(peer, "name"), FINDING_LOSS,
+        if (pair_peer_get(v, json_get_u64(peer, "cluster"), &(struct pair_peer){0}) != 0)
+            fit_finding(k, "unpaired", json_get_text(peer, "name"), FINDING_LOSS,
                         json_string("That cluster will reject the domain's mail and logins: pair it with the target"));
     }
 }
@@ -263,16 +259,16 @@ static int offer_judge(struct check *k, struct store_view *v)
 {
     const struct ownership o = store_ownership(v, k->domain);
     struct store_domain_usage present = {0};
-    json_t *leaving = move_record_get(v, MOVE_ACTIVE_ATTRIBUTE, move_text(k->offer, "domain"));
+    json_t *leaving = move_record_get(v, MOVE_ACTIVE_ATTRIBUTE, json_get_text(k->offer, "domain"));
     if (leaving)
         fit_finding(k, "earlier-move", "", FINDING_BLOCKS, json_string("The target has not finished moving it away"));
     json_decref(leaving);
     if (ownership_may_have_diverged(&o))
         fit_finding(k, "diverged-copy", "", FINDING_BLOCKS,
                     json_string("The target's old copy may have mail that this cluster lacks: merge it, and purge it"));
-    if (move_number(k->offer, "format") != store_view_format(v))
+    if (json_get_u64(k->offer, "format") != store_view_format(v))
         fit_finding(k, "format", "", FINDING_BLOCKS, json_string("The data formats differ: upgrade the older cluster"));
-    if (move_number(k->offer, "message_max") > k->config->message_size_max)
+    if (json_get_u64(k->offer, "message_max") > k->config->message_size_max)
         fit_finding(k, "message-size", "", FINDING_NOTE,
                     json_sprintf("New messages are limited to %" PRIu64 " MiB", k->config->message_size_max / MIB));
     redundancy_judge(k, v);
@@ -304,10 +300,10 @@ int move_check_receive(struct pair_request *r)
     struct arena arena = {0};
     struct check k = {r->job, r->arg, r->cluster, .findings = json_array(), .read = offer_judge};
     k.offer = json_loadb((const char *)r->payload.p, r->payload.n, 0, NULL);
-    int rc = store_domain_form(&arena, slice_str(move_text(k.offer, "domain")), &k.domain) ? 0 : ERR_PROTOCOL;
+    int rc = store_domain_form(&arena, slice_str(json_get_text(k.offer, "domain")), &k.domain) ? 0 : ERR_PROTOCOL;
     rc = rc ? rc : members_ask(&k);
     rc = rc ? rc : check_read(&k);
-    json_dump_callback(k.findings, text_append, &r->reply, JSON_COMPACT);
+    json_append(&r->reply, k.findings, JSON_COMPACT);
     json_decref(k.offer);
     json_decref(k.findings);
     arena_close(&arena);

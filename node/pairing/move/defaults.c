@@ -1,6 +1,7 @@
 /* Compares the settings of two clusters, as the column `move` of settings.def declares (defaults.h). */
 #include "node/pairing/move/defaults.h"
 
+#include "base/json.h"
 #include "base/utf8.h"
 #include "node/core/cluster/srs_setting.h"
 #include "node/pairing/move/finding.h"
@@ -196,7 +197,7 @@ static void default_compare(const char *name, const json_t *source, const json_t
 {
     enum { SHOWN_MAX = 190 }; /* so that a finding has room for both values */
     const struct cluster_default *d = default_find(name, source);
-    const struct slice values[] = {slice_str(move_text(source, name)), slice_str(move_text(target, name))};
+    const struct slice values[] = {slice_str(json_get_text(source, name)), slice_str(json_get_text(target, name))};
     struct buf change = {0};
     if (!d || slice_eq(values[0], values[1]))
         return;

@@ -2,6 +2,7 @@
 #include "node/pairing/move/mover.h"
 
 #include "base/clock.h"
+#include "base/json.h"
 #include "base/log.h"
 #include "node/pairing/move/check.h"
 #include "node/pairing/move/copy.h"
@@ -66,15 +67,15 @@ static int record_read(struct mover *m)
     json_t *record = move_record_get(v, MOVE_ACTIVE_ATTRIBUTE, (const char *)m->domain.p);
     m->is_unpaired = pair_peer_get(v, m->move.target_id, &peer) != 0;
     store_view_close(&v);
-    if (move_number(record, "serial") != move_number(m->record, "serial"))
+    if (json_get_u64(record, "serial") != json_get_u64(m->record, "serial"))
         m->trouble = (struct trouble){0};
     json_decref(m->record);
     m->record = record;
     replication_now(m->services->replication, &now);
     m->move.source_id = now.cluster_id;
-    m->move.is_canceled = m->is_unpaired || move_flag(record, "canceled");
-    m->move.is_caught_up &= !move_flag(record, "no_switch");
-    m->is_over = !now.is_leader || move_number(record, "id") != m->move.id;
+    m->move.is_canceled = m->is_unpaired || json_get_bool(record, "canceled");
+    m->move.is_caught_up &= !json_get_bool(record, "no_switch");
+    m->is_over = !now.is_leader || json_get_u64(record, "id") != m->move.id;
     return m->is_over ? ERR_CANCELED : 0;
 }
 
@@ -103,7 +104,7 @@ static int record_exchange(struct mover *m)
 {
     const int rc = record_read(m);
     if (rc || m->copy.sender.deadline_ms ||
-        (clock_steady_ms() - m->reported_ms < REPORT_MS && strcmp(m->phase, move_text(m->record, "phase")) == 0))
+        (clock_steady_ms() - m->reported_ms < REPORT_MS && strcmp(m->phase, json_get_text(m->record, "phase")) == 0))
         return rc;
     (void)record_write(m, 0);
     return record_read(m);
@@ -113,18 +114,18 @@ static int sender_poll(struct pair_sender *sender)
 {
     struct mover *m = container_of(sender, struct mover, copy.sender);
     const int rc = record_exchange(m);
-    sender->rate = sender->deadline_ms ? 0 : move_number(m->record, "rate");
+    sender->rate = sender->deadline_ms ? 0 : json_get_u64(m->record, "rate");
     return m->move.is_canceled ? ERR_CANCELED : rc;
 }
 
 /* An operator's command ends it early. */
 static void rest(struct mover *m, int64_t ms)
 {
-    const uint64_t serial = move_number(m->record, "serial");
+    const uint64_t serial = json_get_u64(m->record, "serial");
     const int64_t until_ms = clock_steady_ms() + ms;
     do
         (void)pair_job_sleep(m->job, POLL_MS);
-    while (record_exchange(m) == 0 && move_number(m->record, "serial") == serial && clock_steady_ms() < until_ms);
+    while (record_exchange(m) == 0 && json_get_u64(m->record, "serial") == serial && clock_steady_ms() < until_ms);
 }
 
 /* ---- failures ---- */
@@ -171,14 +172,15 @@ static int check_again(struct mover *m)
     json_t *result = json_object();
     int rc = move_check(m->job, m->config, m->move.target_id, m->domain, result, &m->why);
     if (rc == 0)
-        rc = move_findings_judge(json_object_get(result, "findings"), move_flag(m->record, "accept_losses"), &m->why);
+        rc = move_findings_judge(json_object_get(result, "findings"), json_get_bool(m->record, "accept_losses"),
+                                 &m->why);
     json_decref(result);
     return rc;
 }
 
 static uint32_t freeze_limit_ms(const struct mover *m)
 {
-    const uint32_t ordered_ms = (uint32_t)move_number(m->record, "max_pause") * 1000;
+    const uint32_t ordered_ms = (uint32_t)json_get_u64(m->record, "max_pause") * 1000;
     return ordered_ms ? ordered_ms : m->trouble.freezes < SHORT_FREEZES ? FREEZE_MS : OWNERSHIP_FREEZE_MS;
 }
 
@@ -220,7 +222,7 @@ static int copy(struct mover *m)
     int rc = round_finish(m);
     if (rc)
         return rc;
-    if (move_flag(m->record, "no_switch")) {
+    if (json_get_bool(m->record, "no_switch")) {
         m->phase = "ready";
         rest(m, READY_REST_MS);
         return 0;
@@ -311,14 +313,14 @@ static int end(struct mover *m, const char *phase, const char *error)
         return rc;
     m->is_over = true;
     log_event(error[0] ? LOG_WARN : LOG_INFO, "domain move ended", LOG_B("domain", m->domain),
-              LOG_S("to", move_text(m->record, "to")), LOG_S("phase", phase), LOG_U("pause_ms", m->pause_ms),
+              LOG_S("to", json_get_text(m->record, "to")), LOG_S("phase", phase), LOG_U("pause_ms", m->pause_ms),
               LOG_S("why", error));
     note_begin(&note, NOTE_ADMIN);
-    note_text(&note, NOTE_BY, slice_str(move_text(m->record, "by")));
+    note_text(&note, NOTE_BY, slice_str(json_get_text(m->record, "by")));
     note_text(&note, NOTE_COMMAND, SLICE_LITERAL("domain move: end"));
     note_text(&note, NOTE_DOMAIN, m->domain);
     note_text(&note, NOTE_WORD, m->domain);
-    note_text(&note, NOTE_WORD, slice_str(move_text(m->record, "to")));
+    note_text(&note, NOTE_WORD, slice_str(json_get_text(m->record, "to")));
     note_text(&note, NOTE_WORD, slice_str(phase));
     note_text(&note, NOTE_REPLY, slice_str(error));
     trace_add(m->services->trace, &note);
@@ -371,7 +373,7 @@ static int step_take(struct mover *m)
     case OWNERSHIP_STEP_DONE:
         return finish(m);
     case OWNERSHIP_STEP_CANCELED:
-        if (move_flag(m->record, "canceled"))
+        if (json_get_bool(m->record, "canceled"))
             return end(m, "canceled", "");
         return end(m, "failed",
                    m->is_unpaired ? "the clusters are no longer paired"
@@ -408,13 +410,13 @@ static int step(struct mover *m)
 void mover_run(struct pair_job *job, const struct config *config, json_t *record)
 {
     struct mover m = {.job = job, .services = pair_job_services(job), .config = config, .phase = "copying"};
-    m.domain = slice_str(move_text(record, "domain"));
+    m.domain = slice_str(json_get_text(record, "domain"));
     m.record = json_incref(record);
-    m.move = (struct ownership_move){.id = move_number(record, "id"), .target_id = move_number(record, "cluster")};
-    m.messages = move_number(record, "messages");
+    m.move = (struct ownership_move){.id = json_get_u64(record, "id"), .target_id = json_get_u64(record, "cluster")};
+    m.messages = json_get_u64(record, "messages");
     m.copy.move = m.move.id;
     m.copy.sender = (struct pair_sender){job, m.move.target_id, m.domain, .poll = sender_poll,
-                                         .sent_bytes = move_number(record, "sent_bytes")};
+                                         .sent_bytes = json_get_u64(record, "sent_bytes")};
     while (!m.is_over) {
         m.why.text[0] = '\0';
         const int rc = step(&m);

@@ -1,6 +1,8 @@
 /* The record of a move (record.h). */
 #include "node/pairing/move/record.h"
 
+#include "base/json.h"
+
 #include <stdio.h>
 
 static struct slice name_make(const char *prefix, const char *domain, char name[ATTRIBUTE_NAME_MAX])
@@ -43,30 +45,14 @@ static struct slice encode(struct arena *a, const json_t *record)
 void move_record_command(struct arena *a, struct Merlion__Command *c, const json_t *before, const json_t *after)
 {
     char name[ATTRIBUTE_NAME_MAX];
-    const char *domain = move_text(after, "domain");
-    const bool has_ended = move_number(after, "ended_ms") != 0;
+    const char *domain = json_get_text(after, "domain");
+    const bool has_ended = json_get_u64(after, "ended_ms") != 0;
     struct Merlion__AttributesSet *set = attributes_command(a, c);
     struct Merlion__AttributeChange *active = attributes_command_add(
         a, set, owner_cluster(), name_make(MOVE_ACTIVE_ATTRIBUTE, domain, name), encode(a, has_ended ? NULL : after));
     attribute_change_expect(a, active, encode(a, before));
     attributes_command_add(a, set, owner_cluster(), name_make(MOVE_ENDED_ATTRIBUTE, domain, name),
                            encode(a, has_ended ? after : NULL));
-}
-
-uint64_t move_number(const json_t *object, const char *key)
-{
-    return (uint64_t)json_integer_value(json_object_get(object, key));
-}
-
-bool move_flag(const json_t *object, const char *key)
-{
-    return json_is_true(json_object_get(object, key));
-}
-
-const char *move_text(const json_t *object, const char *key)
-{
-    const char *text = json_string_value(json_object_get(object, key));
-    return text ? text : "";
 }
 
 void move_number_set(json_t *object, const char *key, uint64_t value)

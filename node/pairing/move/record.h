@@ -24,10 +24,6 @@ json_t *move_records(struct store_view *v);
 /* Makes c replace the active record `before`, which is NULL for a new move, or fail with ERR_CONFLICT. */
 void move_record_command(struct arena *a, struct Merlion__Command *c, const json_t *before, const json_t *after);
 
-/* A member; 0, false or "" if it is absent. */
-uint64_t move_number(const json_t *object, const char *key);
-bool move_flag(const json_t *object, const char *key);
-const char *move_text(const json_t *object, const char *key);
 void move_number_set(json_t *object, const char *key, uint64_t value);
 
 #endif

@@ -2,6 +2,7 @@
 #include "node/pairing/move/secrets.h"
 
 #include "base/base64.h"
+#include "base/json.h"
 #include "node/identity/auth/totp_state.h"
 #include "node/core/cluster/sealed.h"
 #include "node/identity/directory/ldap/config.h"
@@ -84,21 +85,15 @@ static void member_convert(struct conversion *c, json_t *config, const char *mem
     buf_wipe(&secret);
 }
 
-static int json_append(const char *text, size_t n, void *out)
-{
-    buf_append(out, text, n);
-    return 0;
-}
-
 static void directory_convert(struct conversion *c, struct slice value, struct buf *out)
 {
     char name[OIDC_SEAL_NAME_MAX];
     json_t *config = json_loadb((const char *)value.p, value.n, 0, NULL);
-    const char *issuer = json_string_value(json_object_get(config, "issuer"));
+    const char *issuer = json_get_string(config, "issuer");
     member_convert(c, config, "bind_password", LDAP_SEAL_NAME);
     member_convert(c, config, "client_key", LDAP_KEY_SEAL_NAME);
     member_convert(c, config, "client_secret", oidc_seal_name(issuer ? issuer : "", name));
-    json_dump_callback(config, json_append, out, JSON_COMPACT);
+    json_append(out, config, JSON_COMPACT);
     json_decref(config);
 }
 
@@ -112,7 +107,7 @@ static void push_convert(struct conversion *c, struct slice value, struct buf *o
     if (json_integer_set(generation, (json_int_t)((uint64_t)json_integer_value(generation) ^ key_id)) == 0) {
         c->status = key_id ? 0 : ERR_UNAVAILABLE;
         buf_append(out, value.p, 8);
-        json_dump_callback(subscription, json_append, out, JSON_COMPACT);
+        json_append(out, subscription, JSON_COMPACT);
     }
     json_decref(subscription);
 }

@@ -1,6 +1,7 @@
 /* Starts the movers, and reports those that are stuck (service.h). */
 #include "node/pairing/move/service.h"
 
+#include "base/json.h"
 #include "node/core/cluster/problems.h"
 #include "node/pairing/move/address_changes.h"
 #include "node/pairing/move/audit_copy.h"
@@ -26,9 +27,9 @@ static void job_run(struct pair_job *job, void *arg)
 {
     struct move_service *service = arg;
     json_t *record = json_incref(service->starting);
-    json_object_set(service->running, move_text(record, "domain"), record);
+    json_object_set(service->running, json_get_text(record, "domain"), record);
     mover_run(job, service->config, record);
-    json_object_del(service->running, move_text(record, "domain"));
+    json_object_del(service->running, json_get_text(record, "domain"));
     json_decref(record);
 }
 
@@ -46,14 +47,14 @@ void move_service_tick(struct move_service *service, const struct replication_no
     store_view_close(&v);
     for (size_t i = 0; i < json_array_size(records); i++) {
         service->starting = json_array_get(records, i);
-        if (move_flag(service->starting, "stuck"))
+        if (json_get_bool(service->starting, "stuck"))
             stuck = service->starting;
-        if (!json_object_get(service->running, move_text(service->starting, "domain")))
+        if (!json_object_get(service->running, json_get_text(service->starting, "domain")))
             pair_job_start(service->services, job_run, service);
     }
     if (stuck)
-        member_problems_add(problems, PROBLEM_MOVE_STUCK, "the move of %s to %s is stuck", move_text(stuck, "domain"),
-                            move_text(stuck, "to"));
+        member_problems_add(problems, PROBLEM_MOVE_STUCK, "the move of %s to %s is stuck",
+                            json_get_text(stuck, "domain"), json_get_text(stuck, "to"));
     json_decref(records);
 }
 

@@ -1,6 +1,7 @@
 /* Finds the users whom a move's target already has (users_check.h). */
 #include "node/pairing/move/users_check.h"
 
+#include "base/json.h"
 #include "node/pairing/move/finding.h"
 #include "store/address.h"
 #include "store/moved_account.h"
@@ -57,12 +58,6 @@ int move_users_check(struct pair_job *job, uint64_t cluster, struct slice domain
     return rc && rc != ERR_VERSION ? err_set(e, rc, "cannot check the target's users: %s", err_text(rc)) : 0;
 }
 
-static int text_append(const char *text, size_t n, void *buf)
-{
-    buf_append(buf, text, n);
-    return 0;
-}
-
 static void reply_write(struct users_check *k, struct store_view *v)
 {
     static const struct finding_type in_copy = {
@@ -82,7 +77,7 @@ static void reply_write(struct users_check *k, struct store_view *v)
         if (!slice_eq(domain, k->domain) && !is_going)
             finding_add(findings, ownership_is_elsewhere(&o) ? in_copy : in_use, a.address, domain);
     }
-    json_dump_callback(findings, text_append, k->out, JSON_COMPACT);
+    json_append(k->out, findings, JSON_COMPACT);
     json_decref(findings);
 }
 

@@ -1,6 +1,7 @@
 #include "node/transfer/backup/bucket_run.h"
 
 #include "base/clock.h"
+#include "base/json.h"
 #include "base/log.h"
 #include "node/core/backup/age.h"
 #include "node/core/backup/bucket_state.h"
@@ -177,7 +178,7 @@ static void failure_record(const struct run *r, int status, const struct err_det
 static int lock_probe(const struct run *r, struct err_detail *e)
 {
     struct storage_config config;
-    if (r->state.lock_ms == 0 || backup_record_number(r->state.result, "locked_until_ms"))
+    if (r->state.lock_ms == 0 || json_get_int(r->state.result, "locked_until_ms"))
         return 0;
     int rc = storage_config_decode(buf_slice(&r->state.bucket), r->services->replication, &config, e);
     if (rc == 0)
@@ -193,7 +194,7 @@ static int backup_make(struct run *r, json_t **result_r, struct err_detail *e)
     const struct backup_order order = {.place = &place.place,
                                        .retention = r->state.retention,
                                        .verify_all = r->order->verify_all || r->state.damaged,
-                                       .last_point = backup_record_text(r->state.result, "point"),
+                                       .last_point = json_get_string(r->state.result, "point"),
                                        .lock_ms = r->state.lock_ms,
                                        .lock_compliance = r->state.lock_compliance,
                                        .full = r->order->full,

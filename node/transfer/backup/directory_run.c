@@ -1,5 +1,6 @@
 #include "node/transfer/backup/directory_run.h"
 
+#include "base/json.h"
 #include "base/log.h"
 #include "node/core/backup/age.h"
 
@@ -12,8 +13,8 @@ static int run(struct services *s, const struct backup_destination *d, struct ba
 {
     const struct backup_start start = backup_start_read(s);
     json_t *known = backup_directory_get(s, d);
-    o.verify_all |= json_is_true(json_object_get(known, "suspect"));
-    o.last_point = backup_record_text(known, "point");
+    o.verify_all |= json_get_bool(known, "suspect");
+    o.last_point = json_get_string(known, "point");
     const int rc = backup_out(s, &o, &job->watch, r, e);
     json_decref(known);
     if (rc)

@@ -1,6 +1,7 @@
 #include "node/transfer/backup/drill.h"
 
 #include "base/clock.h"
+#include "base/json.h"
 #include "base/log.h"
 #include "node/transfer/backup/losses.h"
 #include "node/transfer/backup/sources.h"
@@ -120,14 +121,14 @@ static int record(struct services *s, const struct drill_order *o, const json_t 
     json_t *text = error ? json_string(error) : NULL;
     json_t *drill = json_pack("{s:I, s:s, s:s?, s:o?, s:I}", "time_ms", (json_int_t)now_ms, "node", o->destination.node,
                               "folder", o->destination.folder, "error", text || !error ? text : json_string("failed"),
-                              "passed_ms", (json_int_t)(error ? backup_record_number(before, "passed_ms") : now_ms));
+                              "passed_ms", (json_int_t)(error ? json_get_int(before, "passed_ms") : now_ms));
     for (size_t i = 0; result && i < sizeof copied / sizeof *copied; i++)
         json_object_set(drill, copied[i], json_object_get(result, copied[i]));
     if (error)
         log_event(LOG_ERROR, "backup drill failed", LOG_S("why", error));
     else
-        log_event(LOG_INFO, "backup drill passed", LOG_S("point", backup_record_text(result, "point")),
-                  LOG_U("messages", (uint64_t)backup_record_number(result, "messages")));
+        log_event(LOG_INFO, "backup drill passed", LOG_S("point", json_get_string(result, "point")),
+                  LOG_U("messages", json_get_u64(result, "messages")));
     const int rc = backup_record_set(s, BACKUP_DRILL, drill, e);
     json_decref(drill);
     json_decref(before);

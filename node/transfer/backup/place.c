@@ -1,6 +1,7 @@
 #include "node/transfer/backup/place.h"
 
 #include "base/clock.h"
+#include "base/json.h"
 #include "node/core/backup/bucket_state.h"
 #include "node/transfer/backup/records.h"
 #include "node/mailbox/objectstore/storage.h"
@@ -23,8 +24,7 @@ static bool reading_step(void *arg, const struct backup_progress *progress)
 bool node_place_is_read(const struct services *s)
 {
     json_t *record = s->replication ? backup_record_get(s, BACKUP_READING) : NULL;
-    const int64_t left_ms =
-        record ? backup_record_number(record, "until_ms") - replication_trusted_ms(s->replication) : 0;
+    const int64_t left_ms = record ? json_get_int(record, "until_ms") - replication_trusted_ms(s->replication) : 0;
     json_decref(record);
     return left_ms > 0 && left_ms <= ANNOUNCED_MS;
 }

@@ -1,5 +1,6 @@
 #include "node/transfer/backup/records.h"
 
+#include "base/json.h"
 #include "base/log.h"
 #include "node/core/backup/age.h"
 #include "node/core/backup/bucket_state.h"
@@ -41,22 +42,12 @@ int backup_record_set(struct services *s, const char *name, const json_t *record
     return rc;
 }
 
-const char *backup_record_text(const json_t *record, const char *member)
-{
-    return json_string_value(json_object_get(record, member));
-}
-
-int64_t backup_record_number(const json_t *record, const char *member)
-{
-    return json_integer_value(json_object_get(record, member));
-}
-
 /* ---- directories ---- */
 
 static bool is_about(const json_t *record, const struct backup_destination *d)
 {
-    return slice_eq(slice_str(backup_record_text(record, "node")), slice_str(d->node)) &&
-           (!d->folder || slice_eq(slice_str(backup_record_text(record, "folder")), slice_str(d->folder)));
+    return slice_eq(json_get_slice(record, "node"), slice_str(d->node)) &&
+           (!d->folder || slice_eq(json_get_slice(record, "folder"), slice_str(d->folder)));
 }
 
 /* The size of the array if there is none. */
@@ -78,15 +69,15 @@ json_t *backup_directory_get(const struct services *s, const struct backup_desti
 
 static int64_t series_start_ms(const json_t *previous, const char *key, int64_t now_ms)
 {
-    const int64_t last_ms = backup_record_number(previous, "time_ms");
+    const int64_t last_ms = json_get_int(previous, "time_ms");
     const bool continues = now_ms - last_ms < GAP_MAX_MS && !backup_time_is_future(last_ms, now_ms);
-    return continues && json_object_get(previous, key) ? backup_record_number(previous, key) : now_ms;
+    return continues && json_object_get(previous, key) ? json_get_int(previous, key) : now_ms;
 }
 
 static bool series_has_stopped(const json_t *newest, int64_t now_ms)
 {
-    const int64_t last_ms = backup_record_number(newest, "time_ms");
-    return last_ms - backup_record_number(newest, "series_ms") >= SERIES_MIN_MS && now_ms - last_ms >= GAP_MAX_MS;
+    const int64_t last_ms = json_get_int(newest, "time_ms");
+    return last_ms - json_get_int(newest, "series_ms") >= SERIES_MIN_MS && now_ms - last_ms >= GAP_MAX_MS;
 }
 
 json_t *backup_directory_unpaired(const struct services *s, uint64_t member)
@@ -95,11 +86,10 @@ json_t *backup_directory_unpaired(const struct services *s, uint64_t member)
     json_t *all = pairings ? backup_record_get(s, BACKUP_DIRECTORIES) : NULL, *found = NULL;
     for (size_t i = 0; !found && i < json_array_size(all); i++) {
         json_t *entry = json_array_get(all, i);
-        const int64_t last_ms = backup_record_number(entry, "time_ms"),
-                      daily_ms = backup_record_number(entry, "daily_ms");
-        if ((uint64_t)backup_record_number(entry, "member") == member && daily_ms &&
-            last_ms - daily_ms >= SERIES_MIN_MS && !series_has_stopped(entry, replication_trusted_ms(s->replication)) &&
-            (uint64_t)backup_record_number(entry, "pairings") != pairings)
+        const int64_t last_ms = json_get_int(entry, "time_ms"), daily_ms = json_get_int(entry, "daily_ms");
+        if (json_get_u64(entry, "member") == member && daily_ms && last_ms - daily_ms >= SERIES_MIN_MS &&
+            !series_has_stopped(entry, replication_trusted_ms(s->replication)) &&
+            json_get_u64(entry, "pairings") != pairings)
             found = json_incref(entry);
     }
     json_decref(all);
@@ -190,7 +180,7 @@ static int directory_suspect(struct services *s, const struct backup_destination
     json_t *all = backup_record_get(s, BACKUP_DIRECTORIES);
     json_t *entry = json_array_get(all, directory_index(all, d));
     int rc = 0;
-    if (entry && json_is_true(json_object_get(entry, "suspect")) != suspect) {
+    if (entry && json_get_bool(entry, "suspect") != suspect) {
         json_object_set_new(entry, "suspect", json_boolean(suspect));
         rc = backup_record_set(s, BACKUP_DIRECTORIES, all, e);
     }
@@ -226,7 +216,7 @@ static int64_t age_of(const struct services *s, int64_t time_ms)
 json_t *backup_damage_get(const struct services *s, const char *name)
 {
     json_t *record = backup_record_get(s, name);
-    if (record && age_of(s, backup_record_number(record, "time_ms")) < DAMAGE_REPORTED_MS)
+    if (record && age_of(s, json_get_int(record, "time_ms")) < DAMAGE_REPORTED_MS)
         return record;
     json_decref(record);
     return NULL;
@@ -243,8 +233,8 @@ struct member_search {
 static bool member_match(void *arg, const struct store_member *m)
 {
     struct member_search *search = arg;
-    const uint64_t id = (uint64_t)backup_record_number(search->record, "member");
-    search->found = id ? id == m->id : slice_eq(m->name, slice_str(backup_record_text(search->record, "node")));
+    const uint64_t id = json_get_u64(search->record, "member");
+    search->found = id ? id == m->id : slice_eq(m->name, json_get_slice(search->record, "node"));
     return !search->found;
 }
 
@@ -265,20 +255,19 @@ void backup_records_problems(const struct services *s, bool has_bucket, struct m
     json_t *damage = backup_damage_get(s, BACKUP_DIRECTORY_DAMAGE);
     json_t *directories = has_bucket ? NULL : backup_record_get(s, BACKUP_DIRECTORIES);
     const json_t *newest = json_array_get(directories, 0);
-    if (backup_record_text(drill, "error") &&
-        (backup_record_text(drill, "folder") ? node_is_member(s, drill) : has_bucket))
+    if (json_get_string(drill, "error") && (json_get_string(drill, "folder") ? node_is_member(s, drill) : has_bucket))
         member_problems_add(out, PROBLEM_BACKUP_DRILL, "the last restore drill failed: see mailctl backup status");
     else if (damage && node_is_member(s, damage))
         member_problems_add(out, PROBLEM_BACKUP_DIRECTORY, "the backup directory on %s was damaged",
-                            backup_record_text(damage, "node"));
+                            json_get_string(damage, "node"));
     if (newest && !node_is_member(s, newest))
         member_problems_add(out, PROBLEM_BACKUP_NODE,
                             "the newest backup is on %s, which was removed or replaced: back up on another node",
-                            backup_record_text(newest, "node"));
+                            json_get_string(newest, "node"));
     else if (newest && series_has_stopped(newest, replication_trusted_ms(s->replication)))
         member_problems_add(out, "backup-stale",
                             "the daily backups on %s have stopped: see journalctl -u merlion-backup there",
-                            backup_record_text(newest, "node"));
+                            json_get_string(newest, "node"));
     json_decref(directories);
     json_decref(damage);
     json_decref(drill);
@@ -293,10 +282,10 @@ static json_t *damage_of(const struct services *s)
     json_t *directory = backup_damage_get(s, BACKUP_DIRECTORY_DAMAGE);
     json_t *text = NULL;
     if (bucket)
-        text = json_sprintf("in the bucket, %s", backup_record_text(bucket, "text"));
+        text = json_sprintf("in the bucket, %s", json_get_string(bucket, "text"));
     else if (directory)
-        text = json_sprintf("in %s on %s, %s", backup_record_text(directory, "folder"),
-                            backup_record_text(directory, "node"), backup_record_text(directory, "text"));
+        text = json_sprintf("in %s on %s, %s", json_get_string(directory, "folder"), json_get_string(directory, "node"),
+                            json_get_string(directory, "text"));
     json_decref(bucket);
     json_decref(directory);
     return text;
@@ -305,19 +294,19 @@ static json_t *damage_of(const struct services *s)
 void backup_summary_add(const struct services *s, json_t *result)
 {
     json_t *drill = backup_record_get(s, BACKUP_DRILL);
-    const int64_t passed_ms = backup_record_number(drill, "passed_ms");
+    const int64_t passed_ms = json_get_int(drill, "passed_ms");
     const int64_t age_ms = backup_age_ms(s);
     json_object_update_new(result, json_pack("{s:o?, s:o?, s:s?, s:o?}", "backup_age_ms",
                                              age_ms < 0 ? NULL : json_integer(age_ms), "drill_age_ms",
                                              passed_ms ? json_integer(age_of(s, passed_ms)) : NULL, "drill_error",
-                                             backup_record_text(drill, "error"), "backup_damage", damage_of(s)));
+                                             json_get_string(drill, "error"), "backup_damage", damage_of(s)));
     json_decref(drill);
 }
 
 static double drill_age_seconds(void *s)
 {
     json_t *drill = backup_record_get(s, BACKUP_DRILL);
-    const int64_t passed_ms = backup_record_number(drill, "passed_ms");
+    const int64_t passed_ms = json_get_int(drill, "passed_ms");
     json_decref(drill);
     return passed_ms ? (double)age_of(s, passed_ms) / 1000 : (double)INFINITY;
 }
@@ -325,7 +314,7 @@ static double drill_age_seconds(void *s)
 static double drill_failed(void *s)
 {
     json_t *drill = backup_record_get(s, BACKUP_DRILL);
-    const bool failed = backup_record_text(drill, "error") != NULL;
+    const bool failed = json_get_string(drill, "error") != NULL;
     json_decref(drill);
     return failed;
 }

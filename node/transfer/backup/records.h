@@ -31,8 +31,6 @@ struct backup_destination {
 json_t *backup_record_get(const struct services *s, const char *name);
 /* record: borrowed; NULL removes it. ERR_VERSION before format 4. */
 int backup_record_set(struct services *s, const char *name, const json_t *record, struct err_detail *e);
-const char *backup_record_text(const json_t *record, const char *member); /* NULL unless it is a string */
-int64_t backup_record_number(const json_t *record, const char *member);   /* 0 unless it is an integer */
 bool backup_records_are_active(const struct services *s);
 
 /* A new reference to the directory's entry in BACKUP_DIRECTORIES, or NULL. d->folder NULL: the node's most recent one. */

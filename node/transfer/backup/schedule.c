@@ -1,6 +1,7 @@
 #include "node/transfer/backup/schedule.h"
 
 #include "base/clock.h"
+#include "base/json.h"
 #include "base/log.h"
 #include "node/core/backup/age.h"
 #include "node/transfer/backup/bucket_run.h"
@@ -75,7 +76,7 @@ static void done(struct job *j)
 static void directory_work(struct job *j)
 {
     struct backup_schedule *b = container_of(j, struct backup_schedule, job);
-    const struct backup_destination d = {b->order.node, backup_record_text(b->directory, "folder")};
+    const struct backup_destination d = {b->order.node, json_get_string(b->directory, "folder")};
     struct node_place place;
     struct backup_result r;
     struct err_detail e = {""};
@@ -83,8 +84,8 @@ static void directory_work(struct job *j)
     const struct backup_order o = {.place = &place.place,
                                    .data = b->order.data,
                                    .reserve_bytes = 2 * b->drill.scratch.reserve_bytes,
-                                   .no_keys = json_is_true(json_object_get(b->directory, "no_keys")),
-                                   .encrypt = json_is_true(json_object_get(b->directory, "encrypted")),
+                                   .no_keys = json_get_bool(b->directory, "no_keys"),
+                                   .encrypt = json_get_bool(b->directory, "encrypted"),
                                    .scheduled = true};
     node_place_directory(b->services, d.folder, &j->watch, &place);
     if (directory_run(b->services, &d, o, j, &r, &is_recorded, &e))
@@ -143,8 +144,8 @@ static bool drill_is_due(const struct services *s, int64_t now_ms)
     const int64_t days = (int64_t)setting_number(v, SETTING_BACKUP_DRILL_DAYS, UINT16_MAX);
     store_view_close(&v);
     json_t *last = days ? backup_record_get(s, BACKUP_DRILL) : NULL;
-    const int64_t last_ms = backup_record_number(last, "time_ms");
-    const int64_t due_ms = last_ms + (backup_record_text(last, "error") ? 1 : days) * DAY_MS;
+    const int64_t last_ms = json_get_int(last, "time_ms");
+    const int64_t due_ms = last_ms + (json_get_string(last, "error") ? 1 : days) * DAY_MS;
     json_decref(last);
     return days && (now_ms >= due_ms || backup_time_is_future(last_ms, now_ms));
 }
@@ -159,7 +160,7 @@ static void drill_tick(struct backup_schedule *b, bool is_leader)
     bool ours = bucket_state_read(b->services, &st, NULL) == 0 && is_leader && st.result;
     if (buf_len(&st.bucket) == 0) {
         json_t *all = backup_record_get(b->services, BACKUP_DIRECTORIES);
-        ours = slice_eq(slice_str(backup_record_text(json_array_get(all, 0), "node")), slice_str(b->order.node));
+        ours = slice_eq(json_get_slice(json_array_get(all, 0), "node"), slice_str(b->order.node));
         b->drilled = ours ? json_incref(json_array_get(all, 0)) : NULL;
         json_decref(all);
     }
@@ -167,7 +168,7 @@ static void drill_tick(struct backup_schedule *b, bool is_leader)
     if (!ours)
         return;
     b->drilled_ms = now_ms;
-    b->drill.destination.folder = backup_record_text(b->drilled, "folder");
+    b->drill.destination.folder = json_get_string(b->drilled, "folder");
     b->drill_job = (struct job){.work = drill_work, .tick = tick, .done = drill_done};
     job_start(b->drill_jobs, &b->drill_job);
 }
@@ -228,8 +229,8 @@ const char *backup_schedule_obstacle(const struct services *s)
 
 static void problems_add(const struct services *s, const struct bucket_state *st, struct member_problems *problems)
 {
-    const char *error = json_string_value(json_object_get(st->failure, "error"));
-    const json_int_t lost = json_integer_value(json_object_get(st->result, "lost"));
+    const char *error = json_get_string(st->failure, "error");
+    const json_int_t lost = json_get_int(st->result, "lost");
     if (st->paused)
         member_problems_add(problems, PROBLEM_BACKUP_PAUSED, "backups to the bucket are paused: %s", st->paused);
     else if (error)
@@ -245,7 +246,7 @@ static void problems_add(const struct services *s, const struct bucket_state *st
         member_problems_add(problems, PROBLEM_BACKUP_DAMAGED, "the backup in the bucket is damaged");
     else if (damage)
         member_problems_add(problems, PROBLEM_BACKUP_DAMAGED, "in the backup bucket, %s",
-                            backup_record_text(damage, "text"));
+                            json_get_string(damage, "text"));
     json_decref(damage);
     if (!st->paused && bucket_key_is_unexported(s, st))
         member_problems_add(problems, PROBLEM_BACKUP_KEY, "a restore would need a storage key that was never exported");

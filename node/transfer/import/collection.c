@@ -1,4 +1,5 @@
 /* The import of a calendar or address book: choosing it, comparing versions, and following deletions. On the import's thread. */
+#include "base/json.h"
 #include "node/groupware/calendar/zone_names.h"
 #include "node/transfer/import/collection_name.h"
 #include "node/transfer/import/internal.h"
@@ -9,11 +10,6 @@
 #include <stdio.h>
 
 enum { FEW_DELETIONS = 5, MANY_DELETIONS = 1000, ATTRIBUTES_RESERVE = 2000 };
-
-static struct slice text(const json_t *line, const char *name)
-{
-    return slice_str(json_string_value(json_object_get(line, name)));
-}
 
 struct slice import_resource_name(uint64_t number, const char *suffix, char name[IMPORT_RESOURCE_SIZE])
 {
@@ -39,7 +35,7 @@ static bool collection_see(void *arg, const struct dav_collection *c)
 {
     struct search *s = arg;
     char name[IMPORT_RESOURCE_SIZE];
-    const struct slice wanted = text(s->to->line, "name");
+    const struct slice wanted = json_get_slice(s->to->line, "name");
     const bool is_created = slice_eq(c->name, import_resource_name(s->to->map.source, "", name));
     if (c->kind == (s->to->is_contacts ? DAV_KIND_ADDRESSBOOK : DAV_KIND_CALENDAR) &&
         (is_created ||
@@ -69,8 +65,8 @@ int import_collection_create(struct importing *i)
                                                 import_resource_name(to->map.source, "", name));
     change->kind = to->is_contacts ? DAV_KIND_ADDRESSBOOK : DAV_KIND_CALENDAR;
     change->components = to->is_contacts ? DAV_VCARD : DAV_VEVENT | DAV_VTODO | DAV_VJOURNAL;
-    property_add(&a, change, COLLECTION_NAME, text(to->line, "name"));
-    property_add(&a, change, COLLECTION_COLOR, text(to->line, "color"));
+    property_add(&a, change, COLLECTION_NAME, json_get_slice(to->line, "name"));
+    property_add(&a, change, COLLECTION_COLOR, json_get_slice(to->line, "color"));
     int rc = write_command(i->services, &i->waiter, c, &result, NULL, &i->e);
     if (rc == 0) {
         to->id = result->id;
@@ -91,13 +87,13 @@ int collection_line(struct importing *i, json_t *line, json_t **answer_r)
     int rc = import_view_open(i, &s.view);
     if (rc)
         return rc;
-    i->dry = json_is_true(json_object_get(line, "dry")) || !i->account;
+    i->dry = json_get_bool(line, "dry") || !i->account;
     to->line = json_incref(line);
-    to->is_contacts = json_is_true(json_object_get(line, "contacts"));
-    to->overwrites = json_is_true(json_object_get(line, "overwrite"));
-    item_map_load(&to->map, s.view, i->account, (uint64_t)json_integer_value(json_object_get(line, "collection")));
+    to->is_contacts = json_get_bool(line, "contacts");
+    to->overwrites = json_get_bool(line, "overwrite");
+    item_map_load(&to->map, s.view, i->account, json_get_u64(line, "collection"));
     to->books_room = !to->is_contacts && dav_restore_books_room(s.view, i->account, DAV_ID_CALENDAR);
-    if (text(line, "name").n && !to->books_room) /* a room's other calendars would not hold their times */
+    if (json_get_slice(line, "name").n && !to->books_room) /* a room's other calendars would not hold their times */
         store_dav_collection_each(s.view, i->account, collection_see, &s);
     else
         to->id = to->is_contacts ? DAV_ID_CONTACTS : DAV_ID_CALENDAR;
@@ -130,7 +126,7 @@ int zone_line(struct importing *i, json_t *line, json_t **answer_r)
 {
     struct buf name = {0};
     (void)i;
-    zone_name_iana(text(line, "zone"), &name);
+    zone_name_iana(json_get_slice(line, "zone"), &name);
     *answer_r = json_pack("{s:o*}", "name", json_stringn((const char *)buf_slice(&name).p, buf_len(&name)));
     buf_close(&name);
     return 0;
@@ -193,8 +189,8 @@ int prune_line(struct importing *i, json_t *line, json_t **answer_r)
         all += map->at[k].uid != 0;
         missing += map->at[k].uid && !map->at[k].is_listed;
     }
-    const bool is_withheld = !json_is_true(json_object_get(line, "prune")) && missing >= FEW_DELETIONS &&
-                             (4 * missing > all || missing > MANY_DELETIONS);
+    const bool is_withheld =
+        !json_get_bool(line, "prune") && missing >= FEW_DELETIONS && (4 * missing > all || missing > MANY_DELETIONS);
     for (size_t at = 0; missing && !is_withheld && at < map->n && rc == 0;)
         rc = unlisted_delete(i, &at, &removed);
     if (rc == 0)

@@ -1,6 +1,7 @@
 /* Messages come in: read, packed, stored on a majority, and then in the mailbox, many with one command. */
 #include "node/transfer/import/internal.h"
 
+#include "base/json.h"
 #include "node/transport/delivery/notes.h"
 #include "node/transport/delivery/stage.h"
 #include "node/transfer/import/keywords.h"
@@ -248,12 +249,6 @@ static int bodies_put(struct batch *b, unsigned first, unsigned n, uint64_t vote
     return rc ? err_set(&b->i->e, rc, "messages could not be stored: %s", err_text(rc)) : 0;
 }
 
-static const char *text_of(const json_t *told, const char *name)
-{
-    const char *text = json_string_value(json_object_get(told, name));
-    return text ? text : "";
-}
-
 static Merlion__AppendMessage *message_pack(const struct importing *i, const struct incoming *m, struct arena *a,
                                             enum keep keywords)
 {
@@ -278,7 +273,7 @@ static Merlion__AppendMessage *message_pack(const struct importing *i, const str
         out->n_keywords = import_keywords_known(i->services->store, i->mailbox, out->keywords, out->n_keywords);
     if (i->origin && !i->late) {
         out->uid = m->listed.uid;
-        out->uidl = arena_str(a, slice_str(text_of(m->told, "uidl")));
+        out->uidl = arena_str(a, slice_str(json_get_text(m->told, "uidl")));
     }
     return out;
 }
@@ -428,7 +423,7 @@ static int sample_compare(struct importing *i, json_t *told, json_t **answer_r)
                                   .hash = {m.stage.name, m.original},
                                   .summary = buf_slice(&m.stage.summary),
                                   .cut = {cut[0], cut[1]}};
-        s.hash_n = hex_decode(slice_str(text_of(told, "earlier")), s.hash[2].b, BODY_HASH_SIZE) == 0 ? 3 : 2;
+        s.hash_n = hex_decode(slice_str(json_get_text(told, "earlier")), s.hash[2].b, BODY_HASH_SIZE) == 0 ? 3 : 2;
         *answer_r = json_pack("{s:s}", "verdict", import_sample_verdict(i, &s));
     }
     stage_result_close(&m.stage);

@@ -1,5 +1,6 @@
 /* Repeated imports by mailctl before 0.6.0, which names no source and so has no message map. It mirrors a mailbox that only imports
  * have changed, one range of UIDs at a time. The import's thread. */
+#include "base/json.h"
 #include "node/transfer/import/internal.h"
 
 struct range {
@@ -29,8 +30,8 @@ static bool message_compare(void *arg, const struct store_message *m)
 static int range_compare(struct range *r, const json_t *line)
 {
     struct store_view *v;
-    const json_int_t from = json_integer_value(json_object_get(line, "from"));
-    const json_int_t to = json_integer_value(json_object_get(line, "to"));
+    const json_int_t from = json_get_int(line, "from");
+    const json_int_t to = json_get_int(line, "to");
     if (!r->i->mailbox || from < 1 || to < from || to > UINT32_MAX)
         return err_set(&r->i->e, ERR_PROTOCOL, "no mailbox is selected, or the UID range is invalid");
     int rc = import_mailbox_view(r->i, &v, &r->mailbox);
@@ -68,7 +69,7 @@ int survey_line(struct importing *i, json_t *line, json_t **answer_r)
 int import_mirror(struct importing *i, const json_t *line, const struct import_listed *listed, size_t n, json_t *answer)
 {
     struct range r = {.i = i, .listed = listed, .n = n};
-    if (!i->mirrors || !json_is_true(json_object_get(line, "follows")))
+    if (!i->mirrors || !json_get_bool(line, "follows"))
         return 0;
     int rc = range_compare(&r, line);
     const json_int_t missing = (json_int_t)uid_set_count(&r.missing);

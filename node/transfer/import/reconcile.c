@@ -1,5 +1,6 @@
 /* The end of a run: compares a mailbox with what the source has listed, and applies the source's flag changes and deletions. All new
  * mail has been copied by then, so a moved message is never absent, and is told from a lost one. The import's thread. */
+#include "base/json.h"
 #include "node/transfer/import/internal.h"
 
 /* The counts are those of the answer (protocol/admin/import.h). */
@@ -139,7 +140,7 @@ static int changes_apply(struct comparison *c, const json_t *line)
 {
     bool has_changes = c->changes.n || c->missing.n;
     int rc = import_flags_apply(c->i, &c->changes, c->mailbox.highest_modseq);
-    if (rc == 0 && json_is_true(json_object_get(line, "deletions")))
+    if (rc == 0 && json_get_bool(line, "deletions"))
         rc = deletions_apply(c);
     return rc == 0 && has_changes ? mailbox_compare(c) : rc;
 }
@@ -156,14 +157,14 @@ static json_t *comparison_json(const struct comparison *c, bool is_removed)
 
 int reconcile_line(struct importing *i, json_t *line, json_t **answer_r)
 {
-    const char *name = json_string_value(json_object_get(line, "reconcile"));
-    struct comparison c = {.i = i, .overwrites = json_is_true(json_object_get(line, "overwrite"))};
-    bool applies = json_is_true(json_object_get(line, "apply")) && !i->dry;
+    const char *name = json_get_string(line, "reconcile");
+    struct comparison c = {.i = i, .overwrites = json_get_bool(line, "overwrite")};
+    bool applies = json_get_bool(line, "apply") && !i->dry;
     if (!name || !i->map.source)
         return err_set(&i->e, ERR_PROTOCOL, "the source or the mailbox is not named");
     import_sources_compare(&i->map);
     int rc = import_mailbox_reopen(i, name, &c.is_gone);
-    if (rc == 0 && c.is_gone != json_is_true(json_object_get(line, "gone")) && (i->mailbox || !i->dry))
+    if (rc == 0 && c.is_gone != json_get_bool(line, "gone") && (i->mailbox || !i->dry))
         rc = err_set(&i->e, ERR_CONFLICT, "the mailbox was deleted or renamed on this cluster during the import");
     if (rc == 0 && i->mailbox)
         rc = mailbox_compare(&c);

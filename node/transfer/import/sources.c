@@ -4,6 +4,7 @@
  * hold most of the earlier source's mail, and no sample has contradicted it, it takes over the other mailboxes at the end. */
 #include "node/transfer/import/internal.h"
 
+#include "base/json.h"
 #include "store/attributes.h"
 
 #include <inttypes.h>
@@ -54,7 +55,7 @@ int source_line(struct importing *i, json_t *line, json_t **answer_r)
     int rc = import_view_open(i, &l.view);
     if (rc)
         return rc;
-    i->map.source = checksum64(slice_str(json_string_value(json_object_get(line, "source")))) | MAP_SOURCE_REAL;
+    i->map.source = checksum64(json_get_slice(line, "source")) | MAP_SOURCE_REAL;
     i->map.is_saved = store_format(i->services->store) >= STORE_FORMAT_IMPORT_MAP;
     if (i->account && store_account_get(l.view, i->account, &a) == 0)
         store_attribute_each(l.view, owner_account(i->account), SLICE_LITERAL(MAP_ATTRIBUTE_PREFIX), slice_str(""),

@@ -1,6 +1,7 @@
 /* Answers the questions by which mailctl checks that a source is the mailbox that an earlier run imported. Changes nothing. */
 #include "node/transfer/import/internal.h"
 
+#include "base/json.h"
 #include "protocol/mime/summary.h"
 
 #include <stdlib.h>
@@ -208,7 +209,7 @@ static bool unvisited_add(void *arg, const struct store_mailbox *m)
 
 int unvisited_line(struct importing *i, json_t *line, json_t **answer_r)
 {
-    struct unvisited u = {.i = i, .skip = json_integer_value(json_object_get(line, "skip"))};
+    struct unvisited u = {.i = i, .skip = json_get_int(line, "skip")};
     import_sources_compare(&i->map);
     int rc = import_view_open(i, &u.view);
     if (rc)

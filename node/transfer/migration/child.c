@@ -1,6 +1,7 @@
 #include "node/transfer/migration/child.h"
 
 #include "base/clock.h"
+#include "base/json.h"
 #include "base/mem.h"
 #include "node/core/cluster/sealed.h"
 #include "node/core/sandbox/sandbox.h"
@@ -75,24 +76,24 @@ static void words_build(struct words *w, const char *mailctl, const struct migra
                                        sizeof *w->at);
     for (size_t i = 0; i < sizeof first / sizeof first[0]; i++)
         flag_add(w, first[i], true);
-    flag_add(w, migration_text(o->job, "from"), true);
+    flag_add(w, json_get_text(o->job, "from"), true);
     word_add(w, "--user=", o->source);
     if (json_object_get(o->job, "login"))
-        word_add(w, "--login=", slice_str(migration_text(o->job, "login")));
+        word_add(w, "--login=", slice_str(json_get_text(o->job, "login")));
     for (size_t i = 0; i < json_array_size(exclude); i++)
         word_add(w, "--exclude=", slice_str(json_string_value(json_array_get(exclude, i))));
     for (size_t i = 0; i < json_array_size(renames); i++)
         word_add(w, "--rename=", slice_str(json_string_value(json_array_get(renames, i))));
     for (size_t i = 0; i < json_array_size(groupware); i++)
         word_add(w, "--groupware=", slice_str(json_string_value(json_array_get(groupware, i))));
-    flag_add(w, migration_flag(o->job, "oauth") ? "--oauth=-" : "--password-stdin", true);
-    flag_add(w, "--insecure", migration_flag(o->job, "insecure"));
-    flag_add(w, "--public-only", !migration_flag(o->job, "by_administrator"));
+    flag_add(w, json_get_bool(o->job, "oauth") ? "--oauth=-" : "--password-stdin", true);
+    flag_add(w, "--insecure", json_get_bool(o->job, "insecure"));
+    flag_add(w, "--public-only", !json_get_bool(o->job, "by_administrator"));
     flag_add(w, "--check", o->pass == PASS_CHECK);
     flag_add(w, "--compare", o->pass == PASS_COMPARE);
     flag_add(w, "--last", o->pass == PASS_LAST);
-    flag_add(w, "--allow-deletions", o->pass == PASS_LAST && migration_flag(o->user, "allow_deletions"));
-    snprintf(since, sizeof since, "--new-since=%lld", (long long)migration_number(o->user, "cutover_ms"));
+    flag_add(w, "--allow-deletions", o->pass == PASS_LAST && json_get_bool(o->user, "allow_deletions"));
+    snprintf(since, sizeof since, "--new-since=%lld", (long long)json_get_int(o->user, "cutover_ms"));
     flag_add(w, since, o->pass == PASS_LATE);
 }
 
@@ -138,7 +139,7 @@ int migration_child_start(struct migration_child *c, struct replication *r, cons
     *c = (struct migration_child){.output = -1, .errors = -1, .advanced_ms = clock_steady_ms()};
     if (!mailctl_find(mailctl)) {
         err_set(&c->why, ERR_NOTFOUND, "mailctl is not installed on the leader");
-    } else if (secret_open(r, MIGRATION_JOB, slice_str(migration_text(order->job, "secret")), &secret)) {
+    } else if (secret_open(r, MIGRATION_JOB, slice_str(json_get_text(order->job, "secret")), &secret)) {
         err_set(&c->why, ERR_CORRUPT, "cannot decrypt the credentials: give them again with mailctl migration start");
     } else {
         words_build(&words, mailctl, order);
@@ -157,7 +158,7 @@ static void line_take(struct migration_child *c, struct slice text)
 {
     json_t *line = json_loadb((const char *)text.p, text.n, 0, NULL);
     if (json_object_get(line, "error"))
-        err_set(&c->why, ERR_IO, "%s", migration_text(line, "error"));
+        err_set(&c->why, ERR_IO, "%s", json_get_text(line, "error"));
     if (json_object_get(line, "done") && !json_equal(line, c->progress)) {
         json_decref(c->progress);
         c->progress = json_incref(line);

@@ -2,6 +2,7 @@
 
 #include "base/clock.h"
 #include "base/domain_part.h"
+#include "base/json.h"
 #include "base/log.h"
 #include "node/core/cluster/problems.h"
 #include "node/transfer/migration/child.h"
@@ -58,8 +59,8 @@ static json_t *run_user_read(const struct run *run, struct store_view *v, struct
 {
     json_t *job = migration_job_read(v, slice_str(run->domain));
     json_t *user = migration_user_read(v, slice_str(run->domain), run->due.account, entry_r);
-    if (migration_number(user, "serial") != run->serial ||
-        strcmp(migration_text(job, "secret"), migration_text(run->job, "secret")) != 0) {
+    if (json_get_int(user, "serial") != run->serial ||
+        strcmp(json_get_text(job, "secret"), json_get_text(run->job, "secret")) != 0) {
         json_decref(user);
         user = NULL;
     }
@@ -74,16 +75,16 @@ static void progress_record(const struct run *run, json_t *user, int64_t now_ms)
 {
     const json_t *line = run->child.progress;
     json_t *progress =
-        json_pack("{s:I, s:b}", "term", (json_int_t)run->term, "throttled", migration_flag(line, "throttled"));
+        json_pack("{s:I, s:b}", "term", (json_int_t)run->term, "throttled", json_get_bool(line, "throttled"));
     json_object_set_new(user, "progress", progress);
     if (run->pass != PASS_COPY && run->pass != PASS_LAST)
         return;
-    if (migration_number(line, "total") > migration_number(user, "found"))
-        migration_number_set(user, "found", migration_number(line, "total"));
-    if (migration_number(line, "done") > migration_number(user, "done"))
-        migration_number_set(user, "done", migration_number(line, "done"));
-    int64_t left = migration_number(user, "found") - migration_number(user, "done");
-    int64_t copied = migration_number(line, "messages");
+    if (json_get_int(line, "total") > json_get_int(user, "found"))
+        migration_number_set(user, "found", json_get_int(line, "total"));
+    if (json_get_int(line, "done") > json_get_int(user, "done"))
+        migration_number_set(user, "done", json_get_int(line, "done"));
+    int64_t left = json_get_int(user, "found") - json_get_int(user, "done");
+    int64_t copied = json_get_int(line, "messages");
     if (copied > 0 && left > 0 && left < INT32_MAX && now_ms > run->begun_ms)
         migration_number_set(progress, "left_ms", left * (now_ms - run->begun_ms) / copied);
 }
@@ -94,7 +95,7 @@ static void result_record(const struct run *run, json_t *user, int64_t now_ms)
                           &(struct migration_outcome){run->pass, run->child.result, run->begun_ms, now_ms});
     if (migration_user_has_failed(user))
         log_event(LOG_WARN, "migration failed", LOG_S("domain", run->domain), LOG_U("account", run->due.account),
-                  LOG_S("why", migration_text(user, "error")));
+                  LOG_S("why", json_get_text(user, "error")));
 }
 
 static int record_decide(struct attribute_update *u, struct store_view *v, struct slice before)
@@ -164,10 +165,10 @@ static void run_start(struct migration_runner *r, struct run *run, struct store_
     const int64_t now_ms = replication_trusted_ms(r->services->replication);
     json_t *job = migration_job_read(v, domain), *user = migration_user_read(v, domain, a.id, &entry);
     const enum migration_pass pass = migration_pass_next(job, user);
-    if (user && pass != PASS_NONE && migration_number(user, "next_ms") <= now_ms) {
+    if (user && pass != PASS_NONE && json_get_int(user, "next_ms") <= now_ms) {
         *run = (struct run){.due = due,
                             .job = json_incref(job),
-                            .serial = migration_number(user, "serial"),
+                            .serial = json_get_int(user, "serial"),
                             .term = r->term,
                             .pass = pass,
                             .begun_ms = now_ms};

@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "base/domain_part.h"
 #include "base/hash.h"
+#include "base/json.h"
 #include "base/mem.h"
 
 enum {
@@ -12,22 +13,6 @@ enum {
     DETAILS_MAX = 5,
     TEXT_MAX = 250, /* bytes */
 };
-
-int64_t migration_number(const json_t *object, const char *key)
-{
-    return json_integer_value(json_object_get(object, key));
-}
-
-bool migration_flag(const json_t *object, const char *key)
-{
-    return json_is_true(json_object_get(object, key));
-}
-
-const char *migration_text(const json_t *object, const char *key)
-{
-    const char *text = json_string_value(json_object_get(object, key));
-    return text ? text : "";
-}
 
 void migration_number_set(json_t *object, const char *key, int64_t value)
 {
@@ -81,9 +66,9 @@ enum migration_pass migration_pass_next(const json_t *job, const json_t *user)
 {
     if (!json_object_get(job, "secret"))
         return PASS_NONE;
-    if (migration_number(user, "request"))
-        return (enum migration_pass)migration_number(user, "request");
-    switch (migration_number(user, "phase")) {
+    if (json_get_int(user, "request"))
+        return (enum migration_pass)json_get_int(user, "request");
+    switch (json_get_int(user, "phase")) {
     case PHASE_NEW:
         return PASS_CHECK;
     case PHASE_CUTTING_OVER:
@@ -91,7 +76,7 @@ enum migration_pass migration_pass_next(const json_t *job, const json_t *user)
     case PHASE_CUT_OVER:
         return PASS_LATE;
     default:
-        return migration_flag(job, "started") || migration_flag(user, "started") ? PASS_COPY : PASS_NONE;
+        return json_get_bool(job, "started") || json_get_bool(user, "started") ? PASS_COPY : PASS_NONE;
     }
 }
 
@@ -108,7 +93,7 @@ void migration_pass_request(json_t *user, enum migration_pass pass)
 
 bool migration_user_has_failed(const json_t *user)
 {
-    return migration_number(user, "failures") > 0;
+    return json_get_int(user, "failures") > 0;
 }
 
 /* text: UTF-8. */
@@ -126,12 +111,12 @@ static json_t *details_of(const json_t *skipped)
     for (size_t i = 0; i < json_array_size(skipped) && i < DETAILS_MAX; i++) {
         const json_t *entry = json_array_get(skipped, i);
         const char *mailbox =
-            migration_text(entry, strcmp(migration_text(entry, "kind"), "item") == 0 ? "origin" : "mailbox");
+            json_get_text(entry, strcmp(json_get_text(entry, "kind"), "item") == 0 ? "origin" : "mailbox");
         struct buf line = {0};
         buf_append_str(&line, mailbox);
-        if (migration_number(entry, "uid"))
-            buf_printf(&line, ", UID %lld", (long long)migration_number(entry, "uid"));
-        buf_printf(&line, "%s%s", mailbox[0] ? ": " : "", migration_text(entry, "reason"));
+        if (json_get_int(entry, "uid"))
+            buf_printf(&line, ", UID %lld", (long long)json_get_int(entry, "uid"));
+        buf_printf(&line, "%s%s", mailbox[0] ? ": " : "", json_get_text(entry, "reason"));
         buf_append_byte(&line, 0);
         json_array_append_new(details, shortened((const char *)buf_slice(&line).p));
         buf_close(&line);
@@ -146,16 +131,16 @@ static void error_set(json_t *user, const char *code, const char *text)
 
 static void phase_reach(json_t *user, enum migration_phase phase)
 {
-    if (migration_number(user, "phase") < phase)
+    if (json_get_int(user, "phase") < phase)
         migration_number_set(user, "phase", phase);
 }
 
 static void check_record(json_t *user, const json_t *row)
 {
-    migration_number_set(user, "source_bytes", migration_number(row, "source_bytes"));
-    migration_number_set(user, "quota_bytes", migration_number(row, "quota_bytes"));
-    json_object_set_new(user, "fits", json_boolean(migration_flag(row, "fits")));
-    if (migration_flag(row, "fits"))
+    migration_number_set(user, "source_bytes", json_get_int(row, "source_bytes"));
+    migration_number_set(user, "quota_bytes", json_get_int(row, "quota_bytes"));
+    json_object_set_new(user, "fits", json_boolean(json_get_bool(row, "fits")));
+    if (json_get_bool(row, "fits"))
         phase_reach(user, PHASE_CHECKED);
     else
         error_set(user, "quota", "the mail exceeds the quota: see mailctl user quota");
@@ -166,28 +151,28 @@ static void comparison_record(json_t *user, const json_t *row, const struct migr
 {
     const json_t *undone = o->pass == PASS_COMPARE ? row : NULL;
     migration_number_set(user, "compared_ms", o->now_ms);
-    migration_number_set(user, "missing", migration_number(undone, "messages") + migration_number(row, "skipped"));
-    migration_number_set(user, "changed", migration_number(undone, "changed"));
-    migration_number_set(user, "extra", migration_number(undone, "removed") + migration_number(row, "not_removed"));
-    migration_number_set(user, "changed_here", migration_number(row, "changed_here"));
-    json_object_set_new(user, "equal", json_boolean(migration_flag(row, "equal")));
+    migration_number_set(user, "missing", json_get_int(undone, "messages") + json_get_int(row, "skipped"));
+    migration_number_set(user, "changed", json_get_int(undone, "changed"));
+    migration_number_set(user, "extra", json_get_int(undone, "removed") + json_get_int(row, "not_removed"));
+    migration_number_set(user, "changed_here", json_get_int(row, "changed_here"));
+    json_object_set_new(user, "equal", json_boolean(json_get_bool(row, "equal")));
 }
 
 /* Such a pass does not list all of the source. */
 static void late_record(json_t *user, const json_t *row)
 {
-    const int64_t done = migration_number(user, "done") + migration_number(row, "messages");
+    const int64_t done = json_get_int(user, "done") + json_get_int(row, "messages");
     migration_number_set(user, "done", done);
-    if (done > migration_number(user, "found"))
+    if (done > json_get_int(user, "found"))
         migration_number_set(user, "found", done);
 }
 
 /* A pass that has run to its end. */
 static void completion_record(json_t *user, const json_t *row, const struct migration_outcome *o)
 {
-    const bool is_whole = migration_flag(o->result, "whole");
+    const bool is_whole = json_get_bool(o->result, "whole");
     if (o->pass != PASS_LATE)
-        migration_number_set(user, "found", migration_number(row, "found"));
+        migration_number_set(user, "found", json_get_int(row, "found"));
     if (o->pass == PASS_CHECK)
         check_record(user, row);
     else if (o->pass != PASS_COMPARE)
@@ -209,42 +194,41 @@ static void completion_record(json_t *user, const json_t *row, const struct migr
 /* Calendars and contacts can fail the user, but neither hold back the phase nor delay the next pass. */
 static void groupware_record(json_t *user, const json_t *result, enum migration_pass pass)
 {
-    const char *error = migration_text(result, "error");
+    const char *error = json_get_text(result, "error");
     const char *const counts[] = {"calendar_items", "contacts"};
     for (size_t i = 0; i < 2 && pass != PASS_CHECK && pass != PASS_COMPARE; i++)
-        if (!error[0] || migration_number(result, counts[i]) > migration_number(user, counts[i]))
-            migration_number_set(user, counts[i], migration_number(result, counts[i]));
-    if (migration_number(result, "differences"))
+        if (!error[0] || json_get_int(result, counts[i]) > json_get_int(user, counts[i]))
+            migration_number_set(user, counts[i], json_get_int(result, counts[i]));
+    if (json_get_int(result, "differences"))
         json_array_append_new(json_object_get(user, "details"),
                               json_sprintf("calendar items and contacts that differ: %lld",
-                                           (long long)migration_number(result, "differences")));
-    if (!error[0] && !migration_flag(result, "whole") && (pass == PASS_LAST || pass == PASS_LATE))
+                                           (long long)json_get_int(result, "differences")));
+    if (!error[0] && !json_get_bool(result, "whole") && (pass == PASS_LAST || pass == PASS_LATE))
         error = "some calendar items or contacts were not copied";
-    if (error[0] && !migration_text(user, "error_code")[0])
+    if (error[0] && !json_get_text(user, "error_code")[0])
         error_set(user, MIGRATION_GROUPWARE_ERROR, error);
 }
 
 static int64_t delay_ms(const json_t *job, const json_t *user, const json_t *row, enum migration_pass pass)
 {
-    int64_t failures = migration_number(user, "failures");
-    if (failures > 0 && strcmp(migration_text(user, "error_code"), MIGRATION_GROUPWARE_ERROR) != 0)
+    int64_t failures = json_get_int(user, "failures");
+    if (failures > 0 && strcmp(json_get_text(user, "error_code"), MIGRATION_GROUPWARE_ERROR) != 0)
         return (int64_t)RETRY_FIRST_MS << (failures > RETRY_DOUBLINGS_MAX ? RETRY_DOUBLINGS_MAX : failures - 1);
-    if (migration_number(row, "paused_until_ms") > 0) {
-        int64_t pause =
-            migration_number(row, "paused_until_ms") - clock_wall_ms(); /* the child has this node's clock */
+    if (json_get_int(row, "paused_until_ms") > 0) {
+        int64_t pause = json_get_int(row, "paused_until_ms") - clock_wall_ms(); /* the child has this node's clock */
         return pause < RETRY_FIRST_MS ? RETRY_FIRST_MS : pause > PAUSE_MAX_MS ? PAUSE_MAX_MS : pause;
     }
-    return pass == PASS_CHECK || pass == PASS_COMPARE ? 0 : 1000 * migration_number(job, "interval");
+    return pass == PASS_CHECK || pass == PASS_COMPARE ? 0 : 1000 * json_get_int(job, "interval");
 }
 
 void migration_pass_record(const json_t *job, json_t *user, const struct migration_outcome *o)
 {
     const json_t *row = json_array_get(json_object_get(o->result, "users"), 0);
-    const bool is_complete = !migration_text(row, "error_code")[0];
-    const int64_t done = migration_number(row, "messages") + migration_number(row, "already_present");
-    error_set(user, migration_text(row, "error_code"), migration_text(row, "error"));
+    const bool is_complete = !json_get_text(row, "error_code")[0];
+    const int64_t done = json_get_int(row, "messages") + json_get_int(row, "already_present");
+    error_set(user, json_get_text(row, "error_code"), json_get_text(row, "error"));
     json_object_set_new(user, "details", details_of(json_object_get(o->result, "skipped")));
-    if ((o->pass == PASS_COPY || o->pass == PASS_LAST) && (is_complete || done > migration_number(user, "done")))
+    if ((o->pass == PASS_COPY || o->pass == PASS_LAST) && (is_complete || done > json_get_int(user, "done")))
         migration_number_set(user, "done", done);
     if (o->pass == PASS_LATE)
         late_record(user, row);
@@ -254,13 +238,13 @@ void migration_pass_record(const json_t *job, json_t *user, const struct migrati
     if (groupware)
         groupware_record(user, groupware, o->pass);
 
-    const char *code = migration_text(user, "error_code");
+    const char *code = json_get_text(user, "error_code");
     const bool has_failed = code[0] && strcmp(code, "paused") != 0;
-    if (migration_number(user, "request") && !code[0] && migration_flag(o->result, "whole") &&
-        (!groupware || migration_flag(groupware, "whole")))
+    if (json_get_int(user, "request") && !code[0] && json_get_bool(o->result, "whole") &&
+        (!groupware || json_get_bool(groupware, "whole")))
         migration_number_set(user, "passed", o->pass);
     json_object_del(user, "request");
     json_object_del(user, "progress");
-    migration_number_set(user, "failures", has_failed ? migration_number(user, "failures") + 1 : 0);
+    migration_number_set(user, "failures", has_failed ? json_get_int(user, "failures") + 1 : 0);
     migration_number_set(user, "next_ms", o->now_ms + delay_ms(job, user, row, o->pass));
 }

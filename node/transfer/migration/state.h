@@ -15,10 +15,6 @@ enum migration_pass { PASS_NONE, PASS_CHECK, PASS_COPY, PASS_COMPARE, PASS_LAST,
 /* It only advances. The numbers are stored. */
 enum migration_phase { PHASE_NEW, PHASE_CHECKED, PHASE_COPIED, PHASE_CUTTING_OVER, PHASE_CUT_OVER };
 
-/* A missing member is 0, false or "". */
-int64_t migration_number(const json_t *object, const char *key);
-bool migration_flag(const json_t *object, const char *key);
-const char *migration_text(const json_t *object, const char *key);
 void migration_number_set(json_t *object, const char *key, int64_t value);
 
 /* A new reference, or NULL if the domain has no migration. */

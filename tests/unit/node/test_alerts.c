@@ -1,4 +1,5 @@
 /* Alerts in simulated time: from the members' status to the notifications of one channel, and their forms. */
+#include "base/json.h"
 #include "node/operations/monitor/alert_format.h"
 #include "node/operations/monitor/alert_outage.h"
 #include "node/operations/monitor/alert_problems.h"
@@ -163,7 +164,7 @@ static void alerts_after_the_delay_and_ends_after_it(void **state)
     spend(w, 3, "ok", 60, "");
     pass(w, STEP_S, BACK);
     const json_t *incident = alert_ledger_get(&w->ledger, "incident", "service");
-    assert_int_equal(alert_number(incident, "ended_ms") - alert_number(incident, "since_ms"), (HOUR_S + 240) * 1000);
+    assert_int_equal(json_get_int(incident, "ended_ms") - json_get_int(incident, "since_ms"), (HOUR_S + 240) * 1000);
     pass(w, HOUR_S, "");
     assert_int_equal(json_object_size(w->conditions), 0);
 }
@@ -335,7 +336,7 @@ static void a_channel_catches_up_but_a_new_one_gets_no_history(void **state)
 static void assert_json(json_t *value, const char *part)
 {
     struct buf text = {0};
-    alert_json_write(value, &text);
+    json_append(&text, value, JSON_COMPACT);
     buf_append_byte(&text, 0);
     const char *written = text.base ? (const char *)text.base + text.start : "";
     if (!strstr(written, part))

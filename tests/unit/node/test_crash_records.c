@@ -1,6 +1,7 @@
 /* Crash records: which blocks follow from them, and how sets merge. */
 #include "tests/unit/store/support_state.h"
 
+#include "base/json.h"
 #include "node/core/crash/handler.h"
 #include "node/core/crash/records.h"
 
@@ -19,7 +20,7 @@ static json_t *add(json_t *set, const struct crash_context *c, const char *cause
 {
     json_t *record = crash_record_new(c, cause);
     json_object_set_new(record, "time_ms", json_integer(time_ms));
-    assert_int_equal(json_object_set_new(set, crash_record_text(record, "id"), record), 0);
+    assert_int_equal(json_object_set_new(set, json_get_text(record, "id"), record), 0);
     return record;
 }
 
@@ -37,7 +38,7 @@ static void test_record_keeps_the_keys(void **state)
     struct crash_context c = {.request = search.request, .message = {3, body_hash_of(SLICE_LITERAL("x"))}, .script = 9};
     crash_text(c.request.sender, sizeof c.request.sender, "\"a\\\"\n\x1b\xff\"@b");
     json_t *record = crash_record_new(&c, "SIGSEGV");
-    assert_string_equal(crash_record_text(record, "sender"), "?a??????@b");
+    assert_string_equal(json_get_text(record, "sender"), "?a??????@b");
     const struct crash_context read = crash_record_context(record);
     for (enum crash_scope scope = 0; scope < CRASH_SCOPES; scope++) {
         assert_int_not_equal(crash_key(&c, scope), 0);
@@ -94,7 +95,7 @@ static void test_clearing_lifts_the_whole_block(void **state)
     }
     json_t *stale = json_deep_copy(set);
     assert_int_equal(crash_set_clear(set, "unknown", 0), 0);
-    assert_int_equal(crash_set_clear(set, crash_record_text(last, "id"), 0), 5);
+    assert_int_equal(crash_set_clear(set, json_get_text(last, "id"), 0), 5);
     assert_int_equal(blocks_at(set, other, 0), BIT(REQUEST));
     assert_false(crash_set_merge(set, stale));
     assert_true(crash_set_merge(stale, set));
@@ -112,7 +113,7 @@ static void test_set_is_bounded(void **state)
         newest = add(many, &search, "SIGSEGV", ms);
     assert_true(crash_set_merge(set, many));
     assert_false(crash_set_merge(set, many)); /* or two nodes would exchange their sets for ever */
-    assert_non_null(json_object_get(set, crash_record_text(newest, "id")));
+    assert_non_null(json_object_get(set, json_get_text(newest, "id")));
     crash_set_clear(set, NULL, 0);
     assert_in_range(json_dumpb(set, NULL, 0, JSON_COMPACT), CRASH_SET_BYTES_MAX - 1000, CRASH_SET_BYTES_MAX);
     json_decref(many);
@@ -138,7 +139,7 @@ static json_t *child_crash(json_t *set)
     assert_int_equal(waitpid(child, NULL, 0), child);
     int fd = openat(directory, "crash", O_RDONLY | O_CLOEXEC);
     json_t *record = json_loadfd(fd, JSON_DISABLE_EOF_CHECK, NULL);
-    assert_int_equal(json_object_set_new(set, crash_record_text(record, "id"), record), 0);
+    assert_int_equal(json_object_set_new(set, json_get_text(record, "id"), record), 0);
     assert_int_equal(unlinkat(directory, "crash", 0), 0);
     assert_int_equal(rmdir(path), 0);
     close(fd);

@@ -8,6 +8,7 @@
  * Unknown members are ignored, so that a later release can add some. */
 #include "node/identity/directory/ldap/config.h"
 
+#include "base/json.h"
 #include "node/core/cluster/sealed.h"
 #include "node/identity/directory/ldap/stream.h"
 #include "store/attributes.h"
@@ -67,7 +68,7 @@ static int seconds_read(const struct reading *r, const char *key, uint32_t min, 
 
 static int preset_read(const struct reading *r)
 {
-    const char *name = json_string_value(json_object_get(r->object, "preset"));
+    const char *name = json_get_string(r->object, "preset");
     for (const struct preset *p = presets; name && p < presets + sizeof presets / sizeof *presets; p++)
         if (strcmp(name, p->name) == 0) {
             r->config->preset = p->name;

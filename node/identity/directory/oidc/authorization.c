@@ -6,6 +6,7 @@
 
 #include "base/base64.h"
 #include "base/hash.h"
+#include "base/json.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/percent.h"
@@ -94,7 +95,7 @@ static json_t *request_finish(struct flow *f, const char *name, const struct fet
     json_t *object = response ? jwt_object_parse(response->body) : NULL;
     if (object && response->status == 200)
         return object;
-    struct slice error = slice_str(json_string_value(json_object_get(object, "error")));
+    struct slice error = json_get_slice(object, "error");
     if (slice_eq(error, SLICE_LITERAL("invalid_grant"))) {
         flow_end(f, ERR_DENIED, "the provider has refused the authorization code");
     } else {
@@ -150,10 +151,10 @@ static void tokens_fetched(struct fetch *fetch, const struct fetch_response *res
     json_t *tokens = request_finish(f, "token", response, why);
     if (!tokens)
         return;
-    const char *access_token = json_string_value(json_object_get(tokens, "access_token"));
+    const char *access_token = json_get_string(tokens, "access_token");
     f->tokens = tokens;
     f->id_token.account = a->check.account;
-    f->id_token.secret = slice_str(json_string_value(json_object_get(tokens, "id_token")));
+    f->id_token.secret = json_get_slice(tokens, "id_token");
     f->check = (struct token_check){.credential = &f->id_token,
                                     .done = id_token_checked,
                                     .nonce = a->nonce,

@@ -2,6 +2,7 @@
 
 #include "base/base64.h"
 #include "base/domain_part.h"
+#include "base/json.h"
 #include "node/identity/directory/address_tenure.h"
 #include "node/identity/directory/old_login.h"
 #include "store/attributes.h"
@@ -170,7 +171,7 @@ static const char *id_token_claims_check(const struct token_check *c, int64_t no
         return refusal;
     if (party && !slice_eq(slice_str(json_string_value(party)), slice_str(config->client_id)))
         return "the ID token was issued to another client";
-    if (!slice_eq(slice_str(json_string_value(json_object_get(claims, "nonce"))), slice_str(c->nonce)))
+    if (!slice_eq(json_get_slice(claims, "nonce"), slice_str(c->nonce)))
         return "the ID token belongs to another login";
     const int64_t ignored_s = (now_ms(c) - replication_clock_ms(c->provider->context->services->replication)) / 1000;
     if (c->authenticated_since_s && json_number_value(json_object_get(claims, "auth_time")) <

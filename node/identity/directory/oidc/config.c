@@ -1,5 +1,6 @@
 #include "node/identity/directory/oidc/config.h"
 
+#include "base/json.h"
 #include "node/core/cluster/sealed.h"
 #include "node/identity/directory/credential.h"
 #include "node/core/runtime/fetch.h"
@@ -75,14 +76,9 @@ bool oidc_endpoint_allowed(const char *issuer, const char *url, bool *public_onl
 
 /* ---- members ---- */
 
-static const char *text_get(const json_t *object, const char *name)
-{
-    return json_string_value(json_object_get(object, name));
-}
-
 static bool optional_word_is_valid(const json_t *object, const char *name)
 {
-    return !json_object_get(object, name) || is_word(text_get(object, name), NAME_MAX_BYTES);
+    return !json_object_get(object, name) || is_word(json_get_string(object, name), NAME_MAX_BYTES);
 }
 
 static bool audiences_are_valid(const json_t *list)
@@ -97,7 +93,7 @@ static const char *members_check(const json_t *object)
 {
     const json_t *secret = json_object_get(object, "client_secret");
     const json_t *bare_names = json_object_get(object, "bare_names");
-    if (!issuer_is_valid(text_get(object, "issuer")))
+    if (!issuer_is_valid(json_get_string(object, "issuer")))
         return "an issuer: an https URL without credentials, a query or /.well-known/ (http only for localhost)";
     if (!audiences_are_valid(json_object_get(object, "audiences")))
         return "audiences: a list of 1 to 20 names without spaces";
@@ -137,14 +133,14 @@ static const char *config_take(json_t *root, struct oidc_config *config_r)
     if (!json_object_get(root, "claim"))
         json_object_set_new(root, "claim", json_string("email"));
     *config_r = (struct oidc_config){.root = root,
-                                     .policy = {.issuer = text_get(root, "issuer"),
+                                     .policy = {.issuer = json_get_string(root, "issuer"),
                                                 .audiences = json_object_get(root, "audiences"),
-                                                .scope = text_get(root, "scope"),
-                                                .user_claim = text_get(root, "claim")},
-                                     .bare_names = json_is_true(json_object_get(root, "bare_names")),
-                                     .client_id = text_get(root, "client_id"),
-                                     .client_secret = text_get(root, "client_secret"),
-                                     .ca = text_get(root, "ca")};
+                                                .scope = json_get_string(root, "scope"),
+                                                .user_claim = json_get_string(root, "claim")},
+                                     .bare_names = json_get_bool(root, "bare_names"),
+                                     .client_id = json_get_string(root, "client_id"),
+                                     .client_secret = json_get_string(root, "client_secret"),
+                                     .ca = json_get_string(root, "ca")};
     return NULL;
 }
 
@@ -181,10 +177,7 @@ const char *oidc_config_parse(struct slice stored, struct oidc_config *config_r)
 
 void oidc_config_write(const struct oidc_config *config, struct buf *out)
 {
-    char *text = json_dumps(config->root, JSON_COMPACT | JSON_SORT_KEYS);
-    ENSURE(text);
-    buf_append_str(out, text);
-    free(text);
+    ENSURE(json_append(out, config->root, JSON_COMPACT | JSON_SORT_KEYS));
 }
 
 void oidc_config_close(struct oidc_config *config)

@@ -1,6 +1,7 @@
 #include "node/identity/directory/oidc/provider.h"
 
 #include "base/clock.h"
+#include "base/json.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/percent.h"
@@ -182,7 +183,7 @@ static void keys_fetch(struct provider *p)
 
 static void endpoint_read(const struct provider *p, const json_t *document, const char *name, struct endpoint *e)
 {
-    const char *url = json_string_value(json_object_get(document, name));
+    const char *url = json_get_string(document, name);
     mem_free(e->url);
     *e = (struct endpoint){.url = url ? mem_strndup(slice_first(slice_str(url), OIDC_URL_MAX)) : NULL};
     e->allowed = oidc_endpoint_allowed(p->config.policy.issuer, url, &e->public_only);
@@ -192,7 +193,7 @@ static void endpoint_read(const struct provider *p, const json_t *document, cons
 static int document_read(struct provider *p, struct slice text, struct err_detail *e)
 {
     json_t *document = jwt_object_parse(text);
-    const char *issuer = json_string_value(json_object_get(document, "issuer"));
+    const char *issuer = json_get_string(document, "issuer");
     int rc = 0;
     if (!issuer)
         rc = err_set(e, ERR_PROTOCOL, "the response is not a discovery document");

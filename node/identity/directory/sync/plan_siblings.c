@@ -3,16 +3,12 @@
  * A domain's sync creates addresses only in that domain, and only from its own searches. Siblings add two things: an address
  * may lead to the entry's account in a sibling, and that account may be moved here. Only administrators of the cluster can
  * configure a directory, so neither a customer nor a directory can make two domains siblings. */
+#include "base/json.h"
 #include "node/identity/directory/sync/internal.h"
-
-static const char *text_of(const json_t *object, const char *key)
-{
-    return json_string_value(json_object_get(object, key));
-}
 
 static bool is_same(const json_t *a, const json_t *b, const char *key)
 {
-    return slice_ieq(slice_str(text_of(a, key)), slice_str(text_of(b, key)));
+    return slice_ieq(json_get_slice(a, key), json_get_slice(b, key));
 }
 
 /* How many of a's servers b has too. */
@@ -54,7 +50,7 @@ static void sibling_consider(struct planner *p, struct slice domain, const json_
                         servers_shared(their_servers, our_servers) == json_array_size(their_servers),
         .same_entries = is_same(ours, theirs, "user_filter") && is_same(ours, theirs, "bind_dn") &&
                         is_same(ours, theirs, "client_cert"),
-        .unique_ids = is_assigned_by_server(text_of(our_map, "id")),
+        .unique_ids = is_assigned_by_server(json_get_string(our_map, "id")),
     };
     if (!sibling.same_entries && !sibling.unique_ids)
         return;

@@ -1,5 +1,6 @@
 /* What the directory sync service tells: answers for mailctl, problems for mailctl status, and metrics. */
 #include "base/clock.h"
+#include "base/json.h"
 #include "node/core/cluster/problems.h"
 #include "node/identity/directory/sync/service_state.h"
 
@@ -165,10 +166,10 @@ static json_t *progress_answer(const char *what, size_t done, size_t total)
 
 static json_t *status_answer(struct directory_sync *d, const json_t *question)
 {
-    const char *only = json_string_value(json_object_get(question, "domain"));
-    const char *after = json_string_value(json_object_get(question, "after"));
+    const char *only = json_get_string(question, "domain");
+    const char *after = json_get_string(question, "after");
     const json_t *within = json_object_get(question, "within"); /* the domains of a confined principal, as a set */
-    if (!d->scanned || d->scanned_index < (uint64_t)json_integer_value(json_object_get(question, "index"))) {
+    if (!d->scanned || d->scanned_index < json_get_u64(question, "index")) {
         d->woken = true;
         pthread_cond_signal(&d->wake);
         return progress_answer("waiting for the leader", 0, 0);
@@ -212,8 +213,7 @@ static json_t *page_make(const struct sync_job *job, size_t offset)
                  json_string_length(json_object_get(row, "detail"));
     }
     if (offset < json_array_size(job->run.rows))
-        json_object_set_new(data, "after",
-                            json_sprintf("%zu %s", offset, json_string_value(json_object_get(job->request, "token"))));
+        json_object_set_new(data, "after", json_sprintf("%zu %s", offset, json_get_string(job->request, "token")));
     return data;
 }
 
@@ -280,7 +280,7 @@ static json_t *job_answer(struct directory_sync *d, json_t *question, bool start
         return progress_answer(stages[atomic_load(&job->run.stage)], job->run.done, job->run.total);
     if (start)
         return result_answer(job);
-    return json_pack("{s:o}", "data", page_make(job, (size_t)json_integer_value(json_object_get(question, "offset"))));
+    return json_pack("{s:o}", "data", page_make(job, (size_t)json_get_int(question, "offset")));
 }
 
 void directory_sync_answer(void *arg, struct asked *a)
@@ -288,7 +288,7 @@ void directory_sync_answer(void *arg, struct asked *a)
     struct directory_sync *d = arg;
     struct replication_now now;
     json_t *question = json_loadb((const char *)a->bytes, a->n, 0, NULL);
-    const char *op = json_string_value(json_object_get(question, "op"));
+    const char *op = json_get_string(question, "op");
     char *text = NULL;
     replication_now(d->services->replication, &now);
     if (op && now.is_leader && d->started) {

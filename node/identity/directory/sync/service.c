@@ -1,5 +1,6 @@
 /* The scheduler of the directory sync. */
 #include "base/clock.h"
+#include "base/json.h"
 #include "base/log.h"
 #include "base/wait.h"
 #include "node/identity/directory/sync/service_state.h"
@@ -135,12 +136,6 @@ static void domains_scan(struct directory_sync *d)
 
 /* ---- jobs ---- */
 
-static const char *member(const json_t *request, const char *key)
-{
-    const char *value = json_string_value(json_object_get(request, key));
-    return value ? value : "";
-}
-
 struct sync_job *sync_job_add(struct directory_sync *d, json_t *request)
 {
     struct sync_job *job = mem_zalloc(sizeof *job);
@@ -153,14 +148,14 @@ struct sync_job *sync_job_add(struct directory_sync *d, json_t *request)
     job->service = d;
     job->request = request;
     job->run.services = d->services;
-    job->run.actor = member(request, "actor");
+    job->run.actor = json_get_text(request, "actor");
     job->run.rows = json_object_get(request, "token") ? json_array() : NULL;
     job->run.options = (struct sync_options){
-        .domain = member(request, "domain"),
-        .removals_allowed = (uint64_t)json_integer_value(json_object_get(request, "allow_removals")),
+        .domain = json_get_text(request, "domain"),
+        .removals_allowed = json_get_u64(request, "allow_removals"),
         .adopt = addresses,
         .adopt_n = n,
-        .preview = json_is_true(json_object_get(request, "dry_run")),
+        .preview = json_get_bool(request, "dry_run"),
     };
     list_append(&d->jobs, &job->item);
     scheduler_wake(d);
