@@ -20,7 +20,7 @@ enum {
 /* ---- the sender ---- */
 
 struct pair_sender {
-    struct pair_job *job;
+    struct frame *job;
     uint64_t cluster;
     struct slice domain; /* that is moving to that cluster, or has moved there from here */
     uint64_t rate;       /* bytes a second; 0: no limit */
@@ -57,7 +57,7 @@ struct pair_receipts {
  * Also for pair_job_work. */
 bool pair_receipt_find(const struct pair_request *r, struct pair_receipts *receipts, const struct mirror_body *wanted,
                        Merlion__Body *body);
-/* After pair_job_commit of the command. False: the voters have changed, and the peer must send the bodies again. */
+/* After frame_commit of the command. False: the voters have changed, and the peer must send the bodies again. */
 bool pair_receipts_hold(const struct pair_request *r, const struct pair_receipts *receipts);
 
 #endif

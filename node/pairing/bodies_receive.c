@@ -74,7 +74,7 @@ bool pair_receipt_find(const struct pair_request *r, struct pair_receipts *recei
 
 bool pair_receipts_hold(const struct pair_request *r, const struct pair_receipts *receipts)
 {
-    return !receipts->voters || (!receipts->voters_differ && receipts->voters == pair_job_voters(r->job));
+    return !receipts->voters || (!receipts->voters_differ && receipts->voters == r->job->voters);
 }
 
 /* ---- storing ---- */
@@ -97,7 +97,7 @@ static int sender_check(struct arrival *a)
     struct pair_request *r = a->request;
     struct store_view *v;
     const struct slice domain = read_bytes(&a->in, DOMAIN_BYTES_MAX);
-    int rc = domain.n ? pair_job_view(r->job, &v) : ERR_PROTOCOL;
+    int rc = domain.n ? frame_sync_view(r->job, &v) : ERR_PROTOCOL;
     if (rc)
         return rc;
     const bool may_send = store_ownership(v, domain).peer == r->cluster || store_was_owner(v, domain, r->cluster);
@@ -109,7 +109,7 @@ static void put_done(struct task *t)
 {
     struct arrival *a = container_of(t, struct arriving, put.task)->arrival;
     if (--a->pending == 0)
-        pair_job_wake(a->request->job);
+        frame_wake(a->request->job);
 }
 
 static int arrival_store(struct arrival *a)
@@ -119,11 +119,11 @@ static int arrival_store(struct arrival *a)
         struct arriving *item = &a->items[a->pending];
         item->arrival = a;
         item->put.task.run = put_done;
-        item->put.home = pair_job_home(r->job);
+        item->put.home = frame_home(r->job);
         item->put.deadline_ms = clock_steady_ms() + r->services->write_wait_ms;
         replication_body_put(r->services->replication, &item->put);
     }
-    if (a->count && pair_job_wait(r->job))
+    if (a->count && frame_wait(r->job))
         return ERR_CANCELED;
     for (size_t i = 0; i < a->count; i++) {
         const int status = a->items[i].put.status;

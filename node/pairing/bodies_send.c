@@ -19,7 +19,7 @@ static int pace(struct pair_sender *s)
             s->unpaced_bytes = 0;
             return rc;
         }
-        if (pair_job_sleep(s->job, left_us / 1000 < PAUSE_STEP_MS ? (unsigned)(left_us / 1000) : PAUSE_STEP_MS))
+        if (frame_sleep(s->job, left_us / 1000 < PAUSE_STEP_MS ? (unsigned)(left_us / 1000) : PAUSE_STEP_MS))
             return ERR_CANCELED;
         s->slept_us += clock_steady_us() - now_us;
     }
@@ -141,7 +141,7 @@ static uint64_t call_bytes(const struct pair_sender *s)
 static int pieces_send(struct pair_sender *s, const struct mirror_body *body, struct buf *receipts,
                        struct err_detail *e)
 {
-    struct piece p = {.services = pair_job_services(s->job), .body = body};
+    struct piece p = {.services = s->job->services, .body = body};
     int rc = 0;
     for (; rc == 0 && p.from < body->size; p.from = p.end) {
         p.end = body->size - p.from > call_bytes(s) ? p.from + call_bytes(s) : body->size;
@@ -205,7 +205,7 @@ static int batch_send(struct pair_sender *s, struct batch *b, struct buf *receip
 int pair_bodies_send(struct pair_sender *sender, const struct mirror_body *bodies, size_t count, struct buf *receipts,
                      struct err_detail *e)
 {
-    struct batch b = {.services = pair_job_services(sender->job)};
+    struct batch b = {.services = sender->job->services};
     int rc = 0;
     ENSURE(count <= MIRROR_PAGE_ITEMS);
     /* A page ends with its largest body. That goes first, or the other receipts could expire while it travels. */

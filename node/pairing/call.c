@@ -11,7 +11,7 @@ enum {
 
 struct exchange {
     struct pairing *pairing;
-    struct pair_job *job;
+    struct frame *job;
     struct peer *peer;
     struct pair_call *call;
     int64_t deadline_ms;
@@ -51,7 +51,7 @@ static void dialed(void *arg, int status, struct stream *stream, const char *why
         x->channel = pair_channel_new(stream);
     else if (x->call->status != ERR_DENIED && !x->was_declined)
         x->call->status = err_set(&x->call->why, status, "%s", why);
-    pair_job_wake(x->job);
+    frame_wake(x->job);
 }
 
 static bool channel_open(struct exchange *x, const struct endpoint *to, unsigned endpoints_left)
@@ -63,7 +63,7 @@ static bool channel_open(struct exchange *x, const struct endpoint *to, unsigned
         pair_key_of(x->peer), SERVICE_CALLS, pair_attempt_deadline(x->deadline_ms, endpoints_left), 1, {*to}};
     x->dial = pair_dial_plan(x->pairing, x->pairing->loop, &plan, dialed, x);
     while (x->dial)
-        if (pair_job_wait_until(x->job, INT64_MAX) != 0)
+        if (frame_wait_until(x->job, INT64_MAX) != 0)
             pair_dial_cancel(&x->dial);
     if (x->channel)
         memcpy(x->channel->address, to->address, PAIR_ADDRESS_SIZE);
@@ -157,7 +157,7 @@ static void turn_pass(struct peer *peer)
     }
     struct exchange *next = container_of(peer->waiting.next, struct exchange, waiting);
     list_remove(&next->waiting);
-    pair_job_wake_soon(next->job);
+    frame_wake_soon(next->job);
 }
 
 static bool turn_take(struct exchange *x)
@@ -168,7 +168,7 @@ static bool turn_take(struct exchange *x)
     }
     list_append(&x->peer->waiting, &x->waiting);
     for (int rc = 0; rc == 0 && !list_empty(&x->waiting);)
-        rc = pair_job_wait_until(x->job, x->deadline_ms);
+        rc = frame_wait_until(x->job, x->deadline_ms);
     bool has_turn = list_empty(&x->waiting);
     list_remove(&x->waiting);
     return has_turn;
@@ -181,9 +181,9 @@ static int result_set(struct pair_call *call, int status, const char *why)
     return call->status = err_set(&call->why, status, "%s", why);
 }
 
-int pair_peer_call(struct pair_job *job, struct peer *peer, struct pair_call *call)
+int pair_peer_call(struct frame *job, struct peer *peer, struct pair_call *call)
 {
-    struct pairing *p = pair_job_services(job)->pairing;
+    struct pairing *p = job->services->pairing;
     int64_t start_ms = clock_steady_ms();
     struct exchange x = {.pairing = p, .job = job, .peer = peer, .call = call};
     x.deadline_ms = start_ms + (call->timeout_ms ? call->timeout_ms : PAIR_TIMEOUT_MS);
@@ -191,7 +191,7 @@ int pair_peer_call(struct pair_job *job, struct peer *peer, struct pair_call *ca
     if (turn_take(&x)) {
         while (!endpoints_try(&x) && x.was_declined && peer->poll_status == 0 &&
                clock_steady_ms() - start_ms < ELECTION_WAIT_MS)
-            pair_job_sleep(job, RETRY_MS);
+            frame_sleep(job, RETRY_MS);
         turn_pass(peer);
     }
     counter_add(p->calls, 1);
@@ -199,9 +199,9 @@ int pair_peer_call(struct pair_job *job, struct peer *peer, struct pair_call *ca
     return call->status;
 }
 
-int pair_job_call(struct pair_job *job, struct pair_call *call)
+int pair_job_call(struct frame *job, struct pair_call *call)
 {
-    struct pairing *p = pair_job_services(job)->pairing;
+    struct pairing *p = job->services->pairing;
     if (p->stopping)
         return result_set(call, ERR_CANCELED, TEXT_STOPPING);
     if (call->request.n > PAIR_PAYLOAD_MAX)
@@ -220,7 +220,7 @@ int pair_job_call(struct pair_job *job, struct pair_call *call)
     return call->status;
 }
 
-static void call_run(struct pair_job *job, void *arg)
+static void call_run(struct frame *job, void *arg)
 {
     struct pair_call *call = arg;
     pair_job_call(job, call);

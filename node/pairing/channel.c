@@ -14,7 +14,7 @@ static void on_closed(void *arg, int status, const char *why)
     (void)status, (void)why;
     c->is_closed = true;
     if (c->reader)
-        pair_job_wake(c->reader);
+        frame_wake(c->reader);
 }
 
 /* Requests and replies alternate, so bytes after a frame are an error. */
@@ -26,7 +26,7 @@ static size_t on_read(void *arg, struct slice in)
         buf_close(&c->in);
         stream_fail(c->stream, ERR_PROTOCOL, "malformed frame");
     } else if (buf_len(&c->in) == wanted(c) && c->reader) {
-        pair_job_wake(c->reader);
+        frame_wake(c->reader);
     }
     return in.n;
 }
@@ -58,12 +58,12 @@ void pair_channel_send(struct channel *c, struct slice head, struct slice payloa
     stream_write(c->stream, payload);
 }
 
-int pair_channel_receive(struct channel *c, struct pair_job *job, int64_t deadline_ms, struct buf *frame_r)
+int pair_channel_receive(struct channel *c, struct frame *job, int64_t deadline_ms, struct buf *frame_r)
 {
     int rc = 0;
     c->reader = job;
     while (rc == 0 && buf_len(&c->in) < wanted(c))
-        rc = c->is_closed ? ERR_CLOSED : pair_job_wait_until(job, deadline_ms);
+        rc = c->is_closed ? ERR_CLOSED : frame_wait_until(job, deadline_ms);
     c->reader = NULL;
     if (rc)
         return rc;

@@ -30,7 +30,7 @@ int pair_domains_serve(struct pair_request *r)
 {
     struct page page = {.out = &r->reply};
     struct pair_record caller;
-    int rc = r->payload.n > PAIR_DOMAIN_MAX ? ERR_INVALID : pair_job_view(r->job, &page.view);
+    int rc = r->payload.n > PAIR_DOMAIN_MAX ? ERR_INVALID : frame_sync_view(r->job, &page.view);
     if (rc)
         return rc;
     rc = pair_caller_record(r, page.view, &caller);
@@ -56,7 +56,7 @@ static struct slice page_read(struct arena *a, struct slice page, json_t *domain
     return arena_copy(a, canonical);
 }
 
-int pair_domains_fetch(struct pair_job *job, struct peer *peer, json_t *domains, struct err_detail *e)
+int pair_domains_fetch(struct frame *job, struct peer *peer, json_t *domains, struct err_detail *e)
 {
     struct arena arena = {0};
     struct pair_call call = {.method = METHOD_DOMAINS};
@@ -75,7 +75,7 @@ int pair_domains_fetch(struct pair_job *job, struct peer *peer, json_t *domains,
 /* ---- updating the cache ---- */
 
 struct update {
-    struct pair_job *job;
+    struct frame *job;
     struct services *services;
     struct err_detail *why;
     struct arena arena;
@@ -87,7 +87,7 @@ struct update {
 static int update_flush(struct update *u)
 {
     bool has_changes = u->set && u->set->n_changes > 0;
-    int rc = has_changes ? pair_job_commit(u->job, &u->command, NULL, u->why) : pair_job_sleep(u->job, 1);
+    int rc = has_changes ? frame_commit(u->job, &u->command, NULL, u->why) : frame_sleep(u->job, 1);
     u->services->pairing->generation += has_changes; /* another peer's claim may now be valid */
     arena_close(&u->arena);
     u->set = NULL;
@@ -130,27 +130,27 @@ static bool cached_visit(void *arg, struct slice name, struct slice value)
     return false;
 }
 
-int pair_routes_cached(struct pair_job *job, uint64_t cluster, json_t *names)
+int pair_routes_cached(struct frame *job, uint64_t cluster, json_t *names)
 {
     struct buf after = {0};
     struct store_view *v;
     int rc;
-    while ((rc = store_view_open(pair_job_services(job)->store, &v)) == 0) {
+    while ((rc = store_view_open(job->services->store, &v)) == 0) {
         struct walk w = {.cluster = cluster, .names = names};
         store_attribute_each(v, owner_cluster(), SLICE_LITERAL(PAIR_ROUTE_PREFIX), buf_slice(&after), cached_visit, &w);
         store_view_close(&v);
         buf_close(&after);
         after = w.after;
-        if (buf_len(&after) == 0 || (rc = pair_job_sleep(job, 1)) != 0)
+        if (buf_len(&after) == 0 || (rc = frame_sleep(job, 1)) != 0)
             break;
     }
     buf_close(&after);
     return rc;
 }
 
-int pair_routes_prune(struct pair_job *job, uint64_t cluster, const json_t *claimed, struct err_detail *e)
+int pair_routes_prune(struct frame *job, uint64_t cluster, const json_t *claimed, struct err_detail *e)
 {
-    struct update u = {.job = job, .services = pair_job_services(job), .why = e};
+    struct update u = {.job = job, .services = job->services, .why = e};
     json_t *cached = json_array();
     int rc = pair_routes_cached(job, cluster, cached);
     for (size_t i = 0; rc == 0 && i < json_array_size(cached); i++) {
@@ -185,13 +185,13 @@ static int claim_take(struct update *u, struct peer *peer, const char *name, uin
     return update_add(u, slice_str(name), route);
 }
 
-int pair_routes_sync(struct pair_job *job, struct peer *peer, struct err_detail *e)
+int pair_routes_sync(struct frame *job, struct peer *peer, struct err_detail *e)
 {
-    struct update u = {.job = job, .services = pair_job_services(job), .why = e};
+    struct update u = {.job = job, .services = job->services, .why = e};
     json_t *claimed = json_object();
     int rc = pair_domains_fetch(job, peer, claimed, e);
     if (rc == 0)
-        rc = pair_job_sync(job);
+        rc = frame_sync(job);
     if (rc == 0)
         rc = pair_routes_prune(job, peer->id.cluster, claimed, e);
     for (void *it = json_object_iter(claimed); rc == 0 && it && !peer->is_revoked;

@@ -9,7 +9,7 @@ enum { FIELD_N = sizeof fields / sizeof fields[0], NAMES_MAX = 100 };
 
 struct inquiry {
     struct health_report_request request;
-    struct pair_job *job;
+    struct frame *job;
     uint64_t nodes, problems;
 };
 
@@ -18,7 +18,7 @@ static void reported(struct health_report_request *request, json_t *data)
     struct inquiry *i = container_of(request, struct inquiry, request);
     i->nodes = json_array_size(json_object_get(data, "members"));
     i->problems = json_array_size(json_object_get(data, "problems"));
-    pair_job_wake(i->job);
+    frame_wake(i->job);
 }
 
 int pair_health_serve(struct pair_request *r)
@@ -27,7 +27,7 @@ int pair_health_serve(struct pair_request *r)
     struct store_stats stats;
     store_stats(r->services->store, &stats);
     health_report_get(*r->services->pairing->health, &i.request);
-    int rc = pair_job_wait(r->job);
+    int rc = frame_wait(r->job);
     const uint64_t values[FIELD_N] = {stats.accounts, stats.messages, stats.body_bytes,
                                       stats.used,     i.nodes,        i.problems};
     for (unsigned k = 0; k < FIELD_N; k++)
@@ -35,7 +35,7 @@ int pair_health_serve(struct pair_request *r)
     return rc;
 }
 
-static void domains_describe(struct pair_job *job, uint64_t cluster, json_t *row)
+static void domains_describe(struct frame *job, uint64_t cluster, json_t *row)
 {
     json_t *names = json_array();
     pair_routes_cached(job, cluster, names);
@@ -45,7 +45,7 @@ static void domains_describe(struct pair_job *job, uint64_t cluster, json_t *row
     json_object_set_new(row, "domains", names);
 }
 
-void pair_describe(struct pair_job *job, uint64_t cluster, json_t *row)
+void pair_describe(struct frame *job, uint64_t cluster, json_t *row)
 {
     struct pair_call call = {.cluster = cluster, .method = METHOD_HEALTH};
     int rc = pair_job_call(job, &call);

@@ -107,12 +107,8 @@ void pair_endpoint_report(struct pairing *p, uint64_t cluster, const char *addre
 
 /* ---- job.c ---- */
 
-/* Like pair_job_wait, for a loop that checks a condition. ERR_TIMEOUT if the deadline had passed. */
-int pair_job_wait_until(struct pair_job *job, int64_t deadline_ms);
-void pair_job_wake_soon(struct pair_job *job); /* one that is in pair_job_wait_until, from the loop */
 /* Any thread: pair_job_start through pairing_post. */
-bool pair_job_post(struct services *s, void (*run)(struct pair_job *job, void *arg), void *arg);
-void pair_jobs_cancel(struct pairing *p);
+bool pair_job_post(struct services *s, frame_function *run, void *arg);
 
 /* ---- tls.c: any thread ---- */
 
@@ -149,7 +145,7 @@ int64_t pair_attempt_deadline(int64_t deadline_ms, unsigned endpoint_n);
 
 struct channel {
     struct stream *stream;
-    struct pair_job *reader; /* while it waits */
+    struct frame *reader; /* while it waits */
     struct buf in;
     size_t payload_max;
     bool is_closed;
@@ -161,7 +157,7 @@ struct channel *pair_channel_new(struct stream *s);
 void pair_channel_free(struct channel *c);
 void pair_channel_send(struct channel *c, struct slice head, struct slice payload);
 /* A step. The caller closes *frame_r. */
-int pair_channel_receive(struct channel *c, struct pair_job *job, int64_t deadline_ms, struct buf *frame_r);
+int pair_channel_receive(struct channel *c, struct frame *job, int64_t deadline_ms, struct buf *frame_r);
 
 /* ---- call.c, serve.c ----
  * Request: u8 to the leader, u32 length and method, payload. Reply: u8 a handler ran, u8 error, u32 length and text, payload. */
@@ -173,7 +169,7 @@ int pair_channel_receive(struct channel *c, struct pair_job *job, int64_t deadli
 #define METHOD_HEALTH "pair.health"
 
 /* pair_job_call, even if the peer is silent. The caller holds a reference. */
-int pair_peer_call(struct pair_job *job, struct peer *peer, struct pair_call *call);
+int pair_peer_call(struct frame *job, struct peer *peer, struct pair_call *call);
 void pair_idle_close(struct peer *peer, int64_t used_before_ms);
 void pair_calls_serve(struct pairing *p, struct stream *s, const struct pair_key *key);
 /* The pairing or unexpired invitation whose key the caller has proved; ERR_DENIED. */
@@ -186,7 +182,7 @@ struct peer_status {
     bool accepts_tokens;
     struct slice addresses;
 };
-int pair_status_get(struct pair_job *job, struct peer *peer, struct arena *a, struct peer_status *status_r,
+int pair_status_get(struct frame *job, struct peer *peer, struct arena *a, struct peer_status *status_r,
                     struct err_detail *e);
 /* A caller has claimed a pairing that this cluster does not have. That proves nothing, so it is only reported. */
 void pair_stranger_note(struct pairing *p);
@@ -196,13 +192,13 @@ void pair_poll_tick(struct pairing *p, struct peer *peer, struct member_problems
 /* ---- routes.c, exchange.c ---- */
 
 /* Asks the cluster of *route, which alone can give the domain up, and updates *route. */
-int pair_route_follow(struct pair_job *job, struct slice domain, struct pair_route *route);
+int pair_route_follow(struct frame *job, struct slice domain, struct pair_route *route);
 /* Fills an object with the peer's domains and their epochs. */
-int pair_domains_fetch(struct pair_job *job, struct peer *peer, json_t *domains, struct err_detail *e);
+int pair_domains_fetch(struct frame *job, struct peer *peer, json_t *domains, struct err_detail *e);
 /* Appends the domains that have a cached route to the cluster. */
-int pair_routes_cached(struct pair_job *job, uint64_t cluster, json_t *names);
+int pair_routes_cached(struct frame *job, uint64_t cluster, json_t *names);
 /* A refused claim is no error, but is described in e. */
-int pair_routes_sync(struct pair_job *job, struct peer *peer, struct err_detail *e);
+int pair_routes_sync(struct frame *job, struct peer *peer, struct err_detail *e);
 
 pair_handler pair_status_serve, pair_domains_serve, pair_join_serve, pair_route_serve, pair_health_serve;
 

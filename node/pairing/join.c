@@ -9,15 +9,15 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-static int origin_set(struct pair_job *job, uint64_t peer, struct err_detail *e)
+static int origin_set(struct frame *job, uint64_t peer, struct err_detail *e)
 {
     struct setting_command setting;
     char origin[24];
-    snprintf(origin, sizeof origin, "%" PRIu64, pair_origin_choose(pair_job_services(job)->pairing->cluster, peer));
+    snprintf(origin, sizeof origin, "%" PRIu64, pair_origin_choose(job->services->pairing->cluster, peer));
     setting_command(&setting, ID_ORIGIN_SETTING, slice_str(origin));
     setting.op.only_if_absent = true;
     struct err_detail why;
-    int rc = pair_job_commit(job, &setting.command, NULL, &why);
+    int rc = frame_commit(job, &setting.command, NULL, &why);
     return rc == 0 || rc == ERR_EXISTS ? 0 : err_set(e, rc, "%s", why.text);
 }
 
@@ -43,15 +43,15 @@ static int record_admit(const struct pairing *p, struct store_view *v, struct pa
     return 0;
 }
 
-static int record_commit(struct pair_job *job, const Merlion__Command *command, const struct pair_peer *peer,
+static int record_commit(struct frame *job, const Merlion__Command *command, const struct pair_peer *peer,
                          struct err_detail *e)
 {
     int rc = origin_set(job, peer->cluster, e);
     if (rc == 0)
-        rc = pair_job_commit(job, command, NULL, e);
+        rc = frame_commit(job, command, NULL, e);
     if (rc == 0) {
         log_event(LOG_INFO, "cluster paired", LOG_S("peer", peer->name));
-        pair_peers_reload(pair_job_services(job)->pairing);
+        pair_peers_reload(job->services->pairing);
     }
     return rc;
 }
@@ -98,7 +98,7 @@ int pair_join_serve(struct pair_request *r)
     struct arena arena = {0};
     struct pair_record record;
     Merlion__Command command;
-    int rc = pair_job_view(r->job, &v);
+    int rc = frame_sync_view(r->job, &v);
     if (rc)
         return rc;
     rc = join_plan(r, v, &arena, &record, &command);
@@ -114,7 +114,7 @@ int pair_join_serve(struct pair_request *r)
 /* ---- the accepting side ---- */
 
 struct acceptance {
-    struct pair_job *job;
+    struct frame *job;
     struct pairing *pairing;
     struct peer *inviter;
     struct arena arena;
@@ -146,7 +146,7 @@ static int accept_plan(struct acceptance *a)
 {
     struct store_view *v;
     char secret[TOKEN_SECRET_N + 1];
-    int rc = pair_job_view(a->job, &v);
+    int rc = frame_sync_view(a->job, &v);
     if (rc)
         return err_set(a->why, rc, "this cluster has no quorum");
     rc = record_admit(a->pairing, v, &a->record, a->why);
@@ -183,11 +183,11 @@ static int accept_run(struct acceptance *a)
     return record_commit(a->job, &a->command, &a->record.peer, a->why);
 }
 
-int pair_accept(struct pair_job *job, const struct identity_token *token, struct slice advertised,
-                struct pair_peer *peer, struct err_detail *e)
+int pair_accept(struct frame *job, const struct identity_token *token, struct slice advertised, struct pair_peer *peer,
+                struct err_detail *e)
 {
     struct acceptance a = {.job = job,
-                           .pairing = pair_job_services(job)->pairing,
+                           .pairing = job->services->pairing,
                            .inviter = pair_peer_new(token->secret, slice_str(token->addresses)),
                            .domains = json_object(),
                            .record = {.peer = *peer, .advertised = advertised},

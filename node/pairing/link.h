@@ -33,11 +33,11 @@ struct pair_call {
 /* Any thread. */
 void pair_call_start(struct services *s, struct pair_call *call);
 /* The same as a step. Returns call->status. */
-int pair_job_call(struct pair_job *job, struct pair_call *call);
+int pair_job_call(struct frame *job, struct pair_call *call);
 
 struct pair_request {
     struct services *services;
-    struct pair_job *job; /* the handler's own */
+    struct frame *job;    /* the handler's own */
     void *arg;            /* of pair_method_add */
     uint64_t cluster;     /* the caller */
     struct slice payload; /* valid until the handler returns */

@@ -160,7 +160,7 @@ void pairing_stop(struct pairing *p)
     p->stopping = true;
     pthread_mutex_unlock(&p->lock);
     task_queue_run(&p->inbox);
-    pair_jobs_cancel(p);
+    frame_sleepers_wake(&p->sleepers);
     pair_peers_reload(p);
 }
 

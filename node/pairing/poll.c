@@ -24,7 +24,7 @@ int pair_status_serve(struct pair_request *r)
     struct store_view *v;
     struct pair_record caller;
     struct arena arena = {0};
-    int rc = pair_job_view(r->job, &v);
+    int rc = frame_sync_view(r->job, &v);
     if (rc)
         return rc;
     rc = pair_caller_record(r, v, &caller);
@@ -39,7 +39,7 @@ int pair_status_serve(struct pair_request *r)
     return rc;
 }
 
-int pair_status_get(struct pair_job *job, struct peer *peer, struct arena *a, struct peer_status *status_r,
+int pair_status_get(struct frame *job, struct peer *peer, struct arena *a, struct peer_status *status_r,
                     struct err_detail *e)
 {
     struct pair_call call = {.method = METHOD_STATUS, .timeout_ms = peer->id.cluster ? POLL_TIMEOUT_MS : 0};
@@ -57,12 +57,12 @@ int pair_status_get(struct pair_job *job, struct peer *peer, struct arena *a, st
 }
 
 /* After a failure, the next poll tries again. */
-static void addresses_store(struct pair_job *job, const struct peer *peer, struct arena *a, struct slice addresses)
+static void addresses_store(struct frame *job, const struct peer *peer, struct arena *a, struct slice addresses)
 {
     struct store_view *v;
     struct pair_record record;
     Merlion__Command command;
-    if (store_view_open(pair_job_services(job)->store, &v) != 0)
+    if (store_view_open(job->services->store, &v) != 0)
         return;
     bool differs = pair_record_get(v, &peer->id, &record) && !slice_eq(record.addresses, addresses);
     record.addresses = addresses;
@@ -70,11 +70,11 @@ static void addresses_store(struct pair_job *job, const struct peer *peer, struc
         pair_record_put(a, attributes_command(a, &command), &record);
     store_view_close(&v);
     if (differs)
-        pair_job_commit(job, &command, NULL, NULL);
+        frame_commit(job, &command, NULL, NULL);
 }
 
 /* Trouble is reported when it occurs twice in a row: a list that was fetched just before a switch looks like a conflict. */
-static void routes_update(struct pair_job *job, struct pairing *p, struct peer *peer, uint64_t theirs)
+static void routes_update(struct frame *job, struct pairing *p, struct peer *peer, uint64_t theirs)
 {
     uint64_t ours = p->generation;
     struct err_detail trouble = {{0}};
@@ -110,9 +110,9 @@ static void outcome_note(struct pairing *p, struct peer *peer, int status)
     pthread_mutex_unlock(&p->lock);
 }
 
-static void poll_run(struct pair_job *job, void *arg)
+static void poll_run(struct frame *job, void *arg)
 {
-    struct pairing *p = pair_job_services(job)->pairing;
+    struct pairing *p = job->services->pairing;
     struct peer *peer = arg;
     struct peer_status status;
     struct arena arena = {0};

@@ -10,7 +10,7 @@ int pair_route_serve(struct pair_request *r)
 {
     struct slice domain = r->payload;
     struct store_view *v;
-    int rc = pair_job_view(r->job, &v);
+    int rc = frame_sync_view(r->job, &v);
     if (rc)
         return rc;
     struct pair_route route = pair_route_find(v, domain);
@@ -33,7 +33,7 @@ static struct pair_call route_call(uint64_t cluster, struct slice domain)
     return (struct pair_call){.cluster = cluster, .method = METHOD_ROUTE, .request = domain, .timeout_ms = QUERY_MS};
 }
 
-static bool has_domain(struct pair_job *job, uint64_t cluster, struct slice domain)
+static bool has_domain(struct frame *job, uint64_t cluster, struct slice domain)
 {
     struct pair_call call = route_call(cluster, domain);
     pair_job_call(job, &call);
@@ -43,9 +43,9 @@ static bool has_domain(struct pair_job *job, uint64_t cluster, struct slice doma
 
 /* An owner that was restored to a time before it got the domain names the former owner, at an older epoch. The route then stays until
  * that one has the domain again, so that mail is deferred instead of rejected. */
-int pair_route_follow(struct pair_job *job, struct slice domain, struct pair_route *route)
+int pair_route_follow(struct frame *job, struct slice domain, struct pair_route *route)
 {
-    struct pairing *p = pair_job_services(job)->pairing;
+    struct pairing *p = job->services->pairing;
     struct pair_call call = route_call(route->cluster, domain);
     pair_job_call(job, &call);
     struct reader in = {.in = buf_slice(&call.reply)};
@@ -68,7 +68,7 @@ int pair_claim_check(struct pair_request *r, struct slice domain)
 {
     struct arena arena = {0};
     struct pair_route route = {0};
-    int rc = store_domain_form(&arena, domain, &domain) ? pair_job_sync(r->job) : ERR_INVALID;
+    int rc = store_domain_form(&arena, domain, &domain) ? frame_sync(r->job) : ERR_INVALID;
     if (rc == 0)
         rc = pair_route_get(r->services, domain, &route);
     if (route.cluster && route.cluster != r->cluster)
@@ -82,7 +82,7 @@ int pair_claim_check(struct pair_request *r, struct slice domain)
 /* ---- queries ---- */
 
 struct search {
-    struct pair_job *job;
+    struct frame *job;
     struct pair_route_query *query;
     uint64_t next_cluster;
     unsigned open_n;
@@ -97,7 +97,7 @@ static bool names_new_owner(struct pairing *p, const struct pair_call *call)
 }
 
 /* A restored owner may not know its domain. The peer that remembers the move then stands in, and defers the client. */
-static void search_one(struct pair_job *job, void *arg)
+static void search_one(struct frame *job, void *arg)
 {
     struct search *s = arg;
     struct pair_call call = route_call(s->next_cluster, s->query->domain);
@@ -106,15 +106,15 @@ static void search_one(struct pair_job *job, void *arg)
     s->open_n++;
     pair_job_call(job, &call);
     const bool stands_in =
-        !s->query->is_patient && !s->query->route.cluster && names_new_owner(pair_job_services(job)->pairing, &call);
+        !s->query->is_patient && !s->query->route.cluster && names_new_owner(job->services->pairing, &call);
     if (call.status == 0 || stands_in)
         s->query->route = (struct pair_route){PAIR_REMOTE, call.cluster, 0};
     buf_close(&call.reply);
     s->open_n--;
-    pair_job_wake(s->job);
+    frame_wake(s->job);
 }
 
-static void search_all(struct pair_job *job, struct pairing *p, struct pair_route_query *query)
+static void search_all(struct frame *job, struct pairing *p, struct pair_route_query *query)
 {
     struct search s = {.job = job, .query = query};
     LIST_EACH(it, next, &p->peers) {
@@ -124,13 +124,13 @@ static void search_all(struct pair_job *job, struct pairing *p, struct pair_rout
             pair_job_start(p->services, search_one, &s);
     }
     while (s.open_n > 0)
-        pair_job_wait(job);
+        frame_wait(job);
 }
 
-static void query_run(struct pair_job *job, void *arg)
+static void query_run(struct frame *job, void *arg)
 {
     struct pair_route_query *query = arg;
-    struct pairing *p = pair_job_services(job)->pairing;
+    struct pairing *p = job->services->pairing;
     bool may_ask = p->query_n++ < QUERIES_MAX || query->is_patient;
     if (may_ask && query->route.place == PAIR_REMOTE)
         pair_route_follow(job, query->domain, &query->route);

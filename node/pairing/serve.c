@@ -70,9 +70,9 @@ static void reply_send(struct served *s, bool answered, int status)
     buf_close(&r->reply);
 }
 
-static void request_serve(struct served *s, struct pair_job *job, struct slice frame)
+static void request_serve(struct served *s, struct frame *job, struct slice frame)
 {
-    struct services *services = pair_job_services(job);
+    struct services *services = job->services;
     struct reader in = {.in = frame};
     bool to_leader = read_u8(&in);
     const struct registration *method = pairing_registered(services->pairing, read_bytes(&in, PAIR_METHOD_MAX), true);
@@ -85,10 +85,10 @@ static void request_serve(struct served *s, struct pair_job *job, struct slice f
     reply_send(s, !refusal, refusal || !method ? refusal : method->method(&s->request));
 }
 
-static void connection_run(struct pair_job *job, void *arg)
+static void connection_run(struct frame *job, void *arg)
 {
     struct served s = *(struct served *)arg;
-    struct pairing *p = pair_job_services(job)->pairing;
+    struct pairing *p = job->services->pairing;
     struct buf frame;
     bool is_open = ++p->served_n <= CONNECTIONS_MAX;
     while (is_open && pair_channel_receive(s.channel, job, clock_steady_ms() + REQUEST_WAIT_MS, &frame) == 0) {

@@ -72,7 +72,7 @@ struct checking {
     int status;
 };
 
-static void check_job(struct pair_job *job, void *arg)
+static void check_job(struct frame *job, void *arg)
 {
     struct checking *k = arg;
     k->status = move_check(job, k->call->host->config, k->peer.cluster, slice_str(k->domain), k->result, &k->why);

@@ -123,7 +123,7 @@ struct order {
     int (*decide)(struct decision *d);
 };
 
-static void decision_run(struct pair_job *job, void *arg)
+static void decision_run(struct frame *job, void *arg)
 {
     const struct order order = *(struct order *)arg;
     struct admin_call *c = order.call;
@@ -169,7 +169,7 @@ DECISION(domain_claim, claim_decide)
 DECISION(domain_release, release_decide)
 DECISION(domain_purge, purge_decide)
 
-static void confirmation_run(struct pair_job *job, void *c)
+static void confirmation_run(struct frame *job, void *c)
 {
     struct ownership_survey survey;
     int rc = ownership_survey(job, true, &survey);

@@ -96,7 +96,7 @@ ADMIN_COROUTINE(pair_invite)
     mem_wipe(&token, sizeof token);
 }
 
-static void accept_run(struct pair_job *job, void *step)
+static void accept_run(struct frame *job, void *step)
 {
     struct step *s = step;
     s->status = pair_accept(job, &s->token, slice_str(arg(s->call, "advertise")), &s->peer, &s->why);
@@ -132,7 +132,7 @@ ADMIN_COROUTINE(pair_accept_token)
         admin_ok(c, json_pack("{s:s, s:o}", "name", s.peer.name, "cluster", cluster_text(s.peer.cluster)));
 }
 
-static void describe_run(struct pair_job *job, void *step)
+static void describe_run(struct frame *job, void *step)
 {
     struct step *s = step;
     s->open_n++;
@@ -188,7 +188,7 @@ static bool move_find(void *step, struct slice domain, const struct ownership *o
 }
 
 /* Routes that a failure leaves behind are void without the pairing. */
-static void prune_run(struct pair_job *job, void *step)
+static void prune_run(struct frame *job, void *step)
 {
     struct step *s = step;
     if (s->peer.cluster)

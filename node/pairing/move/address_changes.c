@@ -13,7 +13,7 @@ enum { RETRY_MS = 500 };
 /* ---- sending ---- */
 
 /* A change is dropped if the peer cannot take it: applied after its upgrade, it would remove references to a later owner. */
-static int row_send(struct pair_job *job, const struct pair_peer *peer, bool is_paired, struct slice value)
+static int row_send(struct frame *job, const struct pair_peer *peer, bool is_paired, struct slice value)
 {
     struct address_change change;
     struct pair_call call = {.cluster = peer->cluster, .method = ADDRESS_CHANGE_METHOD, .request = value};
@@ -27,14 +27,14 @@ static int row_send(struct pair_job *job, const struct pair_peer *peer, bool is_
     return 0;
 }
 
-static void send_run(struct pair_job *job, void *arg)
+static void send_run(struct frame *job, void *arg)
 {
     struct address_change_sender *sender = arg;
     struct arena arena = {0};
     struct store_view *v;
     int failure = 0;
     sender->is_running = true;
-    for (uint64_t from = 1; from && sender->is_leader && failure != ERR_CANCELED && pair_job_view(job, &v) == 0;) {
+    for (uint64_t from = 1; from && sender->is_leader && failure != ERR_CANCELED && frame_sync_view(job, &v) == 0;) {
         Merlion__Command removal;
         const struct address_change_row row = store_address_change_first(v, from);
         const struct slice value = arena_copy(&arena, row.value);
@@ -47,7 +47,7 @@ static void send_run(struct pair_job *job, void *arg)
                                SLICE_LITERAL(""));
         int rc = row_send(job, &peer, is_paired, value);
         if (rc == 0)
-            rc = pair_job_commit(job, &removal, NULL, NULL);
+            rc = frame_commit(job, &removal, NULL, NULL);
         if (rc) {
             failure = rc;
             from = row.cluster + 1;
@@ -56,7 +56,7 @@ static void send_run(struct pair_job *job, void *arg)
     }
     arena_close(&arena);
     if (failure)
-        (void)pair_job_sleep(job, RETRY_MS);
+        (void)frame_sleep(job, RETRY_MS);
     sender->is_running = false;
 }
 
@@ -84,7 +84,7 @@ struct follow {
 /* A referrer that has gone meanwhile is no error. */
 static int commit(struct follow *f, const Merlion__Command *command)
 {
-    const int rc = pair_job_commit(f->request->job, command, NULL, &f->request->why);
+    const int rc = frame_commit(f->request->job, command, NULL, &f->request->why);
     return rc == ERR_NOTFOUND ? 0 : rc;
 }
 
@@ -138,7 +138,7 @@ static int spelling_follow(struct follow *f)
     const struct address_change *c = &f->change;
     const bool is_rename = c->kind == ADDRESS_RENAMED;
     struct store_view *v;
-    int rc = pair_job_view(r->job, &v);
+    int rc = frame_sync_view(r->job, &v);
     if (rc)
         return rc;
     const bool applies = is_callers(f, v, c->address) && (!is_rename || is_callers(f, v, c->new_address));

@@ -51,7 +51,7 @@ static void batch_fill(void *arg)
     struct audit_batch *b = arg;
     struct store_view *v;
     struct audit_record r;
-    b->status = store_view_open(pair_job_services(b->sender->job)->store, &v);
+    b->status = store_view_open(b->sender->job->services->store, &v);
     if (b->status)
         return;
     store_audit_head(v, &b->head);
@@ -156,12 +156,12 @@ int move_audit_receive(struct pair_request *r)
     op.events = events;
     command.op_case = MERLION__COMMAND__OP_AUDIT_APPEND;
     command.audit_append = &op;
-    int rc = pair_job_view(r->job, &v);
+    int rc = frame_sync_view(r->job, &v);
     if (rc)
         return rc;
     rc = events_read(r, v, &arena, &op);
     store_view_close(&v);
-    rc = rc ? rc : pair_job_commit(r->job, &command, NULL, &r->why);
+    rc = rc ? rc : frame_commit(r->job, &command, NULL, &r->why);
     arena_close(&arena);
     return rc;
 }

@@ -16,7 +16,7 @@
 enum { MIB = 1 << 20, USAGE_STEP = 1000, STATUS_MS = 2000, CHECK_MS = 25000, MESSAGE_STATE_MAX = 8192 };
 
 struct check {
-    struct pair_job *job;
+    struct frame *job;
     const struct config *config;
     uint64_t cluster;
     struct slice domain;
@@ -30,7 +30,7 @@ static void view_read(void *arg)
 {
     struct check *k = arg;
     struct store_view *v;
-    k->status = store_view_open(pair_job_services(k->job)->store, &v);
+    k->status = store_view_open(k->job->services->store, &v);
     if (k->status)
         return;
     k->status = k->read(k, v);
@@ -39,7 +39,7 @@ static void view_read(void *arg)
 
 static int check_read(struct check *k)
 {
-    int rc = pair_job_sync(k->job);
+    int rc = frame_sync(k->job);
     rc = rc ? rc : pair_job_work(k->job, 1, view_read, k);
     return rc ? rc : k->status;
 }
@@ -106,7 +106,7 @@ static int offer_make(struct check *k, struct store_view *v)
 {
     const struct store_domain_usage u = usage_read(v, k->domain);
     struct store_stats stats;
-    store_stats(pair_job_services(k->job)->store, &stats);
+    store_stats(k->job->services->store, &stats);
     k->offer = json_pack("{s:s%, s:o}", "domain", k->domain.p, k->domain.n, "preflight", preflight_offer(v, k->domain));
     json_object_set_new(k->offer, "peers", peers_list(k, v));
     move_number_set(k->offer, "format", store_view_format(v));
@@ -138,7 +138,7 @@ static int target_ask(struct check *k, struct err_detail *e)
     return rc ? err_set(e, rc, "cannot check the target: %s", call.why.text[0] ? call.why.text : err_text(rc)) : 0;
 }
 
-int move_check(struct pair_job *job, const struct config *config, uint64_t cluster, struct slice domain, json_t *result,
+int move_check(struct frame *job, const struct config *config, uint64_t cluster, struct slice domain, json_t *result,
                struct err_detail *e)
 {
     static const char *const sizes[] = {"users", "messages", "bytes"};
@@ -209,7 +209,7 @@ static void space_judge(struct check *k, struct store_view *v, const struct stor
                            smaller(json_get_u64(k->offer, "message_state"), MESSAGE_STATE_MAX);
     const uint64_t disk = state + smaller(excess(json_get_u64(k->offer, "bytes"), present->bytes),
                                           json_get_u64(k->offer, "distinct_bytes"));
-    const uint64_t state_free = state_available(pair_job_services(k->job), k->config);
+    const uint64_t state_free = state_available(k->job->services, k->config);
     if (state >= state_free)
         fit_finding(k, "metadata-limit", "state_max_mb", FINDING_BLOCKS, shortage(state, state_free));
     for (unsigned i = 0; i < k->members.n; i++) {
@@ -284,15 +284,15 @@ static int offer_judge(struct check *k, struct store_view *v)
 
 static void members_known(struct task *t)
 {
-    pair_job_wake(container_of(t, struct check, members.task)->job);
+    frame_wake(container_of(t, struct check, members.task)->job);
 }
 
 static int members_ask(struct check *k)
 {
     k->members =
-        (struct replication_status){.task.run = members_known, .home = pair_job_home(k->job), .timeout_ms = STATUS_MS};
-    replication_status(pair_job_services(k->job)->replication, &k->members);
-    return pair_job_wait(k->job) ? ERR_UNAVAILABLE : k->members.status;
+        (struct replication_status){.task.run = members_known, .home = frame_home(k->job), .timeout_ms = STATUS_MS};
+    replication_status(k->job->services->replication, &k->members);
+    return frame_wait(k->job) ? ERR_UNAVAILABLE : k->members.status;
 }
 
 int move_check_receive(struct pair_request *r)

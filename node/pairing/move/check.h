@@ -9,7 +9,7 @@
 #define MOVE_METHOD_CHECK "move.check"
 
 /* A step on the source. Adds users, messages, bytes and findings to the object `result`. */
-int move_check(struct pair_job *job, const struct config *config, uint64_t cluster, struct slice domain, json_t *result,
+int move_check(struct frame *job, const struct config *config, uint64_t cluster, struct slice domain, json_t *result,
                struct err_detail *e);
 /* 0, or ERR_INVALID with the first finding that stands in the way. */
 int move_findings_judge(const json_t *findings, bool accept_losses, struct err_detail *e);

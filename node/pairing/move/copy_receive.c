@@ -46,7 +46,7 @@ static int receiving_begin(struct receiving *x)
     if (in.failed || domain.n == 0 || in.in.n > MIRROR_REQUEST_MAX)
         return ERR_PROTOCOL;
     memcpy(x->domain, domain.p, domain.n);
-    int rc = pair_job_sync(r->job);
+    int rc = frame_sync(r->job);
     rc = rc ? rc : pair_job_work(r->job, 1, view_read, x);
     return rc ? rc : x->status;
 }
@@ -102,7 +102,7 @@ static int page_commit(struct receiving *x)
     command.mirror_page = &x->op;
     x->op.page = (ProtobufCBinaryData){buf_len(&x->sealed), (uint8_t *)buf_slice(&x->sealed).p};
     do {
-        const int rc = pair_job_commit(r->job, &command, &result, &r->why);
+        const int rc = frame_commit(r->job, &command, &result, &r->why);
         if (rc)
             return rc;
     } while (result->next);

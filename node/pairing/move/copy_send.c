@@ -20,7 +20,7 @@ static void request_make(void *arg)
 {
     struct move_copy *c = arg;
     struct store_view *v;
-    c->step = store_view_open(pair_job_services(c->sender.job)->store, &v);
+    c->step = store_view_open(c->sender.job->services->store, &v);
     if (c->step)
         return;
     c->step = mirror_source_next(c->mirror, v, &c->request);
@@ -124,7 +124,7 @@ int move_copy_step(struct move_copy *c, struct err_detail *e)
         return rc;
     if (!c->receipts)
         c->receipts = mem_zalloc(RECEIPT_SLOTS * sizeof *c->receipts);
-    const struct services *services = pair_job_services(c->sender.job);
+    const struct services *services = c->sender.job->services;
     if (!c->mirror)
         c->mirror = mirror_source_new(&(struct mirror_options){
             .domain = c->sender.domain, .open = move_secrets_open(services->replication), .store = services->store});

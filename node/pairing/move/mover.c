@@ -30,7 +30,7 @@ enum {
 #define TOO_SLOW "catching up takes longer than --max-pause allows"
 
 struct mover {
-    struct pair_job *job;
+    struct frame *job;
     struct services *services;
     const struct config *config;
     struct slice domain; /* ends with a NUL */
@@ -61,7 +61,7 @@ static int record_read(struct mover *m)
     struct replication_now now;
     struct pair_peer peer;
     struct store_view *v;
-    m->is_over |= pair_job_sleep(m->job, 0) != 0; /* the node is stopping */
+    m->is_over |= frame_sleep(m->job, 0) != 0; /* the node is stopping */
     if (m->is_over || store_view_open(m->services->store, &v))
         return m->is_over ? ERR_CANCELED : ERR_UNAVAILABLE;
     json_t *record = move_record_get(v, MOVE_ACTIVE_ATTRIBUTE, (const char *)m->domain.p);
@@ -92,7 +92,7 @@ static int record_write(struct mover *m, int64_t ended_ms)
     move_number_set(after, "pause_ms", m->pause_ms);
     move_number_set(after, "ended_ms", (uint64_t)ended_ms);
     move_record_command(&arena, &command, m->record, after);
-    const int rc = json_equal(m->record, after) ? 0 : pair_job_commit(m->job, &command, NULL, NULL);
+    const int rc = json_equal(m->record, after) ? 0 : frame_commit(m->job, &command, NULL, NULL);
     m->reported_ms = clock_steady_ms();
     json_decref(after);
     arena_close(&arena);
@@ -124,7 +124,7 @@ static void rest(struct mover *m, int64_t ms)
     const uint64_t serial = json_get_u64(m->record, "serial");
     const int64_t until_ms = clock_steady_ms() + ms;
     do
-        (void)pair_job_sleep(m->job, POLL_MS);
+        (void)frame_sleep(m->job, POLL_MS);
     while (record_exchange(m) == 0 && json_get_u64(m->record, "serial") == serial && clock_steady_ms() < until_ms);
 }
 
@@ -344,7 +344,7 @@ static int wait_reason(struct mover *m)
 static int finish(struct mover *m)
 {
     struct store_view *v;
-    int rc = pair_job_view(m->job, &v);
+    int rc = frame_sync_view(m->job, &v);
     if (rc)
         return rc;
     const bool waits = !m->is_unpaired && store_handover_is_pending(v, m->move.target_id);
@@ -388,7 +388,7 @@ static int step_take(struct mover *m)
 static int step(struct mover *m)
 {
     struct store_view *v;
-    int rc = pair_job_view(m->job, &v);
+    int rc = frame_sync_view(m->job, &v);
     if (rc)
         return rc;
     m->move.source = store_ownership(v, m->domain);
@@ -407,9 +407,9 @@ static int step(struct mover *m)
     return rc ? rc : step_take(m);
 }
 
-void mover_run(struct pair_job *job, const struct config *config, json_t *record)
+void mover_run(struct frame *job, const struct config *config, json_t *record)
 {
-    struct mover m = {.job = job, .services = pair_job_services(job), .config = config, .phase = "copying"};
+    struct mover m = {.job = job, .services = job->services, .config = config, .phase = "copying"};
     m.domain = slice_str(json_get_text(record, "domain"));
     m.record = json_incref(record);
     m.move = (struct ownership_move){.id = json_get_u64(record, "id"), .target_id = json_get_u64(record, "cluster")};

@@ -9,6 +9,6 @@
 #include <jansson.h>
 
 /* Returns when the move of this record (record.h) has ended, or this node no longer leads. */
-void mover_run(struct pair_job *job, const struct config *config, json_t *record);
+void mover_run(struct frame *job, const struct config *config, json_t *record);
 
 #endif

@@ -27,7 +27,7 @@ static int batch_commit(struct pair_request *r, Merlion__QueueHandover *h, struc
     h->cluster = r->cluster;
     command.op_case = MERLION__COMMAND__OP_QUEUE_HANDOVER;
     command.queue_handover = h;
-    int rc = pair_job_commit(r->job, &command, NULL, &r->why);
+    int rc = frame_commit(r->job, &command, NULL, &r->why);
     if (rc == 0 && h->n_legs > 0 && !pair_receipts_hold(r, receipts))
         return err_set(&r->why, ERR_STALE, "the voters have changed: send the bodies again");
     return rc;
@@ -45,7 +45,7 @@ int queue_handover_serve(struct pair_request *r)
         return err_set(&r->why, ERR_PROTOCOL, "malformed queue handover");
     int rc = batch_commit(r, h, &(struct pair_receipts){.list = in.in});
     merlion__queue_handover__free_unpacked(h, NULL);
-    rc = rc ? rc : pair_job_view(r->job, &v);
+    rc = rc ? rc : frame_sync_view(r->job, &v);
     if (rc)
         return rc;
     rc = store_attribute_get(v, owner_cluster(), handover_name(HANDOVER_RECEIPT_ATTRIBUTE, r->cluster, name), &receipt);

@@ -12,7 +12,7 @@
 enum { BATCH_BYTES = 256 << 10, BATCH_BODY_BYTES = 16 << 20, PAUSE_MS = 100, PAUSE_MAX_MS = 30000, QUIET_PASSES = 10 };
 
 struct pass {
-    struct pair_job *job;
+    struct frame *job;
     uint64_t term;
     struct parked_leg at; /* the last one that was read */
     bool is_paired;       /* with at.cluster */
@@ -52,7 +52,7 @@ static int commit(struct pass *p, struct batch *b)
     command.term = p->term;
     command.op_case = MERLION__COMMAND__OP_QUEUE_HANDOVER;
     command.queue_handover = &b->op;
-    return pair_job_commit(p->job, &command, NULL, &p->why);
+    return frame_commit(p->job, &command, NULL, &p->why);
 }
 
 /* ---- one call ---- */
@@ -65,7 +65,7 @@ struct departure {
 static bool departure_trace(void *arg, unsigned place, const struct store_queue_recipient *to)
 {
     const struct departure *d = arg;
-    struct trace *trace = pair_job_services(d->pass->job)->trace;
+    struct trace *trace = d->pass->job->services->trace;
     char host[sizeof "cluster " + PAIR_NAME_SIZE];
     struct note n;
     (void)place;
@@ -90,7 +90,7 @@ static int receipt_follow(struct pass *p, struct slice receipt)
     struct store_queue_item i;
     struct store_view *v;
     struct batch b;
-    int rc = pair_job_view(p->job, &v);
+    int rc = frame_sync_view(p->job, &v);
     if (rc)
         return rc;
     p->serial = read_u64(&in);
@@ -197,7 +197,7 @@ static int batch_run(struct pass *p)
     const struct parked_leg from = p->at;
     struct store_view *v;
     struct batch b;
-    int rc = pair_job_view(p->job, &v);
+    int rc = frame_sync_view(p->job, &v);
     if (rc)
         return rc;
     batch_init(&b, p, MERLION__QUEUE_HANDOVER__STEP__REROUTE);
@@ -223,7 +223,7 @@ static int pass_step(struct pass *p)
 {
     struct store_view *v;
     struct batch b;
-    int rc = pair_job_view(p->job, &v);
+    int rc = frame_sync_view(p->job, &v);
     if (rc)
         return rc;
     const bool scans = store_handover_scans(v);
@@ -243,7 +243,7 @@ static int pass_step(struct pass *p)
     return rc == ERR_CANCELED ? rc : 0;
 }
 
-static void pass_run(struct pair_job *job, void *arg)
+static void pass_run(struct frame *job, void *arg)
 {
     struct queue_handover *h = arg;
     struct pass p = {.job = job, .term = h->term};

@@ -23,7 +23,7 @@ struct move_service {
     json_t *starting; /* for the job that is being started */
 };
 
-static void job_run(struct pair_job *job, void *arg)
+static void job_run(struct frame *job, void *arg)
 {
     struct move_service *service = arg;
     json_t *record = json_incref(service->starting);

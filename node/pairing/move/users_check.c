@@ -10,7 +10,7 @@
 enum { DOMAIN_BYTES_MAX = 255 };
 
 struct users_check {
-    struct pair_job *job;
+    struct frame *job;
     void (*read)(struct users_check *k, struct store_view *v);
     struct slice domain;
     struct reader ids; /* at the target */
@@ -22,7 +22,7 @@ static void view_read(void *arg)
 {
     struct users_check *k = arg;
     struct store_view *v;
-    k->status = store_view_open(pair_job_services(k->job)->store, &v);
+    k->status = store_view_open(k->job->services->store, &v);
     if (k->status)
         return;
     k->read(k, v);
@@ -31,7 +31,7 @@ static void view_read(void *arg)
 
 static int check_read(struct users_check *k)
 {
-    int rc = pair_job_sync(k->job);
+    int rc = frame_sync(k->job);
     rc = rc ? rc : pair_job_work(k->job, 1, view_read, k);
     return rc ? rc : k->status;
 }
@@ -42,8 +42,7 @@ static void request_write(struct users_check *k, struct store_view *v)
     store_account_ids_write(v, k->domain, k->out);
 }
 
-int move_users_check(struct pair_job *job, uint64_t cluster, struct slice domain, json_t *findings,
-                     struct err_detail *e)
+int move_users_check(struct frame *job, uint64_t cluster, struct slice domain, json_t *findings, struct err_detail *e)
 {
     struct buf request = {0};
     int rc = check_read(&(struct users_check){job, request_write, domain, .out = &request});

@@ -20,13 +20,13 @@
 
 enum { FIELD_MAX = 255, GET_TIMEOUT_MS = 4000, ZONE_WAIT_MS = 1000 };
 
-int ownership_commit(struct pair_job *job, struct slice domain, const struct ownership_change *change,
+int ownership_commit(struct frame *job, struct slice domain, const struct ownership_change *change,
                      struct err_detail *e)
 {
     struct arena arena = {0};
     Merlion__Command command = MERLION__COMMAND__INIT;
     ownership_command(&arena, &command, domain, change);
-    int rc = pair_job_commit(job, &command, NULL, e);
+    int rc = frame_commit(job, &command, NULL, e);
     arena_close(&arena);
     return rc;
 }
@@ -59,31 +59,31 @@ static int records_reply(struct pair_request *r, bool *is_in_one_zone_r)
 
 struct zone_wait {
     struct zone_barrier barrier;
-    struct pair_job *job;
+    struct frame *job;
 };
 
 static void zone_reached(struct task *t)
 {
-    pair_job_wake(container_of(t, struct zone_wait, barrier.task)->job);
+    frame_wake(container_of(t, struct zone_wait, barrier.task)->job);
 }
 
 static int get_serve(struct pair_request *r)
 {
-    struct zone_wait w = {{.task.run = zone_reached, .home = pair_job_home(r->job)}, r->job};
+    struct zone_wait w = {{.task.run = zone_reached, .home = frame_home(r->job)}, r->job};
     bool is_in_one_zone = false;
-    int rc = pair_job_sync(r->job);
+    int rc = frame_sync(r->job);
     rc = rc ? err_set(&r->why, rc, "cannot read the metadata: %s", err_text(rc)) : records_reply(r, &is_in_one_zone);
     if (rc || !is_in_one_zone)
         return rc;
     w.barrier.deadline_ms = clock_steady_ms() + ZONE_WAIT_MS; /* the second zone is usually just a moment behind */
     replication_zone_wait(r->services->replication, &w.barrier);
-    return pair_job_wait(r->job) ? ERR_CANCELED : records_reply(r, &is_in_one_zone);
+    return frame_wait(r->job) ? ERR_CANCELED : records_reply(r, &is_in_one_zone);
 }
 
 static int backup_serve(struct pair_request *r)
 {
     struct store_view *v;
-    const int rc = r->payload.n > FIELD_MAX ? ERR_PROTOCOL : pair_job_view(r->job, &v);
+    const int rc = r->payload.n > FIELD_MAX ? ERR_PROTOCOL : frame_sync_view(r->job, &v);
     if (rc)
         return rc;
     const struct ownership o = store_ownership(v, r->payload);
@@ -146,7 +146,7 @@ void ownership_methods_add(struct services *s)
 }
 
 /* Closes the request. */
-static int call_run(struct pair_job *job, struct pair_call *call, struct buf *request, struct err_detail *e)
+static int call_run(struct frame *job, struct pair_call *call, struct buf *request, struct err_detail *e)
 {
     call->request = buf_slice(request);
     int rc = pair_job_call(job, call);
@@ -154,7 +154,7 @@ static int call_run(struct pair_job *job, struct pair_call *call, struct buf *re
     return rc ? err_set(e, rc, "%s", call->why.text) : 0;
 }
 
-int ownership_peer_get_many(struct pair_job *job, uint64_t cluster, const struct slice *domains, size_t n,
+int ownership_peer_get_many(struct frame *job, uint64_t cluster, const struct slice *domains, size_t n,
                             struct ownership *records_r, struct err_detail *e)
 {
     struct buf request = {0};
@@ -173,13 +173,13 @@ int ownership_peer_get_many(struct pair_job *job, uint64_t cluster, const struct
     return rc;
 }
 
-int ownership_peer_get(struct pair_job *job, uint64_t cluster, struct slice domain, struct ownership *record_r,
+int ownership_peer_get(struct frame *job, uint64_t cluster, struct slice domain, struct ownership *record_r,
                        struct err_detail *e)
 {
     return ownership_peer_get_many(job, cluster, &domain, 1, record_r, e);
 }
 
-int ownership_peer_backup_check(struct pair_job *job, uint64_t cluster, struct slice domain)
+int ownership_peer_backup_check(struct frame *job, uint64_t cluster, struct slice domain)
 {
     struct pair_call call = {
         .cluster = cluster, .method = METHOD_BACKUP, .request = domain, .timeout_ms = GET_TIMEOUT_MS};
@@ -189,7 +189,7 @@ int ownership_peer_backup_check(struct pair_job *job, uint64_t cluster, struct s
     return rc || has_backup ? rc : ERR_NOTFOUND;
 }
 
-int ownership_peer_change(struct pair_job *job, uint64_t cluster, struct slice domain,
+int ownership_peer_change(struct frame *job, uint64_t cluster, struct slice domain,
                           const struct ownership_change *change, struct err_detail *e)
 {
     struct buf request = {0};

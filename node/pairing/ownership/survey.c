@@ -12,7 +12,7 @@ enum { PAGE_PAUSE_MS = 1000, HOUR_MS = 3600 * 1000 };
 
 /* One pass through the domains, a page at a time. */
 struct round {
-    struct pair_job *job;
+    struct frame *job;
     struct store_view *view; /* never open during a step */
     struct pair_peer peers[PAIR_PEERS_MAX];
     bool is_unreachable[PAIR_PEERS_MAX];
@@ -45,7 +45,7 @@ struct pair_peer ownership_cluster(struct store_view *v, uint64_t cluster)
 
 static int view_open(struct round *r)
 {
-    return store_view_open(pair_job_services(r->job)->store, &r->view);
+    return store_view_open(r->job->services->store, &r->view);
 }
 
 static void round_free(struct round *r)
@@ -56,11 +56,11 @@ static void round_free(struct round *r)
 }
 
 /* The caller frees the round after an error too. */
-static int round_new(struct pair_job *job, struct round **round_r)
+static int round_new(struct frame *job, struct round **round_r)
 {
     struct round *r = *round_r = mem_zalloc(sizeof *r);
     r->job = job;
-    int rc = pair_job_sync(job);
+    int rc = frame_sync(job);
     if (rc || (rc = view_open(r)) != 0)
         return rc;
     r->peer_count = pair_peers(r->view, r->peers);
@@ -107,13 +107,13 @@ static int page_ask(struct round *r)
         if (!r->is_unreachable[p])
             r->is_unreachable[p] =
                 ownership_peer_get_many(r->job, r->peers[p].cluster, r->domains, r->count, r->remote[p], &ignored) != 0;
-    int rc = pair_job_sync(r->job);
+    int rc = frame_sync(r->job);
     return rc ? rc : view_open(r);
 }
 
 static struct ownership_review review_of(struct round *r, size_t i, struct ownership_answer *answers)
 {
-    struct replication *replication = pair_job_services(r->job)->replication;
+    struct replication *replication = r->job->services->replication;
     struct replication_now now;
     replication_now(replication, &now);
     struct ownership_review review = {.cluster = now.cluster_id, .local = r->local[i], .answers = answers};
@@ -145,7 +145,7 @@ static int change_commit(struct round *r, size_t i, const struct ownership_chang
     r->has_changed = true;
     store_view_close(&r->view);
     int status = ownership_commit(r->job, r->domains[i], change, &e);
-    int rc = status && status != ERR_CONFLICT && status != ERR_BUSY ? status : pair_job_sync(r->job);
+    int rc = status && status != ERR_CONFLICT && status != ERR_BUSY ? status : frame_sync(r->job);
     if (rc || (rc = view_open(r)) != 0 || status)
         return rc;
     const struct pair_peer peer = ownership_cluster(r->view, change->peer);
@@ -197,7 +197,7 @@ static int round_run(struct round *r)
         if (rc || r->count < OWNERSHIP_PAGE)
             return rc;
         store_view_close(&r->view);
-        if ((rc = pair_job_sleep(r->job, r->result.unconfirmed ? 0 : PAGE_PAUSE_MS)) != 0 || (rc = view_open(r)) != 0)
+        if ((rc = frame_sleep(r->job, r->result.unconfirmed ? 0 : PAGE_PAUSE_MS)) != 0 || (rc = view_open(r)) != 0)
             return rc;
     }
 }
@@ -210,7 +210,7 @@ static void unreachable_await(struct round *r)
             finding_add(r, &r->result.undecided, 0, r->peers[p].cluster);
 }
 
-int ownership_survey(struct pair_job *job, bool ignores_unreachable, struct ownership_survey *survey_r)
+int ownership_survey(struct frame *job, bool ignores_unreachable, struct ownership_survey *survey_r)
 {
     enum { ROUNDS_MAX = 4 };
     uint64_t previous = 0;
@@ -231,7 +231,7 @@ int ownership_survey(struct pair_job *job, bool ignores_unreachable, struct owne
     }
 }
 
-int ownership_ask(struct pair_job *job, struct slice domain, struct ownership_answer answers[PAIR_PEERS_MAX],
+int ownership_ask(struct frame *job, struct slice domain, struct ownership_answer answers[PAIR_PEERS_MAX],
                   struct ownership_review *review_r)
 {
     struct round *r;

@@ -17,9 +17,9 @@ struct ownership_survey {
     bool is_agreed;                    /* the peers that were asked have confirmed all domains */
 };
 /* Reviews every domain that has moved or, in an unconfirmed cluster, every domain. It commits all changes but CONFIRM. */
-int ownership_survey(struct pair_job *job, bool ignores_unreachable, struct ownership_survey *survey_r);
+int ownership_survey(struct frame *job, bool ignores_unreachable, struct ownership_survey *survey_r);
 /* The input for a review of one domain. It points into `answers`. */
-int ownership_ask(struct pair_job *job, struct slice domain, struct ownership_answer answers[PAIR_PEERS_MAX],
+int ownership_ask(struct frame *job, struct slice domain, struct ownership_answer answers[PAIR_PEERS_MAX],
                   struct ownership_review *review_r);
 
 /* When a retained copy is due to be purged. */

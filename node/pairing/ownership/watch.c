@@ -25,13 +25,12 @@ static bool has_ended(struct services *s, const struct freeze *f)
 }
 
 /* On the steady clock, and without the link: neither a wrong time nor a stuck mover prolongs a freeze. */
-static void freeze_limit(struct pair_job *job, void *arg)
+static void freeze_limit(struct frame *job, void *arg)
 {
     const struct freeze f = *(struct freeze *)arg;
     const struct ownership_change thaw = {.action = OWNERSHIP_THAW, .version = f.record.version};
     struct err_detail e;
-    for (unsigned ms = f.record.freeze_ms; pair_job_sleep(job, ms) == 0 && !has_ended(pair_job_services(job), &f);
-         ms = RETRY_MS)
+    for (unsigned ms = f.record.freeze_ms; frame_sleep(job, ms) == 0 && !has_ended(job->services, &f); ms = RETRY_MS)
         if (ownership_commit(job, slice_str(f.domain), &thaw, &e) == 0)
             log_event(LOG_WARN, "domain freeze timed out", LOG_S("domain", f.domain));
 }
@@ -53,7 +52,7 @@ static bool freeze_found(void *arg, struct slice domain, const struct ownership 
     return true;
 }
 
-static void survey_run(struct pair_job *job, void *arg)
+static void survey_run(struct frame *job, void *arg)
 {
     struct ownership_watch *w = arg;
     struct ownership_survey survey;

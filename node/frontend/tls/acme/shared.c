@@ -72,7 +72,7 @@ static int challenge_admit(struct pair_request *r)
     struct store_view *v;
     if (!challenge_parse(r->payload, &c))
         return err_set(&r->why, ERR_INVALID, "malformed challenge");
-    int rc = pair_job_view(r->job, &v);
+    int rc = frame_sync_view(r->job, &v);
     if (rc)
         return rc;
     if (store_view_format(v) < STORE_FORMAT_CHALLENGES)
@@ -93,7 +93,7 @@ static int challenge_serve(struct pair_request *r)
         return rc;
     attributes_command_add(&arena, attributes_command(&arena, &command), owner_cluster(), key_make(r->cluster, key),
                            r->payload);
-    rc = pair_job_commit(r->job, &command, NULL, &r->why);
+    rc = frame_commit(r->job, &command, NULL, &r->why);
     arena_close(&arena);
     return rc;
 }
