@@ -1,4 +1,5 @@
 /* Graph's contact resource as vCard 3. */
+#include "base/civil.h"
 #include "base/hash.h"
 #include "base/json.h"
 #include "ctl/groupware/graph_convert.h"
@@ -79,7 +80,7 @@ struct ical_node *graph_contact_convert(struct arena *a, const json_t *contact)
     }
     int64_t birthday_s;
     if (graph_time_read(json_get_text(contact, "birthday"), &birthday_s)) {
-        const struct ical_date d = ical_date_of_day(graph_nearest_day(birthday_s));
+        const struct civil_date d = civil_date_of_day(graph_nearest_day(birthday_s));
         snprintf(text, sizeof text, "%04d-%02d-%02d", d.year % 10000, d.month % 100, d.day % 100);
         ical_add(card, "BDAY", slice_str(text));
     }

@@ -1,4 +1,5 @@
 /* Describes a zone of the tz database as a VTIMEZONE (RFC 5545 3.6.5). */
+#include "base/civil.h"
 #include "ctl/groupware/graph_convert.h"
 #include "protocol/ical/datetime.h"
 
@@ -23,9 +24,9 @@ static int offset_at(const struct tzif *zone, int64_t s)
     return (int)(tzif_to_local(zone, s) - s);
 }
 
-static struct ical_date date_of(int64_t local_s)
+static struct civil_date date_of(int64_t local_s)
 {
-    return ical_date_of_day(ical_floor_div(local_s, ICAL_DAY_S));
+    return civil_date_of_day(ical_floor_div(local_s, ICAL_DAY_S));
 }
 
 static void offset_add(struct ical_node *c, const char *name, int offset_s)
@@ -63,7 +64,7 @@ static void observance_add(struct ical_node *parent, const struct observance *o)
 
 static void transition_take(struct ical_node *parent, struct observance *o, int64_t s, int from, int to)
 {
-    const struct ical_date date = date_of(s + from), before = date_of(o->last_s + from);
+    const struct civil_date date = date_of(s + from), before = date_of(o->last_s + from);
     if (o->from != from || o->to != to || (s - o->last_s) % WEEK_S || date.year != before.year + 1 ||
         date.month != before.month || date.day > o->low + 6 || date.day < o->high - 6) {
         observance_add(parent, o);
@@ -72,13 +73,13 @@ static void transition_take(struct ical_node *parent, struct observance *o, int6
     o->last_s = s;
     o->low = date.day < o->low ? date.day : o->low;
     o->high = date.day > o->high ? date.day : o->high;
-    o->is_last_week &= date.day + 7 > ical_month_length(date.year, date.month);
+    o->is_last_week &= date.day + 7 > civil_month_length(date.year, date.month);
 }
 
 /* It always begins by 2007, so that most items define the zone alike. */
 void vtimezone_add(struct ical_node *calendar, const char *name, const struct tzif *zone, int64_t from_s)
 {
-    const int64_t usual_s = ical_day_of_date((struct ical_date){2007, 1, 1}) * ICAL_DAY_S;
+    const int64_t usual_s = civil_day_of_date((struct civil_date){2007, 1, 1}) * ICAL_DAY_S;
     struct observance open[2] = {0};
     struct ical_node *c = ical_add_component(calendar, "VTIMEZONE");
     ical_add_text(c, "TZID", slice_str(name));

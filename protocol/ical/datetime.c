@@ -1,33 +1,8 @@
 #include "protocol/ical/datetime.h"
 
-enum { DAYS_BEFORE_1970 = 719162, DAYS_IN_400_YEARS = 146097, DURATION_DAYS_MAX = 10000 * 366 };
+#include "base/civil.h"
 
-int ical_month_length(int year, int month)
-{
-    if (month == 2)
-        return 28 + (year % 4 == 0 && (year % 100 != 0 || year % 400 == 0));
-    return month == 4 || month == 6 || month == 9 || month == 11 ? 30 : 31;
-}
-
-int64_t ical_day_of_date(struct ical_date date)
-{
-    int64_t years = date.year - 1;
-    int64_t day = 365 * years + ical_floor_div(years, 4) - ical_floor_div(years, 100) + ical_floor_div(years, 400);
-    for (int month = 1; month < date.month; month++)
-        day += ical_month_length(date.year, month);
-    return day + date.day - 1 - DAYS_BEFORE_1970;
-}
-
-struct ical_date ical_date_of_day(int64_t day)
-{
-    struct ical_date date = {1971 + (int)ical_floor_div(day * 400, DAYS_IN_400_YEARS), 1, 1};
-    while (ical_day_of_date(date) > day)
-        date.year--;
-    date.day += (int)(day - ical_day_of_date(date));
-    while (date.day > ical_month_length(date.year, date.month))
-        date.day -= ical_month_length(date.year, date.month++);
-    return date;
-}
+enum { DURATION_DAYS_MAX = 10000 * 366 };
 
 /* Returns -1 unless there are n digits with a value up to max. */
 static int digits(struct slice text, size_t at, size_t n, int max)
@@ -46,10 +21,10 @@ static bool take(struct slice *text, const char *prefix)
 bool ical_time_read(struct slice text, struct ical_time *time_r)
 {
     text = slice_trim(text);
-    struct ical_date date = {digits(text, 0, 4, 9999), digits(text, 4, 2, 12), digits(text, 6, 2, 31)};
-    if (date.year < 0 || date.month < 1 || date.day < 1 || date.day > ical_month_length(date.year, date.month))
+    struct civil_date date = {digits(text, 0, 4, 9999), digits(text, 4, 2, 12), digits(text, 6, 2, 31)};
+    if (date.year < 0 || date.month < 1 || date.day < 1 || date.day > civil_month_length(date.year, date.month))
         return false;
-    *time_r = (struct ical_time){ical_day_of_date(date) * ICAL_DAY_S, ICAL_FORM_DATE};
+    *time_r = (struct ical_time){civil_day_of_date(date) * ICAL_DAY_S, ICAL_FORM_DATE};
     text = slice_from(text, 8);
     if (!take(&text, "T"))
         return text.n == 0;
@@ -70,7 +45,7 @@ struct slice ical_time_text(int64_t s, enum ical_time_form form, char text_r[ICA
 {
     s = ical_max(ICAL_YEAR_0, ical_min(s, ICAL_YEAR_10000 - 1));
     int64_t day = ical_floor_div(s, ICAL_DAY_S), second = s - day * ICAL_DAY_S;
-    struct ical_date date = ical_date_of_day(day);
+    struct civil_date date = civil_date_of_day(day);
     digits_write(date.year * 10000 + date.month * 100 + date.day, 8, text_r);
     text_r[8] = 'T';
     digits_write(second / 3600 * 10000 + second / 60 % 60 * 100 + second % 60, 6, text_r + 9);

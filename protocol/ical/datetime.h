@@ -35,13 +35,6 @@ bool ical_duration_read(struct slice text, struct ical_duration *duration_r);
 /* end_r is on the clock of start_r. */
 bool ical_period_read(struct slice text, struct ical_time *start_r, int64_t *end_r);
 
-/* The proleptic Gregorian calendar, with days counted from 1970-01-01. */
-struct ical_date {
-    int year, month, day;
-};
-int64_t ical_day_of_date(struct ical_date date);
-struct ical_date ical_date_of_day(int64_t day);
-int ical_month_length(int year, int month);
 /* Rounds down. divisor > 0. */
 static inline int64_t ical_floor_div(int64_t n, int64_t divisor)
 {

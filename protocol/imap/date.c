@@ -1,27 +1,8 @@
 /* date and date-time of RFC 9051 section 9, and INTERNALDATE as it is sent. */
+#include "base/civil.h"
 #include "protocol/imap/text.h"
 
 static const char months[] = "JanFebMarAprMayJunJulAugSepOctNovDec";
-
-/* Days since 1970-01-01 of a civil date, proleptic Gregorian. */
-static int64_t days_from_civil(int64_t y, int64_t m, int64_t d)
-{
-    y -= m <= 2;
-    int64_t era = (y >= 0 ? y : y - 399) / 400, yoe = y - era * 400;
-    int64_t doy = (153 * (m + (m > 2 ? -3 : 9)) + 2) / 5 + d - 1;
-    return era * 146097 + yoe * 365 + yoe / 4 - yoe / 100 + doy - 719468;
-}
-
-static void civil_from_days(int64_t z, int64_t *y_r, int64_t *m_r, int64_t *d_r)
-{
-    z += 719468;
-    int64_t era = (z >= 0 ? z : z - 146096) / 146097, doe = z - era * 146097;
-    int64_t yoe = (doe - doe / 1460 + doe / 36524 - doe / 146096) / 365;
-    int64_t doy = doe - (365 * yoe + yoe / 4 - yoe / 100), mp = (5 * doy + 2) / 153;
-    *d_r = doy - (153 * mp + 2) / 5 + 1;
-    *m_r = mp < 10 ? mp + 3 : mp - 9;
-    *y_r = yoe + era * 400 + (*m_r <= 2);
-}
 
 static bool digits(struct imap_args *a, unsigned n, int64_t *v_r)
 {
@@ -39,7 +20,6 @@ static bool digits(struct imap_args *a, unsigned n, int64_t *v_r)
 /* date-month "-" date-year, after the day and its "-". */
 static bool month_year(struct imap_args *a, int64_t day, int32_t *day_r)
 {
-    static const int8_t length[] = {31, 29, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31};
     int64_t month = 0, year = 0;
     if (a->error == NULL && a->in.n - a->at >= 3)
         for (int64_t i = 0; i < 12; i++)
@@ -50,10 +30,9 @@ static bool month_year(struct imap_args *a, int64_t day, int32_t *day_r)
     a->at += 3;
     if (!imap_args_char(a, '-') || !digits(a, 4, &year))
         return false;
-    bool leap = (year % 4 == 0 && year % 100 != 0) || year % 400 == 0;
-    if (day < 1 || day > length[month - 1] || (month == 2 && day == 29 && !leap))
+    if (day < 1 || day > civil_month_length((int)year, (int)month))
         return imap_args_fail(a, "Invalid day of month");
-    *day_r = (int32_t)days_from_civil(year, month, day);
+    *day_r = (int32_t)civil_day_of_date((struct civil_date){(int)year, (int)month, (int)day});
     return true;
 }
 
@@ -99,8 +78,8 @@ int32_t imap_day_of_ms(int64_t ms)
 
 void imap_write_date_time(struct buf *out, int64_t ms)
 {
-    int64_t day = imap_day_of_ms(ms), s = (ms - day * 86400000) / 1000, y, m, d;
-    civil_from_days(day, &y, &m, &d);
-    buf_printf(out, "\"%2d-%.3s-%04d %02d:%02d:%02d +0000\"", (int)d, months + 3 * (m - 1), (int)y, (int)(s / 3600),
-               (int)(s / 60 % 60), (int)(s % 60));
+    int64_t day = imap_day_of_ms(ms), s = (ms - day * 86400000) / 1000;
+    const struct civil_date date = civil_date_of_day(day);
+    buf_printf(out, "\"%2d-%.3s-%04d %02d:%02d:%02d +0000\"", date.day, &months[3 * (size_t)(date.month - 1)],
+               date.year, (int)(s / 3600), (int)(s / 60 % 60), (int)(s % 60));
 }

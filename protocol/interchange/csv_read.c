@@ -1,4 +1,5 @@
 /* Converts the rows of a contact CSV to vCards. What has no property goes into the note, so that nothing is lost. */
+#include "base/civil.h"
 #include "protocol/ical/datetime.h"
 #include "protocol/interchange/card.h"
 #include "protocol/interchange/columns.h"
@@ -125,14 +126,14 @@ static bool other_date_split(struct table *t, struct slice text, int number[3])
 {
     static const char *const formats[] = {"%d %b %Y", "%d-%b-%Y", "%b %d, %Y"};
     enum { DAYS_TO_1970 = 25569 };
-    struct ical_date d = {0};
+    struct civil_date d = {0};
     uint64_t days;
     if (text.n == 5 && slice_u64(text, UINT16_MAX, &days) == 0)
-        d = ical_date_of_day((int64_t)days - DAYS_TO_1970);
+        d = civil_date_of_day((int64_t)days - DAYS_TO_1970);
     for (size_t i = 0; i < sizeof formats / sizeof formats[0]; i++) {
         struct tm tm = {0};
         if (strptime(arena_str(&t->scratch, text), formats[i], &tm))
-            d = (struct ical_date){tm.tm_year + 1900, tm.tm_mon + 1, tm.tm_mday};
+            d = (struct civil_date){tm.tm_year + 1900, tm.tm_mon + 1, tm.tm_mday};
     }
     memcpy(number, (int[]){d.year, d.month, d.day}, 3 * sizeof *number);
     return d.year >= 1000;
@@ -146,10 +147,10 @@ static bool date_convert(struct table *t, struct slice *text)
     if (!date_split(*text, number) && !other_date_split(t, *text, number))
         return text->n <= 7 && slice_istarts(*text, SLICE_LITERAL("--"));
     const bool is_day_first = number[0] > 12 || (t->is_day_first && number[1] <= 12);
-    const struct ical_date d = number[0] > 31
-                                   ? (struct ical_date){number[0], number[1], number[2]}
-                                   : (struct ical_date){number[2], number[is_day_first], number[!is_day_first]};
-    if (d.month && (d.year < 1000 || d.month > 12 || d.day < 1 || d.day > ical_month_length(d.year, d.month)))
+    const struct civil_date d = number[0] > 31
+                                    ? (struct civil_date){number[0], number[1], number[2]}
+                                    : (struct civil_date){number[2], number[is_day_first], number[!is_day_first]};
+    if (d.month && (d.year < 1000 || d.month > 12 || d.day < 1 || d.day > civil_month_length(d.year, d.month)))
         return false;
     if (d.month)
         snprintf(iso, sizeof iso, "%04d-%02d-%02d", d.year, d.month, d.day);

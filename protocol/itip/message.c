@@ -1,5 +1,6 @@
 /* iTIP messages, and their form as mail (RFC 6047). Pure. */
 #include "base/base64.h"
+#include "base/civil.h"
 #include "base/domain_part.h"
 #include "protocol/itip/itip.h"
 #include "protocol/mime/compose.h"
@@ -66,7 +67,7 @@ static void time_write(const char *label, const struct ical_node *property, stru
         return;
     int64_t day = ical_floor_div(time.s, ICAL_DAY_S);
     int minute = (int)((time.s - day * ICAL_DAY_S) / 60);
-    struct ical_date date = ical_date_of_day(day - (time.form == ICAL_FORM_DATE && ical_is(property, "DTEND")));
+    struct civil_date date = civil_date_of_day(day - (time.form == ICAL_FORM_DATE && ical_is(property, "DTEND")));
     buf_printf(out, "%s: %04d-%02d-%02d", label, date.year, date.month, date.day);
     if (time.form != ICAL_FORM_DATE) {
         buf_printf(out, " %02d:%02d ", minute / 60, minute % 60);

@@ -1,11 +1,11 @@
 /* The JSON values of JMAP. Pure. */
 #include "protocol/jmap/json.h"
 
+#include "base/civil.h"
 #include "base/err.h"
 #include "base/json.h"
 #include "base/utc.h"
 #include "base/utf8.h"
-#include "protocol/mime/date.h"
 
 enum { VALUE_BYTES = 64, MEMBER_BYTES = 80, CONTAINER_BYTES = 224 }; /* jansson's allocations */
 
@@ -108,20 +108,17 @@ static int32_t zone_read(struct reader *r)
 bool jmap_date_parse(struct slice text, int64_t *ms_r, int32_t *zone_r)
 {
     struct reader r = {.in = text};
-    int32_t year = (int32_t)number_read(&r, 4, 9999, '-');
-    unsigned month = number_read(&r, 2, 12, '-');
-    unsigned day = number_read(&r, 2, 31, 'T');
+    struct civil_date date = {.year = (int)number_read(&r, 4, 9999, '-')};
+    date.month = (int)number_read(&r, 2, 12, '-');
+    date.day = (int)number_read(&r, 2, 31, 'T');
     int64_t seconds = 3600 * (int64_t)number_read(&r, 2, 23, ':');
     seconds += 60 * (int64_t)number_read(&r, 2, 59, ':');
     seconds += number_read(&r, 2, 60, 0);
     unsigned ms = fraction_read(&r);
     int32_t zone = zone_read(&r);
-    if (r.failed || r.in.n || month == 0 || day == 0)
+    if (r.failed || r.in.n || date.month == 0 || date.day == 0 || date.day > civil_month_length(date.year, date.month))
         return false;
-    int64_t days = mime_day_of(year, month, day);
-    if (month < 12 && days >= mime_day_of(year, month + 1, 1))
-        return false;
-    *ms_r = (days * 86400 + seconds - zone) * 1000 + ms;
+    *ms_r = (civil_day_of_date(date) * 86400 + seconds - zone) * 1000 + ms;
     if (zone_r)
         *zone_r = zone;
     return true;

@@ -1,5 +1,6 @@
 #include "protocol/mime/date.h"
 
+#include "base/civil.h"
 #include "protocol/mime/quote.h"
 
 #include <stdlib.h>
@@ -211,24 +212,6 @@ static bool word_read(struct fields *f, struct slice w)
     return true;
 }
 
-int32_t mime_day_of(int32_t year, unsigned month, unsigned day)
-{
-    /* Years that begin in March put the leap day last; 400 years are 146,097 days. */
-    int32_t y = month <= 2 ? year - 1 : year;
-    int32_t era = (y >= 0 ? y : y - 399) / 400;
-    int32_t of_era = y - era * 400;
-    int32_t m = (int32_t)(month > 2 ? month - 3 : month + 9);
-    int32_t of_year = (153 * m + 2) / 5 + (int32_t)day - 1;
-    return era * 146097 + of_era * 365 + of_era / 4 - of_era / 100 + of_year - 719468;
-}
-
-static unsigned days_in(int32_t year, unsigned month)
-{
-    static const uint8_t days[] = {31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31};
-    bool leap = (year % 4 == 0 && year % 100 != 0) || year % 400 == 0;
-    return month == 2 && leap ? 29 : days[month - 1];
-}
-
 static unsigned two_digits(const uint8_t *p)
 {
     return (unsigned)(p[0] - '0') * 10 + (unsigned)(p[1] - '0');
@@ -274,11 +257,11 @@ bool mime_date_parse(struct slice value, struct mime_date *date_r)
     unsigned day = 0;
     int32_t year = 0;
     if (f.month == 0 || !number_of(f.day, 31, &day) || !year_of(f.year, &year) || day == 0 ||
-        day > days_in(year, f.month))
+        (int)day > civil_month_length(year, (int)f.month))
         return false;
     /* A leap second counts as the one before. */
     int64_t seconds = f.clock[0] * 3600 + f.clock[1] * 60 + (f.clock[2] > 59 ? 59 : f.clock[2]);
-    date_r->local_day = mime_day_of(year, f.month, day);
+    date_r->local_day = (int32_t)civil_day_of_date((struct civil_date){year, (int)f.month, (int)day});
     date_r->zone = f.zone;
     date_r->ms = ((int64_t)date_r->local_day * 86400 + seconds - f.zone) * 1000;
     return true;

@@ -15,7 +15,5 @@ struct mime_date {
 bool mime_date_parse(struct slice value, struct mime_date *date_r);
 /* Appends a date-time. zone: in seconds east of UTC. */
 void mime_date_write(int64_t ms, int32_t zone, struct buf *out);
-/* Days since 1970-01-01 of a proleptic Gregorian date. */
-int32_t mime_day_of(int32_t year, unsigned month, unsigned day);
 
 #endif

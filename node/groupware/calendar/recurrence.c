@@ -2,6 +2,7 @@
  * times the hours, minutes and seconds. They are addressed by index, which serves both BYSETPOS and skipping ahead. */
 #include "node/groupware/calendar/recurrence.h"
 
+#include "base/civil.h"
 #include "node/groupware/calendar/rule_days.h"
 
 static const int64_t unit_s[] = {1, 60, 3600, ICAL_DAY_S}; /* by frequency */
@@ -47,9 +48,9 @@ static void rule_complete(struct expansion *x, struct ical_time start)
         imply(x, BYDAY, weekday_of(day));
         return;
     }
-    imply(x, BYMONTHDAY, ical_date_of_day(day).day);
+    imply(x, BYMONTHDAY, civil_date_of_day(day).day);
     if (rule->frequency == FREQ_YEARLY)
-        imply(x, BYMONTH, ical_date_of_day(day).month);
+        imply(x, BYMONTH, civil_date_of_day(day).month);
 }
 
 /* ---- periods ---- */
@@ -60,7 +61,7 @@ static int64_t period_of(const struct ical_rule *rule, int64_t t)
         return ical_floor_div(t, unit_s[rule->frequency]);
     if (rule->frequency == FREQ_WEEKLY)
         return week_of_day(ical_floor_div(t, ICAL_DAY_S), rule->week_start);
-    struct ical_date date = ical_date_of_day(ical_floor_div(t, ICAL_DAY_S));
+    struct civil_date date = civil_date_of_day(ical_floor_div(t, ICAL_DAY_S));
     return rule->frequency == FREQ_YEARLY ? date.year : 12 * date.year + date.month - 1;
 }
 
@@ -71,7 +72,7 @@ static int64_t period_start(const struct ical_rule *rule, int64_t period)
     if (rule->frequency == FREQ_WEEKLY)
         return week_first_day(period, rule->week_start) * ICAL_DAY_S;
     int month = (int)(rule->frequency == FREQ_YEARLY ? 12 * period : period);
-    return ical_day_of_date((struct ical_date){month / 12, month % 12 + 1, 1}) * ICAL_DAY_S;
+    return civil_day_of_date((struct civil_date){month / 12, month % 12 + 1, 1}) * ICAL_DAY_S;
 }
 
 /* The first time from t on that is in a selected day; at least `end` if there is none before that. */
@@ -79,9 +80,9 @@ static int64_t selected_day_find(struct expansion *x, int64_t t, int64_t end)
 {
     for (int64_t day = ical_floor_div(t, ICAL_DAY_S); day * ICAL_DAY_S < end && --*x->r->budget >= 0;) {
         if (day < x->year_start || day >= x->year_end) {
-            int year = ical_date_of_day(day).year;
-            x->year_start = ical_day_of_date((struct ical_date){year, 1, 1});
-            x->year_end = ical_day_of_date((struct ical_date){year + 1, 1, 1});
+            int year = civil_date_of_day(day).year;
+            x->year_start = civil_day_of_date((struct civil_date){year, 1, 1});
+            x->year_end = civil_day_of_date((struct civil_date){year + 1, 1, 1});
             x->days = rule_days(&x->rule, year, x->r->budget);
         }
         int64_t bit = day - x->year_start;

@@ -3,6 +3,7 @@
  * 14 kinds of year, so its answers are kept. */
 #include "node/groupware/calendar/rule_days.h"
 
+#include "base/civil.h"
 #include "base/err.h"
 
 #include <libical/ical.h>
@@ -14,12 +15,12 @@ enum question { WEEKDAY_OF_MONTH, WEEKDAY_OF_YEAR, DAY_OF_MONTH, DAY_OF_YEAR, QU
 
 static int64_t new_year(int year)
 {
-    return ical_day_of_date((struct ical_date){year, 1, 1});
+    return civil_day_of_date((struct civil_date){year, 1, 1});
 }
 
 static int year_kind(int year)
 {
-    return 2 * weekday_of(new_year(year)) + ical_month_length(year, 2) - 28;
+    return 2 * weekday_of(new_year(year)) + civil_month_length(year, 2) - 28;
 }
 
 static void days_add(struct year_days *days, int64_t first, int64_t n)
@@ -85,8 +86,8 @@ static void value_add(struct year_days *days, const struct ical_rule *rule, enum
     if (part == BYWEEKNO) {
         week_add(days, value, rule->week_start, year);
     } else if (part == BYMONTH) {
-        days_add(days, ical_day_of_date((struct ical_date){year, value, 1}) - new_year(year),
-                 ical_month_length(year, value));
+        days_add(days, civil_day_of_date((struct civil_date){year, value, 1}) - new_year(year),
+                 civil_month_length(year, value));
     } else {
         const struct year_days *more = value_days(rule, part, value, year_kind(year));
         for (int i = 0; i < YEAR_WORDS; i++)
@@ -123,7 +124,7 @@ bool rule_rscale_expand(const struct recurrence *r)
     while (more && (*r->budget -= RSCALE_STEPS) >= 0) {
         struct icaltimetype t = icalrecur_iterator_next(it);
         int second = t.is_date ? 0 : 3600 * t.hour + 60 * t.minute + t.second;
-        int64_t local = ical_day_of_date((struct ical_date){t.year, t.month, t.day}) * ICAL_DAY_S + second;
+        int64_t local = civil_day_of_date((struct civil_date){t.year, t.month, t.day}) * ICAL_DAY_S + second;
         if (icaltime_is_null_time(t) || local > r->to)
             break;
         more = local < ical_max(r->from, r->start.s + r->start_is_first) || r->visit(r->arg, local);

@@ -302,21 +302,6 @@ static void test_dates(void **state)
     }
 }
 
-static void test_day_of(void **state)
-{
-    (void)state;
-    /* every day of 400 years follows the one before */
-    static const unsigned days[] = {31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31};
-    int32_t expected = mime_day_of(1800, 1, 1);
-    assert_int_equal(expected, -62091);
-    for (int32_t y = 1800; y < 2200; y++)
-        for (unsigned m = 1; m <= 12; m++) {
-            bool leap = (y % 4 == 0 && y % 100 != 0) || y % 400 == 0;
-            for (unsigned d = 1; d <= days[m - 1] + (m == 2 && leap ? 1 : 0); d++)
-                assert_int_equal(mime_day_of(y, m, d), expected++);
-        }
-}
-
 /* ---- decoded fields ---- */
 
 static void test_fields(void **state)
@@ -361,7 +346,6 @@ int main(void)
         cmocka_unit_test(test_envelope),
         cmocka_unit_test(test_strings),
         cmocka_unit_test(test_dates),
-        cmocka_unit_test(test_day_of),
         cmocka_unit_test(test_fields),
         cmocka_unit_test(test_repairs_are_for_display_only),
         cmocka_unit_test(test_repairs_keep_checked_addresses),
