@@ -1,9 +1,9 @@
 #include "ctl/groupware_export.h"
 
+#include "base/file.h"
 #include "base/hash.h"
 #include "base/json.h"
 #include "ctl/connection.h"
-#include "ctl/export/format.h"
 #include "ctl/groupware_command.h"
 #include "ctl/import_report.h"
 #include "ctl/source/files.h"
@@ -13,6 +13,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
+#include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -45,22 +46,15 @@ static int directory_open(struct arena *a, const char *path)
     return error ? -1 : path_open(path, O_RDONLY | O_DIRECTORY);
 }
 
-static int file_replace(struct exporter *x, const char *path)
+static int text_save(struct exporter *x, const char *path)
 {
     char temporary[32];
     uint32_t serial;
     random_bytes(&serial, sizeof serial);
     snprintf(temporary, sizeof temporary, ".export-%08x", serial);
+    const char *name = basename(arena_str(&x->arena, slice_str(path)));
     const int dir = directory_open(&x->arena, dirname(arena_str(&x->arena, slice_str(path))));
-    const int fd = dir < 0 ? -1 : openat(dir, temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    int error = fd < 0 ? errno : bytes_write(fd, buf_slice(&x->text));
-    if (fd >= 0) {
-        if (!error &&
-            (fsync(fd) || renameat(dir, temporary, dir, basename(arena_str(&x->arena, slice_str(path)))) || fsync(dir)))
-            error = errno;
-        unlinkat(dir, temporary, 0);
-        close(fd);
-    }
+    const int error = dir < 0 ? errno : file_replace_at(dir, temporary, dir, name, buf_slice(&x->text), FILE_DURABLE);
     if (dir >= 0)
         close(dir);
     buf_clear(&x->text);
@@ -117,7 +111,7 @@ static int page_take(struct exporter *x, const json_t *page)
         return 0;
     json_t *path =
         json_sprintf("%s/%s%s", x->who->from, json_get_string(page, "file"), interchange_suffix(x->writer.format));
-    int rc = file_replace(x, json_string_value(path));
+    int rc = text_save(x, json_string_value(path));
     json_decref(path);
     return rc;
 }
@@ -136,7 +130,7 @@ static int pages_take(struct exporter *x)
     interchange_write_end(&x->writer, &x->text);
     if (rc == 0 && only && x->collections == 0)
         rc = err_set(&x->e, ERR_NOTFOUND, "%s has no calendar or address book named %s", x->who->account, only);
-    return rc == 0 && x->writer.is_one_file ? file_replace(x, x->who->from) : rc;
+    return rc == 0 && x->writer.is_one_file ? text_save(x, x->who->from) : rc;
 }
 
 static int user_export(struct exporter *x)

@@ -1,5 +1,6 @@
 #include "ctl/export/archive.h"
 
+#include "base/file.h"
 #include "base/json.h"
 #include "ctl/export/file_names.h"
 #include "ctl/export/format.h"
@@ -47,28 +48,9 @@ static const char *string_of(const struct buf *b)
     return b->base ? (const char *)buf_slice(b).p : "";
 }
 
-int bytes_write(int fd, struct slice bytes)
-{
-    while (bytes.n) {
-        ssize_t n = write(fd, bytes.p, bytes.n);
-        if (n < 0 && errno != EINTR)
-            return errno;
-        bytes = slice_from(bytes, n > 0 ? (size_t)n : 0);
-    }
-    return 0;
-}
-
 int archive_file_replace(struct archive *a, int folder, const char *name, struct slice text)
 {
-    unlinkat(a->dir, TEMPORARY_FILE, 0);
-    int fd = openat(a->dir, TEMPORARY_FILE, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    if (fd < 0)
-        return errno;
-    int error = bytes_write(fd, text);
-    if (error == 0 && (fsync(fd) != 0 || renameat(a->dir, TEMPORARY_FILE, folder, name) != 0))
-        error = errno;
-    close(fd);
-    return error;
+    return file_replace_at(a->dir, TEMPORARY_FILE, folder, name, text, FILE_DURABLE);
 }
 
 /* Opens a directory below DIR, and creates it and its parents if necessary. -1: errno. */
@@ -157,7 +139,7 @@ static int checkpoint_write(struct archive *a, bool is_last)
     int error = text ? archive_file_replace(a, a->dir, CHECKPOINT_FILE, slice_str(text)) : ENOMEM;
     free(text);
     json_decref(root);
-    return write_failed(a, CHECKPOINT_FILE, error == 0 && fsync(a->dir) != 0 ? errno : error);
+    return write_failed(a, CHECKPOINT_FILE, error);
 }
 
 int archive_checkpoint(struct archive *a, bool is_last)
@@ -265,7 +247,7 @@ int archive_append(struct archive *a)
 {
     if (lseek(a->file, (off_t)(a->current->length + a->written), SEEK_SET) < 0)
         return errno;
-    int error = bytes_write(a->file, buf_slice(&a->out));
+    int error = file_write_all(a->file, buf_slice(&a->out));
     a->written += buf_len(&a->out);
     buf_truncate(&a->out, 0);
     return error;
@@ -288,7 +270,7 @@ static int uidnext_update(struct archive *a)
     if (m->length == 0)
         return 0;
     return lseek(a->file, (off_t)m->uidnext_at, SEEK_SET) < 0 ? errno
-                                                              : bytes_write(a->file, slice_make(digits, (size_t)n));
+                                                              : file_write_all(a->file, slice_make(digits, (size_t)n));
 }
 
 int archive_mailbox_open(struct archive *a, struct archive_mailbox *m)

@@ -24,7 +24,6 @@ struct archive_format {
 };
 
 /* These return 0 or an errno value. */
-int bytes_write(int fd, struct slice bytes);
 /* Appends archive.out to archive.file, and clears it. It counts once the operation or message is complete. */
 int archive_append(struct archive *a);
 /* Atomically replaces a file that is the export's own. */

@@ -1,4 +1,5 @@
 /* Maildir++ with Dovecot's lists of UIDs and keywords (ctl/source/uidlist.h). Messages keep their bytes, including CRLF. */
+#include "base/file.h"
 #include "ctl/export/file_names.h"
 #include "ctl/export/format.h"
 #include "ctl/source/files.h"
@@ -126,7 +127,7 @@ static int maildir_begin(struct archive *a, const struct archive_message *m)
 
 static int maildir_write(struct archive *a, struct slice bytes)
 {
-    return bytes_write(a->message_file, bytes);
+    return file_write_all(a->message_file, bytes);
 }
 
 static int maildir_end(struct archive *a)

@@ -1,5 +1,7 @@
 #include "ctl/source/mbox_file.h"
 
+#include "base/file.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -94,13 +96,7 @@ static int spool_write(int fd, struct slice bytes, uint64_t written, uint64_t *r
             return ENOSPC;
         }
     }
-    while (bytes.n) {
-        ssize_t n = write(fd, bytes.p, bytes.n);
-        if (n < 0 && errno != EINTR)
-            return errno;
-        bytes = slice_from(bytes, n < 0 ? 0 : (size_t)n);
-    }
-    return 0;
+    return file_write_all(fd, bytes);
 }
 
 static int spool_fill(struct mbox_file *f, _Atomic uint64_t *progress, struct err_detail *e)

@@ -1,5 +1,6 @@
 #include "replication/applier/held.h"
 
+#include "base/file.h"
 #include "base/hash.h"
 #include "base/log.h"
 
@@ -13,15 +14,6 @@
 /* File: "MLH" version u8, u32 0, u64 from, u64 checksum of all before; then entries:
  * u64 checksum of all that follows, u64 index, u64 term, u32 n, u32 0, n bytes. Little-endian. */
 enum { VERSION = 1, FILE_HEAD = 24, ENTRY_HEAD = 32, READ_BYTES = 1 << 20, ENTRY_BYTES_MAX = 16 << 20 };
-
-static int dir_sync(const char *dir)
-{
-    int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    int rc = fd >= 0 && fsync(fd) == 0 ? 0 : err_from_errno(errno);
-    if (fd >= 0)
-        close(fd);
-    return rc;
-}
 
 /* ---- reading ---- */
 
@@ -188,7 +180,7 @@ int held_sync(struct held *h)
 {
     if (fdatasync(h->fd) != 0)
         return err_from_errno(errno);
-    int rc = h->named ? 0 : dir_sync(h->dir);
+    int rc = h->named ? 0 : err_from_errno(file_sync_directory(h->dir));
     h->named = rc == 0;
     return rc;
 }

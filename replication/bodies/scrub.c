@@ -10,6 +10,7 @@
 #include "replication/bodies/scrub.h"
 
 #include "base/clock.h"
+#include "base/file.h"
 #include "base/log.h"
 #include "base/wait.h"
 #include "store/bodies.h"
@@ -48,11 +49,8 @@ struct scrub {
 static void position_load(struct scrub *s)
 {
     uint8_t raw[FILE_SIZE];
-    int fd = open(s->path, O_RDONLY | O_CLOEXEC);
-    bool valid = fd >= 0 && pread(fd, raw, sizeof raw, 0) == FILE_SIZE && get_le32(raw) == FILE_MAGIC &&
+    bool valid = file_read_start(AT_FDCWD, s->path, raw, sizeof raw) == FILE_SIZE && get_le32(raw) == FILE_MAGIC &&
                  get_le32(raw + 4) == FILE_VERSION && get_le64(raw + 56) == checksum64(slice_make(raw, 56));
-    if (fd >= 0)
-        close(fd);
     s->status.first_ms = clock_wall_ms();
     if (!valid)
         return;

@@ -1,4 +1,5 @@
 /* libraft in its loop: opening it, its state machine callbacks, the guards' events, noticing what changed. */
+#include "base/file.h"
 #include "replication/core/core.h"
 #include "replication/raft/fail_fast.h"
 #include "replication/raft/leftovers.h"
@@ -9,7 +10,6 @@
 
 #include <dirent.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -279,13 +279,8 @@ static int folder_make(struct replication *r, struct err_detail *e)
 {
     if (mkdir(r->raft_dir, 0700) != 0 && errno != EEXIST)
         return err_set(e, err_from_errno(errno), "cannot create %s: %s", r->raft_dir, strerror(errno));
-    int fd = open(r->data_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    int rc = fd >= 0 && fsync(fd) == 0
-                 ? 0
-                 : err_set(e, err_from_errno(errno), "cannot sync %s: %s", r->data_dir, strerror(errno));
-    if (fd >= 0)
-        close(fd);
-    return rc;
+    int error = file_sync_directory(r->data_dir);
+    return error ? err_set(e, err_from_errno(error), "cannot sync %s: %s", r->data_dir, strerror(error)) : 0;
 }
 
 int core_raft_open(struct replication *r, struct err_detail *e)

@@ -1,5 +1,6 @@
 /* DIR/node (0700) and its files (0600). */
 #include "base/buf.h"
+#include "base/file.h"
 #include "base/hash.h"
 #include "base/mem.h"
 #include "replication/identity/internal.h"
@@ -25,53 +26,20 @@ int identity_dir_open(const char *data_dir, bool make, struct err_detail *e)
     int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0)
         return err_set(e, err_from_errno(errno), "%s: %s", path, strerror(errno));
-    if (make) { /* the entry of node/ in the data folder must last too */
-        int parent = open(data_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-        if (parent < 0 || fsync(parent) != 0) {
-            int rv = err_set(e, err_from_errno(errno), "%s: %s", data_dir, strerror(errno));
-            if (parent >= 0)
-                close(parent);
-            close(fd);
-            return rv;
-        }
-        close(parent);
+    int error = make ? file_sync_directory(data_dir) : 0; /* the entry of node/ in the data folder must last too */
+    if (error) {
+        close(fd);
+        return err_set(e, err_from_errno(error), "%s: %s", data_dir, strerror(error));
     }
     return fd;
-}
-
-static int file_fill(int fd, struct slice s)
-{
-    while (s.n) {
-        ssize_t n = write(fd, s.p, s.n);
-        if (n < 0 && errno == EINTR)
-            continue;
-        if (n < 0)
-            return -1;
-        s = slice_from(s, (size_t)n);
-    }
-    return fsync(fd);
 }
 
 int identity_dir_write(int dir, const char *name, struct slice s, struct err_detail *e)
 {
     char tmp[64];
     snprintf(tmp, sizeof(tmp), ".%s.tmp", name);
-    unlinkat(dir, tmp, 0); /* left by a crash: its mode may be anything */
-    int fd = openat(dir, tmp, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    if (fd < 0)
-        return err_set(e, err_from_errno(errno), "node/%s: %s", name, strerror(errno));
-    int rv = file_fill(fd, s);
-    int error = errno;
-    close(fd);
-    if (rv == 0 && (renameat(dir, tmp, dir, name) != 0 || fsync(dir) != 0)) {
-        error = errno;
-        rv = -1;
-    }
-    if (rv != 0) {
-        unlinkat(dir, tmp, 0);
-        return err_set(e, err_from_errno(error), "node/%s: %s", name, strerror(error));
-    }
-    return 0;
+    int error = file_replace_at(dir, tmp, dir, name, s, FILE_DURABLE);
+    return error ? err_set(e, err_from_errno(error), "node/%s: %s", name, strerror(error)) : 0;
 }
 
 int identity_dir_overwrite(int dir, const char *name, struct slice s, struct err_detail *e)
@@ -79,12 +47,11 @@ int identity_dir_overwrite(int dir, const char *name, struct slice s, struct err
     int fd = openat(dir, name, O_WRONLY | O_CLOEXEC);
     if (fd < 0)
         return err_set(e, err_from_errno(errno), "node/%s: %s", name, strerror(errno));
-    int rv = file_fill(fd, s);
-    if (rv == 0 && (ftruncate(fd, (off_t)s.n) != 0 || fsync(fd) != 0))
-        rv = -1;
-    int error = errno;
+    int error = file_write_all(fd, s);
+    if (!error && (fsync(fd) != 0 || ftruncate(fd, (off_t)s.n) != 0 || fsync(fd) != 0))
+        error = errno;
     close(fd);
-    return rv == 0 ? 0 : err_set(e, err_from_errno(error), "node/%s: %s", name, strerror(error));
+    return error ? err_set(e, err_from_errno(error), "node/%s: %s", name, strerror(error)) : 0;
 }
 
 int identity_dir_read(int dir, const char *name, char **text_r, struct err_detail *e)

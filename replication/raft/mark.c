@@ -1,12 +1,11 @@
 #include "replication/raft/mark.h"
 
 #include "base/buf.h"
+#include "base/file.h"
 #include "base/hash.h"
-#include "base/mem.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <libgen.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -70,18 +69,6 @@ static bool slots_blank(const struct mark *m)
     return true;
 }
 
-static int directory_sync(const char *path)
-{
-    char *copy = mem_strdup(path);
-    int fd = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    mem_free(copy);
-    if (fd < 0)
-        return err_from_errno(errno);
-    int rc = fsync(fd) == 0 ? 0 : err_from_errno(errno);
-    close(fd);
-    return rc;
-}
-
 static int slots_make(struct mark *m)
 {
     if (ftruncate(m->fd, 2 * MARK_SLOT) != 0)
@@ -107,7 +94,7 @@ static int mark_make(struct mark *m, const char *path)
     m->fd = open(made, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     int rc = m->fd >= 0 ? slots_make(m) : err_from_errno(errno);
     if (rc == 0)
-        rc = rename(made, path) == 0 ? directory_sync(path) : err_from_errno(errno);
+        rc = err_from_errno(rename(made, path) == 0 ? file_sync_parent(path) : errno);
     buf_close(&name);
     return rc;
 }

@@ -1,12 +1,12 @@
 /* The skip list: commands of the log that an operator excluded because applying them fails (maild skip). DIR/skip has one
  * line for each, "INDEX TERM PLACE", and is read when the store opens. */
+#include "base/file.h"
 #include "base/log.h"
 #include "store/apply/state.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
-#include <unistd.h>
 
 enum { LINE_BYTES = 64 };
 
@@ -37,13 +37,10 @@ int skips_load(struct store *s, struct err_detail *e)
         return 0;
     char text[STORE_SKIPS_MAX * LINE_BYTES];
     char *path = store_files_path(s->dir, "skip");
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-    ssize_t n = fd < 0 ? -1 : read(fd, text, sizeof text);
+    ssize_t n = file_read_start(AT_FDCWD, path, text, sizeof text);
     int rc = n < 0 ? err_set(e, ERR_IO, "%s: %s", path, strerror(errno)) : 0;
     if (rc == 0 && lines_parse(s, slice_make(text, (size_t)n)))
         rc = err_set(e, ERR_INVALID, "%s is corrupt: copy that file from another node", path);
-    if (fd >= 0)
-        close(fd);
     mem_free(path);
     return rc;
 }

@@ -1,3 +1,4 @@
+#include "base/file.h"
 #include "store/bodies/internal.h"
 
 #include "base/clock.h"
@@ -30,11 +31,8 @@ static int folder_make(const char *dir, const char *name, bool no_sync, char *ou
             return 0;
         return err_set(e, err_from_errno(errno), "cannot create %s: %s", out, strerror(errno));
     }
-    int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    bool ok = fd >= 0 && (no_sync || fsync(fd) == 0);
-    if (fd >= 0)
-        close(fd);
-    return ok ? 0 : err_set(e, ERR_IO, "sync %s: %s", dir, strerror(errno));
+    int error = no_sync ? 0 : file_sync_directory(dir);
+    return error ? err_set(e, ERR_IO, "sync %s: %s", dir, strerror(error)) : 0;
 }
 
 static void options_fill(struct blob_options *o)

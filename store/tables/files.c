@@ -1,3 +1,4 @@
+#include "base/file.h"
 #include "base/log.h"
 #include "store/tables/env.h"
 
@@ -32,28 +33,16 @@ static bool exists(const char *path)
 
 int store_files_sync(const char *path, struct err_detail *e)
 {
-    int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    int rc = fd < 0 || fsync(fd) ? err_set(e, ERR_IO, "sync %s: %s", path, strerror(errno)) : 0;
-    if (fd >= 0)
-        close(fd);
-    return rc;
+    int error = file_sync_directory(path);
+    return error ? err_set(e, ERR_IO, "sync %s: %s", path, strerror(error)) : 0;
 }
 
 int store_files_replace(const char *dir, const char *name, struct slice text, bool sync, struct err_detail *e)
 {
-    char new_name[64];
-    snprintf(new_name, sizeof new_name, "%s.new", name);
-    char *path = store_files_path(dir, name), *new = store_files_path(dir, new_name);
-    int fd = open(new, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    errno = fd < 0 ? errno : ENOSPC; /* what a write that is cut short means, and does not say */
-    bool written = fd >= 0 && write(fd, text.p, text.n) == (ssize_t)text.n && (!sync || fsync(fd) == 0);
-    int rc = written && rename(new, path) == 0 ? 0 : err_set(e, err_from_errno(errno), "%s: %s", path, strerror(errno));
-    if (fd >= 0)
-        close(fd);
-    if (rc == 0 && sync)
-        rc = store_files_sync(dir, e);
+    char *path = store_files_path(dir, name);
+    int error = file_replace(path, text, sync ? FILE_DURABLE : FILE_UNSYNCED);
+    int rc = error ? err_set(e, err_from_errno(error), "%s: %s", path, strerror(error)) : 0;
     mem_free(path);
-    mem_free(new);
     return rc;
 }
 

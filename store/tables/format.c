@@ -1,11 +1,11 @@
 /* Formats: which this build knows, and which a data folder has. DIR/format is a line, "2 0.3.0": the number, and the version
  * that came with it. */
+#include "base/file.h"
 #include "store/tables/env.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
-#include <unistd.h>
 
 #ifndef STORE_FORMAT
 #define STORE_FORMAT 6 /* tests have a build with a higher one */
@@ -22,11 +22,8 @@ struct line {
 static int line_read(const char *dir, struct line *l, struct err_detail *e)
 {
     char *path = store_files_path(dir, "format");
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-    ssize_t n = fd < 0 ? -1 : read(fd, l->text, sizeof l->text);
+    ssize_t n = file_read_start(AT_FDCWD, path, l->text, sizeof l->text);
     int rc = n >= 0 ? 0 : errno == ENOENT ? ERR_NOTFOUND : err_set(e, ERR_IO, "%s: %s", path, strerror(errno));
-    if (fd >= 0)
-        close(fd);
     struct slice text = slice_make(l->text, n > 0 ? (size_t)n : 0);
     size_t space = slice_find(text, ' '), end = slice_find(text, '\n');
     if (rc == 0 && (slice_u64(slice_first(text, space), UINT32_MAX, &l->format) || space >= end || end == text.n))

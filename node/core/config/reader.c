@@ -1,4 +1,5 @@
 /* The INI syntax of maild.conf: lines, comments, sections and continuation lines. The thread that loads the file. */
+#include "base/file.h"
 #include "node/core/config/internal.h"
 
 #include "base/mem.h"
@@ -6,10 +7,11 @@
 
 #include <ctype.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <unistd.h>
 
-enum { FILE_MAX = 4 << 20, READ_SIZE = 16 << 10 };
+enum { FILE_MAX = 4 << 20 };
 
 struct ini_reader {
     struct config *config;
@@ -180,13 +182,9 @@ static bool is_utf16(struct slice text)
 
 static int file_read(struct config *c, struct buf *text)
 {
-    FILE *file = fopen(c->path, "re");
-    size_t n = READ_SIZE;
-    while (file && n == READ_SIZE && buf_len(text) <= FILE_MAX) {
-        n = fread(buf_reserve(text, READ_SIZE), 1, READ_SIZE, file);
-        buf_commit(text, n);
-    }
-    c->unreadable = !file || ferror(file);
+    ssize_t n = file_read_start(AT_FDCWD, c->path, buf_reserve(text, FILE_MAX + 1), FILE_MAX + 1);
+    c->unreadable = n < 0;
+    buf_commit(text, n < 0 ? 0 : (size_t)n);
     int r = c->unreadable ? ERR_NOTFOUND : ERR_INVALID;
     if (c->unreadable)
         config_report(c, CONFIG_ERROR, 0, "cannot read %s: %s", c->path, strerror(errno));
@@ -196,8 +194,6 @@ static int file_read(struct config *c, struct buf *text)
         config_report(c, CONFIG_ERROR, 0, "the file is in UTF-16: save it as UTF-8");
     else
         r = 0;
-    if (file)
-        fclose(file);
     return r;
 }
 

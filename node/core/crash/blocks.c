@@ -3,6 +3,7 @@
 
 #include "base/clock.h"
 #include "base/crash_generation.h"
+#include "base/file.h"
 #include "base/json.h"
 #include "base/log.h"
 #include "node/core/crash/handler.h"
@@ -12,6 +13,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 static const char file_name[] = "crashes", new_name[] = "crashes.new";
@@ -129,39 +131,33 @@ void crashes_refresh(struct store *store)
 
 /* ---- the file ---- */
 
-static FILE *file_open(const char *name, int flags, const char *mode)
-{
-    int fd = openat(directory, name, flags | O_CLOEXEC, 0600);
-    FILE *f = fd < 0 ? NULL : fdopen(fd, mode);
-    if (!f && fd >= 0)
-        close(fd);
-    return f;
-}
-
 int crashes_save(struct err_detail *e)
 {
     uint64_t current = version;
     if (current == saved_version)
         return 0;
     json_t *set = crashes_copy();
-    FILE *f = file_open(new_name, O_WRONLY | O_CREAT | O_TRUNC, "w");
-    bool is_saved = f && json_dumpf(set, f, JSON_INDENT(1)) == 0 && fflush(f) == 0 && fsync(fileno(f)) == 0 &&
-                    renameat(directory, new_name, directory, file_name) == 0 && fsync(directory) == 0;
-    int rc = is_saved ? 0 : err_set(e, ERR_IO, "cannot save the crash records: %s", strerror(errno));
-    if (f)
-        (void)fclose(f);
+    char *text = json_dumps(set, JSON_INDENT(1));
+    int error =
+        text ? file_replace_at(directory, new_name, directory, file_name, slice_str(text), FILE_DURABLE) : ENOMEM;
+    free(text);
     json_decref(set);
-    if (is_saved)
-        saved_version = current;
-    return rc;
+    if (error)
+        return err_set(e, ERR_IO, "cannot save the crash records: %s", strerror(error));
+    saved_version = current;
+    return 0;
 }
 
 /* If the file is damaged, the other nodes still have the records. */
 static void file_load(void)
 {
-    FILE *f = file_open(file_name, O_RDONLY, "r");
-    if (!f)
+    int fd = openat(directory, file_name, O_RDONLY | O_CLOEXEC);
+    FILE *f = fd < 0 ? NULL : fdopen(fd, "r");
+    if (!f) {
+        if (fd >= 0)
+            close(fd);
         return;
+    }
     crashes_merge(json_loadf(f, 0, NULL));
     saved_version = version;
     (void)fclose(f);

@@ -4,6 +4,7 @@
 
 #include "base/buf.h"
 #include "base/clock.h"
+#include "base/file.h"
 #include "base/log_output.h"
 #include "base/spin_guard.h"
 
@@ -158,12 +159,10 @@ static json_t *frame_json(struct slice line)
 json_t *crash_file_read(void)
 {
     char bytes[FILE_BYTES_MAX];
-    int fd = openat(data_directory, file_name, O_RDONLY | O_CLOEXEC);
-    if (fd < 0)
+    ssize_t n = file_read_start(data_directory, file_name, bytes, sizeof bytes);
+    if (n < 0)
         return NULL;
-    ssize_t n = read(fd, bytes, sizeof bytes);
-    close(fd);
-    struct slice rest = slice_make(bytes, n > 0 ? (size_t)n : 0);
+    struct slice rest = slice_make(bytes, (size_t)n);
     json_t *record = json_loadb(bytes, slice_find(rest, '\n'), 0, NULL), *frames = json_array();
     while ((rest = slice_from(rest, slice_find(rest, '\n') + 1)).n > 0)
         json_array_append_new(frames, frame_json(slice_first(rest, slice_find(rest, '\n'))));

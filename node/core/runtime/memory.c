@@ -1,8 +1,10 @@
 #include "node/core/runtime/memory.h"
 
+#include "base/file.h"
 #include "base/log.h"
 #include "base/slice.h"
 
+#include <fcntl.h>
 #include <limits.h>
 #include <malloc.h>
 #include <stdio.h>
@@ -31,11 +33,8 @@ static uint64_t limit_read(const char *path)
 {
     char text[32];
     uint64_t limit;
-    FILE *f = fopen(path, "re");
-    if (!f)
-        return UINT64_MAX;
-    struct slice line = slice_make(text, fread(text, 1, sizeof text, f));
-    fclose(f);
+    ssize_t n = file_read_start(AT_FDCWD, path, text, sizeof text);
+    struct slice line = slice_make(text, n > 0 ? (size_t)n : 0);
     return slice_u64(slice_first(line, slice_find(line, '\n')), UINT64_MAX, &limit) == 0 ? limit : UINT64_MAX;
 }
 

@@ -1,5 +1,6 @@
 #include "node/core/trace/files.h"
 
+#include "base/file.h"
 #include "base/mem.h"
 #include "node/core/trace/filter.h"
 #include "node/core/trace/note.h"
@@ -218,18 +219,9 @@ unsigned files_write(struct files *f)
     return lost;
 }
 
-static bool directory_sync(const char *path)
-{
-    int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    bool synced = fd >= 0 && fsync(fd) == 0;
-    if (fd >= 0)
-        close(fd);
-    return synced;
-}
-
 bool files_sync(struct files *f)
 {
-    return f->fd >= 0 && fdatasync(f->fd) == 0 && directory_sync(f->folder);
+    return f->fd >= 0 && fdatasync(f->fd) == 0 && file_sync_directory(f->folder) == 0;
 }
 
 /* The modification time is by this machine's clock, which may have been behind the cluster's time in the notes. */

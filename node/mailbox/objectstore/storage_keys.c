@@ -2,10 +2,12 @@
  * Text form: "merlion-key-ID-KEY-CHECK" in hexadecimal, where CHECK is the start of the SHA-256 of id and key. */
 #include "node/mailbox/objectstore/storage_keys.h"
 
+#include "base/file.h"
 #include "base/hash.h"
 #include "replication/replication.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 
 #define SEAL_NAME SLICE_LITERAL("storage.keys")
@@ -213,21 +215,16 @@ int storage_keys_read_file(const char *path, struct storage_keys *k_r, struct er
 {
     struct err_detail why;
     k_r->n = 0;
-    FILE *file = fopen(path, "re");
-    if (!file)
-        return err_set(e, err_from_errno(errno), "%s: %s", path, strerror(errno));
     uint8_t *text = mem_alloc(FILE_MAX);
-    setvbuf(file, NULL, _IONBF, 0); /* its buffer would not be wiped */
-    const size_t n = fread(text, 1, FILE_MAX, file);
+    const ssize_t n = file_read_start(AT_FDCWD, path, text, FILE_MAX);
     int rc;
-    if (ferror(file))
-        rc = err_set(&why, ERR_IO, "%s", strerror(errno));
+    if (n < 0)
+        rc = err_set(&why, err_from_errno(errno), "%s", strerror(errno));
     else if (n == FILE_MAX)
         rc = err_set(&why, ERR_INVALID, "too large for a key file");
     else
-        rc = storage_keys_parse(slice_make(text, n), k_r, &why);
-    fclose(file);
-    mem_wipe(text, n);
+        rc = storage_keys_parse(slice_make(text, (size_t)n), k_r, &why);
+    mem_wipe(text, FILE_MAX);
     mem_free(text);
     return rc ? err_set(e, rc, "%s: %s", path, why.text) : 0;
 }

@@ -1,12 +1,12 @@
 #include "node/operations/monitor/uptime_file.h"
 
 #include "base/err.h"
+#include "base/file.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
-#include <unistd.h>
 #include <zlib.h>
 
 enum { VERSION = 1, CRC_SIZE = 4, FILE_MAX = UPTIME_PENDING_MAX + 1024 };
@@ -47,18 +47,9 @@ static int decode(struct slice bytes, struct uptime_file *f_r)
 
 int uptime_file_save(const char *data_dir, struct slice encoded)
 {
-    int dir = open(data_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (dir < 0)
-        return err_from_errno(errno);
-    errno = ENOSPC; /* for a short write */
-    int fd = openat(dir, "uptime.new", O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    bool is_saved = fd >= 0 && write(fd, encoded.p, encoded.n) == (ssize_t)encoded.n && fsync(fd) == 0 &&
-                    renameat(dir, "uptime.new", dir, "uptime") == 0 && fsync(dir) == 0;
-    int rc = is_saved ? 0 : err_from_errno(errno);
-    if (fd >= 0)
-        close(fd);
-    close(dir);
-    return rc;
+    char path[PATH_MAX];
+    (void)snprintf(path, sizeof path, "%s/uptime", data_dir);
+    return err_from_errno(file_replace(path, encoded, FILE_DURABLE));
 }
 
 int uptime_file_load(const char *data_dir, struct uptime_file *f_r)
@@ -66,12 +57,9 @@ int uptime_file_load(const char *data_dir, struct uptime_file *f_r)
     char path[PATH_MAX];
     struct buf bytes = {0};
     (void)snprintf(path, sizeof path, "%s/uptime", data_dir);
-    FILE *file = fopen(path, "re");
-    if (!file)
-        return err_from_errno(errno);
-    buf_commit(&bytes, fread(buf_reserve(&bytes, FILE_MAX), 1, FILE_MAX, file));
-    (void)fclose(file);
-    int rc = decode(buf_slice(&bytes), f_r);
+    uint8_t *start = buf_reserve(&bytes, FILE_MAX);
+    ssize_t n = file_read_start(AT_FDCWD, path, start, FILE_MAX);
+    int rc = n < 0 ? err_from_errno(errno) : decode(slice_make(start, (size_t)n), f_r);
     buf_close(&bytes);
     return rc;
 }

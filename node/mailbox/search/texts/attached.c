@@ -1,5 +1,6 @@
 #include "node/mailbox/search/texts/attached.h"
 
+#include "base/file.h"
 #include "node/mailbox/search/texts/old_index.h"
 
 #include <dirent.h>
@@ -19,11 +20,8 @@ struct attached {
 static uint64_t program_mark(const char *program)
 {
     struct buf b = {0};
-    int fd = open(program, O_RDONLY | O_CLOEXEC);
-    ssize_t n = fd < 0 ? -1 : read(fd, buf_reserve(&b, PROGRAM_MAX), PROGRAM_MAX);
+    ssize_t n = file_read_start(AT_FDCWD, program, buf_reserve(&b, PROGRAM_MAX), PROGRAM_MAX);
     buf_commit(&b, n > 0 ? (size_t)n : 0);
-    if (fd >= 0)
-        close(fd);
     buf_append_str(&b, program);
     buf_put_u64(&b, old_index_mark());
     uint64_t mark = checksum64(buf_slice(&b));
@@ -122,11 +120,7 @@ static int file_write(const struct attached *a, const char *path, struct slice o
 {
     char new[PATH_ROOM];
     snprintf(new, sizeof new, "%s/new", a->folder);
-    int fd = open(new, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    bool written = fd >= 0 && write(fd, octets.p, octets.n) == (ssize_t)octets.n;
-    if (fd >= 0)
-        written = close(fd) == 0 && written;
-    return written && rename(new, path) == 0 ? 0 : ERR_IO;
+    return file_replace_at(AT_FDCWD, new, AT_FDCWD, path, octets, FILE_UNSYNCED) ? ERR_IO : 0;
 }
 
 int attached_add(const struct attached *a, const struct body_hash *hash, struct slice text)
