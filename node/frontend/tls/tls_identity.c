@@ -1,16 +1,13 @@
 #include "node/frontend/tls/tls_identity.h"
 
-#include "base/mem.h"
+#include "base/file.h"
 #include "io/certificate.h"
 
 #include <arpa/inet.h>
-#include <errno.h>
-#include <fcntl.h>
 #include <openssl/pem.h>
 #include <openssl/rsa.h>
 #include <openssl/x509v3.h>
 #include <stdio.h>
-#include <unistd.h>
 
 enum { YEARS = 10 };
 
@@ -41,35 +38,27 @@ static X509 *certificate_make(EVP_PKEY *key, const char *host)
 
 static int pem_write(const char *path, EVP_PKEY *key, X509 *cert)
 {
-    int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
-    FILE *f = fd < 0 ? NULL : fdopen(fd, "w");
-    if (!f) {
-        int error = errno;
-        if (fd >= 0)
-            close(fd);
-        return err_from_errno(error);
+    char *text;
+    int rc = ERR_IO;
+    BIO *pem = BIO_new(BIO_s_secmem());
+    if (pem && PEM_write_bio_PrivateKey(pem, key, NULL, NULL, 0, NULL, NULL) == 1 &&
+        PEM_write_bio_X509(pem, cert) == 1) {
+        const size_t n = (size_t)BIO_get_mem_data(pem, &text);
+        rc = err_from_errno(file_replace(path, slice_make(text, n), FILE_DURABLE));
     }
-    bool ok = PEM_write_PrivateKey(f, key, NULL, NULL, 0, NULL, NULL) == 1 && PEM_write_X509(f, cert) == 1 &&
-              fflush(f) == 0 && fsync(fd) == 0;
-    ok = fclose(f) == 0 && ok;
-    return ok ? 0 : ERR_IO;
+    BIO_free(pem);
+    return rc;
 }
 
 /* Takes over the key, which is NULL if OpenSSL failed to make one. */
 static int identity_write(EVP_PKEY *key, const char *path, const char *host_name, struct err_detail *e)
 {
-    size_t n = strlen(path) + 5;
-    char *temporary = mem_alloc(n);
-    snprintf(temporary, n, "%s.new", path);
     X509 *cert = key ? certificate_make(key, host_name) : NULL;
-    int rc = cert ? pem_write(temporary, key, cert) : ERR_INVALID;
-    if (rc == 0 && rename(temporary, path) != 0)
-        rc = err_from_errno(errno);
+    int rc = cert ? pem_write(path, key, cert) : ERR_INVALID;
     if (rc < 0)
         err_set(e, rc, "cannot create a certificate for %s in %s: %s", host_name, path, err_text(rc));
     X509_free(cert);
     EVP_PKEY_free(key);
-    mem_free(temporary);
     return rc;
 }
 

@@ -17,6 +17,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -443,11 +444,30 @@ static void problems(void **state)
     tls_free(&t);
 }
 
+/* Without the sync of its directory, a power cut could take back a certificate that clients have already accepted. */
+static unsigned directory_syncs;
+
+int fsync(int fd)
+{
+    struct stat st;
+    directory_syncs += fstat(fd, &st) == 0 && S_ISDIR(st.st_mode);
+    return (int)syscall(SYS_fsync, fd);
+}
+
+static void name_is_durable(void **state)
+{
+    (void)state;
+    const unsigned before = directory_syncs;
+    assert_int_equal(tls_identity_make(path_in(folder_make(), "own.pem"), "one.test", NULL), 0);
+    assert_int_equal(directory_syncs, before + 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(self_signed),    cmocka_unit_test(long_and_numeric_names),
                                        cmocka_unit_test(errors),         cmocka_unit_test(reload),
                                        cmocka_unit_test(tickets),        cmocka_unit_test(names),
-                                       cmocka_unit_test(legacy_clients), cmocka_unit_test(problems)};
+                                       cmocka_unit_test(legacy_clients), cmocka_unit_test(problems),
+                                       cmocka_unit_test(name_is_durable)};
     return cmocka_run_group_tests(tests, setup, NULL);
 }
