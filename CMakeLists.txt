@@ -36,6 +36,7 @@ foreach(lib UV:libuv SSL:openssl LZ4:liblz4 CARES:libcares XXH:libxxhash PBC:lib
 endforeach()
 find_library(LMDB_LIBRARY lmdb REQUIRED)
 find_library(CRYPT_LIBRARY crypt REQUIRED) # hashes of other servers' users
+find_path(UTHASH_HEADERS uthash.h REQUIRED)
 find_program(PROTOC_C protoc-c REQUIRED)
 find_package(Threads REQUIRED)
 

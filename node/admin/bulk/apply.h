@@ -15,6 +15,7 @@
 #ifndef NODE_ADMIN_APPLY_H
 #define NODE_ADMIN_APPLY_H
 
+#include "base/hash_table.h"
 #include "node/admin/admin.h"
 #include "node/admin/preview/effects.h"
 #include "store/command.pb-c.h"
@@ -96,13 +97,12 @@ struct apply {
 
     struct arena arena;
     struct apply_list items;
-    struct apply_item **slots; /* items by name: a hash table, half empty at least */
-    size_t slot_n;
-    struct apply_item *cluster; /* the line {"cluster": true, ...}, which is not among the items */
-    struct buf lines;           /* of apply_type.h: an array of struct apply_line */
-    json_t *line_objects;       /* holds their objects */
-    json_t *declared;           /* apply_line_declare: the line number of each */
-    json_t *pruned;             /* counts by apply_change.pruned */
+    struct hash_table by_name[APPLY_KINDS]; /* the items; aliases are among the users */
+    struct apply_item *cluster;             /* the line {"cluster": true, ...}, which is not among the items */
+    struct buf lines;                       /* of apply_type.h: an array of struct apply_line */
+    json_t *line_objects;                   /* holds their objects */
+    json_t *declared;                       /* apply_line_declare: the line number of each */
+    json_t *pruned;                         /* counts by apply_change.pruned */
     struct apply_list changes[APPLY_STEPS];
     struct buf errors, shown; /* lines for people */
     struct buf out;           /* lines that mailctl fetches, in pieces: those, new passwords, or an export */

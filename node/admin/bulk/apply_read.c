@@ -14,7 +14,7 @@
 
 #include <stdio.h>
 
-enum { ERRORS_SHOWN = 100, SLOTS_MIN = 256, TARGETS_MAX = 1000 };
+enum { ERRORS_SHOWN = 100, TARGETS_MAX = 1000 };
 
 const char *const apply_kind_names[] = {"domain", "user", "alias", "share", "setting"};
 
@@ -34,40 +34,15 @@ static enum apply_kind name_space(enum apply_kind kind)
     return kind == APPLY_ALIAS ? APPLY_USER : kind;
 }
 
-/* Where the item of that name is, or would be. */
-static struct apply_item **slot_of(const struct apply *a, enum apply_kind kind, struct slice name)
-{
-    size_t at = (size_t)checksum64(name) & (a->slot_n - 1);
-    for (;; at = (at + 1) & (a->slot_n - 1)) {
-        struct apply_item *item = a->slots[at];
-        if (!item || (name_space(item->kind) == name_space(kind) && slice_eq(slice_str(item->name), name)))
-            return &a->slots[at];
-    }
-}
-
 struct apply_item *apply_find(const struct apply *a, enum apply_kind kind, struct slice name)
 {
-    return a->slot_n ? *slot_of(a, kind, name) : NULL;
-}
-
-static void slots_grow(struct apply *a)
-{
-    struct apply_item **old = a->slots;
-    size_t n = a->slot_n;
-    a->slot_n = n ? 2 * n : SLOTS_MIN;
-    a->slots = mem_zalloc(a->slot_n * sizeof *a->slots);
-    for (size_t i = 0; i < n; i++)
-        if (old[i])
-            *slot_of(a, old[i]->kind, slice_str(old[i]->name)) = old[i];
-    mem_free(old);
+    return hash_table_get(&a->by_name[name_space(kind)], name);
 }
 
 void apply_item_add(struct apply *a, struct apply_item *item)
 {
-    if (2 * a->items.n >= a->slot_n)
-        slots_grow(a);
     apply_list_add(&a->items, item);
-    *slot_of(a, item->kind, slice_str(item->name)) = item;
+    hash_table_put(&a->by_name[name_space(item->kind)], slice_str(item->name), item);
 }
 
 __attribute__((format(printf, 5, 0))) static void error_add(struct apply *a, unsigned line, const char *code,
@@ -462,7 +437,8 @@ void apply_free(struct apply *a)
     for (unsigned s = 0; s < APPLY_STEPS; s++)
         mem_free(a->changes[s].at);
     mem_free(a->items.at);
-    mem_free(a->slots);
+    for (unsigned kind = 0; kind < APPLY_KINDS; kind++)
+        hash_table_close(&a->by_name[kind], NULL);
     buf_close(&a->lines);
     json_decref(a->line_objects);
     json_decref(a->declared);

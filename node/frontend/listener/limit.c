@@ -1,20 +1,13 @@
 #include "node/frontend/listener/limit.h"
 
+#include "base/hash_table.h"
 #include "base/mem.h"
 
 #include <pthread.h>
 
-enum { BUCKETS = 4096 };
-
-struct entry {
-    struct entry *next;
-    uint64_t client;
-    unsigned count;
-};
-
 struct conn_counts {
     pthread_mutex_t lock;
-    struct entry *buckets[BUCKETS];
+    struct hash_table by_client; /* of unsigned, never 0 */
 };
 
 struct conn_counts *conn_counts_new(void)
@@ -28,48 +21,35 @@ void conn_counts_free(struct conn_counts **a)
 {
     if (!*a)
         return;
-    for (unsigned i = 0; i < BUCKETS; i++)
-        for (struct entry *e = (*a)->buckets[i], *next; e; e = next) {
-            next = e->next;
-            mem_free(e);
-        }
+    hash_table_close(&(*a)->by_client, mem_free);
     pthread_mutex_destroy(&(*a)->lock);
     mem_free(*a);
     *a = NULL;
 }
 
-/* The place that points to the client's entry, or to the end of its chain. */
-static struct entry **place(struct conn_counts *a, uint64_t client)
-{
-    struct entry **e = &a->buckets[client % BUCKETS];
-    while (*e && (*e)->client != client)
-        e = &(*e)->next;
-    return e;
-}
-
 bool conn_counts_add(struct conn_counts *a, uint64_t client, unsigned max)
 {
+    const struct slice key = slice_make(&client, sizeof client);
     pthread_mutex_lock(&a->lock);
-    struct entry **e = place(a, client);
-    bool ok = max == 0 || !*e || (*e)->count < max;
-    if (ok && !*e) {
-        *e = mem_zalloc(sizeof **e);
-        (*e)->client = client;
+    unsigned *count = hash_table_get(&a->by_client, key);
+    if (!count) {
+        count = mem_zalloc(sizeof *count);
+        hash_table_put(&a->by_client, key, count);
     }
-    if (ok)
-        (*e)->count++;
+    bool ok = max == 0 || *count < max;
+    *count += ok;
     pthread_mutex_unlock(&a->lock);
     return ok;
 }
 
 void conn_counts_remove(struct conn_counts *a, uint64_t client)
 {
+    const struct slice key = slice_make(&client, sizeof client);
     pthread_mutex_lock(&a->lock);
-    struct entry **e = place(a, client);
-    if (*e && --(*e)->count == 0) {
-        struct entry *gone = *e;
-        *e = gone->next;
-        mem_free(gone);
+    unsigned *count = hash_table_get(&a->by_client, key);
+    if (count && --*count == 0) {
+        hash_table_remove(&a->by_client, key);
+        mem_free(count);
     }
     pthread_mutex_unlock(&a->lock);
 }

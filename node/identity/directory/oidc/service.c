@@ -1,7 +1,7 @@
 #include "node/identity/directory/oidc/service.h"
 
 #include "base/clock.h"
-#include "base/hash.h"
+#include "base/hash_table.h"
 #include "base/mem.h"
 #include "io/dns.h"
 #include "io/loop.h"
@@ -15,16 +15,10 @@
 #include <stdio.h>
 
 enum {
-    BUCKETS = 1024,
     SWEEP_MS = 3000,
     MAINTAIN_SWEEPS = 10,
     REPORTED_MS = 5 * 60 * 1000, /* only a login can show that introspection works again */
     SCAN_STEP = 1000,            /* domains that one turn of the loop looks at */
-};
-
-struct provider_entry {
-    struct provider_entry *next;
-    struct provider *provider;
 };
 
 struct oidc_service {
@@ -38,7 +32,7 @@ struct oidc_service {
     struct task change, stop;
     /* The OIDC thread. */
     struct provider_context context;
-    struct provider_entry *providers[BUCKETS]; /* by domain; created by the first login */
+    struct hash_table providers; /* by domain; created by the first login */
     struct list probes;
     unsigned sweeps;
     uv_timer_t sweep_timer, scan_timer;
@@ -135,30 +129,23 @@ bool oidc_in_use(struct oidc_service *s)
 
 /* ---- providers ---- */
 
-static void entry_remove(struct provider_entry **at)
+static void provider_remove(struct oidc_service *s, struct provider *p)
 {
-    struct provider_entry *entry = *at;
-    *at = entry->next;
-    provider_free(&entry->provider);
-    mem_free(entry);
+    hash_table_remove(&s->providers, slice_str(p->domain));
+    provider_free(&p);
 }
 
 /* A provider whose configuration has changed is replaced, so nothing that was cached for the old one is used. */
 static struct provider *provider_get(struct oidc_service *s, const char *domain, struct slice stored)
 {
-    struct provider_entry **at = &s->providers[checksum64(slice_str(domain)) % BUCKETS];
-    while (*at && strcmp((*at)->provider->domain, domain) != 0)
-        at = &(*at)->next;
-    if (*at && slice_eq(slice_str((*at)->provider->stored), stored))
-        return (*at)->provider;
-    if (*at)
-        entry_remove(at);
-    struct provider *p = provider_new(&s->context, domain, stored);
-    if (p) {
-        struct provider_entry *entry = mem_alloc(sizeof *entry);
-        *entry = (struct provider_entry){*at, p};
-        *at = entry;
-    }
+    struct provider *p = hash_table_get(&s->providers, slice_str(domain));
+    if (p && slice_eq(slice_str(p->stored), stored))
+        return p;
+    if (p)
+        provider_remove(s, p);
+    p = provider_new(&s->context, domain, stored);
+    if (p)
+        hash_table_put(&s->providers, slice_str(domain), p);
     return p;
 }
 
@@ -172,19 +159,17 @@ static void sweep(uv_timer_t *timer)
     loop_timer_beat(timer, sweep, SWEEP_MS);
     if (store_view_open(s->context.services->store, &v) != 0)
         return;
-    for (size_t i = 0; i < BUCKETS; i++)
-        for (struct provider_entry **at = &s->providers[i]; *at;) {
-            struct provider *p = (*at)->provider;
-            if (!slice_eq(slice_str(p->stored), configuration_of(v, slice_str(p->domain)))) {
-                entry_remove(at);
-                continue;
-            }
-            if (maintains)
-                provider_maintain(p);
-            has_problem |= provider_is_failing(p) && clock_steady_ms() - p->failed_ms < REPORTED_MS;
-            failing += provider_is_failing(p);
-            at = &(*at)->next;
+    struct hash_table_cursor cursor = hash_table_begin(&s->providers);
+    for (struct provider *p; (p = hash_table_next(&cursor));) {
+        if (!slice_eq(slice_str(p->stored), configuration_of(v, slice_str(p->domain)))) {
+            provider_remove(s, p);
+            continue;
         }
+        if (maintains)
+            provider_maintain(p);
+        has_problem |= provider_is_failing(p) && clock_steady_ms() - p->failed_ms < REPORTED_MS;
+        failing += provider_is_failing(p);
+    }
     store_view_close(&v);
     atomic_store(&s->failing, failing);
     atomic_store(&s->has_problem, has_problem);
@@ -348,9 +333,9 @@ static void stop_run(struct task *task)
 {
     struct oidc_service *s = container_of(task, struct oidc_service, stop);
     probes_cancel(&s->probes);
-    for (size_t i = 0; i < BUCKETS; i++)
-        while (s->providers[i])
-            entry_remove(&s->providers[i]);
+    struct hash_table_cursor cursor = hash_table_begin(&s->providers);
+    for (struct provider *p; (p = hash_table_next(&cursor));)
+        provider_remove(s, p);
     fetch_client_free(&s->context.http);
     if (s->context.dns)
         dns_free(&s->context.dns);

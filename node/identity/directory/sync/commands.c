@@ -232,7 +232,7 @@ static enum sync_step alias_set_step(struct step *s, size_t step)
     if (!c->adopts && alias_is_local(s, c->address))
         return SYNC_STEP_STALE;
     for (size_t i = 0; i < c->address_n; i++)
-        if (sync_map_get(&s->plan->failed, slice_str(c->addresses[i])))
+        if (hash_table_get(&s->plan->failed, slice_str(c->addresses[i])))
             return SYNC_STEP_STALE;
     Merlion__AliasAdd *op = alias_add(s, c->address);
     op->targets = (char **)c->addresses;
@@ -247,7 +247,7 @@ static enum sync_step alias_remove_step(struct step *s, size_t step)
 {
     if (step > 0)
         return SYNC_STEP_DONE;
-    if (alias_is_local(s, s->change->address) || sync_map_get(&s->plan->failed, slice_str(s->change->id)))
+    if (alias_is_local(s, s->change->address) || hash_table_get(&s->plan->failed, slice_str(s->change->id)))
         return SYNC_STEP_STALE;
     Merlion__AliasRemove *op = arena_alloc(s->arena, sizeof *op);
     merlion__alias_remove__init(op);
@@ -366,8 +366,8 @@ void sync_change_failed(struct sync_plan *plan, const struct sync_change *change
 {
     if (change->phase < SYNC_ADD || change->phase > SYNC_LIST_SET)
         return;
-    sync_map_put(&plan->failed, slice_str(change->to ? change->to : change->address), plan);
-    sync_map_put(&plan->failed, slice_str(change->id), plan);
+    hash_table_put(&plan->failed, slice_str(change->to ? change->to : change->address), plan);
+    hash_table_put(&plan->failed, slice_str(change->id), plan);
 }
 
 const char *sync_change_name(const struct sync_change *change)

@@ -88,7 +88,7 @@ struct planner {
     struct sync_plan *plan;
     struct arena *arena;
     bool hold_users, hold_aliases, hold_unlocks;
-    struct sync_map places, users, subjects, subjects_by_dn; /* by address, id, id and sync_entry.key */
+    struct hash_table places, users, subjects, subjects_by_dn; /* by address, id, id and sync_entry.key */
     struct place *first_place, **place_end;
     struct user *first_user, **user_end;
     struct subject *first_subject, **subject_end;
@@ -97,7 +97,7 @@ struct planner {
     size_t user_n;
     /* Loaded on demand. */
     struct sibling *first_sibling;
-    struct sync_map siblings, sibling_users, primaries; /* by domain, id and address */
+    struct hash_table siblings, sibling_users, primaries; /* by domain, id and address */
     bool referrers_loaded, siblings_loaded, sibling_users_loaded, primaries_loaded;
     size_t list_work; /* memberships that were expanded */
 };

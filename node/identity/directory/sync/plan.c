@@ -89,13 +89,13 @@ static void planner_run(struct planner p, const struct sync_snapshot *snapshot)
         planner_users(&p);
         planner_aliases(&p);
     }
-    sync_map_close(&p.siblings);
-    sync_map_close(&p.sibling_users);
-    sync_map_close(&p.primaries);
-    sync_map_close(&p.places);
-    sync_map_close(&p.users);
-    sync_map_close(&p.subjects);
-    sync_map_close(&p.subjects_by_dn);
+    hash_table_close(&p.siblings, NULL);
+    hash_table_close(&p.sibling_users, NULL);
+    hash_table_close(&p.primaries, NULL);
+    hash_table_close(&p.places, NULL);
+    hash_table_close(&p.users, NULL);
+    hash_table_close(&p.subjects, NULL);
+    hash_table_close(&p.subjects_by_dn, NULL);
 }
 
 static bool is_large_share(size_t missing, size_t total, size_t minimum)
@@ -158,7 +158,7 @@ void sync_plan_make(struct store_view *v, const struct sync_snapshot *snapshot, 
 
 void sync_plan_close(struct sync_plan *plan)
 {
-    sync_map_close(&plan->failed);
+    hash_table_close(&plan->failed, NULL);
     arena_close(&plan->arena);
     *plan = (struct sync_plan){0};
 }

@@ -5,8 +5,8 @@
 #ifndef NODE_DIRECTORY_SYNC_PLAN_H
 #define NODE_DIRECTORY_SYNC_PLAN_H
 
+#include "base/hash_table.h"
 #include "node/identity/directory/sync/attributes.h"
-#include "node/identity/directory/sync/map.h"
 #include "node/identity/directory/sync/snapshot.h"
 #include "store/command.pb-c.h"
 
@@ -101,7 +101,7 @@ struct sync_plan {
     struct sync_removals removals, managed;
     bool held;
     struct sync_held_locks held_absent;
-    struct sync_map failed; /* sync_change_failed */
+    struct hash_table failed; /* sync_change_failed */
 };
 
 /* The plan outlives the view and the snapshot. */

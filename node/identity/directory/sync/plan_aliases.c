@@ -102,7 +102,7 @@ static void alias_plan(struct planner *p, struct place *place, const char *kind,
     c->adopts = place->is_alias && !place->kind;
     planner_attribute(p, c, ATTRIBUTE_DIRECTORY_ALIAS, slice_str(planner_format(p, "%s %s", kind, id)));
     if (!c->adopts && (!same_owner || list != place_is(place, DIRECTORY_ALIAS_LIST)))
-        restrictions_plan(p, c, sync_map_get(&p->subjects, slice_str(id)));
+        restrictions_plan(p, c, hash_table_get(&p->subjects, slice_str(id)));
 }
 
 /* ---- groups ---- */
@@ -112,7 +112,7 @@ static void members_resolve(struct planner *p, struct subject *group)
     const struct ldap_values *members = &group->entry->record.members;
     group->members = arena_alloc(p->arena, (members->n + 1) * sizeof(struct subject *));
     for (size_t i = 0; i < members->n; i++) {
-        struct subject *member = sync_map_get(&p->subjects_by_dn, members->values[i]);
+        struct subject *member = hash_table_get(&p->subjects_by_dn, members->values[i]);
         if (member)
             group->members[group->member_n++] = member;
     }
@@ -132,7 +132,7 @@ static void omissions_report(struct planner *p, struct subject *group)
     size_t n = 0;
     for (size_t i = 0; i < members->n && !group->members_reported; i++) {
         struct slice name = members->values[i];
-        const char *why = name.n ? member_omission(sync_map_get(&p->subjects_by_dn, name)) : NULL;
+        const char *why = name.n ? member_omission(hash_table_get(&p->subjects_by_dn, name)) : NULL;
         if (why && n++ < MEMBERS_NAMED_MAX)
             planner_skip(p, group, "the member %.*s is left out: %s", (int)name.n, (const char *)name.p, why);
     }
@@ -177,7 +177,7 @@ static bool members_expand(struct planner *p, struct subject *group, struct buf 
 
 static void stored_member_add(struct planner *p, struct slice target, struct buf *set)
 {
-    const struct place *place = sync_map_get(&p->places, target);
+    const struct place *place = hash_table_get(&p->places, target);
     if (place && place->user)
         set_add(set, place->user->final);
     else if (!slice_istarts(target, SLICE_LITERAL(RESERVED_PREFIX)))
@@ -189,7 +189,7 @@ static void stored_members(struct planner *p, const struct place *list, struct b
 {
     for (struct slice rest = list->targets; rest.n;) {
         struct slice target = target_next(&rest);
-        const struct place *part = sync_map_get(&p->places, target);
+        const struct place *part = hash_table_get(&p->places, target);
         for (struct slice in = part && place_is(part, DIRECTORY_ALIAS_PART) ? part->targets : target; in.n;)
             stored_member_add(p, target_next(&in), set);
     }
@@ -315,8 +315,8 @@ static void addresses_acquire(struct planner *p, struct subject *s)
 
 static void leftover_plan(struct planner *p, struct place *place)
 {
-    const struct subject *s = sync_map_get(&p->subjects, slice_str(place->owner));
-    const struct user *user = sync_map_get(&p->users, slice_str(place->owner));
+    const struct subject *s = hash_table_get(&p->subjects, slice_str(place->owner));
+    const struct user *user = hash_table_get(&p->users, slice_str(place->owner));
     bool part = place_is(place, DIRECTORY_ALIAS_PART);
     bool present = s && (s->wanted || s->guest) && s->final;
     if ((s && s->frozen) || (user && !user->subject)) /* those who have left still receive mail */
@@ -340,7 +340,7 @@ static void lists_match(struct planner *p)
 {
     for (struct place *place = p->first_place; place; place = place->next) {
         struct subject *s =
-            place_is(place, DIRECTORY_ALIAS_LIST) ? sync_map_get(&p->subjects, slice_str(place->owner)) : NULL;
+            place_is(place, DIRECTORY_ALIAS_LIST) ? hash_table_get(&p->subjects, slice_str(place->owner)) : NULL;
         if (s && (!s->list || place == s->wanted))
             s->list = place;
         p->plan->managed.aliases += place->kind && !place_is(place, DIRECTORY_ALIAS_PART);

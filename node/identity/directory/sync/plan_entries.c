@@ -87,7 +87,7 @@ static const char *alias_obstacle(struct planner *p, const struct place *place, 
     }
     if (strcmp(place->owner, s->id) == 0 || place_is(place, DIRECTORY_ALIAS_FORMER))
         return NULL;
-    const struct subject *owner = sync_map_get(&p->subjects, slice_str(place->owner));
+    const struct subject *owner = hash_table_get(&p->subjects, slice_str(place->owner));
     if (owner && owner->frozen)
         return "belongs to another entry";
     return p->hold_aliases ? "is an alias whose removal is not confirmed" : NULL;
@@ -111,22 +111,22 @@ static void id_read(struct planner *p, struct subject *s)
     if (id.n == 0 || id.n > ID_MAX)
         return;
     s->id = arena_str(p->arena, id);
-    struct subject *other = sync_map_get(&p->subjects, id);
+    struct subject *other = hash_table_get(&p->subjects, id);
     if (other)
         other->frozen = s->frozen = true;
     else
-        sync_map_put(&p->subjects, slice_str(s->id), s);
+        hash_table_put(&p->subjects, slice_str(s->id), s);
 }
 
 static void subject_add(struct planner *p, const struct sync_entry *entry)
 {
-    const struct subject *same = sync_map_get(&p->subjects_by_dn, entry->key);
+    const struct subject *same = hash_table_get(&p->subjects_by_dn, entry->key);
     /* A paged search may return an entry twice. */
     if (same && (strcmp(same->entry->dn, entry->dn) == 0 || slice_eq(same->entry->record.id, entry->record.id)))
         return;
     struct subject *s = arena_alloc(p->arena, sizeof *s);
     s->entry = entry;
-    sync_map_put(&p->subjects_by_dn, entry->key, s);
+    hash_table_put(&p->subjects_by_dn, entry->key, s);
     *p->subject_end = s;
     p->subject_end = &s->next;
     id_read(p, s);
@@ -170,9 +170,9 @@ static void anonymous_read(struct planner *p, struct subject *s, struct slice ad
     const char *id = place->user ? place->user->id : place->owner;
     planner_skip(p, s, "the entry has no usable id");
     s->frozen = true;
-    if (id && !sync_map_get(&p->subjects, slice_str(id))) {
+    if (id && !hash_table_get(&p->subjects, slice_str(id))) {
         s->id = id;
-        sync_map_put(&p->subjects, slice_str(id), s);
+        hash_table_put(&p->subjects, slice_str(id), s);
         user_attach(s, place->user);
     }
 }
@@ -291,7 +291,7 @@ static bool fault_read(struct planner *p, struct subject *s, const struct entry_
 static void subject_read(struct planner *p, struct subject *s)
 {
     bool user = s->id && !s->entry->group;
-    struct user *own = user ? sync_map_get(&p->users, slice_str(s->id)) : NULL;
+    struct user *own = user ? hash_table_get(&p->users, slice_str(s->id)) : NULL;
     struct user *away = user && !own && address_find(p, s, SLICE_LITERAL("")).n ? sibling_user_find(p, s) : NULL;
     struct entry_address primary = planner_primary(p, s, own ? own : away);
     if (primary.class == ADDRESS_FOREIGN && own && departure_read(p, s, own, primary.canonical))

@@ -55,12 +55,12 @@ static bool is_shared(struct planner *p, const struct subject *s, struct slice a
     for (struct subject *t = p->first_subject; t && !p->primaries_loaded; t = t->next)
         for (size_t i = 0; i < t->entry->record.primary_n && !t->status; i++) {
             struct entry_address a = planner_address(p, t->entry->record.addresses[i]);
-            const void *other = sync_map_get(&p->primaries, a.canonical);
+            const void *other = hash_table_get(&p->primaries, a.canonical);
             if (a.class != ADDRESS_BAD)
-                sync_map_put(&p->primaries, a.canonical, other && other != t ? (void *)p : t);
+                hash_table_put(&p->primaries, a.canonical, other && other != t ? (void *)p : t);
         }
     p->primaries_loaded = true;
-    const void *named_by = sync_map_get(&p->primaries, address);
+    const void *named_by = hash_table_get(&p->primaries, address);
     return named_by && named_by != s;
 }
 

@@ -56,7 +56,7 @@ static void sibling_consider(struct planner *p, struct slice domain, const json_
         return;
     p->first_sibling = arena_alloc(p->arena, sizeof sibling);
     *p->first_sibling = sibling;
-    sync_map_put(&p->siblings, slice_str(sibling.domain), p->first_sibling);
+    hash_table_put(&p->siblings, slice_str(sibling.domain), p->first_sibling);
 }
 
 /* The stored form, because validating it for thousands of domains in every sync would take too long. */
@@ -95,14 +95,14 @@ const struct sibling *planner_siblings(struct planner *p)
 
 const struct sibling *planner_sibling(struct planner *p, struct slice address)
 {
-    return planner_siblings(p) ? sync_map_get(&p->siblings, address_domain(address)) : NULL;
+    return planner_siblings(p) ? hash_table_get(&p->siblings, address_domain(address)) : NULL;
 }
 
 static bool user_load(void *arg, const struct store_account *account)
 {
     struct planner *p = arg;
     struct slice id = sync_attribute(p->view, owner_account(account->id), ATTRIBUTE_DIRECTORY_ID);
-    const struct user *other = sync_map_get(&p->sibling_users, id);
+    const struct user *other = hash_table_get(&p->sibling_users, id);
     /* Of two accounts with one id, the one that is in use. */
     if (id.n == 0 || (other && !planner_is_absent(p, other)))
         return true;
@@ -111,7 +111,7 @@ static bool user_load(void *arg, const struct store_account *account)
                        .id = arena_str(p->arena, id),
                        .final = arena_str(p->arena, account->address),
                        .sibling = planner_sibling(p, account->address)};
-    sync_map_put(&p->sibling_users, slice_str(u->id), u);
+    hash_table_put(&p->sibling_users, slice_str(u->id), u);
     return true;
 }
 
@@ -120,5 +120,5 @@ struct user *planner_sibling_user(struct planner *p, const char *id)
     for (const struct sibling *s = planner_siblings(p); s && !p->sibling_users_loaded; s = s->next)
         store_account_each(p->view, slice_str(s->domain), slice_str(""), user_load, p);
     p->sibling_users_loaded = true;
-    return sync_map_get(&p->sibling_users, slice_str(id));
+    return hash_table_get(&p->sibling_users, slice_str(id));
 }

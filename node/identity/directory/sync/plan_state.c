@@ -5,12 +5,12 @@
 
 struct place *planner_place(struct planner *p, struct slice address)
 {
-    struct place *place = sync_map_get(&p->places, address);
+    struct place *place = hash_table_get(&p->places, address);
     if (place)
         return place;
     place = arena_alloc(p->arena, sizeof *place);
     place->address = arena_str(p->arena, address);
-    sync_map_put(&p->places, slice_str(place->address), place);
+    hash_table_put(&p->places, slice_str(place->address), place);
     *p->place_end = place;
     p->place_end = &place->next;
     return place;
@@ -18,11 +18,11 @@ struct place *planner_place(struct planner *p, struct slice address)
 
 struct place *planner_target(struct planner *p, struct slice target)
 {
-    struct place *place = sync_map_get(&p->places, target);
+    struct place *place = hash_table_get(&p->places, target);
     struct arena scratch = {0};
     struct slice canonical;
     if (!place && store_address_form(&scratch, target, &canonical))
-        place = sync_map_get(&p->places, store_address_primary(p->view, &scratch, canonical));
+        place = hash_table_get(&p->places, store_address_primary(p->view, &scratch, canonical));
     arena_close(&scratch);
     return place;
 }
@@ -55,9 +55,9 @@ static bool user_load(void *arg, const struct store_account *account)
         return true;
     u->id = arena_str(p->arena, id);
     /* A restore can copy the id to a second account. The older one is the entry's. */
-    const struct user *other = sync_map_get(&p->users, id);
+    const struct user *other = hash_table_get(&p->users, id);
     if (!other || other->account.id > account->id)
-        sync_map_put(&p->users, slice_str(u->id), u);
+        hash_table_put(&p->users, slice_str(u->id), u);
     return true;
 }
 

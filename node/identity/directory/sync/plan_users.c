@@ -166,7 +166,7 @@ static bool disabled_plan(struct update *update)
                                                        [LDAP_NOT_YET_VALID] = "not yet valid in the directory"};
     const struct user *u = update->user;
     /* An entry that has lost its address is not the user's subject. */
-    const struct subject *s = u->subject ? u->subject : sync_map_get(&update->planner->subjects, slice_str(u->id));
+    const struct subject *s = u->subject ? u->subject : hash_table_get(&update->planner->subjects, slice_str(u->id));
     if (!s || !s->status)
         return false;
     lock_plan(update->planner, u, reasons[s->status]);

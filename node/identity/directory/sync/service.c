@@ -82,16 +82,16 @@ static void jobs_cancel(struct directory_sync *d, const char *domain)
 /* A changed configuration takes effect at once. */
 static void domains_merge(struct directory_sync *d, struct list *found)
 {
-    struct sync_map known = {0};
+    struct hash_table known = {0};
     struct list merged;
     list_init(&merged);
     LIST_EACH(it, next, &d->domains) {
         struct sync_domain *old = container_of(it, struct sync_domain, item);
-        sync_map_put(&known, slice_str(old->name), old);
+        hash_table_put(&known, slice_str(old->name), old);
     }
     LIST_EACH(it, next, found) {
         struct sync_domain *new = container_of(it, struct sync_domain, item);
-        struct sync_domain *old = sync_map_get(&known, slice_str(new->name));
+        struct sync_domain *old = hash_table_get(&known, slice_str(new->name));
         if (old && old->config != new->config) {
             if (old->interval_ms == 0 && !old->succeeded) /* no sync was due so far */
                 old->fresh_ms = new->fresh_ms;
@@ -104,7 +104,7 @@ static void domains_merge(struct directory_sync *d, struct list *found)
         list_remove(&kept->item);
         list_append(&merged, &kept->item);
     }
-    sync_map_close(&known);
+    hash_table_close(&known, NULL);
     domains_free(&d->domains);
     domains_free(found);
     LIST_EACH(it, next, &merged) {

@@ -1,7 +1,6 @@
 #include "node/transport/outbound/queue/deliver/policies.h"
 
 #include "base/clock.h"
-#include "base/hash.h"
 #include "base/log.h"
 #include "node/transport/outbound/queue/deliver/web.h"
 
@@ -11,9 +10,9 @@ static const char no_policy[] = "the response is not a valid MTA-STS policy";
 
 struct policy_domain {
     struct policies *all;
-    struct list bucket, age; /* age: the one whose policy came first is first */
-    struct list waiting;     /* policy_lookup's */
-    struct list news;        /* in policies.news */
+    struct list age;     /* age: the one whose policy came first is first */
+    struct list waiting; /* policy_lookup's */
+    struct list news;    /* in policies.news */
     bool busy;
     char id[STS_ID_MAX + 1], next_id[STS_ID_MAX + 1]; /* of what is kept, of what is being fetched */
     struct buf text;
@@ -33,7 +32,7 @@ static size_t size_of(const struct policy_domain *d)
 static void domain_free(struct policy_domain *d)
 {
     d->all->octets -= size_of(d);
-    list_remove(&d->bucket);
+    hash_table_remove(&d->all->domains, slice_str(d->name));
     list_remove(&d->age);
     list_remove(&d->news);
     dns_cancel(&d->lookup);
@@ -70,19 +69,16 @@ static void recall(struct policy_domain *d)
 
 static struct policy_domain *domain_get(struct policies *all, const char *name)
 {
-    struct list *bucket = &all->domains[checksum64(slice_str(name)) % POLICIES_TABLE];
-    LIST_EACH(it, tmp, bucket) {
-        struct policy_domain *d = container_of(it, struct policy_domain, bucket);
-        if (strcmp(d->name, name) == 0)
-            return d;
-    }
-    struct policy_domain *d = mem_zalloc(sizeof *d);
+    struct policy_domain *d = hash_table_get(&all->domains, slice_str(name));
+    if (d)
+        return d;
+    d = mem_zalloc(sizeof *d);
     d->all = all;
     snprintf(d->name, sizeof d->name, "%s", name);
     snprintf(d->host, sizeof d->host, "mta-sts.%.*s", DNS_NAME_MAX, name);
     list_init(&d->waiting);
     list_init(&d->news);
-    list_append(bucket, &d->bucket);
+    hash_table_put(&all->domains, slice_str(d->name), d);
     list_append(&all->age, &d->age);
     all->octets += size_of(d);
     recall(d);
@@ -206,8 +202,6 @@ void policies_open(struct policies *all, struct ground *g)
     *all = (struct policies){.ground = g, .http = fetch_client_new(&g->loop.uv)};
     list_init(&all->age);
     list_init(&all->news);
-    for (unsigned i = 0; i < POLICIES_TABLE; i++)
-        list_init(&all->domains[i]);
 }
 
 void policies_close(struct policies *all)

@@ -8,6 +8,7 @@
 #ifndef NODE_OUTBOUND_QUEUE_DELIVER_POLICIES_H
 #define NODE_OUTBOUND_QUEUE_DELIVER_POLICIES_H
 
+#include "base/hash_table.h"
 #include "io/dns.h"
 #include "node/transport/outbound/queue/deliver/ground.h"
 #include "protocol/smtp/sts.h"
@@ -15,7 +16,6 @@
 #include <openssl/ssl.h>
 
 enum {
-    POLICIES_TABLE = 1024,
     POLICIES_OCTETS = 16 * 1024 * 1024, /* kept at most; the oldest ones go first */
     POLICIES_REST_MS = 300000,          /* until what could not be fetched is tried again (3.3) */
 };
@@ -35,7 +35,8 @@ struct policies {
     struct dns *dns;
     struct fetch_client *http; /* also for TLS reports */
     SSL_CTX *tls;              /* verifies */
-    struct list domains[POLICIES_TABLE], age;
+    struct hash_table domains; /* by name */
+    struct list age;
     struct list news; /* domains whose policy came since policies_news */
     size_t octets;
     /* Is something known of a domain that we have not in memory? NULL: nothing ever is. */

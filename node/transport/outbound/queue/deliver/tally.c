@@ -1,6 +1,5 @@
 #include "node/transport/outbound/queue/deliver/tally.h"
 
-#include "base/hash.h"
 #include "base/mem.h"
 #include "base/task.h"
 
@@ -15,7 +14,7 @@ struct row {
 
 struct domain {
     struct tally *all;
-    struct list bucket, age;
+    struct list age;
     enum { ASKED, WANTED, UNWANTED } state;
     struct dns_lookup lookup;
     struct row *rows;
@@ -39,7 +38,7 @@ static void domain_free(struct domain *d)
     rows_free(d);
     dns_cancel(&d->lookup);
     d->all->asked_n -= d->state == ASKED;
-    list_remove(&d->bucket);
+    hash_table_remove(&d->all->domains, slice_str(d->name));
     list_remove(&d->age);
     d->all->domain_n--;
     mem_free(d);
@@ -69,20 +68,17 @@ static void room_make(struct tally *t)
 static struct domain *domain_get(struct tally *t, const char *name)
 {
     char asked[DNS_NAME_MAX + 16];
-    struct list *bucket = &t->domains[checksum64(slice_str(name)) % TALLY_TABLE];
-    LIST_EACH(it, tmp, bucket) {
-        struct domain *d = container_of(it, struct domain, bucket);
-        if (strcmp(d->name, name) == 0)
-            return d;
-    }
+    struct domain *d = hash_table_get(&t->domains, slice_str(name));
+    if (d)
+        return d;
     if (t->domain_n >= TALLY_DOMAINS_MAX)
         room_make(t);
     if (t->domain_n >= TALLY_DOMAINS_MAX || strlen(name) > DNS_NAME_MAX)
         return NULL;
-    struct domain *d = mem_zalloc(sizeof *d);
+    d = mem_zalloc(sizeof *d);
     d->all = t;
     snprintf(d->name, sizeof d->name, "%s", name);
-    list_append(bucket, &d->bucket);
+    hash_table_put(&t->domains, slice_str(d->name), d);
     list_append(&t->age, &d->age);
     t->domain_n++;
     if (t->asked_n == TALLY_ASKED_MAX) {
@@ -147,8 +143,6 @@ void tally_open(struct tally *t)
 {
     *t = (struct tally){.domain_n = 0};
     list_init(&t->age);
-    for (unsigned i = 0; i < TALLY_TABLE; i++)
-        list_init(&t->domains[i]);
 }
 
 void tally_close(struct tally *t)

@@ -8,11 +8,11 @@
 #ifndef NODE_OUTBOUND_QUEUE_DELIVER_TALLY_H
 #define NODE_OUTBOUND_QUEUE_DELIVER_TALLY_H
 
+#include "base/hash_table.h"
 #include "io/dns.h"
 #include "protocol/smtp/tls_report.h"
 
 enum {
-    TALLY_TABLE = 4096,
     TALLY_DOMAINS_MAX = 20000,
     TALLY_OCTETS_MAX = 16 * 1024 * 1024, /* of rows */
     TALLY_ASKED_MAX = 100,               /* questions to DNS at a time; beyond it a domain is taken to want them */
@@ -21,7 +21,8 @@ enum {
 
 struct tally {
     struct dns *dns;
-    struct list domains[TALLY_TABLE], age;
+    struct hash_table domains; /* by name */
+    struct list age;
     unsigned domain_n, asked_n;
     size_t octets;
 };
