@@ -806,7 +806,7 @@ static void http_server_open(struct node *n)
 {
     api_mounts_init(&n->admin_host, n->mounts);
     n->jmap = jmap_server_new(&n->limits, n->metrics, n->mounts + API_MOUNT_N);
-    n->dav = dav_server_new(n->jmap, n->metrics, n->mounts + API_MOUNT_N + JMAP_MOUNT_N);
+    n->dav = dav_server_new(&n->limits, n->metrics, n->mounts + API_MOUNT_N + JMAP_MOUNT_N);
     n->http_server = http_server_new(&n->loop, n->mounts, API_MOUNT_N + JMAP_MOUNT_N + DAV_MOUNT_N);
 }
 

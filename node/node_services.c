@@ -113,6 +113,7 @@ void node_limits_change(void *node, const struct config *c)
     n->later_limits = l;
     listeners_limits_set(n->listeners, &l->limits);
     jmap_server_limits_set(n->jmap, &l->limits);
+    dav_server_limits_set(n->dav, &l->limits);
 }
 
 int node_services_open(struct node *n, struct err_detail *e)

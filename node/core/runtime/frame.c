@@ -122,12 +122,17 @@ static void next_turn(struct task *t)
     frame_wake(container_of(t, struct frame, turn));
 }
 
+void frame_wake_post(struct frame *f)
+{
+    f->turn.run = next_turn;
+    task_post(frame_home(f), &f->turn);
+}
+
 void frame_yield(struct frame *f)
 {
     if (clock_steady_us() < f->turn_ends_us)
         return;
-    f->turn.run = next_turn;
-    task_post(frame_home(f), &f->turn);
+    frame_wake_post(f);
     (void)frame_wait(f);
 }
 

@@ -102,6 +102,8 @@ int frame_op_wait(struct frame *f, const struct backend_op *op);
 int frame_wait(struct frame *f);
 /* A completion calls this as its last action: the frame may have ended when it returns. */
 void frame_wake(struct frame *f);
+/* The same from a later task, for a completion that goes on afterwards. */
+void frame_wake_post(struct frame *f);
 /* frame_wait for a loop that checks a condition: it also ends at the deadline (steady clock), and by frame_sleepers_wake.
  * ERR_TIMEOUT if the deadline had passed before the call. */
 int frame_wait_until(struct frame *f, int64_t deadline_ms);

@@ -146,7 +146,7 @@ static bool collection_list(void *arg, const struct dav_collection *c)
     if (name.n <= DAV_NAME_MAX && dav_child_find(r, l->home, name, &child) && child.collection.account == c->account &&
         child.collection.id == c->id)
         buf_append(l->out, &child, sizeof child);
-    return dav_memory_charge(r, buf_len(l->out)) && jmap_yield(r->call);
+    return dav_memory_charge(r, buf_len(l->out)) && request_yield(&r->base);
 }
 
 /* Grants come in the order of their owners. */
@@ -156,7 +156,7 @@ static bool owner_list(void *arg, const struct dav_grant *g)
     if (g->account != l->owner)
         store_dav_collection_each(dav_view(l->request), g->account, collection_list, l);
     l->owner = g->account;
-    return jmap_yield(l->request->call);
+    return request_yield(&l->request->base);
 }
 
 void dav_children_list(struct dav_request *r, const struct dav_resource *parent, struct buf *out)

@@ -80,7 +80,7 @@ static bool patch_read(struct patch *p)
         if (!is_set && !xml_is(instruction, "D:remove"))
             continue;
         XML_EACH(property, xml_child(instruction, "D:prop"), NULL) {
-            if (p->n == DAV_ASKED_MAX || !dav_memory_charge(p->request, 0) || !jmap_yield(p->request->call))
+            if (p->n == DAV_ASKED_MAX || !dav_memory_charge(p->request, 0) || !request_yield(&p->request->base))
                 return dav_refuse_error(p->request, ERR_TOOBIG);
             p->outcomes[p->n] = property_set(p, property->name, is_set ? property : NULL);
             p->has_failed |= p->outcomes[p->n++].status != 200;
@@ -122,7 +122,7 @@ void dav_proppatch(struct dav_request *r)
         dav_refuse(r, 400, "the body must be a DAV:propertyupdate with a property");
         return;
     }
-    int rc = p.has_failed || !p.command->dav_write->n_changes ? 0 : jmap_propose(r->call, p.command);
+    int rc = p.has_failed || !p.command->dav_write->n_changes ? 0 : request_propose(&r->base, r->arena, p.command);
     if (rc)
         dav_refuse_error(r, rc);
     else
@@ -179,7 +179,7 @@ void dav_mkcol(struct dav_request *r)
         dav_end(r);
         return;
     }
-    int rc = jmap_propose(r->call, p.command);
+    int rc = request_propose(&r->base, r->arena, p.command);
     if (rc == ERR_EXISTS)
         exists_refuse(r);
     else
@@ -218,6 +218,6 @@ void dav_move_collection(struct dav_request *r)
     } else {
         Merlion__Command *command = dav_command_new(r->arena, r->user);
         dav_change_add(r->arena, command->dav_write, DAV_ACTION(UPDATE), c->account, c->id, to.name);
-        write_respond(r, jmap_propose(r->call, command), 201);
+        write_respond(r, request_propose(&r->base, r->arena, command), 201);
     }
 }

@@ -156,7 +156,7 @@ bool dav_directory_prepare(struct dav_request *r)
                                SLICE_LITERAL(USER_CHANGES_ATTRIBUTE), slice_make(first, sizeof first));
     attribute_change_expect(r->arena, change, SLICE_LITERAL(""));
     change->optional = true;
-    int rc = jmap_propose(r->call, &command);
+    int rc = request_propose(&r->base, r->arena, &command);
     return rc == 0 || dav_refuse_error(r, rc);
 }
 

@@ -27,7 +27,7 @@ static bool may_continue(struct expansion *e)
     struct dav_request *r = e->request;
     if (++e->properties > PROPERTIES_MAX || e->bytes > BYTES_MAX)
         dav_refuse_condition(r, 507, "D:number-of-matches-within-limits", NULL, "the expansion is too large");
-    return !dav_has_ended(r) && dav_memory_charge(r, e->bytes) && jmap_yield(r->call);
+    return !dav_has_ended(r) && dav_memory_charge(r, e->bytes) && request_yield(&r->base);
 }
 
 static void value_put(struct expansion *e, struct slice value, const struct xml_node *property, struct buf *out)

@@ -32,7 +32,7 @@ bool dav_calendar_is_opaque(struct dav_request *r, const struct dav_collection *
 static bool may_continue(const struct busy *b, size_t other_bytes)
 {
     struct dav_request *r = b->request;
-    return !dav_has_ended(r) && dav_memory_charge(r, buf_len(&b->periods) + other_bytes) && jmap_yield(r->call);
+    return !dav_has_ended(r) && dav_memory_charge(r, buf_len(&b->periods) + other_bytes) && request_yield(&r->base);
 }
 
 static struct slice data_read(const struct busy *b, const struct dav_item *item, struct arena *a)
@@ -167,7 +167,7 @@ static struct ical_node *reply_make(struct busy *b, struct slice uid)
     struct ical_node *reply = ical_add_component(calendar, "VFREEBUSY");
     ical_add(reply, "UID", uid);
     ical_add(reply, "DTSTAMP",
-             ical_time_text(replication_clock_ms(jmap_services(r->call)->replication) / 1000, ICAL_FORM_UTC, text));
+             ical_time_text(replication_clock_ms(r->base.frame.services->replication) / 1000, ICAL_FORM_UTC, text));
     ical_add(reply, "DTSTART", ical_time_text(b->range.start, ICAL_FORM_UTC, text));
     ical_add(reply, "DTEND", ical_time_text(b->range.end, ICAL_FORM_UTC, text));
     store_dav_collection_each(dav_view(r), b->owner.id, calendar_add, b);

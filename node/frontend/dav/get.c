@@ -74,7 +74,7 @@ static bool item_append(void *arg, const struct dav_item *item)
     interchange_write_item(&f->writer, buf_slice(&f->data), &r->out);
     if (dav_is_full(r))
         f->last = arena_copy(r->arena, item->name);
-    return !f->last.n && jmap_yield(r->call);
+    return !f->last.n && request_yield(&r->base);
 }
 
 static void file_respond(struct dav_request *r)

@@ -46,7 +46,7 @@ static bool candidate_add(void *arg, const struct dav_item *item)
     struct candidates *c = arg;
     if (item->component & c->components && ical_filter_admits_uid(c->filter, item->uid))
         buf_put_bytes(&c->names, item->name);
-    return dav_memory_charge(c->request, buf_len(&c->names)) && jmap_yield(c->request->call);
+    return dav_memory_charge(c->request, buf_len(&c->names)) && request_yield(&c->request->base);
 }
 
 /* The types that can match. If the filter asks for nothing else, the listing needs it no more. */

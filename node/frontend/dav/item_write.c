@@ -22,22 +22,22 @@ static Merlion__DavChange *deletion_add(struct dav_request *r, Merlion__DavWrite
 
 struct scheduled {
     struct scheduling_write write;
-    struct jmap_call *call;
+    struct frame *frame;
 };
 
 static void scheduled_done(struct task *t)
 {
-    jmap_wake(container_of(t, struct scheduled, write.done)->call);
+    frame_wake(container_of(t, struct scheduled, write.done)->frame);
 }
 
 static int schedule(struct dav_request *r, struct dav_item_write *w)
 {
     const struct dav_resource *target = w->target;
-    if (!jmap_yield(r->call))
+    if (!request_yield(&r->base))
         return ERR_CANCELED;
-    struct scheduled s = {.call = r->call,
+    struct scheduled s = {.frame = &r->base.frame,
                           .write = {.done.run = scheduled_done,
-                                    .peer = &jmap_client(r->call)->session->peer,
+                                    .peer = &r->base.session->peer,
                                     .actor = r->user,
                                     .target = {.account = target->collection.account,
                                                .collection = target->collection.id,
@@ -47,11 +47,11 @@ static int schedule(struct dav_request *r, struct dav_item_write *w)
                                     .schedules = w->schedules,
                                     .replies = w->replies,
                                     .merges = w->has_schedule_tag,
-                                    .may_mail = jmap_may_send(r->call)}};
-    jmap_write_begin(r->call);
-    scheduling_write(worker_of(jmap_backend(r->call)), &s.write);
-    jmap_wait(r->call);
-    int rc = jmap_write_end(r->call, s.write.status);
+                                    .may_mail = request_may_send(&r->base)}};
+    request_view_close(&r->base);
+    scheduling_write(r->base.worker, &s.write);
+    (void)frame_wait(&r->base.frame);
+    int rc = request_write_end(&r->base, s.write.status);
     memcpy(w->etag, s.write.etag, sizeof w->etag);
     memcpy(w->schedule_tag, s.write.schedule_tag, sizeof w->schedule_tag);
     if (s.write.condition)
@@ -97,7 +97,7 @@ int dav_item_write(struct dav_request *r, struct dav_item_write *w)
     } else {
         deletion_add(r, command->dav_write, w->target);
     }
-    return jmap_propose(r->call, command);
+    return request_propose(&r->base, r->arena, command);
 }
 
 struct meetings {
@@ -120,7 +120,7 @@ static int meetings_delete(struct dav_request *r)
     struct meetings m = {.arena = r->arena};
     int rc = 0;
     store_dav_span_each(dav_view(r), &r->target.collection,
-                        replication_clock_ms(jmap_services(r->call)->replication) / 1000, INT64_MAX, meeting_add, &m);
+                        replication_clock_ms(r->base.frame.services->replication) / 1000, INT64_MAX, meeting_add, &m);
     size_t n = buf_len(&m.items) / sizeof(struct dav_item);
     for (size_t i = 0; i < n && rc == 0; i++) {
         struct dav_resource item = dav_child_item(&r->target, (const struct dav_item *)m.items.base + i);
@@ -144,5 +144,5 @@ int dav_collection_remove(struct dav_request *r)
         dav_change_add(r->arena, command->dav_write, DAV_ACTION(REMOVE), c->account, c->id, SLICE_LITERAL(""));
     change->check_collection = dav_header(r, "If-Match").n || dav_header(r, "If").n;
     change->if_collection = c->version;
-    return jmap_propose(r->call, command);
+    return request_propose(&r->base, r->arena, command);
 }

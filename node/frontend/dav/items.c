@@ -5,7 +5,6 @@
 #include "node/frontend/dav/methods.h"
 #include "node/frontend/dav/sharing.h"
 #include "node/frontend/dav/write.h"
-#include "node/frontend/jmap/context.h"
 #include "protocol/ical/repair.h"
 
 enum { ATTEMPTS_MAX = 30 };
@@ -184,9 +183,9 @@ static void back_off(struct dav_request *r, unsigned attempt)
 {
     uint8_t random = 0;
     random_bytes(&random, sizeof random);
-    jmap_view_close(jmap_context_of(r->call));
-    jmap_sleep(jmap_context_of(r->call), random % (4 * attempt));
-    (void)jmap_view_renew(jmap_context_of(r->call));
+    request_view_close(&r->base);
+    (void)frame_sleep(&r->base.frame, random % (4 * attempt));
+    (void)request_view_renew(&r->base);
 }
 
 static void change_run(struct dav_request *r, struct slice href, bool (*check)(struct dav_request *r, struct change *c))

@@ -2,7 +2,6 @@
 #include "node/frontend/dav/listing.h"
 
 #include "node/groupware/calendar/default_zone.h"
-#include "node/frontend/jmap/context.h"
 #include "protocol/dav/query.h"
 
 enum { BATCH_ITEMS = 256, BATCH_BYTES = 512 * 1024 };
@@ -169,7 +168,7 @@ static bool item_put(struct dav_listing *l, struct dav_resource *item)
         data_prepare(l, item, &arena);
     dav_response_put(r, item, r->xml);
     arena_close(&arena);
-    return !dav_has_ended(r) && dav_memory_charge(r, l->scratch.total) && jmap_yield(r->call);
+    return !dav_has_ended(r) && dav_memory_charge(r, l->scratch.total) && request_yield(&r->base);
 }
 
 bool dav_listing_run(struct dav_listing *l)
@@ -184,7 +183,7 @@ bool dav_listing_run(struct dav_listing *l)
     buf_truncate(&l->batch, 0);
     l->bytes = 0;
     arena_reset(&l->scratch);
-    return dav_flush(l->request) && jmap_next_record(l->request->call) && !l->is_truncated;
+    return dav_flush(l->request) && request_next_record(&l->request->base) && !l->is_truncated;
 }
 
 /* ---- whole listings ---- */

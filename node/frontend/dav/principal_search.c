@@ -95,7 +95,7 @@ static bool account_visit(void *arg, const struct store_account *a)
     struct search *s = arg;
     if (account_matches(s, a))
         s->found[s->found_n++] = a->id;
-    return s->found_n <= s->limit && jmap_yield(s->request->call);
+    return s->found_n <= s->limit && request_yield(&s->request->base);
 }
 
 static void search_run(struct search *s)

@@ -1,8 +1,6 @@
 /* What a WebDAV request says in its header and its XML body. On the request's coroutine. */
 #include "node/frontend/dav/request.h"
 
-#include "node/frontend/jmap/context.h"
-
 #include <stdarg.h>
 #include <stdio.h>
 
@@ -10,7 +8,7 @@ enum { INLINE_BYTES_MAX = 32 * 1024 }; /* a larger body is parsed on the compute
 
 struct slice dav_header(const struct dav_request *r, const char *name)
 {
-    return dav_has_ended(r) ? SLICE_LITERAL("") : http_call_header(jmap_context_of(r->call)->http, name);
+    return dav_has_ended(r) ? SLICE_LITERAL("") : http_call_header(r->base.http, name);
 }
 
 bool dav_prefers(const struct dav_request *r, const char *preference)
@@ -35,14 +33,8 @@ const char *dav_printf(struct dav_request *r, const char *format, ...)
 
 struct calendar_caller dav_calendar_caller(struct dav_request *r)
 {
-    struct jmap_context *x = jmap_context_of(r->call);
-    return (struct calendar_caller){.service = jmap_services(r->call)->calendar,
-                                    .account = r->user,
-                                    .arena = r->arena,
-                                    .co = x->coroutine,
-                                    .home = home_of(x->worker),
-                                    .resume = jmap_resume,
-                                    .arg = x};
+    return (struct calendar_caller){
+        .service = r->base.frame.services->calendar, .account = r->user, .arena = r->arena, .frame = &r->base.frame};
 }
 
 struct parsing {
@@ -77,7 +69,7 @@ bool dav_xml_read(struct dav_request *r)
         return true;
     if (r->body.n <= INLINE_BYTES_MAX)
         body_parse(&p);
-    else if (!jmap_compute(r->call, body_parse, &p) || !dav_memory_charge(r, 0))
+    else if (!request_compute(&r->base, body_parse, &p) || !dav_memory_charge(r, 0))
         return dav_refuse_error(r, ERR_UNAVAILABLE);
     for (struct xml_node *list = r->xml ? r->xml->children : NULL; list && !p.status; list = list->next)
         if ((xml_is(list, "D:prop") || xml_is(list, "D:include")) && !names_limit(list))
@@ -94,5 +86,5 @@ bool dav_memory_charge(struct dav_request *r, size_t other_bytes)
     if (held <= charged)
         return true;
     r->charged_bytes = held;
-    return jmap_reserve(r->call, held - charged);
+    return request_reserve(&r->base, held - charged);
 }

@@ -1,14 +1,13 @@
-/* A WebDAV request and its response. It runs as a coroutine of node/frontend/jmap on the connection's worker, so r->call works with
- * node/frontend/jmap/method.h: jmap_yield, jmap_compute, jmap_wait and jmap_wake, jmap_services, jmap_may_send, jmap_write_begin and so on.
+/* A WebDAV request and its response. It runs as a coroutine on the connection's worker (node/frontend/request/request.h).
  *
  * A handler ends the request with dav_respond, dav_end or a refusal. Only the first of these counts. If it returns without one, as
- * after a failure of r->call, the client gets 503, or its response is aborted. */
+ * after a failure of r->base, the client gets 503, or its response is aborted. */
 #ifndef NODE_DAV_REQUEST_H
 #define NODE_DAV_REQUEST_H
 
 #include "node/groupware/calendar/calendar.h"
 #include "node/frontend/dav/resource.h"
-#include "node/frontend/jmap/method.h"
+#include "node/frontend/request/request.h"
 #include "node/core/runtime/gzip.h"
 #include "protocol/dav/xml.h"
 
@@ -19,8 +18,9 @@
 enum { DAV_ASKED_MAX = 128 }; /* properties that a request reads or sets */
 
 struct dav_request {
-    struct jmap_call *call;
-    struct arena *arena; /* freed when the request ends */
+    struct user_request base; /* first */
+    const char *failure;      /* why it cannot go on, or NULL */
+    struct arena *arena;      /* freed when the request ends */
     uint64_t user;
     const char *method;
     struct slice path, body;
@@ -46,7 +46,8 @@ struct dav_request {
 /* It is replaced by a write and by dav_flush. */
 static inline struct store_view *dav_view(const struct dav_request *r)
 {
-    return jmap_view(r->call);
+    ENSURE(r->base.view);
+    return r->base.view;
 }
 
 struct slice dav_header(const struct dav_request *r, const char *name);
@@ -57,7 +58,7 @@ bool dav_xml_read(struct dav_request *r);
 const char *dav_printf(struct dav_request *r, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* For node/groupware/calendar, with the request's arena. The view stays open during its calls. */
 struct calendar_caller dav_calendar_caller(struct dav_request *r);
-/* Counts the arena, r->out and so many other bytes against the memory budget. False: r->call has failed. */
+/* Counts the arena, r->out and so many other bytes against the memory budget. False: the request has failed. */
 bool dav_memory_charge(struct dav_request *r, size_t other_bytes);
 
 /* ---- responses ---- */

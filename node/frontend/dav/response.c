@@ -1,8 +1,6 @@
 /* The response to a WebDAV request: whole, as a stream, or a refusal. On the request's coroutine. */
-#include "base/json.h"
 #include "node/identity/auth/auth.h"
 #include "node/frontend/dav/request.h"
-#include "node/frontend/jmap/context.h"
 #include "protocol/http/request.h"
 #include "protocol/http/response.h"
 
@@ -10,24 +8,23 @@ enum { PIECE_BYTES = 128 * 1024, GZIP_BYTES_MIN = 16 * 1024 };
 
 bool dav_has_ended(const struct dav_request *r)
 {
-    return !jmap_context_of(r->call)->http;
+    return !r->base.http;
 }
 
 void dav_header_add(struct dav_request *r, const char *name, const char *value)
 {
     if (!dav_has_ended(r) && !r->is_streaming)
-        http_call_add_header(jmap_context_of(r->call)->http, name, "%s", value);
+        http_call_add_header(r->base.http, name, "%s", value);
 }
 
 static void download_count(struct dav_request *r, size_t bytes)
 {
     if (r->user && r->status < 400)
-        logins_count_download(jmap_services(r->call), r->user, bytes);
+        logins_count_download(r->base.frame.services, r->user, bytes);
 }
 
 void dav_respond(struct dav_request *r, int status, const char *type, struct slice body)
 {
-    struct jmap_context *x = jmap_context_of(r->call);
     if (dav_has_ended(r))
         return;
     r->status = status;
@@ -35,10 +32,10 @@ void dav_respond(struct dav_request *r, int status, const char *type, struct sli
     if (status == 429 || status == 503)
         dav_header_add(r, "Retry-After", "5");
     if (r->is_streaming)
-        http_call_abort(x->http);
+        http_call_abort(r->base.http);
     else
-        http_call_respond(x->http, status, type, body);
-    x->http = NULL;
+        http_call_respond(r->base.http, status, type, body);
+    r->base.http = NULL;
 }
 
 /* ---- responses of any size ---- */
@@ -79,7 +76,7 @@ static void stream_begin(struct dav_request *r)
         dav_header_add(r, "Content-Encoding", "gzip");
         r->gzip = gzip_stream_new();
     }
-    http_call_stream_begin(jmap_context_of(r->call)->http, r->status, r->type);
+    http_call_stream_begin(r->base.http, r->status, r->type);
     r->is_streaming = true;
 }
 
@@ -91,7 +88,7 @@ static void piece_write(struct dav_request *r, bool is_last)
         stream_begin(r);
     if (r->gzip)
         gzip_stream_write(r->gzip, piece, is_last, &compressed);
-    (void)http_call_stream_write(jmap_context_of(r->call)->http, r->gzip ? buf_slice(&compressed) : piece);
+    (void)http_call_stream_write(r->base.http, r->gzip ? buf_slice(&compressed) : piece);
     download_count(r, piece.n);
     buf_consume(&r->out, piece.n);
     buf_close(&compressed);
@@ -99,33 +96,31 @@ static void piece_write(struct dav_request *r, bool is_last)
 
 bool dav_flush(struct dav_request *r)
 {
-    struct jmap_context *x = jmap_context_of(r->call);
     if (dav_has_ended(r) || !dav_memory_charge(r, 0))
         return false;
     if (dav_is_full(r)) {
-        jmap_view_close(x);
+        request_view_close(&r->base);
         do
             piece_write(r, false);
-        while (jmap_room_wait(x) && dav_is_full(r));
-        (void)jmap_view_renew(x);
+        while (request_room_wait(&r->base) && dav_is_full(r));
+        (void)request_view_renew(&r->base);
     }
-    return jmap_yield(r->call);
+    return request_yield(&r->base);
 }
 
 void dav_end(struct dav_request *r)
 {
-    struct jmap_context *x = jmap_context_of(r->call);
     if (r->root)
         xml_put_close(&r->out, r->root);
-    if (dav_has_ended(r) || jmap_failed(r->call) || (dav_is_full(r) && !dav_flush(r)))
+    if (dav_has_ended(r) || r->failure || (dav_is_full(r) && !dav_flush(r)))
         return;
     if (!r->is_streaming && !may_compress(r)) {
         dav_respond(r, r->status, r->type, buf_slice(&r->out));
         return;
     }
     piece_write(r, true);
-    http_call_stream_end(x->http);
-    x->http = NULL;
+    http_call_stream_end(r->base.http);
+    r->base.http = NULL;
 }
 
 /* ---- refusals ---- */
@@ -172,8 +167,8 @@ bool dav_refuse_error(struct dav_request *r, int error)
         {0, 503, NULL, "the server cannot do this now; try again"},
     };
     const struct refusal *f = refusals;
-    if (jmap_failed(r->call))
-        return dav_refuse(r, 503, json_get_string(r->call->error, "description"));
+    if (r->failure)
+        return dav_refuse(r, 503, r->failure);
     while (f->error && f->error != error)
         f++;
     return f->condition ? dav_refuse_condition(r, f->status, f->condition, NULL, f->reason)

@@ -6,7 +6,6 @@
 #include "node/frontend/dav/directory.h"
 #include "node/frontend/dav/methods.h"
 #include "node/frontend/dav/sharing.h"
-#include "node/frontend/jmap/context.h"
 
 #include <stdio.h>
 
@@ -49,8 +48,7 @@ enum result { RESULT_OK, RESULT_REFUSED, RESULT_FAILED, RESULT_N };
 
 /* Any thread. */
 struct dav_server {
-    struct jmap_frontend frontend; /* first */
-    struct jmap_server *jmap;
+    struct request_frontend frontend; /* first */
     struct counter *requests[METHOD_N][RESULT_N];
     struct histogram *seconds;
 };
@@ -66,7 +64,7 @@ static const struct method *method_find(const char *name, unsigned types)
 /* ---- a request ---- */
 
 struct body {
-    struct jmap_call *call;
+    struct user_request *request;
     struct buf bytes;
 };
 
@@ -74,19 +72,18 @@ static bool body_take(void *arg, struct slice piece)
 {
     struct body *b = arg;
     buf_append_slice(&b->bytes, piece);
-    return jmap_reserve(b->call, piece.n);
+    return request_reserve(b->request, piece.n);
 }
 
 /* An item that is somewhat too large is read all the same, so that its client sees the precondition and not a closed connection. */
 static bool body_read(struct dav_request *r, struct body *b)
 {
-    struct jmap_context *x = jmap_context_of(r->call);
-    bool is_large = x->http->has_more_body;
-    int rc = jmap_request_read(x, XML_BYTES_MAX, body_take, b);
+    bool is_large = r->base.http->has_more_body;
+    int rc = request_body_read(&r->base, XML_BYTES_MAX, body_take, b);
     r->body = buf_slice(&b->bytes);
     if (rc)
         return dav_refuse_error(r, rc);
-    return is_large ? jmap_authenticate_again(x) : jmap_view_renew(x);
+    return is_large ? request_authenticate_again(&r->base) : request_view_renew(&r->base);
 }
 
 static bool crash_check(struct dav_request *r)
@@ -130,38 +127,38 @@ static void dispatch(struct dav_request *r)
 }
 
 /* Failed logins have their own event, and 404 and 412 are part of every synchronization. */
-static void outcome_report(struct jmap_context *x, const struct dav_request *r, int64_t begun_us)
+static void outcome_report(const struct dav_request *r, int64_t begun_us)
 {
-    const struct dav_server *s = (const struct dav_server *)x->frontend;
+    const struct dav_server *s = (const struct dav_server *)r->base.frontend;
     enum result result = r->status < 400 ? RESULT_OK : RESULT_REFUSED;
-    if (r->status >= 500 && r->status != 507 && !x->client.gone)
+    if (r->status >= 500 && r->status != 507 && !r->base.client.gone)
         result = RESULT_FAILED;
     counter_add(s->requests[method_find(r->method, DAV_ANY) - methods][result], 1);
     histogram_observe(s->seconds, (double)(clock_steady_us() - begun_us) / 1e6);
-    if (r->user && r->reason && r->status != 404 && r->status != 412 && !x->client.gone)
-        log_event(LOG_INFO, "dav request refused", LOG_S("session", x->session_id), LOG_S("user", x->address),
+    if (r->user && r->reason && r->status != 404 && r->status != 412 && !r->base.client.gone)
+        log_event(LOG_INFO, "dav request refused", LOG_S("session", r->base.session_id), LOG_S("user", r->base.address),
                   LOG_S("method", r->method), LOG_B("path", r->path), LOG_U("status", (unsigned)r->status),
                   LOG_S("reason", r->reason));
 }
 
-static void serve(struct jmap_context *x)
+static void serve(struct user_request *q)
 {
     int64_t begun_us = clock_steady_us();
-    struct body body = {.call = &x->call};
-    struct dav_request r = {.call = &x->call, .arena = &x->call.arena, .method = x->http->method};
-    r.path = arena_copy(r.arena, x->http->path);
-    x->call.data = &r;
-    if (jmap_authenticate(x)) {
-        r.user = jmap_user(r.call);
-        if (body_read(&r, &body) && crash_check(&r))
-            dispatch(&r);
+    struct body body = {.request = q};
+    struct dav_request *r = (struct dav_request *)q;
+    r->arena = &q->frame.arena;
+    r->method = q->http->method;
+    r->path = arena_copy(r->arena, q->http->path);
+    if (request_authenticate(q)) {
+        r->user = q->credential.account;
+        if (body_read(r, &body) && crash_check(r))
+            dispatch(r);
     }
-    dav_refuse_error(&r, ERR_UNAVAILABLE); /* unless it has ended */
-    if (r.user != PROBE_ACCOUNT)
-        outcome_report(x, &r, begun_us);
-    x->call.data = NULL;
-    gzip_stream_free(&r.gzip);
-    buf_close(&r.out);
+    dav_refuse_error(r, ERR_UNAVAILABLE); /* unless it has ended */
+    if (r->user != PROBE_ACCOUNT)
+        outcome_report(r, begun_us);
+    gzip_stream_free(&r->gzip);
+    buf_close(&r->out);
     buf_close(&body.bytes);
 }
 
@@ -178,7 +175,8 @@ static void handle(void *arg, struct http_call *http)
         http_call_add_header(http, "Location", "/dav/");
         http_call_respond(http, strcmp(http->method, "GET") == 0 ? 301 : 307, NULL, SLICE_LITERAL(""));
     } else {
-        jmap_context_start(s->jmap, &s->frontend, http, serve);
+        struct dav_request *r = mem_zalloc(sizeof *r);
+        request_start(&r->base, &s->frontend, http, serve);
     }
 }
 
@@ -192,9 +190,27 @@ static bool is_browser(const struct http_call *http)
            (destination.n && !slice_eq(destination, SLICE_LITERAL("empty")));
 }
 
-static void login_refuse(struct jmap_context *x, int status, const char *detail)
+static void login_refuse(struct user_request *q, int status, const char *detail)
 {
-    dav_refuse(x->call.data, status, detail);
+    dav_refuse((struct dav_request *)q, status, detail);
+}
+
+static void failure_note(struct user_request *q, int err, const char *text)
+{
+    struct dav_request *r = (struct dav_request *)q;
+    (void)err; /* each gets 503 */
+    if (!r->failure)
+        r->failure = text;
+}
+
+static bool has_failed(const struct user_request *q)
+{
+    return ((const struct dav_request *)q)->failure != NULL;
+}
+
+static void request_free(struct user_request *q)
+{
+    mem_free(q);
 }
 
 static void metrics_register(struct dav_server *s, struct metrics *m)
@@ -210,24 +226,28 @@ static void metrics_register(struct dav_server *s, struct metrics *m)
                                    NULL, 0);
 }
 
-struct dav_server *dav_server_new(struct jmap_server *jmap, struct metrics *m, struct http_mount mounts_r[DAV_MOUNT_N])
+struct dav_server *dav_server_new(const struct session_limits *limits, struct metrics *m,
+                                  struct http_mount mounts_r[DAV_MOUNT_N])
 {
     static const char *const paths[DAV_MOUNT_N][2] = {
         {"/dav/*"},       {"/dav"},          {"/.well-known/caldav*"}, {"/.well-known/carddav*"},
         {"/principals/"}, {"/", "PROPFIND"}, {"/", "OPTIONS"},
     };
     struct dav_server *s = mem_zalloc(sizeof *s);
-    s->frontend = (struct jmap_frontend){
+    s->frontend = (struct request_frontend){
         .protocol = "dav",
         .format = STORE_FORMAT_DAV,
         .unfinalized_text =
             "calendars and contacts are available once the operator has finalized the upgrade of the cluster",
         .turned_off_text = "DAV is turned off for this user or this app password, or the domain is suspended",
         .views = lanes_new(VIEWS_MAX),
+        .limits = limits,
         .is_browser = is_browser,
         .refuse = login_refuse,
+        .fail = failure_note,
+        .has_failed = has_failed,
+        .free = request_free,
     };
-    s->jmap = jmap;
     metrics_register(s, m);
     for (unsigned i = 0; i < DAV_MOUNT_N; i++)
         mounts_r[i] = (struct http_mount){.path = paths[i][0],
@@ -238,6 +258,11 @@ struct dav_server *dav_server_new(struct jmap_server *jmap, struct metrics *m, s
                                           .handle = handle,
                                           .arg = s};
     return s;
+}
+
+void dav_server_limits_set(struct dav_server *s, const struct session_limits *limits)
+{
+    s->frontend.limits = limits;
 }
 
 void dav_server_free(struct dav_server **server)

@@ -49,7 +49,7 @@ static const char *change_add(struct dav_request *r, Merlion__DavWrite *write, u
 
 static void commit(struct dav_request *r, const Merlion__Command *command, int status)
 {
-    int rc = command->dav_write->n_changes ? jmap_propose(r->call, command) : 0;
+    int rc = command->dav_write->n_changes ? request_propose(&r->base, r->arena, command) : 0;
     if (rc)
         dav_refuse_error(r, rc);
     else
@@ -76,12 +76,12 @@ void dav_share(struct dav_request *r)
         return;
     Merlion__Command *command = dav_command_new(r->arena, r->user);
     const char *refusal = xml_is(r->xml, "CS:share") ? NULL : "the body must be a CS:share element";
-    for (const struct xml_node *node = xml_child(r->xml, NULL); node && !refusal && jmap_yield(r->call);
+    for (const struct xml_node *node = xml_child(r->xml, NULL); node && !refusal && request_yield(&r->base);
          node = node->next)
         refusal = instruction_read(r, node, command->dav_write);
     if (refusal)
         dav_refuse(r, 403, refusal);
-    else if (!jmap_failed(r->call))
+    else if (!r->failure)
         commit(r, command, 200);
 }
 
@@ -180,7 +180,7 @@ static int members_set(struct dav_request *r, const struct xml_node *value, Merl
         if (before.all[i].level == level && change_add(r, write, before.all[i].grantee, DAV_LEVEL_NONE))
             return 403;
     XML_EACH(href, value, "D:href") {
-        if (!jmap_yield(r->call) || change_add(r, write, grantee_find(r, xml_value(href)), level))
+        if (!request_yield(&r->base) || change_add(r, write, grantee_find(r, xml_value(href)), level))
             return 403;
     }
     return 200;

@@ -23,22 +23,23 @@ static bool account_select(struct jmap_context *x, const struct jmap_method *m)
     struct jmap_call *c = &x->call;
     if (!jmap_is(jmap_arg(c, "accountId"), JMAP_STRING))
         return jmap_fail(c, "invalidArguments", "accountId is required, and must be a string");
-    x->account = jmap_account_find(x->view, jmap_arg_string(c, "accountId"));
+    x->account = jmap_account_find(x->request.view, jmap_arg_string(c, "accountId"));
     if (!x->account)
         return jmap_fail(c, "accountNotFound", "accountId names no account of the session");
-    if (x->account != x->credential.account && !jmap_capability_is_shared(m->capability))
+    if (x->account != x->request.credential.account && !jmap_capability_is_shared(m->capability))
         return jmap_fail(c, "accountNotSupportedByMethod", "%s works only in the user's own account", m->name);
     x->needs_index = m->flags & JMAP_NEEDS_INDEX;
-    return !x->needs_index || store_email_ready(x->view, x->account) == 0 || jmap_view_renew(x);
+    return !x->needs_index || store_email_ready(x->request.view, x->account) == 0 || request_view_renew(&x->request);
 }
 
 static void outcome_report(struct jmap_context *x, const struct jmap_method *m)
 {
     const char *type = json_get_string(x->call.error, "type");
     counter_add(x->server->calls[2 * (m - jmap_methods) + (type != NULL)], 1);
-    if (type && !x->client.gone && (x->call.has_written || slice_istarts(slice_str(type), SLICE_LITERAL("server"))))
-        log_event(LOG_INFO, "jmap call failed", LOG_S("session", x->session_id), LOG_S("user", x->address),
-                  LOG_S("method", m->name ? m->name : ""), LOG_S("type", type),
+    if (type && !x->request.client.gone &&
+        (x->call.has_written || slice_istarts(slice_str(type), SLICE_LITERAL("server"))))
+        log_event(LOG_INFO, "jmap call failed", LOG_S("session", x->request.session_id),
+                  LOG_S("user", x->request.address), LOG_S("method", m->name ? m->name : ""), LOG_S("type", type),
                   LOG_B("reason", jmap_slice(json_object_get(x->call.error, "description"))));
 }
 
@@ -52,13 +53,13 @@ static void dispatch(struct jmap_call *c)
     crash_context.request.fingerprint =
         crash_fingerprint(&crash_context.request, slice_make(&x->request_sum, sizeof x->request_sum));
     c->type = m->type;
-    x->account = x->credential.account;
+    x->account = x->request.credential.account;
     if (!m->name || (!c->is_implicit && !(x->capabilities & 1U << m->capability)))
         jmap_fail(c, "unknownMethod", m->name ? "`using` lacks the capability of %s" : "there is no method %s",
                   c->name);
     else if (crash_request_is_blocked())
         jmap_fail(c, "serverUnavailable", CRASH_REFUSAL);
-    else if (jmap_next_record(c) && ((m->flags & JMAP_NO_ACCOUNT) || account_select(x, m)))
+    else if (request_next_record(jmap_request_of(c)) && ((m->flags & JMAP_NO_ACCOUNT) || account_select(x, m)))
         m->run(c);
     jmap_result_confirm(x, m->flags & JMAP_WRITES);
     outcome_report(x, m);
@@ -122,10 +123,10 @@ static bool capabilities_read(struct jmap_context *x, struct parsing *p)
 /* False: see p->problem. */
 static bool request_read(struct jmap_context *x, struct parsing *p)
 {
-    struct slice type = http_call_header(x->http, "Content-Type");
+    struct slice type = http_call_header(x->request.http, "Content-Type");
     if (!slice_ieq(slice_trim(slice_first(type, slice_find(type, ';'))), SLICE_LITERAL("application/json")))
         return jmap_problem_set(&p->problem, 400, "notJSON", "the Content-Type must be application/json");
-    int rc = jmap_request_read(x, JMAP_REQUEST_BYTES_MAX, text_take, p);
+    int rc = request_body_read(&x->request, JMAP_REQUEST_BYTES_MAX, text_take, p);
     if (rc == ERR_TOOBIG)
         return jmap_problem_limit(&p->problem, 400, "maxSizeRequest", JMAP_REQUEST_BYTES_MAX);
     jmap_problem_set(&p->problem, 503, NULL, "the server is short of memory; try again");
@@ -138,13 +139,13 @@ static json_t *request_run(struct jmap_context *x)
 {
     struct parsing p = {.call = &x->call};
     json_t *response = NULL;
-    bool is_large = x->http->has_more_body, is_valid = request_read(x, &p);
+    bool is_large = x->request.http->has_more_body, is_valid = request_read(x, &p);
     x->request_sum = checksum64(buf_slice(&p.text));
     buf_close(&p.text);
     if (!is_valid) {
         jmap_reply_problem(x, &p.problem);
-    } else if (!is_large || jmap_authenticate_again(x)) {
-        (void)jmap_view_renew(x);
+    } else if (!is_large || request_authenticate_again(&x->request)) {
+        (void)request_view_renew(&x->request);
         response = jmap_calls_run(&x->call, p.request, dispatch);
         json_object_set_new(response, "sessionState", jmap_session_state(x));
     }
@@ -156,13 +157,13 @@ void jmap_api_serve(struct jmap_context *x)
 {
     struct jmap_problem problem;
     int64_t begun_us = clock_steady_us();
-    if (!conn_counts_add(x->server->requests, x->credential.account, JMAP_REQUESTS_MAX)) {
+    if (!conn_counts_add(x->server->requests, x->request.credential.account, JMAP_REQUESTS_MAX)) {
         jmap_problem_limit(&problem, 429, "maxConcurrentRequests", JMAP_REQUESTS_MAX);
         jmap_reply_problem(x, &problem);
         return;
     }
     json_t *response = request_run(x);
-    conn_counts_remove(x->server->requests, x->credential.account);
+    conn_counts_remove(x->server->requests, x->request.credential.account);
     histogram_observe(x->server->seconds, (double)(clock_steady_us() - begun_us) / 1e6);
     if (response)
         jmap_reply(x, 200, response);

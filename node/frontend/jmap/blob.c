@@ -42,7 +42,7 @@ static size_t reads_upcoming(void *arg, struct body_hash next_r[READ_HINT_MAX])
     struct store_email e;
     bool is_later = false;
     size_t n = 0;
-    if (store_view_open(jmap_context_of(r->call)->worker->services->store, &v))
+    if (store_view_open(jmap_context_of(r->call)->request.worker->services->store, &v))
         return 0;
     store_view_as(v, jmap_user(r->call));
     for (size_t i = 0; i < json_array_size(r->ids) && n < READ_HINT_MAX; i++) {
@@ -109,9 +109,9 @@ int jmap_piece_get(struct jmap_call *c, struct backend_body *get)
         return 0;
     if (!get->hint)
         get->hint = jmap_context_of(c)->hint;
-    jmap_op_init(c, &get->op);
+    get->op = frame_op(jmap_frame(c), jmap_client(c));
     backend_body_get(jmap_backend(c), get);
-    int rc = jmap_op_wait(c, &get->op);
+    int rc = frame_op_wait(jmap_frame(c), &get->op);
     if (rc == 0 && get->octets.n == 0) {
         bytes_unref(&get->body);
         rc = ERR_CORRUPT;
@@ -231,7 +231,7 @@ struct jmap_message jmap_blob_message(struct jmap_call *c, const struct jmap_blo
 
 static void room_came(struct task *t)
 {
-    jmap_wake(container_of(t, struct jmap_body, room)->call);
+    frame_wake(jmap_frame(container_of(t, struct jmap_body, room)->call));
 }
 
 /* By a task, because the method may free the body_in that is calling. */
@@ -262,7 +262,7 @@ bool jmap_body_feed(void *body, struct slice bytes)
         return false;
     b->is_full = bytes.n > 0 && !jmap_backend(b->call)->ops->body_feed(b->in, bytes);
     if (b->is_full)
-        jmap_wait(b->call);
+        (void)frame_wait(jmap_frame(b->call));
     return true;
 }
 

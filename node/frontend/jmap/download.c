@@ -56,7 +56,7 @@ static void disposition_add(struct http_call *http, struct slice name)
 
 static void response_begin(struct download *d)
 {
-    struct http_call *http = d->context->http;
+    struct http_call *http = d->context->request.http;
     uint64_t size = 0;
     disposition_add(http, slice_str(d->name));
     http_call_add_header(http, "Content-Security-Policy", "sandbox; default-src 'none'");
@@ -89,8 +89,8 @@ static bool piece_send(void *arg, struct slice piece)
     if (!d->has_begun)
         response_begin(d);
     counter_add(d->context->server->downloaded, piece.n);
-    logins_count_download(d->context->worker->services, d->context->client.account, piece.n);
-    d->is_cut = !http_call_stream_write(d->context->http, piece) || !jmap_room_wait(d->context);
+    logins_count_download(d->context->request.worker->services, d->context->request.client.account, piece.n);
+    d->is_cut = !http_call_stream_write(d->context->request.http, piece) || !request_room_wait(&d->context->request);
     return !d->is_cut && d->rest.n > 0;
 }
 
@@ -103,7 +103,7 @@ static bool piece_count(void *size, struct slice piece)
 /* RFC 9110 section 13.1.5. */
 static bool if_range_holds(const struct download *d)
 {
-    struct slice tag = http_call_header(d->context->http, "If-Range"), id = slice_str(d->id);
+    struct slice tag = http_call_header(d->context->request.http, "If-Range"), id = slice_str(d->id);
     return tag.n == 0 || (tag.n == id.n + 2 && slice_eq(slice_make(tag.p + 1, id.n), id));
 }
 
@@ -111,7 +111,7 @@ static bool if_range_holds(const struct download *d)
  * up to the end of the range. Returns as jmap_blob_read does. */
 static int range_select(struct download *d)
 {
-    struct slice field = http_call_header(d->context->http, "Range");
+    struct slice field = http_call_header(d->context->request.http, "Range");
     d->status = 200;
     d->rest.n = UINT64_MAX;
     if (field.n == 0 || !if_range_holds(d))
@@ -136,24 +136,24 @@ static void blob_send(struct download *d)
     struct jmap_reads reads = {0};
     struct store_email e;
     if (d->blob.id.layer_n > 0 || !d->blob.body.handle ||
-        store_email_get(x->view, &x->call.arena, x->account, d->blob.body.handle, &e))
+        store_email_get(x->request.view, &x->call.arena, x->account, d->blob.body.handle, &e))
         e = (struct store_email){0};
-    jmap_view_close(x);
+    request_view_close(&x->request);
     jmap_reads_begin(&reads, &x->call, &e);
     int rc = range_select(d);
     if (rc == 0 && d->status != 416)
         rc = jmap_blob_download(&x->call, &d->blob, piece_send, d);
     jmap_reads_end(&reads);
     if (d->status == 416) {
-        http_call_add_header(x->http, "Content-Range", "bytes */%" PRIu64, d->size);
+        http_call_add_header(x->request.http, "Content-Range", "bytes */%" PRIu64, d->size);
         jmap_reply_error(x, 416, "the range begins after the end of the blob");
         return;
     }
     if (rc == 0 && !d->has_begun)
         response_begin(d);
     if (rc == 0 && !d->is_cut) {
-        http_call_stream_end(x->http);
-        x->http = NULL;
+        http_call_stream_end(x->request.http);
+        x->request.http = NULL;
     } else if (d->has_begun) {
         jmap_reply_abort(x);
     } else {
@@ -164,19 +164,19 @@ static void blob_send(struct download *d)
 /* The index is waited for only if the blob is not found without it: an upload needs none. */
 static bool blob_find(struct jmap_context *x, const char *account, struct slice id, struct jmap_blob *blob_r)
 {
-    (void)jmap_view_renew(x);
-    x->account = jmap_account_find(x->view, account);
+    (void)request_view_renew(&x->request);
+    x->account = jmap_account_find(x->request.view, account);
     if (!x->account)
         return false;
     if (jmap_blob_find(&x->call, x->account, id, blob_r))
         return true;
     x->needs_index = true;
-    return jmap_view_renew(x) && jmap_blob_find(&x->call, x->account, id, blob_r);
+    return request_view_renew(&x->request) && jmap_blob_find(&x->call, x->account, id, blob_r);
 }
 
 void jmap_download_serve(struct jmap_context *x)
 {
-    struct slice path = slice_from(x->http->path, strlen(JMAP_DOWNLOAD_PATH));
+    struct slice path = slice_from(x->request.http->path, strlen(JMAP_DOWNLOAD_PATH));
     const char *account = jmap_segment_take(x, &path), *id = jmap_segment_take(x, &path);
     struct download d = {
         .context = x, .id = id, .name = jmap_segment_take(x, &path), .type = jmap_parameter(x, "type")};
@@ -184,7 +184,7 @@ void jmap_download_serve(struct jmap_context *x)
         d.type = "application/octet-stream";
     if (!type_is_valid(d.type) || strlen(d.name) > NAME_BYTES_MAX)
         jmap_reply_error(x, 400, "the type is not a media type, or the name is too long");
-    else if (is_executed(x->http))
+    else if (is_executed(x->request.http))
         jmap_reply_error(x, 403, "a blob cannot be loaded as a script, a style sheet or a plug-in");
     else if (blob_find(x, account, slice_str(id), &d.blob))
         blob_send(&d);

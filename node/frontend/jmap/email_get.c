@@ -105,9 +105,9 @@ static void previews_compute(struct jmap_call *c, struct getting *g)
                                    .no_store = g->options.value_lists != 0,
                                    .arena = &scratch,
                                    .previews = g->previews};
-    jmap_op_init(c, &p.op);
+    p.op = frame_op(jmap_frame(c), jmap_client(c));
     mailstore_previews(jmap_backend(c), &p);
-    int rc = jmap_op_wait(c, &p.op);
+    int rc = frame_op_wait(jmap_frame(c), &p.op);
     if (rc != 0)
         jmap_fail(c, "serverUnavailable", "previews cannot be computed now: %s", err_text(rc));
     for (size_t i = 0; i < g->n; i++)

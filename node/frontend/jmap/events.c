@@ -274,20 +274,20 @@ static unsigned types_parse(const char *text)
 static struct stream *stream_new(struct jmap_context *x)
 {
     struct stream *s = mem_alloc(sizeof *s);
-    *s = (struct stream){.http = x->http,
+    *s = (struct stream){.http = x->request.http,
                          .server = x->server,
-                         .worker = x->worker,
-                         .credential = x->credential,
+                         .worker = x->request.worker,
+                         .credential = x->request.credential,
                          .sent_ms = clock_steady_ms(),
                          .has_changed = true,
                          .names_changed = true};
     list_init(&s->watches);
-    uv_timer_init(&x->worker->loop->uv, &s->timer);
+    uv_timer_init(&x->request.worker->loop->uv, &s->timer);
     s->timer.data = s;
     s->http->owner = s;
     s->http->on_gone = stream_end;
     atomic_fetch_add(&x->server->streams, 1);
-    x->http = NULL;
+    x->request.http = NULL;
     return s;
 }
 
@@ -303,7 +303,7 @@ void jmap_events_serve(struct jmap_context *x)
         return;
     }
     x->needs_index = true;
-    if (!jmap_view_renew(x) || !jmap_yield(&x->call)) {
+    if (!request_view_renew(&x->request) || !jmap_yield(&x->call)) {
         jmap_reply_error(x, 503, "the account's index is being built; try again soon");
         return;
     }

@@ -8,6 +8,7 @@
 
 #include "node/frontend/jmap/methods.h"
 #include "node/frontend/jmap/public_id.h"
+#include "node/frontend/request/request.h"
 #include "node/mailbox/mailstore/email.h"
 #include "protocol/jmap/id.h"
 #include "protocol/jmap/set.h"
@@ -18,13 +19,11 @@
 uint64_t jmap_user(const struct jmap_call *c);
 uint64_t jmap_account(const struct jmap_call *c);
 const char *jmap_user_address(const struct jmap_call *c);
-/* May this login send mail? That follows the user's submission switch and the scope of an app password. The rules for senders,
- * recipients and rates are those of backend_delivery.h. */
-bool jmap_may_send(const struct jmap_call *c);
 bool jmap_is_using(const struct jmap_call *c, enum jmap_capability capability);
 /* The account that the argument fromAccountId names, with its index ready. Waits, and renews the view. 0: the call has failed. */
 uint64_t jmap_from_account(struct jmap_call *c);
 
+struct user_request *jmap_request_of(const struct jmap_call *c);
 struct services *jmap_services(const struct jmap_call *c);
 struct backend *jmap_backend(const struct jmap_call *c);
 const struct session_limits *jmap_limits(const struct jmap_call *c);
@@ -48,15 +47,10 @@ bool jmap_store_changes(struct jmap_call *c, enum email_type type, enum jmap_id_
 
 /* ---- long work ---- */
 
-/* Call this in every loop whose length a client or an account controls, also in the callback of a store_*_each. It is cheap, and
- * waits once the request has run for a millisecond. False: the call has failed, because the client is gone or the request has used
- * up its CPU time. */
+/* request_yield, request_compute and request_reserve (node/frontend/request/request.h). False: the call has failed. `work` may also
+ * use the call's JSON and arena. */
 bool jmap_yield(struct jmap_call *c);
-/* Runs work(arg) on the compute pool until it returns false, and waits. Each call should take less than 10 ms. It may use the view
- * and the call's JSON and arena, but none of the functions in this header, and no read that yields (store_email_yield_set).
- * Returns as jmap_yield does. */
 bool jmap_compute(struct jmap_call *c, bool (*work)(void *arg), void *arg);
-/* Counts memory against the account's budget until the request ends. False: the call has failed. */
 bool jmap_reserve(struct jmap_call *c, size_t bytes);
 
 /* ---- writing ---- */
@@ -95,19 +89,12 @@ int jmap_object_destroy(struct jmap_call *c, enum email_type type, uint64_t id);
 
 /* For an operation of protocol/backend*.h or node/mailbox/mailstore/ that only reads:
  *
- *     jmap_op_init(c, &previews.op);
+ *     previews.op = frame_op(jmap_frame(c), jmap_client(c));
  *     mailstore_previews(jmap_backend(c), &previews);
- *     int status = jmap_op_wait(c, &previews.op);
+ *     int status = frame_op_wait(jmap_frame(c), &previews.op);
  *
- * Every operation that is started must be waited for, before the next one starts. It may live on the stack. */
-void jmap_op_init(struct jmap_call *c, struct backend_op *op);
-int jmap_op_wait(struct jmap_call *c, const struct backend_op *op);
-/* For an operation that calls back or posts a task in another way: its completion calls jmap_wake as its last action, on the
- * worker's thread, and the method calls jmap_wait. */
-void jmap_wake(struct jmap_call *c);
-void jmap_wait(struct jmap_call *c);
-/* Around such an operation if it writes. `begin` closes the view; `end` renews it, and treats the status as jmap_write does. */
-void jmap_write_begin(struct jmap_call *c);
-int jmap_write_end(struct jmap_call *c, int status);
+ * Every operation that is started must be waited for, before the next one starts. It may live on the stack. One that calls back or
+ * posts a task in another way uses frame_wake and frame_wait. */
+struct frame *jmap_frame(const struct jmap_call *c);
 
 #endif

@@ -49,7 +49,7 @@ struct credential jmap_push_credential(const json_t *subscription, uint64_t acco
  * one credential, since the refresh token is not known here. */
 static struct credential own_credential(const struct jmap_call *c)
 {
-    struct credential own = jmap_context_of(c)->credential;
+    struct credential own = jmap_request_of(c)->credential;
     struct store_account a;
     if (own.kind == CREDENTIAL_LOCAL_PASSWORD && store_account_get(jmap_view(c), own.account, &a) == 0)
         own.version = credential_version(jmap_view(c), &a, own.kind);

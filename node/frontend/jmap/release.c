@@ -26,25 +26,26 @@ static void outcomes_complete(const struct jmap_sending *s)
             s->smtp.mail->recipients[i].outcome = outcome;
 }
 
-static void release_serve(struct jmap_context *x)
+static void release_serve(struct user_request *q)
 {
-    struct release *r = container_of(x->session, struct release, session);
+    struct jmap_context *x = jmap_context_of_request(q);
+    struct release *r = container_of(q->session, struct release, session);
     struct delayed_job *job = r->job;
     struct store_account account;
     struct jmap_sending s = {.smtp.mail = &job->mail,
                              .blob = {.id.hash = job->hash, .body.size = job->size},
                              .item = job->item,
                              .attempt = job->attempt};
-    x->credential.account = x->account = job->account;
-    (void)jmap_view_renew(x);
+    q->credential.account = x->account = job->account;
+    (void)request_view_renew(q);
     /* The queue has put the mail of users with any other lock on hold (store/apply/op_queue_lease.c). */
-    if (store_account_get(x->view, job->account, &account) != 0 || account.state == ACCOUNT_LOCKED) {
+    if (store_account_get(q->view, job->account, &account) != 0 || account.state == ACCOUNT_LOCKED) {
         outcome_set(&s.smtp.outcome, SMTP_FAILED, "5.7.1", "not sent: the user who scheduled it is removed or locked");
         outcomes_complete(&s);
     } else {
-        snprintf(x->address, sizeof x->address, "%.*s", (int)account.address.n, (const char *)account.address.p);
-        snprintf(r->session.user, sizeof r->session.user, "%s", x->address);
-        if (protocol_is_off(x->view, &account, "submission") || !jmap_send(&x->call, &s))
+        snprintf(q->address, sizeof q->address, "%.*s", (int)account.address.n, (const char *)account.address.p);
+        snprintf(r->session.user, sizeof r->session.user, "%s", q->address);
+        if (protocol_is_off(q->view, &account, "submission") || !jmap_send(&x->call, &s))
             outcomes_complete(&s);
     }
     job->is_unsure = s.status == ERR_TIMEOUT || s.status == ERR_UNAVAILABLE;
@@ -61,7 +62,7 @@ static void released(struct session_host *h)
 static void release_begin(struct task *t)
 {
     struct release *r = container_of(t, struct release, begin);
-    jmap_context_start_unattended(r->server, &r->session, release_serve);
+    request_start_unattended(jmap_context_new(r->server), &r->server->frontend, &r->session, release_serve);
 }
 
 void jmap_server_release(void *server, struct delayed_job *job)

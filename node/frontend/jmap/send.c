@@ -7,17 +7,12 @@
 
 /* ---- the host ---- */
 
-static void woken(struct task *t)
-{
-    jmap_wake(container_of(t, struct jmap_sending, wake)->call);
-}
-
 /* Only a wait for the session ends, not one for the blob. */
 static void host_wake(struct session_host *h)
 {
     struct jmap_sending *s = container_of(h, struct jmap_sending, smtp.host);
     if (s->is_waiting)
-        task_post(home_of(worker_of(jmap_backend(s->call))), &s->wake);
+        frame_wake_post(jmap_frame(s->call));
     s->is_waiting = false;
 }
 
@@ -25,7 +20,7 @@ static void host_wait(struct smtp_submit *smtp)
 {
     struct jmap_sending *s = container_of(smtp, struct jmap_sending, smtp);
     s->is_waiting = true;
-    jmap_wait(s->call);
+    (void)frame_wait(jmap_frame(s->call));
 }
 
 static int64_t host_now_ms(struct session_host *h)
@@ -114,7 +109,6 @@ bool jmap_send(struct jmap_call *c, struct jmap_sending *s)
 {
     struct session_peer peer = peer_of(c);
     s->call = c;
-    s->wake.run = woken;
     s->smtp.host = (struct session_host){
         .wake = host_wake, .released = host_wake, .now_ms = host_now_ms, .turn_over = host_turn_over};
     s->smtp.wait = host_wait;

@@ -20,7 +20,6 @@ struct jmap_sending {
 
     /* Private. */
     struct jmap_call *call;
-    struct task wake;
     bool is_waiting;
 };
 

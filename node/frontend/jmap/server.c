@@ -41,7 +41,7 @@ const char *jmap_segment_take(struct jmap_context *x, struct slice *path)
 /* A plus sign stays, as in "image/svg+xml": the URL comes from a template, not from a form. */
 const char *jmap_parameter(struct jmap_context *x, const char *name)
 {
-    for (struct slice rest = x->http->query; rest.n; rest = slice_from(rest, slice_find(rest, '&') + 1)) {
+    for (struct slice rest = x->request.http->query; rest.n; rest = slice_from(rest, slice_find(rest, '&') + 1)) {
         struct slice pair = slice_first(rest, slice_find(rest, '&'));
         if (slice_eq(slice_first(pair, slice_find(pair, '=')), slice_str(name)))
             return decoded(x, slice_from(pair, strlen(name) + 1));
@@ -61,18 +61,19 @@ static const struct route *route_find(struct slice path)
     return NULL;
 }
 
-static void route_serve(struct jmap_context *x)
+static void route_serve(struct user_request *q)
 {
-    const struct route *route = route_find(x->http->path);
+    struct jmap_context *x = jmap_context_of_request(q);
+    const struct route *route = route_find(x->request.http->path);
     if (!route) {
         jmap_reply_error(x, 404, "JMAP has no such path; see " JMAP_SESSION_PATH);
-    } else if (strcmp(x->http->method, route->method) != 0) {
-        http_call_add_header(x->http, "Allow", "%s, OPTIONS", route->method);
+    } else if (strcmp(x->request.http->method, route->method) != 0) {
+        http_call_add_header(x->request.http, "Allow", "%s, OPTIONS", route->method);
         jmap_reply_error(x, 405, "this path does not allow that method");
-    } else if (jmap_authenticate(x)) {
+    } else if (request_authenticate(&x->request)) {
         crash_context.request.protocol = JMAP_PROTOCOL;
         crash_context.request.command = route->path;
-        crash_context.request.account = x->credential.account;
+        crash_context.request.account = x->account = q->credential.account;
         if (crash_request_is_blocked())
             jmap_reply_error(x, 503, CRASH_REFUSAL);
         else
@@ -85,22 +86,19 @@ static bool is_browser(const struct http_call *http)
     return http_call_header(http, "Sec-Fetch-Site").n > 0;
 }
 
-static const struct jmap_frontend frontend = {
-    .protocol = JMAP_PROTOCOL,
-    .format = STORE_FORMAT_EMAIL,
-    .unfinalized_text = "JMAP is available once the operator has finalized the upgrade of the cluster",
-    .turned_off_text = "JMAP is turned off for this user or this app password, or the domain is suspended",
-    .is_browser = is_browser,
-    .refuse = jmap_reply_error,
-};
+static void login_refuse(struct user_request *q, int status, const char *detail)
+{
+    jmap_reply_error(jmap_context_of_request(q), status, detail);
+}
 
 /* Any origin may send requests, but only with an Authorization field of its own: browsers do not combine "*" with cookies. */
-static void handle(void *server, struct http_call *http)
+static void handle(void *arg, struct http_call *http)
 {
+    struct jmap_server *server = arg;
     http_call_add_header(http, "Access-Control-Allow-Origin", "*");
     if (strcmp(http->method, "OPTIONS") != 0) {
         http_call_add_header(http, "Access-Control-Expose-Headers", "*");
-        jmap_context_start(server, &frontend, http, route_serve);
+        request_start(jmap_context_new(server), &server->frontend, http, route_serve);
         return;
     }
     http_call_add_header(http, "Access-Control-Allow-Methods", "GET, POST");
@@ -146,7 +144,7 @@ static void metrics_register(struct jmap_server *s, struct metrics *m)
 
 void jmap_server_limits_set(struct jmap_server *s, const struct session_limits *limits)
 {
-    s->limits = limits;
+    s->frontend.limits = limits;
 }
 
 struct jmap_server *jmap_server_new(const struct session_limits *limits, struct metrics *m,
@@ -154,10 +152,21 @@ struct jmap_server *jmap_server_new(const struct session_limits *limits, struct 
 {
     static const char *const paths[JMAP_MOUNT_N] = {JMAP_SESSION_PATH, "/jmap/*"};
     struct jmap_server *s = mem_zalloc(sizeof *s);
-    s->limits = limits;
+    s->frontend = (struct request_frontend){
+        .protocol = JMAP_PROTOCOL,
+        .format = STORE_FORMAT_EMAIL,
+        .unfinalized_text = "JMAP is available once the operator has finalized the upgrade of the cluster",
+        .turned_off_text = "JMAP is turned off for this user or this app password, or the domain is suspended",
+        .stream_path = JMAP_EVENTS_PATH,
+        .views = lanes_new(VIEWS_MAX),
+        .limits = limits,
+        .is_browser = is_browser,
+        .refuse = login_refuse,
+        .view_renewed = jmap_indexes_await,
+    };
+    jmap_frontend_complete(&s->frontend);
     s->requests = conn_counts_new();
     s->uploads = conn_counts_new();
-    s->views = lanes_new(VIEWS_MAX);
     s->push = push_sender_new(m);
     s->unwrapper = jmap_unwrapper_new();
     metrics_register(s, m);
@@ -196,7 +205,7 @@ void jmap_server_free(struct jmap_server **server)
         return;
     conn_counts_free(&s->requests);
     conn_counts_free(&s->uploads);
-    lanes_free(&s->views);
+    lanes_free(&s->frontend.views);
     push_sender_free(&s->push);
     jmap_unwrapper_free(&s->unwrapper);
     mem_free(s->calls);

@@ -14,7 +14,7 @@ static json_t *core_describe(struct jmap_context *x)
     for (unsigned i = 0; i < JMAP_COLLATIONS; i++)
         json_array_append_new(collations, json_string(jmap_collation_names[i]));
     return json_pack("{s:I, s:i, s:i, s:i, s:i, s:i, s:i, s:o}", "maxSizeUpload",
-                     (json_int_t)x->server->limits->message_max, "maxConcurrentUpload", JMAP_UPLOADS_MAX,
+                     (json_int_t)x->server->frontend.limits->message_max, "maxConcurrentUpload", JMAP_UPLOADS_MAX,
                      "maxSizeRequest", JMAP_REQUEST_BYTES_MAX, "maxConcurrentRequests", JMAP_REQUESTS_MAX,
                      "maxCallsInRequest", JMAP_CALLS_MAX, "maxObjectsInGet", JMAP_GET_MAX, "maxObjectsInSet",
                      JMAP_SET_MAX, "collationAlgorithms", collations);
@@ -41,11 +41,11 @@ static bool rights_take(void *arg, struct slice address, const struct store_shar
 /* As in IMAP, a member needs the right in the whole account. */
 static bool may_create_top_level(struct jmap_context *x, uint64_t account)
 {
-    struct store_sharing share = {.account = account, .member_id = x->credential.account};
+    struct store_sharing share = {.account = account, .member_id = x->request.credential.account};
     struct store_sharing before = {.account = account, .member_id = share.member_id - 1};
     if (account == share.member_id)
         return true;
-    store_share_each(x->view, account, &before, rights_take, &share);
+    store_share_each(x->request.view, account, &before, rights_take, &share);
     return share.rights & STORE_RIGHT_CREATE;
 }
 
@@ -54,24 +54,25 @@ static json_t *mail_describe(struct jmap_context *x, uint64_t account)
 {
     return json_pack("{s:i, s:i, s:i, s:I, s:o, s:b}", "maxMailboxesPerEmail", EMAIL_MAILBOXES_MAX, "maxMailboxDepth",
                      NAME_LEVELS_MAX, "maxSizeMailboxName", NARROW_NAME_OCTETS_MAX, "maxSizeAttachmentsPerEmail",
-                     (json_int_t)jmap_attachments_max(x->server->limits->message_max), "emailQuerySortOptions",
+                     (json_int_t)jmap_attachments_max(x->server->frontend.limits->message_max), "emailQuerySortOptions",
                      email_sorts(), "mayCreateTopLevelMailbox", may_create_top_level(x, account));
 }
 
 static json_t *submission_describe(struct jmap_context *x, uint64_t account)
 {
     (void)account;
-    return jmap_submission_describe(x->server->limits, replication_trusted_ms(x->worker->services->replication));
+    return jmap_submission_describe(x->server->frontend.limits,
+                                    replication_trusted_ms(x->request.worker->services->replication));
 }
 
 static json_t *principals_describe(struct jmap_context *x, uint64_t account)
 {
-    return json_pack("{s:o}", "currentUserPrincipalId", jmap_account_json(x->view, account));
+    return json_pack("{s:o}", "currentUserPrincipalId", jmap_account_json(x->request.view, account));
 }
 
 static json_t *vapid_describe(struct jmap_context *x)
 {
-    return push_vapid_describe(x->worker->services);
+    return push_vapid_describe(x->request.worker->services);
 }
 
 static const struct capability {
@@ -99,8 +100,8 @@ static const struct capability {
 
 static bool is_advertised(struct jmap_context *x, const struct capability *c)
 {
-    return store_view_format(x->view) >= c->format &&
-           (c != &capabilities[JMAP_VAPID] || push_vapid_is_offered(x->view));
+    return store_view_format(x->request.view) >= c->format &&
+           (c != &capabilities[JMAP_VAPID] || push_vapid_is_offered(x->request.view));
 }
 
 enum jmap_capability jmap_capability_find(const char *urn)
@@ -137,15 +138,15 @@ static bool share_digest(void *arg, struct slice address, const struct store_sha
 json_t *jmap_session_state(struct jmap_context *x)
 {
     struct buf text = {0};
-    buf_put_u64(&text, x->credential.account);
-    buf_put_bytes(&text, slice_str(x->address));
+    buf_put_u64(&text, x->request.credential.account);
+    buf_put_bytes(&text, slice_str(x->request.address));
     buf_append_str(&text, MERLION_VERSION);
-    buf_put_u32(&text, store_view_format(x->view));
-    buf_put_u64(&text, x->server->limits->message_max);
-    buf_put_u64(&text, push_vapid_is_offered(x->view) ? push_vapid_key_id(x->worker->services) : 0);
-    store_share_each(x->view, x->credential.account, NULL, share_digest,
-                     &(struct digest){x->credential.account, &text});
-    jmap_accounts_list(x->view, x->credential.account, &text);
+    buf_put_u32(&text, store_view_format(x->request.view));
+    buf_put_u64(&text, x->server->frontend.limits->message_max);
+    buf_put_u64(&text, push_vapid_is_offered(x->request.view) ? push_vapid_key_id(x->request.worker->services) : 0);
+    store_share_each(x->request.view, x->request.credential.account, NULL, share_digest,
+                     &(struct digest){x->request.credential.account, &text});
+    jmap_accounts_list(x->request.view, x->request.credential.account, &text);
     json_t *state = json_sprintf("%llx", (unsigned long long)checksum64(buf_slice(&text)));
     buf_close(&text);
     return state;
@@ -165,18 +166,18 @@ static bool rights_add(void *arg, const struct store_mailbox *m)
     struct store_mailbox seen;
     struct arena arena = {0};
     scan->may_write =
-        m->id && store_visible_get(scan->context->view, &arena, m->id, &seen) == 0 && (seen.rights & ~reading);
+        m->id && store_visible_get(scan->context->request.view, &arena, m->id, &seen) == 0 && (seen.rights & ~reading);
     arena_close(&arena);
     return !scan->may_write && jmap_yield(&scan->context->call);
 }
 
 json_t *jmap_account_describe(struct jmap_context *x, const struct store_account *a)
 {
-    bool is_own = a->id == x->credential.account;
+    bool is_own = a->id == x->request.credential.account;
     struct rights_scan scan = {x, is_own};
     json_t *described = json_object();
     if (!is_own)
-        store_mailbox_each(x->view, a->id, rights_add, &scan);
+        store_mailbox_each(x->request.view, a->id, rights_add, &scan);
     for (unsigned i = 0; i < JMAP_CAPABILITIES; i++) {
         const struct capability *c = &capabilities[i];
         if ((is_own || c->is_shared) && i != JMAP_VAPID && is_advertised(x, c))
@@ -192,10 +193,10 @@ static json_t *accounts_describe(struct jmap_context *x)
     struct store_account a;
     char id[JMAP_ID_SIZE];
     json_t *accounts = json_object();
-    jmap_accounts_list(x->view, x->credential.account, &list);
+    jmap_accounts_list(x->request.view, x->request.credential.account, &list);
     for (struct reader r = {.in = buf_slice(&list)}; r.in.n > 0;)
-        if (store_account_get(x->view, read_u64(&r), &a) == 0)
-            json_object_set_new(accounts, jmap_account_id(x->view, a.id, id), jmap_account_describe(x, &a));
+        if (store_account_get(x->request.view, read_u64(&r), &a) == 0)
+            json_object_set_new(accounts, jmap_account_id(x->request.view, a.id, id), jmap_account_describe(x, &a));
     buf_close(&list);
     return accounts;
 }
@@ -211,8 +212,9 @@ static bool urls_add(struct jmap_context *x, json_t *session)
         {"downloadUrl", JMAP_DOWNLOAD_PATH "{accountId}/{blobId}/{name}?type={type}"},
         {"eventSourceUrl", JMAP_EVENTS_PATH "?types={types}&closeafter={closeafter}&ping={ping}"},
     };
-    const char *host = arena_str(&x->call.arena, http_call_header(x->http, "Host"));
-    bool is_https = x->http->tls || slice_ieq(http_call_header(x->http, "X-Forwarded-Proto"), SLICE_LITERAL("https"));
+    const char *host = arena_str(&x->call.arena, http_call_header(x->request.http, "Host"));
+    bool is_https = x->request.http->tls ||
+                    slice_ieq(http_call_header(x->request.http, "X-Forwarded-Proto"), SLICE_LITERAL("https"));
     if (!host[0] || host[strspn(host, PERCENT_UNRESERVED ":[]")])
         return false;
     for (size_t i = 0; i < sizeof urls / sizeof *urls; i++)
@@ -223,18 +225,18 @@ static bool urls_add(struct jmap_context *x, json_t *session)
 void jmap_session_serve(struct jmap_context *x)
 {
     json_t *described = json_object(), *primary = json_object();
-    (void)jmap_view_renew(x);
+    (void)request_view_renew(&x->request);
     for (unsigned i = 0; i < JMAP_CAPABILITIES; i++) {
         const struct capability *c = &capabilities[i];
         if (!is_advertised(x, c))
             continue;
         json_object_set_new(described, c->urn, c->describe ? c->describe(x) : json_object());
         if (i != JMAP_CORE && i != JMAP_VAPID)
-            json_object_set_new(primary, c->urn, jmap_account_json(x->view, x->credential.account));
+            json_object_set_new(primary, c->urn, jmap_account_json(x->request.view, x->request.credential.account));
     }
     json_t *session = json_pack("{s:o, s:o, s:o, s:o, s:o}", "capabilities", described, "accounts",
                                 accounts_describe(x), "primaryAccounts", primary, "username",
-                                jmap_text(slice_str(x->address)), "state", jmap_session_state(x));
+                                jmap_text(slice_str(x->request.address)), "state", jmap_session_state(x));
     if (jmap_failed(&x->call))
         jmap_reply_error(x, 503, "the session cannot be read now; try again");
     else if (!urls_add(x, session))

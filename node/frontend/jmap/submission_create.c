@@ -115,7 +115,7 @@ static bool prepare(struct creation *k)
         return jmap_refuse_property(k->change, "identityId", "there is no such identity");
     if (!handle || store_email_get(jmap_view(c), &c->arena, jmap_user(c), handle, &k->email) != 0)
         return jmap_refuse_property(k->change, "emailId", "there is no such email");
-    if (!jmap_may_send(c))
+    if (!request_may_send(jmap_request_of(c)))
         return jmap_refuse(k->change, "forbiddenToSend", "submission is turned off for this user or this app password");
     if (k->email.size > jmap_limits(c)->message_max)
         return size_refuse(k);

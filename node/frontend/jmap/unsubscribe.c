@@ -78,24 +78,25 @@ static void post(struct jmap_context *x, struct posting *p, const char *url)
                               .any_status = true,
                               .write = response_drop,
                               .done = fetched};
-    jmap_view_close(x);
+    request_view_close(&x->request);
     fetch_begin(&p->fetch, p->poster.client);
-    while (!p->is_done && !jmap_is_abandoned(x))
-        jmap_sleep(x, POLL_MS);
+    while (!p->is_done && !request_is_abandoned(&x->request))
+        (void)frame_sleep(&x->request.frame, POLL_MS);
     fetch_cancel(&p->fetch);
-    (void)jmap_view_renew(x);
+    (void)request_view_renew(&x->request);
 }
 
 /* The URL identifies the subscriber, and is not logged. */
 static void unsubscribe(struct jmap_context *x, const char *url)
 {
     struct jmap_call *c = &x->call;
-    struct posting p = {
-        .poster = {.loop = &x->worker->loop->uv, .resolvers = x->server->resolvers, .ca_file = x->server->ca_file}};
+    struct posting p = {.poster = {.loop = &x->request.worker->loop->uv,
+                                   .resolvers = x->server->resolvers,
+                                   .ca_file = x->server->ca_file}};
     if (jmap_compute(c, trust_load, &p.poster) && p.poster.trust && push_poster_open(&p.poster))
         post(x, &p, url);
     push_poster_close(&p.poster);
-    log_event(LOG_INFO, "jmap unsubscribe", LOG_S("session", x->session_id), LOG_S("user", x->address),
+    log_event(LOG_INFO, "jmap unsubscribe", LOG_S("session", x->request.session_id), LOG_S("user", x->request.address),
               LOG_I("http_status", p.status), LOG_E("error", p.fetch.error));
     if (p.status / 100 == 2)
         jmap_respond(c, json_pack("{s:O}", "id", jmap_arg(c, "id")));
@@ -111,7 +112,7 @@ void jmap_email_unsubscribe(struct jmap_call *c)
         return;
     if (!setting_equals(jmap_view(c), SETTING_JMAP_UNSUBSCRIBE, "yes"))
         jmap_fail(c, "forbidden", "the operator has turned one-click unsubscription off (jmap.unsubscribe)");
-    else if (!jmap_may_send(c))
+    else if (!request_may_send(jmap_request_of(c)))
         jmap_fail(c, "forbidden", "this login may not send mail");
     else
         url = url_find(c);

@@ -67,7 +67,7 @@ static void unwrapping_run(struct compute_job *job)
 
 static void unwrapping_done(struct task *t)
 {
-    jmap_wake(container_of(t, struct unwrapping, job.task)->call);
+    frame_wake(jmap_frame(container_of(t, struct unwrapping, job.task)->call));
 }
 
 /* NULL: the wrapper is gone or makes the parser fail, or the call has failed. */
@@ -75,17 +75,17 @@ static struct bytes *content_make(struct jmap_call *c, struct jmap_blob wrapper)
 {
     struct jmap_context *x = jmap_context_of(c);
     struct unwrapping u = {.job = {.task.run = unwrapping_done,
-                                   .home = home_of(x->worker),
+                                   .home = home_of(x->request.worker),
                                    .work = unwrapping_run,
                                    .account = jmap_user(c),
-                                   .gone = &x->client.gone},
+                                   .gone = &x->request.client.gone},
                            .call = c,
                            .hash = wrapper.id.hash,
                            .status = ERR_CANCELED};
     wrapper.id.layers[wrapper.id.layer_n - 1].is_wrapper = false;
     if (jmap_blob_read(c, &wrapper, wrapper_take, &u) == 0 && !jmap_failed(c)) {
         compute_submit(x->server->unwrapper->pool, &u.job);
-        jmap_wait(c);
+        (void)frame_wait(jmap_frame(c));
         if (u.status != 0 && u.status != PARSER_REFUSED)
             jmap_fail(c, "serverUnavailable", "the parser process is not available");
     }

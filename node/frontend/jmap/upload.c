@@ -35,7 +35,7 @@ static void upload_refuse(struct jmap_context *x, int status)
 {
     struct jmap_problem problem;
     if (status == ERR_TOOBIG)
-        jmap_problem_limit(&problem, 413, "maxSizeUpload", x->server->limits->message_max);
+        jmap_problem_limit(&problem, 413, "maxSizeUpload", x->server->frontend.limits->message_max);
     else if (status == ERR_BUSY)
         jmap_problem_set(&problem, 429, NULL, "the user has uploaded too much at once; try again later");
     else
@@ -69,12 +69,12 @@ static void upload_run(struct jmap_context *x, const char *account_id)
     struct jmap_body body;
     struct upload upload = {.body = &body};
     struct jmap_blob blob;
-    struct slice type = http_call_header(x->http, "Content-Type");
-    bool is_large = x->http->has_more_body;
+    struct slice type = http_call_header(x->request.http, "Content-Type");
+    bool is_large = x->request.http->has_more_body;
     int rc = jmap_body_begin(&x->call, 0, &body);
     if (rc == 0)
-        rc = jmap_request_read(x, x->server->limits->message_max, upload_feed, &upload);
-    if (rc == 0 && is_large && !jmap_authenticate_again(x)) {
+        rc = request_body_read(&x->request, x->server->frontend.limits->message_max, upload_feed, &upload);
+    if (rc == 0 && is_large && !request_authenticate_again(&x->request)) {
         jmap_body_close(&body);
         return;
     }
@@ -96,17 +96,17 @@ static void upload_run(struct jmap_context *x, const char *account_id)
 void jmap_upload_serve(struct jmap_context *x)
 {
     struct jmap_problem problem;
-    struct slice path = slice_from(x->http->path, strlen(JMAP_UPLOAD_PATH));
-    (void)jmap_view_renew(x);
-    uint64_t account = jmap_account_find(x->view, jmap_segment_take(x, &path));
+    struct slice path = slice_from(x->request.http->path, strlen(JMAP_UPLOAD_PATH));
+    (void)request_view_renew(&x->request);
+    uint64_t account = jmap_account_find(x->request.view, jmap_segment_take(x, &path));
     if (!account || path.n) {
         jmap_reply_error(x, 404, "there is no such account");
-    } else if (!conn_counts_add(x->server->uploads, x->credential.account, JMAP_UPLOADS_MAX)) {
+    } else if (!conn_counts_add(x->server->uploads, x->request.credential.account, JMAP_UPLOADS_MAX)) {
         jmap_problem_limit(&problem, 429, "maxConcurrentUpload", JMAP_UPLOADS_MAX);
         jmap_reply_problem(x, &problem);
     } else {
-        upload_run(x, jmap_account_id(x->view, account, (char[JMAP_ID_SIZE]){0}));
-        conn_counts_remove(x->server->uploads, x->credential.account);
+        upload_run(x, jmap_account_id(x->request.view, account, (char[JMAP_ID_SIZE]){0}));
+        conn_counts_remove(x->server->uploads, x->request.credential.account);
     }
 }
 
@@ -140,7 +140,7 @@ void jmap_blob_copy(struct jmap_call *c)
     json_t *copied = json_object(), *refused = json_object();
     if (json_array_size(ids) > JMAP_SET_MAX)
         jmap_fail(c, "requestTooLarge", "the call exceeds maxObjectsInSet, which is %d", JMAP_SET_MAX);
-    for (size_t i = 0; i < json_array_size(ids) && jmap_next_record(c); i++) {
+    for (size_t i = 0; i < json_array_size(ids) && request_next_record(jmap_request_of(c)); i++) {
         const char *id = json_string_value(json_array_get(ids, i));
         struct jmap_change change = {0};
         struct jmap_blob blob;

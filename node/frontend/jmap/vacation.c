@@ -142,7 +142,7 @@ static bool reply_make(struct jmap_call *c, struct jmap_change *change, const js
             return jmap_refuse_property(change, "subject", "the subject must be one line of at most 900 bytes");
     if (!json_get_bool(record, "isEnabled"))
         return true;
-    if (!jmap_may_send(c))
+    if (!request_may_send(jmap_request_of(c)))
         return jmap_refuse(change, "forbidden", "submission is turned off for this user or this app password");
     op->subject = arena_str(&c->arena, subject);
     op->text = text_of(c, record);

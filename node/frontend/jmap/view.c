@@ -3,53 +3,16 @@
 #include "node/frontend/jmap/internal.h"
 
 enum {
-    VIEW_AGE_MS = 2000, /* an open view keeps LMDB from reusing pages */
-    VIEW_RETRY_MS = 50,
     INDEX_WAIT_MS = 30000,
     INDEX_ROUND_MS = 1000, /* a request notices this soon that its client is gone */
 };
 
 /* ---- the view ---- */
 
-static void ticket_came(struct task *t)
-{
-    jmap_wake(&container_of(t, struct jmap_context, view_ticket.task)->call);
-}
-
-static bool view_yield(void *call)
-{
-    return jmap_yield(call);
-}
-
-static struct lanes *views_of(const struct jmap_context *x)
-{
-    return x->frontend && x->frontend->views ? x->frontend->views : x->server->views;
-}
-
-static void view_open(struct jmap_context *x)
-{
-    x->view_ticket = (struct ticket){.task.run = ticket_came, .home = home_of(x->worker), .account = 1};
-    if (!lanes_enter(views_of(x), &x->view_ticket))
-        jmap_wait(&x->call);
-    while (store_view_open(x->worker->services->store, &x->view) != 0) /* LMDB's table of readers is full */
-        jmap_sleep(x, VIEW_RETRY_MS);
-    store_view_as(x->view, x->credential.account);
-    store_email_yield_set(x->view, view_yield, &x->call);
-    x->view_opened_ms = clock_steady_ms();
-}
-
-void jmap_view_close(struct jmap_context *x)
-{
-    if (!x->view)
-        return;
-    store_view_close(&x->view);
-    lanes_leave(views_of(x), &x->view_ticket);
-}
-
 struct store_view *jmap_view(const struct jmap_call *c)
 {
-    ENSURE(jmap_context_of(c)->view);
-    return jmap_context_of(c)->view;
+    ENSURE(jmap_request_of(c)->view);
+    return jmap_request_of(c)->view;
 }
 
 /* An account of the call whose index is not ready, or 0. */
@@ -57,7 +20,7 @@ static uint64_t unready_account(struct jmap_context *x)
 {
     const uint64_t accounts[] = {x->needs_index ? x->account : 0, x->from_account};
     for (unsigned i = 0; i < 2; i++) {
-        int rc = accounts[i] ? store_email_ready(x->view, accounts[i]) : 0;
+        int rc = accounts[i] ? store_email_ready(x->request.view, accounts[i]) : 0;
         if (rc == ERR_BUSY)
             return accounts[i];
         if (rc != 0)
@@ -68,35 +31,29 @@ static uint64_t unready_account(struct jmap_context *x)
 
 static void index_wait(struct jmap_context *x, uint64_t account)
 {
-    struct mailstore_write w = {.w = {.kind = WRITE_COMMAND, .account = x->credential.account},
+    struct mailstore_write w = {.w = {.kind = WRITE_COMMAND, .account = x->request.credential.account},
                                 .index = account,
                                 .index_until_ms = clock_steady_ms() + INDEX_ROUND_MS};
-    jmap_op_init(&x->call, &w.w.op);
-    mailstore_write(&x->worker->backend, &w);
-    int rc = jmap_op_wait(&x->call, &w.w.op);
+    w.w.op = frame_op(&x->request.frame, &x->request.client);
+    mailstore_write(&x->request.worker->backend, &w);
+    int rc = frame_op_wait(&x->request.frame, &w.w.op);
     if (rc != 0 && rc != ERR_BUSY)
         jmap_fail(&x->call, "serverUnavailable", "cannot build the account's index: %s", err_text(rc));
 }
 
-bool jmap_view_renew(struct jmap_context *x)
+void jmap_indexes_await(struct user_request *q)
 {
-    int64_t deadline_ms = clock_steady_ms() + INDEX_WAIT_MS;
-    jmap_view_close(x);
-    view_open(x);
-    for (uint64_t account = unready_account(x); account && jmap_yield(&x->call); account = unready_account(x)) {
-        if (clock_steady_ms() >= deadline_ms)
-            return jmap_fail(&x->call, "serverUnavailable", "the account's index is being built; try again soon");
-        jmap_view_close(x);
+    struct jmap_context *x = jmap_context_of_request(q);
+    int64_t deadline_ms = q->view_opened_ms + INDEX_WAIT_MS;
+    for (uint64_t account = unready_account(x); account && request_yield(q); account = unready_account(x)) {
+        if (clock_steady_ms() >= deadline_ms) {
+            jmap_fail(&x->call, "serverUnavailable", "the account's index is being built; try again soon");
+            return;
+        }
+        request_view_close(q);
         index_wait(x, account);
-        view_open(x);
+        request_view_open(q);
     }
-    return !jmap_failed(&x->call);
-}
-
-bool jmap_next_record(struct jmap_call *c)
-{
-    struct jmap_context *x = jmap_context_of(c);
-    return jmap_yield(c) && (clock_steady_ms() - x->view_opened_ms < VIEW_AGE_MS || jmap_view_renew(x));
 }
 
 /* ---- accounts ---- */
@@ -111,12 +68,12 @@ uint64_t jmap_account_find(struct store_view *v, const char *id)
 uint64_t jmap_from_account(struct jmap_call *c)
 {
     struct jmap_context *x = jmap_context_of(c);
-    x->from_account = jmap_account_find(x->view, jmap_arg_string(c, "fromAccountId"));
+    x->from_account = jmap_account_find(x->request.view, jmap_arg_string(c, "fromAccountId"));
     if (!x->from_account)
         jmap_fail(c, "fromAccountNotFound", "fromAccountId names no account of the session");
     else if (x->from_account == x->account)
         jmap_fail(c, "invalidArguments", "fromAccountId and accountId must differ");
-    return !jmap_failed(c) && jmap_view_renew(x) ? x->from_account : 0;
+    return !jmap_failed(c) && request_view_renew(&x->request) ? x->from_account : 0;
 }
 
 struct listing {
@@ -146,7 +103,7 @@ const char *jmap_store_state(struct jmap_call *c, enum email_type type)
 {
     struct jmap_context *x = jmap_context_of(c);
     struct email_state state;
-    store_email_state(x->view, x->account, type, &state);
+    store_email_state(x->request.view, x->account, type, &state);
     if (!x->guard.account) {
         merlion__guard__init(&x->guard);
         x->guard.account = x->account;

@@ -2,6 +2,7 @@
 #include "node/groupware/calendar/booking.h"
 
 #include "base/clock.h"
+#include "node/core/runtime/frame.h"
 #include "node/groupware/calendar/default_zone.h"
 
 #define HORIZON_S (ICAL_DAY_S * 366 * 10) /* two series are compared for at least half of this */
@@ -64,8 +65,8 @@ static int range_search(struct search *s)
             memset(b->is_taken, true, b->entry_n);
         else if (i > 0)
             overlaps_mark(b, &items[0], &items[i]);
-        if (b->yield)
-            b->yield(caller.arg);
+        if (caller.frame)
+            frame_yield(caller.frame);
     }
     for (size_t i = 0; b->longest_s && i < items[0].instance_n; i++)
         if (items[0].instances[i].end - items[0].instances[i].start > b->longest_s)

@@ -12,7 +12,6 @@
 struct booking {
     struct calendar_caller caller;
     struct store_view *view;
-    void (*yield)(void *arg); /* optional; gets caller.arg */
     struct dav_collection calendar;
     struct slice summary; /* of the event, as is the span */
     struct ical_range span;

@@ -4,7 +4,7 @@
 #include "node/groupware/calendar/child.h"
 #include "node/groupware/calendar/request.h"
 #include "node/core/runtime/compute.h"
-#include "node/core/runtime/coroutine.h"
+#include "node/core/runtime/frame.h"
 #include "node/core/sandbox/parsers.h"
 #include "node/core/sandbox/process.h"
 
@@ -129,11 +129,7 @@ static void turn_run(struct compute_job *job)
 
 static void caller_resume(struct task *t)
 {
-    const struct calendar_caller *caller = container_of(t, struct call, job.task)->caller;
-    if (caller->resume)
-        caller->resume(caller->arg);
-    else
-        coroutine_resume(caller->co);
+    frame_wake(container_of(t, struct call, job.task)->caller->frame);
 }
 
 static bool submit(struct call *c, struct task_queue *home)
@@ -180,10 +176,10 @@ static int call_run(const struct calendar_caller *caller, struct calendar_reques
     for (size_t i = 0; i < n; i++)
         items[i] =
             (struct calendar_item){items[i].text, .is_incomplete = true, .matches = true, .output = items[i].text};
-    if (n > 0 && !caller->co)
+    if (n > 0 && !caller->frame)
         blocking_run(&c);
-    else if (n > 0 && submit(&c, caller->home))
-        coroutine_suspend(caller->co);
+    else if (n > 0 && submit(&c, frame_home(caller->frame)))
+        (void)frame_wait(caller->frame);
     return c.job.dropped ? ERR_UNAVAILABLE : c.rc;
 }
 

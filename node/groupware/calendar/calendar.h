@@ -11,7 +11,7 @@
 #include "protocol/ical/instance.h"
 #include "protocol/ical/validate.h"
 
-struct coroutine;
+struct frame;
 struct parsers;
 
 /* The program's main must call calendar_child_main (child.h). */
@@ -24,10 +24,7 @@ struct calendar_caller {
     struct calendar_service *service; /* services->calendar */
     uint64_t account;                 /* whose turn is used */
     struct arena *arena;              /* another thread uses it during the call */
-    struct coroutine *co;             /* nothing else may resume it during the call. NULL: blocks the thread */
-    struct task_queue *home;          /* of the coroutine's thread */
-    void (*resume)(void *arg);        /* optional: called on `home` instead of coroutine_resume(co) */
-    void *arg;
+    struct frame *frame;              /* nothing else may wake it during the call. NULL: blocks the thread */
     /* The zone of dates and floating times: an IANA or Windows name, or a VCALENDAR with a VTIMEZONE. Empty or unknown: UTC. */
     struct slice zone;
 };

@@ -35,7 +35,7 @@ static bool message_consider(void *arg, const struct dav_item *item)
     struct history *h = arg;
     if (slice_eq(item->uid, h->uid))
         item_compare(h, item, item->modified_ms);
-    scheduler_yield(h->scheduler);
+    frame_yield(&h->scheduler->frame);
     return !h->supersedes;
 }
 

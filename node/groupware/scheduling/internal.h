@@ -2,6 +2,7 @@
 #ifndef NODE_SCHEDULING_INTERNAL_H
 #define NODE_SCHEDULING_INTERNAL_H
 
+#include "node/core/runtime/frame.h"
 #include "node/groupware/calendar/bindings.h"
 #include "node/groupware/calendar/calendar.h"
 #include "node/transport/delivery/imip/imip.h"
@@ -47,11 +48,9 @@ struct scheduler {
     struct backend_client client;
     void (*run)(struct scheduler *s);
     void *arg;
-    struct coroutine *co;
-    struct task wake;
+    struct frame frame;
     struct task *done; /* of whoever waits; NULL once it is posted */
     uv_timer_t patience;
-    int64_t turn_ends_us;
     char reason[200];           /* why its last mail was deferred */
     struct number_map refusing; /* accounts that could not take a copy */
 
@@ -72,11 +71,6 @@ struct scheduler {
 void scheduler_start(struct worker_backend *worker, void (*run)(struct scheduler *s), void *arg, struct task *done);
 /* Posts `done` after this time at the latest. */
 void scheduler_release_after(struct scheduler *s, uint64_t ms);
-/* Until s->wake is posted. */
-void scheduler_wait(struct scheduler *s);
-void scheduler_yield(struct scheduler *s);
-/* An operation whose end ends scheduler_wait. */
-struct backend_op scheduler_op(struct scheduler *s);
 struct calendar_caller scheduler_caller(struct scheduler *s);
 /* Drops the last plan with its arena, and opens a new view. */
 int plan_begin(struct scheduler *s, uint64_t actor);

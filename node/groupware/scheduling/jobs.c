@@ -38,7 +38,7 @@ static bool job_has_moved(struct scheduler *s, const struct schedule_job *job)
 static bool job_next(struct scheduler *s, uint64_t from_id, struct store_schedule_job *stored_r,
                      struct schedule_job *job_r)
 {
-    scheduler_yield(s);
+    frame_yield(&s->frame);
     for (; store_schedule_job_next(s->view, from_id, stored_r) == 0; from_id = stored_r->id + 1)
         if (schedule_job_unpack(stored_r->value, job_r) && !job_is_paused(s, job_r, stored_r->progress))
             return true;

@@ -61,7 +61,7 @@ static void lost_find(struct invitees *v, const struct bindings *b)
             number_map_add(&v->lost, itip_address_key(address), 0);
             number_map_add(&v->colleagues, itip_address_key(address), 0);
         }
-        scheduler_yield(v->scheduler);
+        frame_yield(&v->scheduler->frame);
     }
 }
 
@@ -101,7 +101,7 @@ static void invitees_add(struct invitees *v, const struct itip_meeting *m, const
                 ical_param_set(attendee, "SCHEDULE-STATUS", slice_str(status_expected(v, mail)));
         }
         number_map_close(&seen);
-        scheduler_yield(v->scheduler);
+        frame_yield(&v->scheduler->frame);
     }
 }
 
@@ -120,7 +120,7 @@ static void listed_find(struct scheduler *s, const struct itip_meeting *m, const
         }
         if (n == m->entries.n)
             number_map_add(accounts, member->account, 0);
-        scheduler_yield(s);
+        frame_yield(&s->frame);
     }
     number_map_close(&counts);
 }

@@ -123,7 +123,7 @@ static void host_wake(struct session_host *h)
 {
     struct sending *g = container_of(h, struct sending, smtp.host);
     if (g->is_waiting)
-        task_post(home_of(g->scheduler->worker), &g->scheduler->wake);
+        frame_wake_post(&g->scheduler->frame);
     g->is_waiting = false;
 }
 
@@ -131,7 +131,7 @@ static void host_wait(struct smtp_submit *smtp)
 {
     struct sending *g = container_of(smtp, struct sending, smtp);
     g->is_waiting = true;
-    scheduler_wait(g->scheduler);
+    (void)frame_wait(&g->scheduler->frame);
 }
 
 static int64_t host_now_ms(struct session_host *h)
@@ -159,11 +159,10 @@ static int host_write(struct smtp_submit *smtp, struct write *w)
     struct scheduler *s = g->scheduler;
     Merlion__ScheduleStep step = step_after(g);
     struct mailstore_write write = {.w = *w, .schedule = &step};
-    write.w.op = scheduler_op(s);
-    write.w.op.client = w->op.client;
+    write.w.op = frame_op(&s->frame, w->op.client);
     write.w.identified = w->identified = w->account_n > 1;
     mailstore_write(&s->worker->backend, &write);
-    scheduler_wait(s);
+    (void)frame_wait(&s->frame);
     memcpy(w->receipt, write.w.receipt, sizeof w->receipt);
     return g->write_status = write.w.op.status;
 }
@@ -396,7 +395,7 @@ int outgoing_step(struct scheduler *s, const struct schedule_job *job, bool is_h
             return batch_send(&g, is_held, is_expired, waiting);
         }
         s->step.progress += (uint32_t)g.mail.to_n;
-        scheduler_yield(s);
+        frame_yield(&s->frame);
     }
     s->step.finish = !schedule_mail_next(&list, &g.first);
     return plan_commit(s);

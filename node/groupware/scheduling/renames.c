@@ -47,7 +47,7 @@ void renames_apply(struct scheduler *s, const struct copy *c, const struct itip_
                 ical_value_set(p, itip_mailto(&s->arena, address));
                 ical_param_remove(p, "EMAIL");
             }
-            scheduler_yield(s);
+            frame_yield(&s->frame);
         }
     }
 }

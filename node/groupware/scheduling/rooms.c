@@ -3,18 +3,12 @@
 #include "node/groupware/calendar/booking.h"
 #include "node/groupware/scheduling/internal.h"
 
-static void search_yield(void *scheduler)
-{
-    scheduler_yield(scheduler);
-}
-
 /* For each entry, in the order of the text: whether one of its occurrences cannot be had. */
 static const bool *conflicts_find(struct scheduler *s, const struct copy *c, const struct itip_meeting *m,
                                   uint32_t max_minutes)
 {
     struct booking b = {.caller = scheduler_caller(s),
                         .view = s->view,
-                        .yield = search_yield,
                         .replaced = c->item.version,
                         .now_s = s->itip.now_s,
                         .longest_s = (int64_t)max_minutes * 60,

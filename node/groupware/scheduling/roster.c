@@ -42,13 +42,13 @@ static void address_expand(struct expansion *e, struct slice address)
     if (e->organizer)
         store_list_gate_set(list, &gate);
     for (; store_list_go_on(list, v); e->steps++)
-        scheduler_yield(e->scheduler);
+        frame_yield(&e->scheduler->frame);
     (void)store_list_end(&list, &accounts, &n);
     for (unsigned i = 0; accounts && i < n; i++) {
         if ((!e->organizer || colleague_is(v, e->organizer, accounts[i])) &&
             (is_direct || !room_get(v, accounts[i], NULL)))
             member_add(e, accounts[i], address, !is_direct);
-        scheduler_yield(e->scheduler);
+        frame_yield(&e->scheduler->frame);
     }
     mem_free(accounts);
 }
@@ -70,7 +70,7 @@ struct roster roster_make(struct scheduler *s, const struct itip_meeting *m, con
             if (address.n > 0 && (!organizer || itip_is_server_agent(attendee)) &&
                 number_map_add(&seen, itip_address_key(address), 0) && !(b && binding_is_lost(b, address)))
                 address_expand(&e, address);
-            scheduler_yield(s);
+            frame_yield(&s->frame);
         }
     }
     number_map_close(&seen);
@@ -105,7 +105,7 @@ const struct itip_party *party_make(struct scheduler *s, const struct store_acco
                 if (number_map_add(&seen, itip_address_key(address), 0) && calendar_address_is(s->view, a, address))
                     party_add(s, party, address, false, &n);
             }
-            scheduler_yield(s);
+            frame_yield(&s->frame);
         }
     }
     number_map_close(&seen);

@@ -1,11 +1,8 @@
 /* A scheduler's coroutine, and the command that it plans. On a worker. */
-#include "base/clock.h"
-#include "node/core/runtime/coroutine.h"
-#include "node/core/runtime/proposal.h"
 #include "node/groupware/scheduling/internal.h"
 #include "store/schedule.h"
 
-enum { TURN_US = 1000, PLAN_CHANGES = 128, PLAN_BYTES = 1 << 20, PLAN_MEMORY = 32 << 20 };
+enum { PLAN_CHANGES = 128, PLAN_BYTES = 1 << 20, PLAN_MEMORY = 32 << 20 };
 
 static void release(struct scheduler *s)
 {
@@ -40,10 +37,10 @@ static void closed(uv_handle_t *timer)
     mem_free(s);
 }
 
-static void body(void *arg)
+static void body(struct frame *f, void *arg)
 {
     struct scheduler *s = arg;
-    uv_timer_init(&s->worker->loop->uv, &s->patience);
+    uv_timer_init(&f->loop->uv, &s->patience);
     s->patience.data = s;
     s->run(s);
     release(s);
@@ -53,19 +50,6 @@ static void body(void *arg)
     uv_close((uv_handle_t *)&s->patience, closed);
 }
 
-static void resume(void *arg)
-{
-    CRASH_SCOPE;
-    struct scheduler *s = arg;
-    s->turn_ends_us = clock_steady_us() + TURN_US;
-    (void)coroutine_resume(s->co);
-}
-
-static void woken(struct task *t)
-{
-    resume(container_of(t, struct scheduler, wake));
-}
-
 void scheduler_start(struct worker_backend *worker, void (*run)(struct scheduler *s), void *arg, struct task *done)
 {
     struct scheduler *s = mem_alloc(sizeof *s);
@@ -73,46 +57,16 @@ void scheduler_start(struct worker_backend *worker, void (*run)(struct scheduler
                             .worker = worker,
                             .run = run,
                             .arg = arg,
-                            .co = coroutine_new(body, s),
-                            .wake.run = woken,
+                            .frame = {.services = worker->services, .loop = worker->loop, .run = body, .arg = s},
                             .done = done};
     s->service->running++;
-    task_post(home_of(worker), &s->wake);
-}
-
-void scheduler_wait(struct scheduler *s)
-{
-    coroutine_suspend(s->co);
-}
-
-void scheduler_yield(struct scheduler *s)
-{
-    if (clock_steady_us() < s->turn_ends_us)
-        return;
-    task_post(home_of(s->worker), &s->wake);
-    scheduler_wait(s);
-}
-
-static void op_done(struct backend_op *op)
-{
-    struct scheduler *s = op->owner;
-    task_post(home_of(s->worker), &s->wake);
-}
-
-struct backend_op scheduler_op(struct scheduler *s)
-{
-    return (struct backend_op){.done = op_done, .owner = s, .client = &s->client};
+    frame_post(&s->frame);
 }
 
 struct calendar_caller scheduler_caller(struct scheduler *s)
 {
-    return (struct calendar_caller){.service = s->worker->services->calendar,
-                                    .account = s->client.account,
-                                    .arena = &s->arena,
-                                    .co = s->co,
-                                    .home = home_of(s->worker),
-                                    .resume = resume,
-                                    .arg = s};
+    return (struct calendar_caller){
+        .service = s->worker->services->calendar, .account = s->client.account, .arena = &s->arena, .frame = &s->frame};
 }
 
 /* ---- the plan ---- */
@@ -162,33 +116,17 @@ void plan_job_add(struct scheduler *s, struct schedule_job *job)
     s->step.add = (ProtobufCBinaryData){packed.n, (uint8_t *)packed.p};
 }
 
-struct commit {
-    struct proposal proposal;
-    struct scheduler *scheduler;
-    int status;
-    uint32_t refused; /* the change, from 1 */
-};
-
-static void committed(struct proposal *p, int status, const Merlion__Result *result)
-{
-    struct commit *c = container_of(p, struct commit, proposal);
-    c->status = status;
-    c->refused = result && status ? result->next : 0;
-    task_post(home_of(c->scheduler->worker), &c->scheduler->wake);
-}
-
 int plan_commit(struct scheduler *s)
 {
-    struct commit c = {.scheduler = s};
     const Merlion__DavWrite *w = s->command->dav_write;
+    const Merlion__Result *result;
     store_view_close(&s->view);
     if (s->error)
         return s->error;
     s->command->schedule = s->step.job || s->step.add.len ? &s->step : NULL;
-    proposal_send(&c.proposal, s->worker->services->replication, home_of(s->worker), s->command,
-                  backend_deadline(s->worker), committed);
-    scheduler_wait(s);
-    if (c.status == ERR_CONFLICT || c.refused == 0 || c.refused > w->n_changes || !w->changes[c.refused - 1]->by_server)
-        return c.status;
-    return number_map_add(&s->refusing, w->changes[c.refused - 1]->account, 0) ? ERR_CONFLICT : c.status;
+    int rc = frame_propose(&s->frame, s->command, backend_deadline(s->worker), &result);
+    uint32_t refused = result && rc ? result->next : 0; /* the change, from 1 */
+    if (rc == ERR_CONFLICT || refused == 0 || refused > w->n_changes || !w->changes[refused - 1]->by_server)
+        return rc;
+    return number_map_add(&s->refusing, w->changes[refused - 1]->account, 0) ? ERR_CONFLICT : rc;
 }

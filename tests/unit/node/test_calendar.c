@@ -2,7 +2,7 @@
 #include "node/groupware/calendar/child.h"
 #include "node/groupware/calendar/series.h"
 #include "node/groupware/calendar/zone_names.h"
-#include "node/core/runtime/coroutine.h"
+#include "node/core/runtime/frame.h"
 #include "node/core/sandbox/child.h"
 #include "node/core/sandbox/parsers.h"
 
@@ -215,9 +215,10 @@ static void test_busy_time_despite_odd_items(void **state)
     assert_string_equal(listed(periods, n), "0104T1000+120 0104T1000+840");
 }
 
-static void stuck_run(void *stuck)
+static void stuck_run(struct frame *f, void *stuck)
 {
     struct calendar_item item = {.text = slice_str("HANG")};
+    (void)f;
     ENSURE(calendar_instances(stuck, range_of("20270104/P1D"), &item, 1) == ERR_UNAVAILABLE);
 }
 
@@ -229,20 +230,22 @@ static void wake_ignore(void *arg)
 /* Last, because it stops the service. */
 static void test_a_stuck_account_delays_no_other(void **state)
 {
-    struct task_queue home;
+    struct loop loop; /* only its queue is used */
+    struct frame frames[4];
     struct calendar_caller stuck[4];
     (void)state;
-    task_queue_init(&home, wake_ignore, NULL);
+    task_queue_init(&loop.queue, wake_ignore, NULL);
     for (size_t i = 0; i < 4; i++) {
-        stuck[i] =
-            (struct calendar_caller){caller.service, 2, .co = coroutine_new(stuck_run, &stuck[i]), .home = &home};
-        assert_false(coroutine_resume(stuck[i].co));
+        stuck[i] = (struct calendar_caller){caller.service, 2, .frame = &frames[i]};
+        frames[i] = (struct frame){.loop = &loop, .run = stuck_run, .arg = &stuck[i]};
+        frame_start(&frames[i]);
+        assert_false(frames[i].is_running); /* it waits */
     }
     expect(EVENT(START), "0104T1000+0");
-    assert_false(task_queue_run(&home));
+    assert_false(task_queue_run(&loop.queue));
     calendar_service_stop(caller.service);
-    assert_true(task_queue_run(&home));
-    stuck_run(&caller);
+    assert_true(task_queue_run(&loop.queue));
+    stuck_run(NULL, &caller);
 }
 
 static void faulty_job_run(struct slice job, struct buf *result)
