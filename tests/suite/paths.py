@@ -226,14 +226,26 @@ def patterns_of(row: str) -> list[str]:
     return [word[1:] if word.startswith("+") else "cluster-" + word for word in row.split()]
 
 
-def uses(source: str, path: str) -> bool:
-    """Whether a scenario's source imports this module, or names this page of the manual."""
-    if path.startswith("docs/"):
-        return path in source
-    if not path.startswith((SUPPORT, SCENARIOS)) or path in CORE_SUPPORT:
-        return False
-    package, module = path.split("/")[-2], re.escape(os.path.splitext(os.path.basename(path))[0])
-    return bool(re.search(rf"^from ({package})?(\.{module} import| import .*\b{module}\b|\. import .*\b{module}\b)", source, re.M))
+def source_of(path: str) -> str:
+    with open(path) as f:
+        return f.read()
+
+
+def imported(path: str) -> set[str]:
+    """The support modules that a file imports, as paths."""
+    names = set()
+    for package, listed in re.findall(r"(?m)^ *from (\S+) import (\([^)]*|.*)", source_of(path)):
+        names |= {package} if "." in package else {f"{package}.{name}" for name in re.findall(r"\w+", listed)}
+    return {f"tests/cluster/{name.replace('.', '/')}.py" for name in names if name.startswith("support.")}
+
+
+def dependents(files: list[str]) -> set[str]:
+    """The support modules among the files, and those that import one of them, directly or not."""
+    found = {path for path in files if path.startswith(SUPPORT)} - CORE_SUPPORT
+    imports = {module: imported(module) for module in glob.glob(SUPPORT + "*.py")}
+    while more := {module for module, used in imports.items() if used & found} - found:
+        found |= more
+    return found
 
 
 def steps_for(files: list[str]) -> list[str]:
@@ -242,9 +254,8 @@ def steps_for(files: list[str]) -> list[str]:
     for path in files:
         prefix = max((prefix for prefix in STEPS_OF if path.startswith(prefix)), key=len, default="")
         patterns.update(patterns_of(STEPS_OF.get(prefix, "")))
+    modules, pages = dependents(files), [path for path in files if path.startswith("docs/")]
     for scenario in glob.glob(SCENARIOS + "*.py"):
-        with open(scenario) as f:
-            source = f.read()
-        if scenario in files or any(uses(source, path) for path in files):
+        if scenario in files or imported(scenario) & modules or any(page in source_of(scenario) for page in pages):
             patterns.add("cluster-" + os.path.basename(scenario)[:-3].replace("_", "-"))
     return sorted(patterns)

@@ -6,6 +6,7 @@ import glob
 import io
 import json
 import os
+import re
 import sys
 import tempfile
 import unittest
@@ -59,11 +60,19 @@ class Selection(unittest.TestCase):
         files = {os.path.basename(path)[:-3].replace("_", "-") for path in glob.glob(paths.SCENARIOS + "*.py")}
         self.assertEqual(files, set(steps.scenarios()))
 
+    def test_nothing_imports_a_scenario(self):
+        """Shared code belongs in support/, and is imported as `from support... import`: paths.py follows no other form."""
+        forbidden = re.compile(r"(?m)^ *(from (\.|scenarios\b)|import (scenarios|support)\b)")
+        self.assertEqual([path for path in glob.glob("tests/cluster/*/*.py") if forbidden.search(paths.source_of(path))], [])
+
     def test_steps_of_changed_files(self):
         self.assertEqual(paths.steps_for(["README.md"]), [])
         self.assertEqual(paths.steps_for(["node/transport/relay/networks.c"]), ["cluster-pair-mail", "cluster-pair-proxy", "cluster-relay"])
         self.assertEqual(paths.steps_for(["tests/fault/run", "tests/cluster/scenarios/cut_off.py"]), ["cluster-cut-off", "fault"])
         self.assertIn("cluster-directory-sync", paths.steps_for(["tests/cluster/support/ldap.py"]))
+        self.assertEqual(paths.steps_for(["tests/cluster/support/webmail_hostile.py"]),  # two of them through webmail_engine.py
+                         ["cluster-webmail-firefox", "cluster-webmail-hostile", "cluster-webmail-webkit"])
+        self.assertEqual(paths.steps_for(["tests/cluster/support/cluster.py"]), [])
         self.assertEqual(paths.steps_for(["docs/reference/postfix-dovecot-differences.md"]), ["cluster-differential"])
 
 

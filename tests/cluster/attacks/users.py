@@ -10,6 +10,7 @@ import time
 
 from support.cluster import PASSWORD, check, wait_for
 from support.mail import Imap, ImapNo, Smtp, Wire
+from support.smtp import send
 
 
 def gone(wire, seconds=5):
@@ -81,9 +82,7 @@ def send_while_locked(a):
                 pass
             check(gone(s.wire), "a session sends on after its account was locked")
         check(mail_for(a, other) == before, "mail of a locked account was taken")
-        lmtp = Smtp(a.cluster.nodes[2], "lmtp")
-        lmtp.send("a@elsewhere.example", [user], b"Subject: still\r\n\r\nreceives\r\n")
-        lmtp.quit()
+        send(Smtp(a.cluster.nodes[2], "lmtp"), "a@elsewhere.example", [user], b"Subject: still\r\n\r\nreceives\r\n")
     finally:
         a.cluster.nodes[1].ctl("user", "unlock", user)
 

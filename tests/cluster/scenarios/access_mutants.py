@@ -3,7 +3,7 @@ import json
 import os
 import sys
 
-from scenarios.access_matrix import row
+from support.access_matrix import row
 from support.cluster import TOP, check
 from support.credentials import Provider
 from support.ldap import Slapd

@@ -1,129 +1,19 @@
 """Every part of an account through each pair of life-cycle events, and then through a removal and an interrupted restore.
 
 The parts are those of store/account_parts.def. tests/unit/node/test_transfer.c interrupts the load at every command."""
-import collections
 import concurrent.futures
-import contextlib
 import itertools
-import json
 import os
-import re
 import shutil
 
-from scenarios.app_passwords import refused
-from scenarios.leavers import fails, shown
-from scenarios.restore import counts, expunge, message
-from scenarios.stolen_account import user_add
-from scenarios.web_logins import data
+from support.account_parts import BOB, BOSS, DOMAIN, FILLED, User, interrupt, parts_of, same_parts, table_check
 from support.cluster import PASSWORD, TOP, check, wait_for
-from support.jmap import Jmap
-from support.mail import Imap, Smtp
-
-DOMAIN = "firm.example"
-BOB, BOSS = f"bob@{DOMAIN}", f"boss@{DOMAIN}"
-
-
-class User:
-    def __init__(self, node, number, events):
-        self.node, self.name, self.events, self.has_left = node, f"u{number:02}x", events, False
-        self.address, self.alias = f"{self.name}@{DOMAIN}", f"alias.{self.name}@{DOMAIN}"
-
-    def ctl(self, command, *words, **more):
-        return json.loads(self.node.ctl(*command.split(), self.address, *words, "--json", **more).stdout)
-
-    @contextlib.contextmanager
-    def logged_in(self):
-        self.jmap = Jmap(self.node, self.address)
-        with contextlib.closing(Imap(self.node, self.address)) as self.imap:
-            yield
-
-
-# ---- parts ----
-
-def pick(rows, *keys):
-    return [[row.get(key) for key in keys] for row in rows]
-
-
-def mail_fill(u):
-    u.imap.do("CREATE Work")
-    u.imap.do(r'APPEND Work (\Flagged todo) "01-Feb-2020 10:00:00 +0000" {}', message("kept"))
-
-
-def mail_show(u):
-    keys = "subject", "keywords", "receivedAt", "size"
-    emails = u.jmap.call("Email/get", ids=u.jmap.call("Email/query")["ids"], properties=keys)["list"]
-    return [row for row in pick(emails, *keys) if row[0] == "kept"], u.imap.do('LIST "" *')
-
-
-def retained_fill(u):
-    u.imap.append("Trash", message("deleted"))
-    expunge(u.imap, "Trash")
-
-
-def scheduled_fill(u):
-    u.imap.append("Drafts", f"From: {u.address}\r\nTo: {BOB}\r\n".encode() + message("later"))
-    envelope = {"mailFrom": {"email": u.address, "parameters": {"HOLDFOR": "86400"}}, "rcptTo": [{"email": BOB}]}
-    email, = u.jmap.call("Email/query", filter={"subject": "later"})["ids"]
-    identity = u.jmap.call("Identity/get")["list"][0]["id"]
-    made = u.jmap.call("EmailSubmission/set", create={"k": {"emailId": email, "identityId": identity, "envelope": envelope}})
-    check(made.get("created"), made)
-
-
-def scripts_fill(u):
-    u.ctl("sieve put", "rules", "-", "--activate", text="keep;")
-    u.ctl("user forward", BOB, "--keep")
-    u.ctl("user vacation", "--text", "Away")
-
-
-def exported(u, *kinds):
-    return [line for line in u.exported if any(line.get(kind) == u.address for kind in kinds)]
-
-
-# `secured`: does `user secure` change what `show` returns? `restored`: does a restore bring it back?
-Part = collections.namedtuple("Part", "fill show secured restored", defaults=(False, True))
-PARTS = {
-    "profile": Part(lambda u: (u.ctl("user name", "Ann Tan"), u.ctl("user protocols", "--pop3", "off")),
-                    lambda u: pick(exported(u, "user"), "name", "protocols", "quota")),
-    "credentials": Part(lambda u: u.ctl("user app-password add", "Phone"),
-                        lambda u: pick(u.ctl("user app-password list")["app_passwords"], "name"), secured=True),
-    "roles": Part(lambda u: u.ctl("role grant", "helpdesk", "--domain", DOMAIN),
-                  lambda u: [r["role"] for r in data(u.node, "role", "list")["roles"] if r["address"] == u.address], restored=False),
-    "directory": "only a directory sync fills it; the scenario leavers has one",
-    "mail": Part(mail_fill, mail_show),
-    "retained": Part(retained_fill, lambda u: pick(u.ctl("undelete list")["mail"], "mailbox"), restored=False),
-    "annotations": Part(lambda u: u.imap.do('SETMETADATA INBOX (/private/comment "note")'),
-                        lambda u: u.imap.do("GETMETADATA INBOX /private/comment")),
-    "shares": Part(lambda u: u.imap.do(f"SETACL Archive {BOB} lr"), lambda u: u.imap.do("GETACL Archive"), secured=True),
-    "scheduled": Part(scheduled_fill, lambda u: len(u.jmap.call("EmailSubmission/query")["ids"]), restored=False),
-    "jmap": Part(lambda u: u.jmap.call("Identity/set", create={"k": {"email": u.address, "bcc": [{"email": BOB}]}}),
-                 lambda u: [i["bcc"] for i in u.jmap.call("Identity/get")["list"] if i["bcc"]], secured=True),
-    "scripts": Part(scripts_fill, lambda u: exported(u, "owner", "forward", "vacation"), secured=True),
-    "dav": Part(lambda u: u.ctl("calendar share", BOB), lambda u: pick(u.ctl("calendar list")["collections"], "read"), secured=True),
-    "sender_rules": Part(lambda u: u.ctl("sender block spam.example --for"),
-                         lambda u: "spam.example" in str(u.ctl("sender list --for")), secured=True),
-    "addresses": Part(lambda u: u.ctl(f"alias add {u.alias}"),
-                      lambda u: [line["targets"] for line in u.exported if line.get("alias") == u.alias]),
-    "leaver": "the event leave fills it",
-}
-FILLED = {name: part for name, part in PARTS.items() if isinstance(part, Part)}
-
-
-def table_check():
-    with open(os.path.join(TOP, "store", "account_parts.def")) as f:
-        secure = dict(re.findall(r"^PART\((\w+), \w+, \w+, (\w+),", f.read(), re.M))
-    check(set(secure) == set(PARTS), f"PARTS and the table of parts differ in {set(secure) ^ set(PARTS)}")
-    for name, part in FILLED.items():
-        check(secure[name] != ("KEEP" if part.secured else "CLEAR"), f"the table says {secure[name]} for {name}")
-
-
-def parts_of(node, users):
-    """For each user, the parts as texts without the user's name."""
-    lines, result = [json.loads(line) for line in node.ctl("export").stdout.splitlines()], []
-    for u in users:
-        u.exported = lines
-        with u.logged_in():
-            result.append({name: str(part.show(u)).replace(u.address, "USER") for name, part in FILLED.items()})
-    return result
+from support.mail import Imap
+from support.mailboxes import counts
+from support.mailctl import fails
+from support.sessions import refused
+from support.smtp import rcpt_code
+from support.users import shown, user_add
 
 
 # ---- events ----
@@ -167,17 +57,7 @@ def reopen(u):
         u.ctl("user unlock")
 
 
-def same(u, when, got, expected):
-    wrong = {name: (got[name], expected[name]) for name in expected if got[name] != expected[name]}
-    check(not wrong, f"{u.events}, {when} (found, expected): {wrong}")
-
-
 # ---- steps ----
-
-def interrupt(node, folder, address):
-    """A mailbox name that is too long stops the restore after it has created the account."""
-    fails(node, "invalid mailbox name", "restore", folder, "--user", address, "--to", "x" * 999)
-
 
 def crossings(t, cluster, folder):
     node = cluster.nodes[0]
@@ -204,7 +84,7 @@ def crossings(t, cluster, folder):
         check(filled[name] != empty[name], f"the filler of {name} has no effect: {empty[name]}")
         check((secured[name] != filled[name]) == part.secured, f"user secure makes {secured[name]} of {name}: {filled[name]}")
     for u, parts in zip(users, before):
-        same(u, "undone", parts, secured if "secure" in u.events else filled)
+        same_parts(u, "undone", parts, secured if "secure" in u.events else filled)
     t.say(f"{len(users)} histories")
 
     for u in users:
@@ -221,15 +101,7 @@ def crossings(t, cluster, folder):
         check(standing(u) == expected, f"{u.events}: restored as {standing(u)}, and was {expected}")
         reopen(u)
     for u, parts, expected in zip(users, parts_of(node, users), before):
-        same(u, "restored", parts, {name: (expected if part.restored else empty)[name] for name, part in FILLED.items()})
-
-
-def rcpt_code(node, address):
-    with contextlib.closing(Smtp(node)) as smtp:
-        smtp.command(b"MAIL FROM:<>")
-        smtp.expect(250)
-        smtp.command(f"RCPT TO:<{address}>".encode())
-        return smtp.reply()[0]
+        same_parts(u, "restored", parts, {name: (expected if part.restored else empty)[name] for name, part in FILLED.items()})
 
 
 def unfinished(cluster):

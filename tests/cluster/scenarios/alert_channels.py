@@ -4,12 +4,12 @@ import json
 import re
 import socket
 
-from scenarios.queue_bounces import World
-from scenarios.queue_notices import aligned, sign
 from support.alerts import Alertmanager, Hooks, alert_list
 from support.clock import Clock
 from support.cluster import check, needs, wait_for
 from support.mail import Imap
+from support.queue_world import World
+from support.signatures import aligned, sign
 from support.sink import certificate
 
 SECRET = "s3cr3t"

@@ -6,12 +6,12 @@ import shutil
 import time
 from datetime import datetime
 
-from scenarios.queue_bounces import World
-from scenarios.queue_notices import aligned, sign
 from support.alerts import Hooks, alert_list, wait_sent
 from support.cluster import check, wait_for
 from support.health import problems
 from support.mail import Imap
+from support.queue_world import World
+from support.signatures import aligned, sign
 
 DELAY_S, BOSS = 3, "boss@a.example"
 

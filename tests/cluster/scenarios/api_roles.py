@@ -6,14 +6,15 @@ import os
 import re
 import shlex
 
-from scenarios.api_tokens import Laptop
-from scenarios.sieve_delivery import HASH
 from support.api import COOKIE, Api
 from support.cluster import PASSWORD, TOP, check, free_base, wait_for
 from support.dns import Dns
+from support.laptop import Laptop
 from support.mail import Imap, Smtp
 from support.sink import Behaviour, Sink
+from support.smtp import send
 from support.submit import Submit, message
+from support.users import HASH
 
 # All that belongs to the other customer has MARKER in its name, except for the domain alias under which it is known in public.
 MARKER = "hidden"
@@ -236,9 +237,7 @@ class World:
         s.close()
 
     def receive(self, name, sender, *to):
-        s = Smtp(self.node)
-        s.send(sender, to, message(name, sender, "list@far.example"))
-        s.quit()
+        send(Smtp(self.node), sender, to, message(name, sender, "list@far.example"))
 
 
 def plant(w):

@@ -3,61 +3,20 @@ import base64
 import concurrent.futures
 import http.server
 import json
-import os
 import re
-import shlex
-import subprocess
 import threading
-from pathlib import Path
 
 from support.api import Api, Problem
-from support.cluster import PASSWORD, TOP, check, wait_for
-from support.mail import Imap, ImapNo
-from support.manual import mailctl_lines
+from support.cluster import PASSWORD, check, wait_for
+from support.laptop import MANUAL, Laptop
+from support.logins import logs_in
+from support.mail import Imap
+from support.mailctl import ask
 
 DOMAIN = "example.org"
 ANN, BOB, CAROL = (f"{name}@{DOMAIN}" for name in ("ann", "bob", "carol"))
 NEW_PASSWORD = "violet kettle on the roof"
 PNG = base64.b64decode("iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAYAAAAfFcSJAAAADUlEQVR42mNk+M9QDwADhgGAWjR9awAAAABJRU5ErkJggg==")
-MANUAL = "".join(Path(TOP, "docs", "guide", page).read_text() for page in ("console.md", "roles.md", "http-api.md", "self-service.md"))
-
-
-class Laptop:
-    """mailctl in a directory of its own, without an admin socket."""
-
-    def __init__(self, node, folder):
-        self.node, self.folder, self.url = node, folder, f"https://{node.host}:{node.port['https']}"
-
-    def write(self, name, content):
-        with open(os.path.join(self.folder, name), "wb") as f:
-            f.write(content if isinstance(content, bytes) else content.encode())
-
-    def read(self, name):
-        with open(os.path.join(self.folder, name)) as f:
-            return f.read()
-
-    def run(self, *words, text="", **env):
-        variables = {"MERLION_SOCKET": "/nonexistent", "MERLION_CA_FILE": self.node.cluster.ca, **env}
-        return subprocess.run([os.path.join(self.node.cluster.build, "mailctl"), *words], input=text, text=True, cwd=self.folder,
-                              capture_output=True, timeout=120, env=variables)
-
-    def remote(self, *words, text=""):
-        return self.run("--server", self.url, "--token-file", "token", *words, text=text)
-
-    def local(self, *words, text=""):
-        return self.run("--socket", self.node.admin, *words, text=text)
-
-    def recipe(self, heading):
-        said = ""
-        for line in mailctl_lines(MANUAL, heading):
-            r = self.run(*shlex.split(line.replace("https://mail.example.org:8443", self.url)), MERLION_SOCKET=self.node.admin)
-            check(r.returncode == 0, f"mailctl {line}: {r.stderr}")
-            said += r.stdout
-        return said
-
-
-def ask(node, *words):
-    return json.loads(node.ctl("--json", *words).stdout)
 
 
 def secret_of(node, *words):
@@ -66,13 +25,6 @@ def secret_of(node, *words):
 
 def roles(node):
     return {row["address"]: (row["role"], row["domains"]) for row in ask(node, "role", "list")["roles"]}
-
-
-def logs_in(node, address, password):
-    try:
-        return bool(Imap(node, address, password))
-    except ImapNo:
-        return False
 
 
 def redeem_at_once(nodes, requests):

@@ -9,6 +9,7 @@ import time
 
 from support.cluster import PASSWORD, check
 from support.mail import Imap
+from support.mailctl import ask
 
 DAY_S = 24 * 3600
 DOMAIN = "example.sg"
@@ -30,10 +31,6 @@ CONTEXT = {
     "import": f"imap://127.0.0.1:{{imap}} --user {ANN} --password-stdin --dry-run",
     **{f"queue {verb}": "" for verb in ("list", "hold", "release", "retry", "cancel")},
 }
-
-
-def ask(node, *words):
-    return json.loads(node.ctl(*words, "--json").stdout)
 
 
 def durations(days):

@@ -5,9 +5,9 @@ import random
 import threading
 import time
 
-from scenarios.unfinished import BLOCKS_MB, Stranger, all_at_once
 from support.cluster import check
 from support.mail import Imap
+from support.senders import BLOCKS_MB, Stranger, all_at_once
 from support.submit import Submit
 
 MB, PIECE = 1 << 20, 64 * 1024
@@ -63,7 +63,7 @@ def many(t, nodes, users, mb):
     senders = [Submit(nodes[i % 3], users[i], timeout=300) for i in everybody]
     clients = [Imap(nodes[i % 3], users[i], timeout=300) for i in everybody]
 
-    def send(i):
+    def submit(i):
         text = letter(users[i], users[i - 1], attachment)
         senders[i].send(users[i], [users[i - 1]], text)
         senders[i].quit()
@@ -75,7 +75,7 @@ def many(t, nodes, users, mb):
         clients[i].logout()
     flow_mb = 2 * LINKS_MB + BLOCKS_MB * len(users)  # each node sends and takes
     return [within(t, nodes, f"{len(users)} {what}", most, [lambda i=i, action=action: action(i) for i in everybody])
-            for what, most, action in ((f"send and save {mb} MB", flow_mb, send), ("open it in pieces of 64 KB", flow_mb + KEPT_MB, read))]
+            for what, most, action in ((f"send and save {mb} MB", flow_mb, submit), ("open it in pieces of 64 KB", flow_mb + KEPT_MB, read))]
 
 
 def one(t, nodes, user, mb):

@@ -10,11 +10,11 @@ import shutil
 import subprocess
 import sys
 
-from scenarios.web_logins import logged_in
 from support.api import Api
 from support.cluster import PASSWORD, TOP, check, wait_for
 from support.manual import mailctl_lines
 from support.restore import restored_node
+from support.web_logins import logged_in
 
 DOMAIN = "example.org"
 ANN = f"ann@{DOMAIN}"

@@ -2,7 +2,6 @@
 import base64
 import contextlib
 import glob
-import hashlib
 import json
 import os
 import re
@@ -12,29 +11,14 @@ import threading
 import time
 
 from support.cluster import check, wait_for
+from support.contents import everything, mailboxes, ordinary_life, same_mail, settings
 from support.mail import Imap, Smtp
+from support.members import join
+from support.mload import USERS, deliveries
+from support.restore import backup, restore, verify
+from support.smtp import send
 
-MESSAGES, SESSIONS, SIZE, USERS = 100000, 8, 4096, 8
-DOMAIN = "example.sg"
-
-
-def deliveries(cluster, seconds, seed):
-    """By LMTP as fast as they are taken; returns how many a second."""
-    r = subprocess.run([os.path.join(cluster.build, "bench", "mload"), "delivery", "--tls", "none", "--sessions", str(SESSIONS),
-                        "--target", ",".join(f"{n.host}:{n.port['lmtp']}" for n in cluster.nodes), "--size", str(SIZE), "--seconds",
-                        str(seconds), "--users", str(USERS), "--user", "user", "--domain", DOMAIN, "--seed", str(seed)],
-                       stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
-    check(r.returncode == 0, f"deliveries: {r.stderr}")
-    said = json.loads(r.stdout)
-    check(not said["refused"], f"{said['refused']} deliveries refused")
-    return sum(said["counts"]) / seconds
-
-
-def backup(node, folder, *words):
-    start = time.monotonic()
-    said = json.loads(node.ctl("backup", folder, "--json", *words).stdout)
-    said["seconds"] = time.monotonic() - start
-    return said
+MESSAGES = 100000
 
 
 class Backups(threading.Thread):
@@ -74,71 +58,6 @@ def effect(t, cluster, seconds):
     return during / without
 
 
-def ordinary_life(cluster):
-    """What deliveries alone do not make."""
-    first, c = cluster.nodes[0], Imap(cluster.nodes[0], cluster.users[0])
-    for name in ("Work", "Work/2026", "Ärger"):
-        c.do(f'CREATE "{name.encode("utf-7").decode().replace("+", "&").replace("/", "/")}"' if name.isascii() else 'CREATE "&AMQ-rger"')
-    for i in range(20):
-        c.append("Work/2026", f"Subject: work {i}\r\nMessage-ID: <work-{i}@here>\r\n\r\n{'x' * i * 9000}\r\n".encode())
-    c.select("Work/2026")
-    c.do(r"UID STORE 2:9 +FLAGS (\Seen $Important)")
-    c.do(r"UID STORE 5,20 +FLAGS (\Deleted)")
-    c.do("EXPUNGE")
-    c.select("INBOX")
-    c.do(r"UID STORE 1:50 +FLAGS (\Seen \Answered)")
-    c.do('UID COPY 1:5 "Work"')
-    c.logout()
-    first.ctl("alias", "add", f"info@{DOMAIN}", cluster.users[0], cluster.users[1])
-    first.ctl("user", "quota", cluster.users[1], "20G")
-    first.ctl("domain", "sign", DOMAIN)
-    first.ctl("settings", "set", "clients.server", "mail.example.sg imaps:993")  # else each node names itself
-    first.ctl("settings", "set", "queue.routes", "* host=127.0.0.1:9 user=us password=a-secret hold=yes")
-
-
-def mailboxes(node, user):
-    """{mailbox: (UIDVALIDITY, [(UID, flags, date, size, id, SHA-256)])}"""
-    c, found = Imap(node, user), {}
-    for r in c.do('LIST "" "*"'):
-        name = re.search(rb' "?([^" ]+)"?$', b"".join(r)).group(1).decode()
-        box, rows = c.select(name, "EXAMINE"), []
-        for m in c.do("UID FETCH 1:* (UID FLAGS INTERNALDATE RFC822.SIZE EMAILID BODY.PEEK[])") if box["exists"] else []:
-            text = b"".join(m[::2]).decode()
-            rows.append(tuple(re.search(p, text).group(1) for p in
-                              (r"UID (\d+)", r"FLAGS \(([^)]*)\)", r'INTERNALDATE "([^"]*)"', r"SIZE (\d+)", r"EMAILID \(([^)]*)\)")) +
-                        (hashlib.sha256(m[1]).hexdigest(),))
-        check(len(rows) == box["exists"], f"{node.name} {user} {name}: {len(rows)} messages of {box['exists']}")
-        found[name] = (box["uidvalidity"], rows)
-    c.logout()
-    return found
-
-
-def everything(node, users):
-    return {user: mailboxes(node, user) for user in users}
-
-
-def without_logins(text):
-    """The test's own logins change these times."""
-    return re.sub(r'("last_login_ms": ?)\d+', r"\1null", text)
-
-
-def settings(node):
-    """What operators see; of signatures what stands in DNS, which the sealed key must fit. TLSA is of each machine's own files."""
-    return [re.sub(r"TLSA 3 1 1 \w+", "TLSA", without_logins(node.ctl(*words, "--json").stdout)) for words in
-            (("user", "list"), ("alias", "list"), ("domain", "list"), ("domain", "dns", DOMAIN), ("settings", "get", "queue.routes"))]
-
-
-def same(before, after, where, renewed=False):
-    for user, boxes in before.items():
-        check(boxes.keys() == after[user].keys(), f"{where}: {user} has {list(after[user])} and had {list(boxes)}")
-        for name, box in boxes.items():
-            validity = after[user][name][0]
-            check(validity > box[0] if renewed else validity == box[0], f"{where}: {user} {name} has UIDVALIDITY {validity} and had {box[0]}")
-            differ = [pair for pair in zip(box[1], after[user][name][1]) if pair[0] != pair[1]]
-            check(not differ and len(box[1]) == len(after[user][name][1]),
-                  f"{where}: {user} {name} has {len(after[user][name][1])} messages and had {len(box[1])}; {differ[:1]}")
-
-
 def newest(folder, pattern):
     return sorted(glob.glob(os.path.join(folder, pattern)))[-1]
 
@@ -155,12 +74,6 @@ def flipped(path):
     flip()
     yield
     flip()
-
-
-def verify(node, folder, code=0):
-    r = node.ctl("backup", "verify", folder, "--json", ok=False)
-    check(r.returncode == code, f"mailctl backup verify ends with {r.returncode}: {r.stdout}{r.stderr}")
-    return json.loads(r.stdout)
 
 
 def interrupted(t, cluster, folder):
@@ -202,22 +115,6 @@ def only_changes(cluster, node, folder):
         check("\ndelta " in f.read(), "a backup after one new message reads all metadata")
 
 
-def restore(cluster, node, folder, code=0):
-    r = subprocess.run([os.path.join(cluster.build, "maild"), "restore", "--config", node.conf, folder], text=True,
-                       stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=1800)
-    check(r.returncode == code, f"maild restore ends with {r.returncode}: {r.stdout}")
-    return r.stdout
-
-
-def join(cluster, host, n):
-    """For as long as it takes to copy all mail."""
-    token = json.loads(host.ctl("member", "add", n.name, f"127.0.0.1:{n.port['peer']}", "--json").stdout)["token"]
-    r = subprocess.run([os.path.join(cluster.build, "maild"), "join", "--config", n.conf], input=token, text=True,
-                       stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
-    check(r.returncode == 0, f"maild join of {n.name}: {r.stdout}")
-    n.start()
-
-
 def destroyed_and_restored(t, cluster, folder):
     first = cluster.nodes[1]
     for n in cluster.nodes:
@@ -247,9 +144,7 @@ def destroyed_and_restored(t, cluster, folder):
 def new_mail(cluster, before):
     """Clients may have seen UIDs that were given out after the backup: none comes again."""
     user = cluster.users[0]
-    c = Smtp(cluster.nodes[0], "lmtp")
-    c.send("sender@elsewhere.example", [user], b"Subject: new\r\n\r\nnew\r\n")
-    c.quit()
+    send(Smtp(cluster.nodes[0], "lmtp"), "sender@elsewhere.example", [user], b"Subject: new\r\n\r\nnew\r\n")
     uid = int(mailboxes(cluster.nodes[2], user)["INBOX"][1][-1][0])
     last = int(before[user]["INBOX"][1][-1][0])
     check(uid > last + 100000, f"a new message has UID {uid}; {last} was the last one in the backup")
@@ -338,7 +233,7 @@ def run(t):
 
     took = destroyed_and_restored(t, cluster, folder)
     for n in cluster.nodes[:1] if t.quick else cluster.nodes:
-        same(before, everything(n, cluster.users), n.name, renewed=True)
+        same_mail(before, everything(n, cluster.users), n.name, renewed=True)
     check(settings(cluster.nodes[0]) == shown, f"settings differ: {settings(cluster.nodes[0])} {shown}")
     new_mail(cluster, before)
     deleted_and_restored(t, cluster, folder, before)

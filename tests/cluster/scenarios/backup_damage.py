@@ -2,13 +2,13 @@
 import os
 import shutil
 
-from scenarios.object_storage import expunge_all
 from support import s3
 from support.backups import INCOMPLETE, Backups, losses
 from support.clock import Clock
 from support.cluster import check, wait_for
 from support.health import wait_metric
 from support.mail import Imap
+from support.mailboxes import expunge_all
 from support.s3_mail import KB, MB
 
 HOUR, DAY = 3600, 86400

@@ -2,12 +2,12 @@
 import os
 import time
 
-from scenarios.object_storage import expunge_all
 from support import s3
 from support.backups import TAMPERED, Backups
 from support.clock import Clock
 from support.cluster import check
 from support.health import wait_metric
+from support.mailboxes import expunge_all
 from support.s3_mail import KB
 
 DAY = 86400

@@ -8,14 +8,15 @@ import ssl
 import subprocess
 import time
 
-from scenarios.binary_mime import Reader, bdat
-from scenarios.mail_auth import publish, verified
 from support.cluster import check, wait_for
 from support.dkim_keys import dkim_keys, dkim_sign
 from support.dns import Dns
 from support.ledger import make_message
-from support.mail import Imap, ImapNo, Pop3, Smtp, Wire
+from support.mail import Imap, ImapNo, Pop3, Smtp
+from support.mailboxes import Reader
+from support.signatures import publish, verified
 from support.sink import Sink
+from support.smtp import bdat
 from support.submit import Submit
 
 MESSAGE_MB = 4

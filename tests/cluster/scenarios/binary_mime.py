@@ -5,12 +5,14 @@ import email
 import json
 import random
 
-from scenarios.mail_auth import publish, verified
 from support.cluster import check, wait_for
 from support.dkim_keys import dkim_keys, dkim_sign
 from support.dns import Dns
 from support.mail import Imap, ImapNo, Pop3, Smtp
+from support.mailboxes import Reader
+from support.signatures import publish, verified
 from support.sink import Sink
+from support.smtp import bdat
 from support.submit import Submit
 
 DOMAIN, REMOTE = "example.sg", "someone@sink.example"
@@ -41,35 +43,11 @@ def message(name, author, entity):
     return f"From: <{author}>\r\nSubject: {name}\r\nMessage-ID: <{name}@binary>\r\nMIME-Version: 1.0\r\n".encode() + entity
 
 
-def bdat(session, sender, recipients, data, parameter=" BODY=BINARYMIME"):
-    """Returns the last reply."""
-    for line in [f"MAIL FROM:<{sender}>{parameter}"] + [f"RCPT TO:<{r}>" for r in recipients]:
-        session.command(line.encode())
-        session.expect(250)
-    half = len(data) // 2
-    session.wire.send(b"BDAT %d\r\n%sBDAT %d LAST\r\n%s" % (half, data[:half], len(data) - half, data[half:]))
-    session.expect(250)
-    return session.reply()[1]
-
-
 def expect_files(where, data, files):
     parts = list(email.message_from_bytes(data).walk())
     found = [p.get_payload(decode=True) for p in parts if p.get_content_type() == "application/octet-stream"]
     check(found == files, f"{where}: the files differ: {data[:1500]}")
     check(data.isascii() and b"\0" not in data and BINARY not in data, f"{where}: still binary: {data[:1500]}")
-
-
-class Reader:
-    """The newest message of a user's INBOX."""
-
-    def __init__(self, node, user):
-        self.imap = Imap(node, user)
-
-    def newest(self):
-        self.imap.select("INBOX")
-        response = self.imap.do("FETCH * (RFC822.SIZE BODY.PEEK[])")[0]
-        check(b"RFC822.SIZE %d " % len(response[1]) in response[0], f"the size is not that of the message: {response[0]}")
-        return response[1]
 
 
 def inbound(cluster, user, archive, keys, sizes):

@@ -3,10 +3,11 @@ import json
 import os
 import subprocess
 
-from scenarios.object_storage import HOUR, destroy, expunge_all
 from support import s3
-from support.clock import Clock
+from support.clock import HOUR, Clock
 from support.cluster import check, wait_for
+from support.mailboxes import expunge_all
+from support.restore import destroy
 from support.s3_mail import KB, MB, Mail
 
 DATA = "backup-data/"

@@ -1,41 +1,15 @@
 """The cluster gets certificates by itself: whichever node is asked proves the names, all show what came, whoever dies."""
 import json
 import socket
-import ssl
-import subprocess
 import threading
 
 from support.acme import Authority, Problem, b64
+from support.certificates import all_show, key_shown, rows, shown
 from support.clock import Clock
 from support.cluster import check, free_base, wait_for
 
 DAY = 24 * 3600
 MAIL, IMAP, LATER, CLOSED, WEAK = (f"{n}.shop.example" for n in ("mail", "imap", "later", "closed", "weak"))
-
-
-def shown(node, name, ca, service="imaps"):
-    """The serial number of what a client sees that asks for that name, and trusts `ca` alone; None: none that it does."""
-    tls = ssl.create_default_context(cafile=ca)
-    try:
-        with tls.wrap_socket(node.connect(service, 10), server_hostname=name) as s:
-            return s.getpeercert()["serialNumber"]
-    except OSError:
-        return None
-
-
-def key_shown(node, name, ca):
-    with ssl.create_default_context(cafile=ca).wrap_socket(node.connect("imaps", 10), server_hostname=name) as s:
-        return subprocess.check_output(["openssl", "x509", "-inform", "DER", "-noout", "-pubkey"], input=s.getpeercert(True))
-
-
-def rows(node):
-    return {r["name"]: r for r in json.loads(node.ctl("certificate", "list", "--json").stdout)["certificates"]}
-
-
-def all_show(cluster, authority, *names):
-    nodes = [n for n in cluster.nodes if n.pid()]
-    wait_for(lambda: all(shown(n, name, authority.ca) for n in nodes for name in names), 30,
-             lambda: f"not all show {names}: {rows(nodes[0])}", every=0.2)
 
 
 def run(t):

@@ -2,14 +2,13 @@
 import concurrent.futures
 import json
 
-from scenarios.api_tokens import logs_in
-from scenarios.oidc import expect
-from scenarios.queue_clocks import DAY, queue
 from support.api import Api
-from support.clock import Clock
+from support.clock import DAY, Clock
 from support.cluster import PASSWORD, check, wait_for
 from support.health import wait_metric
-from support.oidc import package_folder, providers_start, token_login
+from support.logins import logs_in
+from support.mailctl import queue
+from support.oidc import expect, package_folder, providers_start, token_login
 from support.sink import Behaviour, Sink
 from support.submit import Submit, message
 

@@ -4,12 +4,13 @@ import json
 import shutil
 import time
 
-from scenarios.queue_clocks import DAY, clocks_give, queue, start
 from support import s3_memory
 from support.api import Api
+from support.clock import DAY, clocks_give, start
 from support.cluster import TOP, check, wait_for
 from support.health import holds_for, lead, wait_metric, wait_no_problem, wait_problem
 from support.mail import Imap, until
+from support.mailctl import queue
 from support.sink import Behaviour, Sink
 from support.submit import Submit, message
 

@@ -7,29 +7,17 @@ import os
 import random
 import shutil
 
-from scenarios.backup import join, restore
 from support import s3
+from support.client_fetches import LISTS
 from support.cluster import PASSWORD, Failure, check, wait_for
 from support.jmap import Jmap
 from support.mail import Imap, ImapNo, Pop3
+from support.mailboxes import session
+from support.members import join
+from support.restore import restore
 
 SMALL, LARGE = 80, 5
 OTHER = "other@example.sg"
-LISTS = {
-    "Thunderbird": "UID FETCH {set} (UID RFC822.SIZE FLAGS BODY.PEEK[HEADER.FIELDS (From To Cc Bcc Subject Date Message-ID Priority "
-                   "X-Priority References Newsgroups In-Reply-To Content-Type Reply-To)])",
-    "Outlook": "UID FETCH {set} (UID FLAGS RFC822.SIZE BODY.PEEK[HEADER] INTERNALDATE)",
-    "iOS Mail": "UID FETCH {set} (INTERNALDATE UID RFC822.SIZE FLAGS BODYSTRUCTURE BODY.PEEK[HEADER])",
-    "K-9 Mail": "UID FETCH {set} (UID FLAGS INTERNALDATE RFC822.SIZE BODY.PEEK[HEADER.FIELDS (date subject from content-type to cc bcc "
-                "reply-to message-id references in-reply-to list-post list-unsubscribe sender)])",
-    "Roundcube": "UID FETCH {set} (UID RFC822.SIZE FLAGS INTERNALDATE BODY.PEEK[HEADER.FIELDS (DATE FROM TO SUBJECT CONTENT-TYPE CC "
-                 "REPLY-TO LIST-POST DISPOSITION-NOTIFICATION-TO X-PRIORITY)])",
-    "envelopes": "UID FETCH {set} (ENVELOPE BODYSTRUCTURE BODY.PEEK[HEADER.FIELDS.NOT (Subject)])",
-    "SORT": "UID SORT (REVERSE DATE SUBJECT) UTF-8 UID {set}",
-    "THREAD": "UID THREAD REFERENCES UTF-8 UID {set}",
-    "header search": "UID SEARCH UID {set} HEADER List-Id list3",
-    "text search": 'UID SEARCH UID {set} TEXT "a refrigerator that nobody mentions"',
-}
 
 
 def message(n, attached):
@@ -38,12 +26,6 @@ def message(n, attached):
             f"Date: Mon, 01 Jan 2024 10:{n % 60:02}:00 +0000\r\nReferences: <{n // 2}@example.org>\r\nList-Id: <list{n % 5}.example>\r\n"
             f"Content-Type: multipart/mixed; boundary=b\r\n\r\n--b\r\n\r\nThis has needle{n}needle in it.\r\n--b\r\n"
             "Content-Type: application/octet-stream\r\nContent-Transfer-Encoding: base64\r\n\r\n").encode() + data + b"--b--\r\n"
-
-
-def session(node, user, mailbox="INBOX"):
-    c = Imap(node, user)
-    c.select(mailbox)
-    return c
 
 
 def lists(node, user):

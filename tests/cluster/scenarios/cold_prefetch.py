@@ -5,13 +5,14 @@ import os
 import pathlib
 import random
 
-from scenarios.backup import join
-from scenarios.cold_mail import LISTS, session
-from scenarios.upgrade import Build
 from support import s3
+from support.builds import Build
+from support.client_fetches import LISTS
 from support.cluster import check, wait_for
 from support.jmap import Jmap
 from support.mail import Imap, ImapNo, Pop3
+from support.mailboxes import session
+from support.members import join
 
 COUNT, SCATTERED, LANES = 90, 40, 16
 UIDS = range(1, COUNT + 1)

@@ -6,10 +6,10 @@ import itertools
 import os
 import shutil
 
-from scenarios.disk_full import RESERVE_MB, small_disk
 from support.clock import Clock
 from support.cluster import check, wait_for
 from support.mail import Imap, Refused, Smtp, Uncertain
+from support.small_disks import RESERVE_MB, small_disk
 
 DISK_MB, DAY = 160, 86400
 SECRET = b"~Q!w@E#r$T%y^U&i*O(p)_+{Z}|x:C<v>B?n"  # nothing in it repeats, so that compression leaves it as it is

@@ -9,6 +9,7 @@ from support.cluster import TOP, check, wait_for
 from support.ledger import make_message
 from support.mail import Imap, Pop3
 from support.sink import Sink
+from support.smtp import send
 from support.submit import Submit, message
 
 
@@ -67,9 +68,7 @@ def run(t):
     t.cleanups.append(sink.end)
     cluster.nodes[0].ctl("settings", "set", "queue.hosts", f"far.example 127.0.0.1:{sink.port}")
     for i, size in enumerate((500, 200000, 3000000)):
-        s = Submit(cluster.nodes[i], user)
-        s.send(user, [other, "x@far.example"], message(f"confined{i}", user, other, size))
-        s.quit()
+        send(Submit(cluster.nodes[i], user), user, [other, "x@far.example"], message(f"confined{i}", user, other, size))
     wait_for(lambda: len(sink.by_name) == 3, 30, "mail does not leave")
     t.say("mail in and out")
     attachments(t, cluster, user)

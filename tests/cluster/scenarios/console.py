@@ -5,13 +5,14 @@ import json
 import os
 import re
 
-from scenarios import idn
-from scenarios.sieve_delivery import HASH
 from support.cluster import PASSWORD, check, wait_for
 from support.dns import Dns, zone_line
+from support.idn_names import READABLE
 from support.ldap import BASE, SERVICE, SERVICE_PASSWORD, Slapd
 from support.mail import Imap, Smtp
 from support.png import png
+from support.smtp import send
+from support.users import HASH
 from support.web import Balancer, Page, origin
 
 DOMAIN, OTHER, STAFF = "example.org", "neighbour.example", "staff.example"
@@ -324,9 +325,7 @@ def change_settings(c):
 def act_on_selection(c):
     temps = [f"temp{i:02}@{OTHER}" for i in range(53)]  # more than a page
     c.node.ctl("apply", "-", text="".join(json.dumps({"user": user, "hash": HASH}) + "\n" for user in temps))
-    smtp = Smtp(c.node, "lmtp")
-    smtp.send("sender@example.net", [temps[52]], b"Subject: large\r\n\r\n" + b"0123456789\r\n" * 9000)
-    smtp.quit()
+    send(Smtp(c.node, "lmtp"), "sender@example.net", [temps[52]], b"Subject: large\r\n\r\n" + b"0123456789\r\n" * 9000)
     c.go("Users")
     c.select("Sort", "Largest first")
     c.until(f"document.querySelector('tbody a')?.textContent === '{temps[52]}'", "the largest account is not the first")
@@ -381,8 +380,8 @@ def advice(c):
 
 def internationalized(c):
     """The console follows the rules that the scenario idn checks in mailctl."""
-    found = c.run(f"import('/assets/lib/idn.js').then(m => {json.dumps(list(idn.READABLE))}.map(m.readable))")
-    check(found == list(idn.READABLE.values()), f"{found} for {list(idn.READABLE)}")
+    found = c.run(f"import('/assets/lib/idn.js').then(m => {json.dumps(list(READABLE))}.map(m.readable))")
+    check(found == list(READABLE.values()), f"{found} for {list(READABLE)}")
     c.node.ctl("domain", "add", "bücher.example")
     c.go("Domains", "bücher.example")
     c.find("heading", "bücher.example")

@@ -8,16 +8,13 @@ import zipfile
 
 from support.cluster import PASSWORD, check, wait_for
 from support.mail import Imap, Smtp
+from support.mailctl import ask
 from support.sink import Behaviour, Sink
 from support.submit import Submit
 from support.web import Page, origin
 
 MARKUP = '<img src=x onerror="alert(1)"><b>invoice</b>'
 PHISHER = "billing@phish.example"
-
-
-def data(node, *words):
-    return json.loads(node.ctl("--json", *words).stdout)
 
 
 def open_screen(page, title):
@@ -76,7 +73,7 @@ def alerts(page, node, user):
     page.audit("alerts")
     other.ctl("node", "undrain")
     page.click("button", "End the silence")
-    wait_for(lambda: not data(node, "alert", "list")["silenced_until_ms"], 30, "the silence goes on")
+    wait_for(lambda: not ask(node, "alert", "list")["silenced_until_ms"], 30, "the silence goes on")
 
 
 def queue(t, page, node, sender):
@@ -90,7 +87,7 @@ def queue(t, page, node, sender):
     for name in ("first", "second"):
         client.send(sender, [f"{name}@later.example"], f"From: {sender}\r\nSubject: {name}\r\n\r\nText\r\n".encode())
     client.close()
-    wait_for(lambda: [row["state"] for row in data(node, "queue", "list")["queue"] if row["reply"]] == ["waiting"] * 2, 30, "no attempts")
+    wait_for(lambda: [row["state"] for row in ask(node, "queue", "list")["queue"] if row["reply"]] == ["waiting"] * 2, 30, "no attempts")
     page.click("button", "Refresh")
     see_as_text(page, MARKUP)
     page.audit("queue")
@@ -99,13 +96,13 @@ def queue(t, page, node, sender):
     page.find("button", "Release")
     see_as_text(page, MARKUP)
     page.audit("queue-message")
-    check(data(node, "queue", "stats")["held"] == 1, "the message is not held")
+    check(ask(node, "queue", "stats")["held"] == 1, "the message is not held")
     page.click("button", "Delete")
     page.click("button", "Delete", within="Delete this message?")
     page.see("Outbound queue")
     sink.behaviour.rcpt = None
     page.click("button", "Retry all")
-    wait_for(lambda: not data(node, "queue", "list")["queue"], 30, "the queue does not empty")
+    wait_for(lambda: not ask(node, "queue", "list")["queue"], 30, "the queue does not empty")
     check([arrival.recipients for arrival in sink.arrivals] == [["second@later.example"]], "the wrong messages were delivered")
 
 
@@ -159,7 +156,7 @@ def false_positives(page, node, user):
     before = inbox_size(node, user)
 
     def entries():
-        return [(row["for"], row["sender"], row["action"]) for row in data(node, "sender", "list")["entries"]]
+        return [(row["for"], row["sender"], row["action"]) for row in ask(node, "sender", "list")["entries"]]
 
     open_screen(page, "Junk mail")
     see_as_text(page, MARKUP)

@@ -6,12 +6,13 @@ import email
 import json
 import random
 
-from scenarios.mail_auth import publish, verified
 from support.cluster import check, wait_for
 from support.dkim_keys import dkim_keys, dkim_sign
 from support.dns import Dns
 from support.mail import Smtp
+from support.signatures import publish, verified
 from support.sink import Behaviour, Sink
+from support.smtp import send
 from support.submit import Submit
 
 DOMAIN = "example.sg"
@@ -133,9 +134,7 @@ def signed_too_late(t, w):
     first.behaviour.rcpt = lambda address: "451 4.3.0 later" if len(first.asked) == 1 else None
     first.behaviour.stalls = True
     w.node.ctl("settings", "set", "queue.hosts", f"late.example 127.0.0.1:{first.port},127.0.0.1:{second.port}")
-    session = Submit(w.node, w.user)
-    session.send(w.user, ["x@late.example", "y@late.example"], message("late", w.user, TEXT + EIGHT_BIT))
-    session.quit()
+    send(Submit(w.node, w.user), w.user, ["x@late.example", "y@late.example"], message("late", w.user, TEXT + EIGHT_BIT))
     wait_for(lambda: first.asked, 60, "the first host is not tried")
 
     # A new key is not in the node's DNS cache, and its lookup takes 9 s to time out.

@@ -3,13 +3,12 @@ import os
 import pathlib
 import signal
 
-from scenarios.deferred_check import DEFERRED, FULL, corrupt_records, is_suspect, starts
-from scenarios.flip_state import heals
 from support import disks
 from support.cluster import check, wait_for
 from support.health import get, holds_for, wait_no_problem, wait_problem
 from support.ledger import Ledger
 from support.load import Load
+from support.state_corruption import DEFERRED, FULL, corrupt_records, heals, is_suspect, starts
 
 PROBLEM, CRASHES_MAX = "integrity-check", 4
 

@@ -3,10 +3,10 @@ and a domain's next owner."""
 import json
 import re
 
-from scenarios.queue_bounces import World
 from support.api import Api
 from support.cluster import PASSWORD, check, wait_for
 from support.mail import Imap
+from support.queue_world import World
 
 ANN, AMY, BOB = "ann@a.example", "amy@a.example", "bob@b.example"
 

@@ -5,34 +5,20 @@ import json
 import socket
 import time
 
+from support.addresses import ANN, BOB
 from support.api import Api
+from support.checks import same
 from support.cluster import PASSWORD, check, wait_for
 from support.credentials import Provider
-from support.dav import Dav, calendar, card, document, event, hrefs, multistatus, name_of, prop, refusal
+from support.dav import ZONE, Dav, calendar, card, document, event, hrefs, made, multistatus, name_of, prop, refusal, sync_body
 from support.jmap import Response
 
-ANN, BOB, EVE = "ann@example.org", "bob@example.org", "eve@example.net"
-ZONE = ("BEGIN:VTIMEZONE", "TZID:Asia/Singapore", "BEGIN:STANDARD", "DTSTART:19820101T000000", "TZOFFSETFROM:+0800", "TZOFFSETTO:+0800",
-        "END:STANDARD", "END:VTIMEZONE")
+EVE = "eve@example.net"
 MONDAY = 'start="20300107T000000Z" end="20300108T000000Z"'
-
-
-def same(actual, expected, what):
-    check(actual == expected, f"{what}: {str(actual)[:900]} instead of {str(expected)[:900]}")
 
 
 def names(listing):
     return sorted(href.rstrip("/").rpartition("/")[2] for href in listing)
-
-
-def made(dav, name, *values):
-    path = f"{dav.calendars}{name}/"
-    dav.xml("MKCALENDAR", path, f"<C:mkcalendar><D:set>{prop(*values)}</D:set></C:mkcalendar>").ok()
-    return path
-
-
-def sync_body(token="", name="D:getetag"):
-    return f"<D:sync-collection><D:sync-token>{token}</D:sync-token>{prop(name)}</D:sync-collection>"
 
 
 def discovery(ann):

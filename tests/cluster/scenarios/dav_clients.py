@@ -5,9 +5,10 @@ import importlib
 import pathlib
 import subprocess
 
-from scenarios.dav_basics import ANN, ZONE, made, same, sync_body
+from support.addresses import ANN
+from support.checks import same
 from support.cluster import PASSWORD, check, needs
-from support.dav import Dav, calendar, card, event, prop
+from support.dav import ZONE, Dav, calendar, card, event, made, prop, sync_body
 
 PAIR = """
 [pair {kind}]

@@ -1,30 +1,15 @@
 """Scheduling by mail (RFC 6047): who may change a calendar at delivery, and the rules for outgoing invitations."""
-import email.message
-import email.policy
-import email.utils
 import json
 import os
 
+from support.checks import same
 from support.clock import Clock
 from support.cluster import PASSWORD, check
 from support.dav import calendar
-from support.mail import Smtp
-from support.meetings import ANN, BOB, CAT, EVE, FAR, ROBERT, ROOM, TEAM, Office, answered, becomes, meeting, methods, params, same
+from support.meetings import ANN, BOB, CAT, EVE, FAR, ROBERT, ROOM, TEAM, Office, answered, becomes, meeting, methods, params, send_imip
 from support.restore import restored_node
-from support.submit import Submit
 
 OTHER, ICLOUD = "other@sink.example", "noreply@email.apple.com"
-
-
-def send(o, author, to, method, text, subject="Meeting", envelope=None):
-    """A colleague submits it. sink.example passes SPF."""
-    mail = email.message.EmailMessage(email.policy.SMTP)
-    mail["From"], mail["Subject"], mail["Message-ID"] = author, subject, email.utils.make_msgid(domain="sink.example")
-    mail.set_content("See the calendar.")
-    mail.add_alternative(text.replace("VERSION:2.0", f"VERSION:2.0\r\nMETHOD:{method}"), subtype="calendar", cte="base64")
-    smtp = Submit(o.node, author) if "@example." in author else Smtp(o.node)
-    smtp.send(envelope or author, to, mail.as_bytes())
-    smtp.quit()
 
 
 def invitations(o):
@@ -33,24 +18,24 @@ def invitations(o):
         return meeting("in", organizer, [ROBERT], f"SEQUENCE:{sequence}", summary=f"Café {sequence}")
     script = 'require "fileinto"; if header :is "subject" "junk" {fileinto "Junk";} if header :is "subject" "drop" {discard;}'
     o.ctl("sieve", "put", BOB, "main", "-", "--activate", text=script)
-    send(o, FAR, [ROBERT], "REQUEST", text(2))
+    send_imip(o, FAR, [ROBERT], "REQUEST", text(2))
     becomes(lambda: "Café 2" in o.bob.copy("in"), True, "through an alias")
     o.bob.store(answered(o.bob.copy("in"), ROBERT, "ACCEPTED")).ok()
     becomes(lambda: [params(reply, ROBERT) for reply in o.sent()], [["ACCEPTED"]], "the reply")
-    send(o, FAR, [BOB], "REQUEST", text(1))
+    send_imip(o, FAR, [BOB], "REQUEST", text(1))
     for method in "REQUEST", "CANCEL":
-        send(o, FAR, [BOB], method, text(9), envelope="forger@unverified.example")
-        send(o, OTHER, [BOB], method, text(9))
-        send(o, OTHER, [BOB], method, text(9, OTHER))
-        send(o, CAT, [BOB], method, text(9))
+        send_imip(o, FAR, [BOB], method, text(9), envelope="forger@unverified.example")
+        send_imip(o, OTHER, [BOB], method, text(9))
+        send_imip(o, OTHER, [BOB], method, text(9, OTHER))
+        send_imip(o, CAT, [BOB], method, text(9))
         for subject in "junk", "drop":
-            send(o, FAR, [BOB], method, text(9), subject)
-    send(o, FAR, [BOB], "REQUEST", text(9).replace("END:VEVENT", "BEGIN:BROKEN"))
+            send_imip(o, FAR, [BOB], method, text(9), subject)
+    send_imip(o, FAR, [BOB], "REQUEST", text(9).replace("END:VEVENT", "BEGIN:BROKEN"))
     check("BROKEN" in o.mail(BOB)[-1], "a broken invitation is not delivered")
-    send(o, FAR, [BOB], "CANCEL", text(3))
+    send_imip(o, FAR, [BOB], "CANCEL", text(3))
     becomes(lambda: {"STATUS:CANCELLED", "SEQUENCE:3"} <= set(o.bob.copy("in").split()), True, "the cancellation")
     same(o.bob.inbox("in"), ["CANCEL", "REQUEST"], "what was applied")
-    send(o, FAR, [TEAM], "REQUEST", meeting("list", FAR, [TEAM]))
+    send_imip(o, FAR, [TEAM], "REQUEST", meeting("list", FAR, [TEAM]))
     becomes(lambda: params(o.cat.copy("list"), CAT), ["NEEDS-ACTION"], "through a list")
 
 
@@ -59,12 +44,12 @@ def replies(o):
         return calendar("BEGIN:VEVENT", "UID:out", "DTSTAMP:20270101T000000Z", f"ATTENDEE;PARTSTAT={answer}:mailto:{attendee}", *lines,
                         "END:VEVENT")
     o.ann.store(meeting("out", ANN, [FAR, BOB], "RRULE:FREQ=WEEKLY")).ok()
-    send(o, OTHER, [ANN], "REPLY", reply(FAR, "ACCEPTED"))
-    send(o, OTHER, [ANN], "REPLY", reply(OTHER, "ACCEPTED"))
-    send(o, FAR, [ANN], "REPLY", reply(FAR, "ACCEPTED", "RECURRENCE-ID:20300115T090000Z"))
-    send(o, FAR, [ANN], "REPLY", reply(FAR, "DECLINED", "RECURRENCE-ID;TZID=Singapore Standard Time:20300114T170000"))
+    send_imip(o, OTHER, [ANN], "REPLY", reply(FAR, "ACCEPTED"))
+    send_imip(o, OTHER, [ANN], "REPLY", reply(OTHER, "ACCEPTED"))
+    send_imip(o, FAR, [ANN], "REPLY", reply(FAR, "ACCEPTED", "RECURRENCE-ID:20300115T090000Z"))
+    send_imip(o, FAR, [ANN], "REPLY", reply(FAR, "DECLINED", "RECURRENCE-ID;TZID=Singapore Standard Time:20300114T170000"))
     becomes(lambda: params(o.ann.copy("out"), r"\S+@sink.example"), ["NEEDS-ACTION", "DECLINED"], "one occurrence, in a Windows zone")
-    send(o, BOB, [ANN], "REPLY", reply(BOB, "ACCEPTED"))
+    send_imip(o, BOB, [ANN], "REPLY", reply(BOB, "ACCEPTED"))
     becomes(lambda: params(o.ann.copy("out") + o.bob.copy("out"), BOB), ["ACCEPTED"] * 3, "a colleague's mailed reply")
     for _ in range(2):
         o.cat.store(answered(meeting("unseen", FAR, [CAT]), CAT, "TENTATIVE")).ok()
@@ -74,11 +59,11 @@ def replies(o):
 
 def rooms(o):
     for outsider in FAR, EVE:
-        send(o, outsider, [ROOM], "REQUEST", meeting("room", outsider, [ROOM]))
-    send(o, ANN, [ROOM, BOB], "REQUEST", meeting("room", ANN, [ROOM, BOB]))
+        send_imip(o, outsider, [ROOM], "REQUEST", meeting("room", outsider, [ROOM]))
+    send_imip(o, ANN, [ROOM, BOB], "REQUEST", meeting("room", ANN, [ROOM, BOB]))
     becomes(lambda: params("".join(o.mail(ANN)), ROOM), ["ACCEPTED"], "a booking by mail")
     becomes(lambda: o.bob.inbox("room"), ["REQUEST"], "a colleague's mailed invitation")
-    send(o, CAT, [ROOM], "REQUEST", meeting("second", CAT, [ROOM]))
+    send_imip(o, CAT, [ROOM], "REQUEST", meeting("second", CAT, [ROOM]))
     becomes(lambda: params("".join(o.mail(CAT)), ROOM), ["DECLINED"], "a second booking")
 
 
@@ -122,9 +107,9 @@ def reused_while_deferred(o):
 def late_invitations(o):
     def text(uid, sequence, organizer=ANN):
         return meeting(uid, organizer, [ROOM, BOB], f"SEQUENCE:{sequence}", start="20300201T090000Z")
-    send(o, ANN, [ROOM, BOB], "REQUEST", text("resent", 0))
+    send_imip(o, ANN, [ROOM, BOB], "REQUEST", text("resent", 0))
     for uid in "resent", "overtaken":
-        send(o, ANN, [ROOM, BOB], "CANCEL", text(uid, 1))
+        send_imip(o, ANN, [ROOM, BOB], "CANCEL", text(uid, 1))
     o.ann.store(text("implicit", 0)).ok()
     o.ann.store(meeting("implicit", ANN, [CAT], start="20300201T090000Z")).ok()
     o.settle()
@@ -133,19 +118,19 @@ def late_invitations(o):
         if methods([message], "resent"):
             o.bob.delete(href).ok()
     for uid in "resent", "overtaken", "implicit":
-        send(o, ANN, [ROOM, BOB], "REQUEST", text(uid, 0))
+        send_imip(o, ANN, [ROOM, BOB], "REQUEST", text(uid, 0))
     o.settle()
     same((o.bob.copy("resent"), o.bob.copy("overtaken"), "CANCELLED" in o.bob.copy("implicit")), ("", "", True), "after a cancellation")
     o.cat.store(text("successor", 0, CAT)).ok()
     same(params(o.cat.copy("successor"), ROOM), ["ACCEPTED"], "the room's freed time")
-    send(o, OTHER, [BOB], "CANCEL", text("resent", 9, OTHER))
-    send(o, ANN, [BOB], "REQUEST", text("resent", 2))
+    send_imip(o, OTHER, [BOB], "CANCEL", text("resent", 9, OTHER))
+    send_imip(o, ANN, [BOB], "REQUEST", text("resent", 2))
     becomes(lambda: params(o.bob.copy("resent"), BOB), ["NEEDS-ACTION"], "a new invitation after a cancellation")
 
 
 def icloud(o):
-    send(o, ICLOUD, [BOB], "REQUEST", meeting("icloud", FAR, [BOB]))
-    send(o, ICLOUD, [BOB], "REQUEST", meeting("icloud", "2_TOKEN@imip.me.com", [BOB]))
+    send_imip(o, ICLOUD, [BOB], "REQUEST", meeting("icloud", FAR, [BOB]))
+    send_imip(o, ICLOUD, [BOB], "REQUEST", meeting("icloud", "2_TOKEN@imip.me.com", [BOB]))
     becomes(lambda: "2_TOKEN" in o.bob.copy("icloud"), True, "iCloud speaks for its relay addresses only")
 
 

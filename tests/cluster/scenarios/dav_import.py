@@ -2,16 +2,17 @@
 import base64
 import csv
 import io
-import json
 import pathlib
 import re
 import zipfile
 
+from support.addresses import ANN, BOB, CAT
 from support.api import PREFIX, Api
-from support.cluster import PASSWORD, check
+from support.cluster import check
 from support.dav import Dav, calendar, card, event
+from support.groupware_import import command, having, load, start, stored
 
-ANN, BOB, CAT, DAN = (f"{name}@example.org" for name in ("ann", "bob", "cat", "dan"))
+DAN = "dan@example.org"
 PHOTO = bytes(range(256))
 OLD_CARDS = (b"BEGIN:VCARD\nVERSION:2.1\nN;CHARSET=GB2312;ENCODING=QUOTED-PRINTABLE:=B3=C2;=CE= \n=B0\nTEL;CELL;PREF:+86 1\n"
              b"NOTE;ENCODING=QUOTED-PRINTABLE:a,b=0D=0AC:\\new=\n\nPHOTO;ENCODING=BASE64;JPEG:\n AAEC\n AwQF\n\nEND:VCARD"
@@ -30,34 +31,6 @@ def entry(uid, *lines, start="DTSTART:20300107T090000Z"):
 def zone(name, offset):
     return "\r\n".join(["BEGIN:VTIMEZONE", f"TZID:{name}", "BEGIN:STANDARD", "DTSTART:19700101T000000", f"TZOFFSETFROM:{offset}",
                         f"TZOFFSETTO:{offset}", "END:STANDARD", "END:VTIMEZONE"])
-
-
-def stored(dav, home):
-    """{name of a collection: {href: unfolded text}}, without the empty ones."""
-    found = dav.propfind(home, "D:displayname", depth=1)
-    items = {p["D:displayname"].text: dav.items(href) for href, p in found.items() if re.search("/(default|tasks|[0-9a-f]{16})/$", href)}
-    return {name: {href: re.sub(r"\r?\n ", "", text) for href, text in texts.items()} for name, texts in items.items() if texts}
-
-
-def having(items, *lines):
-    """The href of the one item with all these lines."""
-    found = [href for href, text in items.items() if set(lines) <= set(text.splitlines())]
-    check(len(found) == 1, f"{len(found)} items have {lines}: {[text for text in items.values() if lines[0] in text] or str(items)[:3000]}")
-    return found[0]
-
-
-def command(node, *words, status=0, text=None, **counts):
-    r = node.ctl("--json", *map(str, words), text=text, ok=False)
-    result = json.loads(r.stdout or r.stderr)
-    check(r.returncode == status and all(result["users"][0][name] == n for name, n in counts.items()),
-          f"{words}: expected {status} {counts}, got {r.returncode} {str(result)[:2500]}")
-    return result
-
-
-def load(node, kind, user, data, *words, **expected):
-    path = pathlib.Path(node.cluster.dir, "input")
-    path.write_bytes(data.encode() if isinstance(data, str) else data)
-    return command(node, kind, "import", path, "--user", user, *words, **expected)
 
 
 def events(node, ann):
@@ -181,14 +154,6 @@ def largest_items(node, directory):
         command(node, kind, "export", path, "--user", DAN, "--only", name, items=2)
         command(node, kind, "import", path, "--user", DAN, already_present=2)
         command(node, kind, "import", path, "--user", BOB, "--into", "Largest", imported=2)
-
-
-def start(t, users):
-    cluster = t.cluster(settings=["limits.password_cost=1"])
-    cluster.nodes[0].ctl("domain", "add", "example.org")
-    for user in users:
-        cluster.nodes[0].ctl("user", "add", user, "--password-stdin", text=PASSWORD + "\n")
-    return cluster
 
 
 def run(t):

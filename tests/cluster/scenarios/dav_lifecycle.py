@@ -3,13 +3,12 @@ import os
 import re
 import shutil
 
-from scenarios.backup import restore
-from scenarios.leavers import fails
-from scenarios.stolen_account import user_add
-from scenarios.web_logins import data
 from support.cluster import TOP, check, wait_for
 from support.dav import Dav, calendar, card, event, prop, refusal
 from support.jmap import HttpError
+from support.mailctl import ask, fails
+from support.restore import restore
+from support.users import user_add
 
 DOMAIN = "firm.example"
 ANN, BOB, ROOM = (f"{name}@{DOMAIN}" for name in ("ann", "bob", "room"))
@@ -54,16 +53,16 @@ def quota_and_undelete(node, ann, work):
     for name in "Caroline", "Carol":
         ann.put(ann.contacts + "c.vcf", card("c", name)).ok()
         ann.delete(ann.contacts + "c.vcf").ok()
-    listed = data(node, "undelete", "list", ANN, "--only", "contacts")["items"]
+    listed = ask(node, "undelete", "list", ANN, "--only", "contacts")["items"]
     check([item["title"] for item in listed] == ["Carol", "Caroline"], listed)
     for option in ("--only", "mail"), ("--mailbox", "INBOX"), ("--until", "2020-01-01"), ("--uid", "none"):
-        check(data(node, "undelete", ANN, *option)["item_count"] == 0, option)
-    check(data(node, "undelete", ANN, "--uid", "w1", "--dry-run")["item_count"] == 1 and work not in collections(ann), "--dry-run")
+        check(ask(node, "undelete", ANN, *option)["item_count"] == 0, option)
+    check(ask(node, "undelete", ANN, "--uid", "w1", "--dry-run")["item_count"] == 1 and work not in collections(ann), "--dry-run")
     fails(node, "cannot be combined", "undelete", ANN, "--uid", "c", "--to", "INBOX")
     fails(node, "over quota", "undelete", ANN)
     node.ctl("user", "quota", ANN, "1G")
     node.ctl("undelete", ANN)
-    check(contents(ann) == before and data(node, "undelete", ANN)["item_count"] == 0, "undelete")
+    check(contents(ann) == before and ask(node, "undelete", ANN)["item_count"] == 0, "undelete")
 
 
 def hold(node, bob):
@@ -74,7 +73,7 @@ def hold(node, bob):
     check("Deleted event: (private) (UID p)" in node.ctl("undelete", "list", BOB).stdout, "the hold keeps nothing")
     check("purged now" in node.ctl("user", "release", BOB, "--preview").stdout, "the preview of the release")
     node.ctl("user", "release", BOB, "--yes")
-    wait_for(lambda: not data(node, "undelete", "list", BOB)["items"], 60, "the deleted event outlasts the hold")
+    wait_for(lambda: not ask(node, "undelete", "list", BOB)["items"], 60, "the deleted event outlasts the hold")
 
 
 def leaves_out(node, text, *words):
@@ -124,14 +123,14 @@ def room(t, node, ann):
 def handover(node, bob):
     node.ctl("calendar", "share", ANN, BOB, "--calendar", "work", "--access", "busy")
     node.ctl("calendar", "share", ANN, BOB, "--calendar", "tasks", "--access", "write")
-    before = data(node, "calendar", "list", ANN)
+    before = ask(node, "calendar", "list", ANN)
     check("contacts were shared" in node.ctl("user", "leave", ANN, "--hand-to", BOB).stdout, "the handover is not reported")
-    rows = data(node, "calendar", "list", ANN)["collections"]
+    rows = ask(node, "calendar", "list", ANN)["collections"]
     check(len(rows) == 4 and all(row["write" if row["name"] == "tasks" else "read"] == [BOB] for row in rows), rows)
     book, = (href for href in bob.propfind(bob.addressbooks, "D:resourcetype", depth=1) if "shared" in href)
     check("Carol" in bob.get(book + "c.vcf"), "the leaver's contacts")
     node.ctl("user", "reinstate", ANN)
-    check(data(node, "calendar", "list", ANN) == before, "the earlier access after an undo")
+    check(ask(node, "calendar", "list", ANN) == before, "the earlier access after an undo")
     node.ctl("calendar", "unshare", ANN, BOB)
 
 
@@ -147,7 +146,7 @@ def user_restores(node, ann, bob, work, folder):
     check(work not in collections(ann), "the restore of a mailbox brings a calendar")
     node.ctl("restore", folder, "--user", ANN)
     check(contents(ann)[work] == before[work] and "Newer" in ann.get(ann.contacts + "c.vcf"), "the restore of an existing user")
-    check(data(node, "undelete", ANN)["item_count"] == 0, "undelete duplicates what is restored")
+    check(ask(node, "undelete", ANN)["item_count"] == 0, "undelete duplicates what is restored")
 
     check("Existing meetings" in node.ctl("user", "rename", ANN, "new." + ANN, "--no-alias", "--preview").stdout, "the preview of a rename")
     node.ctl("user", "rename", ANN, "new." + ANN, "--no-alias", "--yes")

@@ -7,10 +7,11 @@ import zoneinfo
 
 import dateutil.tz
 
-from scenarios.dav_import import ANN, BOB, CAT, command, having, start, stored
+from support.addresses import ANN, BOB, CAT
 from support.cluster import check, wait_for
 from support.dav import Dav, card, event
 from support.groupware import Graph, Radicale, Server
+from support.groupware_import import command, having, start, stored
 from support.providers import GoogleWorkspace
 
 ZONES = {"W. Europe Standard Time": "Europe/Berlin", "Pacific Standard Time": "America/Los_Angeles", "India Standard Time": "Asia/Kolkata",

@@ -7,10 +7,10 @@ import random
 import threading
 import time
 
-from scenarios.stolen_account import user_add
 from support.cluster import check, wait_for
 from support.dav import Dav, event
 from support.jmap import HttpError
+from support.users import user_add
 
 ANN = "ann@firm.example"
 

@@ -3,12 +3,12 @@ import concurrent.futures
 import os
 import re
 
-from scenarios.dav_imip import send
-from scenarios.dav_import import load
+from support.checks import same
 from support.cluster import PASSWORD, check
 from support.dav import event, refusal
+from support.groupware_import import load
 from support.meetings import (ANN, BOB, CAT, EVE, FAR, ROBERT, ROOM, TEAM, Office, Person, answered, becomes, meeting, methods, params,
-                              same, unfolded)
+                              send_imip, unfolded)
 
 ALARM = "BEGIN:VALARM\r\nACTION:DISPLAY\r\nDESCRIPTION:Mine\r\nTRIGGER:-PT7M\r\nEND:VALARM\r\nEND:VEVENT"
 
@@ -135,7 +135,7 @@ def reused_addresses(o):
         heir = user_add(o, address)
         heir.store(text).ok()
         for method in "REQUEST", "CANCEL":
-            send(o, address, attendees, method, text)
+            send_imip(o, address, attendees, method, text)
         o.settle()
         copy = Person(o.node, attendees[0]).copy("kept")
         check("SUMMARY:Meeting" in copy and "CANCELLED" not in copy, copy)
@@ -210,7 +210,7 @@ def reused_attendees(o):
         same((heir.items(heir.calendar), o.mail(address)), ({}, []), "what a new owner has received")
         answer = answered(meeting("invited", ANN, [address]), address, "ACCEPTED")
         heir.store(answer).ok()
-        send(o, address, [ANN], "REPLY", answer)
+        send_imip(o, address, [ANN], "REPLY", answer)
     o.settle()
     check("ACCEPTED" not in o.ann.copy("moved"), "a new owner has answered")
     update("invited", everybody[1:], "Forced", "1.2 1.2 1.2", forced=renamed)
@@ -274,7 +274,7 @@ def removed_organizer(o):
     for uid in uids:
         text = meeting(uid, boss, [BOB], "SEQUENCE:9", summary="Taken over")
         heir.store(text).ok()
-        send(o, boss, [BOB], "CANCEL", text)
+        send_imip(o, boss, [BOB], "CANCEL", text)
     o.settle()
     same((o.bob.items(o.bob.calendar), o.mail(boss)), (before, []), "the copies, and the new owner's mail")
 

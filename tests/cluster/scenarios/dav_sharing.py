@@ -3,31 +3,19 @@ import json
 import re
 from xml.etree import ElementTree
 
-from scenarios.leavers import fails
-from scenarios.sieve_delivery import HASH
-from scenarios.stolen_account import user_add
-from scenarios.web_logins import data
+from support.checks import same
 from support.cluster import check
-from support.dav import NAMESPACES, Dav, calendar, card, event, hrefs, name_of, prop, refusal
+from support.dav import ACCESS, NAMESPACES, Dav, calendar, card, event, hrefs, name_of, prop, refusal, share
+from support.mailctl import ask, fails
+from support.users import HASH, user_add
 
 OWN, OTHER = "example.org", "other.example"
 ANN, BOB, CY, ROOM = (f"{name}@{OWN}" for name in ("ann", "bob", "cy", "orchid"))
 EVE = f"eve@{OTHER}"
-ACCESS = {"busy": "C:read-free-busy", "read": "CS:read", "write": "CS:read-write"}
 OPEN = event("open", summary="Lunch")
 PRIVATE = event("private", "CLASS:PRIVATE", "RRULE;X-WHY=Surgery:FREQ=WEEKLY", "LOCATION:Surgery", "X-NOTE:Surgery", "BEGIN:VALARM",
                 "ACTION:DISPLAY", "DESCRIPTION:Surgery", "TRIGGER:-PT5M", "END:VALARM", start="20300107T140000Z", summary="Surgery")
 DAY = '<C:time-range start="20300107T000000Z" end="20300108T000000Z"/>'
-
-
-def same(found, expected, what):
-    check(found == expected, f"{what}: {found}, not {expected}")
-
-
-def share(owner, path, address, level):
-    href = f"<D:href>mailto:{address}</D:href>"
-    change = f"<CS:set>{href}<{ACCESS[level]}/></CS:set>" if level else f"<CS:remove>{href}</CS:remove>"
-    return owner.xml("POST", path, f"<CS:share>{change}</CS:share>")
 
 
 def delegate(client, principal, level, *members):
@@ -282,7 +270,7 @@ def administration(w):
     line, = (json.loads(line) for line in node.ctl("export").stdout.splitlines() if ROOM in line)
     same(line["room"], {"booking": "manual", "capacity": 8, "max_minutes": 0}, "export")
     node.ctl("apply", "-", text=json.dumps({**line, "room": {"max_minutes": 90}}))
-    same(data(node, "room", "list")["rooms"],
+    same(ask(node, "room", "list")["rooms"],
          [{"address": ROOM, "name": "Orchid", "booking": "auto", "capacity": 0, "max_minutes": 90}], "apply")
     fails(node, "no such room", "room", "remove", ANN, "--yes")
     fails(node, "same domain", "calendar", "share", ANN, EVE)
@@ -290,7 +278,7 @@ def administration(w):
         node.ctl("calendar", "share", ANN, member, "--calendar", "default")
     node.ctl("user", "rename", CY, f"cy@{OTHER}", "--yes")
     same(Dav(node, f"cy@{OTHER}").http("GET", ann.calendar).status, 404, "a grantee who has moved to another domain")
-    same([(r["kind"], r["name"]) for r in data(node, "user", "secure", ANN, "--yes")["removed"]], [("calendar-share", BOB)], "user secure")
+    same([(r["kind"], r["name"]) for r in ask(node, "user", "secure", ANN, "--yes")["removed"]], [("calendar-share", BOB)], "user secure")
     same(w.bob.http("GET", ann.calendar).status, 404, "after user secure")
     node.ctl("user", "leave", ANN, "--yes")
     node.ctl("calendar", "share", ANN, BOB)

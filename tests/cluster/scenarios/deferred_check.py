@@ -1,30 +1,12 @@
 """A node whose store counts as large starts before the full integrity check, and still repairs what that check finds."""
 import os
-import re
 import signal
 import subprocess
 
-from scenarios.flip_state import data_file, flip, heals
 from support.cluster import check, wait_for
 from support.ledger import Ledger
 from support.load import Load
-
-DEFERRED, FULL, PASSED = "integrity check deferred", "full integrity check before the start", "read for damage: none"
-
-
-def is_suspect(node):
-    return os.path.exists(os.path.join(node.data, "suspect"))
-
-
-def starts(node, expected, why):
-    since = len(node.log_text())
-    node.start()
-    said = [event for event in (DEFERRED, FULL) if event in node.log_text()[since:]]
-    check(said == [expected], f"after {why}, {node.name} logs {said}")
-    check(not is_suspect(node), "the marker outlives the full check")
-    if expected == DEFERRED:
-        wait_for(lambda: PASSED in node.log_text()[since:], 60, "the deferred check does not run")
-    return since
+from support.state_corruption import DEFERRED, FULL, corrupt_records, heals, is_suspect, starts
 
 
 def only_a_storage_fault_makes_the_start_slow(node):
@@ -43,15 +25,6 @@ def only_a_storage_fault_makes_the_start_slow(node):
             p.send_signal(signal.SIGBUS)
     check(p.returncode == -signal.SIGBUS, f"SIGBUS ends the node with {p.returncode}")
     starts(node, FULL, "SIGBUS")
-
-
-def corrupt_records(node):
-    """Only the digest shows this corruption, and the bounded check does not compute it."""
-    path = data_file(node, "state")
-    with open(path, "rb") as f:
-        places = [m.start() + 2 for m in re.finditer(rb"@ledger>", f.read())]
-    check(places, f"nothing to corrupt in {path}")
-    flip(path, places)
 
 
 def corruption_is_repaired(t, cluster, node):

@@ -59,7 +59,7 @@ class SmtpWithoutGreeting(Smtp):
         self.expect(220)
 
 
-def send(server, service, commands, message):
+def outcome_of(server, service, commands, message):
     """Returns "accepted", or the class of the first negative reply."""
     client = SmtpWithoutGreeting(server, service)
     try:
@@ -125,7 +125,7 @@ class Observer:
         if way != "append":
             commands = [b"LHLO nas.test" if way == "lmtp" else sloppy.EHLO, f"MAIL FROM:<{name}@row.test>".encode(),
                         f"RCPT TO:<{USERS[way]}>".encode()]
-            return send(self.server, way, commands, data)
+            return outcome_of(self.server, way, commands, data)
         try:
             self.appended[self.imap[way].append("INBOX", data)[1]] = name
             return "accepted"
@@ -170,7 +170,7 @@ class Observer:
 
     def run(self):
         for name, commands in sloppy.ENVELOPES.items():
-            self.verdict(name, "smtp", send(self.server, "smtp", commands, f"Subject: {name}\r\n\r\ntext\r\n".encode()))
+            self.verdict(name, "smtp", outcome_of(self.server, "smtp", commands, f"Subject: {name}\r\n\r\ntext\r\n".encode()))
         for name, message in sloppy.MESSAGES.items():
             for way in message.ways:
                 self.verdict(name, way, self.deliver(name, way, message.data))
@@ -195,7 +195,7 @@ def postmaster(node):
     """The node's own name and address have a postmaster (RFC 5321 4.5.1), and no other user."""
     for address, verdict in (("Postmaster@node1.example", "accepted"), ("postmaster@[127.0.0.1]", "accepted"),
                              ("user1@node1.example", "5xx"), ("user1@[127.0.0.1]", "5xx"), ("postmaster@other.test", "5xx")):
-        got = send(node, "smtp", sloppy.recipient(f"<{address}>".encode()), b"Subject: postmaster\r\n\r\ntext\r\n")
+        got = outcome_of(node, "smtp", sloppy.recipient(f"<{address}>".encode()), b"Subject: postmaster\r\n\r\ntext\r\n")
         check(got == verdict, f"{address}: {got}")
 
 

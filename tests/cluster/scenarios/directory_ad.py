@@ -1,20 +1,20 @@
 """Samba as an Active Directory domain controller: add, proxyAddresses, a group, password change, rename, disable and expiry."""
 import json
 
-from scenarios.directory_servers import accepted, ask, refused, steps
 from support.cluster import Skipped, check, wait_for
+from support.directory import accepted, refused, steps
 from support.mail import Imap, Smtp
+from support.mailctl import ask
 from support.samba import BASE, PASSWORD, Samba
+from support.smtp import send
 
 DOMAIN = "example.org"
 ANN, BOB, RENAMED = "ann@example.org", "bob@example.org", "ann.lee@example.org"
 NEW_PASSWORD = "Pässwort-zwei-2"
 
 
-def send(node, recipient):
-    smtp = Smtp(node, "lmtp")
-    smtp.send("sam@far.example", [recipient], f"Subject: for {recipient}\r\n\r\ntext\r\n".encode())
-    smtp.quit()
+def deliver(node, recipient):
+    send(Smtp(node, "lmtp"), "sam@far.example", [recipient], f"Subject: for {recipient}\r\n\r\ntext\r\n".encode())
 
 
 def user(node, address):
@@ -43,8 +43,8 @@ def changes(cluster, ad):
     ad.add_user("bob", mail=BOB)
     ad.add_group("team", "team@example.org", ["ann", "bob"])
     wait_for(lambda: len(ask(node, "alias", "list")["aliases"]) == 2, 60, "the group is not synchronized")
-    send(node, "team@example.org")
-    send(node, "tan@example.org")
+    deliver(node, "team@example.org")
+    deliver(node, "tan@example.org")
     check([user(node, address)["messages"] for address in (ANN, BOB)] == [2, 1], "mail to the group and the alias")
     check(accepted(other, ANN, PASSWORD) and refused(other, ANN, ""), "login")
 

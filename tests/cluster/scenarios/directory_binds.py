@@ -4,11 +4,11 @@ import socket
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from scenarios.app_passwords import PROTOCOLS, Session, login, refused, wait_closed
 from support.cluster import PASSWORD, check, wait_for
 from support.dav import Dav
 from support.ldap import Proxy, Slapd
 from support.restore import restored_node
+from support.sessions import PROTOCOLS, Session, login, refused, wait_closed
 
 ANN, BOB, CY, DEE, EVE, GUS, HAL = (f"{name}@example.org" for name in ("ann", "bob", "cy", "dee", "eve", "gus", "hal"))
 TEMPORARY = {"imap": "UNAVAILABLE", "pop3": "SYS/TEMP", "submission": "454", "managesieve": "TRYLATER"}

@@ -1,10 +1,11 @@
 """A directory whose first server fails in each way, one that is down altogether, and one that demands a client certificate."""
 import json
 
-from scenarios.directory_servers import accepted, ask, deferred, refused, steps
 from support.cluster import PASSWORD, check, wait_for
+from support.directory import accepted, deferred, refused, steps
 from support.ldap import SERVICE, SERVICE_PASSWORD, FailingProxy, Slapd
 from support.mail import Smtp
+from support.mailctl import ask
 
 DOMAIN = "example.org"
 USERS = 30

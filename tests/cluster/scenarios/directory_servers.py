@@ -1,5 +1,4 @@
 """mailctl directory against slapd: the configuration, a server that is slow or untrusted, a node that dies or stops."""
-import base64
 import json
 import os
 import shlex
@@ -7,49 +6,14 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from support.cluster import PASSWORD, TOP, check, wait_for
+from support.directory import accepted, deferred, steps
 from support.ldap import BASE, SERVICE, SERVICE_PASSWORD, Proxy, Slapd, certificates_make
-from support.mail import Imap, ImapNo
+from support.mailctl import ask
 from support.manual import mailctl_lines
 
 DOMAIN, OTHER = "example.org", "example.net"
 ANN, ZOE = "ann@example.org", "zoe@example.net"
 USERS = 40
-
-
-def ask(node, *words):
-    return json.loads(node.ctl(*words, "--json").stdout)
-
-
-def steps(node, *words, text=None):
-    r = node.ctl("directory", "test", *words, "--json", text=text, ok=False)
-    found = json.loads(r.stdout)["steps"]
-    check(r.returncode == any(step["result"] == "failed" for step in found), f"exit status {r.returncode}: {found}")
-    return found
-
-
-def login(node, user, password=PASSWORD):
-    """OK, or the refusal."""
-    imap = Imap(node)
-    try:
-        imap.do("AUTHENTICATE PLAIN " + base64.b64encode(f"\0{user}\0{password}".encode()).decode())
-        return "OK"
-    except ImapNo as e:
-        return str(e)
-    finally:
-        imap.close()
-
-
-def accepted(node, user, password=PASSWORD):
-    return login(node, user, password) == "OK"
-
-
-def refused(node, user, password):
-    answer = login(node, user, password)
-    return answer != "OK" and "UNAVAILABLE" not in answer
-
-
-def deferred(node, user):
-    return "[UNAVAILABLE]" in login(node, user)
 
 
 def renew(cluster):

@@ -7,6 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 from support.cluster import PASSWORD, check, wait_for
 from support.ldap import Proxy, Slapd
 from support.mail import Imap, Smtp, until
+from support.smtp import send
 
 DOMAIN = "example.org"
 USERS, MORE_USERS = 20, 2000
@@ -51,9 +52,7 @@ class World:
 
     def send(self, name, domain=DOMAIN):
         self.sent += 1
-        s = Smtp(self.node, "lmtp")
-        s.send("sam@far.example", [f"{name}@{domain}"], f"Subject: message {self.sent}\r\n\r\ntext\r\n".encode())
-        s.quit()
+        send(Smtp(self.node, "lmtp"), "sam@far.example", [f"{name}@{domain}"], f"Subject: message {self.sent}\r\n\r\ntext\r\n".encode())
 
 
 def first_sync(w):

@@ -1,66 +1,21 @@
 """A domain moves back and forth under SMTP, IMAP and JMAP load. In every phase, each leader is killed and the link is cut."""
 import collections
 import http.client
-import json
 import os
 import re
-import socket
 import subprocess
-import threading
 import time
 
-from scenarios.clients import maildir, mbsync_config, write
 from support import pairing
-from support.cluster import Unavailable, check, wait_for
+from support.cluster import check, wait_for
+from support.domain_moves import DOMAIN, WAIT_S, Gate, ask_socket
 from support.jmap import HttpError, Jmap, MethodError
 from support.ledger import Ledger, make_message
 from support.load import Load, Writer
 from support.mail import Imap, Uncertain, until
+from support.mail_programs import maildir, mbsync_config, write
 
-DOMAIN = "example.sg"
 PHASES = ("copying", "catching-up", "frozen", "switched", "activated")
-WAIT_S = 180
-
-
-def ask(cluster, verb, **args):
-    """Over the admin socket, because the gate asks too often for mailctl."""
-    def answer():
-        try:
-            with socket.socket(socket.AF_UNIX) as s, s.makefile() as lines:
-                s.settimeout(60)
-                s.connect(pairing.running(cluster)[0].admin)
-                s.sendall(json.dumps({"verb": verb, "args": args}).encode() + b"\n")
-                return json.loads(lines.readline())["data"]
-        except (OSError, ValueError, KeyError) as e:
-            raise Unavailable(repr(e)) from None
-    return wait_for(answer, WAIT_S, f"no answer to {verb}")
-
-
-class Gate:
-    """Stops the link once a condition holds. It is tested before any bytes pass, and every phase needs the link, so none is missed."""
-
-    def __init__(self, link, stopped=lambda: None):
-        self.stopped = stopped
-        self.lock, self.reached, self.opened, self.condition = threading.Lock(), threading.Event(), threading.Event(), None
-        self.opened.set()
-        link.flows = self
-
-    def wait(self, seconds):
-        while self.opened.wait(seconds):
-            with self.lock:
-                if self.condition and self.condition():
-                    self.condition = None
-                    self.opened.clear()
-                    self.stopped()
-                    self.reached.set()
-                if self.opened.is_set():
-                    return
-
-    def open_until(self, condition):
-        with self.lock:
-            self.condition = condition
-            self.reached.clear()
-            self.opened.set()
 
 
 class MoveLedger(Ledger):
@@ -118,12 +73,12 @@ class Move:
                  WAIT_S, "the move is not accepted")
 
     def status(self):
-        return next(iter(ask(self.source, "domain move status")["moves"]), {"phase": None})
+        return next(iter(ask_socket(self.source, "domain move status")["moves"]), {"phase": None})
 
     def is_in(self, phase):
         status = self.status()
         if phase == "activated":  # and the source does not know yet
-            return status["phase"] == "switched" and any(d["name"] == DOMAIN for d in ask(self.target, "domain list")["domains"])
+            return status["phase"] == "switched" and any(d["name"] == DOMAIN for d in ask_socket(self.target, "domain list")["domains"])
         return status["phase"] == phase and status["sent_bytes"] > 0
 
     def leader_dies(self, cluster):
@@ -157,7 +112,7 @@ class Move:
             gate.open_until(conditions[i + 1])
             t.say(f"to {self.name}, {phase}: {fault.__name__.replace('_', ' ')}")
         wait_for(lambda: not self.status()["phase"], WAIT_S, lambda: f"the move does not end: {self.status()}")
-        result = ask(self.source, "domain move status", domain=DOMAIN)["moves"][0]
+        result = ask_socket(self.source, "domain move status", domain=DOMAIN)["moves"][0]
         check(result["phase"] == "done", f"the move ends with {result}")
 
 

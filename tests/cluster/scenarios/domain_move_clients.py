@@ -1,14 +1,14 @@
 """All that IMAP, POP3, JMAP and DAV clients have cached stays valid when a domain moves to a cluster with the same ids, and back."""
 import re
 
-from scenarios.dav_sharing import share
 from support import pairing
+from support.checks import same
 from support.cluster import PASSWORD, check, wait_for
-from support.dav import card, event
+from support.dav import card, event, share
 from support.dns import Dns
 from support.jmap import Jmap
 from support.mail import Imap, Pop3
-from support.meetings import ANN, BOB, EVE, ROOM, Person, answered, becomes, meeting, params, same
+from support.meetings import ANN, BOB, EVE, ROOM, Person, answered, becomes, meeting, params
 from support.sink import Sink
 
 INDEX_BATCH = 64  # messages, from which an account gets a full-text index

@@ -5,12 +5,11 @@ import hashlib
 import os
 import struct
 
-from scenarios.domain_move import DOMAIN
-from scenarios.pair import OWNERSHIP_RECEIVE
-from scenarios.pair_restore import bodies
 from support.cluster import check
+from support.domain_moves import DOMAIN
 from support.mail import Imap
-from support.pair_client import PairClient, counted
+from support.mailboxes import bodies
+from support.pair_client import OWNERSHIP_RECEIVE, PairClient, counted
 from support.pairing import invite, paired_clusters
 
 BLOCK, MIB = 64 << 10, 1 << 20

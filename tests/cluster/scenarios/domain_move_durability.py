@@ -1,24 +1,21 @@
 """A moved domain is never less safe than before: the target's second zone and backups have it, and restores know of the pairing."""
 import functools
-import json
 
-from scenarios.domain_move import DOMAIN, Gate, ask
-from scenarios.pair_restore import fails, offline, owner
 from support import pairing, s3_memory
+from support.checks import raises
 from support.clock import Clock
 from support.cluster import check, wait_for
+from support.domain_moves import DOMAIN, Gate, ask_socket, owner
 from support.health import holds_for, lead, require_two_zones, side_by_side, wait_metric, wait_no_problem, wait_problem
+from support.mailctl import ask
+from support.restore import offline
 
 HOUR_S = 3600
 NIGHT_S = 23 * HOUR_S
 
 
-def data(node, *words):
-    return json.loads(node.ctl("--json", *words).stdout)
-
-
 def notes(node, domain, to):
-    return {f["kind"] for f in data(node, "domain", "move", "check", domain, "--to", to)["findings"] if f["severity"] == "note"}
+    return {f["kind"] for f in ask(node, "domain", "move", "check", domain, "--to", to)["findings"] if f["severity"] == "note"}
 
 
 def second_zone_fails_at_the_switch(t, source, target):
@@ -33,7 +30,7 @@ def second_zone_fails_at_the_switch(t, source, target):
     check("fewer-nodes" not in notes(a, DOMAIN, "b"), "a larger target is reported")
 
     def status():
-        return ask(source, "domain move status", domain=DOMAIN)["moves"][0]
+        return ask_socket(source, "domain move status", domain=DOMAIN)["moves"][0]
     gate = Gate(link, distant.pause)
     gate.open_until(lambda: owner(a)["state"] == "switched")
     a.ctl("domain", "move", DOMAIN, "--to", "b", "--yes", "--background")
@@ -42,7 +39,7 @@ def second_zone_fails_at_the_switch(t, source, target):
     wait_for(lambda: status()["error"], 60, status, every=0.2)
     holds_for(lambda: status()["phase"] == "switched", 3, "the move ends while one zone has the domain")
     t.say(status()["error"])
-    fails('is "switched"', a.ctl, "domain", "purge", DOMAIN, "--yes")
+    raises('is "switched"', a.ctl, "domain", "purge", DOMAIN, "--yes")
     distant.resume()
     wait_for(lambda: status()["phase"] == "done", 90, status, every=0.2)
     pairing.wait_linked(target, "a")
@@ -67,7 +64,7 @@ class Backups:
         wait_for(lambda: owner(self.a, domain)["state"] == "away", 60, f"the copy of {domain} does not expire", every=0.2)
 
     def purge_warns(self, domain):
-        return "confirms no backup" in str(data(self.a, "domain", "purge", domain, "--yes"))
+        return "confirms no backup" in str(ask(self.a, "domain", "purge", domain, "--yes"))
 
     def run(self):
         self.a.ctl("domain", "add", DOMAIN)
@@ -98,7 +95,7 @@ def pairing_starts_backups(t, a, b, clock, url):
     nightly, once = t.folder("nightly"), t.folder("once")
 
     def points(*words):
-        return [row["point"] for row in data(b if words[0] == "storage" else a, *words)["points"]]
+        return [row["point"] for row in ask(b if words[0] == "storage" else a, *words)["points"]]
     b.ctl("storage", "backup", "set", "--endpoint", url, "--region", "here", "--bucket", "backup", "--access-key", "key", text="secret\n")
     for night in range(3):
         if night:
@@ -106,9 +103,9 @@ def pairing_starts_backups(t, a, b, clock, url):
             wait_metric(a, "backup_age_seconds", lambda age: age >= NIGHT_S, 60)
         a.ctl("backup", nightly)
     a.ctl("backup", once)
-    before = wait_for(lambda: data(b, "storage", "backup", "status")["point"], 60, "the bucket gets no backup", every=0.2)
+    before = wait_for(lambda: ask(b, "storage", "backup", "status")["point"], 60, "the bucket gets no backup", every=0.2)
     pairing.pair(b.cluster, a.cluster, ("b", "a"), direct=True)  # the inviter's clock decides whether the token has expired
-    wait_for(lambda: data(b, "storage", "backup", "status")["point"] != before, 60, "pairing starts no backup to the bucket", every=0.2)
+    wait_for(lambda: ask(b, "storage", "backup", "status")["point"] != before, 60, "pairing starts no backup to the bucket", every=0.2)
     wait_for(lambda: len(points("backup", "list", nightly)) == 4, 60, "pairing starts no backup to the directory", every=0.2)
     holds_for(lambda: (len(points("backup", "list", nightly)), len(points("backup", "list", once))) == (4, 1), 6, "further backups")
     check(len(points("storage", "backup", "list")) <= 3, "backups to the bucket do not end")  # the daily one may fall into the test

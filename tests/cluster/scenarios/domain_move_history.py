@@ -8,32 +8,15 @@ import os
 import re
 import time
 
-from scenarios.domain_move import DOMAIN
-from scenarios.pair_restore import backup, fails, offline, wait_state, wait_writable
-from scenarios.web_logins import data
 from support import pairing
 from support.api import Api
+from support.checks import raises
 from support.cluster import check, wait_for
-from support.mail import Imap, Smtp
-
-SETTINGS = ["limits.password_cost=1"]
-RECOVERED_MODSEQ = 1 << 48
-
-
-def cluster_far_ahead(t):
-    """Its log index has jumped, so a move from it gives the target a MODSEQ offset."""
-    cluster = t.cluster(nodes=1, settings=SETTINGS)
-    offline(cluster.nodes[0], "recover", "--lead", is_paired=False)
-    return cluster
-
-
-def modseqs_offset(t, cluster):
-    source = cluster_far_ahead(t)
-    source.nodes[0].ctl("domain", "add", "moved.example")
-    pairing.pair(source, cluster, direct=True)
-    source.nodes[0].ctl("domain", "move", "moved.example", "--to", "b", "--yes", "--accept-losses")
-    source.nodes[0].stop()
-    cluster.nodes[0].ctl("pair", "revoke", "a", "--yes")
+from support.domain_moves import DOMAIN, wait_state, wait_writable
+from support.mail import Smtp
+from support.mailctl import ask
+from support.modseq_offset import RECOVERED_MODSEQ, SETTINGS, cluster_far_ahead, inbox
+from support.restore import backup_point, offline
 
 
 def deliver(node, user, sender="sender"):
@@ -42,17 +25,12 @@ def deliver(node, user, sender="sender"):
         smtp.send(f"{sender}@remote.example", [user], b"Subject: invoice\r\n\r\n" + text)
 
 
-def inbox(node, user):
-    with contextlib.closing(Imap(node, user)) as imap:
-        return tuple(imap.status("INBOX", "MESSAGES HIGHESTMODSEQ").values())
-
-
 def purge(node):
-    return data(node, "mail", "purge", "--subject", "invoice", "--yes")["purge"]
+    return ask(node, "mail", "purge", "--subject", "invoice", "--yes")["purge"]
 
 
 def undo(node, purge_id, *options):
-    return data(node, "undelete", "matching", "--purge", purge_id, "--subject", "invoice", *options)
+    return ask(node, "undelete", "matching", "--purge", purge_id, "--subject", "invoice", *options)
 
 
 class Scenario:
@@ -97,9 +75,9 @@ class Scenario:
         check(0 < first <= last < 1 << 20, f"{first} and {last} are not log indexes")
 
     def modseqs_grow_across_restores(self):
-        folder, _, _ = backup(self.b, self.t.folder("backup"))
+        folder, _, _ = backup_point(self.b, self.t.folder("backup"))
         deliver(self.b, self.user)
-        point = backup(self.b, folder)
+        point = backup_point(self.b, folder)
         purge(self.b)
         self.b.ctl("restore", *point, "--user", self.user)
         for words in ("restore", *point), ("recover", "--lead"):
@@ -124,11 +102,11 @@ class Scenario:
 
     def copy_outlasts_the_pairing(self):
         self.a.ctl("pair", "revoke", "b", "--yes")
-        fails("last copy", self.a.ctl, "domain", "purge", DOMAIN, "--yes")
+        raises("last copy", self.a.ctl, "domain", "purge", DOMAIN, "--yes")
 
 
 def traced(node, word):
-    return {(row["step"], row["address"]) for row in data(node, "trace", word)["steps"]}
+    return {(row["step"], row["address"]) for row in ask(node, "trace", word)["steps"]}
 
 
 def move(node, domain, to, *options):
@@ -152,7 +130,7 @@ def old_copies(t):
     result = json.loads(b.ctl("domain", "move", "check", "sister.example", "--to", "a", "--json", ok=False).stdout)
     blockers = [(f["kind"], f["subject"], f["other"]) for f in result["findings"] if f["severity"] == "blocks"]
     check(blockers == [("renamed-user", user, DOMAIN)], result)
-    fails("domain purge", move, b, "sister.example", "a")
+    raises("domain purge", move, b, "sister.example", "a")
     a.ctl("domain", "purge", DOMAIN, "--yes")
     wait_state(a, "away")
     check(("delivered", "a user of a moved domain") in traced(a, "sender@remote.example"), traced(a, "sender@remote.example"))

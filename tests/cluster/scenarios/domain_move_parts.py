@@ -5,21 +5,22 @@ import os
 
 import dkim
 
-from scenarios import account_lifecycle as accounts
-from scenarios.account_lifecycle import BOB, BOSS, DOMAIN
-from scenarios.mail_auth import publish
-from scenarios.stolen_account import user_add
-from scenarios.totp import enrolled, totp
-from scenarios.web_logins import data
+from support import account_parts
+from support.account_parts import BOB, BOSS, DOMAIN
 from support.api import Api
 from support.cluster import check, wait_for
 from support.credentials import Provider
 from support.dns import Dns
 from support.ldap import Slapd
 from support.mail import Imap, Smtp
+from support.mailctl import ask
 from support.pairing import paired_clusters
+from support.signatures import publish
 from support.sink import Sink
+from support.smtp import rcpt_code
 from support.submit import Submit, message
+from support.totp import enrolled, totp
+from support.users import user_add
 
 ALIAS, OUTSIDER, FAR = "brand.example", "out@stays.example", "far@far.example"
 DEE, INFO, GONE = (f"{name}@{DOMAIN}" for name in ("dee", "info", "gone"))
@@ -48,21 +49,21 @@ def findings(node):
 class Firm:
     def __init__(self, t, node, slapd, dns, sink):
         self.slapd, self.sink, self.dns, self.provider = slapd, sink, dns, Provider(t)
-        self.user, *self.leavers = (accounts.User(node, number, ()) for number in range(3))
+        self.user, *self.leavers = (account_parts.User(node, number, ()) for number in range(3))
         node.ctl("domain", "add", DOMAIN)
         for address in BOB, BOSS, INFO, *(u.address for u in (self.user, *self.leavers)):
             user_add(node, address)
         run_all(node, f"domain alias add {ALIAS} {DOMAIN}", f"domain sign {DOMAIN}", f"domain add {DOMAIN} --catch-all {INFO}",
                 f"domain branding {DOMAIN} --company Firm", f"share add {INFO} {BOB} --send-as",
                 f"alias add board@{DOMAIN} {BOSS} --senders members")
-        publish(dns, data(node, "domain", "dns", DOMAIN)["records"])
+        publish(dns, ask(node, "domain", "dns", DOMAIN)["records"])
         slapd.add_user("dee", DEE)
         slapd.configure(node, DOMAIN, "--sync-interval", "0", "--server-timeout", "30")
         node.ctl("directory", "sync", DOMAIN)
         node.ctl("oidc", "set", DOMAIN, "--issuer", self.provider.issuer, "--audience", "mail", "--client-id", "merlion",
                  "--client-secret-file", "-", text="secret\n")
         self.token = Api.with_token(node, "--domain", DOMAIN, name="billing").token
-        self.app_password = data(node, "user", "app-password", "add", BOSS, "Phone")["password"]
+        self.app_password = ask(node, "user", "app-password", "add", BOSS, "Phone")["password"]
         self.apps = [(user, enrolled(node, user)) for user in (BOSS, INFO)]
         self.parts_fill(node)
         self.mail_fill(node)
@@ -70,9 +71,9 @@ class Firm:
     def parts_fill(self, node):
         for u in self.user, *self.leavers:
             with u.logged_in():
-                for part in accounts.FILLED.values():
+                for part in account_parts.FILLED.values():
                     part.fill(u)
-        self.parts, = accounts.parts_of(node, [self.user])
+        self.parts, = account_parts.parts_of(node, [self.user])
         for u in self.leavers:
             u.ctl("user leave", "--hand-to", BOB, "--forward", BOSS)
 
@@ -85,13 +86,13 @@ class Firm:
             bob.do(r"STORE 1 +FLAGS (\Seen)")
 
     def parts_check(self, node):
-        accounts.table_check()
+        account_parts.table_check()
         leaver = self.leavers.pop()
         self.user.node = leaver.node = node
         check(leaver.ctl("user show")["leaver"]["handed_to"] == [BOB], leaver.ctl("user show"))
         leaver.ctl("user reinstate")
-        for parts in accounts.parts_of(node, [self.user, leaver]):
-            accounts.same(leaver, "moved", parts, self.parts)
+        for parts in account_parts.parts_of(node, [self.user, leaver]):
+            account_parts.same_parts(leaver, "moved", parts, self.parts)
 
     def logins_check(self, node):
         Imap(node, BOSS, self.app_password).logout()
@@ -104,7 +105,7 @@ class Firm:
     def mail_check(self, node, moves):
         deliver(node, f"one@{ALIAS}", f"duplicate{moves}")
         deliver(node, f"new{moves}@{ALIAS}", "new")
-        check(accounts.rcpt_code(node, f"board@{DOMAIN}") == 550, "the list is open to anyone")
+        check(rcpt_code(node, f"board@{DOMAIN}") == 550, "the list is open to anyone")
         with imap(node, BOB) as bob:
             status = bob.status(SHARED, "MESSAGES UNSEEN")
             check(list(status.values()) == [2 + moves, 1 + moves], status)
@@ -136,7 +137,7 @@ def preflight(a, b, folder):
     run_all(b, "settings set deleted.days 3", "expire set cluster Junk 30", "token add billing")
     a.ctl("backup", folder)
     run_all(a, f"user remove {GONE}")
-    accounts.interrupt(a, folder, GONE)
+    account_parts.interrupt(a, folder, GONE)
     expected = {("loss", "share", INFO), ("loss", "role", BOSS), ("loss", "role", OUTSIDER), ("note", "alias", "both@stays.example"),
                 ("note", "forward", BOSS), ("loss", "journal", "cluster"), ("loss", "setting", "journal.to"),
                 ("loss", "default", "deleted.days"), ("loss", "default", "expire.Junk"), ("blocks", "token", "billing"),

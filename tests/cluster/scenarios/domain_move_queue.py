@@ -1,10 +1,12 @@
 """A domain's queued, held, quarantined and scheduled mail moves with it, and is sent once. Mail for the domain follows it."""
-from scenarios.jmap_send import User, envelope, refusal, same
-from scenarios.pair_mail import ANN, BOB, SAM, begin, data, reply_lost, say, traced, worlds
-from scenarios.queue_forwards import junk
+from support.checks import same
 from support.cluster import check, wait_for
+from support.jmap_sending import User, envelope, refusal
+from support.pair_mail import ANN, BOB, SAM, begin, data, reply_lost, traced, worlds
 from support.pairing import wait_linked
+from support.quarantine import junk
 from support.sink import Behaviour, Sink
+from support.smtp import say
 
 CY, FULL = "boss@c.example", "full@a.example"
 

@@ -4,35 +4,26 @@ import socket
 import struct
 import time
 
-from scenarios.trace import trace
+from support.addresses import SENDER
 from support.cluster import Failure, check
-from support.mail import Imap, Smtp, dot_stuff
-
-SENDER = "alarm@elsewhere.example"
+from support.mail import Smtp, dot_stuff
+from support.mailboxes import count
+from support.mailctl import trace
+from support.smtp import send, until_data
 
 
 def text(subject):
     return f"From: {SENDER}\r\nMessage-ID: <{subject}@equal>\r\nSubject: {subject}\r\n\r\nThe disk is full.\r\n".encode()
 
 
-def count(node, user, subject):
-    c = Imap(node, user)
-    c.select("INBOX")
-    found = c.do(f'SEARCH SUBJECT "{subject}"')[-1][0].split()[2:]
-    c.logout()
-    return len(found)
-
-
-def send(node, user, subject):
-    s = Smtp(node)
-    s.send(SENDER, [user], text(subject))
-    s.quit()
+def deliver(node, user, subject):
+    send(Smtp(node), SENDER, [user], text(subject))
 
 
 def at_once(t, nodes, user):
     n = 4 if t.quick else 10
     with concurrent.futures.ThreadPoolExecutor(n) as pool:
-        list(pool.map(lambda i: send(nodes[i % 3], user, "together"), range(n)))
+        list(pool.map(lambda i: deliver(nodes[i % 3], user, "together"), range(n)))
     there = count(nodes[0], user, "together")
     check(there == n, f"{n} equal mails were answered, and {there} are there")
     t.say(f"{n} equal mails at once are {n}")
@@ -48,17 +39,9 @@ def after_a_burst(t, node, user):
     with concurrent.futures.ThreadPoolExecutor(16) as pool:
         list(pool.map(some, range(16)))
     for _ in range(2):
-        send(node, user, "behind")
+        deliver(node, user, "behind")
     check(count(node, user, "behind") == 2, "an equal mail behind a burst is taken for a retry")
     t.say("behind a burst two are two")
-
-
-def until_data(node, user):
-    s = Smtp(node)
-    s.command(f"MAIL FROM:<{SENDER}>\r\nRCPT TO:<{user}>\r\nDATA".encode())
-    for code in 250, 250, 354:
-        s.expect(code)
-    return s
 
 
 def half_closed(t, node, user):
@@ -79,13 +62,9 @@ def node_ends(t, cluster, user):
                                  ("blank", "Message-ID: <>\r\n", "kill")):
         message = f"From: {SENDER}\r\n{header}Subject: {subject}\r\n\r\nThe disk is full.\r\n".encode()
         first, second = cluster.follower(), cluster.leader()
-        s = Smtp(first)
-        s.send(SENDER, [user], message)
-        s.quit()
+        send(Smtp(first), SENDER, [user], message)
         getattr(first, end)()
-        s = Smtp(second)
-        s.send(SENDER, [user], message)
-        s.quit()
+        send(Smtp(second), SENDER, [user], message)
         check(count(second, user, subject) == 2, f"{subject}: two messages were acknowledged, and one is stored")
         first.start()
         cluster.wait_well()
@@ -107,7 +86,7 @@ def answer_lost(t, cluster, user):
         time.sleep(0.1)
         for n in nodes[1:]:
             n.resume()
-        send(nodes[1], user, subject)
+        deliver(nodes[1], user, subject)
         steps = [r["step"] for r in trace(nodes[2], f"{subject}@equal")[1] if r["step"] in ("delivered", "repeated")]
         check(steps.count("delivered") == count(nodes[2], user, subject), f"mailctl trace says {steps}")
         if "repeated" in steps:

@@ -1,15 +1,10 @@
 """The expiry rules of docs/guide/users-and-quotas.md: the most specific one wins, and a new leader applies them by itself."""
-import json
-
 from support.clock import Clock
 from support.cluster import check, wait_for
 from support.mail import Imap
+from support.mailctl import ask
 
 DAY_S = 24 * 3600
-
-
-def ask(node, *words):
-    return json.loads(node.ctl(*words, "--json").stdout)
 
 
 def counts(node, user):

@@ -4,12 +4,12 @@ What is pushed (IDLE, NOTIFY, CONTEXT=SEARCH) has its tables in the scenario not
 import glob
 import os
 
-from scenarios.page import metric
 from support.clock import Clock
 from support.cluster import PASSWORD, TOP, check, wait_for
 from support.dialogue import Dialogue, read
 from support.limits import SETTINGS, USERS, limits_try
 from support.mail import Imap, Pop3
+from support.status_page import metric
 
 MAIL = [
     "Message-ID: <1@x>\nFrom: Zoe <bart@x.example>\nTo: Al <zed@x.example>\nSubject: Plan\nDate: 2 Jan 2020 12:00:00 +0800\n\none\n",

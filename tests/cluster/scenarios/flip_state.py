@@ -3,7 +3,6 @@ import glob
 import os
 import random
 import re
-import subprocess
 import threading
 import time
 
@@ -11,31 +10,10 @@ from support.cluster import check, wait_for
 from support.ledger import Ledger
 from support.load import Load
 from support.mail import Imap, ImapNo, Refused, Uncertain
+from support.state_corruption import data_file, flip, heals, maild_check
 
 PAGE = 4096
 FILES = {"state": (3, "metadata store: corrupt: "), "local": (4, "body index: corrupt: ")}  # as `maild check` has it
-HEAL_S = 60
-
-
-def data_file(node, which):
-    return os.path.join(node.data, which, "data.mdb")
-
-
-def maild_check(node):
-    r = subprocess.run([os.path.join(node.cluster.build, "maild"), "check", "--config", node.conf], text=True,
-                       stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=120)
-    return r.returncode, r.stdout
-
-
-def flip(path, places):
-    with open(path, "r+b") as f:
-        for at in places:
-            f.seek(at)
-            byte = f.read(1)
-            f.seek(at)
-            f.write(bytes([byte[0] ^ 1 << random.randrange(8)]))
-        f.flush()
-        os.fsync(f.fileno())
 
 
 def flip_at_random(node, which):
@@ -84,20 +62,6 @@ class Reader(threading.Thread):
 def acknowledged(ledger, user):
     with ledger.lock:
         return sum(1 for u, mailbox, _ in ledger.acked if (u, mailbox) == (user, "INBOX"))
-
-
-def heals(t, cluster, node, kinds, since, how):
-    start = time.monotonic()
-    wait_for(lambda: node.ready() and cluster.well(), HEAL_S, lambda: f"{node.name} does not heal: {node.log_tail()}")
-    log = node.log_text()[since:]
-    if "state" in kinds:
-        check("the state is damaged: it is set aside" in log, f"{node.name} does not say what it did")
-        wait_for(lambda: not os.path.exists(os.path.join(node.data, "state.damaged")), 30, "state.damaged is kept for ever")
-    if "local" in kinds:
-        check("index of bodies damaged, is built anew" in log, f"{node.name} does not say what it did")
-    code, said = maild_check(node)  # of a node that runs, while mail comes in
-    check(code == 0, f"maild check of {node.name}, healed: {said}")
-    t.say(f"{node.name}: {how}; well after {time.monotonic() - start:.1f} s")
 
 
 def damaged_while_down(t, cluster, ledger, load, node, kinds, clean):

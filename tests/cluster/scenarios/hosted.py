@@ -5,21 +5,18 @@ import re
 import shlex
 from concurrent.futures import ThreadPoolExecutor
 
-from scenarios.sieve_delivery import World
-from scenarios.user_settings import LOGINS, is_closed
 from support.cluster import PASSWORD, TOP, Failure, check, wait_for
+from support.logins import LOGINS, is_closed
 from support.mail import Imap, ImapNo, Refused, Uncertain, until
+from support.mailctl import ask
 from support.manual import mailctl_lines
+from support.sieve_world import World
 from support.submit import Submit, message
 
 DOMAIN, ANN, BOB = "example.org", "ann@example.org", "bob@example.org"
 OTHER, EVE = "neighbour.example", "eve@neighbour.example"
 with open(os.path.join(TOP, "docs", "guide", "domains.md")) as manual:
     MANUAL = manual.read()
-
-
-def ask(w, *words):
-    return json.loads(w.ctl(*words, "--json").stdout)
 
 
 def recipe(w, heading):

@@ -2,47 +2,24 @@
 import contextlib
 import json
 import re
-import unicodedata
 
 from support.api import Api, Problem
 from support.cluster import PASSWORD, check, wait_for
 from support.dns import Dns
+from support.idn_names import ASCII, DOMAIN, READABLE, encoded, nfd
 from support.mail import Imap, Pop3, Refused, Smtp
+from support.mailctl import ask
 from support.managesieve import ManageSieve
 from support.sink import Sink
+from support.smtp import send
 from support.submit import Submit
 
-DOMAIN, ASCII = "bücher.example", "xn--bcher-kva.example"
 USER, EVA = f"jürgen@{ASCII}", f"eva@{ASCII}"
-
-
-def nfd(text):
-    return unicodedata.normalize("NFD", text)
 
 
 def spellings(local):
     """local: with its "@", or empty for the domain alone. The stored spelling comes first."""
     return list(dict.fromkeys(a + b for a in (local, nfd(local)) for b in (ASCII, DOMAIN, nfd(DOMAIN))))
-
-
-def encoded(name):
-    """By Python's Punycode, without any check."""
-    return ".".join(label if label.isascii() else "xn--" + label.encode("punycode").decode() for label in name.split("."))
-
-
-SHOWN = [DOMAIN, "straße.example", "пример.рф", "сайт.орг", "ελλάδα.example", "例え.テスト", "한국.example",
-         "مثال.example", "हिन्दी.example"]
-# Mixed scripts, imitations of ASCII, invisible characters, a symbol, a fraction slash, and labels that IDNA2008 would spell differently.
-HIDDEN = [f"{label}.example" for label in ("p\u0430ypal", "\u0430\u0440\u0440\u04cf\u0435", "\u0261oogle", "a\u200db", "a\u202eb",
-                                           "i\u2764", "a\u2044b", nfd("bücher"), "BÜcher", "bücher.p\u0430ypal")]
-LITERAL = [f"_dmarc.{ASCII}", f"https://{ASCII}/x", f"host={ASCII}", "xn--bcher-kva", "xn--.example", "xn--a.example", "xn--abc-.example",
-           "xn--99999999999999.example", f"{ASCII.split('.')[0]}@a.example"]
-READABLE = {**{encoded(name): name for name in SHOWN}, **{text: text for text in [*map(encoded, HIDDEN), *LITERAL]},
-            f"<a_b@{ASCII}>,": f"<a_b@{DOMAIN}>,", f"see {ASCII}.": f"see {DOMAIN}."}
-
-
-def data(node, *words):
-    return json.loads(node.ctl("--json", *words).stdout)
 
 
 def shown(node):
@@ -95,16 +72,16 @@ def changes(node):
     check(not json.loads(again)["changes"], f"the same file changes something again: {again}")
     node.ctl("user", "import", "-", text=f"user,name\n{other},Zoë\n")
     node.ctl("user", "rename", other, nfd(f"chloë@{DOMAIN}"))
-    users = {user["address"]: user["name"] for user in data(node, "user", "list")["users"]}
+    users = {user["address"]: user["name"] for user in ask(node, "user", "list")["users"]}
     check(set(users) == {EVA, USER, f"chloë@{ASCII}"} and users[f"chloë@{ASCII}"] == "Zoë", users)
     node.ctl("alias", "add", f"büro@{DOMAIN}", nfd("rené@far.example"))
-    targets = data(node, "alias", "remove", nfd(f"büro@{DOMAIN}"), "rené@far.example", typed)["targets"]
+    targets = ask(node, "alias", "remove", nfd(f"büro@{DOMAIN}"), "rené@far.example", typed)["targets"]
     check(len(targets) == 1, targets)
     for name, value, stored in (("postmaster", typed, USER), ("journal.of", f"{typed} {DOMAIN}", f"{USER} {ASCII}"),
                                 ("clients.server", f"mail.{DOMAIN}", f"mail.{ASCII}"),
                                 ("queue.routes", "müller.example hold=yes", "xn--mller-kva.example hold=yes")):
         node.ctl("settings", "set", name, value)
-        found = data(node, "settings", "get", name)["value"]
+        found = ask(node, "settings", "get", name)["value"]
         check(found == stored, f"{name} is {found!r}")
 
 
@@ -116,9 +93,7 @@ def protocols(node):
             smtp = Smtp(node, service)
             smtp.send("a@far.example", [name.replace("@", "+x@")], b"From: a@far.example\r\n\r\ntext\r\n")
             smtp.quit()
-        submit = Submit(node, name)
-        submit.send(name, [EVA], f"From: <{name}>\r\n\r\ntext\r\n".encode())
-        submit.quit()
+        send(Submit(node, name), name, [EVA], f"From: <{name}>\r\n\r\ntext\r\n".encode())
         Pop3(node, name).quit()
         ManageSieve(node, name, node.cluster.tls).close()
         Api(node).login(name, PASSWORD)
@@ -151,7 +126,7 @@ def sender_entries(node):
 
 
 def smtputf8(node, plain, modern):
-    def send(name, to, parameter=" SMTPUTF8", sender=EVA, field="X-Field: ASCII"):
+    def submit(name, to, parameter=" SMTPUTF8", sender=EVA, field="X-Field: ASCII"):
         s = Submit(node, EVA)
         text = f"From: <{sender}>\r\nTo: <{to}>\r\nSubject: {name}\r\nMessage-ID: <{name}@submit>\r\n{field}\r\n\r\ntext\r\n."
         for command, code in ((f"MAIL FROM:<{sender}>{parameter}", 250), (f"RCPT TO:<{to}>", 250), ("DATA", 354), (text, 250)):
@@ -163,23 +138,22 @@ def smtputf8(node, plain, modern):
         return wait_for(lambda: next((a for a in list(sink.arrivals) if f"Subject: {name}\r".encode() in a.data), None), 60,
                         lambda: f"{name} has not arrived: {node.ctl('queue', 'list').stdout}{node.log_tail()}")
 
-    send("said", "a@modern.example")
+    submit("said", "a@modern.example")
     check("SMTPUTF8" not in str(arrival(modern, "said").parameters), "SMTPUTF8 is passed on needlessly")
-    send("needed", nfd("rené@modern.example"))
+    submit("needed", nfd("rené@modern.example"))
     a = arrival(modern, "needed")
     check("SMTPUTF8" in str(a.parameters) and a.recipients == [nfd("rené@modern.example")], f"{a.parameters} {a.recipients}")
-    send("domains", "a@plän.example", sender=f"eva@{DOMAIN}")
+    submit("domains", "a@plän.example", sender=f"eva@{DOMAIN}")
     a = arrival(plain, "domains")
     check(a.data.isascii() and (a.sender, a.recipients) == (EVA, ["a@" + encoded("plän.example")]), f"{a.sender} {a.recipients} {a.data}")
-    send("unsaid", "a@plän.example", parameter="", field="X-Field: Grüße")
+    submit("unsaid", "a@plän.example", parameter="", field="X-Field: Grüße")
     check("Grüße".encode() in arrival(plain, "unsaid").data, "the header is changed")
     node.ctl("user", "vacation", EVA, "--text", "Away")
-    smtp = Smtp(node)
-    smtp.send("b@plän.example", [f"eva@{DOMAIN}"], f"From: b@plän.example\r\nTo: eva@{DOMAIN}\r\nSubject: reply\r\n\r\ntext\r\n".encode())
-    smtp.quit()
+    send(Smtp(node), "b@plän.example", [f"eva@{DOMAIN}"],
+         f"From: b@plän.example\r\nTo: eva@{DOMAIN}\r\nSubject: reply\r\n\r\ntext\r\n".encode())
     check(arrival(plain, "Auto: reply").data.isascii(), "the automatic reply is not ASCII")
-    send("header", "a@plän.example", field="X-Field: Grüße")
-    send("local-part", "rené@plän.example")
+    submit("header", "a@plän.example", field="X-Field: Grüße")
+    submit("local-part", "rené@plän.example")
     imap = Imap(node, EVA)
     wait_for(lambda: str(imap.fetch_all("INBOX")).count("Status: 5.6.7") == 2, 60, lambda: f"not two bounces: {imap.fetch_all('INBOX')}")
 

@@ -1,27 +1,26 @@
 """The core of JMAP: the session, logins and their end, limits, shared accounts, blobs, push, and states across nodes."""
 import base64
 import contextlib
-import hashlib
 import json
 import random
 import time
 import urllib.error
 import urllib.request
 
+from support.addresses import ANN, BOB, DEE, EVE
 from support.api import Api
+from support.blobs import blob_of, message
+from support.checks import same
 from support.cluster import PASSWORD, check, wait_for
 from support.credentials import Provider
 from support.jmap import CORE, MAIL, SESSION, Jmap, Response, ref
 from support.mail import Imap
+from support.mailctl import ask
 
-ANN, BOB, EVE, DEE, FAY = (f"{name}@example.org" for name in ("ann", "bob", "eve", "dee", "fay"))
+FAY = "fay@example.org"
 ERROR = "urn:ietf:params:jmap:error:"
 ECHO = {"using": [CORE], "methodCalls": [["Core/echo", {"a": 1}, "c"]]}
 MESSAGE_MAX = 2 << 20
-
-
-def same(actual, expected, what):
-    check(actual == expected, f"{what}: {str(actual)[:500]} instead of {str(expected)[:500]}")
 
 
 def status(client):
@@ -30,18 +29,6 @@ def status(client):
 
 def problem(response):
     return response.status, response.json()["type"].removeprefix(ERROR), response.json().get("limit")
-
-
-def ask(node, *words):
-    return json.loads(node.ctl("--json", *words).stdout)
-
-
-def message(text):
-    return f"From: {BOB}\r\nSubject: {text}\r\n\r\n{text}\r\n".encode()
-
-
-def blob_of(body):
-    return "B" + hashlib.sha256(body).hexdigest()
 
 
 def session(cluster):
@@ -117,7 +104,7 @@ def one_connection(admin, node):
     user, new = "gus@example.org", "another long password"
     admin.ctl("user", "add", user, "--password-stdin", text=PASSWORD + "\n")
     with contextlib.closing(Jmap(node, source="127.0.9.2").connect()) as connection:
-        def send(method, fields):
+        def request(method, fields):
             connection.request(method, SESSION, headers=fields)
             response = connection.getresponse()
             check(not response.will_close, f"HTTP {response.status} closes the connection")
@@ -125,10 +112,10 @@ def one_connection(admin, node):
 
         def expect(name, password, expected, what, method="GET"):
             try:
-                response = send(method, Jmap(node, name, password).fields)
+                response = request(method, Jmap(node, name, password).fields)
             except OSError:  # it was idle for too long
                 connection.close()
-                response = send(method, Jmap(node, name, password).fields)
+                response = request(method, Jmap(node, name, password).fields)
             same((response.status, response.status == 200 and response.json()["username"]), (expected, expected == 200 and name), what)
 
         for name in user, user, ANN, user:

@@ -6,7 +6,8 @@ import random
 from email.headerregistry import Address, Group
 from email.message import EmailMessage
 
-from scenarios.jmap_core import blob_of, message, same
+from support.blobs import blob_of, message
+from support.checks import same
 from support.cluster import check
 from support.jmap import Jmap
 from support.mail import Imap

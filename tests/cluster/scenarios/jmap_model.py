@@ -11,7 +11,7 @@ import re
 import threading
 import time
 
-from scenarios.jmap_core import same
+from support.checks import same
 from support.cluster import check, wait_for
 from support.jmap import HttpError, Jmap, MethodError, ref
 from support.mail import Imap, ImapNo

@@ -2,9 +2,10 @@
 import os
 import shutil
 
-from scenarios.jmap_push import VAPID, same
+from support.checks import same
 from support.cluster import PASSWORD, TOP
 from support.jmap import CORE, Jmap
+from support.push import VAPID
 
 PREFERENCES = "https://merlion.invalid/jmap/preferences"
 ANN, BOB = "ann@preferences.example", "bob@preferences.example"

@@ -9,22 +9,16 @@ import random
 import re
 
 from support import rspamd
+from support.checks import same
 from support.cluster import PASSWORD, Failure, check, free_base, wait_for
 from support.jmap import Jmap, MethodError
 from support.mail import Imap
+from support.mailctl import ask
 
 ANN, BOB, EVE = (f"{name}@example.org" for name in ("ann", "bob", "eve"))
 MESSAGE_MAX = 2 << 20
 REJECTED = "reject"  # a subject, see support/rspamd.py
 BREAK = "x\r\nX-Injected: 1\r\n\r\ny"
-
-
-def same(actual, expected, what):
-    check(actual == expected, f"{what}: {str(actual)[:700]} instead of {str(expected)[:700]}")
-
-
-def ask(node, *words):
-    return json.loads(node.ctl("--json", *words).stdout)
 
 
 def message(name, head=""):
@@ -380,20 +374,20 @@ def filtered_sending(ann, bob):
     """The spam filter sees what is sent by JMAP: at once, or when it is due."""
     identity = ann.jmap.call("Identity/get")["list"][0]["id"]
 
-    def send(subject, **parameters):
+    def submit(subject, **parameters):
         draft = ann.create(**{"from": [{"email": ANN}], "to": [{"email": BOB}], "subject": subject})["id"]
         envelope = {"mailFrom": {"email": ANN, "parameters": parameters}, "rcptTo": [{"email": BOB}]}
         result = ann.jmap.call("EmailSubmission/set", create={"k": {"identityId": identity, "emailId": draft, "envelope": envelope}})
         return (result["created"] or result["notCreated"])["k"]
     before = len(bob.listed("INBOX"))
-    same(send(REJECTED).get("type"), "forbiddenToSend", "a message that the filter rejects")
-    later, seen = send(REJECTED, HOLDFOR="1")["id"], []
+    same(submit(REJECTED).get("type"), "forbiddenToSend", "a message that the filter rejects")
+    later, seen = submit(REJECTED, HOLDFOR="1")["id"], []
 
     def has_failed():
         seen[:] = ann.jmap.call("EmailSubmission/get", ids=[later])["list"]
         return seen[0]["deliveryStatus"][BOB]["delivered"] == "no"
     wait_for(has_failed, 90, lambda: f"the delayed one: {seen}", every=0.2)
-    same((send("ham")["undoStatus"], len(bob.listed("INBOX"))), ("final", before + 1), "what has arrived")
+    same((submit("ham")["undoStatus"], len(bob.listed("INBOX"))), ("final", before + 1), "what has arrived")
 
 
 def run(t):

@@ -3,7 +3,7 @@ import contextlib
 import os
 import time
 
-from scenarios.jmap_core import same
+from support.checks import same
 from support.cluster import wait_for
 from support.jmap import CORE, MAIL, Jmap, ref
 from support.mail import Imap, until

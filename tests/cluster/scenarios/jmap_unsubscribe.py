@@ -3,12 +3,14 @@
 It uses the network namespaces and the mock HTTPS services of jmap-push. python3-dkim signs the messages."""
 import dkim
 
-from scenarios.jmap_push import ANN, FAR, HOST, NEAR, same, services
+from support.addresses import ANN
+from support.checks import same
 from support.cluster import PASSWORD
 from support.dkim_keys import dkim_keys
 from support.dns import Dns
 from support.jmap import Jmap
 from support.mail import Smtp
+from support.push import FAR, HOST, NEAR, services
 from support.sink import certificate
 
 POST = "List-Unsubscribe-Post: List-Unsubscribe=One-Click\r\n"

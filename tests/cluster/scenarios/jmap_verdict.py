@@ -7,13 +7,14 @@ import os
 import shutil
 import time
 
-from scenarios.jmap_push import same
 from support import rspamd
+from support.checks import same
 from support.cluster import PASSWORD, TOP, free_base, wait_for
 from support.dkim_keys import dkim_keys, dkim_sign
 from support.dns import Dns
 from support.jmap import Jmap
 from support.mail import Imap, Smtp
+from support.smtp import send
 from support.submit import Submit
 
 DOMAIN = "verdict.example"
@@ -37,15 +38,11 @@ def signed(mail):
 
 
 def deliver(node, mail, to=ANN):
-    smtp = Smtp(node)
-    smtp.send(SHOP, [to], mail)
-    smtp.quit()
+    send(Smtp(node), SHOP, [to], mail)
 
 
 def submit(node, mail, to=ANN, sender=BOB):
-    smtp = Submit(node, BOB)
-    smtp.send(sender, [to], mail)
-    smtp.quit()
+    send(Submit(node, BOB), sender, [to], mail)
 
 
 def append(node, mail, user=ANN):

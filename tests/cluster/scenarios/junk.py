@@ -6,6 +6,7 @@ from support.api import Api
 from support.cluster import check, free_base, wait_for
 from support.dns import Dns
 from support.mail import Imap, Smtp
+from support.smtp import send
 
 PAT = "pat@partner.example"
 
@@ -15,10 +16,8 @@ def message(name, subject, sender=PAT):
             "\r\nText\r\n").encode()
 
 
-def send(node, users, name, subject, sender=PAT):
-    client = Smtp(node)
-    client.send(sender, users, message(name, subject, sender))
-    client.quit()
+def deliver(node, users, name, subject, sender=PAT):
+    send(Smtp(node), sender, users, message(name, subject, sender))
 
 
 def listed(api, **args):
@@ -27,12 +26,12 @@ def listed(api, **args):
 
 def reasons(cluster, api, ann, bob, eve):
     a, b, c = cluster.nodes
-    send(b, [eve, ann], "offer", "spam offer")
-    send(c, [ann], "forged", "forged", "ceo@strict.example")
-    send(b, [ann], None, "spam without an id", "ceo@strict.example")
-    send(c, [ann], "boring", "boring")
+    deliver(b, [eve, ann], "offer", "spam offer")
+    deliver(c, [ann], "forged", "forged", "ceo@strict.example")
+    deliver(b, [ann], None, "spam without an id", "ceo@strict.example")
+    deliver(c, [ann], "boring", "boring")
     a.ctl("sieve", "put", bob, "junk", "-", "--activate", text='require "fileinto"; fileinto "Junk";')
-    send(a, [bob], "rule", "by rule")
+    deliver(a, [bob], "rule", "by rule")
     client = Imap(a, ann)
     client.select("INBOX")
     client.do("MOVE 1 Junk")

@@ -5,36 +5,23 @@ import os
 import shutil
 import subprocess
 
-from scenarios.app_passwords import PROTOCOLS, login, refused, wait_closed
-from scenarios.previews import effects
-from scenarios.stolen_account import user_add
-from scenarios.web_logins import data, logged_in
 from support.api import Api
 from support.cluster import PASSWORD, TOP, check, wait_for
 from support.credentials import Provider
 from support.ldap import Slapd
 from support.mail import Imap, Smtp
+from support.mailctl import ask, effects, fails
 from support.managesieve import ManageSieve
 from support.oidc import token_login
 from support.restore import restored_node
+from support.sessions import PROTOCOLS, login, refused, wait_closed
 from support.submit import Submit, message
+from support.users import shown, user_add
+from support.web_logins import logged_in
 
 OWN, OTHER = "example.org", "other.example"
 ANN, BOB, CY, TEAM = (f"{name}@{OWN}" for name in ("ann", "bob", "cy", "team"))
 EVE = f"eve@{OTHER}"
-
-
-def fails(node, text, *words):
-    r = node.ctl(*words, ok=False)
-    check(r.returncode and text in r.stderr, f"{words}: {r.returncode} {r.stdout}{r.stderr}")
-
-
-def shown(node, user):
-    """None if there is no such user; {} if the node cannot answer."""
-    r = node.ctl("user", "show", user, "--json", ok=False)
-    if r.returncode == 0:
-        return json.loads(r.stdout)
-    return None if "no such user" in r.stdout + r.stderr else {}
 
 
 def wait_leaver(node, user, **wanted):
@@ -85,7 +72,7 @@ def leave_and_undo(cluster):
     node.ctl("user", "forward", ANN, CY, "--keep")
     node.ctl("user", "vacation", ANN, "--text", "At the beach", "--subject", "Away")
     node.ctl("role", "grant", ANN, "administrator")
-    secret = data(node, "user", "app-password", "add", ANN, "Phone")["password"]
+    secret = ask(node, "user", "app-password", "add", ANN, "Phone")["password"]
     web = logged_in(node, ANN)
     program = Api(node, web.call("token add", name="laptop")["token"])
     check(web.refused("user leave", address=ANN).status == 403, "an administrator ends their own access")
@@ -102,8 +89,8 @@ def leave_and_undo(cluster):
         fails(node, text, "user", "leave", ANN, *words)
     check(exported(node) == before, "a refused order has changed something")
 
-    leaver = data(node, "user", "leave", ANN, "--hand-to", BOB, "--forward", BOB, "--reply", "Ann has left", "--until", "30d",
-                  "--delete-after", "400d", "--delete-handed")["leaver"]
+    leaver = ask(node, "user", "leave", ANN, "--hand-to", BOB, "--forward", BOB, "--reply", "Ann has left", "--until", "30d",
+                 "--delete-after", "400d", "--delete-handed")["leaver"]
     check((leaver["state"], leaver["lists"], leaver["handed_to"]) == ("left", [f"payroll@{OWN}", TEAM], [BOB]), leaver)
     wait_closed([session])
     for password in PASSWORD, secret:
@@ -193,7 +180,7 @@ def deletion(t, node):
     for user in held, renamed:
         wait_deleted(node, user)
     check(shown(node, unsaved)["kind"] == "user", "the successor at the address is affected")
-    records = [(r["who"], r["command"]) for r in data(node, "audit", "--who", "the leaver schedule")["commands"]]
+    records = [(r["who"], r["command"]) for r in ask(node, "audit", "--who", "the leaver schedule")["commands"]]
     check({f"user remove {held}", f"user remove {renamed}"} <= {command for _, command in records}, records)
 
 
@@ -232,7 +219,7 @@ def export_conditions(t, node):
 def weaker_lock(node):
     ned = f"ned@{OWN}"
     user_add(node, ned)
-    replaced = [data(node, "user", "lock", ned, *options).get("replaced_state")
+    replaced = [ask(node, "user", "lock", ned, *options).get("replaced_state")
                 for options in ([], ["--refuse-mail"], [], [], ["--only-sending"])]
     check(replaced == [None, None, "locked", None, "no-login"], replaced)
 
@@ -258,7 +245,7 @@ def shared_mailbox(node):
     desk, old = f"desk@{OWN}", f"olddesk@{OWN}"
     fails(node, "no such user", "share", "create", desk, BOB, f"none@{OWN}")
     check(shown(node, desk) is None, "a refused mailbox exists")
-    shares = data(node, "share", "create", desk, BOB, CY, "--send-as")["shares"]
+    shares = ask(node, "share", "create", desk, BOB, CY, "--send-as")["shares"]
     check([(s["member"], s["send_as"]) for s in shares] == [(BOB, True), (CY, True)], shares)
     fails(node, "exists already", "share", "create", desk, ANN)
     fails(node, "shared mailbox", "user", "unlock", desk)
@@ -284,11 +271,11 @@ def old_logins(t, node):
         user_add(node, user)
     asked = [effects(node, f"oidc set {domain} --audience other") for domain in ("sso.example", OWN)]
     check(asked == [{"oidc-changed": (2, 0)}, {}], asked)
-    secret = data(node, "user", "app-password", "add", old, "Phone")["password"]
+    secret = ask(node, "user", "app-password", "add", old, "Phone")["password"]
     created = shown(node, old)["created_ms"] // 1000
     token = provider.token(old, created)
     fails(node, "stays as an alias", "user", "rename", old, new, "--keep-login", "1d", "--no-alias")
-    check(data(node, "user", "rename", old, new, "--keep-login", "1d")["login_until_ms"], "no time is reported")
+    check(ask(node, "user", "rename", old, new, "--keep-login", "1d")["login_until_ms"], "no time is reported")
     for protocol in PROTOCOLS:
         for password in PASSWORD, secret:
             login(node, protocol, password, old)
@@ -307,7 +294,7 @@ def old_logins(t, node):
     wait_for(lambda: token_login(node, old, token) == "refused", 60, "the old address still logs in", every=0.5)
     fails(node, f"is an alias of the user {new}", "user", "secure", old, "--yes")
     node.ctl("user", "old-login", old, "--until", "1d")
-    check(data(node, "user", "secure", old, "--yes")["address"] == new, "user secure does not follow the old address")
+    check(ask(node, "user", "secure", old, "--yes")["address"] == new, "user secure does not follow the old address")
     node.ctl("user", "remove", new, "--yes")
     user_add(node, new)
     refused(node, "imap", PASSWORD, user=old)

@@ -7,18 +7,19 @@ import shutil
 import subprocess
 from pathlib import Path
 
-from scenarios.jmap_send import User, envelope, same
-from scenarios.leavers import fails
-from scenarios.stolen_account import password_set, user_add
-from scenarios.web_logins import data, logged_in
 from support.api import Api
+from support.checks import same
 from support.cluster import TOP, check, wait_for
 from support.dns import Dns
 from support.jmap import Jmap
+from support.jmap_sending import User, envelope
 from support.mail import Imap, Smtp
+from support.mailctl import ask, fails
 from support.managesieve import ManageSieve
 from support.restore import restored_node
 from support.submit import message
+from support.users import password_set, user_add
+from support.web_logins import logged_in
 
 BOB, CY, FAR = "bob@example.org", "cy@example.org", "far@far.example"
 
@@ -63,7 +64,7 @@ class Account:
         user.jmap.call("VacationResponse/set", update={"singleton": {"isEnabled": True, "textBody": "Write to me elsewhere"}})
 
     def ctl(self, verb, *words):
-        return data(self.node, "user", verb, self.address, *words)
+        return ask(self.node, "user", verb, self.address, *words)
 
     def leave(self):
         self.ctl("leave", "--hand-to", BOB)
@@ -88,9 +89,9 @@ class Account:
         self.has_left, self.is_secured, self.is_new = False, False, True
 
     def seen_by_operator(self):
-        node, shown, valid = self.node, self.ctl("show"), data(self.node, "user", "credentials", "list", self.address)
-        scripts = [s["name"] for s in data(node, "sieve", "list", self.address)["scripts"]]
-        queue = data(node, "queue", "list", "--sender", self.address)["queue"]
+        node, shown, valid = self.node, self.ctl("show"), ask(self.node, "user", "credentials", "list", self.address)
+        scripts = [s["name"] for s in ask(node, "sieve", "list", self.address)["scripts"]]
+        queue = ask(node, "queue", "list", "--sender", self.address)["queue"]
         return {"profile": shown["state"], "credentials": valid["app_passwords"], "roles": bool(valid["api_tokens"]),
                 "scheduled": [row["state"] for row in queue if row["destination"] == f"delayed:{shown['id']}"],
                 "scripts": (shown["script"], shown["forward"], bool(shown["vacation"]), scripts), "leaver": "leaver" in shown,
@@ -140,7 +141,7 @@ def put_back(node):
     account.rename()
 
     def items():
-        return data(node, "user", "secured", "list", account.address)["items"]
+        return ask(node, "user", "secured", "list", account.address)["items"]
 
     def ids(kind):
         return [item["id"] for item in items() if item["kind"] == kind]
@@ -210,16 +211,16 @@ def last_member(node):
     node.ctl("alias", "set", account.list, account.address)
     warnings = " ".join(account.ctl("leave", "--forward", FAR)["warnings"])
     check(account.list in warnings and "scheduled (1)" in warnings, warnings)
-    same(data(node, "user", "credentials", "revoke", account.address, "--yes")["api_tokens"], ["last"], "a suspended token")
+    same(ask(node, "user", "credentials", "revoke", account.address, "--yes")["api_tokens"], ["last"], "a suspended token")
     check("Write to me elsewhere" in [r["value"] for r in account.secure()["removed"]], "a leaver's saved reply is not reported")
 
 
 def arrivals(node, user, *recipients):
     """Sends a message, and returns how many copies the user gets."""
-    before = data(node, "user", "show", user)["messages"]
+    before = ask(node, "user", "show", user)["messages"]
     with contextlib.closing(Smtp(node)) as client:
         client.send(FAR, list(recipients), message("test", FAR, recipients[0]))
-    return data(node, "user", "show", user)["messages"] - before
+    return ask(node, "user", "show", user)["messages"] - before
 
 
 def successor(node):
@@ -249,13 +250,13 @@ def included_script(t, node):
     user_add(node, user)
     node.ctl("sieve", "put", "cluster", "hook", "-", "--before", text='require "include"; include :personal :optional "own";')
     node.ctl("sieve", "put", user, "own", "-", "--activate", text=text)
-    name = data(node, "user", "secure", user, "--yes")["script"]
-    same(data(node, "sieve", "get", user, name)["text"], text, "the deactivated script")
+    name = ask(node, "user", "secure", user, "--yes")["script"]
+    same(ask(node, "sieve", "get", user, name)["text"], text, "the deactivated script")
     node.ctl("user", "unlock", user)
     same(arrivals(node, BOB, user), 0, "after user secure")
     recreate(t, node, user)
     same(arrivals(node, BOB, user), 0, "after a restore")
-    same(data(node, "user", "export", user, t.folder("export"))["scripts"], 1, "exported scripts")
+    same(ask(node, "user", "export", user, t.folder("export"))["scripts"], 1, "exported scripts")
     node.ctl("sieve", "put", user, "own", "-", text=text)
     same(arrivals(node, BOB, user), 1, "after it was stored again")
     node.ctl("sieve", "deactivate", "cluster", "--before")
@@ -274,7 +275,7 @@ def restored_leaver(t, node):
     node.ctl("user", "reinstate", user)
     with contextlib.closing(Imap(node, user)) as imap:
         same([re.findall(rf'{colleague}"? "?(\w+)', str(imap.do(f"GETACL {name}"))) for name in ("Sent", "INBOX")], [["lr"], []], "rights")
-    same(data(node, "user", "show", user)["forward"], [colleague], "the forward")
+    same(ask(node, "user", "show", user)["forward"], [colleague], "the forward")
 
 
 def secured_by_old_release(t):
@@ -295,7 +296,7 @@ def secured_by_old_release(t):
     for user, wanted in (doubtful, (None, None, True)), (revoked, ([FAR], "rules", False)):
         node.ctl("user", "credentials", "revoke", user, "--yes")
         said = node.ctl("user", "reinstate", user).stdout
-        shown = data(node, "user", "show", user)
+        shown = ask(node, "user", "show", user)
         same((shown["forward"], shown["script"], FAR in said), wanted, user)
 
 

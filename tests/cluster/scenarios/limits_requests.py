@@ -1,7 +1,8 @@
 """The manual's limits on JMAP requests, SMTP transactions, Sieve scripts and sharing, each at its value and one beyond."""
 import json
 
-from support.boundaries import boundary, mail, node_with_users, refusal, same
+from support.boundaries import boundary, mail, node_with_users, refusal
+from support.checks import same
 from support.jmap import CORE, MAIL, Jmap, ref
 from support.mail import Imap, Smtp
 from support.managesieve import ManageSieve, literal
@@ -44,7 +45,7 @@ def objects(ann, imap, drafts):
         boundary(f"{method} with {list(args(0))}", limit, lambda n: refusal(ann.call, method, **args(n)), "requestTooLarge")
 
 
-def send(ann, drafts, email, **submission):
+def submit_email(ann, drafts, email, **submission):
     identity = ann.call("Identity/get")["list"][0]
     made = ann.call("Email/set", create={"e": {"mailboxIds": drafts, "from": [{"email": identity["email"]}], **email}})
     return made.get("notCreated") or refusal(ann.call, "EmailSubmission/set", create={
@@ -57,14 +58,14 @@ def composing(ann, user, drafts):
     to, small = [{"email": user}], {"blobId": ann.upload(b"x")["blobId"]}
     most = ann.session()["accounts"][ann.account]["accountCapabilities"][MAIL]["maxSizeAttachmentsPerEmail"]
     boundary("maxSizeAttachmentsPerEmail", most,
-             lambda n: send(ann, drafts, {"to": to, "attachments": [{"blobId": ann.upload(bytes(n))["blobId"]}]}), "tooLarge")
+             lambda n: submit_email(ann, drafts, {"to": to, "attachments": [{"blobId": ann.upload(bytes(n))["blobId"]}]}), "tooLarge")
     boundary("parts", 1000, lambda n: compose(subject="parts", bodyStructure={"type": "multipart/mixed", "subParts": [small] * (n - 1)}),
              "tooLarge")
     found = ann.call("Email/get", ids=ann.call("Email/query", filter={"subject": "parts"})["ids"])["list"]
     same([len(email["attachments"]) for email in found], [999], "the parts that are read back")
     boundary("an address", 400, lambda n: compose(to=[{"email": "@example.sg".rjust(n, "a")}]), "invalidProperties")
     boundary("a message id", 890, lambda n: compose(messageId=["@x".rjust(n, "a")]), "invalidProperties")
-    boundary("maxDelayedSend", 366 * 86400, lambda n: send(ann, drafts, {"to": to}, envelope={
+    boundary("maxDelayedSend", 366 * 86400, lambda n: submit_email(ann, drafts, {"to": to}, envelope={
         "mailFrom": {"email": user, "parameters": {"HOLDFOR": str(n)}}, "rcptTo": to}), "invalidProperties")
 
 
@@ -72,8 +73,8 @@ def recipients(ann, users, drafts):
     node, limit = ann.node, len(users) - 1
     for client in (Smtp(node), Smtp(node, "lmtp"), Submit(node, users[0])):
         boundary("recipients", limit, lambda n: refusal(client.send, users[0], users[:n], mail("all")), "452 4.5.3")
-    boundary("recipients by JMAP", limit, lambda n: send(ann, drafts, {"to": [{"name": "A Colleague", "email": u} for u in users[:n]]}),
-             "tooManyRecipients")
+    boundary("recipients by JMAP", limit,
+             lambda n: submit_email(ann, drafts, {"to": [{"name": "A Colleague", "email": u} for u in users[:n]]}), "tooManyRecipients")
     last = Jmap(node, users[limit - 1]).call("Email/get", properties=["to"])["list"]
     same(sorted(len(email["to"] or []) for email in last), [0, 0, 0, limit], "To in the last recipient's mail")
 

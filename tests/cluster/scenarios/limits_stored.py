@@ -7,7 +7,8 @@ import re
 import zipfile
 
 from support.api import PREFIX, Api
-from support.boundaries import boundary, mail, node_with_users, refusal, same
+from support.boundaries import boundary, mail, node_with_users, refusal
+from support.checks import same
 from support.jmap import Jmap
 from support.limits import creates, note
 from support.mail import Imap, Pop3, Smtp

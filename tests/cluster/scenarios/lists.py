@@ -24,7 +24,7 @@ def messages(node):
     return [r["messages"] for r in rows if r["address"].startswith("u")]
 
 
-def send(node, text, answers):
+def post(node, text, answers):
     try:
         s = Smtp(node)
         s.send("boss@elsewhere.example", ["all@example.sg"], text)
@@ -42,13 +42,13 @@ def run(t):
     t.say(f"{users} people are on the list")
     began = time.monotonic()
     answers = []
-    send(cluster.nodes[0], make_message("first", 3000), answers)
+    post(cluster.nodes[0], make_message("first", 3000), answers)
     check(answers == ["250"], f"mail to all: {answers}")
     t.say(f"mail to all took {time.monotonic() - began:.2f} s")
     check(messages(cluster.nodes[1]) == [1] * users, "not everybody has it once")
 
     victim, text, answers = cluster.follower(), make_message("second", 3000), []
-    sender = threading.Thread(target=send, args=(victim, text, answers))
+    sender = threading.Thread(target=post, args=(victim, text, answers))
     sender.start()
     other = next(n for n in cluster.nodes if n is not victim)
     wait_for(lambda: 2 in messages(other), 60, "nothing is delivered", every=0.001)
@@ -58,7 +58,7 @@ def run(t):
     t.say(f"{victim.name} died when {some} had it; its sender heard: {answers[0][:60]}")
     if answers != ["250"]:
         answers = []
-        send(other, text, answers)
+        post(other, text, answers)
         check(answers == ["250"], f"the second try: {answers}")
     got = messages(other)
     check(got == [2] * users, f"{got.count(1)} did not get it, {got.count(3)} have it twice")

@@ -2,15 +2,14 @@
 import collections
 import functools
 import json
-import re
 from concurrent.futures import ThreadPoolExecutor
-
-import dkim
 
 from support import rspamd, unbound
 from support.cluster import check, free_base, needs, wait_for
-from support.dns import Dns, zone_line
+from support.dns import Dns
+from support.signatures import publish, selectors, verified
 from support.sink import Sink
+from support.smtp import send
 from support.submit import Refused, Submit, Uncertain, message
 
 DOMAIN = "example.sg"
@@ -22,27 +21,6 @@ SHAPES = [("", ""), ("Cc: <a@sink.example>,\r\n\t  <b@sink.example>  \r\n", "bla
           ("References:\r\n" + " <a@b.example>\r\n" * 50, " \r\n\t\r\n"), ("In-Reply-To:\r\n", "\r\n indented\r\n")]
 
 
-def publish(dns, records, only=""):
-    """TXT records, as the operator copies them."""
-    for row in records:
-        for name, record in zone_line(row["record"]).items():
-            if record[0] == "TXT" and only in name:
-                dns.records[name] = [record]
-
-
-def selectors(data):
-    return re.findall(rb"^DKIM-Signature:(?:.*\r\n )*?.*?\bs=([^;\s]+)", data, re.M)
-
-
-def verified(text_of, data):
-    """How many signatures are right, of how many. text_of(name): its TXT record."""
-    def txt(name, timeout=5):
-        return text_of(name.decode().rstrip("."))
-    d = dkim.DKIM(data)
-    n = len(selectors(data))
-    return sum(bool(d.verify(idx=i, dnsfunc=txt)) for i in range(n)), n
-
-
 def dns_forget(node):
     """All nodes will ask anew in a moment, as they do when mail that waits is flushed."""
     user, to = node.cluster.users[0], "someone@down.example"
@@ -50,9 +28,7 @@ def dns_forget(node):
     def waiting():
         return "waiting" in node.ctl("queue", "list", "--recipient", to).stdout
     if not waiting():
-        s = Submit(node, user)
-        s.send(user, [to], message("waits", user, to))
-        s.quit()
+        send(Submit(node, user), user, [to], message("waits", user, to))
     wait_for(waiting, 30, "no mail waits")
     node.ctl("queue", "flush")
 
@@ -153,12 +129,11 @@ def run(t):
     first = cluster.nodes[0]
     first.ctl("settings", "set", "queue.hosts", f"sink.example 127.0.0.1:{sink.port}\ndown.example 127.0.0.1:9")
 
-    def send(prefix, count, nodes):
+    def submit_many(prefix, count, nodes):
         for i in range(count):
             node, name = nodes[i % len(nodes)], f"{prefix}-{i}"
-            s = Submit(node, user)
-            s.send(user, ["someone@sink.example"], message(name, user, "someone@sink.example", size=[300, 5000, 200000][i % 3]))
-            s.quit()
+            send(Submit(node, user), user, ["someone@sink.example"],
+                 message(name, user, "someone@sink.example", size=[300, 5000, 200000][i % 3]))
         names = [f"{prefix}-{i}" for i in range(count)]
         wait_for(lambda: all(n in sink.by_name for n in names), 60, lambda: f"not all of {prefix} arrive: {sink.count()}")
         return [sink.by_name[n][0].data for n in names]
@@ -166,17 +141,17 @@ def run(t):
     def records():
         return json.loads(first.ctl("domain", "dns", DOMAIN, "--json").stdout)["records"]
 
-    check(not selectors(send("before", 3, cluster.nodes)[0]), "signed without a key")
+    check(not selectors(submit_many("before", 3, cluster.nodes)[0]), "signed without a key")
     first.ctl("domain", "sign", DOMAIN)
     old = records()
     check(sum("_domainkey" in r["record"] for r in old) == 2, f"records to publish: {old}")
-    check(not selectors(send("unpublished", 3, cluster.nodes)[0]), "signed with a key that nobody can look up")
+    check(not selectors(submit_many("unpublished", 3, cluster.nodes)[0]), "signed with a key that nobody can look up")
     check("PRIVATE" not in json.dumps(old) and "sealed" not in json.dumps(old), "a record shows a private key")
     publish(dns, old)
     dns_forget(first)  # after the rotation they have to by themselves
     dns_kept_s = 31
     t.say("keys are published")
-    wait_for(lambda: all(len(selectors(data)) == 2 for data in send(f"probe{t_count()}", 3, cluster.nodes)), dns_kept_s + 30,
+    wait_for(lambda: all(len(selectors(data)) == 2 for data in submit_many(f"probe{t_count()}", 3, cluster.nodes)), dns_kept_s + 30,
              "published keys are not used", every=3)
 
     total = 0
@@ -196,7 +171,7 @@ def run(t):
         return {r["record"].split("._domainkey")[0] for r in rows if "_domainkey" in r["record"]}
 
     count = 12
-    all_good(send("signed", count, cluster.nodes), names(old))
+    all_good(submit_many("signed", count, cluster.nodes), names(old))
     for field in ("Sender", "Resent-From"):
         s = Submit(first, user)
         s.send(user, [TO], message(field, f"boss@{DOMAIN}", TO, head=f"{field}: <{user}>\r\n"))
@@ -206,14 +181,14 @@ def run(t):
     first.ctl("domain", "sign", DOMAIN, "--rotate")
     both = records()
     check(len(names(both)) == 4 and names(old) < names(both), f"after a rotation: {names(both)}")
-    all_good(send("rotating", count, cluster.nodes), names(old))
+    all_good(submit_many("rotating", count, cluster.nodes), names(old))
     cluster.nodes[2].kill()
-    all_good(send("killed", count, cluster.nodes[:2]), names(old))
+    all_good(submit_many("killed", count, cluster.nodes[:2]), names(old))
     publish(dns, both)
     fresh = names(both) - names(old)
-    wait_for(lambda: {s.decode() for s in selectors(send(f"probe{t_count()}", 1, [first])[0])} == fresh, dns_kept_s + 30,
+    wait_for(lambda: {s.decode() for s in selectors(submit_many(f"probe{t_count()}", 1, [first])[0])} == fresh, dns_kept_s + 30,
              "new keys are not used", every=3)
-    all_good(send("rotated", count, [first]), fresh)
+    all_good(submit_many("rotated", count, [first]), fresh)
     check(first.ctl("domain", "check", DOMAIN, ok=False).stdout.count("remove this record") == 2, "nobody says which records may go")
     findings = json.loads(first.ctl("domain", "check", DOMAIN, "--json", ok=False).stdout)["records"]
     check([f["code"] for f in findings].count("replaced") == 2, f"the codes of the old keys: {findings}")
@@ -223,13 +198,13 @@ def run(t):
     dns.failing |= {f"{s}._domainkey.{DOMAIN}" for s in names(records()) - names(both)}
     for s in names(old):
         del dns.records[f"{s}._domainkey.{DOMAIN}"]
-    good, n = verified(text_of, send("unanswered", 1, [first])[0])
+    good, n = verified(text_of, submit_many("unanswered", 1, [first])[0])
     check(good == 2, f"while DNS fails {good} of {n} signatures are right")
     dns.failing.update(dns.records)
     dns.asked.clear()
     dns_forget(first)
-    wait_for(lambda: send(f"probe{t_count()}", 1, [first]) and dns.asked, dns_kept_s + 30, "DNS is not asked", every=0.3)
-    good, n = verified(text_of, send("without-dns", 1, [first])[0])
+    wait_for(lambda: submit_many(f"probe{t_count()}", 1, [first]) and dns.asked, dns_kept_s + 30, "DNS is not asked", every=0.3)
+    good, n = verified(text_of, submit_many("without-dns", 1, [first])[0])
     check(good == 2, f"without any DNS {good} of {n} signatures are right")
     first.ctl("domain", "sign", DOMAIN, "--rotate")
 

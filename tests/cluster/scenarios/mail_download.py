@@ -8,8 +8,8 @@ import os
 import ssl
 import zipfile
 
-from scenarios.heal_body import damage, records
 from support.api import Api
+from support.body_corruption import damage, records
 from support.cluster import Failure, check, wait_for
 from support.mail import Imap
 

@@ -20,6 +20,7 @@ from support.forward import Forward
 from support.https import Https
 from support.mail import Imap, Refused, Smtp
 from support.sink import Sink, certificate
+from support.smtp import send
 from support.submit import Submit, message
 
 DELIVERED, DEFERRED = "delivered", "deferred"
@@ -144,9 +145,7 @@ def forwards(w, cluster):
     first.ctl("alias", "add", "team@example.sg", "team@right.example")
 
     def forward(node, name, sender="ann@none.example", alias="team@example.sg"):
-        s = Smtp(node)
-        s.send(sender, [alias], message(name, sender, alias))
-        s.quit()
+        send(Smtp(node), sender, [alias], message(name, sender, alias))
         wait_for(lambda: name in there.by_name, 30, f"{name} is not sent on")
         return there.by_name[name][0].sender
 
@@ -410,11 +409,9 @@ def logged(cluster, domain, name="someone"):
     return ""
 
 
-def send(node, to):
+def submit(node, to):
     user = node.cluster.users[0]
-    s = Submit(node, user)
-    s.send(user, [to], message(to.replace("@", "-"), user, to))
-    s.quit()
+    send(Submit(node, user), user, [to], message(to.replace("@", "-"), user, to))
 
 
 def all_tried(w, cluster):
@@ -422,7 +419,7 @@ def all_tried(w, cluster):
     cluster.nodes[0].ctl("settings", "set", "queue.private", "yes")  # all hosts are on this machine
     cluster.nodes[0].ctl("settings", "set", "queue.schedule", "1h")
     for i, domain in enumerate(w.expected):
-        send(cluster.nodes[i % 3], f"someone@{domain}")
+        submit(cluster.nodes[i % 3], f"someone@{domain}")
     for domain, (outcome, like) in w.expected.items():
         wait_for(lambda: logged(cluster, domain), 60, lambda: f"mail for {domain} is not tried", every=0.2)
         line = logged(cluster, domain)
@@ -491,7 +488,7 @@ def run(t):
     first.ctl("queue", "flush")  # forgets what DNS said
     wait_for(lambda: time.monotonic() - delivered > 3, 10, "time stands still")
     for domain, holds in (("sts.example", True), ("sts-short.example", False)):
-        send(cluster.nodes[list(w.expected).index(domain) % 3], f"later@{domain}")
+        submit(cluster.nodes[list(w.expected).index(domain) % 3], f"later@{domain}")
         wait_for(lambda: logged(cluster, domain, "later"), 30, lambda: f"no second mail for {domain}", every=0.2)
         line = logged(cluster, domain, "later")
         check("status=delivered" in line and ("(MTA-STS)" in line) == holds, f"{domain}, later: {line}")
@@ -499,7 +496,7 @@ def run(t):
     last.stop()
     last.start()
     wait_for(last.ready, 30, "a node does not come back")
-    send(last, "again@sts.example")
+    submit(last, "again@sts.example")
     wait_for(lambda: logged(cluster, "sts.example", "again"), 30, "no third mail for sts.example", every=0.2)
     check("(MTA-STS)" in logged(cluster, "sts.example", "again"), f"a node that starts anew: {logged(cluster, 'sts.example', 'again')}")
     t.say("without its web server a policy holds until it ends, on every node")

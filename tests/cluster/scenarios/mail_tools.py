@@ -11,6 +11,7 @@ import threading
 
 from support.cluster import check, needs, wait_for
 from support.mail import Imap, Smtp
+from support.mailctl import ask
 from support.terminal import at_terminal
 
 SCRIPT = b'require "fileinto";\r\nif header :contains "subject" "never" { fileinto "Work"; }\r\n'
@@ -20,10 +21,6 @@ TRICKY = (b"From: a@example.net\r\nSubject: tricky\r\nStatus: RO\r\nX-UID: 99\r\
 LARGE = b"Subject: large\r\n\r\n" + b"".join(b"line %070d\r\n" % i for i in range(20000)) + b"the last words\r\n"
 PHISH = (b"From: =?utf-8?q?Bill=C3=ADng?= <billing@example.net>\r\nMessage-ID: <phish@example.net>\r\n"
          b"Subject: =?utf-8?q?It's_your_inv=C3=B6ice=1B[2J=E2=80=8B?=\r\nContent-Transfer-Encoding: base64\r\n\r\nUGF5IGltbWVkaWF0ZWx5\r\n")
-
-
-def ask(node, *words):
-    return json.loads(node.ctl(*words, "--json").stdout)
 
 
 def mailctl(node):

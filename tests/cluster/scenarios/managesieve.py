@@ -11,6 +11,7 @@ from support.cluster import PASSWORD, TOP, check, free_base, wait_for
 from support.dovecot import Dovecot
 from support.mail import Imap, Smtp
 from support.managesieve import ManageSieve, literal, plain
+from support.smtp import send
 
 USER = "user@example.sg"
 SCRIPT = '# state: {"a": "ü"}  \r\nrequire "fileinto";\n\tfileinto "Archive";'.encode()
@@ -85,9 +86,7 @@ def sieve_connect(t, cluster, user):
     call("--download", "--remotesieve", "main", "--localsieve", copy)
     with open(source) as sent, open(copy) as received:
         check(sent.read().strip() == received.read().strip(), "the downloaded script differs")
-    smtp = Smtp(cluster.nodes[0])
-    smtp.send("sender@elsewhere.example", [user], b"Subject: filed\r\n\r\ntext\r\n")
-    smtp.quit()
+    send(Smtp(cluster.nodes[0]), "sender@elsewhere.example", [user], b"Subject: filed\r\n\r\ntext\r\n")
     imap = Imap(cluster.nodes[1], user)
     check(imap.status("Archive")["MESSAGES"] == 1, "the script did not act")
     imap.logout()

@@ -1,17 +1,7 @@
 """A node can be switched off as soon as `member remove` has reported its removal, down to the last node."""
-import json
-
 from support.cluster import UNAVAILABLE, check, wait_for
 from support.health import lead
-
-
-def remove(asked, node, *options):
-    """A new leader refuses until it has heard from the others."""
-    def attempt():
-        r = asked.ctl("--json", "member", "remove", node.name, "--yes", *options, ok=False)
-        check(r.returncode == 0 or "still fetching" in r.stderr or "try again" in r.stderr, r.stderr)
-        return r.returncode == 0 and json.loads(r.stdout)
-    return wait_for(attempt, 30, f"{node.name} cannot be removed", every=0.3)
+from support.members import remove
 
 
 def serves_without(node, survivor):

@@ -6,13 +6,13 @@ import os
 import random
 import re
 import signal
-import socket
 import subprocess
 
-from scenarios.backup import deliveries
 from support.cluster import PASSWORD, check
 from support.dovecot import Dovecot
+from support.hand_in import HandIn
 from support.mail import Imap, Pop3, Smtp
+from support.mload import deliveries
 
 DOMAIN = "example.sg"
 FOLDERS = ["INBOX", "Sent Items", "Work/2024/Q1", "Entw&APw-rfe", "Empty"]
@@ -208,24 +208,6 @@ def over_tls(cluster, node, user):
         os.environ["SSL_CERT_FILE"] = cluster.ca
         check(not tried(*way), f"{way}: {tried(*way)}")
         del os.environ["SSL_CERT_FILE"]
-
-
-class HandIn:
-    """What mailctl says to a node (protocol/admin/import.h), by hand."""
-
-    def __init__(self, node, user):
-        self.sock = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM)
-        self.sock.settimeout(60)
-        self.sock.connect(node.admin)
-        self.file = self.sock.makefile("rb")
-        self.say({"verb": "import", "args": {"user": user}})
-
-    def say(self, line, octets=b""):
-        try:
-            self.sock.sendall(json.dumps(line).encode() + b"\n" + octets)
-            return next((said for said in map(json.loads, self.file) if "progress" not in said), {"closed": True})
-        except ConnectionError:
-            return {"closed": True}
 
 
 def odd_lines(node, user):

@@ -5,15 +5,15 @@ import os
 import shutil
 import time
 
-from scenarios.migrate import HandIn
-from scenarios.migrate_faults import DOMAIN, add_user, named, run_import, write_maildir
-from scenarios.migrate_providers import Move, run_cases
-from scenarios.migrate_repeats import ALLOW, TWENTY, VALIDITY, Sources, append, expect, in_inbox, own
-from scenarios.upgrade import Build
+from support.builds import Build
 from support.cluster import TOP, check
 from support.faulty_imap import text_of
+from support.hand_in import HandIn
 from support.mail import Imap
+from support.mail_import import DOMAIN, add_user, named, run_import, write_maildir
+from support.provider_import import Move, run_cases
 from support.providers import Folder, GoogleWorkspace, Microsoft365
+from support.repeated_import import ALLOW, TWENTY, VALIDITY, Sources, append, expect, in_inbox, own
 
 
 def expect_with_local(move):

@@ -1,5 +1,4 @@
 """Imports that cannot take everything: each run accounts for every message, names what it skips, and does not spoil the next."""
-import json
 import os
 import shutil
 import signal
@@ -10,9 +9,8 @@ from support.cluster import PASSWORD, check, wait_for
 from support.dovecot import Dovecot
 from support.faulty_imap import FaultyImap, text_of
 from support.mail import Imap, Smtp
+from support.mail_import import DOMAIN, add_user, address, checked, named, run_import, stored, write_maildir
 
-DOMAIN = "example.sg"
-OUTCOMES = ("messages", "already_present", "skipped", "waiting", "discarded")
 PLUGINS = """
 mail_plugins = acl mail_crypt
 plugin {{
@@ -22,55 +20,6 @@ plugin {{
   mail_crypt_save_version = 2
 }}
 """
-
-
-def address(name):
-    return f"{name}@{DOMAIN}"
-
-
-def add_user(node, name, *words):
-    node.ctl("user", "add", address(name), "--password-stdin", *words, text=PASSWORD + "\n")
-    return address(name)
-
-
-def checked(status, output, wanted_status, counts):
-    """Outcomes that `counts` does not name must be 0."""
-    said = json.loads(output)
-    row = said["users"][0]
-    wanted = {**dict.fromkeys(OUTCOMES, 0), **counts}
-    check(status == wanted_status and all(row[key] == wanted[key] for key in wanted), f"wanted {wanted}: {status}, {output[:3000]}")
-    check(row["found"] == sum(row[key] for key in OUTCOMES) and said["whole"] == (status == 0), f"the account is wrong: {row}")
-    return said
-
-
-def run_import(node, source, user, *words, status=1, **counts):
-    r = node.ctl("import", source, "--user", user, "--json", "--password-stdin", *words, text=PASSWORD + "\n", ok=False)
-    check(r.stdout, f"no report: {r.stderr}")
-    return checked(r.returncode, r.stdout, status, counts)
-
-
-def named(said, kind="message", key="uid"):
-    return [entry.get(key) for entry in said["skipped"] if entry["kind"] == kind]
-
-
-def stored(node, user, mailbox="INBOX"):
-    client = Imap(node, user)
-    validity, messages = client.fetch_all(mailbox)
-    client.logout()
-    return validity, dict(messages)
-
-
-def write_maildir(path, messages, validity=None):
-    """messages: {UID: content}. Without a UIDVALIDITY it is a plain Maildir."""
-    for part in ("cur", "new", "tmp"):
-        os.makedirs(os.path.join(path, part), exist_ok=True)
-    for uid, content in messages.items():
-        with open(os.path.join(path, "cur", f"{1700000000 + uid}.old:2,"), "wb") as f:
-            f.write(content)
-    if validity:
-        with open(os.path.join(path, "dovecot-uidlist"), "w") as f:
-            f.write(f"3 V{validity} N{max(messages) + 1}\n" + "".join(f"{uid} :{1700000000 + uid}.old\n" for uid in messages))
-    return path
 
 
 def start_dovecot(t, names):

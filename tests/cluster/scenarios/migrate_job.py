@@ -3,14 +3,15 @@ import imaplib
 import json
 import threading
 
-from scenarios.migrate_faults import run_import, write_maildir
 from support.api import Api
 from support.cluster import PASSWORD, check, wait_for
 from support.faulty_imap import text_of
 from support.health import side_by_side, wait_no_problem, wait_problem
 from support.mail import Smtp
+from support.mail_import import run_import, write_maildir
 from support.providers import GoogleWorkspace, Microsoft365, snapshot
 from support.sink import Sink
+from support.smtp import send
 
 MESSAGES, OLD_SERVER = 12, "127.0.0.2"
 
@@ -51,9 +52,8 @@ class Firm:
             return snapshot(client)
 
     def send(self, user, source=None):
-        smtp = Smtp(self.node, source=source)
-        smtp.send("pat@far.example", [user], b"From: pat@far.example\r\nSubject: for %s\r\n\r\nby SMTP\r\n" % user.encode())
-        smtp.quit()
+        send(Smtp(self.node, source=source), "pat@far.example", [user],
+             b"From: pat@far.example\r\nSubject: for %s\r\n\r\nby SMTP\r\n" % user.encode())
 
     def start(self):
         """The first user exists already, and stalls in the middle of the copy. The others join by being added."""

@@ -1,50 +1,16 @@
 """Imports from mocks of Microsoft 365 and Google Workspace: OAuth, throttling, labels, stand-ins and the choice of folders."""
-import imaplib
 import json
 import math
 import os
 import signal
 import subprocess
 import time
-from concurrent.futures import ThreadPoolExecutor
 
-from scenarios.migrate_faults import DOMAIN, add_user, named
-from support.cluster import PASSWORD, check
+from support.cluster import check
+from support.mail_import import DOMAIN, add_user, named
 from support.provider_imap import Refusal
-from support.providers import GoogleWorkspace, Microsoft365, snapshot
-
-
-class Move:
-    """One user, and a provider of their own."""
-
-    def __init__(self, t, node, name, provider):
-        self.node, self.provider, self.user = node, provider, add_user(node, name)
-        self.path = os.path.join(t.folder(name), "credentials")
-        self.write(json.dumps(provider.credentials()))
-
-    def write(self, credentials):
-        with open(self.path, "w") as f:
-            f.write(credentials)
-
-    def words(self):
-        return ["import", self.provider.url, "--oauth", self.path, "--json", "--progress"]
-
-    def run(self, *words, status=0, **fields):
-        r = self.node.ctl(*self.words(), "--user", self.user, *words, ok=False)
-        said = json.loads(r.stdout or "{}")
-        check(r.returncode == status and all(said["users"][0][key] == value for key, value in fields.items()),
-              f"{self.user} {words}: wanted {status} and {fields}, got {r.returncode}: {r.stdout[:3000]} {r.stderr[-300:]}")
-        return said
-
-    def stored(self):
-        with imaplib.IMAP4_SSL(self.node.host, self.node.port["imaps"]) as client:
-            client.login(self.user, PASSWORD)
-            return snapshot(client)
-
-    def expect(self, wanted=None):
-        wanted, found = wanted or self.provider.expected(self.user), self.stored()
-        for name in {*wanted, *found}:
-            check(found.get(name) == wanted.get(name), f"{self.user}, {name}: {found.get(name)} instead of {wanted.get(name)}"[:3000])
+from support.provider_import import run_cases
+from support.providers import GoogleWorkspace, Microsoft365
 
 
 def days_of_use(move, provider):
@@ -216,18 +182,6 @@ CASES = [
     (stand_ins, Microsoft365, ("日历", "联系人", "任务")),
     (unknown_language, Microsoft365),
 ]
-
-
-def run_cases(t, node, cases):
-    def run_case(number):
-        case, kind, *arguments = cases[number]
-        with kind() as provider:
-            case(Move(t, node, f"{case.__name__}{number}", provider), provider, *arguments)
-            check(not provider.violations, f"{case.__name__}: {provider.violations}")
-    with ThreadPoolExecutor(4) as pool:
-        failures = [f.exception() for f in [pool.submit(run_case, number) for number in range(len(cases))]]
-    check(not any(failures), "\n".join(f"{case[0].__name__}: {failure!r}" for case, failure in zip(cases, failures) if failure))
-    t.say(f"{len(cases)} cases")
 
 
 def run(t):

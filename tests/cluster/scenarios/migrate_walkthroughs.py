@@ -8,11 +8,11 @@ import shlex
 import shutil
 import subprocess
 
-from scenarios.migrate_faults import write_maildir
-from scenarios.provider_users import EXPORTS
 from support.cluster import PASSWORD, TOP, check, wait_for
 from support.dovecot import Dovecot
 from support.faulty_imap import text_of
+from support.mail_import import write_maildir
+from support.provider_exports import EXPORTS
 from support.providers import GoogleWorkspace, Microsoft365, snapshot
 
 MANUAL = pathlib.Path(TOP, "docs/guide/migration-walkthroughs.md")

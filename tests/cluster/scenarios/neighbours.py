@@ -5,8 +5,8 @@ import statistics
 import threading
 import time
 
-from scenarios.fair import fields, parts, subjects, texts
-from support.cluster import PASSWORD, check, wait_for
+from support.cluster import check, wait_for
+from support.costly_commands import fields, parts, subjects, texts
 from support.ledger import make_message
 from support.mail import Imap, ImapNo, Smtp
 

@@ -7,19 +7,19 @@ import ctypes
 import json
 import os
 import re
-import shutil
 import subprocess
 import time
 
-from scenarios.disk_full import sudo
 from support import s3
-from support.clock import Clock
+from support.clock import HOUR, Clock
 from support.cluster import check, wait_for
 from support.mail import Imap, ImapNo, Pop3, until
+from support.mailboxes import expunge_all
+from support.restore import destroy
 from support.s3_mail import KB, MB, Mail
+from support.small_disks import sudo
 
 CLONE_NEWNS = 0x20000
-HOUR = 3600
 INLINE_MAX = 36 * KB  # no larger message compresses to RIDES_RECORD_MAX
 NOTICES_MAX = 16  # messages that the cluster may have written itself
 PACKS = "/packs/"
@@ -39,13 +39,6 @@ def small_disks(t, megabytes):
             sudo("mount", "-t", "tmpfs", "-o", f"size={megabytes}m,mode=0700,uid={os.geteuid()}", "merlion-test", where)
             t.cleanups.insert(0, lambda where=where: sudo("umount", "-l", where))
     return prepare
-
-
-def destroy(node):
-    if node.pid():
-        node.kill()
-    for entry in os.scandir(node.data):
-        (shutil.rmtree if entry.is_dir() else os.unlink)(entry.path)
 
 
 def fetch(node, user, position):
@@ -69,15 +62,6 @@ def pop3_defers(node, user, position):
         wire.send(b"RETR %d\r\n" % position)
         line = wire.line()
         check(line.startswith(b"-ERR [SYS/TEMP]"), f"POP3 answers {line!r}")
-
-
-def expunge_all(node, user):
-    def attempt():
-        with contextlib.closing(Imap(node, user)) as imap:
-            if imap.select("INBOX")["exists"]:
-                imap.do(r"STORE 1:* +FLAGS.SILENT (\Deleted)")
-                imap.do("EXPUNGE")
-    until(attempt, 120)
 
 
 class Scenario:

@@ -6,15 +6,10 @@ import json
 from support.cluster import PASSWORD, check, wait_for
 from support.ldap import Slapd
 from support.mail import Imap
-from support.oidc import CLIENT_SECRET, PROTOCOLS, package_folder, providers_start, token_login
+from support.oidc import CLIENT_SECRET, PROTOCOLS, expect, package_folder, providers_start, token_login
 from support.restore import restored_node
 
 ANN, BOB, EVE = "ann@example.org", "bob@example.org", "eve@example.net"
-
-
-def expect(wanted, what, *login):
-    got = token_login(*login)
-    check(got == wanted, f"{what}: {got}, not {wanted}")
 
 
 def offers_tokens(node):

@@ -12,6 +12,7 @@ import xml.etree.ElementTree as ET
 
 from support.cluster import PASSWORD, check, wait_for
 from support.mail import Imap, ImapNo, Refused, Smtp
+from support.status_page import get, metric
 from support.web import Page
 
 USER = "page-test@example.sg"
@@ -21,20 +22,11 @@ OUTLOOK = """<?xml version="1.0" encoding="utf-8"?>
 http://schemas.microsoft.com/exchange/autodiscover/outlook/responseschema/2006a</AcceptableResponseSchema></Request></Autodiscover>"""
 
 
-def get(node, path):
-    return urllib.request.urlopen(f"http://127.0.0.1:{node.port['http']}{path}", timeout=10)
-
-
 def status(node):
     with get(node, "/status.json") as answer:
         text = answer.read().decode()
     check("@" not in text and "127.0.0.1" not in text, f"the page tells of users or addresses: {text}")
     return json.loads(text)
-
-
-def metric(node, name, label):
-    with get(node, "/metrics") as answer:
-        return next(float(line.split()[-1]) for line in answer.read().decode().splitlines() if line.startswith(name + "{") and label in line)
 
 
 def counted(cluster):

@@ -5,11 +5,10 @@ import struct
 from support.clock import Clock
 from support.cluster import check, wait_for
 from support.health import wait_metric, wait_no_problem, wait_problem
-from support.pair_client import STREAM, PairClient, counted
+from support.pair_client import OWNERSHIP_RECEIVE, STREAM, PairClient, counted
 from support.pairing import invite, pair, peers, wait_linked, wait_route
 
 INVALID = "wrong, has expired or has been used"
-OWNERSHIP_RECEIVE = 7
 
 
 def refused(node, reason, *words, text=None):

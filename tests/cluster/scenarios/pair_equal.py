@@ -7,7 +7,6 @@ import email
 import os
 import re
 
-from scenarios.queue_bounces import World
 from support.cluster import PASSWORD, TOP, Failure, check, wait_for
 from support.dav import Dav
 from support.jmap import Jmap
@@ -15,6 +14,7 @@ from support.mail import Imap, ImapNo, Pop3, Refused, Smtp, dot_stuff
 from support.managesieve import ManageSieve
 from support.meetings import Person, answered, meeting, params
 from support.pairing import pair, wait_route
+from support.queue_world import World
 from support.submit import Submit, message
 
 OUTSIDER, OUTSIDE_HOST, SCANNER_HOST = "sam@spf.example", "127.0.0.9", "127.0.0.8"

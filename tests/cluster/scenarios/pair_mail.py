@@ -1,61 +1,15 @@
 """Mail for a paired cluster's domain: its owner judges inbound mail during the session, and queued mail goes over the link."""
-import contextlib
 import json
-import threading
-import types
 
-from scenarios.queue_bounces import World
+from support.checks import same
 from support.cluster import check, wait_for
-from support.dns import zone_line
 from support.jmap import Jmap
 from support.mail import Smtp, dot_stuff
-from support.meetings import Person, answered, becomes, meeting, params, same
-from support.pairing import pair, wait_linked, wait_route
+from support.meetings import Person, answered, becomes, meeting, params
+from support.pair_mail import ANN, BOB, SAM, begin, data, reply_lost, traced, worlds
+from support.pairing import wait_linked, wait_route
+from support.smtp import say, send
 from support.submit import Submit, message
-
-ANN, BOB, SAM = "boss@a.example", "boss@b.example", "sam@spf.example"
-
-
-def say(s, text, *expected):
-    """Sends a command, or bytes as they are. Each reply must begin as expected."""
-    s.wire.send(text if isinstance(text, bytes) else text.encode() + b"\r\n")
-    for start in expected:
-        reply = s.reply()[1]
-        check(reply.startswith(start), f"{text[:80]!r}: {reply} instead of {start}")
-
-
-def begin(w, *recipients, sender=SAM, **options):
-    s = Smtp(w.node, **options)
-    say(s, f"MAIL FROM:<{sender}>", "250")
-    for to in recipients:
-        say(s, f"RCPT TO:<{to}>", "250")
-    return s
-
-
-def data(s, name, *expected, author=SAM):
-    say(s, "DATA", "354")
-    say(s, dot_stuff(message(name, author, "them")), *expected)
-
-
-def traced(w, name, text):
-    wait_for(lambda: text in w.ctl("trace", f"<{name}@submit>", ok=False).stdout, 30, f"the trace of {name} lacks {text}", every=0.2)
-
-
-@contextlib.contextmanager
-def reply_lost(link, has_happened):
-    """Closes the link's connections once, before they carry anything after the event."""
-    flows, lock, lost = link.flows, threading.Lock(), []
-
-    def before_portion(_):
-        with lock:
-            if not lost and has_happened():
-                lost.append(True)
-                link.cut()
-                link.heal()
-    link.flows = types.SimpleNamespace(wait=before_portion, set=flows.set)
-    yield
-    link.flows = flows
-    check(lost, "no reply was lost")
 
 
 def drain(w):
@@ -166,9 +120,7 @@ def spoofing(a, b, _):
 
 
 def submit(w, name, user, to, author=None, head=""):
-    s = Submit(w.node, user)
-    s.send(user, [to], message(name, author or user, to, head=head))
-    s.quit()
+    send(Submit(w.node, user), user, [to], message(name, author or user, to, head=head))
 
 
 def placed(w, user):
@@ -320,21 +272,6 @@ def outage(a, b, link):
     check(not b.inbox(BOB, "cut"), "a deferred message was stored")
     wait_linked(a.cluster, "b")
     before_data.send(SAM, [BOB], message("again", SAM, BOB))
-
-
-def worlds(t):
-    a, b = (World(t, nodes=1, settings=["limits.password_cost=1"]) for _ in "ab")
-    a.domain("a.example")
-    b.domain("b.example")
-    a.ctl("domain", "sign", "a.example")
-    for line in a.ctl("domain", "dns", "a.example").stdout.splitlines():
-        for name, record in zone_line(line.strip()).items():
-            if "_domainkey" in name:
-                a.dns.records[name] = b.dns.records[name] = [record]
-    link = pair(a.cluster, b.cluster)
-    wait_route(a.cluster, "b.example", "b")
-    wait_route(b.cluster, "a.example", "a")
-    return a, b, link
 
 
 def run(t):

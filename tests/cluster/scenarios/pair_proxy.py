@@ -13,11 +13,9 @@ import ssl
 from http.client import HTTPConnection
 from typing import Any, Callable
 
-from scenarios.certificates import all_show, rows
-from scenarios.relay import Client, bare, expect
-from scenarios.web_logins_sso import Visitor, begin, finish
 from support.acme import Authority
 from support.api import COOKIE, PREFIX, Api
+from support.certificates import all_show, rows
 from support.cluster import PASSWORD, Failure, Skipped, check, free_base, wait_for
 from support.dav import Dav, event
 from support.dns import Dns, zone_line
@@ -26,8 +24,10 @@ from support.mail import Imap, ImapNo, Packed, Pop3
 from support.managesieve import ManageSieve, literal, plain
 from support.oidc import CLIENT_SECRET, package_folder, providers_start, token_login
 from support.pairing import paired_clusters, wait_route
+from support.relay_client import Client, bare, expect
 from support.sink import Sink
 from support.transfers import DOWNLOADS, Transfers, imap_append, jmap_upload
+from support.web_sso import Visitor, begin, finish
 
 DOMAIN, SOURCE = "far.example", "127.0.7.7"
 ANN, BOB, LOCAL = f"user1@{DOMAIN}", f"user2@{DOMAIN}", "user1@near.example"

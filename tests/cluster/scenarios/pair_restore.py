@@ -1,60 +1,20 @@
 """A domain has at most one writer after either of two paired clusters is restored or recovered, and the operator's overrides work."""
 import json
 import os
-import shutil
-import subprocess
 import time
 
-from scenarios.domain_move import DOMAIN, Gate, ask
 from support import dav, pairing
-from support.cluster import PASSWORD, Failure, check, wait_for
-from support.jmap import MethodError
-from support.ledger import make_message
-from support.mail import Imap, ImapNo, Pop3, Refused, Smtp, Uncertain
+from support.checks import raises
+from support.cluster import PASSWORD, check, wait_for
+from support.domain_moves import DOMAIN, Gate, owner, wait_state, wait_writable
 from support.health import wait_no_problem, wait_problem
+from support.ledger import make_message
+from support.mail import Imap, Pop3, Smtp
+from support.mailboxes import bodies
 from support.managesieve import ManageSieve
+from support.restore import backup_point, offline
 
 STAYS, ADDED, REMOVED, TWICE = "stays.example", f"added@{DOMAIN}", f"removed@{DOMAIN}", f"twice@{DOMAIN}"
-
-
-def fails(text, action, *args, **options):
-    try:
-        result = action(*args, **options)
-    except (Failure, ImapNo, MethodError, Refused, Uncertain) as e:
-        check(text in str(e), f"{args}: expected {text!r}, got {e}")
-    else:
-        raise Failure(f"{args}: expected {text!r}, got {result}")
-
-
-def owner(node, domain=DOMAIN):
-    return ask(node.cluster, "domain owner", domain=domain)
-
-
-def wait_state(node, state):
-    wait_for(lambda: owner(node)["state"] == state, 90, lambda: f"not {state}: {owner(node)}", every=0.2)
-
-
-def wait_writable(node, domain):
-    wait_for(lambda: owner(node, domain)["writable"], 90, f"{domain} does not become writable", every=0.2)
-
-
-def offline(node, verb, *words, is_paired=True):
-    node.kill()
-    if verb == "restore":
-        shutil.rmtree(node.data)
-    r = subprocess.run([os.path.join(node.cluster.build, "maild"), verb, "--config", node.conf, *words],
-                       capture_output=True, text=True, timeout=120)
-    check(r.returncode == 0 and ("mailctl pair confirm" in r.stdout) == is_paired, f"maild {verb}: {r.stdout}{r.stderr}")
-    node.start()
-    wait_for(node.ready, 60, "the node does not serve")
-
-
-def bodies(node, user):
-    return sorted(body for _, body in Imap(node, user).fetch_all("INBOX")[1])
-
-
-def backup(node, folder):
-    return folder, "--point", json.loads(node.ctl("--json", "backup", folder).stdout)["point"]
 
 
 class Scenario:
@@ -67,10 +27,10 @@ class Scenario:
         web = dav.Dav(self.a, self.user)
         web.put(web.calendar + "event.ics", dav.event("event")).ok()
         self.a.ctl("sieve", "put", self.user, "old", "-", text="keep;")
-        self.unpaired = backup(self.a, t.folder("backup-a"))
-        self.only_unpaired = backup(self.a, t.folder("backup-once"))
+        self.unpaired = backup_point(self.a, t.folder("backup-a"))
+        self.only_unpaired = backup_point(self.a, t.folder("backup-once"))
         self.link = pairing.pair(a, b)
-        self.source, self.target = backup(self.a, self.unpaired[0]), backup(self.b, t.folder("backup-b"))
+        self.source, self.target = backup_point(self.a, self.unpaired[0]), backup_point(self.b, t.folder("backup-b"))
 
     def user_add(self, address, node=None):
         (node or self.a).ctl("user", "add", address, "--password-stdin", text=PASSWORD + "\n")
@@ -84,23 +44,23 @@ class Scenario:
         check(client.response()[0].startswith(b"* BYE"), "the session outlives the switch")
         check(self.user not in self.a.ctl("user", "list").stdout + self.a.ctl("export").stdout, "the retained copy is listed")
         for verb in "show", "lock":
-            fails("in the paired cluster b", self.a.ctl, "user", verb, self.user)
-        fails("has moved", self.a.ctl, "restore", *self.source, "--user", self.user)
-        fails("cluster b has the domain", self.a.ctl, "domain", "claim", DOMAIN, "--force", "--yes")
+            raises("in the paired cluster b", self.a.ctl, "user", verb, self.user)
+        raises("has moved", self.a.ctl, "restore", *self.source, "--user", self.user)
+        raises("cluster b has the domain", self.a.ctl, "domain", "claim", DOMAIN, "--force", "--yes")
 
     def restored_source_defers_writes(self):
         self.link.cut()
         offline(self.a, "restore", *self.source)
         wait_problem(self.a, "domains-unconfirmed")
-        fails("451 4.", self.deliver)
-        fails("451 4.", self.deliver, f"added-later@{DOMAIN}")
+        raises("451 4.", self.deliver)
+        raises("451 4.", self.deliver, f"added-later@{DOMAIN}")
         imap, pop3, web = Imap(self.a, self.user), Pop3(self.a, self.user), dav.Dav(self.a, self.user)
-        fails("[UNAVAILABLE]", imap.append, "INBOX", make_message("late", 500))
-        fails("[UNAVAILABLE]", imap.do, "CREATE late")
+        raises("[UNAVAILABLE]", imap.append, "INBOX", make_message("late", 500))
+        raises("[UNAVAILABLE]", imap.do, "CREATE late")
         check(len(imap.fetch_all("INBOX")[1]) == 1, "the mail cannot be read")
         pop3.do("DELE 1")
-        fails("[SYS/TEMP]", pop3.quit)
-        fails("serverUnavailable", web.call, "Mailbox/set", create={"m": {"name": "late"}})
+        raises("[SYS/TEMP]", pop3.quit)
+        raises("serverUnavailable", web.call, "Mailbox/set", create={"m": {"name": "late"}})
 
     def also_over_dav_and_managesieve(self):
         """A freeze is the same fence, but ends by itself."""
@@ -128,8 +88,8 @@ class Scenario:
     def restored_target_loses_it(self):
         offline(self.b, "restore", *self.target)
         wait_problem(self.a, "domain-lost")
-        fails("451 4.", self.deliver)
-        fails("last copy", self.a.ctl, "domain", "purge", DOMAIN, "--yes")
+        raises("451 4.", self.deliver)
+        raises("last copy", self.a.ctl, "domain", "purge", DOMAIN, "--yes")
         self.a.ctl("domain", "claim", DOMAIN, "--yes")
         wait_writable(self.a, DOMAIN)
         self.deliver()
@@ -156,17 +116,17 @@ class Scenario:
         self.a.ctl("user", "hold", self.user)
         self.a.ctl("domain", "release", DOMAIN, "--yes")
         pairing.wait_linked(self.b.cluster, "a")
-        fails("diverged-copy", self.b.ctl, "domain", "move", DOMAIN, "--to", "a", "--yes", "--accept-losses")
+        raises("diverged-copy", self.b.ctl, "domain", "move", DOMAIN, "--to", "a", "--yes", "--accept-losses")
         wait_problem(self.a, "domain-copy-kept")
-        fails("legal hold", self.a.ctl, "domain", "purge", DOMAIN, "--yes")
-        fails("legal hold", self.a.ctl, "domain", "purge", DOMAIN, "--yes", "--force")
+        raises("legal hold", self.a.ctl, "domain", "purge", DOMAIN, "--yes")
+        raises("legal hold", self.a.ctl, "domain", "purge", DOMAIN, "--yes", "--force")
         self.a.ctl("domain", "purge", DOMAIN, "--yes", "--force", "--ignore-hold")
         wait_state(self.a, "away")
 
     def backup_predates_the_pairing(self):
         offline(self.a, "restore", *self.unpaired)
         wait_for(lambda: "pairings differ" in self.a.ctl("status", ok=False).stdout, 60, "the missing pairing is not reported", every=0.2)
-        fails("451 4.", self.deliver)
+        raises("451 4.", self.deliver)
         self.b.ctl("pair", "revoke", "a", "--yes")
         pairing.pair(self.b.cluster, self.a.cluster, ("b", "a"))
         self.and_then_yields()
@@ -200,15 +160,15 @@ class Scenario:
         self.deliver(node=self.b)
         expected = {user: bodies(self.a, user) for user in users}
         expected[self.user] = sorted({*expected[self.user], *bodies(self.b, self.user)})
-        early = backup(self.a, self.only_unpaired[0])
+        early = backup_point(self.a, self.only_unpaired[0])
         self.a.ctl("domain", "release", DOMAIN, "--yes")
-        fails("may lack mail", self.a.ctl, "domain", "purge", DOMAIN, "--yes")
+        raises("may lack mail", self.a.ctl, "domain", "purge", DOMAIN, "--yes")
         wait_problem(self.a, "domain-copy-kept")
         check(owner(self.a)["purge_ms"] is None, "the copy has a purge time")
 
-        fails("no retained copy", self.b.ctl, "restore", *early, "--retained-domain", DOMAIN)
-        merge = "restore", *backup(self.a, early[0]), "--retained-domain", DOMAIN.upper()
-        fails("at its owner", self.a.ctl, *merge)
+        raises("no retained copy", self.b.ctl, "restore", *early, "--retained-domain", DOMAIN)
+        merge = "restore", *backup_point(self.a, early[0]), "--retained-domain", DOMAIN.upper()
+        raises("at its owner", self.a.ctl, *merge)
         self.unmerged_is({"messages": 1, "items": 1}, *merge, "--since", time.strftime("%Y-%m-%d", time.gmtime(time.time() + 86400)))
         for selection in ("--mailbox", "Trash"), ("--until", "2001-01-01"):
             answer = self.unmerged_is({"messages": 1}, *merge, *selection)
@@ -220,7 +180,7 @@ class Scenario:
         self.unmerged_is({"held_messages": 1}, *merge)
         self.b.ctl("user", "release", self.user, "--yes")
         self.unmerged_is({}, *merge, *since)
-        fails("is not a user of", self.b.ctl, *merge, "--user", self.user.replace(DOMAIN, STAYS))
+        raises("is not a user of", self.b.ctl, *merge, "--user", self.user.replace(DOMAIN, STAYS))
         self.b.ctl(*merge, "--user", REMOVED)
         self.b.ctl(*merge, "--into-new-account")
         self.a.ctl("domain", "purge", DOMAIN, "--yes", "--force")

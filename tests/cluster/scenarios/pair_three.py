@@ -1,10 +1,11 @@
 """What the other clusters do with a domain's mail when it moves, is lost by a restore, or is removed."""
-from scenarios.pair_restore import backup, fails, offline, owner, wait_writable
-from scenarios.domain_move import ask
+from support.checks import raises
 from support.cluster import check, wait_for
+from support.domain_moves import ask_socket, owner, wait_writable
 from support.ledger import make_message
 from support.mail import Imap, Smtp
 from support.pairing import pair, wait_linked, wait_route
+from support.restore import backup_point, offline
 
 LOST, REMOVED, ALIAS = "lost.example", "removed.example", "alias.example"
 NEWER, PURGED = "newer.example", "purged.example"  # the backup of their owner has never heard of them
@@ -15,7 +16,7 @@ def deliver(node, to):
 
 
 def queue(node):
-    return str(ask(node.cluster, "queue list"))
+    return str(ask_socket(node.cluster, "queue list"))
 
 
 def wait_exchange(source, name, others, marker):
@@ -33,11 +34,11 @@ def run(t):
     a.ctl("token", "add", "billing", "--domain", LOST)
     link = pair(a.cluster, b.cluster)
     pair(a.cluster, c.cluster, ("a", "c"), direct=True)
-    fails(f"unpaired ({LOST}, c)", a.ctl, "domain", "move", LOST, "--to", "b", "--yes")
+    raises(f"unpaired ({LOST}, c)", a.ctl, "domain", "move", LOST, "--to", "b", "--yes")
     pair(b.cluster, c.cluster, ("b", "c"), direct=True)
     check(owner(a, LOST)["purge_ms"] is None, "a served domain has a purge time")
     wait_route(b.cluster, LOST, "a")
-    before = backup(b, t.folder("backup"))
+    before = backup_point(b, t.folder("backup"))
     newer, purged = (a.cluster.add_users(1, domain)[-1] for domain in (NEWER, PURGED))
     a.ctl("domain", "alias", "add", f"alias-{PURGED}", PURGED)
     a.ctl("domain", "add", "stays.example")
@@ -45,32 +46,32 @@ def run(t):
     for domain in LOST, REMOVED, NEWER, PURGED:
         a.ctl("domain", "move", domain, "--to", "b", "--yes")
     wait_exchange(b, "b", (a, c), "z-moved.example")
-    fails("revoke it there", a.ctl, "token", "remove", "billing", "--yes")
+    raises("revoke it there", a.ctl, "token", "remove", "billing", "--yes")
     b.ctl("token", "remove", "billing", "--yes")
 
     for *verb, domain in ("alias", "remove", ALIAS), ("remove", REMOVED):
         b.ctl("domain", *verb, domain, "--yes")
         wait_exchange(b, "b", (a, c), f"z-{domain}")
         for node in a, b, c:
-            fails("550 5.7.1", deliver, node, f"ann@{domain}")
+            raises("550 5.7.1", deliver, node, f"ann@{domain}")
     t.say("a removed domain is remote everywhere")
 
     a.ctl("domain", "purge", PURGED, "--yes")
     link.cut()
     offline(b, "restore", *before)
     wait_for(lambda: "writes: waiting for a" in b.ctl("status", ok=False).stdout, 60, "b does not wait for a", every=0.2)
-    fails("451 4.", deliver, b, "ann@any.example")
+    raises("451 4.", deliver, b, "ann@any.example")
     link.heal()
     wait_for(lambda: b.ctl("domain", "add", "z-restored.example", ok=False).returncode == 0, 90, "b accepts no changes", every=0.3)
     wait_exchange(b, "b", (a, c), "z-settled.example")
     wait_exchange(a, "a", (b, c), "z-heard.example")
     for node in a, b, c:
         for to in user, newer, purged, purged.replace("@", "@alias-"):
-            fails("451 4.", deliver, node, to)
-        fails("550 5.7.1", deliver, node, "ann@any.example")
+            raises("451 4.", deliver, node, to)
+        raises("550 5.7.1", deliver, node, "ann@any.example")
     deliver(a, "forward@stays.example")
     wait_for(lambda: queue(a).count("451 4.4.4") == 2, 60, lambda: f"the forwards do not wait: {queue(a)}", every=0.2)
-    fails("belongs to the paired cluster", c.ctl, "domain", "add", LOST)
+    raises("belongs to the paired cluster", c.ctl, "domain", "add", LOST)
     wait_linked(a.cluster, "b")
     a.ctl("domain", "claim", LOST, "--yes")
     wait_writable(a, LOST)

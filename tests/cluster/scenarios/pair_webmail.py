@@ -4,12 +4,13 @@ import http.client
 import threading
 from typing import Any
 
-from scenarios.webmail_write import DATA, begin, body, files, none, only, received, same, send, transfer
+from support.checks import same
 from support.cluster import PASSWORD, check
 from support.jmap import SESSION, Jmap
 from support.mail import Imap, ImapNo
 from support.pairing import pair, wait_route
 from support.webmail import ANN, BOB, CAROL, DOMAIN, Webmail
+from support.webmail_composer import DATA, begin, body, click_send, files, none, only, received, transfer
 
 
 def keep_logging_in(node: Any, moved: threading.Event) -> None:
@@ -52,7 +53,7 @@ def run(t: Any) -> None:
     page.fill("Password", PASSWORD)
     page.click("button", "Sign in")
     only(w, ANN, "drafts", "Moving", "One two")
-    send(page)
+    click_send(page)
     m = received(w, BOB, "Moving")
     same([body(m), files(m)], ["One two\n", {"data.bin": DATA}], "the message")
     none(w, "drafts", "Moving")

@@ -5,8 +5,8 @@ import ssl
 import subprocess
 import urllib.request
 
-from scenarios.certificates import key_shown, rows, shown
 from support.acme import b64
+from support.certificates import key_shown, rows, shown
 from support.clock import Clock
 from support.cluster import check, free_base, needs, wait_for
 from support.dns import Dns

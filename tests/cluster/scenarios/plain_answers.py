@@ -1,15 +1,11 @@
 """Commands whose answers could mislead an operator: each must say what is so, and refuse what it would ignore."""
-import json
 import re
 from concurrent.futures import ThreadPoolExecutor
 
 from support.api import Api
 from support.cluster import check, wait_for
 from support.dns import Dns
-
-
-def ask(node, *words):
-    return json.loads(node.ctl(*words, "--json").stdout)
+from support.mailctl import ask
 
 
 def leadership(cluster):

@@ -5,15 +5,9 @@ import time
 
 from support.cluster import PASSWORD, Failure, check, wait_for
 from support.ledger import Ledger
-from support.load import Load
+from support.load import Load, excused
 from support.mail import Imap, Smtp, Wire
-
-GRACE = 0.3  # seconds between what happened and what a client noted of it
-
-
-def excused(when, name, stops):
-    """An interruption belongs to a node that was stopping or away (or had just not come back)."""
-    return any(name == stopped and begin <= when <= end + GRACE for stopped, begin, end in stops)
+from support.smtp import send
 
 
 class Amid:
@@ -98,9 +92,7 @@ def stop_amid(t, cluster, node):
     user = cluster.users[-1]
     was = "leader" if cluster.leader() is node else "follower"
     other = next(n for n in cluster.nodes if n is not node)
-    first = Smtp(other)
-    first.send("sender@elsewhere.example", [user], b"Subject: to be deleted\r\n\r\ntext\r\n")
-    first.quit()
+    send(Smtp(other), "sender@elsewhere.example", [user], b"Subject: to be deleted\r\n\r\ntext\r\n")
     wait_for(lambda: len(Imap(node, user).fetch_all("INBOX")[1]) > 0, 30, "nothing in the maildrop")
     amid = Amid(node, user)
     stopping = threading.Thread(target=node.stop)

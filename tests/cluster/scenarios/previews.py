@@ -6,21 +6,12 @@ from support.api import Api
 from support.clock import Clock
 from support.cluster import check, wait_for
 from support.mail import Imap, Smtp
+from support.mailctl import ask, effects
 from support.terminal import at_terminal
 
 DAY_S = 24 * 3600
 DOMAIN = "example.sg"
 MESSAGE = b"Subject: old\r\nMessage-ID: <%d@x>\r\n\r\n"
-
-
-def ask(node, *words):
-    return json.loads(node.ctl(*words, "--json").stdout)
-
-
-def effects(node, command):
-    preview = ask(node, *command.split(), "--preview")
-    check(preview["complete"], f"{command}: {preview}")
-    return {effect["code"]: (effect["count"], effect["messages"]) for effect in preview["effects"]}
 
 
 def mail_add(node, user, first):

@@ -77,13 +77,13 @@ def password_received(cluster, node):
 def confined(t, cluster, node, user):
     password = password_received(cluster, node)
 
-    def send(sender, to, size=500):
+    def submit(sender, to, size=500):
         Submit(node, ADDRESS, password).send(sender, [to], message("confined", sender, to, size))
-    send(ADDRESS, ADDRESS)
-    refused("relaying", lambda: send(ADDRESS, FAR))
-    refused("mail to a user", lambda: send(ADDRESS, user))
-    refused("another sender", lambda: send(user, ADDRESS))
-    refused("a large message", lambda: send(ADDRESS, ADDRESS, 10000))
+    submit(ADDRESS, ADDRESS)
+    refused("relaying", lambda: submit(ADDRESS, FAR))
+    refused("mail to a user", lambda: submit(ADDRESS, user))
+    refused("another sender", lambda: submit(user, ADDRESS))
+    refused("a large message", lambda: submit(ADDRESS, ADDRESS, 10000))
     imap = Imap(node, ADDRESS, password)
     check(imap.fetch_all("INBOX")[1], "the probe's INBOX is empty")
     check(ADDRESS not in node.ctl("session", "list").stdout, "the probe's session is listed")

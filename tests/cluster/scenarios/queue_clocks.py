@@ -3,19 +3,15 @@ after a start either. Nor when all clocks were ahead together and are right agai
 import json
 import time
 
-from support.clock import Clock
+from support.clock import DAY, clocks_give, start
 from support.cluster import check, wait_for
 from support.mail import Imap, until
+from support.mailctl import queue
 from support.sink import Behaviour, Sink
 from support.submit import Submit, message
 
-DAY = 24 * 3600
 AHEAD = 2 * 3600
 TRIES = 6  # of each message, by whichever node has room
-
-
-def queue(node):
-    return json.loads(node.ctl("queue", "list", "--json").stdout)["queue"]
 
 
 def inbox(node, user):
@@ -23,24 +19,6 @@ def inbox(node, user):
     _, rows = c.fetch_all("INBOX")
     c.logout()
     return [body for _, body in rows]
-
-
-def clocks_give(t, cluster):
-    """Each node gets a clock of its own, that the test can move; right so far."""
-    clocks = {}
-    for n in cluster.nodes:
-        clocks[n.name] = Clock(t.folder(n.name), t.preset)
-        n.stop()
-        start(cluster, n, clocks)
-        cluster.wait_well()
-    return clocks
-
-
-def start(cluster, node, clocks):
-    ours = cluster.env
-    cluster.env = dict(ours, **clocks[node.name].env)
-    node.start()
-    cluster.env = ours
 
 
 def nobody_told(cluster, user, what):

@@ -1,41 +1,12 @@
 """Junk and looping mail that aliases must not forward is quarantined, and costs no other recipient the message."""
-from scenarios.queue_bounces import World
-from support.cluster import Failure, check, wait_for
-from support.mail import Imap, Refused, Smtp
+from support.cluster import check, wait_for
+from support.mail import Smtp
+from support.quarantine import count, junk, quarantined
+from support.queue_world import World
+from support.smtp import transmit
 from support.submit import Submit, message
 
 ANN, BOB = "ann@a.example", "bob@b.example"
-FORGED = "pat@strict.example"
-
-
-def count(w, user, name, mailbox="INBOX"):
-    c = Imap(w.node, user)
-    _, rows = c.fetch_all(mailbox)
-    c.logout()
-    return sum(f"<{name}@submit>".encode() in body for _, body in rows)
-
-
-def transmit(s, sender, recipients, data):
-    """The refusal, or None."""
-    try:
-        return s.send(sender, recipients.split(), data)
-    except (Failure, Refused) as e:
-        return str(e)
-    finally:
-        s.quit()
-
-
-def junk(w, name, to, sender="list@spf.example"):
-    return transmit(Smtp(w.node), sender, to, message(name, FORGED, "them"))
-
-
-def quarantined(w, *addresses):
-    """Waits until the queue has nothing but these."""
-    def rows():
-        return sorted((r["recipients"], r["state"], r["quarantined"]) for r in w.queue())
-    wait_for(lambda: rows() == [([a], "held", True) for a in sorted(addresses)], 30, lambda: f"queued: {rows()}")
-    notices = [notice["code"] for notice in w.cluster.status(w.node)["notices"]]
-    check(("mail-quarantined" in notices) == bool(addresses) == bool(w.node.metric("merlion_queue_quarantined")), f"notices: {notices}")
 
 
 def recipients(w, name):

@@ -1,26 +1,17 @@
 """Mail that the cluster writes itself passes DMARC by the records of `domain dns`, as dkimpy sees it, and shows neither another
 customer's domain nor the targets of an alias."""
 import contextlib
-import email
-import email.utils
 
-import dkim
-
-from scenarios.queue_bounces import World
 from support import rspamd
 from support.cluster import Failure, check, free_base, wait_for
-from support.dns import zone_line
 from support.mail import Smtp
+from support.queue_world import World
+from support.signatures import aligned, author_domain, sign
+from support.smtp import send
 from support.submit import Submit, message
 
 HOST = "mail1.provider.example"
 ANN, BOB, SAM = "ann@a.example", "bob@b.example", "sam@spf.example"
-
-
-def sign(w, domain):
-    w.ctl("domain", "sign", domain)
-    for line in w.ctl("domain", "dns", domain).stdout.splitlines():
-        w.dns.records.update({name: [record] for name, record in zone_line(line).items() if record[0] == "TXT"})
 
 
 def arrived(w, name, recipient):
@@ -28,19 +19,6 @@ def arrived(w, name, recipient):
         return [a for a in w.sent(name) if recipient in a.recipients]
     wait_for(found, 30, lambda: f"nothing about {name} for {recipient}: {w.queue()}")
     return found()[0].data
-
-
-def author_domain(data):
-    return email.utils.parseaddr(email.message_from_bytes(data)["From"])[1].split("@")[1]
-
-
-def aligned(w, data, domain):
-    def key(name, timeout=5):
-        return "".join(w.dns.records[name.decode().rstrip(".")][0][1:]).encode()
-    check(author_domain(data) == domain, f"not from {domain}: {data}")
-    for index in 0, 1:  # RSA and Ed25519
-        verifier = dkim.DKIM(data)
-        check(verifier.verify(index, dnsfunc=key) and verifier.domain == domain.encode(), f"not signed for {domain}: {data}")
 
 
 def bounce(w, name, to):
@@ -84,9 +62,7 @@ def scripts(w):
                              ("notify", 'require "enotify"; notify :message "<notify@submit>" "mailto:phone@far.example";',
                               "phone@far.example")):
         w.ctl("sieve", "put", BOB, "main", "-", "--activate", text=script)
-        s = Smtp(w.node)
-        s.send(SAM, [BOB, ANN], message(name, SAM, BOB))
-        s.quit()
+        send(Smtp(w.node), SAM, [BOB, ANN], message(name, SAM, BOB))
         aligned(w, arrived(w, name, to), "b.example")
 
 

@@ -5,10 +5,11 @@ import json
 import os
 import random
 
-from scenarios.mail_auth import publish, verified
 from support.cluster import check, wait_for
 from support.dns import Dns
+from support.signatures import publish, verified
 from support.sink import Behaviour, Sink
+from support.smtp import send
 from support.submit import Submit, message
 
 DOMAIN, MB = "example.sg", 1 << 20
@@ -38,9 +39,7 @@ def run(t):
     to = [f"someone@{s.name}" for s in sinks]
     text = base64.encodebytes(random.Random(1).randbytes((4 if t.quick else 30) * MB)).replace(b"\n", b"\r\n").replace(b"A", b".")
     slow.stalls = True
-    session = Submit(node, user, timeout=120)
-    session.send(user, to, message("large", user, to[0], 300, f"X-Long: {'x' * 900}\r\n" * 200) + text)
-    session.quit()
+    send(Submit(node, user, timeout=120), user, to, message("large", user, to[0], 300, f"X-Long: {'x' * 900}\r\n" * 200) + text)
     wait_for(lambda: all(s.asked for s in sinks), 120, "the hosts are not asked")
     held = sum(n.metric("merlion_queue_body_bytes") for n in cluster.nodes)
     t.say(f"two hosts stall before {len(text) // MB} MB each: {held / 1024:.0f} KB are in memory")

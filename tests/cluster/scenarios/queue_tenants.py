@@ -4,11 +4,12 @@ import os
 import re
 import subprocess
 
-from scenarios import jmap_send
-from scenarios.queue_bounces import LARGE, World
-from scenarios.queue_forwards import count, quarantined, transmit
+from support import jmap_sending
 from support.cluster import PASSWORD, TOP, check, wait_for
 from support.mail import Smtp
+from support.quarantine import count, quarantined
+from support.queue_world import LARGE, World
+from support.smtp import transmit
 from support.submit import Submit, message
 
 ANN, BOSS, PAT = "ann@a.example", "boss@bank.example", "pat@spf.example"
@@ -224,15 +225,15 @@ def before_finalize(t, w):
     left_as(w, "genuine", BOSS)
 
     w.ctl("user", "quota", ANN, "1M")
-    ann = jmap_send.User(w.node, ANN)
+    ann = jmap_sending.User(w.node, ANN)
     w.delayed = w.queue
-    _, item = jmap_send.World.held(w, ann, "client@far.example")
-    name, later = ann.name, jmap_send.envelope(ANN, BOSS, HOLDFOR="7200")
+    _, item = jmap_sending.World.held(w, ann, "client@far.example")
+    name, later = ann.name, jmap_sending.envelope(ANN, BOSS, HOLDFOR="7200")
     errors = [ann.send(f"To: {BOSS}", text=("x" * 98 + "\r\n") * 4000, envelope=later).get("type") for _ in range(2)]
     check(errors == [None, "overQuota"], f"two scheduled messages of which one fits: {errors}")
     w.ctl("user", "remove", ANN, "--yes")
     w.ctl("queue", "release", item)
-    bounces = wait_for(lambda: jmap_send.World.mail(w, postmaster, name), 60, "the postmaster is not told", every=0.3)
+    bounces = wait_for(lambda: jmap_sending.World.mail(w, postmaster, name), 60, "the postmaster is not told", every=0.3)
     check(b"removed or locked" in bounces[0], f"a removed user's scheduled message: {bounces}")
 
 

@@ -7,6 +7,7 @@ import subprocess
 
 from support.cluster import check, wait_for
 from support.mail import Imap, Smtp
+from support.smtp import send
 
 
 def maild(cluster, node, *words, output=subprocess.PIPE):
@@ -20,9 +21,7 @@ def resumed(cluster, user):
     marker = os.path.join(first.data, "recovering")
     open(marker, "w").close()  # what an interruption leaves
     wait_for(others[0].ready, 30, "the majority does not serve")
-    s = Smtp(others[0])
-    s.send("sender@elsewhere.example", [user], b"Subject: since the interruption\r\n\r\ntext\r\n")
-    s.quit()
+    send(Smtp(others[0]), "sender@elsewhere.example", [user], b"Subject: since the interruption\r\n\r\ntext\r\n")
     p = maild(cluster, first, "recover", "--lead")
     said = p.communicate(timeout=60)[0]
     check(p.returncode == 1 and "ANSWERS" in said and "maild reset" in said, f"resumed against a working majority: {said}")

@@ -5,20 +5,14 @@ import os
 import shlex
 from concurrent.futures import ThreadPoolExecutor
 
+from support.checks import equal
 from support.cluster import PASSWORD, check, wait_for
 from support.mail import Refused, Smtp
+from support.mailctl import ask
 
 ANN, BOB, CY = (f"user{i}@example.sg" for i in (1, 2, 3))
 PAYROLL, OWN, ALL = "payroll@example.sg", "ann@example.sg", "all@example.sg"
 MESSAGE = b"From: sam@far.example\r\nSubject: hello\r\n\r\nHello\r\n"
-
-
-def ask(node, *words, text=None):
-    return json.loads(node.ctl("--json", *words, text=text).stdout)
-
-
-def equal(have, want):
-    check(have == want, f"{have}, not {want}")
 
 
 def add_user(node, address):
@@ -196,7 +190,7 @@ def everyone(node):
     def counts():
         return {row["address"]: row["messages"] for row in ask(node, "user", "list")["users"]}
 
-    def send():
+    def post():
         smtp = Smtp(node, "lmtp")
         try:
             smtp.send("sam@far.example", [ALL], MESSAGE)
@@ -206,11 +200,11 @@ def everyone(node):
     node.ctl("alias", "add", ALL, "*@example.sg")
     add_user(node, "late@example.sg")
     add_user(node, "eve@other.example")
-    send()
+    post()
     equal(counts(), {ANN: 1, BOB: 1, CY: 1, "late@example.sg": 1, "eve@other.example": 0})
     apply(node, [{"alias": ALL, "targets": ["*@example.sg", "eve@other.example"], "senders": ["domain"]}])
     try:
-        send()
+        post()
         check(False, "an outsider reaches the restricted list")
     except Refused as refusal:
         check("550" in str(refusal), str(refusal))

@@ -2,7 +2,6 @@
 import email
 import json
 import os
-import smtplib
 import socket
 from concurrent.futures import ThreadPoolExecutor
 from http.client import HTTPConnection
@@ -15,11 +14,13 @@ from support.dns import Dns, zone_line
 from support.mail import Imap
 from support.milters import Milter
 from support.postfix import Postfix
+from support.relay_client import SCANNER, Client, bare, expect
 from support.sink import Sink, certificate
+from support.smtp import send
 from support.submit import Submit, message
 
 DOMAIN, ANN, ARCHIVE = "example.org", "ann@example.org", "archive@example.org"
-SCANNER, FAR = "scanner@example.org", "someone@far.example"
+FAR = "someone@far.example"
 PRINTER, APP, SLOW, EXCLUDED = "127.0.5.10", "127.0.5.20", "127.0.5.30", "127.0.5.40"
 BALANCER, CHECKER, GATEWAY, MONITOR = "127.0.5.1", "127.0.5.2", "127.0.5.3", "127.0.5.4"
 STRANGER, OLD = "127.0.6.1", "127.0.7.1"
@@ -28,34 +29,6 @@ STRANGER, OLD = "127.0.6.1", "127.0.7.1"
 def free_port(address="127.0.0.1"):
     with socket.create_server((address, 0)) as s:
         return s.getsockname()[1]
-
-
-class Client(smtplib.SMTP):
-    """From a chosen source address, optionally behind a PROXY header."""
-
-    def __init__(self, port, source, helo="client.example", proxy=b""):
-        self.proxy = proxy
-        super().__init__("127.0.0.1", port, helo, 60, (source, 0))
-        self.ehlo()
-
-    def _get_socket(self, host, port, timeout):
-        sock = super()._get_socket(host, port, timeout)
-        sock.sendall(self.proxy)
-        return sock
-
-    def attempt(self, sender, recipient, text=None):
-        """The first refusal, or else the last reply."""
-        with self:
-            code, reply = self.docmd(f"MAIL FROM:<{sender}>")
-            if code == 250:
-                code, reply = self.docmd(f"RCPT TO:<{recipient}>")
-            if code == 250 and text:
-                code, reply = self.data(text)
-            return f"{code} {reply.decode()}"
-
-
-def expect(reply, start, part=""):
-    check(reply.startswith(start) and part in reply, f"expected {start} … {part}, but got {reply}")
 
 
 class World:
@@ -102,10 +75,6 @@ class World:
             return [a for a in self.far.arrivals if f"Subject: {name}\r\n".encode() in a.data]
         wait_for(found, 30, f"{name} is not relayed")
         return found()[0]
-
-
-def bare(name, author=SCANNER):
-    return f"From: <{author}>\r\nSubject: {name}\r\nBcc: <hidden@far.example>\r\n\r\nA scan.\r\n"
 
 
 def relaying(w):
@@ -257,9 +226,7 @@ def staged(w):
     check(text.startswith(f"Return-Path: <{FAR}>".encode()) and w.verifies(text), f"changed on the way: {text}")
     expect(inbound("junk", bob, "forged@strict.example"), "250")
     check(b"dmarc=fail" in delivered("junk"), "junk arrives without its results")
-    submit = Submit(w.node, ANN)
-    submit.send(ANN, [bob], message("submitted", ANN, bob))
-    submit.quit()
+    send(Submit(w.node, ANN), ANN, [bob], message("submitted", ANN, bob))
     w.ctl("alias", "add", f"team@{DOMAIN}", ANN, bob)
     w.ctl("alias", "add", f"gone@{DOMAIN}", f"left@{DOMAIN}")
     expect(inbound("stale", f"gone@{DOMAIN}"), "550 5.1.1")

@@ -6,18 +6,16 @@ import shlex
 import subprocess
 import threading
 
-from scenarios.mail_auth import publish
-from scenarios.sieve_delivery import DOMAIN, World
 from support.cluster import PASSWORD, check, wait_for
 from support.mail import Imap, ImapNo, Refused, Smtp, Uncertain, until
+from support.mailctl import ask
+from support.sieve_world import DOMAIN, World
+from support.signatures import publish
+from support.smtp import send
 from support.submit import Submit, message
 
 ALIAS, NEW, OTHER = "example.net", "example.com", "other.example"
 USERS, ALIASES = 300, 6000
-
-
-def answer(w, *words):
-    return json.loads(w.ctl(*words, "--json").stdout)
 
 
 def refused(w, code, part, *words):
@@ -42,14 +40,12 @@ def logs_in(node, user):
 
 
 def keys_publish(w, domain):
-    publish(w.dns, answer(w, "domain", "dns", domain)["records"], "._domainkey.")
+    publish(w.dns, ask(w, "domain", "dns", domain)["records"], "._domainkey.")
 
 
 def signer_of(w, login, sender):
     recipient = f"for-{len(w.remote.arrivals)}@far.example"
-    s = Submit(w.node, login)
-    s.send(sender, [recipient], message("signed", sender, recipient))
-    s.quit()
+    send(Submit(w.node, login), sender, [recipient], message("signed", sender, recipient))
     arrival, = w.sent(recipient)
     return w.signer(arrival.data)
 
@@ -80,21 +76,21 @@ def user_rename(w):
 
     w.set("relay.senders", ann)
     w.set("relay.networks", f"192.0.2.1 senders={ann.upper()},x{ann},{ann.replace('@', '+scan@')} rate=5")
-    done = answer(w, "user", "rename", ann, lee, "--no-alias")
-    relay = [answer(w, "settings", "get", name)["value"] for name in ("relay.senders", "relay.networks")]
+    done = ask(w, "user", "rename", ann, lee, "--no-alias")
+    relay = [ask(w, "settings", "get", name)["value"] for name in ("relay.senders", "relay.networks")]
     check(relay == [lee, f"192.0.2.1 senders={lee},x{ann},{lee.replace('@', '+scan@')} rate=5"],
           f"the relay senders do not follow: {relay}")
     w.set("relay.networks", "")
     w.set("relay.senders", "")
     check(done["remaining"] == [{"kind": "script", "name": f"rules of cy@{DOMAIN}"}], str(done))
-    staff, = answer(w, "alias", "list", OTHER)["aliases"]
+    staff, = ask(w, "alias", "list", OTHER)["aliases"]
     check((staff["senders"], staff["send_as"]) == (["members", lee], [lee]), str(staff))
-    wait_for(lambda: not answer(w, "session", "list", lee)["sessions"], 30, "the session with the old address stays open")
+    wait_for(lambda: not ask(w, "session", "list", lee)["sessions"], 30, "the session with the old address stays open")
     session.close()
     session = Imap(w.node, lee)
     check(session.fetch_all("INBOX") == before, "mail or UIDs have changed")
     session.logout()
-    check(not logs_in(w.node, ann) and answer(w, "user", "show", lee)["held"], "the old name logs in, or the hold is gone")
+    check(not logs_in(w.node, ann) and ask(w, "user", "show", lee)["held"], "the old name logs in, or the hold is gone")
     member = Imap(w.node, bob)
     check(member.select(f"Shared/{lee}/INBOX")["exists"] == 1, "the share is gone")
     member.logout()
@@ -105,7 +101,7 @@ def user_rename(w):
         w.send(name, f"{to}@{DOMAIN}")
     w.has(lee, ["before", "list", "catch-all", "forward"])
     w.has(lee, ["filed"], "Archive")
-    restored = answer(w, "restore", backup, "--user", lee)
+    restored = ask(w, "restore", backup, "--user", lee)
     check(restored["present"] == 1 and not restored["account_made"], f"the backup does not know the renamed user: {restored}")
 
     w.ctl("domain", "add", DOMAIN, "--catch-all", "none")
@@ -119,7 +115,7 @@ def user_rename(w):
     check(len(w.messages(ann)) == 5, "mail to the old address is lost")
     check("user rename" in w.ctl("audit", lee).stdout, "no audit record")
     for terms in (["rename"], ["user rename"], ["user", "rename", lee]):
-        found = [row["command"] for row in answer(w, "audit", *terms)["commands"]]
+        found = [row["command"] for row in ask(w, "audit", *terms)["commands"]]
         check(found and all(command.startswith("user rename") for command in found), f"audit {terms}: {found}")
 
 
@@ -128,8 +124,8 @@ def domain_alias(w):
     w.ctl("user", "vacation", dee, "--text", "Away.")
     w.ctl("domain", "alias", "add", ALIAS.upper(), DOMAIN)
     keys_publish(w, ALIAS)
-    check(answer(w, "domain", "alias", "list")["aliases"] == [{"name": ALIAS, "domain": DOMAIN, "state": "active"}], "not listed")
-    check((ALIAS, DOMAIN) in [(d["name"], d["alias_of"]) for d in answer(w, "domain", "list")["domains"]], "not in domain list")
+    check(ask(w, "domain", "alias", "list")["aliases"] == [{"name": ALIAS, "domain": DOMAIN, "state": "active"}], "not listed")
+    check((ALIAS, DOMAIN) in [(d["name"], d["alias_of"]) for d in ask(w, "domain", "list")["domains"]], "not in domain list")
     checked = json.loads(w.ctl("domain", "check", ALIAS, "--json", ok=False).stdout)["records"]
     check([r["state"] for r in checked if "._domainkey." in r["name"]] == ["right"] * 2, f"domain check: {checked}")
     w.send("second", f"dee+tag@{ALIAS}", signed=True)
@@ -144,7 +140,7 @@ def domain_alias(w):
 
     w.ctl("alias", "add", f"desk@{OTHER}", f"dee@{ALIAS}")
     exported = w.ctl("export").stdout
-    removed = answer(w, "domain", "alias", "remove", ALIAS, "--yes")
+    removed = ask(w, "domain", "alias", "remove", ALIAS, "--yes")
     check(removed["remaining"] == [{"kind": "alias", "name": f"desk@{OTHER}"}], str(removed))
     check(is_unknown(w, f"dee@{ALIAS}"), "mail for the removed alias is accepted")
     w.ctl("apply", "-", text=exported)
@@ -230,30 +226,30 @@ def domain_rename(w):
         w.ctl("domain", "rename", NEW, DOMAIN)
     check(resumed, "each rename was complete before the leader was killed")
     check(len(w.messages(f"u{USERS - 1}@{NEW}")) >= len(sent), "mail is lost")
-    check(len(answer(w, "user", "list", NEW)["users"]) > USERS and not answer(w, "user", "list", DOMAIN)["users"], "users are left behind")
+    check(len(ask(w, "user", "list", NEW)["users"]) > USERS and not ask(w, "user", "list", DOMAIN)["users"], "users are left behind")
     check(f"@{DOMAIN}\"]" not in w.ctl("export").stdout, "a target has the old name")
-    check({a["name"] for a in answer(w, "domain", "alias", "list", NEW)["aliases"]} == {ALIAS, DOMAIN}, "the domain aliases")
-    check(answer(w, "domain", "rename", DOMAIN, NEW)["alias"], "repeating a complete rename")
+    check({a["name"] for a in ask(w, "domain", "alias", "list", NEW)["aliases"]} == {ALIAS, DOMAIN}, "the domain aliases")
+    check(ask(w, "domain", "rename", DOMAIN, NEW)["alias"], "repeating a complete rename")
     w.send("policy", f"nobody@{DOMAIN}")
     w.has(f"u0@{NEW}", ["policy"], "Junk")
     w.ctl("user", "remove", f"u2@{NEW}", "--yes")
     for made in True, False:
-        check(answer(w, "restore", backup, "--user", f"u2@{NEW}")["account_made"] == made, "restore by the domain's new name")
-    check(answer(w, "user", "show", f"u2@{NEW}")["address"] == f"u2@{NEW}", "the restored user has the old domain")
+        check(ask(w, "restore", backup, "--user", f"u2@{NEW}")["account_made"] == made, "restore by the domain's new name")
+    check(ask(w, "user", "show", f"u2@{NEW}")["address"] == f"u2@{NEW}", "the restored user has the old domain")
     keys_publish(w, NEW)
     for domain in NEW, DOMAIN:
         check(signer_of(w, f"u1@{DOMAIN}", f"a1@{domain}") == domain, f"not signed for {domain}")
 
-    purged = answer(w, "mail", "purge", "--domain", DOMAIN, "--subject", "policy", "--yes")
+    purged = ask(w, "mail", "purge", "--domain", DOMAIN, "--subject", "policy", "--yes")
     check(purged["purged"] == 1, f"--domain with a domain alias: {purged}")
     w.ctl("domain", "old-server", NEW, "127.0.0.1:1")
     refused(w, 5, "old server", "domain", "rename", NEW, ALIAS)
     w.ctl("domain", "old-server", NEW, "none")
-    done = answer(w, "domain", "rename", NEW, ALIAS, "--no-alias")
-    check(answer(w, *shlex.split(purged["undo"])[1:])["restored"] == 1, "the undo command after a rename")
+    done = ask(w, "domain", "rename", NEW, ALIAS, "--no-alias")
+    check(ask(w, *shlex.split(purged["undo"])[1:])["restored"] == 1, "the undo command after a rename")
     refused(w, 3, "renamed", "mail", "search", "--domain", NEW)
     check(not done["alias"] and is_unknown(w, f"u1@{NEW}") and logs_in(w.node, f"u1@{DOMAIN}"), str(done))
-    check(answer(w, "user", "show", f"u1@{ALIAS}")["address"] == f"u1@{ALIAS}", "mailctl did not wait")
+    check(ask(w, "user", "show", f"u1@{ALIAS}")["address"] == f"u1@{ALIAS}", "mailctl did not wait")
     refused(w, 5, "another domain", "domain", "rename", ALIAS, OTHER)
     w.ctl("domain", "add", "empty.example", "--catch-all", f"u1@{ALIAS}")
     w.ctl("alias", "add", f"left@{OTHER}", "someone@empty.example")

@@ -9,17 +9,9 @@ import time
 from support.api import Api
 from support.cluster import PASSWORD, check, wait_for
 from support.mail import Imap
+from support.mailboxes import counts, expunge, message
 
 REFUSED = 5  # mailctl's exit code
-
-
-def message(subject):
-    return f"Subject: {subject}\r\n\r\ntext\r\n".encode()
-
-
-def counts(node, user):
-    boxes = json.loads(node.ctl("mailbox", "list", user, "--json").stdout)["mailboxes"]
-    return {b["name"]: b["messages"] for b in boxes if b["messages"]}
 
 
 def expect(node, user, wanted, when):
@@ -28,12 +20,6 @@ def expect(node, user, wanted, when):
 
 def restore(node, folder, *words):
     return json.loads(node.ctl("restore", folder, "--json", *words).stdout)
-
-
-def expunge(imap, mailbox, which="1:*"):
-    imap.select(mailbox)
-    imap.do(rf"STORE {which} +FLAGS.SILENT (\Deleted)")
-    imap.do("EXPUNGE")
 
 
 def add_again(node, user):

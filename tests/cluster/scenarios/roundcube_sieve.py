@@ -4,13 +4,13 @@ import json
 import pathlib
 import re
 
-from scenarios.roundcube import Roundcube, log_in
 from support.browser import Browser
 from support.cluster import check, free_base, needs, wait_for
 from support.dns import Dns
 from support.forward import Forward
 from support.mail import Imap, Smtp
 from support.managesieve import ManageSieve
+from support.roundcube import Roundcube, log_in
 
 CONF = """
 $config['managesieve_host'] = 'tls://localhost:{port}';

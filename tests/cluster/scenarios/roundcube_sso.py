@@ -1,11 +1,11 @@
 """Roundcube in a browser logs in by single sign-on at a real OpenID provider, reads its INBOX and sends a message."""
 import json
 
-from scenarios.roundcube import SUBJECTS, Roundcube, refused, sends
 from support.browser import Browser
 from support.cluster import check, needs
 from support.mail import Imap
 from support.oidc import CLIENT_SECRET, package_folder, providers_start
+from support.roundcube import SUBJECTS, Roundcube, refused, sends
 
 OAUTH = """
 $config['oauth_provider'] = 'generic';

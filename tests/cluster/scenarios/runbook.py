@@ -4,13 +4,13 @@ import re
 import shutil
 import time
 
-from scenarios.disk_full import RESERVE_MB, SIZE_MB, fill, small_disk, sudo
 from support.acme import Authority
 from support.cluster import PASSWORD, Failure, check, free_base, wait_for
 from support.ledger import Ledger
 from support.load import Load
 from support.mail import Refused, Smtp, Uncertain
 from support.place import Place
+from support.small_disks import RESERVE_MB, SIZE_MB, fill, small_disk, sudo
 
 from manual import Operator, chapter, recipe  # isort: skip  (of tests/package: place.py makes it known)
 

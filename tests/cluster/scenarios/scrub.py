@@ -6,7 +6,7 @@ import json
 import os
 import subprocess
 
-from scenarios.heal_body import damage, healed, read_all, records
+from support.body_corruption import damage, healed, read_all, records
 from support.cluster import check, wait_for
 from support.mail import Imap
 

@@ -4,7 +4,7 @@ import json
 import random
 from pathlib import Path
 
-from scenarios.jmap_core import same
+from support.checks import same
 from support.cluster import check, wait_for
 from support.jmap import Jmap
 from support.mail import Imap, Smtp

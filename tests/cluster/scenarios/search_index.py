@@ -5,11 +5,11 @@ import os
 import shutil
 from pathlib import Path
 
-from scenarios.backup import join
-from scenarios.upgrade import Build
 from support import s3
+from support.builds import Build
 from support.cluster import check, wait_for
 from support.mail import Imap, ImapNo
+from support.members import join
 
 COUNT = 80
 

@@ -17,6 +17,7 @@ import urllib.parse
 import urllib.request
 import zlib
 
+from support.checks import equal
 from support.clock import Clock
 from support.cluster import PASSWORD, Failure, check, wait_for
 from support.dns import Dns
@@ -42,10 +43,6 @@ def logo():
 
 def quoted(name):
     return '"%s"' % re.sub(r'["\\]', r"\\\g<0>", name)
-
-
-def equal(found, expected):
-    check(found == expected, f"{found!r} instead of {expected!r}")
 
 
 class World:

@@ -8,6 +8,7 @@ from support.dkim_keys import dkim_keys, dkim_sign
 from support.dns import Dns
 from support.mail import Imap
 from support.milters import Milter
+from support.relay_client import expect
 from support.sink import Sink
 from support.submit import message
 
@@ -15,10 +16,6 @@ ANN, BOB, CY, DI = (f"{name}@example.org" for name in ("ann", "bob", "cy", "di")
 ALL, TEAM, OPEN, BIG = (f"{name}@example.org" for name in ("all", "team", "open", "big"))
 PAT, EVE, FAR = "pat@partner.example", "eve@partner.example", "member@far.example"
 PARTNER, STRANGER, LISTED, PRINTER = "127.0.5.1", "127.0.6.1", "127.0.7.1", "127.0.8.1"
-
-
-def expect(reply, start, part=""):
-    check(reply.startswith(start) and part in reply, f"expected {start} … {part}, but got {reply}")
 
 
 def transaction(client, sender, recipients, text):

@@ -4,6 +4,7 @@ import re
 
 from support.cluster import check, wait_for
 from support.mail import Imap, ImapNo, Refused, Smtp, until
+from support.smtp import send
 from support.submit import Submit, message
 
 TEAM, ANN, BOB = (f"user{i}@example.sg" for i in (1, 2, 3))
@@ -30,9 +31,7 @@ def work(t, nodes, ann, bob):
     """Mail comes; each sees it and what the other does, but not what the other has read."""
     bob.select(INBOX)
     bob.idle()
-    s = Smtp(nodes[0])
-    s.send("customer@elsewhere.example", [TEAM], message("order", "customer@elsewhere.example", TEAM))
-    s.quit()
+    send(Smtp(nodes[0]), "customer@elsewhere.example", [TEAM], message("order", "customer@elsewhere.example", TEAM))
     pushed(bob, b"1 EXISTS")
     ann.select(INBOX)
     ann.do(r"STORE 1 +FLAGS (\Seen \Flagged)")

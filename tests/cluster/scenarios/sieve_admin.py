@@ -7,9 +7,10 @@ import pathlib
 import re
 import subprocess
 
-from scenarios.sieve_delivery import DOMAIN, World
 from support.api import Api
+from support.checks import equal
 from support.cluster import PASSWORD, check, wait_for
+from support.sieve_world import DOMAIN, World
 from support.submit import message
 
 FAILED, USAGE, NOT_FOUND, REFUSED = 1, 2, 3, 5
@@ -41,10 +42,6 @@ class Admin(World):
 
     def roles(self, owner):
         return {row["name"]: row["role"] for row in self.json("sieve", "list", owner)["scripts"]}
-
-
-def equal(found, expected):
-    check(found == expected, f"{str(found)[:2000]} instead of {str(expected)[:2000]}")
 
 
 def without_a_node(w):

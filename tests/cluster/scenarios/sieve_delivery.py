@@ -2,123 +2,19 @@
 python3-dkim verifies the replies and the redirected mail."""
 import base64
 import collections
-import hashlib
 import itertools
-import json
 import os
 import re
 import threading
 
-from scenarios.mail_auth import publish
-from support.cluster import PASSWORD, Failure, check, free_base, wait_for
-from support.dkim_keys import dkim_keys, dkim_sign
-from support.dns import Dns
+from support.cluster import check, wait_for
 from support.mail import Imap, Refused, Smtp, Uncertain, until
-from support.rspamd import Filter
-from support.sink import Behaviour, Sink
+from support.sieve_world import DOMAIN, World
+from support.smtp import send
 from support.submit import Submit, message
+from support.users import HASH
 
-DOMAIN = "example.sg"
-REQUIRE = ('require ["fileinto", "mailbox", "imap4flags", "copy", "vacation", "reject", "editheader", "body", "duplicate", '
-           '"envelope", "subaddress", "spamtestplus", "relational", "comparator-i;ascii-numeric", "special-use"];\n')
-HASH = "{SSHA512}" + base64.b64encode(hashlib.sha512(PASSWORD.encode() + b"salt").digest() + b"salt").decode()
 LIST_USERS, SHARES = 1000, 500  # shares: the most that one user can be a member of
-
-
-class World:
-    """The remote host far.example refuses gone@. It signs with `keys` and has no SPF record. The spam filter gives 7.5 points to
-    a subject that starts with "spam", and 0.5 to others."""
-
-    def __init__(self, t):
-        self.keys = dkim_keys()[:1]
-        self.dns = Dns({"rsa._domainkey.far.example": [self.keys[0].record]})
-        self.remote = Sink("far.example", keep=True, behaviour=Behaviour(rcpt=lambda a: a.startswith("gone@") and "550 5.1.1 gone"))
-        spam_filter = Filter(free_base(3) + 1)
-        t.cleanups += [self.dns.end, self.remote.end, spam_filter.end]
-        wait_for(spam_filter.answers, 30, "the spam filter does not answer")
-        self.cluster = t.cluster(settings=[f"queue.resolvers={self.dns.address}", f"filter.rspamd=127.0.0.1:{spam_filter.port}"])
-        self.node = self.cluster.nodes[0]
-        self.ctl = self.node.ctl
-        self.ctl("domain", "add", DOMAIN)
-        self.ctl("domain", "sign", DOMAIN)
-        publish(self.dns, json.loads(self.ctl("domain", "dns", DOMAIN, "--json").stdout)["records"], "._domainkey.")
-        self.set("check.trusted", "none")
-        self.set("queue.srs", "auto")
-        self.set("queue.hosts", f"far.example 127.0.0.1:{self.remote.port}")
-
-    def set(self, name, value):
-        self.ctl("settings", "set", name, value)
-
-    def user(self, name, script=None):
-        address = f"{name}@{DOMAIN}"
-        self.apply([{"user": address, "hash": HASH}])
-        if script:
-            self.script(address, script)
-        return address
-
-    def apply(self, lines):
-        self.ctl("apply", "-", text="".join(json.dumps(line) + "\n" for line in lines))
-
-    def script(self, owner, script, role="--activate"):
-        self.ctl("sieve", "put", owner, "last" if role == "--after" else "main", "-", role, text=REQUIRE + script)
-
-    def send(self, name, *to, sender="sam@far.example", signed=False, service="smtp", node=None, **options):
-        text = message(name, sender, to[0], **options)
-        text = dkim_sign(text, "far.example", self.keys) if signed else text
-        s = Smtp(node or self.node, service)
-        try:
-            s.send(sender, to, text)
-        finally:
-            s.quit()
-        return text
-
-    def refusal(self, *args, **options):
-        try:
-            self.send(*args, **options)
-        except Failure as e:
-            return str(e)
-        raise Failure(f"{args[0]} was accepted")
-
-    def messages(self, user, mailbox="INBOX"):
-        c = Imap(self.node, user)
-        _, rows = c.fetch_all(mailbox)
-        c.logout()
-        return [body for _, body in rows]
-
-    def has(self, user, names, mailbox="INBOX"):
-        found = [re.search(rb"^Subject: (.*)\r$", m, re.M).group(1).decode() for m in self.messages(user, mailbox)]
-        check(sorted(found) == sorted(names), f"{user} has {found} in {mailbox}, not {names}")
-
-    def shared(self, *readers):
-        """{(owner, mailbox): number of messages} of all that is shared with these users, which saves a login for each owner."""
-        found = collections.Counter()
-        for reader in readers:
-            c = Imap(self.node, reader)
-            for response in c.do('LIST "" "Shared/*" RETURN (STATUS (MESSAGES))'):
-                if m := re.match(rb'\* STATUS "?Shared/([^/]+)/(.*?)"? \(MESSAGES ([1-9]\d*)\)', response[0]):
-                    found[m.group(1).decode(), m.group(2).decode()] = int(m.group(3))
-            c.logout()
-        return found
-
-    def sent(self, recipient):
-        """All that the remote address has got, once the queue is empty."""
-        wait_for(lambda: not json.loads(self.ctl("queue", "list", "--json").stdout)["queue"], 60, "the queue does not drain")
-        return [a for a in self.remote.arrivals if recipient in a.recipients]
-
-    def signer(self, text):
-        """The domain of the first signature, which must be valid."""
-        import dkim
-
-        def lookup(name, timeout=5):
-            return "".join(self.dns.records[name.decode().rstrip(".")][0][1:]).encode()
-        verifier = dkim.DKIM(text)
-        check(verifier.verify(dnsfunc=lookup), f"no valid signature:\n{text[:2000].decode()}")
-        return verifier.domain.decode()
-
-    def traced(self, name, *parts):
-        def shown():
-            return self.ctl("trace", f"<{name}@submit>").stdout
-        wait_for(lambda: all(p in shown() for p in parts), 20, lambda: f"the trace lacks one of {parts}:\n{shown()}")
 
 
 def filing(w):
@@ -135,9 +31,7 @@ def filing(w):
     for name in ("missing", "dropped", "error", "twice", "twice"):
         w.send(name, ann, size=1000 + len(w.messages(ann)) * 100)
     large = message("large", "sam@far.example", ann) + base64.encodebytes(os.urandom(3 << 20)).replace(b"\n", b"\r\n") + b"the needle\r\n"
-    s = Smtp(w.node)
-    s.send("sam@far.example", [ann], large)
-    s.quit()
+    send(Smtp(w.node), "sam@far.example", [ann], large)
     w.has(ann, ["missing", "error", "Mail filter error", "twice"])
     w.has(ann, ["list"], "Archive")
     c = Imap(w.node, ann)
@@ -179,9 +73,7 @@ def vacation(w):
         w.send(f"alias{i}", f"valerie@{DOMAIN}", sender="one@far.example", node=node)
     reply, = w.sent("one@far.example")
     check(reply.sender == "" and b"boss@" not in reply.data and w.signer(reply.data) == DOMAIN, f"the reply:\n{reply.data.decode()}")
-    s = Submit(w.node, vic)
-    s.send(vic, [val], message("local", vic, val))
-    s.quit()
+    send(Submit(w.node, vic), vic, [val], message("local", vic, val))
     w.has(vic, ["val is away"], "Archive")
     w.has(val, ["team", "bulk", "alias0", "alias1", "alias2", "local"])
 
@@ -191,9 +83,7 @@ def redirecting(w):
     text = w.send("out", red, signed=True)
     out, = w.sent("out@far.example")
     check(out.sender.startswith("SRS0=") and out.data.endswith(text) and w.signer(out.data) == "far.example", f"from {out.sender}")
-    s = Smtp(w.node)
-    s.send("sam@far.example", [red], out.data)
-    s.quit()
+    send(Smtp(w.node), "sam@far.example", [red], out.data)
     w.has(red, ["out"])  # it came back, and stays
     text = w.send("lost", red)
     check(not w.sent("sam@far.example") and text in w.messages(red)[-1], "a failed redirect does not return to the user")

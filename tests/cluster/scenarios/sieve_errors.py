@@ -4,10 +4,12 @@ import base64
 import email
 import os
 
-from scenarios.sieve_delivery import DOMAIN, HASH, World
 from support.cluster import check
 from support.mail import Refused, Smtp, Uncertain, until
+from support.sieve_world import DOMAIN, World
+from support.smtp import send
 from support.submit import message
+from support.users import HASH
 
 NOTICE = "Mail filter error"
 MORE = 'require ["variables", "include", "ihave"];\n'
@@ -15,9 +17,7 @@ SENDER = "sam@far.example"
 
 
 def send_text(w, to, text):
-    s = Smtp(w.node)
-    s.send(SENDER, [to], text)
-    s.quit()
+    send(Smtp(w.node), SENDER, [to], text)
 
 
 def multipart(name, to, parts):
@@ -99,9 +99,7 @@ def operators_error(w, postmaster):
     text = message("second", SENDER, fay)
 
     def attempt():
-        s = Smtp(other)
-        s.send(SENDER, [fay], text)
-        s.quit()
+        send(Smtp(other), SENDER, [fay], text)
     until(attempt, 60, errors=(OSError, Refused, Uncertain))
     leader.start()
     w.cluster.wait_well()

@@ -13,14 +13,15 @@ import urllib.parse
 
 import dkim
 
-from scenarios.mail_auth import publish
 from support.cluster import check, free_base, wait_for
 from support.dkim_keys import dkim_keys, dkim_sign
 from support.dns import Dns
 from support.health import wait_no_problem, wait_problem
 from support.mail import Smtp
 from support.rspamd import Rspamd
+from support.signatures import publish
 from support.sink import Sink, certificate
+from support.smtp import send
 from support.submit import Submit, message
 
 ONE, TWO, RELAY, FAR, STRANGER = "one.example", "two.example", "relay.example", "pat@far.example", "sam@other.example"
@@ -74,14 +75,10 @@ class World:
                  text=f"* {usual}\npartner.example {usual}\n@{ONE} host=[{RELAY}]:{(sink or self.own).port} {options}\n")
 
     def submit(self, name, user, to=FAR, sender=None):
-        client = Submit(self.node, user)
-        client.send(user if sender is None else sender, [to], message(name, user, to))
-        client.quit()
+        send(Submit(self.node, user), user if sender is None else sender, [to], message(name, user, to))
 
     def receive(self, sender, recipients, data, service="lmtp"):
-        client = Smtp(self.node, service)
-        client.send(sender, recipients, data)
-        client.quit()
+        send(Smtp(self.node, service), sender, recipients, data)
 
     def key(self, name, timeout=5):
         return "".join(self.dns.records[name.decode().rstrip(".")][0][1:]).encode()

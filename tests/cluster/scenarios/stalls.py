@@ -10,14 +10,13 @@ from support.cluster import check, wait_for
 from support.health import get, side_by_side, wait_metric, wait_no_problem, wait_problem, wait_readiness
 from support.ledger import make_message
 from support.mail import Smtp
+from support.smtp import send
 
 DROPPED = "merlion_log_dropped_lines_total"
 
 
 def deliver(node):
-    client = Smtp(node)
-    client.send("friend@elsewhere.example", node.cluster.users, make_message(os.urandom(8).hex(), 1000))
-    client.quit()
+    send(Smtp(node), "friend@elsewhere.example", node.cluster.users, make_message(os.urandom(8).hex(), 1000))
 
 
 def fill(sock):

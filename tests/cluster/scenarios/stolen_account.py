@@ -6,30 +6,24 @@ import shutil
 import subprocess
 import time
 
-from scenarios.app_passwords import login, refused, wait_closed
-from scenarios.totp import enrolled
-from scenarios.web_logins import data, logged_in
 from support.api import Api, Problem
 from support.cluster import PASSWORD, TOP, check, needs, wait_for
 from support.credentials import Provider
 from support.dns import Dns
 from support.jmap import Jmap
 from support.ldap import Slapd
+from support.mailctl import ask
 from support.managesieve import ManageSieve
 from support.oidc import token_login
+from support.sessions import login, refused, wait_closed
 from support.sink import Behaviour, Sink
 from support.submit import Submit, message
+from support.totp import enrolled
+from support.users import password_set, user_add
+from support.web_logins import logged_in
 
 ANN, BOB, CY, DEE = (f"{name}@example.org" for name in ("ann", "bob", "cy", "dee"))
 THIEF, NEW = "thief@later.example", "a rather different passphrase"
-
-
-def user_add(node, address):
-    node.ctl("user", "add", address, "--password-stdin", text=PASSWORD + "\n")
-
-
-def password_set(node, address, *options):
-    return node.ctl(*options, "user", "passwd", address, "--password-stdin", text=PASSWORD + "\n").stdout
 
 
 def codes(items):
@@ -43,7 +37,7 @@ def new_password(node):
     logged_in(node, BOB).call("token add", name="laptop")
     node.ctl("user", "rename", BOB, "robert@example.org", "--no-alias")
     user_add(node, BOB)
-    check(data(node, "user", "credentials", "list", BOB)["api_tokens"] == [], "a new user has the tokens of the address")
+    check(ask(node, "user", "credentials", "list", BOB)["api_tokens"] == [], "a new user has the tokens of the address")
     robert = "robert@example.org"
     valid = json.loads(password_set(node, robert, "--json"))["still_valid"]
     check(valid == {"app_passwords": ["Phone"], "oauth_tokens": False, "api_tokens": ["laptop"], "other_api_tokens": 0}, valid)
@@ -54,7 +48,7 @@ def new_password(node):
     helpdesk = Api.with_token(node, "--role", "helpdesk", "--domain", "example.org", strict=True)
     result = helpdesk.call("user credentials revoke", address=robert)
     check((result["app_passwords"], result["api_tokens"], codes(result["todo"])) == (["Phone"], [], ["revoke-api-tokens"]), result)
-    check(data(node, "user", "lock", robert)["still_valid"]["api_tokens"] == ["laptop"], "a lock does not name the token")
+    check(ask(node, "user", "lock", robert)["still_valid"]["api_tokens"] == ["laptop"], "a lock does not name the token")
     said = node.ctl("user", "remove", robert, "--yes").stdout
     check("API tokens" in said, said)
 
@@ -95,7 +89,7 @@ def links_of_tokens(node):
     commands = [line.split()[1:] for line in said.splitlines() if line.startswith("    mailctl audit")]
     check([c[-1] for c in commands] == ["token:second", "token:third", maker] and "\\u" not in said, said)
     for words, wanted in (commands[0], f"user reset-link {BOB}"), (commands[2], "token add"):
-        rows = data(node, *words)["commands"]
+        rows = ask(node, *words)["commands"]
         check({r["who"] for r in rows} == {words[-1]} and any(r["command"].startswith(wanted) for r in rows), rows)
 
     node.ctl("user", "unlock", maker)
@@ -133,17 +127,17 @@ def steal(cluster, user):
 
 
 def queued(node, user):
-    return data(node, "queue", "list", "--sender", user)["queue"]
+    return ask(node, "queue", "list", "--sender", user)["queue"]
 
 
 def check_secured(node, user, session):
     wait_closed([session])
-    shown = data(node, "user", "show", user)
+    shown = ask(node, "user", "show", user)
     check((shown["state"], shown["forward"], shown["script"]) == ("no-login", None, None), shown)
     check([row["state"] for row in queued(node, user)] == ["held"] * 2, queued(node, user))
     check("rules" in node.ctl("sieve", "list", user).stdout, "the script was deleted")
-    check(not data(node, "user", "totp", "show", user)["enabled"], "the second factor stays")
-    check(data(node, "user", "credentials", "list", user)["app_passwords"] == [], "an app password stays")
+    check(not ask(node, "user", "totp", "show", user)["enabled"], "the second factor stays")
+    check(ask(node, "user", "credentials", "list", user)["app_passwords"] == [], "an app password stays")
     node.ctl("user", "unlock", user)
     refused(node, "imap", PASSWORD, user=user)
     password_set(node, user)
@@ -170,7 +164,7 @@ def through_a_death(cluster):
         wait_for(lambda: f'verb="user secure" object={CY}' in dying.log_text(), 60, "the command does not begin", every=0.001)
         dying.kill()
     wait_for(lambda: node.ctl("user", "secure", CY, "--yes", ok=False).returncode == 0, 120, "the command cannot be repeated")
-    found = {(r["kind"], r["name"]) for r in data(node, "user", "secure", CY, "--yes")["found_earlier"]}
+    found = {(r["kind"], r["name"]) for r in ask(node, "user", "secure", CY, "--yes")["found_earlier"]}
     check({("active-script", "rules"), ("identity-target", BOB), ("signature", CY)} <= found, f"the death has lost findings: {found}")
     check_secured(node, CY, session)
     dying.start()
@@ -179,7 +173,7 @@ def through_a_death(cluster):
 
 def login_problems(node):
     def expect(*wanted):
-        problems = data(node, "user", "show", DEE)["login_problems"]
+        problems = ask(node, "user", "show", DEE)["login_problems"]
         check(codes(problems) == list(wanted), problems)
         check(all(problem["text"] in node.ctl("user", "show", DEE).stdout for problem in problems), f"not shown: {problems}")
     node.ctl("user", "invite", DEE)
@@ -213,7 +207,7 @@ def before_finalize(t):
         login(node, "imap", NEW, user)
         login(node, "imap", PASSWORD, user)
         for finalized in False, True:
-            report = data(node, "user", "secure", user, "--yes")
+            report = ask(node, "user", "secure", user, "--yes")
             check(report["oauth_tokens"] == finalized != ("finalize-upgrade" in codes(report["todo"])), report)
             check(not report["password"] and "change-directory-password" in codes(report["todo"]), report)
             node.ctl("user", "unlock", user)

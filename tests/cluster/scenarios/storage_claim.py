@@ -10,10 +10,11 @@ import re
 import subprocess
 import time
 
-from scenarios.object_storage import HOUR, destroy, expunge_all
 from support import s3, s3_memory
-from support.clock import Clock
+from support.clock import HOUR, Clock
 from support.cluster import check, free_base, wait_for
+from support.mailboxes import expunge_all
+from support.restore import destroy
 from support.s3_mail import MB, Mail
 from support.s3_proxy import Proxy
 

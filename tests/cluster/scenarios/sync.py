@@ -5,10 +5,10 @@ import shutil
 import subprocess
 import types
 
-from scenarios.clients import maildir, mbsync_config, message, stored, write
 from support.cluster import PASSWORD, check, free_base, wait_for
 from support.forward import Forward
 from support.mail import Imap, until
+from support.mail_programs import maildir, mbsync_config, message, stored, write
 
 OFFLINEIMAP = """[general]
 accounts = a

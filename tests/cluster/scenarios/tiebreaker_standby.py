@@ -3,14 +3,16 @@ import json
 import socket
 import time
 
-from scenarios.two_zones import data, message
 from support.clock import Clock
 from support.cluster import PASSWORD, check, devcluster, wait_for
 from support.health import (get, holds_for, lead, problems, readiness, side_by_side, wait_metric, wait_no_problem, wait_problem,
                             wait_readiness)
 from support.mail import Imap, Smtp
+from support.mailctl import ask
 from support.network import Network
 from support.remote import DOMAIN as FAR, Remote
+from support.smtp import send
+from support.zones import message
 
 DOMAIN, DAY = "example.sg", 86400
 DELAY_S, NARROW = 0.4, 80_000  # in each direction; bytes a second
@@ -18,9 +20,7 @@ MAIL_PORTS = [name for name, protocol, _ in devcluster.LISTENERS if protocol != 
 
 
 def deliver(node, sender, to, name, size=500):
-    client = Smtp(node)
-    client.send(sender, [to], message(name, size, sender))
-    client.quit()
+    send(Smtp(node), sender, [to], message(name, size, sender))
 
 
 def restart(node, section, **values):
@@ -62,7 +62,7 @@ def serves_no_clients(sites):
     wait_for(lambda: not problems(sites.a), 30, lambda: f"a tiebreaker is a problem: {problems(sites.a)}", every=0.3)
     check(sites.cluster.members(node)[node.name]["role"] == "voter", "the tiebreaker does not vote")
     for asked in sites.a, node:
-        zone = [row["record"] for row in data(asked, "domain", "dns", DOMAIN)["records"]]
+        zone = [row["record"] for row in ask(asked, "domain", "dns", DOMAIN)["records"]]
         hosts = [record.split()[-1].split(".")[0] for record in zone if " IN MX " in record]
         check(hosts == [sites.a.name, sites.b.name] and not any(node.name in record for record in zone), f"on {asked.name}: {zone}")
 

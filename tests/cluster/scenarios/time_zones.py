@@ -1,17 +1,14 @@
 """The time zones of docs/guide/mailctl.md. Python's zoneinfo says what is right."""
 import datetime
-import json
 import re
 import zoneinfo
 
 from support.cluster import check, wait_for
 from support.mail import Smtp
+from support.mailctl import ask
+from support.smtp import send
 
 TIME = r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d (?:UTC|[+-]\d\d:\d\d)"
-
-
-def ask(node, *words):
-    return json.loads(node.ctl(*words, "--json").stdout)
 
 
 def printed(ms, zone):
@@ -20,9 +17,7 @@ def printed(ms, zone):
 
 
 def tables(node, ann):
-    smtp = Smtp(node)
-    smtp.send("out@remote.example", [ann], b"From: out@remote.example\r\nSubject: when\r\nMessage-ID: <when@x>\r\n\r\n")
-    smtp.quit()
+    send(Smtp(node), "out@remote.example", [ann], b"From: out@remote.example\r\nSubject: when\r\nMessage-ID: <when@x>\r\n\r\n")
     wait_for(lambda: re.search(TIME, node.ctl("trace", "<when@x>", ok=False).stdout), 60, "the message has no trace")
     ms = ask(node, "audit")["commands"][-1]["time_ms"]
     for option, zone in (("", "UTC"), ("Asia/Singapore", "Asia/Singapore"), ("America/St_Johns", "America/St_Johns"),

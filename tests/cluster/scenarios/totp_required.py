@@ -3,28 +3,26 @@ import json
 import os
 import shutil
 
-from scenarios.app_passwords import login, refused, wait_closed
-from scenarios.totp import App, enrolled
-from scenarios.web_logins import NEW, data, ended, expect, logged_in, manual, status
 from support.api import PREFIX, Api
+from support.checks import equal
 from support.cluster import PASSWORD, TOP, check, wait_for
+from support.mailctl import ask
 from support.manual import mailctl_lines
+from support.sessions import login, refused, wait_closed
+from support.totp import App, enrolled
+from support.web_logins import NEW, ended, expect, logged_in, manual, status
 
 ANN, BOB, CY, ROOT = (f"{name}@example.org" for name in ("ann", "bob", "cy", "root"))
 BOSS, EVE, FAY = (f"{name}@example.net" for name in ("boss", "eve", "fay"))
 WHILE_ENROLLING = {"session show", "session end", "session reauthenticate", "user totp enroll", "user totp confirm"}
 
 
-def equal(found, expected):
-    check(found == expected, f"{found!r} instead of {expected!r}")
-
-
 def require(node, scope, *roles):
-    return data(node, "user", "totp", "policy", scope, *roles)
+    return ask(node, "user", "totp", "policy", scope, *roles)
 
 
 def listed(node, choice, *domain):
-    return {row["address"] for row in data(node, "user", "list", *domain, "--totp", choice)["users"]}
+    return {row["address"] for row in ask(node, "user", "list", *domain, "--totp", choice)["users"]}
 
 
 def enroll(api, user):
@@ -51,14 +49,14 @@ def everything_else_is_refused(api):
 
 def by_role(a, b):
     console, thief = logged_in(a, ROOT), logged_in(b, ROOT)
-    phone = data(a, "user", "app-password", "add", ROOT)["password"]
+    phone = ask(a, "user", "app-password", "add", ROOT)["password"]
     token = Api.with_token(a)
     own, by_app, ordinary = login(b, "imap", PASSWORD, ROOT), login(b, "imap", phone, ROOT), login(b, "imap", PASSWORD, ANN)
     a.ctl(*mailctl_lines(manual(), "Require a second factor")[0].split())
     wait_closed([own])
     check(by_app.is_open() and ordinary.is_open(), "the requirement has closed a session that it does not concern")
     a.ctl("user", "app-password", "policy", ROOT, "optional")
-    equal(data(b, "user", "app-password", "policy", ROOT), {"scope": ROOT, "policy": "required", "set_by": "second-factor"})
+    equal(ask(b, "user", "app-password", "policy", ROOT), {"scope": ROOT, "policy": "required", "set_by": "second-factor"})
     refused(b, "submission", PASSWORD, user=ROOT)
     token.call("user list")
     check(is_confined(console.on(b)) and is_confined(logged_in(b, ROOT, listener="web")), "a login without a second factor is not confined")
@@ -76,7 +74,7 @@ def by_role(a, b):
     expect(Api(b).refused("session create", address=ROOT, password=PASSWORD), 401, "totp-required")
     logged_in(b, ROOT, code=app.next()).on(a).call("user list")
     expect(console.refused("user totp remove", address=ROOT), 409, "conflict")
-    equal({key: data(b, "user", "totp", "show", ROOT)[key] for key in ("enabled", "required")}, {"enabled": True, "required": True})
+    equal({key: ask(b, "user", "totp", "show", ROOT)[key] for key in ("enabled", "required")}, {"enabled": True, "required": True})
     console.call("session password", current=PASSWORD, password=NEW, code=app.recovery[0])
     console.call("user list")
     refused(b, "imap", NEW, user=ROOT)
@@ -104,7 +102,7 @@ def by_domain(a, b):
     check(status(proven) == 200 and not is_confined(proven), "a login with a code has ended")
     check(is_confined(logged_in(b, EVE)) and not is_confined(logged_in(b, ANN)), "the requirement does not follow the domain")
 
-    secret = data(a, "user", "reset-link", FAY)["path"].rsplit("/", 1)[1]
+    secret = ask(a, "user", "reset-link", FAY)["path"].rsplit("/", 1)[1]
     Api(b).call("link redeem", secret=secret, password=NEW)
     expect(Api(b).refused("session create", address=FAY, password=NEW), 401, "totp-required")
 

@@ -5,18 +5,14 @@ import json
 import os
 import time
 
-from scenarios.member_removal import remove
 from support.cluster import check, wait_for
 from support.dns import Dns
 from support.mail import Imap, Pop3, Refused, Smtp
+from support.mailctl import trace
+from support.members import remove
 from support.sink import Behaviour, Sink
+from support.smtp import send
 from support.submit import Submit, message
-
-
-def trace(node, *words, verb="trace"):
-    """(the answer, its rows)"""
-    data = json.loads(node.ctl(verb, *words, "--json").stdout)
-    return data, data["steps" if verb == "trace" else "commands"]
 
 
 def expect(rows, *steps):
@@ -31,9 +27,7 @@ def expect(rows, *steps):
 
 def life(t, a, b, c, user):
     """In through one node, read and moved through the second, deleted through the third."""
-    s = Smtp(a)
-    s.send("bob@good.example", [user], message("life", "bob@good.example", user))
-    s.quit()
+    send(Smtp(a), "bob@good.example", [user], message("life", "bob@good.example", user))
     second = Imap(b, user)
     second.select("INBOX")
     second.do("FETCH 1 BODY[]")
@@ -61,9 +55,7 @@ def life(t, a, b, c, user):
 
 def by_pop3(t, a, b, user):
     """Fetched, which changes nothing, through a connection that breaks; deleted by the next one."""
-    s = Smtp(a, "lmtp")
-    s.send("", [user], message("pop", "bob@good.example", user))
-    s.quit()
+    send(Smtp(a, "lmtp"), "", [user], message("pop", "bob@good.example", user))
     first = Pop3(b, user)
     first.lines("RETR 1")
     first.wire.close()

@@ -1,81 +1,22 @@
 """Two data centers: mail in one zone is counted; with acknowledge.zones = 2 no protocol acknowledges a write that one zone lacks."""
-import base64
-import itertools
 import json
-import os
 import socket
 import struct
 
-from scenarios.equal_mails import count, until_data
-from scenarios.totp import enrolled
+from support.addresses import SENDER
 from support.api import Api, Problem
 from support.cluster import PASSWORD, UNAVAILABLE, Failure, check, needs, wait_for
-from support.health import (holds_for, lead, problems, require_two_zones, side_by_side, wait_metric, wait_no_problem, wait_page_problem,
-                            wait_problem, wait_readiness)
-from support.mail import Imap, ImapNo, Pop3, Refused, Smtp, Uncertain, dot_stuff
+from support.health import holds_for, lead, problems, side_by_side, wait_metric, wait_page_problem, wait_problem, wait_readiness
+from support.mail import Imap, ImapNo, Pop3, Smtp, dot_stuff
+from support.mailboxes import count
+from support.mailctl import ask
 from support.managesieve import ManageSieve
-from support.network import BODIES, CONTROL, Network
-from support.remote import Remote
+from support.network import BODIES, CONTROL
+from support.smtp import until_data
 from support.submit import Submit
-
-DOMAIN, SENDER = "example.sg", "alarm@elsewhere.example"
-SMALL, LARGE = 500, 200_000  # a small body travels in the Raft log, a large one over the body link
-ACKNOWLEDGED, REFUSED, UNKNOWN = "acknowledged", "temporarily refused", "of unknown outcome"
-READY, READ_ONLY = (200, 200), (503, 200)
-
-
-def message(subject, size=SMALL, sender=SENDER):
-    head = f"From: <{sender}>\r\nMessage-ID: <{subject}@zones>\r\nSubject: {subject}\r\n\r\n"
-    return head.encode() + base64.encodebytes(os.urandom(size)).replace(b"\n", b"\r\n")
-
-
-def data(node, *words):
-    return json.loads(node.ctl("--json", *words).stdout)
-
-
-class Sites:
-    """Two nodes in zone A, of which the first leads, and one in zone B."""
-
-    def __init__(self, t):
-        self.t, self.numbers = t, itertools.count()
-        self.cluster = t.cluster(settings=[*Remote(t).settings, "limits.password_cost=1", "limits.write_wait_ms=6000"])
-        self.leader, self.follower, self.b = self.cluster.nodes
-        self.a, self.user = [self.leader, self.follower], self.cluster.add_users(1, DOMAIN)[0]
-        self.set("queue.routes", "* hold=yes")
-
-    def spread(self):
-        self.network = Network(self.t, self.cluster)
-        for node, zone in zip(self.cluster.nodes, "aab"):
-            node.configure("node", zone=zone)
-        self.network.start()
-        lead(self.leader)
-        wait_for(lambda: all(self.zones(node)["count"] == 2 for node in self.a), 30, "the nodes do not know of two zones", every=0.2)
-        return self
-
-    def set(self, name, value):
-        self.leader.ctl("settings", "set", name, value)
-
-    def zones(self, node=None):
-        return self.cluster.status(node or self.leader)["zones"]
-
-    def require_two(self):
-        require_two_zones(self.leader)
-
-    def cut(self, link=None):
-        self.network.shape(self.b, link, cut=True)
-
-    def reconnect(self):
-        self.network.shape(self.b)
-        self.cluster.wait_well(90, self.leader)
-        wait_no_problem(self.leader, "second-zone-away", "mail-in-one-zone", "acknowledgement-degraded", "body-link-stalled")
-
-    def new_user(self):
-        user = f"writer{next(self.numbers)}@{DOMAIN}"
-        self.leader.ctl("user", "add", user, "--password-stdin", text=PASSWORD + "\n")
-        return user
-
-    def deliver(self, size=SMALL, node=None):
-        return smtp_outcome(Smtp(node or self.leader), SENDER, self.user, message(f"mail{next(self.numbers)}", size))
+from support.totp import enrolled
+from support.zones import (ACKNOWLEDGED, LARGE, READY, READ_ONLY, REFUSED, SMALL, UNKNOWN, Sites, imap_outcome, message, smtp_outcome,
+                           with_message)
 
 
 # ---- the paths that acknowledge a write ----
@@ -83,43 +24,12 @@ class Sites:
 # Each function connects a client for an account of its own. It returns a function that attempts one write and returns the outcome,
 # and a function that tells whether the write has taken effect.
 
-def smtp_outcome(client, sender, to, text):
-    try:
-        client.send(sender, [to], text)
-        return ACKNOWLEDGED
-    except (Refused, Uncertain) as e:
-        check(str(e).startswith("4"), f"SMTP answers {e}")
-        return UNKNOWN if str(e).startswith("421") else REFUSED
-    finally:
-        client.close()
-
-
-def imap_outcome(client, command, *literals):
-    tag = client.begin(command, *literals)
-    try:
-        while not (line := client.response()[0]).startswith((tag + b" ", b"* BYE")):
-            pass
-    finally:
-        client.close()
-    if line.startswith(tag + b" OK"):
-        return ACKNOWLEDGED
-    check(line.startswith((b"* BYE", tag + b" NO [UNAVAILABLE]")), f"{command}: {line}")
-    return UNKNOWN if line.startswith(b"* BYE") else REFUSED
-
-
 def found(node, user, criteria="ALL", mailbox="INBOX"):
     client = Imap(node, user)
     client.select(mailbox, "EXAMINE")
     result = client.do(f"SEARCH {criteria}")[-1][0].split()[2:]
     client.logout()
     return bool(result)
-
-
-def with_message(node, user):
-    client = Imap(node, user)
-    client.append("INBOX", message("old"))
-    client.select("INBOX")
-    return client
 
 
 def smtp(node, user, size, service="smtp"):
@@ -134,7 +44,7 @@ def lmtp(node, user, size):
 def submission(node, user, size):
     client = Submit(node, user)
     return (lambda: smtp_outcome(client, user, "friend@far.example", message(user.split("@")[0], size, user)),
-            lambda: data(node, "queue", "list", "--sender", user)["matched"] > 0)
+            lambda: ask(node, "queue", "list", "--sender", user)["matched"] > 0)
 
 
 def append(node, user, size):
@@ -183,7 +93,7 @@ def managesieve(node, user, size):
 
 
 def has_quota(node, user):
-    return data(node, "user", "show", user)["quota"] == 1 << 30
+    return ask(node, "user", "show", user)["quota"] == 1 << 30
 
 
 def mailctl(node, user, size):

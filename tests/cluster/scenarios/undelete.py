@@ -2,8 +2,8 @@
 import json
 import threading
 
-from scenarios.backup import mailboxes
 from support.cluster import check, wait_for
+from support.contents import mailboxes
 from support.mail import Imap, Pop3
 
 COPIES = 8  # of 500 messages, doubled so often

@@ -5,45 +5,18 @@ import glob
 import os
 import random
 import re
-import socket
 import threading
 import time
 
 from support.cluster import check, wait_for
 from support.dns import Dns
 from support.ledger import make_message
-from support.mail import Imap, Smtp, Wire
+from support.mail import Imap, Smtp
+from support.senders import BLOCKS_MB, Stranger, all_at_once
 
-BLOCKS_MB = 0.4    # of each that sends: a few blocks, and what the allocator keeps of as many
 AMPLE_MB = 26      # a tenth of the budget: up to here a message stays in memory until it has 2 MB; the allocator keeps that
 ENDING_MB = 12     # is read back and goes to the others: 8 pieces of 256 KB to each of two, plain and encrypted, and what is being packed
 PACE = 0.01        # seconds between two rounds of the neighbour
-
-
-class Stranger(Smtp):
-    """From an address of its own, as far as DATA."""
-
-    def __init__(self, node, number, user):
-        self.lmtp, self.user = False, user
-        s = socket.socket()
-        s.bind((f"127.0.1.{number % 250 + 1}", 0))
-        s.settimeout(600)
-        s.connect((node.host, node.port["smtp"]))
-        self.wire = Wire(s)
-        self.expect(220)
-        for line, code in ((b"EHLO stranger.example", 250), (b"MAIL FROM:<s%d@stranger.example>" % number, 250),
-                           (b"RCPT TO:<" + user.encode() + b">", 250), (b"DATA", 354)):
-            self.command(line)
-            self.expect(code)
-
-    def fill(self, text, mb):
-        self.wire.send(b"From: <s@stranger.example>\r\nSubject: unfinished\r\n\r\n")
-        for _ in range(mb):
-            self.wire.send(text)
-
-    def finish(self):
-        self.wire.send(b".\r\n")
-        return self.reply()
 
 
 class Watch(threading.Thread):
@@ -81,22 +54,6 @@ class Watch(threading.Thread):
 def drafts(cluster):
     """What is unfinished on all disks."""
     return [f for n in cluster.nodes for f in glob.glob(os.path.join(n.dir, "**", "bodies", "*.part"), recursive=True)]
-
-
-def all_at_once(actions):
-    results, threads = [None] * len(actions), []
-
-    def one(i):
-        try:
-            results[i] = actions[i]()
-        except Exception as e:
-            results[i] = e
-    for i in range(len(actions)):
-        threads.append(threading.Thread(target=one, args=(i,), daemon=True))
-        threads[-1].start()
-    for t in threads:
-        t.join(900)
-    return results
 
 
 def run(t):

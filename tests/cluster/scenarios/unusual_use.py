@@ -5,11 +5,12 @@ import shlex
 import time
 from pathlib import Path
 
-from scenarios.user_settings import LOGINS, ask
 from support.api import Api
 from support.cluster import PASSWORD, TOP, check, wait_for
 from support.jmap import Jmap
+from support.logins import LOGINS
 from support.mail import Imap, Pop3, Smtp
+from support.mailctl import ask
 from support.manual import mailctl_lines
 from support.submit import Submit, message
 

@@ -5,32 +5,23 @@ import json
 import os
 import pathlib
 import re
-import shlex
 import subprocess
 import time
 import urllib.request
 
-from scenarios import backup
-from scenarios.planned_move import excused
+from support import contents
+from support.builds import Build
 from support.cluster import PASSWORD, Failure, check, wait_for
 from support.health import holds_for, problems, require_two_zones
 from support.jmap import SESSION, Jmap
 from support.ledger import Ledger
-from support.load import Load
+from support.load import Load, excused
 from support.mail import Imap, Smtp, Uncertain
+from support.restore import backup, verify
 from support.sink import Sink
 from support.terminal import at_terminal
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-
-
-class Build:
-    """A maild. Nodes start with it that have it for a launcher (dev/cluster)."""
-
-    def __init__(self, path):
-        self.path = os.path.abspath(path)
-        self.version = subprocess.run([self.path, "--version"], stdout=subprocess.PIPE, text=True, check=True).stdout.split()[1]
-        self.env = {"MERLION_LAUNCHER": "sh -c 'shift; exec \"$0\" \"$@\"' " + shlex.quote(self.path)}
 
 
 def upgrade(node):
@@ -226,10 +217,10 @@ def questions_follow_age(node, user, asks):
 def backups_follow_format(node, folder):
     """Until the upgrade is finalized, earlier releases can read new restore points."""
     for _ in range(2):
-        with open(os.path.join(folder, "points", backup.backup(node, folder)["point"], "manifest")) as f:
+        with open(os.path.join(folder, "points", backup(node, folder)["point"], "manifest")) as f:
             heading = f.readline().strip()
         check(heading == f"merlion backup {1 if upgrade(node)['format'] < 5 else 4}", f"{heading}: {upgrade(node)}")
-    check(backup.verify(node, folder)["damaged"] == 0, "a backup of an earlier release cannot be continued")
+    check(verify(node, folder)["damaged"] == 0, "a backup of an earlier release cannot be continued")
 
 
 def releases_live_on(t):
@@ -245,9 +236,9 @@ def releases_live_on(t):
         cluster = t.woken(folder)
         cluster.wait_well()
         node, users = cluster.nodes[0], was["users"]
-        now = json.loads(json.dumps(backup.everything(node, users)))
-        backup.same(was["mail"], now, f"a node of {version}")
-        for then, today in zip(was["settings"], backup.settings(node)):
+        now = json.loads(json.dumps(contents.everything(node, users)))
+        contents.same_mail(was["mail"], now, f"a node of {version}")
+        for then, today in zip(was["settings"], contents.settings(node)):
             check(has(json.loads(today), json.loads(then)), f"a node of {version} had {then} and has {today}")
         if upgrade(node)["format"] < 3:
             r = node.ctl("settings", "set", "queue.routes", "held.example hold=yes; * family=ipv4", ok=False)
@@ -274,8 +265,8 @@ def releases_live_on(t):
             audit_is_replicated(node, "audited.example")
         if before["format"] < before["newest"]:
             check(f'"raising the command format" from={before["format"]} to={before["newest"]}' in node.log_text(), node.log_tail())
-        backup.same(was["mail"], json.loads(json.dumps(backup.everything(node, users))), f"a finalized node of {version}")  # with EMAILIDs
-        said = backup.verify(node, os.path.join(folder, "backup"))
+        contents.same_mail(was["mail"], json.loads(json.dumps(contents.everything(node, users))), f"a finalized node of {version}")  # with EMAILIDs
+        said = verify(node, os.path.join(folder, "backup"))
         check(said["damaged"] == 0 and said["lost"] == 0, f"a backup of {version}: {said}")
         node.ctl("restore", os.path.join(folder, "backup"), "--user", users[0], "--to", "Restored")
         backups_follow_format(node, os.path.join(folder, "continued"))

@@ -1,22 +1,18 @@
 """Display names, protocols that are turned off, and the largest accounts: the manual's recipes, apply, export and restore."""
-import base64
 import json
 import os
 import re
 import shlex
 
-from support.cluster import PASSWORD, TOP, Failure, check
-from support.mail import Imap, ImapNo, Pop3, Smtp, Wire
-from support.managesieve import ManageSieve, plain
+from support.cluster import PASSWORD, TOP, check
+from support.logins import LOGINS, imap_login, is_closed, pop3_login
+from support.mail import Pop3, Smtp
+from support.mailctl import ask
 from support.manual import mailctl_lines
 
 ANN, BOB, SCANNER = "ann@example.org", "bob@example.org", "scanner@example.org"
 with open(os.path.join(TOP, "docs", "guide", "users-and-quotas.md")) as manual:
     MANUAL = manual.read()
-
-
-def ask(node, *words):
-    return json.loads(node.ctl(*words, "--json").stdout)
 
 
 def recipe(node, heading):
@@ -25,47 +21,6 @@ def recipe(node, heading):
         words = shlex.split(line, comments=True)
         said = node.ctl(*words, *["--password-stdin"] * (words[1] == "add"), text=PASSWORD + "\n").stdout
     return said
-
-
-def imap_login(node, user, password):
-    try:
-        return Imap(node, user, password).wire, ""
-    except ImapNo as e:
-        return None, str(e)
-
-
-def pop3_login(node, user, password):
-    try:
-        return Pop3(node, user, password).wire, ""
-    except Failure as e:
-        return None, str(e)
-
-
-def submission_login(node, user, password):
-    wire = Wire(node.cluster.tls.wrap_socket(node.connect("submissions"), server_hostname="localhost"))
-    wire.line()
-    wire.send(b"EHLO client.example\r\nAUTH PLAIN %s\r\n" % base64.b64encode(f"\0{user}\0{password}".encode()))
-    while (line := wire.line()).startswith(b"250"):
-        pass
-    return (wire, "") if line.startswith(b"235") else (None, line.decode())
-
-
-def managesieve_login(node, user, password):
-    client = ManageSieve(node, tls=node.cluster.tls)
-    reply = client.do(plain(user, password))
-    return (client.wire, "") if reply.status == "OK" else (None, reply.text)
-
-
-LOGINS = {"imap": imap_login, "pop3": pop3_login, "submission": submission_login, "managesieve": managesieve_login}
-
-
-def is_closed(wire):
-    """Waits for it. A timeout raises."""
-    try:
-        while True:
-            wire.line()
-    except ConnectionError:
-        return True
 
 
 def protocols(cluster):

@@ -5,15 +5,17 @@ import os
 import re
 import subprocess
 
-from scenarios.totp import enrolled
+from support.addresses import ANN, BOB
 from support.api import COOKIE, PREFIX, Api
 from support.clock import Clock
-from support.cluster import PASSWORD, TOP, check, needs, wait_for
+from support.cluster import PASSWORD, check, needs, wait_for
 from support.mail import Imap
+from support.mailctl import ask
 from support.restore import restored_node
+from support.totp import enrolled
+from support.web_logins import NEW, copy_of, ended, expect, logged_in, manual, status
 
-ANN, BOB, CY, ROOT = (f"{name}@example.org" for name in ("ann", "bob", "cy", "root"))
-NEW = "a rather different passphrase"
+CY, ROOT = "cy@example.org", "root@example.org"
 DRIVER = """
 define('INSTALL_PATH', '/var/lib/roundcube/');
 require INSTALL_PATH . 'program/include/clisetup.php';
@@ -21,40 +23,6 @@ require_once INSTALL_PATH . 'plugins/password/password.php';
 require_once INSTALL_PATH . 'plugins/password/drivers/httpapi.php';
 echo (new rcube_httpapi_password())->save($argv[1], $argv[2], $argv[3]) === PASSWORD_SUCCESS ? 'changed' : 'failed';
 """
-
-
-def manual():
-    with open(os.path.join(TOP, "docs", "guide", "web-logins.md")) as f:
-        return f.read()
-
-
-def data(node, *words):
-    return json.loads(node.ctl("--json", *words).stdout)
-
-
-def logged_in(node, user, password=PASSWORD, listener="https", **more):
-    api = Api(node, listener=listener, strict=True)
-    api.login(user, password, **more)
-    return api
-
-
-def expect(problem, status, code):
-    check((problem.status, problem.code) == (status, code), f"{status} {code} is expected, not {problem}")
-
-
-def status(api):
-    return api.request("GET", f"{PREFIX}/session").status
-
-
-def ended(api, why):
-    for node in api.node.cluster.nodes:
-        check(status(api.on(node)) == 401, f"{why}: the login works on {node.name}")
-
-
-def copy_of(api):
-    other = api.on(api.node)
-    other.cookies = dict(api.cookies)
-    return other
 
 
 def cookies_and_csrf(a, b):
@@ -87,7 +55,7 @@ def cookies_and_csrf(a, b):
 
 
 def refusals(a):
-    app_password = data(a, "user", "app-password", "add", ANN, "phone")["password"]
+    app_password = ask(a, "user", "app-password", "add", ANN, "phone")["password"]
     tries = [(ANN, "wrong password"), ("nobody@example.org", PASSWORD), (ANN, app_password)]
     with concurrent.futures.ThreadPoolExecutor() as pool:
         problems = list(pool.map(lambda pair: Api(a).refused("session create", address=pair[0], password=pair[1]), tries))
@@ -218,16 +186,16 @@ def recipes(cluster):
     with concurrent.futures.ThreadPoolExecutor(6) as pool:
         apis = list(pool.map(lambda node: logged_in(node, ANN), cluster.nodes * 2))
     ids = [api.call("session show")["id"] for api in apis]
-    check(sorted(row["id"] for row in data(a, *show)["logins"]) == sorted(ids) and ids[0] in a.ctl(*show).stdout, "simultaneous logins")
+    check(sorted(row["id"] for row in ask(a, *show)["logins"]) == sorted(ids) and ids[0] in a.ctl(*show).stdout, "simultaneous logins")
     check(a.ctl(*remove, ok=False).returncode == 3 and a.ctl(*remove[:-1], "nonsense", ok=False).returncode == 2, "unknown IDs")
     a.ctl(*remove[:-1], ids[0])
     ended(apis[0], "remove")
     check(logged_in(a, BOB).refused("user web-login remove", address=ANN).status in (403, 404), "another user's logins")
-    check(len(apis[1].call("user web-login list", address=ANN)["logins"]) == 5 and data(a, *remove_all)["removed"] == 5, "remove all")
+    check(len(apis[1].call("user web-login list", address=ANN)["logins"]) == 5 and ask(a, *remove_all)["removed"] == 5, "remove all")
     ended(apis[1], "remove all")
     Imap(a, ANN).logout()
     wanted = {("web", "127.0.0.1"), ("imap", "127.0.0.1")}
-    wait_for(lambda: {(row["protocol"], row["client"]) for row in data(a, *recent)["logins"]} == wanted, 30, lambda: a.ctl(*recent).stdout)
+    wait_for(lambda: {(row["protocol"], row["client"]) for row in ask(a, *recent)["logins"]} == wanted, 30, lambda: a.ctl(*recent).stdout)
 
 
 def expiry(clock, a, b):
@@ -235,7 +203,7 @@ def expiry(clock, a, b):
         return api.request(*api.encode("user app-password add", {"address": ROOT, "name": name})).json().get("code")
 
     def seen_ms():
-        return max(row["seen_ms"] for row in data(a, "user", "web-login", "list", ROOT)["logins"])
+        return max(row["seen_ms"] for row in ask(a, "user", "web-login", "list", ROOT)["logins"])
     a.ctl("role", "grant", ROOT, "administrator")
     used, idle, public = logged_in(a, ROOT).on(b), logged_in(a, ROOT), logged_in(a, ROOT, listener="web")
     check(sensitive(used, "first") is None, "a new login is not fresh on another node")

@@ -1,61 +1,16 @@
 """Web logins of users whom others authenticate: a real OpenID provider, and an LDAP directory."""
-import http.client
-import http.cookies
 import json
 import re
 import urllib.parse
 
-from scenarios.web_logins import ANN, BOB, NEW, copy_of, data, ended, expect, logged_in, manual, status
+from support.addresses import ANN, BOB
 from support.api import COOKIE, PREFIX, Api
 from support.cluster import PASSWORD, check, wait_for
 from support.ldap import Slapd
+from support.mailctl import ask
 from support.oidc import CLIENT_SECRET, package_folder, providers_start
-
-ATTEMPT = f"{COOKIE}-oidc"
-
-
-class Visitor:
-    """A browser at the provider, whose development login accepts any password."""
-
-    def __init__(self, provider):
-        self.provider, self.cookies, self.logins = provider, http.cookies.SimpleCookie(), 0
-
-    def send(self, url, form=None):
-        parts = urllib.parse.urlsplit(url)
-        connection = http.client.HTTPConnection("127.0.0.1", urllib.parse.urlsplit(self.provider.issuer).port, timeout=60)
-        headers = {"Host": urllib.parse.urlsplit(self.provider.issuer).netloc, "Content-Type": "application/x-www-form-urlencoded",
-                   "Cookie": "; ".join(f"{name}={cookie.value}" for name, cookie in self.cookies.items() if cookie.value)}
-        connection.request("POST" if form else "GET", f"{parts.path}?{parts.query}", form and urllib.parse.urlencode(form), headers)
-        response = connection.getresponse()
-        for field in response.headers.get_all("Set-Cookie", []):
-            self.cookies.load(field)
-        page = response.read().decode()
-        connection.close()
-        check(response.status < 400, f"the provider: {page}")
-        return response.headers["Location"], page
-
-    def authorize(self, url, user):
-        """Returns the URL of the callback."""
-        while "/session/oidc/callback/" not in url:
-            target, page = self.send(url)
-            if not target:
-                prompt = re.search(r'name="prompt" value="(\w+)"', page)[1]
-                self.logins += prompt == "login"
-                target, _ = self.send(url, {"prompt": prompt, "login": user, "password": "anything"})
-            url = target
-        return url
-
-
-def begin(api, address=ANN, **more):
-    response = api.request("GET", f"{PREFIX}/session/oidc?" + urllib.parse.urlencode({"address": address, "return": "/admin/", **more}))
-    return response.headers["Location"] if response.status == 303 else response.status
-
-
-def finish(api, url):
-    """As through a load balancer: the Host is that of the URL, whichever node is asked. A browser withholds the Strict cookie."""
-    parts = urllib.parse.urlsplit(url)
-    cookie = f"{ATTEMPT}={api.cookies[ATTEMPT]}" if ATTEMPT in api.cookies else None
-    return api.request("GET", f"{parts.path}?{parts.query}", headers={"Host": parts.netloc, "Cookie": cookie}).headers["Location"]
+from support.web_logins import NEW, copy_of, ended, expect, logged_in, manual, status
+from support.web_sso import Visitor, begin, finish
 
 
 def changed(url, **parameters):
@@ -102,7 +57,7 @@ def single_sign_on(t, package, a, b):
     check((shown["address"], shown["login"], shown["role"], shown["fresh"]) == (ANN, "oidc", "auditor", True), shown)
     check(finish(replay, callback).endswith("/denied"), "a code is used twice")
     check(finish(api.on(b), visitor.authorize(begin(api, reauthenticate=1), ANN)) == "/admin/" and visitor.logins == 2, "re-authentication")
-    check([row["id"] for row in data(a, "user", "web-login", "list", ANN)["logins"]] == [shown["id"]], "it is the same login")
+    check([row["id"] for row in ask(a, "user", "web-login", "list", ANN)["logins"]] == [shown["id"]], "it is the same login")
     check(finish(api, Visitor(provider).authorize(begin(api, reauthenticate=1), BOB)).endswith("/denied"), "as another user")
     silent = changed(begin(api, reauthenticate=1), prompt=None, max_age=None)
     check(finish(api, visitor.authorize(silent, ANN)).endswith("/denied") and visitor.logins == 2, "without a prompt")

@@ -3,21 +3,15 @@ import gzip
 import json
 
 from support.api import Api
+from support.checks import same
 from support.cluster import PASSWORD, check
 from support.jmap import SESSION, Jmap, ref
 from support.mail import Imap
+from support.mailctl import ask
 from support.webmail import ANN, BOB, CAROL, DOMAIN, Webmail, message
 
 FIRST_LOAD_MAX = 250_000
 OTHER = "example.sg.example"  # its addresses follow the first domain's in the store
-
-
-def same(actual, expected, what):
-    check(actual == expected, f"{what}: {actual!r} instead of {expected!r}")
-
-
-def data(w, *words):
-    return json.loads(w.ctl("--json", *words).stdout)
 
 
 def login(w, user, listener="webmail"):
@@ -74,7 +68,7 @@ def roles(w):
 
 def switch(w):
     def state():
-        row = next(row for row in data(w, "user", "protocols", ANN)["protocols"] if row["protocol"] == "webmail")
+        row = next(row for row in ask(w, "user", "protocols", ANN)["protocols"] if row["protocol"] == "webmail")
         return row["state"], row["set_by"], mail_status(w, ann), w.jmap().http("GET", SESSION).status
     ann = login(w, ANN)
     same(state(), ("on", "jmap", 200, 200), "by default")

@@ -6,10 +6,11 @@ import hashlib
 import os
 import zipfile
 
-from scenarios.webmail_read import RECORDS, received_by
+from support.checks import same
 from support.cluster import PASSWORD, check, wait_for
 from support.png import png
-from support.reader import Reader, same
+from support.reader import RECORDS, Reader, received_by
+from support.smtp import send
 from support.submit import Submit
 from support.webmail import ANN, BOB, CAROL, Webmail, message
 from support.wrapped import COMPRESSED_RTF, RTF, attachment, signed, tnef
@@ -99,10 +100,8 @@ def names(w, reader):
         same(page.run("['.verified', '.reader .notice'].map(selector => !!document.querySelector(selector))"),
              [not colleague, bool(colleague)], f"shield and warning for {name}")
         page.see(f"not from {colleague}" if colleague else "External")
-    submit = Submit(w.node, OTHER_CUSTOMER)
-    submit.send(OTHER_CUSTOMER, [ANN], bytes(message("Urgent", sender=f"Bob Lim <{OTHER_CUSTOMER}>",
-                                                     Disposition_Notification_To=OTHER_CUSTOMER)))
-    submit.quit()
+    send(Submit(w.node, OTHER_CUSTOMER), OTHER_CUSTOMER, [ANN],
+         bytes(message("Urgent", sender=f"Bob Lim <{OTHER_CUSTOMER}>", Disposition_Notification_To=OTHER_CUSTOMER)))
     reader.open("Urgent")
     page.see(f"This message is from {OTHER_CUSTOMER}, not from {BOB}.")
     page.audit("read-borrowed-name")

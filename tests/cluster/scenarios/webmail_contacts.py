@@ -12,6 +12,7 @@ from support.dav import Dav, calendar, card, event
 from support.png import png
 from support.web import Page, origin
 from support.webmail import ANN, BOB, CAROL, STRANGER, Webmail, message
+from support.webmail_faults import LOSE_RESPONSE, end_login
 from support.webmail_list import click_row, expect, keep_toasts
 
 NAMES = "[...document.querySelectorAll('.contact-row .who')].map((e) => e.textContent)"
@@ -19,15 +20,6 @@ HOSTILE = "<img src=x onerror=alert(1)>"
 UNKNOWN = ['X-ODD;x-p="a:b;c":kept\\, as\r\n  folded', "item1.TEL;type=pref:+65 6123 4567", "item1.X-ABLabel:Boat"]
 WITHOUT_UID = ["BEGIN:VEVENT", "UID:", "DTSTART;VALUE=DATE:20900101", 'summary;x-p="a;b": 元旦\\,\r\n  off ',
                "BEGIN:VALARM", "ACTION:AUDIO", "TRIGGER:-PT1H", "END:VALARM", "END:VEVENT"]
-# The server makes the next PUT, but its response is lost. The page learns that when the test calls lose().
-LOSE_RESPONSE = """(real => { XMLHttpRequest.prototype.send = function (body) {
-    if (!window.lose && body?.startsWith("BEGIN:")) {
-        const report = this.onloadend;
-        Object.defineProperty(this, "status", {value: 0});
-        this.onloadend = () => { window.lose = report; };
-    }
-    real.call(this, body);
-}; })(XMLHttpRequest.prototype.send)"""
 
 
 def see_names(page, *names):
@@ -55,12 +47,6 @@ def command(page, place, item):
     page.click("link", place)
     page.click("button", f"Actions for {place}")
     page.click("menuitem", item)
-
-
-def end_login(w, page):
-    w.ctl("user", "web-login", "remove", ANN)
-    page.see("continue your unsaved edit")
-    page.until("!document.querySelector('dialog')", "the login page has the editor")
 
 
 def fill_book(ann):

@@ -1,31 +1,6 @@
 """Webmail in Firefox: the core of organizing and writing, formatting, hostile mail, and a meeting through a failover."""
-from scenarios import webmail_organize, webmail_write
-from scenarios.webmail_calendar import check_meeting
-from scenarios.webmail_format import check_formatting
-from scenarios.webmail_hostile import check_hostile
 from support.engines import Firefox
-from support.webmail import Webmail
-from support.webmail_list import keep_toasts
-
-
-def check_engine(t, engine):
-    w = Webmail(t, nodes=3, engine=engine)
-    webmail_organize.fill_inbox(w)
-    page = w.sign_in()
-    keep_toasts(page)
-    webmail_organize.conversations(w, page)
-    webmail_organize.keyboard(w, page)
-    t.say("organizing")
-    for part in webmail_write.conversions, webmail_write.undo, webmail_write.links:
-        part(t, w, page)
-    t.say("writing")
-    check_formatting(t, w)
-    page.click("link", "Calendar")
-    keep_toasts(page)
-    check_meeting(t, w)
-    page.click("button", "Close")
-    page.click("link", "Mail")
-    check_hostile(t, w)  # last, because it leaves unsanitized markup running, which can abort a navigation
+from support.webmail_engine import check_engine
 
 
 def run(t):

@@ -1,12 +1,13 @@
 """Invitations in webmail's reader: what the card shows, who may change the calendar, and that each answer sends one reply."""
 import re
 
-from scenarios.webmail_contacts import LOSE_RESPONSE
+from support.checks import same
 from support.cluster import PASSWORD, check, wait_for
 from support.dav import Dav, event
-from support.meetings import becomes, calendar_part, meeting, params, same, unfolded
+from support.meetings import becomes, calendar_part, meeting, params, unfolded
 from support.reader import Reader
 from support.webmail import ANN, BOB, CAROL, DOMAIN, Webmail, message
+from support.webmail_faults import LOSE_RESPONSE
 
 ERIN, ASSISTANT, ALIAS, CREW = "erin@example.uk", "office@example.uk", f"sales@{DOMAIN}", f"crew@{DOMAIN}"
 CARD = "document.querySelector('.reader .invitation')"

@@ -4,8 +4,8 @@ The push service is the mock of jmap-push. A browser cannot be told to use it, s
 URLs, and the test hands each decrypted message to the service worker."""
 import json
 
-from scenarios.jmap_push import FAR, HOST, KEYS, same, services
-from scenarios.webmail_settings import NOTIFICATIONS
+from support.checks import same
+from support.push import FAR, HOST, KEYS, NOTIFICATIONS, services
 from support.sink import certificate
 from support.webmail import ANN, Webmail, message
 

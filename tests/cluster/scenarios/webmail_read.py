@@ -4,13 +4,13 @@ import email.policy
 import json
 import re
 
+from support.checks import same
 from support.cluster import check, wait_for
 from support.png import png
-from support.reader import FRAMES, Reader, Remote, same
+from support.reader import FRAMES, RECORDS, Reader, Remote, received_by
 from support.submit import Submit
 from support.webmail import ANN, BOB, CAROL, Webmail, message
 
-RECORDS = {"shop.example": [("TXT", "v=spf1 ip4:127.0.0.1 -all")], "_dmarc.shop.example": [("TXT", "v=DMARC1; p=none")]}
 SHOP = "Harbour Books <news@shop.example>"
 NEWSLETTER = """<style>h1 { color: #7a2e12; font: 28px Georgia, serif }</style><table width=640 bgcolor=#fbf4e8 cellpadding=24><tr><td>
 <img src="cid:logo@shop" width=48 height=48 alt=Logo><h1>New this month</h1><img src="%s" width=590 height=120 alt="Our shop">
@@ -51,12 +51,6 @@ END:VCALENDAR
 """
 PDF = (b"%PDF-1.1\n1 0 obj<</Type/Catalog/Pages 2 0 R>>endobj\n2 0 obj<</Type/Pages/Kids[3 0 R]/Count 1>>endobj\n"
        b"3 0 obj<</Type/Page/Parent 2 0 R/MediaBox[0 0 300 200]>>endobj\ntrailer<</Root 1 0 R>>\n")
-
-
-def received_by(jmap, subject):
-    ids = wait_for(lambda: jmap.call("Email/query", filter={"subject": subject})["ids"], 30, f"no message has the subject {subject}")
-    same(len(ids), 1, f"messages with the subject {subject}")
-    return jmap.download(jmap.call("Email/get", ids=ids, properties=["blobId"])["list"][0]["blobId"])
 
 
 def conversation(w, reader):

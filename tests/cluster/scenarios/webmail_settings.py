@@ -3,6 +3,7 @@ import json
 import re
 
 from support.cluster import PASSWORD, check
+from support.push import NOTIFICATIONS
 from support.webmail import ANN, BOB, Webmail, message
 from support.webmail_list import expect, see_rows
 
@@ -17,7 +18,6 @@ ERRORS = """Promise.all([import("/assets/lib/api.js"), import("/assets/mail/jmap
     jmap.call("Mailbox/set", {ifInState: "old"}),
     Promise.reject(jmap.problemOf({type: "ofALaterRelease", description: "why"})),
 ].map((failing) => failing.catch((error) => error.message))))"""
-NOTIFICATIONS = "navigator.serviceWorker.ready.then((r) => r.getNotifications()).then((all) => all.map((n) => [n.title, n.body]))"
 
 
 def stored(w, user=ANN):

@@ -1,6 +1,6 @@
 """Webmail in WebKit, the engine of Safari and iPhones: the checks of webmail-firefox."""
-from scenarios.webmail_firefox import check_engine
 from support.engines import WebKit
+from support.webmail_engine import check_engine
 
 
 def run(t):

@@ -1,135 +1,26 @@
 """Writing in webmail, through HAProxy: what it sends as Python and mutt read it, identities, replies, drafts, undo and send later."""
 import base64
 import contextlib
-import datetime
-import email
-import email.policy
-import http.client
-import json
 import mailbox
 import re
-import urllib.parse
 
-from scenarios.clients import mutt_keys
-from support.cluster import PASSWORD, Failure, Unavailable, check, needs, wait_for
-from support.jmap import ref
+from support.checks import same
+from support.cluster import PASSWORD, check, needs
+from support.mail_programs import mutt_keys
 from support.webmail import ANN, BOB, CAROL, DOMAIN, STRANGER, Webmail, message
+from support.webmail_composer import (DATA, EDITOR, begin, body, click_send, closed, enter_body, evaluate, files, none, only, option,
+                                      received, reload, respond, transfer)
 from support.webmail_list import click_row, open_folder
+from support.webmail_write import conversions, links, undo
 
 SALES, TEAM = f"sales@{DOMAIN}", f"team@{DOMAIN}"
 PNG = base64.b64decode("iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAYAAAAfFcSJAAAADUlEQVR42mNkYPhfDwAChwGA60e6kgAAAABJRU5ErkJggg==")
-DATA = bytes(range(256)) * 40
-EDITOR = "document.querySelector('.composer:not(.minimized) iframe').contentDocument.querySelector('[role=textbox]')"
 REMOTE = "https://tracker.example"
 HOSTILE = f"""<style>body {{ background: url({REMOTE}/css) }}</style><script>top.attacked = 1</script>
 <link rel=stylesheet href={REMOTE}/link>
 <p onclick="top.attacked = 1" style="position: fixed; background: url({REMOTE}/style)">Shall we <b>meet</b>?</p>
 <img src="{REMOTE}/pixel" alt="pixel" onerror="top.attacked = 1"><form action="{REMOTE}/form"><input name=x></form>
 <iframe src="{REMOTE}/frame"></iframe><svg onload="top.attacked = 1"></svg><a href="javascript:top.attacked = 1">here</a>"""
-ADDRESSES = {
-    "a@b.example c@d.example": [[None, "a@b.example"], [None, "c@d.example"]],
-    '"Tan, \\"A\\"" <a@b.example>; c@d.example,': [['Tan, "A"', "a@b.example"], [None, "c@d.example"]],
-    "Tan, Ann <a@b.example>\r\nmailto:c@d.example": [["Tan, Ann", "a@b.example"], [None, "c@d.example"]],
-    "张伟 <a@b.example>，ｃ＠ｄ。example": [["张伟", "a@b.example"], [None, "c@d.example"]],
-    "no address": [[None, "no address"]],
-    " ,; ": [],
-}
-TEXTS = {
-    "<div>a</div><div><br></div><div>b <b>c</b><br></div>": "a\n\nb c",
-    "<p>a</p><blockquote>b<blockquote>c</blockquote></blockquote>": "a\n\n> b\n>> c",
-    "<ol><li>a</li><ul><li>b</li></ul><li>c<br>d</li></ol>": "1. a\n  * b\n2. c\n   d",
-    "<a href='https://a.example/'>a.example</a> <a href='https://b.example/'>b</a>": "a.example b <https://b.example/>",
-    "<table><tr><td>a<td>b<tr><td>c</table><pre> d\n  e</pre>": "a\tb\nc\n\n d\n  e",
-}
-
-
-def same(actual, expected, what):
-    check(actual == expected, f"{what}: {str(actual)[:1500]!r} instead of {str(expected)[:1500]!r}")
-
-
-def emails(w, user, role, subject):
-    """The Emails in a mailbox whose subject has the text."""
-    jmap = w.jmap(user)
-    wanted = {"#ids": ref(0, "Email/query", "/ids"), "properties": ["subject", "blobId", "keywords", "preview"]}
-    try:
-        box = jmap.call("Mailbox/query", filter={"role": role})["ids"][0]
-        found = jmap.calls(("Email/query", {"filter": {"inMailbox": box}}), ("Email/get", wanted))
-    except (Failure, OSError, http.client.HTTPException) as error:  # as during an election
-        raise Unavailable(str(error)) from error
-    return [e for e in found[1]["list"] if subject in (e["subject"] or "")]
-
-
-def only(w, user, role, subject, preview=""):
-    """Waits until there is exactly one such Email."""
-    seen = []
-
-    def settled():
-        seen[:] = emails(w, user, role, subject)
-        return len(seen) == 1 and preview in seen[0]["preview"]
-    wait_for(settled, 60, lambda: f"{role} of {user}: {seen}, not one {subject!r} with {preview!r}; the page says: {w.page.text()}")
-    return seen[0]
-
-
-def none(w, role, subject):
-    wait_for(lambda: not emails(w, ANN, role, subject), 60, lambda: f"still in {role}: {emails(w, ANN, role, subject)}")
-
-
-def received(w, user, subject, role="inbox"):
-    raw = w.jmap(user).download(only(w, user, role, subject)["blobId"])
-    m = email.message_from_bytes(raw, policy=email.policy.default)
-    same([defect for part in m.walk() for defect in part.defects], [], f"defects of {subject}")
-    m.raw = raw
-    return m
-
-
-def body(m, kind="plain"):
-    return m.get_body([kind]).get_content().replace("\r\n", "\n")
-
-
-def files(m):
-    return {part.get_filename(): part.get_payload(decode=True) for part in m.walk() if part.get_filename()}
-
-
-def submissions(w, email_id):
-    jmap = w.jmap()
-    ids = jmap.call("EmailSubmission/query", filter={"emailIds": [email_id]})["ids"]
-    return jmap.call("EmailSubmission/get", ids=ids)["list"]
-
-
-def evaluate(page, module, expression):
-    return page.run(f"import('/assets/mail/{module}').then(async m => {expression})")
-
-
-def enter_body(page):
-    page.until(f"{EDITOR}.isContentEditable", "the editor does not load")
-    page.operate("textbox", "Subject", None, "function () { this.focus(); return true; }")
-    page.press("Enter")
-
-
-def begin(page, to, subject, text):
-    page.click("button", "Compose")
-    page.fill("To", f"{to},")
-    page.fill("Subject", subject)
-    enter_body(page)
-    page.type(text)
-
-
-def closed(page):
-    page.until("!document.querySelector('.composer')", "the composer remains")
-
-
-def send(page):
-    page.click("button", "Send")
-    closed(page)
-
-
-def transfer(page, kind, html=None, file=None):
-    """Pastes into the editor, or drops on it. file: name, type and bytes."""
-    add = f"data.setData('text/html', {json.dumps(html)})" if html else (
-        f"data.items.add(new File([Uint8Array.from({list(file[2])})], {json.dumps(file[0])}, {{type: '{file[1]}'}}))")
-    event = "ClipboardEvent('paste', {clipboardData: data" if kind == "paste" else "DragEvent('drop', {dataTransfer: data"
-    check(page.run(f"""(() => {{ const data = new DataTransfer(), view = {EDITOR}.ownerDocument.defaultView; {add};
-        return !{EDITOR}.dispatchEvent(new view.{event}, bubbles: true, cancelable: true}})); }})()"""), f"the {kind} is not handled")
 
 
 def input_method(page, spelled, text):
@@ -138,16 +29,6 @@ def input_method(page, spelled, text):
     for key in ("Enter", "Escape"):
         page.ask("Input.dispatchKeyEvent", type="rawKeyDown", key=key, windowsVirtualKeyCode=229)
     page.type(text)
-
-
-def respond(w, subject, action, account=None):
-    """Opens a message of an inbox, and chooses an action of its menu."""
-    owner = account or ANN
-    w.page.open(f"{w.origin}/mail/#/message/{w.jmap(owner).account}/{only(w, owner, 'inbox', subject)['id']}")
-    w.page.find("heading", subject)
-    w.page.click("button", "More for this message")
-    w.page.click("menuitem", action)
-    w.page.find("button", "Send")
 
 
 def read_by_mutt(t, raw):
@@ -160,17 +41,6 @@ def read_by_mutt(t, raw):
               f"<view-attachments><last-entry><pipe-entry>cat > {where}/file<enter><exit><exit>")
     with open(f"{where}/text", encoding="utf-8") as text, open(f"{where}/file", "rb") as file:
         return text.read(), file.read()
-
-
-def conversions(t, w, page):
-    for text, expected in ADDRESSES.items():
-        same(evaluate(page, "write/addresses.js", f"m.parseAddresses({json.dumps(text)}).map(a => [a.name, a.email])"), expected, text)
-    for html, expected in TEXTS.items():
-        same(evaluate(page, "write/convert.js", f"""{{ const s = await import('/assets/mail/read/sanitize.js'); await s.prepareSanitizer();
-            return m.elementToText(s.sanitizeFragment({json.dumps(html)}, () => null)); }}"""), expected, html)
-    text = "a  b\n\n> <c>\n>> d\n>\n e"
-    same(evaluate(page, "write/convert.js", f"m.elementToText(m.textToElement({json.dumps(text + chr(10) + '> f')}))"),
-         "a  b\n\n> <c>\n>> d\n e\n> f", "text as HTML and back")
 
 
 def identities(t, w, page):
@@ -229,7 +99,7 @@ def new_message(t, w, page):
     page.until("""[...document.querySelectorAll(".message-row")].filter(row => row.innerText.includes("The sales desk"))
         .map(row => row.click()).length""", "the draft is not listed")
     page.until(f"{EDITOR}.querySelector('img').naturalWidth", "the draft does not show its image")
-    send(page)
+    click_send(page)
     m = received(w, BOB, "Plan 计划")
     same([m["From"], m["To"], m["Bcc"], m["Subject"]], [f"Sales Desk <{SALES}>", f"Bob Lim <{BOB}>", None, "Plan 计划"], "the header")
     same(body(m), "你好 <Bob> & all\nFrom here. [chart.png]\n\nThe sales desk\n", "the text")
@@ -242,23 +112,6 @@ def new_message(t, w, page):
     same(received(w, ANN, "Plan 计划", "sent")["Bcc"], f"陈 <{CAROL}>", "Bcc of the sent copy")
     only(w, CAROL, "inbox", "Plan 计划")
     none(w, "drafts", "Plan")
-
-
-def links(t, w, page):
-    begin(page, BOB, "Links", "See ")
-    page.click("button", "Link")
-    for address in "javascript:top.attacked = 1", "not an address":
-        page.fill("Web or email address", address)
-        page.click("button", "Insert link")
-        page.see("Enter an address such as")
-    page.fill("Web or email address", "例子.example/a")
-    page.click("button", "Insert link")
-    page.until(f"{EDITOR}.querySelector('a') !== null", "there is no link")
-    page.press("Enter")
-    page.type("More")
-    same(page.run(f"[...{EDITOR}.querySelectorAll('a')].map(a => [a.href, a.textContent])"),
-         [["https://xn--fsqu00a.example/a", "例子.example/a"]], "the links")
-    send(page)
 
 
 def reply(t, w, page):
@@ -277,7 +130,7 @@ def reply(t, w, page):
         image.setAttribute('onerror', 'top.attacked = 1'); image.addEventListener('error', () => setTimeout(resolve, 0, true));
         image.src = 'data:,'; }})"""), "the image does not fail")
     same(page.run("window.attacked ?? 0"), 0, "a script has run")
-    send(page)
+    click_send(page)
     m = received(w, BOB, "Re: Meeting")
     same([m["From"], m["To"], m["Cc"], m["Subject"]], [f"Sales Desk <{SALES}>", BOB, CAROL, "Re: Meeting"], "the header")
     parent = original["Message-ID"]
@@ -294,7 +147,7 @@ def reply_to_list(t, w, page):
     w.append([message("Roster", "Who is in?", sender=BOB, to=f"{crew}, {SALES}")])
     respond(w, "Roster", "Reply all")
     page.see(f"to {crew}, me")
-    send(page)
+    click_send(page)
     m = received(w, CAROL, "Re: Roster")
     same([m["To"], m["Cc"]], [BOB, crew], "the recipients")
     same(m["From"].addresses[0].addr_spec, SALES, "the sender")
@@ -306,11 +159,6 @@ def reply_to_list(t, w, page):
     page.click("button", "Decline")
     m = received(w, BOB, "Declined")
     check(m["From"].addresses[0].addr_spec == ANN and crew not in m.get_payload()[1].get_content(), f"the list declines: {m.raw}")
-
-
-def option(page, name):
-    page.click("button", "More options")
-    page.click("menuitem", name)
 
 
 def templates(t, w, page):
@@ -345,7 +193,7 @@ def templates(t, w, page):
     page.audit("write-templates")
     page.click("button", re.compile("^Price list"))
     page.until(f"{EDITOR}.querySelector('img')?.naturalWidth === 1", "the template's image is not shown")
-    send(page)
+    click_send(page)
     m = received(w, BOB, "Price list")
     same((m["From"], m["To"].addresses[0].addr_spec, files(m)), (TEAM, BOB, {"logo.png": PNG, "prices.bin": DATA}), "the message")
     check(body(m).startswith("Bob:Our prices") and not re.search("Confidential|wrote|sales desk", body(m, "html")), body(m, "html"))
@@ -365,7 +213,7 @@ def reply_as_shared(t, w, page):
         page.until(f"{shown}.includes('The sales desk')", f"no signature in {kind} text")
         page.select("From", TEAM)
         page.until(f"!/--|sales desk/.test({shown})", f"the signature remains in {kind} text")
-    send(page)
+    click_send(page)
     m = received(w, BOB, "Re: Opening hours")
     same([m["From"], m["To"], m["Cc"]], [TEAM, BOB, CAROL], "the header")
     check(re.match(r"At nine\.\s+On .* wrote:\n> When", body(m)), body(m))
@@ -385,7 +233,7 @@ def forward(t, w, page):
     page.see(f"Not sent: mail cannot be delivered to nobody@{DOMAIN}.")
     page.audit("write-refused")
     page.click("button", f"Remove nobody@{DOMAIN}")
-    send(page)
+    click_send(page)
     m = received(w, BOB, "Fwd: Figures")
     check(not m.get_body(["html"]) and re.search(r"(?s)Forwarded message.*\nSubject: Figures\n.*\n\nSee the file\.\n", body(m)), m.raw)
     same(files(m), {"figures.pdf": DATA}, "the forwarded files")
@@ -393,59 +241,16 @@ def forward(t, w, page):
 
     respond(w, "Figures", "Forward as attachment", TEAM)
     page.fill("To", CAROL)
-    send(page)
+    click_send(page)
     attached = next(received(w, CAROL, "Fwd: Figures").iter_attachments()).get_content()
     same(files(attached), {"figures.pdf": DATA}, "the files of the attached message")
 
     w.append([message("Discreet", "Only for some.", sender=ANN, to=BOB, Bcc=TEAM)])
     respond(w, "Discreet", "Forward as attachment")
     page.fill("To", CAROL)
-    send(page)
+    click_send(page)
     attached = next(received(w, CAROL, "Fwd: Discreet").iter_attachments()).get_content()
     same([attached["To"], attached["Bcc"], body(attached).strip()], [BOB, None, "Only for some."], "the attached message")
-
-
-def undo(t, w, page):
-    mailto = f"mailto:{BOB}?subject=1+1%20later&body=First%0D%0Asecond&attach=/etc/passwd"
-    page.open(f"{w.origin}/mail/#/compose/{urllib.parse.quote(mailto, safe='')}")
-    page.click("button", "Send later")
-    page.audit("write-later")
-    page.click("menuitem", "Choose a time…")
-    page.fill("Date and time", "2001-01-01T08:00")
-    page.click("button", "Schedule")
-    page.see("Choose a time in the next 366 days.")
-    singapore = datetime.timezone(datetime.timedelta(hours=8))
-    due = datetime.datetime.now(singapore).replace(second=0, microsecond=0) + datetime.timedelta(days=3)
-    page.fill("Date and time", due.strftime("%Y-%m-%dT%H:%M"))
-    page.click("button", "Schedule")
-    closed(page)
-    sent, m = only(w, ANN, "sent", "1+1 later"), received(w, ANN, "1+1 later", "sent")
-    same([m["Date"].datetime, body(m)], [due, "First\nsecond\n"], "the scheduled message")
-    same([datetime.datetime.fromisoformat(s["sendAt"]) for s in submissions(w, sent["id"])], [due], "when it is due")
-    page.open(f"{w.origin}/mail/#/message/{w.jmap().account}/{sent['id']}")
-    page.click("button", "Cancel sending")
-    page.find("button", "Send")
-    same([s["undoStatus"] for s in submissions(w, sent["id"])], ["canceled"], "the scheduled submission")
-
-    evaluate(page, "preferences.js", "m.setPreference('undoSeconds', 3600)")
-    send(page)
-    sent = only(w, ANN, "sent", "1+1 later")
-    page.click("button", "Undo")
-    page.click("button", "Discard draft")
-    closed(page)
-    same([s["undoStatus"] for s in submissions(w, sent["id"])], ["canceled"], "the undone submission")
-    only(w, ANN, "trash", "1+1 later")
-    none(w, "drafts", "later")
-    same([emails(w, ANN, "sent", "later"), emails(w, BOB, "inbox", "later")], [[], []], "what is sent")
-    evaluate(page, "preferences.js", "m.setPreference('undoSeconds', 0)")
-    page.open(f"{w.origin}/mail/#/")
-
-
-def reload(page):
-    """Leaves the page although it has unsaved work."""
-    page.run("BeforeUnloadEvent.prototype.preventDefault = () => {}; window.beforeReload = true")
-    page.ask("Page.reload")
-    page.wait(lambda: page.run("!window.beforeReload"), "the page does not reload")
 
 
 def signing_out(t, w, page):

@@ -2,10 +2,11 @@
 import contextlib
 import json
 
-from scenarios.webmail_write import DATA, begin, body, closed, evaluate, files, none, only, received, reload, same, submissions, transfer
+from support.checks import same
 from support.cluster import Failure
 from support.web import Balancer, origin
 from support.webmail import ANN, BOB, Webmail
+from support.webmail_composer import DATA, begin, body, closed, evaluate, files, none, only, received, reload, submissions, transfer
 
 
 class Interception(contextlib.AbstractContextManager):

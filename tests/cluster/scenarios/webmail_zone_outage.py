@@ -1,12 +1,14 @@
 """While a zone is away, webmail starts and shows mail without an error, and a password change comes with a warning."""
-from scenarios.two_zones import READ_ONLY, SENDER, Sites
+from support.addresses import SENDER
 from support.api import Api
 from support.cluster import PASSWORD, check
 from support.health import wait_readiness
 from support.mail import Smtp
+from support.smtp import send
 from support.web import Page, origin
 from support.webmail import message
 from support.webmail_list import click_row, see_rows
+from support.zones import READ_ONLY, Sites
 
 NEW_PASSWORD, WARNING = "quite another passphrase", "only one data center has it"
 COUNT_WRITES = """window.writes = 0;
@@ -39,9 +41,7 @@ def run(t):
     sites = Sites(t).spread()
     node, user = sites.follower, sites.user
     sites.require_two()
-    smtp = Smtp(node)
-    smtp.send(SENDER, [user], bytes(message("Lunch", to=user)))
-    smtp.quit()
+    send(Smtp(node), SENDER, [user], bytes(message("Lunch", to=user)))
     sites.cut()
     wait_readiness(sites.a, READ_ONLY)
     page = Page(t, sites.cluster)

@@ -3,15 +3,16 @@ import json
 import os
 import subprocess
 
-from scenarios.domain_move_history import RECOVERED_MODSEQ, inbox, modseqs_offset
-from scenarios.two_zones import ACKNOWLEDGED, DOMAIN, READ_ONLY, READY, Sites, data, imap_outcome, message, with_message
 from support import s3_memory
 from support.api import Api, Problem
 from support.cluster import PASSWORD, UNAVAILABLE, check, wait_for
 from support.health import wait_readiness
 from support.jmap import Jmap, MethodError
 from support.mail import Imap
+from support.mailctl import ask
+from support.modseq_offset import RECOVERED_MODSEQ, inbox, modseqs_offset
 from support.web import origin
+from support.zones import ACKNOWLEDGED, DOMAIN, READY, READ_ONLY, Sites, imap_outcome, message, with_message
 
 NEW_DOMAIN = json.dumps({"domain": "new.example"})
 
@@ -37,7 +38,7 @@ class Requests:
         self.node.ctl("backup", f"{self.dir}/backup")
         self.expunge(self.restored)
         self.old_email, _ = scheduled(Jmap(self.node, self.sender), self.sender)
-        self.token = data(self.node, "token", "add", "provisioning", "--role", "administrator")["token"]
+        self.token = ask(self.node, "token", "add", "provisioning", "--role", "administrator")["token"]
         _, self.submission = scheduled(Jmap(self.node, self.canceler), self.canceler)
 
     def expunge(self, user):
@@ -122,7 +123,7 @@ def reading_works(sites, requests):
 
 def dry_runs_work(requests):
     for words in requests.plans:
-        check(data(requests.node, *words, "--dry-run")["to_make"] == 0, f"{words} has changes left")
+        check(ask(requests.node, *words, "--dry-run")["to_make"] == 0, f"{words} has changes left")
         check(requests.remote(*words, "--dry-run"), f"a dry run of {words} fails with --server")
     api = Api(requests.node, requests.token, strict=True)
     check(api.call("apply", text=NEW_DOMAIN, dry_run=True)["one_zone"], "the plan does not say that it is unconfirmed")
@@ -137,8 +138,8 @@ def account_is_stolen(sites):
     node.ctl("share", "add", user, sites.user)
     node.ctl("user", "forward", user, "thief@far.example")
     scheduled(Jmap(node, user), user)
-    check("one_zone" not in data(sites.follower, "user", "app-password", "remove", user, "laptop"), "a warning with both zones")
-    return user, Api(node, data(node, "token", "add", "leaked", "--role", "auditor")["token"])
+    check("one_zone" not in ask(sites.follower, "user", "app-password", "remove", user, "laptop"), "a warning with both zones")
+    return user, Api(node, ask(node, "token", "add", "leaked", "--role", "auditor")["token"])
 
 
 def revoking_works(sites, user, thief):
@@ -150,7 +151,7 @@ def revoking_works(sites, user, thief):
                   ("user", "secure", user), ("domain", "suspend", DOMAIN), ("domain", "resume", DOMAIN)):
         result = json.loads(node.ctl("--json", "--yes", *words, text="quite another passphrase\n").stdout)
         check(result.get("one_zone") and "one zone only" in result["notes"][-1], f"{words} does not warn: {result}")
-    check(not data(node, "user", "app-password", "list", user)["app_passwords"], "an app password remains")
+    check(not ask(node, "user", "app-password", "list", user)["app_passwords"], "an app password remains")
     check("thief" not in node.ctl("user", "forward", user).stdout, "the forward remains")
     try:
         check(not thief.call("user list"), "a revoked token works")
@@ -162,7 +163,7 @@ def revoking_works(sites, user, thief):
 
 def backups_work(sites):
     sites.follower.ctl("backup", f"{sites.cluster.dir}/during")
-    point = data(sites.follower, "storage", "backup", "run")["point"]
+    point = ask(sites.follower, "storage", "backup", "run")["point"]
     check(point in sites.leader.ctl("--json", "storage", "backup", "status").stdout, "the backup is not recorded")
 
 

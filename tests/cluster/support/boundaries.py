@@ -1,4 +1,5 @@
 """Tries a limit at its value and one beyond. An attempt returns None if it is accepted, and otherwise the refusal."""
+from support.checks import same
 from support.cluster import PASSWORD, Failure, check
 from support.dns import Dns
 from support.mail import ImapNo, Refused
@@ -10,10 +11,6 @@ def node_with_users(t, count, settings=()):
     cluster = t.cluster(nodes=1, settings=[f"queue.resolvers={dns.address}", "limits.password_cost=1", *settings])
     cluster.add_many_users(count, PASSWORD)
     return cluster.nodes[0], [f"u{i + 1}@example.sg" for i in range(count)]
-
-
-def same(found, wanted, what):
-    check(found == wanted, f"{what}: {found!r:.400} instead of {wanted!r:.400}")
 
 
 def boundary(what, limit, attempt, refusal):

@@ -6,6 +6,8 @@ import struct
 from support.cluster import TOP, check
 
 LAYOUT = "<QqqqQQ"  # version, offset ns, base ns, drift ppm, sync faults (jepsen-like/shim.h)
+HOUR = 3600
+DAY = 24 * 3600
 
 
 class Clock:
@@ -28,3 +30,21 @@ class Clock:
         struct.pack_into("<Q", self.map, 0, self.version - 1)
         struct.pack_into("<q", self.map, 8, self.offset)
         struct.pack_into("<Q", self.map, 0, self.version)
+
+
+def clocks_give(t, cluster):
+    """Each node gets a clock of its own, that the test can move; right so far."""
+    clocks = {}
+    for n in cluster.nodes:
+        clocks[n.name] = Clock(t.folder(n.name), t.preset)
+        n.stop()
+        start(cluster, n, clocks)
+        cluster.wait_well()
+    return clocks
+
+
+def start(cluster, node, clocks):
+    ours = cluster.env
+    cluster.env = dict(ours, **clocks[node.name].env)
+    node.start()
+    cluster.env = ours

@@ -16,10 +16,10 @@ import urllib.parse
 
 import nacl.signing
 
-from scenarios.web_logins_sso import begin, finish
 from support.api import PREFIX, Api
 from support.cluster import PASSWORD, Failure, check, wait_for
 from support.oidc import initial_response
+from support.web_sso import begin, finish
 
 # The listener, the login command, a command without effect, and the start of a positive reply.
 PROTOCOLS = [("imaps", "a AUTHENTICATE {} {}", "a NOOP", "a OK"), ("submissions", "AUTH {} {}", "NOOP", "2"),

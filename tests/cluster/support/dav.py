@@ -15,6 +15,9 @@ from support.jmap import Jmap
 NAMESPACES = {"D": "DAV:", "C": "urn:ietf:params:xml:ns:caldav", "CR": "urn:ietf:params:xml:ns:carddav",
               "CS": "http://calendarserver.org/ns/", "A": "http://apple.com/ns/ical/"}
 PREFIXES = {uri: prefix for prefix, uri in NAMESPACES.items()}
+ZONE = ("BEGIN:VTIMEZONE", "TZID:Asia/Singapore", "BEGIN:STANDARD", "DTSTART:19820101T000000", "TZOFFSETFROM:+0800", "TZOFFSETTO:+0800",
+        "END:STANDARD", "END:VTIMEZONE")
+ACCESS = {"busy": "C:read-free-busy", "read": "CS:read", "write": "CS:read-write"}
 
 
 def calendar(*lines):
@@ -128,3 +131,19 @@ class Dav(Jmap):
     addressbooks = property(lambda self: self.discovered(self.principal, "CR:addressbook-home-set"))
     calendar = property(lambda self: self.calendars + "default/")
     contacts = property(lambda self: self.addressbooks + "default/")
+
+
+def made(dav, name, *values):
+    path = f"{dav.calendars}{name}/"
+    dav.xml("MKCALENDAR", path, f"<C:mkcalendar><D:set>{prop(*values)}</D:set></C:mkcalendar>").ok()
+    return path
+
+
+def sync_body(token="", name="D:getetag"):
+    return f"<D:sync-collection><D:sync-token>{token}</D:sync-token>{prop(name)}</D:sync-collection>"
+
+
+def share(owner, path, address, level):
+    href = f"<D:href>mailto:{address}</D:href>"
+    change = f"<CS:set>{href}<{ACCESS[level]}/></CS:set>" if level else f"<CS:remove>{href}</CS:remove>"
+    return owner.xml("POST", path, f"<CS:share>{change}</CS:share>")

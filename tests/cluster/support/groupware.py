@@ -16,7 +16,7 @@ import wsgiref.simple_server
 import radicale
 import radicale.config
 
-from .providers import Microsoft365
+from support.providers import Microsoft365
 
 
 class Server(socketserver.ThreadingMixIn, wsgiref.simple_server.WSGIServer):

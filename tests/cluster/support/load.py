@@ -6,6 +6,7 @@ from support.cluster import Failure
 from support.mail import Imap, ImapNo, Refused, Smtp, Uncertain
 
 SIZES = [300, 900, 2000, 5000, 20000, 90000]
+GRACE = 0.3  # seconds between what happened and what a client noted of it
 
 
 class Writer(threading.Thread):
@@ -141,3 +142,8 @@ class Load:
 
     def interruptions(self):
         return sorted(i for w in self.writers for i in w.interrupted)
+
+
+def excused(when, name, stops):
+    """An interruption belongs to a node that was stopping or away (or had just not come back)."""
+    return any(name == stopped and begin <= when <= end + GRACE for stopped, begin, end in stops)

@@ -1,20 +1,20 @@
 """An office for the scheduling scenarios: colleagues, a room, another customer, and a server outside."""
 import email
+import email.message
 import email.policy
+import email.utils
 import re
 
-from support.cluster import PASSWORD, check, wait_for
+from support.cluster import PASSWORD, wait_for
 from support.dav import Dav, event
 from support.dns import Dns
-from support.mail import Imap
+from support.mail import Imap, Smtp
 from support.sink import Sink
+from support.smtp import send
+from support.submit import Submit
 
 ANN, BOB, CAT, ROOM, TEAM, ROBERT = (f"{name}@example.org" for name in ("ann", "bob", "cat", "room", "team", "robert"))
 EVE, FAR = "eve@example.net", "far@sink.example"
-
-
-def same(actual, expected, what):
-    check(actual == expected, f"{what}: {str(actual)[:1500]} instead of {expected}")
 
 
 def becomes(read, expected, what):
@@ -97,3 +97,12 @@ class Office:
 
     def sent(self, to=FAR):
         return [calendar_part(arrival.data) for arrival in self.sink.arrivals if to in arrival.recipients]
+
+
+def send_imip(o, author, to, method, text, subject="Meeting", envelope=None):
+    """A colleague submits it. sink.example passes SPF."""
+    mail = email.message.EmailMessage(email.policy.SMTP)
+    mail["From"], mail["Subject"], mail["Message-ID"] = author, subject, email.utils.make_msgid(domain="sink.example")
+    mail.set_content("See the calendar.")
+    mail.add_alternative(text.replace("VERSION:2.0", f"VERSION:2.0\r\nMETHOD:{method}"), subtype="calendar", cte="base64")
+    send(Submit(o.node, author) if "@example." in author else Smtp(o.node), envelope or author, to, mail.as_bytes())

@@ -10,7 +10,7 @@ import subprocess
 import urllib.error
 import urllib.request
 
-from support.cluster import Failure, Skipped, free_base, wait_for
+from support.cluster import Failure, Skipped, check, free_base, wait_for
 from support.mail import Pop3
 from support.managesieve import ManageSieve
 
@@ -126,3 +126,8 @@ def token_login(node, user, token, protocol="imap", mechanism="OAUTHBEARER"):
     """Returns "accepted", "refused" or "temporary". With OAUTHBEARER, the user may be empty."""
     login = {"imap": imap_login, "pop3": pop3_login, "submission": submission_login, "managesieve": managesieve_login}[protocol]
     return login(node, mechanism, initial_response(mechanism, user, token), "" if mechanism == "XOAUTH2" else "\x01")
+
+
+def expect(wanted, what, *login):
+    got = token_login(*login)
+    check(got == wanted, f"{what}: {got}, not {wanted}")

@@ -10,6 +10,7 @@ from support.cluster import Failure, check
 from support.forward import Forward
 
 CALLS, STREAM = b"\xc1", b"\xc2"
+OWNERSHIP_RECEIVE = 7
 
 
 class Prefacing(Forward):

@@ -16,7 +16,7 @@ import time
 import urllib.parse
 from types import SimpleNamespace
 
-from .provider_imap import QUOTED, ImapServer, Refusal, utf7
+from support.provider_imap import QUOTED, ImapServer, Refusal, utf7
 
 FLAGS = ((), ("\\Seen",), ("\\Seen", "\\Answered"), ("\\Flagged",))
 

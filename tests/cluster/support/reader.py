@@ -5,15 +5,13 @@ import json
 import re
 import threading
 
-from support.cluster import check
+from support.checks import same
+from support.cluster import check, wait_for
 from support.png import png
 from support.web import SETTLED
 
 FRAMES = "[...document.querySelectorAll('.html-body iframe')]"
-
-
-def same(actual, expected, what):
-    check(actual == expected, f"{what}: {actual!r} instead of {expected!r}")
+RECORDS = {"shop.example": [("TXT", "v=spf1 ip4:127.0.0.1 -all")], "_dmarc.shop.example": [("TXT", "v=DMARC1; p=none")]}
 
 
 class Remote:
@@ -108,3 +106,9 @@ class Reader:
     def close_dialog(self):
         self.page.click("button", "Close")
         self.page.until("!document.querySelector('dialog[open]')", "the dialog stays open")
+
+
+def received_by(jmap, subject):
+    ids = wait_for(lambda: jmap.call("Email/query", filter={"subject": subject})["ids"], 30, f"no message has the subject {subject}")
+    same(len(ids), 1, f"messages with the subject {subject}")
+    return jmap.download(jmap.call("Email/get", ids=ids, properties=["blobId"])["list"][0]["blobId"])

@@ -68,7 +68,7 @@ class Mail:
         a number of bytes."""
         stop = threading.Event()
 
-        def send(first):
+        def send_from(first):
             for user in itertools.islice(itertools.cycle(users), first, None):
                 if stop.is_set():
                     return
@@ -81,7 +81,7 @@ class Mail:
                          "no mail is accepted")
 
         with concurrent.futures.ThreadPoolExecutor(SENDERS) as pool:
-            senders = [pool.submit(send, i) for i in range(SENDERS)]
+            senders = [pool.submit(send_from, i) for i in range(SENDERS)]
             try:
                 yield reach
                 reach(total)

@@ -28,7 +28,7 @@ def paced(size, seconds):
         yield slice(at, at + PIECE)
 
 
-def send(wire, text, seconds):
+def send_paced(wire, text, seconds):
     for piece in paced(len(text), seconds):
         wire.send(text[piece])
 
@@ -51,7 +51,7 @@ def smtp_data(server, user, text, seconds):
         c.command(b"DATA")
         c.expect(354)
         yield
-        send(c.wire, b"X-Unique: %d\r\n" % time.monotonic_ns() + text + b".\r\n", seconds)
+        send_paced(c.wire, b"X-Unique: %d\r\n" % time.monotonic_ns() + text + b".\r\n", seconds)
         c.expect(250)
 
 
@@ -60,7 +60,7 @@ def smtp_bdat(server, user, text, seconds):
     with contextlib.closing(envelope(server, user)) as c:
         yield
         c.command(b"BDAT %d LAST" % len(text))
-        send(c.wire, text, seconds)
+        send_paced(c.wire, text, seconds)
         c.expect(250)
 
 
@@ -70,7 +70,7 @@ def imap_append(server, user, text, seconds):
         while not c.wire.line().startswith(b"+"):
             pass
         yield
-        send(c.wire, text + b"\r\n", seconds)
+        send_paced(c.wire, text + b"\r\n", seconds)
         c.finish(b"a")
 
 
@@ -100,7 +100,7 @@ def jmap_upload(server, user, text, seconds):
         wire = Wire(c.sock)
         check(b" 100 " in wire.line() and wire.line() == b"\r\n", "the upload is refused")
         yield
-        send(wire, text, seconds)
+        send_paced(wire, text, seconds)
         check(Response(c.getresponse()).ok().json()["size"] == len(text), "the upload is incomplete")
 
 

@@ -15,6 +15,7 @@ from support.cluster import PASSWORD
 from support.dns import Dns
 from support.jmap import Jmap
 from support.mail import Imap, Smtp
+from support.smtp import send
 from support.web import Balancer, Page, origin
 
 DOMAIN = "example.sg"
@@ -63,9 +64,7 @@ class Webmail:
 
     def deliver(self, mail, to=ANN, sender=STRANGER):
         """By SMTP. mail: bytes with CRLF, or an EmailMessage."""
-        smtp = Smtp(self.node)
-        smtp.send(sender, [to], bytes(mail))
-        smtp.quit()
+        send(Smtp(self.node), sender, [to], bytes(mail))
 
     def append(self, mails, mailbox="INBOX", user=ANN):
         """By IMAP, so without checks and added header fields."""

@@ -1,0 +1,37 @@
+"""Web logins with a password, and checks of whether they still work."""
+import os
+
+from support.api import PREFIX, Api
+from support.cluster import PASSWORD, TOP, check
+
+NEW = "a rather different passphrase"
+
+
+def manual():
+    with open(os.path.join(TOP, "docs", "guide", "web-logins.md")) as f:
+        return f.read()
+
+
+def logged_in(node, user, password=PASSWORD, listener="https", **more):
+    api = Api(node, listener=listener, strict=True)
+    api.login(user, password, **more)
+    return api
+
+
+def expect(problem, status, code):
+    check((problem.status, problem.code) == (status, code), f"{status} {code} is expected, not {problem}")
+
+
+def status(api):
+    return api.request("GET", f"{PREFIX}/session").status
+
+
+def ended(api, why):
+    for node in api.node.cluster.nodes:
+        check(status(api.on(node)) == 401, f"{why}: the login works on {node.name}")
+
+
+def copy_of(api):
+    other = api.on(api.node)
+    other.cookies = dict(api.cookies)
+    return other
