@@ -1,5 +1,5 @@
 /* The endpoints for operations that take several calls on the admin socket. Main thread. */
-#include "node/admin/api/bulk_sequence.h"
+#include "node/admin/api/bulk.h"
 
 enum {
     /* 16 MB of a file in base64 or with JSON's escapes. */
@@ -41,7 +41,7 @@ const struct api_endpoint api_bulk_endpoints[] = {
      .body_max = FILE_BODY_MAX,
      .request_schema = ARGUMENTS("'csv':" STRING ",'csv_base64':" BASE64 "," FILE_OPTIONS ",'records':" BOOLEAN),
      .response_schema = CHANGES(",'change_records':" CHANGE_RECORDS),
-     .run = bulk_user_import},
+     .steps = bulk_user_import},
     {.name = "apply",
      .method = "POST",
      .path = "/apply",
@@ -51,7 +51,7 @@ const struct api_endpoint api_bulk_endpoints[] = {
      .request_schema =
          ARGUMENTS("'text':" STRING ",'base64':" BASE64 "," FILE_OPTIONS ",'prune':" BOOLEAN ",'prune_users':" COUNT),
      .response_schema = CHANGES(""),
-     .run = bulk_apply},
+     .steps = bulk_apply},
     {.name = "export",
      .method = "GET",
      .path = "/export",
@@ -60,7 +60,7 @@ const struct api_endpoint api_bulk_endpoints[] = {
      .request_schema = ARGUMENTS("'hashes':" BOOLEAN),
      .response_schema = STRING,
      .response_type = "application/x-ndjson",
-     .run = bulk_export},
+     .steps = bulk_export},
     {.name = "user download",
      .method = "GET",
      .path = "/users/{address}/mail.zip",
@@ -68,7 +68,7 @@ const struct api_endpoint api_bulk_endpoints[] = {
      .needs = "user export",
      .response_schema = STRING,
      .response_type = "application/zip",
-     .run = bulk_user_download},
+     .steps = bulk_user_download},
     {.name = "sieve read",
      .method = "GET",
      .path = "/sieve/{owner}/scripts/{name}",
@@ -76,7 +76,7 @@ const struct api_endpoint api_bulk_endpoints[] = {
      .needs = "sieve get",
      .response_schema = "{'type':'object','required':['name','text'],'properties':{" SCRIPT ",'version':" COUNT
                         ",'text':" STRING ",'base64':" BASE64 "}}",
-     .run = bulk_sieve_read},
+     .steps = bulk_sieve_read},
     {.name = "sieve write",
      .method = "PUT",
      .path = "/sieve/{owner}/scripts/{name}",
@@ -89,6 +89,6 @@ const struct api_endpoint api_bulk_endpoints[] = {
                    "'file':{'type':'string','description':'The name in error messages'}"),
      .response_schema =
          "{'type':'object','required':['owner'],'properties':{" SCRIPT ",'id':" COUNT ",'notes':" LINES "}}",
-     .run = bulk_sieve_write},
+     .steps = bulk_sieve_write},
     {0},
 };

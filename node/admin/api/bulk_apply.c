@@ -4,7 +4,7 @@
  *   decode ──► text... ──► plan ──► lines... ──► passwords, lines... ──► run ──► lines... */
 #include "base/json.h"
 #include "node/admin/zone_rules.h"
-#include "node/admin/api/bulk_sequence.h"
+#include "node/admin/api/bulk.h"
 
 #include "base/base64.h"
 #include "base/escape.h"
@@ -26,32 +26,24 @@ struct endpoint_kind {
 };
 
 struct upload {
-    struct sequence sequence;
+    struct api_coroutine *co;
     const struct endpoint_kind *kind;
     const char *file;
     bool dry_run, wants_records;
+    bool has_result; /* an error is a part of the result, and not a problem */
     struct buf text; /* JSON Lines; has passwords */
-    size_t sent;
-    int status; /* of decoding */
+    int status;      /* of decoding */
     struct err_detail why;
 
     json_t *result; /* without its long arrays */
     /* The elements of those, as JSON text. They grow piece by piece, so that no loop turn serializes a whole array. */
     struct buf changes, errors, passwords, records;
-    struct buf *into;   /* the one that is being fetched */
     struct buf partial; /* fetched text after the last line end */
-    void (*fetched)(struct upload *u);
     struct buf body;
 };
 
-static struct upload *upload_of(struct sequence *s)
+static void upload_close(struct upload *u)
 {
-    return container_of(s, struct upload, sequence);
-}
-
-static void upload_free(struct sequence *s)
-{
-    struct upload *u = upload_of(s);
     buf_wipe(&u->text);
     (buf_len(&u->passwords) > 0 ? buf_wipe : buf_close)(&u->body);
     buf_wipe(&u->passwords);
@@ -60,14 +52,13 @@ static void upload_free(struct sequence *s)
     buf_close(&u->errors);
     buf_close(&u->records);
     json_decref(u->result);
-    mem_free(u);
 }
 
 /* Takes the reference to args. */
-static void step_call(struct upload *u, const char *step, json_t *args, sequence_step *then)
+static int step_call(struct upload *u, const char *step, json_t *args)
 {
     json_object_update_new(args, json_pack("{s:s, s:s}", "file", u->file, "step", step));
-    sequence_call(&u->sequence, u->kind->verb, args, then);
+    return api_call(u->co, u->kind->verb, args);
 }
 
 /* ---- the result ---- */
@@ -119,166 +110,145 @@ static void body_build(struct upload *u)
     free(members);
 }
 
-static void body_send(struct sequence *s, json_t *data)
-{
-    (void)data;
-    sequence_respond_text(s, buf_slice(&upload_of(s)->body));
-}
-
 /* Freeing the plan of a large file takes long, too. The client is idle, so closing it does nothing else. */
-static void result_work(struct sequence *s)
+static void result_work(void *arg)
 {
-    admin_client_close(&s->client);
-    buf_wipe(&upload_of(s)->text);
-    body_build(upload_of(s));
+    struct upload *u = arg;
+    admin_client_close(&u->co->client);
+    buf_wipe(&u->text);
+    body_build(u);
 }
 
-static void result_send(struct upload *u)
+static void error_add(struct upload *u)
 {
-    sequence_compute(&u->sequence, result_work, body_send);
-}
-
-static void error_send(struct upload *u, int err, const char *text)
-{
-    json_object_set_new(u->result, "error_code", json_string(err_name(err)));
-    element_add(u, &u->errors, slice_str(text));
+    json_object_set_new(u->result, "error_code", json_string(err_name(u->co->error.code)));
+    element_add(u, &u->errors, slice_str(u->co->error.text));
     if (json_get_int(u->result, "error_count") == 0)
         json_object_set_new(u->result, "error_count", json_integer(1));
     body_build(u);
-    body_send(&u->sequence, NULL);
 }
 
-/* ---- lines, in pieces ---- */
-
-static void lines_take(struct sequence *s, json_t *data)
+static bool is_streaming(const struct upload *u)
 {
-    struct upload *u = upload_of(s);
+    return api_exchange_of(u->co->request)->streaming;
+}
 
-    buf_append_str(&u->partial, json_get_string(data, "text"));
-    for (size_t n; (n = slice_find(buf_slice(&u->partial), '\n')) < buf_len(&u->partial);) {
-        element_add(u, u->into, slice_first(buf_slice(&u->partial), n));
-        buf_consume(&u->partial, n + 1);
-    }
-    if (json_get_bool(data, "more"))
-        step_call(u, "lines", json_object(), lines_take);
+static void event_send(const struct upload *u, const char *event, const struct buf *json)
+{
+    if (is_streaming(u))
+        (void)http_call_stream_event(u->co->request->call, event, buf_slice(json));
+}
+
+static void body_send(const struct upload *u)
+{
+    struct api_request *r = u->co->request;
+    event_send(u, "result", &u->body);
+    if (is_streaming(u))
+        http_call_stream_end(r->call);
     else
-        u->fetched(u);
+        http_call_respond(r->call, 200, "application/json", buf_slice(&u->body));
+    api_request_free(r);
 }
 
-static void lines_fetch(struct upload *u, const char *step, struct buf *into, void (*fetched)(struct upload *u))
+/* ---- lines and records, in pieces ---- */
+
+static int lines_fetch(struct upload *u, const char *step, struct buf *into)
 {
-    u->into = into;
-    u->fetched = fetched;
-    step_call(u, step, json_object(), lines_take);
+    int rc = step_call(u, step, json_object());
+
+    for (; rc == 0; rc = step_call(u, "lines", json_object())) {
+        buf_append_str(&u->partial, json_get_string(u->co->data, "text"));
+        for (size_t n; (n = slice_find(buf_slice(&u->partial), '\n')) < buf_len(&u->partial);) {
+            element_add(u, into, slice_first(buf_slice(&u->partial), n));
+            buf_consume(&u->partial, n + 1);
+        }
+        if (!json_get_bool(u->co->data, "more"))
+            break;
+    }
+    return rc;
+}
+
+static int records_fetch(struct upload *u)
+{
+    do {
+        int rc = step_call(u, "records", json_object());
+        if (rc)
+            return rc;
+        char *elements = json_dumps(json_object_get(u->co->data, "records"), JSON_COMPACT | JSON_EMBED);
+        ENSURE(elements);
+        buf_printf(&u->records, "%s%s", buf_len(&u->records) ? "," : "", elements);
+        free(elements);
+    } while (json_get_bool(u->co->data, "more"));
+    return 0;
 }
 
 /* ---- the run ---- */
 
-static void run_done(struct sequence *s, json_t *data)
-{
-    struct upload *u = upload_of(s);
-    json_object_set_new(u->result, "made", json_integer(json_get_int(data, "made")));
-    json_object_set_new(u->result, "error_count", json_integer(json_get_int(data, "wrong")));
-    if (json_get_int(data, "wrong") == 0) {
-        result_send(u);
-        return;
-    }
-    json_object_set_new(u->result, "error_code", json_string(err_name(ERR_CONFLICT)));
-    lines_fetch(u, "lines", &u->errors, result_send);
-}
-
-/* Some users may exist by now, so the client needs the result with their passwords. */
-static void run_failed(struct sequence *s, int err, const char *text, const char *hint)
-{
-    (void)hint;
-    error_send(upload_of(s), err, text);
-}
-
-static void run_start(struct upload *u)
+static void run_announce(struct upload *u)
 {
     struct buf event = {0};
 
-    if (api_exchange_of(u->sequence.request)->streaming && buf_len(&u->passwords) > STREAMED_PASSWORDS_MAX) {
-        sequence_fail(&u->sequence, ERR_TOOBIG, "too many generated passwords for an event stream",
-                      "nothing was changed; split the file, or send it without Accept: text/event-stream");
-        return;
-    }
     if (buf_len(&u->passwords) > 0) { /* before the users exist, in case this node fails */
         array_write("passwords", &u->passwords, &event);
         buf_append_byte(&event, '}');
-        sequence_event(&u->sequence, "passwords", buf_slice(&event));
+        event_send(u, "passwords", &event);
         buf_wipe(&event);
     }
     buf_printf(&event, "{\"done\":0,\"of\":%" JSON_INTEGER_FORMAT "}", json_get_int(u->result, "to_make"));
-    sequence_event(&u->sequence, "progress", buf_slice(&event));
+    event_send(u, "progress", &event);
     buf_close(&event);
+}
+
+static int plan_run(struct upload *u)
+{
+    int rc = json_get_bool(u->result, "generates_passwords") ? lines_fetch(u, "passwords", &u->passwords) : 0;
+    if (rc)
+        return rc;
+    if (is_streaming(u) && buf_len(&u->passwords) > STREAMED_PASSWORDS_MAX)
+        return api_error_set(u->co, ERR_TOOBIG, "too many generated passwords for an event stream",
+                             "nothing was changed; split the file, or send it without Accept: text/event-stream");
+    run_announce(u);
     json_object_set_new(u->result, "made", json_null());
-    u->sequence.failed = run_failed;
-    step_call(u, "run", json_object(), run_done);
+    u->has_result = true; /* some users may exist from here on, so the client needs their passwords */
+    rc = step_call(u, "run", json_object());
+    if (rc)
+        return rc;
+    json_int_t wrong = json_get_int(u->co->data, "wrong");
+    json_object_set_new(u->result, "made", json_integer(json_get_int(u->co->data, "made")));
+    json_object_set_new(u->result, "error_count", json_integer(wrong));
+    if (wrong == 0)
+        return 0;
+    json_object_set_new(u->result, "error_code", json_string(err_name(ERR_CONFLICT)));
+    return lines_fetch(u, "lines", &u->errors);
 }
 
 /* ---- the plan ---- */
 
-static void changes_fetched(struct upload *u)
+static int invalid_refuse(struct upload *u)
 {
-    if (u->dry_run || json_get_int(u->result, "to_make") == 0)
-        result_send(u);
-    else if (json_get_bool(u->result, "generates_passwords"))
-        lines_fetch(u, "passwords", &u->passwords, run_start);
-    else
-        run_start(u);
-}
-
-static void records_take(struct sequence *s, json_t *data)
-{
-    struct upload *u = upload_of(s);
-    char *elements = json_dumps(json_object_get(data, "records"), JSON_COMPACT | JSON_EMBED);
-
-    ENSURE(elements);
-    buf_printf(&u->records, "%s%s", buf_len(&u->records) ? "," : "", elements);
-    free(elements);
-    if (json_get_bool(data, "more"))
-        step_call(u, "records", json_object(), records_take);
-    else
-        changes_fetched(u);
-}
-
-static void invalid_refuse(struct sequence *s, json_t *data)
-{
-    const char *lines = json_get_string(data, "text");
-    json_int_t n = json_get_int(upload_of(s)->result, "error_count");
+    int rc = step_call(u, "lines", json_object());
+    if (rc)
+        return rc;
+    const char *lines = json_get_string(u->co->data, "text");
+    json_int_t n = json_get_int(u->result, "error_count");
     struct buf text = {0};
 
     buf_append(&text, lines, strcspn(lines, "\n"));
     if (n > 1)
         buf_printf(&text, " (and %" JSON_INTEGER_FORMAT " more)", n - 1);
     buf_append_byte(&text, 0);
-    sequence_fail(s, ERR_INVALID, (const char *)buf_slice(&text).p, "nothing was changed; dry_run lists the errors");
+    rc = api_error_set(u->co, ERR_INVALID, (const char *)buf_slice(&text).p,
+                       "nothing was changed; dry_run lists the errors");
     buf_close(&text);
+    return rc;
 }
 
-static void planned(struct sequence *s, json_t *data)
+static void plan_describe(struct upload *u, json_t *data)
 {
-    struct upload *u = upload_of(s);
     json_int_t kept = json_get_int(data, "passwords_kept");
 
-    if (json_get_int(data, "wrong") > 0) {
-        json_object_set(u->result, "error_count", json_object_get(data, "wrong"));
-        json_object_set(u->result, "error_details", json_object_get(data, "error_details"));
-        json_object_set_new(u->result, "error_code", json_string(err_name(ERR_INVALID)));
-        if (u->dry_run)
-            lines_fetch(u, "lines", &u->errors, result_send);
-        else
-            step_call(u, "lines", json_object(), invalid_refuse);
-        return;
-    }
-    if (json_get_bool(data, "one_zone")) {
-        if (!u->dry_run) {
-            sequence_fail(s, ERR_TIMEOUT, ZONE_UNCONFIRMED_TEXT, "see: mailctl status");
-            return;
-        }
+    if (json_get_bool(data, "one_zone"))
         json_object_set_new(u->result, "one_zone", json_true());
-    }
     json_object_set(u->result, "to_make", json_object_get(data, "changes"));
     json_object_set(u->result, "question", json_object_get(data, "question"));
     json_object_set(u->result, "preview", json_object_get(data, "preview"));
@@ -289,40 +259,44 @@ static void planned(struct sequence *s, json_t *data)
                               json_sprintf("The file's password or hash is not used for %" JSON_INTEGER_FORMAT
                                            " existing user%s.",
                                            kept, kept == 1 ? "" : "s"));
-    if (u->wants_records)
-        step_call(u, "records", json_object(), records_take);
-    else
-        lines_fetch(u, "lines", &u->changes, changes_fetched);
+}
+
+/* data: the result of the step "plan", valid until the next call. */
+static int plan_follow(struct upload *u, json_t *data)
+{
+    if (json_get_int(data, "wrong") > 0) {
+        json_object_set(u->result, "error_count", json_object_get(data, "wrong"));
+        json_object_set(u->result, "error_details", json_object_get(data, "error_details"));
+        json_object_set_new(u->result, "error_code", json_string(err_name(ERR_INVALID)));
+        return u->dry_run ? lines_fetch(u, "lines", &u->errors) : invalid_refuse(u);
+    }
+    if (json_get_bool(data, "one_zone") && !u->dry_run)
+        return api_error_set(u->co, ERR_TIMEOUT, ZONE_UNCONFIRMED_TEXT, "see: mailctl status");
+    plan_describe(u, data);
+    int rc = u->wants_records ? records_fetch(u) : lines_fetch(u, "lines", &u->changes);
+    return rc || u->dry_run || json_get_int(u->result, "to_make") == 0 ? rc : plan_run(u);
 }
 
 /* ---- the file ---- */
 
-static void text_send(struct sequence *s, json_t *data)
+static int text_send(struct upload *u)
 {
-    struct upload *u = upload_of(s);
-    struct slice rest = slice_from(buf_slice(&u->text), u->sent);
-    struct slice piece = slice_first(rest, PIECE_MAX);
-
-    (void)data;
-    while (piece.n < rest.n && (rest.p[piece.n] & 0xc0) == 0x80) /* between characters */
-        piece.n--;
-    u->sent += piece.n;
-    if (piece.n > 0) {
-        step_call(u, "text", json_pack("{s:o}", "text", json_stringn_nocheck((const char *)piece.p, piece.n)),
-                  text_send);
-        return;
+    int rc = 0;
+    for (struct slice rest = buf_slice(&u->text); rest.n > 0 && rc == 0;) {
+        struct slice piece = slice_first(rest, PIECE_MAX);
+        while (piece.n < rest.n && (rest.p[piece.n] & 0xc0) == 0x80) /* between characters */
+            piece.n--;
+        rc = step_call(u, "text", json_pack("{s:o}", "text", json_stringn_nocheck((const char *)piece.p, piece.n)));
+        rest = slice_from(rest, piece.n);
     }
-    json_t *given = s->request->args;
-    json_t *args = json_pack("{s:O*, s:O*}", "prune", json_object_get(given, "prune"), "prune_users",
-                             json_object_get(given, "prune_users"));
-    step_call(u, "plan", args, planned);
+    return rc;
 }
 
-static void decode_work(struct sequence *s)
+static void decode_work(void *arg)
 {
-    struct upload *u = upload_of(s);
-    const json_t *text = json_object_get(s->request->args, u->kind->arguments[0]);
-    const json_t *given = text ? text : json_object_get(s->request->args, u->kind->arguments[1]);
+    struct upload *u = arg;
+    const json_t *text = json_object_get(u->co->request->args, u->kind->arguments[0]);
+    const json_t *given = text ? text : json_object_get(u->co->request->args, u->kind->arguments[1]);
     struct slice bytes = slice_make(json_string_value(given), json_string_length(given));
 
     if (text)
@@ -337,23 +311,20 @@ static void decode_work(struct sequence *s)
                                         json_object_get(u->result, "notes"), &u->why);
 }
 
-static void decoded(struct sequence *s, json_t *data)
+static int file_decode(struct upload *u)
 {
-    struct upload *u = upload_of(s);
     struct buf text = {0};
+    int rc = api_compute(u->co, decode_work, u);
 
-    if (u->status == 0) {
-        text_send(s, data);
-        return;
-    }
+    if (rc || u->status == 0)
+        return rc;
     buf_printf(&text, "%s: ", u->file);
     admin_text_append(&text, slice_str(u->why.text));
     buf_append_byte(&text, 0);
-    if (u->dry_run)
-        error_send(u, ERR_INVALID, (const char *)buf_slice(&text).p);
-    else
-        sequence_fail(s, ERR_INVALID, (const char *)buf_slice(&text).p, "nothing was changed");
+    u->has_result = u->dry_run;
+    rc = api_error_set(u->co, ERR_INVALID, (const char *)buf_slice(&text).p, "nothing was changed");
     buf_close(&text);
+    return rc;
 }
 
 static int file_check(const struct upload *u, json_t *args, struct err_detail *e)
@@ -369,35 +340,55 @@ static int file_check(const struct upload *u, json_t *args, struct err_detail *e
     return 0;
 }
 
-static void upload_start(struct api_request *r, const struct endpoint_kind *kind)
+static int upload_process(struct upload *u)
 {
-    struct upload *u = mem_zalloc(sizeof *u);
-    struct sequence *s = &u->sequence;
+    json_t *given = u->co->request->args;
     struct err_detail why;
 
-    sequence_init(s, r, upload_free);
-    u->kind = kind;
-    u->file = json_object_get(r->args, "file") ? api_string(r, "file") : kind->file;
-    u->result =
+    if (file_check(u, given, &why) != 0)
+        return api_error_set(u->co, ERR_INVALID, why.text, NULL);
+    int rc = file_decode(u);
+    if (rc == 0)
+        rc = text_send(u);
+    if (rc == 0)
+        rc = step_call(u, "plan",
+                       json_pack("{s:O*, s:O*}", "prune", json_object_get(given, "prune"), "prune_users",
+                                 json_object_get(given, "prune_users")));
+    if (rc == 0)
+        rc = plan_follow(u, u->co->data);
+    return rc ? rc : api_compute(u->co, result_work, u);
+}
+
+static void upload_serve(struct api_coroutine *co, const struct endpoint_kind *kind)
+{
+    struct api_request *r = co->request;
+    struct upload u = {.co = co, .kind = kind};
+
+    u.file = json_object_get(r->args, "file") ? api_string(r, "file") : kind->file;
+    u.result =
         json_pack("{s:[], s:i, s:i, s:i, s:n, s:b, s:i, s:n, s:[]}", "notes", "to_make", 0, "made", 0, "error_count", 0,
                   "question", "generates_passwords", false, "passwords_kept", 0, "error_code", "error_details");
-    u->dry_run = json_get_bool(r->args, "dry_run");
-    u->wants_records = json_get_bool(r->args, "records");
+    u.dry_run = json_get_bool(r->args, "dry_run");
+    u.wants_records = json_get_bool(r->args, "records");
     api_events_begin(r);
-    if (file_check(u, r->args, &why) != 0)
-        sequence_fail(s, ERR_INVALID, why.text, NULL);
+    int rc = upload_process(&u);
+    if (rc && u.has_result)
+        error_add(&u);
+    if (rc == 0 || u.has_result)
+        body_send(&u);
     else
-        sequence_compute(s, decode_work, decoded);
+        api_error_respond(co);
+    upload_close(&u);
 }
 
-void bulk_apply(struct api_request *r)
+void bulk_apply(struct api_coroutine *co)
 {
     static const struct endpoint_kind kind = {"apply", "accounts", {"text", "base64"}};
-    upload_start(r, &kind);
+    upload_serve(co, &kind);
 }
 
-void bulk_user_import(struct api_request *r)
+void bulk_user_import(struct api_coroutine *co)
 {
     static const struct endpoint_kind kind = {"user import", "users.csv", {"csv", "csv_base64"}};
-    upload_start(r, &kind);
+    upload_serve(co, &kind);
 }

@@ -8,7 +8,7 @@
 #include "base/base64.h"
 #include "base/clock.h"
 #include "base/json.h"
-#include "node/admin/api/bulk_sequence.h"
+#include "node/admin/api/bulk.h"
 #include "base/spool.h"
 #include "protocol/interchange/writer.h"
 #include "protocol/zip/zip_writer.h"
@@ -24,42 +24,27 @@ enum {
 };
 
 struct download {
-    struct sequence sequence;
-    json_t *common;    /* the arguments of every call */
-    json_t *mailboxes; /* the present page */
-    size_t position;   /* in it */
-    json_t *exported;  /* by mailbox id: the UIDNEXT up to which it is */
-    unsigned pass;
-    bool has_news;     /* in this pass */
-    uint64_t uid;      /* the message in progress, or the next one */
-    json_t *next_page; /* of calendars and contacts */
+    struct api_coroutine *co;
+    json_t *common;        /* the arguments of every call */
+    const json_t *mailbox; /* the present one */
+    json_t *exported;      /* by mailbox id: the UIDNEXT up to which it is */
+    bool has_news;         /* in this pass */
+    uint64_t uid;          /* the message in progress, or the next one */
     struct interchange_writer writer;
 
     struct zip_writer zip;
     struct spool *directory;
     struct buf out;
-    void (*next)(struct download *d); /* when `out` is sent */
     int status;
     struct err_detail error;
-    bool is_streaming, is_ending;
 };
 
-static struct download *download_of(struct sequence *s)
-{
-    return container_of(s, struct download, sequence);
-}
-
-static const json_t *mailbox_of(const struct download *d)
-{
-    return json_array_get(json_object_get(d->mailboxes, "mailboxes"), d->position);
-}
-
 /* Takes the reference to args. */
-static void step_call(struct download *d, const char *step, json_t *args, sequence_step *then)
+static int step_call(struct download *d, const char *step, json_t *args)
 {
     json_object_update_new(args, json_deep_copy(d->common));
     json_object_set_new(args, "step", json_string(step));
-    sequence_call(&d->sequence, "user export", args, then);
+    return api_call(d->co, "user export", args);
 }
 
 /* ---- the archive: on the pool ---- */
@@ -77,8 +62,8 @@ static void message_begin(struct download *d, const json_t *row)
 {
     struct buf path = {0};
     d->uid = json_get_u64(row, "uid");
-    zip_directory_path(json_get_slice(mailbox_of(d), "name"), &path);
-    buf_printf(&path, "%" PRIu64 "-%06" PRIu64 ".eml", json_get_u64(mailbox_of(d), "id"), d->uid);
+    zip_directory_path(json_get_slice(d->mailbox, "name"), &path);
+    buf_printf(&path, "%" PRIu64 "-%06" PRIu64 ".eml", json_get_u64(d->mailbox, "id"), d->uid);
     zip_entry_begin(&d->zip, buf_slice(&path), (int64_t)json_get_u64(row, "received_ms"), &d->out);
     buf_close(&path);
 }
@@ -102,32 +87,32 @@ static int piece_write(struct download *d, const json_t *row)
     return 0;
 }
 
-static void messages_write(struct sequence *s)
+static void messages_write(void *download)
 {
-    struct download *d = download_of(s);
-    const json_t *rows = json_object_get(s->data, "messages");
+    struct download *d = download;
+    const json_t *rows = json_object_get(d->co->data, "messages");
     if (buf_len(&d->zip.path) && json_get_u64(json_array_get(rows, 0), "uid") != d->uid)
         d->status = err_set(&d->error, ERR_BUSY, "a message was moved or deleted while it was exported");
     for (size_t i = 0; i < json_array_size(rows) && d->status == 0; i++)
         d->status = piece_write(d, json_array_get(rows, i));
 }
 
-static void mailbox_write(struct sequence *s)
+static void mailbox_write(void *download)
 {
-    struct download *d = download_of(s);
+    struct download *d = download;
     struct buf path = {0};
-    zip_directory_path(json_get_slice(mailbox_of(d), "name"), &path);
+    zip_directory_path(json_get_slice(d->mailbox, "name"), &path);
     zip_entry_begin(&d->zip, buf_slice(&path), clock_wall_ms(), &d->out);
     file_end(d);
     buf_close(&path);
 }
 
-static void page_write(struct sequence *s)
+static void page_write(void *download)
 {
-    struct download *d = download_of(s);
+    struct download *d = download;
     struct buf data = {0}, path = {0};
-    interchange_write_page(&d->writer, s->data, &data);
-    buf_append_slice(&path, json_get_slice(s->data, "file"));
+    interchange_write_page(&d->writer, d->co->data, &data);
+    buf_append_slice(&path, json_get_slice(d->co->data, "file"));
     buf_append_str(&path, interchange_suffix(d->writer.format));
     if (buf_len(&d->zip.path) == 0)
         zip_entry_begin(&d->zip, buf_slice(&path), clock_wall_ms(), &d->out);
@@ -135,15 +120,15 @@ static void page_write(struct sequence *s)
         d->status = err_set(&d->error, ERR_TOOBIG, "a calendar or address book is too large for the archive");
     else if (buf_len(&data))
         zip_entry_write(&d->zip, buf_slice(&data), &d->out);
-    if (json_get_bool(s->data, "last"))
+    if (json_get_bool(d->co->data, "last"))
         file_end(d);
     buf_close(&data);
     buf_close(&path);
 }
 
-static void directory_write(struct sequence *s)
+static void directory_write(void *download)
 {
-    struct download *d = download_of(s);
+    struct download *d = download;
     d->status = spool_read(d->directory, DIRECTORY_PIECE, &d->out);
     if (d->status)
         err_set(&d->error, d->status, "cannot read a temporary file: %s", err_text(d->status));
@@ -151,178 +136,95 @@ static void directory_write(struct sequence *s)
         zip_end(&d->zip, &d->out);
 }
 
-/* ---- the response ---- */
-
-static void download_free(struct sequence *s)
-{
-    struct download *d = download_of(s);
-    json_decref(d->common);
-    json_decref(d->mailboxes);
-    json_decref(d->exported);
-    json_decref(d->next_page);
-    interchange_write_end(&d->writer, &d->out);
-    zip_writer_close(&d->zip);
-    spool_free(&d->directory);
-    buf_close(&d->out);
-    mem_free(d);
-}
-
-static void response_end(struct sequence *s, json_t *data)
-{
-    (void)data;
-    http_call_stream_end(s->request->call);
-    sequence_end(s);
-}
-
-/* Tells the audit log, unless a failed call has done so or the node is stopping. That call fails too, and returns here. */
-static void download_fail(struct sequence *s, int err, const char *why, const char *hint)
-{
-    struct download *d = download_of(s);
-    if (s->client.transfer && !d->is_ending && s->request->host->services->behind) {
-        d->is_ending = true;
-        step_call(d, "end", json_pack("{s:s}", "error", err == ERR_CANCELED ? "the download was interrupted" : why),
-                  response_end);
-    } else if (d->is_streaming) {
-        http_call_abort(s->request->call);
-        sequence_end(s);
-    } else {
-        sequence_fail(s, err, why, hint);
-    }
-}
-
-static void output_taken(struct http_call *call)
-{
-    struct download *d = call->owner;
-    if (call->gone)
-        download_fail(&d->sequence, ERR_CANCELED, "the client is gone", NULL);
-    else if (!api_is_still_authorized(d->sequence.request))
-        download_fail(&d->sequence, ERR_DENIED, "the login or token has ended", NULL);
-    else
-        d->next(d);
-}
-
-static void output_send(struct sequence *s, json_t *data)
-{
-    struct download *d = download_of(s);
-    (void)data;
-    if (d->status) {
-        download_fail(s, d->status, d->error.text, NULL);
-        return;
-    }
-    http_call_stream_write(s->request->call, buf_slice(&d->out));
-    buf_clear(&d->out);
-    http_call_stream_wait(s->request->call, output_taken);
-}
-
-static void output_make(struct download *d, void (*write)(struct sequence *s), void (*next)(struct download *d))
-{
-    d->next = next;
-    sequence_compute(&d->sequence, write, output_send);
-}
-
 /* ---- the walk ---- */
 
-static void mailbox_next(struct download *d);
-
-static void end_record(struct download *d)
+/* Runs one of the functions above, and waits until the client has taken its output. */
+static int output_send(struct download *d, void (*write)(void *download))
 {
-    d->is_ending = true;
-    step_call(d, "end", json_pack("{s:b}", "sent", true), response_end);
+    int rc = api_compute(d->co, write, d);
+    if (rc)
+        return rc;
+    if (d->status)
+        return api_error_set(d->co, d->status, d->error.text, NULL);
+    http_call_stream_write(d->co->request->call, buf_slice(&d->out));
+    buf_clear(&d->out);
+    return api_room_wait(d->co);
 }
 
-static void directory_send(struct download *d)
+static int messages_send(struct download *d)
 {
-    output_make(d, directory_write, spool_unread(d->directory) > DIRECTORY_PIECE ? directory_send : end_record);
+    int rc;
+    do {
+        rc = step_call(d, "messages",
+                       json_pack("{s:I, s:I, s:I, s:I}", "id", (json_int_t)json_get_u64(d->mailbox, "id"), "uid",
+                                 (json_int_t)d->uid, "end", (json_int_t)json_get_u64(d->mailbox, "uidnext"), "offset",
+                                 (json_int_t)(buf_len(&d->zip.path) ? d->zip.size : 0)));
+        if (rc == 0)
+            rc = output_send(d, messages_write);
+    } while (rc == 0 && json_get_bool(d->co->data, "more"));
+    return rc;
 }
 
-static void page_fetch(struct download *d);
-
-static void page_take(struct sequence *s, json_t *data)
-{
-    struct download *d = download_of(s);
-    d->next_page = json_deep_copy(json_object_get(data, "next"));
-    if (d->next_page)
-        output_make(d, page_write, page_fetch);
-    else
-        directory_send(d);
-}
-
-static void page_fetch(struct download *d)
-{
-    json_t *args = d->next_page ? d->next_page : json_object();
-    d->next_page = NULL;
-    step_call(d, "dav", args, page_take);
-}
-
-static void mailbox_done(struct download *d)
-{
-    d->position++;
-    mailbox_next(d);
-}
-
-static void messages_fetch(struct download *d);
-
-static void messages_take(struct sequence *s, json_t *data)
-{
-    output_make(download_of(s), messages_write, json_get_bool(data, "more") ? messages_fetch : mailbox_done);
-}
-
-static void messages_fetch(struct download *d)
-{
-    step_call(d, "messages",
-              json_pack("{s:I, s:I, s:I, s:I}", "id", (json_int_t)json_get_u64(mailbox_of(d), "id"), "uid",
-                        (json_int_t)d->uid, "end", (json_int_t)json_get_u64(mailbox_of(d), "uidnext"), "offset",
-                        (json_int_t)(buf_len(&d->zip.path) ? d->zip.size : 0)),
-              messages_take);
-}
-
-static void mailboxes_take(struct sequence *s, json_t *data)
-{
-    struct download *d = download_of(s);
-    json_decref(d->mailboxes);
-    d->mailboxes = json_incref(data);
-    d->position = 0;
-    mailbox_next(d);
-}
-
-static void pass_begin(struct download *d)
-{
-    d->pass++;
-    d->has_news = false;
-    step_call(d, "mailboxes", json_object(), mailboxes_take);
-}
-
-/* False: nothing of it is left to export. */
-static bool mailbox_begin(struct download *d, const json_t *mailbox)
+/* What an earlier pass has not exported. */
+static int mailbox_send(struct download *d, const json_t *mailbox)
 {
     char id[24];
     (void)snprintf(id, sizeof id, "%" PRIu64, json_get_u64(mailbox, "id"));
     uint64_t exported = json_get_u64(d->exported, id);
     if (!json_get_bool(mailbox, "selectable") || exported == json_get_u64(mailbox, "uidnext"))
-        return false;
+        return 0;
     json_object_set(d->exported, id, json_object_get(mailbox, "uidnext"));
+    d->mailbox = mailbox;
     d->has_news = true;
     d->uid = exported ? exported : 1;
-    if (exported)
-        messages_fetch(d);
-    else
-        output_make(d, mailbox_write, messages_fetch);
-    return true;
+    int rc = exported ? 0 : output_send(d, mailbox_write);
+    return rc ? rc : messages_send(d);
 }
 
-static void mailbox_next(struct download *d)
+static int pass_run(struct download *d)
 {
-    for (; mailbox_of(d); d->position++)
-        if (mailbox_begin(d, mailbox_of(d)))
-            return;
-    d->position--;
-    if (json_get_bool(d->mailboxes, "more"))
-        step_call(d, "mailboxes", json_pack("{s:O}", "after", json_object_get(mailbox_of(d), "name")), mailboxes_take);
-    else if (d->has_news && d->pass < PASSES_MAX)
-        pass_begin(d);
-    else
-        page_fetch(d);
+    int rc = 0;
+    d->has_news = false;
+    for (json_t *args = json_object(); args;) {
+        rc = step_call(d, "mailboxes", args);
+        json_t *page = json_incref(d->co->data);
+        const json_t *rows = json_object_get(page, "mailboxes");
+        for (size_t i = 0; i < json_array_size(rows) && rc == 0; i++)
+            rc = mailbox_send(d, json_array_get(rows, i));
+        json_t *last = json_object_get(json_array_get(rows, json_array_size(rows) - 1), "name");
+        args = rc == 0 && json_get_bool(page, "more") ? json_pack("{s:O}", "after", last) : NULL;
+        json_decref(page);
+    }
+    return rc;
 }
+
+/* Calendars and contacts. */
+static int pages_send(struct download *d)
+{
+    int rc = step_call(d, "dav", json_object());
+    while (rc == 0 && json_object_get(d->co->data, "next")) {
+        rc = output_send(d, page_write);
+        if (rc == 0)
+            rc = step_call(d, "dav", json_deep_copy(json_object_get(d->co->data, "next")));
+    }
+    return rc;
+}
+
+static int archive_send(struct download *d)
+{
+    int rc = pass_run(d);
+    for (unsigned pass = 1; rc == 0 && d->has_news && pass < PASSES_MAX; pass++)
+        rc = pass_run(d);
+    if (rc == 0)
+        rc = pages_send(d);
+    for (bool has_more = true; rc == 0 && has_more;) {
+        has_more = spool_unread(d->directory) > DIRECTORY_PIECE;
+        rc = output_send(d, directory_write);
+    }
+    return rc;
+}
+
+/* ---- the response ---- */
 
 static void file_name_add(struct http_call *call, struct slice address)
 {
@@ -334,23 +236,48 @@ static void file_name_add(struct http_call *call, struct slice address)
     mem_free(name);
 }
 
-static void response_begin(struct sequence *s, json_t *data)
+static void response_begin(struct download *d, json_t *data)
 {
-    struct download *d = download_of(s);
-    struct http_call *call = s->request->call;
+    struct http_call *call = d->co->request->call;
     json_object_set(d->common, "account", json_object_get(data, "account"));
     json_object_set(d->common, "ticket", json_object_get(data, "ticket"));
     file_name_add(call, json_get_slice(data, "address"));
     http_call_add_header(call, "X-Estimated-Length", "%" PRIu64,
                          json_get_u64(data, "size") + MESSAGE_OVERHEAD * json_get_u64(data, "messages"));
-    call->owner = d;
-    d->is_streaming = true;
     http_call_stream_begin(call, 200, "application/zip");
-    pass_begin(d);
 }
 
-void bulk_user_download(struct api_request *r)
+/* Tells the audit log, unless a failed call has done so or the node is stopping. This call fails too. */
+static void failure_record(struct download *d)
 {
+    struct api_coroutine *co = d->co;
+    const char *why = co->error.code == ERR_CANCELED ? "the download was interrupted" : co->error.text;
+    if (co->client.transfer && co->frame.services->behind)
+        (void)step_call(d, "end", json_pack("{s:o}", "error", admin_text(slice_str(why))));
+}
+
+static void download_run(struct download *d)
+{
+    struct api_request *r = d->co->request;
+    if (step_call(d, "run", json_object())) {
+        failure_record(d);
+        api_error_respond(d->co);
+        return;
+    }
+    response_begin(d, d->co->data);
+    int rc = archive_send(d);
+    if (rc)
+        failure_record(d);
+    if (rc || step_call(d, "end", json_pack("{s:b}", "sent", true)))
+        http_call_abort(r->call);
+    else
+        http_call_stream_end(r->call);
+    api_request_free(r);
+}
+
+void bulk_user_download(struct api_coroutine *co)
+{
+    struct api_request *r = co->request;
     if (json_object_size(r->args) > 1) {
         api_operation_failed(r, ERR_INVALID, "the download takes no parameters", NULL);
         return;
@@ -360,12 +287,14 @@ void bulk_user_download(struct api_request *r)
         api_operation_failed(r, rc, "too many large requests are in progress", "try again shortly");
         return;
     }
-    struct download *d = mem_zalloc(sizeof *d);
-    sequence_init(&d->sequence, r, download_free);
-    d->sequence.failed = download_fail;
+    struct download d = {.co = co, .exported = frame_own(&co->frame, json_object())};
     /* Only mailctl writes to `dir`. Here it is a word for the audit log. */
-    d->common = json_pack("{s:O, s:s}", "address", json_object_get(r->args, "address"), "dir", "download");
-    d->exported = json_object();
-    d->directory = spool_new(r->host->config->data, r->host->config->disk_reserve);
-    step_call(d, "run", json_object(), response_begin);
+    d.common = frame_own(&co->frame,
+                         json_pack("{s:O, s:s}", "address", json_object_get(r->args, "address"), "dir", "download"));
+    d.directory = spool_new(r->host->config->data, r->host->config->disk_reserve);
+    download_run(&d);
+    interchange_write_end(&d.writer, &d.out);
+    zip_writer_close(&d.zip);
+    spool_free(&d.directory);
+    buf_close(&d.out);
 }

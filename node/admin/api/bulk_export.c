@@ -1,63 +1,30 @@
 /* The endpoint "export": fetches the pieces of the operation as fast as the client reads them. The response has a length, so that
  * no client takes a part of it for the whole and prunes the rest. Main thread. */
 #include "base/json.h"
-#include "node/admin/api/bulk_sequence.h"
+#include "node/admin/api/bulk.h"
 
 /* A piece has 128 KiB. The operation, its result and the connection each hold one or two. */
 enum { EXPORT_MEMORY = 1024 * 1024 };
 
-static void export_free(struct sequence *s)
+/* Beginning with the piece in co->data. */
+static int pieces_send(struct api_coroutine *co)
 {
-    mem_free(s);
-}
-
-/* The response has begun, so there is no way to tell the reason. */
-static void export_abort(struct sequence *s, int err, const char *text, const char *hint)
-{
-    (void)err;
-    (void)text;
-    (void)hint;
-    http_call_abort(s->request->call);
-    sequence_end(s);
-}
-
-static void piece_send(struct sequence *s, json_t *data);
-
-static void piece_fetch(struct http_call *call)
-{
-    struct sequence *s = call->owner;
-    if (call->gone || !api_is_still_authorized(s->request))
-        export_abort(s, ERR_CANCELED, NULL, NULL);
-    else
-        sequence_call(s, "export", json_pack("{s:b}", "more", true), piece_send);
-}
-
-static void piece_send(struct sequence *s, json_t *data)
-{
-    struct http_call *call = s->request->call;
-    const json_t *text = json_object_get(data, "text");
-
-    http_call_stream_write(call, slice_make(json_string_value(text), json_string_length(text)));
-    if (json_get_bool(data, "more")) {
-        http_call_stream_wait(call, piece_fetch);
-        return;
+    int rc = 0;
+    while (rc == 0) {
+        const json_t *text = json_object_get(co->data, "text");
+        http_call_stream_write(co->request->call, slice_make(json_string_value(text), json_string_length(text)));
+        if (!json_get_bool(co->data, "more"))
+            break;
+        rc = api_room_wait(co);
+        if (rc == 0)
+            rc = api_call(co, "export", json_pack("{s:b}", "more", true));
     }
-    http_call_stream_end(call);
-    sequence_end(s);
+    return rc;
 }
 
-static void response_begin(struct sequence *s, json_t *data)
+void bulk_export(struct api_coroutine *co)
 {
-    uint64_t size = json_get_u64(data, "size");
-
-    s->failed = export_abort;
-    s->request->call->owner = s;
-    http_call_download_begin(s->request->call, 200, "application/x-ndjson", size);
-    piece_send(s, data);
-}
-
-void bulk_export(struct api_request *r)
-{
+    struct api_request *r = co->request;
     const char *hashes = json_object_get(r->args, "hashes") ? api_string(r, "hashes") : "false";
     bool with_hashes = hashes && strcmp(hashes, "true") == 0;
 
@@ -70,7 +37,14 @@ void bulk_export(struct api_request *r)
         api_operation_failed(r, rc, "too many large requests are in progress", "try again shortly");
         return;
     }
-    struct sequence *s = mem_zalloc(sizeof *s);
-    sequence_init(s, r, export_free);
-    sequence_call(s, "export", json_pack("{s:b}", "hashes", with_hashes), response_begin);
+    if (api_call(co, "export", json_pack("{s:b}", "hashes", with_hashes))) {
+        api_error_respond(co);
+        return;
+    }
+    http_call_download_begin(r->call, 200, "application/x-ndjson", json_get_u64(co->data, "size"));
+    if (pieces_send(co) == 0)
+        http_call_stream_end(r->call);
+    else /* the response has begun, so there is no way to tell the reason */
+        http_call_abort(r->call);
+    api_request_free(r);
 }

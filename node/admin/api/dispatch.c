@@ -1,6 +1,7 @@
 /* The steps of an API request: find its target, authenticate, read a large body, decode the arguments, run. The body is
  * parsed only after authentication. */
 #include "node/admin/audit.h"
+#include "node/admin/api/coroutine.h"
 #include "node/admin/api/request.h"
 #include "node/admin/api/session.h"
 #include "protocol/admin/route_args.h"
@@ -85,6 +86,8 @@ static void decoding_done(struct task *task)
         api_operation_failed(r, ERR_UNAVAILABLE, "this node is closing its connections", "try another node");
     else if (d->status)
         api_problem(r, 400, err_name(ERR_INVALID), API_USAGE_HINT, "%s", d->why.text);
+    else if (t->endpoint && t->endpoint->steps)
+        api_coroutine_start(r, t->endpoint->steps);
     else if (t->endpoint)
         t->endpoint->run(r);
     else

@@ -18,6 +18,8 @@ struct api_request {
     json_t *args;
 };
 
+struct api_coroutine;
+
 struct api_endpoint {
     const char *name; /* the operationId, such as "session create" */
     const char *method;
@@ -33,6 +35,7 @@ struct api_endpoint {
     const char *request_schema, *response_schema;
     const char *response_type; /* NULL: application/json */
     void (*run)(struct api_request *r);
+    void (*steps)(struct api_coroutine *co); /* in place of `run`, for a handler that waits (coroutine.h) */
 };
 
 /* Each ends with name NULL. */

@@ -102,12 +102,12 @@ const struct api_endpoint api_link_endpoints[] = {
      .request_schema = "{'type':'object','required':['secret'],'properties':{'secret':{'type':'string'}}}",
      .response_schema = "{'type':'object','required':['kind','address'],'properties':{"
                         "'kind':{'enum':['invite','reset','administrator']},'address':{'type':['string','null']}}}",
-     .run = api_link_show},
+     .steps = api_link_show},
     {"link redeem", "POST", "/links/redeem", "Use a one-time link to set a password, or to become an administrator",
      .anonymous = true,
      .request_schema = "{'type':'object','required':['secret','password'],'properties':{'secret':{'type':'string'},"
                        "'password':{'type':'string'},'address':{'type':'string'}}}",
      .response_schema = "{'type':'object','required':['address'],'properties':{'address':{'type':'string'}}}",
-     .run = api_link_redeem},
+     .steps = api_link_redeem},
     {0},
 };

@@ -10,60 +10,38 @@
 #include "node/identity/access/role_grant.h"
 #include "node/admin/cluster/settings.h"
 #include "node/admin/common/text_check.h"
-#include "node/admin/transport.h"
 #include "node/identity/auth/login.h"
 #include "node/identity/auth/password.h"
 #include "node/identity/auth/policy.h"
 #include "node/core/cluster/debts.h"
 #include "node/core/runtime/client.h"
-#include "node/core/runtime/proposal.h"
 #include "protocol/admin/invisible.h"
 #include "store/domain_place.h"
 #include "store/domains.h"
 
-enum { BARRIER_MS = 10000, OPERATIONS_MAX = 3, LIMIT_WRONG_LINKS = 0x6c696e6b };
+enum { OPERATIONS_MAX = 3, LIMIT_WRONG_LINKS = 0x6c696e6b };
 /* For each client network: 20 at once, then one in 3 seconds. */
 static const struct price wrong_link_price = {.kind = LIMIT_WRONG_LINKS, .ms = 3000, .free = 20, .most = 20};
 
 struct redemption {
+    struct api_coroutine *co;
     struct api_request *request;
     struct services *services;
     bool only_show;
-    union {
-        struct read_barrier barrier;
-        struct proposal proposal;
-        struct login_request login;
-    };
-    struct arena arena; /* of the slices and strings below */
+    struct login_request login;
+    struct arena *arena; /* of the slices and strings below */
     enum link_kind kind;
     uint64_t account;        /* the link's owner */
     struct slice link, role; /* as stored */
     const char *address;
     bool needs_login;
-    struct admin_client client;
     struct admin_request operations[OPERATIONS_MAX];
     unsigned operation_n, operations_begun;
-    int error; /* of an operation, while the link is put back */
-    const char *error_text;
 };
 
-/* Returns the request, for the caller to end. */
-static struct api_request *redemption_free(struct redemption *x)
+static int redemption_fail(struct redemption *x, int err, const char *text)
 {
-    struct api_request *r = x->request;
-    for (unsigned i = x->operations_begun; i < x->operation_n; i++)
-        admin_request_close(&x->operations[i]);
-    admin_client_close(&x->client);
-    arena_close(&x->arena);
-    mem_free(x);
-    return r;
-}
-
-static void redemption_fail(struct redemption *x, int err, const char *text)
-{
-    struct err_detail why;
-    err_set(&why, err, "%s", text); /* it may be in the arena */
-    api_operation_failed(redemption_free(x), err, why.text, NULL);
+    return api_error_set(x->co, err, text, NULL);
 }
 
 static struct payment wrong_link_payment(const struct api_request *r)
@@ -71,36 +49,39 @@ static struct payment wrong_link_payment(const struct api_request *r)
     return (struct payment){.price = &wrong_link_price, .a = client_network(slice_str(r->call->client))};
 }
 
-static void link_refuse(struct redemption *x)
+static int link_refuse(struct redemption *x)
 {
     struct payment payment = wrong_link_payment(x->request);
     debts_owe(x->services->limits, &payment, 1, clock_steady_ms());
-    api_operation_failed(redemption_free(x), ERR_NOTFOUND, "this link has expired, has been used, or is not valid",
+    return api_error_set(x->co, ERR_NOTFOUND, "this link has expired, has been used, or is not valid",
                          "ask your administrator for a new link");
 }
 
 /* ---- taking the link, and putting it back ---- */
 
-static void link_swap(struct redemption *x, struct slice before, struct slice after, proposal_callback *done)
+static int link_swap(struct redemption *x, struct slice before, struct slice after, const Merlion__Result **result_r)
 {
     char key[ROLE_KEY_SIZE];
     Merlion__Command command;
-    struct arena *a = &x->arena;
+    struct arena *a = x->arena;
     Merlion__AttributesSet *set = attributes_command(a, &command);
     attribute_change_expect(
         a, attributes_command_add(a, set, link_owner(x->account), SLICE_LITERAL(LINK_ATTRIBUTE), after), before);
     if (x->account) /* the user must not have gained a role meanwhile */
         attribute_change_expect(a, attributes_command_add(a, set, owner_cluster(), role_key(x->account, key), x->role),
                                 x->role);
-    proposal_send(&x->proposal, x->services->replication, &x->request->host->loop->queue, &command, 0, done);
+    return frame_propose(&x->co->frame, &command, 0, result_r);
 }
 
-static void link_restored(struct proposal *p, int status, const Merlion__Result *result)
+static int link_take(struct redemption *x)
 {
-    struct redemption *x = container_of(p, struct redemption, proposal);
-    (void)status;
-    (void)result;
-    redemption_fail(x, x->error, x->error_text);
+    const Merlion__Result *result;
+    if (!admin_is_member(x->request->host))
+        return redemption_fail(x, ERR_UNAVAILABLE, "this node is not a member of a cluster");
+    int rc = link_swap(x, x->link, SLICE_LITERAL(""), &result);
+    if (rc && !result)
+        return redemption_fail(x, rc, "the server cannot make changes now: try again later");
+    return rc ? link_refuse(x) : 0;
 }
 
 /* ---- the operations ---- */
@@ -112,80 +93,27 @@ static void operation_add(struct redemption *x, const char *verb, json_t *args)
     x->operations[x->operation_n++] = (struct admin_request){.verb = admin_verb_find(verb), .args = args};
 }
 
-static void operation_next(struct redemption *x)
+static int operations_run(struct redemption *x)
 {
-    if (x->operations_begun == x->operation_n) {
-        json_t *data = json_pack("{s:s}", "address", x->address);
-        api_respond(redemption_free(x), 200, data);
-        return;
-    }
     struct principal actor = {.role = ROLE_ADMINISTRATOR, .fresh = true};
+    int rc = 0;
     snprintf(actor.name, sizeof actor.name, "link:%s", x->kind == LINK_ADMINISTRATOR ? "console" : x->address);
-    x->client.address = x->request->call->client;
-    admin_run(x->request->host, &x->client, &actor, &x->operations[x->operations_begun++]);
-}
-
-static void operation_ok(struct admin_client *client, json_t *data)
-{
-    (void)data;
-    operation_next(container_of(client, struct redemption, client));
-}
-
-static void operation_error(struct admin_client *client, int code, const char *text, const char *hint)
-{
-    struct redemption *x = container_of(client, struct redemption, client);
-    (void)hint; /* it is for users of mailctl */
-    x->error = code;
-    x->error_text = arena_str(&x->arena, slice_str(text));
-    if (code == ERR_TIMEOUT || !admin_is_member(x->request->host)) /* it may have taken effect */
-        redemption_fail(x, code, text);
-    else
-        link_swap(x, SLICE_LITERAL(""), x->link, link_restored);
-}
-
-static void operation_progress(struct admin_client *client, json_t *progress)
-{
-    (void)client;
-    (void)progress;
-}
-
-static const struct admin_transport transport = {
-    .ok = operation_ok, .error = operation_error, .progress = operation_progress};
-
-static void link_taken(struct proposal *p, int status, const Merlion__Result *result)
-{
-    struct redemption *x = container_of(p, struct redemption, proposal);
-    (void)result;
-    if (p->propose.status)
-        redemption_fail(x, status, "the server cannot make changes now: try again later");
-    else if (status)
-        link_refuse(x);
-    else
-        operation_next(x);
-}
-
-static void link_take(struct redemption *x)
-{
-    if (admin_is_member(x->request->host))
-        link_swap(x, x->link, SLICE_LITERAL(""), link_taken);
-    else
-        redemption_fail(x, ERR_UNAVAILABLE, "this node is not a member of a cluster");
+    while (rc == 0 && x->operations_begun < x->operation_n)
+        rc = api_call_as(x->co, &actor, &x->operations[x->operations_begun++]);
+    x->co->error.hint = NULL;                                         /* it is for users of mailctl */
+    if (rc && rc != ERR_TIMEOUT && admin_is_member(x->request->host)) /* otherwise it may have taken effect */
+        (void)link_swap(x, SLICE_LITERAL(""), x->link, NULL);
+    return rc;
 }
 
 /* ---- checks ---- */
 
 static void login_checked(struct login_request *login)
 {
-    struct redemption *x = container_of(login, struct redemption, login);
-    if (login->status == 0)
-        link_take(x);
-    else if (login->status == ERR_DENIED)
-        redemption_fail(x, ERR_DENIED, "this user exists: enter the user's present password");
-    else
-        redemption_fail(x, login->status, "the password cannot be checked now: try again later");
+    frame_wake(&container_of(login, struct redemption, login)->co->frame);
 }
 
-static void login_begin(struct redemption *x)
+static int login_verify(struct redemption *x)
 {
     struct api_request *r = x->request;
     x->login = (struct login_request){.services = x->services,
@@ -195,6 +123,11 @@ static void login_begin(struct redemption *x)
                                       .secret = slice_str(api_string(r, "password")),
                                       .client = slice_str(r->call->client)};
     login_check(&x->login);
+    (void)frame_wait(&x->co->frame);
+    int rc = x->login.status;
+    if (rc == ERR_DENIED)
+        return redemption_fail(x, rc, "this user exists: enter the user's present password");
+    return rc ? redemption_fail(x, rc, "the password cannot be checked now: try again later") : 0;
 }
 
 /* Plans an operation that sets the request's password, if the policy allows it. */
@@ -220,10 +153,10 @@ static int administrator_plan(struct redemption *x, struct store_view *v, struct
     struct slice targets;
     struct slice given = slice_trim(slice_str(api_string(x->request, "address")));
     if (given.n >= sizeof ascii ||
-        !store_address_form(&x->arena, slice_str(address_to_store(v, given, ascii)), &address))
+        !store_address_form(x->arena, slice_str(address_to_store(v, given, ascii)), &address))
         return err_set(e, ERR_INVALID, "address: expected a mail address, such as ann@example.org");
-    address = store_address_primary(v, &x->arena, address);
-    x->address = arena_str(&x->arena, address);
+    address = store_address_primary(v, x->arena, address);
+    x->address = arena_str(x->arena, address);
     if (text_check_name(v, x->address, e))
         return ERR_INVALID;
     if (store_alias_find(v, address, &targets) == 0)
@@ -248,69 +181,77 @@ static int redemption_plan(struct redemption *x, struct store_view *v, struct er
         return ERR_NOTFOUND;
     x->kind = link.kind;
     x->account = link.account.id;
-    x->link = arena_copy(&x->arena, link.stored);
+    x->link = arena_copy(x->arena, link.stored);
     if (x->account) {
-        x->role = arena_copy(&x->arena, role_stored(v, x->account));
-        x->address = arena_str(&x->arena, link.account.address);
+        x->role = arena_copy(x->arena, role_stored(v, x->account));
+        x->address = arena_str(x->arena, link.account.address);
     }
     if (x->only_show)
         return 0;
     return x->account ? password_plan(x, v, "user passwd", e) : administrator_plan(x, v, e);
 }
 
-static void state_read(struct task *t)
+static int redemption_run(struct redemption *x)
 {
-    struct redemption *x = container_of(t, struct redemption, barrier.task);
     struct store_view *v;
     struct err_detail e;
-    if (x->barrier.status || !admin_is_member(x->request->host) || store_view_open(x->services->store, &v)) {
-        redemption_fail(x, ERR_UNAVAILABLE, "the server cannot check the link now: try again later");
-        return;
-    }
+    if (frame_sync(&x->co->frame) || !admin_is_member(x->request->host) || store_view_open(x->services->store, &v))
+        return redemption_fail(x, ERR_UNAVAILABLE, "the server cannot check the link now: try again later");
     int rc = redemption_plan(x, v, &e);
     store_view_close(&v);
-    if (rc == ERR_NOTFOUND) {
-        link_refuse(x);
-    } else if (rc) {
-        redemption_fail(x, rc, e.text);
-    } else if (x->only_show) {
-        json_t *data = json_pack("{s:s, s:s?}", "kind", link_kind_name(x->kind), "address", x->address);
-        api_respond(redemption_free(x), 200, data);
-    } else if (x->needs_login) {
-        login_begin(x);
-    } else {
-        link_take(x);
-    }
+    if (rc)
+        return rc == ERR_NOTFOUND ? link_refuse(x) : redemption_fail(x, rc, e.text);
+    if (x->only_show)
+        return 0;
+    if (x->needs_login)
+        rc = login_verify(x);
+    if (rc == 0)
+        rc = link_take(x);
+    return rc ? rc : operations_run(x);
 }
 
-static void redemption_begin(struct api_request *r, bool only_show)
+/* What can be refused without the cluster. False: the request has ended. */
+static bool request_check(struct api_request *r, bool only_show)
 {
-    struct services *services = r->host->services;
     struct payment payment = wrong_link_payment(r);
     int64_t wait_ms = 0;
     if (!api_string(r, "secret") || (!only_show && !api_string(r, "password"))) {
         api_operation_failed(r, ERR_INVALID, only_show ? "secret is missing" : "secret or password is missing", NULL);
     } else if (!admin_is_member(r->host)) {
         api_operation_failed(r, ERR_UNAVAILABLE, "this node is not a member of a cluster", NULL);
-    } else if (debts_left(services->limits, &payment, clock_steady_ms(), &wait_ms) == 0) {
+    } else if (debts_left(r->host->services->limits, &payment, clock_steady_ms(), &wait_ms) == 0) {
         http_call_add_header(r->call, "Retry-After", "%lld", (long long)wait_ms / 1000 + 1);
         api_problem(r, 429, "busy", "try again in a few seconds", "too many invalid links from your network");
     } else {
-        struct redemption *x = mem_zalloc(sizeof *x);
-        *x = (struct redemption){
-            .request = r, .services = services, .only_show = only_show, .client.transport = &transport};
-        x->barrier = (struct read_barrier){
-            .task.run = state_read, .home = &r->host->loop->queue, .deadline_ms = clock_steady_ms() + BARRIER_MS};
-        replication_read(services->replication, &x->barrier);
+        return true;
     }
+    return false;
 }
 
-void api_link_show(struct api_request *r)
+static void redemption_serve(struct api_coroutine *co, bool only_show)
 {
-    redemption_begin(r, true);
+    struct api_request *r = co->request;
+    struct redemption x = {
+        .co = co, .request = r, .services = r->host->services, .only_show = only_show, .arena = &co->frame.arena};
+    if (!request_check(r, only_show))
+        return;
+    int rc = redemption_run(&x);
+    for (unsigned i = x.operations_begun; i < x.operation_n; i++)
+        admin_request_close(&x.operations[i]);
+    if (rc)
+        api_operation_failed(r, rc, co->error.text, co->error.hint);
+    else if (only_show)
+        api_respond(r, 200, json_pack("{s:s, s:s?}", "kind", link_kind_name(x.kind), "address", x.address));
+    else
+        api_respond(r, 200, json_pack("{s:s}", "address", x.address));
 }
 
-void api_link_redeem(struct api_request *r)
+void api_link_show(struct api_coroutine *co)
 {
-    redemption_begin(r, false);
+    redemption_serve(co, true);
+}
+
+void api_link_redeem(struct api_coroutine *co)
+{
+    redemption_serve(co, false);
 }

@@ -2,9 +2,9 @@
 #ifndef NODE_HTTP_API_LINK_REDEEM_H
 #define NODE_HTTP_API_LINK_REDEEM_H
 
-#include "node/admin/api/endpoint.h"
+#include "node/admin/api/coroutine.h"
 
-void api_link_show(struct api_request *r);
-void api_link_redeem(struct api_request *r);
+void api_link_show(struct api_coroutine *co);
+void api_link_redeem(struct api_coroutine *co);
 
 #endif

@@ -1,76 +1,62 @@
 /* The endpoints of web logins, and the handlers that show, create, refresh and end one. Main thread. */
 #include "node/admin/api/session.h"
 
-static void session_show(struct api_request *r)
+static void session_show(struct api_coroutine *co)
 {
-    if (r->principal.account == 0) {
-        session_respond(r, NULL);
+    if (co->request->principal.account == 0) {
+        session_respond(co->request, NULL);
         return;
     }
-    struct session_flow *f = session_flow_of_login(r, NULL);
-    if (!f)
-        return;
-    session_respond(r, f);
-    session_flow_free(f);
+    struct session_flow *f = session_flow_of_login(co, NULL);
+    if (f)
+        session_respond(co->request, f);
 }
 
-static void login_add(struct session_flow *f)
+static void login_add(struct api_coroutine *co)
 {
-    session_login_prepare(f, f->check.account, false);
-    session_write(f, WEB_LOGIN_ADD, session_finish);
-}
-
-static void login_begin(struct api_request *r)
-{
-    struct session_flow *f = session_flow_new(r, "session create");
+    struct session_flow *f = session_flow_new(co, "session create");
     f->may_enroll = true;
-    session_credentials_check(f, api_string(r, "address"), "password", true, login_add);
+    if (!session_credentials_check(f, api_string(co->request, "address"), "password", true))
+        return;
+    session_login_prepare(f, f->check.account, false);
+    session_finish(f, WEB_LOGIN_ADD);
 }
 
 /* A page of another origin could otherwise log the browser in to an account of its author's choice. It cannot send JSON without
  * a CORS preflight, which is never granted. */
-static void session_create(struct api_request *r)
+static void session_create(struct api_coroutine *co)
 {
+    struct api_request *r = co->request;
     struct slice type = http_call_header(r->call, "Content-Type");
     if (!slice_ieq(slice_trim(slice_first(type, slice_find(type, ';'))), SLICE_LITERAL("application/json")))
         api_problem(r, 415, "invalid", NULL, "the body must be application/json");
     else if (session_origin_check(r))
-        login_begin(r);
+        login_add(co);
 }
 
-static void login_refresh(struct session_flow *f)
+static void session_reauthenticate(struct api_coroutine *co)
 {
-    session_write(f, WEB_LOGIN_REAUTHENTICATE, session_finish);
-}
-
-static void session_reauthenticate(struct api_request *r)
-{
-    struct session_flow *f = session_flow_of_login(r, "session reauthenticate");
+    struct session_flow *f = session_flow_of_login(co, "session reauthenticate");
     if (!f)
         return;
-    f->may_enroll = r->principal.must_enroll;
-    session_credentials_check(f, r->principal.name, "password", true, login_refresh);
+    f->may_enroll = co->request->principal.must_enroll;
+    if (session_credentials_check(f, co->request->principal.name, "password", true))
+        session_finish(f, WEB_LOGIN_REAUTHENTICATE);
 }
 
-static void login_removed(struct session_flow *f)
+static void session_end(struct api_coroutine *co)
 {
-    int status = f->write.status;
-    if (status == 0)
-        session_commit(f);
-    struct api_request *r = session_flow_free(f);
+    struct api_request *r = co->request;
+    struct session_flow *f = session_flow_of_login(co, "session end");
+    if (!f)
+        return;
+    int status = session_write(f, WEB_LOGIN_REMOVE);
     if (status != 0 && status != ERR_NOTFOUND) {
         session_write_failed(r, status);
         return;
     }
     http_call_add_header(r->call, "Set-Cookie", SESSION_COOKIE "=; Max-Age=0" SESSION_COOKIE_ATTRIBUTES);
     api_respond(r, 200, json_object());
-}
-
-static void session_end(struct api_request *r)
-{
-    struct session_flow *f = session_flow_of_login(r, "session end");
-    if (f)
-        session_write(f, WEB_LOGIN_REMOVE, login_removed);
 }
 
 #define STRING "{'type':'string'}"
@@ -92,7 +78,7 @@ const struct api_endpoint api_session_endpoints[] = {
      .path = "/session",
      .summary = "Show who is logged in, and the operations that they may use",
      .response_schema = session_schema,
-     .run = session_show},
+     .steps = session_show},
     {.name = "session create",
      .method = "POST",
      .path = "/session",
@@ -101,20 +87,20 @@ const struct api_endpoint api_session_endpoints[] = {
      .request_schema = "{'type':'object','required':['address','password'],'properties':{"
                        "'address':" STRING ",'password':" SECRET "," CODE "}}",
      .response_schema = session_schema,
-     .run = session_create},
+     .steps = session_create},
     {.name = "session end",
      .method = "DELETE",
      .path = "/session",
      .summary = "Log out",
      .response_schema = "{'type':'object'}",
-     .run = session_end},
+     .steps = session_end},
     {.name = "session reauthenticate",
      .method = "POST",
      .path = "/session/reauthenticate",
      .summary = "Authenticate again, which allows sensitive changes for ten minutes",
      .request_schema = "{'type':'object','required':['password'],'properties':{'password':" SECRET "," CODE "}}",
      .response_schema = session_schema,
-     .run = session_reauthenticate},
+     .steps = session_reauthenticate},
     {.name = "session password",
      .method = "POST",
      .path = "/session/password",
@@ -122,7 +108,7 @@ const struct api_endpoint api_session_endpoints[] = {
      .request_schema = "{'type':'object','required':['current','password'],'properties':{"
                        "'current':" SECRET ",'password':" SECRET "," CODE "}}",
      .response_schema = session_schema,
-     .run = session_password},
+     .steps = session_password},
     {.name = "session oidc",
      .method = "GET",
      .path = "/session/oidc",
@@ -130,13 +116,13 @@ const struct api_endpoint api_session_endpoints[] = {
      .anonymous = true,
      .request_schema = "{'type':'object','required':['address'],'properties':{'address':" STRING ","
                        "'return':{'enum':['/account/','/admin/','/mail/']},'reauthenticate':{'enum':['1']}}}",
-     .run = session_oidc},
+     .steps = session_oidc},
     {.name = "session oidc callback",
      .method = "GET",
      .path = SESSION_OIDC_CALLBACK "{domain}",
      .summary = "Finish a login at the domain's OpenID provider, and redirect the browser to its page",
      .anonymous = true,
-     .run = session_oidc_callback},
+     .steps = session_oidc_callback},
     {.name = "password change",
      .method = "POST",
      .path = "/password",
@@ -147,6 +133,6 @@ const struct api_endpoint api_session_endpoints[] = {
                        "'address':" STRING ",'current':" SECRET ",'password':" SECRET "," CODE "}}",
      .response_schema =
          "{'type':'object','required':['address'],'properties':{'address':" STRING ",'one_zone':{'type':'boolean'}}}",
-     .run = session_password_form},
+     .steps = session_password_form},
     {0},
 };

@@ -6,7 +6,7 @@
 #include "node/identity/auth/routed_secret.h"
 #include "node/identity/auth/totp.h"
 #include "node/identity/auth/web_login_write.h"
-#include "node/admin/api/endpoint.h"
+#include "node/admin/api/coroutine.h"
 #include "node/frontend/http/cookie.h"
 
 #define SESSION_COOKIE_ATTRIBUTES "; Path=/; Secure; HttpOnly; SameSite=Strict"
@@ -27,46 +27,38 @@ bool session_origin_check(struct api_request *r);
 
 /* ---- session_flow.c ---- */
 
-/* The state of a request that checks credentials or changes a login. Each step either calls the next one, or ends the request and
- * frees the flow. */
-struct session_flow;
-typedef void session_step(struct session_flow *f);
+/* The state of a request that checks credentials or changes a login. */
 struct session_flow {
+    struct api_coroutine *co;
     struct api_request *request;
     const char *command; /* for the audit log */
-    session_step *then;
-    bool with_code;
     bool
         may_enroll; /* the result is a login that is confined to the enrollment, if its user lacks a required second factor */
     bool second_factor; /* for web_login.second_factor, once the credentials are accepted */
     bool password_changed;
     bool one_zone; /* only one zone has the new password */
-    uint8_t page;  /* to which the browser returns after an OIDC login (session_oidc.c) */
     struct login_request check;
     struct totp_request totp;
     struct web_login_write write; /* write.account and write.login: the request's login, if it has one */
     struct web_cookie cookie;     /* to be set; account 0: none */
 };
 
-struct session_flow *session_flow_new(struct api_request *r, const char *command);
+/* It is the coroutine's api_secret_state. */
+struct session_flow *session_flow_new(struct api_coroutine *co, const char *command);
 /* The same for a request that must have a login. NULL: the request has ended. */
-struct session_flow *session_flow_of_login(struct api_request *r, const char *command);
-/* Returns the request, which the caller must end. */
-struct api_request *session_flow_free(struct session_flow *f);
+struct session_flow *session_flow_of_login(struct api_coroutine *co, const char *command);
 
-/* Checks the password in that argument, and then, if asked to and the user has a second factor, the argument "code". */
-void session_credentials_check(struct session_flow *f, const char *address, const char *argument, bool with_code,
-                               session_step *then);
+/* Checks the password in that argument, and then, if asked to and the user has a second factor, the argument "code".
+ * False: the request has ended. */
+bool session_credentials_check(struct session_flow *f, const char *address, const char *argument, bool with_code);
 /* Ends the request with 403: its user must first set up a second factor. */
 void session_enrollment_demand(struct api_request *r);
 /* Fills in f->write and f->cookie for a new login. */
 void session_login_prepare(struct session_flow *f, uint64_t account, bool oidc);
-/* Runs f->write, and `then` whatever its status is. */
-void session_write(struct session_flow *f, enum web_login_action action, session_step *then);
-/* After a write that succeeded: sets f->cookie, if any, and adds the audit record. */
-void session_commit(struct session_flow *f);
-/* The step after a write: session_commit and the answer of "session show", or the problem. */
-void session_finish(struct session_flow *f);
+/* Runs f->write, and returns its status. If it succeeds, this sets f->cookie, if any, and adds the audit record. */
+int session_write(struct session_flow *f, enum web_login_action action);
+/* The same, and then ends the request with the answer of "session show", or the problem. */
+void session_finish(struct session_flow *f, enum web_login_action action);
 /* Ends the request with the problem for the status of a write. */
 void session_write_failed(struct api_request *r, int status);
 /* Ends the request with the answer of "session show". f: NULL for a token. */
@@ -74,9 +66,9 @@ void session_respond(struct api_request *r, const struct session_flow *f);
 
 /* ---- handlers of api_session_endpoints ---- */
 
-void session_password(struct api_request *r); /* session_password.c */
-void session_password_form(struct api_request *r);
-void session_oidc(struct api_request *r); /* session_oidc.c */
-void session_oidc_callback(struct api_request *r);
+void session_password(struct api_coroutine *co); /* session_password.c */
+void session_password_form(struct api_coroutine *co);
+void session_oidc(struct api_coroutine *co); /* session_oidc.c */
+void session_oidc_callback(struct api_coroutine *co);
 
 #endif

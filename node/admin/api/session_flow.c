@@ -12,33 +12,27 @@
 #include "node/pairing/routes.h"
 #include "protocol/admin/display_name.h"
 
-struct session_flow *session_flow_new(struct api_request *r, const char *command)
+struct session_flow *session_flow_new(struct api_coroutine *co, const char *command)
 {
-    struct session_flow *f = mem_zalloc(sizeof *f);
-    f->request = r;
+    struct session_flow *f = api_secret_state(co, sizeof *f);
+    f->co = co;
+    f->request = co->request;
     f->command = command;
     return f;
 }
 
-struct api_request *session_flow_free(struct session_flow *f)
+struct session_flow *session_flow_of_login(struct api_coroutine *co, const char *command)
 {
-    struct api_request *r = f->request;
-    mem_wipe(f, sizeof *f);
-    mem_free(f);
-    return r;
-}
-
-struct session_flow *session_flow_of_login(struct api_request *r, const char *command)
-{
+    struct api_request *r = co->request;
     if (r->principal.account == 0) {
         api_problem(r, 400, "invalid", NULL, "this request needs a web login, not a token");
         return NULL;
     }
-    struct session_flow *f = session_flow_new(r, command);
+    struct session_flow *f = session_flow_new(co, command);
     f->write.account = session_login_find(r, &f->write.login);
     if (f->write.account)
         return f;
-    session_write_failed(session_flow_free(f), ERR_NOTFOUND);
+    session_write_failed(r, ERR_NOTFOUND);
     return NULL;
 }
 
@@ -47,7 +41,7 @@ struct session_flow *session_flow_of_login(struct api_request *r, const char *co
 /* A client that has a login keeps it, so it does not get 401. */
 static void credentials_refuse(struct session_flow *f, const char *code, const char *text)
 {
-    struct api_request *r = session_flow_free(f);
+    struct api_request *r = f->request;
     if (r->principal.account)
         api_problem(r, 403, code, NULL, "%s", text);
     else
@@ -62,26 +56,35 @@ void session_enrollment_demand(struct api_request *r)
 
 static void throttled_refuse(struct session_flow *f, int64_t wait_s)
 {
-    struct api_request *r = session_flow_free(f);
+    struct api_request *r = f->request;
     http_call_add_header(r->call, "Retry-After", "%lld", (long long)wait_s);
     api_problem(r, 429, "busy", NULL, "too many attempts: try again in %lld seconds", (long long)wait_s);
 }
 
 static void code_checked(struct task *t)
 {
-    struct session_flow *f = container_of(t, struct session_flow, totp.task);
+    frame_wake(&container_of(t, struct session_flow, totp.task)->co->frame);
+}
+
+static bool code_verify(struct session_flow *f)
+{
+    f->totp.task.run = code_checked;
+    f->totp.home = frame_home(&f->co->frame);
+    f->totp.action = TOTP_VERIFY;
+    f->totp.account = f->check.account;
+    totp_request_start(f->request->host->services, &f->totp);
+    (void)frame_wait(&f->co->frame);
     int status = f->totp.status;
     if (status == ERR_DENIED || status == ERR_BUSY)
         login_refusal_report(f->check.services, f->check.address, f->request->call->client,
                              status == ERR_BUSY ? REFUSED_CODE_THROTTLED : REFUSED_CODE, f->totp.why.text);
-    if (status == 0)
-        f->then(f);
-    else if (status == ERR_BUSY)
+    if (status == ERR_BUSY)
         throttled_refuse(f, f->totp.summary.wait_ms / 1000 + 1);
     else if (status == ERR_DENIED)
         credentials_refuse(f, "denied", "the code is wrong, or was already used");
-    else
-        session_unavailable(session_flow_free(f));
+    else if (status != 0)
+        session_unavailable(f->request);
+    return status == 0;
 }
 
 /* Where a second factor is required, a password alone only leads to its enrollment. */
@@ -91,75 +94,72 @@ static bool password_alone_suffices(const struct session_flow *f, struct store_v
     return f->may_enroll || (store_account_get(v, f->check.account, &a) == 0 && !second_factor_required(v, &a));
 }
 
-static void code_check(struct session_flow *f)
+static bool code_check(struct session_flow *f)
 {
     const struct admin_host *host = f->request->host;
     struct slice code = slice_str(api_string(f->request, "code"));
     struct store_view *v = NULL;
     if (!admin_is_member(host) || store_view_open(host->services->store, &v) != 0) {
-        session_unavailable(session_flow_free(f));
-        return;
+        session_unavailable(f->request);
+        return false;
     }
     bool enrolled = second_factor_enrolled(v, f->check.account);
     bool suffices = password_alone_suffices(f, v);
     f->second_factor = enrolled && store_view_format(v) >= STORE_FORMAT_SECOND_FACTOR;
     store_view_close(&v);
-    if (!enrolled && suffices) {
-        f->then(f);
-    } else if (!enrolled) {
-        session_enrollment_demand(session_flow_free(f));
-    } else if (code.n == 0) {
+    if (!enrolled && suffices)
+        return true;
+    if (!enrolled)
+        session_enrollment_demand(f->request);
+    else if (code.n == 0)
         credentials_refuse(f, "totp-required", "a code of the authenticator app, or a recovery code, is required");
-    } else if (!totp_input_parse(code, &f->totp.input)) {
+    else if (!totp_input_parse(code, &f->totp.input))
         credentials_refuse(f, "denied", "a code has 6 digits; a recovery code has 4 groups of 4 characters");
-    } else {
-        f->totp.task.run = code_checked;
-        f->totp.home = &host->loop->queue;
-        f->totp.action = TOTP_VERIFY;
-        f->totp.account = f->check.account;
-        totp_request_start(host->services, &f->totp);
-    }
+    else
+        return code_verify(f);
+    return false;
 }
 
 static void password_checked(struct login_request *check)
 {
+    frame_wake(&container_of(check, struct session_flow, check)->co->frame);
+}
+
+static bool password_conclude(struct session_flow *f)
+{
     enum { RETRY_S = 10 };
-    struct session_flow *f = container_of(check, struct session_flow, check);
+    const struct login_request *check = &f->check;
     bool other_account = f->write.account && f->write.account != check->account;
     f->write.password_version = check->password_version;
     if (f->password_changed && check->status != 0)
-        session_unauthorized(session_flow_free(f), "denied", NULL, "the password was changed: log in again");
+        session_unauthorized(f->request, "denied", NULL, "the password was changed: log in again");
     else if (check->status == ERR_BUSY)
         throttled_refuse(f, RETRY_S);
     else if (check->status != 0 && check->status != ERR_DENIED)
-        session_unavailable(session_flow_free(f));
+        session_unavailable(f->request);
     else if (check->protocol_off)
         credentials_refuse(f, "denied", "the domain is suspended");
     else if (check->status != 0 || other_account)
         credentials_refuse(f, "denied",
                            f->write.account ? "the password is wrong" : "the address or password is wrong");
-    else if (f->with_code)
-        code_check(f);
     else
-        f->then(f);
+        return true;
+    return false;
 }
 
-void session_credentials_check(struct session_flow *f, const char *address, const char *argument, bool with_code,
-                               session_step *then)
+bool session_credentials_check(struct session_flow *f, const char *address, const char *argument, bool with_code)
 {
     struct api_request *r = f->request;
     const char *password = api_string(r, argument);
     if (!address || !password) {
-        api_problem(session_flow_free(f), 400, "invalid", NULL, "\"%s\" is required, as a string",
+        api_problem(f->request, 400, "invalid", NULL, "\"%s\" is required, as a string",
                     address ? argument : "address");
-        return;
+        return false;
     }
     if (!admin_is_member(r->host)) {
-        session_unavailable(session_flow_free(f));
-        return;
+        session_unavailable(f->request);
+        return false;
     }
-    f->then = then;
-    f->with_code = with_code;
     f->check = (struct login_request){.services = r->host->services,
                                       .loop = r->host->loop,
                                       .done = password_checked,
@@ -169,6 +169,8 @@ void session_credentials_check(struct session_flow *f, const char *address, cons
                                       .session = LOGIN_WEB_SESSION,
                                       .no_wait = true /* waiting requests would fill the API's limits */};
     login_check(&f->check);
+    (void)frame_wait(&f->co->frame);
+    return password_conclude(f) && (!with_code || code_check(f));
 }
 
 /* ---- writes ---- */
@@ -196,21 +198,6 @@ void session_login_prepare(struct session_flow *f, uint64_t account, bool oidc)
     f->write.login.privileged = (r->call->surfaces & HTTP_SURFACE_ADMIN) && has_role(r, account);
     f->write.login.oidc = oidc;
     f->write.login.second_factor = f->second_factor;
-}
-
-static void written(struct task *t)
-{
-    struct session_flow *f = container_of(t, struct session_flow, write.task);
-    f->then(f);
-}
-
-void session_write(struct session_flow *f, enum web_login_action action, session_step *then)
-{
-    f->then = then;
-    f->write.task.run = written;
-    f->write.home = &f->request->host->loop->queue;
-    f->write.action = action;
-    web_login_write_start(f->request->host->services, &f->write);
 }
 
 static void audit(const struct session_flow *f, struct slice address)
@@ -241,7 +228,7 @@ static void cookie_set(struct session_flow *f, struct slice address)
     mem_wipe(text, sizeof text);
 }
 
-void session_commit(struct session_flow *f)
+static void session_commit(struct session_flow *f)
 {
     struct store_view *v = NULL;
     struct store_account account;
@@ -255,6 +242,23 @@ void session_commit(struct session_flow *f)
         store_view_close(&v);
 }
 
+static void written(struct task *t)
+{
+    frame_wake(&container_of(t, struct session_flow, write.task)->co->frame);
+}
+
+int session_write(struct session_flow *f, enum web_login_action action)
+{
+    f->write.task.run = written;
+    f->write.home = frame_home(&f->co->frame);
+    f->write.action = action;
+    web_login_write_start(f->request->host->services, &f->write);
+    (void)frame_wait(&f->co->frame);
+    if (f->write.status == 0)
+        session_commit(f);
+    return f->write.status;
+}
+
 void session_write_failed(struct api_request *r, int status)
 {
     if (status == ERR_DENIED || status == ERR_NOTFOUND)
@@ -266,15 +270,13 @@ void session_write_failed(struct api_request *r, int status)
         api_problem(r, 503, "unavailable", "try again in a moment", "cannot store the login: %s", err_text(status));
 }
 
-void session_finish(struct session_flow *f)
+void session_finish(struct session_flow *f, enum web_login_action action)
 {
-    if (f->write.status != 0) {
-        session_write_failed(f->request, f->write.status);
-    } else {
-        session_commit(f);
+    int status = session_write(f, action);
+    if (status != 0)
+        session_write_failed(f->request, status);
+    else
         session_respond(f->request, f);
-    }
-    session_flow_free(f);
 }
 
 /* ---- the answer ---- */

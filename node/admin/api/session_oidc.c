@@ -3,9 +3,7 @@
  * What the callback needs travels in a sealed cookie, so any node can take it, and only from the browser that began. Each domain has
  * its own redirect URI, so that one domain's provider cannot obtain the codes of another's (RFC 9700 4.4.2.2). */
 #include "base/base64.h"
-#include "base/clock.h"
 #include "base/log.h"
-#include "base/mem.h"
 #include "node/identity/directory/directory.h"
 #include "node/identity/directory/oidc/authorization.h"
 #include "node/admin/api/session.h"
@@ -24,7 +22,6 @@ enum {
     RANDOM_SIZE = 32,
     RANDOM_TEXT_SIZE = 2 * RANDOM_SIZE + 1,
     AUTHORITY_MAX = 270,
-    BARRIER_WAIT_MS = 10 * 1000,
 };
 
 /* Where the browser may return to. The cookie has the index. */
@@ -41,10 +38,9 @@ struct attempt {
 };
 
 struct oidc_flow {
+    struct session_flow session;
     struct api_request *request;
     struct attempt attempt;
-    struct read_barrier barrier;
-    void (*synced)(struct oidc_flow *f);
     struct oidc_authorization authorization;
     char address[ADDRESS_TEXT_MAX];
     char redirect_uri[sizeof "https://" API_PREFIX SESSION_OIDC_CALLBACK + AUTHORITY_MAX + ADDRESS_TEXT_MAX];
@@ -119,22 +115,16 @@ static void page_return(struct api_request *r, uint8_t page, const char *failure
     redirected(r);
 }
 
-static struct api_request *flow_free(struct oidc_flow *f)
+static struct oidc_flow *flow_new(struct api_coroutine *co)
 {
-    struct api_request *r = f->request;
-    buf_close(&f->authorization.url);
-    mem_wipe(f, sizeof *f);
-    mem_free(f);
-    return r;
+    struct oidc_flow *f = api_secret_state(co, sizeof *f);
+    f->session.co = co;
+    f->session.request = f->request = co->request;
+    return f;
 }
 
-static void flow_fail(struct oidc_flow *f, const char *failure)
-{
-    uint8_t page = f->attempt.page;
-    page_return(flow_free(f), page, failure);
-}
-
-static void authorization_failed(struct oidc_flow *f)
+/* Returns the failure for page_return. */
+static const char *authorization_failed(struct oidc_flow *f)
 {
     const struct credential_check *check = &f->authorization.check;
     const struct api_request *r = f->request;
@@ -143,7 +133,7 @@ static void authorization_failed(struct oidc_flow *f)
     else if (check->status != ERR_NOTFOUND)
         log_event(LOG_INFO, "login deferred", LOG_S("account", f->attempt.domain), LOG_S("client", r->call->client),
                   LOG_S("reason", check->reason), LOG_S("session", LOGIN_WEB_SESSION));
-    flow_fail(f, check->status == ERR_DENIED ? "denied" : check->status == ERR_NOTFOUND ? "notfound" : "unavailable");
+    return check->status == ERR_DENIED ? "denied" : check->status == ERR_NOTFOUND ? "notfound" : "unavailable";
 }
 
 /* The provider compares the URI with those that are registered, so a forged Host leads nowhere. A port without TLS is behind a proxy
@@ -160,13 +150,18 @@ static void redirect_uri_make(struct oidc_flow *f)
              f->attempt.domain);
 }
 
-static void authorization_run(struct oidc_flow *f, const char *code, void (*done)(struct task *t))
+static void authorized(struct task *t)
+{
+    frame_wake(&container_of(t, struct oidc_flow, authorization.check.task)->session.co->frame);
+}
+
+static int authorization_run(struct oidc_flow *f, const char *code)
 {
     const struct attempt *a = &f->attempt;
     const struct admin_host *host = f->request->host;
     redirect_uri_make(f);
     f->authorization = (struct oidc_authorization){
-        .check = {.task.run = done, .home = &host->loop->queue, .account = a->account, .secret = slice_str(code)},
+        .check = {.task.run = authorized, .home = &host->loop->queue, .account = a->account, .secret = slice_str(code)},
         .domain = a->domain,
         .redirect_uri = f->redirect_uri,
         .nonce = a->nonce,
@@ -176,24 +171,8 @@ static void authorization_run(struct oidc_flow *f, const char *code, void (*done
         .login_hint = f->address,
         .issuer = api_string(f->request, "iss")};
     oidc_authorization_run(host->services->oidc, &f->authorization);
-}
-
-static void barrier_passed(struct task *t)
-{
-    struct oidc_flow *f = container_of(t, struct oidc_flow, barrier.task);
-    if (f->barrier.status != 0)
-        flow_fail(f, "unavailable");
-    else
-        f->synced(f);
-}
-
-static void flow_sync(struct oidc_flow *f, void (*then)(struct oidc_flow *f))
-{
-    const struct admin_host *host = f->request->host;
-    f->synced = then;
-    f->barrier = (struct read_barrier){
-        .task.run = barrier_passed, .home = &host->loop->queue, .deadline_ms = clock_steady_ms() + BARRIER_WAIT_MS};
-    replication_read(host->services->replication, &f->barrier);
+    (void)frame_wait(&f->session.co->frame);
+    return f->authorization.check.status;
 }
 
 static int64_t now_s(const struct api_request *r)
@@ -202,21 +181,6 @@ static int64_t now_s(const struct api_request *r)
 }
 
 /* ---- to the provider ---- */
-
-static void url_made(struct task *t)
-{
-    struct oidc_flow *f = container_of(t, struct oidc_flow, authorization.check.task);
-    struct slice url = buf_slice(&f->authorization.url);
-    if (f->authorization.check.status != 0) {
-        authorization_failed(f);
-    } else if (!admin_is_member(f->request->host)) {
-        flow_fail(f, "unavailable");
-    } else {
-        attempt_set(f->request, &f->attempt);
-        http_call_add_header(f->request->call, "Location", "%.*s", (int)url.n, (const char *)url.p);
-        redirected(flow_free(f));
-    }
-}
 
 static void random_text(char out[RANDOM_TEXT_SIZE])
 {
@@ -241,11 +205,14 @@ static int domain_find(struct oidc_flow *f)
     return 0;
 }
 
-static void attempt_begin(struct oidc_flow *f)
+/* Returns a failure, or NULL if f->authorization has the provider's URL. */
+static const char *attempt_begin(struct oidc_flow *f)
 {
     struct attempt *a = &f->attempt;
     struct web_login login = {0};
     bool again = slice_eq(slice_str(api_string(f->request, "reauthenticate")), SLICE_LITERAL("1"));
+    if (!admin_is_member(f->request->host) || frame_sync(&f->session.co->frame) != 0)
+        return "unavailable";
     /* Without a valid login, it becomes a new one. */
     a->account = again ? session_login_find(f->request, &login) : 0;
     a->login = login.id;
@@ -254,13 +221,15 @@ static void attempt_begin(struct oidc_flow *f)
     random_text(a->nonce);
     random_text(a->verifier);
     if (domain_find(f) != 0)
-        flow_fail(f, "unavailable");
-    else
-        authorization_run(f, NULL, url_made);
+        return "unavailable";
+    if (authorization_run(f, NULL) != 0)
+        return authorization_failed(f);
+    return admin_is_member(f->request->host) ? NULL : "unavailable";
 }
 
-void session_oidc(struct api_request *r)
+void session_oidc(struct api_coroutine *co)
 {
+    struct api_request *r = co->request;
     struct slice address = slice_trim(slice_str(api_string(r, "address")));
     const char *path = api_string(r, "return");
     uint8_t page = 0;
@@ -271,49 +240,35 @@ void session_oidc(struct api_request *r)
                     "\"address\" is required, and \"return\" must be /account/, /mail/ or /admin/");
         return;
     }
-    struct oidc_flow *f = mem_zalloc(sizeof *f);
-    f->request = r;
+    struct oidc_flow *f = flow_new(co);
     f->attempt.page = page;
     (void)snprintf(f->address, sizeof f->address, "%.*s", (int)address.n, (const char *)address.p);
-    if (admin_is_member(r->host))
-        flow_sync(f, attempt_begin);
-    else
-        flow_fail(f, "unavailable");
+    const char *failure = attempt_begin(f);
+    struct slice url = buf_slice(&f->authorization.url);
+    if (failure) {
+        page_return(r, page, failure);
+    } else {
+        attempt_set(r, &f->attempt);
+        http_call_add_header(r->call, "Location", "%.*s", (int)url.n, (const char *)url.p);
+        redirected(r);
+    }
+    buf_close(&f->authorization.url);
 }
 
 /* ---- back from the provider ---- */
 
-static void login_written(struct session_flow *s)
+static const char *login_write(struct oidc_flow *f)
 {
-    int status = s->write.status;
-    uint8_t page = s->page;
-    if (status == 0)
-        session_commit(s);
-    bool denied = status == ERR_DENIED || status == ERR_NOTFOUND;
-    page_return(session_flow_free(s), page, status == 0 ? NULL : denied ? "denied" : "unavailable");
-}
-
-static void code_redeemed(struct task *t)
-{
-    struct oidc_flow *f = container_of(t, struct oidc_flow, authorization.check.task);
+    struct session_flow *s = &f->session;
     uint64_t login = f->attempt.login;
-    if (f->authorization.check.status != 0) {
-        authorization_failed(f);
-        return;
-    }
-    struct session_flow *s = session_flow_new(f->request, login ? "session reauthenticate" : "session oidc");
-    s->page = f->attempt.page;
+    s->command = login ? "session reauthenticate" : "session oidc";
     s->write.account = f->authorization.check.account;
     s->write.login.id = login;
-    flow_free(f);
     if (!login)
         session_login_prepare(s, s->write.account, true);
-    session_write(s, login ? WEB_LOGIN_REAUTHENTICATE : WEB_LOGIN_ADD, login_written);
-}
-
-static void code_redeem(struct oidc_flow *f)
-{
-    authorization_run(f, api_string(f->request, "code"), code_redeemed);
+    int status = session_write(s, login ? WEB_LOGIN_REAUTHENTICATE : WEB_LOGIN_ADD);
+    bool denied = status == ERR_DENIED || status == ERR_NOTFOUND;
+    return status == 0 ? NULL : denied ? "denied" : "unavailable";
 }
 
 static bool attempt_matches(const struct api_request *r, const struct attempt *a)
@@ -324,21 +279,26 @@ static bool attempt_matches(const struct api_request *r, const struct attempt *a
            now_s(r) < a->begun_s + ATTEMPT_LIFETIME_S;
 }
 
-void session_oidc_callback(struct api_request *r)
+/* Returns a failure, or NULL. */
+static const char *attempt_finish(struct oidc_flow *f)
 {
-    struct oidc_flow *f = mem_zalloc(sizeof *f);
-    f->request = r;
-    if (!admin_is_member(r->host)) {
-        flow_fail(f, "unavailable");
-        return;
-    }
-    if (!attempt_get(r, &f->attempt) || !attempt_matches(r, &f->attempt)) {
-        flow_fail(f, "expired");
-        return;
-    }
+    struct api_request *r = f->request;
+    if (!admin_is_member(r->host))
+        return "unavailable";
+    if (!attempt_get(r, &f->attempt) || !attempt_matches(r, &f->attempt))
+        return "expired";
     http_call_add_header(r->call, "Set-Cookie", ATTEMPT_COOKIE "=; Max-Age=0" ATTEMPT_COOKIE_ATTRIBUTES);
     if (slice_str(api_string(r, "code")).n == 0)
-        flow_fail(f, "denied");
-    else
-        flow_sync(f, code_redeem);
+        return "denied";
+    if (frame_sync(&f->session.co->frame) != 0)
+        return "unavailable";
+    return authorization_run(f, api_string(r, "code")) != 0 ? authorization_failed(f) : login_write(f);
+}
+
+void session_oidc_callback(struct api_coroutine *co)
+{
+    struct oidc_flow *f = flow_new(co);
+    const char *failure = attempt_finish(f);
+    page_return(co->request, f->attempt.page, failure);
+    buf_close(&f->authorization.url);
 }

@@ -4,63 +4,10 @@
  *
  * The second check binds the login to the new hash only if nobody else has set another password meanwhile. */
 #include "base/json.h"
-#include "base/mem.h"
-#include "node/admin/transport.h"
 #include "node/identity/auth/session_credential.h"
 #include "node/admin/api/session.h"
 
 #include <stdio.h>
-
-struct change {
-    struct admin_client client;
-    struct session_flow *flow;
-};
-
-static struct session_flow *change_free(struct admin_client *client)
-{
-    struct change *change = container_of(client, struct change, client);
-    struct session_flow *f = change->flow;
-    admin_client_close(client);
-    mem_free(change);
-    return f;
-}
-
-/* A copy of the old cookie ends with the other logins. */
-static void login_carry_over(struct session_flow *f)
-{
-    f->cookie = web_cookie_generate(f->write.account);
-    f->write.login.cookie_hash = web_cookie_hash(&f->cookie);
-    session_write(f, WEB_LOGIN_CARRY_OVER, session_finish);
-}
-
-static void changed(struct admin_client *client, json_t *data)
-{
-    struct session_flow *f = change_free(client);
-    f->one_zone = json_get_bool(data, "one_zone");
-    f->password_changed = true;
-    if (f->write.account) {
-        session_credentials_check(f, f->request->principal.name, "password", false, login_carry_over);
-        return;
-    }
-    json_t *answer = json_pack("{s:o}", "address", admin_text(slice_str(f->check.address)));
-    if (f->one_zone)
-        json_object_set_new(answer, "one_zone", json_true());
-    api_respond(session_flow_free(f), 200, answer);
-}
-
-/* The operation's hints are for operators. It denies a password that the policy rejects. */
-static void change_failed(struct admin_client *client, int code, const char *text, const char *hint)
-{
-    struct api_request *r = session_flow_free(change_free(client));
-    (void)hint;
-    api_operation_failed(r, code == ERR_DENIED ? ERR_INVALID : code, text, NULL);
-}
-
-static void change_progress(struct admin_client *client, json_t *progress)
-{
-    (void)client;
-    (void)progress;
-}
 
 static bool uses_directory(const struct api_request *r, uint64_t account)
 {
@@ -79,27 +26,26 @@ static void directory_refuse(struct api_request *r)
                 "this password is kept in your organization's directory, and cannot be changed here");
 }
 
-/* The role `user` may not run the operation, which does not ask for the current password. */
-static void change_start(struct session_flow *f)
+/* The role `user` may not run the operation, which does not ask for the current password. False: the request has ended. */
+static bool password_set(struct session_flow *f)
 {
-    static const struct admin_transport transport = {
-        .ok = changed, .error = change_failed, .progress = change_progress};
     struct api_request *r = f->request;
     struct principal actor = {.role = ROLE_ADMINISTRATOR, .account = f->check.account, .fresh = true};
     if (uses_directory(r, f->check.account)) {
-        directory_refuse(session_flow_free(f));
-        return;
+        directory_refuse(r);
+        return false;
     }
     struct admin_request request = {.verb = admin_verb_find("user passwd"),
                                     .args = json_pack("{s:o, s:o}", "address", admin_text(slice_str(f->check.address)),
                                                       "password", json_string_nocheck(api_string(r, "password")))};
-    struct change *change = mem_zalloc(sizeof *change);
-    change->client.transport = &transport;
-    change->client.address = r->call->client;
-    change->client.self_service = true;
-    change->flow = f;
+    f->co->client.self_service = true;
     snprintf(actor.name, sizeof actor.name, "%.*s", (int)sizeof actor.name - 1, f->check.address);
-    admin_run(r->host, &change->client, &actor, &request);
+    int rc = api_call_as(f->co, &actor, &request);
+    if (rc) /* The operation's hints are for operators. It denies a password that the policy rejects. */
+        api_operation_failed(r, rc == ERR_DENIED ? ERR_INVALID : rc, f->co->error.text, NULL);
+    f->one_zone = json_get_bool(f->co->data, "one_zone");
+    f->password_changed = rc == 0;
+    return rc == 0;
 }
 
 /* False: the request has ended. */
@@ -111,20 +57,31 @@ static bool new_password_given(struct api_request *r)
     return given;
 }
 
-void session_password(struct api_request *r)
+void session_password(struct api_coroutine *co)
 {
+    struct api_request *r = co->request;
     if (uses_directory(r, r->principal.account)) {
         directory_refuse(r);
         return;
     }
-    struct session_flow *f = new_password_given(r) ? session_flow_of_login(r, "session password") : NULL;
-    if (f)
-        session_credentials_check(f, r->principal.name, "current", true, change_start);
+    struct session_flow *f = new_password_given(r) ? session_flow_of_login(co, "session password") : NULL;
+    if (!f || !session_credentials_check(f, r->principal.name, "current", true) || !password_set(f) ||
+        !session_credentials_check(f, r->principal.name, "password", false))
+        return;
+    f->cookie = web_cookie_generate(f->write.account); /* a copy of the old cookie ends with the other logins */
+    f->write.login.cookie_hash = web_cookie_hash(&f->cookie);
+    session_finish(f, WEB_LOGIN_CARRY_OVER);
 }
 
-void session_password_form(struct api_request *r)
+void session_password_form(struct api_coroutine *co)
 {
-    if (session_origin_check(r) && new_password_given(r))
-        session_credentials_check(session_flow_new(r, "password change"), api_string(r, "address"), "current", true,
-                                  change_start);
+    struct api_request *r = co->request;
+    struct session_flow *f = session_flow_new(co, "password change");
+    if (!session_origin_check(r) || !new_password_given(r) ||
+        !session_credentials_check(f, api_string(r, "address"), "current", true) || !password_set(f))
+        return;
+    json_t *answer = json_pack("{s:o}", "address", admin_text(slice_str(f->check.address)));
+    if (f->one_zone)
+        json_object_set_new(answer, "one_zone", json_true());
+    api_respond(r, 200, answer);
 }
