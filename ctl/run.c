@@ -2,6 +2,7 @@
 
 #include "base/escape.h"
 #include "base/mem.h"
+#include "base/split.h"
 #include "ctl/bucket_secret.h"
 #include "ctl/commands.h"
 #include "ctl/complete.h"
@@ -43,8 +44,7 @@ void ctl_print_lines(FILE *to, struct slice text)
     struct buf out = {0};
 
     while (text.n > 0) {
-        struct slice line = slice_first(text, slice_find(text, '\n'));
-        text = slice_from(text, line.n + 1);
+        struct slice line = split_next(&text, '\n');
         if (line.n > 0 && line.p[line.n - 1] == '\r')
             line.n--;
         for (size_t tab; (tab = slice_find(line, '\t')) < line.n; line = slice_from(line, tab + 1)) {

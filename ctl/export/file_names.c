@@ -2,6 +2,7 @@
 
 #include "base/hash.h"
 #include "base/mem.h"
+#include "base/split.h"
 #include "ctl/source/file_kind.h"
 #include "protocol/imap/text.h"
 
@@ -66,8 +67,7 @@ void mbox_path_write(struct slice mailbox, struct buf *out)
     if (slice_eq(mailbox, SLICE_LITERAL("INBOX")))
         mailbox = SLICE_LITERAL("inbox");
     while (mailbox.n) {
-        struct slice level = slice_first(mailbox, slice_find(mailbox, '/'));
-        mailbox = slice_from(mailbox, level.n + 1);
+        struct slice level = split_next(&mailbox, '/');
         component_write(level, mailbox_encode, out);
         buf_append_str(out, mailbox.n ? ".sbd/" : "");
     }
@@ -87,8 +87,7 @@ bool export_path_is_plain(const char *path, const char *mailbox)
     if (strcmp(mailbox, "INBOX") == 0)
         return path[0] == '\0' || strcmp(path, "inbox") == 0;
     for (struct slice rest = slice_str(mailbox); rest.n;) {
-        struct slice level = slice_first(rest, slice_find(rest, '/'));
-        rest = slice_from(rest, level.n + 1);
+        struct slice level = split_next(&rest, '/');
         buf_append_str(&plain, is_maildir ? "." : buf_len(&plain) ? ".sbd/" : "");
         imap_utf7_encode(level, &plain);
     }

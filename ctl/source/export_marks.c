@@ -1,5 +1,6 @@
 #include "ctl/source/export_marks.h"
 
+#include "base/split.h"
 #include "ctl/source/tree.h"
 #include "ctl/source/uidlist.h"
 #include "protocol/backend.h"
@@ -15,18 +16,11 @@ static int by_path(const void *a, const void *b)
     return strcmp(x->path, y->path);
 }
 
-static struct slice column_take(struct slice *line)
-{
-    struct slice column = slice_first(*line, slice_find(*line, '\t'));
-    *line = slice_from(*line, column.n + 1);
-    return column;
-}
-
 static void line_apply(struct tree *t, struct slice line, struct arena *scratch)
 {
-    const struct folder key = {.path = arena_str(scratch, column_take(&line))};
+    const struct folder key = {.path = arena_str(scratch, split_next(&line, '\t'))};
     struct folder *f = bsearch(&key, t->folder, t->folder_n, sizeof *t->folder, by_path);
-    struct slice use_text = column_take(&line), subscribed = column_take(&line), name;
+    struct slice use_text = split_next(&line, '\t'), subscribed = split_next(&line, '\t'), name;
     uint64_t use;
     if (!f || f->label || line.n == 0 || slice_u64(use_text, USE_TRASH, &use) ||
         imap_name_read(scratch, true, line, &name))

@@ -1,5 +1,6 @@
 #include "ctl/source/gmail_labels.h"
 
+#include "base/split.h"
 #include "base/utf8.h"
 #include "protocol/mime/text.h"
 
@@ -37,8 +38,7 @@ enum { LANGUAGES = sizeof names / sizeof names[0] };
 static bool matches(struct slice label, const char *alternatives)
 {
     for (struct slice rest = slice_str(alternatives); rest.n;) {
-        struct slice name = slice_first(rest, slice_find(rest, '|'));
-        rest = slice_from(rest, name.n + 1);
+        struct slice name = split_next(&rest, '|');
         if (name.p[name.n - 1] == '*' ? slice_istarts(label, slice_first(name, name.n - 1)) : slice_ieq(label, name))
             return true;
     }

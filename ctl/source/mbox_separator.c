@@ -1,5 +1,6 @@
 #include "ctl/source/mbox_separator.h"
 
+#include "base/split.h"
 #include "protocol/mime/date.h"
 
 #include <stdio.h>
@@ -21,8 +22,7 @@ static struct slice bom_skip(struct slice s)
 /* Takes a line off `rest` and returns it without its line end. */
 static struct slice line_take(struct slice *rest)
 {
-    struct slice line = slice_first(*rest, slice_find(*rest, '\n'));
-    *rest = slice_from(*rest, line.n + 1);
+    struct slice line = split_next(rest, '\n');
     while (line.n && line.p[line.n - 1] == '\r')
         line.n--;
     return line;

@@ -1,5 +1,6 @@
 #include "ctl/source/takeout.h"
 
+#include "base/split.h"
 #include "ctl/source/gmail_labels.h"
 #include "ctl/source/status_fields.h"
 #include "protocol/backend.h"
@@ -20,13 +21,6 @@ struct sorting {
     struct buf list, keywords;
 };
 
-static struct slice name_take(struct slice *list)
-{
-    struct slice name = slice_first(*list, slice_find(*list, 0));
-    *list = slice_from(*list, name.n + 1);
-    return name;
-}
-
 /* Valid until the next call. */
 static struct slice labels_of(struct sorting *s, const struct mbox_entry *m)
 {
@@ -42,7 +36,7 @@ static void labels_collect(struct sorting *s)
     uint32_t languages = 0;
     for (size_t i = 0; i < s->x->entry_n; i++)
         for (struct slice list = labels_of(s, &s->x->entry[i]); list.n;)
-            string_pool_add(&s->names, name_take(&list));
+            string_pool_add(&s->names, split_next(&list, 0));
     for (uint32_t i = 0; i < s->names.n; i++)
         languages |= gmail_label_languages(s->names.text[i]);
     s->label = mem_zalloc((s->names.n + 1) * sizeof *s->label);
@@ -129,7 +123,7 @@ static unsigned roles_read(struct sorting *s, struct slice list)
     unsigned roles = 0;
     buf_truncate(&s->keywords, 0);
     while (list.n) {
-        uint32_t number = string_pool_add(&s->names, name_take(&list));
+        uint32_t number = string_pool_add(&s->names, split_next(&list, 0));
         struct label *l = &s->label[number];
         struct slice label = s->names.text[number], keyword = slice_from(label, sizeof GMAIL_KEYWORD_PREFIX - 1);
         if (l->role == GMAIL_KEYWORD && !status_keyword_is_valid(keyword))
@@ -163,7 +157,7 @@ static void message_sort(struct sorting *s, uint32_t position)
     unsigned roles = roles_read(s, list);
     bool is_placed = false;
     while (list.n) {
-        uint32_t number = string_pool_add(&s->names, name_take(&list));
+        uint32_t number = string_pool_add(&s->names, split_next(&list, 0));
         uint32_t box = shown_roles(roles) >> s->label[number].role & 1 ? mailbox_of_label(s, number) : NO_MAILBOX;
         if (box != NO_MAILBOX)
             member_add(&s->t->mailbox[box], position);

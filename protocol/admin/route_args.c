@@ -2,19 +2,12 @@
 
 #include "base/json.h"
 #include "base/percent.h"
+#include "base/split.h"
 #include "protocol/admin/size.h"
 
 #include <stdio.h>
 
 /* ---- decoding ---- */
-
-/* Takes the text before the next separator, and the separator, off `rest`. */
-static struct slice piece_take(struct slice *rest, uint8_t separator)
-{
-    struct slice piece = slice_first(*rest, slice_find(*rest, separator));
-    *rest = slice_from(*rest, piece.n + 1);
-    return piece;
-}
 
 /* RFC 3986 section 2.1. NULL for a malformed escape, a NUL, or invalid UTF-8. */
 static json_t *text_decode(struct slice in, bool plus_is_space)
@@ -36,7 +29,7 @@ bool route_path_matches(const char *pattern, struct slice path)
         return false;
     struct slice rest = slice_str(pattern);
     while (rest.n > 0 && path.n > 0) {
-        struct slice want = piece_take(&rest, '/'), got = piece_take(&path, '/');
+        struct slice want = split_next(&rest, '/'), got = split_next(&path, '/');
         if (want.n > 0 && want.p[0] == '{' ? got.n == 0 : !slice_eq(want, got))
             return false;
     }
@@ -46,7 +39,7 @@ bool route_path_matches(const char *pattern, struct slice path)
 int route_path_decode(const char *pattern, struct slice path, json_t *args, struct err_detail *e)
 {
     for (struct slice rest = slice_str(pattern); rest.n > 0;) {
-        struct slice want = piece_take(&rest, '/'), got = piece_take(&path, '/');
+        struct slice want = split_next(&rest, '/'), got = split_next(&path, '/');
         char name[64];
         if (want.n == 0 || want.p[0] != '{')
             continue;
@@ -81,12 +74,12 @@ int route_form_decode(struct slice form, bool lists, json_t *args, struct err_de
 {
     int rc = 0;
     for (size_t count = 0; rc == 0 && form.n > 0; count++) {
-        struct slice field = piece_take(&form, '&');
+        struct slice field = split_next(&form, '&');
         if (count == ROUTE_FIELDS_MAX)
             return err_set(e, ERR_INVALID, "more than %d parameters", ROUTE_FIELDS_MAX);
         if (field.n == 0)
             continue;
-        json_t *name = text_decode(piece_take(&field, '='), true), *value = text_decode(field, true);
+        json_t *name = text_decode(split_next(&field, '='), true), *value = text_decode(field, true);
         rc = name && value ? field_add(json_string_value(name), value, lists, args, e)
                            : err_set(e, ERR_INVALID, "parameters must be percent-encoded UTF-8");
         json_decref(name);

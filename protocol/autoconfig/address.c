@@ -1,4 +1,5 @@
 /* The address that a request is about: found strictly, in little text, without an XML parser. */
+#include "base/split.h"
 #include "protocol/autoconfig/setup.h"
 
 #include "base/percent.h"
@@ -46,8 +47,7 @@ bool setup_address_query(struct slice query, char out[SETUP_ADDRESS_MAX])
     static const struct slice name = {(const uint8_t *)"emailaddress=", 13};
     out[0] = 0;
     while (query.n > 0) {
-        struct slice pair = slice_first(query, slice_find(query, '&'));
-        query = slice_from(query, pair.n + 1);
+        struct slice pair = split_next(&query, '&');
         if (!slice_istarts(pair, name) || pair.n == name.n)
             continue;
         return encoded_take(slice_from(pair, name.n), out);

@@ -2,6 +2,7 @@
 #include "protocol/dmarc/aggregate.h"
 
 #include "base/hash.h"
+#include "base/split.h"
 #include "protocol/smtp/trace.h"
 
 #include <ctype.h>
@@ -43,13 +44,6 @@ void dmarc_row_write(const struct dmarc_evaluation *e, struct buf *out)
 
 /* ---- XML ---- */
 
-static struct slice field_take(struct slice *rest, uint8_t separator)
-{
-    struct slice field = slice_first(*rest, slice_find(*rest, separator));
-    *rest = slice_from(*rest, field.n + 1);
-    return field;
-}
-
 static void element_write(const char *name, struct slice text, struct buf *out)
 {
     buf_printf(out, "<%s>", name);
@@ -60,9 +54,9 @@ static void element_write(const char *name, struct slice text, struct buf *out)
 static void evaluated_write(struct slice evaluated, struct buf *out)
 {
     buf_append_str(out, "\n      <policy_evaluated>");
-    element_write("disposition", field_take(&evaluated, ','), out);
-    element_write("dkim", field_take(&evaluated, ','), out);
-    element_write("spf", field_take(&evaluated, ','), out);
+    element_write("disposition", split_next(&evaluated, ','), out);
+    element_write("dkim", split_next(&evaluated, ','), out);
+    element_write("spf", split_next(&evaluated, ','), out);
     if (slice_eq(evaluated, SLICE_LITERAL("sampled_out"))) { /* RFC 9990's schema lacks this type of RFC 7489 */
         buf_append_str(out, "<reason><type>other</type><comment>sampled_out</comment></reason>");
     } else if (evaluated.n) {
@@ -78,13 +72,13 @@ static void auth_results_write(struct slice dkim, struct slice spf, struct buf *
     buf_append_str(out, "    <auth_results>\n");
     while (dkim.n) {
         buf_append_str(out, "      <dkim>");
-        element_write("domain", field_take(&dkim, ','), out);
-        element_write("selector", field_take(&dkim, ','), out);
-        element_write("result", field_take(&dkim, ','), out);
+        element_write("domain", split_next(&dkim, ','), out);
+        element_write("selector", split_next(&dkim, ','), out);
+        element_write("result", split_next(&dkim, ','), out);
         buf_append_str(out, "</dkim>\n");
     }
     buf_append_str(out, "      <spf>");
-    element_write("domain", field_take(&spf, ','), out);
+    element_write("domain", split_next(&spf, ','), out);
     buf_append_str(out, "<scope>mfrom</scope>");
     element_write("result", spf, out);
     buf_append_str(out, "</spf>\n    </auth_results>\n");
@@ -95,7 +89,7 @@ static void record_write(const struct tls_row *row, struct buf *out)
     enum { DOMAIN, SOURCE, HEADER_FROM, ENVELOPE_FROM, EVALUATED, DKIM, SPF, COLUMNS };
     struct slice column[COLUMNS], rest = row->text;
     for (unsigned i = 0; i < COLUMNS; i++)
-        column[i] = field_take(&rest, '\t');
+        column[i] = split_next(&rest, '\t');
     buf_append_str(out, "  <record>\n    <row>\n      ");
     element_write("source_ip", column[SOURCE], out);
     buf_printf(out, "<count>%llu</count>", (unsigned long long)row->sessions);

@@ -1,4 +1,5 @@
 /* Destinations of aggregate reports: the rua tag, and the verification of external destinations (RFC 7489 6.2, 7.1). */
+#include "base/split.h"
 #include "protocol/dmarc/aggregate.h"
 
 #include "base/err.h"
@@ -71,8 +72,7 @@ void dmarc_rua_read(struct slice record, struct dmarc_destinations *all_r)
     all_r->n = 0;
     for (struct slice rest = rua_find(record); rest.n;) {
         struct dmarc_destination d;
-        struct slice uri = slice_first(rest, slice_find(rest, ','));
-        rest = slice_from(rest, uri.n + 1);
+        struct slice uri = split_next(&rest, ',');
         if (uri_read(slice_trim(uri), &d))
             dmarc_destinations_add(all_r, &d);
     }

@@ -1,6 +1,7 @@
 #include "protocol/http/request.h"
 
 #include "base/mem.h"
+#include "base/split.h"
 
 #include <llhttp.h>
 
@@ -31,8 +32,7 @@ struct slice http_field_find(struct slice fields, const char *name)
     struct slice wanted = slice_str(name);
     while (fields.n > 0) {
         fields = slice_from(fields, 1);
-        struct slice found = slice_first(fields, slice_find(fields, 0));
-        fields = slice_from(fields, found.n + 1);
+        struct slice found = split_next(&fields, 0);
         struct slice value = slice_first(fields, slice_find(fields, 0));
         if (slice_ieq(found, wanted))
             return slice_trim(value);
@@ -310,8 +310,7 @@ void http_parser_free(struct http_parser **p)
 bool http_accepts_gzip(struct slice value)
 {
     while (value.n) {
-        struct slice item = slice_first(value, slice_find(value, ','));
-        value = slice_from(value, item.n + 1);
+        struct slice item = split_next(&value, ',');
         size_t semicolon = slice_find(item, ';');
         if (!slice_ieq(slice_trim(slice_first(item, semicolon)), SLICE_LITERAL("gzip")))
             continue;

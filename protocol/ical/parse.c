@@ -1,6 +1,7 @@
 /* Reads content lines into a tree (tree.h). Pure.
  *
  *   contentline = [group "."] name *(";" param) ":" value CRLF */
+#include "base/split.h"
 #include "protocol/ical/internal.h"
 
 #define BYTE_ORDER_MARK SLICE_LITERAL("\xef\xbb\xbf")
@@ -14,8 +15,7 @@ struct parser {
 
 struct slice ical_line_take(struct slice *rest)
 {
-    struct slice line = slice_first(*rest, slice_find(*rest, '\n'));
-    *rest = slice_from(*rest, line.n + 1);
+    struct slice line = split_next(rest, '\n');
     while (line.p && line.n > 0 && line.p[line.n - 1] == '\r')
         line.n--;
     return line;

@@ -2,6 +2,7 @@
 
 #include "base/hash.h"
 #include "base/number_map.h"
+#include "base/order.h"
 #include "base/utf8.h"
 #include "protocol/ical/rule.h"
 
@@ -167,17 +168,12 @@ static bool entry_check(const struct ical_node *entry, unsigned flags, struct ic
     return times_check(entry, o);
 }
 
-static int id_compare(const void *a, const void *b)
-{
-    return slice_cmp(*(const struct slice *)a, *(const struct slice *)b);
-}
-
 static bool ids_check(size_t n, struct ical_object *o)
 {
     struct slice *ids = arena_alloc(o->top->arena, n * sizeof *ids), *id = ids;
     ICAL_EACH_ENTRY(entry, o->top)
         *id++ = ical_value(entry, "RECURRENCE-ID");
-    qsort(ids, n, sizeof *ids, id_compare);
+    qsort(ids, n, sizeof *ids, order_slice);
     for (size_t i = 1; i < n; i++)
         if (slice_eq(ids[i - 1], ids[i]))
             return refuse(o, ICAL_INVALID_OBJECT, "Two components have the same RECURRENCE-ID, or both have none");

@@ -1,6 +1,7 @@
 #include "protocol/mime/date.h"
 
 #include "base/civil.h"
+#include "base/split.h"
 #include "protocol/mime/quote.h"
 
 #include <stdlib.h>
@@ -177,8 +178,7 @@ static bool joined_date_read(struct fields *f, struct slice first, struct slice 
 {
     uint8_t separator = w.p[0];
     w = slice_from(w, 1);
-    struct slice month = slice_first(w, slice_find(w, separator));
-    w = slice_from(w, month.n + 1);
+    struct slice month = split_next(&w, separator);
     struct slice last = digits_take(&w);
     bool year_first = first.n == 4, day_first = separator == '.' && last.n == 4;
     f->day = year_first ? last : first;

@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "base/percent.h"
 #include "base/sign.h"
+#include "base/split.h"
 
 #include <jansson.h>
 #include <stdio.h>
@@ -100,8 +101,7 @@ static bool pem_key_read(struct slice pem, struct sign_key **key_r)
     struct buf digits = {0}, der = {0};
     buf_reserve(&digits, pem.n); /* growing would leave copies */
     while (pem.n) {
-        struct slice line = slice_first(pem, slice_find(pem, '\n'));
-        pem = slice_from(pem, line.n + 1);
+        struct slice line = split_next(&pem, '\n');
         if (slice_find(line, '-') == line.n)
             buf_append_slice(&digits, space_trim(line));
     }

@@ -9,17 +9,10 @@
 #include "protocol/sasl/bearer.h"
 
 #include "base/err.h"
+#include "base/split.h"
 #include "protocol/sasl/sasl.h"
 
 enum { KVSEP = 0x01 };
-
-/* Removes the text up to the separator, and the separator. */
-static struct slice field_take(struct slice *rest, uint8_t separator)
-{
-    struct slice field = slice_first(*rest, slice_find(*rest, separator));
-    *rest = slice_from(*rest, field.n + 1);
-    return field;
-}
 
 /* Returns how often the key occurs. */
 static unsigned value_find(struct slice pairs, const char *key, struct slice *value_r)
@@ -27,8 +20,8 @@ static unsigned value_find(struct slice pairs, const char *key, struct slice *va
     unsigned count = 0;
 
     while (pairs.n > 0) {
-        struct slice pair = field_take(&pairs, KVSEP);
-        if (slice_cmp(field_take(&pair, '='), slice_str(key)) == 0) {
+        struct slice pair = split_next(&pairs, KVSEP);
+        if (slice_cmp(split_next(&pair, '='), slice_str(key)) == 0) {
             *value_r = pair;
             count++;
         }
@@ -60,7 +53,7 @@ static int bearer_read(struct slice user, struct slice pairs, struct sasl_bearer
 
     if (value_find(pairs, "auth", &auth) != 1)
         return ERR_INVALID;
-    if (auth.n > 0 && !slice_ieq(field_take(&auth, ' '), SLICE_LITERAL("Bearer")))
+    if (auth.n > 0 && !slice_ieq(split_next(&auth, ' '), SLICE_LITERAL("Bearer")))
         return ERR_INVALID;
     struct slice token = slice_trim(auth);
     if (!user_valid(user) || !token_valid(token))
@@ -88,8 +81,8 @@ static struct slice saslname_unescape(uint8_t *name, size_t n)
 int sasl_oauthbearer_parse(uint8_t *message, size_t n, struct sasl_bearer *bearer_r)
 {
     struct slice rest = slice_make(message, n);
-    struct slice binding = field_take(&rest, ',');
-    struct slice authzid = field_take(&rest, ',');
+    struct slice binding = split_next(&rest, ',');
+    struct slice authzid = split_next(&rest, ',');
     struct slice user = {0};
 
     if (!slice_eq(binding, SLICE_LITERAL("n")) && !slice_eq(binding, SLICE_LITERAL("y")))

@@ -1,5 +1,6 @@
 /* A lazy DFA: a cache of the sets of threads that the NFA has been in, and of the transitions between them. A byte whose
  * transition is known costs one lookup. A full cache starts again, larger if memory allows. */
+#include "base/order.h"
 #include "protocol/sieve/automaton.h"
 
 #include "base/hash.h"
@@ -101,18 +102,12 @@ static uint32_t state_find(struct regex_dfa *dfa)
     return name;
 }
 
-static int thread_compare(const void *a, const void *b)
-{
-    uint32_t x = *(const uint32_t *)a, y = *(const uint32_t *)b;
-    return (x > y) - (x < y);
-}
-
 /* Of the threads within one x{0,n}, the first can do all that the others can. Without them "a.{0,200}b" has 200 states
  * instead of 2^200. */
 static uint32_t threads_normalize(struct regex_nfa *nfa, uint32_t *threads, size_t count)
 {
     uint32_t kept = 0, repeat_end = 0;
-    qsort(threads, count, sizeof *threads, thread_compare);
+    qsort(threads, count, sizeof *threads, order_u32);
     nfa->work += 4 * count;
     for (size_t i = 0; i < count; i++) {
         const struct program_instruction *instruction = &nfa->code[threads[i]];

@@ -1,4 +1,5 @@
 /* DATA and BDAT, the checks of a whole message, and its delivery. */
+#include "base/order.h"
 #include "protocol/smtp/internal.h"
 
 #include "base/log.h"
@@ -190,13 +191,6 @@ size_t smtp_chunk_input(struct smtp *m, struct slice in)
 
 /* ---- delivery ---- */
 
-static int compare_ids(const void *a, const void *b)
-{
-    uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
-
-    return x < y ? -1 : x > y;
-}
-
 /* Every account once, however many recipients lead to it; and the one whose address it is sent as, if that is shared. */
 static void targets_make(struct smtp *m, uint64_t lent)
 {
@@ -207,7 +201,7 @@ static void targets_make(struct smtp *m, uint64_t lent)
         memcpy(m->targets, m->tx.accounts, all * sizeof(*m->targets));
     if (lent != 0)
         m->targets[all++] = lent;
-    qsort(m->targets, all, sizeof(*m->targets), compare_ids);
+    qsort(m->targets, all, sizeof(*m->targets), order_u64);
     for (size_t i = 0; i < all; i++)
         if (n == 0 || m->targets[n - 1] != m->targets[i])
             m->targets[n++] = m->targets[i];
@@ -258,7 +252,7 @@ static struct verdict verdict_of(int status)
 
 size_t smtp_target_index(const struct smtp *m, uint64_t account)
 {
-    const uint64_t *at = bsearch(&account, m->targets, m->target_n, sizeof(account), compare_ids);
+    const uint64_t *at = bsearch(&account, m->targets, m->target_n, sizeof(account), order_u64);
 
     ENSURE(at);
     return (size_t)(at - m->targets);

@@ -5,6 +5,7 @@
  * could name recipients there, or make an archive elsewhere refuse the report. So that a server that sends reports back here to
  * somebody whose mail is copied, too, makes no endless loop, a field counts reports of reports. Others can write that field as well:
  * too high a number has the message refused, and none keeps it out of the journal. */
+#include "base/split.h"
 #include "protocol/smtp/internal.h"
 
 #include "base/hash.h"
@@ -108,8 +109,7 @@ static void recipient_write(struct smtp *m, const struct smtp_recipient *r, size
     if (buf_len(&who) == 0)
         buf_printf(out, "Recipient: %s\r\n", r->address);
     for (struct slice rest = buf_slice(&who); rest.n > 0;) {
-        struct slice one = slice_first(rest, slice_find(rest, 0));
-        rest = slice_from(rest, one.n + 1);
+        struct slice one = split_next(&rest, 0);
         buf_append_str(out, "Recipient: ");
         buf_append_slice(out, one);
         if (!slice_ieq(one, named))

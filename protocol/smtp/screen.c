@@ -1,6 +1,7 @@
 /* Sender policy in a session (protocol/backend_senders.h). When the message is complete, the targets that block its sender or whose
  * list does not admit it are removed from the transaction. If none is left, the message is refused. Otherwise they are only traced:
  * SMTP has one reply for all recipients, and a bounce could go to a forged address. */
+#include "base/order.h"
 #include "protocol/smtp/recipient.h"
 
 #include "base/domain_part.h"
@@ -115,13 +116,6 @@ static bool verdict_relax(struct backend_check *check, bool unanimous)
     return !unanimous && allowed == CHECK_TAKE;
 }
 
-static int id_compare(const void *a, const void *b)
-{
-    uint64_t x = *(const uint64_t *)a;
-    uint64_t y = *(const uint64_t *)b;
-    return (x > y) - (x < y);
-}
-
 static void accounts_filter(struct smtp_transaction *t, struct smtp_recipient *r, const struct screened_recipient *s)
 {
     r->first = t->account_n;
@@ -224,7 +218,7 @@ static void targets_filter(struct smtp *m, const struct sender_screening *s)
             t->recipients[t->recipient_n++] = r;
     }
     if (t->allowed)
-        qsort(t->allowed, t->allowed_n, sizeof *t->allowed, id_compare);
+        qsort(t->allowed, t->allowed_n, sizeof *t->allowed, order_u64);
 }
 
 static void outcomes_apply(struct smtp *m, const struct sender_screening *s)
@@ -251,7 +245,7 @@ static void outcomes_apply(struct smtp *m, const struct sender_screening *s)
 
 bool smtp_screen_is_junk(const struct smtp *m, uint64_t account)
 {
-    return m->tx.allowed && !bsearch(&account, m->tx.allowed, m->tx.allowed_n, sizeof account, id_compare);
+    return m->tx.allowed && !bsearch(&account, m->tx.allowed, m->tx.allowed_n, sizeof account, order_u64);
 }
 
 /* ---- asking the backend ---- */

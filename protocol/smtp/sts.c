@@ -1,13 +1,7 @@
 #include "protocol/smtp/sts.h"
 
 #include "base/hash.h"
-
-static struct slice until(struct slice *rest, uint8_t end)
-{
-    struct slice one = slice_first(*rest, slice_find(*rest, end));
-    *rest = slice_from(*rest, one.n + 1);
-    return one;
-}
+#include "base/split.h"
 
 static bool is_id(struct slice s)
 {
@@ -20,9 +14,9 @@ static bool is_id(struct slice s)
 /* "v=STSv1; id=20160831085700Z; …" */
 static struct slice id_of(struct slice record)
 {
-    until(&record, ';');
+    split_next(&record, ';');
     while (record.n) {
-        struct slice value = slice_trim(until(&record, ';')), name = slice_trim(until(&value, '='));
+        struct slice value = slice_trim(split_next(&record, ';')), name = slice_trim(split_next(&value, '='));
         if (slice_eq(name, SLICE_LITERAL("id")))
             return is_id(slice_trim(value)) ? slice_trim(value) : (struct slice){0};
     }
@@ -35,7 +29,7 @@ struct slice sts_id(const char *texts, unsigned n)
     unsigned records = 0;
     for (; n; n--, texts += strlen(texts) + 1) {
         struct slice record = slice_str(texts), rest = record;
-        if (!slice_eq(slice_trim(until(&rest, ';')), SLICE_LITERAL("v=STSv1")))
+        if (!slice_eq(slice_trim(split_next(&rest, ';')), SLICE_LITERAL("v=STSv1")))
             continue;
         records++;
         found = id_of(record);
@@ -46,10 +40,10 @@ struct slice sts_id(const char *texts, unsigned n)
 /* "name: value"; lines end in CRLF or LF. */
 static struct slice field_take(struct slice *text, struct slice *value_r)
 {
-    struct slice line = until(text, '\n');
+    struct slice line = split_next(text, '\n');
     if (line.n && line.p[line.n - 1] == '\r')
         line.n--;
-    struct slice name = slice_trim(until(&line, ':'));
+    struct slice name = slice_trim(split_next(&line, ':'));
     *value_r = slice_trim(line);
     return name;
 }
@@ -123,7 +117,7 @@ static bool is_host(struct slice name)
 
 int sts_policy_write(struct slice setting, struct buf *out, struct err_detail *e)
 {
-    struct slice left = slice_trim(setting), word = until(&left, ' ');
+    struct slice left = slice_trim(setting), word = split_next(&left, ' ');
     enum sts_mode mode;
     unsigned hosts = 0;
     if (!mode_of(word, &mode))
@@ -131,7 +125,7 @@ int sts_policy_write(struct slice setting, struct buf *out, struct err_detail *e
     buf_printf(out, "version: STSv1\r\nmode: %.*s\r\nmax_age: %d\r\n", (int)word.n, (const char *)word.p,
                mode == STS_ENFORCE ? ENFORCE_S : OTHERWISE_S);
     while ((left = slice_trim(left)).n) {
-        word = until(&left, ' ');
+        word = split_next(&left, ' ');
         if (!is_host(word))
             return err_set(e, ERR_INVALID,
                            "mta_sts: %.*s is not a valid MX host name, such as mail1.example.org or *.example.org",

@@ -3,6 +3,7 @@
 #include "base/base64.h"
 #include "base/hash.h"
 #include "base/percent.h"
+#include "base/split.h"
 #include "base/utc.h"
 #include "protocol/smtp/trace.h"
 
@@ -17,9 +18,7 @@ enum { DETAILS_MAX = 50, DAY_S = 24 * 3600, BASE64_LINE = 76 };
 
 static struct slice until(struct slice *rest, uint8_t end)
 {
-    struct slice one = slice_first(*rest, slice_find(*rest, end));
-    *rest = slice_from(*rest, one.n + 1);
-    return slice_trim(one);
+    return slice_trim(split_next(rest, end));
 }
 
 static unsigned record_read(struct slice record, struct slice uris_r[TLS_REPORT_URIS_MAX])
@@ -114,10 +113,8 @@ enum column { DOMAIN, KIND, POLICY, FAILURE, HOST, ADDRESS, WHY, COLUMNS };
 
 static void columns_read(struct slice text, struct slice column_r[COLUMNS])
 {
-    for (unsigned i = 0; i < COLUMNS; i++) {
-        column_r[i] = slice_first(text, slice_find(text, '\t'));
-        text = slice_from(text, column_r[i].n + 1);
-    }
+    for (unsigned i = 0; i < COLUMNS; i++)
+        column_r[i] = split_next(&text, '\t');
 }
 
 static json_t *text_json(struct slice s)

@@ -1,3 +1,4 @@
+#include "base/split.h"
 #include "protocol/smtp/tls_report.h"
 
 #include "base/err.h"
@@ -77,8 +78,7 @@ void tls_rows_read(struct slice text, struct tls_rows *r)
         lines += text.p[i] == '\n';
     *r = (struct tls_rows){.row = mem_alloc(lines * sizeof *r->row)};
     while (text.n) {
-        struct slice line = slice_first(text, slice_find(text, '\n'));
-        text = slice_from(text, line.n + 1);
+        struct slice line = split_next(&text, '\n');
         n += row_read(line, &r->row[n]);
     }
     if (n)

@@ -1,5 +1,6 @@
 /* A node that joins, on its own side: it makes its key, finds a member that knows the token, and says by which certificate it
  * will be known. The key never leaves it. */
+#include "base/split.h"
 #include "replication/core/core.h"
 
 #include "base/clock.h"
@@ -148,8 +149,7 @@ static struct slice addresses_of(const struct identity_token *t)
 static int next_member_ask(struct joiner *j, struct slice *addresses)
 {
     char address[256];
-    struct slice one = slice_first(*addresses, slice_find(*addresses, ','));
-    *addresses = slice_from(*addresses, one.n + 1);
+    struct slice one = split_next(addresses, ',');
     snprintf(address, sizeof address, "%.*s", (int)one.n, (const char *)one.p);
     return member_ask(j, address);
 }

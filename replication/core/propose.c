@@ -12,6 +12,7 @@
  *
  * Internal ones (members, formats) are what a leader decided from its state, not what somebody asked for: to another
  * leader, or in another term, they would overwrite what was decided since. They end with the term they were made in. */
+#include "base/varint.h"
 #include "replication/core/core.h"
 
 #include "base/clock.h"
@@ -117,15 +118,6 @@ static void delay(struct replication *r, struct proposal *x, int64_t ms)
 }
 
 /* ---- entering ---- */
-
-static size_t varint_put(uint8_t *out, uint64_t v)
-{
-    size_t n = 0;
-    for (; v >= 0x80; v >>= 7)
-        out[n++] = (uint8_t)(v | 0x80);
-    out[n++] = (uint8_t)v;
-    return n;
-}
 
 /* id and time, as fields 1 and 2 of merlion.Command, after the rest: protobuf allows any order. */
 void propose_command_finish(struct slice body, const struct request_id *id, uint64_t answered, int64_t time_ms,

@@ -1,3 +1,4 @@
+#include "base/split.h"
 #include "replication/identity/internal.h"
 
 #include "base/hash.h"
@@ -61,23 +62,17 @@ void roster_write(const struct roster *r, struct buf *out)
     buf_printf(out, "checksum %016" PRIx64 "\n", sum);
 }
 
-static struct slice word_take(struct slice *line)
-{
-    struct slice word = slice_first(*line, slice_find(*line, ' '));
-    *line = slice_from(*line, word.n + 1);
-    return word;
-}
-
 static bool member_read(struct slice line, struct roster *r)
 {
     uint8_t pins[STORE_PINS_MAX * STORE_PIN_N];
     uint64_t id;
     size_t n = 0;
-    if (!slice_eq(word_take(&line), SLICE_LITERAL("member")) || slice_u64(word_take(&line), UINT64_MAX, &id) != 0)
+    if (!slice_eq(split_next(&line, ' '), SLICE_LITERAL("member")) ||
+        slice_u64(split_next(&line, ' '), UINT64_MAX, &id) != 0)
         return false;
-    struct slice address = word_take(&line);
+    struct slice address = split_next(&line, ' ');
     for (; line.n; n += STORE_PIN_N) {
-        struct slice hex = word_take(&line);
+        struct slice hex = split_next(&line, ' ');
         if (n == sizeof pins || hex.n != 2 * STORE_PIN_N || hex_decode(hex, pins + n, STORE_PIN_N) != 0)
             return false;
     }
@@ -96,8 +91,9 @@ int roster_read(struct slice text, struct roster *r_r)
         !identity_hex_read(slice_first(slice_from(last, 9), 16), &sum) || sum != checksum64(covered))
         return ERR_CORRUPT;
     struct slice head = slice_first(covered, slice_find(covered, '\n')), rest = slice_from(covered, head.n + 1);
-    if (!slice_eq(word_take(&head), SLICE_LITERAL("roster")) || slice_u64(word_take(&head), 1, &format) != 0 ||
-        format != 1 || slice_u64(head, UINT64_MAX, &r_r->index) != 0)
+    if (!slice_eq(split_next(&head, ' '), SLICE_LITERAL("roster")) ||
+        slice_u64(split_next(&head, ' '), 1, &format) != 0 || format != 1 ||
+        slice_u64(head, UINT64_MAX, &r_r->index) != 0)
         return ERR_CORRUPT;
     while (rest.n) {
         struct slice line = slice_first(rest, slice_find(rest, '\n'));

@@ -1,4 +1,5 @@
 /* The sections of a mirror that belong to the domain itself (store/mirror/section.h): its names, DKIM keys and aliases. */
+#include "base/order.h"
 #include "store/account/dav_mirror.h"
 #include "store/account/sections.h"
 #include "store/address_release.h"
@@ -12,11 +13,6 @@
 
 #define DKIM_PREFIX "dkim."
 
-static int name_order(const void *a, const void *b)
-{
-    return slice_cmp(*(const struct slice *)a, *(const struct slice *)b);
-}
-
 /* The domain and its alias domains, sorted. */
 static size_t names_list(const struct mirror_place *p, struct slice names[1 + DOMAIN_ALIASES_MAX])
 {
@@ -24,7 +20,7 @@ static size_t names_list(const struct mirror_place *p, struct slice names[1 + DO
     struct slice rest = store_domain_aliases(p->view, p->domain);
     for (struct slice name = p->domain; name.n > 0 && n <= DOMAIN_ALIASES_MAX; name = slice_word(&rest))
         names[n++] = name;
-    qsort(names, n, sizeof *names, name_order);
+    qsort(names, n, sizeof *names, order_slice);
     return n;
 }
 
@@ -93,7 +89,7 @@ static void tenures_put(const struct mirror_place *p, const struct mirror_item *
 {
     struct slice names[1 + DOMAIN_ALIASES_MAX];
     const size_t n = names_list(p, names);
-    if (bsearch(&item->key, names, n, sizeof *names, name_order) && domain_known(p->store, item->key) &&
+    if (bsearch(&item->key, names, n, sizeof *names, order_slice) && domain_known(p->store, item->key) &&
         item->value.n == 8 && get_le64(item->value.p) <= INT64_MAX)
         domain_tenure_arrive(p->store, item->key, get_le64(item->value.p));
 }

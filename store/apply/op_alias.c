@@ -1,3 +1,4 @@
+#include "base/split.h"
 #include "store/account_names.h"
 #include "store/apply/attribute_state.h"
 #include "store/apply/removal_state.h"
@@ -18,18 +19,10 @@ static struct slice foreign_target(struct store *s, struct slice given, struct s
 
 /* ---- lists of targets: addresses with a NUL between them ---- */
 
-static struct slice target_next(struct slice *rest)
-{
-    size_t n = slice_find(*rest, 0);
-    struct slice target = slice_first(*rest, n);
-    *rest = slice_from(*rest, n + 1);
-    return target;
-}
-
 static bool targets_have(struct slice targets, struct slice one)
 {
     while (targets.n)
-        if (slice_ieq(target_next(&targets), one))
+        if (slice_ieq(split_next(&targets, 0), one))
             return true;
     return false;
 }
@@ -198,7 +191,7 @@ static int targets_drop(struct store *s, const Merlion__AliasRemove *m, struct s
             targets_append(&gone, target);
     }
     while (rc == 0 && old.n) {
-        struct slice target = target_next(&old);
+        struct slice target = split_next(&old, 0);
         if (!targets_have(buf_slice(&gone), target))
             targets_append(left, target);
     }

@@ -1,3 +1,4 @@
+#include "base/order.h"
 #include "store/apply/rename_state.h"
 
 #include <stdio.h>
@@ -118,12 +119,6 @@ static void share_set(struct store *s, const Merlion__Share *c, uint64_t account
     share_put(s, account, member, &share);
 }
 
-static int id_order(const void *a, const void *b)
-{
-    uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
-    return (x > y) - (x < y);
-}
-
 /* Removes all but the allowed rights from the members' entries in the ACLs of the account's mailboxes. The entries stay,
  * so a mailbox that the owner hid from a member stays hidden. The records of an account total at most a megabyte. */
 static void acls_limit(struct store *s, uint64_t account, uint64_t *members, size_t n, uint32_t allowed)
@@ -131,7 +126,7 @@ static void acls_limit(struct store *s, uint64_t account, uint64_t *members, siz
     struct key k;
     struct slice key, v, rest;
     struct mailbox_right r;
-    qsort(members, n, sizeof *members, id_order);
+    qsort(members, n, sizeof *members, order_u64);
     for (uint64_t mailbox = 0;
          batch_seek(s, TABLE_RIGHTS, key_pair(&k, account, mailbox + 1), &key, &v) && get_be64(key.p) == account;) {
         struct buf *b = batch_value(s);
@@ -139,7 +134,7 @@ static void acls_limit(struct store *s, uint64_t account, uint64_t *members, siz
         mailbox = get_be64(key.p + 8);
         record_rights_write(b);
         for (bool valid = record_rights_read(v, &rest); valid && record_right_next(&rest, &r);) {
-            if (r.rights & ~allowed && bsearch(&r.member, members, n, sizeof *members, id_order)) {
+            if (r.rights & ~allowed && bsearch(&r.member, members, n, sizeof *members, order_u64)) {
                 r.rights &= allowed;
                 changed = true;
             }

@@ -1,3 +1,4 @@
+#include "base/order.h"
 #include "store/apply/domain_limits.h"
 #include "store/apply/submission_state.h"
 #include "store/quarantine.h"
@@ -70,17 +71,12 @@ static int leg_check(const struct store *s, const Merlion__QueueLeg *l, size_t *
     return 0;
 }
 
-static int text_order(const void *a, const void *b)
-{
-    return strcmp(*(char *const *)a, *(char *const *)b);
-}
-
 static bool destinations_differ(struct store *s, const Merlion__Enqueue *q)
 {
     char **names = arena_alloc(&s->command_arena, q->n_legs * sizeof *names);
     for (size_t i = 0; i < q->n_legs; i++)
         names[i] = q->legs[i]->destination;
-    qsort(names, q->n_legs, sizeof *names, text_order);
+    qsort(names, q->n_legs, sizeof *names, order_string);
     for (size_t i = 1; i < q->n_legs; i++)
         if (strcmp(names[i - 1], names[i]) == 0)
             return false;

@@ -1,4 +1,5 @@
 /* Rewrites references to a renamed user or domain (store/address_places.h). Applier thread. */
+#include "base/split.h"
 #include "store/address_places.h"
 #include "store/apply/attribute_state.h"
 #include "store/apply/rename_state.h"
@@ -64,17 +65,10 @@ bool retarget_address(struct store *s, const struct retarget *t, struct slice ad
 
 /* ---- lists of targets ---- */
 
-static struct slice item_next(struct slice *rest, uint8_t separator)
-{
-    struct slice item = slice_first(*rest, slice_find(*rest, separator));
-    *rest = slice_from(*rest, item.n + 1);
-    return item;
-}
-
 static bool list_has(struct slice list, struct slice address)
 {
     while (list.n)
-        if (slice_ieq(item_next(&list, 0), address))
+        if (slice_ieq(split_next(&list, 0), address))
             return true;
     return false;
 }
@@ -82,7 +76,7 @@ static bool list_has(struct slice list, struct slice address)
 static bool list_has_domain(struct slice list, struct slice domain)
 {
     while (list.n)
-        if (slice_ieq(address_domain(item_next(&list, 0)), domain))
+        if (slice_ieq(address_domain(split_next(&list, 0)), domain))
             return true;
     return false;
 }
@@ -93,7 +87,7 @@ bool retarget_list(struct store *s, const struct retarget *t, struct slice list,
     bool changed = false;
     bool may_repeat = !is_domain(t) || list_has_domain(list, t->to); /* spares most lists the quadratic search */
     for (struct slice rest = list; rest.n > 0;) {
-        struct slice target = item_next(&rest, 0);
+        struct slice target = split_next(&rest, 0);
         struct slice renamed;
         bool affected = retarget_address(s, t, target, &renamed);
         changed |= affected;
@@ -112,7 +106,7 @@ static size_t list_count(struct slice list)
 {
     size_t n = 0;
     for (; list.n > 0; n++)
-        (void)item_next(&list, 0);
+        (void)split_next(&list, 0);
     return n;
 }
 
@@ -241,7 +235,7 @@ static void sources_retarget(struct store *s, const struct retarget *t, struct s
     bool configured = false;
     for (struct slice rest = sources; rest.n > 0;) {
         struct slice renamed;
-        struct slice line = item_next(&rest, '\n');
+        struct slice line = split_next(&rest, '\n');
         configured |= source_names(line, t->to);
         if (source_names(line, t->from) && retarget_address(s, t, slice_word(&line), &renamed)) {
             buf_append_byte(&added, '\n');

@@ -2,6 +2,7 @@
  * line for each, "INDEX TERM PLACE", and is read when the store opens. */
 #include "base/file.h"
 #include "base/log.h"
+#include "base/split.h"
 #include "store/apply/state.h"
 
 #include <errno.h>
@@ -12,8 +13,7 @@ enum { LINE_BYTES = 64 };
 
 static int field_take(struct slice *line, uint64_t max, uint64_t *n_r)
 {
-    struct slice field = slice_first(*line, slice_find(*line, ' '));
-    *line = slice_from(*line, field.n + 1);
+    struct slice field = split_next(line, ' ');
     return slice_u64(field, max, n_r);
 }
 

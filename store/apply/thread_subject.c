@@ -2,6 +2,7 @@
 
 #include "base/base64.h"
 #include "base/hash.h"
+#include "base/split.h"
 
 enum {
     FIELD_MAX = 2048,     /* bytes that are read */
@@ -54,22 +55,15 @@ static void q_decode(struct slice in, struct buf *out)
     }
 }
 
-static struct slice token_next(struct slice *in)
-{
-    struct slice token = slice_first(*in, slice_find(*in, '?'));
-    *in = slice_from(*in, token.n + 1);
-    return token;
-}
-
 /* Also takes the white space after the word, because a character may continue in the next one. */
 static bool word_decode(struct slice *in, struct buf *out, struct slice *label_r)
 {
     if (in->n < 2 || in->p[0] != '=' || in->p[1] != '?')
         return false;
     struct slice rest = slice_from(*in, 2);
-    struct slice label = token_next(&rest);
-    struct slice encoding = token_next(&rest);
-    struct slice text = token_next(&rest);
+    struct slice label = split_next(&rest, '?');
+    struct slice encoding = split_next(&rest, '?');
+    struct slice text = split_next(&rest, '?');
     if (encoding.n != 1 || rest.n == 0 || rest.p[0] != '=')
         return false;
     (slice_ieq(encoding, SLICE_LITERAL("b")) ? b_decode : q_decode)(text, out);

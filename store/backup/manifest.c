@@ -2,6 +2,7 @@
 
 #include "base/hash.h"
 #include "base/mem.h"
+#include "base/split.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -138,13 +139,6 @@ void manifest_write(const struct manifest *m, struct buf *out)
     buf_printf(out, "checksum %016" PRIx64 "\n", checksum64(slice_from(buf_slice(out), start)));
 }
 
-static struct slice line_take(struct slice *rest)
-{
-    struct slice line = slice_first(*rest, slice_find(*rest, '\n'));
-    *rest = slice_from(*rest, line.n + 1);
-    return line;
-}
-
 /* "NAME NUMBER": the number. */
 static bool number_take(struct slice line, const char *name, uint64_t max, uint64_t *v_r)
 {
@@ -210,14 +204,14 @@ int manifest_read(struct slice text, struct manifest *m_r)
         return ERR_CORRUPT;
     struct slice rest = slice_first(text, text.n - CHECKSUM_LINE);
     uint64_t version;
-    if (!number_take(line_take(&rest), HEADING, VERSION_MAX, &version) || version == 0)
+    if (!number_take(split_next(&rest, '\n'), HEADING, VERSION_MAX, &version) || version == 0)
         return ERR_VERSION;
     bool right = true;
     for (size_t i = 0; right && i < field_counts[version]; i++)
-        right = number_take(line_take(&rest), fields[i].name, UINT64_MAX,
+        right = number_take(split_next(&rest, '\n'), fields[i].name, UINT64_MAX,
                             (uint64_t *)(void *)((char *)&m + fields[i].place));
     while (right && rest.n)
-        right = item_take(line_take(&rest), &m);
+        right = item_take(split_next(&rest, '\n'), &m);
     if (!m.chain)
         m.entries = m.bodies;
     if (!right || m.state > COUNT_MAX || m.bodies > COUNT_MAX || m.chunks > COUNT_MAX || m.entries > COUNT_MAX ||

@@ -1,6 +1,7 @@
 /* Comparison of the index with the segment files when a blob log is opened, before anything is replayed or appended.
  * Bodies in a missing or truncated file are marked as missing, and are indexed again if the file is put back.
  * A large index is compared later, in the pass that checks it (index_check.c). */
+#include "base/order.h"
 #include "store/bodies/internal.h"
 
 #include "base/log.h"
@@ -31,16 +32,10 @@ static struct segment_files files_list(struct segment_set *set)
     return f;
 }
 
-static int by_number(const void *a, const void *b)
-{
-    uint32_t x = *(const uint32_t *)a, y = *(const uint32_t *)b;
-    return x < y ? -1 : x > y;
-}
-
 /* False if no file is long enough to hold the record. */
 static bool place_account(struct segment_files *files, const struct blob_place *place)
 {
-    struct file *f = bsearch(&place->segment, files->at, files->n, sizeof *f, by_number);
+    struct file *f = bsearch(&place->segment, files->at, files->n, sizeof *f, order_u32);
     if (!f || place->offset + place->length > f->size)
         return false;
     uint64_t end = place->offset + record_padded(place->length);

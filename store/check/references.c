@@ -1,5 +1,6 @@
 #include "store/check/references.h"
 
+#include "base/order.h"
 #include "store/check/pages.h"
 #include "store/tables/env.h"
 
@@ -44,19 +45,12 @@ static bool reference_collect(void *arg, unsigned reader, int tree, struct slice
     return true;
 }
 
-static int id_order(const void *a, const void *b)
-{
-    uint64_t x = *(const uint64_t *)a;
-    uint64_t y = *(const uint64_t *)b;
-    return (x > y) - (x < y);
-}
-
 static void hot_append(struct buf *hashes, struct slice references, const uint64_t *cold, size_t cold_n)
 {
     for (size_t at = 0; at < references.n; at += sizeof(struct reference)) {
         struct reference r;
         memcpy(&r, references.p + at, sizeof r);
-        if (!bsearch(&r.email_id, cold, cold_n, sizeof *cold, id_order))
+        if (!bsearch(&r.email_id, cold, cold_n, sizeof *cold, order_u64))
             buf_append(hashes, r.hash.b, BODY_HASH_SIZE);
     }
 }
@@ -74,7 +68,7 @@ static uint64_t *cold_gather(const struct found *parts, size_t *n_r)
         memcpy(cold + n, ids.p, ids.n);
         n += ids.n / sizeof *cold;
     }
-    qsort(cold, n, sizeof *cold, id_order);
+    qsort(cold, n, sizeof *cold, order_u64);
     *n_r = n;
     return cold;
 }

@@ -1,6 +1,7 @@
 /* The dirty set (dirty.h): maps the rows that were written between two rounds to accounts. */
 #include "store/mirror/dirty.h"
 
+#include "base/order.h"
 #include "store/copy/delta.h"
 #include "store/domains.h"
 #include "store/grants.h"
@@ -21,23 +22,16 @@ struct dirty_holder {
     uint64_t id, account;
 };
 
-static int id_order(const void *a, const void *b)
-{
-    const uint64_t x = *(const uint64_t *)a;
-    const uint64_t y = *(const uint64_t *)b;
-    return (x > y) - (x < y);
-}
-
 static void *node_find(void *const *tree, uint64_t id)
 {
-    void **node = tfind(&id, tree, id_order);
+    void **node = tfind(&id, tree, order_u64);
     return node ? *node : NULL;
 }
 
 /* A node begins with its id. */
 static void *node_add(void **tree, uint64_t id, size_t size)
 {
-    void **node = tsearch(&id, tree, id_order);
+    void **node = tsearch(&id, tree, order_u64);
     if (!node)
         mem_lacking(0);
     if (*node == &id)

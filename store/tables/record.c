@@ -446,8 +446,7 @@ void record_note_add(struct buf *b, struct slice name, struct slice value)
 {
     buf_put_u8(b, (uint8_t)name.n);
     buf_append_slice(b, name);
-    buf_put_u32(b, (uint32_t)value.n);
-    buf_append_slice(b, value);
+    buf_put_bytes(b, value);
 }
 
 bool record_notes_read(struct slice v, struct slice *notes_r)

@@ -1,4 +1,5 @@
 /* Sync tokens and the changes since one (RFC 6578; store/dav.h). Any thread. */
+#include "base/split.h"
 #include "store/views/dav_scan.h"
 
 #include <inttypes.h>
@@ -27,8 +28,7 @@ static char *token_write(uint64_t history, struct position p, char token_r[DAV_T
 
 static bool number_take(struct slice *rest, uint64_t max, uint64_t *n_r)
 {
-    struct slice digits = slice_first(*rest, slice_find(*rest, '-'));
-    *rest = slice_from(*rest, digits.n + 1);
+    struct slice digits = split_next(rest, '-');
     return slice_u64(digits, max, n_r) == 0;
 }
 

@@ -1,6 +1,7 @@
 /* Who may send to a distribution list, and as it (store/lists.h). Any thread. */
 #include "store/views/list_policy.h"
 
+#include "base/split.h"
 #include "store/attributes.h"
 #include "store/domain_place.h"
 #include "store/domains.h"
@@ -10,8 +11,7 @@
 
 static bool word_next(struct slice *rest, struct slice *word_r)
 {
-    *word_r = slice_first(*rest, slice_find(*rest, 0));
-    *rest = slice_from(*rest, word_r->n + 1);
+    *word_r = split_next(rest, 0);
     return word_r->n > 0;
 }
 

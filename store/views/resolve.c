@@ -1,3 +1,4 @@
+#include "base/order.h"
 #include "store/domain_limits.h"
 #include "store/domain_place.h"
 #include "store/everyone.h"
@@ -74,18 +75,12 @@ struct store_list {
 
 /* ---- what was found ---- */
 
-static int id_compare(const void *a, const void *b)
-{
-    uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
-    return (x > y) - (x < y);
-}
-
 /* In order, each once. */
 static void accounts_sort(struct store_list *l)
 {
     unsigned n = 0;
     if (l->n > 1)
-        qsort(l->accounts, l->n, sizeof *l->accounts, id_compare);
+        qsort(l->accounts, l->n, sizeof *l->accounts, order_u64);
     for (unsigned i = 0; i < l->n; i++)
         if (i == 0 || l->accounts[i] != l->accounts[n - 1])
             l->accounts[n++] = l->accounts[i];

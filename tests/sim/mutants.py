@@ -221,7 +221,7 @@ MUTANTS = {
     "long-names-share-a-key": [("store/tables/key.c", "body_hash_of(slice_first(rest, length))", "body_hash_of(slice_first(rest, 1))")],
     # Format 3: read-only shares and special use (plan.rights).
     "read-only-share-keeps-acls": [("store/apply/op_share.c", "r.rights &= allowed;", "")],
-    "read-only-share-limits-others": [("store/apply/op_share.c", " && bsearch(&r.member, members, n, sizeof *members, id_order)", "")],
+    "read-only-share-limits-others": [("store/apply/op_share.c", " && bsearch(&r.member, members, n, sizeof *members, order_u64)", "")],
     "special-use-not-stored": [("store/apply/op_notes.c", "    m->dirty = true;\n    news_notes(s, m, ANNOTATION_PRIVATE, SLICE_LITERAL(",
                                 "    news_notes(s, m, ANNOTATION_PRIVATE, SLICE_LITERAL(")],
     # Format 3: domain limits (plan.hosted).

@@ -1,5 +1,7 @@
 #include "node/core/runtime/proxy.h"
 
+#include "base/split.h"
+
 #include <arpa/inet.h>
 #include <stdio.h>
 
@@ -9,15 +11,6 @@ static const uint8_t mapped[12] = {[10] = 0xff, [11] = 0xff}; /* ::ffff:0:0/96 *
 
 enum { V2_FIXED = 16, V2_LOCAL = 0x20, V2_PROXY = 0x21 };
 enum { FAMILY_INET = 1, FAMILY_INET6 = 2, FAMILY_UNIX = 3, TRANSPORT_STREAM = 1 };
-
-/* The next space-separated word; the separator is exactly one space. */
-static struct slice word(struct slice *s)
-{
-    size_t n = slice_find(*s, ' ');
-    struct slice w = slice_first(*s, n);
-    *s = slice_from(*s, n + 1);
-    return w;
-}
 
 /* A balancer with a dual-stack socket reports IPv4 clients as IPv4-mapped addresses (RFC 4291 2.5.5.2). */
 static void address_write(int family, const uint8_t *raw, char *out, size_t out_n)
@@ -56,8 +49,8 @@ static int port_text(struct slice text, uint16_t *port_r)
 /* 2.1: "PROXY TCP4 source destination sport dport", without CRLF here. */
 static int v1_line(struct slice line, struct proxy_header *h)
 {
-    word(&line); /* PROXY */
-    struct slice kind = word(&line);
+    split_next(&line, ' '); /* PROXY */
+    struct slice kind = split_next(&line, ' ');
     if (slice_eq(kind, SLICE_LITERAL("UNKNOWN"))) {
         h->local = true; /* whatever follows is ignored */
         return 0;
@@ -67,7 +60,7 @@ static int v1_line(struct slice line, struct proxy_header *h)
                                                          : AF_UNSPEC;
     if (family == AF_UNSPEC)
         return ERR_PROTOCOL;
-    struct slice from = word(&line), to = word(&line), from_port = word(&line);
+    struct slice from = split_next(&line, ' '), to = split_next(&line, ' '), from_port = split_next(&line, ' ');
     uint16_t ignored;
     if (address_text(family, from, h->address, sizeof h->address) < 0 || address_text(family, to, NULL, 0) < 0 ||
         port_text(from_port, &h->port) < 0 || port_text(line, &ignored) < 0)

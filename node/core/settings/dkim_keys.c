@@ -1,5 +1,6 @@
 #include "node/core/settings/dkim_keys.h"
 
+#include "base/split.h"
 #include "node/core/runtime/address.h"
 #include "protocol/dkim/dkim.h"
 #include "protocol/dkim/tags.h"
@@ -8,20 +9,13 @@
 
 static const char *const kinds[] = {[SIGN_RSA] = "rsa", [SIGN_ED25519] = "ed25519"};
 
-static struct slice word_next(struct slice *line)
-{
-    struct slice word = slice_first(*line, slice_find(*line, ' '));
-    *line = slice_from(*line, word.n + 1);
-    return word;
-}
-
 static bool key_read(struct slice line, struct dkim_key *k)
 {
-    k->selector = word_next(&line);
-    struct slice kind = word_next(&line);
+    k->selector = split_next(&line, ' ');
+    struct slice kind = split_next(&line, ' ');
     k->kind = slice_eq(kind, slice_str(kinds[SIGN_ED25519])) ? SIGN_ED25519 : SIGN_RSA;
-    k->public = word_next(&line);
-    k->sealed = word_next(&line);
+    k->public = split_next(&line, ' ');
+    k->sealed = split_next(&line, ' ');
     return slice_eq(kind, slice_str(kinds[k->kind])) && k->selector.n && k->public.n && k->sealed.n;
 }
 
@@ -29,8 +23,7 @@ void dkim_keys_read(struct slice text, struct dkim_keys *k)
 {
     k->n = 0;
     while (text.n > 0 && k->n < DKIM_KEYS_MAX) {
-        struct slice line = slice_first(text, slice_find(text, '\n'));
-        text = slice_from(text, line.n + 1);
+        struct slice line = split_next(&text, '\n');
         k->n += key_read(line, &k->key[k->n]);
     }
 }

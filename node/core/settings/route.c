@@ -1,6 +1,7 @@
 #include "node/core/settings/route.h"
 
 #include "base/mem.h"
+#include "base/order.h"
 #include "node/core/settings/route_credentials.h"
 #include "protocol/mime/compose.h"
 #include "protocol/mime/idn.h"
@@ -118,24 +119,19 @@ static void *row_at(const struct table *t, unsigned i)
     return (char *)t->rows + i * t->row;
 }
 
-static int row_cmp(const void *a, const void *b)
-{
-    return strcmp(*(char *const *)a, *(char *const *)b);
-}
-
 static int table_sort(struct lines *l, struct table *t)
 {
     if (t->n)
-        qsort(t->rows, t->n, t->row, row_cmp);
+        qsort(t->rows, t->n, t->row, order_string);
     for (unsigned i = 1; i < t->n; i++)
-        if (row_cmp(row_at(t, i - 1), row_at(t, i)) == 0)
+        if (order_string(row_at(t, i - 1), row_at(t, i)) == 0)
             return err_set(l->e, ERR_INVALID, "%s: duplicate entry \"%s\"", l->name, *(char **)row_at(t, i));
     return 0;
 }
 
 static void *row_find(const struct table *t, const char *key)
 {
-    return t->n ? bsearch(&key, t->rows, t->n, t->row, row_cmp) : NULL;
+    return t->n ? bsearch(&key, t->rows, t->n, t->row, order_string) : NULL;
 }
 
 /* ---- addresses ---- */

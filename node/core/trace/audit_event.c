@@ -1,6 +1,7 @@
 #include "node/core/trace/audit_event.h"
 
 #include "base/escape.h"
+#include "base/split.h"
 #include "base/utf8.h"
 
 enum { SALT_SIZE = 16 };
@@ -146,20 +147,12 @@ void audit_previous_add(Merlion__AuditEvent *e, struct arena *a, const char *set
     buf_close(&text);
 }
 
-/* Takes the text up to the next space, and that space, off *rest. */
-static struct slice field_take(struct slice *rest)
-{
-    struct slice field = slice_first(*rest, slice_find(*rest, ' '));
-    *rest = slice_from(*rest, field.n + 1);
-    return field;
-}
-
 bool audit_previous_read(const struct audit_record *r, const char *setting, struct slice *value_r)
 {
     *value_r = r->detail;
-    field_take(value_r);
-    return slice_eq(field_take(value_r), SLICE_LITERAL(PREVIOUS)) &&
-           slice_eq(field_take(value_r), slice_str(setting)) && slice_eq(r->outcome, SLICE_LITERAL(AUDIT_DONE));
+    split_next(value_r, ' ');
+    return slice_eq(split_next(value_r, ' '), SLICE_LITERAL(PREVIOUS)) &&
+           slice_eq(split_next(value_r, ' '), slice_str(setting)) && slice_eq(r->outcome, SLICE_LITERAL(AUDIT_DONE));
 }
 
 struct slice audit_whole_command(const struct audit_record *r)

@@ -8,8 +8,7 @@ static bool member_append(void *members, const struct store_member *m)
         return true;
     buf_put_u64(members, m->id);
     buf_put_u64(members, m->instance);
-    buf_put_u32(members, (uint32_t)m->name.n);
-    buf_append_slice(members, m->name);
+    buf_put_bytes(members, m->name);
     return true;
 }
 

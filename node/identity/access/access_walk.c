@@ -1,15 +1,11 @@
 #include "node/identity/access/access_walk.h"
 
+#include "base/order.h"
 #include "store/domains.h"
 
 #include <stdlib.h>
 
 enum { NAMES_MAX = PRINCIPAL_DOMAINS_MAX * (1 + DOMAIN_ALIASES_MAX) };
-
-static int by_name(const void *a, const void *b)
-{
-    return slice_cmp(*(const struct slice *)a, *(const struct slice *)b);
-}
 
 /* Returns how many there are, in the order of the store. */
 static size_t names_collect(struct store_view *v, const struct principal *p, struct slice names[NAMES_MAX])
@@ -20,7 +16,7 @@ static size_t names_collect(struct store_view *v, const struct principal *p, str
         for (struct slice name = slice_str(p->domains[i]); name.n > 0 && n < NAMES_MAX; name = slice_word(&rest))
             names[n++] = name;
     }
-    qsort(names, n, sizeof *names, by_name);
+    qsort(names, n, sizeof *names, order_slice);
     return n;
 }
 

@@ -8,6 +8,7 @@
 #include "base/base64.h"
 #include "base/hash.h"
 #include "base/mem.h"
+#include "base/split.h"
 #include "base/utf8.h"
 #include "node/identity/auth/password.h"
 
@@ -35,17 +36,9 @@ static bool skip(struct slice *rest, const char *prefix)
     return true;
 }
 
-/* Removes and returns the text before the separator, or all of it. */
-static struct slice field_take(struct slice *rest, uint8_t separator)
-{
-    struct slice field = slice_first(*rest, slice_find(*rest, separator));
-    *rest = slice_from(*rest, field.n + 1);
-    return field;
-}
-
 static bool number_take(struct slice *rest, uint8_t separator, uint64_t *n_r)
 {
-    return slice_u64(field_take(rest, separator), UINT32_MAX, n_r) == 0 && *n_r > 0;
+    return slice_u64(split_next(rest, separator), UINT32_MAX, n_r) == 0 && *n_r > 0;
 }
 
 static int rounds_check(uint64_t rounds, struct err_detail *e)
@@ -74,7 +67,7 @@ static int crypt_digest_check(const char *method, struct slice digest, size_t le
 static int crypt_salted_check(const char *method, struct slice rest, size_t salt_max, size_t length,
                               struct err_detail *e)
 {
-    struct slice salt = field_take(&rest, '$');
+    struct slice salt = split_next(&rest, '$');
     if (salt.n > salt_max)
         return err_set(e, ERR_INVALID, SCHEME_MALFORMED "a %s salt has at most %zu characters", method, salt_max);
     for (size_t i = 0; i < salt.n; i++)
@@ -178,7 +171,7 @@ static bool digest_verify(const struct scheme_hash *h, struct slice password, st
 /* MD5(user ":" realm ":" password), RFC 2831 2.1.2.1. Dovecot's realm is the domain, or empty for a bare user name. */
 static bool digest_md5_verify(const struct scheme_hash *h, struct slice password, struct slice user)
 {
-    const struct slice colon = SLICE_LITERAL(":"), name = field_take(&user, '@');
+    const struct slice colon = SLICE_LITERAL(":"), name = split_next(&user, '@');
     const struct slice with_realm[] = {name, colon, user, colon, password}, bare[] = {name, colon, colon, password};
     return digest_matches(h, with_realm, 5) || digest_matches(h, bare, 4);
 }
@@ -271,7 +264,7 @@ static bool pbkdf2(const struct scheme_hash *h, const struct derived *d, struct 
 
 static int pbkdf2_parse(struct slice rest, struct derived *d, struct err_detail *e)
 {
-    struct slice salt = skip(&rest, "$1$") ? field_take(&rest, '$') : (struct slice){0};
+    struct slice salt = skip(&rest, "$1$") ? split_next(&rest, '$') : (struct slice){0};
     if (salt.n == 0 || salt.n > sizeof d->salt || !number_take(&rest, '$', &d->rounds) || hex_decode(rest, d->key, 20))
         return err_set(e, ERR_INVALID, SCHEME_MALFORMED "expected {PBKDF2}$1$SALT$ROUNDS$ and 40 hexadecimal digits");
     memcpy(d->salt, salt.p, salt.n);
@@ -299,8 +292,8 @@ static int scram_parse(const struct scheme_hash *h, struct derived *d, struct er
     size_t size = (size_t)EVP_MD_get_size(h->scheme->digest());
     uint8_t server_key[EVP_MAX_MD_SIZE];
     bool counted = number_take(&rest, ',', &d->rounds);
-    d->salt_n = base64_take(field_take(&rest, ','), d->salt, sizeof d->salt);
-    if (!counted || d->salt_n == 0 || base64_take(field_take(&rest, ','), d->key, size) != size ||
+    d->salt_n = base64_take(split_next(&rest, ','), d->salt, sizeof d->salt);
+    if (!counted || d->salt_n == 0 || base64_take(split_next(&rest, ','), d->key, size) != size ||
         base64_take(rest, server_key, size) != size)
         return err_set(e, ERR_INVALID,
                        SCHEME_MALFORMED "expected {%s}ROUNDS,SALT,STORED_KEY,SERVER_KEY with keys of %zu bytes",
@@ -340,7 +333,7 @@ static int scrypt_parse(struct slice rest, struct scrypt *s, struct err_detail *
 {
     if (!skip(&rest, "$scrypt$ln=") || !number_take(&rest, ',', &s->log_n) || !skip(&rest, "r=") ||
         !number_take(&rest, ',', &s->r) || !skip(&rest, "p=") || !number_take(&rest, '$', &s->p) ||
-        hex_decode(field_take(&rest, '$'), s->salt, sizeof s->salt) || hex_decode(rest, s->key, sizeof s->key))
+        hex_decode(split_next(&rest, '$'), s->salt, sizeof s->salt) || hex_decode(rest, s->key, sizeof s->key))
         return err_set(e, ERR_INVALID,
                        SCHEME_MALFORMED "expected $scrypt$ln=N,r=N,p=N$SALT$KEY with 32 and 64 hexadecimal digits");
     if (s->log_n > 20 || s->r > 16 || s->p > 16 || (s->r * s->p) << s->log_n > SCRYPT_WORK_MAX)

@@ -1,5 +1,6 @@
 #include "node/mailbox/objectstore/s3_response.h"
 
+#include "base/split.h"
 #include "node/mailbox/objectstore/s3_xml.h"
 
 enum {
@@ -30,8 +31,7 @@ static uint64_t data_max(const struct s3_response *r)
 
 static bool number_take(struct slice *text, uint8_t end, uint64_t *number_r)
 {
-    const struct slice digits = slice_first(*text, slice_find(*text, end));
-    *text = slice_from(*text, digits.n + 1);
+    const struct slice digits = split_next(text, end);
     return slice_u64(digits, INT64_MAX, number_r) == 0;
 }
 

@@ -1,5 +1,7 @@
 #include "node/transfer/offline/restore_cold.h"
 
+#include "base/order.h"
+
 #include <stdlib.h>
 
 int restore_cold_open(struct restore_cold *c, struct store_view *v, struct slice secret_keys, struct err_detail *e)
@@ -53,15 +55,10 @@ int restore_cold_check(struct restore_cold *c, struct store_view *v, bool (*step
     return check.status;
 }
 
-static int id_compare(const void *a, const void *b)
-{
-    return (*(const uint64_t *)a > *(const uint64_t *)b) - (*(const uint64_t *)a < *(const uint64_t *)b);
-}
-
 bool restore_cold_lacks(const struct restore_cold *c, uint64_t pack)
 {
     const size_t n = buf_len(&c->missing) / sizeof pack;
-    return n && bsearch(&pack, c->missing.base, n, sizeof pack, id_compare);
+    return n && bsearch(&pack, c->missing.base, n, sizeof pack, order_u64);
 }
 
 void restore_cold_close(struct restore_cold *c)

@@ -1,6 +1,7 @@
 #include "node/transport/senders/policy.h"
 
 #include "base/domain_part.h"
+#include "base/order.h"
 #include "node/identity/directory/directory.h"
 #include "node/transport/senders/match.h"
 #include "store/domain_place.h"
@@ -104,13 +105,6 @@ bool sender_is_allowed_by_any(struct store_view *v, const struct sender_identity
     return allowed;
 }
 
-static int id_compare(const void *a, const void *b)
-{
-    uint64_t x = *(const uint64_t *)a;
-    uint64_t y = *(const uint64_t *)b;
-    return (x > y) - (x < y);
-}
-
 static bool remote_has(const struct resolve_foreign *remote, struct slice address)
 {
     for (size_t at = 0; at < remote->n; at += strlen(remote->text + at) + 1)
@@ -136,7 +130,7 @@ static int list_screen(struct store_view *v, const struct sender_identity *sende
     if (gate.denied[0]) {
         restriction_describe(&gate, r->note);
         for (size_t i = 0; i < r->account_n; i++)
-            if (n == 0 || !bsearch(&r->accounts[i], accounts, n, sizeof *accounts, id_compare))
+            if (n == 0 || !bsearch(&r->accounts[i], accounts, n, sizeof *accounts, order_u64))
                 r->outcomes[i] = SENDER_RESTRICTED;
         for (size_t i = 0; i < r->remote_n; i++)
             if (!remote_has(&remote, r->remote[i]))

@@ -1,6 +1,7 @@
 #include "node/identity/directory/ldap/mapping.h"
 
 #include "base/hash.h"
+#include "base/order.h"
 #include "protocol/admin/size.h"
 
 #include <stdio.h>
@@ -79,11 +80,6 @@ static bool is_marked_primary(struct slice value)
     return slice_eq(slice_first(value, mark.n), mark);
 }
 
-static int address_compare(const void *a, const void *b)
-{
-    return slice_cmp(*(const struct slice *)a, *(const struct slice *)b);
-}
-
 static void addresses_read(const struct ldap_entry *entry, struct arena *a, struct ldap_record *r)
 {
     const struct ldap_values *own = &entry->attributes[LDAP_FIELD_ADDRESS];
@@ -99,8 +95,8 @@ static void addresses_read(const struct ldap_entry *entry, struct arena *a, stru
     r->primary_n = marked_n ? marked_n : r->address_n;
     for (size_t i = 0; i < more->n; i++)
         address_add(r, more->values[i], true);
-    qsort(r->addresses, r->primary_n, sizeof *r->addresses, address_compare);
-    qsort(r->addresses + r->primary_n, r->address_n - r->primary_n, sizeof *r->addresses, address_compare);
+    qsort(r->addresses, r->primary_n, sizeof *r->addresses, order_slice);
+    qsort(r->addresses + r->primary_n, r->address_n - r->primary_n, sizeof *r->addresses, order_slice);
 }
 
 static bool quota_read(const char *attribute, struct slice value, uint64_t *bytes_r)

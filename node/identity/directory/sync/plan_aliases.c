@@ -2,6 +2,7 @@
  *
  * A list names its users directly, however deeply its groups are nested, so cycles in the directory do not reach the store. */
 #include "base/hash.h"
+#include "base/order.h"
 #include "node/identity/auth/account_kind.h"
 #include "node/identity/directory/sync/internal.h"
 #include "store/lists.h"
@@ -33,17 +34,12 @@ static void set_add(struct buf *set, const char *address)
     buf_append(set, (const void *)&address, sizeof address);
 }
 
-static int address_compare(const void *a, const void *b)
-{
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
 static void set_sort(struct buf *set)
 {
     const char **all = addresses_of(set);
     size_t n = 0;
     if (count_of(set) > 1)
-        qsort((void *)all, count_of(set), sizeof *all, address_compare);
+        qsort((void *)all, count_of(set), sizeof *all, order_string);
     for (size_t i = 0; i < count_of(set); i++)
         if (n == 0 || strcmp(all[i], all[n - 1]) != 0)
             all[n++] = all[i];
@@ -53,7 +49,7 @@ static void set_sort(struct buf *set)
 static bool set_has(const struct buf *set, const char *address)
 {
     return count_of(set) && bsearch((const void *)&address, (const void *)addresses_of(set), count_of(set),
-                                    sizeof address, address_compare);
+                                    sizeof address, order_string);
 }
 
 /* ---- one alias ---- */

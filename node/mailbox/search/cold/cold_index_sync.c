@@ -59,8 +59,7 @@ struct answer {
 
 static void value_append(struct buf *out, const struct bytes *value)
 {
-    buf_put_u32(out, (uint32_t)bytes_slice(value).n);
-    buf_append_slice(out, bytes_slice(value));
+    buf_put_bytes(out, bytes_slice(value));
 }
 
 static void answer_work(struct compute_job *job)

@@ -1,3 +1,4 @@
+#include "base/order.h"
 #include "node/transport/delivery/sieve/internal.h"
 
 #include "protocol/backend_delivery.h"
@@ -55,12 +56,6 @@ void overlap_accept(struct visit *v)
 
 /* ---- the copy that stands for a redirect ---- */
 
-static int account_order(const void *a, const void *b)
-{
-    uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
-    return (x > y) - (x < y);
-}
-
 /* If so, its scripts must run for each address. True in doubt. */
 static bool tests_envelope(struct sieve_delivery *d, uint64_t id)
 {
@@ -93,7 +88,7 @@ static const enum fate *direct_find(struct sieve_delivery *d, uint64_t account, 
 {
     static const enum fate stored = FATE_ACCEPTED;
     const struct write *w = d->config.write;
-    const uint64_t *found = bsearch(&account, w->accounts, w->account_n, sizeof account, account_order);
+    const uint64_t *found = bsearch(&account, w->accounts, w->account_n, sizeof account, order_u64);
     if (!found || !d->overlap.direct)
         return NULL;
     size_t at = (size_t)(found - w->accounts);

@@ -1,5 +1,7 @@
 #include "node/transport/inbound/checks/list_entry.h"
 
+#include "base/split.h"
+
 #include <arpa/inet.h>
 #include <ctype.h>
 
@@ -8,15 +10,6 @@ enum {
     KEY_WITH_DIGIT_MIN = 8, /* a label that looks like a key */
     KEY_OF_LETTERS_MIN = 12,
 };
-
-/* Takes the text up to the separator, and the separator, off *rest. */
-static struct slice take_until(struct slice *rest, uint8_t separator)
-{
-    struct slice part = slice_first(*rest, slice_find(*rest, separator));
-
-    *rest = slice_from(*rest, part.n + 1);
-    return part;
-}
 
 /* ---- return codes, in the syntax of Postfix's reject_rbl_client ---- */
 
@@ -119,7 +112,7 @@ static bool looks_like_key(struct slice label)
 /* Providers put the key in different places, so only a zone as simple as zen.spamhaus.org is shown in full. */
 static struct slice default_name(struct slice zone)
 {
-    struct slice labels = subdomain(zone), rest = labels, first = take_until(&rest, '.');
+    struct slice labels = subdomain(zone), rest = labels, first = split_next(&rest, '.');
 
     return rest.n == 0 && !looks_like_key(first) ? zone : slice_from(zone, labels.n);
 }
@@ -130,7 +123,7 @@ static size_t key_length(const struct list_entry *e, struct slice text)
     size_t longest = 0;
 
     for (struct slice rest = subdomain(e->zone); rest.n > 0;) {
-        struct slice label = take_until(&rest, '.');
+        struct slice label = split_next(&rest, '.');
         if (label.n >= KEY_MIN && label.n > longest && slice_istarts(text, label))
             longest = label.n;
     }
@@ -186,7 +179,7 @@ bool list_entry_parse(struct slice text, struct list_entry *e_r)
 {
     if (text.n == 0 || text.p[text.n - 1] == ':')
         return false;
-    struct slice list = take_until(&text, ':'), options = text, action = take_until(&text, ':');
+    struct slice list = split_next(&text, ':'), options = text, action = split_next(&text, ':');
     struct slice zone = slice_first(list, slice_find(list, '='));
 
     if (!name_is_valid(zone) || is_numeric(zone) || slice_find(zone, '.') >= zone.n - 1)
