@@ -1,4 +1,4 @@
-/* Endpoints as coroutines, and their steps. Main thread. */
+/* API requests as coroutines, and their steps. Main thread. */
 #include "node/admin/api/coroutine.h"
 
 #include "node/admin/api/request.h"

@@ -1,5 +1,5 @@
-/* Runs an endpoint as a coroutine (api_endpoint.steps), which can make administrative calls as mailctl would over one connection.
- * The function ends the request as any handler does, and may then clean up. Main thread.
+/* An API request as a coroutine. A handler that waits (api_endpoint.steps) can make administrative calls as mailctl would over one connection.
+ * It ends the request as any handler does, and may then clean up. Main thread.
  *
  * A step that returns an error has stored it with api_error_set. */
 #ifndef NODE_HTTP_API_COROUTINE_H

@@ -64,64 +64,49 @@ static int args_decode(struct api_request *r, const struct api_target *t, bool i
 enum { BODY_INLINE_MAX = 64 * 1024 }; /* a larger body is parsed on the pool for bulk work */
 
 struct decoding {
-    struct compute_job job;
     struct api_request *request;
     bool is_form;
     int status;
     struct err_detail why;
 };
 
-static void decoding_work(struct compute_job *job)
+static void decoding_work(void *arg)
 {
-    struct decoding *d = container_of(job, struct decoding, job);
+    struct decoding *d = arg;
     d->status = args_decode(d->request, &api_exchange_of(d->request)->target, d->is_form, &d->why);
 }
 
-static void decoding_done(struct task *task)
+static void closing_refuse(struct api_request *r)
 {
-    struct decoding *d = container_of(task, struct decoding, job.task);
-    struct api_request *r = d->request;
-    const struct api_target *t = &api_exchange_of(r)->target;
-    if (r->call->gone)
-        api_operation_failed(r, ERR_UNAVAILABLE, "this node is closing its connections", "try another node");
-    else if (d->status)
-        api_problem(r, 400, err_name(ERR_INVALID), API_USAGE_HINT, "%s", d->why.text);
-    else if (t->endpoint && t->endpoint->steps)
-        api_coroutine_start(r, t->endpoint->steps);
-    else if (t->endpoint)
-        t->endpoint->run(r);
-    else
-        api_operation_run(r);
-    mem_free(d);
+    api_operation_failed(r, ERR_UNAVAILABLE, "this node is closing its connections", "try another node");
 }
 
-static void decoding_start(struct api_request *r, bool is_form)
-{
-    struct decoding *d = mem_zalloc(sizeof *d);
-    d->job = (struct compute_job){.task.run = decoding_done, .home = r->call->home, .work = decoding_work};
-    d->request = r;
-    d->is_form = is_form;
-    if (r->call->gone) { /* if the node is stopping, so is the pool */
-        decoding_done(&d->job.task);
-    } else if (r->call->body.n > BODY_INLINE_MAX) {
-        compute_submit(r->host->services->behind, &d->job);
-    } else {
-        decoding_work(&d->job);
-        decoding_done(&d->job.task);
-    }
-}
-
-static void run(struct api_request *r)
+/* f: NULL on a worker, whose endpoints take no large body. False: the request has ended. */
+static bool args_read(struct api_request *r, struct frame *f)
 {
     const struct api_target *t = &api_exchange_of(r)->target;
     bool takes_form = t->endpoint && t->endpoint->takes_form;
-    bool is_form = takes_form && has_media_type(r->call, "application/x-www-form-urlencoded");
-    if (admin_method_has_body(t->method) && r->call->body.n > 0 && !is_form &&
-        !has_media_type(r->call, "application/json"))
+    struct decoding d = {.request = r,
+                         .is_form = takes_form && has_media_type(r->call, "application/x-www-form-urlencoded")};
+    if (admin_method_has_body(t->method) && r->call->body.n > 0 && !d.is_form &&
+        !has_media_type(r->call, "application/json")) {
         api_problem(r, 415, err_name(ERR_INVALID), NULL, "the body must have the Content-Type %s",
                     takes_form ? "application/x-www-form-urlencoded" : "application/json");
+        return false;
+    }
+    if (!r->call->gone) { /* if the node is stopping, so is the pool */
+        if (f && r->call->body.n > BODY_INLINE_MAX)
+            (void)frame_work(f, r->host->services->behind, 1, decoding_work, &d);
+        else
+            decoding_work(&d);
+    }
+    if (r->call->gone)
+        closing_refuse(r);
+    else if (d.status)
+        api_problem(r, 400, err_name(ERR_INVALID), API_USAGE_HINT, "%s", d.why.text);
     else
-        decoding_start(r, is_form);
+        return true;
+    return false;
 }
 
 static void endpoint_deny(struct api_request *r, const struct api_target *t)
@@ -133,39 +118,57 @@ static void endpoint_deny(struct api_request *r, const struct api_target *t)
     api_problem(r, 403, err_name(ERR_DENIED), NULL, "%s", why.text);
 }
 
-static void authenticated(struct api_request *r);
-
-/* An upload can take long, and the credential may have been revoked meanwhile. */
-static void body_arrived(struct http_call *call)
+/* For a verb, admin_run checks the permission. False: the request has ended. */
+static bool caller_admit(struct api_coroutine *co)
 {
-    if (call->gone)
-        api_operation_failed(call->owner, ERR_UNAVAILABLE, "this node is closing its connections", "try another node");
-    else
-        api_authenticate(call->owner, authenticated);
-}
-
-/* While the request waits for its client, it counts against its account only, not among the requests of its class. */
-static void body_await(struct api_request *r)
-{
-    list_remove(&api_exchange_of(r)->link);
-    r->call->owner = r;
-    http_call_read(r->call, SIZE_MAX, body_arrived);
-}
-
-/* For a verb, admin_run checks the permission. */
-static void authenticated(struct api_request *r)
-{
+    struct api_request *r = co->request;
     const struct api_target *t = &api_exchange_of(r)->target;
+    if (!session_authenticate(co))
+        return false;
     if (r->principal.must_enroll && !api_target_allowed(t, &r->principal))
         session_enrollment_demand(r);
     else if (t->endpoint && !api_target_allowed(t, &r->principal))
         endpoint_deny(r, t);
-    else if (!api_request_admit(r, true))
-        return;
-    else if (r->call->has_more_body)
-        body_await(r);
     else
-        run(r);
+        return api_request_admit(r, true);
+    return false;
+}
+
+static void body_arrived(struct http_call *call)
+{
+    frame_wake(call->owner);
+}
+
+/* While the request waits for its client, it counts against its account only, not among the requests of its class. An upload can
+ * take long, and the credential may have been revoked meanwhile. False: the request has ended. */
+static bool body_await(struct api_coroutine *co)
+{
+    struct api_request *r = co->request;
+    if (!r->call->has_more_body)
+        return true;
+    list_remove(&api_exchange_of(r)->link);
+    r->call->owner = &co->frame;
+    http_call_read(r->call, SIZE_MAX, body_arrived);
+    (void)frame_wait(&co->frame);
+    if (!r->call->gone)
+        return caller_admit(co);
+    closing_refuse(r);
+    return false;
+}
+
+static void request_serve(struct api_coroutine *co)
+{
+    struct api_request *r = co->request;
+    const struct api_endpoint *endpoint = api_exchange_of(r)->target.endpoint;
+    bool is_admitted = (endpoint && endpoint->anonymous) || (caller_admit(co) && body_await(co));
+    if (!is_admitted || !args_read(r, &co->frame))
+        return;
+    if (!endpoint)
+        api_operation_run(r);
+    else if (endpoint->steps)
+        endpoint->steps(co);
+    else
+        endpoint->run(r);
 }
 
 static void method_list(void *arg, const struct api_target *t)
@@ -195,12 +198,8 @@ static void api_handle(void *arg, struct http_call *call)
     struct api_target *t = &api_exchange_of(r)->target;
     if (!api_target_find(call->method, call->path, t))
         refuse_unknown(r);
-    else if (!api_request_admit(r, false))
-        return;
-    else if (t->endpoint && t->endpoint->anonymous)
-        run(r);
-    else
-        api_authenticate(r, authenticated);
+    else if (api_request_admit(r, false))
+        api_coroutine_start(r, request_serve);
 }
 
 /* These endpoints need no credential and respond before they return, so they are never among the requests in progress. */
@@ -213,7 +212,8 @@ static void api_handle_on_worker(void *arg, struct http_call *call)
         return;
     }
     ENSURE(t->endpoint && t->endpoint->anonymous);
-    run(r);
+    if (args_read(r, NULL))
+        t->endpoint->run(r);
 }
 
 void api_mounts_init(struct admin_host *host, struct http_mount mounts_r[API_MOUNT_N])

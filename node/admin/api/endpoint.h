@@ -14,7 +14,7 @@ struct api_request {
     struct http_call *call;
     struct principal principal; /* all zero for an anonymous endpoint */
     /* An object: the parameters of the path as strings, and either those of the query (GET and DELETE), or the members of a JSON
-     * body, or of a form if the endpoint takes one. Empty during api_authenticate. Secrets in it are wiped at the end. */
+     * body, or of a form if the endpoint takes one. Empty during session_authenticate. Secrets in it are wiped at the end. */
     json_t *args;
 };
 
@@ -62,10 +62,6 @@ void api_progress(struct api_request *r, const json_t *progress);
 const char *api_string(const struct api_request *r, const char *name);
 /* {NAME: {"method", "path", "preview"?}} for the operations and endpoints that the principal may use. A new reference. */
 json_t *api_operations_of(const struct principal *p);
-
-/* Checks the request's bearer token, or its cookie and CSRF token, against the cluster's current state, and fills in
- * r->principal. Calls `then`, possibly before it returns, or ends the request with a problem. */
-void api_authenticate(struct api_request *r, void (*then)(struct api_request *r));
 
 /* For a long response: does the credential still act with r->principal's role and domains, by this node's state? */
 bool api_is_still_authorized(const struct api_request *r);

@@ -13,6 +13,9 @@
 
 /* ---- session_authenticate.c ---- */
 
+/* Checks the request's bearer token, or its cookie and CSRF token, against the cluster's current state, and fills in its principal.
+ * False: the request has ended. */
+bool session_authenticate(struct api_coroutine *co);
 /* Finds the valid login of the request's cookie in this node's state. Returns its account, or 0. */
 uint64_t session_login_find(const struct api_request *r, struct web_login *login_r);
 /* The principal of a login on the request's port. 0 or ERR_NOTFOUND. */

@@ -1,7 +1,6 @@
 /* Authentication of API requests by bearer token (RFC 6750) or cookie (RFC 6265), and their protection against cross-site request
  * forgery. Main thread. */
 #include "base/base64.h"
-#include "base/clock.h"
 #include "base/mem.h"
 #include "node/identity/access/credentials.h"
 #include "node/identity/auth/second_factor.h"
@@ -11,15 +10,8 @@
 #include "protocol/http/request.h"
 
 enum {
-    BARRIER_WAIT_MS = 10 * 1000,
     BARRIER_WAIT_HEALTH_MS = 1000, /* after which this node's own state decides */
     TOKEN_MAX = 512,
-};
-
-struct authentication {
-    struct read_barrier barrier;
-    struct api_request *request;
-    void (*then)(struct api_request *r);
 };
 
 /* ---- header fields ---- */
@@ -177,15 +169,11 @@ bool api_is_still_authorized(const struct api_request *r)
            now.domain_n >= r->principal.domain_n;
 }
 
-static void synced(struct task *t)
+/* current: the read barrier has succeeded. False: the request has ended. */
+static bool credential_check(struct api_request *r, bool current)
 {
-    struct authentication *a = container_of(t, struct authentication, barrier.task);
-    struct api_request *r = a->request;
-    void (*then)(struct api_request *) = a->then;
-    bool current = a->barrier.status == 0;
     struct web_login login = {0};
     struct slice token;
-    mem_free(a);
     int rc = current || works_without_quorum(r) ? principal_read(r, &r->principal, &login) : ERR_UNAVAILABLE;
     /* A node that lags may not know a new credential yet, and must not tell the client to discard it. */
     if (rc == ERR_UNAVAILABLE || (rc != 0 && !current)) {
@@ -199,8 +187,9 @@ static void synced(struct task *t)
     } else {
         if (login.id && current)
             login_touch(r, &login);
-        then(r);
+        return true;
     }
+    return false;
 }
 
 /* What can be refused without the cluster. False: the request has ended. */
@@ -224,15 +213,11 @@ static bool form_check(struct api_request *r)
     return false;
 }
 
-void api_authenticate(struct api_request *r, void (*then)(struct api_request *r))
+bool session_authenticate(struct api_coroutine *co)
 {
-    if (!form_check(r))
-        return;
-    struct authentication *a = mem_zalloc(sizeof *a);
-    a->request = r;
-    a->then = then;
-    a->barrier.task.run = synced;
-    a->barrier.home = &r->host->loop->queue;
-    a->barrier.deadline_ms = clock_steady_ms() + (works_without_quorum(r) ? BARRIER_WAIT_HEALTH_MS : BARRIER_WAIT_MS);
-    replication_read(r->host->services->replication, &a->barrier);
+    if (!form_check(co->request))
+        return false;
+    if (works_without_quorum(co->request))
+        co->frame.barrier_ms = BARRIER_WAIT_HEALTH_MS;
+    return credential_check(co->request, frame_sync(&co->frame) == 0);
 }
