@@ -9,6 +9,7 @@
 #include "node/admin/transport.h"
 #include "node/admin/zone_rules.h"
 #include "node/core/runtime/address.h"
+#include "node/core/runtime/frame.h"
 #include "replication/health.h"
 #include "replication/zone_barrier.h"
 #include "store/audit.h"
@@ -20,15 +21,50 @@
 
 static void call_free(struct admin_call *c)
 {
-    if (c->coroutine) {
-        admin_coroutine_call_ended(c, call_free);
-        return;
-    }
+    arena_close(&c->arena);
     json_decref(c->result);
     json_decref(c->audit.words);
     admin_request_close(&c->request);
     mem_wipe(c->password, sizeof c->password);
     mem_free(c);
+}
+
+static void unused_view_close(struct admin_call *c)
+{
+    if (c->turns == 0 && !(c->frame && c->frame->is_running))
+        store_view_close(&c->view);
+}
+
+void admin_turn_begin(struct admin_call *c)
+{
+    unused_view_close(c);
+    c->turns++;
+}
+
+void admin_turn_end(struct admin_call *c)
+{
+    c->turns--;
+    unused_view_close(c);
+    if (c->has_ended && c->turns == 0 && !c->frame)
+        call_free(c);
+}
+
+void admin_continue(struct admin_call *c, admin_handler *handler)
+{
+    admin_turn_begin(c);
+    handler(c);
+    admin_turn_end(c);
+}
+
+/* The call is freed once no handler uses it. A coroutine is woken, so that it returns. */
+static void call_end(struct admin_call *c)
+{
+    ENSURE(!c->has_ended);
+    admin_turn_begin(c);
+    c->has_ended = true;
+    if (c->frame)
+        admin_wake(c);
+    admin_turn_end(c);
 }
 
 /* Makes the call's client idle and returns it; NULL if it has disconnected. */
@@ -50,7 +86,7 @@ int admin_take(struct admin_call *c, struct buf *read_r)
     }
     audit_call_end(c, AUDIT_STARTED, NULL);
     struct admin_client *client = call_detach(c);
-    call_free(c);
+    call_end(c);
     return client ? client->transport->take_stream(client, read_r) : -1;
 }
 
@@ -61,7 +97,7 @@ static void call_succeed(struct admin_call *c, json_t *data)
     if (client)
         client->transport->ok(client, data);
     json_decref(data);
-    call_free(c);
+    call_end(c);
 }
 
 /* A result that waits for a second zone. */
@@ -162,7 +198,7 @@ void admin_fail(struct admin_call *c, int code, const char *hint, const char *fo
     struct admin_client *client = call_detach(c);
     if (client)
         client->transport->error(client, code, text, hint);
-    call_free(c);
+    call_end(c);
 }
 
 void admin_keep(struct admin_call *c, void *kept, void (*free)(void *kept))
@@ -255,10 +291,28 @@ static bool call_authorize(struct admin_call *c)
     return rc == 0;
 }
 
+static void handler_run(struct admin_call *c)
+{
+    const struct admin_verb *verb = c->request.verb;
+    if (verb->format == 0 || admin_format_available(c, verb->format))
+        (c->request.preview ? admin_preview_of(verb) : admin_handler_of(verb))(c);
+}
+
+/* Every preview follows a barrier. */
+static void call_dispatch(struct admin_call *c)
+{
+    enum admin_barrier barrier = c->request.preview ? BARRIER_REQUIRED : c->request.verb->barrier;
+    if (barrier == BARRIER_REQUIRED)
+        admin_synced(c, handler_run);
+    else if (barrier == BARRIER_IF_POSSIBLE)
+        admin_synced_if_possible(c, handler_run);
+    else
+        admin_continue(c, handler_run);
+}
+
 void admin_run(const struct admin_host *host, struct admin_client *client, const struct principal *actor,
                struct admin_request *request)
 {
-    admin_handler *run = admin_handler_of(request->verb);
     struct err_detail detail = {0};
     ENSURE(!client->call);
     client->needs_login = false;
@@ -287,9 +341,9 @@ void admin_run(const struct admin_host *host, struct admin_client *client, const
     if (crash_request_is_blocked())
         admin_fail(call, ERR_UNAVAILABLE, "see: mailctl crash list", CRASH_REFUSAL);
     else if (call->request.preview)
-        admin_synced(call, admin_preview_of(call->request.verb));
+        call_dispatch(call);
     else
-        audit_call_run(call, run);
+        audit_call_run(call, call_dispatch);
 }
 
 /* ---- what handlers go through ---- */
@@ -301,7 +355,7 @@ static void call_synced(struct task *t)
     if (c->barrier.status || !admin_is_member(c->host))
         admin_fail(c, ERR_UNAVAILABLE, "see: mailctl status", "no quorum: a majority of nodes is not responding");
     else
-        c->then(c);
+        admin_continue(c, c->then);
 }
 
 bool admin_needs_member(struct admin_call *c)
@@ -318,15 +372,24 @@ bool admin_needs_member(struct admin_call *c)
     return false;
 }
 
-struct store_view *admin_view_open(struct admin_call *c)
+struct store_view *admin_view(struct admin_call *c)
 {
-    struct store_view *v;
     if (!admin_needs_member(c))
         return NULL;
-    int rc = store_view_open(c->host->services->store, &v);
+    int rc = c->view ? 0 : store_view_open(c->host->services->store, &c->view);
     if (rc)
         admin_fail(c, rc, NULL, "cannot read the metadata store: %s", err_text(rc));
-    return rc ? NULL : v;
+    return rc ? NULL : c->view;
+}
+
+struct store_view *admin_view_if_possible(struct admin_call *c)
+{
+    return c->view || store_view_open(c->host->services->store, &c->view) == 0 ? c->view : NULL;
+}
+
+struct arena *admin_arena(struct admin_call *c)
+{
+    return &c->arena;
 }
 
 static void barrier_begin(struct admin_call *c, admin_handler *then, void (*run)(struct task *t), int64_t wait_ms)
@@ -349,6 +412,15 @@ uint32_t admin_format(const struct admin_call *c)
     return format;
 }
 
+bool admin_format_available(struct admin_call *c, uint32_t format)
+{
+    if (admin_format(c) >= format)
+        return true;
+    admin_fail(c, ERR_VERSION, "upgrade all nodes, then run: mailctl upgrade finalize",
+               "%s: this change requires a finalized upgrade to data format %u", c->request.verb->name, format);
+    return false;
+}
+
 void admin_synced(struct admin_call *c, admin_handler *then)
 {
     barrier_begin(c, then, call_synced, 10000);
@@ -357,7 +429,7 @@ void admin_synced(struct admin_call *c, admin_handler *then)
 static void call_goes_on(struct task *t)
 {
     struct admin_call *c = container_of(t, struct admin_call, barrier.task);
-    c->then(c);
+    admin_continue(c, c->then);
 }
 
 void admin_synced_if_possible(struct admin_call *c, admin_handler *then)
@@ -384,7 +456,7 @@ static void pause_closed(uv_handle_t *h)
 {
     struct pause p = *(struct pause *)h->data;
     mem_free(h->data);
-    p.then(p.call);
+    admin_continue(p.call, p.then);
 }
 
 static void pause_over(uv_timer_t *t)
@@ -425,6 +497,7 @@ static void call_proposed(struct proposal *proposal, int status, const Merlion__
 {
     struct proposed *p = container_of(proposal, struct proposed, proposal);
     struct admin_call *c = p->call;
+    admin_turn_begin(c);
     if (!r && status == ERR_TIMEOUT) {
         admin_fail(c, status, "see: mailctl status", "the command timed out, and may or may not have taken effect");
     } else if (!r) {
@@ -454,6 +527,7 @@ static void call_proposed(struct proposal *proposal, int status, const Merlion__
         else
             admin_ok(c, data);
     }
+    admin_turn_end(c);
     mem_free(p);
 }
 

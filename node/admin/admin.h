@@ -47,8 +47,10 @@ static inline bool admin_is_member(const struct admin_host *h)
 /* ---- for handlers ---- */
 
 struct admin_client;
+struct frame;
 
-/* One request under way. A handler ends it by exactly one admin_ok or admin_fail, at once or from a completion. */
+/* One request under way. A handler ends it by exactly one admin_ok or admin_fail, at once or from a completion.
+ * The call, its view and its arena stay valid until that handler returns. */
 struct admin_call {
     const struct admin_host *host;
     struct admin_request request;
@@ -63,8 +65,12 @@ struct admin_call {
         bool self_service; /* admin_client */
         json_t *words;     /* that the handler adds to the record, which is then written in any case; owned */
     } audit;
-    struct admin_coroutine *coroutine; /* steps.h */
-    json_t *result;                    /* admin_result */
+    struct frame *frame;     /* while a coroutine exists (steps.h) */
+    struct store_view *view; /* admin_view */
+    struct arena arena;      /* admin_arena */
+    unsigned turns;          /* nested admin_turn_begin */
+    bool has_ended;
+    json_t *result; /* admin_result */
     /* Carriers: a call uses one at a time. */
     union {
         struct read_barrier barrier;
@@ -103,17 +109,31 @@ void admin_keep(struct admin_call *c, void *kept, void (*free)(void *kept));
 /* NULL: nothing was kept with that function. */
 void *admin_kept_take(struct admin_call *c, void (*free)(void *kept));
 
+/* An argument; "" if it is not given. */
+static inline char *arg(const struct admin_call *c, const char *name)
+{
+    const char *value = admin_arg_string(&c->request, name);
+    return (char *)(value ? value : "");
+}
+
 /* An address or a domain in the form that the store knows (node/core/runtime/address.h); what is neither stays. A new reference. */
 json_t *admin_ascii(json_t *value);
 json_t *admin_node_name(struct store_view *v, uint64_t id); /* "?" if it is no member */
 
 /* False: the call has failed, as this node is no member. */
 bool admin_needs_member(struct admin_call *c);
-/* A view of the metadata store, on a member. NULL: the call has failed. */
-struct store_view *admin_view_open(struct admin_call *c);
+/* The call's view of the metadata store, on a member. NULL: the call has failed. It is closed when the handler returns or a
+ * coroutine waits, so the view after a barrier or a commit is a new one. Work on another thread opens its own. */
+struct store_view *admin_view(struct admin_call *c);
+/* The same where the call can do without, as in admin_call.after: NULL does not fail it. */
+struct store_view *admin_view_if_possible(struct admin_call *c);
+/* Freed with the call. */
+struct arena *admin_arena(struct admin_call *c);
 /* The cluster's active format as this node knows it; the newest one if there is no cluster yet. */
 uint32_t admin_format(const struct admin_call *c);
-/* Read barrier, then `then` (or the call fails with ERR_UNAVAILABLE). */
+/* For a format that only some arguments need; otherwise see admin_verb.format. False: the call has failed. */
+bool admin_format_available(struct admin_call *c, uint32_t format);
+/* For a barrier that does not come first; otherwise see admin_verb.barrier. Then `then`, or the call fails with ERR_UNAVAILABLE. */
 void admin_synced(struct admin_call *c, admin_handler *then);
 /* For what is asked most when something is wrong: without a majority `then` comes all the same, a quarter of a second later. */
 void admin_synced_if_possible(struct admin_call *c, admin_handler *then);
@@ -127,5 +147,13 @@ void admin_propose(struct admin_call *c, const admin_command *command, const cha
 /* The same for a command with a condition: after ERR_CONFLICT or ERR_EXISTS, `again` runs behind a read barrier, and builds it anew. */
 void admin_propose_or_retry(struct admin_call *c, const admin_command *command, const char *name_key,
                             admin_handler *again);
+
+/* ---- for completions that the dispatcher does not call ---- */
+
+/* A turn is one run of a handler. Its end closes the view, and frees the call if that has ended. */
+void admin_turn_begin(struct admin_call *c);
+void admin_turn_end(struct admin_call *c);
+/* Runs a handler as a turn. */
+void admin_continue(struct admin_call *c, admin_handler *handler);
 
 #endif

@@ -3,104 +3,80 @@
 
 #include "node/admin/refusal.h"
 #include "node/admin/transport.h"
-#include "node/core/runtime/coroutine.h"
-#include "node/core/runtime/proposal.h"
+#include "node/core/runtime/frame.h"
 
-struct admin_coroutine {
-    struct coroutine *coroutine;
+struct steps {
+    struct frame frame;
+    struct admin_call *call;
     admin_handler *body;
-    admin_handler *release; /* set once the call has ended */
-    bool is_running, is_woken;
-    struct store_view *view;
-    struct arena arena;
-    json_t *owned;
 };
 
-static void view_close(struct admin_coroutine *co)
+static void steps_run(struct frame *f, void *arg)
 {
-    if (co->view)
-        store_view_close(&co->view);
+    const struct steps *s = arg;
+    (void)f;
+    s->body(s->call);
+    admin_turn_begin(s->call);
+    s->call->frame = NULL;
+    admin_turn_end(s->call);
 }
 
-static void resume(struct admin_call *c)
+static void steps_free(struct frame *f, void *arg)
 {
-    struct admin_coroutine *co = c->coroutine;
-    co->is_running = true;
-    bool has_returned = coroutine_resume(co->coroutine);
-    co->is_running = false;
-    if (!has_returned)
-        return;
-    c->coroutine = NULL;
-    view_close(co);
-    arena_close(&co->arena);
-    json_decref(co->owned);
-    if (co->release)
-        co->release(c);
-    mem_free(co);
+    (void)f;
+    mem_free(arg);
 }
 
-static void body_run(void *arg)
+static bool node_is_stopping(const struct frame *f)
 {
-    struct admin_call *c = arg;
-    c->coroutine->body(c);
+    return !f->services->replication;
 }
 
 void admin_coroutine_start(struct admin_call *c, admin_handler *body)
 {
-    ENSURE(!c->coroutine);
-    c->coroutine = mem_alloc(sizeof *c->coroutine);
-    *c->coroutine =
-        (struct admin_coroutine){.coroutine = coroutine_new(body_run, c), .body = body, .owned = json_array()};
-    resume(c);
+    ENSURE(!c->frame);
+    struct steps *s = mem_alloc(sizeof *s);
+    *s = (struct steps){.call = c, .body = body};
+    s->frame = (struct frame){.services = c->host->services,
+                              .loop = c->host->loop,
+                              .run = steps_run,
+                              .arg = s,
+                              .end = steps_free,
+                              .is_canceled = node_is_stopping};
+    c->frame = &s->frame;
+    frame_start(c->frame);
 }
 
 void admin_wake(struct admin_call *c)
 {
-    c->coroutine->is_woken = true;
-    if (!c->coroutine->is_running)
-        resume(c);
+    frame_wake(c->frame);
+}
+
+/* The frame for a step. It takes the call's view, and closes it when it waits: a command may point into the view. */
+static struct frame *step_frame(struct admin_call *c)
+{
+    store_view_close(&c->frame->view);
+    c->frame->view = c->view;
+    c->view = NULL;
+    return c->frame;
 }
 
 bool admin_wait(struct admin_call *c)
 {
-    struct admin_coroutine *co = c->coroutine;
-    view_close(co);
-    if (!co->is_woken)
-        coroutine_suspend(co->coroutine);
-    co->is_woken = false;
-    return !co->release;
-}
-
-void admin_coroutine_call_ended(struct admin_call *c, admin_handler *release)
-{
-    ENSURE(!c->coroutine->release);
-    c->coroutine->release = release;
-    admin_wake(c);
-}
-
-struct arena *admin_arena(struct admin_call *c)
-{
-    return &c->coroutine->arena;
+    (void)frame_wait(step_frame(c));
+    return !c->has_ended;
 }
 
 json_t *admin_own(struct admin_call *c, json_t *value)
 {
-    json_array_append_new(c->coroutine->owned, value);
-    return value;
-}
-
-struct store_view *admin_view(struct admin_call *c)
-{
-    if (!c->coroutine->view)
-        c->coroutine->view = admin_view_open(c);
-    return c->coroutine->view;
+    return frame_own(c->frame, value);
 }
 
 /* ---- steps ---- */
 
 static int stop_check(const struct admin_call *c, struct err_detail *e)
 {
-    ENSURE(!c->coroutine->release);
+    ENSURE(!c->has_ended);
     return admin_is_member(c->host) ? 0 : err_set(e, ERR_CANCELED, "this node is stopping");
 }
 
@@ -137,32 +113,17 @@ bool admin_commit(struct admin_call *c, const admin_command *command, const char
     return answer && json_object_update_new(admin_result(c), answer) == 0;
 }
 
-struct attempt {
-    struct proposal proposal;
-    struct admin_call *call;
-    struct admin_outcome *outcome;
-    int status;
-};
-
-static void attempt_done(struct proposal *p, int status, const Merlion__Result *r)
-{
-    struct attempt *a = container_of(p, struct attempt, proposal);
-    *a->outcome = (struct admin_outcome){.refused = r && status, .id = r ? r->id : 0};
-    if (status)
-        a->status = err_set(&a->outcome->why, status, "%s",
-                            r && r->text && r->text[0] ? admin_refusal_text(r->text) : err_text(status));
-    admin_wake(a->call);
-}
-
 int admin_try(struct admin_call *c, const admin_command *command, struct admin_outcome *outcome_r)
 {
+    const Merlion__Result *r;
     *outcome_r = (struct admin_outcome){0};
-    struct attempt a = {.call = c, .outcome = outcome_r, .status = stop_check(c, &outcome_r->why)};
-    if (a.status)
-        return a.status;
-    proposal_send(&a.proposal, c->host->services->replication, &c->host->loop->queue, command, 0, attempt_done);
-    admin_wait(c);
-    return a.status;
+    if (stop_check(c, &outcome_r->why))
+        return ERR_CANCELED;
+    int rc = frame_propose(step_frame(c), command, 0, &r);
+    *outcome_r = (struct admin_outcome){.refused = r && rc, .id = r ? r->id : 0};
+    if (rc)
+        err_set(&outcome_r->why, rc, "%s", r && r->text && r->text[0] ? admin_refusal_text(r->text) : err_text(rc));
+    return rc;
 }
 
 struct invocation {
@@ -233,38 +194,26 @@ int admin_ask(struct admin_call *c, struct question *q)
 
 int admin_sleep(struct admin_call *c, unsigned ms)
 {
-    if (stop_check(c, NULL))
-        return ERR_CANCELED;
-    admin_later(c, ms, admin_wake);
-    admin_wait(c);
-    return stop_check(c, NULL);
+    return stop_check(c, NULL) ? ERR_CANCELED : frame_sleep(step_frame(c), ms);
 }
 
 struct scan {
-    struct compute_job job;
     struct admin_call *call;
     json_t *(*run)(const struct admin_call *c);
     json_t *found;
 };
 
-static void scan_work(struct compute_job *job)
+static void scan_work(void *arg)
 {
-    struct scan *s = container_of(job, struct scan, job);
+    struct scan *s = arg;
     s->found = s->run(s->call);
-}
-
-static void scan_done(struct task *t)
-{
-    admin_wake(container_of(t, struct scan, job.task)->call);
 }
 
 json_t *admin_scan(struct admin_call *c, json_t *(*scan)(const struct admin_call *c))
 {
-    struct scan s = {
-        .job = {.task.run = scan_done, .home = &c->host->loop->queue, .work = scan_work}, .call = c, .run = scan};
+    struct scan s = {.call = c, .run = scan};
     if (stop_check(c, NULL))
         return NULL;
-    compute_submit(c->host->services->behind, &s.job);
-    admin_wait(c);
+    (void)frame_work(step_frame(c), c->host->services->behind, 1, scan_work, &s);
     return admin_own(c, s.found);
 }

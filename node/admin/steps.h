@@ -2,7 +2,8 @@
  *
  * The function ends the call as any handler does, but the call stays valid until the function returns. A step that returns
  * `bool` has failed the call if it returns false. A step that returns `int` leaves that to its caller, and returns ERR_CANCELED
- * if the node is stopping. CONTRIBUTING.md has an example. */
+ * if the node is stopping. Each step closes the view of admin_view. The node may stop during any step; after a view,
+ * services->replication is known to be there. CONTRIBUTING.md has an example. */
 #ifndef NODE_ADMIN_STEPS_H
 #define NODE_ADMIN_STEPS_H
 
@@ -18,14 +19,8 @@
     static void name##_steps(struct admin_call *c)
 void admin_coroutine_start(struct admin_call *c, admin_handler *body);
 
-/* ---- what is freed when the coroutine returns ---- */
-
-struct arena *admin_arena(struct admin_call *c);
-/* Takes the reference, which may be NULL, and returns it borrowed. */
+/* Takes the reference, which may be NULL, and returns it borrowed until the coroutine returns. */
 json_t *admin_own(struct admin_call *c, json_t *value);
-/* A view that is valid until the next step. NULL: the call has failed. The node may stop during any step; after a view,
- * services->replication is known to be there. */
-struct store_view *admin_view(struct admin_call *c);
 
 /* ---- steps ---- */
 
@@ -59,8 +54,5 @@ json_t *admin_scan(struct admin_call *c, json_t *(*scan)(const struct admin_call
  * step: admin_synced(c, admin_wake), then admin_wait(c). False: the call has ended. */
 bool admin_wait(struct admin_call *c);
 void admin_wake(struct admin_call *c);
-
-/* For admin.c: the call has ended. The coroutine passes it to `release` when it returns. */
-void admin_coroutine_call_ended(struct admin_call *c, admin_handler *release);
 
 #endif

@@ -94,6 +94,13 @@ enum zone_need {
     ZONE_NEED_FLAG, /* for results only: a client may take the read as an acknowledgement, unless it has "one_zone" */
 };
 
+/* The read barrier that precedes an operation's handler. Either kind fails on a node that is no member. */
+enum admin_barrier {
+    BARRIER_NONE,
+    BARRIER_REQUIRED,    /* without a quorum, the operation fails */
+    BARRIER_IF_POSSIBLE, /* for diagnosis: without a quorum, the handler runs a quarter of a second later */
+};
+
 enum { ADMIN_SCRIPT_CHUNK = 384 * 1024 }; /* bytes of a Sieve script in one request or answer */
 
 enum { ADMIN_ARGS_MAX = 22, ADMIN_COLUMNS_MAX = 20 };
@@ -121,6 +128,9 @@ struct admin_verb {
     enum zone_need zones; /* irrelevant with `looks` */
     const char *fails_if; /* members of data, space separated: mailctl exits with 1 if one of them is above 0 */
     const char *fails_unless; /* a member of data: mailctl exits with 1 unless it is true */
+    enum admin_barrier barrier;
+    unsigned
+        format; /* the data format that must be active (docs/internals/formats.md), checked after the barrier; 0: any */
     struct admin_route route;
     struct access_rule access;
 };

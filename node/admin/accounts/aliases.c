@@ -109,11 +109,11 @@ static void leavers_warn(struct store_view *v, const struct principal *p, struct
 /* What it is now: others may add and remove targets at the same time. */
 static void alias_changed(struct admin_call *c, json_t *data)
 {
-    struct store_view *v;
     struct slice targets;
     char address[ADMIN_ADDRESS_MAX];
     struct slice lower = admin_lower(arg(c, "address"), address);
-    if (store_view_open(c->host->services->store, &v))
+    struct store_view *v = admin_view_if_possible(c);
+    if (!v)
         return;
     if (store_alias_find(v, lower, &targets) == 0) {
         json_object_set_new(data, "targets", admin_texts(targets));
@@ -122,7 +122,6 @@ static void alias_changed(struct admin_call *c, json_t *data)
         open_to_all_warn(v, lower, targets, data);
         leavers_warn(v, &c->principal, targets, data);
     }
-    store_view_close(&v);
 }
 
 /* An admin_call.finish for an alias that has one of its former targets again. */
@@ -147,11 +146,11 @@ static void references_stay(struct admin_call *c)
 /* Scripts for 0.6.0 add a rebuilt alias to its lists again, which must not fail because it has already returned to them. */
 static bool has_returned_targets(struct admin_call *c, const char **targets, size_t n)
 {
-    struct store_view *v;
     struct slice present, stamp;
     char address[ADMIN_ADDRESS_MAX];
     struct slice lower = admin_lower(arg(c, "address"), address);
-    if (store_view_open(c->host->services->store, &v))
+    struct store_view *v = admin_view_if_possible(c);
+    if (!v)
         return false;
     bool has_all =
         store_alias_find(v, lower, &present) == 0 &&
@@ -162,7 +161,6 @@ static bool has_returned_targets(struct admin_call *c, const char **targets, siz
             rest = slice_from(rest, slice_find(rest, 0) + 1);
         has_all = rest.n > 0;
     }
-    store_view_close(&v);
     return has_all;
 }
 
@@ -174,33 +172,30 @@ static void alias_propose(struct admin_call *c, const char **targets, size_t n)
     op.address = arg(c, "address");
     op.n_targets = n;
     op.targets = (char **)targets;
-    struct arena arena = {0};
-    bool valid = admin_list_options_take(c, &arena, &op);
+    struct arena *arena = admin_arena(c);
+    bool valid = admin_list_options_take(c, arena, &op);
     bool has_targets = valid && n > 0 && op.keep && has_returned_targets(c, targets, n);
     if (has_targets && op.n_attributes == 0) {
         json_t *data = json_object();
         alias_changed(c, data);
         admin_ok(c, data);
     } else if (valid && (n == 0 || has_targets)) {
-        admin_list_options_propose(c, &arena, &op);
+        admin_list_options_propose(c, arena, &op);
     } else if (valid) {
         admin_propose(c, &command, "address", "see: mailctl domain list, mailctl user list, mailctl alias list");
     }
-    arena_close(&arena);
 }
 
 static void alias_add_now(struct admin_call *c)
 {
     const char *targets[TARGETS_MAX];
     size_t n = admin_arg_list(&c->request, "targets", targets, TARGETS_MAX);
-    struct store_view *v;
     if (!text_check_argument(c, "address") || !text_check_argument(c, "targets"))
         return;
-    int r = store_view_open(c->host->services->store, &v);
-    if (r) {
-        admin_fail(c, r, NULL, "cannot read the metadata store: %s", err_text(r));
+    struct store_view *v = admin_view(c);
+    if (!v)
         return;
-    }
+    int r = 0;
     for (size_t i = 0; i < n && r == 0; i++)
         r = target_check(c, v, targets[i]);
     char lower[ADMIN_ADDRESS_MAX];
@@ -209,7 +204,6 @@ static void alias_add_now(struct admin_call *c)
         c->finish = references_return;
     else if (r == 0 && (store_alias_find(v, slice_str(lower), &present) != 0 || present.n == 0))
         c->finish = references_stay;
-    store_view_close(&v);
     if (r == 0)
         alias_propose(c, targets, n);
 }
@@ -226,7 +220,7 @@ static void alias_add_begin(struct admin_call *c)
 
 static json_t *references_scan(const struct admin_call *c)
 {
-    return mentions_find_with_referrers(c->host->services->store, &c->principal, rename_argument(c, "address"));
+    return mentions_find_with_referrers(c->host->services->store, &c->principal, arg(c, "address"));
 }
 
 static void notes_add(struct admin_call *c, const json_t *referrers, const char *predicate)
@@ -289,15 +283,14 @@ static const char *target_stored(struct slice stored, const char *given, struct 
 static void targets_respell(struct admin_call *c, const char **targets, size_t n, struct arena *arena)
 {
     char address[ADMIN_ADDRESS_MAX];
-    struct store_view *v;
     struct slice stored;
-    if (!admin_is_member(c->host) || store_view_open(c->host->services->store, &v))
+    struct store_view *v = admin_is_member(c->host) ? admin_view_if_possible(c) : NULL;
+    if (!v)
         return;
     if (store_alias_find(v, admin_lower(arg(c, "address"), address), &stored) == 0)
         for (size_t i = 0; i < n; i++)
             if (!idn_is_ascii(slice_str(targets[i])))
                 targets[i] = target_stored(stored, targets[i], arena);
-    store_view_close(&v);
 }
 
 static void alias_remove_begin(struct admin_call *c)
@@ -312,10 +305,8 @@ static void alias_remove_begin(struct admin_call *c)
         return;
     }
     c->after = alias_changed;
-    struct arena arena = {0};
-    targets_respell(c, targets, op.n_targets, &arena);
+    targets_respell(c, targets, op.n_targets, admin_arena(c));
     admin_propose(c, &command, "address", "see: mailctl alias list");
-    arena_close(&arena);
 }
 
 /* A target outside the principal's domains is a remote address to it. */
@@ -350,14 +341,9 @@ static void alias_fill(struct store_view *v, struct rows *rows)
     access_alias_each(v, rows->principal, rows->after, alias_row, rows);
 }
 
-static void alias_list_now(struct admin_call *c)
-{
-    admin_list_answer(c, "aliases", alias_fill);
-}
-
 static void alias_list(struct admin_call *c)
 {
-    admin_synced(c, alias_list_now);
+    admin_list_answer(c, "aliases", alias_fill);
 }
 
 static json_t *member_row(struct store_view *v, const struct principal *p, struct slice alias, struct slice target)
@@ -382,16 +368,15 @@ static json_t *member_row(struct store_view *v, const struct principal *p, struc
     return json_pack("{s:o, s:s, s:o}", "address", admin_text(target), "kind", kind, "name", admin_text(name));
 }
 
-static void alias_show_now(struct admin_call *c)
+static void alias_show(struct admin_call *c)
 {
     char lower[ADMIN_ADDRESS_MAX];
     struct slice alias = admin_lower(arg(c, "address"), lower);
     struct slice targets;
-    struct store_view *v = admin_view_open(c);
+    struct store_view *v = admin_view(c);
     if (!v)
         return;
     if (store_alias_find(v, alias, &targets) != 0) {
-        store_view_close(&v);
         admin_fail(c, ERR_NOTFOUND, "see: mailctl alias list", "no such alias: %s", lower);
         return;
     }
@@ -402,24 +387,13 @@ static void alias_show_now(struct admin_call *c)
     }
     json_t *data = json_pack("{s:o, s:o}", "address", admin_text(alias), "members", members);
     (void)admin_list_options_show(v, alias, data);
-    store_view_close(&v);
     admin_ok(c, data);
-}
-
-static void alias_show(struct admin_call *c)
-{
-    admin_synced(c, alias_show_now);
-}
-
-static void permission_change_now(struct admin_call *c)
-{
-    c->after = alias_changed;
-    admin_list_options_edit(c, strcmp(c->request.verb->name, "alias permit") == 0, permission_change_now);
 }
 
 static void permission_change(struct admin_call *c)
 {
-    admin_synced(c, permission_change_now);
+    c->after = alias_changed;
+    admin_list_options_edit(c, strcmp(c->request.verb->name, "alias permit") == 0, permission_change);
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */
@@ -476,6 +450,7 @@ ADMIN_OPERATION(alias_set, 860, alias_add_begin,
 
 ADMIN_OPERATION(alias_list, 870, alias_list,
     .name = "alias list",
+    .barrier = BARRIER_REQUIRED,
     .looks = true,
     .summary = "List the aliases",
     .about = "NO RECIPIENT names the local targets that are neither a user nor an alias (JSON: `dead`).",
@@ -490,6 +465,7 @@ ADMIN_OPERATION(alias_list, 870, alias_list,
 
 ADMIN_OPERATION(alias_show, 872, alias_show,
     .name = "alias show",
+    .barrier = BARRIER_REQUIRED,
     .looks = true,
     .summary = "Show an alias and its members",
     .about = "A member's kind is `user`, `alias`, `everyone`, `remote`, `local` (such as an address with a +detail), or "
@@ -511,6 +487,8 @@ ADMIN_OPERATION(alias_show, 872, alias_show,
 
 ADMIN_OPERATION(alias_permit, 874, permission_change,
     .name = "alias permit",
+    .barrier = BARRIER_REQUIRED,
+    .format = 3,
     .summary = "Let more people send to a list, or as it",
     .about = "Keeps the other entries, also those that someone else adds at the same time. To restrict an alias to which "
              "anyone may send, use `mailctl alias set --senders`.",
@@ -524,6 +502,8 @@ ADMIN_OPERATION(alias_permit, 874, permission_change,
 
 ADMIN_OPERATION(alias_revoke, 876, permission_change,
     .name = "alias revoke",
+    .barrier = BARRIER_REQUIRED,
+    .format = 3,
     .zones = ZONE_NEED_ONE,
     .summary = "Take back the permission to send to a list, or as it",
     .about = "Keeps the other entries. Without the last one, the option is `none`.",

@@ -19,11 +19,7 @@ struct selection {
 static bool selection_open(struct admin_call *c, struct selection *s_r)
 {
     *s_r = (struct selection){.call = c};
-    if (!admin_sync(c) || !admin_format_available(c, STORE_FORMAT_DAV) ||
-        admin_account_open(c, "user", &s_r->view, &s_r->owner))
-        return false;
-    store_view_close(&s_r->view);
-    s_r->view = admin_view(c);
+    s_r->view = admin_account_view(c, "user", &s_r->owner);
     return s_r->view != NULL;
 }
 
@@ -165,6 +161,8 @@ ADMIN_COROUTINE(calendar_unshare)
 
 ADMIN_OPERATION(calendar_list, 956, calendar_list,
     .name = "calendar list",
+    .barrier = BARRIER_REQUIRED,
+    .format = 5,
     .looks = true,
     .summary = "List a user's calendars and address books, and who has access",
     .about = "",
@@ -183,6 +181,8 @@ ADMIN_OPERATION(calendar_list, 956, calendar_list,
 
 ADMIN_OPERATION(calendar_share, 957, calendar_share,
     .name = "calendar share",
+    .barrier = BARRIER_REQUIRED,
+    .format = 5,
     .summary = "Give a colleague access to a user's calendars or contacts",
     .about = "By default, this shares all the calendars that the user has now. They appear next to the member's own. "
              "Private events show only their times.",
@@ -198,6 +198,8 @@ ADMIN_OPERATION(calendar_share, 957, calendar_share,
 
 ADMIN_OPERATION(calendar_unshare, 958, calendar_unshare,
     .name = "calendar unshare",
+    .barrier = BARRIER_REQUIRED,
+    .format = 5,
     .zones = ZONE_NEED_ONE,
     .summary = "End a colleague's access to a user's calendars or contacts",
     .about = "By default, the member loses all calendars and address books, and the role of a delegate.",

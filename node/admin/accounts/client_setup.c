@@ -47,19 +47,18 @@ static json_t *profile_path(struct slice address)
     return text;
 }
 
-static void client_setup_now(struct admin_call *c)
+static void client_setup(struct admin_call *c)
 {
-    struct store_view *v;
     struct store_account a;
     struct mail_access access;
     json_t *data = NULL;
 
-    if (admin_account_open(c, "address", &v, &a))
+    struct store_view *v = admin_account_view(c, "address", &a);
+    if (!v)
         return;
     if (access_get(c->host->services, v, &access, NULL) == 0)
         data = json_pack("{s:s, s:o, s:o, s:o}", "host", access.host, "username", admin_text(a.address), "services",
                          services_json(v, &a, &access), "mobileconfig", profile_path(a.address));
-    store_view_close(&v);
     if (data)
         admin_ok(c, data);
     else
@@ -67,16 +66,12 @@ static void client_setup_now(struct admin_call *c)
                    "the host name for mail clients is not configured");
 }
 
-static void client_setup(struct admin_call *c)
-{
-    admin_synced(c, client_setup_now);
-}
-
 /* ---- declarations (node/admin/operation.h) ---- */
 // clang-format off
 
 ADMIN_OPERATION(user_client_setup, 560, client_setup,
     .name = "user client-setup",
+    .barrier = BARRIER_REQUIRED,
     .looks = true,
     .summary = "Show the server settings for a user's mail clients",
     .about = "Lists the services that the user may log in to. The host name and the ports are those of the setting "

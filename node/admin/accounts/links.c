@@ -23,7 +23,7 @@ static bool expiry_read(struct admin_call *c, enum link_kind kind, int64_t *ms_r
 {
     int64_t now_ms = replication_clock_ms(c->host->services->replication);
     *ms_r = now_ms + lifetime_hours[kind] * HOUR_MS;
-    if (!admin_attributes_available(c) || !admin_expires_from_call(c, now_ms, ms_r))
+    if (!admin_format_available(c, STORE_FORMAT_ATTRIBUTES) || !admin_expires_from_call(c, now_ms, ms_r))
         return false;
     if (*ms_r && *ms_r - now_ms <= (int64_t)LIFETIME_MAX_DAYS * 24 * HOUR_MS)
         return true;
@@ -51,8 +51,8 @@ static void console_answer_complete(struct admin_call *c)
     admin_ok(c, c->answer);
 }
 
-/* Closes the view. account: NULL for the console link. */
-static void link_propose(struct admin_call *c, struct store_view **v, enum link_kind kind,
+/* account: NULL for the console link. */
+static void link_propose(struct admin_call *c, struct store_view *v, enum link_kind kind,
                          const struct store_account *account, int64_t expires_ms)
 {
     char secret[LINK_SECRET_SIZE];
@@ -63,8 +63,8 @@ static void link_propose(struct admin_call *c, struct store_view **v, enum link_
                                          .token = principal_token(&c->principal),
                                          .now_ms = replication_trusted_ms(c->host->services->replication),
                                          .expires_ms = expires_ms};
-    link_generate(*v, &request, secret, &record);
-    json_t *answer = answer_make(c, *v, kind, secret, account ? account->address : SLICE_LITERAL(""));
+    link_generate(v, &request, secret, &record);
+    json_t *answer = answer_make(c, v, kind, secret, account ? account->address : SLICE_LITERAL(""));
     mem_wipe(secret, sizeof secret);
     json_object_set_new(answer, "expires_ms", json_integer(expires_ms));
     if (account)
@@ -74,7 +74,6 @@ static void link_propose(struct admin_call *c, struct store_view **v, enum link_
     if (kind == LINK_INVITE && c->tries == 0 && (arg(c, "name")[0] || admin_arg_given(&c->request, "quota")))
         json_array_append_new(json_object_get(answer, "notes"),
                               json_string("The user already exists: the name and the quota are unchanged."));
-    store_view_close(v);
     if (kind == LINK_INVITE)
         referrers_dormant_report(c->host->services->store, &c->principal, arg(c, "address"), answer);
     json_object_update_new(admin_result(c), answer);
@@ -93,31 +92,30 @@ static const char *link_objection(struct store_view *v, const struct store_accou
 
 static void user_link_make(struct admin_call *c, enum link_kind kind)
 {
-    struct store_view *v;
     struct store_account a;
     int64_t expires_ms;
-    if (!expiry_read(c, kind, &expires_ms) || admin_account_open(c, "address", &v, &a))
+    struct store_view *v = expiry_read(c, kind, &expires_ms) ? admin_account_view(c, "address", &a) : NULL;
+    if (!v)
         return;
     const char *objection = link_objection(v, &a);
     if (!objection) {
-        link_propose(c, &v, kind, &a, expires_ms);
+        link_propose(c, v, kind, &a, expires_ms);
         return;
     }
-    store_view_close(&v);
     admin_fail(c, ERR_DENIED, "see: mailctl user show ADDRESS", "%s %s", arg(c, "address"), objection);
 }
 
-static void reset_now(struct admin_call *c)
+static void user_reset_link(struct admin_call *c)
 {
     user_link_make(c, LINK_RESET);
 }
 
-static void console_now(struct admin_call *c)
+static void console_link(struct admin_call *c)
 {
     int64_t expires_ms;
-    struct store_view *v = expiry_read(c, LINK_ADMINISTRATOR, &expires_ms) ? admin_view_open(c) : NULL;
+    struct store_view *v = expiry_read(c, LINK_ADMINISTRATOR, &expires_ms) ? admin_view(c) : NULL;
     if (v)
-        link_propose(c, &v, LINK_ADMINISTRATOR, NULL, expires_ms);
+        link_propose(c, v, LINK_ADMINISTRATOR, NULL, expires_ms);
 }
 
 /* ---- invitations ---- */
@@ -146,7 +144,7 @@ static void invited_user_add(struct admin_call *c, struct slice name)
     admin_propose_first(c, &command, "address", invite_link_make);
 }
 
-static void invite_now(struct admin_call *c)
+static void user_invite(struct admin_call *c)
 {
     char address[ADMIN_ADDRESS_MAX];
     struct store_account a;
@@ -156,30 +154,14 @@ static void invite_now(struct admin_call *c)
         admin_fail(c, ERR_INVALID, "see: mailctl user name --help", "the display name must be " DISPLAY_NAME_RULE);
         return;
     }
-    struct store_view *v = expiry_read(c, LINK_INVITE, &expires_ms) ? admin_view_open(c) : NULL;
+    struct store_view *v = expiry_read(c, LINK_INVITE, &expires_ms) ? admin_view(c) : NULL;
     if (!v)
         return;
     bool exists = store_account_find(v, admin_lower(arg(c, "address"), address), &a) == 0;
-    store_view_close(&v);
     if (exists)
         invite_link_make(c);
     else
         invited_user_add(c, name);
-}
-
-static void invite_begin(struct admin_call *c)
-{
-    admin_synced(c, invite_now);
-}
-
-static void reset_begin(struct admin_call *c)
-{
-    admin_synced(c, reset_now);
-}
-
-static void console_begin(struct admin_call *c)
-{
-    admin_synced(c, console_now);
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */
@@ -194,8 +176,9 @@ static void console_begin(struct admin_call *c)
     "needs its maker to keep their login and role. One that an API token made ends when the token is revoked."
 #define LINK_RESULT "{address, id?:int, url:string|null, path, expires_ms:int}"
 
-ADMIN_OPERATION(user_invite, 660, invite_begin,
+ADMIN_OPERATION(user_invite, 660, user_invite,
     .name = "user invite",
+    .barrier = BARRIER_REQUIRED,
     .summary = "Add a user, and print a link with which the user chooses a password",
     .about = "The user receives mail at once, but cannot log in before using the link. For an existing user, the "
              "command only makes a new link.\n\n" LINK_ABOUT,
@@ -209,8 +192,9 @@ ADMIN_OPERATION(user_invite, 660, invite_begin,
     .access = {.roles = DOMAIN_ADMIN, .flags = RULE_SENSITIVE, ARGS(ARG("address", ADDRESS), ARG("quota", QUOTA)),
                .free = "name expires"})
 
-ADMIN_OPERATION(user_reset_link, 670, reset_begin,
+ADMIN_OPERATION(user_reset_link, 670, user_reset_link,
     .name = "user reset-link",
+    .barrier = BARRIER_REQUIRED,
     .summary = "Print a link with which a user sets a new password",
     .about = "The present password works until the link is used. The second factor and app passwords stay.\n\n" LINK_ABOUT,
     .manual = "guide/self-service.md",
@@ -220,8 +204,9 @@ ADMIN_OPERATION(user_reset_link, 670, reset_begin,
     .route = {"POST", "/users/{address}/reset-link", LINK_RESULT},
     .access = {.roles = DOMAIN_ADMIN | HELPDESK, .flags = RULE_SENSITIVE, BY_ADDRESS, .free = "expires"})
 
-ADMIN_OPERATION(console_link, 1080, console_begin,
+ADMIN_OPERATION(console_link, 1080, console_link,
     .name = "console link",
+    .barrier = BARRIER_REQUIRED,
     .summary = "Print a one-time link that makes an administrator of the admin console",
     .about = "The link's page asks for an address and a password. It adds the domain and the user if they are "
              "missing, and grants the role `administrator`. For an existing user, the password must be the user's.\n\n"

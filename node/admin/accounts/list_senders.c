@@ -85,7 +85,7 @@ static bool send_as_check(struct admin_call *c, struct slice words)
 {
     char alias[ADMIN_ADDRESS_MAX];
     struct slice refused = {0};
-    struct store_view *v = admin_view_open(c);
+    struct store_view *v = admin_view(c);
     if (!v)
         return false;
     struct slice present = store_list_send_as(v, admin_lower(admin_arg_string(&c->request, "address"), alias));
@@ -95,7 +95,6 @@ static bool send_as_check(struct admin_call *c, struct slice words)
             refused = word;
         words = slice_from(words, word.n + 1);
     }
-    store_view_close(&v);
     if (refused.n > 0)
         admin_fail(c, ERR_DENIED, "ask an administrator to add it", "send_as: %.*s is not within your domains",
                    (int)refused.n, (const char *)refused.p);
@@ -131,7 +130,7 @@ static bool option_take(struct admin_call *c, const struct list_option *option, 
     attribute->name = (ProtobufCBinaryData){strlen(option->attribute), (uint8_t *)option->attribute};
     attribute->value = (ProtobufCBinaryData){stored.n, (uint8_t *)stored.p};
     op->attributes[op->n_attributes++] = attribute;
-    return admin_attributes_available(c);
+    return admin_format_available(c, STORE_FORMAT_ATTRIBUTES);
 }
 
 bool admin_list_options_take(struct admin_call *c, struct arena *a, Merlion__AliasAdd *op)
@@ -169,7 +168,7 @@ static bool option_edit(struct admin_call *c, const struct list_option *option, 
     const json_t *given = json_object_get(c->request.args, option->argument);
     struct slice before;
     struct slice after;
-    struct store_view *v = given ? admin_view_open(c) : NULL;
+    struct store_view *v = given ? admin_view(c) : NULL;
     if (!v)
         return !given;
     (void)store_attribute_get(v, alias, slice_str(option->attribute), &before);
@@ -177,7 +176,6 @@ static bool option_edit(struct admin_call *c, const struct list_option *option, 
     struct slice present = option == options ? store_list_senders(v, alias.name) : store_list_send_as(v, alias.name);
     bool is_open = slice_eq(present, SLICE_LITERAL("anyone"));
     json_t *words = slice_eq(present, SLICE_LITERAL(NOBODY)) ? json_array() : admin_texts(present);
-    store_view_close(&v);
     if (is_open)
         admin_fail(c, ERR_CONFLICT, "to restrict it, use: mailctl alias set --senders",
                    "anyone may send to this alias");
@@ -194,19 +192,18 @@ static bool option_edit(struct admin_call *c, const struct list_option *option, 
 void admin_list_options_edit(struct admin_call *c, bool add, admin_handler *again)
 {
     struct admin_scope scope;
-    struct arena a = {0};
+    struct arena *a = admin_arena(c);
     Merlion__Command command;
-    if (!admin_attributes_available(c) || !admin_scope_find(c, "address", SCOPE_ALIAS, &scope))
+    if (!admin_scope_find(c, "address", SCOPE_ALIAS, &scope))
         return;
-    Merlion__AttributesSet *set = attributes_command(&a, &command);
+    Merlion__AttributesSet *set = attributes_command(a, &command);
     bool valid = true;
     for (size_t i = 0; valid && i < OPTION_COUNT; i++)
-        valid = option_edit(c, &options[i], add, scope.owner, &a, set);
+        valid = option_edit(c, &options[i], add, scope.owner, a, set);
     if (valid && set->n_changes == 0)
         admin_fail(c, ERR_INVALID, "see: mailctl alias permit --help", "specify --senders or --send-as");
     else if (valid)
         admin_propose_or_retry(c, &command, "address", again);
-    arena_close(&a);
 }
 
 static bool is_user_or_alias(struct store_view *v, struct slice address)

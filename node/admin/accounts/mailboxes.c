@@ -15,42 +15,30 @@ static bool mailbox_row(void *rows, const struct store_mailbox *m)
     return true;
 }
 
-static void mailbox_list_now(struct admin_call *c)
+static void mailbox_list(struct admin_call *c)
 {
-    struct store_view *v;
     struct store_account a;
-    if (admin_account_open(c, "user", &v, &a))
+    struct store_view *v = admin_account_view(c, "user", &a);
+    if (!v)
         return;
     json_t *rows = json_array();
     store_mailbox_each(v, a.id, mailbox_row, rows);
-    store_view_close(&v);
     admin_ok(c, json_pack("{s:o}", "mailboxes", rows));
-}
-
-static void mailbox_list(struct admin_call *c)
-{
-    admin_synced(c, mailbox_list_now);
-}
-
-static void mailbox_status_now(struct admin_call *c)
-{
-    struct store_view *v;
-    struct store_account a;
-    struct store_mailbox m;
-    if (admin_account_open(c, "user", &v, &a))
-        return;
-    int r = store_mailbox_find(v, a.id, slice_str(arg(c, "mailbox")), &m);
-    json_t *data = r ? NULL : mailbox_json(&m);
-    store_view_close(&v);
-    if (r)
-        admin_fail(c, r, "see: mailctl mailbox list USER", "no such mailbox: %s", arg(c, "mailbox"));
-    else
-        admin_ok(c, data);
 }
 
 static void mailbox_status(struct admin_call *c)
 {
-    admin_synced(c, mailbox_status_now);
+    struct store_account a;
+    struct store_mailbox m;
+    struct store_view *v = admin_account_view(c, "user", &a);
+    if (!v)
+        return;
+    int r = store_mailbox_find(v, a.id, slice_str(arg(c, "mailbox")), &m);
+    json_t *data = r ? NULL : mailbox_json(&m);
+    if (r)
+        admin_fail(c, r, "see: mailctl mailbox list USER", "no such mailbox: %s", arg(c, "mailbox"));
+    else
+        admin_ok(c, data);
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */
@@ -64,6 +52,7 @@ static void mailbox_status(struct admin_call *c)
 
 ADMIN_OPERATION(mailbox_list, 1090, mailbox_list,
     .name = "mailbox list",
+    .barrier = BARRIER_REQUIRED,
     .looks = true,
     .summary = "List a user's mailboxes",
     .about = "",
@@ -76,6 +65,7 @@ ADMIN_OPERATION(mailbox_list, 1090, mailbox_list,
 
 ADMIN_OPERATION(mailbox_status, 1100, mailbox_status,
     .name = "mailbox status",
+    .barrier = BARRIER_REQUIRED,
     .looks = true,
     .summary = "Show a mailbox's message counts, size and UIDs",
     .about = "",

@@ -16,15 +16,14 @@ enum { SHOWN_MAX = 100 };
 void admin_old_login_follow(struct admin_call *c)
 {
     char address[ADMIN_ADDRESS_MAX];
-    struct store_view *v;
     struct store_account a;
-    if (store_view_open(c->host->services->store, &v))
+    struct store_view *v = admin_view_if_possible(c);
+    if (!v)
         return;
     if (old_login_find(v, admin_lower(arg(c, "address"), address), replication_clock_ms(c->host->services->replication),
                        &a, NULL) &&
         a.id != c->principal.account && access_manages(v, &c->principal, &a))
         json_object_set_new(c->request.args, "address", admin_text(a.address));
-    store_view_close(&v);
 }
 
 /* ---- user show ---- */
@@ -88,16 +87,16 @@ void admin_old_logins_answer(struct admin_call *c, json_t *user)
 /* Tokens that name the alias count from now on, unless it has logged in so far. */
 static void old_login_set(struct admin_call *c, struct store_view *v, struct slice alias, int64_t until_ms)
 {
-    struct arena arena = {0};
+    struct arena *arena = admin_arena(c);
     struct store_account a;
     struct old_login login = {.since_s = replication_trusted_ms(c->host->services->replication) / 1000};
     Merlion__Command command;
-    alias = store_address_primary(v, &arena, alias);
+    alias = store_address_primary(v, arena, alias);
     if (alias_user_find(v, alias, &a) && access_manages(v, &c->principal, &a)) {
         (void)old_login_find(v, alias, replication_clock_ms(c->host->services->replication), &a, &login);
         login.account = a.id;
         login.until_ms = until_ms;
-        old_login_change(&arena, attributes_command(&arena, &command), alias, &login);
+        old_login_change(arena, attributes_command(arena, &command), alias, &login);
         json_object_update_new(admin_result(c), json_pack("{s:o, s:o}", "user", admin_text(a.address), "until_ms",
                                                           until_ms ? json_integer(until_ms) : json_null()));
         admin_propose(c, &command, "address", NULL);
@@ -105,31 +104,23 @@ static void old_login_set(struct admin_call *c, struct store_view *v, struct sli
         admin_fail(c, ERR_NOTFOUND, "see: mailctl alias list", "%s is not an alias whose only target is a user%s",
                    arg(c, "address"), access_is_confined(&c->principal) ? " whom you manage" : "");
     }
-    arena_close(&arena);
 }
 
-static void old_login_synced(struct admin_call *c)
+static void user_old_login(struct admin_call *c)
 {
     char address[ADMIN_ADDRESS_MAX];
     int64_t until_ms = 0;
     bool off = admin_arg_bool(&c->request, "off");
-    if (!admin_format_available(c, STORE_FORMAT_OLD_LOGIN) ||
-        !admin_end_from_call(c, "until", replication_clock_ms(c->host->services->replication), &until_ms))
+    if (!admin_end_from_call(c, "until", replication_clock_ms(c->host->services->replication), &until_ms))
         return;
     if (off == (until_ms != 0)) {
         admin_fail(c, ERR_INVALID, "see: mailctl user old-login --help", "specify a time with --until, or --off");
         return;
     }
-    struct store_view *v = admin_view_open(c);
+    struct store_view *v = admin_view(c);
     if (!v)
         return;
     old_login_set(c, v, admin_lower(arg(c, "address"), address), until_ms);
-    store_view_close(&v);
-}
-
-static void user_old_login(struct admin_call *c)
-{
-    admin_synced(c, old_login_synced);
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */
@@ -137,6 +128,8 @@ static void user_old_login(struct admin_call *c)
 
 ADMIN_OPERATION(user_old_login, 361, user_old_login,
     .name = "user old-login",
+    .barrier = BARRIER_REQUIRED,
+    .format = 4,
     .zones = ZONE_NEED_ONE,
     .summary = "Let a renamed user's old address log in for a time, or end that",
     .about = "The old address must be an alias whose only target is the user, as a rename leaves it. It logs in with "

@@ -17,13 +17,13 @@ static const char *owner_argument(struct admin_call *c)
 
 static void states_show(struct admin_call *c, json_t *data)
 {
-    struct store_view *v;
     struct store_account a;
     char lower[ADMIN_ADDRESS_MAX];
     struct slice name = admin_lower(arg(c, owner_argument(c)), lower);
     json_t *rows = json_array();
     json_object_set_new(data, "protocols", rows);
-    if (store_view_open(c->host->services->store, &v))
+    struct store_view *v = admin_view_if_possible(c);
+    if (!v)
         return;
     bool exists = is_for_domain(c) || store_account_find(v, name, &a) == 0;
     for (size_t i = 0; exists && protocol_switches[i]; i++) {
@@ -33,7 +33,6 @@ static void states_show(struct admin_call *c, json_t *data)
         json_array_append_new(rows, json_pack("{s:s, s:s, s:s}", "protocol", p->name, "state", state.off ? "off" : "on",
                                               "set_by", state.set_by));
     }
-    store_view_close(&v);
 }
 
 /* Only an administrator makes an exception to what is off for a domain. False: the call has failed. */
@@ -43,7 +42,7 @@ static bool exceptions_check(struct admin_call *c, uint64_t account)
     const char *refused = NULL;
     if (c->principal.role == ROLE_ADMINISTRATOR || is_for_domain(c))
         return true;
-    struct store_view *v = admin_view_open(c);
+    struct store_view *v = admin_view(c);
     if (!v)
         return false;
     bool exists = store_account_get(v, account, &a) == 0;
@@ -55,22 +54,21 @@ static bool exceptions_check(struct admin_call *c, uint64_t account)
             protocol_state_of_domain(v, domain, p).off)
             refused = p->name;
     }
-    store_view_close(&v);
     if (refused)
         admin_fail(c, ERR_DENIED, NULL, "%s is off for the domain: only an administrator can turn it on for a user",
                    refused);
     return !refused;
 }
 
-static void protocols_now(struct admin_call *c)
+static void protocols(struct admin_call *c)
 {
     struct admin_scope scope;
-    struct arena arena = {0};
+    struct arena *arena = admin_arena(c);
     Merlion__Command command;
     if (!admin_scope_find(c, owner_argument(c), is_for_domain(c) ? SCOPE_DOMAIN : SCOPE_USER, &scope) ||
         !exceptions_check(c, scope.owner.account))
         return;
-    Merlion__AttributesSet *set = attributes_command(&arena, &command);
+    Merlion__AttributesSet *set = attributes_command(arena, &command);
     set->notify = true;
     const struct login_protocol *too_new = NULL;
     for (size_t i = 0; protocol_switches[i]; i++) {
@@ -79,7 +77,7 @@ static void protocols_now(struct admin_call *c)
         if (value && strcmp(value, "default") != 0 && admin_format(c) < p->format)
             too_new = p;
         if (value)
-            attributes_command_add(&arena, set, scope.owner, slice_str(p->attribute),
+            attributes_command_add(arena, set, scope.owner, slice_str(p->attribute),
                                    slice_str(strcmp(value, "default") == 0 ? "" : value));
     }
     if (set->n_changes == 0) {
@@ -89,17 +87,11 @@ static void protocols_now(struct admin_call *c)
     } else if (too_new) {
         admin_fail(c, ERR_VERSION, "upgrade all nodes, then run: mailctl upgrade finalize",
                    "--%s needs a finalized upgrade to data format %u", too_new->name, too_new->format);
-    } else if (admin_attributes_available(c)) {
+    } else if (admin_format_available(c, STORE_FORMAT_ATTRIBUTES)) {
         c->after = states_show;
         c->finish = admin_confirm_on_all;
         admin_propose(c, &command, owner_argument(c), NULL);
     }
-    arena_close(&arena);
-}
-
-static void protocols(struct admin_call *c)
-{
-    admin_synced(c, protocols_now);
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */
@@ -125,6 +117,7 @@ static void protocols(struct admin_call *c)
 
 ADMIN_OPERATION(domain_protocols, 180, protocols,
     .name = "domain protocols",
+    .barrier = BARRIER_REQUIRED,
     .zones = ZONE_NEED_ONE,
     .preview = PREVIEW(protocols),
     .looks_without_options = true,
@@ -142,6 +135,7 @@ ADMIN_OPERATION(domain_protocols, 180, protocols,
 
 ADMIN_OPERATION(user_protocols, 390, protocols,
     .name = "user protocols",
+    .barrier = BARRIER_REQUIRED,
     .zones = ZONE_NEED_ONE,
     .preview = PREVIEW(protocols),
     .looks_without_options = true,

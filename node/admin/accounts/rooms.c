@@ -80,7 +80,7 @@ static bool options_read(struct admin_call *c, struct room before, struct slice 
 static bool room_find(struct admin_call *c, struct store_account *room_r, struct slice *policy_r)
 {
     char address[ADMIN_ADDRESS_MAX];
-    struct store_view *v = admin_sync(c) ? admin_view(c) : NULL;
+    struct store_view *v = admin_view(c);
     if (!v)
         return false;
     if (store_account_find(v, admin_lower(arg(c, "address"), address), room_r) != 0 || !room_get(v, room_r->id, NULL)) {
@@ -95,8 +95,7 @@ ADMIN_COROUTINE(room_add)
 {
     struct slice name;
     struct slice policy;
-    if (!admin_sync(c) || !admin_format_available(c, STORE_FORMAT_ROOMS) ||
-        !options_read(c, (struct room){0}, &name, &policy))
+    if (!options_read(c, (struct room){0}, &name, &policy))
         return;
     const admin_command *command = shared_mailbox_command(c, admin_arena(c), name, policy);
     if (!command || !admin_commit(c, command, "address", "see: mailctl room list"))
@@ -170,10 +169,8 @@ static json_t *rooms_scan(const struct admin_call *c)
 
 ADMIN_COROUTINE(room_list)
 {
-    struct store_view *v;
-    if (!admin_sync(c) || !admin_list_open(c, &v))
+    if (!admin_list_view(c))
         return;
-    store_view_close(&v);
     json_t *found = admin_scan(c, rooms_scan);
     if (found)
         admin_ok(c, json_incref(found));
@@ -194,6 +191,8 @@ ADMIN_COROUTINE(room_list)
 
 ADMIN_OPERATION(room_add, 952, room_add,
     .name = "room add",
+    .barrier = BARRIER_REQUIRED,
+    .format = 5,
     .summary = "Create a room that users can book",
     .about = "Users of the same domain book a room by inviting it. --booking decides how it answers:\n\n"
              "  auto    it accepts if it is free (the default)\n"
@@ -209,6 +208,7 @@ ADMIN_OPERATION(room_add, 952, room_add,
 
 ADMIN_OPERATION(room_set, 953, room_set,
     .name = "room set",
+    .barrier = BARRIER_REQUIRED,
     .summary = "Change a room's name or booking policy",
     .about = "Existing bookings stay. `mailctl room add --help` explains the policies.",
     .manual = "guide/calendars.md",
@@ -220,6 +220,7 @@ ADMIN_OPERATION(room_set, 953, room_set,
 
 ADMIN_OPERATION(room_list, 954, room_list,
     .name = "room list",
+    .barrier = BARRIER_REQUIRED,
     .looks = true,
     .summary = "List rooms",
     .about = "",
@@ -234,6 +235,7 @@ ADMIN_OPERATION(room_list, 954, room_list,
 
 ADMIN_OPERATION(room_remove, 955, room_remove,
     .name = "room remove",
+    .barrier = BARRIER_REQUIRED,
     .preview = PREVIEW(user_removal),
     .summary = "Remove a room with its bookings",
     .about = "Organizers are not told. To keep the bookings and take no new ones, use `mailctl room set --booking closed`.",

@@ -151,13 +151,13 @@ static void changes_show(struct admin_call *c, json_t *data)
 {
     const json_t *patterns = json_object_get(c->request.args, "senders");
     json_t *rows = json_array();
-    struct store_view *v;
     struct admin_scope scope;
     struct err_detail ignored;
     struct buf name = {0};
     json_object_clear(data);
     json_object_set_new(data, "entries", rows);
-    if (store_view_open(c->host->services->store, &v) != 0)
+    struct store_view *v = admin_view_if_possible(c);
+    if (!v)
         return;
     bool exists = admin_scope_parse(v, admin_arg_string(&c->request, "for"), SCOPE_ANY, &scope, &ignored) == 0;
     for (size_t i = 0; exists && i < json_array_size(patterns); i++) {
@@ -172,7 +172,6 @@ static void changes_show(struct admin_call *c, json_t *data)
             width_warn(data, slice_from(buf_slice(&name), strlen(SENDER_ENTRY_PREFIX)));
     }
     buf_close(&name);
-    store_view_close(&v);
     if (action_of(c) == ENTRY_ALLOW)
         note_add(data,
                  json_string("An allowed address or domain has no effect unless it passes SPF or DKIM, and does not "
@@ -183,17 +182,16 @@ static void changes_show(struct admin_call *c, json_t *data)
                              "sender, and pass SPF or DKIM."));
 }
 
-static void change_now(struct admin_call *c)
+static void change(struct admin_call *c)
 {
     struct edit e = {.call = c};
     Merlion__Command command;
-    if (!admin_attributes_available(c) || !admin_scope_find(c, "for", SCOPE_ANY, &e.scope) ||
-        !admin_list_open(c, &e.view))
+    e.view = admin_scope_find(c, "for", SCOPE_ANY, &e.scope) ? admin_list_view(c) : NULL;
+    if (!e.view)
         return;
     e.set = attributes_command(&e.arena, &command);
     e.seen = json_object();
     bool valid = changes_make(&e);
-    store_view_close(&e.view);
     if (valid) {
         c->after = changes_show;
         admin_propose(c, &command, "for", NULL);
@@ -202,11 +200,6 @@ static void change_now(struct admin_call *c)
     buf_close(&e.name);
     buf_close(&e.value);
     arena_close(&e.arena);
-}
-
-static void change(struct admin_call *c)
-{
-    admin_synced(c, change_now);
 }
 
 /* ---- list ---- */
@@ -290,11 +283,12 @@ static void confined_page_fill(struct page *p, const struct principal *principal
         access_owner_each(p->view, principal, slice_str(name), confined_owner_list, p);
 }
 
-static void list_now(struct admin_call *c)
+static void list(struct admin_call *c)
 {
     struct admin_scope scope;
     struct page page = {0};
-    if (!admin_scope_find(c, "for", SCOPE_ANY, &scope) || !admin_list_open(c, &page.view))
+    page.view = admin_scope_find(c, "for", SCOPE_ANY, &scope) ? admin_list_view(c) : NULL;
+    if (!page.view)
         return;
     json_t *cursor = json_loads(arg(c, "after"), 0, NULL);
     page.rows = json_array();
@@ -303,7 +297,6 @@ static void list_now(struct admin_call *c)
         confined_page_fill(&page, &c->principal, cursor);
     else
         page_fill(&page, &scope, all, cursor);
-    store_view_close(&page.view);
     json_decref(cursor);
     json_t *data = json_pack("{s:o}", "entries", page.rows);
     if (page.cursor) {
@@ -313,11 +306,6 @@ static void list_now(struct admin_call *c)
         json_decref(page.cursor);
     }
     admin_ok(c, data);
-}
-
-static void list(struct admin_call *c)
-{
-    admin_synced(c, list_now);
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */
@@ -335,6 +323,8 @@ static void list(struct admin_call *c)
 
 ADMIN_OPERATION(sender_block, 890, change,
     .name = "sender block",
+    .barrier = BARRIER_REQUIRED,
+    .format = 3,
     .summary = "Refuse mail from an address, domain or network",
     .about = "Matches the envelope sender, the From address or the client's IP address of mail from other servers. "
              "An existing entry for the same sender is replaced.\n\n"
@@ -349,6 +339,8 @@ ADMIN_OPERATION(sender_block, 890, change,
 
 ADMIN_OPERATION(sender_allow, 900, change,
     .name = "sender allow",
+    .barrier = BARRIER_REQUIRED,
+    .format = 3,
     .summary = "Exempt a sender from greylisting, blocklists and Junk",
     .about = "An address or domain must be authenticated by SPF or DKIM; a network needs only the client's IP "
              "address. The entry also makes an exception to a less specific block. It never overrides a milter such as "
@@ -363,6 +355,8 @@ ADMIN_OPERATION(sender_allow, 900, change,
 
 ADMIN_OPERATION(sender_trust, 905, change,
     .name = "sender trust",
+    .barrier = BARRIER_REQUIRED,
+    .format = 3,
     .summary = "Accept a mailing list's or forwarder's mail despite DMARC",
     .about = "As `mailctl sender allow`, and the mail is also not junked or rejected for its author's DMARC policy or by "
              "`mailctl domain spoofing`. An address or domain must be the envelope sender (see Return-Path), authenticated "
@@ -378,6 +372,8 @@ ADMIN_OPERATION(sender_trust, 905, change,
 
 ADMIN_OPERATION(sender_remove, 910, change,
     .name = "sender remove",
+    .barrier = BARRIER_REQUIRED,
+    .format = 3,
     .summary = "Remove block, allow or trust entries",
     .about = "",
     .examples = "mailctl sender remove eve@example.com --for ann@example.org\n",
@@ -388,6 +384,7 @@ ADMIN_OPERATION(sender_remove, 910, change,
 
 ADMIN_OPERATION(sender_list, 920, list,
     .name = "sender list",
+    .barrier = BARRIER_REQUIRED,
     .looks = true,
     .summary = "List blocked, allowed and trusted senders",
     .about = "",

@@ -126,48 +126,38 @@ static json_t *rows_of_all(struct store_view *v, const struct principal *p, cons
     return data;
 }
 
-static void share_list_now(struct admin_call *c)
+static void share_list(struct admin_call *c)
 {
-    struct store_view *v;
     struct store_account a;
     char address[ADMIN_ADDRESS_MAX];
     struct slice name = admin_lower(arg(c, "address"), address);
-    int r = store_view_open(c->host->services->store, &v);
-    if (r) {
-        admin_fail(c, r, NULL, "cannot read the metadata store: %s", err_text(r));
+    struct store_view *v = admin_view(c);
+    if (!v)
         return;
-    }
-    r = name.n > 0 ? store_account_find(v, name, &a) : 0;
+    int r = name.n > 0 ? store_account_find(v, name, &a) : 0;
     json_t *data = r            ? NULL
                    : name.n > 0 ? rows_of(v, &c->principal, a.id)
                                 : rows_of_all(v, &c->principal, arg(c, "after"));
-    store_view_close(&v);
     if (r)
         admin_fail(c, r, "see: mailctl user list", "no such user: %s", address);
     else
         admin_ok(c, data);
 }
 
-static void share_list(struct admin_call *c)
-{
-    admin_synced(c, share_list_now);
-}
-
 /* What it is now. */
 static void share_changed(struct admin_call *c, json_t *data)
 {
-    struct store_view *v;
     struct store_account a;
     char address[ADMIN_ADDRESS_MAX];
     struct slice name = admin_lower(arg(c, "address"), address);
-    if (store_view_open(c->host->services->store, &v))
+    struct store_view *v = admin_view_if_possible(c);
+    if (!v)
         return;
     if (store_account_find(v, name, &a) == 0) {
         json_t *shares = rows_of(v, &c->principal, a.id);
         json_object_update(data, shares);
         json_decref(shares);
     }
-    store_view_close(&v);
 }
 
 static void share_created(struct admin_call *c, json_t *data)
@@ -190,7 +180,7 @@ static bool users_check(struct admin_call *c)
     size_t n = 1 + admin_arg_list(&c->request, "members", users + 1, MEMBERS_MAX);
     char address[ADMIN_ADDRESS_MAX];
     struct store_account a;
-    struct store_view *v = admin_view_open(c);
+    struct store_view *v = admin_view(c);
     bool is_hidden = false;
     if (!v)
         return false;
@@ -200,19 +190,13 @@ static bool users_check(struct admin_call *c)
     if (is_hidden)
         admin_fail(c, ERR_NOTFOUND, "let the restore finish, or run it again",
                    "no such user: the restore of %s is not complete", address);
-    store_view_close(&v);
     return !is_hidden;
-}
-
-static void share_add_now(struct admin_call *c)
-{
-    if (users_check(c))
-        share_members_add(c);
 }
 
 static void share_add(struct admin_call *c)
 {
-    admin_synced(c, share_add_now);
+    if (users_check(c))
+        share_members_add(c);
 }
 
 /* The members of an account that the principal can see: as many as one command takes. */
@@ -239,12 +223,12 @@ static void visible_members_remove(struct admin_call *c)
 {
     struct store_account a;
     struct visible_members m = {.principal = &c->principal};
-    if (admin_account_open(c, "address", &m.view, &a))
+    m.view = admin_account_view(c, "address", &a);
+    if (!m.view)
         return;
     m.account = a.id;
     store_share_each(m.view, a.id, NULL, visible_member_add, &m);
     json_t *data = m.n ? NULL : rows_of(m.view, &c->principal, a.id);
-    store_view_close(&m.view);
     if (data) {
         json_object_update_new(data, json_pack("{s:s, s:I}", "address", arg(c, "address"), "id", (json_int_t)a.id));
         admin_ok(c, data);
@@ -259,7 +243,7 @@ static void visible_members_remove(struct admin_call *c)
     arena_close(&m.arena);
 }
 
-static void share_remove_now(struct admin_call *c)
+static void share_remove(struct admin_call *c)
 {
     if (!users_check(c))
         return;
@@ -271,16 +255,12 @@ static void share_remove_now(struct admin_call *c)
     share_propose(c, true);
 }
 
-static void share_remove(struct admin_call *c)
-{
-    admin_synced(c, share_remove_now);
-}
-
 /* ---- declarations (node/admin/operation.h) ---- */
 // clang-format off
 
 ADMIN_OPERATION(share_add, 930, share_add,
     .name = "share add",
+    .barrier = BARRIER_REQUIRED,
     .summary = "Share a user's mailboxes with other users",
     .about = "Members see the mailboxes next to their own, as `Shared/info@example.org/INBOX`, including mailboxes "
              "that are created later. They can read, file and delete mail there. For an existing member, the command "
@@ -304,6 +284,7 @@ ADMIN_OPERATION(share_add, 930, share_add,
 
 ADMIN_OPERATION(share_list, 940, share_list,
     .name = "share list",
+    .barrier = BARRIER_REQUIRED,
     .looks = true,
     .summary = "List shared mailboxes and their members",
     .about = "MAY is `all`, `read`, or IMAP ACL rights (RFC 4314). `some mailboxes` means that the owner has shared "
@@ -322,6 +303,7 @@ ADMIN_OPERATION(share_list, 940, share_list,
 
 ADMIN_OPERATION(share_remove, 950, share_remove,
     .name = "share remove",
+    .barrier = BARRIER_REQUIRED,
     .zones = ZONE_NEED_ONE,
     .summary = "Stop sharing a user's mailboxes",
     .about = "Takes effect immediately, even if a member has one of the mailboxes open. If no members are named, all "

@@ -78,24 +78,21 @@ static int existing_check(struct admin_call *c, struct store_view *v, const stru
 
 static void lock(struct admin_call *c)
 {
-    struct arena arena = {0};
-    admin_propose_first(c, state_command(&arena, slice_str(arg(c, "address")), ACCOUNT_NO_LOGIN), "address",
+    admin_propose_first(c, state_command(admin_arena(c), slice_str(arg(c, "address")), ACCOUNT_NO_LOGIN), "address",
                         share_members_add);
-    arena_close(&arena);
 }
 
 static void account_convert(struct admin_call *c, uint64_t account, struct slice name)
 {
-    struct arena arena = {0};
+    struct arena *arena = admin_arena(c);
     Merlion__Command command;
-    Merlion__AttributesSet *set = attributes_command(&arena, &command);
+    Merlion__AttributesSet *set = attributes_command(arena, &command);
     set->notify = true;
-    attributes_command_add(&arena, set, owner_account(account), SLICE_LITERAL(SHARED_MAILBOX_ATTRIBUTE),
+    attributes_command_add(arena, set, owner_account(account), SLICE_LITERAL(SHARED_MAILBOX_ATTRIBUTE),
                            SLICE_LITERAL(MARK));
     if (name.n)
-        attributes_command_add(&arena, set, owner_account(account), SLICE_LITERAL(DISPLAY_NAME_ATTRIBUTE), name);
+        attributes_command_add(arena, set, owner_account(account), SLICE_LITERAL(DISPLAY_NAME_ATTRIBUTE), name);
     admin_propose_first(c, &command, "address", lock);
-    arena_close(&arena);
 }
 
 static void attribute_add(struct arena *a, Merlion__UserAdd *op, const char *name, struct slice value)
@@ -128,20 +125,18 @@ const admin_command *shared_mailbox_command(struct admin_call *c, struct arena *
 
 static void account_add(struct admin_call *c, struct slice name)
 {
-    struct arena arena = {0};
-    const admin_command *command = shared_mailbox_command(c, &arena, name, SLICE_LITERAL(""));
+    const admin_command *command = shared_mailbox_command(c, admin_arena(c), name, SLICE_LITERAL(""));
     if (command)
         admin_propose_first(c, command, "address", share_members_add);
-    arena_close(&arena);
 }
 
-static void create_synced(struct admin_call *c)
+static void share_create(struct admin_call *c)
 {
     char address[ADMIN_ADDRESS_MAX];
     struct store_account a = {0};
     struct err_detail e;
     struct slice name;
-    struct store_view *v = admin_format_available(c, STORE_FORMAT_ACCOUNT_KINDS) ? admin_view_open(c) : NULL;
+    struct store_view *v = admin_view(c);
     if (!v)
         return;
     bool exists = store_account_find(v, admin_lower(arg(c, "address"), address), &a) == 0;
@@ -151,7 +146,6 @@ static void create_synced(struct admin_call *c)
     if (rc == 0 && admin_arg_bool(&c->request, "convert") && admin_arg_given(&c->request, "quota"))
         rc = err_set(&e, ERR_INVALID, "a converted user keeps the quota: change it with mailctl user quota");
     rc = rc ? rc : members_check(c, v, &e);
-    store_view_close(&v);
     if (rc == 0 && !display_name_parse(slice_str(arg(c, "name")), &name))
         rc = err_set(&e, ERR_INVALID, "the display name must be " DISPLAY_NAME_RULE);
     if (rc)
@@ -162,16 +156,13 @@ static void create_synced(struct admin_call *c)
         account_add(c, name);
 }
 
-static void share_create(struct admin_call *c)
-{
-    admin_synced(c, create_synced);
-}
-
 /* ---- declarations (node/admin/operation.h) ---- */
 // clang-format off
 
 ADMIN_OPERATION(share_create, 925, share_create,
     .name = "share create",
+    .barrier = BARRIER_REQUIRED,
+    .format = 4,
     .summary = "Create a shared mailbox with its members",
     .about = "A shared mailbox is an account that receives mail and that nobody can log in to. Its members see it next "
              "to their own mailboxes, as `Shared/info@example.org/INBOX`. Change them with `mailctl share add` and "

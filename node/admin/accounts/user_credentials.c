@@ -125,14 +125,13 @@ static void credentials_word(const json_t *valid, struct buf *out)
 static void report(struct admin_call *c, json_t *data, bool only_api_tokens)
 {
     char address[ADMIN_ADDRESS_MAX];
-    struct store_view *v;
     struct store_account a;
     struct buf text = {0};
-    if (store_view_open(c->host->services->store, &v))
+    struct store_view *v = admin_view_if_possible(c);
+    if (!v)
         return;
     bool found = store_account_find(v, admin_lower(arg(c, "address"), address), &a) == 0;
     json_t *valid = found ? user_credentials_describe(c, v, &a) : NULL;
-    store_view_close(&v);
     if (!valid)
         return;
     if (only_api_tokens)
@@ -160,10 +159,12 @@ void user_api_tokens_report(struct admin_call *c, json_t *data)
 void user_orphaned_tokens_report(struct admin_call *c, json_t *data)
 {
     struct token_search search = {.maker = json_get_u64(data, "id")};
-    if (search.maker == 0 || store_view_open(c->host->services->store, &search.v))
+    if (search.maker == 0)
+        return;
+    search.v = admin_view_if_possible(c);
+    if (!search.v)
         return;
     unsigned n = tokens_search(c, search);
-    store_view_close(&search.v);
     if (n && !json_object_get(data, "notes"))
         json_object_set_new(data, "notes", json_array());
     if (n)
@@ -206,28 +207,23 @@ void user_password_randomize(struct admin_call *c)
 
 /* ---- user credentials list ---- */
 
-static void list_now(struct admin_call *c)
+static void user_credentials_list(struct admin_call *c)
 {
-    struct store_view *v;
     struct store_account a;
-    if (admin_account_open(c, "address", &v, &a))
+    struct store_view *v = admin_account_view(c, "address", &a);
+    if (!v)
         return;
     json_t *data = user_credentials_describe(c, v, &a);
     json_object_set_new(data, "address", admin_text(a.address));
-    store_view_close(&v);
     admin_ok(c, data);
-}
-
-static void list_begin(struct admin_call *c)
-{
-    admin_synced(c, list_now);
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */
 // clang-format off
 
-ADMIN_OPERATION(user_credentials_list, 401, list_begin,
+ADMIN_OPERATION(user_credentials_list, 401, user_credentials_list,
     .name = "user credentials list",
+    .barrier = BARRIER_REQUIRED,
     .looks = true,
     .summary = "List what gives access to a user's account besides the password",
     .about = "Lists the user's app passwords and the API tokens that the user has made, and says whether the domain "

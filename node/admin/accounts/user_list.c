@@ -308,7 +308,6 @@ static bool arguments_check(struct admin_call *c, struct user_filter *filter_r)
 {
     struct err_detail why;
     uint64_t limit = admin_arg_size(&c->request, "limit");
-    struct store_view *v;
 
     if (admin_arg_given(&c->request, "limit") && (limit == 0 || limit > LIMIT_MAX)) {
         admin_fail(c, ERR_INVALID, "to list all users, omit --sort and --limit", "--limit must be 1 to %d", LIMIT_MAX);
@@ -326,10 +325,7 @@ static bool arguments_check(struct admin_call *c, struct user_filter *filter_r)
         admin_fail(c, ERR_INVALID, NULL, "%s", why.text);
         return false;
     }
-    if (!admin_list_open(c, &v))
-        return false;
-    store_view_close(&v);
-    return true;
+    return admin_list_view(c) != NULL;
 }
 
 static void needles_make(struct scan *s, struct slice search)
@@ -363,16 +359,12 @@ static void scan_start(struct admin_call *c)
     compute_submit(c->host->services->compute, &s->job);
 }
 
-static void user_list(struct admin_call *c)
-{
-    admin_synced(c, scan_start);
-}
-
 /* ---- declarations (node/admin/operation.h) ---- */
 // clang-format off
 
-ADMIN_OPERATION(user_list, 410, user_list,
+ADMIN_OPERATION(user_list, 410, scan_start,
     .name = "user list",
+    .barrier = BARRIER_REQUIRED,
     .looks = true,
     .summary = "List the users",
     .about = "Lists all users by address, or the first ones with --limit (JSON: `after` is present if there are more). "

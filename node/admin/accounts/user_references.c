@@ -22,7 +22,7 @@ static json_t *scan_with(const struct admin_call *c,
     struct store_account a;
     if (store_view_open(c->host->services->store, &v) != 0)
         return NULL;
-    bool exists = store_account_find(v, admin_lower(rename_argument(c, "address"), address), &a) == 0;
+    bool exists = store_account_find(v, admin_lower(arg(c, "address"), address), &a) == 0;
     json_t *found = exists ? find(v, &c->principal, &a) : json_null();
     store_view_close(&v);
     return found;
@@ -109,11 +109,11 @@ enum { SWEEP_WAIT_MS = 10 * 1000, SWEEP_POLL_MS = 20, PEERS_WAIT_MS = 3000 };
 /* True: one is about to take a change. If one is long overdue, waiting for it would only slow a script down. */
 static bool peers_are_following(struct admin_call *c, bool may_wait)
 {
-    struct store_view *v;
     struct pair_peer peers[PAIR_PEERS_MAX];
     int64_t since_ms[PAIR_PEERS_MAX];
     bool waits = false;
-    if (!pair_any(c->host->services) || !admin_is_member(c->host) || store_view_open(c->host->services->store, &v) != 0)
+    struct store_view *v = pair_any(c->host->services) && admin_is_member(c->host) ? admin_view_if_possible(c) : NULL;
+    if (!v)
         return false;
     const unsigned n = pair_peers(v, peers);
     const int64_t overdue_ms = replication_clock_ms(c->host->services->replication) - PEERS_WAIT_MS;
@@ -123,7 +123,6 @@ static bool peers_are_following(struct admin_call *c, bool may_wait)
         since_ms[i] = row.cluster == peers[i].cluster && address_change_read(row.value, &oldest) ? oldest.time_ms : 0;
         waits |= may_wait && since_ms[i] > overdue_ms;
     }
-    store_view_close(&v);
     for (unsigned i = 0; i < n && !waits; i++)
         if (since_ms[i])
             admin_note(admin_result(c), json_sprintf("The paired cluster %s has not yet changed its references to the "
@@ -148,9 +147,9 @@ void user_references_peers_wait(struct admin_call *c)
 
 static bool sweep_is_pending(struct admin_call *c, const char *removed, const json_t *found)
 {
-    struct store_view *v;
     char address[ADMIN_ADDRESS_MAX];
-    if (!admin_is_member(c->host) || store_view_open(c->host->services->store, &v) != 0)
+    struct store_view *v = admin_is_member(c->host) ? admin_view_if_possible(c) : NULL;
+    if (!v)
         return false;
     bool pending = store_removal_pending(v, admin_lower(removed, address));
     for (size_t i = 0; i < json_array_size(found) && !pending; i++) {
@@ -158,7 +157,6 @@ static bool sweep_is_pending(struct admin_call *c, const char *removed, const js
         pending =
             strcmp(json_get_string(r, "kind"), "alias") == 0 && store_removal_pending(v, json_get_slice(r, "name"));
     }
-    store_view_close(&v);
     return pending;
 }
 
@@ -182,15 +180,13 @@ bool user_references_sweep_wait_for(struct admin_call *c, const char *address, c
 
 static bool is_returning(struct admin_call *c)
 {
-    struct store_view *v;
     struct dormant d;
     char address[ADMIN_ADDRESS_MAX];
-    if (!admin_is_member(c->host) || store_view_open(c->host->services->store, &v) != 0)
+    struct store_view *v = admin_is_member(c->host) ? admin_view_if_possible(c) : NULL;
+    if (!v)
         return true;
-    bool returning = store_dormant_get(v, admin_lower(arg(c, "address"), address), clock_wall_ms(), &d) &&
-                     d.state == DORMANT_RETURNING;
-    store_view_close(&v);
-    return returning;
+    return store_dormant_get(v, admin_lower(arg(c, "address"), address), clock_wall_ms(), &d) &&
+           d.state == DORMANT_RETURNING;
 }
 
 bool user_references_return_wait(struct admin_call *c)

@@ -97,11 +97,11 @@ static bool is_manageable(struct store_view *v, const struct principal *p, const
     return p->role == ROLE_ADMINISTRATOR || (p->role > ROLE_AUDITOR && p->account != a->id && access_manages(v, p, a));
 }
 
-static void user_show_now(struct admin_call *c)
+static void user_show(struct admin_call *c)
 {
-    struct store_view *v;
     struct store_account a;
-    if (admin_account_open(c, "address", &v, &a))
+    struct store_view *v = admin_account_view(c, "address", &a);
+    if (!v)
         return;
     json_t *data = user_row(v, &a);
     json_object_set_new(data, "quota_messages", number(a.quota_messages));
@@ -118,13 +118,7 @@ static void user_show_now(struct admin_call *c)
     logins_show(v, &a, data);
     admin_sieve_summarize(c, v, a.id, data);
     admin_directory_user_show(v, &a, data);
-    store_view_close(&v);
     admin_old_logins_answer(c, data);
-}
-
-static void user_show(struct admin_call *c)
-{
-    admin_synced(c, user_show_now);
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */
@@ -132,6 +126,7 @@ static void user_show(struct admin_call *c)
 
 ADMIN_OPERATION(user_show, 420, user_show,
     .name = "user show",
+    .barrier = BARRIER_REQUIRED,
     .looks = true,
     .summary = "Show a user's state, quota usage, last logins and retained mail",
     .about = "Also says why the user cannot log in (JSON: `login_problems`, each with a `code` and a `text`). KIND is "

@@ -42,17 +42,15 @@ static void password_done(struct task *t)
     else if (c->password_status)
         admin_fail(c, c->password_status, NULL, "the password must be 1 to %d bytes long", PASSWORD_MAX);
     else
-        c->then(c);
+        admin_continue(c, c->then);
 }
 
 static unsigned length_wanted(struct admin_call *c)
 {
-    struct store_view *v;
-    if (store_view_open(c->host->services->store, &v))
+    struct store_view *v = admin_view_if_possible(c);
+    if (!v)
         return (unsigned)setting_default_number(SETTING_PASSWORD_LENGTH);
-    unsigned length = setting_password_length(v);
-    store_view_close(&v);
-    return length;
+    return setting_password_length(v);
 }
 
 static void hashed_then(struct admin_call *c, admin_handler *then)
@@ -132,7 +130,8 @@ static void user_add_now(struct admin_call *c)
     Merlion__Attribute attribute = MERLION__ATTRIBUTE__INIT;
     Merlion__Attribute *attributes = &attribute;
     COMMAND(UserAdd, user_add, USER_ADD);
-    if (!messages_arg(c, &messages) || !name_arg(c, &name) || (name.n && !admin_attributes_available(c)))
+    if (!messages_arg(c, &messages) || !name_arg(c, &name) ||
+        (name.n && !admin_format_available(c, STORE_FORMAT_ATTRIBUTES)))
         return;
     attribute.name = (ProtobufCBinaryData){strlen(DISPLAY_NAME_ATTRIBUTE), (uint8_t *)DISPLAY_NAME_ATTRIBUTE};
     attribute.value = (ProtobufCBinaryData){name.n, (uint8_t *)(uintptr_t)name.p};
@@ -166,31 +165,26 @@ static void name_changed(struct admin_call *c, json_t *data)
     json_object_set_new(data, "name", admin_text(invisible_trim(slice_str(arg(c, "name")))));
 }
 
-static void user_name_now(struct admin_call *c)
+static void user_name(struct admin_call *c)
 {
     struct admin_scope user;
     struct slice name;
     c->after = name_changed;
-    if (name_arg(c, &name) && admin_attributes_available(c) && admin_scope_find(c, "address", SCOPE_USER, &user))
+    if (name_arg(c, &name) && admin_format_available(c, STORE_FORMAT_ATTRIBUTES) &&
+        admin_scope_find(c, "address", SCOPE_USER, &user))
         admin_attribute_set(c, user.owner, SLICE_LITERAL(DISPLAY_NAME_ATTRIBUTE), name, "address");
-}
-
-static void user_name(struct admin_call *c)
-{
-    admin_synced(c, user_name_now);
 }
 
 /* False: the call has failed. */
 static bool password_is_local(struct admin_call *c)
 {
-    struct store_view *v;
     struct store_account a;
     char address[ADMIN_ADDRESS_MAX];
-    if (store_view_open(c->host->services->store, &v))
+    struct store_view *v = admin_view_if_possible(c);
+    if (!v)
         return true;
     bool external =
         store_account_find(v, admin_lower(arg(c, "address"), address), &a) == 0 && account_uses_directory(v, &a, NULL);
-    store_view_close(&v);
     if (external)
         admin_fail(c, ERR_DENIED, "change it in the directory, or run: mailctl user app-password add ADDRESS NAME",
                    "the password of %s is kept in the domain's LDAP directory", arg(c, "address"));
@@ -215,15 +209,14 @@ static void user_passwd(struct admin_call *c)
 
 static void stricter_lock_find(struct admin_call *c, const Merlion__UserSet *op)
 {
-    struct store_view *v;
     struct store_account a;
     char address[ADMIN_ADDRESS_MAX];
-    if (store_view_open(c->host->services->store, &v))
+    struct store_view *v = admin_view_if_possible(c);
+    if (!v)
         return;
     if (store_account_find(v, admin_lower(op->address, address), &a) == 0 &&
         ((a.state == ACCOUNT_LOCKED && op->keep_mail) || (a.state == ACCOUNT_NO_LOGIN && op->keep_login)))
         json_object_set_new(admin_result(c), "replaced_state", json_string(admin_state_names[a.state]));
-    store_view_close(&v);
 }
 
 static void user_locked(struct admin_call *c, json_t *data)
@@ -258,12 +251,11 @@ static bool logins_are_possible(struct admin_call *c)
 {
     char address[ADMIN_ADDRESS_MAX];
     struct store_account a;
-    struct store_view *v = admin_view_open(c);
+    struct store_view *v = admin_view(c);
     if (!v)
         return false;
     bool found = store_account_find(v, admin_lower(arg(c, "address"), address), &a) == 0;
     enum account_kind kind = found ? account_kind_get(v, a.id) : KIND_USER;
-    store_view_close(&v);
     if (kind == KIND_LEAVER)
         admin_fail(c, ERR_CONFLICT, "see: mailctl user reinstate --help", "%s is a leaver: reinstate the user",
                    address);
@@ -325,15 +317,14 @@ static void user_unlock(struct admin_call *c)
 /* What it is now: the command may say one of the two. */
 static void quota_changed(struct admin_call *c, json_t *data)
 {
-    struct store_view *v;
     struct store_account a;
     char address[ADMIN_ADDRESS_MAX];
-    if (store_view_open(c->host->services->store, &v))
+    struct store_view *v = admin_view_if_possible(c);
+    if (!v)
         return;
     if (store_account_find(v, admin_lower(arg(c, "address"), address), &a) == 0)
         json_object_update_new(
             data, json_pack("{s:o, s:o}", "quota", number(a.quota_bytes), "quota_messages", number(a.quota_messages)));
-    store_view_close(&v);
 }
 
 static void user_quota(struct admin_call *c)
@@ -389,6 +380,7 @@ ADMIN_OPERATION(user_add, 370, user_add_begin,
 
 ADMIN_OPERATION(user_name, 380, user_name,
     .name = "user name",
+    .barrier = BARRIER_REQUIRED,
     .summary = "Set a user's display name",
     .about = "The name appears in `mailctl user list`, `mailctl user show` and `mailctl export`. It does not change the "
              "user's address, or the From header of their mail.",

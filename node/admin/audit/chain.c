@@ -15,7 +15,7 @@ enum {
 static struct store_view *log_open(struct admin_call *c)
 {
     if (admin_format(c) >= STORE_FORMAT_AUDIT)
-        return admin_view_open(c);
+        return admin_view(c);
     admin_fail(c, ERR_VERSION, "upgrade all nodes, then run: mailctl upgrade finalize",
                "the replicated audit log requires a finalized upgrade to data format %d", STORE_FORMAT_AUDIT);
     return NULL;
@@ -63,7 +63,7 @@ static json_t *page_of(struct store_view *v, uint64_t seq, uint64_t end, bool wi
     return data;
 }
 
-static void audit_dump_now(struct admin_call *c)
+static void audit_dump(struct admin_call *c)
 {
     const char *after = admin_arg_string(&c->request, "after");
     int64_t since_ms = 0;
@@ -79,7 +79,6 @@ static void audit_dump_now(struct admin_call *c)
     struct audit_head head;
     store_audit_head(v, &head);
     if (last > 0 && last >= head.next) {
-        store_view_close(&v);
         admin_fail(c, ERR_NOTFOUND, "keep the earlier export, and start a new one without --after",
                    "the audit log ends before record %llu: a restore may have rolled it back",
                    (unsigned long long)last);
@@ -88,17 +87,11 @@ static void audit_dump_now(struct admin_call *c)
     /* An age such as 7d names a later time with each page. */
     uint64_t first = last > 0 ? last + 1 : store_audit_find(v, since_ms);
     json_t *data = page_of(v, first, store_audit_find(v, until_ms + 1), audit_shows_detail(&c->principal));
-    store_view_close(&v);
     if (data)
         admin_ok(c, data);
     else
         admin_fail(c, ERR_NOTFOUND, "see: mailctl audit verify", "records from %llu on have expired or are missing",
                    (unsigned long long)first);
-}
-
-static void audit_dump(struct admin_call *c)
-{
-    admin_synced_if_possible(c, audit_dump_now);
 }
 
 /* ---- audit verify ---- */
@@ -164,14 +157,10 @@ static bool anchor_check(struct admin_call *c, struct store_view *v)
     return false;
 }
 
-static void audit_verify_now(struct admin_call *c)
+static void audit_verify(struct admin_call *c)
 {
     struct store_view *v = log_open(c);
-    if (!v)
-        return;
-    bool anchored = anchor_check(c, v);
-    store_view_close(&v);
-    if (!anchored)
+    if (!v || !anchor_check(c, v))
         return;
     struct verification *x = mem_zalloc(sizeof *x);
     x->call = c;
@@ -180,16 +169,12 @@ static void audit_verify_now(struct admin_call *c)
     compute_submit(c->host->services->compute, &x->job);
 }
 
-static void audit_verify(struct admin_call *c)
-{
-    admin_synced_if_possible(c, audit_verify_now);
-}
-
 /* ---- declarations (node/admin/operation.h) ---- */
 // clang-format off
 
 ADMIN_OPERATION(audit_dump, 1511, audit_dump,
     .name = "audit dump",
+    .barrier = BARRIER_IF_POSSIBLE,
     .looks = true,
     .summary = "Export the audit log as JSON lines or CSV",
     .about = "Writes the records of the replicated audit log to standard output, in the order of its hash chain. "
@@ -209,6 +194,7 @@ ADMIN_OPERATION(audit_dump, 1511, audit_dump,
 
 ADMIN_OPERATION(audit_verify, 1512, audit_verify,
     .name = "audit verify",
+    .barrier = BARRIER_IF_POSSIBLE,
     .looks = true,
     .summary = "Verify the hash chain of the audit log",
     .about = "Checks that no record in this node's copy was altered, removed or reordered. Keep LAST and HASH outside "

@@ -135,7 +135,7 @@ static void nodes_ask(struct audit_flow *f)
     questions_ask(f->call->host->questions, &f->question);
 }
 
-static void audit_show_now(struct admin_call *c)
+static void audit_show(struct admin_call *c)
 {
     const char *words[SEARCH_TERMS_MAX + 1];
     size_t n = admin_arg_list(&c->request, "what", words, SEARCH_TERMS_MAX + 1);
@@ -145,7 +145,7 @@ static void audit_show_now(struct admin_call *c)
         admin_fail(c, ERR_INVALID, NULL, "at most %d search terms are allowed", SEARCH_TERMS_MAX - confined);
         return;
     }
-    struct store_view *v = admin_times(c, &config.since_ms, &config.until_ms) ? admin_view_open(c) : NULL;
+    struct store_view *v = admin_times(c, &config.since_ms, &config.until_ms) ? admin_view(c) : NULL;
     if (!v)
         return;
     struct audit_flow *f = mem_zalloc(sizeof *f);
@@ -158,13 +158,7 @@ static void audit_show_now(struct admin_call *c)
         term_add(f, slice_str(words[i]));
     if (confined)
         access_trace_term(v, &c->principal, trail_word(f->trail));
-    store_view_close(&v);
     nodes_ask(f);
-}
-
-static void audit_show(struct admin_call *c)
-{
-    admin_synced_if_possible(c, audit_show_now);
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */
@@ -172,6 +166,7 @@ static void audit_show(struct admin_call *c)
 
 ADMIN_OPERATION(audit, 1510, audit_show,
     .name = "audit",
+    .barrier = BARRIER_IF_POSSIBLE,
     .summary = "Show the audit log: who changed or read what",
     .about = "Shows the newest matching operations, one line each. WHO is a user, a token, or for mailctl the user "
              "who logged in, even under sudo(8). FROM is the client's address, or `local` for the admin socket. "

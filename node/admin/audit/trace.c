@@ -119,12 +119,11 @@ static void answered(struct task *t)
     compute_submit(f->call->host->services->compute, &f->job);
 }
 
-static void trace_synced(struct admin_call *c)
+static void trace(struct admin_call *c)
 {
     const char *words[WORDS_MAX + 1];
     size_t n = admin_arg_list(&c->request, "what", words, WORDS_MAX + 1);
     struct trail_config tc = {.since_ms = 0, .until_ms = INT64_MAX, .inbox = inbox_find};
-    struct store_view *v;
     bool confined = access_is_confined(&c->principal); /* its domains are a term */
     if (n + confined > WORDS_MAX) {
         admin_fail(c, ERR_INVALID, NULL, "at most %d search terms are allowed", WORDS_MAX - confined);
@@ -132,11 +131,9 @@ static void trace_synced(struct admin_call *c)
     }
     if (!admin_times(c, &tc.since_ms, &tc.until_ms))
         return;
-    int r = store_view_open(c->host->services->store, &v);
-    if (r) {
-        admin_fail(c, r, NULL, "cannot read the metadata store: %s", err_text(r));
+    struct store_view *v = admin_view(c);
+    if (!v)
         return;
-    }
     if (!confined) /* so that the address of a user who has moved finds what they got here */
         store_view_show_copies(v);
     struct trace_flow *f = mem_zalloc(sizeof *f);
@@ -152,7 +149,6 @@ static void trace_synced(struct admin_call *c)
     }
     if (confined)
         access_trace_term(v, &c->principal, trail_word(f->trail));
-    store_view_close(&v);
     f->job = (struct compute_job){
         .task.run = answers_done, .home = &c->host->loop->queue, .work = answers_read, .account = TRAILS};
     f->question = (struct question){.task.run = answered,
@@ -164,17 +160,13 @@ static void trace_synced(struct admin_call *c)
     questions_ask(c->host->questions, &f->question);
 }
 
-/* A note is of the node that did it, and so ahead of the others' states: by those, what was moved a moment ago would be gone. */
-static void trace(struct admin_call *c)
-{
-    admin_synced_if_possible(c, trace_synced);
-}
-
 /* ---- declarations (node/admin/operation.h) ---- */
 // clang-format off
 
+/* A note is of the node that did it, and so ahead of the others' states: by those, what was moved a moment ago would be gone. */
 ADMIN_OPERATION(trace, 1500, trace,
     .name = "trace",
+    .barrier = BARRIER_IF_POSSIBLE,
     .zones = ZONE_NEED_NONE,
     .summary = "Track a message: delivery, rejection, bounce, deletion",
     .about = "Message tracking shows one line per step: received or rejected, and why; SPF, DKIM and DMARC results; "

@@ -5,19 +5,16 @@
 #include "node/frontend/tls/certificates.h"
 #include "store/command.pb-c.h"
 
-/* The wish, and a view on the state; or the call has failed. */
-static struct certificates_wish *wish_open(struct admin_call *c, struct store_view **v_r)
+/* NULL: the call has failed. */
+static struct certificates_wish *wish_get(struct admin_call *c)
 {
-    int r = store_view_open(c->host->services->store, v_r);
-    if (r) {
-        admin_fail(c, r, NULL, "cannot read the metadata store: %s", err_text(r));
+    struct store_view *v = admin_view(c);
+    if (!v)
         return NULL;
-    }
     struct certificates_wish *w = mem_alloc(sizeof *w);
-    if (certificates_wish_get(*v_r, w) == 0)
+    if (certificates_wish_get(v, w) == 0)
         return w;
     mem_free(w);
-    store_view_close(v_r);
     admin_fail(c, ERR_NOTFOUND, "enable them with: mailctl settings set certificates \"mail.example.org terms=agreed\"",
                "automatic certificates (ACME) are not enabled");
     return NULL;
@@ -65,29 +62,20 @@ static void file_row(void *rows, const struct tls_shown *s)
                       : ""));
 }
 
-static void list_now(struct admin_call *c)
+static void certificate_list(struct admin_call *c)
 {
-    struct store_view *v;
-    int r = store_view_open(c->host->services->store, &v);
-    if (r) {
-        admin_fail(c, r, NULL, "cannot read the metadata store: %s", err_text(r));
+    struct store_view *v = admin_view(c);
+    if (!v)
         return;
-    }
     struct certificates_wish *w = mem_alloc(sizeof *w);
     json_t *rows = json_array();
     if (certificates_wish_get(v, w))
         w->n = 0;
     for (unsigned i = 0; i < w->n; i++)
         json_array_append_new(rows, row(v, w, w->names[i]));
-    store_view_close(&v);
     mem_free(w);
     tls_each(c->host->tls, file_row, rows);
     admin_ok(c, json_pack("{s:o}", "certificates", rows));
-}
-
-static void certificate_list(struct admin_call *c)
-{
-    admin_synced(c, list_now);
 }
 
 /* ---- new ones ---- */
@@ -148,13 +136,11 @@ static void renew_propose(struct admin_call *c, const struct certificates_wish *
     buf_close(&now);
 }
 
-static void renew_now(struct admin_call *c)
+static void certificate_renew(struct admin_call *c)
 {
-    struct store_view *v;
-    struct certificates_wish *w = wish_open(c, &v);
+    struct certificates_wish *w = wish_get(c);
     if (!w)
         return;
-    store_view_close(&v);
     const json_t *names = json_object_get(c->request.args, "names");
     const char *unknown = NULL;
     for (size_t i = 0; i < json_array_size(names) && !unknown; i++) {
@@ -171,16 +157,12 @@ static void renew_now(struct admin_call *c)
     mem_free(w);
 }
 
-static void certificate_renew(struct admin_call *c)
-{
-    admin_synced(c, renew_now);
-}
-
 /* ---- declarations (node/admin/operation.h) ---- */
 // clang-format off
 
 ADMIN_OPERATION(certificate_list, 1150, certificate_list,
     .name = "certificate list",
+    .barrier = BARRIER_REQUIRED,
     .looks = true,
     .summary = "List the TLS certificates that clients see",
     .about = "First come the certificates that the cluster obtains through ACME (RFC 8555), for the names in the "
@@ -211,6 +193,7 @@ ADMIN_OPERATION(certificate_list, 1150, certificate_list,
 
 ADMIN_OPERATION(certificate_renew, 1160, certificate_renew,
     .name = "certificate renew",
+    .barrier = BARRIER_REQUIRED,
     .audit = AUDIT_FIRST,
     .summary = "Renew ACME (Let's Encrypt) certificates now",
     .about = "Certificates are renewed automatically when a third of their lifetime is left. Run this command after "

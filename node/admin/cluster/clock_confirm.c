@@ -42,16 +42,12 @@ static void confirmation_propose(struct admin_call *c)
     admin_propose(c, &confirm.command, "time", "see: mailctl status");
 }
 
-static void clock_confirm(struct admin_call *c)
-{
-    admin_synced(c, confirmation_propose);
-}
-
 /* ---- declarations (node/admin/operation.h) ---- */
 // clang-format off
 
-ADMIN_OPERATION(clock_confirm, 56, clock_confirm,
+ADMIN_OPERATION(clock_confirm, 56, confirmation_propose,
     .name = "cluster confirm-time",
+    .barrier = BARRIER_REQUIRED,
     .zones = ZONE_NEED_ONE,
     .summary = "Confirm that the clocks are right after a jump",
     .about = "When the nodes' clocks jump, or all nodes were off for more than a day, `mailctl status` reports it, and "

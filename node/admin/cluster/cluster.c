@@ -19,12 +19,6 @@
 
 #include <stdio.h>
 
-static const char *arg(struct admin_call *c, const char *name)
-{
-    const char *value = admin_arg_string(&c->request, name);
-    return value && value[0] ? value : NULL;
-}
-
 /* ---- init and join ---- */
 
 static json_t *identity_json(struct admin_call *c)
@@ -120,7 +114,7 @@ static void cluster_join(struct admin_call *c)
         return;
     struct join_flow *f = mem_zalloc(sizeof *f);
     f->call = c;
-    f->token = mem_strdup(arg(c, "token") ? arg(c, "token") : "");
+    f->token = mem_strdup(arg(c, "token"));
     if (uv_queue_work(&c->host->loop->uv, &f->work, join_work, join_done) != 0)
         join_done(&f->work, 1);
 }
@@ -274,11 +268,6 @@ static void status_synced(struct admin_call *c)
     admin_status(c, false, 1000, status_got);
 }
 
-static void status(struct admin_call *c)
-{
-    admin_synced_if_possible(c, status_synced);
-}
-
 static void verify_got(struct task *t)
 {
     struct admin_call *c = container_of(t, struct admin_call, status.task);
@@ -409,7 +398,7 @@ static void member_done(struct task *t)
     json_object_set_new(data, "name", json_string(m->name));
     if (m->address)
         json_object_set_new(data, "address", json_string(m->address));
-    if (arg(c, "role"))
+    if (arg(c, "role")[0])
         json_object_set_new(data, "role", json_string(arg(c, "role")));
     if (m->token)
         invitation_describe(c, m, data);
@@ -436,7 +425,7 @@ static void member_ask(struct admin_call *c, struct member_request m)
 /* HOST:PORT, as far as can be told from here. */
 static bool address_right(struct admin_call *c)
 {
-    const char *address = arg(c, "address") ? arg(c, "address") : "", *colon = strrchr(address, ':');
+    const char *address = arg(c, "address"), *colon = strrchr(address, ':');
     uint64_t port = 0;
     bool right = colon && colon > address && !strpbrk(address, "/ ") &&
                  slice_u64(slice_str(colon + 1), 65534, &port) == 0 && port > 0;
@@ -594,8 +583,9 @@ ADMIN_OPERATION(cluster_renew, 30, cluster_renew,
     .route = {"POST", "/cluster/renew", "{}"},
     .access = {.flags = RULE_SENSITIVE})
 
-ADMIN_OPERATION(status, 40, status,
+ADMIN_OPERATION(status, 40, status_synced,
     .name = "status",
+    .barrier = BARRIER_IF_POSSIBLE,
     .looks = true,
     .summary = "Show cluster health: leader, quorum, nodes and problems",
     .about = "  NODE     the leader is marked with *, this node with @\n"
@@ -621,8 +611,9 @@ ADMIN_OPERATION(status, 40, status,
     .route = {"GET", "/cluster", "{" STATUS_FIELDS ", notices:[{code, nodes:[string], aliases?:[string], text}]}"},
     .access = {.roles = AUDITOR})
 
-ADMIN_OPERATION(member_list, 80, status,
+ADMIN_OPERATION(member_list, 80, status_synced,
     .name = "member list",
+    .barrier = BARRIER_IF_POSSIBLE,
     .looks = true,
     .summary = "List the nodes with their addresses",
     .about = "Like `mailctl status`, but shows each node's ID, zone and peer address.",

@@ -73,14 +73,13 @@ static void clearing_reply(const struct clearing *k, struct store_view *v)
                                 json_string_value(name)));
         json_array_append_new(unreached, name);
     }
-    store_view_close(&v);
     admin_ok(k->call, json_pack("{s:i, s:o, s:o}", "cleared", (int)k->cleared, "unreached", unreached, "notes", notes));
 }
 
 static void clearing_answered(struct task *t)
 {
     struct clearing *k = container_of(t, struct clearing, question.task);
-    struct store_view *v = admin_view_open(k->call);
+    struct store_view *v = admin_view(k->call);
     if (v)
         clearing_reply(k, v);
     question_close(&k->question);

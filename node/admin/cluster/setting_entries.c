@@ -182,11 +182,10 @@ static int edit_make(struct admin_call *c, struct store_view *v, struct edit *e)
 
 static void entries_report(struct admin_call *c, json_t *data)
 {
-    struct store_view *v;
-    if (store_view_open(c->host->services->store, &v) != 0)
+    struct store_view *v = admin_view_if_possible(c);
+    if (!v)
         return;
     setting_entries_show(v, setting_find(arg(c, "name")), data);
-    store_view_close(&v);
 }
 
 static void edit_now(struct admin_call *c);
@@ -207,12 +206,11 @@ static void edit_propose(struct admin_call *c, const struct edit *e)
 static void edit_now(struct admin_call *c)
 {
     struct edit e = {.known = setting_find(arg(c, "name")), .adds = strcmp(c->request.verb->name, "settings add") == 0};
-    struct store_view *v = list_edit_available(c) ? admin_view_open(c) : NULL;
+    struct store_view *v = list_edit_available(c) ? admin_view(c) : NULL;
     if (!v)
         return;
     e.list = list_find(e.known);
     int rc = edit_make(c, v, &e);
-    store_view_close(&v);
     if (rc == 0)
         edit_propose(c, &e);
     else

@@ -72,7 +72,7 @@ static void revert_now(struct admin_call *c)
 {
     struct slice value;
     struct buf open = {0};
-    struct store_view *v = admin_view_open(c);
+    struct store_view *v = admin_view(c);
     if (!v)
         return;
     bool is_found = previous_find(v, &c->request, &value);
@@ -81,7 +81,6 @@ static void revert_now(struct admin_call *c)
     if (is_usable)
         json_object_set_new(c->request.args, "value", admin_text(value));
     buf_wipe(&open);
-    store_view_close(&v);
     if (!is_found)
         admin_fail(c, ERR_NOTFOUND, "see: mailctl settings history NAME",
                    "that audit record has no previous value of %s", arg(c, "name"));

@@ -42,12 +42,6 @@
 
 #include <ctype.h>
 
-static const char *arg(struct admin_call *c, const char *name)
-{
-    const char *value = admin_arg_string(&c->request, name);
-    return value ? value : "";
-}
-
 /* ---- what a value may be ---- */
 
 static int postmaster_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
@@ -379,16 +373,6 @@ const struct setting *setting_named(struct admin_call *c)
     return known;
 }
 
-/* NULL: the call has failed. */
-static struct store_view *view_open(struct admin_call *c)
-{
-    struct store_view *v = NULL;
-    int r = store_view_open(c->host->services->store, &v);
-    if (r)
-        admin_fail(c, r, NULL, "cannot read the metadata store: %s", err_text(r));
-    return r ? NULL : v;
-}
-
 static json_t *setting_json(struct store_view *v, const struct setting *known)
 {
     struct slice value;
@@ -460,30 +444,23 @@ static json_t *described_json(struct store_view *v, size_t i)
     return row;
 }
 
-static void settings_list_now(struct admin_call *c)
+static void settings_list(struct admin_call *c)
 {
-    struct store_view *v = view_open(c);
+    struct store_view *v = admin_view(c);
     if (!v)
         return;
     json_t *rows = json_array();
     for (size_t i = 0; i < setting_n; i++)
         json_array_append_new(rows, described_json(v, i));
-    store_view_close(&v);
     admin_ok(c, json_pack("{s:o}", "settings", rows));
-}
-
-static void settings_list(struct admin_call *c)
-{
-    admin_synced(c, settings_list_now);
 }
 
 static void settings_get_now(struct admin_call *c)
 {
-    struct store_view *v = view_open(c);
+    struct store_view *v = admin_view(c);
     if (!v)
         return;
     json_t *data = setting_json(v, setting_find(arg(c, "name")));
-    store_view_close(&v);
     admin_ok(c, data);
 }
 
@@ -538,7 +515,7 @@ void setting_change(struct admin_call *c)
 {
     const struct setting *known = setting_find(arg(c, "name"));
     struct err_detail why = {{0}};
-    struct store_view *v = view_open(c);
+    struct store_view *v = admin_view(c);
     if (!v)
         return;
     struct buf value = {0};
@@ -554,7 +531,6 @@ void setting_change(struct admin_call *c)
     struct buf previous = {0};
     if (store_setting_get(v, slice_str(known->name), &stored) == 0)
         buf_append_slice(&previous, stored);
-    store_view_close(&v);
     json_object_update_new(admin_result(c),
                            json_pack("{s:s, s:o}", "name", known->name, "previous", admin_text(buf_slice(&previous))));
     if (r)
@@ -597,6 +573,7 @@ static void settings_set(struct admin_call *c)
 /* `value` is "" where the setting is not set. */
 ADMIN_OPERATION(settings_list, 1120, settings_list,
     .name = "settings list",
+    .barrier = BARRIER_REQUIRED,
     .looks = true,
     .summary = "List the cluster settings with their values and defaults",
     .about = settings_help,

@@ -36,19 +36,14 @@ static void shown(struct task *t)
                           (json_int_t)upgrade_look(s).newest, "members", members, "notes", notes_of(text)));
 }
 
-static void show_synced(struct admin_call *c)
+static void show(struct admin_call *c)
 {
     admin_status(c, false, LOOK_MS, shown);
 }
 
-static void show(struct admin_call *c)
-{
-    admin_synced_if_possible(c, show_synced);
-}
-
 /* ---- upgrade finalize ---- */
 
-static void finalize(struct admin_call *c);
+static void finalize_again(struct admin_call *c);
 
 static void raised(struct admin_call *c, json_t *data)
 {
@@ -110,18 +105,16 @@ static bool record_knows(void *arg, const struct store_member *m)
 /* The state machine goes by the members' records. The leader writes a node's new version down a moment after it came. */
 static bool is_recorded(struct admin_call *c, uint32_t format)
 {
-    struct store_view *v;
     uint32_t least = format;
-    if (store_view_open(c->host->services->store, &v))
+    struct store_view *v = admin_view_if_possible(c);
+    if (!v)
         return false;
     store_member_each(v, record_knows, &least);
-    store_view_close(&v);
     return least == format;
 }
 
-static void finalize_looked(struct task *t)
+static void finalize_decide(struct admin_call *c)
 {
-    struct admin_call *c = container_of(t, struct admin_call, status.task);
     const struct replication_status *s = &c->status;
     const struct upgrade u = upgrade_look(s);
     uint32_t format = u.last->format;
@@ -137,22 +130,26 @@ static void finalize_looked(struct task *t)
                    "%s is running version %s, which does not support format %u", u.last->name, u.last->version,
                    u.newest);
     else if (!is_recorded(c, format) && ++c->tries <= TRIES)
-        admin_later(c, AGAIN_MS, finalize);
+        admin_later(c, AGAIN_MS, finalize_again);
     else if (s->format < STORE_FORMAT_DURABLE && format >= STORE_FORMAT_DURABLE)
         emailids_keep(c);
     else
         raise_to(c, format);
 }
 
-static void finalize_synced(struct admin_call *c)
+static void finalize_looked(struct task *t)
+{
+    admin_continue(container_of(t, struct admin_call, status.task), finalize_decide);
+}
+
+static void finalize(struct admin_call *c)
 {
     admin_status(c, false, LOOK_MS, finalize_looked);
 }
 
-/* A node that lags must not take an active format for one that is still to come. */
-static void finalize(struct admin_call *c)
+static void finalize_again(struct admin_call *c)
 {
-    admin_synced(c, finalize_synced);
+    admin_synced(c, finalize);
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */
@@ -160,6 +157,7 @@ static void finalize(struct admin_call *c)
 
 ADMIN_OPERATION(upgrade, 60, show,
     .name = "upgrade",
+    .barrier = BARRIER_IF_POSSIBLE,
     .looks = true,
     .summary = "Show the progress of a rolling upgrade",
     .about = "Shows each node's version, and whether a newer data format is pending.\n\n"
@@ -179,8 +177,10 @@ ADMIN_OPERATION(upgrade, 60, show,
     .route = {"GET", "/cluster/upgrade", "{format:int, newest:int, members:[{name, state, version, knows:int|null}]}"},
     .access = {.roles = AUDITOR})
 
+/* A node that lags must not take an active format for one that is still to come. */
 ADMIN_OPERATION(upgrade_finalize, 70, finalize,
     .name = "upgrade finalize",
+    .barrier = BARRIER_REQUIRED,
     .summary = "Switch to the new data format; this rules out a rollback",
     .about = "Run it when all nodes have the new version and you are satisfied with it. It is refused while any node "
              "runs a version that does not support the new format, or does not answer. Stored mail is not changed, "

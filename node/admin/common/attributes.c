@@ -49,16 +49,12 @@ int admin_scope_parse(struct store_view *v, const char *text, unsigned kinds, st
 
 bool admin_scope_find(struct admin_call *c, const char *argument, unsigned kinds, struct admin_scope *scope_r)
 {
-    struct store_view *v;
     struct err_detail why;
     const char *text = admin_arg_string(&c->request, argument);
-    int rc = store_view_open(c->host->services->store, &v);
-    if (rc) {
-        admin_fail(c, rc, NULL, "cannot read the metadata store: %s", err_text(rc));
+    struct store_view *v = admin_view(c);
+    if (!v)
         return false;
-    }
-    rc = admin_scope_parse(v, text, kinds, scope_r, &why);
-    store_view_close(&v);
+    int rc = admin_scope_parse(v, text, kinds, scope_r, &why);
     if (rc == 0)
         return true;
     const char *hint = kinds & SCOPE_USER ? "see: mailctl user list" : "see: mailctl alias list";
@@ -75,39 +71,23 @@ json_t *admin_words(struct slice stored)
     return words;
 }
 
-bool admin_format_available(struct admin_call *c, uint32_t format)
-{
-    if (admin_format(c) >= format)
-        return true;
-    admin_fail(c, ERR_VERSION, "upgrade all nodes, then run: mailctl upgrade finalize",
-               "%s: this change requires a finalized upgrade to data format %u", c->request.verb->name, format);
-    return false;
-}
-
-bool admin_attributes_available(struct admin_call *c)
-{
-    return admin_format_available(c, STORE_FORMAT_ATTRIBUTES);
-}
-
 void admin_attribute_set(struct admin_call *c, struct attribute_owner owner, struct slice name, struct slice value,
                          const char *name_key)
 {
-    struct arena arena = {0};
+    struct arena *arena = admin_arena(c);
     Merlion__Command command;
-    attributes_command_add(&arena, attributes_command(&arena, &command), owner, name, value);
+    attributes_command_add(arena, attributes_command(arena, &command), owner, name, value);
     admin_propose(c, &command, name_key, NULL);
-    arena_close(&arena);
 }
 
 void admin_attribute_replace(struct admin_call *c, const struct admin_attribute_replacement *r, const char *name_key)
 {
-    struct arena arena = {0};
+    struct arena *arena = admin_arena(c);
     Merlion__Command command;
-    Merlion__AttributesSet *set = attributes_command(&arena, &command);
+    Merlion__AttributesSet *set = attributes_command(arena, &command);
     set->notify = r->notify;
-    attribute_change_expect(&arena, attributes_command_add(&arena, set, r->owner, r->name, r->after), r->before);
+    attribute_change_expect(arena, attributes_command_add(arena, set, r->owner, r->name, r->after), r->before);
     admin_propose(c, &command, name_key, r->hint);
-    arena_close(&arena);
 }
 
 static void first_done(struct admin_call *c)

@@ -1,9 +1,9 @@
 /* Helpers for commands that read and write attributes (store/attributes.h). Main loop. A typical handler:
  *
- *     static void thing_set_now(struct admin_call *c)       after admin_synced
+ *     static void thing_set(struct admin_call *c)
  *     {
  *         struct admin_scope scope;
- *         if (admin_attributes_available(c) && admin_scope_find(c, "scope", SCOPE_ANY, &scope))
+ *         if (admin_scope_find(c, "scope", SCOPE_ANY, &scope))
  *             admin_attribute_set(c, scope.owner, name, value, "scope");
  *     }
  */
@@ -37,10 +37,6 @@ bool admin_scope_find(struct admin_call *c, const char *argument, unsigned kinds
 /* A value of words with spaces between them, as a new JSON array. Any thread. */
 json_t *admin_words(struct slice stored);
 
-/* False: the call has failed, because the upgrade to that format is not finalized. */
-bool admin_format_available(struct admin_call *c, uint32_t format);
-/* The same for the format with attributes. */
-bool admin_attributes_available(struct admin_call *c);
 /* Sets one attribute, or removes it if the value is empty, and ends the call as admin_propose does. For several changes
  * or conditions, pass the result of attributes_command to admin_propose. */
 void admin_attribute_set(struct admin_call *c, struct attribute_owner owner, struct slice name, struct slice value,

@@ -19,25 +19,20 @@ bool admin_row_add(struct rows *r, json_t *row, const char *name, size_t octets)
     return false;
 }
 
-bool admin_list_open(struct admin_call *c, struct store_view **v_r)
+struct store_view *admin_list_view(struct admin_call *c)
 {
-    int r = store_view_open(c->host->services->store, v_r);
-    if (r) {
-        admin_fail(c, r, NULL, "cannot read the metadata store: %s", err_text(r));
-        return false;
-    }
-    if (arg(c, "domain")[0] && store_domain_place(*v_r, slice_str(arg(c, "domain"))) != DOMAIN_HERE) {
-        store_view_close(v_r);
+    struct store_view *v = admin_view(c);
+    if (v && arg(c, "domain")[0] && store_domain_place(v, slice_str(arg(c, "domain"))) != DOMAIN_HERE) {
         admin_fail(c, ERR_NOTFOUND, "see: mailctl domain list", "no such domain: %s", arg(c, "domain"));
-        return false;
+        return NULL;
     }
-    return true;
+    return v;
 }
 
 void admin_list_answer(struct admin_call *c, const char *key, void (*fill)(struct store_view *v, struct rows *rows))
 {
-    struct store_view *v;
-    if (!admin_list_open(c, &v))
+    struct store_view *v = admin_list_view(c);
+    if (!v)
         return;
     struct rows rows = {.rows = json_array(),
                         .view = v,
@@ -45,7 +40,6 @@ void admin_list_answer(struct admin_call *c, const char *key, void (*fill)(struc
                         .domain = slice_str(arg(c, "domain")),
                         .after = slice_str(arg(c, "after"))};
     fill(v, &rows);
-    store_view_close(&v);
     json_t *data = json_pack("{s:o}", key, rows.rows);
     if (rows.last)
         json_object_set_new(data, "after", json_string(rows.last));
@@ -66,21 +60,18 @@ static void unknown_user_fail(struct admin_call *c, struct store_view *v, const 
         admin_fail(c, ERR_NOTFOUND, "see: mailctl user list", "no such user: %s", address);
 }
 
-int admin_account_open(struct admin_call *c, const char *argument, struct store_view **v_r, struct store_account *a_r)
+struct store_view *admin_account_view(struct admin_call *c, const char *argument, struct store_account *a_r)
 {
     char address[ADMIN_ADDRESS_MAX];
-    struct slice lower = admin_lower(arg(c, argument), address);
-    int r = store_view_open(c->host->services->store, v_r);
-    bool is_open = r == 0;
-    if (is_open)
-        r = store_account_find(*v_r, lower, a_r);
-    if (is_open && r == ERR_NOTFOUND)
-        unknown_user_fail(c, *v_r, address);
+    struct store_view *v = admin_view(c);
+    if (!v)
+        return NULL;
+    int r = store_account_find(v, admin_lower(arg(c, argument), address), a_r);
+    if (r == ERR_NOTFOUND)
+        unknown_user_fail(c, v, address);
     else if (r)
         admin_fail(c, r, "see: mailctl user list", "cannot read the metadata store to look up %s", address);
-    if (is_open && r)
-        store_view_close(v_r);
-    return r;
+    return r ? NULL : v;
 }
 
 void admin_orphans_find(struct admin_call *c, json_t *data)

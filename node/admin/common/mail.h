@@ -13,13 +13,6 @@
     command.field = &op;                                                                                               \
     command.op_case = MERLION__COMMAND__OP_##case_name
 
-/* "" if it is not given. */
-static inline char *arg(struct admin_call *c, const char *name)
-{
-    const char *value = admin_arg_string(&c->request, name);
-    return (char *)(value ? value : "");
-}
-
 static inline json_t *number(uint64_t v)
 {
     return json_integer((json_int_t)v);
@@ -38,10 +31,10 @@ struct rows {
 bool admin_row_add(struct rows *r, json_t *row, const char *name, size_t octets);
 /* Runs after a read barrier: fill(view, rows) adds rows until one is refused. */
 void admin_list_answer(struct admin_call *c, const char *key, void (*fill)(struct store_view *v, struct rows *rows));
-/* Opens a view, and checks the argument "domain" if it is given. False: the call has failed. */
-bool admin_list_open(struct admin_call *c, struct store_view **v_r);
-/* Finds the account named by an argument, or fails the call. The view is open after 0. */
-int admin_account_open(struct admin_call *c, const char *argument, struct store_view **v_r, struct store_account *a_r);
+/* admin_view, after a check of the argument "domain" if it is given. */
+struct store_view *admin_list_view(struct admin_call *c);
+/* admin_view, and in it the account that an argument names. NULL: the call has failed. */
+struct store_view *admin_account_view(struct admin_call *c, const char *argument, struct store_account *a_r);
 /* An admin_call.after for the removal of the argument "address": whoever gets it next would get all that points there. */
 void admin_orphans_find(struct admin_call *c, json_t *data);
 

@@ -8,12 +8,6 @@
 
 #include <stdio.h>
 
-char *rename_argument(const struct admin_call *c, const char *name)
-{
-    const char *value = admin_arg_string(&c->request, name);
-    return (char *)(value ? value : "");
-}
-
 void rename_begin(struct admin_call *c, admin_handler *then)
 {
     static const char *const names[] = {"old", "new", "name", "domain"};
@@ -53,7 +47,9 @@ static void scan_work(struct compute_job *job)
 static void scan_done(struct task *t)
 {
     struct scan *s = container_of(t, struct scan, job.task);
+    admin_turn_begin(s->call);
     s->then(s->call, s->found);
+    admin_turn_end(s->call);
     mem_free(s);
 }
 

@@ -4,8 +4,6 @@
 
 #include "node/admin/admin.h"
 
-/* An address or a domain, in stored form after rename_begin. Empty if it was not given. */
-char *rename_argument(const struct admin_call *c, const char *name);
 /* Brings the arguments into stored form, waits for a read barrier and checks the format; then `then`, or the call fails. */
 void rename_begin(struct admin_call *c, admin_handler *then);
 /* For `then`: is the format active, and is that argument (NULL: none) acceptable as a new name? False: the call has failed. */

@@ -31,22 +31,17 @@ bool text_check_argument(struct admin_call *c, const char *argument)
 {
     const json_t *value = json_object_get(c->request.args, argument);
     struct err_detail why = {{0}};
-    struct store_view *v;
 
-    if (!admin_needs_member(c))
+    struct store_view *v = admin_view(c);
+    if (!v)
         return false;
-    int rc = store_view_open(c->host->services->store, &v);
-    if (rc != 0) {
-        admin_fail(c, rc, NULL, "cannot read the metadata store: %s", err_text(rc));
-        return false;
-    }
+    int rc = 0;
     if (json_is_string(value))
         rc = text_check_name(v, json_string_value(value), &why);
     for (size_t i = 0; rc == 0 && i < json_array_size(value); i++)
         rc = text_check_name(v, json_string_value(json_array_get(value, i)), &why);
     const char *name = json_string_value(value);
     bool is_wildcard = name && target_is_wildcard(slice_str(name)) && !name_exists(v, name);
-    store_view_close(&v);
     if (rc == 0 && is_wildcard) { /* it would take the mail of the lists of everyone */
         admin_fail(c, ERR_INVALID, "for all unknown addresses of a domain, use: mailctl domain add --catch-all",
                    "%s is not a single address", name);

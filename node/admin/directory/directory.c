@@ -100,18 +100,14 @@ json_t *directory_field_write(struct slice stored)
 /* Appends nothing if the domain has no directory and that is allowed. False: the call has failed. */
 static bool stored_find(struct admin_call *c, bool required, struct admin_scope *scope_r, struct buf *out)
 {
-    struct store_view *v;
     struct slice stored;
-    if (!admin_attributes_available(c) || !admin_scope_find(c, "domain", SCOPE_DOMAIN, scope_r))
+    if (!admin_format_available(c, STORE_FORMAT_ATTRIBUTES) || !admin_scope_find(c, "domain", SCOPE_DOMAIN, scope_r))
         return false;
-    int rc = store_view_open(c->host->services->store, &v);
-    if (rc) {
-        admin_fail(c, rc, NULL, "cannot read the metadata store: %s", err_text(rc));
+    struct store_view *v = admin_view(c);
+    if (!v)
         return false;
-    }
     if (store_attribute_get(v, scope_r->owner, SLICE_LITERAL(ATTRIBUTE_LDAP), &stored) == 0)
         buf_append_slice(out, stored);
-    store_view_close(&v);
     if (buf_len(out) || !required)
         return true;
     admin_fail(c, ERR_NOTFOUND, SET_HINT, "%s has no directory", scope_r->name);
@@ -243,7 +239,7 @@ static void set_answer(struct admin_call *c, json_t *data)
     json_object_set_new(data, "notes", json_pack("[s+]", "Check it with: mailctl directory test ", domain));
 }
 
-static void set_now(struct admin_call *c)
+static void directory_set(struct admin_call *c)
 {
     struct admin_scope scope;
     struct err_detail why;
@@ -266,7 +262,7 @@ static void set_now(struct admin_call *c)
     buf_close(&after);
 }
 
-static void remove_now(struct admin_call *c)
+static void directory_remove(struct admin_call *c)
 {
     struct admin_scope scope;
     struct buf before = {0};
@@ -310,7 +306,7 @@ static json_t *config_json(const char *domain, const struct ldap_config *config)
                      (int)config->timeout_s * 1000, "map", map);
 }
 
-static void show_now(struct admin_call *c)
+static void directory_show(struct admin_call *c)
 {
     struct admin_scope scope;
     struct ldap_config config;
@@ -356,7 +352,7 @@ static void test_run(struct ldap_job *job, struct ldap_worker *worker)
     task_post(t->home, &t->done);
 }
 
-static void test_now(struct admin_call *c)
+static void directory_test(struct admin_call *c)
 {
     const char *user = admin_arg_string(&c->request, "user"), *password = admin_arg_string(&c->request, "password");
     if (password && !user) {
@@ -383,31 +379,12 @@ static void test_now(struct admin_call *c)
     test_free(t);
 }
 
-static void directory_set(struct admin_call *c)
-{
-    admin_synced(c, set_now);
-}
-
-static void directory_remove(struct admin_call *c)
-{
-    admin_synced(c, remove_now);
-}
-
-static void directory_show(struct admin_call *c)
-{
-    admin_synced(c, show_now);
-}
-
-static void directory_test(struct admin_call *c)
-{
-    admin_synced(c, test_now);
-}
-
 /* ---- declarations (node/admin/operation.h) ---- */
 // clang-format off
 
 ADMIN_OPERATION(directory_set, 790, directory_set,
     .name = "directory set",
+    .barrier = BARRIER_REQUIRED,
     .audit = AUDIT_FIRST,
     .preview = PREVIEW(directory_change),
     .summary = "Connect a domain to LDAP or Active Directory",
@@ -458,6 +435,7 @@ ADMIN_OPERATION(directory_set, 790, directory_set,
 
 ADMIN_OPERATION(directory_show, 800, directory_show,
     .name = "directory show",
+    .barrier = BARRIER_REQUIRED,
     .looks = true,
     .summary = "Show a domain's directory configuration",
     .about = "Prints the configuration in effect, including the defaults of its preset. The bind password and the client key are "
@@ -492,6 +470,7 @@ ADMIN_OPERATION(directory_show, 800, directory_show,
 
 ADMIN_OPERATION(directory_test, 810, directory_test,
     .name = "directory test",
+    .barrier = BARRIER_REQUIRED,
     .zones = ZONE_NEED_NONE,
     .fails_if = "failed",
     .summary = "Check a domain's directory step by step",
@@ -514,6 +493,7 @@ ADMIN_OPERATION(directory_test, 810, directory_test,
 
 ADMIN_OPERATION(directory_remove, 820, directory_remove,
     .name = "directory remove",
+    .barrier = BARRIER_REQUIRED,
     .audit = AUDIT_FIRST,
     .preview = PREVIEW(directory_removal),
     .summary = "Disconnect a domain from its directory",

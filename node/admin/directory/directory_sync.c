@@ -169,14 +169,13 @@ static json_t *token_make(const struct admin_call *c)
 static void sync_now(struct admin_call *c)
 {
     const struct admin_request *r = &c->request;
-    struct store_view *v = admin_attributes_available(c) ? admin_view_open(c) : NULL;
+    struct store_view *v = admin_format_available(c, STORE_FORMAT_ATTRIBUTES) ? admin_view(c) : NULL;
     if (!v)
         return;
     json_t *question = json_pack("{s:s, s:o, s:o, s:b, s:I}", "op", "sync", "token", token_make(c), "actor",
                                  admin_text(slice_str(c->principal.name)), "dry_run", admin_arg_bool(r, "dry_run"),
                                  "allow_removals", (json_int_t)admin_arg_size(r, "allow_removals"));
     bool valid = domain_take(c, v, question) && adopt_take(c, v, question);
-    store_view_close(&v);
     if (valid)
         poll_begin(c, question);
     else
@@ -201,9 +200,9 @@ static void directory_sync(struct admin_call *c)
                                 admin_text(slice_word(&cursor))));
 }
 
-static void status_now(struct admin_call *c)
+static void directory_status(struct admin_call *c)
 {
-    struct store_view *v = admin_attributes_available(c) ? admin_view_open(c) : NULL;
+    struct store_view *v = admin_view(c);
     if (!v)
         return;
     json_t *question = json_pack("{s:s, s:I, s:s*}", "op", "status", "index", (json_int_t)store_view_index(v), "after",
@@ -215,16 +214,10 @@ static void status_now(struct admin_call *c)
             json_object_set_new(within, c->principal.domains[i], json_true());
         json_object_set_new(question, "within", within);
     }
-    store_view_close(&v);
     if (valid)
         poll_begin(c, question);
     else
         json_decref(question);
-}
-
-static void directory_status(struct admin_call *c)
-{
-    admin_synced(c, status_now);
 }
 
 /* ---- users ---- */
@@ -292,22 +285,20 @@ static void attribute_clear(struct admin_call *c, const char *name, admin_handle
 {
     char lower[ADMIN_ADDRESS_MAX];
     struct store_account account;
-    struct arena a = {0};
+    struct arena *a = admin_arena(c);
     Merlion__Command command;
-    struct store_view *v = admin_view_open(c);
+    struct store_view *v = admin_view(c);
     if (!v)
         return;
     bool managed = store_account_find(v, admin_lower(admin_arg_string(&c->request, "address"), lower), &account) == 0 &&
                    sync_attribute(v, owner_account(account.id), ATTRIBUTE_DIRECTORY_ID).n > 0;
-    store_view_close(&v);
     if (!managed) {
         then(c);
         return;
     }
-    attributes_command_add(&a, attributes_command(&a, &command), owner_account(account.id), slice_str(name),
+    attributes_command_add(a, attributes_command(a, &command), owner_account(account.id), slice_str(name),
                            slice_str(""));
     admin_propose_first(c, &command, "address", then);
-    arena_close(&a);
 }
 
 void admin_directory_lock_take(struct admin_call *c, admin_handler *then)
@@ -358,6 +349,8 @@ ADMIN_OPERATION(directory_sync, 830, directory_sync,
 
 ADMIN_OPERATION(directory_status, 840, directory_status,
     .name = "directory status",
+    .barrier = BARRIER_REQUIRED,
+    .format = 3,
     .looks = true,
     .summary = "Show when each directory was last synced, and what failed",
     .about = "The state is one of:\n\n"

@@ -36,20 +36,16 @@ struct target {
 /* False: the call has failed. */
 static bool target_find(struct admin_call *c, bool must_be_configured, struct target *t)
 {
-    struct store_view *v;
     struct slice stored;
     t->stored = (struct buf){0};
-    if (!admin_attributes_available(c) || !admin_scope_find(c, "domain", SCOPE_DOMAIN, &t->scope))
+    if (!admin_scope_find(c, "domain", SCOPE_DOMAIN, &t->scope))
         return false;
-    int rc = store_view_open(c->host->services->store, &v);
-    if (rc != 0) {
-        admin_fail(c, rc, NULL, "cannot read the metadata store: %s", err_text(rc));
+    struct store_view *v = admin_view(c);
+    if (!v)
         return false;
-    }
     char *primary = mem_strndup(store_domain_primary(v, t->scope.owner.name));
     if (store_attribute_get(v, t->scope.owner, SLICE_LITERAL(ATTRIBUTE_OIDC), &stored) == 0)
         buf_append_slice(&t->stored, stored);
-    store_view_close(&v);
     bool is_alias = strcmp(primary, t->scope.name) != 0;
     bool is_missing = must_be_configured && buf_len(&t->stored) == 0;
     if (is_alias)
@@ -127,7 +123,7 @@ static const char *secret_merge(const struct admin_call *c, const json_t *before
     return NULL;
 }
 
-static void set_now(struct admin_call *c)
+static void oidc_set(struct admin_call *c)
 {
     struct target t;
     struct buf value = {0};
@@ -152,7 +148,7 @@ static void set_now(struct admin_call *c)
 
 /* ---- show and remove ---- */
 
-static void show_now(struct admin_call *c)
+static void oidc_show(struct admin_call *c)
 {
     struct target t;
     struct oidc_config config;
@@ -170,7 +166,7 @@ static void show_now(struct admin_call *c)
     buf_close(&t.stored);
 }
 
-static void remove_now(struct admin_call *c)
+static void oidc_remove(struct admin_call *c)
 {
     struct target t;
     if (!target_find(c, true, &t))
@@ -211,7 +207,7 @@ static bool claimed_user_find(struct admin_call *c, uint64_t *account_r)
     return true;
 }
 
-static void test_now(struct admin_call *c)
+static void oidc_test(struct admin_call *c)
 {
     struct test *t = mem_zalloc(sizeof *t);
     bool valid = target_find(c, true, &t->target) && claimed_user_find(c, &t->probe.check.account);
@@ -228,26 +224,6 @@ static void test_now(struct admin_call *c)
     oidc_probe_run(c->host->services->oidc, &t->probe);
 }
 
-static void oidc_set(struct admin_call *c)
-{
-    admin_synced(c, set_now);
-}
-
-static void oidc_show(struct admin_call *c)
-{
-    admin_synced(c, show_now);
-}
-
-static void oidc_test(struct admin_call *c)
-{
-    admin_synced(c, test_now);
-}
-
-static void oidc_remove(struct admin_call *c)
-{
-    admin_synced(c, remove_now);
-}
-
 /* ---- declarations (node/admin/operation.h) ---- */
 // clang-format off
 
@@ -255,6 +231,8 @@ static void oidc_remove(struct admin_call *c)
 
 ADMIN_OPERATION(oidc_set, 980, oidc_set,
     .name = "oidc set",
+    .barrier = BARRIER_REQUIRED,
+    .format = 3,
     .audit = AUDIT_FIRST,
     .preview = PREVIEW(oidc_change),
     .summary = "Let a domain's users log in with tokens of an OpenID provider",
@@ -289,6 +267,8 @@ ADMIN_OPERATION(oidc_set, 980, oidc_set,
 
 ADMIN_OPERATION(oidc_show, 990, oidc_show,
     .name = "oidc show",
+    .barrier = BARRIER_REQUIRED,
+    .format = 3,
     .summary = "Show a domain's OpenID provider",
     .about = "The client secret is never shown.",
     .manual = "guide/single-sign-on.md",
@@ -310,6 +290,8 @@ ADMIN_OPERATION(oidc_show, 990, oidc_show,
 
 ADMIN_OPERATION(oidc_test, 1000, oidc_test,
     .name = "oidc test",
+    .barrier = BARRIER_REQUIRED,
+    .format = 3,
     .zones = ZONE_NEED_NONE,
     .fails_unless = "passed",
     .summary = "Check a domain's OpenID provider, and explain a token",
@@ -331,6 +313,8 @@ ADMIN_OPERATION(oidc_test, 1000, oidc_test,
 
 ADMIN_OPERATION(oidc_remove, 1010, oidc_remove,
     .name = "oidc remove",
+    .barrier = BARRIER_REQUIRED,
+    .format = 3,
     .audit = AUDIT_FIRST,
     .zones = ZONE_NEED_ONE,
     .preview = PREVIEW(oidc_removal),

@@ -42,12 +42,12 @@ const char *branding_logo_read(const json_t *given, struct buf *out)
 
 static void branding_show(struct admin_call *c, json_t *data)
 {
-    struct store_view *v;
     struct admin_scope scope;
     struct err_detail e;
     struct slice company;
     struct slice logo;
-    if (store_view_open(c->host->services->store, &v))
+    struct store_view *v = admin_view_if_possible(c);
+    if (!v)
         return;
     if (admin_scope_parse(v, arg(c, "name"), SCOPE_DOMAIN, &scope, &e) == 0) {
         struct attribute_owner domain = owner_domain(store_domain_primary(v, scope.owner.name));
@@ -56,7 +56,6 @@ static void branding_show(struct admin_call *c, json_t *data)
         json_object_update_new(data, json_pack("{s:s, s:o, s:b}", "name", scope.name, "company",
                                                company.n ? admin_text(company) : json_null(), "has_logo", logo.n > 0));
     }
-    store_view_close(&v);
 }
 
 /* False: the call has failed. */
@@ -85,10 +84,10 @@ static bool changes_add(struct admin_call *c, struct attribute_owner domain, str
     return true;
 }
 
-static void branding_now(struct admin_call *c)
+static void domain_branding(struct admin_call *c)
 {
     struct admin_scope scope;
-    struct arena arena = {0};
+    struct arena *arena = admin_arena(c);
     Merlion__Command command;
     if (!admin_scope_find(c, "name", SCOPE_DOMAIN, &scope))
         return;
@@ -99,21 +98,17 @@ static void branding_now(struct admin_call *c)
         return;
     }
     c->after = branding_show;
-    if (admin_attributes_available(c) && changes_add(c, scope.owner, &arena, attributes_command(&arena, &command)))
+    if (admin_format_available(c, STORE_FORMAT_ATTRIBUTES) &&
+        changes_add(c, scope.owner, arena, attributes_command(arena, &command)))
         admin_propose(c, &command, "name", "see: mailctl domain list");
-    arena_close(&arena);
-}
-
-static void branding_begin(struct admin_call *c)
-{
-    admin_synced(c, branding_now);
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */
 // clang-format off
 
-ADMIN_OPERATION(domain_branding, 290, branding_begin,
+ADMIN_OPERATION(domain_branding, 290, domain_branding,
     .name = "domain branding",
+    .barrier = BARRIER_REQUIRED,
     .looks_without_options = true,
     .summary = "Set the company name and logo of a domain's web pages",
     .about = "They are public: the login page shows them. An empty value removes one. Without options, the command "

@@ -45,17 +45,13 @@ static void setting_propose(struct admin_call *c, const char *setting, struct sl
 /* The setting's text of the domain, copied; or the call fails. */
 static bool keys_load(struct admin_call *c, char setting[300], struct buf *text_r)
 {
-    struct store_view *v;
     struct slice domain = slice_str(domain_of(c)), text;
-    int r = store_view_open(c->host->services->store, &v);
-    if (r) {
-        admin_fail(c, r, NULL, "cannot read the metadata store: %s", err_text(r));
+    struct store_view *v = admin_view(c);
+    if (!v)
         return false;
-    }
     bool ours = store_domain_place(v, domain) == DOMAIN_HERE && dkim_keys_setting(domain, setting, 300);
     if (ours && store_setting_get(v, slice_str(setting), &text) == 0)
         buf_append_slice(text_r, text);
-    store_view_close(&v);
     if (!ours)
         admin_fail(c, ERR_NOTFOUND, "see: mailctl domain list", "no such domain: %s", domain_of(c));
     return ours;
@@ -64,18 +60,17 @@ static bool keys_load(struct admin_call *c, char setting[300], struct buf *text_
 /* The aliases that are to get keys together with the domain: when it gets its first ones, those that have none. */
 static void unsigned_aliases_each(struct admin_call *c, void (*each)(void *arg, const char *setting), void *arg)
 {
-    struct store_view *v;
     struct slice domain = slice_str(domain_of(c));
     struct slice text;
     char setting[300];
-    if (!dkim_keys_setting(domain, setting, sizeof setting) || store_view_open(c->host->services->store, &v))
+    struct store_view *v = dkim_keys_setting(domain, setting, sizeof setting) ? admin_view_if_possible(c) : NULL;
+    if (!v)
         return;
     bool is_first = store_setting_get(v, slice_str(setting), &text) != 0;
     struct slice rest = store_domain_aliases(v, domain);
     for (struct slice alias = slice_word(&rest); is_first && alias.n > 0; alias = slice_word(&rest))
         if (dkim_keys_setting(alias, setting, sizeof setting) && store_setting_get(v, slice_str(setting), &text) != 0)
             each(arg, setting);
-    store_view_close(&v);
 }
 
 /* One command sets all keys. */
@@ -134,10 +129,12 @@ static void keys_made(struct task *t)
 {
     struct making *m = container_of(t, struct making, job.job.task);
     struct buf old_text = {0};
+    admin_turn_begin(m->call);
     if (m->job.status)
         admin_fail(m->call, m->job.status, NULL, "the node is too busy to generate keys: try again later");
     else if (keys_load(m->call, m->of->setting, &old_text))
         keys_propose(m, buf_slice(&old_text));
+    admin_turn_end(m->call);
     buf_close(&old_text);
     for (struct new_keys *k = m->of; k < m->of + m->n; k++) {
         sign_key_free(&k->made[0]);
@@ -177,11 +174,10 @@ static bool keys_count(struct admin_call *c, unsigned *n_r, bool *room_r)
     return there;
 }
 
-static void published_found(void *arg, const struct list *findings)
+static void rotation_decide(struct admin_call *c, const struct list *findings)
 {
     static const char hint[] =
         "publish the records that mailctl domain dns prints; mailctl domain unsign deletes all keys";
-    struct admin_call *c = arg;
     const struct domain_finding *needed = domain_key_needed(findings);
     unsigned n;
     bool room;
@@ -197,6 +193,13 @@ static void published_found(void *arg, const struct list *findings)
                    domain_of(c), DKIM_KEYS_KEPT - 1);
     else
         admin_dkim_generate(c);
+}
+
+static void published_found(void *c, const struct list *findings)
+{
+    admin_turn_begin(c);
+    rotation_decide(c, findings);
+    admin_turn_end(c);
 }
 
 /* The oldest keys have to go: only DNS knows whether they still sign. */
@@ -221,7 +224,7 @@ static void published_ask(struct admin_call *c)
         admin_fail(c, rc, NULL, "%s", e.text);
 }
 
-static void sign_now(struct admin_call *c)
+static void domain_sign(struct admin_call *c)
 {
     unsigned n;
     bool room;
@@ -236,12 +239,7 @@ static void sign_now(struct admin_call *c)
         admin_dkim_generate(c);
 }
 
-static void domain_sign(struct admin_call *c)
-{
-    admin_synced(c, sign_now);
-}
-
-static void unsign_now(struct admin_call *c)
+static void domain_unsign(struct admin_call *c)
 {
     char setting[300];
     struct buf text = {0};
@@ -250,16 +248,12 @@ static void unsign_now(struct admin_call *c)
     buf_close(&text);
 }
 
-static void domain_unsign(struct admin_call *c)
-{
-    admin_synced(c, unsign_now);
-}
-
 /* ---- declarations (node/admin/operation.h) ---- */
 // clang-format off
 
 ADMIN_OPERATION(domain_sign, 190, domain_sign,
     .name = "domain sign",
+    .barrier = BARRIER_REQUIRED,
     .summary = "Enable DKIM signing for a domain, or rotate its keys",
     .about = "Generates an RSA and an Ed25519 DKIM key. Outbound mail is signed with a key only once its record is in "
              "DNS, so mail is not affected while you publish the records.\n\n"
@@ -278,6 +272,7 @@ ADMIN_OPERATION(domain_sign, 190, domain_sign,
 
 ADMIN_OPERATION(domain_unsign, 200, domain_unsign,
     .name = "domain unsign",
+    .barrier = BARRIER_REQUIRED,
     .summary = "Disable DKIM signing for a domain and delete its keys",
     .about = "",
     .manual = "guide/dkim.md",

@@ -24,19 +24,14 @@ static bool has_keys(struct store_view *v, const char *domain)
 
 static void added_describe(struct admin_call *c, json_t *data)
 {
-    json_object_set_new(data, "domain", json_string(rename_argument(c, "domain")));
-    admin_note(data,
-               json_sprintf("Publish the records that mailctl domain dns %s prints.", rename_argument(c, "name")));
+    json_object_set_new(data, "domain", json_string(arg(c, "domain")));
+    admin_note(data, json_sprintf("Publish the records that mailctl domain dns %s prints.", arg(c, "name")));
 }
 
 static void added(struct admin_call *c)
 {
-    struct store_view *v;
-    bool needs_keys = false;
-    if (admin_is_member(c->host) && store_view_open(c->host->services->store, &v) == 0) {
-        needs_keys = has_keys(v, rename_argument(c, "domain")) && !has_keys(v, rename_argument(c, "name"));
-        store_view_close(&v);
-    }
+    struct store_view *v = admin_is_member(c->host) ? admin_view_if_possible(c) : NULL;
+    bool needs_keys = v && has_keys(v, arg(c, "domain")) && !has_keys(v, arg(c, "name"));
     if (!needs_keys) {
         admin_ok(c, c->answer);
         return;
@@ -53,8 +48,8 @@ static void add_now(struct admin_call *c)
     Merlion__DomainAliasAdd op = MERLION__DOMAIN_ALIAS_ADD__INIT;
     if (!rename_allowed(c, "name"))
         return;
-    op.name = rename_argument(c, "name");
-    op.domain = rename_argument(c, "domain");
+    op.name = arg(c, "name");
+    op.domain = arg(c, "domain");
     command.op_case = MERLION__COMMAND__OP_DOMAIN_ALIAS_ADD;
     command.domain_alias_add = &op;
     c->after = added_describe;
@@ -101,13 +96,12 @@ static bool domain_visit(void *arg, const struct store_domain *d)
 
 static void list_now(struct admin_call *c)
 {
-    struct slice domain = slice_str(rename_argument(c, "domain"));
-    struct page p = {.v = admin_view_open(c)};
+    struct slice domain = slice_str(arg(c, "domain"));
+    struct page p = {.v = admin_view(c)};
     if (!p.v)
         return;
     if (domain.n && store_domain_place(p.v, domain) != DOMAIN_HERE) {
-        store_view_close(&p.v);
-        admin_fail(c, ERR_NOTFOUND, "see: mailctl domain list", "no such domain: %s", rename_argument(c, "domain"));
+        admin_fail(c, ERR_NOTFOUND, "see: mailctl domain list", "no such domain: %s", arg(c, "domain"));
         return;
     }
     p.rows = json_array();
@@ -116,9 +110,7 @@ static void list_now(struct admin_call *c)
     for (struct slice alias = slice_word(&rest); alias.n > 0; alias = slice_word(&rest))
         row_add(&p, alias);
     if (domain.n == 0)
-        access_domain_each(p.v, &c->principal, slice_first(slice_str(rename_argument(c, "after")), 253), domain_visit,
-                           &p);
-    store_view_close(&p.v);
+        access_domain_each(p.v, &c->principal, slice_first(slice_str(arg(c, "after")), 253), domain_visit, &p);
     admin_ok(c, p.data);
 }
 
@@ -132,13 +124,13 @@ static void domain_alias_list(struct admin_call *c)
 static json_t *remaining_find(const struct admin_call *c)
 {
     json_t *found = json_array();
-    mentions_find(c->host->services->store, rename_argument(c, "name"), found);
+    mentions_find(c->host->services->store, arg(c, "name"), found);
     return found;
 }
 
 static void report(struct admin_call *c, json_t *remaining)
 {
-    rename_remaining(c, remaining, rename_argument(c, "name"));
+    rename_remaining(c, remaining, arg(c, "name"));
     admin_ok(c, c->answer);
 }
 
@@ -149,16 +141,16 @@ static void removed(struct admin_call *c)
 
 static void identity_warn(struct admin_call *c, json_t *data)
 {
-    rename_identity_note(data, rename_argument(c, "name"));
+    rename_identity_note(data, arg(c, "name"));
 }
 
 static void remove_now(struct admin_call *c)
 {
     Merlion__Command command = MERLION__COMMAND__INIT;
     Merlion__DomainAliasRemove op = MERLION__DOMAIN_ALIAS_REMOVE__INIT;
-    if (!rename_allowed(c, NULL) || !domain_removal_allowed(c, rename_argument(c, "name")))
+    if (!rename_allowed(c, NULL) || !domain_removal_allowed(c, arg(c, "name")))
         return;
-    op.name = rename_argument(c, "name");
+    op.name = arg(c, "name");
     command.op_case = MERLION__COMMAND__OP_DOMAIN_ALIAS_REMOVE;
     command.domain_alias_remove = &op;
     if (rename_has_identity_service(c, op.name))

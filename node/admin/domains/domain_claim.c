@@ -14,11 +14,10 @@ struct claim {
 static bool is_free(struct admin_call *c, const struct pair_route_query *query)
 {
     struct pair_peer owner;
-    struct store_view *v = admin_view_open(c);
+    struct store_view *v = admin_view(c);
     if (!v)
         return false;
     bool is_taken = pair_peer_get(v, query->route.cluster, &owner) == 0;
-    store_view_close(&v);
     if (is_taken)
         admin_fail(c, ERR_EXISTS, "to bring it here, run on that cluster: mailctl domain move",
                    "%.*s belongs to the paired cluster %s", (int)query->domain.n, query->domain.p, owner.name);
@@ -28,8 +27,10 @@ static bool is_free(struct admin_call *c, const struct pair_route_query *query)
 static void answered(struct task *t)
 {
     struct claim *claim = container_of(t, struct claim, query.task);
+    admin_turn_begin(claim->call);
     if (claim->query.route.place != PAIR_REMOTE || is_free(claim->call, &claim->query))
         claim->then(claim->call);
+    admin_turn_end(claim->call);
     arena_close(&claim->arena);
     mem_free(claim);
 }

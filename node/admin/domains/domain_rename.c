@@ -19,8 +19,8 @@ enum {
 
 static bool is_running(const struct admin_call *c, struct store_view *v, struct store_domain_rename *r_r)
 {
-    return store_domain_rename_get(v, r_r) && slice_eq(r_r->from, slice_str(rename_argument(c, "old"))) &&
-           slice_eq(r_r->to, slice_str(rename_argument(c, "new")));
+    return store_domain_rename_get(v, r_r) && slice_eq(r_r->from, slice_str(arg(c, "old"))) &&
+           slice_eq(r_r->to, slice_str(arg(c, "new")));
 }
 
 /* ---- waiting ---- */
@@ -28,14 +28,14 @@ static bool is_running(const struct admin_call *c, struct store_view *v, struct 
 static json_t *remaining_find(const struct admin_call *c)
 {
     json_t *found = json_array();
-    mentions_find(c->host->services->store, rename_argument(c, "old"), found);
+    mentions_find(c->host->services->store, arg(c, "old"), found);
     return found;
 }
 
 static void report(struct admin_call *c, json_t *remaining)
 {
-    const char *old = rename_argument(c, "old");
-    const char *new = rename_argument(c, "new");
+    const char *old = arg(c, "old");
+    const char *new = arg(c, "new");
     bool alias = !admin_arg_bool(&c->request, "no_alias");
     json_object_update_new(c->answer, json_pack("{s:s, s:b}", "new", new, "alias", alias));
     admin_note(c->answer, alias ? json_sprintf("%s is now an alias of %s.", old, new)
@@ -60,22 +60,20 @@ static json_t *progress_of(const struct store_domain_rename *r)
 static void wait_poll(struct admin_call *c)
 {
     struct store_domain_rename r;
-    struct store_view *v;
-    if (!admin_is_member(c->host) || clock_steady_ms() > c->deadline_ms ||
-        store_view_open(c->host->services->store, &v)) {
+    struct store_view *v = admin_is_member(c->host) ? admin_view_if_possible(c) : NULL;
+    if (!v || clock_steady_ms() > c->deadline_ms) {
         json_decref(c->answer);
         admin_fail(c, ERR_UNAVAILABLE, "see: mailctl status; repeat the command to wait for the rename",
                    "the rename has begun, but this node cannot follow it; the cluster completes it by itself");
         return;
     }
     json_t *progress = is_running(c, v, &r) ? progress_of(&r) : NULL;
-    if (!progress && store_removal_pending(v, slice_str(rename_argument(c, "old"))))
+    if (!progress && store_removal_pending(v, slice_str(arg(c, "old"))))
         progress = json_pack("{s:s}", "what", "removing references to the old name");
     if (store_view_index(v) > c->index) {
         c->index = store_view_index(v);
         c->deadline_ms = clock_steady_ms() + STALL_MS;
     }
-    store_view_close(&v);
     if (!progress)
         rename_scan(c, remaining_find, report);
     else if (admin_progress(c, progress))
@@ -101,9 +99,8 @@ static int keys_reseal(const struct admin_call *c, struct store_view *v, struct 
     struct slice text;
     struct dkim_keys keys;
     int rc = 0;
-    if (!dkim_keys_setting(slice_str(rename_argument(c, "old")), from, sizeof from) ||
-        !dkim_keys_setting(slice_str(rename_argument(c, "new")), to, sizeof to) ||
-        store_setting_get(v, slice_str(from), &text))
+    if (!dkim_keys_setting(slice_str(arg(c, "old")), from, sizeof from) ||
+        !dkim_keys_setting(slice_str(arg(c, "new")), to, sizeof to) || store_setting_get(v, slice_str(from), &text))
         return 0;
     dkim_keys_read(text, &keys);
     for (unsigned i = 0; i < keys.n && rc == 0; i++) {
@@ -125,8 +122,8 @@ static void rename_propose(struct admin_call *c, struct slice keys)
 {
     Merlion__Command command = MERLION__COMMAND__INIT;
     Merlion__DomainRename op = MERLION__DOMAIN_RENAME__INIT;
-    op.from = rename_argument(c, "old");
-    op.to = rename_argument(c, "new");
+    op.from = arg(c, "old");
+    op.to = arg(c, "new");
     op.no_alias = admin_arg_bool(&c->request, "no_alias");
     op.dkim_keys = (ProtobufCBinaryData){keys.n, (uint8_t *)keys.p};
     command.op_case = MERLION__COMMAND__OP_DOMAIN_RENAME;
@@ -139,29 +136,28 @@ static void rename_propose(struct admin_call *c, struct slice keys)
 static bool is_repeated(const struct admin_call *c, struct store_view *v)
 {
     struct store_domain_rename r;
-    struct slice old = slice_str(rename_argument(c, "old"));
+    struct slice old = slice_str(arg(c, "old"));
     bool no_alias = admin_arg_bool(&c->request, "no_alias");
     if (is_running(c, v, &r))
         return r.no_alias == no_alias;
     return !no_alias && !store_domain_rename_get(v, &r) && store_domain_is_alias(v, old) &&
-           slice_eq(store_domain_primary(v, old), slice_str(rename_argument(c, "new")));
+           slice_eq(store_domain_primary(v, old), slice_str(arg(c, "new")));
 }
 
 static void rename_now(struct admin_call *c)
 {
     struct buf keys = {0};
-    struct store_view *v = rename_allowed(c, "new") ? admin_view_open(c) : NULL;
+    struct store_view *v = rename_allowed(c, "new") ? admin_view(c) : NULL;
     if (!v)
         return;
     bool repeated = is_repeated(c, v);
     int rc = repeated ? 0 : keys_reseal(c, v, &keys);
-    store_view_close(&v);
     if (repeated) {
-        c->answer = json_pack("{s:s}", "old", rename_argument(c, "old"));
+        c->answer = json_pack("{s:s}", "old", arg(c, "old"));
         wait_begin(c);
     } else if (rc) {
         admin_fail(c, rc, "try again, or delete the keys with mailctl domain unsign",
-                   "cannot decrypt the DKIM keys of %s", rename_argument(c, "old"));
+                   "cannot decrypt the DKIM keys of %s", arg(c, "old"));
     } else {
         rename_propose(c, buf_slice(&keys));
     }
@@ -170,9 +166,9 @@ static void rename_now(struct admin_call *c)
 
 static void rename_prepare(struct admin_call *c)
 {
-    if (admin_arg_bool(&c->request, "no_alias") && !domain_removal_allowed(c, rename_argument(c, "old")))
+    if (admin_arg_bool(&c->request, "no_alias") && !domain_removal_allowed(c, arg(c, "old")))
         return;
-    admin_grants_prepare_rename(c, rename_argument(c, "old"), rename_argument(c, "new"), rename_now);
+    admin_grants_prepare_rename(c, arg(c, "old"), arg(c, "new"), rename_now);
 }
 
 static void name_claim(struct admin_call *c)

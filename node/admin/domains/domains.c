@@ -13,16 +13,15 @@
 
 static void domain_add_now(struct admin_call *c)
 {
-    struct store_view *v;
     uint64_t account;
     unsigned n;
     const char *to = arg(c, "catch_all");
     if (!text_check_argument(c, "name") || !text_check_argument(c, "catch_all"))
         return;
-    if (to[0] && strcmp(to, "none") != 0 && store_view_open(c->host->services->store, &v) == 0) {
+    struct store_view *v = to[0] && strcmp(to, "none") != 0 ? admin_view_if_possible(c) : NULL;
+    if (v) {
         struct resolve_foreign elsewhere;
         enum resolve found = directory_resolve(v, slice_str(to), &account, 1, &n, &elsewhere);
-        store_view_close(&v);
         if (found == RESOLVE_UNKNOWN) {
             admin_fail(c, ERR_NOTFOUND, "add it first, or see: mailctl user list, mailctl alias list",
                        "no such user or alias: %s", to);
@@ -40,11 +39,6 @@ static void name_claim(struct admin_call *c)
     domain_claim_check(c, "name", domain_add_now);
 }
 
-static void domain_add_begin(struct admin_call *c)
-{
-    admin_synced(c, name_claim);
-}
-
 static void referrers_report(struct admin_call *c, json_t *data)
 {
     char pattern[ADMIN_ADDRESS_MAX];
@@ -54,7 +48,7 @@ static void referrers_report(struct admin_call *c, json_t *data)
     json_decref(found);
 }
 
-static void domain_remove_now(struct admin_call *c)
+static void domain_remove_begin(struct admin_call *c)
 {
     if (!domain_removal_allowed(c, arg(c, "name")))
         return;
@@ -62,11 +56,6 @@ static void domain_remove_now(struct admin_call *c)
     COMMAND(DomainRemove, domain_remove, DOMAIN_REMOVE);
     op.name = arg(c, "name");
     admin_propose(c, &command, "name", "see: mailctl domain list, mailctl user list DOMAIN, mailctl alias list DOMAIN");
-}
-
-static void domain_remove_begin(struct admin_call *c)
-{
-    admin_synced(c, domain_remove_now);
 }
 
 struct domain_rows {
@@ -90,21 +79,17 @@ static void domain_fill(struct store_view *v, struct rows *rows)
     access_domain_each(v, rows->principal, rows->after, domain_row, &(struct domain_rows){v, rows});
 }
 
-static void domain_list_now(struct admin_call *c)
-{
-    admin_list_answer(c, "domains", domain_fill);
-}
-
 static void domain_list(struct admin_call *c)
 {
-    admin_synced(c, domain_list_now);
+    admin_list_answer(c, "domains", domain_fill);
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */
 // clang-format off
 
-ADMIN_OPERATION(domain_add, 150, domain_add_begin,
+ADMIN_OPERATION(domain_add, 150, name_claim,
     .name = "domain add",
+    .barrier = BARRIER_REQUIRED,
     .summary = "Accept mail for a domain",
     .about = "Mail to unknown users is delivered to the catch-all address, if the domain has one. To change that "
              "address, add the domain again with --catch-all; `none` removes it.",
@@ -118,6 +103,7 @@ ADMIN_OPERATION(domain_add, 150, domain_add_begin,
 
 ADMIN_OPERATION(domain_list, 160, domain_list,
     .name = "domain list",
+    .barrier = BARRIER_REQUIRED,
     .looks = true,
     .summary = "List the domains",
     .about = "",
@@ -131,6 +117,7 @@ ADMIN_OPERATION(domain_list, 160, domain_list,
 
 ADMIN_OPERATION(domain_remove, 170, domain_remove_begin,
     .name = "domain remove",
+    .barrier = BARRIER_REQUIRED,
     .preview = PREVIEW(domain_removal),
     .summary = "Stop accepting mail for a domain",
     .about = "Refused while the domain has users, aliases, domain aliases or a route `@DOMAIN` in `queue.routes`.",

@@ -38,51 +38,48 @@ void admin_domain_limits_add(struct store_view *v, struct slice domain, json_t *
 
 bool admin_new_user_quota(struct admin_call *c, uint64_t *quota_r)
 {
-    struct store_view *v;
     char lower[ADMIN_ADDRESS_MAX];
     struct slice address = admin_lower(arg(c, "address"), lower);
     size_t at = slice_find(address, '@');
     *quota_r = admin_arg_size(&c->request, "quota");
     if (admin_arg_given(&c->request, "quota") || at == address.n)
         return true;
-    if (!admin_list_open(c, &v))
+    struct store_view *v = admin_list_view(c);
+    if (!v)
         return false;
     *quota_r = store_domain_number(v, slice_from(address, at + 1), DOMAIN_USER_QUOTA);
-    store_view_close(&v);
     return true;
 }
 
 static void limits_show(struct admin_call *c, json_t *data)
 {
-    struct store_view *v;
     struct admin_scope scope;
     struct err_detail e;
-    if (store_view_open(c->host->services->store, &v))
+    struct store_view *v = admin_view_if_possible(c);
+    if (!v)
         return;
     if (admin_scope_parse(v, arg(c, "name"), SCOPE_DOMAIN, &scope, &e) == 0)
         admin_domain_limits_add(v, scope.owner.name, data);
-    store_view_close(&v);
 }
 
 static void limits_propose(struct admin_call *c, struct attribute_owner domain)
 {
-    struct arena arena = {0};
+    struct arena *arena = admin_arena(c);
     Merlion__Command command;
-    Merlion__AttributesSet *set = attributes_command(&arena, &command);
+    Merlion__AttributesSet *set = attributes_command(arena, &command);
     for (const struct limit *l = limits; l->key; l++) {
         char text[24] = "";
         uint64_t value = admin_arg_size(&c->request, l->key);
         if (value)
             snprintf(text, sizeof text, "%" PRIu64, value);
         if (admin_arg_given(&c->request, l->key))
-            attributes_command_add(&arena, set, domain, slice_str(l->attribute), slice_str(text));
+            attributes_command_add(arena, set, domain, slice_str(l->attribute), slice_str(text));
     }
     c->after = limits_show;
     admin_propose(c, &command, "name", "see: mailctl domain list");
-    arena_close(&arena);
 }
 
-static void limit_now(struct admin_call *c)
+static void domain_limit(struct admin_call *c)
 {
     struct admin_scope scope;
     if (!admin_scope_find(c, "name", SCOPE_DOMAIN, &scope))
@@ -93,14 +90,9 @@ static void limit_now(struct admin_call *c)
         admin_ok(c, data);
     } else if (admin_arg_size(&c->request, "max_users") > DOMAIN_MAX_USERS_MAX) {
         admin_fail(c, ERR_INVALID, "0 removes the limit", "--max-users must be at most %d", DOMAIN_MAX_USERS_MAX);
-    } else if (admin_attributes_available(c)) {
+    } else if (admin_format_available(c, STORE_FORMAT_ATTRIBUTES)) {
         limits_propose(c, scope.owner);
     }
-}
-
-static void domain_limit(struct admin_call *c)
-{
-    admin_synced(c, limit_now);
 }
 
 /* ---- the postmaster: the alias postmaster@DOMAIN, which resolution tries before the cluster's setting ---- */
@@ -176,20 +168,19 @@ static void postmaster_remove(struct admin_call *c, char *alias)
     admin_propose(c, &command, "name", "see: mailctl domain list");
 }
 
-static void postmaster_now(struct admin_call *c)
+static void domain_postmaster(struct admin_call *c)
 {
     struct admin_scope scope;
-    struct store_view *v;
     struct slice targets;
     char alias[POSTMASTER_MAX];
     char *to = strcmp(arg(c, "address"), "default") == 0 ? NULL : arg(c, "address");
-    if (!text_check_argument(c, "address") || !admin_scope_find(c, "name", SCOPE_DOMAIN, &scope) ||
-        !admin_list_open(c, &v))
+    struct store_view *v = text_check_argument(c, "address") && admin_scope_find(c, "name", SCOPE_DOMAIN, &scope)
+                               ? admin_list_view(c)
+                               : NULL;
+    if (!v)
         return;
     bool exists = store_alias_find(v, postmaster_address(scope.owner.name, alias), &targets) == 0;
-    bool valid = postmaster_check(c, v, alias, to);
-    store_view_close(&v);
-    if (!valid)
+    if (!postmaster_check(c, v, alias, to))
         return;
     if (to)
         postmaster_set(c, alias, to);
@@ -199,48 +190,32 @@ static void postmaster_now(struct admin_call *c)
         admin_ok(c, json_pack("{s:s, s:s}", "name", arg(c, "name"), "address", "default"));
 }
 
-static void domain_postmaster(struct admin_call *c)
-{
-    admin_synced(c, postmaster_now);
-}
-
 /* ---- suspension ---- */
 
 static void suspension_set(struct admin_call *c, const char *value)
 {
     struct admin_scope scope;
-    struct arena arena = {0};
+    struct arena *arena = admin_arena(c);
     Merlion__Command command;
-    if (!admin_attributes_available(c) || !admin_scope_find(c, "name", SCOPE_DOMAIN, &scope))
+    if (!admin_scope_find(c, "name", SCOPE_DOMAIN, &scope))
         return;
-    Merlion__AttributesSet *set = attributes_command(&arena, &command);
+    Merlion__AttributesSet *set = attributes_command(arena, &command);
     set->notify = true;
-    attributes_command_add(&arena, set, scope.owner, SLICE_LITERAL(DOMAIN_SUSPENDED), slice_str(value));
+    attributes_command_add(arena, set, scope.owner, SLICE_LITERAL(DOMAIN_SUSPENDED), slice_str(value));
     if (value[0])
-        web_logins_end_domain(&arena, set, scope.owner);
+        web_logins_end_domain(arena, set, scope.owner);
     c->finish = admin_confirm_on_all;
     admin_propose(c, &command, "name", "see: mailctl domain list");
-    arena_close(&arena);
-}
-
-static void suspend_now(struct admin_call *c)
-{
-    suspension_set(c, admin_arg_bool(&c->request, "defer_mail") ? SUSPENDED_DEFER : SUSPENDED_ACCEPT);
 }
 
 static void domain_suspend(struct admin_call *c)
 {
-    admin_synced(c, suspend_now);
-}
-
-static void resume_now(struct admin_call *c)
-{
-    suspension_set(c, "");
+    suspension_set(c, admin_arg_bool(&c->request, "defer_mail") ? SUSPENDED_DEFER : SUSPENDED_ACCEPT);
 }
 
 static void domain_resume(struct admin_call *c)
 {
-    admin_synced(c, resume_now);
+    suspension_set(c, "");
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */
@@ -248,6 +223,7 @@ static void domain_resume(struct admin_call *c)
 
 ADMIN_OPERATION(domain_limit, 250, domain_limit,
     .name = "domain limit",
+    .barrier = BARRIER_REQUIRED,
     .preview = PREVIEW(domain_limits),
     .looks_without_options = true,
     .summary = "Limit a domain's storage, users and outbound mail",
@@ -273,6 +249,7 @@ ADMIN_OPERATION(domain_limit, 250, domain_limit,
 
 ADMIN_OPERATION(domain_postmaster, 260, domain_postmaster,
     .name = "domain postmaster",
+    .barrier = BARRIER_REQUIRED,
     .summary = "Choose who gets the mail for a domain's postmaster",
     .about = "Sets the alias postmaster@DOMAIN, which takes precedence over the cluster's setting `postmaster`. `default` "
              "removes the alias.",
@@ -287,6 +264,8 @@ ADMIN_OPERATION(domain_postmaster, 260, domain_postmaster,
 
 ADMIN_OPERATION(domain_suspend, 270, domain_suspend,
     .name = "domain suspend",
+    .barrier = BARRIER_REQUIRED,
+    .format = 3,
     .zones = ZONE_NEED_ONE,
     .preview = PREVIEW(suspension),
     .summary = "Stop all logins and sending for a domain",
@@ -302,6 +281,8 @@ ADMIN_OPERATION(domain_suspend, 270, domain_suspend,
 
 ADMIN_OPERATION(domain_resume, 280, domain_resume,
     .name = "domain resume",
+    .barrier = BARRIER_REQUIRED,
+    .format = 3,
     .summary = "End the suspension of a domain",
     .about = "Users who were locked individually stay locked.",
     .manual = "guide/domains.md",

@@ -121,14 +121,15 @@ static void report_done(struct task *t)
 static void report_start(struct admin_call *c, bool detailed)
 {
     struct admin_scope scope;
-    struct store_view *v;
     bool one = admin_arg_given(&c->request, "name");
-    if ((one && !admin_scope_find(c, "name", SCOPE_DOMAIN, &scope)) || !admin_list_open(c, &v))
+    if (one && !admin_scope_find(c, "name", SCOPE_DOMAIN, &scope))
+        return;
+    struct store_view *v = admin_list_view(c);
+    if (!v)
         return;
     struct report *r = mem_zalloc(sizeof *r);
     struct slice first = one ? store_domain_primary(v, scope.owner.name) : slice_str(arg(c, "after"));
     snprintf(r->domain, sizeof r->domain, "%.*s", (int)first.n, (const char *)first.p);
-    store_view_close(&v);
     r->job = (struct compute_job){.task.run = report_done, .home = &c->host->loop->queue, .work = report_work};
     r->call = c;
     r->one = r->reading = one;
@@ -138,24 +139,14 @@ static void report_start(struct admin_call *c, bool detailed)
     compute_submit(c->host->services->compute, &r->job);
 }
 
-static void show_now(struct admin_call *c)
+static void domain_show(struct admin_call *c)
 {
     report_start(c, true);
 }
 
-static void domain_show(struct admin_call *c)
-{
-    admin_synced(c, show_now);
-}
-
-static void usage_now(struct admin_call *c)
-{
-    report_start(c, false);
-}
-
 static void domain_usage(struct admin_call *c)
 {
-    admin_synced(c, usage_now);
+    report_start(c, false);
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */
@@ -168,6 +159,7 @@ static void domain_usage(struct admin_call *c)
 /* Sizes are bytes, and a limit of 0 is none. `sent` is null without a rate. */
 ADMIN_OPERATION(domain_show, 230, domain_show,
     .name = "domain show",
+    .barrier = BARRIER_REQUIRED,
     .looks = true,
     .summary = "Show a domain's state, usage, limits and postmaster",
     .about = "For a domain alias, it shows the primary domain.",
@@ -197,6 +189,7 @@ ADMIN_OPERATION(domain_show, 230, domain_show,
 
 ADMIN_OPERATION(domain_usage, 240, domain_usage,
     .name = "domain usage",
+    .barrier = BARRIER_REQUIRED,
     .looks = true,
     .summary = "Report the users and storage of each domain, against its limits",
     .about = "USED is the sum of the users' mail. DELETED is retained deleted mail, which counts in no quota. SENT is the "

@@ -37,13 +37,12 @@ static bool destination_see(void *arg, const struct store_queue_destination *d)
 /* Without the old server, that mail would follow the domain's MX records back to the cluster. */
 bool old_server_has_queued_mail(struct admin_call *c, struct slice domain)
 {
-    struct store_view *v;
     struct destination_search search = {.name = domain};
-    if (store_view_open(c->host->services->store, &v) != 0)
+    struct store_view *v = admin_view_if_possible(c);
+    if (!v)
         return false;
     if (store_old_server(v, domain).n > 0)
         store_queue_destination_each(v, destination_see, &search);
-    store_view_close(&v);
     return search.found;
 }
 
@@ -72,11 +71,11 @@ static void old_server_store(struct admin_call *c, const struct admin_scope *sco
     buf_close(&value);
 }
 
-static void old_server_set_now(struct admin_call *c)
+static void old_server_set(struct admin_call *c)
 {
     const char *host = admin_arg_string(&c->request, "server");
     struct admin_scope scope;
-    if (!admin_attributes_available(c) || !admin_scope_find(c, "name", SCOPE_DOMAIN, &scope))
+    if (!admin_scope_find(c, "name", SCOPE_DOMAIN, &scope))
         return;
     if (is_none(slice_str(host)))
         old_server_remove(c, &scope);
@@ -84,16 +83,13 @@ static void old_server_set_now(struct admin_call *c)
         old_server_store(c, &scope, host);
 }
 
-static void old_server_set(struct admin_call *c)
-{
-    admin_synced(c, old_server_set_now);
-}
-
 /* ---- declarations (node/admin/operation.h) ---- */
 // clang-format off
 
 ADMIN_OPERATION(domain_old_server, 310, old_server_set,
     .name = "domain old-server",
+    .barrier = BARRIER_REQUIRED,
+    .format = 3,
     .summary = "Send a domain's unknown recipients to its previous mail server",
     .about = "For moving a domain in stages. Mail for addresses that are neither users nor aliases here is queued for "
              "this server, with its sender unchanged. Each recipient is first verified there during RCPT: one that "

@@ -10,10 +10,10 @@ static struct slice domain_of(const struct admin_call *c, char text[ADMIN_ADDRES
     return admin_lower(name ? name : "", text);
 }
 
-ADMIN_COROUTINE(domain_owner)
+static void domain_owner(struct admin_call *c)
 {
     char text[ADMIN_ADDRESS_MAX];
-    struct store_view *v = admin_sync(c) ? admin_view(c) : NULL;
+    struct store_view *v = admin_view(c);
     if (!v)
         return;
     const struct ownership o = store_ownership(v, domain_of(c, text));
@@ -33,11 +33,9 @@ ADMIN_COROUTINE(domain_owner)
 static void change_propose(struct admin_call *c, const struct ownership_change *change)
 {
     char text[ADMIN_ADDRESS_MAX];
-    struct arena arena = {0};
     admin_command command = MERLION__COMMAND__INIT;
-    ownership_command(&arena, &command, domain_of(c, text), change);
+    ownership_command(admin_arena(c), &command, domain_of(c, text), change);
     admin_propose(c, &command, "domain", "see: mailctl status");
-    arena_close(&arena);
 }
 
 /* What an operation on one domain decides from. */
@@ -135,12 +133,12 @@ static void decision_run(struct frame *job, void *arg)
     int rc = ownership_ask(job, d.domain, answers, &d.review);
     if (rc)
         admin_fail(c, rc, "see: mailctl status", "cannot read the domain's ownership: %s", err_text(rc));
-    if (rc || !(d.view = admin_view_open(c)))
+    if (rc || !(d.view = admin_view(c)))
         return;
     rc = order.decide(&d);
     const struct pair_peer owner = ownership_cluster(d.view, d.review.local.peer);
     const bool needs_backup = d.change.action == OWNERSHIP_PURGE && backup_is_in_use(d.view);
-    store_view_close(&d.view);
+    store_view_close(&c->view); /* this job may wait, and is no turn of the call */
     struct ownership *local = &d.review.local;
     if (rc == 0 && ownership_transition(local, &d.change))
         rc = err_set(&d.why, ERR_CONFLICT, "not possible while the state of %s is \"%s\"", text,
@@ -199,6 +197,7 @@ static void pair_confirm(struct admin_call *c)
 
 ADMIN_OPERATION(domain_owner, 355, domain_owner,
     .name = "domain owner",
+    .barrier = BARRIER_REQUIRED,
     .looks = true,
     .summary = "Show which paired cluster owns a domain",
     .about = "STATE is that of this cluster's copy. CLUSTER is the owner, and is empty if that is this cluster.",

@@ -84,7 +84,9 @@ static void chains_got(struct task *t)
             shown[n++] = shown_by(&f->question, &s->members[i]);
     if (n)
         domain_records_tlsa_add(&f->records, shown, n);
+    admin_turn_begin(f->call);
     f->then(f->call, &f->records);
+    admin_turn_end(f->call);
     question_close(&f->question);
     mem_free(f);
 }
@@ -138,14 +140,9 @@ static void dns_got(struct task *t)
     records_get(container_of(t, struct admin_call, status.task), dns_print);
 }
 
-static void dns_now(struct admin_call *c)
-{
-    admin_status(c, false, 1000, dns_got); /* host names come from the members */
-}
-
 static void domain_dns(struct admin_call *c)
 {
-    admin_synced(c, dns_now);
+    admin_status(c, false, 1000, dns_got); /* host names come from the members */
 }
 
 /* ---- domain check ---- */
@@ -222,14 +219,9 @@ static void check_got(struct task *t)
     records_get(container_of(t, struct admin_call, status.task), check_begin);
 }
 
-static void check_now(struct admin_call *c)
-{
-    admin_status(c, false, 1000, check_got);
-}
-
 static void domain_check(struct admin_call *c)
 {
-    admin_synced(c, check_now);
+    admin_status(c, false, 1000, check_got);
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */
@@ -237,6 +229,7 @@ static void domain_check(struct admin_call *c)
 
 ADMIN_OPERATION(domain_dns, 210, domain_dns,
     .name = "domain dns",
+    .barrier = BARRIER_REQUIRED,
     .looks = true,
     .summary = "Print a domain's DNS records (MX, SPF, DKIM, DMARC)",
     .about = "Prints the records to publish, in zone file format: MX, SPF, DKIM, DMARC, the records for mail client "
@@ -253,6 +246,7 @@ ADMIN_OPERATION(domain_dns, 210, domain_dns,
 
 ADMIN_OPERATION(domain_check, 220, domain_check,
     .name = "domain check",
+    .barrier = BARRIER_REQUIRED,
     .fails_if = "missing wrong",
     .looks = true,
     .summary = "Check a domain's published DNS records",

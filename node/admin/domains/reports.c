@@ -265,21 +265,14 @@ static bool accounts_resolve(struct reports_call *r, struct store_view *v)
 
 static bool accounts_find(struct reports_call *r)
 {
-    struct store_view *v;
     const char *address = admin_arg_string(&r->call->request, "address");
     if (address) {
         admin_lower(address, r->address);
     } else {
         snprintf(r->address, sizeof r->address, "postmaster@%s", r->domain);
     }
-    int rc = store_view_open(r->scan.services->store, &v);
-    if (rc) {
-        admin_fail(r->call, rc, NULL, "cannot read the metadata store: %s", err_text(rc));
-        return false;
-    }
-    bool found = accounts_resolve(r, v);
-    store_view_close(&v);
-    return found;
+    struct store_view *v = admin_view(r->call);
+    return v && accounts_resolve(r, v);
 }
 
 static struct reports_call *call_new(struct admin_call *c)
@@ -322,7 +315,7 @@ void admin_dmarc_totals_get(struct admin_call *c, admin_dmarc_totals_done *done,
     scan_start(r, TOTALS_MS);
 }
 
-static void scan_begin(struct admin_call *c)
+static void domain_reports(struct admin_call *c)
 {
     if (admin_format(c) < STORE_FORMAT_DURABLE) {
         admin_fail(c, ERR_VERSION, "upgrade all nodes, then run: mailctl upgrade finalize",
@@ -337,11 +330,6 @@ static void scan_begin(struct admin_call *c)
     scan_start(r, (int64_t)SCAN_MINUTES_MAX * 60 * 1000);
 }
 
-static void domain_reports(struct admin_call *c)
-{
-    admin_synced(c, scan_begin);
-}
-
 /* ---- declarations (node/admin/operation.h) ---- */
 // clang-format off
 
@@ -351,6 +339,7 @@ static void domain_reports(struct admin_call *c)
 
 ADMIN_OPERATION(domain_reports, 300, domain_reports,
     .name = "domain reports",
+    .barrier = BARRIER_REQUIRED,
     .zones = ZONE_NEED_NONE,
     .summary = "Summarize the DMARC and TLS reports that a domain has received",
     .about = "Reads the DMARC aggregate reports and TLS reports in the mailboxes of the domain's postmaster, where the "

@@ -48,12 +48,12 @@ uint32_t spoofing_field_format(struct slice stored)
 
 static void state_show(struct admin_call *c, json_t *data)
 {
-    struct store_view *v;
     struct admin_scope scope;
     struct err_detail ignored;
     struct slice action;
     struct slice exceptions;
-    if (store_view_open(c->host->services->store, &v) != 0)
+    struct store_view *v = admin_view_if_possible(c);
+    if (!v)
         return;
     if (admin_scope_parse(v, arg(c, "scope"), SCOPE_CLUSTER | SCOPE_DOMAIN, &scope, &ignored) == 0) {
         (void)store_attribute_get(v, scope.owner, SLICE_LITERAL(SPOOFING_ATTRIBUTE), &action);
@@ -64,7 +64,6 @@ static void state_show(struct admin_call *c, json_t *data)
                                          spoofing_action_names[spoofing_action_find(v, scope.owner.name)], "except",
                                          admin_words(exceptions)));
     }
-    store_view_close(&v);
 }
 
 /* Adds the argument to the command, if it is given. False: the call has failed. */
@@ -117,12 +116,11 @@ static bool edit_add(struct admin_call *c, struct arena *a, Merlion__AttributesS
     const struct slice name = SLICE_LITERAL(SPOOFING_EXCEPT_ATTRIBUTE);
     struct slice before;
     struct buf after = {0};
-    struct store_view *v = admin_view_open(c);
+    struct store_view *v = admin_view(c);
     if (!v)
         return false;
     (void)store_attribute_get(v, owner, name, &before);
     before = arena_copy(a, before);
-    store_view_close(&v);
     json_t *patterns = admin_words(before);
     bool valid = patterns_edit(c, patterns, "remove_except", false) && patterns_edit(c, patterns, "add_except", true);
     const char *expected = valid ? spoofing_except_field_read(patterns, &after) : NULL;
@@ -135,22 +133,21 @@ static bool edit_add(struct admin_call *c, struct arena *a, Merlion__AttributesS
     return valid && !expected;
 }
 
-static void spoofing_now(struct admin_call *c);
+static void domain_spoofing(struct admin_call *c);
 
 static void changes_propose(struct admin_call *c, struct attribute_owner owner)
 {
-    struct arena arena = {0};
+    struct arena *arena = admin_arena(c);
     Merlion__Command command;
-    Merlion__AttributesSet *set = attributes_command(&arena, &command);
-    if (change_add(c, &arena, set, owner, "action") && change_add(c, &arena, set, owner, "except") &&
-        (!edits_exceptions(c) || edit_add(c, &arena, set, owner))) {
+    Merlion__AttributesSet *set = attributes_command(arena, &command);
+    if (change_add(c, arena, set, owner, "action") && change_add(c, arena, set, owner, "except") &&
+        (!edits_exceptions(c) || edit_add(c, arena, set, owner))) {
         c->after = state_show;
-        admin_propose_or_retry(c, &command, "scope", spoofing_now);
+        admin_propose_or_retry(c, &command, "scope", domain_spoofing);
     }
-    arena_close(&arena);
 }
 
-static void spoofing_now(struct admin_call *c)
+static void domain_spoofing(struct admin_call *c)
 {
     struct admin_scope scope;
     if (!admin_scope_find(c, "scope", SCOPE_CLUSTER | SCOPE_DOMAIN, &scope))
@@ -170,16 +167,12 @@ static void spoofing_now(struct admin_call *c)
     }
 }
 
-static void spoofing_begin(struct admin_call *c)
-{
-    admin_synced(c, spoofing_now);
-}
-
 /* ---- declarations (node/admin/operation.h) ---- */
 // clang-format off
 
-ADMIN_OPERATION(domain_spoofing, 185, spoofing_begin,
+ADMIN_OPERATION(domain_spoofing, 185, domain_spoofing,
     .name = "domain spoofing",
+    .barrier = BARRIER_REQUIRED,
     .looks_without_options = true,
     .summary = "Junk or reject outside mail that forges a local domain",
     .about = "Applies to inbound mail whose From names the domain, one of its aliases or a subdomain, and that passes "

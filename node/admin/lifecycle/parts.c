@@ -13,12 +13,7 @@ enum { REPORT_BYTES_MAX = ADMIN_LINE_MAX / 16, REPORT_ENTRY_BYTES = 16 };
 bool lifecycle_read(struct lifecycle *l)
 {
     lifecycle_close(l);
-    if (l->account.id == 0) {
-        if (admin_account_open(l->call, "address", &l->view, &l->account))
-            return false;
-        store_view_close(&l->view);
-    }
-    l->view = admin_view(l->call);
+    l->view = l->account.id ? admin_view(l->call) : admin_account_view(l->call, "address", &l->account);
     if (!l->view)
         return false;
     if (store_account_get(l->view, l->account.id, &l->account) != 0) {

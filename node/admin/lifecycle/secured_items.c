@@ -148,7 +148,7 @@ static bool row_add(void *rows, struct slice name, struct slice value)
 ADMIN_COROUTINE(secured_list)
 {
     struct lifecycle l = {.call = c};
-    if (admin_sync(c) && lifecycle_read(&l)) {
+    if (lifecycle_read(&l)) {
         json_t *rows = json_array();
         store_attribute_each(l.view, owner_account(l.account.id), SLICE_LITERAL(SECURED_ITEM_ATTRIBUTE),
                              SLICE_LITERAL(""), row_add, rows);
@@ -264,7 +264,7 @@ static bool items_restore(struct lifecycle *l)
 ADMIN_COROUTINE(secured_restore)
 {
     struct lifecycle l = {.call = c};
-    if (admin_sync(c) && lifecycle_read(&l) && items_restore(&l))
+    if (lifecycle_read(&l) && items_restore(&l))
         admin_done(c);
     lifecycle_close(&l);
 }
@@ -279,6 +279,7 @@ ADMIN_COROUTINE(secured_restore)
 
 ADMIN_OPERATION(user_secured_list, 476, secured_list,
     .name = "user secured list",
+    .barrier = BARRIER_REQUIRED,
     .looks = true,
     .summary = "List the settings that `user secure` has removed and that can be put back",
     .about = "The kinds are `forward`, `active-script`, `vacation`, `sender-rule`, `bcc`, `reply-to`, `signature`, "
@@ -294,6 +295,7 @@ ADMIN_OPERATION(user_secured_list, 476, secured_list,
 
 ADMIN_OPERATION(user_secured_restore, 477, secured_restore,
     .name = "user secured restore",
+    .barrier = BARRIER_REQUIRED,
     .audit = AUDIT_AT_END,
     .summary = "Put back single settings that `user secure` has removed",
     .about = "Any of them may be the attacker's, so review each with the user first. An item is refused if it would "

@@ -42,8 +42,7 @@ static int user_check(const struct admin_call *c, const struct lifecycle *l, str
 {
     char address[ADMIN_ADDRESS_MAX];
     struct store_account now;
-    if (store_account_find(l->view, admin_lower(rename_argument(c, "address"), address), &now) ||
-        now.id != l->account.id)
+    if (store_account_find(l->view, admin_lower(arg(c, "address"), address), &now) || now.id != l->account.id)
         return err_set(e, ERR_CONFLICT, "the address has changed hands meanwhile");
     if (l->account.id == c->principal.account)
         return err_set(e, ERR_DENIED, "you cannot end your own access: ask another administrator");
@@ -246,12 +245,12 @@ static Merlion__Command *record_prepare(struct admin_call *c, struct lifecycle *
 
 static json_t *lists_find(const struct admin_call *c)
 {
-    return memberships_find(c->host->services->store, &c->principal, rename_argument(c, "address"));
+    return memberships_find(c->host->services->store, &c->principal, arg(c, "address"));
 }
 
 static json_t *referrers_scan(const struct admin_call *c)
 {
-    return referrers_find(c->host->services->store, &c->principal, rename_argument(c, "address"));
+    return referrers_find(c->host->services->store, &c->principal, arg(c, "address"));
 }
 
 static void order_run(struct admin_call *c, struct lifecycle *l)
@@ -280,7 +279,7 @@ static void order_run(struct admin_call *c, struct lifecycle *l)
 ADMIN_COROUTINE(user_leave)
 {
     struct lifecycle l = {.call = c};
-    bool is_ready = admin_sync(c) && admin_format_available(c, STORE_FORMAT_ACCOUNT_KINDS) && leaver_read(&l);
+    bool is_ready = leaver_read(&l);
     if (is_ready && is_given(c, "step"))
         leaver_duty_run(&l);
     else if (is_ready)
@@ -344,7 +343,7 @@ static void undo_run(struct admin_call *c, struct lifecycle *l)
 ADMIN_COROUTINE(user_reinstate)
 {
     struct lifecycle l = {.call = c};
-    if (admin_sync(c) && leaver_read(&l))
+    if (leaver_read(&l))
         undo_run(c, &l);
     lifecycle_close(&l);
 }
@@ -356,6 +355,8 @@ ADMIN_COROUTINE(user_reinstate)
 
 ADMIN_OPERATION(user_leave, 425, user_leave,
     .name = "user leave",
+    .barrier = BARRIER_REQUIRED,
+    .format = 4,
     .summary = "Offboard a user who has left: end access, hand over, forward, and delete later",
     .about = "Ends all of the user's access on all nodes, and takes them off their lists. Their own forward, vacation "
              "reply and Sieve script stop. The account keeps receiving mail, also a copy of what it forwards. Until the "
@@ -393,6 +394,7 @@ ADMIN_OPERATION(user_leave, 425, user_leave,
 
 ADMIN_OPERATION(user_reinstate, 426, user_reinstate,
     .name = "user reinstate",
+    .barrier = BARRIER_REQUIRED,
     .summary = "Undo `user leave`",
     .about = "Cancels the deletion, and takes the mailboxes back from the colleague. The user gets back their lists, "
              "forward, vacation reply, Sieve script and API tokens, and can log in with the same credentials, unless "

@@ -36,7 +36,7 @@ static bool is_kind(const json_t *referrer, const char *kind)
 
 static json_t *remaining_find(const struct admin_call *c)
 {
-    return mentions_find_with_referrers(c->host->services->store, &c->principal, rename_argument(c, "old"));
+    return mentions_find_with_referrers(c->host->services->store, &c->principal, arg(c, "old"));
 }
 
 static bool member_count(void *arg, const struct store_sharing *s)
@@ -48,16 +48,15 @@ static bool member_count(void *arg, const struct store_sharing *s)
 
 static void members_note(struct admin_call *c)
 {
-    struct store_view *v;
     unsigned n = 0;
-    if (!admin_is_member(c->host) || store_view_open(c->host->services->store, &v))
+    struct store_view *v = admin_is_member(c->host) ? admin_view_if_possible(c) : NULL;
+    if (!v)
         return;
     uint64_t account = json_get_u64(c->answer, "id");
     store_member_rights_each(v, account, 0, member_count, &n);
-    store_view_close(&v);
     if (n > 0)
-        admin_note(c->answer, json_sprintf("Members of the shared mailboxes now find them under Shared/%s.",
-                                           rename_argument(c, "new")));
+        admin_note(c->answer,
+                   json_sprintf("Members of the shared mailboxes now find them under Shared/%s.", arg(c, "new")));
 }
 
 static void ended_note(struct admin_call *c, const json_t *before, const json_t *remaining)
@@ -77,16 +76,16 @@ static void report(struct admin_call *c, const json_t *unfollowed)
 {
     json_t *remaining = json_incref(admin_scan(c, remaining_find));
     c->answer = json_incref(admin_result(c));
-    const char *old = rename_argument(c, "old");
+    const char *old = arg(c, "old");
     bool alias = !admin_arg_bool(&c->request, "no_alias");
-    json_object_update_new(c->answer, json_pack("{s:s, s:b}", "new", rename_argument(c, "new"), "alias", alias));
+    json_object_update_new(c->answer, json_pack("{s:s, s:b}", "new", arg(c, "new"), "alias", alias));
     admin_note(c->answer,
-               json_sprintf("The login name is now %s. %s is %s%s.", rename_argument(c, "new"), old,
+               json_sprintf("The login name is now %s. %s is %s%s.", arg(c, "new"), old,
                             alias ? "an alias" : "no longer an address",
                             json_object_get(c->answer, "login_until_ms") ? ", and logs in for the chosen time" : ""));
     members_note(c);
     if (admin_is_member(c->host))
-        referrers_dormant_report(c->host->services->store, &c->principal, rename_argument(c, "new"), c->answer);
+        referrers_dormant_report(c->host->services->store, &c->principal, arg(c, "new"), c->answer);
     ended_note(c, unfollowed, remaining);
     rename_remaining(c, remaining, old);
     admin_confirm_on_all(c);
@@ -115,10 +114,10 @@ static int forwards_retarget(struct admin_call *c, const json_t *referrers)
 static void sender_retarget(struct admin_call *c, struct store_view *v, struct slice word, struct buf *out)
 {
     char lower[ADMIN_ADDRESS_MAX];
-    struct slice to = slice_str(rename_argument(c, "new"));
+    struct slice to = slice_str(arg(c, "new"));
     struct slice address =
         store_address_primary(v, admin_arena(c), admin_lower(arena_str(admin_arena(c), word), lower));
-    struct slice old = slice_str(rename_argument(c, "old"));
+    struct slice old = slice_str(arg(c, "old"));
     struct store_account account;
     struct slice targets;
     size_t plus = slice_find(address, '+');
@@ -288,8 +287,7 @@ static bool rename_prepare(struct admin_call *c, struct old_login *login)
         admin_fail(c, ERR_CONFLICT,
                    "add a user in the other domain and share the mail (mailctl share add), or first run mailctl "
                    "directory remove",
-                   "%s is managed by its domain's directory, and cannot move to another domain",
-                   rename_argument(c, "old"));
+                   "%s is managed by its domain's directory, and cannot move to another domain", arg(c, "old"));
         return false;
     }
     login->since_s = address_tenure_start(v, &account);
@@ -302,7 +300,7 @@ static bool rename_prepare(struct admin_call *c, struct old_login *login)
 
 static json_t *referrers_of_old(const struct admin_call *c)
 {
-    return referrers_find_with_lists(c->host->services->store, rename_argument(c, "old"));
+    return referrers_find_with_lists(c->host->services->store, arg(c, "old"));
 }
 
 ADMIN_COROUTINE(user_rename)

@@ -159,7 +159,7 @@ static void findings_report(json_t *report, struct lifecycle *l)
 
 static bool revocation_begin(struct admin_call *c, struct lifecycle *l)
 {
-    if (!admin_attributes_available(c) || !lifecycle_read(l))
+    if (!admin_format_available(c, STORE_FORMAT_ATTRIBUTES) || !lifecycle_read(l))
         return false;
     json_object_update_new(admin_result(c), user_credentials_revocable(c, l->view, &l->account));
     json_object_update_new(admin_result(c),
@@ -196,7 +196,7 @@ static bool credentials_revoke(struct admin_call *c, struct lifecycle *l)
 ADMIN_COROUTINE(user_revoke)
 {
     struct lifecycle l = {.call = c};
-    if (admin_sync(c) && revocation_begin(c, &l) && credentials_revoke(c, &l)) {
+    if (revocation_begin(c, &l) && credentials_revoke(c, &l)) {
         revocation_todos_add(admin_result(c), l.view, &l.account);
         admin_done_on_all(c);
     }
@@ -296,8 +296,6 @@ static bool account_secure(struct admin_call *c, struct lifecycle *l)
 ADMIN_COROUTINE(user_secure)
 {
     struct lifecycle l = {.call = c};
-    if (!admin_sync(c))
-        return;
     admin_old_login_follow(c);
     user_password_randomize(c);
     admin_directory_lock_take(c, admin_wake); /* the directory sync must not lift this lock */
@@ -316,6 +314,7 @@ ADMIN_COROUTINE(user_secure)
 
 ADMIN_OPERATION(user_credentials_revoke, 402, user_revoke,
     .name = "user credentials revoke",
+    .barrier = BARRIER_REQUIRED,
     .zones = ZONE_NEED_ONE,
     .preview = PREVIEW(app_passwords),
     .summary = "Revoke a user's app passwords, OAuth tokens and API tokens",
@@ -333,6 +332,7 @@ ADMIN_OPERATION(user_credentials_revoke, 402, user_revoke,
 
 ADMIN_OPERATION(user_secure, 475, user_secure,
     .name = "user secure",
+    .barrier = BARRIER_REQUIRED,
     .audit = AUDIT_AT_END | AUDIT_EMERGENCY,
     .zones = ZONE_NEED_ONE,
     .preview = PREVIEW(lock),

@@ -30,14 +30,13 @@ static uint32_t now_s(const struct admin_call *c)
 /* False: the call has failed. */
 static bool user_read(struct admin_call *c, struct user *u)
 {
-    struct store_view *v;
     struct store_account a;
-    if (admin_account_open(c, "address", &v, &a))
+    struct store_view *v = admin_account_view(c, "address", &a);
+    if (!v)
         return false;
     u->account = a.id;
     app_passwords_get(v, a.id, &u->list);
     activity_get(v, a.id, &u->activity);
-    store_view_close(&v);
     return true;
 }
 
@@ -134,12 +133,11 @@ static bool expires_arg(struct admin_call *c, struct app_password *p)
     return true;
 }
 
-static void add_now(struct admin_call *c)
+static void user_app_password_add(struct admin_call *c)
 {
     struct user u;
     struct app_password p = {.created = now_s(c)};
-    if (!admin_attributes_available(c) || !user_read(c, &u) || !name_arg(c, &u, &p) || !protocols_arg(c, &p) ||
-        !expires_arg(c, &p))
+    if (!user_read(c, &u) || !name_arg(c, &u, &p) || !protocols_arg(c, &p) || !expires_arg(c, &p))
         return;
     if (u.list.n == APP_PASSWORDS_MAX) {
         admin_fail(c, ERR_QUOTA, "remove one that has expired or is unused; " LIST_HINT,
@@ -157,7 +155,7 @@ static void add_now(struct admin_call *c)
 
 /* ---- list and remove ---- */
 
-static void list_now(struct admin_call *c)
+static void user_app_password_list(struct admin_call *c)
 {
     struct user u;
     if (!user_read(c, &u))
@@ -172,7 +170,7 @@ static void list_now(struct admin_call *c)
     admin_ok(c, json_pack("{s:s, s:o}", "address", arg(c, "address"), "app_passwords", rows));
 }
 
-static void remove_now(struct admin_call *c)
+static void user_app_password_remove(struct admin_call *c)
 {
     struct user u;
     struct app_passwords kept = {0};
@@ -181,7 +179,7 @@ static void remove_now(struct admin_call *c)
         admin_fail(c, ERR_INVALID, LIST_HINT, "specify either the name of an app password or --all");
         return;
     }
-    if (!admin_attributes_available(c) || !user_read(c, &u))
+    if (!admin_format_available(c, STORE_FORMAT_ATTRIBUTES) || !user_read(c, &u))
         return;
     const struct app_password *revoked = all ? NULL : named_find(c, &u);
     if (!all && !revoked)
@@ -198,11 +196,11 @@ static void remove_now(struct admin_call *c)
 
 static void policy_show(struct admin_call *c, json_t *data)
 {
-    struct store_view *v;
     struct store_account a;
     struct admin_scope scope;
     struct err_detail e;
-    if (store_view_open(c->host->services->store, &v))
+    struct store_view *v = admin_view_if_possible(c);
+    if (!v)
         return;
     if (admin_scope_parse(v, arg(c, "scope"), SCOPE_ANY, &scope, &e) == 0) {
         struct app_password_policy policy = app_password_policy_of_cluster(v);
@@ -213,10 +211,9 @@ static void policy_show(struct admin_call *c, json_t *data)
         json_object_update_new(data, json_pack("{s:s, s:s, s:s}", "scope", scope.name, "policy",
                                                policy.required ? "required" : "optional", "set_by", policy.set_by));
     }
-    store_view_close(&v);
 }
 
-static void policy_now(struct admin_call *c)
+static void user_app_password_policy(struct admin_call *c)
 {
     struct admin_scope scope;
     const char *policy = admin_arg_string(&c->request, "policy");
@@ -226,38 +223,17 @@ static void policy_now(struct admin_call *c)
         json_t *data = json_object();
         policy_show(c, data);
         admin_ok(c, data);
-    } else if (admin_attributes_available(c)) {
-        struct arena arena = {0};
+    } else if (admin_format_available(c, STORE_FORMAT_ATTRIBUTES)) {
+        struct arena *arena = admin_arena(c);
         Merlion__Command command;
-        Merlion__AttributesSet *set = attributes_command(&arena, &command);
+        Merlion__AttributesSet *set = attributes_command(arena, &command);
         set->notify = true;
-        attributes_command_add(&arena, set, scope.owner, SLICE_LITERAL(APP_PASSWORD_POLICY_ATTRIBUTE),
+        attributes_command_add(arena, set, scope.owner, SLICE_LITERAL(APP_PASSWORD_POLICY_ATTRIBUTE),
                                slice_str(strcmp(policy, "default") == 0 ? "" : policy));
         c->after = policy_show;
         c->finish = admin_confirm_on_all;
         admin_propose(c, &command, "scope", NULL);
-        arena_close(&arena);
     }
-}
-
-static void add_begin(struct admin_call *c)
-{
-    admin_synced(c, add_now);
-}
-
-static void list_begin(struct admin_call *c)
-{
-    admin_synced(c, list_now);
-}
-
-static void remove_begin(struct admin_call *c)
-{
-    admin_synced(c, remove_now);
-}
-
-static void policy_begin(struct admin_call *c)
-{
-    admin_synced(c, policy_now);
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */
@@ -266,8 +242,10 @@ static void policy_begin(struct admin_call *c)
 #define APP_PASSWORD_MANUAL .manual = "guide/app-passwords.md"
 #define APP_PASSWORD_FIELDS "name, state, protocols:[string], created_ms:int|null, expires_ms:int|null, last_used_ms:int|null"
 
-ADMIN_OPERATION(user_app_password_add, 500, add_begin,
+ADMIN_OPERATION(user_app_password_add, 500, user_app_password_add,
     .name = "user app-password add",
+    .barrier = BARRIER_REQUIRED,
+    .format = 3,
     .summary = "Generate a password for one of a user's mail clients",
     .about = "The password is shown once (JSON: `password`); only its hash is stored. It works in place of the user's "
              "own password, and is never sent to a directory. A user can have 20.",
@@ -287,8 +265,9 @@ ADMIN_OPERATION(user_app_password_add, 500, add_begin,
     .access = {.roles = DOMAIN_ADMIN | USER, .flags = RULE_SENSITIVE, BY_ADDRESS,
                .free = "name protocols expires"})
 
-ADMIN_OPERATION(user_app_password_list, 510, list_begin,
+ADMIN_OPERATION(user_app_password_list, 510, user_app_password_list,
     .name = "user app-password list",
+    .barrier = BARRIER_REQUIRED,
     .looks = true,
     .summary = "List a user's app passwords",
     .about = "The time of last use is the last login, and can be up to an hour behind.",
@@ -302,8 +281,9 @@ ADMIN_OPERATION(user_app_password_list, 510, list_begin,
     .route = {"GET", "/users/{address}/app-passwords", "{address, app_passwords:[{" APP_PASSWORD_FIELDS "}]}"},
     .access = {.roles = STAFF | USER, BY_ADDRESS, .free = "name"})
 
-ADMIN_OPERATION(user_app_password_remove, 520, remove_begin,
+ADMIN_OPERATION(user_app_password_remove, 520, user_app_password_remove,
     .name = "user app-password remove",
+    .barrier = BARRIER_REQUIRED,
     .zones = ZONE_NEED_ONE,
     .preview = PREVIEW(app_passwords),
     .summary = "Revoke an app password",
@@ -320,8 +300,9 @@ ADMIN_OPERATION(user_app_password_remove, 520, remove_begin,
     .access = {.roles = DOMAIN_ADMIN | HELPDESK | USER, .flags = RULE_SENSITIVE, BY_ADDRESS,
                .free = "name all"})
 
-ADMIN_OPERATION(user_app_password_policy, 530, policy_begin,
+ADMIN_OPERATION(user_app_password_policy, 530, user_app_password_policy,
     .name = "user app-password policy",
+    .barrier = BARRIER_REQUIRED,
     .zones = ZONE_NEED_ONE,
     .preview = PREVIEW(app_password_policy),
     .looks_without_options = true,

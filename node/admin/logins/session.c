@@ -108,7 +108,6 @@ static void sessions_got(struct task *t)
 /* An address of a user, or a session's id. False when the call has failed. */
 static bool choose(struct admin_call *c, const char *who, struct session_choice *choice)
 {
-    struct store_view *v;
     struct store_account a;
     char address[ADMIN_ADDRESS_MAX];
     if (!who || !who[0])
@@ -117,12 +116,11 @@ static bool choose(struct admin_call *c, const char *who, struct session_choice 
         snprintf(choice->id, sizeof choice->id, "%s", who);
         return true;
     }
-    int r = store_view_open(c->host->services->store, &v);
-    if (r == 0) {
-        r = store_account_find(v, admin_lower(who, address), &a);
-        choice->account = r ? 0 : a.id;
-        store_view_close(&v);
-    }
+    struct store_view *v = admin_view(c);
+    if (!v)
+        return false;
+    int r = store_account_find(v, admin_lower(who, address), &a);
+    choice->account = r ? 0 : a.id;
     if (r)
         admin_fail(c, r, "see: mailctl user list, mailctl session list", "no such user: %s", who);
     return r == 0;
@@ -155,16 +153,15 @@ static void domain_choose(struct session_choice *choice, struct slice name)
 /* The nodes filter, because they count all sessions but send only the first ones. */
 static void domains_choose(struct admin_call *c, struct session_choice *choice)
 {
-    struct store_view *v;
     struct store_domain_rename rename;
     domain_choose(choice, SLICE_LITERAL(".")); /* matches nothing; an empty list would match all */
     for (unsigned i = 0; i < c->principal.domain_n; i++)
         domain_choose(choice, slice_str(c->principal.domains[i]));
-    if (store_view_open(c->host->services->store, &v))
+    struct store_view *v = admin_view_if_possible(c);
+    if (!v)
         return;
     if (store_domain_rename_get(v, &rename) && access_covers(&c->principal, rename.to))
         domain_choose(choice, rename.from);
-    store_view_close(&v);
 }
 
 static void sessions_ask(struct admin_call *c)
@@ -182,19 +179,9 @@ static void sessions_ask(struct admin_call *c)
     question_send(f);
 }
 
-static void sessions(struct admin_call *c)
-{
-    admin_synced(c, sessions_ask);
-}
-
-static void kick_synced(struct admin_call *c)
-{
-    admin_web_logins_end(c, "who", sessions_ask);
-}
-
 static void kick(struct admin_call *c)
 {
-    admin_synced(c, kick_synced);
+    admin_web_logins_end(c, "who", sessions_ask);
 }
 
 /* ---- commands that end a user's sessions: each node does so when it applies them ---- */
@@ -275,8 +262,9 @@ void admin_done_on_all(struct admin_call *c)
      {"id", "ID", ADMIN_TEXT}}
 #define SESSIONS_RESULT "{total:int, silent:[string], sessions:[{id, user, protocol, address, tls, node, since_ms:int}]}"
 
-ADMIN_OPERATION(session_list, 960, sessions,
+ADMIN_OPERATION(session_list, 960, sessions_ask,
     .name = "session list",
+    .barrier = BARRIER_REQUIRED,
     .looks = true,
     .summary = "List client sessions on all nodes",
     .about = "Lists at most 1000 sessions per node, regardless of their age. Name a user to see all of that user's "
@@ -293,6 +281,7 @@ ADMIN_OPERATION(session_list, 960, sessions,
 /* The result lists the sessions that were ended. */
 ADMIN_OPERATION(session_kick, 970, kick,
     .name = "session kick",
+    .barrier = BARRIER_REQUIRED,
     .audit = AUDIT_FIRST | AUDIT_EMERGENCY,
     .zones = ZONE_NEED_NONE,
     .summary = "Disconnect client sessions on all nodes",

@@ -159,8 +159,7 @@ static void request_start(struct admin_call *c)
     struct totp_call *t = mem_zalloc(sizeof *t);
     struct totp_request *r = &t->request;
 
-    if (!admin_attributes_available(c) || !admin_scope_find(c, "address", SCOPE_USER, &t->user) ||
-        !code_read(c, &r->input)) {
+    if (!admin_scope_find(c, "address", SCOPE_USER, &t->user) || !code_read(c, &r->input)) {
         call_free(t);
         return;
     }
@@ -175,16 +174,13 @@ static void request_start(struct admin_call *c)
     totp_request_start(c->host->services, r);
 }
 
-static void totp_run(struct admin_call *c)
-{
-    admin_synced(c, request_start);
-}
-
 /* ---- declarations (node/admin/operation.h) ---- */
 // clang-format off
 
-ADMIN_OPERATION(user_totp_enroll, 570, totp_run,
+ADMIN_OPERATION(user_totp_enroll, 570, request_start,
     .name = "user totp enroll",
+    .barrier = BARRIER_REQUIRED,
+    .format = 3,
     .audit = AUDIT_FIRST,
     .zones = ZONE_NEED_ONE,
     .summary = "Start setting up a user's second factor (TOTP)",
@@ -201,8 +197,10 @@ ADMIN_OPERATION(user_totp_enroll, 570, totp_run,
     .route = {"POST", "/users/{address}/totp", "{address, secret, uri, qr:[string]|null}"},
     .access = {.roles = DOMAIN_ADMIN | USER, .flags = RULE_SENSITIVE, BY_ADDRESS})
 
-ADMIN_OPERATION(user_totp_confirm, 580, totp_run,
+ADMIN_OPERATION(user_totp_confirm, 580, request_start,
     .name = "user totp confirm",
+    .barrier = BARRIER_REQUIRED,
+    .format = 3,
     .audit = AUDIT_FIRST,
     .zones = ZONE_NEED_ONE,
     .summary = "Finish the enrollment with a code, and show the recovery codes",
@@ -218,8 +216,10 @@ ADMIN_OPERATION(user_totp_confirm, 580, totp_run,
     .route = {"POST", "/users/{address}/totp/confirm", "{address, recovery_codes:[{code}]}"},
     .access = {.roles = DOMAIN_ADMIN | USER, .flags = RULE_SENSITIVE, BY_ADDRESS, .free = "code"})
 
-ADMIN_OPERATION(user_totp_verify, 590, totp_run,
+ADMIN_OPERATION(user_totp_verify, 590, request_start,
     .name = "user totp verify",
+    .barrier = BARRIER_REQUIRED,
+    .format = 3,
     .audit = AUDIT_FIRST,
     .zones = ZONE_NEED_ONE,
     .summary = "Check a user's code or recovery code, and use it up",
@@ -238,8 +238,10 @@ ADMIN_OPERATION(user_totp_verify, 590, totp_run,
     .route = {"POST", "/users/{address}/totp/verify", "{address, method, recovery_codes_left:int}"},
     .access = {.roles = DOMAIN_ADMIN | HELPDESK | USER, BY_ADDRESS, .free = "code"})
 
-ADMIN_OPERATION(user_totp_show, 600, totp_run,
+ADMIN_OPERATION(user_totp_show, 600, request_start,
     .name = "user totp show",
+    .barrier = BARRIER_REQUIRED,
+    .format = 3,
     .looks = true,
     .summary = "Show the state of a user's second factor",
     .about = "  ENABLED      a confirmed secret is in effect\n"
@@ -261,8 +263,10 @@ ADMIN_OPERATION(user_totp_show, 600, totp_run,
               "recovery_codes_left:int, failures:int, wait_ms:int}"},
     .access = {.roles = STAFF | USER, BY_ADDRESS})
 
-ADMIN_OPERATION(user_totp_recovery_codes, 610, totp_run,
+ADMIN_OPERATION(user_totp_recovery_codes, 610, request_start,
     .name = "user totp recovery-codes",
+    .barrier = BARRIER_REQUIRED,
+    .format = 3,
     .audit = AUDIT_FIRST,
     .zones = ZONE_NEED_ONE,
     .summary = "Replace a user's recovery codes",
@@ -277,8 +281,10 @@ ADMIN_OPERATION(user_totp_recovery_codes, 610, totp_run,
     .route = {"POST", "/users/{address}/totp/recovery-codes", "{address, recovery_codes:[{code}]}"},
     .access = {.roles = DOMAIN_ADMIN | USER, .flags = RULE_SENSITIVE, BY_ADDRESS})
 
-ADMIN_OPERATION(user_totp_remove, 620, totp_run,
+ADMIN_OPERATION(user_totp_remove, 620, request_start,
     .name = "user totp remove",
+    .barrier = BARRIER_REQUIRED,
+    .format = 3,
     .audit = AUDIT_FIRST,
     .zones = ZONE_NEED_ONE,
     .summary = "Remove a user's second factor",

@@ -51,10 +51,10 @@ static json_t *roles_write(unsigned roles)
 
 static void policy_show(struct admin_call *c, json_t *data)
 {
-    struct store_view *v;
     struct admin_scope scope;
     struct err_detail e;
-    if (store_view_open(c->host->services->store, &v))
+    struct store_view *v = admin_view_if_possible(c);
+    if (!v)
         return;
     if (admin_scope_parse(v, arg(c, "scope"), SCOPE_CLUSTER | SCOPE_DOMAIN, &scope, &e) == 0) {
         unsigned own = second_factor_roles_of(v, scope.owner);
@@ -62,26 +62,24 @@ static void policy_show(struct admin_call *c, json_t *data)
                                json_pack("{s:s, s:o, s:o}", "scope", scope.name, "roles", roles_write(own), "effective",
                                          roles_write(own | second_factor_roles_of(v, owner_cluster()))));
     }
-    store_view_close(&v);
 }
 
 static void policy_set(struct admin_call *c, struct attribute_owner owner, unsigned roles)
 {
-    struct arena arena = {0};
+    struct arena *arena = admin_arena(c);
     struct buf words = {0};
     Merlion__Command command;
-    Merlion__AttributesSet *set = attributes_command(&arena, &command);
+    Merlion__AttributesSet *set = attributes_command(arena, &command);
     set->notify = true;
     second_factor_roles_format(roles, &words);
-    attributes_command_add(&arena, set, owner, SLICE_LITERAL(SECOND_FACTOR_ATTRIBUTE), buf_slice(&words));
+    attributes_command_add(arena, set, owner, SLICE_LITERAL(SECOND_FACTOR_ATTRIBUTE), buf_slice(&words));
     c->after = policy_show;
     c->finish = admin_confirm_on_all;
     admin_propose(c, &command, "scope", NULL);
     buf_close(&words);
-    arena_close(&arena);
 }
 
-static void policy_now(struct admin_call *c)
+static void user_totp_policy(struct admin_call *c)
 {
     struct admin_scope scope;
     unsigned roles;
@@ -102,16 +100,12 @@ static void policy_now(struct admin_call *c)
     }
 }
 
-static void policy_begin(struct admin_call *c)
-{
-    admin_synced(c, policy_now);
-}
-
 /* ---- declarations (node/admin/operation.h) ---- */
 // clang-format off
 
-ADMIN_OPERATION(user_totp_policy, 625, policy_begin,
+ADMIN_OPERATION(user_totp_policy, 625, user_totp_policy,
     .name = "user totp policy",
+    .barrier = BARRIER_REQUIRED,
     .audit = AUDIT_FIRST,
     .zones = ZONE_NEED_ONE,
     .preview = PREVIEW(second_factor_policy),

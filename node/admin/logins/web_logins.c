@@ -20,7 +20,7 @@ static int64_t now_ms(const struct admin_call *c)
 /* NULL: the call has failed. */
 static struct store_view *user_open(struct admin_call *c, struct admin_scope *user_r)
 {
-    return admin_scope_find(c, "address", SCOPE_USER, user_r) ? admin_view_open(c) : NULL;
+    return admin_scope_find(c, "address", SCOPE_USER, user_r) ? admin_view(c) : NULL;
 }
 
 static void rows_answer(struct admin_call *c, const struct admin_scope *user, json_t *rows)
@@ -40,15 +40,14 @@ static json_t *login_describe(const struct web_login *l)
                      l->privileged);
 }
 
-static void list_now(struct admin_call *c)
+static void web_login_list(struct admin_call *c)
 {
     struct admin_scope user;
     struct web_logins list;
-    struct store_view *v = admin_attributes_available(c) ? user_open(c, &user) : NULL;
+    struct store_view *v = user_open(c, &user);
     if (!v)
         return;
     web_logins_get(v, user.owner.account, now_ms(c), &list);
-    store_view_close(&v);
     json_t *rows = json_array();
     for (unsigned i = list.n; i > 0; i--)
         json_array_append_new(rows, login_describe(&list.all[i - 1]));
@@ -63,7 +62,7 @@ static void removed(struct task *t)
     struct admin_call *c = r->call;
     int status = r->write.status;
     if (r->then && (status == 0 || status == ERR_NOTFOUND))
-        r->then(c);
+        admin_continue(c, r->then);
     else if (status == 0)
         admin_ok(c, json_pack("{s:s, s:I}", "address", admin_arg_string(&c->request, "address"), "removed",
                               (json_int_t)r->write.removed));
@@ -87,14 +86,14 @@ static void removal_start(struct admin_call *c, uint64_t account, uint64_t id, a
     web_login_write_start(c->host->services, &r->write);
 }
 
-static void remove_now(struct admin_call *c)
+static void web_login_remove(struct admin_call *c)
 {
     struct admin_scope user;
     const char *text = admin_arg_string(&c->request, "id");
     uint64_t id = web_login_id_parse(slice_str(text));
     if (text && id == 0)
         admin_fail(c, ERR_INVALID, "see: mailctl user web-login list", "not the ID of a web login: %s", text);
-    else if (admin_attributes_available(c) && admin_scope_find(c, "address", SCOPE_USER, &user))
+    else if (admin_format_available(c, STORE_FORMAT_ATTRIBUTES) && admin_scope_find(c, "address", SCOPE_USER, &user))
         removal_start(c, user.owner.account, id, NULL);
 }
 
@@ -103,11 +102,10 @@ static void end_then(struct admin_call *c, const char *argument, bool only_if_lo
 {
     char address[ADMIN_ADDRESS_MAX];
     struct store_account a;
-    struct store_view *v = admin_view_open(c);
+    struct store_view *v = admin_view(c);
     if (!v)
         return;
     bool found = store_account_find(v, admin_lower(admin_arg_string(&c->request, argument), address), &a) == 0;
-    store_view_close(&v);
     if (found && (only_if_locked ? !account_logs_in(a.state) : a.id != c->principal.account))
         removal_start(c, a.id, 0, then);
     else
@@ -152,16 +150,15 @@ static unsigned recent_read(struct store_view *v, uint64_t account,
     return n;
 }
 
-static void recent_now(struct admin_call *c)
+static void user_logins(struct admin_call *c)
 {
     struct admin_scope user;
     struct activity_login logins[WEB_HISTORY_MAX + ACTIVITY_PROTOCOLS];
     char client[ACTIVITY_ADDRESS_TEXT];
-    struct store_view *v = admin_attributes_available(c) ? user_open(c, &user) : NULL;
+    struct store_view *v = user_open(c, &user);
     if (!v)
         return;
     unsigned n = recent_read(v, user.owner.account, logins);
-    store_view_close(&v);
     json_t *rows = json_array();
     for (const struct activity_login *l = logins; l < logins + n; l++)
         json_array_append_new(rows, json_pack("{s:I, s:s, s:s}", "time_ms", (json_int_t)l->time * 1000, "protocol",
@@ -170,26 +167,13 @@ static void recent_now(struct admin_call *c)
     rows_answer(c, &user, rows);
 }
 
-static void web_login_list(struct admin_call *c)
-{
-    admin_synced(c, list_now);
-}
-
-static void web_login_remove(struct admin_call *c)
-{
-    admin_synced(c, remove_now);
-}
-
-static void user_logins(struct admin_call *c)
-{
-    admin_synced(c, recent_now);
-}
-
 /* ---- declarations (node/admin/operation.h) ---- */
 // clang-format off
 
 ADMIN_OPERATION(user_web_login_list, 630, web_login_list,
     .name = "user web-login list",
+    .barrier = BARRIER_REQUIRED,
+    .format = 3,
     .looks = true,
     .summary = "List the browsers in which a user is logged in",
     .about = "Lists the valid logins to the admin console and to self-service, newest first. SEEN is updated every "
@@ -208,6 +192,7 @@ ADMIN_OPERATION(user_web_login_list, 630, web_login_list,
 
 ADMIN_OPERATION(user_web_login_remove, 640, web_login_remove,
     .name = "user web-login remove",
+    .barrier = BARRIER_REQUIRED,
     .audit = AUDIT_FIRST,
     .zones = ZONE_NEED_ONE,
     .summary = "End one or all of a user's web logins",
@@ -223,6 +208,8 @@ ADMIN_OPERATION(user_web_login_remove, 640, web_login_remove,
 
 ADMIN_OPERATION(user_logins, 650, user_logins,
     .name = "user logins",
+    .barrier = BARRIER_REQUIRED,
+    .format = 3,
     .looks = true,
     .summary = "List a user's recent logins",
     .about = "Lists the last ten web logins, and the last recorded login with each mail protocol, newest first. Mail "

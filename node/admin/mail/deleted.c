@@ -441,7 +441,7 @@ static void begin(struct admin_call *c, bool is_list)
         look_begin(&d->job.task);
 }
 
-static void list_now(struct admin_call *c)
+static void undelete_list(struct admin_call *c)
 {
     begin(c, true);
 }
@@ -449,16 +449,6 @@ static void list_now(struct admin_call *c)
 static void undelete_now(struct admin_call *c)
 {
     begin(c, false);
-}
-
-static void list(struct admin_call *c)
-{
-    admin_synced(c, list_now);
-}
-
-static void undelete(struct admin_call *c)
-{
-    admin_synced(c, undelete_now);
 }
 
 /* ---- how long it stays ---- */
@@ -554,8 +544,9 @@ ADMIN_OPERATION(user_retention, 460, user_retention,
     {"only", ADMIN_STRING, .choices = "mail calendars contacts", .help = "only `mail`, `calendars` or `contacts`"}, \
     {"uid", ADMIN_STRING, .help = "only the event, task or contact with this UID"}
 
-ADMIN_OPERATION(undelete, 1580, undelete,
+ADMIN_OPERATION(undelete, 1580, undelete_now,
     .name = "undelete",
+    .barrier = BARRIER_REQUIRED,
     .fails_if = "booking_conflicts",
     .audit = AUDIT_FIRST,
     .summary = "Restore deleted mail, events, tasks and contacts",
@@ -585,8 +576,9 @@ ADMIN_OPERATION(undelete, 1580, undelete,
     .route = {"POST", "/users/{user}/deleted-mail/restore", "{mail:[{mailbox, messages:int, size:int}], item_count:int, booking_conflicts:int}"},
     .access = {.roles = DOMAIN_ADMIN | HELPDESK | USER, BY_USER, .free = "mailbox since until message to dry_run only uid"})
 
-ADMIN_OPERATION(undelete_list, 1590, list,
+ADMIN_OPERATION(undelete_list, 1590, undelete_list,
     .name = "undelete list",
+    .barrier = BARRIER_REQUIRED,
     .audit = AUDIT_FIRST,
     .zones = ZONE_NEED_NONE,
     .summary = "List deleted mail, events, tasks and contacts that can be restored",

@@ -268,9 +268,8 @@ static void walk_run(struct admin_call *c, bool is_list)
     struct store_account a;
     struct walk w = {c, .since_ms = INT64_MIN, .until_ms = INT64_MAX, .is_list = is_list,
                      .after.deleted_ms = INT64_MAX};
-    if (!admin_times(c, &w.since_ms, &w.until_ms) || admin_account_open(c, "user", &w.view, &a))
+    if (!admin_times(c, &w.since_ms, &w.until_ms) || !admin_account_view(c, "user", &a))
         return;
-    store_view_close(&w.view);
     w.account = a.id;
     w.limit = admin_arg_given(&c->request, "limit") ? admin_arg_size(&c->request, "limit") : DELETED_LIST_DEFAULT;
     w.rows = admin_own(c, json_array());

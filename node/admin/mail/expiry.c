@@ -66,16 +66,12 @@ static void scope_list(struct listing *l, const struct admin_scope *scope)
 /* False: the call has failed. */
 static bool listing_begin(struct admin_call *c, struct listing *l)
 {
-    *l = (struct listing){0};
-    int rc = store_view_open(c->host->services->store, &l->view);
-    if (rc)
-        admin_fail(c, rc, NULL, "cannot read the metadata store: %s", err_text(rc));
-    else
-        l->rows = json_array();
-    return rc == 0;
+    *l = (struct listing){.view = admin_view(c)};
+    l->rows = l->view ? json_array() : NULL;
+    return l->view != NULL;
 }
 
-static void list_now(struct admin_call *c)
+static void list(struct admin_call *c)
 {
     struct admin_scope scope;
     struct listing l;
@@ -87,7 +83,6 @@ static void list_now(struct admin_call *c)
         scope_list(&l, &scope);
     else
         page_list(&l, slice_str(admin_arg_string(&c->request, "after")));
-    store_view_close(&l.view);
     admin_ok(c, json_pack("{s:o, s:o*}", "rules", l.rows, "after", l.after));
 }
 
@@ -101,7 +96,6 @@ static bool change_check(struct admin_call *c, const struct admin_scope *scope, 
     owner_list(&l, scope->owner);
     bool exists = store_attribute_get(l.view, scope->owner, name, &old) == 0;
     bool is_full = json_array_size(l.rows) >= EXPIRY_RULES_MAX;
-    store_view_close(&l.view);
     json_decref(l.rows);
     json_decref(l.after);
     if (!exists && value.n == 0)
@@ -114,12 +108,12 @@ static bool change_check(struct admin_call *c, const struct admin_scope *scope, 
     return false;
 }
 
-static void change_now(struct admin_call *c)
+static void change(struct admin_call *c)
 {
     struct admin_scope scope;
     struct buf name = {0}, value = {0};
     const json_t *days = json_object_get(c->request.args, "days");
-    if (!admin_attributes_available(c) || !admin_scope_find(c, "scope", SCOPE_ANY, &scope))
+    if (!admin_scope_find(c, "scope", SCOPE_ANY, &scope))
         return;
     buf_append_str(&name, EXPIRY_PREFIX);
     const char *expected = expiry_mailbox_read(admin_arg_string(&c->request, "mailbox"), &name);
@@ -133,16 +127,6 @@ static void change_now(struct admin_call *c)
     buf_close(&value);
 }
 
-static void change(struct admin_call *c)
-{
-    admin_synced(c, change_now);
-}
-
-static void list(struct admin_call *c)
-{
-    admin_synced(c, list_now);
-}
-
 /* ---- declarations (node/admin/operation.h) ---- */
 // clang-format off
 
@@ -152,6 +136,8 @@ static void list(struct admin_call *c)
 
 ADMIN_OPERATION(expire_set, 1540, change,
     .name = "expire set",
+    .barrier = BARRIER_REQUIRED,
+    .format = 3,
     .preview = PREVIEW(expiry_rule),
     .summary = "Delete mail after a number of days in a mailbox",
     .about = "The days count from when a message was delivered, copied or moved to the mailbox. A rule for Trash, Junk, "
@@ -170,6 +156,8 @@ ADMIN_OPERATION(expire_set, 1540, change,
 
 ADMIN_OPERATION(expire_remove, 1550, change,
     .name = "expire remove",
+    .barrier = BARRIER_REQUIRED,
+    .format = 3,
     .preview = PREVIEW(expiry_rule),
     .summary = "Remove an expiry rule",
     .about = "The rule of the domain or the cluster applies again, if there is one.",
@@ -182,6 +170,7 @@ ADMIN_OPERATION(expire_remove, 1550, change,
 
 ADMIN_OPERATION(expire_list, 1560, list,
     .name = "expire list",
+    .barrier = BARRIER_REQUIRED,
     .summary = "List expiry rules",
     .about = "With a scope, it lists that scope's rules and then the inherited ones. The first rule for a mailbox wins.",
     .manual = "guide/users-and-quotas.md",

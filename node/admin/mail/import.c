@@ -6,20 +6,17 @@
 
 static void import_found(struct admin_call *c)
 {
-    struct store_view *v;
     struct store_account a = {0};
     struct imports *imports = c->host->imports;
     struct buf read;
     char address[ADMIN_ADDRESS_MAX];
     struct slice lower = admin_lower(admin_arg_string(&c->request, "user"), address);
-    bool homeless = false;
-    int rc = store_view_open(c->host->services->store, &v);
-    if (rc == 0) {
-        rc = store_account_find(v, lower, &a);
-        homeless = rc && admin_arg_given(&c->request, "hash") &&
-                   store_domain_place(v, slice_from(lower, slice_find(lower, '@') + 1)) != DOMAIN_HERE;
-        store_view_close(&v);
-    }
+    struct store_view *v = admin_view(c);
+    if (!v)
+        return;
+    int rc = store_account_find(v, lower, &a);
+    bool homeless = rc && admin_arg_given(&c->request, "hash") &&
+                    store_domain_place(v, slice_from(lower, slice_find(lower, '@') + 1)) != DOMAIN_HERE;
     if (homeless) {
         admin_fail(c, ERR_INVALID, "see: mailctl domain add",
                    "%s cannot be added: its domain is not hosted on this cluster", address);

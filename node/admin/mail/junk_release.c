@@ -85,19 +85,18 @@ static bool junk_find(void *arg, const struct store_mailbox *m)
     return r->junk == 0;
 }
 
-static void release_now(struct admin_call *c)
+static void junk_release(struct admin_call *c)
 {
-    struct store_view *v;
     struct store_account a;
     struct store_message m;
     uint64_t uid = admin_arg_size(&c->request, "uid");
-    if (admin_account_open(c, "user", &v, &a))
+    struct store_view *v = admin_account_view(c, "user", &a);
+    if (!v)
         return;
     struct release *r = mem_alloc(sizeof *r);
     *r = (struct release){.call = c, .address = mem_strndup(a.address), .inbox = a.inbox, .uid = (uint32_t)uid};
     store_mailbox_each(v, a.id, junk_find, r);
     bool exists = r->junk && uid <= UINT32_MAX && store_message_get(v, r->junk, r->uid, &m) == 0;
-    store_view_close(&v);
     if (exists) {
         move_propose(r);
         return;
@@ -107,16 +106,12 @@ static void release_now(struct admin_call *c)
     release_free(r);
 }
 
-static void release(struct admin_call *c)
-{
-    admin_synced(c, release_now);
-}
-
 /* ---- declarations (node/admin/operation.h) ---- */
 // clang-format off
 
-ADMIN_OPERATION(junk_release, 1526, release,
+ADMIN_OPERATION(junk_release, 1526, junk_release,
     .name = "junk release",
+    .barrier = BARRIER_REQUIRED,
     .summary = "Move a message from a user's Junk folder to INBOX",
     .about = "The spam filter learns that the message is not spam, as when the user moves it. Sieve scripts do not run "
              "again. To keep the sender's later mail out of Junk, use `mailctl sender allow`.",

@@ -456,13 +456,12 @@ static bool criterion_check(struct purge *p)
 
 static void begin(struct admin_call *c, enum purge_kind kind)
 {
-    struct store_view *v = admin_view_open(c);
+    struct store_view *v = admin_view(c);
     if (!v)
         return;
     struct purge *p = mem_zalloc(sizeof *p);
     p->first_entry = store_view_index(v) + 1;
     p->first_index = store_modseq_at(v, p->first_entry) / ENTRY_COMMANDS_MAX;
-    store_view_close(&v);
     p->call = c;
     p->kind = kind;
     p->scan.retained = kind == PURGE_UNDO;
@@ -481,34 +480,19 @@ static void begin(struct admin_call *c, enum purge_kind kind)
         purge_free(p);
 }
 
-static void purge_begin(struct admin_call *c)
+static void mail_purge(struct admin_call *c)
 {
     begin(c, PURGE_MATCHING);
 }
 
-static void undelete_begin(struct admin_call *c)
+static void undelete_matching(struct admin_call *c)
 {
     begin(c, PURGE_UNDO);
 }
 
-static void expire_begin(struct admin_call *c)
+static void expire_run(struct admin_call *c)
 {
     begin(c, PURGE_EXPIRED);
-}
-
-static void purge(struct admin_call *c)
-{
-    admin_synced(c, purge_begin);
-}
-
-static void undelete(struct admin_call *c)
-{
-    admin_synced(c, undelete_begin);
-}
-
-static void expire(struct admin_call *c)
-{
-    admin_synced(c, expire_begin);
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */
@@ -520,8 +504,9 @@ static void expire(struct admin_call *c)
 #define MATCHED_FIELDS "messages:int, size:int, mailboxes:int, users:int, dry_run:bool"
 #define USER_GROUP_RESULT "{count:int, users:[string]}"
 
-ADMIN_OPERATION(mail_purge, 1530, purge,
+ADMIN_OPERATION(mail_purge, 1530, mail_purge,
     .name = "mail purge",
+    .barrier = BARRIER_REQUIRED,
     .audit = AUDIT_FIRST,
     .summary = "Remove matching messages from all or some accounts",
     .about = "Takes the criteria of `mailctl mail search`, and needs at least one besides --user, --domain and "
@@ -543,8 +528,9 @@ ADMIN_OPERATION(mail_purge, 1530, purge,
     .access = {.roles = DOMAIN_ADMIN, .flags = RULE_FILTERED | RULE_SENSITIVE, BY_USER_OR_DOMAIN,
                .free = MAIL_CRITERIA_NAMES " dry_run"})
 
-ADMIN_OPERATION(expire_run, 1570, expire,
+ADMIN_OPERATION(expire_run, 1570, expire_run,
     .name = "expire run",
+    .barrier = BARRIER_REQUIRED,
     .audit = AUDIT_FIRST,
     .preview = PREVIEW(expiry_run),
     .summary = "Apply the expiry rules now",
@@ -559,8 +545,9 @@ ADMIN_OPERATION(expire_run, 1570, expire,
     .route = {"POST", "/mail/expire", "{" MATCHED_FIELDS ", expired:int}"},
     .access = {.flags = RULE_SENSITIVE})
 
-ADMIN_OPERATION(undelete_matching, 1600, undelete,
+ADMIN_OPERATION(undelete_matching, 1600, undelete_matching,
     .name = "undelete matching",
+    .barrier = BARRIER_REQUIRED,
     .audit = AUDIT_FIRST,
     .summary = "Restore matching deleted mail of many users, such as a purge",
     .about = "`mailctl mail purge` prints this command with the right options. If that output is lost, repeat the "

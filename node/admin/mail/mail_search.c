@@ -171,18 +171,14 @@ static void search_begin(struct admin_call *c)
         search_free(s);
 }
 
-static void search(struct admin_call *c)
-{
-    admin_synced(c, search_begin);
-}
-
 /* ---- declarations (node/admin/operation.h) ---- */
 // clang-format off
 
 #define FOUND_FIELDS "user, uid:int, in_junk:bool, from_address, " MESSAGE_FIELDS
 
-ADMIN_OPERATION(mail_search, 1520, search,
+ADMIN_OPERATION(mail_search, 1520, search_begin,
     .name = "mail search",
+    .barrier = BARRIER_REQUIRED,
     .audit = AUDIT_FIRST,
     .zones = ZONE_NEED_NONE,
     .summary = "Find messages in all or some accounts",
@@ -206,8 +202,9 @@ ADMIN_OPERATION(mail_search, 1520, search,
     .access = {.roles = DOMAIN_ADMIN, .flags = RULE_FILTERED, BY_USER_OR_DOMAIN,
                .free = MAIL_CRITERIA_NAMES " limit after"})
 
-ADMIN_OPERATION(junk_list, 1524, search,
+ADMIN_OPERATION(junk_list, 1524, search_begin,
     .name = "junk list",
+    .barrier = BARRIER_REQUIRED,
     .audit = AUDIT_FIRST,
     .zones = ZONE_NEED_NONE,
     .summary = "List the mail in users' Junk folders, and why it is there",

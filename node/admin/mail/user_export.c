@@ -374,11 +374,10 @@ static void export_ended(struct admin_call *c)
     struct slice ticket = slice_str(admin_arg_string(&c->request, "ticket"));
     const char *name = admin_arg_bool(&c->request, "sent") ? LEAVER_DOWNLOADED_ATTRIBUTE : LEAVER_EXPORTED_ATTRIBUTE;
     uint64_t account = admin_arg_size(&c->request, "account");
-    struct store_view *v = admin_view_open(c);
+    struct store_view *v = admin_view(c);
     if (!v)
         return;
     bool is_leaver = account_kind_get(v, account) == KIND_LEAVER;
-    store_view_close(&v);
     int64_t now_ms = replication_clock_ms(c->host->services->replication);
     if (is_leaver && slice_u64(slice_from(ticket, TICKET_DIGEST_LENGTH), UINT64_MAX, &mark) == 0)
         admin_attribute_set(c, owner_account(account), slice_str(name), leaver_export_text(now_ms, mark, text),

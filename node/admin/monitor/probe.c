@@ -43,8 +43,7 @@ static json_t *report_json(const struct probe_report *r)
 
 ADMIN_COROUTINE(probe_run)
 {
-    admin_synced_if_possible(c, admin_wake);
-    if (!admin_wait(c) || !admin_needs_member(c))
+    if (!admin_needs_member(c))
         return;
     uint64_t round = probe_request(c->host->probe);
     while (!probe_report(c->host->probe, round))
@@ -62,6 +61,7 @@ ADMIN_COROUTINE(probe_run)
 
 ADMIN_OPERATION(probe_run, 56, probe_run,
     .name = "probe",
+    .barrier = BARRIER_IF_POSSIBLE,
     .looks = true,
     .summary = "Test the mail service from this node, as a user would",
     .about = "Runs the built-in probe now: it submits a message, reads it by IMAP, logs in to POP3, opens HTTPS, sends "

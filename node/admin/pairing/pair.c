@@ -159,8 +159,7 @@ ADMIN_COROUTINE(pair_list)
 {
     struct pair_record records[PAIR_PEERS_MAX];
     struct step s = {.call = c};
-    admin_synced_if_possible(c, admin_wake);
-    struct store_view *v = admin_wait(c) ? admin_view(c) : NULL;
+    struct store_view *v = admin_view(c);
     if (!v)
         return;
     json_t *rows = json_array();
@@ -218,7 +217,7 @@ ADMIN_COROUTINE(pair_revoke)
 {
     struct step s = {.call = c};
     Merlion__Command command;
-    struct store_view *v = admin_sync(c) ? admin_view(c) : NULL;
+    struct store_view *v = admin_view(c);
     if (!v)
         return;
     if (!revocation_plan(&s, v, &command)) {
@@ -273,6 +272,7 @@ ADMIN_OPERATION(pair_accept, 142, pair_accept_token,
 
 ADMIN_OPERATION(pair_list, 143, pair_list,
     .name = "pair list",
+    .barrier = BARRIER_IF_POSSIBLE,
     .looks = true,
     .summary = "List the paired clusters with their domains, size and health",
     .about = "The health is `ok`, `unreachable`, or `degraded` if `mailctl status` shows problems there. The first 100 "
@@ -292,6 +292,7 @@ ADMIN_OPERATION(pair_list, 143, pair_list,
 
 ADMIN_OPERATION(pair_revoke, 144, pair_revoke,
     .name = "pair revoke",
+    .barrier = BARRIER_REQUIRED,
     .zones = ZONE_NEED_ONE,
     .summary = "End a pairing, or withdraw an invitation",
     .about = "All connections between the clusters end at once, and neither serves the other's domains any longer. Run it on "

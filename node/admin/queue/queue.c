@@ -22,7 +22,7 @@ static void list_done(struct queue_scan *s)
     queue_scan_free(s);
 }
 
-static void list_now(struct admin_call *c)
+static void queue_list(struct admin_call *c)
 {
     uint64_t limit = admin_arg_given(&c->request, "limit") ? admin_arg_size(&c->request, "limit") : LIST_DEFAULT;
     if (limit > LIST_MAX) {
@@ -36,11 +36,6 @@ static void list_now(struct admin_call *c)
     s->rows = json_array();
     s->limit = limit;
     queue_scan_start(s);
-}
-
-static void queue_list(struct admin_call *c)
-{
-    admin_synced(c, list_now);
 }
 
 /* ---- queue show ---- */
@@ -133,9 +128,8 @@ static json_t *item_json(const struct store_queue_item *i, struct show *s)
                      i->held, "canceled", i->canceled, "legs", s->legs, "attempts", s->history.rows);
 }
 
-static void show_now(struct admin_call *c)
+static void queue_show(struct admin_call *c)
 {
-    struct store_view *v;
     struct store_queue_item item;
     uint64_t id;
     int r = slice_u64(queue_arg(c, "id"), UINT64_MAX, &id);
@@ -143,14 +137,12 @@ static void show_now(struct admin_call *c)
         admin_fail(c, ERR_INVALID, "see: mailctl queue list", "invalid queue ID");
         return;
     }
-    r = store_view_open(c->host->services->store, &v);
-    if (r == 0) {
-        r = store_queue_item(v, id, &item);
-        if (r == 0 && !queue_item_in_reach(v, &c->principal, &item))
-            r = ERR_NOTFOUND;
-        if (r)
-            store_view_close(&v);
-    }
+    struct store_view *v = admin_view(c);
+    if (!v)
+        return;
+    r = store_queue_item(v, id, &item);
+    if (r == 0 && !queue_item_in_reach(v, &c->principal, &item))
+        r = ERR_NOTFOUND;
     if (r) {
         admin_fail(c, r, "see: mailctl queue list; for messages that have left the queue, see mailctl trace",
                    r == ERR_NOTFOUND ? "message %llu is not in the queue"
@@ -162,13 +154,7 @@ static void show_now(struct admin_call *c)
         {.v = v, .rows = json_array(), .only_queued = access_is_confined(&c->principal)}, &c->principal, json_array()};
     store_queue_leg_each(v, id, show_leg, &s);
     json_t *data = item_json(&item, &s);
-    store_view_close(&v);
     admin_ok(c, data);
-}
-
-static void queue_show(struct admin_call *c)
-{
-    admin_synced(c, show_now);
 }
 
 /* ---- hold, release, retry, cancel ---- */
@@ -290,7 +276,7 @@ static void control_found(struct queue_scan *s)
         control_next(k);
 }
 
-static void control_now(struct admin_call *c)
+static void control_start(struct admin_call *c)
 {
     struct queue_scan *s = queue_scan_new(c, control_found);
     if (!s)
@@ -308,18 +294,12 @@ static void queue_control(struct admin_call *c)
     static const char *const names[] = {"ids", "sender", "recipient", "domain", "older_than", "quarantined", "all"};
     for (size_t i = 0; i < sizeof names / sizeof *names; i++)
         if (admin_arg_given(&c->request, names[i]) && !json_is_false(json_object_get(c->request.args, names[i]))) {
-            admin_synced(c, control_now);
+            admin_synced(c, control_start);
             return;
         }
     admin_fail(c, ERR_INVALID, "see: mailctl queue list",
                "no messages selected: specify queue IDs, --sender, --recipient, --domain, --older-than, --quarantined, "
                "or --all");
-}
-
-/* What waits for its next try, all or of one domain, now. */
-static void queue_flush(struct admin_call *c)
-{
-    admin_synced(c, control_now);
 }
 
 /* ---- queue stats ---- */
@@ -349,17 +329,13 @@ static bool destination_see(void *arg_, const struct store_queue_destination *d)
     return true;
 }
 
-static void stats_now(struct admin_call *c)
+static void queue_stats(struct admin_call *c)
 {
-    struct store_view *v;
     struct store_queue_totals t;
-    struct stats s = {.rows = json_array()};
-    int r = store_view_open(c->host->services->store, &v);
-    if (r) {
-        json_decref(s.rows);
-        admin_fail(c, r, NULL, "cannot read the metadata store: %s", err_text(r));
+    struct store_view *v = admin_view(c);
+    if (!v)
         return;
-    }
+    struct stats s = {.rows = json_array()};
     store_queue_totals(v, &t);
     store_queue_destination_each(v, destination_see, &s);
     for (unsigned i = 0; i < s.n; i++) {
@@ -370,18 +346,12 @@ static void stats_now(struct admin_call *c)
                                         "held", queue_json_number(d->held), "next_ms",
                                         d->first_due_ms == INT64_MAX ? json_null() : json_integer(d->first_due_ms)));
     }
-    store_view_close(&v);
     int64_t age = t.oldest_ms ? replication_trusted_ms(c->host->services->replication) - t.oldest_ms : 0;
     admin_ok(c, json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "messages", queue_json_number(t.items),
                           "recipients", queue_json_number(t.recipients), "bytes", queue_json_number(t.bytes), "waiting",
                           queue_json_number(t.waiting), "delivering", queue_json_number(t.leased), "held",
                           queue_json_number(t.held), "oldest_ms", json_integer(age > 0 ? age : 0), "destination_count",
                           queue_json_number(s.destinations), "destinations", s.rows));
-}
-
-static void queue_stats(struct admin_call *c)
-{
-    admin_synced(c, stats_now);
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */
@@ -403,6 +373,7 @@ static void queue_stats(struct admin_call *c)
 /* In the queue, "domain" is a destination, so it does not confine a principal. */
 ADMIN_OPERATION(queue_list, 1170, queue_list,
     .name = "queue list",
+    .barrier = BARRIER_REQUIRED,
     .looks = true,
     .summary = "List the outbound mail queue",
     .about = "Shows one line per message and destination, oldest first. STATE is `waiting` (until NEXT), `delivering` "
@@ -431,6 +402,7 @@ ADMIN_OPERATION(queue_list, 1170, queue_list,
 
 ADMIN_OPERATION(queue_show, 1180, queue_show,
     .name = "queue show",
+    .barrier = BARRIER_REQUIRED,
     .looks = true,
     .summary = "Show a queued message and its delivery attempts",
     .about = "Shows why the message is still queued. Each attempt has its time, the sending node, the remote host and "
@@ -463,6 +435,7 @@ ADMIN_OPERATION(queue_show, 1180, queue_show,
 
 ADMIN_OPERATION(queue_stats, 1190, queue_stats,
     .name = "queue stats",
+    .barrier = BARRIER_REQUIRED,
     .looks = true,
     .summary = "Show the queue's size and age, and its top destinations",
     .about = "Lists the 50 destinations with the most messages, largest first.",
@@ -488,8 +461,10 @@ ADMIN_OPERATION(queue_stats, 1190, queue_stats,
               "next_ms:int|null}]}"},
     .access = {.roles = HELPDESK | AUDITOR})
 
-ADMIN_OPERATION(queue_flush, 1200, queue_flush,
+/* What waits for its next try, all or of one domain, now. */
+ADMIN_OPERATION(queue_flush, 1200, control_start,
     .name = "queue flush",
+    .barrier = BARRIER_REQUIRED,
     .audit = AUDIT_FIRST,
     .summary = "Retry all deferred mail now",
     .about = "With a domain, retries only the mail for that domain. Held messages stay on hold.",

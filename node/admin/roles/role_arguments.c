@@ -27,35 +27,33 @@ static int domains_read(struct store_view *v, const struct admin_call *c, struct
 /* False: all domains have an id. */
 static bool ids_propose(struct admin_call *c, const struct grant *g, admin_handler *again)
 {
-    struct arena arena = {0};
+    struct arena *arena = admin_arena(c);
     Merlion__Command command;
-    Merlion__AttributesSet *set = attributes_command(&arena, &command);
+    Merlion__AttributesSet *set = attributes_command(arena, &command);
     for (unsigned i = 0; i < g->domain_n; i++) {
         uint64_t id;
         random_bytes(&id, sizeof id);
         if (g->domains[i].id == 0)
-            domain_id_propose(&arena, set, slice_str(g->domains[i].name), id | 1);
+            domain_id_propose(arena, set, slice_str(g->domains[i].name), id | 1);
     }
     bool missing = set->n_changes > 0;
     if (missing && c->tries++ > 0)
         admin_fail(c, ERR_CONFLICT, "try again", "a domain was changed at the same time, or has too many attributes");
     else if (missing)
         admin_propose_first(c, &command, "role", again);
-    arena_close(&arena);
     return missing;
 }
 
 bool admin_grant_from_call(struct admin_call *c, struct grant *g_r, admin_handler *again)
 {
     struct err_detail e;
-    struct store_view *v = admin_attributes_available(c) ? admin_view_open(c) : NULL;
+    struct store_view *v = admin_format_available(c, STORE_FORMAT_ATTRIBUTES) ? admin_view(c) : NULL;
     if (!v)
         return false;
     size_t domain_n = json_array_size(json_object_get(c->request.args, "domain"));
     int rc = grant_init(g_r, admin_arg_string(&c->request, "role"), domain_n, &e);
     if (rc == 0)
         rc = domains_read(v, c, g_r, &e);
-    store_view_close(&v);
     if (rc == 0 && !grant_is_managed_by(g_r, &c->principal))
         rc = err_set(&e, ERR_DENIED, "you cannot grant more than your own role in your own domains");
     if (rc)

@@ -96,54 +96,49 @@ static int changes_add(struct admin_call *c, struct sweep *s, const struct grant
 
 static void role_set(struct admin_call *c, const struct grant *g)
 {
-    struct arena arena = {0};
+    struct arena *arena = admin_arena(c);
     struct err_detail e;
     Merlion__Command command;
-    struct sweep s = {.v = admin_view_open(c), .arena = &arena};
+    struct sweep s = {.v = admin_view(c), .arena = arena};
     if (!s.v)
         return;
-    s.set = attributes_command(&arena, &command);
+    s.set = attributes_command(arena, &command);
     s.set->notify = true; /* the role may require a second factor, which ends mail sessions that used the password */
     int rc = changes_add(c, &s, g, &e);
-    store_view_close(&s.v);
     if (rc)
         admin_fail(c, rc, "see: mailctl user list, mailctl role list", "%s", e.text);
     else
         admin_propose(c, &command, "address", "another command changed this role at the same time; " LIST_HINT);
-    arena_close(&arena);
 }
 
-static void grant_now(struct admin_call *c)
+static void role_grant(struct admin_call *c)
 {
     struct grant g;
-    if (admin_grant_from_call(c, &g, grant_now))
+    if (admin_grant_from_call(c, &g, role_grant))
         role_set(c, &g);
 }
 
-static void revoke_now(struct admin_call *c)
+static void role_revoke(struct admin_call *c)
 {
-    if (admin_attributes_available(c))
-        role_set(c, NULL);
+    role_set(c, NULL);
 }
 
 void admin_grants_prepare_rename(struct admin_call *c, const char *from, const char *to, admin_handler *then)
 {
-    struct arena arena = {0};
+    struct arena *arena = admin_arena(c);
     struct slice old_name;
     struct slice new_name;
     Merlion__Command command;
-    struct store_view *v = admin_view_open(c);
+    struct store_view *v = admin_view(c);
     if (!v)
         return;
-    bool needed = store_domain_form(&arena, slice_str(from), &old_name) &&
-                  store_domain_form(&arena, slice_str(to), &new_name) &&
-                  domain_id_prepare_rename(v, &arena, attributes_command(&arena, &command), old_name, new_name);
-    store_view_close(&v);
+    bool needed = store_domain_form(arena, slice_str(from), &old_name) &&
+                  store_domain_form(arena, slice_str(to), &new_name) &&
+                  domain_id_prepare_rename(v, arena, attributes_command(arena, &command), old_name, new_name);
     if (needed)
         admin_propose_first(c, &command, "old", then);
     else
         then(c);
-    arena_close(&arena);
 }
 
 /* ---- list ---- */
@@ -169,7 +164,7 @@ static bool grant_list(void *arg, struct slice key, struct slice stored)
     return l->last == 0;
 }
 
-static void list_now(struct admin_call *c)
+static void role_list(struct admin_call *c)
 {
     char key[ROLE_KEY_SIZE];
     uint64_t after = 0;
@@ -177,38 +172,23 @@ static void list_now(struct admin_call *c)
         admin_fail(c, ERR_INVALID, NULL, "after: expected the value that the previous page returned");
         return;
     }
-    struct listing l = {.caller = &c->principal, .v = admin_view_open(c)};
+    struct listing l = {.caller = &c->principal, .v = admin_view(c)};
     if (!l.v)
         return;
     l.rows = json_array();
     store_attribute_each(l.v, owner_cluster(), SLICE_LITERAL(ROLE_PREFIX), role_key(after, key), grant_list, &l);
-    store_view_close(&l.v);
     json_t *data = json_pack("{s:o}", "roles", l.rows);
     if (l.last)
         json_object_set_new(data, "after", json_sprintf("%llu", (unsigned long long)l.last));
     admin_ok(c, data);
 }
 
-static void grant_begin(struct admin_call *c)
-{
-    admin_synced(c, grant_now);
-}
-
-static void revoke_begin(struct admin_call *c)
-{
-    admin_synced(c, revoke_now);
-}
-
-static void list_begin(struct admin_call *c)
-{
-    admin_synced(c, list_now);
-}
-
 /* ---- declarations (node/admin/operation.h) ---- */
 // clang-format off
 
-ADMIN_OPERATION(role_grant, 1050, grant_begin,
+ADMIN_OPERATION(role_grant, 1050, role_grant,
     .name = "role grant",
+    .barrier = BARRIER_REQUIRED,
     .summary = "Give a user a role in the admin console",
     .about = "A user has one role; this command replaces the previous one, also in logins that are open.\n\n"
              "  administrator  everything except commands that use a node's files\n"
@@ -224,8 +204,10 @@ ADMIN_OPERATION(role_grant, 1050, grant_begin,
     .access = {.roles = DOMAIN_ADMIN, .flags = RULE_SENSITIVE,
                ARGS(ARG("address", ADDRESS), ARG("role", ROLE), {"domain", ARG_DOMAIN, .required = true})})
 
-ADMIN_OPERATION(role_revoke, 1060, revoke_begin,
+ADMIN_OPERATION(role_revoke, 1060, role_revoke,
     .name = "role revoke",
+    .barrier = BARRIER_REQUIRED,
+    .format = 3,
     .zones = ZONE_NEED_ONE,
     .preview = PREVIEW(role_removal),
     .summary = "Take a user's role away",
@@ -238,8 +220,9 @@ ADMIN_OPERATION(role_revoke, 1060, revoke_begin,
     .route = {"DELETE", "/roles/{address}", "{address}"},
     .access = {.roles = DOMAIN_ADMIN, .flags = RULE_SENSITIVE, BY_ADDRESS})
 
-ADMIN_OPERATION(role_list, 1070, list_begin,
+ADMIN_OPERATION(role_list, 1070, role_list,
     .name = "role list",
+    .barrier = BARRIER_REQUIRED,
     .looks = true,
     .summary = "List the users who have a role",
     .about = "In JSON, `domains` is null for a role that is not confined.",

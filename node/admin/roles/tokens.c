@@ -62,13 +62,12 @@ static bool token_count(void *arg, struct slice key, struct slice stored)
 static bool slot_check(struct admin_call *c, struct slice key, uint64_t *maker_r)
 {
     struct census s = {0};
-    struct store_view *v = admin_view_open(c);
+    struct store_view *v = admin_view(c);
     if (!v)
         return false;
     *maker_r = store_view_format(v) >= STORE_FORMAT_ADMISSION ? principal_maker(v, &c->principal) : 0;
     text_fold(key, &s.wanted);
     store_attribute_each(v, owner_cluster(), SLICE_LITERAL(TOKEN_PREFIX), SLICE_LITERAL(""), token_count, &s);
-    store_view_close(&v);
     buf_close(&s.wanted);
     buf_close(&s.folded);
     if (s.taken[0])
@@ -80,7 +79,7 @@ static bool slot_check(struct admin_call *c, struct slice key, uint64_t *maker_r
     return !s.taken[0] && s.n < TOKENS_MAX;
 }
 
-static void add_now(struct admin_call *c)
+static void token_add(struct admin_call *c)
 {
     char key[TOKEN_KEY_SIZE];
     char text[TOKEN_TEXT_SIZE];
@@ -93,7 +92,7 @@ static void add_now(struct admin_call *c)
                    "the name must be one line of up to %d bytes, without spaces at the ends", TOKEN_NAME_MAX);
         return;
     }
-    if (!admin_expires_from_call(c, t.created_ms, &t.expires_ms) || !admin_grant_from_call(c, &g, add_now) ||
+    if (!admin_expires_from_call(c, t.created_ms, &t.expires_ms) || !admin_grant_from_call(c, &g, token_add) ||
         !slot_check(c, token_key(name, key), &t.maker))
         return;
     struct buf grant = {0};
@@ -130,14 +129,13 @@ static bool token_list(void *arg, struct slice key, struct slice stored)
     return true;
 }
 
-static void list_now(struct admin_call *c)
+static void list_begin(struct admin_call *c)
 {
-    struct listing l = {.call = c, .v = admin_view_open(c)};
+    struct listing l = {.call = c, .v = admin_view(c)};
     if (!l.v)
         return;
     l.rows = json_array();
     store_attribute_each(l.v, owner_cluster(), SLICE_LITERAL(TOKEN_PREFIX), SLICE_LITERAL(""), token_list, &l);
-    store_view_close(&l.v);
     admin_ok(c, json_pack("{s:o}", "tokens", l.rows));
 }
 
@@ -166,13 +164,13 @@ static bool copy_visit(void *arg, struct slice domain, const struct ownership *o
     return !s->domain[0];
 }
 
-static void remove_now(struct admin_call *c)
+static void token_remove(struct admin_call *c)
 {
     char text[TOKEN_KEY_SIZE];
     struct slice stored;
     struct buf before = {0};
     struct slice key = token_key(slice_str(arg(c, "name")), text);
-    struct store_view *v = admin_attributes_available(c) ? admin_view_open(c) : NULL;
+    struct store_view *v = admin_view(c);
     if (!v)
         return;
     if (key.n && store_attribute_get(v, owner_cluster(), key, &stored) == 0 && may_remove(v, &c->principal, stored))
@@ -181,7 +179,6 @@ static void remove_now(struct admin_call *c)
     store_view_show_copies(v);
     if (copy.token.n > 0 && store_view_format(v) >= STORE_FORMAT_OWNERSHIP)
         store_ownership_each(v, SLICE_LITERAL(""), copy_visit, &copy);
-    store_view_close(&v);
     if (copy.domain[0]) /* removing the copy would leave the token valid */
         admin_fail(c, ERR_CONFLICT, "see: mailctl domain owner DOMAIN; mailctl domain purge deletes the copy here",
                    "the token belongs to %s, which another cluster has: revoke it there", copy.domain);
@@ -192,28 +189,14 @@ static void remove_now(struct admin_call *c)
     buf_close(&before);
 }
 
-static void add_begin(struct admin_call *c)
-{
-    admin_synced(c, add_now);
-}
-
-static void list_begin(struct admin_call *c)
-{
-    admin_synced(c, list_now);
-}
-
-static void remove_begin(struct admin_call *c)
-{
-    admin_synced(c, remove_now);
-}
-
 /* ---- declarations (node/admin/operation.h) ---- */
 // clang-format off
 
 #define TOKEN_FIELDS "name, " GRANT_FIELDS ", state, created_ms:int, created_by, expires_ms:int|null"
 
-ADMIN_OPERATION(token_add, 1020, add_begin,
+ADMIN_OPERATION(token_add, 1020, token_add,
     .name = "token add",
+    .barrier = BARRIER_REQUIRED,
     .summary = "Create a token for the HTTP API and mailctl --server",
     .about = "The token is shown once (JSON: `token`); only its hash is stored. It works on every node. A cluster can "
              "have 1000 tokens.",
@@ -235,6 +218,7 @@ ADMIN_OPERATION(token_add, 1020, add_begin,
 
 ADMIN_OPERATION(token_list, 1030, list_begin,
     .name = "token list",
+    .barrier = BARRIER_REQUIRED,
     .looks = true,
     .summary = "List the API tokens",
     .about = "An expired token is listed until it is removed. In JSON, `domains` is null for a token that is not "
@@ -248,8 +232,10 @@ ADMIN_OPERATION(token_list, 1030, list_begin,
     .route = {"GET", "/tokens", "{tokens:[{" TOKEN_FIELDS "}]}"},
     .access = {.roles = AUDITOR})
 
-ADMIN_OPERATION(token_remove, 1040, remove_begin,
+ADMIN_OPERATION(token_remove, 1040, token_remove,
     .name = "token remove",
+    .barrier = BARRIER_REQUIRED,
+    .format = 3,
     .zones = ZONE_NEED_ONE,
     .preview = PREVIEW(token_removal),
     .summary = "Revoke an API token",

@@ -116,12 +116,12 @@ Merlion__Command *forward_command(struct arena *a, uint64_t account, const struc
 
 static void current_report(struct admin_call *c, json_t *data)
 {
-    struct store_view *v;
     struct named_owner owner;
     struct store_sieve s = {0};
     struct store_forward forward = {0};
 
-    if (store_view_open(c->host->services->store, &v) != 0)
+    struct store_view *v = admin_view_if_possible(c);
+    if (!v)
         return;
     bool on = script_owner_find(v, admin_arg_string(&c->request, "address"), &owner) == 0 &&
               store_sieve_get(v, &owner.id, &s) == 0 && s.forward && store_forward_get(v, s.forward, &forward) == 0;
@@ -131,7 +131,6 @@ static void current_report(struct admin_call *c, json_t *data)
     if (on && !forward.keep && s.active.version)
         json_object_set_new(
             data, "notes", json_pack("[s]", "Without --keep, the user's Sieve script does not run on forwarded mail."));
-    store_view_close(&v);
 }
 
 static int request_parse(const struct admin_call *c, struct store_view *v, struct arena *a, const json_t *list,
@@ -160,14 +159,13 @@ static void targets_edit(struct admin_call *c, struct store_view *v, const struc
     struct store_forward present = {0};
     struct store_forward forward;
     struct err_detail e;
-    struct arena arena = {0};
+    struct arena *arena = admin_arena(c);
     bool exists =
         store_sieve_get(v, &owner->id, &s) == 0 && s.forward && store_forward_get(v, s.forward, &present) == 0;
     json_t *list = admin_texts(present.targets);
     bool valid = list_edit(c, list, json_object_get(c->request.args, "remove"), false, "the targets") &&
                  list_edit(c, list, json_object_get(c->request.args, "add"), true, "the targets");
-    int rc = valid ? request_parse(c, v, &arena, list, owner, &forward, &e) : 0;
-    store_view_close(&v);
+    int rc = valid ? request_parse(c, v, arena, list, owner, &forward, &e) : 0;
     if (valid && rc == 0) {
         forward.keep = forward.keep || present.keep;
         forward.by_user = forward.by_user || present.by_user; /* the user's targets stay subject to the user's limits */
@@ -176,13 +174,12 @@ static void targets_edit(struct admin_call *c, struct store_view *v, const struc
     if (rc != 0) {
         admin_fail(c, rc, "see: mailctl user forward --help", "%s", e.text);
     } else if (valid) {
-        Merlion__Command *command = forward_command(&arena, owner->id.account, &forward);
+        Merlion__Command *command = forward_command(arena, owner->id.account, &forward);
         command->forward_set->if_version = exists ? s.forward : 0;
         command->forward_set->only_if_absent = !exists;
         admin_propose_or_retry(c, command, "address", forward_now);
     }
     json_decref(list);
-    arena_close(&arena);
 }
 
 static bool edits_targets(const struct admin_call *c)
@@ -194,15 +191,16 @@ static void forward_now(struct admin_call *c)
 {
     struct named_owner owner;
     struct store_forward forward;
-    struct store_view *v;
     struct err_detail e;
-    struct arena arena = {0};
+    struct arena *arena = admin_arena(c);
 
-    if ((edits_targets(c) && !list_edit_available(c)) || !script_owner_open(c, "address", &v, &owner))
+    if (edits_targets(c) && !list_edit_available(c))
+        return;
+    struct store_view *v = script_owner_view(c, "address", &owner);
+    if (!v)
         return;
     if (admin_request_only_looks(&c->request)) {
         json_t *data = json_object();
-        store_view_close(&v);
         current_report(c, data);
         admin_ok(c, data);
         return;
@@ -212,13 +210,11 @@ static void forward_now(struct admin_call *c)
         targets_edit(c, v, &owner);
         return;
     }
-    int rc = request_parse(c, v, &arena, json_object_get(c->request.args, "targets"), &owner, &forward, &e);
-    store_view_close(&v);
+    int rc = request_parse(c, v, arena, json_object_get(c->request.args, "targets"), &owner, &forward, &e);
     if (rc == 0)
-        admin_propose(c, forward_command(&arena, owner.id.account, &forward), "address", NULL);
+        admin_propose(c, forward_command(arena, owner.id.account, &forward), "address", NULL);
     else
         admin_fail(c, rc, "see: mailctl user forward --help", "%s", e.text);
-    arena_close(&arena);
 }
 
 static void user_forward(struct admin_call *c)

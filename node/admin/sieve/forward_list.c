@@ -232,16 +232,14 @@ static void scan_done(struct task *t)
     mem_free(scan);
 }
 
-static void forwards_now(struct admin_call *c)
+static void forwards(struct admin_call *c)
 {
     struct scan *scan = mem_zalloc(sizeof *scan);
-    struct store_view *v;
 
-    if (!script_owner_open(c, "owner", &v, &scan->only)) {
+    if (!script_owner_view(c, "owner", &scan->only)) {
         mem_free(scan);
         return;
     }
-    store_view_close(&v);
     scan->job = (struct compute_job){.task.run = scan_done, .home = &c->host->loop->queue, .work = scan_work};
     scan->call = c;
     sieve_cache_init(&scan->cache, CACHE_BYTES);
@@ -251,16 +249,12 @@ static void forwards_now(struct admin_call *c)
     compute_submit(c->host->services->behind, &scan->job);
 }
 
-static void forwards(struct admin_call *c)
-{
-    admin_synced(c, forwards_now);
-}
-
 /* ---- declarations (node/admin/operation.h) ---- */
 // clang-format off
 
 ADMIN_OPERATION(sieve_forwards, 780, forwards,
     .name = "sieve forwards",
+    .barrier = BARRIER_REQUIRED,
     .looks = true,
     .summary = "List who forwards mail, and where",
     .about = "Lists the targets of `mailctl user forward`, and of `redirect` and `notify` in active, before and after "

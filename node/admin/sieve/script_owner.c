@@ -66,29 +66,26 @@ const struct script_owner *script_owner_cursor_parse(const char *text, struct sc
     return owner_r;
 }
 
-bool script_owner_open(struct admin_call *c, const char *argument, struct store_view **v_r, struct named_owner *owner_r)
+struct store_view *script_owner_view(struct admin_call *c, const char *argument, struct named_owner *owner_r)
 {
     const char *name = admin_arg_string(&c->request, argument);
     bool users_only = strcmp(argument, "address") == 0;
-    int rc = store_view_open(c->host->services->store, v_r);
+    struct store_view *v = admin_view(c);
 
     *owner_r = (struct named_owner){0};
-    if (rc != 0) {
-        admin_fail(c, rc, NULL, "cannot read the metadata store: %s", err_text(rc));
-        return false;
-    }
-    if (store_view_format(*v_r) < STORE_FORMAT_SIEVE)
+    if (!v)
+        return NULL;
+    if (store_view_format(v) < STORE_FORMAT_SIEVE)
         admin_fail(c, ERR_VERSION, "upgrade all nodes, then run: mailctl upgrade finalize", SCRIPT_FORMAT_NEEDED);
-    else if (!name || ((!users_only || strchr(name, '@')) && script_owner_find(*v_r, name, owner_r) == 0))
-        return true;
+    else if (!name || ((!users_only || strchr(name, '@')) && script_owner_find(v, name, owner_r) == 0))
+        return v;
     else if (owner_r->id.kind == SCRIPT_OWNER_DOMAIN)
         admin_fail(c, ERR_NOTFOUND,
                    "the owner is a user's address, a domain (mailctl domain list), or the word cluster",
                    "no such domain: %s", name);
     else
         admin_fail(c, ERR_NOTFOUND, "see: mailctl user list", "no such user: %s", name);
-    store_view_close(v_r);
-    return false;
+    return NULL;
 }
 
 bool script_name_normalize(const char *name, char out[STORE_SCRIPT_NAME_MAX + 1])

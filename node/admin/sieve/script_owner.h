@@ -28,10 +28,9 @@ Merlion__ScriptOwner script_owner_encode(const struct named_owner *owner);
 json_t *script_owner_cursor(const struct script_owner *owner);
 const struct script_owner *script_owner_cursor_parse(const char *text, struct script_owner *owner_r);
 
-/* Opens a view for a Sieve command, and finds the owner in the argument, if that is given (otherwise its kind is 0).
- * False: the call has failed, and no view is open. */
-bool script_owner_open(struct admin_call *c, const char *argument, struct store_view **v_r,
-                       struct named_owner *owner_r);
+/* admin_view for a Sieve command, and in it the owner in the argument, if that is given (otherwise its kind is 0).
+ * NULL: the call has failed. */
+struct store_view *script_owner_view(struct admin_call *c, const char *argument, struct named_owner *owner_r);
 
 /* Normalizes to NFC (RFC 5804 1.6). False: it is not a valid script name. */
 bool script_name_normalize(const char *name, char out[STORE_SCRIPT_NAME_MAX + 1]);

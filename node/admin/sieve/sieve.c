@@ -13,12 +13,6 @@ enum { PAGE_OWNERS = 1000, PAGE_BYTES = 128 << 10, ROW_BYTES = 100 };
 
 #define LIST_HINT "see: mailctl sieve list OWNER"
 
-static const char *arg(const struct admin_call *c, const char *name)
-{
-    const char *value = admin_arg_string(&c->request, name);
-    return value ? value : "";
-}
-
 /* False: the call has failed. */
 static bool name_take(struct admin_call *c, char out[STORE_SCRIPT_NAME_MAX + 1])
 {
@@ -41,11 +35,9 @@ struct target {
 static bool target_take(struct admin_call *c, bool activates, struct target *t)
 {
     bool before = admin_arg_bool(&c->request, "before"), after = admin_arg_bool(&c->request, "after");
-    struct store_view *v;
 
-    if (!name_take(c, t->name) || !script_owner_open(c, "owner", &v, &t->owner))
+    if (!name_take(c, t->name) || !script_owner_view(c, "owner", &t->owner))
         return false;
-    store_view_close(&v);
     bool is_user = t->owner.id.kind == SCRIPT_OWNER_ACCOUNT;
     t->role = before ? SCRIPT_BEFORE : after ? SCRIPT_AFTER : activates ? SCRIPT_ACTIVE : SCRIPT_INACTIVE;
     if (is_user && (before || after))
@@ -99,14 +91,15 @@ static bool confined_owner_list(void *arg_, struct attribute_owner owner, struct
     return false;
 }
 
-static void list_now(struct admin_call *c)
+static void list(struct admin_call *c)
 {
     struct named_owner owner;
     struct script_owner after;
     struct store_sieve s;
     struct page p = {0};
 
-    if (!script_owner_open(c, "owner", &p.v, &owner))
+    p.v = script_owner_view(c, "owner", &owner);
+    if (!p.v)
         return;
     p.rows = json_array();
     if (!owner.id.kind && access_is_confined(&c->principal))
@@ -116,13 +109,7 @@ static void list_now(struct admin_call *c)
                          &p);
     else if (store_sieve_get(p.v, &owner.id, &s) == 0)
         owner_list(&p, &s);
-    store_view_close(&p.v);
     admin_ok(c, json_pack("{s:o, s:o*}", "scripts", p.rows, "after", p.after));
-}
-
-static void list(struct admin_call *c)
-{
-    admin_synced(c, list_now);
 }
 
 /* NULL: there is no such script. */
@@ -145,27 +132,21 @@ static json_t *chunk_read(struct store_view *v, const struct named_owner *owner,
     return data;
 }
 
-static void get_now(struct admin_call *c)
+static void get(struct admin_call *c)
 {
     struct named_owner owner;
-    struct store_view *v;
     char name[STORE_SCRIPT_NAME_MAX + 1];
 
-    if (!name_take(c, name) || !script_owner_open(c, "owner", &v, &owner))
+    struct store_view *v = name_take(c, name) ? script_owner_view(c, "owner", &owner) : NULL;
+    if (!v)
         return;
     json_t *data = chunk_read(v, &owner, name, admin_arg_size(&c->request, "offset"));
-    store_view_close(&v);
     if (data)
         admin_ok(c, data);
     else if (name[0])
         admin_fail(c, ERR_NOTFOUND, LIST_HINT, "%s has no script named %s", owner.name, name);
     else
         admin_fail(c, ERR_NOTFOUND, LIST_HINT, "%s has no active script: specify a name", owner.name);
-}
-
-static void get(struct admin_call *c)
-{
-    admin_synced(c, get_now);
 }
 
 /* ---- what a change reports ---- */
@@ -180,7 +161,6 @@ static const char *role_phrase(enum script_role role)
 /* c->after: the script's role as it is now, and the warnings of `sieve put`. */
 static void script_report(struct admin_call *c, json_t *data)
 {
-    struct store_view *v;
     struct named_owner owner;
     struct store_sieve s;
     struct store_script script;
@@ -188,7 +168,8 @@ static void script_report(struct admin_call *c, json_t *data)
     json_t *notes = json_array();
 
     json_object_set_new(data, "notes", notes);
-    if (store_view_open(c->host->services->store, &v) != 0)
+    struct store_view *v = admin_view_if_possible(c);
+    if (!v)
         return;
     if (script_name_normalize(arg(c, "name"), name) && script_owner_find(v, arg(c, "owner"), &owner) == 0 &&
         store_sieve_get(v, &owner.id, &s) == 0 && store_script_find(&s, slice_str(name), &script) == 0) {
@@ -197,7 +178,6 @@ static void script_report(struct admin_call *c, json_t *data)
         json_array_append_new(notes, json_sprintf("The script \"%s\" of %s is stored and %s.", name, owner.name,
                                                   role_phrase(script.role)));
     }
-    store_view_close(&v);
     json_array_extend(notes, json_object_get(admin_result(c), "notes"));
 }
 
@@ -354,7 +334,7 @@ static void deactivation_report(struct admin_call *c, json_t *data)
                         json_pack("[o]", json_sprintf("%s has no %s script now.", arg(c, "owner"), role)));
 }
 
-static void activate_now(struct admin_call *c)
+static void activate(struct admin_call *c)
 {
     Merlion__ScriptActivate op = MERLION__SCRIPT_ACTIVATE__INIT;
     Merlion__Command command = MERLION__COMMAND__INIT;
@@ -372,11 +352,6 @@ static void activate_now(struct admin_call *c)
     admin_propose(c, &command, "owner", LIST_HINT);
 }
 
-static void activate(struct admin_call *c)
-{
-    admin_synced(c, activate_now);
-}
-
 static void global_deletion_report(struct admin_call *c, json_t *data)
 {
     (void)c;
@@ -385,7 +360,7 @@ static void global_deletion_report(struct admin_call *c, json_t *data)
         json_pack("[s]", "A script that includes it without :optional now fails, and later scripts do not run."));
 }
 
-static void delete_now(struct admin_call *c)
+static void sieve_delete(struct admin_call *c)
 {
     Merlion__ScriptDelete op = MERLION__SCRIPT_DELETE__INIT;
     Merlion__Command command = MERLION__COMMAND__INIT;
@@ -401,11 +376,6 @@ static void delete_now(struct admin_call *c)
     command.script_delete = &op;
     c->after = owner.cluster ? global_deletion_report : NULL;
     admin_propose(c, &command, "owner", LIST_HINT "; an active script requires --force");
-}
-
-static void script_delete(struct admin_call *c)
-{
-    admin_synced(c, delete_now);
 }
 
 static void offline_only(struct admin_call *c)
@@ -461,6 +431,7 @@ void admin_sieve_summarize(const struct admin_call *c, struct store_view *v, uin
 
 ADMIN_OPERATION(sieve_list, 700, list,
     .name = "sieve list",
+    .barrier = BARRIER_REQUIRED,
     .looks = true,
     .summary = "List Sieve scripts",
     .about = "ROLE is `active` for a user's active script, and `before` or `after` for a script of a domain or the "
@@ -483,6 +454,7 @@ ADMIN_OPERATION(sieve_list, 700, list,
  * Result: {owner, name, role, size, version, base64} for the chunk at `offset`. */
 ADMIN_OPERATION(sieve_get, 710, get,
     .name = "sieve get",
+    .barrier = BARRIER_REQUIRED,
     .looks = true,
     .summary = "Print a Sieve script",
     .about = "Writes the script to standard output, byte for byte. On a terminal, control characters are escaped. "
@@ -522,6 +494,7 @@ ADMIN_OPERATION(sieve_put, 720, put,
 
 ADMIN_OPERATION(sieve_activate, 730, activate,
     .name = "sieve activate",
+    .barrier = BARRIER_REQUIRED,
     .summary = "Make a Sieve script run on incoming mail",
     .about = "A user has one active script. A domain and the cluster each have one script that runs before it, and one "
              "that runs after it. The script that had the role is kept, but no longer runs.",
@@ -538,6 +511,7 @@ ADMIN_OPERATION(sieve_activate, 730, activate,
 
 ADMIN_OPERATION(sieve_deactivate, 740, activate,
     .name = "sieve deactivate",
+    .barrier = BARRIER_REQUIRED,
     .summary = "Stop running a Sieve script, but keep it",
     .about = "",
     .manual = "guide/sieve.md",
@@ -549,8 +523,9 @@ ADMIN_OPERATION(sieve_deactivate, 740, activate,
     .route = {"DELETE", "/sieve/{owner}/active", "{owner, id?:int}"},
     .access = {.roles = DOMAIN_ADMIN | USER, ARGS(ARG("owner", OWNER)), .free = "before after"})
 
-ADMIN_OPERATION(sieve_delete, 750, script_delete,
+ADMIN_OPERATION(sieve_delete, 750, sieve_delete,
     .name = "sieve delete",
+    .barrier = BARRIER_REQUIRED,
     .summary = "Delete a Sieve script",
     .about = "A script that is active, or runs before or after users' scripts, is deleted only with --force.",
     .manual = "guide/sieve.md",

@@ -157,10 +157,10 @@ static struct store_vacation current_get(struct store_view *v, const struct scri
 
 static void current_report(struct admin_call *c, json_t *data)
 {
-    struct store_view *v;
     struct named_owner owner;
 
-    if (store_view_open(c->host->services->store, &v) != 0)
+    struct store_view *v = admin_view_if_possible(c);
+    if (!v)
         return;
     (void)script_owner_find(v, admin_arg_string(&c->request, "address"), &owner);
     struct store_vacation vacation = current_get(v, &owner.id);
@@ -173,7 +173,6 @@ static void current_report(struct admin_call *c, json_t *data)
                                json_pack("{s:s, s:s}", "state", vacation_state(&vacation, now_ms), "interval", "7d"));
         vacation_fields_add(&vacation, data);
     }
-    store_view_close(&v);
 }
 
 /* Files take only dates, so that applying one twice changes nothing. The command also takes a duration from now. */
@@ -219,18 +218,16 @@ static int request_merge(const struct admin_call *c, struct store_vacation *vaca
     return 0;
 }
 
-static void vacation_now(struct admin_call *c)
+static void user_vacation(struct admin_call *c)
 {
     struct named_owner owner;
-    struct store_view *v;
     struct err_detail e;
-    struct arena arena = {0};
 
-    if (!script_owner_open(c, "address", &v, &owner))
+    struct store_view *v = script_owner_view(c, "address", &owner);
+    if (!v)
         return;
     if (admin_request_only_looks(&c->request)) {
         json_t *data = json_object();
-        store_view_close(&v);
         current_report(c, data);
         admin_ok(c, data);
         return;
@@ -239,19 +236,12 @@ static void vacation_now(struct admin_call *c)
     int rc = request_merge(c, &vacation, &e);
     /* An operator who changes only an option does not adopt the user's text. */
     vacation.by_user |= set_by_user(&c->principal, owner.id.account);
-    const Merlion__Command *command = rc == 0 ? vacation_command(&arena, owner.id.account, &vacation) : NULL;
-    store_view_close(&v);
+    const Merlion__Command *command = rc == 0 ? vacation_command(admin_arena(c), owner.id.account, &vacation) : NULL;
     c->after = current_report;
     if (command)
         admin_propose(c, command, "address", NULL);
     else
         admin_fail(c, rc, "see: mailctl user vacation --help", "%s", e.text);
-    arena_close(&arena);
-}
-
-static void user_vacation(struct admin_call *c)
-{
-    admin_synced(c, vacation_now);
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */
@@ -259,6 +249,7 @@ static void user_vacation(struct admin_call *c)
 
 ADMIN_OPERATION(user_vacation, 680, user_vacation,
     .name = "user vacation",
+    .barrier = BARRIER_REQUIRED,
     .looks_without_options = true,
     .summary = "Set, show or turn off a user's out-of-office reply",
     .about = "Without options, shows the reply. --text or --file sets a new one, which replaces all earlier options. "

@@ -133,14 +133,9 @@ static void list(struct admin_call *c)
     flow_begin(c, list_work, NULL);
 }
 
-static void points_synced(struct admin_call *c)
-{
-    flow_begin_at_source(c, list_work);
-}
-
 static void points(struct admin_call *c)
 {
-    admin_synced(c, points_synced);
+    flow_begin_at_source(c, list_work);
 }
 
 static void verify(struct admin_call *c)
@@ -148,15 +143,10 @@ static void verify(struct admin_call *c)
     flow_begin(c, verify_work, admin_backup_result_record);
 }
 
-static void bucket_synced(struct admin_call *c)
+static void bucket(struct admin_call *c)
 {
     const char *verb = strrchr(c->request.verb->name, ' ') + 1;
     flow_begin(c, strcmp(verb, "run") == 0 ? bucket_work : strcmp(verb, "list") == 0 ? list_work : verify_work, NULL);
-}
-
-static void bucket(struct admin_call *c)
-{
-    admin_synced_if_possible(c, bucket_synced);
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */
@@ -222,6 +212,7 @@ ADMIN_OPERATION(backup_list, 1260, list,
 
 ADMIN_OPERATION(backup_points, 1264, points,
     .name = "backup points",
+    .barrier = BARRIER_REQUIRED,
     .looks = true,
     .summary = "List the restore points of one of the backup sources",
     .about = "As `mailctl backup list`, for `mailctl user restore`.",
@@ -259,6 +250,7 @@ ADMIN_OPERATION(backup_verify, 1270, verify,
 
 ADMIN_OPERATION(storage_backup_run, 1430, bucket,
     .name = "storage backup run",
+    .barrier = BARRIER_IF_POSSIBLE,
     .audit = AUDIT_FIRST,
     .zones = ZONE_NEED_NONE,
     .summary = "Back up to the bucket now",
@@ -281,6 +273,7 @@ ADMIN_OPERATION(storage_backup_run, 1430, bucket,
 
 ADMIN_OPERATION(storage_backup_list, 1440, bucket,
     .name = "storage backup list",
+    .barrier = BARRIER_IF_POSSIBLE,
     .looks = true,
     .summary = "List the restore points in the backup bucket",
     .about = "Each restore point is the whole cluster as it was at that time (UTC). REFERRED TO counts the cold messages "
@@ -300,6 +293,7 @@ ADMIN_OPERATION(storage_backup_list, 1440, bucket,
 
 ADMIN_OPERATION(storage_backup_verify, 1450, bucket,
     .name = "storage backup verify",
+    .barrier = BARRIER_IF_POSSIBLE,
     .fails_if = "damaged lost",
     .looks = true,
     .summary = "Download and check a restore point in the backup bucket",

@@ -19,7 +19,7 @@ static bool has_bucket(const struct services *s)
     return configured;
 }
 
-static void drill_synced(struct admin_call *c)
+static void drill(struct admin_call *c)
 {
     const struct services *s = c->host->services;
     if (!admin_arg_given(&c->request, "folder") && !has_bucket(s)) {
@@ -35,17 +35,13 @@ static void drill_synced(struct admin_call *c)
     flow_begin(c, drill_work, NULL);
 }
 
-static void drill(struct admin_call *c)
-{
-    admin_synced_if_possible(c, drill_synced);
-}
-
 /* ---- declarations (node/admin/operation.h) ---- */
 // clang-format off
 
 /* Result: {point, passed, messages, bytes, lost, salvaged, restore_ms, losses_file, notes}. */
 ADMIN_OPERATION(backup_drill, 1275, drill,
     .name = "backup drill",
+    .barrier = BARRIER_IF_POSSIBLE,
     .fails_unless = "passed",
     .looks = true,
     .summary = "Prove that a backup can be restored",

@@ -207,12 +207,9 @@ static void user_restore_work(struct flow *f)
 
 static void user_restore_synced(struct admin_call *c)
 {
-    struct store_view *v;
     struct store_account a;
-    if (admin_account_open(c, "user", &v, &a))
-        return;
-    store_view_close(&v);
-    flow_begin_at_source(c, user_restore_work);
+    if (admin_account_view(c, "user", &a))
+        flow_begin_at_source(c, user_restore_work);
 }
 
 static void restore_synced(struct admin_call *c)

@@ -18,7 +18,7 @@ void flow_begin_at_source(struct admin_call *c, flow_work *work)
     json_decref(record);
 }
 
-static void sources_now(struct admin_call *c)
+static void sources(struct admin_call *c)
 {
     struct bucket_state st;
     json_t *rows = json_array();
@@ -37,16 +37,12 @@ static void sources_now(struct admin_call *c)
     admin_ok(c, json_pack("{s:o}", "sources", rows));
 }
 
-static void sources(struct admin_call *c)
-{
-    admin_synced(c, sources_now);
-}
-
 /* ---- declarations (node/admin/operation.h) ---- */
 // clang-format off
 
 ADMIN_OPERATION(backup_sources, 1262, sources,
     .name = "backup sources",
+    .barrier = BARRIER_REQUIRED,
     .looks = true,
     .summary = "List the backups from which the console and the API can restore",
     .about = "These are the backup bucket, and the last 16 directories into which `mailctl backup` has written. Only the "

@@ -167,11 +167,10 @@ static void answered(struct task *t)
 {
     struct inquiry *inquiry = container_of(t, struct inquiry, question.task);
     struct admin_call *c = inquiry->call;
-    struct store_view *v = admin_view_open(c);
+    struct store_view *v = admin_view(c);
 
     if (v) {
         json_t *data = answer_of(inquiry, v);
-        store_view_close(&v);
         records_add(c->host->services, data);
         admin_ok(c, data);
     }
@@ -199,16 +198,12 @@ static void status_ask(struct admin_call *c)
     questions_ask(c->host->questions, &inquiry->question);
 }
 
-static void status(struct admin_call *c)
-{
-    admin_synced_if_possible(c, status_ask);
-}
-
 /* ---- declarations (node/admin/operation.h) ---- */
 // clang-format off
 
-ADMIN_OPERATION(backup_status, 1280, status,
+ADMIN_OPERATION(backup_status, 1280, status_ask,
     .name = "backup status",
+    .barrier = BARRIER_IF_POSSIBLE,
     .looks = true,
     .summary = "Show the latest backups, verifications and drills, of directories and the bucket",
     .about = "Lists the last backup to the bucket, the last restore drill, and the last 50 runs of `mailctl backup` and "

@@ -206,16 +206,12 @@ static void nodes_ask(struct admin_call *call)
     admin_status(call, false, NODES_WAIT_MS, nodes_answered);
 }
 
-static void storage_status(struct admin_call *call)
-{
-    admin_synced_if_possible(call, nodes_ask);
-}
-
 /* ---- declarations (node/admin/operation.h) ---- */
 // clang-format off
 
-ADMIN_OPERATION(storage_status, 1310, storage_status,
+ADMIN_OPERATION(storage_status, 1310, nodes_ask,
     .name = "storage status",
+    .barrier = BARRIER_IF_POSSIBLE,
     .looks = true,
     .summary = "Show how much mail is on the nodes and in the bucket",
     .about = "  HOT       mail that every node stores, uncompressed\n"

@@ -192,6 +192,69 @@ static void error_has_code_text_and_hint(void **state)
     expect_audit("ann: member add\n");
 }
 
+static void barrier_needs_a_member(void **state)
+{
+    (void)state;
+    const char *const verbs[] = {"domain list", "upgrade"};
+    assert_int_equal(admin_verb_find(verbs[0])->barrier, BARRIER_REQUIRED);
+    assert_int_equal(admin_verb_find(verbs[1])->barrier, BARRIER_IF_POSSIBLE);
+    for (size_t i = 0; i < 2; i++) {
+        struct recorder r = {.client.transport = &plain};
+        run(&r, "ann", verbs[i], json_object());
+        buf_append_byte(&r.events, 0);
+        assert_non_null(strstr((const char *)buf_slice(&r.events).p, "this node is not a member of a cluster yet"));
+        buf_close(&r.events);
+    }
+}
+
+static void newer_format_is_refused(void **state)
+{
+    (void)state;
+    struct recorder r = {.client.transport = &plain};
+    struct admin_verb verb = *admin_verb_find("node drain");
+    struct admin_request request = {.verb = &verb, .args = json_object()};
+    struct principal principal;
+    principal_init_local(&principal, "ann");
+    verb.format = store_format_newest + 1;
+    admin_run(&host, &r.client, &principal, &request);
+    buf_append_byte(&r.events, 0);
+    assert_non_null(
+        strstr((const char *)buf_slice(&r.events).p, "node drain: this change requires a finalized upgrade"));
+    buf_close(&r.events);
+    assert_int_equal(drains, 0);
+}
+
+/* Without a barrier, a node that lags would refuse what the cluster can do. */
+static void declared_formats_exist_and_follow_a_barrier(void **state)
+{
+    (void)state;
+    for (const struct admin_verb *v = admin_verbs; v < admin_verbs + admin_verb_n; v++) {
+        assert_true(v->format <= store_format_newest);
+        assert_true(v->format == 0 || v->barrier == BARRIER_REQUIRED);
+    }
+}
+
+static void view_and_arena_outlive_the_call_until_the_turn_ends(void **state)
+{
+    (void)state;
+    struct recorder r = {.client.transport = &plain};
+    struct admin_call *c = call_new(&r, "domain list");
+    principal_init_local(&c->principal, "ann");
+    admin_turn_begin(c);
+    const char *text = arena_str(admin_arena(c), SLICE_LITERAL("kept"));
+    assert_non_null(admin_view_if_possible(c));
+    admin_turn_end(c);
+    assert_null(c->view);
+
+    admin_turn_begin(c);
+    struct store_view *v = admin_view_if_possible(c);
+    admin_ok(c, json_object());
+    assert_ptr_equal(c->view, v);
+    assert_string_equal(text, "kept");
+    admin_turn_end(c);
+    expect(&r.events, "ok {}\n");
+}
+
 static void arguments_are_checked_for_every_transport(void **state)
 {
     (void)state;
@@ -269,6 +332,10 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(result_is_delivered_and_actor_audited, setup, teardown),
         cmocka_unit_test_setup_teardown(error_has_code_text_and_hint, setup, teardown),
+        cmocka_unit_test_setup_teardown(barrier_needs_a_member, setup, teardown),
+        cmocka_unit_test_setup_teardown(newer_format_is_refused, setup, teardown),
+        cmocka_unit_test_setup_teardown(declared_formats_exist_and_follow_a_barrier, setup, teardown),
+        cmocka_unit_test_setup_teardown(view_and_arena_outlive_the_call_until_the_turn_ends, setup, teardown),
         cmocka_unit_test_setup_teardown(arguments_are_checked_for_every_transport, setup, teardown),
         cmocka_unit_test_setup_teardown(state_is_kept_for_each_client, setup, teardown),
         cmocka_unit_test_setup_teardown(result_may_come_later, setup, teardown),
