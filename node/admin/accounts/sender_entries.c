@@ -124,13 +124,6 @@ static json_t *row_new(struct slice scope, struct slice name, struct slice value
                      value.n ? sender_entry_action(entry) : "removed", "comment", admin_text(entry.comment));
 }
 
-static void note_add(json_t *data, json_t *note)
-{
-    if (!json_object_get(data, "notes"))
-        json_object_set_new(data, "notes", json_array());
-    json_array_append_new(json_object_get(data, "notes"), note);
-}
-
 /* A pattern this wide is more often a mistake than a policy. */
 static void width_warn(json_t *data, struct slice pattern)
 {
@@ -142,8 +135,8 @@ static void width_warn(json_t *data, struct slice pattern)
     else if (!is_network && slice_find(pattern, '@') == pattern.n && slice_find(pattern, '.') == pattern.n)
         covered = "a whole top-level domain";
     if (covered)
-        note_add(data, json_sprintf("Warning: %.*s covers %s. To undo this, use mailctl sender remove.", (int)pattern.n,
-                                    (const char *)pattern.p, covered));
+        admin_note(data, json_sprintf("Warning: %.*s covers %s. To undo this, use mailctl sender remove.",
+                                      (int)pattern.n, (const char *)pattern.p, covered));
 }
 
 /* The answer shows the entries in their canonical form. */
@@ -173,13 +166,13 @@ static void changes_show(struct admin_call *c, json_t *data)
     }
     buf_close(&name);
     if (action_of(c) == ENTRY_ALLOW)
-        note_add(data,
-                 json_string("An allowed address or domain has no effect unless it passes SPF or DKIM, and does not "
-                             "override DMARC. For a mailing list or forwarder, use mailctl sender trust."));
+        admin_note(data,
+                   json_string("An allowed address or domain has no effect unless it passes SPF or DKIM, and does not "
+                               "override DMARC. For a mailing list or forwarder, use mailctl sender trust."));
     if (action_of(c) == ENTRY_TRUST)
-        note_add(data,
-                 json_string("A trusted sender can put any address in From. An address or domain must be the envelope "
-                             "sender, and pass SPF or DKIM."));
+        admin_note(
+            data, json_string("A trusted sender can put any address in From. An address or domain must be the envelope "
+                              "sender, and pass SPF or DKIM."));
 }
 
 static void change(struct admin_call *c)

@@ -165,12 +165,8 @@ void user_orphaned_tokens_report(struct admin_call *c, json_t *data)
     if (!search.v)
         return;
     unsigned n = tokens_search(c, search);
-    if (n && !json_object_get(data, "notes"))
-        json_object_set_new(data, "notes", json_array());
     if (n)
-        json_array_append_new(
-            json_object_get(data, "notes"),
-            json_string("API tokens that the user has made are still valid: see the list of tokens."));
+        admin_note(data, json_string("API tokens that the user has made are still valid: see the list of tokens."));
 }
 
 /* ---- revocation ---- */

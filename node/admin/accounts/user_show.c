@@ -67,11 +67,8 @@ static void login_note(json_t *data, const struct activity_login *login, const c
     struct tm tm = {0};
     gmtime_r(&(time_t){login->time}, &tm);
     strftime(when, sizeof when, "%Y-%m-%d %H:%M UTC", &tm);
-    if (!json_object_get(data, "notes"))
-        json_object_set_new(data, "notes", json_array());
-    json_array_append_new(json_object_get(data, "notes"),
-                          json_sprintf("Last %s login: %s%s%s", login_protocols[login->protocol].name, when,
-                                       client[0] ? " from " : "", client));
+    admin_note(data, json_sprintf("Last %s login: %s%s%s", login_protocols[login->protocol].name, when,
+                                  client[0] ? " from " : "", client));
 }
 
 static void logins_show(struct store_view *v, const struct store_account *a, json_t *data)

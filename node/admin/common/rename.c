@@ -53,8 +53,8 @@ static void scan_done(struct task *t)
     mem_free(s);
 }
 
-static void scan_submit(struct admin_call *c, bool is_bulk, json_t *(*scan)(const struct admin_call *c),
-                        void (*then)(struct admin_call *c, json_t *found))
+void rename_scan_short(struct admin_call *c, json_t *(*scan)(const struct admin_call *c),
+                       void (*then)(struct admin_call *c, json_t *found))
 {
     if (!admin_is_member(c->host)) {
         then(c, NULL);
@@ -65,19 +65,7 @@ static void scan_submit(struct admin_call *c, bool is_bulk, json_t *(*scan)(cons
                        .call = c,
                        .run = scan,
                        .then = then};
-    compute_submit(is_bulk ? c->host->services->behind : c->host->services->compute, &s->job);
-}
-
-void rename_scan(struct admin_call *c, json_t *(*scan)(const struct admin_call *c),
-                 void (*then)(struct admin_call *c, json_t *found))
-{
-    scan_submit(c, true, scan, then);
-}
-
-void rename_scan_short(struct admin_call *c, json_t *(*scan)(const struct admin_call *c),
-                       void (*then)(struct admin_call *c, json_t *found))
-{
-    scan_submit(c, false, scan, then);
+    compute_submit(c->host->services->compute, &s->job);
 }
 
 static json_t *notes_of(json_t *answer)

@@ -9,10 +9,8 @@ void rename_begin(struct admin_call *c, admin_handler *then);
 /* For `then`: is the format active, and is that argument (NULL: none) acceptable as a new name? False: the call has failed. */
 bool rename_allowed(struct admin_call *c, const char *new_name);
 
-/* Runs `scan` on another thread, then `then`, which owns the result. That is NULL if the node is stopping. */
-void rename_scan(struct admin_call *c, json_t *(*scan)(const struct admin_call *c),
-                 void (*then)(struct admin_call *c, json_t *found));
-/* The same for a short scan, which must not wait behind exports and other bulk work. */
+/* Runs `scan` on another thread, then `then`, which owns the result. That is NULL if the node is stopping.
+ * Unlike admin_scan, it does not wait behind exports and other bulk work. */
 void rename_scan_short(struct admin_call *c, json_t *(*scan)(const struct admin_call *c),
                        void (*then)(struct admin_call *c, json_t *found));
 /* Adds what still refers to `name` to c->answer as "remaining", with notes. Takes the reference, which may be NULL. */

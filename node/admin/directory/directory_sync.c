@@ -5,6 +5,7 @@
 #include "base/json.h"
 #include "node/identity/access/access.h"
 #include "node/admin/common/attributes.h"
+#include "node/admin/steps.h"
 #include "node/identity/auth/lockout.h"
 #include "node/identity/auth/session_credential.h"
 #include "node/identity/directory/sync/attributes.h"
@@ -26,44 +27,8 @@ enum {
 
 struct poll {
     struct question question;
-    struct admin_call *call;
     uint64_t leader;
 };
-
-static void leader_ask(struct admin_call *c);
-
-static void answer_take(struct admin_call *c, const json_t *answer)
-{
-    json_t *progress = json_object_get(answer, "progress");
-    json_t *data = json_object_get(answer, "data");
-    const char *error = json_get_string(answer, "error");
-    if (progress)
-        c->deadline_ms = clock_steady_ms() + LEADER_MS;
-    if (!data && !error &&
-        admin_progress(c, progress ? json_incref(progress) : json_pack("{s:s}", "what", "waiting for the leader"))) {
-        admin_later(c, POLL_MS, leader_ask);
-        return;
-    }
-    json_decref(c->answer);
-    if (error)
-        admin_fail(c, (int)json_get_int(answer, "code"), json_get_string(answer, "hint"), "%s", error);
-    else
-        admin_ok(c, json_incref(data)); /* without data the client has gone, and the sync continues */
-}
-
-static void answered(struct task *t)
-{
-    struct poll *p = container_of(t, struct poll, question.task);
-    json_t *answer = NULL;
-    for (unsigned i = 0; i < p->question.answer_n && !answer; i++) {
-        struct slice bytes = buf_slice(&p->question.answers[i].bytes);
-        answer = bytes.n ? json_loadb((const char *)bytes.p, bytes.n, 0, NULL) : NULL;
-    }
-    answer_take(p->call, answer);
-    json_decref(answer);
-    question_close(&p->question);
-    mem_free(p);
-}
 
 static bool follower_exclude(void *arg, const struct store_member *m)
 {
@@ -73,33 +38,61 @@ static bool follower_exclude(void *arg, const struct store_member *m)
     return true;
 }
 
-static void leader_ask(struct admin_call *c)
+/* Returns a new reference, or NULL if no leader has answered. */
+static json_t *leader_ask(struct admin_call *c, struct store_view *v, const json_t *question)
 {
     struct replication_now now;
-    struct store_view *v;
-    if (!admin_is_member(c->host) || clock_steady_ms() > c->deadline_ms ||
-        store_view_open(c->host->services->store, &v)) {
-        json_decref(c->answer);
-        admin_fail(c, ERR_UNAVAILABLE, "see: mailctl status", "the leader is not responding");
-        return;
-    }
+    json_t *answer = NULL;
     replication_now(c->host->services->replication, &now);
-    struct poll *p = mem_zalloc(sizeof *p);
-    p->call = c;
-    p->leader = now.leader;
-    p->question = (struct question){
-        .task.run = answered, .home = &c->host->loop->queue, .kind = QUESTION_DIRECTORY_SYNC, .wait_ms = ANSWER_MS};
-    store_member_each(v, follower_exclude, p);
-    store_view_close(&v);
-    json_append(&p->question.ask, c->answer, JSON_COMPACT);
-    questions_ask(c->host->questions, &p->question);
+    struct poll p = {{.kind = QUESTION_DIRECTORY_SYNC, .wait_ms = ANSWER_MS}, now.leader};
+    store_member_each(v, follower_exclude, &p);
+    json_append(&p.question.ask, question, JSON_COMPACT);
+    (void)admin_ask(c, &p.question);
+    for (unsigned i = 0; i < p.question.answer_n && !answer; i++) {
+        struct slice bytes = buf_slice(&p.question.answers[i].bytes);
+        answer = bytes.n ? json_loadb((const char *)bytes.p, bytes.n, 0, NULL) : NULL;
+    }
+    question_close(&p.question);
+    return answer;
+}
+
+/* False: the call has ended. */
+static bool answer_take(struct admin_call *c, const json_t *answer)
+{
+    json_t *progress = json_object_get(answer, "progress");
+    json_t *data = json_object_get(answer, "data");
+    const char *error = json_get_string(answer, "error");
+    if (progress)
+        c->deadline_ms = clock_steady_ms() + LEADER_MS;
+    if (!data && !error &&
+        admin_progress(c, progress ? json_incref(progress) : json_pack("{s:s}", "what", "waiting for the leader")))
+        return true;
+    if (error)
+        admin_fail(c, (int)json_get_int(answer, "code"), json_get_string(answer, "hint"), "%s", error);
+    else
+        admin_ok(c, json_incref(data)); /* without data the client has gone, and the sync continues */
+    return false;
+}
+
+ADMIN_COROUTINE(leader_poll)
+{
+    const json_t *question = admin_own(c, c->answer);
+    c->deadline_ms = clock_steady_ms() + LEADER_MS;
+    while (admin_is_member(c->host) && clock_steady_ms() <= c->deadline_ms && admin_view_if_possible(c)) {
+        json_t *answer = leader_ask(c, admin_view(c), question);
+        bool continues = answer_take(c, answer);
+        json_decref(answer);
+        if (!continues)
+            return;
+        (void)admin_sleep(c, POLL_MS);
+    }
+    admin_fail(c, ERR_UNAVAILABLE, "see: mailctl status", "the leader is not responding");
 }
 
 static void poll_begin(struct admin_call *c, json_t *question)
 {
     c->answer = question;
-    c->deadline_ms = clock_steady_ms() + LEADER_MS;
-    leader_ask(c);
+    leader_poll(c);
 }
 
 /* ---- the commands ---- */

@@ -5,6 +5,7 @@
 #include "node/admin/domains/dkim.h"
 #include "node/admin/domains/domain_claim.h"
 #include "node/admin/domains/domain_removal.h"
+#include "node/admin/steps.h"
 #include "node/core/settings/dkim_keys.h"
 #include "store/command.pb-c.h"
 #include "store/domain_place.h"
@@ -128,15 +129,11 @@ static json_t *remaining_find(const struct admin_call *c)
     return found;
 }
 
-static void report(struct admin_call *c, json_t *remaining)
+ADMIN_COROUTINE(removed)
 {
-    rename_remaining(c, remaining, arg(c, "name"));
+    json_t *remaining = admin_scan(c, remaining_find);
+    rename_remaining(c, json_incref(remaining), arg(c, "name"));
     admin_ok(c, c->answer);
-}
-
-static void removed(struct admin_call *c)
-{
-    rename_scan(c, remaining_find, report);
 }
 
 static void identity_warn(struct admin_call *c, json_t *data)

@@ -5,6 +5,7 @@
 #include "node/admin/domains/domain_claim.h"
 #include "node/admin/domains/domain_removal.h"
 #include "node/admin/roles/roles.h"
+#include "node/admin/steps.h"
 #include "node/core/cluster/sealed.h"
 #include "node/core/settings/dkim_keys.h"
 #include "store/command.pb-c.h"
@@ -57,35 +58,34 @@ static json_t *progress_of(const struct store_domain_rename *r)
     return json_pack("{s:s}", "what", "updating aliases, catch-alls and forwards");
 }
 
-static void wait_poll(struct admin_call *c)
+ADMIN_COROUTINE(rename_wait)
 {
-    struct store_domain_rename r;
-    struct store_view *v = admin_is_member(c->host) ? admin_view_if_possible(c) : NULL;
-    if (!v || clock_steady_ms() > c->deadline_ms) {
-        json_decref(c->answer);
-        admin_fail(c, ERR_UNAVAILABLE, "see: mailctl status; repeat the command to wait for the rename",
-                   "the rename has begun, but this node cannot follow it; the cluster completes it by itself");
-        return;
+    int64_t deadline_ms = clock_steady_ms() + STALL_MS;
+    for (;;) {
+        struct store_domain_rename r;
+        struct store_view *v = admin_is_member(c->host) ? admin_view_if_possible(c) : NULL;
+        if (!v || clock_steady_ms() > deadline_ms) {
+            json_decref(c->answer);
+            admin_fail(c, ERR_UNAVAILABLE, "see: mailctl status; repeat the command to wait for the rename",
+                       "the rename has begun, but this node cannot follow it; the cluster completes it by itself");
+            return;
+        }
+        json_t *progress = is_running(c, v, &r) ? progress_of(&r) : NULL;
+        if (!progress && store_removal_pending(v, slice_str(arg(c, "old"))))
+            progress = json_pack("{s:s}", "what", "removing references to the old name");
+        if (store_view_index(v) > c->index) {
+            c->index = store_view_index(v);
+            deadline_ms = clock_steady_ms() + STALL_MS;
+        }
+        if (!progress)
+            break;
+        if (!admin_progress(c, progress)) { /* the client has gone */
+            admin_ok(c, c->answer);
+            return;
+        }
+        (void)admin_sleep(c, POLL_MS);
     }
-    json_t *progress = is_running(c, v, &r) ? progress_of(&r) : NULL;
-    if (!progress && store_removal_pending(v, slice_str(arg(c, "old"))))
-        progress = json_pack("{s:s}", "what", "removing references to the old name");
-    if (store_view_index(v) > c->index) {
-        c->index = store_view_index(v);
-        c->deadline_ms = clock_steady_ms() + STALL_MS;
-    }
-    if (!progress)
-        rename_scan(c, remaining_find, report);
-    else if (admin_progress(c, progress))
-        admin_later(c, POLL_MS, wait_poll);
-    else
-        admin_ok(c, c->answer); /* the client has gone */
-}
-
-static void wait_begin(struct admin_call *c)
-{
-    c->deadline_ms = clock_steady_ms() + STALL_MS;
-    wait_poll(c);
+    report(c, json_incref(admin_scan(c, remaining_find)));
 }
 
 /* ---- starting ---- */
@@ -128,7 +128,7 @@ static void rename_propose(struct admin_call *c, struct slice keys)
     op.dkim_keys = (ProtobufCBinaryData){keys.n, (uint8_t *)keys.p};
     command.op_case = MERLION__COMMAND__OP_DOMAIN_RENAME;
     command.domain_rename = &op;
-    c->finish = wait_begin;
+    c->finish = rename_wait;
     admin_propose(c, &command, "old", "see: mailctl domain list, mailctl domain alias list");
 }
 
@@ -154,7 +154,7 @@ static void rename_now(struct admin_call *c)
     int rc = repeated ? 0 : keys_reseal(c, v, &keys);
     if (repeated) {
         c->answer = json_pack("{s:s}", "old", arg(c, "old"));
-        wait_begin(c);
+        rename_wait(c);
     } else if (rc) {
         admin_fail(c, rc, "try again, or delete the keys with mailctl domain unsign",
                    "cannot decrypt the DKIM keys of %s", arg(c, "old"));

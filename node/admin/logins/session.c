@@ -1,9 +1,11 @@
 /* Sessions of all nodes: seen, and ended. */
 #include "base/clock.h"
+#include "base/json.h"
 #include "node/admin/logins/session.h"
 #include "node/identity/access/access.h"
 #include "node/admin/admin.h"
 #include "node/admin/logins/web_logins.h"
+#include "node/admin/steps.h"
 #include "store/domains.h"
 
 #include <stdio.h>
@@ -11,11 +13,9 @@
 enum { WAIT_MS = 2000, CONFIRM_POLL_MS = 10 };
 
 struct sessions_flow {
-    struct question question;
     struct session_choice choice;
     struct admin_call *call;
     int64_t asked_ms;
-    bool checking; /* the session is only listed, to learn whose it is before it is ended */
 };
 
 static bool is_visible(struct store_view *v, const struct principal *p, struct slice user)
@@ -47,62 +47,36 @@ static uint32_t rows_add(json_t *rows, struct store_view *v, const struct sessio
     return n;
 }
 
-static void flow_free(struct sessions_flow *f)
-{
-    question_close(&f->question);
-    mem_free(f);
-}
-
-static void question_send(struct sessions_flow *f);
-
 /* Narrows the choice to the owner of the listed session. False: the principal may not end it. */
-static bool owner_take(struct sessions_flow *f, struct store_view *v, const json_t *rows)
+static bool owner_take(struct sessions_flow *f, const json_t *rows)
 {
+    struct store_view *v = admin_view_if_possible(f->call);
     struct store_account a;
     const char *user = json_string_value(json_object_get(json_array_get(rows, 0), "user"));
-    if (!user || store_account_find(v, slice_str(user), &a) || !access_manages(v, &f->call->principal, &a))
+    if (!v || !user || store_account_find(v, slice_str(user), &a) || !access_manages(v, &f->call->principal, &a))
         return false;
     f->choice.account = a.id;
     return true;
 }
 
-static void sessions_got(struct task *t)
+/* Asks all nodes for the chosen sessions, and to end them if `ends`. The result is as from admin_own. */
+static json_t *sessions_collect(const struct sessions_flow *f, bool ends)
 {
-    struct sessions_flow *f = container_of(t, struct sessions_flow, question.task);
-    struct admin_call *c = f->call;
-    struct store_view *v;
+    struct question q = {.kind = QUESTION_SESSIONS, .wait_ms = WAIT_MS, .about_users = true};
+    buf_put_u8(&q.ask, ends);
+    session_choice_write(&q.ask, &f->choice);
+    (void)admin_ask(f->call, &q);
+    struct store_view *v = admin_view_if_possible(f->call);
     json_t *rows = json_array(), *silent = json_array();
     json_int_t n = 0;
-    int r = store_view_open(c->host->services->store, &v);
-    for (unsigned i = 0; r == 0 && i < f->question.answer_n; i++) {
-        const struct question_answer *a = &f->question.answers[i];
-        if (a->heard)
-            n += rows_add(rows, v, f, a);
+    for (unsigned i = 0; v && i < q.answer_n; i++) {
+        if (q.answers[i].heard)
+            n += rows_add(rows, v, f, &q.answers[i]);
         else
-            json_array_append_new(silent, admin_node_name(v, a->node));
+            json_array_append_new(silent, admin_node_name(v, q.answers[i].node));
     }
-    if (f->checking && (r != 0 || !owner_take(f, v, rows)))
-        n = 0;
-    if (r == 0)
-        store_view_close(&v);
-    if (f->checking && n > 0) {
-        json_decref(rows);
-        json_decref(silent);
-        question_close(&f->question);
-        f->checking = false;
-        question_send(f);
-        return;
-    }
-    if (n == 0 && f->choice.id[0]) {
-        json_decref(rows);
-        json_decref(silent);
-        admin_fail(c, ERR_NOTFOUND, "for a user, specify the full address; see: mailctl session list",
-                   "no such session: %s", f->choice.id);
-        flow_free(f);
-        return;
-    }
-    admin_ok(c, json_pack("{s:I, s:o, s:o}", "total", n, "silent", silent, "sessions", rows));
-    flow_free(f);
+    question_close(&q);
+    return admin_own(f->call, json_pack("{s:I, s:o, s:o}", "total", n, "silent", silent, "sessions", rows));
 }
 
 /* An address of a user, or a session's id. False when the call has failed. */
@@ -126,24 +100,6 @@ static bool choose(struct admin_call *c, const char *who, struct session_choice 
     return r == 0;
 }
 
-static bool is_kick(const struct admin_call *c)
-{
-    return strcmp(c->request.verb->name, "session kick") == 0;
-}
-
-static void question_send(struct sessions_flow *f)
-{
-    struct admin_call *c = f->call;
-    f->question = (struct question){.task.run = sessions_got,
-                                    .home = &c->host->loop->queue,
-                                    .kind = QUESTION_SESSIONS,
-                                    .wait_ms = WAIT_MS,
-                                    .about_users = true};
-    buf_put_u8(&f->question.ask, is_kick(c) && !f->checking);
-    session_choice_write(&f->question.ask, &f->choice);
-    questions_ask(c->host->questions, &f->question);
-}
-
 static void domain_choose(struct session_choice *choice, struct slice name)
 {
     size_t used = strlen(choice->domains);
@@ -164,19 +120,25 @@ static void domains_choose(struct admin_call *c, struct session_choice *choice)
         domain_choose(choice, rename.from);
 }
 
-static void sessions_ask(struct admin_call *c)
+ADMIN_COROUTINE(sessions_ask)
 {
-    struct sessions_flow *f = mem_zalloc(sizeof *f);
-    f->call = c;
-    f->asked_ms = replication_clock_ms(c->host->services->replication);
-    if (!choose(c, admin_arg_string(&c->request, "who"), &f->choice)) {
-        mem_free(f);
+    struct sessions_flow f = {.call = c, .asked_ms = replication_clock_ms(c->host->services->replication)};
+    bool is_kick = strcmp(c->request.verb->name, "session kick") == 0;
+    bool is_allowed = true;
+    if (!choose(c, admin_arg_string(&c->request, "who"), &f.choice))
         return;
+    if (access_is_confined(&c->principal) && !f.choice.account && !f.choice.id[0])
+        domains_choose(c, &f.choice);
+    if (is_kick && f.choice.id[0] && c->principal.role != ROLE_ADMINISTRATOR) { /* first learn whose session it is */
+        const json_t *listed = sessions_collect(&f, false);
+        is_allowed = json_get_int(listed, "total") > 0 && owner_take(&f, json_object_get(listed, "sessions"));
     }
-    if (access_is_confined(&c->principal) && !f->choice.account && !f->choice.id[0])
-        domains_choose(c, &f->choice);
-    f->checking = is_kick(c) && f->choice.id[0] && c->principal.role != ROLE_ADMINISTRATOR;
-    question_send(f);
+    json_t *data = is_allowed ? sessions_collect(&f, is_kick) : NULL;
+    if (!data || (json_get_int(data, "total") == 0 && f.choice.id[0]))
+        admin_fail(c, ERR_NOTFOUND, "for a user, specify the full address; see: mailctl session list",
+                   "no such session: %s", f.choice.id);
+    else
+        admin_ok(c, json_incref(data));
 }
 
 static void kick(struct admin_call *c)
@@ -202,13 +164,10 @@ static void confirm_end(struct admin_call *c)
         if (!is_unconfirmed(c, m))
             continue;
         json_array_append_new(unreached, json_string(m->name));
-        if (!json_object_get(c->answer, "notes"))
-            json_object_set_new(c->answer, "notes", json_array());
-        json_array_append_new(json_object_get(c->answer, "notes"),
-                              json_sprintf("%s %s: its sessions are closed when it applies the change, or "
-                                           "after quorum_timeout_s without a leader.",
-                                           m->cached ? "Did not wait for the distant standby" : "Could not reach",
-                                           m->name));
+        admin_note(c->answer,
+                   json_sprintf("%s %s: its sessions are closed when it applies the change, or "
+                                "after quorum_timeout_s without a leader.",
+                                m->cached ? "Did not wait for the distant standby" : "Could not reach", m->name));
     }
     json_object_set_new(c->answer, "unreached", unreached);
     admin_ok(c, c->answer);

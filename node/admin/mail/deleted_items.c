@@ -62,13 +62,6 @@ static bool is_selected(const struct walk *w, const struct dav_kept *k)
 
 /* ---- one entry ---- */
 
-static void note_add(struct admin_call *c, json_t *text)
-{
-    if (!json_object_get(admin_result(c), "notes"))
-        json_object_set_new(admin_result(c), "notes", json_array());
-    json_array_append_new(json_object_get(admin_result(c), "notes"), text);
-}
-
 static struct slice bytes_read(struct walk *w, const struct dav_item *item)
 {
     buf_clear(&w->bytes);
@@ -94,7 +87,8 @@ static void entry_list(struct walk *w, const struct dav_kept *k)
     const char *kind = k->item.component == DAV_VCARD ? "contact" : k->item.component == DAV_VTODO ? "task" : "event";
     json_t *title = admin_text(title_of(w, &k->item));
     json_t *uid = admin_text(k->item.uid);
-    note_add(w->call, json_sprintf("Deleted %s: %s (UID %s)", kind, json_string_value(title), json_string_value(uid)));
+    admin_note(admin_result(w->call),
+               json_sprintf("Deleted %s: %s (UID %s)", kind, json_string_value(title), json_string_value(uid)));
     json_array_append_new(w->rows,
                           json_pack("{s:I, s:s, s:o, s:o, s:o}", "deleted_ms", (json_int_t)k->deleted_ms, "kind", kind,
                                     "collection", admin_text(k->from.name), "uid", uid, "title", title));
@@ -205,8 +199,8 @@ static int booking_filter(struct walk *w)
     w->matched--;
     json_object_setn_new_nocheck(w->conflicts, (const char *)uid->data, uid->len, json_true());
     if (json_object_size(w->conflicts) <= DELETED_LIST_DEFAULT)
-        note_add(c, json_sprintf("Not restored, because " BOOKING_CONFLICT ": UID %.*s", (int)uid->len,
-                                 (const char *)uid->data));
+        admin_note(admin_result(c), json_sprintf("Not restored, because " BOOKING_CONFLICT ": UID %.*s", (int)uid->len,
+                                                 (const char *)uid->data));
     return 0;
 }
 
@@ -251,10 +245,11 @@ static void result_send(const struct walk *w)
                        : admin_arg_bool(&c->request, "dry_run") ? "that would be restored"
                                                                 : "restored, without sending invitations";
     if (w->matched || !deleted_selects_mail(c))
-        note_add(c, json_sprintf("Events, tasks and contacts %s: %llu", what, (unsigned long long)w->matched));
+        admin_note(admin_result(c),
+                   json_sprintf("Events, tasks and contacts %s: %llu", what, (unsigned long long)w->matched));
     json_int_t conflicts = (json_int_t)json_object_size(w->conflicts);
     if (conflicts)
-        note_add(c, json_sprintf("Room bookings that were not restored: %lld", conflicts));
+        admin_note(admin_result(c), json_sprintf("Room bookings that were not restored: %lld", conflicts));
     json_object_set_new(admin_result(c), "item_count", json_integer((json_int_t)w->matched));
     if (w->is_list)
         json_object_set(admin_result(c), "items", w->rows);

@@ -387,10 +387,7 @@ static void offline_only(struct admin_call *c)
 
 static void note_add(json_t *data, const char *label, struct slice text)
 {
-    if (!json_object_get(data, "notes"))
-        json_object_set_new(data, "notes", json_array());
-    json_array_append_new(json_object_get(data, "notes"),
-                          json_sprintf("%s%.*s", label, (int)text.n, (const char *)text.p));
+    admin_note(data, json_sprintf("%s%.*s", label, (int)text.n, (const char *)text.p));
 }
 
 void admin_sieve_summarize(const struct admin_call *c, struct store_view *v, uint64_t account, json_t *data)

@@ -17,9 +17,7 @@ bool flow_flag(const struct flow *f, const char *name)
 
 void flow_note(struct flow *f, json_t *note)
 {
-    if (!json_object_get(f->answer, "notes"))
-        json_object_set_new(f->answer, "notes", json_array());
-    json_array_append_new(json_object_get(f->answer, "notes"), note);
+    admin_note(f->answer, note);
 }
 
 /* A backup in a directory that only maild sees would verify, and then vanish with maild's mount namespace. */
