@@ -3,11 +3,8 @@
 #include "base/clock.h"
 #include "base/log_output.h"
 #include "base/spin_guard.h"
-#include "node/admin/accounts/leaver_timer.h"
 #include "node/admin/cluster/drain.h"
 #include "node/admin/domains/publish.h"
-#include "node/admin/mail/expiry_timer.h"
-#include "node/admin/refusal.h"
 #include "node/admin/socket/socket.h"
 #include "node/identity/auth/auth.h"
 #include "node/identity/auth/guesses.h"
@@ -18,7 +15,6 @@
 #include "node/core/backup/age.h"
 #include "node/transfer/backup/job.h"
 #include "node/transfer/backup/records.h"
-#include "node/transfer/backup/schedule.h"
 #include "node/transfer/backup/scratch.h"
 #include "node/groupware/calendar/calendar.h"
 #include "node/check_config.h"
@@ -48,17 +44,10 @@
 #include "node/frontend/listener/tunnel.h"
 #include "node/frontend/listener/visit.h"
 #include "node/mailbox/mailstore/mailstore.h"
-#include "node/operations/maintenance/activity_writer.h"
 #include "node/operations/maintenance/check.h"
-#include "node/operations/maintenance/chores.h"
-#include "node/operations/maintenance/domain_meter.h"
 #include "node/operations/maintenance/janitor.h"
-#include "node/operations/maintenance/peer_names.h"
-#include "node/operations/maintenance/refresh.h"
-#include "node/operations/maintenance/replicas.h"
 #include "node/operations/maintenance/suspect.h"
 #include "node/operations/maintenance/watchdog.h"
-#include "node/transfer/migration/runner.h"
 #include "node/operations/monitor/alerts.h"
 #include "node/operations/monitor/disk_usage.h"
 #include "node/operations/monitor/probe.h"
@@ -79,16 +68,13 @@
 #include "node/groupware/scheduling/scheduling.h"
 #include "node/mailbox/search/cold/cold_index.h"
 #include "node/mailbox/search/cold/cold_index_sync.h"
-#include "node/mailbox/search/converter.h"
 #include "node/mailbox/search/indexer.h"
 #include "node/mailbox/search/texts/attached.h"
 #include "node/mailbox/search/texts/texts.h"
 #include "node/sessions.h"
-#include "node/frontend/tls/acme/acme.h"
 #include "node/frontend/tls/acme/served.h"
 #include "node/frontend/tls/acme/shared.h"
 #include "node/frontend/tls/tls.h"
-#include "node/core/trace/audit_upload.h"
 #include "node/core/trace/trace.h"
 #include "replication/addresses.h"
 #include "replication/joining.h"
@@ -195,12 +181,6 @@ static void committed(void *arg, int64_t us)
     histogram_observe(((struct node *)arg)->commits, (double)us / 1e6);
 }
 
-static void tell(void *arg, uint64_t member, struct slice bytes)
-{
-    struct node *n = arg;
-    replication_tell(n->services.replication, member, bytes);
-}
-
 static void process_end(int status, const char *why)
 {
     log_event(LOG_ERROR, "ending the process", LOG_E("code", status), LOG_S("why", why));
@@ -233,6 +213,7 @@ static int queue_begin(struct node *n, struct err_detail *e)
 {
     const struct queue_config qc = {.services = &n->services,
                                     .metrics = n->metrics,
+                                    .background = n->background,
                                     .hostname = n->config->hostname,
                                     .resolvers = n->config->queue_resolvers,
                                     .dnssec = n->config->queue_dnssec,
@@ -308,26 +289,18 @@ static int become_member(void *node, struct err_detail *e)
     };
     peer_addresses_load(c->data);
     int r = replication_start(&rc, n->services.store, n->services.blobs, &n->services.replication, e);
-    if (r == 0 && replication_is_member(c->data)) {
-        replication_reserve_set(n->services.replication, suspect_crashes() > 0);
-        config_share(n);
-        watchdog_watch(n->watchdog, n->services.replication);
-        pairing_start(n->services.pairing);
-        tiering_start(&n->services, node_cache_size(n, COLD_CACHE), n->config->disk_reserve);
-        n->audit_upload = audit_upload_start(&n->services);
-        n->refresher = refresher_start(&n->services);
-        n->restarter = restarter_start(&n->services, c->path);
-        n->peer_names = peer_names_start(&n->services, c);
-        n->domain_meter = domain_meter_start(&n->services);
-        uptime_start(n->uptime);
-        directory_sync_start(n->directory_sync);
-        n->acme = acme_start(&n->services, c->queue_resolvers, c->queue_ca_file);
-    }
-    if (r == 0)
-        n->activity = activity_writer_start(&n->services, c->hostname, n->metrics);
-    if (r == 0 && (r = jmap_server_start(n->jmap, &n->services, c->queue_resolvers, c->queue_ca_file)))
+    if (r)
+        return r;
+    replication_reserve_set(n->services.replication, suspect_crashes() > 0);
+    config_share(n);
+    watchdog_watch(n->watchdog, n->services.replication);
+    pairing_start(n->services.pairing);
+    tiering_start(&n->services, node_cache_size(n, COLD_CACHE), n->config->disk_reserve);
+    uptime_start(n->uptime);
+    background_join(n->background);
+    if ((r = jmap_server_start(n->jmap, &n->services, c->queue_resolvers, c->queue_ca_file)))
         return err_set(e, r, "cannot start the thread for JMAP push: %s", err_text(r));
-    return r ? r : queue_begin(n, e);
+    return queue_begin(n, e);
 }
 
 /* ---- serving ---- */
@@ -347,16 +320,7 @@ static void replication_end(struct node *n)
     if (n->services.queue)
         queue_stop(n->services.queue);
     jmap_server_stop(n->jmap);
-    activity_writer_stop(&n->activity);
-    audit_upload_stop(&n->audit_upload);
-    refresher_stop(&n->refresher);
-    restarter_stop(&n->restarter);
-    peer_names_stop(&n->peer_names);
-    domain_meter_stop(&n->domain_meter);
-    uptime_stop(n->uptime);
-    directory_sync_stop(n->directory_sync);
-    acme_stop(&n->acme);
-    watchdog_stop(&n->watchdog);
+    background_stop(n->background);
     if (n->services.replication)
         replication_stop(&n->services.replication);
 }
@@ -374,12 +338,9 @@ static void node_end(struct node *n)
     http_server_stop(n->http_server);
     tiering_stop(&n->services); /* first: others may be waiting for the bucket */
     admin_close(&n->admin);
-    expiry_timer_stop(&n->expiry);
-    leaver_timer_stop(&n->leavers);
+    background_cancel(n->background);
     jobs_stop(n->jobs);
-    backup_schedule_stop(n->backup_schedule);
     imports_stop(n->imports);
-    chores_stop(&n->chores);
     if (n->http)
         http_close(&n->http);
     uv_close((uv_handle_t *)&n->check, NULL);
@@ -388,16 +349,12 @@ static void node_end(struct node *n)
     calendar_service_stop(n->services.calendar);
     parsers_stop(n->services.parsers);
     index_peers_stop(n->index_peers);
-    indexer_stop(&n->indexer);
-    converter_stop(&n->converter); /* both read from the bucket */
     oidc_service_stop(n->services.oidc);
     ldap_service_stop(n->services.ldap);
     pairing_work_stop(n->services.pairing);
     compute_free(&n->services.behind); /* it asks replication for secrets */
     /* Workers still run: what was pending comes home to them as canceled. */
     replication_end(n);
-    janitor_stop(&n->janitor);
-    checker_stop(&n->checker);
     trace_stop(n->services.trace);
     hashing_free(&n->services.hashing);
     checks_drain(n->services.checks);
@@ -482,16 +439,6 @@ static void load_check(struct node *n)
         replication_memory_full(n->services.replication, full);
 }
 
-/* Garbage collection waits too: it would delete the bodies whose references a corrupt page hides. */
-static void crash_check_follow(struct node *n)
-{
-    if (checker_is_owed(n->checker))
-        return;
-    replication_reserve_set(n->services.replication, false);
-    if (!n->janitor)
-        n->janitor = janitor_start(&n->services, n->config->data, n->config->disk_reserve);
-}
-
 /* A node that drains, is slow, is in reserve or has no resolver leaves outbound mail to the others. */
 static void queue_duty_check(struct node *n)
 {
@@ -509,21 +456,10 @@ static void check(uv_timer_t *t)
     struct replication_now now = {0};
     if (blob_failed(n->services.blobs))
         fatal(n, ERR_IO, "message bodies can no longer be written or looked up");
+    background_poll(n->background, ON_MAIN_LOOP, n);
     if (n->services.replication) {
         replication_now(n->services.replication, &now);
-        known_tick(n->services.known, clock_steady_ms(), tell, n);
-        guesses_tick(n->services.guesses, clock_steady_ms(), tell, n);
-        names_tick(n->services.greys, clock_steady_ms(), slice_make(&(uint8_t){TELL_GREYS}, 1), tell, n);
-        debts_tick(n->services.limits, TELL_LIMITS, tell, n);
         rides_tick(&n->services.rides, now.voters_reachable < now.voters, clock_steady_ms());
-        questions_tick(n->questions);
-        migration_runner_tick(n->migrations, &now);
-        if (now.is_leader && now.writable)
-            scheduling_tick(&n->services);
-        crash_sync_tick(n->crash_sync);
-        cold_index_sync_tick(n->cold_index_sync);
-        if (logins_expiry_due(&n->services))
-            sessions_recheck(n->workers, &n->services);
         if (now.dead_n > 0 && n->services.queue) /* their leases are void */
             queue_wake(n->services.queue);
         trace_disk_full(n->services.trace, now.disk_full);
@@ -534,7 +470,8 @@ static void check(uv_timer_t *t)
     if (now.level && !n->healed)
         healed(n);
     load_check(n);
-    crash_check_follow(n);
+    if (!checker_is_owed(n->checker))
+        replication_reserve_set(n->services.replication, false);
     n->health.workers_hung = workers_check(n->workers);
     n->health.all_workers_hung = n->health.workers_hung == workers_count(n->workers);
     if (!n->health.all_workers_hung)
@@ -786,7 +723,6 @@ static int workers_open(struct node *n)
     n->listeners = listeners_new(&n->loop, n->workers, &lo);
     listeners_count_downloads(n->listeners, logins_count_download);
     tunnels_serve(n->listeners, &n->services);
-    n->replicas = replicas_new(&n->services, &n->loop, n->metrics);
     n->questions = questions_new(&n->services, &n->loop.queue);
     sessions_answer(n->workers, n->questions);
     n->crash_sync = crash_sync_new(&n->services, n->questions, n->metrics);
@@ -796,7 +732,7 @@ static int workers_open(struct node *n)
     questions_answerer_set(n->questions, QUESTION_CHAINS, chains_asked, n);
     questions_answerer_set(n->questions, QUESTION_TOPOLOGY, topology_asked, n);
     n->directory_sync = directory_sync_new(&n->services, n->metrics);
-    n->storage_monitor = storage_monitor_new(&n->services, &n->loop.queue, n->metrics);
+    n->storage_monitor = storage_monitor_new(&n->services, n->metrics);
     questions_answerer_set(n->questions, QUESTION_DIRECTORY_SYNC, directory_sync_answer, n->directory_sync);
     trace_answer(n->services.trace, n->questions);
     return 0;
@@ -886,21 +822,20 @@ int node_start(struct config *c, struct node **n_r, struct err_detail *e)
     n->uptime = uptime_new(&n->services, c->data, n->probe, n->health_report, n->questions);
     n->alerts = alerts_new(&n->services, &n->loop, c, n->questions, n->metrics);
     n->services.cold_index = cold_index_open(&n->services, c->data, c->disk_reserve, n->metrics);
-    n->watchdog = watchdog_start(&(struct watchdog_config){c->data, c->disk_timeout_s, disk_timed_out});
     n->services.given_up = replication_given_up(c->data);
     if (n->services.given_up)
         fenced_start(n);
-    else if (replication_is_member(c->data) && (r = become_member(n, e)))
-        return start_failed(n, r);
-    n->indexer = indexer_start(&n->services, n->index_peers, c->disk_reserve, n->metrics);
-    n->converter = converter_start(&n->services, c->data, c->attachment_text, c->disk_reserve, n->metrics);
-    n->chores = chores_start(&n->services, &n->loop);
-    n->checker = checker_start(n->services.store, n->services.blobs, c->check_interval_s, n->check_deferred, fatal, n);
-    timers_start(n);
+    n->watchdog = watchdog_new(&(struct watchdog_config){c->data, c->disk_timeout_s, disk_timed_out});
+    n->indexer = indexer_open(&n->services, n->index_peers, c->disk_reserve, n->metrics);
+    n->checker = c->check_interval_s || n->check_deferred ? checker_new(fatal, n) : NULL;
+    n->janitor = janitor_new(&n->services, n->checker, c->data, c->disk_reserve);
+    n->restarter = restarter_new(&n->services, c->path);
     n->jobs = jobs_new(&n->loop);
-    n->backup_schedule = backup_schedule_new(&n->services, &n->loop, c->name, c->data, c->disk_reserve);
     n->imports = imports_new(&n->loop, &n->services, c->message_size_max);
-    n->migrations = migration_runner_new(&n->loop, &n->services, n->imports, admin_refusal_text);
+    node_jobs_start(n);
+    if (!n->services.given_up && replication_is_member(c->data) && (r = become_member(n, e)))
+        return start_failed(n, r);
+    timers_start(n);
     scratch_clean(c->data);
     const struct admin_host host = {.services = &n->services,
                                     .jobs = n->jobs,
@@ -918,8 +853,6 @@ int node_start(struct config *c, struct node **n_r, struct err_detail *e)
                                     .readiness = n->readiness,
                                     .tls = n->tls};
     n->admin_host = host;
-    n->expiry = expiry_timer_start(&n->admin_host);
-    n->leavers = leaver_timer_start(&n->admin_host);
     questions_answerer_set(n->questions, QUESTION_DRAIN, admin_drain_answer, &n->admin_host);
     r = admin_listen(&host, c->admin_socket, &n->admin, e);
     if (r == 0)
@@ -942,6 +875,7 @@ void node_free(struct node **np)
     struct node *n = *np;
     *np = NULL;
     loop_close(&n->loop);
+    background_free(&n->background);
     questions_free(&n->questions);
     crash_sync_free(&n->crash_sync);
     disk_usage_free(&n->disk_usage);
@@ -955,11 +889,8 @@ void node_free(struct node **np)
     calendar_service_free(&n->services.calendar);
     parsers_free(&n->services.parsers);
     jobs_free(&n->jobs);
-    backup_schedule_free(&n->backup_schedule);
-    migration_runner_free(&n->migrations);
     imports_free(&n->imports);
     tiering_free(&n->services);
-    replicas_free(&n->replicas);
     directory_sync_free(&n->directory_sync);
     storage_monitor_free(&n->storage_monitor);
     page_free(&n->page);

@@ -2,7 +2,9 @@
 #ifndef NODE_NODE_STATE_H
 #define NODE_NODE_STATE_H
 
+#include "node/admin/common/scheduled.h"
 #include "node/admin/socket/socket.h"
+#include "node/core/background/scheduler.h"
 #include "node/frontend/dav/dav.h"
 #include "node/admin/api/endpoint.h"
 #include "node/frontend/http/health.h"
@@ -10,6 +12,7 @@
 #include "node/frontend/listener/listener.h"
 #include "node/operations/monitor/disk_watch.h"
 #include "node/node.h"
+#include "node/pairing/move/queue.h"
 #include "node/pairing/ownership/watch.h"
 #include "node/frontend/tls/tls.h"
 
@@ -35,8 +38,8 @@ struct node {
     struct crash_sync *crash_sync;
     struct admin *admin;
     struct admin_host admin_host;
-    struct expiry_timer *expiry;
-    struct leaver_timer *leavers;
+    struct background *background;
+    struct admin_scheduled expiry, leavers;
     struct http_mount mounts[API_MOUNT_N + JMAP_MOUNT_N + DAV_MOUNT_N];
     struct jmap_server *jmap;
     struct dav_server *dav;
@@ -45,27 +48,17 @@ struct node {
     struct janitor *janitor;
     struct indexer *indexer;
     struct index_peers *index_peers;
-    struct converter *converter;
     struct cold_index_sync *cold_index_sync;
-    struct chores *chores;
-    struct activity_writer *activity;
     struct checker *checker;
     struct watchdog *watchdog;
-    struct replicas *replicas;
-    struct refresher *refresher;
     struct restarter *restarter;
-    struct peer_names *peer_names;
-    struct audit_upload *audit_upload;
     struct storage_monitor *storage_monitor;
-    struct domain_meter *domain_meter;
     struct directory_sync *directory_sync;
-    struct acme *acme;
     struct served *served;
     struct jobs *jobs;
-    struct backup_schedule *backup_schedule;
     struct imports *imports;
     struct move_service *moves;
-    struct migration_runner *migrations;
+    struct queue_handover handover;
     _Atomic(struct queue *) queue; /* services.queue, for the applier's thread */
     struct health health;
     struct health_report *health_report;
@@ -103,6 +96,9 @@ void node_limits_change(void *node, const struct config *c);
 size_t node_cache_size(const struct node *n, size_t most);
 /* `c` may be a reloaded configuration. A generated certificate keeps the name that the node started with. */
 struct tls_config node_tls_config(const struct node *n, const struct config *c);
+
+/* node_jobs.c. Before the node becomes a member. */
+void node_jobs_start(struct node *n);
 
 /* node_problems.c */
 void node_problems_report(struct node *n, const struct replication_now *now);

@@ -448,6 +448,7 @@ def members(s, n1, n2, n3, n4):
     s.ctl("member remove n5 --yes")
     s.ctl("leader transfer n2 --wait")
     s.ctl("node ok-to-stop n3")
+    s.ctl("node jobs")
     n3.configure(store_keys="unknown = key\n")
     s.ctl("cluster restart", 1, "a configuration is invalid")
     s.ctl("cluster restart status", 1, "it has failed")

@@ -2,12 +2,8 @@
 #ifndef NODE_ADMIN_LEAVER_TIMER_H
 #define NODE_ADMIN_LEAVER_TIMER_H
 
-#include "node/admin/admin.h"
+#include "node/admin/common/scheduled.h"
 
-struct leaver_timer;
-/* host must stay valid until the loop ends. */
-struct leaver_timer *leaver_timer_start(const struct admin_host *host);
-/* Before replication ends. NULL is allowed. */
-void leaver_timer_stop(struct leaver_timer **t);
+extern const struct background_calls leavers_job;
 
 #endif

@@ -1,37 +1,8 @@
 #include "node/admin/mail/expiry_timer.h"
 
-#include "base/clock.h"
-#include "node/admin/transport.h"
 #include "store/attributes.h"
 
-enum { TICK_MS = 2000, INTERVAL_MS = 3600 * 1000, RETRY_MS = 60 * 1000 };
-
-struct expiry_timer {
-    uv_timer_t timer;
-    const struct admin_host *host;
-    struct admin_client client;
-    int64_t due_ms; /* steady clock */
-};
-
-static void run_succeeded(struct admin_client *client, json_t *data)
-{
-    (void)data;
-    container_of(client, struct expiry_timer, client)->due_ms = clock_steady_ms() + INTERVAL_MS;
-}
-
-/* admin_fail has logged it. */
-static void run_failed(struct admin_client *client, int code, const char *text, const char *hint)
-{
-    (void)code, (void)text, (void)hint;
-    container_of(client, struct expiry_timer, client)->due_ms = clock_steady_ms() + RETRY_MS;
-}
-
-static void run_progressed(struct admin_client *client, json_t *progress)
-{
-    (void)client, (void)progress;
-}
-
-static const struct admin_transport transport = {.ok = run_succeeded, .error = run_failed, .progress = run_progressed};
+enum { RETRY_MS = 60 * 1000 };
 
 static bool rules_may_exist(struct store *store)
 {
@@ -44,48 +15,14 @@ static bool rules_may_exist(struct store *store)
     return may;
 }
 
-static void tick(uv_timer_t *timer)
+static int expiry_run(struct background_job *job)
 {
-    struct expiry_timer *t = container_of(timer, struct expiry_timer, timer);
-    struct services *s = t->host->services;
-    struct replication_now now;
-    if (!s->replication || s->maintenance_off || t->client.call)
-        return;
-    replication_now(s->replication, &now);
-    if (!now.is_leader)
-        t->due_ms = 0;
-    if (!now.is_leader || !now.clock_known || clock_steady_ms() < t->due_ms)
-        return;
-    t->due_ms = clock_steady_ms() + INTERVAL_MS;
-    if (!rules_may_exist(s->store))
-        return;
+    struct admin_scheduled *s = job->state;
+    s->retry_ms = RETRY_MS;
+    if (!rules_may_exist(job->services->store))
+        return 0;
     /* The step keeps it out of the audit log, which is for what operators do. */
-    struct admin_request request = {.verb = admin_verb_find("expire run"), .args = json_pack("{s:s}", "step", "timer")};
-    struct principal actor;
-    principal_init_local(&actor, "an expiry rule");
-    admin_run(t->host, &t->client, &actor, &request);
+    return admin_scheduled_run(job, "an expiry rule", "expire run", json_pack("{s:s}", "step", "timer"));
 }
 
-struct expiry_timer *expiry_timer_start(const struct admin_host *host)
-{
-    struct expiry_timer *t = mem_zalloc(sizeof *t);
-    t->host = host;
-    t->client.transport = &transport;
-    uv_timer_init(&host->loop->uv, &t->timer);
-    uv_timer_start(&t->timer, tick, TICK_MS, TICK_MS);
-    return t;
-}
-
-static void timer_closed(uv_handle_t *handle)
-{
-    mem_free(container_of((uv_timer_t *)handle, struct expiry_timer, timer));
-}
-
-void expiry_timer_stop(struct expiry_timer **t)
-{
-    if (!*t)
-        return;
-    admin_client_close(&(*t)->client);
-    uv_close((uv_handle_t *)&(*t)->timer, timer_closed);
-    *t = NULL;
-}
+const struct background_calls expiry_job = {.run = expiry_run, .stop = admin_scheduled_stop};

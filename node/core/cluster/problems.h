@@ -15,6 +15,8 @@
 #define PROBLEM_NO_NODE_SERVES "no-node-serves"
 #define PROBLEM_ALERT_CHANNEL "alert-channel-failing"
 #define PROBLEM_WORKER_HUNG "worker-hung"
+#define PROBLEM_JOB_FAILING "job-failing"
+#define PROBLEM_JOB_OVERDUE "job-overdue"
 #define PROBLEM_OUT_OF_SERVICE "out-of-service"
 #define PROBLEM_SELF_TEST "self-test-failing"
 #define PROBLEM_CONFIG_DIFFERS "config-differs"

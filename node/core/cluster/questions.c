@@ -24,7 +24,7 @@ struct questions {
     struct {
         question_answerer *run;
         void *arg;
-    } answerers[UINT8_MAX + 1]; /* by kind; a module may define one above QUESTION_KINDS */
+    } answerers[UINT8_MAX + 1]; /* by kind */
 };
 
 /* ---- asking ---- */

@@ -7,7 +7,6 @@
 #include "node/core/cluster/stop_risks.h"
 #include "node/core/cluster/writes.h"
 #include "node/core/runtime/installed.h"
-#include "node/core/runtime/rounds.h"
 
 #include <stdlib.h>
 #include <unistd.h>
@@ -18,11 +17,10 @@
 enum { WAIT_MS = 2000, POLL_US = 200 * 1000 };
 
 struct restarter {
-    struct rounds rounds;
     struct services *services;
     const char *config_path;
     _Atomic bool is_due;
-    /* The thread's. */
+    /* The job's. */
     struct waiter waiter;
     struct replication_status status;
     int64_t ready_since_ms; /* steady clock; 0: not ready */
@@ -255,36 +253,34 @@ static bool round_run(struct restarter *r)
     return was_running;
 }
 
-static void work(void *arg)
+static int work(struct background_job *job)
 {
-    struct restarter *r = arg;
-    while (!r->is_due && !rounds_stopped(&r->rounds) && round_run(r))
+    struct restarter *r = job->state;
+    while (!r->is_due && !background_is_stopping(job) && round_run(r))
         usleep(POLL_US);
+    return 0;
 }
 
-struct restarter *restarter_start(struct services *s, const char *config_path)
+struct restarter *restarter_new(struct services *s, const char *config_path)
 {
     struct restarter *r = mem_zalloc(sizeof *r);
     r->services = s;
     r->config_path = config_path;
     waiter_init(&r->waiter);
     r->waiter.wait_ms = WAIT_MS;
-    r->rounds = (struct rounds){.name = "restarter", .rest_s = 1, .work = work, .arg = r};
-    rounds_start(&r->rounds);
     return r;
 }
 
 bool restarter_is_due(const struct restarter *r)
 {
-    return r && r->is_due;
+    return r->is_due;
 }
 
-void restarter_stop(struct restarter **r)
+static void restarter_close(struct background_job *job)
 {
-    if (!*r)
-        return;
-    rounds_stop(&(*r)->rounds);
-    waiter_close(&(*r)->waiter);
-    mem_free(*r);
-    *r = NULL;
+    struct restarter *r = job->state;
+    waiter_close(&r->waiter);
+    mem_free(r);
 }
+
+const struct background_calls restarter_job = {.run = work, .close = restarter_close};

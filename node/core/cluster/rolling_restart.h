@@ -11,8 +11,8 @@
 #ifndef NODE_CLUSTER_ROLLING_RESTART_H
 #define NODE_CLUSTER_ROLLING_RESTART_H
 
+#include "node/core/background/job.h"
 #include "node/core/cluster/setting.h"
-#include "node/core/runtime/services.h"
 
 #include <jansson.h>
 
@@ -31,9 +31,9 @@ void restart_end(json_t *run, const char *state, int64_t now_ms);
 
 struct restarter;
 /* config_path must outlive it. */
-struct restarter *restarter_start(struct services *s, const char *config_path);
-/* This node must restart now. r may be NULL. */
+struct restarter *restarter_new(struct services *s, const char *config_path);
+/* This node must restart now. */
 bool restarter_is_due(const struct restarter *r);
-void restarter_stop(struct restarter **r);
+extern const struct background_calls restarter_job;
 
 #endif

@@ -3,14 +3,13 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "node/core/crash/blocks.h"
-#include "node/core/runtime/rounds.h"
 #include "node/core/sandbox/kinds.h"
 #include "node/core/sandbox/process.h"
 
 #include <stdio.h>
 #include <sys/wait.h>
 
-enum { PROCESSES_MAX = 4, ATTEMPTS = 3, REFUSALS_MAX = 1024, PROBE_S = 2 };
+enum { PROCESSES_MAX = 4, ATTEMPTS = 3, REFUSALS_MAX = 1024 };
 
 static const char *const fault_names[PARSER_FAULTS] = {[FAULT_CRASH] = "crash",
                                                        [FAULT_TIMEOUT] = "timeout",
@@ -25,7 +24,6 @@ struct refusal {
 
 struct parsers {
     struct counter *jobs, *restarts, *failures[PARSER_FAULTS];
-    struct rounds prober;
     _Atomic bool stopping, has_started;
     struct parser_process processes[PROCESSES_MAX];
 
@@ -69,13 +67,16 @@ static int process_start(struct parsers *p, struct parser_process *process)
 }
 
 /* Finds a fault of the machine before the first job does, and notices its repair without one. */
-static void probe(void *arg)
+static int probe(struct background_job *job)
 {
-    struct parsers *p = arg;
+    struct parsers *p = job->state;
     struct parser_process process = {.stopping = &p->stopping};
     if (!atomic_load(&p->has_started) && process_start(p, &process) == 0)
         parser_process_end(&process);
+    return parsers_are_down(p, &job->error) ? ERR_UNAVAILABLE : 0;
 }
+
+const struct background_calls parser_probe_job = {.run = probe};
 
 static struct parser_process *process_take(struct parsers *p)
 {
@@ -211,8 +212,6 @@ struct parsers *parsers_new(struct metrics *m)
         process_release(p, &p->processes[i]);
     }
     metrics_register(p, m);
-    p->prober = (struct rounds){.name = "parser-probe", .rest_s = PROBE_S, .work = probe, .arg = p};
-    rounds_start(&p->prober);
     return p;
 }
 
@@ -228,7 +227,6 @@ void parsers_free(struct parsers **pp)
     if (!p)
         return;
     parsers_stop(p);
-    rounds_stop(&p->prober);
     for (size_t i = 0; i < PROCESSES_MAX; i++)
         parser_process_end(&p->processes[i]);
     pthread_mutex_destroy(&p->lock);

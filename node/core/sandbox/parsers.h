@@ -4,6 +4,7 @@
 #define NODE_SANDBOX_PARSERS_H
 
 #include "base/err.h"
+#include "node/core/background/job.h"
 #include "node/core/runtime/metrics.h"
 #include "node/core/sandbox/job.h"
 
@@ -16,6 +17,7 @@ enum {
 struct parsers;
 /* The program's main must call parser_child_main (child.h). */
 struct parsers *parsers_new(struct metrics *m);
+extern const struct background_calls parser_probe_job; /* its state is the pool */
 /* From now on, jobs that take over a second end with ERR_CANCELED. */
 void parsers_stop(struct parsers *p);
 void parsers_free(struct parsers **p); /* no job may be running; NULL is fine */

@@ -33,7 +33,6 @@ struct scheduling {
     _Atomic bool is_stopping, is_sweeping;
     struct counter *failures;
     _Atomic unsigned late; /* jobs that the last sweep could not finish */
-    int64_t sweep_due_ms;  /* the main thread's */
     /* The sweep's. */
     uint64_t seen_id;
     struct number_map deferred, logged;

@@ -9,7 +9,7 @@
 
 #include <stdio.h>
 
-enum { SWEEP_MS = 1000, RETRY_MS = 15000, DELIVERY_WAIT_MS = 500, JOB_LATE_S = 300, JOB_LIFETIME_S = 2 * 24 * 3600 };
+enum { RETRY_MS = 15000, DELIVERY_WAIT_MS = 500, JOB_LATE_S = 300, JOB_LIFETIME_S = 2 * 24 * 3600 };
 
 int64_t job_age_s(const struct scheduler *s, const struct schedule_job *job)
 {
@@ -228,29 +228,24 @@ static struct scheduling *service_of(struct services *services)
     return container_of(services->scheduling, struct scheduling, handler);
 }
 
-void scheduling_tick(struct services *services)
+int scheduling_sweep_run(struct background_job *job)
 {
-    struct scheduling *service = service_of(services);
+    struct scheduling *service = service_of(job->services);
     struct store_schedule_job stored;
     struct store_view *v;
-    if (service->is_stopping || service->is_sweeping || clock_steady_ms() < service->sweep_due_ms ||
-        store_view_open(services->store, &v))
-        return;
-    service->sweep_due_ms = clock_steady_ms() + SWEEP_MS;
-    service->is_sweeping = store_view_format(v) >= STORE_FORMAT_DAV && store_schedule_job_next(v, 0, &stored) == 0;
-    store_view_close(&v);
-    if (service->is_sweeping)
-        scheduler_start(services->workers[0], sweep_run, NULL, NULL);
-    else
-        service->late = 0;
-}
-
-void scheduling_problems(struct services *services, struct member_problems *out)
-{
-    unsigned late = service_of(services)->late;
+    if (!service->is_stopping && !service->is_sweeping && store_view_open(job->services->store, &v) == 0) {
+        service->is_sweeping = store_schedule_job_next(v, 0, &stored) == 0;
+        store_view_close(&v);
+        if (service->is_sweeping)
+            scheduler_start(job->services->workers[0], sweep_run, NULL, NULL);
+        else
+            service->late = 0;
+    }
+    const unsigned late = service->late;
     if (late)
-        member_problems_add(out, PROBLEM_SCHEDULING_DELAYED, "calendar invitations or replies that are delayed: %u",
-                            late);
+        member_problems_add(&job->problems, PROBLEM_SCHEDULING_DELAYED,
+                            "calendar invitations or replies that are delayed: %u", late);
+    return 0;
 }
 
 /* ---- the service ---- */

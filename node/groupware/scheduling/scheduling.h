@@ -2,6 +2,7 @@
 #ifndef NODE_SCHEDULING_SCHEDULING_H
 #define NODE_SCHEDULING_SCHEDULING_H
 
+#include "node/core/background/job.h"
 #include "node/core/runtime/metrics.h"
 #include "node/core/runtime/worker_backend.h"
 #include "protocol/session.h"
@@ -13,11 +14,8 @@
 void scheduling_init(struct services *services, struct metrics *metrics, const struct session_limits *limits,
                      const char *hostname);
 void scheduling_close(struct services *services);
-/* Call it often on the leader, which continues the jobs that other nodes have left. */
-void scheduling_tick(struct services *services);
-struct member_problems;
-/* On the leader: reports the jobs that still fail after five minutes. */
-void scheduling_problems(struct services *services, struct member_problems *out);
+/* The leader's background job: continues the jobs that other nodes have left, and reports those that still fail after five minutes. */
+int scheduling_sweep_run(struct background_job *job);
 /* No further step begins. False: one is still running, so call it again. */
 bool scheduling_stop(struct services *services);
 

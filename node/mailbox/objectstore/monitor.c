@@ -7,9 +7,8 @@
 #include "node/mailbox/objectstore/tiering.h"
 
 enum {
-    FAILING_MS = 5000, /* shorter failures are no problem */
-    RECENT_MS = 30000, /* a node that makes no requests cannot know that the bucket is still down */
-    RESEAL_EVERY_MS = 5000,
+    FAILING_MS = 5000,    /* shorter failures are no problem */
+    RECENT_MS = 30000,    /* a node that makes no requests cannot know that the bucket is still down */
     SEAL_KEY_ID_SIZE = 5, /* the format and the key's number come first (replication/identity/seal.c) */
 };
 
@@ -58,9 +57,6 @@ struct storage_monitor {
         struct storage_monitor *monitor;
         enum figure figure;
     } sources[FIGURES];
-    int64_t reseal_ms; /* steady clock: the next check */
-    struct storage_job reseal;
-    bool resealing;
 };
 
 /* ---- the replicated state ---- */
@@ -240,11 +236,10 @@ static double figure_value(void *arg)
     return (double)f.of[source->figure];
 }
 
-struct storage_monitor *storage_monitor_new(struct services *s, struct task_queue *main_queue, struct metrics *metrics)
+struct storage_monitor *storage_monitor_new(struct services *s, struct metrics *metrics)
 {
     struct storage_monitor *m = mem_zalloc(sizeof *m);
     m->services = s;
-    m->reseal.home = main_queue;
     for (enum figure i = 0; i < FIGURES; i++) {
         m->sources[i] = (struct source){m, i};
         (strstr(descriptions[i].name, "_total") ? metrics_counter_read : metrics_gauge)(
@@ -297,37 +292,27 @@ static int reseal_edit(void *arg, struct storage_change *change, struct err_deta
     return rc;
 }
 
-static void reseal(struct storage_job *job)
+static int reseal_run(struct background_job *job)
 {
-    struct storage_monitor *m = container_of(job, struct storage_monitor, reseal);
-    if (storage_change(m->services->storage, reseal_edit, m->services->replication, NULL) == 0)
-        log_event(LOG_INFO, "storage secrets encrypted with the renewed key");
-}
-
-static void reseal_done(struct storage_job *job)
-{
-    container_of(job, struct storage_monitor, reseal)->resealing = false;
-}
-
-static void reseal_if_due(struct storage_monitor *m)
-{
-    const struct services *s = m->services;
+    const struct services *s = job->services;
     struct store_view *v;
     struct store_tiering t;
-    if (m->resealing || clock_steady_ms() < m->reseal_ms || store_view_open(s->store, &v))
-        return;
-    m->reseal_ms = clock_steady_ms() + RESEAL_EVERY_MS;
+    int rc = store_view_open(s->store, &v);
+    if (rc)
+        return rc;
     store_tiering_get(v, &t);
     const bool due = has_old_seal(s->replication, &t);
     store_view_close(&v);
-    m->reseal.work = reseal;
-    m->reseal.done = reseal_done;
-    m->resealing = due && storage_job_start(s->storage, &m->reseal) == 0;
+    if (due && (rc = storage_change(s->storage, reseal_edit, s->replication, &job->error)) == 0)
+        log_event(LOG_INFO, "storage secrets encrypted with the renewed key");
+    return rc;
 }
+
+const struct background_calls storage_reseal_job = {.run = reseal_run};
 
 /* ---- problems ---- */
 
-void storage_monitor_tick(struct storage_monitor *m, bool is_leader, struct member_problems *problems)
+void storage_monitor_problems(struct storage_monitor *m, bool is_leader, struct member_problems *problems)
 {
     struct figures f;
     if (!m->services->storage)
@@ -348,5 +333,4 @@ void storage_monitor_tick(struct storage_monitor *m, bool is_leader, struct memb
     if (f.of[RECALL_BLOCKED])
         member_problems_add(problems, PROBLEM_STORAGE_RECALL_BLOCKED,
                             "cold mail cannot be brought back, because a node lacks the disk space");
-    reseal_if_due(m);
 }

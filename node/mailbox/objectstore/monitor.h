@@ -3,17 +3,17 @@
 #ifndef NODE_OBJECTSTORE_MONITOR_H
 #define NODE_OBJECTSTORE_MONITOR_H
 
+#include "node/core/background/job.h"
 #include "node/core/runtime/metrics.h"
-#include "node/core/runtime/services.h"
 #include "store/tiering.h"
 
 struct storage_monitor;
 /* Registers the metrics. s->storage and s->tiering may be set later. */
-struct storage_monitor *storage_monitor_new(struct services *s, struct task_queue *main_queue, struct metrics *metrics);
+struct storage_monitor *storage_monitor_new(struct services *s, struct metrics *metrics);
 void storage_monitor_free(struct storage_monitor **m); /* after the loop has ended; NULL is fine */
-/* Called regularly on a member: adds this node's problems. On the leader, it also seals the secret key and the storage
- * keys again after `mailctl cluster renew`. */
-void storage_monitor_tick(struct storage_monitor *m, bool is_leader, struct member_problems *problems);
+void storage_monitor_problems(struct storage_monitor *m, bool is_leader, struct member_problems *problems);
+/* Seals the secret key and the storage keys again after `mailctl cluster renew`. It blocks. */
+extern const struct background_calls storage_reseal_job;
 
 /* The following: any thread. */
 

@@ -1,4 +1,4 @@
-/* tiering.h: the thread of the engine, its policy, and its way to replication. */
+/* tiering.h: the job of the engine, its policy, and its way to replication. */
 #include "node/mailbox/objectstore/tiering.h"
 
 #include "base/clock.h"
@@ -8,7 +8,6 @@
 #include "node/mailbox/objectstore/storage.h"
 #include "node/mailbox/objectstore/tiering_scrub.h"
 #include "node/core/runtime/disk_space.h"
-#include "node/core/runtime/rounds.h"
 #include "node/core/settings/settings.h"
 #include "replication/health.h"
 
@@ -37,18 +36,17 @@ struct engine_host {
 struct tiering {
     struct services *services;
     struct cold_reads *reads;
-    struct rounds rounds;
     uint64_t free_min; /* bytes to keep free on a disk of any size */
 
-    /* the thread's own */
+    /* the job's own */
     struct waiter waiter;
     struct engine_host host;
     struct cold_engine *engine;       /* NULL unless this node is the leader */
     struct cold_engine_stats earlier; /* of the engines before it */
     struct tiering_scrub scrub;
     struct replication_status members;
-    int64_t disks_ms, retry_ms, suspect_ms; /* steady */
-    uint64_t disks_hot_bytes;               /* what may stay hot, going by the disks */
+    int64_t disks_ms;         /* steady */
+    uint64_t disks_hot_bytes; /* what may stay hot, going by the disks */
     bool disks_have_room;
 
     pthread_mutex_t lock;
@@ -207,50 +205,68 @@ static void engine_end(struct tiering *t)
     outcome_note(t, NULL, false);
 }
 
-/* True if there is more to do at once. */
-static bool round_run(struct tiering *t)
+static void tiering_pause(struct background_job *job)
 {
-    struct replication_now now;
+    struct tiering *t = job->services->tiering;
+    if (t->engine)
+        engine_end(t);
+}
+
+/* *more_r: there is more to do at once. */
+static int round_run(struct background_job *job, bool *more_r)
+{
+    struct tiering *t = job->services->tiering;
     struct cold_policy policy;
-    struct err_detail e = {""};
+    struct err_detail *e = &job->error;
     bool recalling = false;
-    bool more = false;
-    replication_now(t->services->replication, &now);
-    if (!now.is_leader || !now.clock_known || !policy_read(t, &policy, &recalling)) {
-        if (t->engine)
-            engine_end(t);
-        return false;
+    *more_r = false;
+    e->text[0] = 0;
+    if (!policy_read(t, &policy, &recalling)) {
+        tiering_pause(job);
+        job->waits_for = "a bucket";
+        return 0;
     }
-    if (replication_zone_refuses(t->services->replication)) /* which is no fault of the bucket */
-        return false;
+    if (replication_zone_refuses(t->services->replication)) { /* which is no fault of the bucket */
+        job->waits_for = "a second zone";
+        return 0;
+    }
     if (!t->engine)
         t->engine = engine_new(&t->host);
-    int rc = cold_engine_step(t->engine, &policy, &more, &e);
-    if (rc == 0 && !more)
-        rc = tiering_scrub_step(&t->scrub, t->services, &t->waiter, t->engine, &e);
-    if (rc == ERR_CANCELED)
-        return false;
-    outcome_note(t, !rc ? NULL : e.text[0] ? e.text : err_text(rc), recalling && !policy.room_for_recall);
-    t->retry_ms = rc && !more ? clock_steady_ms() + RETRY_MS : 0;
-    return more;
+    int rc = cold_engine_step(t->engine, &policy, more_r, e);
+    if (rc == 0 && !*more_r)
+        rc = tiering_scrub_step(&t->scrub, t->services, &t->waiter, t->engine, e);
+    if (rc != ERR_CANCELED)
+        outcome_note(t, !rc ? NULL : e->text[0] ? e->text : err_text(rc), recalling && !policy.room_for_recall);
+    return rc;
 }
 
-static void suspect_report(struct tiering *t)
+static int tiering_run(struct background_job *job)
 {
-    uint64_t pack = clock_steady_ms() >= t->suspect_ms ? cold_reads_suspect_take(t->reads) : 0;
+    int rc = 0;
+    for (bool more = true; more && rc != ERR_CANCELED && background_may_continue(job);)
+        rc = round_run(job, &more);
+    if (rc && rc != ERR_CANCELED)
+        job->rest_ms = RETRY_MS;
+    return rc;
+}
+
+const struct background_calls tiering_job = {.run = tiering_run, .pause = tiering_pause};
+
+static int suspect_report(struct background_job *job)
+{
+    struct waiter waiter;
+    uint64_t pack = cold_reads_suspect_take(job->services->tiering->reads);
     if (pack == 0)
-        return;
-    t->suspect_ms = clock_steady_ms() + SUSPECT_EVERY_MS;
-    tiering_scrub_request(t->services, &t->waiter, pack);
+        return 0;
+    job->rest_ms = SUSPECT_EVERY_MS;
+    waiter_init(&waiter);
+    waiter.wait_ms = WRITE_WAIT_MS;
+    tiering_scrub_request(job->services, &waiter, pack);
+    waiter_close(&waiter);
+    return 0;
 }
 
-static void rounds_run(void *arg)
-{
-    struct tiering *t = arg;
-    suspect_report(t);
-    while (clock_steady_ms() >= t->retry_ms && !rounds_stopped(&t->rounds) && round_run(t))
-        continue;
-}
+const struct background_calls suspect_packs_job = {.run = suspect_report};
 
 void tiering_start(struct services *s, size_t cache_bytes, uint64_t disk_reserve)
 {
@@ -260,14 +276,12 @@ void tiering_start(struct services *s, size_t cache_bytes, uint64_t disk_reserve
     t->reads = cold_reads_new(s, storage_access(s->storage), cache_bytes);
     t->free_min = disk_free_minimum(disk_reserve);
     t->disks_hot_bytes = UINT64_MAX;
-    t->rounds = (struct rounds){.name = "tiering", .rest_s = 1, .work = rounds_run, .arg = t};
     t->host = (struct engine_host){s, &t->waiter};
     waiter_init(&t->waiter);
     t->waiter.wait_ms = WRITE_WAIT_MS;
     pthread_mutex_init(&t->lock, NULL);
     s->cold = cold_reads_source(t->reads);
     s->tiering = t;
-    rounds_start(&t->rounds);
 }
 
 void tiering_stop(struct services *s)
@@ -275,7 +289,6 @@ void tiering_stop(struct services *s)
     if (!s->tiering)
         return;
     storage_cancel(s->storage);
-    rounds_stop(&s->tiering->rounds);
     cold_reads_stop(s->tiering->reads);
 }
 

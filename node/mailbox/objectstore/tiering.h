@@ -3,14 +3,16 @@
 #ifndef NODE_OBJECTSTORE_TIERING_H
 #define NODE_OBJECTSTORE_TIERING_H
 
-#include "node/core/runtime/services.h"
+#include "node/core/background/job.h"
 #include "store/cold.h"
 
 /* Main thread. Sets services.storage, .tiering and .cold. cache_bytes: for what was read from the bucket.
  * disk_reserve: the free bytes below which this node refuses mail; the other nodes are assumed to have the same. */
 void tiering_start(struct services *s, size_t cache_bytes, uint64_t disk_reserve);
-/* Main thread. Fails the requests to the bucket, and ends the engine's thread. Cold reads fail from then on. */
+/* Main thread. Fails the requests to the bucket. Cold reads fail from then on. */
 void tiering_stop(struct services *s);
+/* The leader's engine; and the report of packs that this node could not read, which the leader then scrubs. */
+extern const struct background_calls tiering_job, suspect_packs_job;
 /* Main thread, when nothing reads cold bodies any more. */
 void tiering_free(struct services *s);
 

@@ -7,7 +7,6 @@
 #include "node/mailbox/search/texts/attached.h"
 #include "node/mailbox/search/texts/convert.h"
 #include "node/core/runtime/body_source.h"
-#include "node/core/runtime/rounds.h"
 #include "node/core/sandbox/parsers.h"
 #include "node/mailbox/search/deferred.h"
 #include "protocol/mime/attachments.h"
@@ -16,7 +15,6 @@
 #include <unistd.h>
 
 enum {
-    REST_S = 2,
     LISTED = 64,          /* messages with attachments that are listed at once */
     LOOKED = 4096,        /* and messages that are looked at for that */
     ATTACHMENTS_MAX = 20, /* of a message; what is behind them is not read */
@@ -35,12 +33,12 @@ struct listed {
 
 struct converter {
     struct services *services;
-    struct attached *attached; /* services' own, or what is to be removed */
-    struct rounds rounds;
-    char *program; /* NULL: there is none */
+    struct attached *attached;  /* services' own, or what is to be removed */
+    struct background_job *job; /* NULL in tests */
+    char *program;              /* NULL: there is none */
     uint64_t reserve;
-    bool has_thread, is_off; /* off: this machine has no sandbox, or all is removed */
-    unsigned part, wait_ms;  /* part: that is swept next; wait: for a message */
+    bool is_off;            /* off: this machine has no sandbox, or all is removed */
+    unsigned part, wait_ms; /* part: that is swept next; wait: for a message */
     struct counter *made, *failed;
     /* A step's messages. */
     struct store_view *view;
@@ -60,7 +58,7 @@ struct converter {
 static bool is_stopped(void *arg)
 {
     struct converter *c = arg;
-    return c->has_thread && rounds_stopped(&c->rounds);
+    return c->job && background_is_stopping(c->job);
 }
 
 /* ---- an attachment ---- */
@@ -362,10 +360,12 @@ void converter_round(struct converter *c, unsigned wait_ms)
     sweep(c);
 }
 
-static void round_run(void *arg)
+static int job_run(struct background_job *job)
 {
-    behind_others();
-    converter_round(arg, CONVERT_MS);
+    struct converter *c = job->state;
+    c->job = job;
+    converter_round(c, CONVERT_MS);
+    return 0;
 }
 
 struct converter *converter_new(struct services *s, const char *program, uint64_t reserve, struct metrics *m)
@@ -393,8 +393,8 @@ void converter_free(struct converter **cp)
     mem_free(c);
 }
 
-struct converter *converter_start(struct services *s, const char *data, const char *program, uint64_t reserve,
-                                  struct metrics *m)
+struct converter *converter_open(struct services *s, const char *data, const char *program, uint64_t reserve,
+                                 struct metrics *m)
 {
     struct attached *old = program ? NULL : attached_open(data, NULL);
     if (old && !attached_any(old)) {
@@ -403,18 +403,15 @@ struct converter *converter_start(struct services *s, const char *data, const ch
     }
     struct converter *c = converter_new(s, program, reserve, m);
     c->attached = old ? old : s->attached;
-    c->rounds = (struct rounds){.name = "converter", .rest_s = REST_S, .work = round_run, .arg = c};
-    c->has_thread = true;
-    rounds_start(&c->rounds);
     return c;
 }
 
-void converter_stop(struct converter **c)
+static void job_close(struct background_job *job)
 {
-    if (!*c)
-        return;
-    rounds_stop(&(*c)->rounds);
-    if (!(*c)->program)
-        attached_close(&(*c)->attached);
-    converter_free(c);
+    struct converter *c = job->state;
+    if (!c->program)
+        attached_close(&c->attached);
+    converter_free(&c);
 }
+
+const struct background_calls converter_job = {.run = job_run, .close = job_close};

@@ -5,7 +5,6 @@
 #include "base/log.h"
 #include "base/number_map.h"
 #include "node/core/runtime/disk_space.h"
-#include "node/core/runtime/rounds.h"
 #include "node/core/sandbox/parsers.h"
 #include "node/mailbox/search/index_update.h"
 #include "node/mailbox/search/texts/old_index.h"
@@ -13,7 +12,6 @@
 #include "store/tiering.h"
 
 enum {
-    REST_S = 3,
     SURVEY_MS = 15000,
     SURVEY_SHARE = 500, /* the rest after a survey, as a multiple of its CPU time */
     RETRY_MS = 2000,
@@ -41,7 +39,7 @@ struct indexed_account {
 struct indexer {
     struct index_context context;
     struct services *services;
-    struct rounds rounds;
+    struct background_job *job; /* NULL in tests */
     struct behind behind;
     uint64_t reserve;
     struct counter *corrupt;
@@ -63,7 +61,7 @@ static int64_t time_ms(const struct indexer *i)
 
 static bool is_running(const struct indexer *i)
 {
-    return atomic_load(&i->is_ready) && !atomic_load(&i->context.is_stopped);
+    return atomic_load(&i->is_ready) && !(i->job && background_is_stopping(i->job));
 }
 
 /* ---- records ---- */
@@ -440,12 +438,6 @@ void indexer_run(struct indexer *i, int64_t now_ms)
         log_event(LOG_INFO, "texts indexed", LOG_U("messages", added), LOG_I("ms", time_ms(i) - now_ms));
 }
 
-static void thread_work(void *arg)
-{
-    behind_others();
-    indexer_run(arg, clock_steady_ms());
-}
-
 static double gauge_read(void *arg)
 {
     return (double)atomic_load((_Atomic uint64_t *)arg);
@@ -483,26 +475,37 @@ void indexer_free(struct indexer **i)
     *i = NULL;
 }
 
-struct indexer *indexer_start(struct services *s, struct index_peers *peers, uint64_t reserve, struct metrics *m)
+struct indexer *indexer_open(struct services *s, struct index_peers *peers, uint64_t reserve, struct metrics *m)
 {
     if (!s->texts)
         return NULL;
     struct indexer *i = indexer_new(s, reserve, m);
     i->context.peers = peers;
     i->context.behind = &i->behind;
-    i->rounds = (struct rounds){.name = "indexer", .rest_s = REST_S, .work = thread_work, .arg = i};
-    rounds_start(&i->rounds);
     return i;
 }
 
-void indexer_stop(struct indexer **i)
+static int job_run(struct background_job *job)
 {
-    if (!*i)
-        return;
-    atomic_store(&(*i)->context.is_stopped, true);
-    rounds_stop(&(*i)->rounds);
-    indexer_free(i);
+    struct indexer *i = job->state;
+    i->job = job;
+    indexer_run(i, clock_steady_ms());
+    return indexer_failing(i) ? err_set(&job->error, ERR_IO, "some indexes are corrupt or cannot be written") : 0;
 }
+
+static void job_stop(struct background_job *job)
+{
+    struct indexer *i = job->state;
+    atomic_store(&i->context.is_stopped, true);
+}
+
+static void job_close(struct background_job *job)
+{
+    struct indexer *i = job->state;
+    indexer_free(&i);
+}
+
+const struct background_calls indexer_job = {.run = job_run, .stop = job_stop, .close = job_close};
 
 void indexer_set_ready(struct indexer *i, bool is_ready)
 {

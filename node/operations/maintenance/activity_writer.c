@@ -3,7 +3,6 @@
 #include "node/identity/auth/auth.h"
 #include "node/core/cluster/writes.h"
 #include "node/operations/maintenance/unusual_report.h"
-#include "node/core/runtime/rounds.h"
 #include "node/core/settings/settings.h"
 
 enum {
@@ -20,7 +19,7 @@ struct update {
 struct activity_writer {
     struct services *services;
     struct activity_table *table;
-    struct rounds rounds;
+    struct background_job *job;
     struct waiter waiter;
     struct unusual_reporter reporter;
     struct activity_pending taken[BATCH_MAX];
@@ -89,12 +88,10 @@ static void update_plan(struct activity_writer *w, struct store_view *v, const s
 static bool batch_plan(struct activity_writer *w)
 {
     struct store_view *v;
-    size_t n = 0;
     uint32_t now = now_s(w);
     if (store_view_open(w->services->store, &v))
         return false;
-    if (store_view_format(v) >= STORE_FORMAT_ATTRIBUTES)
-        n = activity_table_take(w->table, now, w->taken, BATCH_MAX);
+    size_t n = activity_table_take(w->table, now, w->taken, BATCH_MAX);
     if (n) {
         struct unusual_policy policy = policy_read(v);
         for (size_t i = 0; i < n; i++)
@@ -131,20 +128,19 @@ static void batch_settle(struct activity_writer *w, const Merlion__Result *resul
             continue;
         if (u->outcome.rest.network_n)
             activity_table_hold(w->table, &u->outcome.rest, now_s(w));
-        notices = notices && !rounds_stopped(&w->rounds);
+        notices = notices && !background_is_stopping(w->job);
         unusual_report(&w->reporter, &u->record, &u->outcome, &notices);
     }
 }
 
-/* False: the batch stays for the next round. */
-static bool batch_send(struct activity_writer *w)
+/* After an error, the batch stays for the next run. */
+static int batch_send(struct activity_writer *w)
 {
     Merlion__Result *result;
-    struct err_detail why;
-    int rc = write_command(w->services, &w->waiter, &w->command, &result, NULL, &why);
+    int rc = write_command(w->services, &w->waiter, &w->command, &result, NULL, &w->job->error);
     if (rc == ERR_TIMEOUT || rc == ERR_UNAVAILABLE || rc == ERR_NOSPACE) {
         w->in_doubt |= rc == ERR_TIMEOUT;
-        return false;
+        return rc;
     }
     if (rc == 0) {
         batch_settle(w, result);
@@ -153,28 +149,21 @@ static bool batch_send(struct activity_writer *w)
     arena_reset(&w->arena);
     w->n = 0;
     w->in_doubt = false;
-    return true;
+    return 0;
 }
 
-static bool may_write(struct activity_writer *w)
+static int writer_run(struct background_job *job)
 {
-    struct replication_now now;
-    if (w->services->maintenance_off || rounds_stopped(&w->rounds))
-        return false;
-    replication_now(w->services->replication, &now);
-    return now.writable && now.clock_known && !now.syncing && !now.stuck && !now.disk_full && !now.state_full &&
-           !now.others_full;
-}
-
-static void round_run(void *arg)
-{
-    struct activity_writer *w = arg;
-    for (bool more = true; more && may_write(w);) {
+    struct activity_writer *w = job->state;
+    int rc = 0;
+    w->job = job;
+    for (bool more = true; more && rc == 0 && background_may_continue(job);) {
         if (w->n == 0)
             more = batch_plan(w);
-        if (w->n && !batch_send(w))
-            return;
+        if (w->n)
+            rc = batch_send(w);
     }
+    return rc;
 }
 
 static double dropped_read(void *table)
@@ -182,7 +171,7 @@ static double dropped_read(void *table)
     return (double)activity_table_dropped(table);
 }
 
-struct activity_writer *activity_writer_start(struct services *s, const char *hostname, struct metrics *m)
+struct activity_writer *activity_writer_new(struct services *s, const char *hostname, struct metrics *m)
 {
     struct activity_writer *w = mem_zalloc(sizeof *w);
     w->services = s;
@@ -193,19 +182,15 @@ struct activity_writer *activity_writer_start(struct services *s, const char *ho
     metrics_counter_read(m, "merlion_activity_dropped_total",
                          "Updates to last logins and usage levels that were dropped because too many were waiting.",
                          NULL, dropped_read, w->table);
-    w->rounds = (struct rounds){.name = "activity", .rest_s = 1, .work = round_run, .arg = w};
-    rounds_start(&w->rounds);
     return w;
 }
 
-void activity_writer_stop(struct activity_writer **wp)
+static void writer_close(struct background_job *job)
 {
-    struct activity_writer *w = *wp;
-    *wp = NULL;
-    if (!w)
-        return;
-    rounds_stop(&w->rounds);
+    struct activity_writer *w = job->state;
     waiter_close(&w->waiter);
     arena_close(&w->arena);
     mem_free(w);
 }
+
+const struct background_calls activity_writer_job = {.run = writer_run, .close = writer_close};

@@ -7,14 +7,12 @@
 #include "node/core/cluster/problems.h"
 #include "node/operations/maintenance/suspect.h"
 #include "node/transfer/offline/folder.h"
-#include "node/core/runtime/behind.h"
 #include "node/core/runtime/memory.h"
-#include "node/core/runtime/rounds.h"
 #include "store/large.h"
 
 #include <stdio.h>
 
-enum { TELL_MS = 3000, DEFERRED_S = 1, RETRY_S = 10, NEVER_S = INT32_MAX };
+enum { TELL_MS = 3000, RETRY_MS = 10 * 1000, NEVER_S = INT32_MAX };
 /* So many crashes without a completed check may come from damage that the check has not reached yet. */
 enum { CRASHES_MAX = 4 };
 
@@ -84,12 +82,9 @@ int check_and_open(const struct config *c, const struct store_options *so, const
 /* ---- while the node runs ---- */
 
 struct checker {
-    struct store *store;
-    struct blob_log *blobs;
     void (*damaged)(void *arg, int status, const char *why);
     void *arg;
-    unsigned interval_s;
-    struct rounds rounds;
+    struct background_job *job;
     _Atomic bool owed, at_index;
     _Atomic unsigned percent; /* of the file that is being checked */
 };
@@ -98,7 +93,7 @@ static bool go_on(void *arg, uint64_t pages, uint64_t total)
 {
     struct checker *c = arg;
     atomic_store(&c->percent, pages < total ? (unsigned)(pages * 100 / total) : 100);
-    return !rounds_stopped(&c->rounds);
+    return !background_is_stopping(c->job);
 }
 
 /* Damage ends the process in here. */
@@ -112,27 +107,30 @@ static void judge(struct checker *c, int rc, const char *what, const struct err_
         log_event(LOG_WARN, "not checked for damage", LOG_S("why", why));
 }
 
-static void check_all(void *arg)
+static int check_all(struct background_job *job)
 {
-    struct checker *c = arg;
+    struct checker *c = job->state;
     struct err_detail e = {""};
     const struct store_watch w = {c, go_on};
     int64_t began = clock_steady_ms();
-    behind_others();
+    c->job = job;
     atomic_store(&c->at_index, false);
-    int state = store_check(c->store, &w, &e);
+    int state = store_check(job->services->store, &w, &e);
     judge(c, state, "the metadata store is corrupt", &e);
     atomic_store(&c->at_index, true);
-    int index = state == ERR_CANCELED ? state : blob_check(c->blobs, &w, &e);
+    int index = state == ERR_CANCELED ? state : blob_check(job->services->blobs, &w, &e);
     judge(c, index, "the body index is corrupt", &e);
     if (state == 0 && index == 0) {
         suspect_crashes_clear();
         atomic_store(&c->owed, false);
         log_event(LOG_INFO, "read for damage: none", LOG_I("ms", clock_steady_ms() - began));
     }
-    c->rounds.rest_s = c->interval_s ? c->interval_s : NEVER_S;
     if (checker_is_owed(c))
-        c->rounds.rest_s = RETRY_S;
+        job->rest_ms = RETRY_MS;
+    else if (job->rest_ms == 0)
+        job->rest_ms = NEVER_S * 1000LL;
+    job->error = e;
+    return state ? state : index;
 }
 
 bool checker_is_owed(const struct checker *c)
@@ -149,27 +147,14 @@ void checker_problem(const struct checker *c, bool in_reserve, struct member_pro
                                        : "it is in service meanwhile, because the cluster needed it");
 }
 
-struct checker *checker_start(struct store *s, struct blob_log *b, unsigned interval_s, bool deferred,
-                              void (*damaged)(void *arg, int status, const char *why), void *arg)
+struct checker *checker_new(void (*damaged)(void *arg, int status, const char *why), void *arg)
 {
-    if (interval_s == 0 && !deferred)
-        return NULL;
-    struct checker *c = mem_zalloc(sizeof *c);
-    *c = (struct checker){.store = s, .blobs = b, .damaged = damaged, .arg = arg, .interval_s = interval_s};
-    c->rounds =
-        (struct rounds){.name = "checker", .rest_s = deferred ? DEFERRED_S : interval_s, .work = check_all, .arg = c};
-    atomic_store(&c->owed, suspect_crashes() > 0);
-    rounds_start(&c->rounds);
+    struct checker *c = mem_alloc(sizeof *c);
+    *c = (struct checker){.damaged = damaged, .arg = arg, .owed = suspect_crashes() > 0};
     return c;
 }
 
-void checker_stop(struct checker **cp)
-{
-    if (*cp)
-        rounds_stop(&(*cp)->rounds);
-    mem_free(*cp);
-    *cp = NULL;
-}
+const struct background_calls checker_job = {.run = check_all, .close = background_state_free};
 
 /* ---- maild check ---- */
 

@@ -13,25 +13,24 @@
 #ifndef NODE_MAINTENANCE_CHECK_H
 #define NODE_MAINTENANCE_CHECK_H
 
+#include "node/core/background/job.h"
 #include "node/core/config/config.h"
 #include "replication/problems.h"
 #include "store/bodies.h"
 #include "store/store.h"
 
-/* Checks and opens both, under the data directory's lock. *deferred_r: pass it to checker_start. */
+/* Checks and opens both, under the data directory's lock. *deferred_r: checker_job must start soon. */
 int check_and_open(const struct config *c, const struct store_options *so, const struct blob_options *bo,
                    struct store **s_r, struct blob_log **b_r, bool *deferred_r, struct err_detail *e);
 
 struct checker;
-/* interval_s 0: never, except for a deferred check. damaged is called on the checker's thread, and does not return. */
-struct checker *checker_start(struct store *s, struct blob_log *b, unsigned interval_s, bool deferred,
-                              void (*damaged)(void *arg, int status, const char *why), void *arg);
+/* damaged is called on the job's thread, and does not return. */
+struct checker *checker_new(void (*damaged)(void *arg, int status, const char *why), void *arg);
+extern const struct background_calls checker_job; /* with an interval of 0, it passes only once */
 /* The check that a crash made necessary has not passed yet. c may be NULL. */
 bool checker_is_owed(const struct checker *c);
 /* Reports that check and its progress. */
 void checker_problem(const struct checker *c, bool in_reserve, struct member_problems *out);
-/* NULL is fine. Waits for a check under way to stop. */
-void checker_stop(struct checker **c);
 
 /* `maild check`: says on standard output what it found. Returns the exit code: */
 enum { CHECK_WHOLE = 0, CHECK_FAILED = 1, CHECK_STATE_DAMAGED = 3, CHECK_INDEX_DAMAGED = 4, CHECK_BODIES_DAMAGED = 5 };

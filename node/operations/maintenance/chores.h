@@ -5,11 +5,10 @@
 #define NODE_MAINTENANCE_CHORES_H
 
 #include "io/loop.h"
-#include "node/core/runtime/services.h"
+#include "node/core/background/job.h"
 
 struct chores;
-struct chores *chores_start(struct services *s, struct loop *loop);
-/* Before replication ends. The rest is freed when the step under way came home; the loop must turn until then. */
-void chores_stop(struct chores **c);
+struct chores *chores_new(struct loop *loop); /* one for each job */
+extern const struct background_calls chores_job, receipts_job;
 
 #endif

@@ -3,7 +3,6 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "node/core/cluster/writes.h"
-#include "node/core/runtime/rounds.h"
 #include "store/domain_limits.h"
 #include "store/waiting.h"
 
@@ -11,17 +10,14 @@
 #include <stdio.h>
 
 enum {
-    REST_S = 2,
-    REST_FACTOR = 10,      /* a rest is also this many times as long as the reading before it */
+    REST_FACTOR = 10,      /* a rest is at least this many times as long as the reading before it */
     STEP_ADDRESSES = 1000, /* in one view */
     WRITE_WAIT_MS = 2000,
 };
 
 struct domain_meter {
-    struct rounds rounds;
-    struct services *services;
-    uint64_t index; /* applied when the last complete pass began */
-    int64_t next_ms;
+    struct background_job *job;
+    uint64_t index;     /* applied when the last complete pass began */
     int64_t writing_ms; /* of this pass */
 };
 
@@ -45,7 +41,7 @@ static int domain_next(struct domain_meter *m, struct reading *r)
     struct store_view *v;
     const struct reading previous = *r;
     const struct attribute_owner after = owner_domain(slice_str(previous.name));
-    int rc = store_view_open(m->services->store, &v);
+    int rc = store_view_open(m->job->services->store, &v);
     if (rc)
         return rc;
     r->found = false;
@@ -62,7 +58,7 @@ static int usage_read(struct domain_meter *m, const char *domain, struct store_d
 {
     for (bool more = true; more;) {
         struct store_view *v;
-        int rc = rounds_stopped(&m->rounds) ? ERR_CANCELED : store_view_open(m->services->store, &v);
+        int rc = background_is_stopping(m->job) ? ERR_CANCELED : store_view_open(m->job->services->store, &v);
         if (rc)
             return rc;
         more = store_domain_usage_step(v, slice_str(domain), u, STEP_ADDRESSES);
@@ -77,7 +73,6 @@ static int publish(struct domain_meter *m, const char *domain, uint64_t bytes)
     char text[24] = "";
     struct arena arena = {0};
     struct waiter waiter;
-    struct err_detail e;
     Merlion__Command command;
     int64_t begun_ms = clock_steady_ms();
     if (bytes)
@@ -86,7 +81,7 @@ static int publish(struct domain_meter *m, const char *domain, uint64_t bytes)
                            SLICE_LITERAL(DOMAIN_MEASURED), slice_str(text));
     waiter_init(&waiter);
     waiter.wait_ms = WRITE_WAIT_MS;
-    int rc = write_command(m->services, &waiter, &command, NULL, NULL, &e);
+    int rc = write_command(m->job->services, &waiter, &command, NULL, NULL, &m->job->error);
     waiter_close(&waiter);
     arena_close(&arena);
     m->writing_ms += clock_steady_ms() - begun_ms;
@@ -128,37 +123,32 @@ static int pass_run(struct domain_meter *m)
     return rc;
 }
 
-static void meter_work(void *arg)
+static int meter_run(struct background_job *job)
 {
-    struct domain_meter *m = arg;
-    struct replication_now now;
+    struct domain_meter *m = job->state;
     struct store_view *v;
     int64_t begun_ms = clock_steady_ms();
-    replication_now(m->services->replication, &now);
-    if (!now.is_leader || begun_ms < m->next_ms || store_view_open(m->services->store, &v))
-        return;
+    int rc = store_view_open(job->services->store, &v);
+    if (rc)
+        return rc;
     uint64_t index = store_view_index(v);
     store_view_close(&v);
+    if (index == m->index)
+        return 0;
+    m->job = job;
     m->writing_ms = 0;
-    if (index != m->index && pass_run(m) == 0)
+    rc = pass_run(m);
+    if (rc == 0)
         m->index = index;
-    int64_t ended_ms = clock_steady_ms();
-    m->next_ms = ended_ms + REST_FACTOR * (ended_ms - begun_ms - m->writing_ms);
+    int64_t rest_ms = REST_FACTOR * (clock_steady_ms() - begun_ms - m->writing_ms);
+    if (rest_ms > job->rest_ms)
+        job->rest_ms = rest_ms;
+    return rc;
 }
 
-struct domain_meter *domain_meter_start(struct services *s)
+struct domain_meter *domain_meter_new(void)
 {
-    struct domain_meter *m = mem_zalloc(sizeof *m);
-    m->services = s;
-    m->rounds = (struct rounds){.name = "domain meter", .rest_s = REST_S, .work = meter_work, .arg = m};
-    rounds_start(&m->rounds);
-    return m;
+    return mem_zalloc(sizeof(struct domain_meter));
 }
 
-void domain_meter_stop(struct domain_meter **m)
-{
-    if (*m)
-        rounds_stop(&(*m)->rounds);
-    mem_free(*m);
-    *m = NULL;
-}
+const struct background_calls domain_meter_job = {.run = meter_run, .close = background_state_free};

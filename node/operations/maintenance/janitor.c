@@ -2,9 +2,9 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "node/operations/maintenance/check.h"
 #include "node/operations/maintenance/sweep_schedule.h"
 #include "node/core/runtime/disk_space.h"
-#include "node/core/runtime/rounds.h"
 #include "node/mailbox/search/cold/cold_index.h"
 #include "node/mailbox/search/texts/texts.h"
 #include "store/compaction.h"
@@ -15,7 +15,7 @@
 /* Each look goes through the index of all bodies: it takes a hundredth of a processor at most, however many there are. */
 enum { REST_S = 30, SHARE = 100 };
 /* While bodies move to the bucket it looks more often, and may take more; as much as it needs if mail is about to be refused. */
-enum { TIERING_REST_S = 1, TIERING_SHARE = 10 };
+enum { TIERING_SHARE = 10 };
 /* The same while space is short. The disk is tight in the last sixteenth above the floor. */
 enum { SHORT_SHARE = 10, TIGHT_REST_S = 5, TIGHT_PERMILLE = COMPACTION_USUAL_PERMILLE / 4 };
 enum { SPARE_BYTES = 16 << 20 }; /* that compaction leaves of the reserve, for the Raft log and the indexes */
@@ -24,7 +24,8 @@ enum { SWEEP_SLICE_US = 100 * 1000 };
 
 struct janitor {
     struct services *services;
-    struct rounds rounds;
+    struct background_job *job;
+    const struct checker *checker;
     const char *data;
     uint64_t reserve, free_min, segment; /* bytes */
     uint64_t looked_free;                /* free bytes after the last look */
@@ -45,7 +46,7 @@ struct janitor {
  * before mail would be refused, the indexer has to read it from the bucket instead. */
 static bool cold_release(struct janitor *j, const struct store_content *content)
 {
-    if (rounds_stopped(&j->rounds))
+    if (background_is_stopping(j->job))
         return false;
     if (!texts_release(j->services->texts, content->email_id) && atomic_load(&j->free_bytes) > j->free_min / 4 * 3) {
         j->cold_bodies = 0; /* look again soon */
@@ -105,11 +106,11 @@ static void cold_index_maintain(struct janitor *j)
 {
     if (clock_steady_us() >= j->cold_index_us) {
         int64_t begun_us = clock_thread_us();
-        while (!rounds_stopped(&j->rounds) && cold_index_collect(j->services->cold_index))
+        while (!background_is_stopping(j->job) && cold_index_collect(j->services->cold_index))
             continue;
         j->cold_index_us = clock_steady_us() + REST_S * 1000000LL + SHARE * (clock_thread_us() - begun_us);
     }
-    while (!rounds_stopped(&j->rounds) && cold_index_trim(j->services->cold_index))
+    while (!background_is_stopping(j->job) && cold_index_trim(j->services->cold_index))
         continue;
 }
 
@@ -151,7 +152,7 @@ static struct compaction compaction_plan(struct janitor *j)
 
 static bool must_pause(struct janitor *j)
 {
-    return rounds_stopped(&j->rounds) || atomic_load(&j->services->bodies_held);
+    return background_is_stopping(j->job) || atomic_load(&j->services->bodies_held);
 }
 
 static bool look_is_due(const struct janitor *j, unsigned permille, uint64_t cold_bodies)
@@ -212,9 +213,8 @@ static uint64_t sweep_slice(struct janitor *j, int64_t time_ms)
     return freed;
 }
 
-static void collect(void *arg)
+static void collect(struct janitor *j)
 {
-    struct janitor *j = arg;
     const struct compaction c = compaction_plan(j);
     blob_tight_set(j->services->blobs, c.garbage_permille < TIGHT_PERMILLE);
     cold_index_maintain(j);
@@ -231,26 +231,31 @@ static void collect(void *arg)
         log_event(LOG_INFO, "space of bodies freed", LOG_U("bytes", freed));
 }
 
-struct janitor *janitor_start(struct services *s, const char *data_dir, uint64_t disk_reserve)
+static int janitor_run(struct background_job *job)
+{
+    struct janitor *j = job->state;
+    j->job = job;
+    if (checker_is_owed(j->checker)) /* it would delete the bodies whose references a corrupt page hides */
+        job->waits_for = "the integrity check";
+    else
+        collect(j);
+    return 0;
+}
+
+struct janitor *janitor_new(struct services *s, const struct checker *checker, const char *data_dir,
+                            uint64_t disk_reserve)
 {
     struct janitor *j = mem_zalloc(sizeof *j);
     *j = (struct janitor){.services = s,
+                          .checker = checker,
                           .data = data_dir,
                           .reserve = disk_reserve,
                           .free_min = disk_free_minimum(disk_reserve),
                           .segment = disk_segment_bytes(data_dir),
                           .sweeps = {.data_dir = data_dir},
                           .looked_us = clock_steady_us(),
-                          .cold_index_us = clock_steady_us() + REST_S * 1000000LL,
-                          .rounds = {.name = "janitor", .rest_s = TIERING_REST_S, .work = collect, .arg = j}};
-    rounds_start(&j->rounds);
+                          .cold_index_us = clock_steady_us() + REST_S * 1000000LL};
     return j;
 }
 
-void janitor_stop(struct janitor **jp)
-{
-    if (*jp)
-        rounds_stop(&(*jp)->rounds);
-    mem_free(*jp);
-    *jp = NULL;
-}
+const struct background_calls janitor_job = {.run = janitor_run, .close = background_state_free};

@@ -1,10 +1,9 @@
-/* One pass a second over the members' host names. It never waits for a lookup. */
+/* One pass over the members' host names. It never waits for a lookup. */
 #include "node/operations/maintenance/peer_names.h"
 
 #include "base/log.h"
 #include "io/resolver.h"
 #include "node/core/cluster/problems.h"
-#include "node/core/runtime/rounds.h"
 #include "replication/addresses.h"
 
 #include <stdio.h>
@@ -20,12 +19,9 @@ struct finding {
 };
 
 struct peer_names {
-    struct rounds rounds;
-    struct services *services;
     const struct config *config;
     struct buf saved;
-    bool save_failed;
-    pthread_mutex_t lock; /* for changing `worst`, and for other threads that read it */
+    bool has_run, save_failed;
     struct finding worst;
 };
 
@@ -82,42 +78,22 @@ static void finding_publish(struct peer_names *p, const struct finding *f)
     else
         log_event(LOG_WARN, "peer name lookup failing", LOG_S("member", f->member), LOG_S("host", f->host),
                   LOG_S("why", f->why), LOG_S("address", f->severity == UNKNOWN ? "unknown" : "remembered"));
-    pthread_mutex_lock(&p->lock);
     p->worst = *f;
-    pthread_mutex_unlock(&p->lock);
 }
 
-static void save(struct peer_names *p, struct slice text)
+static int save(struct peer_names *p, struct slice text, struct err_detail *e)
 {
-    struct err_detail e;
     if (slice_eq(text, buf_slice(&p->saved)))
-        return;
-    bool failed = peer_addresses_save(p->config->data, text, &e) != 0;
-    if (!failed) {
+        return 0;
+    int rc = peer_addresses_save(p->config->data, text, e);
+    if (rc == 0) {
         buf_clear(&p->saved);
         buf_append_slice(&p->saved, text);
     } else if (!p->save_failed) {
-        log_event(LOG_WARN, "peer addresses not saved", LOG_S("why", e.text));
+        log_event(LOG_WARN, "peer addresses not saved", LOG_S("why", e->text));
     }
-    p->save_failed = failed;
-}
-
-static void pass_run(void *arg)
-{
-    struct peer_names *p = arg;
-    struct pass pass = {.config = p->config};
-    struct replication_now now;
-    struct store_view *v;
-    replication_now(p->services->replication, &now);
-    if (store_view_open(p->services->store, &v) != 0)
-        return;
-    store_member_each(v, member_watch, &pass);
-    store_view_close(&v);
-    address_watch(&pass, slice_str(p->config->peer_listen));
-    finding_publish(p, &pass.worst);
-    if (now.level) /* a store that is being rebuilt lacks members */
-        save(p, buf_slice(&pass.text));
-    buf_close(&pass.text);
+    p->save_failed = rc != 0;
+    return rc;
 }
 
 struct member_search {
@@ -132,12 +108,9 @@ static bool member_match(void *arg, const struct store_member *m)
     return !search->found;
 }
 
-static void overrides_check(struct store *store, struct slice overrides)
+static void overrides_check(struct store_view *v, struct slice overrides)
 {
     struct slice name, address;
-    struct store_view *v;
-    if (store_view_open(store, &v) != 0)
-        return;
     while (peer_override_next(&overrides, &name, &address)) {
         struct member_search search = {.name = name};
         char *text = mem_strndup(name);
@@ -146,44 +119,53 @@ static void overrides_check(struct store *store, struct slice overrides)
             log_event(LOG_WARN, "unknown member in peer addresses", LOG_S("member", text));
         mem_free(text);
     }
-    store_view_close(&v);
-}
-
-struct peer_names *peer_names_start(struct services *s, const struct config *c)
-{
-    struct peer_names *p = mem_alloc(sizeof *p);
-    *p = (struct peer_names){
-        .rounds = {.name = "peer-names", .rest_s = 1, .work = pass_run, .arg = p}, .services = s, .config = c};
-    pthread_mutex_init(&p->lock, NULL);
-    if (c->peer_addresses)
-        overrides_check(s->store, slice_str(c->peer_addresses));
-    rounds_start(&p->rounds);
-    return p;
 }
 
 /* The text names the member and not its host, because the status page shows no addresses. */
-void peer_names_problems(struct peer_names *p, struct member_problems *out)
+static void problem_add(const struct finding *f, struct member_problems *out)
 {
-    if (!p)
-        return;
-    pthread_mutex_lock(&p->lock);
-    const struct finding *f = &p->worst;
     if (f->severity != RESOLVED)
         member_problems_add(out, PROBLEM_PEER_NAME,
                             "it %s the host name of %s (%s), and %s: check the DNS record and the name servers in "
                             "/etc/resolv.conf",
                             f->severity == SLOW ? "is slow to resolve" : "cannot resolve", f->member, f->why,
                             f->severity == UNKNOWN ? "knows no address for it" : "uses its last known address");
-    pthread_mutex_unlock(&p->lock);
 }
 
-void peer_names_stop(struct peer_names **p)
+static int pass_run(struct background_job *job)
 {
-    if (!*p)
-        return;
-    rounds_stop(&(*p)->rounds);
-    pthread_mutex_destroy(&(*p)->lock);
-    buf_close(&(*p)->saved);
-    mem_free(*p);
-    *p = NULL;
+    struct peer_names *p = job->state;
+    struct pass pass = {.config = p->config};
+    struct store_view *v;
+    int rc = store_view_open(job->services->store, &v);
+    if (rc)
+        return rc;
+    if (!p->has_run)
+        overrides_check(v, slice_str(p->config->peer_addresses));
+    p->has_run = true;
+    store_member_each(v, member_watch, &pass);
+    store_view_close(&v);
+    address_watch(&pass, slice_str(p->config->peer_listen));
+    finding_publish(p, &pass.worst);
+    problem_add(&p->worst, &job->problems);
+    if (job->now.level) /* a store that is being rebuilt lacks members */
+        rc = save(p, buf_slice(&pass.text), &job->error);
+    buf_close(&pass.text);
+    return rc;
 }
+
+struct peer_names *peer_names_new(const struct config *c)
+{
+    struct peer_names *p = mem_zalloc(sizeof *p);
+    p->config = c;
+    return p;
+}
+
+static void peer_names_close(struct background_job *job)
+{
+    struct peer_names *p = job->state;
+    buf_close(&p->saved);
+    mem_free(p);
+}
+
+const struct background_calls peer_names_job = {.run = pass_run, .close = peer_names_close};

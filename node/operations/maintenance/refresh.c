@@ -3,14 +3,6 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "node/core/cluster/secrets.h"
-#include "node/core/runtime/rounds.h"
-
-enum { REST_S = 5 };
-
-struct refresher {
-    struct rounds rounds;
-    struct services *services;
-};
 
 /* Who had a node's disk or memory could listen in on clients by the secrets that the nodes share. */
 static void secrets_renew(struct services *s)
@@ -25,30 +17,14 @@ static void secrets_renew(struct services *s)
     store_view_close(&v);
 }
 
-static void look(void *arg)
+static int refresh_run(struct background_job *job)
 {
-    struct refresher *f = arg;
-    struct err_detail e = {{0}};
-    int rc = replication_refresh(f->services->replication, &e);
-    secrets_renew(f->services);
+    int rc = replication_refresh(job->services->replication, &job->error);
+    secrets_renew(job->services);
     if (rc)
         log_event(LOG_WARN, "the cluster has not taken this node's new address or certificate yet", LOG_E("error", rc),
-                  LOG_S("why", e.text));
+                  LOG_S("why", job->error.text));
+    return rc;
 }
 
-struct refresher *refresher_start(struct services *s)
-{
-    struct refresher *f = mem_zalloc(sizeof *f);
-    f->services = s;
-    f->rounds = (struct rounds){.name = "refresh", .rest_s = REST_S, .work = look, .arg = f};
-    rounds_start(&f->rounds);
-    return f;
-}
-
-void refresher_stop(struct refresher **f)
-{
-    if (*f)
-        rounds_stop(&(*f)->rounds);
-    mem_free(*f);
-    *f = NULL;
-}
+const struct background_calls refresh_job = {.run = refresh_run};

@@ -2,10 +2,8 @@
 #ifndef NODE_MAINTENANCE_REFRESH_H
 #define NODE_MAINTENANCE_REFRESH_H
 
-#include "node/core/runtime/services.h"
+#include "node/core/background/job.h"
 
-struct refresher;
-struct refresher *refresher_start(struct services *s);
-void refresher_stop(struct refresher **f); /* NULL is fine; before replication_stop */
+extern const struct background_calls refresh_job;
 
 #endif

@@ -2,18 +2,19 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "node/core/cluster/problems.h"
 
 #include <stdio.h>
 
+enum { ANSWER_MS = 15 * 1000 };
+
 struct replicas {
     struct replication_status status;
-    struct services *services;
+    struct background_job *job;
     struct loop *loop;
-    int64_t next_ms;
     uint64_t index; /* of the last comparison */
-    bool asking;
     _Atomic bool differ;
-    char problem[256];
+    char names[200]; /* of those that differ */
 };
 
 static double differ_read(void *arg)
@@ -21,20 +22,13 @@ static double differ_read(void *arg)
     return atomic_load((_Atomic bool *)arg);
 }
 
-struct replicas *replicas_new(struct services *s, struct loop *loop, struct metrics *m)
+struct replicas *replicas_new(struct loop *loop, struct metrics *m)
 {
     struct replicas *r = mem_zalloc(sizeof *r);
-    r->services = s;
     r->loop = loop;
     metrics_gauge(m, "merlion_replicas_differ", "1 while this node is the leader and finds that replicas differ", NULL,
                   differ_read, &r->differ);
     return r;
-}
-
-void replicas_free(struct replicas **r)
-{
-    mem_free(*r);
-    *r = NULL;
 }
 
 static bool same(const struct member_status *a, const struct member_status *b)
@@ -65,44 +59,49 @@ void replicas_compare(const struct replication_status *s, char *out, size_t n)
     }
 }
 
+static void problem_add(const struct replicas *r)
+{
+    if (r->differ)
+        member_problems_add(&r->job->problems, PROBLEM_REPLICAS_DIFFER,
+                            "REPLICAS DIFFER from the majority: %s (mailctl verify)", r->names);
+}
+
 static void compared(struct task *t)
 {
     struct replicas *r = container_of(t, struct replicas, status.task);
-    char names[200];
-    r->asking = false;
-    if (r->status.status)
-        return;
-    replicas_compare(&r->status, names, sizeof names);
-    bool differ = names[0];
-    if (differ)
-        log_event(LOG_ERROR, "replicas differ: keep the nodes as they are, and report this",
-                  LOG_S("others_than_most", names), LOG_U("commit", r->status.commit));
-    atomic_store(&r->differ, differ);
-    r->problem[0] = 0;
-    if (differ)
-        snprintf(r->problem, sizeof r->problem, "REPLICAS DIFFER from the majority: %s (mailctl verify)", names);
-}
-
-void replicas_tick(struct replicas *r, const struct replication_now *now, int64_t now_ms)
-{
-    if (!now->is_leader) {
-        r->problem[0] = 0; /* the leader says it */
-        atomic_store(&r->differ, false);
-        r->index = 0;
+    if (r->status.status == 0) {
+        replicas_compare(&r->status, r->names, sizeof r->names);
+        atomic_store(&r->differ, r->names[0] != 0);
+        if (r->differ)
+            log_event(LOG_ERROR, "replicas differ: keep the nodes as they are, and report this",
+                      LOG_S("others_than_most", r->names), LOG_U("commit", r->status.commit));
     }
-    if (r->asking || !now->is_leader || now_ms < r->next_ms)
-        return;
-    r->next_ms = now_ms + REPLICAS_MS;
-    if (now->commit <= r->index + 1) /* but the marker of the last comparison */
-        return;
-    r->index = now->commit;
-    r->asking = true;
-    r->status = (struct replication_status){
-        .task.run = compared, .home = &r->loop->queue, .timeout_ms = REPLICAS_MS / 2, .digests = true};
-    replication_status(r->services->replication, &r->status);
+    problem_add(r);
+    background_finish(r->job, r->status.status);
 }
 
-const char *replicas_problem(const struct replicas *r)
+static int replicas_run(struct background_job *job)
 {
-    return r->problem;
+    struct replicas *r = job->state;
+    r->job = job;
+    if (job->now.commit <= r->index + 1) { /* but the marker of the last comparison */
+        problem_add(r);
+        return BACKGROUND_IDLE;
+    }
+    r->index = job->now.commit;
+    r->status = (struct replication_status){
+        .task.run = compared, .home = &r->loop->queue, .timeout_ms = ANSWER_MS, .digests = true};
+    replication_status(job->services->replication, &r->status);
+    return BACKGROUND_PENDING;
 }
+
+/* The next leader says it. */
+static void replicas_pause(struct background_job *job)
+{
+    struct replicas *r = job->state;
+    atomic_store(&r->differ, false);
+    r->index = 0;
+}
+
+const struct background_calls replicas_job = {
+    .run = replicas_run, .pause = replicas_pause, .close = background_state_free};

@@ -1,7 +1,6 @@
 #include "node/operations/maintenance/watchdog.h"
 
 #include "base/mem.h"
-#include "node/core/runtime/rounds.h"
 #include "node/core/runtime/systemd_notify.h"
 #include "replication/health.h"
 
@@ -16,7 +15,6 @@ enum { PROBE_EVERY_S = 5, PROBE_BYTES = 4096, PROBE_FILES = 2 };
 
 struct watchdog {
     struct watchdog_config c;
-    struct rounds prober, supervisor;
     _Atomic(struct replication *) replication;
     _Atomic int64_t beat_ms; /* steady clock */
     int64_t patience_ms;     /* with a thread that makes no progress; 0: systemd wants no keep-alives */
@@ -28,13 +26,13 @@ struct watchdog {
 /* ---- test writes ---- */
 
 /* Errors are left to the writes that matter. */
-static void probe(void *arg)
+static int probe(struct background_job *job)
 {
     static const char block[PROBE_BYTES] = {1};
-    struct watchdog *w = arg;
-    struct replication *r = atomic_load(&w->replication);
-    if (!r || (w->probe_in_s-- > 0 && !replication_disk_doubted(r)))
-        return;
+    struct watchdog *w = job->state;
+    struct replication *r = job->services->replication;
+    if (w->probe_in_s-- > 0 && !replication_disk_doubted(r))
+        return 0;
     w->probe_in_s = PROBE_EVERY_S - 1;
     for (unsigned i = 0; i < PROBE_FILES; i++) {
         if (w->files[i] < 0)
@@ -44,6 +42,7 @@ static void probe(void *arg)
             (void)fdatasync(w->files[i]);
         io_timer_end(replication_disk_probe_timer(r));
     }
+    return 0;
 }
 
 static void files_open(struct watchdog *w, const char *data)
@@ -70,9 +69,9 @@ static bool threads_progress(const struct watchdog *w, struct replication *r)
 
 /* A restart does not help a thread that waits for the disk, so keep-alives continue then. Seconds are counted here, so that a
  * pause of the whole machine is not blamed on the disk. */
-static void supervise(void *arg)
+static int supervise(struct background_job *job)
 {
-    struct watchdog *w = arg;
+    struct watchdog *w = job->state;
     struct replication *r = atomic_load(&w->replication);
     int64_t waited_s = r ? replication_disk_wait_ms(r) / 1000 : 0;
     w->stalled_s = w->stalled_s < waited_s ? w->stalled_s + 1 : waited_s;
@@ -80,9 +79,10 @@ static void supervise(void *arg)
         w->c.timed_out();
     if (w->patience_ms != 0 && (waited_s > 0 || threads_progress(w, r)))
         systemd_notify(SYSTEMD_WATCHDOG);
+    return 0;
 }
 
-struct watchdog *watchdog_start(const struct watchdog_config *c)
+struct watchdog *watchdog_new(const struct watchdog_config *c)
 {
     struct watchdog *w = mem_zalloc(sizeof *w);
     uint64_t watchdog_us;
@@ -91,10 +91,6 @@ struct watchdog *watchdog_start(const struct watchdog_config *c)
         w->patience_ms = (int64_t)(watchdog_us / 1000 / 4);
     files_open(w, c->data);
     watchdog_beat(w);
-    w->prober = (struct rounds){.name = "disk-probe", .rest_s = 1, .work = probe, .arg = w};
-    w->supervisor = (struct rounds){.name = "watchdog", .rest_s = 1, .work = supervise, .arg = w};
-    rounds_start(&w->prober);
-    rounds_start(&w->supervisor);
     return w;
 }
 
@@ -108,16 +104,14 @@ void watchdog_beat(struct watchdog *w)
     atomic_store(&w->beat_ms, clock_steady_ms());
 }
 
-void watchdog_stop(struct watchdog **wp)
+static void watchdog_close(struct background_job *job)
 {
-    struct watchdog *w = *wp;
-    *wp = NULL;
-    if (!w)
-        return;
-    rounds_stop(&w->prober);
-    rounds_stop(&w->supervisor);
+    struct watchdog *w = job->state;
     for (unsigned i = 0; i < PROBE_FILES; i++)
         if (w->files[i] >= 0)
             close(w->files[i]);
     mem_free(w);
 }
+
+const struct background_calls watchdog_job = {.run = supervise, .close = watchdog_close};
+const struct background_calls disk_probe_job = {.run = probe};

@@ -16,7 +16,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum { NOTE_MS = 12 * 3600 * 1000, STEP_ACCOUNTS = 1000, TOP_ACCOUNTS = 10, SAMPLE_ROWS = 1 << 16, SAMPLE_MS = 1000 };
+enum { STEP_ACCOUNTS = 1000, TOP_ACCOUNTS = 10, SAMPLE_ROWS = 1 << 16, SAMPLE_MS = 1000 };
 
 struct account_size {
     uint64_t id, bytes; /* with retained mail */
@@ -32,7 +32,6 @@ struct disk_usage {
     struct questions *questions;
     const char *data_dir;
     const struct disk_watch *watch;
-    int64_t note_ms;
     struct sizes older, newer; /* for the jobs, which never run side by side */
 };
 
@@ -233,13 +232,13 @@ static void survey_start(void *usage, struct asked *asked)
     compute_submit(u->services->compute, &s->job);
 }
 
-void disk_usage_tick(struct disk_usage *u)
+static int note_run(struct background_job *job)
 {
-    if (clock_steady_ms() < u->note_ms)
-        return;
-    u->note_ms = clock_steady_ms() + NOTE_MS;
-    survey_start(u, NULL);
+    survey_start(job->state, NULL);
+    return 0;
 }
+
+const struct background_calls disk_usage_job = {.run = note_run};
 
 static double inodes_read(void *usage)
 {

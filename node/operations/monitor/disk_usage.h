@@ -3,20 +3,19 @@
 #ifndef NODE_MONITOR_DISK_USAGE_H
 #define NODE_MONITOR_DISK_USAGE_H
 
+#include "node/core/background/job.h"
 #include "node/core/cluster/questions.h"
-
-/* The answer is JSON: a row of the command's `nodes`, with `growth_ms` and `accounts`. Releases before 0.7.0 give none. */
-#define QUESTION_DISK_USAGE ((enum question_kind)32)
 
 struct disk_usage;
 struct disk_watch;
 struct metrics;
 
-/* The arguments are borrowed. */
+/* The arguments are borrowed. It answers QUESTION_DISK_USAGE with JSON: a row of the command's `nodes`, with `growth_ms` and
+ * `accounts`. */
 struct disk_usage *disk_usage_new(struct services *s, struct questions *q, struct metrics *m, const char *data_dir,
                                   const struct disk_watch *watch);
 void disk_usage_free(struct disk_usage **u); /* after the loop has ended */
-/* While the node is up to date: notes the accounts' sizes twice a day. */
-void disk_usage_tick(struct disk_usage *u);
+/* Notes the accounts' sizes, from which their growth is calculated. */
+extern const struct background_calls disk_usage_job;
 
 #endif

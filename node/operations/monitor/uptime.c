@@ -10,7 +10,6 @@
 #include "node/operations/monitor/uptime_requests.h"
 #include "node/operations/monitor/uptime_sample.h"
 #include "node/operations/monitor/uptime_store.h"
-#include "node/core/runtime/rounds.h"
 
 enum {
     LEADER_PAUSE_MS = 60 * 1000,
@@ -42,7 +41,6 @@ struct uptime {
     unsigned failure_n;
 
     /* The writer's. */
-    struct rounds rounds;
     struct uptime_events events;
     uint64_t situation; /* at the last complete replication */
     int64_t replicated_ms;
@@ -198,15 +196,15 @@ static uint64_t situation_of(struct store_view *v, const struct replication_now 
     return checksum64(slice_make(facts, sizeof facts));
 }
 
-static void writer_work(void *arg)
+static int writer_run(struct background_job *job)
 {
-    struct uptime *u = arg;
-    struct replication_now now;
+    struct uptime *u = job->state;
+    const struct replication_now now = job->now;
     struct store_view *v;
     struct buf events = {0};
-    if (store_view_open(u->services->store, &v))
-        return;
-    replication_now(u->services->replication, &now);
+    int rc = store_view_open(u->services->store, &v);
+    if (rc)
+        return rc;
     bool is_probing = setting_equals(v, SETTING_PROBE, "yes");
     bool can_write = now.writable && now.clock_known && store_view_format(v) >= STORE_FORMAT_UPTIME;
     uint64_t situation = situation_of(v, &now);
@@ -228,6 +226,7 @@ static void writer_work(void *arg)
         replicate_if_due(u, now.is_leader, situation);
     else
         u->situation = 0;
+    return u->save_status;
 }
 
 /* ---- samples ---- */
@@ -343,27 +342,35 @@ void uptime_start(struct uptime *u)
     gap_explain(u, "all nodes were stopped");
     u->sample_start_s = INT64_MAX;
     u->sampled_ms = clock_steady_ms();
-    u->rounds = (struct rounds){.name = "uptime", .rest_s = 1, .work = writer_work, .arg = u};
-    rounds_start(&u->rounds);
     u->is_running = true;
 }
 
-void uptime_tick(struct uptime *u, const struct replication_now *now, struct member_problems *problems)
+/* The node stops. */
+static void writer_pause(struct background_job *job)
 {
-    uptime_alarm_tick(u->alarm, now, problems);
-}
-
-void uptime_stop(struct uptime *u)
-{
-    if (!u || !u->is_running)
-        return;
-    u->is_running = false;
-    uptime_alarm_stop(u->alarm);
-    rounds_stop(&u->rounds);
+    struct uptime *u = job->state;
     requests_add(u);
     u->is_dirty = u->is_dirty || u->counts_requests;
     pending_save(u);
 }
+
+const struct background_calls uptime_job = {.run = writer_run, .pause = writer_pause};
+
+static int alarm_run(struct background_job *job)
+{
+    struct uptime *u = job->state;
+    uptime_alarm_tick(u->alarm, &job->now, &job->problems);
+    return 0;
+}
+
+static void alarm_stop(struct background_job *job)
+{
+    struct uptime *u = job->state;
+    u->is_running = false;
+    uptime_alarm_stop(u->alarm);
+}
+
+const struct background_calls error_budget_job = {.run = alarm_run, .stop = alarm_stop};
 
 void uptime_free(struct uptime **u)
 {

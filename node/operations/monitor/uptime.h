@@ -6,22 +6,20 @@
 #ifndef NODE_MONITOR_UPTIME_H
 #define NODE_MONITOR_UPTIME_H
 
+#include "node/core/background/job.h"
 #include "node/core/cluster/health_report.h"
 #include "node/core/cluster/questions.h"
 #include "node/operations/monitor/probe.h"
 
 struct uptime;
 
-/* The arguments must stay until uptime_stop. */
+/* The arguments must stay until its jobs have stopped. */
 struct uptime *uptime_new(struct services *s, const char *data_dir, struct probe *probe, struct health_report *health,
                           struct questions *questions);
 /* Once the node is a member. */
 void uptime_start(struct uptime *u);
-/* A few times a second. Reports an error budget that burns fast. */
-void uptime_tick(struct uptime *u, const struct replication_now *now, struct member_problems *problems);
-/* Before replication stops. NULL is fine. */
-void uptime_stop(struct uptime *u);
-/* After the loop has ended. */
+/* The writer, which blocks; and on the main loop, the report of an error budget that burns fast. */
+extern const struct background_calls uptime_job, error_budget_job;
 void uptime_free(struct uptime **u);
 
 #endif

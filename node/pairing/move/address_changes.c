@@ -29,12 +29,12 @@ static int row_send(struct frame *job, const struct pair_peer *peer, bool is_pai
 
 static void send_run(struct frame *job, void *arg)
 {
-    struct address_change_sender *sender = arg;
+    struct background_job *owner = arg;
     struct arena arena = {0};
     struct store_view *v;
     int failure = 0;
-    sender->is_running = true;
-    for (uint64_t from = 1; from && sender->is_leader && failure != ERR_CANCELED && frame_sync_view(job, &v) == 0;) {
+    for (uint64_t from = 1;
+         from && failure != ERR_CANCELED && background_may_continue(owner) && frame_sync_view(job, &v) == 0;) {
         Merlion__Command removal;
         const struct address_change_row row = store_address_change_first(v, from);
         const struct slice value = arena_copy(&arena, row.value);
@@ -56,20 +56,21 @@ static void send_run(struct frame *job, void *arg)
     }
     arena_close(&arena);
     if (failure)
-        (void)frame_sleep(job, RETRY_MS);
-    sender->is_running = false;
+        owner->rest_ms = RETRY_MS;
+    background_finish(owner, failure);
 }
 
-void address_changes_tick(struct address_change_sender *sender, struct services *s, bool is_leader)
+int address_changes_run(struct background_job *job)
 {
     struct store_view *v;
-    sender->is_leader = is_leader;
-    if (!is_leader || sender->is_running || store_view_open(s->store, &v))
-        return;
+    int rc = store_view_open(job->services->store, &v);
+    if (rc)
+        return rc;
     const bool has_work = store_address_change_first(v, 1).cluster != 0;
     store_view_close(&v);
     if (has_work)
-        pair_job_start(s, send_run, sender);
+        pair_job_start(job->services, send_run, job);
+    return has_work ? BACKGROUND_PENDING : 0;
 }
 
 /* ---- receiving ---- */

@@ -2,6 +2,7 @@
 #ifndef NODE_MOVE_QUEUE_H
 #define NODE_MOVE_QUEUE_H
 
+#include "node/core/background/job.h"
 #include "node/pairing/link.h"
 
 /* Request: a packed merlion.QueueHandover with its length, then the receipts of its bodies. Reply: the handover's receipt. */
@@ -10,12 +11,9 @@ pair_handler queue_handover_serve;
 
 /* Initially all zero. It must outlive the loop. */
 struct queue_handover {
-    bool is_running;
     unsigned passes; /* in a row that had work */
     int64_t next_ms; /* steady */
-    uint64_t term;
 };
-/* A few times a second. */
-void queue_handover_tick(struct queue_handover *h, struct services *s, const struct replication_now *now);
+int queue_handover_run(struct background_job *job); /* the leader's job, with that state */
 
 #endif

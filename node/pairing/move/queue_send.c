@@ -245,29 +245,33 @@ static int pass_step(struct pass *p)
 
 static void pass_run(struct frame *job, void *arg)
 {
-    struct queue_handover *h = arg;
-    struct pass p = {.job = job, .term = h->term};
+    struct background_job *owner = arg;
+    struct queue_handover *h = owner->state;
+    struct pass p = {.job = job, .term = owner->now.term};
     while (pass_step(&p) == 0)
-        ;
-    if (++h->passes > QUIET_PASSES)
-        log_event(LOG_WARN, "queue handover delayed", LOG_S("why", p.why.text[0] ? p.why.text : "not yet accepted"));
+        background_progress(owner);
+    const char *why = p.why.text[0] ? p.why.text : "not yet accepted";
+    const bool is_delayed = ++h->passes > QUIET_PASSES;
+    if (is_delayed)
+        log_event(LOG_WARN, "queue handover delayed", LOG_S("why", why));
     h->next_ms = clock_steady_ms() + (h->passes < PAUSE_MAX_MS / PAUSE_MS ? h->passes * PAUSE_MS : PAUSE_MAX_MS);
-    h->is_running = false;
+    background_finish(owner, is_delayed ? err_set(&owner->error, ERR_UNAVAILABLE, "%s", why) : 0);
 }
 
-void queue_handover_tick(struct queue_handover *h, struct services *s, const struct replication_now *now)
+int queue_handover_run(struct background_job *job)
 {
+    struct queue_handover *h = job->state;
     struct store_view *v;
-    if (!now->is_leader || h->is_running || store_view_open(s->store, &v))
-        return;
+    int rc = store_view_open(job->services->store, &v);
+    if (rc)
+        return rc;
     const bool scans = store_handover_scans(v);
     const bool has_work = scans || store_parked_next(v, &(struct parked_leg){0});
     store_view_close(&v);
     if (scans || !has_work)
         h->passes = 0;
     if (!has_work || (h->passes > 0 && clock_steady_ms() < h->next_ms))
-        return;
-    h->is_running = true;
-    h->term = now->term;
-    pair_job_start(s, pass_run, h);
+        return has_work ? BACKGROUND_IDLE : 0;
+    pair_job_start(job->services, pass_run, job);
+    return BACKGROUND_PENDING;
 }

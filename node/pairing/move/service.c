@@ -17,8 +17,6 @@ struct move_service {
     struct services *services;
     const struct config *config;
     struct pair_receiver *receiver;
-    struct queue_handover handover;
-    struct address_change_sender changes;
     json_t *running;  /* records by domain */
     json_t *starting; /* for the job that is being started */
 };
@@ -33,16 +31,14 @@ static void job_run(struct frame *job, void *arg)
     json_decref(record);
 }
 
-void move_service_tick(struct move_service *service, const struct replication_now *now,
-                       struct member_problems *problems)
+int move_service_run(struct background_job *job)
 {
+    struct move_service *service = job->state;
     struct store_view *v;
     const json_t *stuck = NULL;
-    pair_receiver_tick(service->receiver);
-    queue_handover_tick(&service->handover, service->services, now);
-    address_changes_tick(&service->changes, service->services, now->is_leader && now->writable);
-    if (!now->is_leader || !now->writable || store_view_open(service->services->store, &v))
-        return;
+    int rc = store_view_open(service->services->store, &v);
+    if (rc)
+        return rc;
     json_t *records = move_records(v);
     store_view_close(&v);
     for (size_t i = 0; i < json_array_size(records); i++) {
@@ -53,9 +49,17 @@ void move_service_tick(struct move_service *service, const struct replication_no
             pair_job_start(service->services, job_run, service);
     }
     if (stuck)
-        member_problems_add(problems, PROBLEM_MOVE_STUCK, "the move of %s to %s is stuck",
+        member_problems_add(&job->problems, PROBLEM_MOVE_STUCK, "the move of %s to %s is stuck",
                             json_get_text(stuck, "domain"), json_get_text(stuck, "to"));
     json_decref(records);
+    return 0;
+}
+
+int move_receiver_run(struct background_job *job)
+{
+    const struct move_service *service = job->state;
+    pair_receiver_tick(service->receiver);
+    return 0;
 }
 
 struct move_service *move_service_new(struct services *s, const struct config *config)

@@ -93,25 +93,45 @@ static void problems_add(const struct ownership_survey *s, bool is_unconfirmed, 
                             s->unbacked.domain, s->unbacked.cluster);
 }
 
-void ownership_watch_tick(struct ownership_watch *w, struct services *s, bool is_leader,
-                          struct member_problems *problems)
+static int freezes_tick(struct background_job *job)
 {
+    struct ownership_watch *w = job->state;
+    struct freeze_scan scan = {job->services, w->frozen_version, w->frozen_version};
     struct store_view *v;
-    struct freeze_scan scan = {s, w->frozen_version, w->frozen_version};
-    if (store_view_open(s->store, &v))
-        return;
-    const bool is_in_use = store_ownership_in_use(v), is_unconfirmed = is_in_use && store_unconfirmed(v);
-    if (is_in_use)
+    int rc = store_view_open(job->services->store, &v);
+    if (rc)
+        return rc;
+    if (store_ownership_in_use(v))
         store_frozen_each(v, freeze_found, &scan);
     store_view_close(&v);
     w->frozen_version = scan.newest;
-    if (!is_leader || !is_in_use) {
-        w->last = (struct ownership_survey){0};
-        return;
-    }
-    problems_add(&w->last, is_unconfirmed, problems);
-    if (!w->is_surveying && clock_steady_ms() >= w->survey_due_ms) {
-        w->is_surveying = true;
-        pair_job_start(s, survey_run, w);
-    }
+    return 0;
 }
+
+static void survey_forget(struct background_job *job)
+{
+    struct ownership_watch *w = job->state;
+    w->last = (struct ownership_survey){0};
+}
+
+static int survey_tick(struct background_job *job)
+{
+    struct ownership_watch *w = job->state;
+    struct store_view *v;
+    int rc = store_view_open(job->services->store, &v);
+    if (rc)
+        return rc;
+    const bool is_in_use = store_ownership_in_use(v), is_unconfirmed = is_in_use && store_unconfirmed(v);
+    store_view_close(&v);
+    if (!is_in_use)
+        survey_forget(job);
+    problems_add(&w->last, is_unconfirmed, &job->problems);
+    if (is_in_use && !w->is_surveying && clock_steady_ms() >= w->survey_due_ms) {
+        w->is_surveying = true;
+        pair_job_start(job->services, survey_run, w);
+    }
+    return 0;
+}
+
+const struct background_calls freeze_limit_job = {.run = freezes_tick};
+const struct background_calls ownership_survey_job = {.run = survey_tick, .pause = survey_forget};

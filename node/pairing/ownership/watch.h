@@ -3,6 +3,7 @@
 #ifndef NODE_OWNERSHIP_WATCH_H
 #define NODE_OWNERSHIP_WATCH_H
 
+#include "node/core/background/job.h"
 #include "node/pairing/ownership/survey.h"
 
 /* All zero at first. It must outlive the pairing service's jobs. */
@@ -12,8 +13,6 @@ struct ownership_watch {
     int64_t survey_due_ms;
     struct ownership_survey last;
 };
-/* A few times a second. */
-void ownership_watch_tick(struct ownership_watch *w, struct services *s, bool is_leader,
-                          struct member_problems *problems);
+extern const struct background_calls freeze_limit_job, ownership_survey_job;
 
 #endif

@@ -15,18 +15,23 @@
 /* The pauses are for an outcome that could not be recorded. */
 enum { PAUSE_MS = 5000, DIRECTORY_PAUSE_MS = 600 * 1000, DRILL_PAUSE_MS = 3600 * 1000, DAY_MS = 24 * 3600 * 1000 };
 
+/* A backup or a drill on its thread, as one run of a background job. */
+struct run {
+    struct job job;
+    struct background_job *owner;
+    struct backup_progress seen;
+    int status;
+};
+
 struct backup_schedule {
     struct services *services;
     struct jobs *jobs; /* its own, so that a long backup keeps no operator from restoring mail */
-    struct job job;
+    struct run backup;
     struct bucket_order order;
-    int64_t pause_ms;     /* steady */
-    json_t *directory;    /* the record of the directory that `job` backs up to */
-    int64_t directory_ms; /* steady: none is looked for until then */
-    bool has_failed;      /* that backup */
+    json_t *directory; /* the record of the directory that `backup` backs up to */
 
     struct jobs *drill_jobs; /* and a long drill delays no backup */
-    struct job drill_job;
+    struct run drill_run;
     struct drill_order drill;
     json_t *drilled; /* the record of the directory that is being drilled */
     int64_t drilled_ms;
@@ -55,31 +60,44 @@ bool bucket_key_is_unexported(const struct services *s, const struct bucket_stat
 
 static void work(struct job *j)
 {
-    struct backup_schedule *b = container_of(j, struct backup_schedule, job);
-    struct err_detail e = {""};
+    struct backup_schedule *b = container_of(j, struct backup_schedule, backup.job);
     json_t *result;
-    bucket_run(b->services, &b->order, j, &result, &e);
+    b->backup.status = bucket_run(b->services, &b->order, j, &result, &b->backup.owner->error);
     json_decref(result);
 }
 
 static void tick(struct job *j)
 {
-    (void)j;
+    struct run *r = container_of(j, struct run, job);
+    const struct backup_progress now = job_progress(j);
+    if (now.what != r->seen.what || now.bodies != r->seen.bodies || now.bytes != r->seen.bytes)
+        background_progress(r->owner);
+    r->seen = now;
+}
+
+static int run_start(struct jobs *jobs, struct run *r, struct background_job *owner, void (*run_work)(struct job *j),
+                     void (*run_done)(struct job *j))
+{
+    *r = (struct run){.job = {.work = run_work, .tick = tick, .done = run_done}, .owner = owner};
+    job_start(jobs, &r->job);
+    return BACKGROUND_PENDING;
 }
 
 static void done(struct job *j)
 {
-    container_of(j, struct backup_schedule, job)->pause_ms = clock_steady_ms() + PAUSE_MS;
+    struct run *r = container_of(j, struct run, job);
+    r->owner->rest_ms = PAUSE_MS;
+    background_finish(r->owner, r->status);
 }
 
 /* With the options of the last run. It removes no restore point: that is left to the timer's --keep. */
 static void directory_work(struct job *j)
 {
-    struct backup_schedule *b = container_of(j, struct backup_schedule, job);
+    struct backup_schedule *b = container_of(j, struct backup_schedule, backup.job);
     const struct backup_destination d = {b->order.node, json_get_string(b->directory, "folder")};
     struct node_place place;
     struct backup_result r;
-    struct err_detail e = {""};
+    struct err_detail *e = &b->backup.owner->error;
     bool is_recorded = false;
     const struct backup_order o = {.place = &place.place,
                                    .data = b->order.data,
@@ -88,51 +106,51 @@ static void directory_work(struct job *j)
                                    .encrypt = json_get_bool(b->directory, "encrypted"),
                                    .scheduled = true};
     node_place_directory(b->services, d.folder, &j->watch, &place);
-    if (directory_run(b->services, &d, o, j, &r, &is_recorded, &e))
-        log_event(LOG_WARN, "backup after pairing failed", LOG_S("folder", d.folder), LOG_S("why", e.text));
+    b->backup.status = directory_run(b->services, &d, o, j, &r, &is_recorded, e);
+    if (b->backup.status)
+        log_event(LOG_WARN, "backup after pairing failed", LOG_S("folder", d.folder), LOG_S("why", e->text));
     node_place_close(&place);
-    b->has_failed = !is_recorded;
+    b->backup.owner->rest_ms = is_recorded ? PAUSE_MS : DIRECTORY_PAUSE_MS;
 }
 
 static void directory_done(struct job *j)
 {
-    struct backup_schedule *b = container_of(j, struct backup_schedule, job);
+    struct backup_schedule *b = container_of(j, struct backup_schedule, backup.job);
     json_decref(b->directory);
-    b->directory_ms = clock_steady_ms() + (b->has_failed ? DIRECTORY_PAUSE_MS : PAUSE_MS);
+    background_finish(b->backup.owner, b->backup.status);
 }
 
 /* A restore knows of a pairing only if some restore point has it. A directory that was used once is left alone. */
-static void directory_tick(struct backup_schedule *b, uint64_t member)
+static int directory_tick(struct background_job *job)
 {
-    if (jobs_busy(b->jobs) || clock_steady_ms() < b->directory_ms)
-        return;
-    b->directory_ms = clock_steady_ms() + PAUSE_MS;
-    b->directory = backup_directory_unpaired(b->services, member);
-    if (!b->directory)
-        return;
-    b->job = (struct job){.work = directory_work, .tick = tick, .done = directory_done};
-    job_start(b->jobs, &b->job);
+    struct backup_schedule *b = job->state;
+    if (jobs_busy(b->jobs) || !(b->directory = backup_directory_unpaired(b->services, job->now.id)))
+        return BACKGROUND_IDLE;
+    return run_start(b->jobs, &b->backup, job, directory_work, directory_done);
 }
 
 static void drill_work(struct job *j)
 {
-    struct backup_schedule *b = container_of(j, struct backup_schedule, drill_job);
+    struct backup_schedule *b = container_of(j, struct backup_schedule, drill_run.job);
     struct node_place place;
-    struct err_detail e = {""};
+    struct err_detail *e = &b->drill_run.owner->error;
     json_t *result = NULL;
-    if (node_place_open(b->services, b->drill.destination.folder, &j->stop, &j->watch, &place, &e) == 0)
-        drill_run(b->services, &b->drill, &place, j, &result, &e);
+    int rc = node_place_open(b->services, b->drill.destination.folder, &j->stop, &j->watch, &place, e);
+    if (rc == 0)
+        rc = drill_run(b->services, &b->drill, &place, j, &result, e);
     else
-        drill_failure_record(b->services, &b->drill, e.text);
+        drill_failure_record(b->services, &b->drill, e->text);
+    b->drill_run.status = rc;
     node_place_close(&place);
     json_decref(result);
 }
 
 static void drill_done(struct job *j)
 {
-    struct backup_schedule *b = container_of(j, struct backup_schedule, drill_job);
+    struct backup_schedule *b = container_of(j, struct backup_schedule, drill_run.job);
     json_decref(b->drilled);
     b->drilled = NULL;
+    background_finish(b->drill_run.owner, b->drill_run.status);
 }
 
 /* A failed drill is repeated after a day. */
@@ -150,14 +168,14 @@ static bool drill_is_due(const struct services *s, int64_t now_ms)
     return days && (now_ms >= due_ms || backup_time_is_future(last_ms, now_ms));
 }
 
-static void drill_tick(struct backup_schedule *b, bool is_leader)
+static int drill_tick(struct background_job *job)
 {
+    struct backup_schedule *b = job->state;
     const int64_t now_ms = replication_trusted_ms(b->services->replication);
     struct bucket_state st;
-    if (jobs_busy(b->drill_jobs) || llabs(now_ms - b->drilled_ms) < DRILL_PAUSE_MS ||
-        !drill_is_due(b->services, now_ms))
-        return;
-    bool ours = bucket_state_read(b->services, &st, NULL) == 0 && is_leader && st.result;
+    if (llabs(now_ms - b->drilled_ms) < DRILL_PAUSE_MS || !drill_is_due(b->services, now_ms))
+        return BACKGROUND_IDLE;
+    bool ours = bucket_state_read(b->services, &st, NULL) == 0 && job->now.is_leader && st.result;
     if (buf_len(&st.bucket) == 0) {
         json_t *all = backup_record_get(b->services, BACKUP_DIRECTORIES);
         ours = slice_eq(json_get_slice(json_array_get(all, 0), "node"), slice_str(b->order.node));
@@ -166,11 +184,10 @@ static void drill_tick(struct backup_schedule *b, bool is_leader)
     }
     bucket_state_close(&st);
     if (!ours)
-        return;
+        return BACKGROUND_IDLE;
     b->drilled_ms = now_ms;
     b->drill.destination.folder = json_get_string(b->drilled, "folder");
-    b->drill_job = (struct job){.work = drill_work, .tick = tick, .done = drill_done};
-    job_start(b->drill_jobs, &b->drill_job);
+    return run_start(b->drill_jobs, &b->drill_run, job, drill_work, drill_done);
 }
 
 struct backup_schedule *backup_schedule_new(struct services *s, struct loop *loop, const char *node, const char *data,
@@ -253,40 +270,39 @@ static void problems_add(const struct services *s, const struct bucket_state *st
     backup_records_problems(s, buf_len(&st->bucket) > 0, problems);
 }
 
-void backup_schedule_tick(struct backup_schedule *b, const struct replication_now *now,
-                          struct member_problems *problems)
+void backup_schedule_problems(const struct services *s, struct member_problems *problems)
 {
     struct bucket_state st;
-    if (!now->clock_known || !b->services->storage)
-        return;
-    if (now->writable) {
-        directory_tick(b, now->id);
-        drill_tick(b, now->is_leader);
-    }
-    if (!now->is_leader)
-        return;
-    if (bucket_state_read(b->services, &st, NULL) == 0)
-        problems_add(b->services, &st, problems);
-    const bool due = st.next_ms && !st.alive && st.next_ms <= replication_trusted_ms(b->services->replication);
+    if (bucket_state_read(s, &st, NULL) == 0)
+        problems_add(s, &st, problems);
     bucket_state_close(&st);
-    if (due && !jobs_busy(b->jobs) && clock_steady_ms() >= b->pause_ms) {
-        b->job = (struct job){.work = work, .tick = tick, .done = done};
-        job_start(b->jobs, &b->job);
-    }
 }
 
-void backup_schedule_stop(struct backup_schedule *b)
+static int bucket_tick(struct background_job *job)
 {
+    struct backup_schedule *b = job->state;
+    struct bucket_state st;
+    (void)bucket_state_read(b->services, &st, NULL);
+    const bool due = st.next_ms && !st.alive && st.next_ms <= replication_trusted_ms(b->services->replication);
+    bucket_state_close(&st);
+    return due && !jobs_busy(b->jobs) ? run_start(b->jobs, &b->backup, job, work, done) : BACKGROUND_IDLE;
+}
+
+static void schedule_stop(struct background_job *job)
+{
+    struct backup_schedule *b = job->state;
     jobs_stop(b->jobs);
     jobs_stop(b->drill_jobs);
 }
 
-void backup_schedule_free(struct backup_schedule **b)
+static void schedule_close(struct background_job *job)
 {
-    if (*b) {
-        jobs_free(&(*b)->jobs);
-        jobs_free(&(*b)->drill_jobs);
-    }
-    mem_free(*b);
-    *b = NULL;
+    struct backup_schedule *b = job->state;
+    jobs_free(&b->jobs);
+    jobs_free(&b->drill_jobs);
+    mem_free(b);
 }
+
+const struct background_calls bucket_backup_job = {.run = bucket_tick, .stop = schedule_stop, .close = schedule_close};
+const struct background_calls pairing_backup_job = {.run = directory_tick};
+const struct background_calls restore_drill_job = {.run = drill_tick};

@@ -251,7 +251,7 @@ static bool has_runs(const struct migration_runner *r)
     return false;
 }
 
-void migration_runner_tick(struct migration_runner *r, const struct replication_now *now)
+static void runner_tick(struct migration_runner *r, const struct replication_now *now)
 {
     struct store_view *v;
     r->term = now->is_leader && now->clock_known ? now->term : 0;
@@ -273,12 +273,17 @@ void migration_runner_tick(struct migration_runner *r, const struct replication_
     store_view_close(&v);
 }
 
-void migration_runner_problems(const struct migration_runner *r, struct member_problems *problems)
+static int runner_run(struct background_job *job)
 {
+    struct migration_runner *r = job->state;
+    runner_tick(r, &job->now);
+    if (!r->term)
+        job->waits_for = "leadership";
     if (r->schedule.found.failing)
-        member_problems_add(problems, PROBLEM_MIGRATION_FAILING,
+        member_problems_add(&job->problems, PROBLEM_MIGRATION_FAILING,
                             "users whose migration keeps failing: %u, the first in %s", r->schedule.found.failing,
                             r->schedule.found.failing_domain);
+    return 0;
 }
 
 struct migration_runner *migration_runner_new(struct loop *loop, struct services *s, struct imports *imports,
@@ -289,14 +294,14 @@ struct migration_runner *migration_runner_new(struct loop *loop, struct services
     return r;
 }
 
-void migration_runner_free(struct migration_runner **r)
+static void runner_close(struct background_job *job)
 {
-    if (!*r)
-        return;
-    for (struct run *run = (*r)->runs; run < (*r)->runs + RUNS_MAX; run++)
+    struct migration_runner *r = job->state;
+    for (struct run *run = r->runs; run < r->runs + RUNS_MAX; run++)
         if (run->due.account)
             run_close(run);
-    migration_schedule_close(&(*r)->schedule);
-    mem_free(*r);
-    *r = NULL;
+    migration_schedule_close(&r->schedule);
+    mem_free(r);
 }
+
+const struct background_calls migration_job = {.run = runner_run, .close = runner_close};

@@ -44,7 +44,7 @@ EXPECTED = {
     "member role": ("", {**NO_NODE, "role": "spare"}), "node undrain": ("", {}), "node drain": ("", {}), "cluster renew": ("", {}),
     "node ok-to-stop": ("A", NO_NODE), "cluster restart": ("", {}), "cluster restart status": ("", {}), "cluster restart cancel": ("", {}),
     "pair list": ("A", {}), "pair invite": ("", {"name": "?"}), "pair accept": ("", {"name": "?", "token": "?"}),
-    "pair revoke": ("", NO_NODE),
+    "pair revoke": ("", NO_NODE), "node jobs": ("", {}),
     "domain owner": ("A", {"domain": "none.example"}),
     "crash list": ("", {}), "crash show": ("", {"id": "none"}), "crash clear": ("", {"id": "none"}),
     "token add": ("", {"name": "?"}), "token remove": ("", {"name": "none"}), "apply": ("", {"text": "?"}), "export": ("", {}),

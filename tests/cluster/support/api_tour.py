@@ -280,6 +280,7 @@ def members(t, api, cluster):
     for operation in ("cluster restart", "cluster restart status", "cluster restart cancel"):
         api.call(operation)
     cluster.nodes[-1].configure("node", unknown=None)
+    api.call("node jobs")
     for verb in ("ok-to-stop", "drain", "undrain"):
         api.call(f"node {verb}", name=cluster.nodes[-1].name)
     cluster.wait_well()

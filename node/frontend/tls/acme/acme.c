@@ -7,14 +7,13 @@
 #include "node/frontend/tls/acme/renewal.h"
 #include "node/frontend/tls/acme/shared.h"
 #include "node/frontend/tls/tls.h"
-#include "node/core/runtime/rounds.h"
 
 #include <unistd.h>
 
-enum { REST_S = 1, MINUTE_MS = 60 * 1000, DAY_MS = 24 * 60 * MINUTE_MS };
+enum { MINUTE_MS = 60 * 1000, DAY_MS = 24 * 60 * MINUTE_MS };
 
 struct acme {
-    struct rounds rounds;
+    struct background_job *job;
     struct keep keep;
     struct renewals renewals;
     const char *resolvers, *ca_file;
@@ -42,11 +41,9 @@ int64_t acme_due_ms(int64_t from_ms, int64_t ends_ms, int64_t now_ms)
 static bool stopped(void *arg)
 {
     struct acme *a = arg;
-    struct replication_now now;
     if (a->made)
-        return rounds_stopped(&a->rounds);
-    replication_now(a->keep.services->replication, &now);
-    return !now.is_leader || clock_steady_ms() < a->rests_until_ms || rounds_stopped(&a->rounds);
+        return background_is_stopping(a->job);
+    return !background_may_continue(a->job) || clock_steady_ms() < a->rests_until_ms;
 }
 
 /* Who leads next would have another one made at once, and few are made of a name in a week. */
@@ -102,7 +99,7 @@ static int certificate_keep(struct acme *a, const char *name, const struct acme_
     while (keep_certificate(&a->keep, name, key, made, chain, &e)) {
         log_event(LOG_WARN, "a new certificate waits for a majority of the nodes", LOG_S("name", name),
                   LOG_S("why", e.text));
-        if (rounds_stopped(&a->rounds))
+        if (background_is_stopping(a->job))
             return ERR_CANCELED;
         sleep(1);
     }
@@ -113,6 +110,7 @@ static int certificate_keep(struct acme *a, const char *name, const struct acme_
 
 static void trouble(struct acme *a, struct acme_client *c, const char *name, const char *why)
 {
+    err_set(&a->job->error, ERR_UNAVAILABLE, "%s", why);
     if (keep_trouble(&a->keep, name, c->retry_s, why))
         a->rests_until_ms = clock_steady_ms() + acme_rest_ms(1);
 }
@@ -207,18 +205,19 @@ static void due_get(struct acme *a)
     acme_key_free(&key);
 }
 
-static void look(void *arg)
+static int look(struct background_job *job)
 {
-    struct acme *a = arg;
+    struct acme *a = job->state;
     char name[CERTIFICATE_NAME_MAX + 1];
+    a->job = job;
     if (stopped(a))
-        return;
+        return BACKGROUND_IDLE;
     keep_wish_read(&a->keep);
     /* A new leader may not have seen yet what the one before it did. */
     bool has_work =
         keep_due_find(&a->keep, name) || keep_has_unwished(&a->keep) || renewals_are_due(&a->renewals, &a->keep);
     if (!has_work || !keep_is_current(&a->keep))
-        return;
+        return BACKGROUND_IDLE;
     keep_wish_read(&a->keep);
     if (keep_has_unwished(&a->keep))
         keep_unwished_drop(&a->keep);
@@ -226,9 +225,10 @@ static void look(void *arg)
         due_get(a);
     else if (renewals_are_due(&a->renewals, &a->keep))
         renewals_ask(a);
+    return job->error.text[0] ? ERR_UNAVAILABLE : 0;
 }
 
-struct acme *acme_start(struct services *s, const char *resolvers, const char *ca_file)
+struct acme *acme_new(struct services *s, const char *resolvers, const char *ca_file)
 {
     struct acme *a = mem_zalloc(sizeof *a);
     a->keep.services = s;
@@ -236,18 +236,14 @@ struct acme *acme_start(struct services *s, const char *resolvers, const char *c
     a->ca_file = ca_file;
     waiter_init(&a->keep.waiter);
     a->keep.waiter.wait_ms = KEEP_MS;
-    a->rounds = (struct rounds){.name = "certificates", .rest_s = REST_S, .work = look, .arg = a};
-    rounds_start(&a->rounds);
     return a;
 }
 
-void acme_stop(struct acme **ap)
+static void acme_close(struct background_job *job)
 {
-    struct acme *a = *ap;
-    *ap = NULL;
-    if (!a)
-        return;
-    rounds_stop(&a->rounds);
+    struct acme *a = job->state;
     waiter_close(&a->keep.waiter);
     mem_free(a);
 }
+
+const struct background_calls acme_job = {.run = look, .close = acme_close};

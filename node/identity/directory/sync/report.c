@@ -170,8 +170,7 @@ static json_t *status_answer(struct directory_sync *d, const json_t *question)
     const char *after = json_get_string(question, "after");
     const json_t *within = json_object_get(question, "within"); /* the domains of a confined principal, as a set */
     if (!d->scanned || d->scanned_index < json_get_u64(question, "index")) {
-        d->woken = true;
-        pthread_cond_signal(&d->wake);
+        sync_scheduler_wake(d);
         return progress_answer("waiting for the leader", 0, 0);
     }
     json_t *rows = json_array();
@@ -273,8 +272,10 @@ static json_t *job_answer(struct directory_sync *d, json_t *question, bool start
         return error_answer(ERR_UNAVAILABLE, "the leader no longer has the result of the sync", "repeat the command");
     if (!job && pending >= REQUESTS_MAX)
         return error_answer(ERR_BUSY, "too many syncs are waiting", "try again later");
-    if (!job)
+    if (!job) {
         job = sync_job_add(d, json_incref(question));
+        sync_scheduler_wake(d);
+    }
     job->asked_ms = clock_steady_ms();
     if (job->state != JOB_FINISHED)
         return progress_answer(stages[atomic_load(&job->run.stage)], job->run.done, job->run.total);
@@ -291,7 +292,7 @@ void directory_sync_answer(void *arg, struct asked *a)
     const char *op = json_get_string(question, "op");
     char *text = NULL;
     replication_now(d->services->replication, &now);
-    if (op && now.is_leader && d->started) {
+    if (op && now.is_leader) {
         pthread_mutex_lock(&d->lock);
         json_t *answer =
             strcmp(op, "status") == 0 ? status_answer(d, question) : job_answer(d, question, strcmp(op, "sync") == 0);

@@ -2,23 +2,23 @@
 #include "base/clock.h"
 #include "base/json.h"
 #include "base/log.h"
-#include "base/wait.h"
 #include "node/identity/directory/sync/service_state.h"
 
 #include <stdio.h>
+#include <unistd.h>
 
 enum {
-    TICK_MS = 1000,
+    CANCEL_POLL_US = 10 * 1000,
     THREADS_MAX = 16,
     SCAN_REST_FACTOR = 20,      /* the rest after a search for directories, in multiples of its duration */
     RESULT_KEPT_MS = 60 * 1000, /* after the last question about it */
     INVALID_INTERVAL_S = 30,    /* of a configuration that cannot be read */
 };
 
-static void scheduler_wake(struct directory_sync *d)
+void sync_scheduler_wake(struct directory_sync *d)
 {
-    d->woken = true;
-    pthread_cond_signal(&d->wake);
+    if (d->scheduler)
+        background_wake(d->scheduler);
 }
 
 /* ---- domains ---- */
@@ -158,7 +158,6 @@ struct sync_job *sync_job_add(struct directory_sync *d, json_t *request)
         .preview = json_get_bool(request, "dry_run"),
     };
     list_append(&d->jobs, &job->item);
-    scheduler_wake(d);
     return job;
 }
 
@@ -182,7 +181,7 @@ static void *job_thread(void *arg)
     pthread_mutex_lock(&job->service->lock);
     job->status = status;
     job->state = JOB_RETURNED;
-    scheduler_wake(job->service);
+    sync_scheduler_wake(job->service);
     pthread_mutex_unlock(&job->service->lock);
     return NULL;
 }
@@ -274,7 +273,7 @@ static unsigned jobs_tend(struct directory_sync *d, bool leading)
         if (job->state == JOB_RUNNING) {
             running++;
             job->run.cancel.requested = job->run.cancel.requested || !leading;
-        } else if (job->state == JOB_FINISHED ? unwanted : !leading) {
+        } else if (unwanted || (job->state == JOB_QUEUED && !leading)) {
             job_free(job);
         }
     }
@@ -314,72 +313,52 @@ static void jobs_start(struct directory_sync *d, unsigned running)
             running++;
         }
     }
-    for (struct sync_domain *domain; running < THREADS_MAX && (domain = most_overdue(d)); running++) {
+    for (struct sync_domain *domain; running < THREADS_MAX && (domain = most_overdue(d)); running++)
         job_start(sync_job_add(d, json_pack("{s:s, s:s}", "domain", domain->name, "actor", "the directory")), domain);
-        d->woken = false;
-    }
 }
 
-/* ---- the scheduler's thread ---- */
+/* ---- the scheduler ---- */
 
-static void *scheduler_thread(void *arg)
+static int scheduler_run(struct background_job *job)
 {
-    struct directory_sync *d = arg;
-    pthread_setname_np(pthread_self(), "directory timer");
+    struct directory_sync *d = job->state;
     pthread_mutex_lock(&d->lock);
-    for (;;) {
-        struct replication_now now;
-        replication_now(d->services->replication, &now);
-        bool leading = now.is_leader && !d->stopping;
-        if (leading) {
-            domains_scan(d);
-        } else {
-            domains_free(&d->domains);
-            d->scanned = false;
-        }
-        d->woken = false;
-        unsigned running = jobs_tend(d, leading && !d->stopping);
-        if (d->stopping && running == 0)
-            break;
-        if (leading && !d->stopping && now.clock_known)
-            jobs_start(d, running);
-        int64_t until_ms = clock_beat_ms(clock_steady_ms(), TICK_MS);
-        while (!d->woken && wait_until(&d->wake, &d->lock, until_ms))
-            ;
+    d->scheduler = job;
+    domains_scan(d);
+    unsigned running = jobs_tend(d, true);
+    if (job->now.clock_known && !background_is_stopping(job))
+        jobs_start(d, running);
+    pthread_mutex_unlock(&d->lock);
+    directory_sync_problems(d, &job->problems);
+    return 0;
+}
+
+/* Cancels the syncs, and waits for their threads. */
+static void scheduler_pause(struct background_job *job)
+{
+    struct directory_sync *d = job->state;
+    pthread_mutex_lock(&d->lock);
+    domains_free(&d->domains);
+    d->scanned = false;
+    while (jobs_tend(d, false) > 0) {
+        pthread_mutex_unlock(&d->lock);
+        usleep(CANCEL_POLL_US);
+        pthread_mutex_lock(&d->lock);
     }
     pthread_mutex_unlock(&d->lock);
-    return NULL;
 }
+
+const struct background_calls directory_sync_job = {.run = scheduler_run, .pause = scheduler_pause};
 
 struct directory_sync *directory_sync_new(struct services *s, struct metrics *m)
 {
     struct directory_sync *d = mem_zalloc(sizeof *d);
     d->services = s;
     pthread_mutex_init(&d->lock, NULL);
-    wait_init(&d->wake);
     list_init(&d->domains);
     list_init(&d->jobs);
     sync_metrics_register(d, m);
     return d;
-}
-
-void directory_sync_start(struct directory_sync *d)
-{
-    d->stopping = false;
-    d->started = true;
-    ENSURE(pthread_create(&d->thread, NULL, scheduler_thread, d) == 0);
-}
-
-void directory_sync_stop(struct directory_sync *d)
-{
-    if (!d->started)
-        return;
-    pthread_mutex_lock(&d->lock);
-    d->stopping = true;
-    scheduler_wake(d);
-    pthread_mutex_unlock(&d->lock);
-    pthread_join(d->thread, NULL);
-    d->started = false;
 }
 
 void directory_sync_free(struct directory_sync **d)
@@ -390,7 +369,6 @@ void directory_sync_free(struct directory_sync **d)
         job_free(container_of(it, struct sync_job, item));
     domains_free(&(*d)->domains);
     pthread_mutex_destroy(&(*d)->lock);
-    pthread_cond_destroy(&(*d)->wake);
     mem_free(*d);
     *d = NULL;
 }

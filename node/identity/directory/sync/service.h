@@ -1,4 +1,4 @@
-/* The directory sync service. On the leader, a scheduler thread starts a thread for each sync that is due or requested: one at
+/* The directory sync service. On the leader, a background job starts a thread for each sync that is due or requested: one at
  * a time for a domain, and a few at a time in all.
  *
  * The results of past syncs are kept in the leader's memory, because an unchanged sync must not write to the log. Other nodes
@@ -6,19 +6,15 @@
 #ifndef NODE_DIRECTORY_SYNC_SERVICE_H
 #define NODE_DIRECTORY_SYNC_SERVICE_H
 
+#include "node/core/background/job.h"
 #include "node/core/cluster/questions.h"
 #include "node/core/runtime/metrics.h"
 
 struct directory_sync;
 
 struct directory_sync *directory_sync_new(struct services *s, struct metrics *m);
-/* Once the node has replication, and before that stops. Stopping cancels the syncs and waits for their threads. */
-void directory_sync_start(struct directory_sync *d);
-void directory_sync_stop(struct directory_sync *d);
+extern const struct background_calls directory_sync_job;
 void directory_sync_free(struct directory_sync **d);
-
-/* Adds stale syncs and held removals, for mailctl status. */
-void directory_sync_problems(struct directory_sync *d, struct member_problems *problems);
 
 /* A question_answerer. Questions and answers are JSON objects; a node that is not the leader answers nothing.
  *

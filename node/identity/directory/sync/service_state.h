@@ -42,10 +42,8 @@ struct sync_job {
 struct directory_sync {
     struct services *services;
     struct counter *runs[SYNC_OUTCOMES], *changes;
-    pthread_t thread;
     pthread_mutex_t lock;
-    pthread_cond_t wake;
-    bool started, stopping, woken;
+    struct background_job *scheduler; /* NULL before its first run */
     struct list domains, jobs;
     bool scanned; /* `domains` is complete as of scanned_index */
     uint64_t scanned_index;
@@ -54,6 +52,9 @@ struct directory_sync {
 
 /* With the lock held. sync_job_add takes the reference. */
 struct sync_job *sync_job_add(struct directory_sync *d, json_t *request);
+void sync_scheduler_wake(struct directory_sync *d);
+/* Adds stale syncs and held removals. Takes the lock. */
+void directory_sync_problems(struct directory_sync *d, struct member_problems *problems);
 struct sync_domain *sync_domain_find(struct directory_sync *d, const char *name);
 
 /* report.c */

@@ -12,6 +12,8 @@ static void answered(struct proposal *p, int status, const Merlion__Result *r)
 {
     struct queue_command *c = container_of(p, struct queue_command, proposal);
     c->busy = false;
+    c->is_answered = true;
+    c->commit_status = r ? 0 : status;
     ground_job_end(c->ground);
     c->done(c, status, r);
 }
@@ -24,6 +26,13 @@ void queue_command_send(struct queue_command *c, struct ground *g, const Merlion
     ground_job_begin(g);
     proposal_send(&c->proposal, g->services->replication, ground_home(g), m,
                   clock_steady_ms() + (g->draining ? DRAIN_MS : TRY_MS), answered);
+}
+
+int queue_command_outcome(struct queue_command *c)
+{
+    bool is_new = c->is_answered;
+    c->is_answered = false;
+    return is_new ? c->commit_status : BACKGROUND_IDLE;
 }
 
 Merlion__QueueHolder queue_command_holder(const struct ground *g)

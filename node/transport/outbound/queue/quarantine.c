@@ -31,12 +31,11 @@ static void released(struct queue_command *c, int status, const Merlion__Result 
     (void)result;
 }
 
-void quarantine_tick(struct quarantine *q, const struct replication_now *now)
+void quarantine_tick(struct quarantine *q)
 {
     struct store_view *v;
     struct store_queue_totals totals;
-    if (!now->is_leader || q->command.busy || q->ground->draining || !atomic_load(&q->ground->ready) ||
-        store_view_open(q->ground->services->store, &v))
+    if (q->command.busy || store_view_open(q->ground->services->store, &v))
         return;
     struct look k = {.now_ms = ground_time_ms(q->ground)};
     store_queue_totals(v, &totals);

@@ -10,6 +10,6 @@ struct quarantine {
     struct queue_command command;
     uint64_t after; /* the last item that was looked at; 0: start again */
 };
-void quarantine_tick(struct quarantine *q, const struct replication_now *now); /* about once a second */
+void quarantine_tick(struct quarantine *q); /* a run of its background job */
 
 #endif

@@ -38,12 +38,68 @@ struct queue {
     struct quarantine quarantine;
     struct callouts callouts;
 
+    struct background *background;
     uv_timer_t tick;
     int64_t slow_ms;  /* steady; the next slow tick */
     int64_t drain_ms; /* steady */
     struct task wake_task;
     _Atomic bool wake_posted, drain_wanted, flush_wanted, stop_wanted; /* any thread */
 };
+
+/* ---- background jobs ---- */
+
+static bool job_waits(struct background_job *job, const struct queue *q)
+{
+    if (q->ground.draining || !atomic_load(&q->ground.ready))
+        job->waits_for = "the node to send mail";
+    return job->waits_for;
+}
+
+int queue_release_run(struct background_job *job)
+{
+    struct queue *q = job->state;
+    int rc = queue_command_outcome(&q->release.command);
+    if (!job_waits(job, q))
+        release_tick(&q->release);
+    return rc;
+}
+
+int queue_quarantine_run(struct background_job *job)
+{
+    struct queue *q = job->state;
+    int rc = queue_command_outcome(&q->quarantine.command);
+    if (!job_waits(job, q))
+        quarantine_tick(&q->quarantine);
+    return rc;
+}
+
+int queue_rotation_run(struct background_job *job)
+{
+    struct queue *q = job->state;
+    int rc = queue_command_outcome(&q->rotation.command);
+    if (!job_waits(job, q))
+        rotation_tick(&q->rotation);
+    return rc;
+}
+
+int queue_warnings_run(struct background_job *job)
+{
+    struct queue *q = job->state;
+    int rc = queue_command_outcome(&q->warnings.command);
+    if (!job_waits(job, q))
+        warnings_tick(&q->warnings);
+    return rc;
+}
+
+int queue_reports_run(struct background_job *job)
+{
+    struct queue *q = job->state;
+    if (!job_waits(job, q)) {
+        reports_send_tick(&q->reports, &job->now);
+        reports_send_tick(&q->dmarc_reports, &job->now);
+    }
+    return 0;
+}
 
 /* ---- ticks ---- */
 
@@ -130,14 +186,11 @@ static void tick(uv_timer_t *t)
         q->slow_ms = clock_beat_ms(clock_steady_ms(), SLOW_MS);
         dispatch_tick_slow(&q->dispatch);
         if (!stops) {
-            reports_tick(&q->reports, &now);
-            reports_tick(&q->dmarc_reports, &now);
-            release_tick(&q->release, &now);
-            quarantine_tick(&q->quarantine, &now);
+            reports_tick(&q->reports);
+            reports_tick(&q->dmarc_reports);
         }
         pledges_tick(&q->pledges, &now);
-        rotation_tick(&q->rotation, &now);
-        warnings_tick(&q->warnings, &now);
+        background_poll(q->background, ON_QUEUE_LOOP, q);
     }
     bool busy = q->ground.draining || !dispatch_is_over(&q->dispatch);
     loop_timer_beat(t, tick, busy || !atomic_load(&q->ground.ready) ? TICK_MS : TICK_IDLE_MS);
@@ -258,6 +311,7 @@ int queue_new(const struct queue_config *c, struct queue **q_r, struct err_detai
     struct queue *q = mem_zalloc(sizeof *q);
     *q_r = NULL;
     q->wake_task.run = woken;
+    q->background = c->background;
     int r = ground_open(&q->ground, c->services, c->hostname, c->deliveries, e);
     if (r) {
         mem_free(q);

@@ -32,25 +32,33 @@
 #ifndef NODE_OUTBOUND_QUEUE_QUEUE_H
 #define NODE_OUTBOUND_QUEUE_QUEUE_H
 
+#include "node/core/background/scheduler.h"
 #include "node/transport/outbound/queue/reservation.h"
 #include "node/core/runtime/metrics.h"
-#include "node/core/runtime/services.h"
 
 struct queue;
 struct delayed_job;
 
 struct queue_config {
-    struct services *services; /* outlives the queue; services->replication is there */
-    struct metrics *metrics;   /* outlives the queue */
-    const char *hostname;      /* HELO, and who reports in notices */
-    const char *resolvers;     /* "address[:port], …"; NULL: the system's */
-    bool dnssec;               /* they validate, and can be trusted: DANE is used */
-    const char *ca_file;       /* PEM to verify mail hosts with; NULL: the system's store */
-    unsigned deliveries;       /* 0: this node sends no mail */
+    struct services *services;     /* outlives the queue; services->replication is there */
+    struct metrics *metrics;       /* outlives the queue */
+    struct background *background; /* the same; the queue polls its jobs ON_QUEUE_LOOP */
+    const char *hostname;          /* HELO, and who reports in notices */
+    const char *resolvers;         /* "address[:port], …"; NULL: the system's */
+    bool dnssec;                   /* they validate, and can be trusted: DANE is used */
+    const char *ca_file;           /* PEM to verify mail hosts with; NULL: the system's store */
+    unsigned deliveries;           /* 0: this node sends no mail */
     /* Submits a delayed message that is due (deliver/delayed.h). Called on the queue's thread. */
     void (*submit)(void *arg, struct delayed_job *job);
     void *submit_arg;
 };
+
+/* Those jobs. */
+int queue_release_run(struct background_job *job);
+int queue_quarantine_run(struct background_job *job);
+int queue_rotation_run(struct background_job *job);
+int queue_warnings_run(struct background_job *job);
+int queue_reports_run(struct background_job *job);
 
 /* Starts the thread. Strings are copied. When replication runs. 0, or an error with detail and *q_r NULL. */
 int queue_new(const struct queue_config *c, struct queue **q_r, struct err_detail *e);

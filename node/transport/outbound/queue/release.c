@@ -100,8 +100,8 @@ static void release_look(struct release *r)
     queue_command_send(&r->command, r->ground, &command, released);
 }
 
-void release_tick(struct release *r, const struct replication_now *now)
+void release_tick(struct release *r)
 {
-    if (now->is_leader && !r->command.busy && !r->ground->draining && atomic_load(&r->ground->ready))
+    if (!r->command.busy)
         release_look(r);
 }

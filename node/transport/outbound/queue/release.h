@@ -20,6 +20,6 @@ struct release {
     } copies[RELEASE_ITEMS_MAX];
     size_t n;
 };
-void release_tick(struct release *r, const struct replication_now *now); /* about once a second */
+void release_tick(struct release *r); /* a run of its background job */
 
 #endif

@@ -69,13 +69,15 @@ static void keep_tick(struct reports *r)
 
 /* ---- */
 
-void reports_tick(struct reports *r, const struct replication_now *now)
+void reports_tick(struct reports *r)
 {
-    struct ground *g = r->ground;
-    if (!atomic_load(&g->ready))
-        return;
-    keep_tick(r);
-    if (!r->sending && now->is_leader && !g->draining)
+    if (atomic_load(&r->ground->ready))
+        keep_tick(r);
+}
+
+void reports_send_tick(struct reports *r, const struct replication_now *now)
+{
+    if (!r->sending)
         r->sending = report_day_begin(r, now);
 }
 

@@ -32,8 +32,9 @@ struct reports {
     struct report_day *sending; /* NULL: none is */
 };
 void reports_open(struct reports *r, const struct report_kind *kind, struct ground *g, struct deliveries *d);
-void reports_tick(struct reports *r, const struct replication_now *now); /* about once a second */
-void reports_drain(struct reports *r);                                   /* the node stops: what it counted is kept */
+void reports_tick(struct reports *r);                                         /* about once a second */
+void reports_send_tick(struct reports *r, const struct replication_now *now); /* a run of the leader's background job */
+void reports_drain(struct reports *r); /* the node stops: what it counted is kept */
 void reports_close(struct reports *r); /* when nothing is on its way to other threads */
 
 enum { REPORTS_DAY_MS = 24 * 3600 * 1000 };

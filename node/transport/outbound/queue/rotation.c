@@ -202,7 +202,7 @@ static bool look_at(void *arg, const struct store_domain *d)
     return false;
 }
 
-void rotation_tick(struct rotation *r, const struct replication_now *now)
+void rotation_tick(struct rotation *r)
 {
     struct ground *g = r->ground;
     unsigned days = g->plan.settings.rotate_days;
@@ -210,8 +210,7 @@ void rotation_tick(struct rotation *r, const struct replication_now *now)
     if (days != r->days)
         r->next_ms = 0;
     r->days = days;
-    if (r->busy || g->draining || !now->is_leader || !now->clock_known || days == 0 || clock_steady_ms() < r->next_ms ||
-        store_view_open(g->services->store, &look.v))
+    if (r->busy || days == 0 || clock_steady_ms() < r->next_ms || store_view_open(g->services->store, &look.v))
         return;
     store_domain_each(look.v, slice_str(r->domain), look_at, &look);
     store_view_close(&look.v);

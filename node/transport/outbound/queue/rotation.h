@@ -29,7 +29,7 @@ struct rotation {
     struct letter letter;
 };
 void rotation_open(struct rotation *r, struct ground *g, struct dns *dns);
-void rotation_tick(struct rotation *r, const struct replication_now *now); /* about once a second */
+void rotation_tick(struct rotation *r);  /* a run of its background job */
 void rotation_close(struct rotation *r); /* when nothing is on its way to other threads; before the dns */
 
 #endif

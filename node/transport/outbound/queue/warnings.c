@@ -58,8 +58,8 @@ static void next(struct warnings *w, uint64_t after)
         tell(w, l);
 }
 
-void warnings_tick(struct warnings *w, const struct replication_now *now)
+void warnings_tick(struct warnings *w)
 {
-    if (now->is_leader && !w->command.busy && !w->ground->draining && atomic_load(&w->ground->ready))
+    if (!w->command.busy)
         next(w, 0);
 }

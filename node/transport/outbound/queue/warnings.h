@@ -10,6 +10,6 @@ struct warnings {
     struct queue_command command;
     uint64_t account; /* who is told now */
 };
-void warnings_tick(struct warnings *w, const struct replication_now *now); /* about once a second */
+void warnings_tick(struct warnings *w); /* a run of its background job */
 
 #endif

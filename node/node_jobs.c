@@ -1,0 +1,228 @@
+/* The table of a node's background jobs, and those of them that need the whole node. docs/guide/monitoring.md says what each does. */
+#include "node/node_state.h"
+
+#include "base/clock.h"
+#include "node/admin/accounts/leaver_timer.h"
+#include "node/admin/mail/expiry_timer.h"
+#include "node/admin/refusal.h"
+#include "node/core/cluster/crash_sync.h"
+#include "node/core/cluster/debts.h"
+#include "node/core/cluster/names.h"
+#include "node/core/cluster/problems.h"
+#include "node/core/cluster/rolling_restart.h"
+#include "node/core/sandbox/parsers.h"
+#include "node/core/trace/audit_upload.h"
+#include "node/frontend/listener/recheck.h"
+#include "node/frontend/tls/acme/acme.h"
+#include "node/frontend/tls/acme/served.h"
+#include "node/groupware/scheduling/scheduling.h"
+#include "node/identity/auth/auth.h"
+#include "node/identity/auth/guesses.h"
+#include "node/identity/auth/known.h"
+#include "node/identity/directory/ldap/service.h"
+#include "node/identity/directory/oidc/service.h"
+#include "node/identity/directory/sync/service.h"
+#include "node/mailbox/objectstore/monitor.h"
+#include "node/mailbox/objectstore/tiering.h"
+#include "node/mailbox/search/cold/cold_index_sync.h"
+#include "node/mailbox/search/converter.h"
+#include "node/mailbox/search/indexer.h"
+#include "node/operations/maintenance/activity_writer.h"
+#include "node/operations/maintenance/check.h"
+#include "node/operations/maintenance/chores.h"
+#include "node/operations/maintenance/domain_meter.h"
+#include "node/operations/maintenance/janitor.h"
+#include "node/operations/maintenance/peer_names.h"
+#include "node/operations/maintenance/refresh.h"
+#include "node/operations/maintenance/replicas.h"
+#include "node/operations/maintenance/watchdog.h"
+#include "node/operations/monitor/alerts.h"
+#include "node/operations/monitor/disk_usage.h"
+#include "node/operations/monitor/job_report.h"
+#include "node/operations/monitor/probe.h"
+#include "node/operations/monitor/uptime.h"
+#include "node/operations/readiness/readiness.h"
+#include "node/pairing/move/address_changes.h"
+#include "node/pairing/move/service.h"
+#include "node/pairing/pairing.h"
+#include "node/transfer/backup/schedule.h"
+#include "node/transfer/migration/runner.h"
+#include "node/transport/outbound/queue/queue.h"
+#include "store/attributes.h"
+#include "store/audit.h"
+#include "store/dav.h"
+
+static void tell(void *arg, uint64_t member, struct slice bytes)
+{
+    const struct services *s = arg;
+    replication_tell(s->replication, member, bytes);
+}
+
+static int gossip_run(struct background_job *job)
+{
+    struct node *n = job->state;
+    struct services *s = job->services;
+    const int64_t now_ms = clock_steady_ms();
+    known_tick(s->known, now_ms, tell, s);
+    guesses_tick(s->guesses, now_ms, tell, s);
+    names_tick(s->greys, now_ms, slice_make(&(uint8_t){TELL_GREYS}, 1), tell, s);
+    debts_tick(s->limits, TELL_LIMITS, tell, s);
+    crash_sync_tick(n->crash_sync);
+    questions_tick(n->questions);
+    return 0;
+}
+
+static int logins_run(struct background_job *job)
+{
+    struct node *n = job->state;
+    if (logins_expiry_due(job->services))
+        sessions_recheck(n->workers, job->services);
+    ldap_service_tick(job->services->ldap, &job->problems);
+    return 0;
+}
+
+static int certificates_run(struct background_job *job)
+{
+    served_tick(job->state);
+    return 0;
+}
+
+static int cold_index_run(struct background_job *job)
+{
+    cold_index_sync_tick(job->state);
+    return 0;
+}
+
+static int probe_run(struct background_job *job)
+{
+    struct node *n = job->state;
+    probe_tick(n->probe, &job->now, n->serving == SERVING_OPEN, &job->problems);
+    return 0;
+}
+
+static int readiness_run(struct background_job *job)
+{
+    struct node *n = job->state;
+    const int serves =
+        n->health.could_read << DUTY_READ | n->health.could_write << DUTY_WRITE | n->could_send << DUTY_OUTBOUND;
+    readiness_tick(n->readiness, (unsigned)serves, &job->problems);
+    return 0;
+}
+
+static int pairing_run(struct background_job *job)
+{
+    struct node *n = job->state;
+    const struct services *s = job->services;
+    const bool is_serving =
+        n->serving == SERVING_OPEN && n->config->clients && replication_contact_epoch(s->replication) != 0;
+    pairing_tick(s->pairing, (struct pairing_node){job->now.is_leader, is_serving, oidc_in_use(s->oidc)},
+                 &job->problems);
+    return 0;
+}
+
+static int alerts_run(struct background_job *job)
+{
+    struct node *n = job->state;
+    const struct alerts_node node = {n->draining, n->stopping, probe_sees_service(n->probe), n->health.not_ready,
+                                     n->health.not_read_ready};
+    alerts_tick(n->alerts, &node, &job->problems);
+    n->any_probe_passes = alerts_probe_passes(n->alerts);
+    return 0;
+}
+
+enum { ALWAYS = 0, SECOND = 1000, HOUR = 3600 * SECOND }; /* every_ms; the main loop polls five times a second */
+enum { LONG_STEPS = 3600 };                               /* patience_s */
+
+void node_jobs_start(struct node *n)
+{
+    struct services *s = &n->services;
+    const struct config *c = n->config;
+    struct converter *converter = converter_open(s, c->data, c->attachment_text, c->disk_reserve, n->metrics);
+    struct backup_schedule *backups = backup_schedule_new(s, &n->loop, c->name, c->data, c->disk_reserve);
+    n->expiry.host = n->leavers.host = &n->admin_host;
+    // clang-format off
+    const struct background_row rows[] = {
+        /* The node. The watchdog comes first, so that it ends last. */
+        {"watchdog", ON_OWN_THREAD, SECOND, 0, watchdog_job, n->watchdog, .outlasts = true},
+        {"disk-probe", ON_SHARED_THREAD, SECOND, NEEDS_MEMBER, disk_probe_job, .state = n->watchdog},
+        {"parser-probe", ON_SHARED_THREAD, 2 * SECOND, 0, parser_probe_job, s->parsers, .reports_itself = true},
+        {"checker", ON_LOW_PRIORITY_THREAD, (int64_t)c->check_interval_s * SECOND, 0, checker_job, n->checker,
+         .is_off = !n->checker, .starts_soon = n->check_deferred},
+        {"janitor", ON_OWN_THREAD, SECOND, 0, janitor_job, n->janitor, .patience_s = LONG_STEPS},
+        {"disk-usage", ON_MAIN_LOOP, 12 * HOUR, NEEDS_LEVEL, disk_usage_job, .state = n->disk_usage},
+
+        /* The cluster */
+        {"replicas", ON_MAIN_LOOP, 30 * SECOND, NEEDS_LEADER, replicas_job, .state = replicas_new(&n->loop, n->metrics)},
+        {"gossip", ON_MAIN_LOOP, ALWAYS, NEEDS_MEMBER, .calls.run = gossip_run},
+        {"refresh", ON_SHARED_THREAD, 5 * SECOND, NEEDS_MEMBER, .calls = refresh_job},
+        {"peer-names", ON_SHARED_THREAD, SECOND, NEEDS_MEMBER, peer_names_job, .state = peer_names_new(c)},
+        {"restart", ON_SHARED_THREAD, SECOND, NEEDS_MEMBER, restarter_job, .state = n->restarter},
+        {"upkeep", ON_MAIN_LOOP, 400, NEEDS_LEADER | NEEDS_MAINTENANCE, chores_job, .state = chores_new(&n->loop)},
+        {"receipts", ON_MAIN_LOOP, 400, NEEDS_MEMBER, receipts_job, .state = chores_new(&n->loop)},
+        {"acme", ON_SHARED_THREAD, SECOND, NEEDS_LEADER, acme_job, acme_new(s, c->queue_resolvers, c->queue_ca_file),
+         .reports_itself = true},
+        {"certificates", ON_MAIN_LOOP, ALWAYS, NEEDS_MEMBER, .calls.run = certificates_run, .state = n->served},
+
+        /* Monitoring */
+        {"probe", ON_MAIN_LOOP, ALWAYS, NEEDS_MEMBER, .calls.run = probe_run},
+        {"readiness", ON_MAIN_LOOP, ALWAYS, NEEDS_MEMBER, .calls.run = readiness_run},
+        {"uptime", ON_SHARED_THREAD, SECOND, NEEDS_MEMBER, uptime_job, .state = n->uptime},
+        {"error-budget", ON_MAIN_LOOP, ALWAYS, NEEDS_MEMBER, error_budget_job, .state = n->uptime},
+        {"alerts", ON_MAIN_LOOP, ALWAYS, NEEDS_MEMBER, .calls.run = alerts_run},
+        {"audit", ON_SHARED_THREAD, SECOND, NEEDS_WRITABLE | NEEDS_LEVEL, audit_upload_job, audit_upload_new(),
+         .format = STORE_FORMAT_AUDIT},
+
+        /* Accounts */
+        {"logins", ON_MAIN_LOOP, ALWAYS, NEEDS_MEMBER, .calls.run = logins_run},
+        {"activity", ON_SHARED_THREAD, SECOND, NEEDS_WRITABLE | NEEDS_CLOCK | NEEDS_LEVEL | NEEDS_SPACE | NEEDS_MAINTENANCE,
+         activity_writer_job, activity_writer_new(s, c->hostname, n->metrics), .format = STORE_FORMAT_ATTRIBUTES},
+        {"directory-sync", ON_SHARED_THREAD, SECOND, NEEDS_LEADER, directory_sync_job, .state = n->directory_sync},
+        {"domain-quotas", ON_SHARED_THREAD, 2 * SECOND, NEEDS_LEADER, domain_meter_job, .state = domain_meter_new()},
+        {"leavers", ON_MAIN_LOOP, SECOND, NEEDS_LEADER | NEEDS_CLOCK | NEEDS_MAINTENANCE, leavers_job, &n->leavers,
+         .patience_s = LONG_STEPS},
+        {"expiry", ON_MAIN_LOOP, HOUR, NEEDS_LEADER | NEEDS_CLOCK | NEEDS_MAINTENANCE, expiry_job, &n->expiry,
+         .patience_s = LONG_STEPS},
+        {"scheduling", ON_MAIN_LOOP, SECOND, NEEDS_LEADER | NEEDS_WRITABLE, .calls.run = scheduling_sweep_run,
+         .format = STORE_FORMAT_DAV},
+        {"migrations", ON_MAIN_LOOP, ALWAYS, NEEDS_MEMBER, migration_job,
+         .state = migration_runner_new(&n->loop, s, n->imports, admin_refusal_text)},
+
+        /* The queue */
+        {"waiting-mail", ON_QUEUE_LOOP, SECOND, NEEDS_LEADER, .calls.run = queue_release_run},
+        {"quarantine", ON_QUEUE_LOOP, SECOND, NEEDS_LEADER, .calls.run = queue_quarantine_run},
+        {"quota-warnings", ON_QUEUE_LOOP, SECOND, NEEDS_LEADER, .calls.run = queue_warnings_run},
+        {"dkim-rotation", ON_QUEUE_LOOP, SECOND, NEEDS_LEADER | NEEDS_CLOCK, .calls.run = queue_rotation_run},
+        {"mail-reports", ON_QUEUE_LOOP, SECOND, NEEDS_LEADER, .calls.run = queue_reports_run},
+
+        /* Search and storage */
+        {"indexer", ON_LOW_PRIORITY_THREAD, 3 * SECOND, NEEDS_LEVEL, indexer_job, n->indexer, .is_off = !n->indexer,
+         .patience_s = LONG_STEPS, .reports_itself = true},
+        {"converter", ON_LOW_PRIORITY_THREAD, 2 * SECOND, 0, converter_job, converter, .is_off = !converter,
+         .patience_s = LONG_STEPS},
+        {"cold-index", ON_MAIN_LOOP, ALWAYS, NEEDS_MEMBER, .calls.run = cold_index_run, .state = n->cold_index_sync},
+        {"tiering", ON_OWN_THREAD, SECOND, NEEDS_LEADER | NEEDS_CLOCK, tiering_job, .patience_s = LONG_STEPS,
+         .reports_itself = true},
+        {"suspect-packs", ON_SHARED_THREAD, SECOND, NEEDS_MEMBER, .calls = suspect_packs_job},
+        {"storage-reseal", ON_SHARED_THREAD, 5 * SECOND, NEEDS_LEADER, .calls = storage_reseal_job},
+        {"bucket-backup", ON_MAIN_LOOP, ALWAYS, NEEDS_LEADER | NEEDS_CLOCK, bucket_backup_job, backups,
+         .patience_s = LONG_STEPS, .reports_itself = true},
+        {"restore-drill", ON_MAIN_LOOP, ALWAYS, NEEDS_WRITABLE | NEEDS_CLOCK, restore_drill_job, backups,
+         .patience_s = LONG_STEPS, .reports_itself = true},
+
+        /* Paired clusters */
+        {"pairing", ON_MAIN_LOOP, ALWAYS, NEEDS_MEMBER, .calls.run = pairing_run},
+        {"pairing-backup", ON_MAIN_LOOP, 5 * SECOND, NEEDS_WRITABLE | NEEDS_CLOCK, pairing_backup_job, backups,
+         .patience_s = LONG_STEPS},
+        {"domain-owners", ON_MAIN_LOOP, ALWAYS, NEEDS_LEADER, ownership_survey_job, .state = &n->ownership_watch},
+        {"freeze-limit", ON_MAIN_LOOP, ALWAYS, NEEDS_MEMBER, freeze_limit_job, .state = &n->ownership_watch},
+        {"domain-moves", ON_MAIN_LOOP, ALWAYS, NEEDS_LEADER | NEEDS_WRITABLE, .calls.run = move_service_run, .state = n->moves},
+        {"move-receiver", ON_MAIN_LOOP, ALWAYS, NEEDS_MEMBER, .calls.run = move_receiver_run, .state = n->moves},
+        {"queue-handover", ON_MAIN_LOOP, ALWAYS, NEEDS_LEADER, .calls.run = queue_handover_run, .state = &n->handover,
+         .patience_s = LONG_STEPS},
+        {"address-changes", ON_MAIN_LOOP, ALWAYS, NEEDS_LEADER | NEEDS_WRITABLE, .calls.run = address_changes_run},
+    };
+    // clang-format on
+    n->background = background_start(s, &n->loop, rows, sizeof rows / sizeof *rows);
+    job_report_metrics(n->background, n->metrics);
+    questions_answerer_set(n->questions, QUESTION_JOBS, job_report_answer, n->background);
+}

@@ -1,0 +1,81 @@
+"""Background jobs run where their conditions hold and follow the leader. mailctl lists them, and status shows one that keeps failing."""
+import json
+import pathlib
+import re
+import shutil
+import time
+
+from support.cluster import check, wait_for
+from support.health import wait_no_problem, wait_problem
+
+MANUAL = pathlib.Path(__file__).parents[3] / "docs/guide/monitoring.md"
+OF_THE_LEADER = {"replicas", "upkeep", "acme", "directory-sync", "domain-quotas", "leavers", "expiry", "scheduling", "waiting-mail",
+                 "dkim-rotation", "bucket-backup", "domain-moves"}
+OF_ALL = {"watchdog", "janitor", "gossip", "peer-names", "receipts", "audit", "activity", "uptime", "alerts"}
+
+
+def jobs(asked, node):
+    return {job["name"]: job for job in json.loads(asked.ctl("node", "jobs", node.name, "--json").stdout)["jobs"]}
+
+
+def working(asked, node):
+    return {name for name, job in jobs(asked, node).items() if job["state"] in ("idle", "running") and job["result"] == "ok"}
+
+
+def placed(cluster, nodes):
+    """Returns the leader, once only that node runs the leader's jobs."""
+    def settled():
+        leader = cluster.leader(asked=nodes[0])
+        expected = {node: OF_ALL | OF_THE_LEADER if node is leader else OF_ALL for node in nodes}
+        return all(working(nodes[0], node) & (OF_ALL | OF_THE_LEADER) == expected[node] for node in nodes) and leader
+    return wait_for(settled, 60, lambda: f"jobs run in the wrong place: {nodes[0].ctl('node', 'jobs').stdout}", every=0.3)
+
+
+def listed(cluster):
+    node = cluster.follower()
+    found = jobs(node, node)
+    section = MANUAL.read_text().split("## Background jobs")[1].split("\n## ")[0]
+    documented = set(re.findall(r"`([a-z-]+)`", "".join(re.findall(r"^\| `[^|]*", section, re.M))))
+    check(documented == set(found), f"the manual and the table differ: {documented ^ set(found)}")
+    check(found["converter"]["state"] == "off", f"without attachment_text: {found['converter']}")
+    check(node.metric('merlion_job_runs_total{name="gossip"}') > 0, "runs are not counted")
+    check(re.search(r"expiry +waiting +leadership", node.ctl("node", "jobs").stdout), "the table does not say what a job waits for")
+    unknown = node.ctl("node", "jobs", "nosuch", ok=False)
+    check(unknown.returncode and "no member nosuch" in unknown.stderr, f"an unknown node: {unknown}")
+
+
+def failing(t, cluster):
+    node = cluster.follower()
+    obstacle = pathlib.Path(node.data, "uptime")
+    obstacle.unlink(missing_ok=True)
+    (obstacle / "in the way").mkdir(parents=True)
+    node.ctl("settings", "set", "probe.interval_s", "1")
+    node.ctl("settings", "set", "probe", "yes")
+    wait_for(lambda: not jobs(node, node)["uptime"]["ok"], 60, "the failure is not listed", every=0.3)
+    check(node.metric('merlion_job_failures_total{name="uptime"}') > 0, "failures are not counted")
+    if not t.quick:
+        texts = wait_problem(node, "job-failing", 120)
+        check(len(texts) == 1 and node.name in texts[0] and "uptime" in texts[0], f"status says {texts}")
+        check(jobs(node, node)["uptime"]["state"] == "failing", "the list disagrees with status")
+    shutil.rmtree(obstacle)
+    wait_for(lambda: jobs(node, node)["uptime"]["ok"], 60, "the job does not recover", every=0.3)
+    wait_no_problem(node, "job-failing")
+
+
+def run(t):
+    cluster = t.cluster()
+    placed(cluster, cluster.nodes)
+    listed(cluster)
+    failing(t, cluster)
+    cluster.leader().stop()
+    rest = [node for node in cluster.nodes if node.pid()]
+    leader = placed(cluster, rest)
+    leader.kill()
+    last = next(node for node in rest if node is not leader)
+    wait_for(lambda: jobs(last, last)["audit"]["waits_for"] == "a quorum", 60, "without a quorum, a job that writes goes on", every=0.3)
+    check(len(json.loads(last.ctl("node", "jobs", "--json").stdout)["unreached"]) == 2, "nodes that are down are not named")
+    check(last.ctl("node", "jobs", leader.name, ok=False).returncode, "success without an answer")
+    if not t.quick:
+        time.sleep(75)
+        blamed = [job for job in jobs(last, last).values() if job["state"] in ("failing", "overdue")]
+        check(not blamed, f"jobs are blamed for the outage: {blamed}")
