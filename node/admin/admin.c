@@ -294,8 +294,10 @@ static bool call_authorize(struct admin_call *c)
 static void handler_run(struct admin_call *c)
 {
     const struct admin_verb *verb = c->request.verb;
-    if (verb->format == 0 || admin_format_available(c, verb->format))
-        (c->request.preview ? admin_preview_of(verb) : admin_handler_of(verb))(c);
+    if (c->request.preview)
+        admin_preview_of(verb)(c);
+    else if (verb->format == 0 || admin_format_available(c, verb->format))
+        admin_handler_of(verb)(c);
 }
 
 /* Every preview follows a barrier. */
