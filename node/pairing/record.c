@@ -2,6 +2,7 @@
  * addresses and sealed secret, each after a u32 length. Any thread. */
 #include "node/pairing/record.h"
 
+#include "base/arena_take.h"
 #include "io/resolver.h"
 
 #include <inttypes.h>
@@ -130,9 +131,7 @@ struct slice pair_secret_seal(struct arena *a, struct replication *r, const char
 {
     struct buf sealed = {0};
     replication_seal(r, SECRET_PURPOSE, slice_str(secret), &sealed);
-    struct slice copy = arena_copy(a, buf_slice(&sealed));
-    buf_close(&sealed);
-    return copy;
+    return arena_take(a, &sealed);
 }
 
 bool pair_secret_open(struct replication *r, struct slice sealed, char secret_r[TOKEN_SECRET_N + 1])

@@ -2,7 +2,7 @@
 # store/account/cluster.def and the sources. A name counts if it is the value of a macro with ATTRIBUTE in its name, or if a literal or
 # a macro with that value is passed to one of the functions below.
 BEGIN {
-    functions = "(store_attribute_(get|each)|batch_attribute_[gs]et|admin_attribute_set|sync_attribute|attributes_command_add)\\("
+    functions = "(store_attribute_(get|each)|batch_attribute_[gs]et|admin_attribute_set|attribute_value|attributes_command_add)\\("
 }
 
 function quoted(text) {

@@ -61,7 +61,7 @@ static json_t *record_translate(struct translation t, json_t *record)
 
 json_t *leaver_record_get(struct store_view *v, uint64_t account)
 {
-    struct slice stored = sync_attribute(v, owner_account(account), LEAVER_ATTRIBUTE);
+    struct slice stored = attribute_value(v, owner_account(account), LEAVER_ATTRIBUTE);
     json_t *record = stored.n ? json_loadb((const char *)stored.p, stored.n, 0, NULL) : NULL;
     return record ? record_translate((struct translation){v, account, store_id_local}, record) : NULL;
 }
@@ -162,7 +162,8 @@ const char *leaver_deletion_obstacle(struct store_view *v, const struct store_ac
     if (export)
         return export;
     /* The sync would add the user again, and let them log in. */
-    if (account_uses_directory(v, a, NULL) && sync_attribute(v, owner_account(a->id), ATTRIBUTE_DIRECTORY_STATE).n == 0)
+    if (account_uses_directory(v, a, NULL) &&
+        attribute_value(v, owner_account(a->id), ATTRIBUTE_DIRECTORY_STATE).n == 0)
         return "directory";
     return is_restored_late(v, a, json_get_int(record, "delete_ms")) ? "restore" : NULL;
 }

@@ -93,7 +93,7 @@ bool rename_has_identity_service(const struct admin_call *c, const char *domain)
     if (!admin_is_member(c->host) || store_view_open(c->host->services->store, &v))
         return false;
     struct attribute_owner owner = owner_domain(store_domain_primary(v, slice_str(domain)));
-    bool has = sync_attribute(v, owner, ATTRIBUTE_LDAP).n > 0 || sync_attribute(v, owner, ATTRIBUTE_OIDC).n > 0;
+    bool has = attribute_value(v, owner, ATTRIBUTE_LDAP).n > 0 || attribute_value(v, owner, ATTRIBUTE_OIDC).n > 0;
     store_view_close(&v);
     return has;
 }

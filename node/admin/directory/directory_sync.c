@@ -118,7 +118,7 @@ static bool domain_take(struct admin_call *c, struct store_view *v, json_t *ques
     const char *domain = json_get_string(question, "domain");
     if (store_domain_place(v, slice_str(domain)) != DOMAIN_HERE)
         admin_fail(c, ERR_NOTFOUND, "see: mailctl domain list", "no such domain: %s", domain);
-    else if (sync_attribute(v, owner_domain(slice_str(domain)), ATTRIBUTE_LDAP).n == 0)
+    else if (attribute_value(v, owner_domain(slice_str(domain)), ATTRIBUTE_LDAP).n == 0)
         admin_fail(c, ERR_NOTFOUND, "see: mailctl directory set --help", "%s has no directory", domain);
     else
         return true;
@@ -218,7 +218,7 @@ static void directory_status(struct admin_call *c)
 bool admin_directory_has_locked(struct store_view *v, const struct store_account *account)
 {
     return account->state == ACCOUNT_NO_LOGIN &&
-           sync_attribute(v, owner_account(account->id), ATTRIBUTE_DIRECTORY_LOCK).n > 0 &&
+           attribute_value(v, owner_account(account->id), ATTRIBUTE_DIRECTORY_LOCK).n > 0 &&
            account_uses_directory(v, account, NULL);
 }
 
@@ -226,23 +226,23 @@ bool admin_directory_has_locked(struct store_view *v, const struct store_account
 static struct slice entry_state(struct store_view *v, const struct store_account *account)
 {
     struct slice domain = slice_from(account->address, slice_find(account->address, '@') + 1);
-    struct slice state = sync_attribute(v, owner_account(account->id), ATTRIBUTE_DIRECTORY_STATE);
+    struct slice state = attribute_value(v, owner_account(account->id), ATTRIBUTE_DIRECTORY_STATE);
     if (!account_uses_directory(v, account, NULL))
         return SLICE_LITERAL("");
-    return state.n || sync_attribute(v, owner_domain(domain), ATTRIBUTE_DIRECTORY_HOLD).n ? state
-                                                                                          : SLICE_LITERAL("enabled");
+    return state.n || attribute_value(v, owner_domain(domain), ATTRIBUTE_DIRECTORY_HOLD).n ? state
+                                                                                           : SLICE_LITERAL("enabled");
 }
 
 void admin_directory_user_show(struct store_view *v, const struct store_account *account, json_t *data)
 {
-    struct slice id = sync_attribute(v, owner_account(account->id), ATTRIBUTE_DIRECTORY_ID);
+    struct slice id = attribute_value(v, owner_account(account->id), ATTRIBUTE_DIRECTORY_ID);
     bool managed = account_uses_directory(v, account, NULL);
     json_object_set_new(data, "source", json_string(managed ? "directory" : "local"));
     if (id.n == 0)
         return;
     struct slice state = entry_state(v, account);
     bool locked = admin_directory_has_locked(v, account);
-    struct slice reason = sync_attribute(v, owner_account(account->id), ATTRIBUTE_DIRECTORY_REASON);
+    struct slice reason = attribute_value(v, owner_account(account->id), ATTRIBUTE_DIRECTORY_REASON);
     bool out = state.n && !slice_eq(state, SLICE_LITERAL("enabled"));
     reason = out && reason.n ? reason : state;
     json_object_set_new(data, "directory",
@@ -284,7 +284,7 @@ static void attribute_clear(struct admin_call *c, const char *name, admin_handle
     if (!v)
         return;
     bool managed = store_account_find(v, admin_lower(admin_arg_string(&c->request, "address"), lower), &account) == 0 &&
-                   sync_attribute(v, owner_account(account.id), ATTRIBUTE_DIRECTORY_ID).n > 0;
+                   attribute_value(v, owner_account(account.id), ATTRIBUTE_DIRECTORY_ID).n > 0;
     if (!managed) {
         then(c);
         return;

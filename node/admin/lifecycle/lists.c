@@ -38,7 +38,7 @@ static size_t targets_count(struct slice targets)
 static bool list_is_older(const struct lifecycle *l, struct slice alias)
 {
     uint64_t ms;
-    return slice_u64(sync_attribute(l->view, owner_alias(alias), LEAVER_LIST_ATTRIBUTE), INT64_MAX, &ms) == 0 &&
+    return slice_u64(attribute_value(l->view, owner_alias(alias), LEAVER_LIST_ATTRIBUTE), INT64_MAX, &ms) == 0 &&
            (int64_t)ms <= json_get_int(l->record, "since_ms");
 }
 
@@ -80,8 +80,8 @@ static Merlion__Command *list_rejoin_next(struct lifecycle *l, const json_t *mem
     struct slice target = list_target(l, membership);
     if (!list_find(l, membership, &alias, &targets) || !list_is_older(l, alias) ||
         admin_targets_have(targets, target) || targets_count(targets) >= LIST_TARGETS_MAX ||
-        (sync_attribute(l->view, owner_alias(alias), ATTRIBUTE_DIRECTORY_ALIAS).n > 0 &&
-         sync_attribute(l->view, owner_domain(address_domain(alias)), ATTRIBUTE_LDAP).n > 0))
+        (attribute_value(l->view, owner_alias(alias), ATTRIBUTE_DIRECTORY_ALIAS).n > 0 &&
+         attribute_value(l->view, owner_domain(address_domain(alias)), ATTRIBUTE_LDAP).n > 0))
         return NULL;
     Merlion__Command *command = command_new(&l->arena, MERLION__COMMAND__OP_ALIAS_ADD);
     Merlion__AliasAdd *op = command->alias_add = arena_alloc(&l->arena, sizeof *op);

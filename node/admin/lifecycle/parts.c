@@ -97,7 +97,7 @@ Merlion__Command *lifecycle_first(struct lifecycle *l, const char *key,
 
 struct slice lifecycle_attribute(const struct lifecycle *l, const char *name)
 {
-    return sync_attribute(l->view, owner_account(l->account.id), name);
+    return attribute_value(l->view, owner_account(l->account.id), name);
 }
 
 Merlion__Command *lifecycle_attributes(struct lifecycle *l)

@@ -139,7 +139,6 @@ int bucket_state_write(struct services *s, const struct bucket_change *changes, 
     Merlion__Settings op = MERLION__SETTINGS__INIT;
     Merlion__Setting settings[CHANGES_MAX];
     Merlion__Setting *list[CHANGES_MAX];
-    struct waiter waiter;
     ENSURE(n <= CHANGES_MAX);
     for (size_t i = 0; i < n; i++) {
         merlion__setting__init(&settings[i]);
@@ -151,8 +150,5 @@ int bucket_state_write(struct services *s, const struct bucket_change *changes, 
     op.set = list;
     command.op_case = MERLION__COMMAND__OP_SETTINGS;
     command.settings = &op;
-    waiter_init(&waiter);
-    const int rc = write_command(s, &waiter, &command, NULL, NULL, e);
-    waiter_close(&waiter);
-    return rc;
+    return write_command_within(s, 0, &command, e);
 }

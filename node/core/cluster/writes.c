@@ -26,6 +26,16 @@ int write_command(struct services *s, struct waiter *w, const Merlion__Command *
     return rc;
 }
 
+int write_command_within(struct services *s, unsigned wait_ms, const Merlion__Command *c, struct err_detail *e)
+{
+    struct waiter w;
+    waiter_init(&w);
+    w.wait_ms = wait_ms;
+    const int rc = write_command(s, &w, c, NULL, NULL, e);
+    waiter_close(&w);
+    return rc;
+}
+
 int write_setting(struct services *s, struct waiter *w, const char *name, struct slice value, struct err_detail *e)
 {
     struct setting_command set;

@@ -10,6 +10,8 @@
  * then (replication.h). r_r and voters_r may be NULL. */
 int write_command(struct services *s, struct waiter *w, const Merlion__Command *c, Merlion__Result **r_r,
                   uint64_t *voters_r, struct err_detail *e);
+/* The same for a caller without a waiter. wait_ms is as in struct waiter. */
+int write_command_within(struct services *s, unsigned wait_ms, const Merlion__Command *c, struct err_detail *e);
 /* Sets one replicated setting. Blocks. */
 int write_setting(struct services *s, struct waiter *w, const char *name, struct slice value, struct err_detail *e);
 

@@ -1,6 +1,7 @@
 #include "node/core/runtime/attribute_update.h"
 
 #include "base/clock.h"
+#include "store/attribute_value.h"
 
 enum { BARRIER_WAIT_MS = 10 * 1000 };
 
@@ -29,14 +30,12 @@ static void proposed(struct proposal *p, int status, const Merlion__Result *resu
 static void round_decide(struct attribute_update *u)
 {
     struct store_view *v;
-    struct slice stored;
     int rc = store_view_open(u->services->store, &v);
     if (rc) {
         finish(u, ATTRIBUTE_UPDATE_UNREADABLE, rc);
         return;
     }
-    (void)store_attribute_get(v, u->owner, slice_str(u->name), &stored);
-    u->before = arena_copy(&u->arena, stored);
+    u->before = arena_copy(&u->arena, attribute_value(v, u->owner, u->name));
     u->command = (Merlion__Command)MERLION__COMMAND__INIT;
     u->decision = u->decide(u, v, u->before);
     store_view_close(&v);

@@ -94,11 +94,6 @@ json_t *frame_own(struct frame *f, json_t *value)
     return value;
 }
 
-struct store_view *frame_view(struct frame *f)
-{
-    return f->view || store_view_open(f->services->store, &f->view) == 0 ? f->view : NULL;
-}
-
 /* ---- waiting ---- */
 
 void frame_wake(struct frame *f)

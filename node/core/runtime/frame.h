@@ -43,7 +43,7 @@ struct frame {
 
     /* For the function. */
     struct arena arena;      /* freed when it returns */
-    struct store_view *view; /* closed by the next wait. Set by frame_view, or by the function */
+    struct store_view *view; /* closed by the next wait. Set by the function */
     uint64_t voters;         /* propose.voters of the last commit */
 
     struct coroutine *coroutine;
@@ -69,8 +69,6 @@ static inline struct task_queue *frame_home(const struct frame *f)
 int frame_check(const struct frame *f);
 /* Takes the reference, which may be NULL, and returns it borrowed until the function returns. */
 json_t *frame_own(struct frame *f, json_t *value);
-/* f->view, which is opened if need be. NULL: the store has no free reader. */
-struct store_view *frame_view(struct frame *f);
 
 /* ---- steps ---- */
 

@@ -1,5 +1,6 @@
 #include "node/core/trace/audit_event.h"
 
+#include "base/arena_take.h"
 #include "base/escape.h"
 #include "base/split.h"
 #include "base/utf8.h"
@@ -28,18 +29,11 @@ static void text_append(struct buf *out, struct slice text)
         escape_text(text, ESCAPE_LINE, out);
 }
 
-static struct slice buf_move(struct arena *a, struct buf *b)
-{
-    struct slice copy = arena_copy(a, buf_slice(b));
-    buf_close(b);
-    return copy;
-}
-
 static struct slice text_copy(struct arena *a, struct slice text)
 {
     struct buf b = {0};
     text_append(&b, text);
-    return buf_move(a, &b);
+    return arena_take(a, &b);
 }
 
 static void word_append(struct buf *line, struct slice word, bool quoted)
@@ -89,7 +83,7 @@ static struct slice detail_make(struct arena *a, struct slice whole)
     hex_encode(slice_make(salt, sizeof salt), hex);
     buf_printf(&detail, "%s ", hex);
     buf_append_slice(&detail, whole);
-    return buf_move(a, &detail);
+    return arena_take(a, &detail);
 }
 
 void audit_note_read(const struct note_view *note, struct arena *a, struct audit_record *r)
@@ -103,10 +97,10 @@ void audit_note_read(const struct note_view *note, struct arena *a, struct audit
                                .time_ms = note->time_ms,
                                .who = text_copy(a, note_field_find(note, NOTE_BY).text),
                                .client = text_copy(a, t.client),
-                               .command = buf_move(a, &t.command),
+                               .command = arena_take(a, &t.command),
                                .outcome = text_copy(a, reply.n ? reply : SLICE_LITERAL(AUDIT_DONE)),
-                               .domains = buf_move(a, &t.domains),
-                               .keys = buf_move(a, &t.keys)};
+                               .domains = arena_take(a, &t.domains),
+                               .keys = arena_take(a, &t.keys)};
     if (t.has_content)
         r->detail = detail_make(a, buf_slice(&t.whole));
     buf_close(&t.whole);

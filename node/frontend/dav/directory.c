@@ -6,6 +6,7 @@
 #include "node/identity/sharing/room.h"
 #include "protocol/ical/tree.h"
 #include "store/address.h"
+#include "store/attribute_value.h"
 #include "store/dav_write.h"
 #include "store/domains.h"
 #include "store/global_id.h"
@@ -127,8 +128,7 @@ static struct attribute_owner domain_of(struct dav_request *r)
 
 static struct slice log_of(struct dav_request *r)
 {
-    struct slice log;
-    (void)store_attribute_get(dav_view(r), domain_of(r), SLICE_LITERAL(USER_CHANGES_ATTRIBUTE), &log);
+    struct slice log = attribute_value(dav_view(r), domain_of(r), USER_CHANGES_ATTRIBUTE);
     return slice_first(log, log.n - log.n % USER_CHANGE_BYTES);
 }
 

@@ -8,7 +8,7 @@
 #include "node/frontend/jmap/submission.h"
 #include "protocol/admin/display_name.h"
 #include "protocol/backend_delivery.h"
-#include "store/attributes.h"
+#include "store/attribute_value.h"
 #include "store/send_as.h"
 
 enum { DEFAULTS_MAX = 100, SEARCH_STEPS = 50000 };
@@ -87,10 +87,8 @@ static bool survey_run(void *arg)
 static json_t *default_name(struct jmap_call *c, struct slice address)
 {
     struct store_account a;
-    struct slice name;
     uint64_t account = store_account_find(jmap_view(c), address, &a) == 0 ? a.id : jmap_user(c);
-    (void)store_attribute_get(jmap_view(c), owner_account(account), SLICE_LITERAL(DISPLAY_NAME_ATTRIBUTE), &name);
-    return jmap_text(name);
+    return jmap_text(attribute_value(jmap_view(c), owner_account(account), DISPLAY_NAME_ATTRIBUTE));
 }
 
 /* After the user or the domain was renamed, the user's own identity has the name and signatures of the one before. */

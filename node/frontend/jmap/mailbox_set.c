@@ -2,6 +2,7 @@
  *
  * A change takes a command for each property that differs. Each is planned from the present state, after all properties have been
  * checked. Commands name mailboxes by path, so they carry a guard, and are planned again if the state has moved on. */
+#include "base/arena_take.h"
 #include "base/json.h"
 #include "node/frontend/jmap/mailbox.h"
 #include "protocol/imap/text.h"
@@ -126,8 +127,7 @@ static bool path_plan(struct edit *e, const struct email_mailbox *m, struct slic
     if (parent.n > 0)
         buf_append_byte(&path, '/');
     buf_append_slice(&path, name);
-    *path_r = arena_copy(&e->arena, buf_slice(&path));
-    buf_close(&path);
+    *path_r = arena_take(&e->arena, &path);
     return slice_eq(*path_r, m->path) || path_check(e, m, *path_r);
 }
 

@@ -1,6 +1,7 @@
 /* The setting `time_zone` as a calendar's zone (default_zone.h). */
 #include "node/groupware/calendar/default_zone.h"
 
+#include "base/arena_take.h"
 #include "node/core/settings/settings.h"
 
 struct slice calendar_default_zone(struct store_view *v, struct arena *a)
@@ -19,7 +20,5 @@ struct slice calendar_default_zone(struct store_view *v, struct arena *a)
                "BEGIN:VCALENDAR\r\nBEGIN:VTIMEZONE\r\nTZID:Fixed\r\nBEGIN:STANDARD\r\nDTSTART:19700101T000000\r\n"
                "TZOFFSETFROM:%s\r\nTZOFFSETTO:%s\r\nEND:STANDARD\r\nEND:VTIMEZONE\r\nEND:VCALENDAR\r\n",
                offset, offset);
-    struct slice zone = arena_copy(a, buf_slice(&text));
-    buf_close(&text);
-    return zone;
+    return arena_take(a, &text);
 }

@@ -1,4 +1,5 @@
 /* Reads an account's copy of a meeting, and plans changes to it. On a scheduler. */
+#include "base/arena_take.h"
 #include "node/groupware/scheduling/internal.h"
 
 #include <stdio.h>
@@ -50,7 +51,7 @@ void copy_read(struct scheduler *s, struct copy *c)
     struct buf text = {0};
     if (c->item.version)
         plan_check(s, store_dav_item_read(s->view, &c->item, &text));
-    c->text = plan_take(s, &text);
+    c->text = arena_take(&s->arena, &text);
     c->meeting = meeting_parse(s, c->text);
     c->organizer_id = schedule_tag_organizer(c->item.schedule_tag);
     c->bindings = bindings_read(s->view, &s->arena, c->item.account, c->item.summary);

@@ -1,5 +1,6 @@
 /* Delivers an organizer's changes and attendees' replies to colleagues' calendars (RFC 6638 4). A step reads the organizer's
  * present copy, so the order in which jobs run does not matter. On a scheduler. */
+#include "base/arena_take.h"
 #include "node/groupware/scheduling/internal.h"
 
 enum { REFRESHED_MAX = 50 }; /* in larger meetings, attendees see others' answers with the next update */
@@ -202,6 +203,6 @@ bool deliver_reply(struct scheduler *s, struct copy *organizer, const struct iti
             buf_put_u64(&others, other);
     }
     job->organizer = organizer->account.id;
-    job->accounts = plan_take(s, &others);
+    job->accounts = arena_take(&s->arena, &others);
     return true;
 }

@@ -76,7 +76,6 @@ int plan_begin(struct scheduler *s, uint64_t actor);
 /* Records an error, and returns whether there is none so far. */
 bool plan_check(struct scheduler *s, int rc);
 bool plan_is_full(const struct scheduler *s);
-struct slice plan_take(struct scheduler *s, struct buf *b); /* moves it into the arena */
 void plan_job_add(struct scheduler *s, struct schedule_job *job);
 /* Closes the view. ERR_CONFLICT: plan again. */
 int plan_commit(struct scheduler *s);

@@ -1,4 +1,5 @@
 /* Works out whom an organizer's change concerns (RFC 6638 3.2.1). On a scheduler. */
+#include "base/arena_take.h"
 #include "node/groupware/scheduling/internal.h"
 
 #include <stdlib.h>
@@ -142,7 +143,7 @@ static struct slice accounts_list(struct invitees *v, const struct roster roster
     buf_append_slice(&rooms, buf_slice(&people));
     buf_close(&people);
     number_map_close(&seen);
-    return plan_take(v->scheduler, &rooms);
+    return arena_take(&v->scheduler->arena, &rooms);
 }
 
 /* Colleagues come first, as no rate limit holds up their mail. A series is canceled before its remaining occurrences are sent. */
@@ -188,7 +189,7 @@ static struct slice mails_list(struct invitees *v, const struct itip_edit *edit)
     qsort(mails, n, sizeof *mails, mail_compare);
     for (size_t i = 0; i < n; i++)
         schedule_mail_write(&mails[i], &out);
-    return plan_take(v->scheduler, &out);
+    return arena_take(&v->scheduler->arena, &out);
 }
 
 void organize(struct scheduler *s, struct itip_edit edit, const struct bindings *b, bool may_mail,

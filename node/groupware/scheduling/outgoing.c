@@ -1,5 +1,6 @@
 /* Sends a job's mail (RFC 6047) through a submission session, as JMAP does, so that all its rules apply. The delivery commits with
  * the job's progress. On a scheduler. */
+#include "base/arena_take.h"
 #include "base/log.h"
 #include "node/identity/auth/protocols.h"
 #include "node/mailbox/mailstore/email.h"
@@ -38,7 +39,7 @@ void outgoing_reply_add(struct scheduler *s, struct schedule_job *job, const str
     struct buf list = {0};
     mail.mark = binding_mark(s->view, &s->arena, mail.to);
     schedule_mail_write(&mail, &list);
-    job->mails = plan_take(s, &list);
+    job->mails = arena_take(&s->arena, &list);
     job->from = itip_address(ical_property(reply->entries.slots[0].node, "ATTENDEE"));
     job->after = ical_written(reply->top);
 }
@@ -112,9 +113,9 @@ static struct slice text_make(struct sending *g)
     struct buf text = {0};
     buf_printf(&text, "calendar.%llx.%x.%llx", (unsigned long long)s->step.job, s->step.if_progress,
                (unsigned long long)g->job->created_s);
-    g->mail.id = plan_take(s, &text);
+    g->mail.id = arena_take(&s->arena, &text);
     itip_mail_write(&s->itip, &g->mail, &text);
-    return plan_take(s, &text);
+    return arena_take(&s->arena, &text);
 }
 
 /* ---- the host of the session ---- */

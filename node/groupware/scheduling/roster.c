@@ -1,4 +1,5 @@
 /* Finds the accounts behind the addresses of attendees. On a scheduler. */
+#include "base/arena_take.h"
 #include "node/identity/directory/directory.h"
 #include "node/groupware/scheduling/internal.h"
 #include "node/transport/senders/policy.h"
@@ -75,7 +76,7 @@ struct roster roster_make(struct scheduler *s, const struct itip_meeting *m, con
     }
     number_map_close(&seen);
     struct roster roster = {.n = buf_len(&e.members) / sizeof *roster.members};
-    roster.members = (struct roster_member *)plan_take(s, &e.members).p;
+    roster.members = (struct roster_member *)arena_take(&s->arena, &e.members).p;
     if (roster.n > 0)
         qsort(roster.members, roster.n, sizeof *roster.members, member_compare);
     return roster;

@@ -99,13 +99,6 @@ bool plan_is_full(const struct scheduler *s)
            s->step.add.len > 0 || (s->arena.total >= PLAN_MEMORY && s->step.progress > s->step.if_progress);
 }
 
-struct slice plan_take(struct scheduler *s, struct buf *b)
-{
-    struct slice taken = arena_copy(&s->arena, buf_slice(b));
-    buf_close(b);
-    return taken;
-}
-
 void plan_job_add(struct scheduler *s, struct schedule_job *job)
 {
     if (job->accounts.n == 0 && job->mails.n == 0)

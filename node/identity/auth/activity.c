@@ -7,6 +7,8 @@
  *   only if app passwords were used, u8 count, and for each: u32 id, u32 time */
 #include "node/identity/auth/activity.h"
 
+#include "store/attribute_value.h"
+
 #include <arpa/inet.h>
 
 /* A later version is written only after a login with its protocol, which needs the data format of its release. */
@@ -143,9 +145,7 @@ bool activity_decode(struct slice value, struct activity *a_r)
 
 void activity_get(struct store_view *v, uint64_t account, struct activity *a_r)
 {
-    struct slice value;
-    (void)store_attribute_get(v, owner_account(account), SLICE_LITERAL(ACTIVITY_ATTRIBUTE), &value);
-    (void)activity_decode(value, a_r);
+    (void)activity_decode(attribute_value(v, owner_account(account), ACTIVITY_ATTRIBUTE), a_r);
 }
 
 uint32_t activity_last_login(const struct activity *a)

@@ -11,22 +11,15 @@
 #include "node/identity/auth/web_login.h"
 #include "node/identity/directory/credential.h"
 #include "store/address.h"
+#include "store/attribute_value.h"
 #include "store/domain_limits.h"
 #include "store/clock_gap.h"
 
 /* ---- versions ---- */
 
-/* Empty if it is not set. */
-static struct slice attribute_of(struct store_view *v, struct attribute_owner owner, const char *name)
-{
-    struct slice value;
-    (void)store_attribute_get(v, owner, slice_str(name), &value);
-    return value;
-}
-
 static struct slice provider_of(struct store_view *v, const struct store_account *a)
 {
-    return attribute_of(v, owner_domain(address_domain(a->address)), ATTRIBUTE_OIDC);
+    return attribute_value(v, owner_domain(address_domain(a->address)), ATTRIBUTE_OIDC);
 }
 
 bool account_has_provider(struct store_view *v, const struct store_account *a)
@@ -38,7 +31,8 @@ bool account_has_provider(struct store_view *v, const struct store_account *a)
 int64_t credentials_revoked_ms(struct store_view *v, uint64_t account)
 {
     uint64_t ms = 0;
-    return slice_u64(attribute_of(v, owner_account(account), REVOKED_ATTRIBUTE), INT64_MAX, &ms) == 0 ? (int64_t)ms : 0;
+    return slice_u64(attribute_value(v, owner_account(account), REVOKED_ATTRIBUTE), INT64_MAX, &ms) == 0 ? (int64_t)ms
+                                                                                                         : 0;
 }
 
 enum credential_kind account_password_kind(struct store_view *v, const struct store_account *a)
@@ -51,7 +45,7 @@ uint64_t account_password_version(struct store_view *v, const struct store_accou
     if (account_password_kind(v, a) == CREDENTIAL_LOCAL_PASSWORD)
         return checksum64(a->password);
     return directory_password_version(v, a->id) +
-           password_history_generation(attribute_of(v, owner_account(a->id), PASSWORD_HISTORY_ATTRIBUTE));
+           password_history_generation(attribute_value(v, owner_account(a->id), PASSWORD_HISTORY_ATTRIBUTE));
 }
 
 static uint64_t renewal(struct store_view *v)
@@ -68,7 +62,7 @@ static uint64_t web_version(struct store_view *v, const struct store_account *a)
     put_le64(parts, a->id);
     put_le64(parts + 8, account_password_version(v, a));
     put_le64(parts + 16,
-             checksum64(attribute_of(v, owner_domain(address_domain(a->address)), WEB_GENERATION_ATTRIBUTE)));
+             checksum64(attribute_value(v, owner_domain(address_domain(a->address)), WEB_GENERATION_ATTRIBUTE)));
     put_le64(parts + 24, renewal(v));
     put_le64(parts + 32, (uint64_t)a->created_ms); /* restored into another cluster, it may get the same id */
     return checksum64(slice_make(parts, sizeof parts)) | 1;

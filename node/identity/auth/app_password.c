@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "base/utf8.h"
 #include "node/identity/auth/second_factor.h"
+#include "store/attribute_value.h"
 
 #include <ctype.h>
 #include <openssl/crypto.h>
@@ -164,9 +165,7 @@ bool app_passwords_decode(struct slice value, struct app_passwords *list_r)
 
 void app_passwords_get(struct store_view *v, uint64_t account, struct app_passwords *list_r)
 {
-    struct slice value;
-    (void)store_attribute_get(v, owner_account(account), SLICE_LITERAL(APP_PASSWORDS_ATTRIBUTE), &value);
-    (void)app_passwords_decode(value, list_r);
+    (void)app_passwords_decode(attribute_value(v, owner_account(account), APP_PASSWORDS_ATTRIBUTE), list_r);
 }
 
 const struct app_password *app_passwords_match(const struct app_passwords *list, struct slice text)

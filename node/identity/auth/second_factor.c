@@ -2,6 +2,7 @@
 
 #include "node/identity/auth/account_role.h"
 #include "node/identity/auth/totp_state.h"
+#include "store/attribute_value.h"
 #include "store/domains.h"
 
 #define ALL "all"
@@ -40,11 +41,9 @@ void second_factor_roles_format(unsigned roles, struct buf *out)
 
 unsigned second_factor_roles_of(struct store_view *v, struct attribute_owner owner)
 {
-    struct slice value;
     if (store_view_format(v) < STORE_FORMAT_SECOND_FACTOR) /* a restore may have brought the attribute */
         return 0;
-    (void)store_attribute_get(v, owner, SLICE_LITERAL(SECOND_FACTOR_ATTRIBUTE), &value);
-    return second_factor_roles_parse(value);
+    return second_factor_roles_parse(attribute_value(v, owner, SECOND_FACTOR_ATTRIBUTE));
 }
 
 bool second_factor_required(struct store_view *v, const struct store_account *a)
@@ -56,9 +55,8 @@ bool second_factor_required(struct store_view *v, const struct store_account *a)
 
 bool second_factor_enrolled(struct store_view *v, uint64_t account)
 {
-    struct slice value;
     struct totp_state state;
-    (void)store_attribute_get(v, owner_account(account), SLICE_LITERAL(ATTRIBUTE_TOTP), &value);
+    struct slice value = attribute_value(v, owner_account(account), ATTRIBUTE_TOTP);
     return totp_state_decode(value, &state) != 0 || state.secret.n > 0;
 }
 

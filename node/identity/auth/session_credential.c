@@ -4,7 +4,7 @@
 #include "node/identity/auth/protocols.h"
 #include "node/identity/auth/second_factor.h"
 #include "node/identity/directory/credential.h"
-#include "store/attributes.h"
+#include "store/attribute_value.h"
 
 /* Offsets in a packed proof. The first bytes are random, as in a hash; the zeros behind them tell it from one. */
 enum { ZEROS_AT = 4, KIND_AT = 23, VERSION_AT = 24 };
@@ -52,9 +52,8 @@ bool account_uses_directory(struct store_view *v, const struct store_account *a,
 
 uint64_t directory_password_version(struct store_view *v, uint64_t account)
 {
-    struct slice id, stamp;
-    (void)store_attribute_get(v, owner_account(account), SLICE_LITERAL(ATTRIBUTE_DIRECTORY_ID), &id);
-    (void)store_attribute_get(v, owner_account(account), SLICE_LITERAL(ATTRIBUTE_DIRECTORY_PASSWORD_STAMP), &stamp);
+    struct slice id = attribute_value(v, owner_account(account), ATTRIBUTE_DIRECTORY_ID);
+    struct slice stamp = attribute_value(v, owner_account(account), ATTRIBUTE_DIRECTORY_PASSWORD_STAMP);
     uint8_t parts[16];
     put_le64(parts, checksum64(id));
     put_le64(parts + 8, checksum64(stamp));

@@ -4,6 +4,7 @@
  * decided again, against the new count of failures. */
 #include "node/identity/auth/totp.h"
 
+#include "base/arena_take.h"
 #include "base/mem.h"
 #include "node/identity/auth/second_factor.h"
 #include "node/core/cluster/sealed.h"
@@ -31,8 +32,7 @@ static int enroll(struct operation *op)
     random_bytes(secret, sizeof secret);
     totp_base32(slice_make(secret, sizeof secret), op->request->secret);
     secret_seal(op->update.services->replication, seal_name, slice_make(secret, sizeof secret), &sealed);
-    op->state.pending = arena_copy(&op->update.arena, buf_slice(&sealed));
-    buf_close(&sealed);
+    op->state.pending = arena_take(&op->update.arena, &sealed);
     mem_wipe(secret, sizeof secret);
     return 0;
 }

@@ -7,6 +7,7 @@
 
 #include "base/mem.h"
 #include "node/identity/auth/admission.h"
+#include "store/attribute_value.h"
 
 #include <openssl/crypto.h>
 
@@ -208,10 +209,8 @@ uint64_t web_login_stamp(struct store_view *v, const struct store_account *accou
 
 void web_logins_get(struct store_view *v, uint64_t account, int64_t now_ms, struct web_logins *list_r)
 {
-    struct slice value;
     unsigned kept = 0;
-    (void)store_attribute_get(v, owner_account(account), SLICE_LITERAL(WEB_LOGINS_ATTRIBUTE), &value);
-    web_logins_decode(value, list_r);
+    web_logins_decode(attribute_value(v, owner_account(account), WEB_LOGINS_ATTRIBUTE), list_r);
     for (const struct web_login *l = list_r->all; l < list_r->all + list_r->n; l++) {
         struct credential c = {.kind = CREDENTIAL_WEB_LOGIN,
                                .login = l,

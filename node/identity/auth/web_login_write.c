@@ -4,6 +4,7 @@
 #include "node/identity/auth/admission.h"
 #include "node/identity/auth/link_attribute.h"
 #include "node/core/runtime/attribute_update.h"
+#include "store/attribute_value.h"
 
 /* Each round has a winner, so this many writers of one account all succeed. */
 enum { ROUNDS_MAX = 50 };
@@ -75,10 +76,8 @@ int web_login_write_apply(struct web_login_write *w, struct web_logins *list, ui
 static void history_change_add(struct operation *op, struct store_view *v, Merlion__AttributesSet *set)
 {
     struct attribute_owner owner = owner_account(op->write->account);
-    struct slice before;
     struct buf after = {0};
-    (void)store_attribute_get(v, owner, SLICE_LITERAL(WEB_HISTORY_ATTRIBUTE), &before);
-    web_history_add(before, &op->write->login, &after);
+    web_history_add(attribute_value(v, owner, WEB_HISTORY_ATTRIBUTE), &op->write->login, &after);
     attributes_command_add(&op->update.arena, set, owner, SLICE_LITERAL(WEB_HISTORY_ATTRIBUTE), buf_slice(&after));
     buf_close(&after);
 }

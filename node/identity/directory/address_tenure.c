@@ -1,6 +1,7 @@
 #include "node/identity/directory/address_tenure.h"
 
 #include "store/address_release.h"
+#include "store/attribute_value.h"
 #include "store/clock_gap.h"
 
 #include <inttypes.h>
@@ -16,9 +17,8 @@ void address_tenure_restart(struct arena *a, struct Merlion__AttributesSet *set,
 /* 0: never. */
 static int64_t renamed_get(struct store_view *v, uint64_t account)
 {
-    struct slice value;
     uint64_t time;
-    (void)store_attribute_get(v, owner_account(account), SLICE_LITERAL(RENAMED_ATTRIBUTE), &value);
+    struct slice value = attribute_value(v, owner_account(account), RENAMED_ATTRIBUTE);
     return slice_u64(value, UINT32_MAX, &time) == 0 ? (int64_t)time : 0;
 }
 

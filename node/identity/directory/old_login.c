@@ -1,5 +1,6 @@
 #include "node/identity/directory/old_login.h"
 
+#include "store/attribute_value.h"
 #include "store/domains.h"
 
 #include <inttypes.h>
@@ -22,12 +23,10 @@ bool old_login_find(struct store_view *v, struct slice address, int64_t now_ms, 
                     struct old_login *login_r)
 {
     struct arena a = {0};
-    struct slice stored;
     struct old_login login;
     if (!alias_user_find(v, address, account_r))
         return false;
-    (void)store_attribute_get(v, owner_alias(store_address_primary(v, &a, address)), SLICE_LITERAL(OLD_LOGIN_ATTRIBUTE),
-                              &stored);
+    struct slice stored = attribute_value(v, owner_alias(store_address_primary(v, &a, address)), OLD_LOGIN_ATTRIBUTE);
     arena_close(&a);
     login.account = (uint64_t)number_take(&stored);
     login.until_ms = number_take(&stored);

@@ -209,7 +209,6 @@ static int change_commit(const struct storage *st, const struct storage_change *
 {
     Merlion__TieringSet set = MERLION__TIERING_SET__INIT;
     Merlion__Command command = MERLION__COMMAND__INIT;
-    struct waiter waiter;
     set.version = change->present.version;
     set.enabled = change->enabled;
     set.bucket = binary_of(&change->bucket);
@@ -217,10 +216,7 @@ static int change_commit(const struct storage *st, const struct storage_change *
     set.rewrite = change->rewrite;
     command.op_case = MERLION__COMMAND__OP_TIERING_SET;
     command.tiering_set = &set;
-    waiter_init(&waiter);
-    const int rc = write_command(st->services, &waiter, &command, NULL, NULL, e);
-    waiter_close(&waiter);
-    return rc;
+    return write_command_within(st->services, 0, &command, e);
 }
 
 static int change_try(struct storage *st, storage_edit *edit, void *arg, bool *outdated_r, struct err_detail *e)

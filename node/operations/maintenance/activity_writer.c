@@ -4,6 +4,7 @@
 #include "node/core/cluster/writes.h"
 #include "node/operations/maintenance/unusual_report.h"
 #include "node/core/settings/settings.h"
+#include "store/attribute_value.h"
 
 enum {
     BATCH_MAX = 250, /* accounts in a command: at most 300 KB, usually 70 KB */
@@ -48,9 +49,7 @@ static struct unusual_policy policy_read(struct store_view *v)
 
 static struct slice stored_record(struct store_view *v, uint64_t account)
 {
-    struct slice value;
-    (void)store_attribute_get(v, owner_account(account), SLICE_LITERAL(ACTIVITY_ATTRIBUTE), &value);
-    return value;
+    return attribute_value(v, owner_account(account), ACTIVITY_ATTRIBUTE);
 }
 
 /* Adds the account to the batch if its record is due. */

@@ -72,17 +72,13 @@ static int publish(struct domain_meter *m, const char *domain, uint64_t bytes)
 {
     char text[24] = "";
     struct arena arena = {0};
-    struct waiter waiter;
     Merlion__Command command;
     int64_t begun_ms = clock_steady_ms();
     if (bytes)
         snprintf(text, sizeof text, "%" PRIu64, bytes);
     attributes_command_add(&arena, attributes_command(&arena, &command), owner_domain(slice_str(domain)),
                            SLICE_LITERAL(DOMAIN_MEASURED), slice_str(text));
-    waiter_init(&waiter);
-    waiter.wait_ms = WRITE_WAIT_MS;
-    int rc = write_command(m->job->services, &waiter, &command, NULL, NULL, &m->job->error);
-    waiter_close(&waiter);
+    int rc = write_command_within(m->job->services, WRITE_WAIT_MS, &command, &m->job->error);
     arena_close(&arena);
     m->writing_ms += clock_steady_ms() - begun_ms;
     return rc;

@@ -120,7 +120,6 @@ static int record_write(struct services *s, struct slice key, struct probe_pass 
     struct arena arena = {0};
     struct buf merged = {0};
     struct slice stored;
-    struct waiter waiter;
     struct err_detail e;
     Merlion__Command command;
     if (store_format(s->store) < STORE_FORMAT_PROBE_INBOUND || store_view_open(s->store, &v))
@@ -133,10 +132,7 @@ static int record_write(struct services *s, struct slice key, struct probe_pass 
         attribute_change_expect(&arena, attributes_command_add(&arena, set, owner_cluster(), key, buf_slice(&merged)),
                                 stored);
     store_view_close(&v);
-    waiter_init(&waiter);
-    waiter.wait_ms = WRITE_WAIT_MS;
-    int rc = set->n_changes ? write_command(s, &waiter, &command, NULL, NULL, &e) : 0;
-    waiter_close(&waiter);
+    int rc = set->n_changes ? write_command_within(s, WRITE_WAIT_MS, &command, &e) : 0;
     buf_close(&merged);
     arena_close(&arena);
     return rc;

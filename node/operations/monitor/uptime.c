@@ -142,7 +142,6 @@ static int store_update(struct uptime *u, struct slice pending)
 {
     struct store_view *v;
     struct arena arena = {0};
-    struct waiter waiter;
     struct err_detail e;
     Merlion__Command command;
     if (store_view_open(u->services->store, &v))
@@ -152,10 +151,7 @@ static int store_update(struct uptime *u, struct slice pending)
     if (pending.n == 0)
         uptime_store_prune(v, replication_trusted_ms(u->services->replication) / 1000, &arena, set);
     store_view_close(&v);
-    waiter_init(&waiter);
-    waiter.wait_ms = WRITE_WAIT_MS;
-    int rc = set->n_changes ? write_command(u->services, &waiter, &command, NULL, NULL, &e) : 0;
-    waiter_close(&waiter);
+    int rc = set->n_changes ? write_command_within(u->services, WRITE_WAIT_MS, &command, &e) : 0;
     arena_close(&arena);
     if (rc == 0)
         pending_remove(u, part);

@@ -4,6 +4,7 @@
 #include "base/utf8.h"
 #include "node/pairing/move/defaults.h"
 #include "store/address.h"
+#include "store/attribute_value.h"
 #include "store/domains.h"
 #include "store/grants.h"
 #include "store/hidden.h"
@@ -61,9 +62,7 @@ const json_t *preflight_find(const json_t *findings, const char *severity)
 
 struct slice preflight_domain_id(struct store_view *v, struct slice domain)
 {
-    struct slice id;
-    (void)store_attribute_get(v, owner_domain(domain), SLICE_LITERAL(DOMAIN_ID_ATTRIBUTE), &id);
-    return id;
+    return attribute_value(v, owner_domain(domain), DOMAIN_ID_ATTRIBUTE);
 }
 
 static void blocker_add(json_t *findings, const char *kind, struct slice subject, const char *effect)

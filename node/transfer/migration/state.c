@@ -1,5 +1,6 @@
 #include "node/transfer/migration/state.h"
 
+#include "base/arena_take.h"
 #include "base/clock.h"
 #include "base/domain_part.h"
 #include "base/hash.h"
@@ -55,9 +56,7 @@ struct slice migration_user_value(struct arena *a, struct migration_entry entry,
     struct buf out = {0};
     entry.state = migration_job_value(a, user);
     migration_entry_write(&entry, &out);
-    struct slice value = arena_copy(a, buf_slice(&out));
-    buf_close(&out);
-    return value;
+    return arena_take(a, &out);
 }
 
 /* ---- passes ---- */

@@ -1,5 +1,6 @@
 #include "node/transport/senders/spoofing.h"
 
+#include "store/attribute_value.h"
 #include "store/domain_place.h"
 #include "store/pair_route.h"
 
@@ -35,9 +36,7 @@ struct slice spoofing_paired_domain_find(struct store_view *v, struct slice name
 
 static struct slice value_of(struct store_view *v, struct slice domain, const char *attribute)
 {
-    struct slice value;
-    (void)store_attribute_get(v, domain.n > 0 ? owner_domain(domain) : owner_cluster(), slice_str(attribute), &value);
-    return value;
+    return attribute_value(v, domain.n > 0 ? owner_domain(domain) : owner_cluster(), attribute);
 }
 
 enum spoofing_action spoofing_action_find(struct store_view *v, struct slice domain)

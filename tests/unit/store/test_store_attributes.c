@@ -2,6 +2,7 @@
 #include "tests/unit/store/support_attributes.h"
 
 #include "store/apply/attribute_state.h"
+#include "store/attribute_value.h"
 #include "store/tables/attribute_schema.h"
 
 enum { STEP = 4 };
@@ -79,6 +80,8 @@ static void each_owner_has_its_own(void **state)
     assert_true(slice_eq(value, SLICE_LITERAL("2")));
     assert_int_equal(store_attribute_get(v, fx_owner("1"), SLICE_LITERAL("b"), &value), ERR_NOTFOUND);
     assert_int_equal(value.n, 0);
+    assert_true(slice_eq(attribute_value(v, fx_owner("info@a.org"), "b"), SLICE_LITERAL("2")));
+    assert_int_equal(attribute_value(v, fx_owner("1"), "b").n, 0);
     assert_int_equal(store_attribute_count(v, fx_owner("info@a.org")), 2);
     store_view_close(&v);
     fx_close(&copy);

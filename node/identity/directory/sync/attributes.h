@@ -3,7 +3,7 @@
 #define NODE_DIRECTORY_SYNC_ATTRIBUTES_H
 
 #include "node/identity/directory/credential.h"
-#include "store/attributes.h"
+#include "store/attribute_value.h"
 
 /* Of an account: one of the two values below. Not set while its entry is enabled. */
 #define ATTRIBUTE_DIRECTORY_STATE "directory.state"
@@ -34,13 +34,5 @@
 #define DIRECTORY_ALIAS_FORMER "former" /* the address before a rename */
 #define DIRECTORY_ALIAS_LIST "list"     /* a group */
 #define DIRECTORY_ALIAS_PART "part"     /* some members of a group that is too large for one alias */
-
-/* Empty if it is not set. */
-static inline struct slice sync_attribute(struct store_view *v, struct attribute_owner owner, const char *name)
-{
-    struct slice value;
-    (void)store_attribute_get(v, owner, slice_str(name), &value);
-    return value;
-}
 
 #endif

@@ -1,5 +1,6 @@
 /* Turns the changes of a plan into commands. The store's commands name users by address and have few conditions, so each step
  * first checks in a fresh view that its user or alias is still the one that was planned for. */
+#include "base/arena_take.h"
 #include "node/identity/auth/web_login.h"
 #include "node/identity/directory/address_tenure.h"
 #include "node/identity/directory/sync/internal.h"
@@ -34,7 +35,7 @@ static char **list_of_one(const struct step *s, const char *item)
 static bool user_find(struct step *s, const char *address)
 {
     return store_account_find(s->view, slice_str(address), &s->account) == 0 &&
-           slice_eq(sync_attribute(s->view, owner_account(s->account.id), ATTRIBUTE_DIRECTORY_ID),
+           slice_eq(attribute_value(s->view, owner_account(s->account.id), ATTRIBUTE_DIRECTORY_ID),
                     slice_str(s->change->id));
 }
 
@@ -42,7 +43,7 @@ static bool alias_is_local(const struct step *s, const char *address)
 {
     struct slice targets;
     return store_alias_find(s->view, slice_str(address), &targets) == 0 &&
-           sync_attribute(s->view, owner_alias(slice_str(address)), ATTRIBUTE_DIRECTORY_ALIAS).n == 0;
+           attribute_value(s->view, owner_alias(slice_str(address)), ATTRIBUTE_DIRECTORY_ALIAS).n == 0;
 }
 
 /* ---- attributes ---- */
@@ -75,9 +76,7 @@ static struct slice former_mark(const struct step *s)
 {
     struct buf mark = {0};
     buf_printf(&mark, DIRECTORY_ALIAS_FORMER " %s", s->change->id);
-    struct slice copy = arena_copy(s->arena, buf_slice(&mark));
-    buf_close(&mark);
-    return copy;
+    return arena_take(s->arena, &mark);
 }
 
 static void former_add(const struct step *s, const char *address)
@@ -171,11 +170,11 @@ static enum sync_step unlock_step(struct step *s, size_t step)
     if (step == 2)
         return attributes_set(s);
     struct attribute_owner owner = owner_account(s->account.id);
-    if (s->account.state != ACCOUNT_NO_LOGIN || sync_attribute(s->view, owner, ATTRIBUTE_DIRECTORY_LOCK).n == 0)
+    if (s->account.state != ACCOUNT_NO_LOGIN || attribute_value(s->view, owner, ATTRIBUTE_DIRECTORY_LOCK).n == 0)
         return SYNC_STEP_STALE;
     if (step == 1)
         return state_set(s, s->change->state);
-    bool logins = sync_attribute(s->view, owner, WEB_LOGINS_ATTRIBUTE).n > 0;
+    bool logins = attribute_value(s->view, owner, WEB_LOGINS_ATTRIBUTE).n > 0;
     return logins ? attribute_set(s, WEB_LOGINS_ATTRIBUTE, slice_str("")) : SYNC_STEP_NONE;
 }
 

@@ -130,7 +130,7 @@ void sync_plan_make(struct store_view *v, const struct sync_snapshot *snapshot, 
                     struct sync_plan *plan_r)
 {
     struct planner p = {.view = v, .options = options, .plan = plan_r};
-    struct slice stored = sync_attribute(v, owner_domain(slice_str(options->domain)), ATTRIBUTE_DIRECTORY_HOLD);
+    struct slice stored = attribute_value(v, owner_domain(slice_str(options->domain)), ATTRIBUTE_DIRECTORY_HOLD);
     bool was_held = stored.n > 0;
     planner_run(p, snapshot);
     if (options->incomplete)

@@ -69,8 +69,8 @@ static void restrictions_plan(struct planner *p, struct sync_change *c, const st
     struct slice send_as = slice_str(s && s->entry->group ? "none" : "");
     if (c->phase == SYNC_LIST_SET && s && (s->list || s->sibling_list)) {
         const struct attribute_owner old = owner_alias(slice_str(s->list ? s->list->address : s->sibling_list));
-        senders = sync_attribute(p->view, old, ATTRIBUTE_LIST_SENDERS);
-        send_as = sync_attribute(p->view, old, ATTRIBUTE_LIST_SEND_AS);
+        senders = attribute_value(p->view, old, ATTRIBUTE_LIST_SENDERS);
+        send_as = attribute_value(p->view, old, ATTRIBUTE_LIST_SEND_AS);
     }
     planner_attribute(p, c, ATTRIBUTE_LIST_SENDERS, senders);
     planner_attribute(p, c, ATTRIBUTE_LIST_SEND_AS, send_as);
@@ -249,7 +249,7 @@ static void list_set(struct planner *p, struct subject *group, struct buf *membe
     if (count_of(members) > LIST_TARGETS_MAX)
         parts_plan(p, group, members);
     if (count_of(members) == 0 && group->list &&
-        sync_attribute(p->view, owner_alias(slice_str(group->list->address)), ATTRIBUTE_LIST_SENDERS).n)
+        attribute_value(p->view, owner_alias(slice_str(group->list->address)), ATTRIBUTE_LIST_SENDERS).n)
         set_add(members, planner_format(p, RESERVED_PREFIX "no-members@%s", p->options->domain));
     if (count_of(members))
         alias_plan(p, group->wanted, DIRECTORY_ALIAS_LIST, group->id, addresses_of(members), count_of(members));

@@ -43,7 +43,7 @@ struct entry_address planner_address(struct planner *p, struct slice given)
 
 bool planner_alias_is(const struct planner *p, struct slice address, const char *kind, const char *id)
 {
-    struct slice mark = sync_attribute(p->view, owner_alias(address), ATTRIBUTE_DIRECTORY_ALIAS);
+    struct slice mark = attribute_value(p->view, owner_alias(address), ATTRIBUTE_DIRECTORY_ALIAS);
     size_t space = slice_find(mark, ' ');
     return id && mark.p && slice_eq(slice_from(mark, space + 1), slice_str(id)) &&
            (!kind || slice_eq(slice_first(mark, space), slice_str(kind)));
@@ -98,7 +98,7 @@ static unsigned availability_rank(struct planner *p, const struct subject *s, co
     if (is_shared(p, s, address))
         return 0;
     if (store_account_find(p->view, address, &account) == 0) {
-        bool local = sync_attribute(p->view, owner_account(account.id), ATTRIBUTE_DIRECTORY_ID).n == 0;
+        bool local = attribute_value(p->view, owner_account(account.id), ATTRIBUTE_DIRECTORY_ID).n == 0;
         return local && !u && !s->entry->group ? RANK_FREE | RANK_ADOPTS : 0;
     }
     bool taken = store_alias_find(p->view, address, &targets) == 0 && !planner_alias_is(p, address, NULL, s->id);
@@ -112,7 +112,7 @@ static bool is_present(const struct planner *p, const struct subject *s, struct 
     if (s->entry->group)
         return planner_alias_is(p, address, DIRECTORY_ALIAS_LIST, s->id);
     return s->id && store_account_find(p->view, address, &account) == 0 &&
-           slice_eq(sync_attribute(p->view, owner_account(account.id), ATTRIBUTE_DIRECTORY_ID), slice_str(s->id));
+           slice_eq(attribute_value(p->view, owner_account(account.id), ATTRIBUTE_DIRECTORY_ID), slice_str(s->id));
 }
 
 static unsigned rank(struct planner *p, const struct subject *s, const struct user *u, const struct entry_address *a)

@@ -62,7 +62,7 @@ static void sibling_consider(struct planner *p, struct slice domain, const json_
 /* The stored form, because validating it for thousands of domains in every sync would take too long. */
 static json_t *config_load(const struct planner *p, struct slice domain)
 {
-    struct slice stored = sync_attribute(p->view, owner_domain(domain), ATTRIBUTE_LDAP);
+    struct slice stored = attribute_value(p->view, owner_domain(domain), ATTRIBUTE_LDAP);
     return stored.n ? json_loadb((const char *)stored.p, stored.n, 0, NULL) : NULL;
 }
 
@@ -101,7 +101,7 @@ const struct sibling *planner_sibling(struct planner *p, struct slice address)
 static bool user_load(void *arg, const struct store_account *account)
 {
     struct planner *p = arg;
-    struct slice id = sync_attribute(p->view, owner_account(account->id), ATTRIBUTE_DIRECTORY_ID);
+    struct slice id = attribute_value(p->view, owner_account(account->id), ATTRIBUTE_DIRECTORY_ID);
     const struct user *other = hash_table_get(&p->sibling_users, id);
     /* Of two accounts with one id, the one that is in use. */
     if (id.n == 0 || (other && !planner_is_absent(p, other)))

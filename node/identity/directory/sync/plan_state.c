@@ -35,7 +35,7 @@ bool planner_leads_only_to(struct planner *p, const struct place *alias, const s
 
 bool planner_is_absent(const struct planner *p, const struct user *user)
 {
-    return slice_eq(sync_attribute(p->view, owner_account(user->account.id), ATTRIBUTE_DIRECTORY_STATE),
+    return slice_eq(attribute_value(p->view, owner_account(user->account.id), ATTRIBUTE_DIRECTORY_STATE),
                     SLICE_LITERAL(DIRECTORY_ABSENT));
 }
 
@@ -43,7 +43,7 @@ static bool user_load(void *arg, const struct store_account *account)
 {
     struct planner *p = arg;
     struct user *u = arena_alloc(p->arena, sizeof *u);
-    struct slice id = sync_attribute(p->view, owner_account(account->id), ATTRIBUTE_DIRECTORY_ID);
+    struct slice id = attribute_value(p->view, owner_account(account->id), ATTRIBUTE_DIRECTORY_ID);
     u->account = *account;
     u->place = planner_place(p, account->address);
     u->place->user = u;
@@ -67,7 +67,7 @@ static bool alias_load(void *arg, struct slice address, struct slice targets)
     if (!slice_eq(address_domain(address), slice_str(p->options->domain)))
         return false;
     struct place *place = planner_place(p, address);
-    struct slice mark = sync_attribute(p->view, owner_alias(address), ATTRIBUTE_DIRECTORY_ALIAS);
+    struct slice mark = attribute_value(p->view, owner_alias(address), ATTRIBUTE_DIRECTORY_ALIAS);
     size_t space = slice_find(mark, ' ');
     place->is_alias = true;
     place->targets = targets;
@@ -83,13 +83,13 @@ static const char *sibling_former_find(struct planner *p, const struct user *u, 
 {
     struct slice targets;
     bool unmarked = store_alias_find(p->view, address, &targets) == 0 && slice_eq(targets, u->account.address) &&
-                    sync_attribute(p->view, owner_alias(address), ATTRIBUTE_DIRECTORY_ALIAS).n == 0;
+                    attribute_value(p->view, owner_alias(address), ATTRIBUTE_DIRECTORY_ALIAS).n == 0;
     return unmarked ? arena_str(p->arena, address) : NULL;
 }
 
 static void rename_complete(struct planner *p, const struct user *u)
 {
-    struct slice local = sync_attribute(p->view, owner_account(u->account.id), ATTRIBUTE_DIRECTORY_RENAME);
+    struct slice local = attribute_value(p->view, owner_account(u->account.id), ATTRIBUTE_DIRECTORY_RENAME);
     if (local.n == 0 || slice_eq(local, u->account.address)) /* a sibling's sync is moving the account */
         return;
     struct sync_change *c = planner_change(p, SYNC_UPDATE, u->place->address, u->id);

@@ -19,7 +19,7 @@ static bool is_user(const struct subject *s)
 
 static struct slice attribute_of(const struct planner *p, const struct user *u, const char *name)
 {
-    return u ? sync_attribute(p->view, owner_account(u->account.id), name) : slice_str("");
+    return u ? attribute_value(p->view, owner_account(u->account.id), name) : slice_str("");
 }
 
 static uint64_t domain_limit(const struct planner *p, const char *name)

@@ -50,7 +50,7 @@ static int view_check(struct session *s, struct store_view *v)
 {
     struct err_detail *e = &s->run->error;
     struct slice domain = slice_str(s->run->options.domain);
-    struct slice config = sync_attribute(v, owner_domain(domain), ATTRIBUTE_LDAP);
+    struct slice config = attribute_value(v, owner_domain(domain), ATTRIBUTE_LDAP);
     struct store_domain_rename rename;
     struct replication_now now;
     replication_now(s->run->services->replication, &now);
@@ -317,7 +317,7 @@ static void failure_record(struct session *s, bool failing)
     if (buf_len(&s->config) == 0 || view_open(s, &v))
         return;
     bool changes = store_view_format(v) >= STORE_FORMAT_DIRECTORY_STATUS &&
-                   failing != (sync_attribute(v, owner, ATTRIBUTE_DIRECTORY_FAILING).n > 0);
+                   failing != (attribute_value(v, owner, ATTRIBUTE_DIRECTORY_FAILING).n > 0);
     store_view_close(&v);
     if (!changes)
         return;

@@ -56,7 +56,7 @@ static bool domain_scan(void *arg, struct attribute_owner owner)
 {
     struct scan *scan = arg;
     struct ldap_config config = {0};
-    struct slice stored = sync_attribute(scan->view, owner, ATTRIBUTE_LDAP);
+    struct slice stored = attribute_value(scan->view, owner, ATTRIBUTE_LDAP);
     if (stored.n == 0)
         return true;
     struct sync_domain *domain = mem_zalloc(sizeof *domain);

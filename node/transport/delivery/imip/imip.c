@@ -1,5 +1,6 @@
 #include "node/transport/delivery/imip/imip.h"
 
+#include "base/arena_take.h"
 #include "base/domain_part.h"
 #include "store/domain_place.h"
 #include "store/schedule_job.h"
@@ -85,8 +86,7 @@ static struct slice part_decode(struct imip *m)
         charset_end(&charset, &text);
         charset_close(&charset);
     }
-    struct slice result = arena_copy(&m->arena, buf_slice(&text));
-    buf_close(&text);
+    struct slice result = arena_take(&m->arena, &text);
     buf_close(&decoded);
     return result;
 }

@@ -1,17 +1,11 @@
 /* Turns the actions of a run into merlion.SieveEffects. On the compute pool, unless effects_are_cheap. */
+#include "base/arena_take.h"
 #include "node/transport/delivery/sieve/internal.h"
 
 #include "protocol/backend_delivery.h"
 #include "protocol/sieve/compose.h"
 
 enum { REJECTION_MAX = 300 };
-
-static struct slice buf_move(struct arena *a, struct buf *b)
-{
-    struct slice copy = arena_copy(a, buf_slice(b));
-    buf_close(b);
-    return copy;
-}
 
 /* Room for that many more actions, and one keep. */
 static void effects_reserve(struct sieve_delivery *d, struct visit *v, size_t count)
@@ -49,7 +43,7 @@ static struct slice action_text(struct sieve_delivery *d, const struct sieve_act
         sieve_origin_describe(&a->origin, &text);
         buf_append_byte(&text, ')');
     }
-    return buf_move(&d->arena, &text);
+    return arena_take(&d->arena, &text);
 }
 
 static struct slice error_text(struct sieve_delivery *d, const struct sieve_origin *origin, const char *error,
@@ -58,7 +52,7 @@ static struct slice error_text(struct sieve_delivery *d, const struct sieve_orig
     struct buf text = {0};
     sieve_origin_describe(origin, &text);
     buf_printf(&text, "%s%s%s", buf_len(&text) ? ": " : "", error, more);
-    return buf_move(&d->arena, &text);
+    return arena_take(&d->arena, &text);
 }
 
 /* The runs for several addresses usually fail alike. */
@@ -267,7 +261,7 @@ static struct slice reply_text(struct sieve_delivery *d, const struct visit_acti
 {
     struct buf text = {0};
     sieve_reject_reply_write(reject->argument, REJECTION_MAX, &text);
-    return buf_move(&d->arena, &text);
+    return arena_take(&d->arena, &text);
 }
 
 /* is_total: the message is rejected for all addresses of the account. */
@@ -408,7 +402,7 @@ static void actions_label(struct sieve_delivery *d, struct visit *v)
         struct buf text = {0};
         buf_printf(&text, "for %s: ", addresses[v->actions[i].run].text);
         buf_append_slice(&text, v->actions[i].text);
-        v->actions[i].text = buf_move(&d->arena, &text);
+        v->actions[i].text = arena_take(&d->arena, &text);
     }
 }
 

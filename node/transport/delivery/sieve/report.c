@@ -1,5 +1,6 @@
 /* What became of a plan: the rejections for the session, the metrics, the log, and the lines of `mailctl trace`. On the session's
  * worker. */
+#include "base/arena_take.h"
 #include "node/transport/delivery/sieve/internal.h"
 
 #include "base/log.h"
@@ -191,12 +192,12 @@ static void rejections_set(const struct visit *v, struct delivery_target *t)
             t->addresses[v->actions[i].run].rejection = mem_strndup(v->actions[i].reply);
 }
 
-static void *arena_take(void *arena, size_t n)
+static void *unpack_alloc(void *arena, size_t n)
 {
     return arena_alloc(arena, n);
 }
 
-static void arena_leave(void *arena, void *p)
+static void unpack_free(void *arena, void *p)
 {
     (void)arena;
     (void)p;
@@ -204,7 +205,7 @@ static void arena_leave(void *arena, void *p)
 
 struct notes_sieve sieve_delivery_committed(struct sieve_delivery *d, struct slice packed)
 {
-    ProtobufCAllocator allocator = {arena_take, arena_leave, &d->arena};
+    ProtobufCAllocator allocator = {unpack_alloc, unpack_free, &d->arena};
     const Merlion__Result *result = NULL;
     struct report r = {.d = d};
     for (size_t i = 0; i < d->visit_n; i++) {
@@ -220,8 +221,7 @@ struct notes_sieve sieve_delivery_committed(struct sieve_delivery *d, struct sli
             visit_trace(&r, v);
     }
     overlap_committed(d);
-    struct slice events = arena_copy(&d->arena, buf_slice(&r.events));
-    buf_close(&r.events);
+    struct slice events = arena_take(&d->arena, &r.events);
     buf_close(&r.line);
     return (struct notes_sieve){(const void *)events.p, events.n / sizeof(struct notes_sieve_event)};
 }

@@ -1,5 +1,6 @@
 #include "node/transport/outbound/queue/deliver/attempt.h"
 
+#include "base/arena_take.h"
 #include "base/clock.h"
 #include "base/domain_part.h"
 #include "node/transport/outbound/forward.h"
@@ -145,8 +146,7 @@ static void leg_copy(struct attempt *a, struct store_view *v, const struct store
     struct recipients_take take = {.a = a, .view = v, .n = l->recipient_n, .cluster = now.cluster_id};
     store_queue_recipient_each(v, a->item, a->leg, recipient_take, &take);
     smtp_loop_marks_write(&take.marks, &fields);
-    a->loop_fields = arena_copy(&a->arena, buf_slice(&fields));
-    buf_close(&fields);
+    a->loop_fields = arena_take(&a->arena, &fields);
 }
 
 static bool is_from_sieve(const struct attempt *a)
@@ -244,8 +244,7 @@ void attempt_old_server_load(struct attempt *a, struct store_view *v)
     replication_now(a->ground->services->replication, &now);
     smtp_old_server_field_write(now.cluster_id, a->mail.n == 1 ? a->mail.recipients[0].address : SLICE_LITERAL(""),
                                 &field);
-    a->old_server_field = arena_copy(&a->arena, buf_slice(&field));
-    buf_close(&field);
+    a->old_server_field = arena_take(&a->arena, &field);
 }
 
 /* Mail for a domain that has moved here was queued before the move, unless it is for the domain's old server. */
@@ -348,8 +347,7 @@ static void redirect_mark(struct attempt *a)
 {
     struct buf field = {0};
     sieve_redirect_field_write(a->aliases[0], &field);
-    a->redirect_field = arena_copy(&a->arena, buf_slice(&field));
-    buf_close(&field);
+    a->redirect_field = arena_take(&a->arena, &field);
 }
 
 /* ---- its lease ---- */

@@ -1,5 +1,6 @@
 #include "node/transport/outbound/queue/deliver/rewrite.h"
 
+#include "base/arena_take.h"
 #include "base/domain_part.h"
 #include "node/transport/outbound/forward.h"
 #include "protocol/mime/from_rewrite.h"
@@ -47,8 +48,7 @@ static void sender_set(struct attempt *a, const char *prefix, struct slice rest)
     struct buf text = {0};
     buf_append_str(&text, prefix);
     buf_append_slice(&text, rest);
-    a->mail.sender = arena_copy(&a->arena, buf_slice(&text));
-    buf_close(&text);
+    a->mail.sender = arena_take(&a->arena, &text);
 }
 
 /* Mail that the cluster or a user has written with an empty sender. */
