@@ -2,6 +2,7 @@
  * here before the users are: whoever exists has a password that somebody knows, wherever this is cut short. */
 #include "ctl/apply.h"
 
+#include "base/json.h"
 #include "base/mem.h"
 #include "base/task.h"
 #include "protocol/admin/readable.h"
@@ -60,12 +61,12 @@ static json_t *step(const struct talk *t, const char *name)
 
 static json_int_t number(const struct talk *t, const char *name)
 {
-    return json_integer_value(json_object_get(t->answer.data, name));
+    return json_get_int(t->answer.data, name);
 }
 
 static bool flag(const struct options *o, const char *name)
 {
-    return json_is_true(json_object_get(o->args, name));
+    return json_get_bool(o->args, name);
 }
 
 /* ---- there ---- */
@@ -91,7 +92,7 @@ static int shadow_read(const char *path, struct buf *text, struct err_detail *e)
 
 static bool file_read(struct talk *t, struct buf *text)
 {
-    const char *path = json_string_value(json_object_get(t->o->args, "file"));
+    const char *path = json_get_string(t->o->args, "file");
     struct err_detail why, error;
     int rv = text_file_read(path, FILE_MAX, text, &why);
 
@@ -161,14 +162,14 @@ static void lines_print(const struct talk *t, const char *text, FILE *to)
 static bool lines_take(struct talk *t, FILE *to)
 {
     for (;;) {
-        const char *text = json_string_value(json_object_get(t->answer.data, "text"));
+        const char *text = json_get_string(t->answer.data, "text");
         if (text && (to == stdout || to == stderr))
             lines_print(t, text, to);
         else if (text && to)
             fputs(text, to);
         else if (text)
             shown_add(t, text);
-        if (text && !json_is_true(json_object_get(t->answer.data, "more")))
+        if (text && !json_get_bool(t->answer.data, "more"))
             return true;
         if (!ask(t, strcmp(t->o->verb->name, "export") != 0 ? step(t, "lines") : json_pack("{s:b}", "more", 1)))
             return false;
@@ -177,15 +178,14 @@ static bool lines_take(struct talk *t, FILE *to)
 
 static void progress(const json_t *told)
 {
-    fprintf(stderr, "\r\033[K%lld of %lld", (long long)json_integer_value(json_object_get(told, "done")),
-            (long long)json_integer_value(json_object_get(told, "of")));
+    fprintf(stderr, "\r\033[K%lld of %lld", (long long)json_get_int(told, "done"), (long long)json_get_int(told, "of"));
 }
 
 /* ---- new passwords ---- */
 
 static FILE *passwords_open(struct talk *t)
 {
-    const char *path = json_string_value(json_object_get(t->o->args, "passwords"));
+    const char *path = json_get_string(t->o->args, "passwords");
     char error[512];
 
     if (!path)
@@ -334,13 +334,13 @@ static void kept_passwords_note(struct talk *t)
 
 static enum ctl_exit planned(struct talk *t)
 {
-    const char *asked = json_string_value(json_object_get(t->answer.data, "question"));
+    const char *asked = json_get_string(t->answer.data, "question");
     json_int_t changes = number(t, "changes");
-    bool passwords = json_is_true(json_object_get(t->answer.data, "passwords"));
+    bool passwords = json_get_bool(t->answer.data, "passwords");
 
     if (number(t, "wrong") > 0)
         return wrong(t, ERR_INVALID, "invalid: nothing was changed");
-    if (json_is_true(json_object_get(t->answer.data, "one_zone")) && !flag(t->o, "dry_run"))
+    if (json_get_bool(t->answer.data, "one_zone") && !flag(t->o, "dry_run"))
         return ctl_fail(t->o, ERR_TIMEOUT, "the cluster matches the file, but a second zone has not confirmed that",
                         "Repeat the command later. See: mailctl status");
     kept_passwords_note(t);

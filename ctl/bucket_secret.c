@@ -1,13 +1,14 @@
 #include "ctl/bucket_secret.h"
 
 #include "ctl/prompt.h"
+#include "protocol/admin/codec.h"
 #include "protocol/admin/routes.h"
 
 #include <unistd.h>
 
 bool bucket_secret_is_taken(const struct admin_verb *verb)
 {
-    return admin_route_arg(verb, "access_key") != NULL;
+    return admin_verb_arg(verb, "access_key") != NULL;
 }
 
 int bucket_secret_take(struct options *o, struct err_detail *detail)

@@ -1,5 +1,6 @@
 #include "ctl/complete.h"
 
+#include "base/split.h"
 #include "ctl/help.h"
 #include "ctl/options.h"
 
@@ -34,9 +35,8 @@ static void choices_offer(const struct admin_arg *a, const char *begun, struct b
     struct slice rest = slice_str(a->choices ? a->choices : "");
 
     while (rest.n > 0) {
-        struct slice one = slice_first(rest, slice_find(rest, ' '));
+        struct slice one = split_next(&rest, ' ');
         offer(one, begun, out);
-        rest = slice_from(rest, one.n + 1);
     }
 }
 

@@ -1,5 +1,6 @@
 #include "ctl/connection.h"
 
+#include "base/json.h"
 #include "base/mem.h"
 #include "ctl/remote.h"
 
@@ -131,7 +132,7 @@ static const char *path_arg_identity(const char *verb, const json_t *args, char 
     const struct admin_verb *v = admin_verb_find(verb);
 
     for (unsigned i = 0; v && i < ADMIN_ARGS_MAX && v->args[i].name; i++) {
-        const char *path = json_string_value(json_object_get(args, v->args[i].name));
+        const char *path = json_get_string(args, v->args[i].name);
         if (path && v->args[i].type == ADMIN_PATH) {
             path_identity(path, out);
             return out;
@@ -158,4 +159,17 @@ int connection_ask(struct connection *c, const char *verb, json_t *args, struct 
         mem_wipe(line.base, line.cap); /* it may hold a password */
     buf_close(&line);
     return rv ? rv : connection_answer(c, answer_r, detail);
+}
+
+int connection_ask_once(const struct options *o, unsigned timeout_s, const char *verb, json_t *args,
+                        struct admin_answer *answer_r, struct err_detail *detail)
+{
+    struct connection c;
+    int rc = connection_open(&c, o, timeout_s, detail);
+
+    if (rc == 0) {
+        rc = connection_ask(&c, verb, args, answer_r, detail);
+        connection_close(&c);
+    }
+    return rc;
 }

@@ -24,6 +24,9 @@ void connection_close(struct connection *c);
 /* Sends and waits. 0 and *answer_r (admin_answer_close), ERR_UNAVAILABLE or ERR_PROTOCOL with detail. */
 int connection_ask(struct connection *c, const char *verb, json_t *args, struct admin_answer *answer_r,
                    struct err_detail *detail);
+/* The same on a connection of its own. It can also fail as connection_open does. */
+int connection_ask_once(const struct options *o, unsigned timeout_s, const char *verb, json_t *args,
+                        struct admin_answer *answer_r, struct err_detail *detail);
 
 /* For what is said behind a request (protocol/admin/import.h). */
 int connection_send(struct connection *c, struct slice data); /* 0 or ERR_UNAVAILABLE */

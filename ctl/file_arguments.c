@@ -1,8 +1,8 @@
 #include "ctl/file_arguments.h"
 
-#include "base/base64.h"
 #include "base/json.h"
 #include "ctl/text_file.h"
+#include "protocol/admin/text.h"
 
 #include <ctype.h>
 #include <stdio.h>
@@ -30,17 +30,13 @@ static int file_read(const char *path, const char *name, json_t *args, struct er
 static int image_read(const char *path, const char *name, json_t *args, struct err_detail *e)
 {
     struct buf image = {0};
-    struct buf text = {0};
     struct err_detail why = {{0}};
     int rc = raw_file_read(path, FILE_ARGUMENT_MAX, &image, &why);
     if (rc == 0 && buf_len(&image) == 0)
         rc = err_set(&why, ERR_INVALID, "it is empty");
-    if (rc == 0) {
-        base64_encode(buf_slice(&image), &text);
-        json_object_set_new(args, name, json_stringn((const char *)buf_slice(&text).p, buf_len(&text)));
-    }
+    if (rc == 0)
+        json_object_set_new(args, name, admin_base64(buf_slice(&image)));
     buf_close(&image);
-    buf_close(&text);
     return rc ? err_set(e, rc, "%s: %s", strcmp(path, "-") == 0 ? "standard input" : path, why.text) : 0;
 }
 

@@ -12,6 +12,7 @@
 #include "ctl/hand_in.h"
 
 #include "base/clock.h"
+#include "base/json.h"
 #include "ctl/hand_in_internal.h"
 #include "ctl/import_request.h"
 #include "ctl/import_sieve.h"
@@ -292,7 +293,7 @@ static int follow(struct handing *x, uint32_t next)
             return rc;
         x->h->changed += number_of(&a, "changed");
         x->h->removed += number_of(&a, "expunged");
-        x->run.follows = json_is_true(json_object_get(a.data, "follows"));
+        x->run.follows = json_get_bool(a.data, "follows");
         late_note(x, json_object_get(a.data, "lacks"));
         admin_answer_close(&a);
         from = to + 1;
@@ -336,15 +337,15 @@ static int new_hand_in(struct handing *x, size_t known)
 /* The messages that earlier runs have passed. A node without a message map knows only those that have kept their UIDs. */
 static int earlier_hand_in(struct handing *x, const json_t *target, uint32_t next)
 {
-    if (x->dry && !json_is_true(json_object_get(target, "dry")))
+    if (x->dry && !json_get_bool(target, "dry"))
         return 0;
     if (x->node_maps)
         return follow(x, next);
     const size_t known = first_from(x->source, next);
     int rc = handing_mirror_decide(x, target, known);
     if (rc == 0)
-        rc = follow(x, x->run.keeps ? next : (uint32_t)json_integer_value(json_object_get(target, "kept")));
-    const bool may_differ = x->run.mirrored || (next > 1 && !json_is_true(json_object_get(target, "follows"))) || known;
+        rc = follow(x, x->run.keeps ? next : (uint32_t)json_get_int(target, "kept"));
+    const bool may_differ = x->run.mirrored || (next > 1 && !json_get_bool(target, "follows")) || known;
     if (rc == 0 && may_differ && !x->run.follows && !x->run.is_held)
         handing_uncompared_report(x);
     return rc;
@@ -384,11 +385,11 @@ static int messages_hand_in(struct handing *x, const json_t *target)
 {
     struct source *s = x->source;
     struct mailbox_run *r = &x->run;
-    uint32_t next = r->uidvalidity ? (uint32_t)json_integer_value(json_object_get(target, "next")) : 0;
+    uint32_t next = r->uidvalidity ? (uint32_t)json_get_int(target, "next") : 0;
     size_t known = first_from(s, next);
     json_int_t added = x->h->added, skipped = x->h->skipped;
     r->keeps = r->uidvalidity && !json_is_false(json_object_get(target, "keeps"));
-    r->sends = !x->dry || json_is_true(json_object_get(target, "compares"));
+    r->sends = !x->dry || json_get_bool(target, "compares");
     x->h->earlier += (json_int_t)known;
     x->late_n = 0;
     r->must_retry = !x->map_is_saved && r->uidvalidity && !r->keeps && s->is_incomplete && hand_in_is_imap(x->h->who);
@@ -466,7 +467,7 @@ static int selected_hand_in(struct handing *x)
         return rc;
     x->h->mailboxes++;
     x->run.mirrored = number_of(&a, "mirrored");
-    if (json_is_true(json_object_get(a.data, "own_subscription")) && s->config.last)
+    if (json_get_bool(a.data, "own_subscription") && s->config.last)
         handing_report(
             x, (struct report_entry){.kind = REPORT_NOTE,
                                      .reason = x->run.box->subscribed
@@ -566,7 +567,7 @@ static int begin(struct handing *x)
     if (a.kind == ADMIN_ERROR && !x->unknown)
         rc = err_set(&x->h->e, a.code, "%s%s%s", a.text, a.hint ? "; " : "", a.hint ? a.hint : "");
     x->source->config.message_max = x->unknown ? INT32_MAX : (uint64_t)number_of(&a, "message_max");
-    x->node_maps = json_is_true(json_object_get(a.data, "maps"));
+    x->node_maps = json_get_bool(a.data, "maps");
     admin_answer_close(&a);
     return rc == 0 && x->node_maps ? handing_source_name(x) : rc;
 }
@@ -583,8 +584,7 @@ bool hand_in_is_job(const struct options *o)
 
 bool hand_in_is_dry(const struct options *o)
 {
-    return json_is_true(json_object_get(o->args, "dry_run")) || json_is_true(json_object_get(o->args, "check")) ||
-           json_is_true(json_object_get(o->args, "compare"));
+    return json_get_bool(o->args, "dry_run") || json_get_bool(o->args, "check") || json_get_bool(o->args, "compare");
 }
 
 void hand_in(struct hand_in *h)

@@ -3,7 +3,6 @@
  * user's import. */
 #include "base/json.h"
 #include "ctl/hand_in_internal.h"
-#include "protocol/backend.h"
 #include "protocol/imap/text.h"
 
 #include <stdio.h>

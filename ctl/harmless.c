@@ -36,19 +36,15 @@ static const struct rule {
 
 static bool rule_holds(const struct options *o, const struct rule *r)
 {
-    struct connection c;
     struct admin_answer answer = {0};
     struct err_detail e;
-    if (connection_open(&c, o, o->timeout_s, &e) != 0)
-        return false;
     json_t *args = json_object();
     if (r->argument)
         json_object_set(args, r->argument, json_object_get(o->args, r->argument));
-    bool holds = connection_ask(&c, r->query, args, &answer, &e) == 0 && answer.kind == ADMIN_OK &&
+    bool holds = connection_ask_once(o, o->timeout_s, r->query, args, &answer, &e) == 0 && answer.kind == ADMIN_OK &&
                  r->holds(o->args, answer.data);
     json_decref(args);
     admin_answer_close(&answer);
-    connection_close(&c);
     return holds;
 }
 

@@ -1,5 +1,6 @@
 #include "ctl/help.h"
 
+#include "base/split.h"
 #include "ctl/connection.h"
 #include "ctl/options.h"
 
@@ -40,7 +41,7 @@ static void line_wrap(struct slice line, size_t indent, struct buf *out)
 
     buf_printf(out, "%-*.*s", (int)indent, (int)term, (const char *)line.p);
     for (struct slice rest = slice_from(line, term); rest.n > 0;) {
-        struct slice word = slice_first(rest, slice_find(rest, ' '));
+        struct slice word = split_next(&rest, ' ');
         if (column > indent && column + 1 + word.n > HELP_WIDTH) {
             buf_printf(out, "\n%*s", (int)indent, "");
             column = indent;
@@ -50,7 +51,6 @@ static void line_wrap(struct slice line, size_t indent, struct buf *out)
         }
         buf_append_slice(out, word);
         column += word.n;
-        rest = slice_from(rest, word.n + 1);
     }
 }
 

@@ -1,6 +1,7 @@
 #include "ctl/import.h"
 
 #include "base/clock.h"
+#include "base/json.h"
 #include "ctl/hand_in.h"
 #include "ctl/import_folders.h"
 #include "ctl/prompt.h"
@@ -85,12 +86,12 @@ static void *worker(void *arg)
 
 static const char *arg(const struct options *o, const char *name)
 {
-    return json_string_value(json_object_get(o->args, name));
+    return json_get_string(o->args, name);
 }
 
 static bool flag(const struct options *o, const char *name)
 {
-    return json_is_true(json_object_get(o->args, name));
+    return json_get_bool(o->args, name);
 }
 
 static bool is_stdin(const char *path)
@@ -126,7 +127,7 @@ static int password_take(const struct options *o, struct buf *password, struct e
 static int who_take(const struct options *o, struct accounts *a, struct err_detail *e)
 {
     struct buf password = {0};
-    if (json_integer_value(json_object_get(o->args, "jobs")) > JOBS_MAX)
+    if (json_get_int(o->args, "jobs") > JOBS_MAX)
         return err_set(e, ERR_INVALID, "--jobs: at most %d users can be imported in parallel", JOBS_MAX);
     const bool is_for_all = flag(o, "all") || arg(o, "domain");
     if ((arg(o, "user") != NULL) + (arg(o, "users") != NULL) + is_for_all != 1)
@@ -197,7 +198,7 @@ static void progress_show(struct work *w, bool is_terminal)
 
 static void run(struct work *w)
 {
-    size_t jobs = (size_t)json_integer_value(json_object_get(w->o->args, "jobs"));
+    size_t jobs = (size_t)json_get_int(w->o->args, "jobs");
     pthread_t threads[JOBS_MAX];
     const bool as_json = flag(w->o, "progress"), shown = !as_json && !w->o->json && isatty(STDERR_FILENO);
     const int64_t interval_ms = as_json ? PROGRESS_JSON_MS : shown ? PROGRESS_TERMINAL_MS : PROGRESS_LINE_MS;
@@ -372,7 +373,7 @@ static void advice_add(const struct work *w, json_t *notes)
         json_array_append_new(notes, json_string("Some mail was not imported yet: the old server has not assigned it a "
                                                  "UID. After stopping the old server, copy the mail again and rerun "
                                                  "the import with --last."));
-    if (has_no_uids && json_is_true(json_object_get(w->o->args, "last")))
+    if (has_no_uids && json_get_bool(w->o->args, "last"))
         json_array_append_new(notes,
                               json_string("Some folders have no UIDs, so their messages are recognized by content. "
                                           "Mail that was moved or deleted on this cluster is imported again."));

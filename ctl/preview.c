@@ -67,19 +67,14 @@ bool preview_print(const json_t *preview)
 /* `cluster time` needs no quorum. Releases before 0.5.0 lack it, and 0.5.0 lacks the field. */
 static int cluster_wants_questions(const struct options *o, struct err_detail *e)
 {
-    struct connection c;
     struct admin_answer answer = {0};
-    int rc = connection_open(&c, o, o->timeout_s, e);
+    int rc = connection_ask_once(o, o->timeout_s, "cluster time", NULL, &answer, e);
 
-    if (rc)
-        return rc;
-    rc = connection_ask(&c, "cluster time", NULL, &answer, e);
     if (rc == 0 && answer.kind == ADMIN_OK)
         rc = !json_is_false(json_object_get(answer.data, "confirm"));
     else if (rc == 0 && exit_of_error(answer.code) == CTL_UNAVAILABLE)
         rc = err_set(e, answer.code, "%s", answer.text);
     admin_answer_close(&answer);
-    connection_close(&c);
     return rc;
 }
 
@@ -98,16 +93,10 @@ int preview_wanted(const struct options *o, bool asks_anyway, struct err_detail 
 
 static int preview_ask(const struct options *o, struct admin_answer *answer_r, struct err_detail *e)
 {
-    struct connection c;
     char verb[96];
-    int rc = connection_open(&c, o, o->timeout_s, e);
 
-    if (rc)
-        return rc;
     (void)snprintf(verb, sizeof verb, ADMIN_PREVIEW_PREFIX "%s", o->verb->name);
-    rc = connection_ask(&c, verb, o->args, answer_r, e);
-    connection_close(&c);
-    return rc;
+    return connection_ask_once(o, o->timeout_s, verb, o->args, answer_r, e);
 }
 
 static bool has_preview(const struct options *o)

@@ -4,21 +4,13 @@
 #include "base/json.h"
 #include "ctl/remote.h"
 #include "protocol/admin/routes.h"
+#include "protocol/admin/text.h"
 
 #define SCRIPT_PATH "/sieve/{owner}/scripts/{name}"
 
 static json_t *string_of(struct slice text)
 {
     return json_stringn(text.n ? (const char *)text.p : "", text.n);
-}
-
-static json_t *base64_of(struct slice bytes)
-{
-    struct buf encoded = {0};
-    base64_encode(bytes, &encoded);
-    json_t *value = string_of(buf_slice(&encoded));
-    buf_close(&encoded);
-    return value;
 }
 
 /* Makes *slot the data of a successful answer, and closes that. False: the answer is an error, and stays. */
@@ -169,7 +161,7 @@ static int put_step(struct connection *c, const char *verb, json_t *args, struct
     json_t *body = json_copy(args);
     for (size_t i = 0; i < sizeof omitted / sizeof omitted[0]; i++)
         json_object_del(body, omitted[i]);
-    json_object_set_new(body, "base64", base64_of(buf_slice(&c->remote->text)));
+    json_object_set_new(body, "base64", admin_base64(buf_slice(&c->remote->text)));
     int rc = script_request(c, json_object_get(args, "owner"), json_object_get(args, "name"), body, answer_r, e);
     json_decref(body);
     return rc;
@@ -227,7 +219,7 @@ static int get_step(struct connection *c, const char *verb, json_t *args, struct
     }
     json_t *data = json_copy(r->result);
     json_object_set_new(data, "base64",
-                        base64_of(slice_first(slice_from(buf_slice(&r->text), offset), ADMIN_SCRIPT_CHUNK)));
+                        admin_base64(slice_first(slice_from(buf_slice(&r->text), offset), ADMIN_SCRIPT_CHUNK)));
     *answer_r = remote_answer(data);
     return 0;
 }

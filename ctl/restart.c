@@ -9,31 +9,11 @@
 
 enum { POLL_US = 300 * 1000 };
 
-static const char *text(const json_t *object, const char *key)
-{
-    const char *value = json_get_string(object, key);
-
-    return value ? value : "";
-}
-
 enum ctl_exit restart_exit(const json_t *run)
 {
-    if (strcmp(text(run, "state"), "running") == 0)
+    if (strcmp(json_get_text(run, "state"), "running") == 0)
         return CTL_UNAVAILABLE;
-    return strcmp(text(run, "state"), "done") == 0 ? CTL_OK : CTL_FAILED;
-}
-
-static int ask(const struct options *o, const char *verb, json_t *args, struct admin_answer *answer_r,
-               struct err_detail *e)
-{
-    struct connection c;
-    int rc = connection_open(&c, o, o->timeout_s, e);
-
-    if (rc == 0) {
-        rc = connection_ask(&c, verb, args, answer_r, e);
-        connection_close(&c);
-    }
-    return rc;
+    return strcmp(json_get_text(run, "state"), "done") == 0 ? CTL_OK : CTL_FAILED;
 }
 
 static void changes_print(const json_t *before, const json_t *run)
@@ -43,10 +23,11 @@ static void changes_print(const json_t *before, const json_t *run)
 
     for (size_t i = 0; i < json_array_size(rows); i++) {
         const json_t *row = json_array_get(rows, i), *old = json_array_get(json_object_get(before, "nodes"), i);
-        const char *detail = text(row, "detail");
-        if (strcmp(text(row, "state"), text(old, "state")) != 0 ||
-            (*detail && strcmp(detail, text(old, "detail")) != 0))
-            buf_printf(&out, "%s: %s%s%s\n", text(row, "name"), text(row, "state"), *detail ? ": " : "", detail);
+        const char *detail = json_get_text(row, "detail");
+        if (strcmp(json_get_text(row, "state"), json_get_text(old, "state")) != 0 ||
+            (*detail && strcmp(detail, json_get_text(old, "detail")) != 0))
+            buf_printf(&out, "%s: %s%s%s\n", json_get_text(row, "name"), json_get_text(row, "state"),
+                       *detail ? ": " : "", detail);
     }
     ctl_print_escaped(stderr, buf_slice(&out));
     buf_close(&out);
@@ -61,7 +42,8 @@ static bool follow(const struct options *o, json_t **run)
         if (clock_steady_ms() - heard_ms > (int64_t)o->timeout_s * 1000)
             return false;
         usleep(POLL_US);
-        if (ask(o, "cluster restart status", NULL, &a, &ignored) == 0 && a.kind == ADMIN_OK &&
+        if (connection_ask_once(o, o->timeout_s, "cluster restart status", NULL, &a, &ignored) == 0 &&
+            a.kind == ADMIN_OK &&
             json_equal(json_object_get(a.data, "started_ms"), json_object_get(*run, "started_ms"))) {
             heard_ms = clock_steady_ms();
             if (!o->json)
@@ -79,7 +61,7 @@ enum ctl_exit restart_run(const struct options *o)
     struct admin_answer a;
     struct err_detail e;
     enum ctl_exit code;
-    int rc = ask(o, o->verb->name, o->args, &a, &e);
+    int rc = connection_ask_once(o, o->timeout_s, o->verb->name, o->args, &a, &e);
 
     if (rc)
         return ctl_fail(o, rc, e.text, NULL);

@@ -1,6 +1,7 @@
 #include "ctl/run.h"
 
 #include "base/escape.h"
+#include "base/json.h"
 #include "base/mem.h"
 #include "base/split.h"
 #include "ctl/bucket_secret.h"
@@ -171,7 +172,7 @@ static enum ctl_exit no_verb(const struct options *o)
 static const char *first_arg(const struct options *o)
 {
     const char *name = o->verb->args[0].name;
-    const char *value = name ? json_string_value(json_object_get(o->args, name)) : NULL;
+    const char *value = name ? json_get_string(o->args, name) : NULL;
 
     return value ? value : "";
 }
@@ -281,7 +282,7 @@ static enum ctl_exit exit_of_data(const struct options *o, const json_t *data)
             return CTL_FAILED;
         rest = slice_from(rest, n + 1);
     }
-    if (o->verb->fails_unless && !json_is_true(json_object_get(data, o->verb->fails_unless)))
+    if (o->verb->fails_unless && !json_get_bool(data, o->verb->fails_unless))
         return CTL_FAILED;
     return command_of(o)->exit ? command_of(o)->exit(data) : CTL_OK;
 }
@@ -337,9 +338,9 @@ static enum ctl_exit answer_take(const struct options *o, const struct admin_ans
 static void progress_show(const json_t *progress)
 {
     struct buf line = {0};
-    const char *what = json_string_value(json_object_get(progress, "what"));
-    json_int_t bodies = json_integer_value(json_object_get(progress, "bodies"));
-    json_int_t total = json_integer_value(json_object_get(progress, "total"));
+    const char *what = json_get_string(progress, "what");
+    json_int_t bodies = json_get_int(progress, "bodies");
+    json_int_t total = json_get_int(progress, "total");
 
     buf_printf(&line, "\r\033[K%s", what ? what : "");
     if (bodies)
@@ -348,7 +349,7 @@ static void progress_show(const json_t *progress)
         buf_printf(&line, " of %" JSON_INTEGER_FORMAT, total);
     if (json_object_get(progress, "bytes")) {
         buf_append_str(&line, ", ");
-        show_bytes((uint64_t)json_integer_value(json_object_get(progress, "bytes")), &line);
+        show_bytes((uint64_t)json_get_int(progress, "bytes"), &line);
     }
     print(stderr, &line);
 }
@@ -429,19 +430,15 @@ static enum ctl_exit watch(const struct options *o)
 /* The leader's name now, NULL when it cannot be told (mem_free). */
 static char *leader_now(const struct options *o)
 {
-    struct connection c;
     struct admin_answer answer;
     struct err_detail detail;
     char *name = NULL;
 
-    if (connection_open(&c, o, 5, &detail) != 0)
-        return NULL;
-    if (connection_ask(&c, "status", NULL, &answer, &detail) == 0) {
-        const char *leader = json_string_value(json_object_get(answer.data, "leader"));
+    if (connection_ask_once(o, 5, "status", NULL, &answer, &detail) == 0) {
+        const char *leader = json_get_string(answer.data, "leader");
         name = leader ? mem_strdup(leader) : NULL;
         admin_answer_close(&answer);
     }
-    connection_close(&c);
     return name;
 }
 

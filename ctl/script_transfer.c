@@ -2,6 +2,7 @@
 
 #include "base/base64.h"
 #include "base/json.h"
+#include "protocol/admin/text.h"
 
 int script_send(struct connection *c, json_t *args, struct slice text, struct admin_answer *answer_r,
                 struct err_detail *e)
@@ -9,15 +10,12 @@ int script_send(struct connection *c, json_t *args, struct slice text, struct ad
     for (size_t offset = 0;; offset += ADMIN_SCRIPT_CHUNK) {
         bool last = text.n - offset <= ADMIN_SCRIPT_CHUNK;
         json_t *request = json_copy(args);
-        struct buf encoded = {0};
+        json_t *encoded = admin_base64(slice_first(slice_from(text, offset), ADMIN_SCRIPT_CHUNK));
 
-        base64_encode(slice_first(slice_from(text, offset), ADMIN_SCRIPT_CHUNK), &encoded);
-        buf_append_byte(&encoded, '\0');
-        json_object_update_new(request, json_pack("{s:s, s:I, s:s*}", "base64", (const char *)buf_slice(&encoded).p,
-                                                  "offset", (json_int_t)offset, "step", last ? NULL : "text"));
+        json_object_update_new(request, json_pack("{s:o, s:I, s:s*}", "base64", encoded, "offset", (json_int_t)offset,
+                                                  "step", last ? NULL : "text"));
         int rc = connection_ask(c, "sieve put", request, answer_r, e);
         json_decref(request);
-        buf_close(&encoded);
         if (rc != 0 || last || answer_r->kind == ADMIN_ERROR)
             return rc;
         admin_answer_close(answer_r);

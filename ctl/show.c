@@ -94,7 +94,7 @@ static void show_value(enum admin_format format, const json_t *value, struct buf
 /* The leader is marked with "*", the node that answers with "@". */
 static void marks(const json_t *row, const char *key, struct buf *out)
 {
-    bool leader = json_is_true(json_object_get(row, "leader")), self = json_is_true(json_object_get(row, "self"));
+    bool leader = json_get_bool(row, "leader"), self = json_get_bool(row, "self");
 
     if (strcmp(key, "name") != 0 || !(leader || self))
         return;
@@ -178,13 +178,12 @@ static void table_begin(struct table *t, const struct admin_column *columns)
 
 static void status_head(const json_t *data, struct buf *out)
 {
-    const char *cluster = json_string_value(json_object_get(data, "cluster"));
-    const char *leader = json_string_value(json_object_get(data, "leader"));
-    json_int_t format = json_integer_value(json_object_get(data, "format"));
+    const char *cluster = json_get_string(data, "cluster");
+    const char *leader = json_get_string(data, "leader");
+    json_int_t format = json_get_int(data, "format");
 
     buf_printf(out, "Cluster %s, term %lld, commit %lld, ", cluster ? cluster : "-",
-               (long long)json_integer_value(json_object_get(data, "term")),
-               (long long)json_integer_value(json_object_get(data, "commit")));
+               (long long)json_get_int(data, "term"), (long long)json_get_int(data, "commit"));
     if (format)
         buf_printf(out, "format %lld, ", (long long)format);
     if (leader && leader[0])
@@ -207,8 +206,8 @@ static void age_foot(const char *title, const json_t *age, struct buf *out)
 
 static void backup_foot(const json_t *data, struct buf *out)
 {
-    const char *drill_error = json_string_value(json_object_get(data, "drill_error"));
-    const char *damage = json_string_value(json_object_get(data, "backup_damage"));
+    const char *drill_error = json_get_string(data, "drill_error");
+    const char *damage = json_get_string(data, "backup_damage");
     const char *bucket_state = json_string_value(json_object_get(json_object_get(data, "bucket"), "state"));
     age_foot("\nLast backup", json_object_get(data, "backup_age_ms"), out);
     age_foot("Last successful restore drill", json_object_get(data, "drill_age_ms"), out);
@@ -230,7 +229,7 @@ static void storage_foot(const json_t *storage, struct buf *out)
     show_any(json_object_get(storage, "endpoint"), out);
     buf_append_str(out, ", region ");
     show_any(json_object_get(storage, "region"), out);
-    buf_append_str(out, json_is_true(json_object_get(storage, "enabled")) ? "\n" : " (tiering is off)\n");
+    buf_append_str(out, json_get_bool(storage, "enabled") ? "\n" : " (tiering is off)\n");
 }
 
 /* "Last body scrub: n1 2d ago, n2 9d ago (current pass 42%), n3 none yet" */
@@ -242,7 +241,7 @@ static void scrub_foot(const json_t *data, struct buf *out)
     json_array_foreach(json_object_get(data, "members"), i, member)
     {
         const json_t *scrub = json_object_get(member, "scrub"), *age = json_object_get(scrub, "age_ms");
-        const char *name = json_string_value(json_object_get(member, "name"));
+        const char *name = json_get_string(member, "name");
         double total = json_number_value(json_object_get(scrub, "total"));
         if (!name || !json_is_object(scrub))
             continue;
@@ -266,7 +265,7 @@ static void lag_foot(const json_t *data, struct buf *out)
 
     json_array_foreach(json_object_get(data, "members"), i, member)
     {
-        json_int_t ms = json_integer_value(json_object_get(member, "lag_ms"));
+        json_int_t ms = json_get_int(member, "lag_ms");
         if (ms <= 0)
             continue;
         buf_append_str(out, shown++ ? ", " : "\nBehind: ");
@@ -274,7 +273,7 @@ static void lag_foot(const json_t *data, struct buf *out)
         buf_append_str(out, " by ");
         show_duration(ms, out);
         buf_append_str(out, " (");
-        show_bytes((uint64_t)json_integer_value(json_object_get(member, "lag_bytes")), out);
+        show_bytes((uint64_t)json_get_int(member, "lag_bytes"), out);
         buf_append_byte(out, ')');
     }
     if (shown)
@@ -307,8 +306,8 @@ static void duties_foot(const json_t *data, struct buf *out)
 
 static void zones_foot(const json_t *zones, struct buf *out)
 {
-    json_int_t count = json_integer_value(json_object_get(zones, "count"));
-    bool two = json_integer_value(json_object_get(zones, "required")) == 2;
+    json_int_t count = json_get_int(zones, "count");
+    bool two = json_get_int(zones, "required") == 2;
 
     if (count > 1 || two)
         buf_printf(out, "\nZones: %lld, and acknowledge.zones is %d\n", (long long)count, two ? 2 : 1);
@@ -344,20 +343,20 @@ static void status_foot(const json_t *data, struct buf *out)
             buf_printf(out, "  See /usr/share/doc/merlion/%s\n", json_string_value(runbook));
     }
     if (json_string_length(json_object_get(data, "upgrade")) > 0)
-        buf_printf(out, "\n%s\n", json_string_value(json_object_get(data, "upgrade")));
+        buf_printf(out, "\n%s\n", json_get_string(data, "upgrade"));
 }
 
 static void verify_foot(const json_t *data, struct buf *out)
 {
     const char *text = "\nREPLICAS DIFFER: leave the nodes unchanged and report this as a bug.\n";
 
-    if (json_is_true(json_object_get(data, "same")))
+    if (json_get_bool(data, "same"))
         text = "\nAll replicas are the same.\n";
     else if (json_is_false(json_object_get(data, "differ")))
         text = "\nNot all replicas could be compared; those that were compared are the same. See mailctl status, then "
                "try again.\n";
     buf_append_str(out, text);
-    json_int_t lost = json_integer_value(json_object_get(data, "lost"));
+    json_int_t lost = json_get_int(data, "lost");
     if (lost)
         buf_printf(out,
                    "MESSAGE BODIES ARE LOST: no reachable node has %lld of them. Repair them with mailctl restore.\n",
@@ -406,8 +405,8 @@ static void rows_write(const struct admin_verb *verb, const json_t *rows, struct
 
 static void more_foot(const json_t *data, struct buf *out)
 {
-    json_int_t shown = json_integer_value(json_object_get(data, "shown"));
-    json_int_t matched = json_integer_value(json_object_get(data, "matched"));
+    json_int_t shown = json_get_int(data, "shown");
+    json_int_t matched = json_get_int(data, "matched");
 
     if (matched > shown)
         buf_printf(out, "\n%lld of %lld shown: see --limit\n", (long long)shown, (long long)matched);
@@ -423,7 +422,7 @@ static void growth_foot(const json_t *data, struct buf *out)
     if (json_array_size(json_object_get(data, "accounts")) == 0)
         return;
     buf_append_str(out, "\nAccounts that grew most in the last ");
-    show_duration(json_integer_value(json_object_get(data, "growth_ms")), out);
+    show_duration(json_get_int(data, "growth_ms"), out);
     buf_append_str(out, ":\n");
     rows_write(&table, json_object_get(data, "accounts"), out);
 }

@@ -29,20 +29,16 @@ static bool zone_choose(const char *name)
 static void setting_ask(void)
 {
     const struct options *o = unasked;
-    struct connection c;
     struct admin_answer answer;
     struct err_detail ignored;
 
     unasked = NULL;
-    if (!o || connection_open(&c, o, ASK_TIMEOUT_S, &ignored) != 0)
-        return;
-    if (connection_ask(&c, "cluster time", NULL, &answer, &ignored) == 0) {
+    if (o && connection_ask_once(o, ASK_TIMEOUT_S, "cluster time", NULL, &answer, &ignored) == 0) {
         const char *name = json_get_string(answer.data, "time_zone");
         if (name && strcmp(name, "UTC") != 0)
             zone_choose(name);
         admin_answer_close(&answer);
     }
-    connection_close(&c);
 }
 
 /* ---- printing ---- */

@@ -1,19 +1,13 @@
 #include "ctl/wait.h"
 
 #include "base/clock.h"
+#include "base/json.h"
 #include "ctl/connection.h"
 
 #include <string.h>
 #include <unistd.h>
 
 enum { WAIT_STEP_MS = 500 };
-
-static const char *text(const json_t *object, const char *key)
-{
-    const char *value = json_string_value(json_object_get(object, key));
-
-    return value ? value : "";
-}
 
 /* By name, or the node that answers for NULL. */
 static const json_t *member_find(const json_t *status, const char *name)
@@ -23,7 +17,7 @@ static const json_t *member_find(const json_t *status, const char *name)
 
     json_array_foreach(json_object_get(status, "members"), i, m)
     {
-        if (name ? strcmp(text(m, "name"), name) == 0 : json_is_true(json_object_get(m, "self")))
+        if (name ? strcmp(json_get_text(m, "name"), name) == 0 : json_get_bool(m, "self"))
             return m;
     }
     return NULL;
@@ -31,20 +25,21 @@ static const json_t *member_find(const json_t *status, const char *name)
 
 static bool is_well(const json_t *member)
 {
-    return member && strcmp(text(member, "state"), "ok") == 0 && strcmp(text(member, "role"), "invited") != 0;
+    return member && strcmp(json_get_text(member, "state"), "ok") == 0 &&
+           strcmp(json_get_text(member, "role"), "invited") != 0;
 }
 
 /* A node learns of its own removal only by being rejected. */
 static bool is_rejected(const json_t *member)
 {
-    return json_is_true(json_object_get(member, "self")) && strcmp(text(member, "state"), "refused") == 0;
+    return json_get_bool(member, "self") && strcmp(json_get_text(member, "state"), "refused") == 0;
 }
 
 bool wait_reached(const struct admin_verb *verb, const json_t *args, const char *before, const json_t *status)
 {
-    const char *name = text(args, "name"), *leader = text(status, "leader");
-    const char *to = text(args, "to");
-    bool committed = !json_is_true(json_object_get(status, "reconfiguring"));
+    const char *name = json_get_text(args, "name"), *leader = json_get_text(status, "leader");
+    const char *to = json_get_text(args, "to");
+    bool committed = !json_get_bool(status, "reconfiguring");
 
     if (strcmp(verb->name, "cluster join") == 0)
         return is_well(member_find(status, NULL));
@@ -53,8 +48,8 @@ bool wait_reached(const struct admin_verb *verb, const json_t *args, const char 
     if (strcmp(verb->name, "member remove") == 0)
         return committed && (!member_find(status, name) || is_rejected(member_find(status, name)));
     if (strcmp(verb->name, "member role") == 0) /* a spare was a standby before, and may never hear of the commit */
-        return (committed || strcmp(text(args, "role"), "spare") == 0) &&
-               strcmp(text(member_find(status, name), "role"), text(args, "role")) == 0;
+        return (committed || strcmp(json_get_text(args, "role"), "spare") == 0) &&
+               strcmp(json_get_text(member_find(status, name), "role"), json_get_text(args, "role")) == 0;
     if (to[0])
         return strcmp(leader, to) == 0;
     return leader[0] && (!before || strcmp(leader, before) != 0);
@@ -62,18 +57,14 @@ bool wait_reached(const struct admin_verb *verb, const json_t *args, const char 
 
 static bool reached_now(const struct options *o, const char *before)
 {
-    struct connection c;
     struct admin_answer answer;
     struct err_detail ignored;
     bool reached = false;
 
-    if (connection_open(&c, o, 5, &ignored) != 0)
-        return false;
-    if (connection_ask(&c, "status", NULL, &answer, &ignored) == 0) {
+    if (connection_ask_once(o, 5, "status", NULL, &answer, &ignored) == 0) {
         reached = answer.kind == ADMIN_OK && wait_reached(o->verb, o->args, before, answer.data);
         admin_answer_close(&answer);
     }
-    connection_close(&c);
     return reached;
 }
 

@@ -63,9 +63,7 @@ static uint32_t mailbox_of_name(struct takeout *t, struct slice name, unsigned u
 static void mailbox_name_make(struct slice label, struct buf *out)
 {
     while (label.n) {
-        size_t n = slice_find(label, '/');
-        struct slice level = slice_trim(slice_first(label, n));
-        label = slice_from(label, n + 1);
+        struct slice level = slice_trim(split_next(&label, '/'));
         if (level.n && buf_len(out))
             buf_append_byte(out, '/');
         if (slice_eq(level, SLICE_LITERAL(".")) || slice_eq(level, SLICE_LITERAL("..")))

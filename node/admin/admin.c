@@ -414,6 +414,11 @@ uint32_t admin_format(const struct admin_call *c)
     return format;
 }
 
+int64_t admin_now_ms(const struct admin_call *c)
+{
+    return replication_clock_ms(c->host->services->replication);
+}
+
 bool admin_format_available(struct admin_call *c, uint32_t format)
 {
     if (admin_format(c) >= format)

@@ -131,6 +131,8 @@ struct store_view *admin_view_if_possible(struct admin_call *c);
 struct arena *admin_arena(struct admin_call *c);
 /* The cluster's active format as this node knows it; the newest one if there is no cluster yet. */
 uint32_t admin_format(const struct admin_call *c);
+/* replication_clock_ms, on a member. */
+int64_t admin_now_ms(const struct admin_call *c);
 /* For a format that only some arguments need; otherwise see admin_verb.format. False: the call has failed. */
 bool admin_format_available(struct admin_call *c, uint32_t format);
 /* For a barrier that does not come first; otherwise see admin_verb.barrier. Then `then`, or the call fails with ERR_UNAVAILABLE. */

@@ -65,7 +65,7 @@ json_t *admin_object_parse(struct slice line)
 
 /* ---- arguments ---- */
 
-static const struct admin_arg *arg_find(const struct admin_verb *verb, const char *name)
+const struct admin_arg *admin_verb_arg(const struct admin_verb *verb, const char *name)
 {
     for (const struct admin_arg *a = verb->args; a < verb->args + ADMIN_ARGS_MAX && a->name; a++)
         if (strcmp(a->name, name) == 0)
@@ -138,7 +138,7 @@ int admin_args_check(const struct admin_verb *verb, json_t *args, struct err_det
 
     json_object_foreach(args, name, value)
     {
-        const struct admin_arg *a = arg_find(verb, name);
+        const struct admin_arg *a = admin_verb_arg(verb, name);
         if (!a)
             return err_set(detail, ERR_INVALID, "%s takes no argument %s", verb->name, name);
         int rv = arg_check(a, value, detail);

@@ -53,6 +53,8 @@ int admin_request_parse(struct slice line, struct admin_request *r_r, struct err
 void admin_request_close(struct admin_request *r); /* wipes passwords */
 /* Checks args against the verb's table. 0 or ERR_INVALID. */
 int admin_args_check(const struct admin_verb *verb, json_t *args, struct err_detail *detail);
+/* The declaration of an operation's argument. NULL: it has none of that name. */
+const struct admin_arg *admin_verb_arg(const struct admin_verb *verb, const char *name);
 /* Appends the line. args: borrowed object, may be NULL; by and path_id, too. ERR_TOOBIG over ADMIN_LINE_MAX (nothing is appended). */
 int admin_request_write(const char *verb, json_t *args, const char *by, const char *path_id, struct buf *out);
 

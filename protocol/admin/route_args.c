@@ -3,6 +3,7 @@
 #include "base/json.h"
 #include "base/percent.h"
 #include "base/split.h"
+#include "protocol/admin/codec.h"
 #include "protocol/admin/size.h"
 
 #include <stdio.h>
@@ -150,7 +151,7 @@ static void removals_convert(const struct admin_verb *verb, json_t *args)
         json_t *value = json_object_get(args, a->name);
         char option[64];
         snprintf(option, sizeof option, "%s_file", a->name);
-        const struct admin_arg *file = admin_route_arg(verb, option);
+        const struct admin_arg *file = admin_verb_arg(verb, option);
         if (file && file->empty_ok && json_is_string(value) && json_string_length(value) == 0) {
             json_object_set(args, option, value);
             json_object_del(args, a->name);
@@ -162,7 +163,7 @@ int route_args_convert(const struct admin_verb *verb, bool from_query, json_t *a
 {
     for (void *at = json_object_iter(args); at; at = json_object_iter_next(args, at)) {
         const char *name = json_object_iter_key(at);
-        const struct admin_arg *a = admin_route_arg(verb, name);
+        const struct admin_arg *a = admin_verb_arg(verb, name);
         json_t *value = json_object_iter_value(at);
         if (!a || !admin_route_accepts(verb, a))
             return err_set(e, ERR_INVALID, "unknown parameter: %.64s", name);

@@ -1,6 +1,7 @@
 #include "protocol/admin/routes.h"
 
 #include "base/percent.h"
+#include "protocol/admin/codec.h"
 
 #include <stdio.h>
 
@@ -24,14 +25,6 @@ bool admin_path_has_parameter(const char *path, const char *name)
     return false;
 }
 
-const struct admin_arg *admin_route_arg(const struct admin_verb *verb, const char *name)
-{
-    for (const struct admin_arg *a = verb->args; a < verb->args + ADMIN_ARGS_MAX && a->name; a++)
-        if (strcmp(a->name, name) == 0)
-            return a;
-    return NULL;
-}
-
 static bool names_client_file(const char *name)
 {
     const char *word = strrchr(name, '_');
@@ -45,7 +38,7 @@ bool admin_route_accepts(const struct admin_verb *verb, const struct admin_arg *
         return arg->type != ADMIN_PATH && !names_client_file(arg->name);
     snprintf(file_option, sizeof file_option, "%s_file", arg->name);
     return strcmp(arg->name, "after") == 0 || strcmp(arg->name, "time_zone") == 0 ||
-           admin_route_arg(verb, file_option) != NULL;
+           admin_verb_arg(verb, file_option) != NULL;
 }
 
 /* RFC 3986 section 2.1. "@" may stand in a path segment and in a query. */
@@ -107,7 +100,7 @@ int admin_route_request(const struct admin_verb *verb, const struct admin_route 
     int rc = path_write(route->path, args, target, e);
     json_object_foreach(args, name, value)
     {
-        const struct admin_arg *a = admin_route_arg(verb, name);
+        const struct admin_arg *a = admin_verb_arg(verb, name);
         if (a && names_client_file(name))
             removal_add(name, value, members);
         else if (!a || !admin_route_accepts(verb, a))

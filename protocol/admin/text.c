@@ -2,6 +2,7 @@
 
 #include "base/base64.h"
 #include "base/escape.h"
+#include "base/split.h"
 #include "base/utf8.h"
 
 #include <ctype.h>
@@ -36,19 +37,21 @@ json_t *admin_base64(struct slice bytes)
 {
     struct buf encoded = {0};
     base64_encode(bytes, &encoded);
-    json_t *text = admin_text(buf_slice(&encoded));
+    json_t *text = json_stringn_nocheck(bytes.n ? (const char *)buf_slice(&encoded).p : "", buf_len(&encoded));
     buf_close(&encoded);
     return text;
+}
+
+json_t *admin_time_or_null(int64_t ms)
+{
+    return ms ? json_integer(ms) : json_null();
 }
 
 json_t *admin_texts(struct slice list)
 {
     json_t *texts = json_array();
-    while (list.n) {
-        size_t n = slice_find(list, 0);
-        json_array_append_new(texts, admin_text(slice_first(list, n)));
-        list = slice_from(list, n + 1);
-    }
+    while (list.n)
+        json_array_append_new(texts, admin_text(split_next(&list, 0)));
     return texts;
 }
 

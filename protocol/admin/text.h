@@ -10,6 +10,7 @@
 json_t *admin_text(struct slice s);
 void admin_text_append(struct buf *out, struct slice s); /* the same text, as a part of a longer one */
 json_t *admin_base64(struct slice bytes);
+json_t *admin_time_or_null(int64_t ms);      /* null for 0 */
 json_t *admin_texts(struct slice list);      /* each but the last one ends with NUL */
 void admin_note(json_t *data, json_t *note); /* appends to its "notes"; takes the reference to the note */
 

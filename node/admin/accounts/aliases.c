@@ -1,4 +1,6 @@
 /* mailctl alias. Main loop. */
+#include "base/split.h"
+#include "node/admin/common/commands.h"
 #include "node/identity/access/access_walk.h"
 #include "node/admin/accounts/sender_policy.h"
 #include "node/admin/accounts/user_references.h"
@@ -6,7 +8,6 @@
 #include "node/admin/common/mail.h"
 #include "node/admin/common/mentions.h"
 #include "node/identity/references/referrers.h"
-#include "node/admin/common/rename.h"
 #include "node/admin/common/text_check.h"
 #include "node/admin/steps.h"
 #include "node/identity/auth/account_kind.h"
@@ -79,8 +80,8 @@ static void open_to_all_warn(struct store_view *v, struct slice alias, struct sl
 {
     if (!slice_eq(store_list_senders(v, alias), SLICE_LITERAL("anyone")))
         return;
-    for (struct slice target; targets.n > 0; targets = slice_from(targets, target.n + 1)) {
-        target = slice_first(targets, slice_find(targets, 0));
+    while (targets.n > 0) {
+        struct slice target = split_next(&targets, 0);
         if (store_target_is_everyone(v, alias, target))
             admin_note(data, json_string("Warning: anyone on the Internet may send to this list of all users."));
     }
@@ -90,10 +91,10 @@ static void open_to_all_warn(struct store_view *v, struct slice alias, struct sl
 static void leavers_warn(struct store_view *v, const struct principal *p, struct slice targets, json_t *data)
 {
     bool is_sole = slice_find(targets, 0) + 1 >= targets.n;
-    for (struct slice target; targets.n > 0; targets = slice_from(targets, target.n + 1)) {
+    while (targets.n > 0) {
         struct store_account a;
         struct store_sieve sieve;
-        target = slice_first(targets, slice_find(targets, 0));
+        struct slice target = split_next(&targets, 0);
         if ((store_account_find(v, target, &a) != 0 && !alias_user_find(v, target, &a)) ||
             account_kind_get(v, a.id) != KIND_LEAVER || !access_reaches(v, p, target) ||
             !access_reaches(v, p, a.address))
@@ -270,12 +271,11 @@ static const char *target_stored(struct slice stored, const char *given, struct 
 {
     const char *found = given;
     while (stored.n > 0) {
-        struct slice target = slice_first(stored, slice_find(stored, 0));
+        struct slice target = split_next(&stored, 0);
         if (slice_ieq(target, slice_str(given)))
             return given;
         if (!idn_is_ascii(target) && idn_is_same(target, slice_str(given)))
             found = arena_str(arena, target);
-        stored = slice_from(stored, target.n + 1);
     }
     return found;
 }
@@ -318,8 +318,8 @@ static bool is_dead(struct store_view *v, const struct principal *p, struct slic
 static json_t *dead_targets(const struct rows *r, struct slice alias, struct slice targets)
 {
     json_t *dead = json_array();
-    for (struct slice target; targets.n > 0; targets = slice_from(targets, target.n + 1)) {
-        target = slice_first(targets, slice_find(targets, 0));
+    while (targets.n > 0) {
+        struct slice target = split_next(&targets, 0);
         if (is_dead(r->view, r->principal, alias, target))
             json_array_append_new(dead, admin_text(target));
     }
@@ -381,8 +381,8 @@ static void alias_show(struct admin_call *c)
         return;
     }
     json_t *members = json_array();
-    for (struct slice target; targets.n > 0; targets = slice_from(targets, target.n + 1)) {
-        target = slice_first(targets, slice_find(targets, 0));
+    while (targets.n > 0) {
+        struct slice target = split_next(&targets, 0);
         json_array_append_new(members, member_row(v, &c->principal, alias, target));
     }
     json_t *data = json_pack("{s:o, s:o}", "address", admin_text(alias), "members", members);

@@ -1,5 +1,4 @@
 /* mailctl calendar list, share and unshare. Main loop. */
-#include "node/admin/common/attributes.h"
 #include "node/admin/common/mail.h"
 #include "node/admin/steps.h"
 #include "node/identity/sharing/colleagues.h"

@@ -1,5 +1,5 @@
 /* mailctl user invite, user reset-link and console link. Main loop. */
-#include "base/hash.h"
+#include "node/admin/common/commands.h"
 #include "node/identity/access/credentials.h"
 #include "node/identity/access/link_record.h"
 #include "node/admin/accounts/link_url.h"
@@ -21,7 +21,7 @@ static const int64_t lifetime_hours[] = {[LINK_INVITE] = 168, [LINK_RESET] = 24,
 /* False: the call has failed. */
 static bool expiry_read(struct admin_call *c, enum link_kind kind, int64_t *ms_r)
 {
-    int64_t now_ms = replication_clock_ms(c->host->services->replication);
+    int64_t now_ms = admin_now_ms(c);
     *ms_r = now_ms + lifetime_hours[kind] * HOUR_MS;
     if (!admin_format_available(c, STORE_FORMAT_ATTRIBUTES) || !admin_expires_from_call(c, now_ms, ms_r))
         return false;

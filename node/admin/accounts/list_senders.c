@@ -1,4 +1,5 @@
 /* The options --senders and --send-as of mailctl alias, and their fields in apply and export. */
+#include "base/split.h"
 #include "node/identity/access/access.h"
 #include "node/admin/accounts/sender_policy.h"
 
@@ -72,10 +73,8 @@ const char *list_send_as_field_read(const json_t *given, struct buf *out)
 static bool has_word(struct slice words, struct slice word)
 {
     while (words.n > 0) {
-        size_t n = slice_find(words, 0);
-        if (slice_eq(slice_first(words, n), word))
+        if (slice_eq(split_next(&words, 0), word))
             return true;
-        words = slice_from(words, n + 1);
     }
     return false;
 }
@@ -90,10 +89,9 @@ static bool send_as_check(struct admin_call *c, struct slice words)
         return false;
     struct slice present = store_list_send_as(v, admin_lower(admin_arg_string(&c->request, "address"), alias));
     while (words.n > 0 && refused.n == 0) {
-        struct slice word = slice_first(words, slice_find(words, 0));
+        struct slice word = split_next(&words, 0);
         if (slice_find(word, '@') < word.n && !access_reaches(v, &c->principal, word) && !has_word(present, word))
             refused = word;
-        words = slice_from(words, word.n + 1);
     }
     if (refused.n > 0)
         admin_fail(c, ERR_DENIED, "ask an administrator to add it", "send_as: %.*s is not within your domains",
@@ -237,12 +235,11 @@ void admin_list_options_warn(const struct admin_call *c, struct store_view *v, s
     for (const struct list_option *option = options; option < options + OPTION_COUNT; option++) {
         struct slice rest = option == options ? store_list_senders(v, alias) : store_list_send_as(v, alias);
         while (rest.n > 0 && json_object_get(c->request.args, option->argument)) {
-            struct slice word = slice_first(rest, slice_find(rest, 0));
+            struct slice word = split_next(&rest, 0);
             const char *doubt = word_doubt(v, &c->principal, option, word);
             if (doubt)
                 json_array_append_new(notes,
                                       json_sprintf("Warning: %.*s %s.", (int)word.n, (const char *)word.p, doubt));
-            rest = slice_from(rest, word.n + 1);
         }
     }
     if (json_array_size(notes) > 0)

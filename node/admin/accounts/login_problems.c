@@ -105,7 +105,7 @@ static void user_check(const struct subject *s)
 
 void login_problems_show(const struct admin_call *c, struct store_view *v, const struct store_account *a, json_t *data)
 {
-    const struct subject s = {v, a, replication_clock_ms(c->host->services->replication), json_array(), json_array()};
+    const struct subject s = {v, a, admin_now_ms(c), json_array(), json_array()};
     enum account_kind kind = account_kind_get(v, a->id);
     if (kind == KIND_SHARED)
         problem_add(&s, "shared-mailbox", "Nobody can log in to a shared mailbox.", "share list");

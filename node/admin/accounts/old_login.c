@@ -3,10 +3,10 @@
 #include "base/json.h"
 #include "node/identity/access/access.h"
 #include "node/admin/common/attributes.h"
-#include "node/admin/common/mail.h"
 #include "node/admin/common/rename.h"
 #include "node/admin/roles/roles.h"
 #include "node/identity/directory/old_login.h"
+#include "store/command.pb-c.h"
 #include "store/domains.h"
 
 #include <time.h>
@@ -20,8 +20,7 @@ void admin_old_login_follow(struct admin_call *c)
     struct store_view *v = admin_view_if_possible(c);
     if (!v)
         return;
-    if (old_login_find(v, admin_lower(arg(c, "address"), address), replication_clock_ms(c->host->services->replication),
-                       &a, NULL) &&
+    if (old_login_find(v, admin_lower(arg(c, "address"), address), admin_now_ms(c), &a, NULL) &&
         a.id != c->principal.account && access_manages(v, &c->principal, &a))
         json_object_set_new(c->request.args, "address", admin_text(a.address));
 }
@@ -53,7 +52,7 @@ static json_t *old_logins_scan(const struct admin_call *c)
     struct search s = {.p = &c->principal, .account = json_get_u64(c->answer, "id")};
     if (store_view_open(c->host->services->store, &s.v))
         return NULL;
-    s.now_ms = replication_clock_ms(c->host->services->replication);
+    s.now_ms = admin_now_ms(c);
     s.found = json_array();
     store_attribute_owner_each(s.v, OWNER_ALIAS, NULL, alias_visit, &s);
     store_view_close(&s.v);
@@ -93,12 +92,12 @@ static void old_login_set(struct admin_call *c, struct store_view *v, struct sli
     Merlion__Command command;
     alias = store_address_primary(v, arena, alias);
     if (alias_user_find(v, alias, &a) && access_manages(v, &c->principal, &a)) {
-        (void)old_login_find(v, alias, replication_clock_ms(c->host->services->replication), &a, &login);
+        (void)old_login_find(v, alias, admin_now_ms(c), &a, &login);
         login.account = a.id;
         login.until_ms = until_ms;
         old_login_change(arena, attributes_command(arena, &command), alias, &login);
         json_object_update_new(admin_result(c), json_pack("{s:o, s:o}", "user", admin_text(a.address), "until_ms",
-                                                          until_ms ? json_integer(until_ms) : json_null()));
+                                                          admin_time_or_null(until_ms)));
         admin_propose(c, &command, "address", NULL);
     } else {
         admin_fail(c, ERR_NOTFOUND, "see: mailctl alias list", "%s is not an alias whose only target is a user%s",
@@ -111,7 +110,7 @@ static void user_old_login(struct admin_call *c)
     char address[ADMIN_ADDRESS_MAX];
     int64_t until_ms = 0;
     bool off = admin_arg_bool(&c->request, "off");
-    if (!admin_end_from_call(c, "until", replication_clock_ms(c->host->services->replication), &until_ms))
+    if (!admin_end_from_call(c, "until", admin_now_ms(c), &until_ms))
         return;
     if (off == (until_ms != 0)) {
         admin_fail(c, ERR_INVALID, "see: mailctl user old-login --help", "specify a time with --until, or --off");

@@ -2,9 +2,9 @@
 #include "node/admin/accounts/references.h"
 
 #include "base/json.h"
+#include "base/split.h"
 #include "node/identity/access/access_walk.h"
 #include "node/identity/access/credentials.h"
-#include "node/identity/access/token_record.h"
 #include "node/admin/accounts/share.h"
 #include "node/admin/admin.h"
 #include "node/identity/references/places.h"
@@ -108,8 +108,8 @@ static bool leads_there(struct search *s, struct slice alias, struct slice targe
 
 static bool indirect_check(struct search *s, struct slice alias, struct slice targets)
 {
-    for (struct slice target; targets.n > 0; targets = slice_from(targets, target.n + 1)) {
-        target = slice_first(targets, slice_find(targets, 0));
+    while (targets.n > 0) {
+        struct slice target = split_next(&targets, 0);
         if (leads_there(s, alias, target))
             return add(s, "indirect-list", alias, target, "removed");
     }

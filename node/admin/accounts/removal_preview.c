@@ -2,7 +2,6 @@
 #include "base/json.h"
 #include "node/admin/common/preview.h"
 #include "node/admin/accounts/references.h"
-#include "node/admin/common/mail.h"
 #include "store/dav.h"
 #include "store/hidden.h"
 #include "store/removal.h"

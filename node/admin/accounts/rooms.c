@@ -1,6 +1,7 @@
 /* mailctl room: shared mailboxes that answer invitations by themselves. Main loop. */
 #include "node/admin/accounts/rooms.h"
 
+#include "node/admin/common/commands.h"
 #include "node/identity/access/access.h"
 #include "node/admin/accounts/shared_mailbox.h"
 #include "node/admin/common/attributes.h"

@@ -1,6 +1,7 @@
 /* Shared mailboxes: an account whose mailboxes others have among theirs. */
 #include "node/admin/accounts/share.h"
 
+#include "node/admin/common/commands.h"
 #include "node/identity/access/access_walk.h"
 #include "node/admin/common/attributes.h"
 #include "node/admin/common/mail.h"
@@ -40,10 +41,7 @@ const char *share_rights_text(const struct store_sharing *s, char letters[16])
 static void share_propose(struct admin_call *c, bool end)
 {
     const char *members[MEMBERS_MAX];
-    Merlion__Command command = MERLION__COMMAND__INIT;
-    Merlion__Share op = MERLION__SHARE__INIT;
-    command.share = &op;
-    command.op_case = MERLION__COMMAND__OP_SHARE;
+    COMMAND(Share, share, SHARE);
     op.address = arg(c, "address");
     op.n_members = admin_arg_list(&c->request, "members", members, MEMBERS_MAX);
     op.members = (char **)members;

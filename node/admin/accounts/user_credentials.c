@@ -14,11 +14,6 @@
 
 enum { TOKEN_REMOVALS_MAX = ATTRIBUTE_CHANGES_MAX - 10 };
 
-static int64_t now_ms(const struct admin_call *c)
-{
-    return replication_clock_ms(c->host->services->replication);
-}
-
 static bool manages_tokens(const struct admin_call *c)
 {
     return c->principal.role == ROLE_ADMINISTRATOR;
@@ -55,7 +50,7 @@ static bool token_see(void *arg, struct slice key, struct slice stored)
 /* Returns how many there are. */
 static unsigned tokens_search(const struct admin_call *c, struct token_search s)
 {
-    s.now_ms = now_ms(c);
+    s.now_ms = admin_now_ms(c);
     store_attribute_each(s.v, owner_cluster(), SLICE_LITERAL(TOKEN_PREFIX), SLICE_LITERAL(""), token_see, &s);
     return s.n;
 }
@@ -89,7 +84,7 @@ json_t *user_credentials_describe(const struct admin_call *c, struct store_view 
     json_t *tokens = json_array();
     app_passwords_get(v, a->id, &list);
     for (const struct app_password *p = list.all; p < list.all + list.n; p++)
-        if (!app_password_expired(p, (uint32_t)(now_ms(c) / 1000)))
+        if (!app_password_expired(p, (uint32_t)(admin_now_ms(c) / 1000)))
             json_array_append_new(passwords, admin_text(slice_str(p->name)));
     unsigned n =
         tokens_search(c, (struct token_search){.v = v, .maker = a->id, .names = manages_tokens(c) ? tokens : NULL});

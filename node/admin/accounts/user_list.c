@@ -1,4 +1,5 @@
 /* mailctl user list: pages, searches and sorted lists. The users are scanned on the compute pool, in pieces. */
+#include "base/order.h"
 #include "node/identity/access/access.h"
 #include "node/admin/accounts/user_ranking.h"
 #include "node/admin/accounts/user_row.h"
@@ -130,13 +131,6 @@ static void names_read(struct scan *s)
     s->job.more = true;
 }
 
-static int account_order(const void *left, const void *right)
-{
-    uint64_t a = *(const uint64_t *)left;
-    uint64_t b = *(const uint64_t *)right;
-    return (a > b) - (a < b);
-}
-
 static bool user_matches(struct scan *s, struct slice address, uint64_t account)
 {
     struct slice named = buf_slice(&s->named);
@@ -144,7 +138,7 @@ static bool user_matches(struct scan *s, struct slice address, uint64_t account)
     if (buf_len(&s->needle) == 0 || address_matches(s, address))
         return true;
     if (s->names == NAMES_READ)
-        return named.n > 0 && bsearch(&account, named.p, named.n / sizeof account, sizeof account, account_order);
+        return named.n > 0 && bsearch(&account, named.p, named.n / sizeof account, sizeof account, order_u64);
     s->cost += LOOKUP_COST;
     return name_matches(s, account);
 }
@@ -282,11 +276,6 @@ static void scan_done(struct task *t)
 
 /* ---- the command ---- */
 
-static int domain_order(const void *left, const void *right)
-{
-    return strcmp(*(const char *const *)left, *(const char *const *)right);
-}
-
 /* The users of domains that the actor may not see are never read. */
 static void domains_choose(struct scan *s)
 {
@@ -298,9 +287,9 @@ static void domains_choose(struct scan *s)
         s->domains[s->domain_n++] = asked;
     for (unsigned i = 0; confined && !asked[0] && i < p->domain_n; i++)
         if (p->domains[i][0] && !lfind(&(const char *){p->domains[i]}, s->domains, &(size_t){s->domain_n},
-                                       sizeof *s->domains, domain_order))
+                                       sizeof *s->domains, order_string))
             s->domains[s->domain_n++] = p->domains[i];
-    qsort(s->domains, s->domain_n, sizeof *s->domains, domain_order);
+    qsort(s->domains, s->domain_n, sizeof *s->domains, order_string);
 }
 
 /* False: the call has failed. */
@@ -321,7 +310,7 @@ static bool arguments_check(struct admin_call *c, struct user_filter *filter_r)
         admin_fail(c, ERR_INVALID, NULL, "--reverse requires --sort");
         return false;
     }
-    if (user_filter_init(filter_r, &c->request, replication_clock_ms(c->host->services->replication), &why)) {
+    if (user_filter_init(filter_r, &c->request, admin_now_ms(c), &why)) {
         admin_fail(c, ERR_INVALID, NULL, "%s", why.text);
         return false;
     }

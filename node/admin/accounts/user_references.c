@@ -116,7 +116,7 @@ static bool peers_are_following(struct admin_call *c, bool may_wait)
     if (!v)
         return false;
     const unsigned n = pair_peers(v, peers);
-    const int64_t overdue_ms = replication_clock_ms(c->host->services->replication) - PEERS_WAIT_MS;
+    const int64_t overdue_ms = admin_now_ms(c) - PEERS_WAIT_MS;
     for (unsigned i = 0; i < n; i++) {
         struct address_change oldest;
         const struct address_change_row row = store_address_change_first(v, peers[i].cluster);

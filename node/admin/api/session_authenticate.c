@@ -7,7 +7,6 @@
 #include "node/frontend/http/cookie.h"
 #include "node/admin/api/request.h"
 #include "node/admin/api/session.h"
-#include "protocol/http/request.h"
 
 enum {
     BARRIER_WAIT_HEALTH_MS = 1000, /* after which this node's own state decides */

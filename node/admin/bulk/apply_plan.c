@@ -1,4 +1,5 @@
 /* What a declaration changes: each item against the state, and against the others, as what it leads to may be new as well. */
+#include "base/split.h"
 #include "node/identity/access/access.h"
 #include "node/admin/bulk/apply_attributes.h"
 #include "node/admin/bulk/apply_record.h"
@@ -349,8 +350,7 @@ static unsigned targets_differ(struct planning *p, const struct apply_item *i, s
             n++;
         }
     for (struct slice rest = is; rest.n;) {
-        struct slice target = slice_first(rest, slice_find(rest, 0));
-        rest = slice_from(rest, target.n + 1);
+        struct slice target = split_next(&rest, 0);
         if (item_has(i, target))
             continue;
         if (shown)

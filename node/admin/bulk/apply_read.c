@@ -1,4 +1,5 @@
 /* Lines of a declaration into items: JSON, names in the state's form, values that make sense by themselves. */
+#include "base/split.h"
 #include "node/admin/bulk/apply_attributes.h"
 #include "base/domain_part.h"
 #include "node/identity/access/access.h"
@@ -407,11 +408,8 @@ static void line_take(struct apply *a, unsigned line, struct slice text)
 void apply_read(struct apply *a)
 {
     struct slice rest = buf_slice(&a->text);
-    for (unsigned line = 1; rest.n; line++) {
-        size_t n = slice_find(rest, '\n');
-        line_take(a, line, invisible_trim(slice_first(rest, n)));
-        rest = slice_from(rest, n + 1);
-    }
+    for (unsigned line = 1; rest.n; line++)
+        line_take(a, line, invisible_trim(split_next(&rest, '\n')));
     buf_wipe(&a->text);
 }
 

@@ -1,5 +1,7 @@
 #include "node/admin/bulk/apply_record.h"
 
+#include "base/split.h"
+
 #include <stdlib.h>
 
 struct heading {
@@ -38,10 +40,9 @@ json_t *apply_records(const struct apply *a, size_t offset, struct slice lines)
 {
     json_t *records = json_array();
     while (lines.n > 0) {
-        struct slice line = slice_first(lines, slice_find(lines, '\n'));
+        struct slice line = split_next(&lines, '\n');
         json_array_append_new(records, record_of(a, offset, line));
         offset += line.n + 1;
-        lines = slice_from(lines, line.n + 1);
     }
     return records;
 }

@@ -4,6 +4,7 @@
 #include "base/json.h"
 #include "base/utf8.h"
 #include "node/admin/bulk/apply_type.h"
+#include "node/admin/common/commands.h"
 #include "node/admin/sieve/script_owner.h"
 #include "protocol/sieve/sieve.h"
 
@@ -29,14 +30,6 @@ static Merlion__ScriptOwner *owner_build(const struct apply_change *change, stru
         return NULL;
     *encoded = script_owner_encode(owner);
     return encoded;
-}
-
-static Merlion__Command *command_new(struct arena *arena, Merlion__Command__OpCase op_case)
-{
-    Merlion__Command *command = arena_alloc(arena, sizeof *command);
-    merlion__command__init(command);
-    command->op_case = op_case;
-    return command;
 }
 
 static Merlion__Command *put_command(const struct apply_change *change, struct store_view *v, struct arena *arena)

@@ -1,4 +1,5 @@
 /* Shared mailboxes in a declaration: a line an account, with all its members and what each may. */
+#include "base/split.h"
 #include "node/admin/accounts/share.h"
 #include "node/admin/bulk/apply_type.h"
 #include "node/core/runtime/address.h"
@@ -13,8 +14,7 @@ static bool words_take(struct apply_member *m, const char *text)
     bool all = false, read = false;
     struct slice rest = slice_str(text);
     while (rest.n > 0) {
-        struct slice word = slice_first(rest, slice_find(rest, ' '));
-        rest = slice_from(rest, word.n + 1);
+        struct slice word = split_next(&rest, ' ');
         if (slice_eq(word, SLICE_LITERAL("all")))
             all = true;
         else if (slice_eq(word, SLICE_LITERAL("read")))

@@ -1,6 +1,7 @@
 /* The certificates that the cluster gets by itself: how they are, and new ones before their time. */
 #include "base/clock.h"
 #include "node/admin/admin.h"
+#include "node/admin/common/commands.h"
 #include "node/frontend/tls/tls.h"
 #include "node/frontend/tls/certificates.h"
 #include "store/command.pb-c.h"
@@ -101,8 +102,7 @@ static void tlsa_warn(struct admin_call *c, json_t *data)
 static void renew_propose(struct admin_call *c, const struct certificates_wish *w, const json_t *names)
 {
     enum { MOST = 2 * CERTIFICATES_MAX + 2 };
-    Merlion__Command command = MERLION__COMMAND__INIT;
-    Merlion__Settings op = MERLION__SETTINGS__INIT;
+    COMMAND(Settings, settings, SETTINGS);
     Merlion__Setting all[MOST], *list[MOST];
     char settings[MOST][CERTIFICATE_SETTING_MAX];
     struct buf now = {0};
@@ -129,8 +129,6 @@ static void renew_propose(struct admin_call *c, const struct certificates_wish *
     }
     op.n_set = n;
     op.set = list;
-    command.op_case = MERLION__COMMAND__OP_SETTINGS;
-    command.settings = &op;
     c->after = rekey ? tlsa_warn : NULL;
     admin_propose(c, &command, "names", NULL);
     buf_close(&now);

@@ -1,7 +1,6 @@
 /* mailctl cluster restart: starts, shows and cancels a rolling restart (node/core/cluster/rolling_restart.h). Main loop. */
 #include "base/json.h"
 #include "base/utc.h"
-#include "node/admin/common/attributes.h"
 #include "node/admin/steps.h"
 #include "node/core/cluster/rolling_restart.h"
 #include "node/core/cluster/stop_risks.h"
@@ -10,11 +9,6 @@
 
 enum { STATUS_WAIT_MS = 3000, SETTLE_S = 5, STEP_TIMEOUT_S = 600, SECONDS_MAX = 86400 };
 enum { RESTART_FORMAT = 6 }; /* the releases that know it take part, whichever format is active */
-
-static int64_t now_ms(const struct admin_call *c)
-{
-    return replication_clock_ms(c->host->services->replication);
-}
 
 /* *run_r is as from admin_own. False: the call has failed. */
 static bool record_get(struct admin_call *c, bool must_exist, json_t **run_r, struct slice *stored_r)
@@ -145,11 +139,11 @@ static json_t *record_new(struct admin_call *c, struct store_view *v)
                                             "state", "pending", "version", m->version, "installed", "detail", ""));
     uint64_t probe_s = setting_equals(v, SETTING_PROBE, "yes") ? setting_number(v, SETTING_PROBE_INTERVAL_S, 60) : 0;
     json_t *run =
-        json_pack("{s:s, s:I, s:I, s:I, s:b, s:I, s:o}", "state", "running", "started_ms", (json_int_t)now_ms(c),
+        json_pack("{s:s, s:I, s:I, s:I, s:b, s:I, s:o}", "state", "running", "started_ms", (json_int_t)admin_now_ms(c),
                   "settle_s", seconds_of(c, "settle", SETTLE_S), "step_timeout_s",
                   seconds_of(c, "step_timeout", STEP_TIMEOUT_S), "allow_outage",
                   admin_arg_bool(&c->request, "allow_outage"), "probe_interval_s", (json_int_t)probe_s, "nodes", rows);
-    restart_deadline_renew(run, now_ms(c));
+    restart_deadline_renew(run, admin_now_ms(c));
     return admin_own(c, run);
 }
 
@@ -199,7 +193,7 @@ ADMIN_COROUTINE(restart_cancel)
             answer(c, run);
             return;
         }
-        restart_end(run, "canceled", now_ms(c));
+        restart_end(run, "canceled", admin_now_ms(c));
         restart_record_command(run, stored, admin_arena(c), &set);
         int rc = admin_try(c, &set.command, &outcome);
         if (rc && rc != ERR_CONFLICT) { /* a conflict is a node's step */

@@ -3,7 +3,6 @@
 
 #include "node/admin/cluster/settings.h"
 #include "node/admin/common/list_edit.h"
-#include "node/admin/common/mail.h"
 #include "node/admin/common/text_check.h"
 #include "node/admin/preview/effects.h"
 #include "node/core/cluster/sealed.h"

@@ -23,8 +23,8 @@ static void cluster_time(struct admin_call *c)
     struct store_view *v = admin_view(c);
     if (!v)
         return;
-    json_t *data = json_pack("{s:I, s:o}", "time_ms", (json_int_t)replication_clock_ms(c->host->services->replication),
-                             "time_zone", admin_text(setting_value(v, SETTING_TIME_ZONE)));
+    json_t *data = json_pack("{s:I, s:o}", "time_ms", (json_int_t)admin_now_ms(c), "time_zone",
+                             admin_text(setting_value(v, SETTING_TIME_ZONE)));
     json_object_set_new(data, "confirm", json_boolean(confirmations_are_on(v)));
     admin_ok(c, data);
 }

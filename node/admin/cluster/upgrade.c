@@ -1,6 +1,7 @@
 /* Upgrades: who has which version, and when the newer format begins (docs/internals/formats.md). */
 #include "base/log.h"
 #include "node/admin/admin.h"
+#include "node/admin/common/commands.h"
 #include "node/core/cluster/emailid.h"
 #include "node/core/cluster/upgrade.h"
 #include "store/command.pb-c.h"
@@ -56,14 +57,11 @@ static void raised(struct admin_call *c, json_t *data)
 
 static void raise_to(struct admin_call *c, uint32_t format)
 {
-    Merlion__Command command = MERLION__COMMAND__INIT;
-    Merlion__FormatRaise raise = MERLION__FORMAT_RAISE__INIT;
+    COMMAND(FormatRaise, format_raise, FORMAT_RAISE);
     struct store_position p;
     store_position(c->host->services->store, &p);
     log_event(LOG_INFO, "raising the command format", LOG_U("from", p.format), LOG_U("to", format));
-    raise.format = format;
-    command.op_case = MERLION__COMMAND__OP_FORMAT_RAISE;
-    command.format_raise = &raise;
+    op.format = format;
     c->after = raised;
     admin_propose(c, &command, "format", "see: mailctl upgrade");
 }
@@ -80,16 +78,13 @@ static void emailids_kept(struct admin_call *c)
 static void emailids_keep(struct admin_call *c)
 {
     char until[24];
-    Merlion__Command command = MERLION__COMMAND__INIT;
-    Merlion__Settings settings = MERLION__SETTINGS__INIT;
+    COMMAND(Settings, settings, SETTINGS);
     Merlion__Setting setting = MERLION__SETTING__INIT, *list[] = {&setting};
     snprintf(until, sizeof until, "%lld", (long long)emailid_numeric_until_propose(c->host->services->store));
     setting.name = (char *)(uintptr_t)EMAILID_NUMERIC_UNTIL;
     setting.value = (ProtobufCBinaryData){strlen(until), (uint8_t *)until};
-    settings.set = list;
-    settings.n_set = 1;
-    command.op_case = MERLION__COMMAND__OP_SETTINGS;
-    command.settings = &settings;
+    op.set = list;
+    op.n_set = 1;
     c->finish = emailids_kept;
     admin_propose(c, &command, "format", "see: mailctl upgrade");
 }

@@ -1,5 +1,6 @@
 #include "node/admin/common/account_fields.h"
 
+#include "base/split.h"
 #include "store/store.h"
 
 const char *const admin_state_names[] = {"active", "locked", "no-login", "no-sending"};
@@ -13,10 +14,8 @@ bool admin_messages_parse(const char *text, uint64_t *n_r)
 bool admin_targets_have(struct slice list, struct slice address)
 {
     while (list.n > 0) {
-        size_t n = slice_find(list, 0);
-        if (slice_ieq(slice_first(list, n), address))
+        if (slice_ieq(split_next(&list, 0), address))
             return true;
-        list = slice_from(list, n + 1);
     }
     return false;
 }

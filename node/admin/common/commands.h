@@ -1,9 +1,17 @@
-/* Commands for operations that take several steps. Everything is allocated in, or copied into, the arena. Any thread. */
+/* Builds store commands. The functions allocate everything in, or copy it into, the arena. Any thread. */
 #ifndef NODE_ADMIN_COMMANDS_H
 #define NODE_ADMIN_COMMANDS_H
 
 #include "store/command.pb-c.h"
 #include "store/store.h"
+
+/* Declares `command` and its message `op`. */
+#define COMMAND(type, field, case_name)                                                                                \
+    Merlion__Command command = MERLION__COMMAND__INIT;                                                                 \
+    Merlion__##type op;                                                                                                \
+    merlion__##field##__init(&op);                                                                                     \
+    command.field = &op;                                                                                               \
+    command.op_case = MERLION__COMMAND__OP_##case_name
 
 /* The caller adds the message of the operation. */
 Merlion__Command *command_new(struct arena *a, Merlion__Command__OpCase op);

@@ -4,11 +4,11 @@
 #include "base/utc.h"
 #include "node/identity/access/access.h"
 #include "node/admin/common/leaver_export.h"
-#include "node/admin/common/rename.h"
 #include "node/identity/auth/admission.h"
 #include "node/identity/auth/session_credential.h"
 #include "node/identity/directory/sync/attributes.h"
 #include "node/identity/sharing/grants.h"
+#include "protocol/admin/text.h"
 #include "store/account_identity.h"
 #include "store/clock_gap.h"
 #include "store/address_release.h"
@@ -188,11 +188,6 @@ enum leaver_duty leaver_duty(struct store_view *v, const struct store_account *a
 
 /* ---- for people ---- */
 
-static json_t *time_or_null(int64_t ms)
-{
-    return ms ? json_integer(ms) : json_null();
-}
-
 static json_t *lists_show(struct store_view *v, const struct principal *p, const json_t *record)
 {
     const json_t *lists = json_object_get(record, "lists");
@@ -274,11 +269,11 @@ void leaver_show(struct store_view *v, const struct principal *p, const struct s
     json_t *leaver = json_pack(
         "{s:s, s:I, s:b, s:b, s:o, s:o, s:s?, s:b, s:o, s:o, s:b, s:o, s:o}", "state", json_get_text(record, "state"),
         "since_ms", (json_int_t)json_get_int(record, "since_ms"), "forwards", forwards, "replies", replies, "until_ms",
-        time_or_null(until_ms), "delete_ms", time_or_null(delete_ms), "deletion_waits_for",
+        admin_time_or_null(until_ms), "delete_ms", admin_time_or_null(delete_ms), "deletion_waits_for",
         delete_ms ? leaver_deletion_obstacle(v, a, record) : NULL, "export", json_get_bool(record, "export"),
-        "exported_ms", time_or_null(exports.exported_ms), "downloaded_ms", time_or_null(exports.downloaded_ms),
-        "delete_handed", json_get_bool(record, "delete_handed"), "handed_to", colleagues_show(v, p, record), "lists",
-        lists_show(v, p, record));
+        "exported_ms", admin_time_or_null(exports.exported_ms), "downloaded_ms",
+        admin_time_or_null(exports.downloaded_ms), "delete_handed", json_get_bool(record, "delete_handed"), "handed_to",
+        colleagues_show(v, p, record), "lists", lists_show(v, p, record));
     json_object_set_new(answer, "leaver", leaver);
     if (until_ms && (forwards || replies))
         time_note(answer, forwards ? "Mail is forwarded until" : "Senders get the automatic reply until", until_ms);

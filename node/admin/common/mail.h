@@ -5,14 +5,6 @@
 #include "node/admin/admin.h"
 #include "store/command.pb-c.h"
 
-/* Declares `command` and its message `op`. */
-#define COMMAND(type, field, case_name)                                                                                \
-    Merlion__Command command = MERLION__COMMAND__INIT;                                                                 \
-    Merlion__##type op;                                                                                                \
-    merlion__##field##__init(&op);                                                                                     \
-    command.field = &op;                                                                                               \
-    command.op_case = MERLION__COMMAND__OP_##case_name
-
 static inline json_t *number(uint64_t v)
 {
     return json_integer((json_int_t)v);

@@ -2,7 +2,6 @@
 #include "node/admin/common/mentions.h"
 
 #include "node/identity/access/role_grant.h"
-#include "node/identity/access/token_record.h"
 #include "node/admin/admin.h"
 #include "node/identity/references/places.h"
 #include "node/identity/references/referrers.h"

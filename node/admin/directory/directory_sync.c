@@ -249,8 +249,6 @@ void admin_directory_user_show(struct store_view *v, const struct store_account 
                         json_pack("{s:o, s:o, s:o, s:b}", "id", admin_text(id), "state",
                                   admin_text(state.n ? state : SLICE_LITERAL("unknown")), "reason",
                                   out ? admin_text(reason) : json_null(), "locked_by_sync", locked));
-    if (!json_object_get(data, "notes"))
-        json_object_set_new(data, "notes", json_array());
     json_t *note;
     if (state.n)
         note = json_sprintf("The sync last recorded the directory entry %.*s as %.*s.%s", (int)id.n, (const char *)id.p,
@@ -260,7 +258,7 @@ void admin_directory_user_show(struct store_view *v, const struct store_account 
                            "directory status DOMAIN.");
     else
         note = json_string("The account came from a directory that is no longer connected.");
-    json_array_append_new(json_object_get(data, "notes"), note);
+    admin_note(data, note);
 }
 
 void admin_directory_user_detach(struct arena *a, struct Merlion__AttributesSet *set, uint64_t account)

@@ -3,8 +3,8 @@
 
 #include "base/base64.h"
 #include "node/admin/common/attributes.h"
-#include "node/admin/common/mail.h"
 #include "protocol/admin/display_name.h"
+#include "store/command.pb-c.h"
 #include "store/domains.h"
 
 static bool starts_with(struct slice s, struct slice prefix)

@@ -8,12 +8,6 @@
 #include "store/domain_place.h"
 #include "store/domains.h"
 
-static const char *domain_of(struct admin_call *c)
-{
-    const char *name = admin_arg_string(&c->request, "name");
-    return name ? name : "";
-}
-
 /* ---- new keys ---- */
 
 struct making {
@@ -45,7 +39,7 @@ static void setting_propose(struct admin_call *c, const char *setting, struct sl
 /* The setting's text of the domain, copied; or the call fails. */
 static bool keys_load(struct admin_call *c, char setting[300], struct buf *text_r)
 {
-    struct slice domain = slice_str(domain_of(c)), text;
+    struct slice domain = slice_str(arg(c, "name")), text;
     struct store_view *v = admin_view(c);
     if (!v)
         return false;
@@ -53,14 +47,14 @@ static bool keys_load(struct admin_call *c, char setting[300], struct buf *text_
     if (ours && store_setting_get(v, slice_str(setting), &text) == 0)
         buf_append_slice(text_r, text);
     if (!ours)
-        admin_fail(c, ERR_NOTFOUND, "see: mailctl domain list", "no such domain: %s", domain_of(c));
+        admin_fail(c, ERR_NOTFOUND, "see: mailctl domain list", "no such domain: %s", arg(c, "name"));
     return ours;
 }
 
 /* The aliases that are to get keys together with the domain: when it gets its first ones, those that have none. */
-static void unsigned_aliases_each(struct admin_call *c, void (*each)(void *arg, const char *setting), void *arg)
+static void unsigned_aliases_each(struct admin_call *c, void (*each)(void *context, const char *setting), void *context)
 {
-    struct slice domain = slice_str(domain_of(c));
+    struct slice domain = slice_str(arg(c, "name"));
     struct slice text;
     char setting[300];
     struct store_view *v = dkim_keys_setting(domain, setting, sizeof setting) ? admin_view_if_possible(c) : NULL;
@@ -70,7 +64,7 @@ static void unsigned_aliases_each(struct admin_call *c, void (*each)(void *arg, 
     struct slice rest = store_domain_aliases(v, domain);
     for (struct slice alias = slice_word(&rest); is_first && alias.n > 0; alias = slice_word(&rest))
         if (dkim_keys_setting(alias, setting, sizeof setting) && store_setting_get(v, slice_str(setting), &text) != 0)
-            each(arg, setting);
+            each(context, setting);
 }
 
 /* One command sets all keys. */
@@ -107,7 +101,7 @@ static void aliases_note(struct admin_call *c, json_t *data)
         data, "notes",
         json_pack("[o]", json_sprintf("Its domain aliases have keys and records of their own: run mailctl "
                                       "domain dns for each name in mailctl domain alias list %s.",
-                                      domain_of(c))));
+                                      arg(c, "name"))));
 }
 
 static void keys_propose(struct making *m, struct slice old_text)
@@ -190,7 +184,7 @@ static void rotation_decide(struct admin_call *c, const struct list *findings)
         admin_fail(c, ERR_EXISTS, hint,
                    "the DKIM keys of %s were rotated %d times within a week: another rotation would delete keys that "
                    "may still be in use",
-                   domain_of(c), DKIM_KEYS_KEPT - 1);
+                   arg(c, "name"), DKIM_KEYS_KEPT - 1);
     else
         admin_dkim_generate(c);
 }
@@ -213,7 +207,7 @@ static void published_ask(struct admin_call *c)
                                                .done = published_found,
                                                .arg = c};
     c->status.n = 0; /* no hosts */
-    int rc = domain_records_open(&r, c->host->services, domain_of(c), &c->status);
+    int rc = domain_records_open(&r, c->host->services, arg(c, "name"), &c->status);
     if (rc) {
         admin_fail(c, rc, NULL, "cannot read the metadata store: %s", err_text(rc));
         return;
@@ -232,7 +226,7 @@ static void domain_sign(struct admin_call *c)
         return;
     if (n > 0 && !admin_arg_bool(&c->request, "rotate"))
         admin_fail(c, ERR_EXISTS, "see: mailctl domain dns; use --rotate to generate new keys",
-                   "%s already has DKIM keys", domain_of(c));
+                   "%s already has DKIM keys", arg(c, "name"));
     else if (n == DKIM_KEYS_MAX)
         published_ask(c);
     else

@@ -1,4 +1,5 @@
 /* mailctl domain alias add, list and remove. Main loop. */
+#include "node/admin/common/commands.h"
 #include "node/identity/access/access_walk.h"
 #include "node/admin/common/mentions.h"
 #include "node/admin/common/rename.h"
@@ -45,14 +46,11 @@ static void added(struct admin_call *c)
 
 static void add_now(struct admin_call *c)
 {
-    Merlion__Command command = MERLION__COMMAND__INIT;
-    Merlion__DomainAliasAdd op = MERLION__DOMAIN_ALIAS_ADD__INIT;
+    COMMAND(DomainAliasAdd, domain_alias_add, DOMAIN_ALIAS_ADD);
     if (!rename_allowed(c, "name"))
         return;
     op.name = arg(c, "name");
     op.domain = arg(c, "domain");
-    command.op_case = MERLION__COMMAND__OP_DOMAIN_ALIAS_ADD;
-    command.domain_alias_add = &op;
     c->after = added_describe;
     c->finish = added;
     admin_propose(c, &command, "name", "the alias comes first, then the domain; see: mailctl domain list");
@@ -143,13 +141,10 @@ static void identity_warn(struct admin_call *c, json_t *data)
 
 static void remove_now(struct admin_call *c)
 {
-    Merlion__Command command = MERLION__COMMAND__INIT;
-    Merlion__DomainAliasRemove op = MERLION__DOMAIN_ALIAS_REMOVE__INIT;
+    COMMAND(DomainAliasRemove, domain_alias_remove, DOMAIN_ALIAS_REMOVE);
     if (!rename_allowed(c, NULL) || !domain_removal_allowed(c, arg(c, "name")))
         return;
     op.name = arg(c, "name");
-    command.op_case = MERLION__COMMAND__OP_DOMAIN_ALIAS_REMOVE;
-    command.domain_alias_remove = &op;
     if (rename_has_identity_service(c, op.name))
         c->after = identity_warn;
     c->finish = removed;

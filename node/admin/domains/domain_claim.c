@@ -1,7 +1,6 @@
 /* Keeps a cluster from adding a domain that a paired cluster has. Main loop. */
 #include "node/admin/domains/domain_claim.h"
 
-#include "node/admin/common/mail.h"
 #include "node/pairing/routes.h"
 
 struct claim {

@@ -1,5 +1,6 @@
 /* mailctl domain rename: starts the rename, and reports its progress while the leader's Upkeep does the work. Main loop. */
 #include "base/clock.h"
+#include "node/admin/common/commands.h"
 #include "node/admin/common/mentions.h"
 #include "node/admin/common/rename.h"
 #include "node/admin/domains/domain_claim.h"
@@ -120,14 +121,11 @@ static int keys_reseal(const struct admin_call *c, struct store_view *v, struct 
 
 static void rename_propose(struct admin_call *c, struct slice keys)
 {
-    Merlion__Command command = MERLION__COMMAND__INIT;
-    Merlion__DomainRename op = MERLION__DOMAIN_RENAME__INIT;
+    COMMAND(DomainRename, domain_rename, DOMAIN_RENAME);
     op.from = arg(c, "old");
     op.to = arg(c, "new");
     op.no_alias = admin_arg_bool(&c->request, "no_alias");
     op.dkim_keys = (ProtobufCBinaryData){keys.n, (uint8_t *)keys.p};
-    command.op_case = MERLION__COMMAND__OP_DOMAIN_RENAME;
-    command.domain_rename = &op;
     c->finish = rename_wait;
     admin_propose(c, &command, "old", "see: mailctl domain list, mailctl domain alias list");
 }

@@ -1,4 +1,5 @@
 /* mailctl domain add, list and remove. Main loop. */
+#include "node/admin/common/commands.h"
 #include "node/identity/access/access_walk.h"
 #include "node/admin/common/mail.h"
 #include "node/identity/references/referrers.h"

@@ -1,6 +1,7 @@
 /* mailctl domain limit, postmaster, suspend and resume. Main loop. */
 #include "node/admin/domains/hosted.h"
 
+#include "node/admin/common/commands.h"
 #include "node/identity/access/access.h"
 #include "node/admin/common/attributes.h"
 #include "node/admin/common/mail.h"

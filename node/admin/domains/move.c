@@ -231,7 +231,7 @@ static json_t *order_new(struct admin_call *c, struct checking *k)
     move_number_set(order, "id", id | 1);
     move_number_set(order, "cluster", k->peer.cluster);
     move_number_set(order, "total_messages", json_get_u64(k->result, "messages"));
-    move_number_set(order, "started_ms", (uint64_t)replication_clock_ms(c->host->services->replication));
+    move_number_set(order, "started_ms", (uint64_t)admin_now_ms(c));
     return admin_own(c, order);
 }
 

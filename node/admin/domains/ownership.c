@@ -6,8 +6,7 @@
 
 static struct slice domain_of(const struct admin_call *c, char text[ADMIN_ADDRESS_MAX])
 {
-    const char *name = admin_arg_string(&c->request, "domain");
-    return admin_lower(name ? name : "", text);
+    return admin_lower(arg(c, "domain"), text);
 }
 
 static void domain_owner(struct admin_call *c)

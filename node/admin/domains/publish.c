@@ -8,18 +8,12 @@
 
 enum { WAIT_MS = 2000 };
 
-static const char *domain_of(struct admin_call *c)
-{
-    const char *name = admin_arg_string(&c->request, "name");
-    return name ? name : "";
-}
-
 /* Or the call fails. */
 static bool records_open(struct admin_call *c, struct domain_records *r)
 {
-    int rc = domain_records_open(r, c->host->services, domain_of(c), &c->status);
+    int rc = domain_records_open(r, c->host->services, arg(c, "name"), &c->status);
     if (rc == ERR_NOTFOUND)
-        admin_fail(c, rc, "see: mailctl domain list", "no such domain: %s", domain_of(c));
+        admin_fail(c, rc, "see: mailctl domain list", "no such domain: %s", arg(c, "name"));
     else if (rc)
         admin_fail(c, rc, NULL, "cannot read the metadata store: %s", err_text(rc));
     return rc == 0;

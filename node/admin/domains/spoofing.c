@@ -3,8 +3,8 @@
 
 #include "node/admin/common/attributes.h"
 #include "node/admin/common/list_edit.h"
-#include "node/admin/common/mail.h"
 #include "node/transport/senders/entry.h"
+#include "store/command.pb-c.h"
 
 /* ---- JSON forms ---- */
 

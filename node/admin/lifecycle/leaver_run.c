@@ -2,6 +2,7 @@
 
 #include "base/hash.h"
 #include "base/json.h"
+#include "node/admin/common/commands.h"
 #include "node/admin/common/leaver_export.h"
 #include "node/admin/common/mail.h"
 #include "node/admin/logins/session.h"

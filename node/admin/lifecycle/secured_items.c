@@ -4,7 +4,6 @@
 #include "base/hash.h"
 #include "base/json.h"
 #include "node/admin/audit.h"
-#include "node/admin/common/attributes.h"
 #include "node/admin/common/mail.h"
 #include "node/transport/senders/entry.h"
 #include "store/preferences.h"

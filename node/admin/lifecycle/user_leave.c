@@ -6,10 +6,8 @@
 #include "node/admin/lifecycle/leaver_run.h"
 #include "node/admin/accounts/user_credentials.h"
 #include "node/admin/common/attributes.h"
-#include "node/admin/common/mail.h"
 #include "node/admin/common/memberships.h"
 #include "node/identity/references/referrers.h"
-#include "node/admin/common/rename.h"
 #include "node/admin/roles/roles.h"
 #include "node/admin/sieve/forward.h"
 #include "node/admin/sieve/vacation.h"
@@ -24,11 +22,6 @@ enum { REPLY_MAX = 8 * 1024, LEASE_BYTES = 100 };
 static bool is_given(const struct admin_call *c, const char *name)
 {
     return admin_arg_given(&c->request, name);
-}
-
-static int64_t now_ms(const struct admin_call *c)
-{
-    return replication_clock_ms(c->host->services->replication);
 }
 
 static json_t *todo_of(const struct lifecycle *l)
@@ -152,7 +145,8 @@ static int until_check(struct admin_call *c, const struct lifecycle *l, struct e
     if (is_given(c, "until") && until_ms && !json_get_bool(l->record, "forwards") &&
         !json_get_bool(l->record, "replies"))
         return err_set(e, ERR_INVALID, "an end date needs a forward or a reply");
-    if (!is_given(c, "until") && (is_given(c, "forward") || is_given(c, "reply")) && until_ms && until_ms <= now_ms(c))
+    if (!is_given(c, "until") && (is_given(c, "forward") || is_given(c, "reply")) && until_ms &&
+        until_ms <= admin_now_ms(c))
         return err_set(e, ERR_INVALID, "the earlier end of the forward and reply has passed: give a new one");
     return 0;
 }
@@ -173,7 +167,7 @@ static int order_take(struct admin_call *c, struct lifecycle *l, struct err_deta
 static bool time_take(struct admin_call *c, struct lifecycle *l, const char *argument, const char *key)
 {
     int64_t ms = json_get_int(l->record, key);
-    return admin_end_from_call(c, argument, now_ms(c), &ms) &&
+    return admin_end_from_call(c, argument, admin_now_ms(c), &ms) &&
            json_object_set_new(l->record, key, json_integer(ms)) == 0;
 }
 

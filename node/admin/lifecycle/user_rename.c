@@ -5,7 +5,7 @@
 #include "base/json.h"
 #include "node/admin/accounts/user_references.h"
 #include "node/admin/common/attributes.h"
-#include "node/admin/common/mail.h"
+#include "node/admin/common/commands.h"
 #include "node/admin/common/mentions.h"
 #include "node/identity/references/referrers.h"
 #include "node/admin/common/rename.h"
@@ -214,7 +214,7 @@ static bool keep_login_check(struct admin_call *c, int64_t *until_ms_r)
     if (!admin_arg_given(&c->request, "keep_login"))
         return true;
     if (!admin_format_available(c, STORE_FORMAT_OLD_LOGIN) ||
-        !admin_end_from_call(c, "keep_login", replication_clock_ms(c->host->services->replication), until_ms_r))
+        !admin_end_from_call(c, "keep_login", admin_now_ms(c), until_ms_r))
         return false;
     if (*until_ms_r == 0 || admin_arg_bool(&c->request, "no_alias")) {
         admin_fail(c, ERR_INVALID, "see: mailctl user rename --help",

@@ -4,7 +4,6 @@
 #include "node/identity/access/role_grant.h"
 #include "node/admin/accounts/old_login.h"
 #include "node/admin/accounts/user_credentials.h"
-#include "node/admin/common/attributes.h"
 #include "node/admin/common/mail.h"
 #include "node/admin/directory/directory_sync.h"
 #include "node/admin/lifecycle/leaver_run.h"

@@ -1,4 +1,5 @@
 /* The JSON forms of app passwords. */
+#include "base/split.h"
 #include "node/admin/logins/app_passwords.h"
 #include "node/identity/auth/protocols.h"
 #include "node/identity/auth/session_credential.h"
@@ -23,12 +24,10 @@ uint8_t app_password_protocols_read(const json_t *names)
     for (size_t i = 0; i < json_array_size(names); i++) {
         struct slice rest = slice_str(json_string_value(json_array_get(names, i)));
         do {
-            size_t n = slice_find(rest, ',');
-            unsigned bit = protocol_bit(slice_first(rest, n));
+            unsigned bit = protocol_bit(split_next(&rest, ','));
             if (!bit)
                 return 0;
             protocols |= bit;
-            rest = slice_from(rest, n + 1);
         } while (rest.n);
     }
     return (uint8_t)protocols;

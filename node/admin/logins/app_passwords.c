@@ -24,7 +24,7 @@ struct user {
 
 static uint32_t now_s(const struct admin_call *c)
 {
-    return (uint32_t)(replication_clock_ms(c->host->services->replication) / 1000);
+    return (uint32_t)(admin_now_ms(c) / 1000);
 }
 
 /* False: the call has failed. */

@@ -122,7 +122,7 @@ static void domains_choose(struct admin_call *c, struct session_choice *choice)
 
 ADMIN_COROUTINE(sessions_ask)
 {
-    struct sessions_flow f = {.call = c, .asked_ms = replication_clock_ms(c->host->services->replication)};
+    struct sessions_flow f = {.call = c, .asked_ms = admin_now_ms(c)};
     bool is_kick = strcmp(c->request.verb->name, "session kick") == 0;
     bool is_allowed = true;
     if (!choose(c, admin_arg_string(&c->request, "who"), &f.choice))

@@ -12,17 +12,12 @@ struct totp_call {
     struct admin_scope user;
 };
 
-static json_t *time_or_null(int64_t ms)
-{
-    return ms ? json_integer(ms) : json_null();
-}
-
 static void summary_add(const struct totp_summary *s, json_t *data)
 {
     json_object_set_new(data, "enabled", json_boolean(s->enabled));
     json_object_set_new(data, "pending", json_boolean(s->pending));
-    json_object_set_new(data, "confirmed_ms", time_or_null(s->confirmed_ms));
-    json_object_set_new(data, "last_used_ms", time_or_null(s->used_ms));
+    json_object_set_new(data, "confirmed_ms", admin_time_or_null(s->confirmed_ms));
+    json_object_set_new(data, "last_used_ms", admin_time_or_null(s->used_ms));
     json_object_set_new(data, "recovery_codes_left", json_integer(s->recovery_codes_left));
     json_object_set_new(data, "failures", json_integer(s->failures));
     json_object_set_new(data, "wait_ms", json_integer(s->wait_ms));

@@ -2,8 +2,8 @@
 #include "node/admin/logins/totp_policy.h"
 
 #include "node/admin/common/attributes.h"
-#include "node/admin/common/mail.h"
 #include "node/admin/logins/session.h"
+#include "store/command.pb-c.h"
 
 #define EXPECTED "all, none, or any of administrator, domain-administrator, helpdesk and auditor"
 

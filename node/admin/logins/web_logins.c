@@ -12,11 +12,6 @@ struct removal {
     admin_handler *then; /* NULL: the call ends with the result */
 };
 
-static int64_t now_ms(const struct admin_call *c)
-{
-    return replication_clock_ms(c->host->services->replication);
-}
-
 /* NULL: the call has failed. */
 static struct store_view *user_open(struct admin_call *c, struct admin_scope *user_r)
 {
@@ -47,7 +42,7 @@ static void web_login_list(struct admin_call *c)
     struct store_view *v = user_open(c, &user);
     if (!v)
         return;
-    web_logins_get(v, user.owner.account, now_ms(c), &list);
+    web_logins_get(v, user.owner.account, admin_now_ms(c), &list);
     json_t *rows = json_array();
     for (unsigned i = list.n; i > 0; i--)
         json_array_append_new(rows, login_describe(&list.all[i - 1]));

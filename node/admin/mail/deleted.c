@@ -10,6 +10,7 @@
 #include "base/clock.h"
 #include "base/message_index.h"
 #include "node/admin/admin.h"
+#include "node/admin/common/commands.h"
 #include "node/admin/common/moment.h"
 #include "node/admin/mail/deleted_items.h"
 #include "node/admin/refusal.h"
@@ -327,18 +328,14 @@ static void step(struct deleted *d, const Merlion__Command *c)
 
 static void mailbox_step(struct deleted *d)
 {
-    Merlion__Command command = MERLION__COMMAND__INIT;
-    Merlion__Upkeep op = MERLION__UPKEEP__INIT;
+    COMMAND(Upkeep, upkeep, UPKEEP);
     op.keep = d->left;
-    command.op_case = MERLION__COMMAND__OP_UPKEEP;
-    command.upkeep = &op;
     step(d, &command);
 }
 
 static void undelete_step(struct deleted *d)
 {
-    Merlion__Command command = MERLION__COMMAND__INIT;
-    Merlion__Undelete op = MERLION__UNDELETE__INIT;
+    COMMAND(Undelete, undelete, UNDELETE);
     Merlion__Kept *list[STORE_STEP];
     for (unsigned i = 0; i < d->n; i++)
         list[i] = &d->found[i].which;
@@ -346,8 +343,6 @@ static void undelete_step(struct deleted *d)
     op.kept = list;
     op.n_kept = d->n;
     op.mailbox = (char *)(uintptr_t)(d->to ? d->to : "");
-    command.op_case = MERLION__COMMAND__OP_UNDELETE;
-    command.undelete = &op;
     step(d, &command);
 }
 

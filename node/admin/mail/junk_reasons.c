@@ -3,6 +3,7 @@
 #include "node/admin/mail/junk_reasons.h"
 
 #include "base/json.h"
+#include "base/split.h"
 #include "node/identity/access/access.h"
 #include "node/core/trace/note.h"
 #include "node/core/trace/search.h"
@@ -76,9 +77,8 @@ static void flagged_read(struct slice checks, json_t *reasons)
     while (checks.n) {
         struct slice word = slice_word(&checks);
         for (struct slice rest = slice_from(word, prefix.n); slice_istarts(word, prefix) && rest.n;) {
-            struct slice reason = slice_first(rest, slice_find(rest, ','));
+            struct slice reason = split_next(&rest, ',');
             json_array_append_new(reasons, admin_text(reason));
-            rest = slice_from(rest, reason.n + 1);
         }
     }
 }

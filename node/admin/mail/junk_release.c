@@ -1,6 +1,7 @@
 /* mailctl junk release. It is the command of a client's MOVE, so every node trains its spam filter with it
  * (store/apply/judged.c). Main loop. */
 #include "node/admin/audit.h"
+#include "node/admin/common/commands.h"
 #include "node/admin/common/mail.h"
 #include "node/admin/refusal.h"
 #include "node/core/trace/trace.h"

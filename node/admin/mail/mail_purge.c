@@ -7,6 +7,7 @@
  * Nothing is stored about a purge. What is done no longer matches, so running the command again resumes it. Its undo command
  * names the range of log indexes in which it ran: the MODSEQ of each retained message tells the index that deleted it. */
 #include "base/clock.h"
+#include "node/admin/common/commands.h"
 #include "node/identity/access/access.h"
 #include "node/admin/common/moment.h"
 #include "node/admin/mail/mail_tools.h"
@@ -87,8 +88,7 @@ static void command_propose(struct change *c, const Merlion__Command *command)
 
 static void expunge_propose(struct change *c, uint32_t first_uid)
 {
-    Merlion__Command command = MERLION__COMMAND__INIT;
-    Merlion__Expunge op = MERLION__EXPUNGE__INIT;
+    COMMAND(Expunge, expunge, EXPUNGE);
     Merlion__UidRange ranges[COMMAND_MESSAGES_MAX], *list[COMMAND_MESSAGES_MAX];
     for (unsigned i = 0; i < c->n; i++) {
         if (c->at[i].uid < first_uid)
@@ -100,15 +100,12 @@ static void expunge_propose(struct change *c, uint32_t first_uid)
     op.mailbox = c->at[0].mailbox;
     op.uids = list;
     op.even_undeleted = true;
-    command.op_case = MERLION__COMMAND__OP_EXPUNGE;
-    command.expunge = &op;
     command_propose(c, &command);
 }
 
 static void undelete_propose(struct change *c)
 {
-    Merlion__Command command = MERLION__COMMAND__INIT;
-    Merlion__Undelete op = MERLION__UNDELETE__INIT;
+    COMMAND(Undelete, undelete, UNDELETE);
     Merlion__Kept kept[COMMAND_MESSAGES_MAX], *list[COMMAND_MESSAGES_MAX];
     for (unsigned i = 0; i < c->n; i++) {
         merlion__kept__init(&kept[i]);
@@ -119,8 +116,6 @@ static void undelete_propose(struct change *c)
     op.account = c->at[0].account;
     op.kept = list;
     op.n_kept = c->n;
-    command.op_case = MERLION__COMMAND__OP_UNDELETE;
-    command.undelete = &op;
     command_propose(c, &command);
 }
 

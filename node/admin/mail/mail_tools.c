@@ -1,4 +1,5 @@
 #include "node/admin/mail/mail_tools.h"
+#include "base/order.h"
 #include "node/admin/common/moment.h"
 
 #include "base/clock.h"
@@ -14,12 +15,6 @@ bool mail_tools_available(struct admin_call *c)
     admin_fail(c, ERR_VERSION, "upgrade all nodes, then run mailctl upgrade finalize", "this command needs format %d",
                STORE_FORMAT_SIEVE);
     return false;
-}
-
-static int by_id(const void *a, const void *b)
-{
-    uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
-    return (x > y) - (x < y);
 }
 
 static struct slice canonical(json_t *value, char out[ADMIN_ADDRESS_MAX])
@@ -49,7 +44,7 @@ static int scope_resolve(struct store_view *v, json_t *args, struct mail_scan *s
             return err_set(e, ERR_NOTFOUND, "no such user: %s", name);
         s->accounts[s->account_n++] = a.id;
     }
-    qsort(s->accounts, s->account_n, sizeof *s->accounts, by_id);
+    qsort(s->accounts, s->account_n, sizeof *s->accounts, order_u64);
     return 0;
 }
 

@@ -20,7 +20,6 @@
  * The audit log records the start before `run`, and the outcome at `end` or at the first step that fails. The other steps need the
  * account and ticket of `run`, so that no mail is read without a record. The ticket ends with the mark of the account's mail
  * (leaver_export.h), which `end` stores for a leaver. */
-#include "base/base64.h"
 #include "base/json.h"
 #include "node/admin/common/leaver_export.h"
 #include "node/admin/common/attributes.h"
@@ -74,15 +73,6 @@ static uint64_t number(const struct export_step *x, const char *name)
     return admin_arg_size(&x->call->request, name);
 }
 
-static json_t *base64_text(struct slice bytes)
-{
-    struct buf b = {0};
-    base64_encode(bytes, &b);
-    json_t *text = json_stringn_nocheck(bytes.n ? (const char *)buf_slice(&b).p : "", buf_len(&b));
-    buf_close(&b);
-    return text;
-}
-
 static int excerpt_read(struct export_step *x, struct store_view *v, struct dump_order order)
 {
     order.arg = x;
@@ -120,7 +110,7 @@ static int script_copy(void *arg, struct stream_record record)
     struct stream_script s;
     if (!stream_record_read(record, &stream_type_script, &s) || s.version != number(x, "id"))
         return 0;
-    x->data = json_pack("{s:o}", "data", base64_text(slice_first(slice_from(s.text, number(x, "offset")), DATA_MAX)));
+    x->data = json_pack("{s:o}", "data", admin_base64(slice_first(slice_from(s.text, number(x, "offset")), DATA_MAX)));
     return STREAM_STOP;
 }
 
@@ -255,7 +245,7 @@ static int bodies_add(struct export_step *x)
         if (rc == ERR_BUSY)
             return err_set(&x->error, rc, "stopped");
         x->data_bytes += count;
-        json_object_set_new(row, "data", rc ? json_null() : base64_text(buf_slice(&x->body)));
+        json_object_set_new(row, "data", rc ? json_null() : admin_base64(buf_slice(&x->body)));
         buf_clear(&x->body);
         if (count < left)
             json_object_set_new(x->data, "more", json_true());
@@ -378,7 +368,7 @@ static void export_ended(struct admin_call *c)
     if (!v)
         return;
     bool is_leaver = account_kind_get(v, account) == KIND_LEAVER;
-    int64_t now_ms = replication_clock_ms(c->host->services->replication);
+    int64_t now_ms = admin_now_ms(c);
     if (is_leaver && slice_u64(slice_from(ticket, TICKET_DIGEST_LENGTH), UINT64_MAX, &mark) == 0)
         admin_attribute_set(c, owner_account(account), slice_str(name), leaver_export_text(now_ms, mark, text),
                             "address");

@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "base/domain_part.h"
 #include "base/json.h"
+#include "base/split.h"
 #include "node/identity/access/access.h"
 #include "node/admin/common/attributes.h"
 #include "store/everyone.h"
@@ -66,10 +67,9 @@ static void name_add(struct walk *w, struct slice address, unsigned depth)
     if (depth == GROUP_DEPTH_MAX || store_alias_find(w->view, address, &targets))
         return;
     while (targets.n > 0) {
-        const struct slice target = slice_first(targets, slice_find(targets, 0));
+        const struct slice target = split_next(&targets, 0);
         w->names_everyone |= store_target_is_everyone(w->view, address, target);
         name_add(w, target, depth + 1);
-        targets = slice_from(targets, target.n + 1);
     }
 }
 

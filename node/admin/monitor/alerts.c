@@ -83,8 +83,7 @@ ADMIN_COROUTINE(alert_test)
         return;
     struct test t = {.call = c, .outbox = o, .rows = admin_own(c, json_array()), .pending = 1};
     const struct config *config = c->host->config;
-    json_t *n = admin_own(c, alert_test_notification(config->name, replication_clock_ms(c->host->services->replication),
-                                                     o->cluster, config->hostname));
+    json_t *n = admin_own(c, alert_test_notification(config->name, admin_now_ms(c), o->cluster, config->hostname));
     for (unsigned i = 0; i < o->channels.n; i++) {
         const struct alert_channel *channel = &o->channels.list[i];
         struct trial *trial = trial_new(&t, channel->name, alert_channel_kind_name(channel->kind));

@@ -78,7 +78,7 @@ static bool query_read(struct admin_call *c, struct report_job *j)
     j->zone = admin_arg_string(&c->request, "time_zone");
     if (!j->zone)
         j->zone = arena_str(admin_arena(c), setting_value(v, SETTING_TIME_ZONE));
-    q->now_s = replication_clock_ms(c->host->services->replication) / 1000;
+    q->now_s = admin_now_ms(c) / 1000;
     q->delay_s = ROUND_MAX_S;
     q->target = uptime_target_get(v);
     int rc =

@@ -146,7 +146,7 @@ static void invitations_list(struct admin_call *c, struct store_view *v)
     struct pair_record open[PAIR_PEERS_MAX];
     json_t *rows = json_array();
     for (unsigned i = 0, n = pair_records(v, PAIR_INVITATION_PREFIX, open); i < n; i++) {
-        if (open[i].expires_ms <= replication_clock_ms(c->host->services->replication))
+        if (open[i].expires_ms <= admin_now_ms(c))
             continue;
         json_array_append_new(
             rows, json_pack("{s:s, s:I}", "name", open[i].peer.name, "expires_ms", (json_int_t)open[i].expires_ms));

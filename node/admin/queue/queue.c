@@ -1,5 +1,6 @@
 /* The queue, for operators: what waits, why, and what to do with it. */
 #include "node/admin/queue/queue.h"
+#include "node/admin/common/commands.h"
 #include "node/identity/access/access.h"
 #include "node/core/runtime/proposal.h"
 
@@ -237,13 +238,10 @@ static void control_next(struct control *k)
         control_end(k, 0, NULL);
         return;
     }
-    Merlion__Command command = MERLION__COMMAND__INIT;
-    Merlion__QueueControl op = MERLION__QUEUE_CONTROL__INIT;
+    COMMAND(QueueControl, queue_control, QUEUE_CONTROL);
     op.action = k->action;
     op.n_items = n;
     op.items = ids;
-    command.queue_control = &op;
-    command.op_case = MERLION__COMMAND__OP_QUEUE_CONTROL;
     proposal_send(&k->proposal, c->host->services->replication, &c->host->loop->queue, &command, 0, control_proposed);
 }
 

@@ -2,7 +2,6 @@
 #include "node/identity/access/access.h"
 #include "node/admin/queue/queue.h"
 #include "node/identity/directory/domain_tenure.h"
-#include "node/transport/outbound/queue/plan/policy.h"
 #include "protocol/mime/idn.h"
 #include "store/command.pb-c.h"
 #include "store/queue_handover.h"

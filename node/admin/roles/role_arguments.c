@@ -1,9 +1,9 @@
 /* The arguments that the operations on roles, API tokens and links share. Main loop. */
 #include "base/hash.h"
 #include "node/admin/common/attributes.h"
-#include "node/admin/common/mail.h"
 #include "node/admin/roles/roles.h"
 #include "protocol/admin/duration.h"
+#include "store/command.pb-c.h"
 #include "store/domains.h"
 
 static int domains_read(struct store_view *v, const struct admin_call *c, struct grant *g, struct err_detail *e)

@@ -13,17 +13,12 @@
 
 static const int64_t DEFAULT_LIFETIME_MS = 90LL * 24 * 3600 * 1000;
 
-static int64_t now_ms(const struct admin_call *c)
-{
-    return replication_clock_ms(c->host->services->replication);
-}
-
 static json_t *row_make(struct slice name, const struct token_record *t, const struct grant *g, int64_t now)
 {
     return json_pack("{s:o, s:s, s:o, s:s, s:I, s:o, s:o}", "name", admin_text(name), "role", admin_role_name(g->role),
                      "domains", grant_domains_json(g), "state", token_record_expired(t, now) ? "expired" : "active",
                      "created_ms", (json_int_t)t->created_ms, "created_by", admin_text(t->created_by), "expires_ms",
-                     t->expires_ms ? json_integer(t->expires_ms) : json_null());
+                     admin_time_or_null(t->expires_ms));
 }
 
 static void change_propose(struct admin_call *c, struct slice key, struct slice before, struct slice after)
@@ -85,7 +80,7 @@ static void token_add(struct admin_call *c)
     char text[TOKEN_TEXT_SIZE];
     struct grant g;
     struct slice name = slice_str(arg(c, "name"));
-    struct token_record t = {.created_ms = now_ms(c), .created_by = slice_str(c->principal.name)};
+    struct token_record t = {.created_ms = admin_now_ms(c), .created_by = slice_str(c->principal.name)};
     t.expires_ms = t.created_ms + DEFAULT_LIFETIME_MS;
     if (name.n > TOKEN_NAME_MAX || !app_password_name_valid(name)) {
         admin_fail(c, ERR_INVALID, "see: mailctl token add --help",
@@ -125,7 +120,7 @@ static bool token_list(void *arg, struct slice key, struct slice stored)
     struct token_record t;
     struct grant g;
     if (token_record_decode(stored, &t) && grant_decode(l->v, t.grant, &g) && grant_is_within(&g, &l->call->principal))
-        json_array_append_new(l->rows, row_make(slice_from(key, strlen(TOKEN_PREFIX)), &t, &g, now_ms(l->call)));
+        json_array_append_new(l->rows, row_make(slice_from(key, strlen(TOKEN_PREFIX)), &t, &g, admin_now_ms(l->call)));
     return true;
 }
 

@@ -2,6 +2,7 @@
 #include "node/admin/sieve/sieve.h"
 
 #include "base/base64.h"
+#include "node/admin/common/commands.h"
 #include "node/identity/access/access_walk.h"
 #include "node/admin/sieve/forward.h"
 #include "node/admin/sieve/script_owner.h"
@@ -117,19 +118,16 @@ static json_t *chunk_read(struct store_view *v, const struct named_owner *owner,
 {
     struct store_sieve s;
     struct slice text;
-    struct buf encoded = {0};
 
     (void)store_sieve_get(v, &owner->id, &s);
     struct store_script script = s.active;
     if ((name[0] && store_script_find(&s, slice_str(name), &script) != 0) || !script.version ||
         store_script_text(v, script.version, &text) != 0)
         return NULL;
-    base64_encode(slice_first(slice_from(text, (size_t)offset), ADMIN_SCRIPT_CHUNK), &encoded);
-    json_t *data = json_pack("{s:s, s:o, s:s, s:I, s:I, s:o}", "owner", owner->name, "name", admin_text(script.name),
-                             "role", script_role_names[script.role], "size", (json_int_t)text.n, "version",
-                             (json_int_t)script.version, "base64", admin_text(buf_slice(&encoded)));
-    buf_close(&encoded);
-    return data;
+    json_t *encoded = admin_base64(slice_first(slice_from(text, (size_t)offset), ADMIN_SCRIPT_CHUNK));
+    return json_pack("{s:s, s:o, s:s, s:I, s:I, s:o}", "owner", owner->name, "name", admin_text(script.name), "role",
+                     script_role_names[script.role], "size", (json_int_t)text.n, "version", (json_int_t)script.version,
+                     "base64", encoded);
 }
 
 static void get(struct admin_call *c)
@@ -279,16 +277,13 @@ static void compile_done(struct task *t)
     struct upload *u = container_of(t, struct upload, job.task);
     struct admin_call *c = u->call;
     Merlion__ScriptOwner owner = script_owner_encode(&u->target.owner);
-    Merlion__ScriptPut op = MERLION__SCRIPT_PUT__INIT;
-    Merlion__Command command = MERLION__COMMAND__INIT;
+    COMMAND(ScriptPut, script_put, SCRIPT_PUT);
 
     op.owner = &owner;
     op.name = u->target.name;
     op.text = (ProtobufCBinaryData){buf_len(&u->text), (uint8_t *)buf_slice(&u->text).p};
     op.role = (Merlion__ScriptRole)u->target.role;
     op.only_if_absent = admin_arg_bool(&c->request, "if_absent");
-    command.op_case = MERLION__COMMAND__OP_SCRIPT_PUT;
-    command.script_put = &op;
     json_object_set(admin_result(c), "notes", u->warnings);
     c->after = script_report;
     if (u->status != 0)
@@ -336,8 +331,7 @@ static void deactivation_report(struct admin_call *c, json_t *data)
 
 static void activate(struct admin_call *c)
 {
-    Merlion__ScriptActivate op = MERLION__SCRIPT_ACTIVATE__INIT;
-    Merlion__Command command = MERLION__COMMAND__INIT;
+    COMMAND(ScriptActivate, script_activate, SCRIPT_ACTIVATE);
     struct target t;
 
     if (!target_take(c, true, &t))
@@ -346,8 +340,6 @@ static void activate(struct admin_call *c)
     op.owner = &owner;
     op.name = t.name;
     op.role = (Merlion__ScriptRole)t.role;
-    command.op_case = MERLION__COMMAND__OP_SCRIPT_ACTIVATE;
-    command.script_activate = &op;
     c->after = t.name[0] ? script_report : deactivation_report;
     admin_propose(c, &command, "owner", LIST_HINT);
 }
@@ -362,8 +354,7 @@ static void global_deletion_report(struct admin_call *c, json_t *data)
 
 static void sieve_delete(struct admin_call *c)
 {
-    Merlion__ScriptDelete op = MERLION__SCRIPT_DELETE__INIT;
-    Merlion__Command command = MERLION__COMMAND__INIT;
+    COMMAND(ScriptDelete, script_delete, SCRIPT_DELETE);
     struct target t;
 
     if (!target_take(c, false, &t))
@@ -372,8 +363,6 @@ static void sieve_delete(struct admin_call *c)
     op.owner = &owner;
     op.name = t.name;
     op.even_active = admin_arg_bool(&c->request, "force");
-    command.op_case = MERLION__COMMAND__OP_SCRIPT_DELETE;
-    command.script_delete = &op;
     c->after = owner.cluster ? global_deletion_report : NULL;
     admin_propose(c, &command, "owner", LIST_HINT "; an active script requires --force");
 }
@@ -404,7 +393,7 @@ void admin_sieve_summarize(const struct admin_call *c, struct store_view *v, uin
         note_add(data, "Active Sieve script: ", s.active.name);
     }
     if (s.vacation && store_vacation_get(v, s.vacation, &vacation) == 0) {
-        const char *state = vacation_state(&vacation, replication_clock_ms(c->host->services->replication));
+        const char *state = vacation_state(&vacation, admin_now_ms(c));
         json_object_set_new(data, "vacation", json_string(state));
         buf_append_str(&text, state);
         vacation_period_describe(&vacation, &text);

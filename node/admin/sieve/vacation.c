@@ -168,7 +168,7 @@ static void current_report(struct admin_call *c, json_t *data)
                                            "from", "until", "interval", "subject", "text"));
     json_object_set_new(data, "set_by", vacation.text.n ? json_string(set_by_name(vacation.by_user)) : json_null());
     if (vacation.text.n) {
-        int64_t now_ms = replication_clock_ms(c->host->services->replication);
+        int64_t now_ms = admin_now_ms(c);
         json_object_update_new(data,
                                json_pack("{s:s, s:s}", "state", vacation_state(&vacation, now_ms), "interval", "7d"));
         vacation_fields_add(&vacation, data);
@@ -186,7 +186,7 @@ static void duration_resolve(json_t *fields, const char *name, bool is_end, int6
 
 static int request_parse(const struct admin_call *c, struct store_vacation *vacation, struct err_detail *e)
 {
-    int64_t now_ms = replication_clock_ms(c->host->services->replication);
+    int64_t now_ms = admin_now_ms(c);
     json_t *fields = json_copy(c->request.args); /* shares its strings with the request */
     duration_resolve(fields, "from", false, now_ms);
     duration_resolve(fields, "until", true, now_ms);
@@ -212,8 +212,7 @@ static int request_merge(const struct admin_call *c, struct store_vacation *vaca
         return ERR_INVALID;
     if (strspn(admin_arg_given(r, "text") ? admin_arg_string(r, "text") : "", " \t\r\n") == vacation->text.n)
         return err_set(e, ERR_INVALID, "the text is empty");
-    if (admin_arg_given(r, "until") && vacation->until_ms != 0 &&
-        vacation->until_ms <= replication_clock_ms(c->host->services->replication))
+    if (admin_arg_given(r, "until") && vacation->until_ms != 0 && vacation->until_ms <= admin_now_ms(c))
         return err_set(e, ERR_INVALID, "until: %s is in the past", admin_arg_string(r, "until"));
     return 0;
 }

@@ -112,7 +112,7 @@ void flow_begin_in(struct admin_call *c, const char *folder, flow_work *work, fl
     int64_t as_of_ms = INT64_MIN;
     if (!admin_times(c, &since_ms, &until_ms) || !admin_time(c, "as_of", &as_of_ms))
         return;
-    if (as_of_ms > replication_clock_ms(c->host->services->replication)) {
+    if (as_of_ms > admin_now_ms(c)) {
         admin_fail(c, ERR_INVALID, NULL, BACKUP_AS_OF_FUTURE);
         return;
     }

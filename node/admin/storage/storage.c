@@ -86,10 +86,8 @@ void storage_operation_start(struct admin_call *call, storage_work *work)
 void storage_command_note(struct storage_command *c, const char *format, ...)
 {
     va_list args;
-    if (!json_object_get(c->answer, "notes"))
-        json_object_set_new(c->answer, "notes", json_array());
     va_start(args, format);
-    json_array_append_new(json_object_get(c->answer, "notes"), json_vsprintf(format, args));
+    admin_note(c->answer, json_vsprintf(format, args));
     va_end(args);
 }
 

@@ -169,7 +169,7 @@ static int status_work(struct storage_command *c, struct err_detail *e)
     number_set(c, "old_key_packs", census.old_key);
     number_set(c, "damaged_packs", storage_damaged_each(v, damaged_add, damaged));
     json_object_set_new(c->answer, "damaged", damaged);
-    json_object_set_new(c->answer, "scrubbed_ms", scrubbed_ms ? json_integer(scrubbed_ms) : json_null());
+    json_object_set_new(c->answer, "scrubbed_ms", admin_time_or_null(scrubbed_ms));
     cold_claim_get(v, &claim);
     storage_claim_describe(c, &claim);
     policy_explain(c, v, t);

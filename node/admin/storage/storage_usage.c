@@ -1,7 +1,6 @@
 /* `storage usage`: collects what each node says about its disk. It needs no quorum. Main loop. */
 #include "base/json.h"
 #include "node/admin/steps.h"
-#include "node/operations/monitor/disk_usage.h"
 
 enum { ASK_MS = 5000 };
 

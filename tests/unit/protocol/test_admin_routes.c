@@ -1,4 +1,5 @@
 /* The table of REST routes, the notation of results, and the way of arguments from a client's request to an operation. */
+#include "protocol/admin/codec.h"
 #include "protocol/admin/route_args.h"
 #include "protocol/admin/route_schema.h"
 
@@ -94,8 +95,8 @@ static void get_changes_nothing(void **state)
 static void restores_convert_the_user(void **state)
 {
     (void)state;
-    assert_true(admin_route_arg(admin_verb_find("restore"), "user")->idn);
-    assert_true(admin_route_arg(admin_verb_find("storage backup restore"), "user")->idn);
+    assert_true(admin_verb_arg(admin_verb_find("restore"), "user")->idn);
+    assert_true(admin_verb_arg(admin_verb_find("storage backup restore"), "user")->idn);
 }
 
 static void paths(void **state)
