@@ -56,10 +56,11 @@ ADMIN_OPERATION(node_jobs, 1606, node_jobs,
              "  idle     it rests until its next run\n"
              "  running  a run is under way\n"
              "  waiting  for the condition under WAITS FOR; the leader's jobs wait on all other nodes\n"
-             "  off      maild.conf has turned it off\n"
+             "  off      maild.conf does not enable it\n"
              "  failing  it has failed at least three times in a row, for at least a minute\n"
              "  overdue  a run has made no progress for five minutes, or for an hour if its steps can be long\n\n"
-             "mailctl status reports the last two. RESULT is ok, the last error, or a problem that the job has found. "
+             "mailctl status reports the last two; this command exits with 0 in any state. RESULT is ok, the last error, or a problem that the job has found. "
+             "In JSON, ok is false for the last two of these, and every_ms is the rest between runs, or 0 for five runs a second. "
              "Results are lost when a node restarts. The command works without a quorum.",
     .manual = "guide/monitoring.md#background-jobs",
     .examples = "mailctl node jobs\nmailctl node jobs node2 --json\n",

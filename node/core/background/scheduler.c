@@ -262,6 +262,11 @@ struct background *background_start(struct services *s, struct loop *main_loop, 
 void background_join(struct background *b)
 {
     b->replication = b->services->replication;
+    pthread_mutex_lock(&b->lock);
+    for (struct entry *e = b->entries; e < b->entries + b->n; e++)
+        if (e->row.needs) /* until its next turn */
+            e->status.waits_for = NULL;
+    pthread_mutex_unlock(&b->lock);
 }
 
 void background_cancel(struct background *b)

@@ -48,9 +48,11 @@ void job_report_problems(struct background *b, int64_t now_ms, struct member_pro
     for (size_t i = 0; background_status_get(b, i, &st); i++) {
         problems_append(out, &st.problems);
         if (!overdue.codes[0] && is_overdue(&st, now_ms))
-            member_problems_add(&overdue, PROBLEM_JOB_OVERDUE, "its background job %s makes no progress", st.row->name);
+            member_problems_add(&overdue, PROBLEM_JOB_OVERDUE,
+                                "its background job %s makes no progress: see mailctl node jobs", st.row->name);
         if (!failing.codes[0] && !st.row->reports_itself && keeps_failing(&st, now_ms))
-            member_problems_add(&failing, PROBLEM_JOB_FAILING, "its background job %s keeps failing", st.row->name);
+            member_problems_add(&failing, PROBLEM_JOB_FAILING,
+                                "its background job %s keeps failing: see mailctl node jobs", st.row->name);
     }
     problems_append(out, &overdue);
     problems_append(out, &failing);

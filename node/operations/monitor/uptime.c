@@ -222,6 +222,8 @@ static int writer_run(struct background_job *job)
         replicate_if_due(u, now.is_leader, situation);
     else
         u->situation = 0;
+    if (u->save_status)
+        err_set(&job->error, u->save_status, "cannot save %s/uptime: %s", u->data_dir, err_text(u->save_status));
     return u->save_status;
 }
 
