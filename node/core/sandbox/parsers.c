@@ -6,6 +6,7 @@
 #include "node/core/sandbox/kinds.h"
 #include "node/core/sandbox/process.h"
 
+#include <pthread.h>
 #include <stdio.h>
 #include <sys/wait.h>
 

@@ -6,6 +6,8 @@
 #include "node/operations/readiness/tests.h"
 #include "node/core/runtime/services.h"
 
+#include <uv.h>
+
 struct self_test;
 
 struct self_test *self_test_new(struct services *s, const struct config *c, uv_loop_t *loop);
