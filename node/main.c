@@ -21,6 +21,7 @@
 #include <stdlib.h>
 #include <sys/resource.h>
 #include <unistd.h>
+#include <uv.h>
 
 static const char help[] =
     "maild: run one node of a Merlion mail cluster\n\n"
