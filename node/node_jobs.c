@@ -130,8 +130,9 @@ static int alerts_run(struct background_job *job)
     return 0;
 }
 
-enum { ALWAYS = 0, SECOND = 1000, HOUR = 3600 * SECOND }; /* every_ms; the main loop polls five times a second */
-enum { LONG_STEPS = 3600 };                               /* patience_s */
+/* every_ms. The main loop polls five times a second. */
+static const int64_t ALWAYS = 0, SECOND = 1000, HOUR = 3600000;
+enum { LONG_STEPS = 3600 }; /* patience_s */
 
 void node_jobs_start(struct node *n)
 {
@@ -143,83 +144,83 @@ void node_jobs_start(struct node *n)
     // clang-format off
     const struct background_row rows[] = {
         /* The node. The watchdog comes first, so that it ends last. */
-        {"watchdog", ON_OWN_THREAD, SECOND, 0, watchdog_job, n->watchdog, .outlasts = true},
-        {"disk-probe", ON_SHARED_THREAD, SECOND, NEEDS_MEMBER, disk_probe_job, .state = n->watchdog},
-        {"parser-probe", ON_SHARED_THREAD, 2 * SECOND, 0, parser_probe_job, s->parsers, .reports_itself = true},
-        {"checker", ON_LOW_PRIORITY_THREAD, (int64_t)c->check_interval_s * SECOND, 0, checker_job, n->checker,
+        {"watchdog", SECOND, ON_OWN_THREAD, 0, watchdog_job, n->watchdog, .outlasts = true},
+        {"disk-probe", SECOND, ON_SHARED_THREAD, NEEDS_MEMBER, disk_probe_job, .state = n->watchdog},
+        {"parser-probe", 2 * SECOND, ON_SHARED_THREAD, 0, parser_probe_job, s->parsers, .reports_itself = true},
+        {"checker", c->check_interval_s * SECOND, ON_LOW_PRIORITY_THREAD, 0, checker_job, n->checker,
          .is_off = !n->checker, .starts_soon = n->check_deferred},
-        {"janitor", ON_OWN_THREAD, SECOND, 0, janitor_job, n->janitor, .patience_s = LONG_STEPS},
-        {"disk-usage", ON_MAIN_LOOP, 12 * HOUR, NEEDS_LEVEL, disk_usage_job, .state = n->disk_usage},
+        {"janitor", SECOND, ON_OWN_THREAD, 0, janitor_job, n->janitor, .patience_s = LONG_STEPS},
+        {"disk-usage", 12 * HOUR, ON_MAIN_LOOP, NEEDS_LEVEL, disk_usage_job, .state = n->disk_usage},
 
         /* The cluster */
-        {"replicas", ON_MAIN_LOOP, 30 * SECOND, NEEDS_LEADER, replicas_job, .state = replicas_new(&n->loop, n->metrics)},
-        {"gossip", ON_MAIN_LOOP, ALWAYS, NEEDS_MEMBER, .calls.run = gossip_run},
-        {"refresh", ON_SHARED_THREAD, 5 * SECOND, NEEDS_MEMBER, .calls = refresh_job},
-        {"peer-names", ON_SHARED_THREAD, SECOND, NEEDS_MEMBER, peer_names_job, .state = peer_names_new(c)},
-        {"restart", ON_SHARED_THREAD, SECOND, NEEDS_MEMBER, restarter_job, .state = n->restarter},
-        {"upkeep", ON_MAIN_LOOP, 400, NEEDS_LEADER | NEEDS_MAINTENANCE, chores_job, .state = chores_new(&n->loop)},
-        {"receipts", ON_MAIN_LOOP, 400, NEEDS_MEMBER, receipts_job, .state = chores_new(&n->loop)},
-        {"acme", ON_SHARED_THREAD, SECOND, NEEDS_LEADER, acme_job, acme_new(s, c->queue_resolvers, c->queue_ca_file),
+        {"replicas", 30 * SECOND, ON_MAIN_LOOP, NEEDS_LEADER, replicas_job, .state = replicas_new(&n->loop, n->metrics)},
+        {"gossip", ALWAYS, ON_MAIN_LOOP, NEEDS_MEMBER, .calls.run = gossip_run},
+        {"refresh", 5 * SECOND, ON_SHARED_THREAD, NEEDS_MEMBER, .calls = refresh_job},
+        {"peer-names", SECOND, ON_SHARED_THREAD, NEEDS_MEMBER, peer_names_job, .state = peer_names_new(c)},
+        {"restart", SECOND, ON_SHARED_THREAD, NEEDS_MEMBER, restarter_job, .state = n->restarter},
+        {"upkeep", 400, ON_MAIN_LOOP, NEEDS_LEADER | NEEDS_MAINTENANCE, chores_job, .state = chores_new(&n->loop)},
+        {"receipts", 400, ON_MAIN_LOOP, NEEDS_MEMBER, receipts_job, .state = chores_new(&n->loop)},
+        {"acme", SECOND, ON_SHARED_THREAD, NEEDS_LEADER, acme_job, acme_new(s, c->queue_resolvers, c->queue_ca_file),
          .reports_itself = true},
-        {"certificates", ON_MAIN_LOOP, ALWAYS, NEEDS_MEMBER, .calls.run = certificates_run, .state = n->served},
+        {"certificates", ALWAYS, ON_MAIN_LOOP, NEEDS_MEMBER, .calls.run = certificates_run, .state = n->served},
 
         /* Monitoring */
-        {"probe", ON_MAIN_LOOP, ALWAYS, NEEDS_MEMBER, .calls.run = probe_run},
-        {"readiness", ON_MAIN_LOOP, ALWAYS, NEEDS_MEMBER, .calls.run = readiness_run},
-        {"uptime", ON_SHARED_THREAD, SECOND, NEEDS_MEMBER, uptime_job, .state = n->uptime},
-        {"error-budget", ON_MAIN_LOOP, ALWAYS, NEEDS_MEMBER, error_budget_job, .state = n->uptime},
-        {"alerts", ON_MAIN_LOOP, ALWAYS, NEEDS_MEMBER, .calls.run = alerts_run},
-        {"audit", ON_SHARED_THREAD, SECOND, NEEDS_WRITABLE | NEEDS_LEVEL, audit_upload_job, audit_upload_new(),
+        {"probe", ALWAYS, ON_MAIN_LOOP, NEEDS_MEMBER, .calls.run = probe_run},
+        {"readiness", ALWAYS, ON_MAIN_LOOP, NEEDS_MEMBER, .calls.run = readiness_run},
+        {"uptime", SECOND, ON_SHARED_THREAD, NEEDS_MEMBER, uptime_job, .state = n->uptime},
+        {"error-budget", ALWAYS, ON_MAIN_LOOP, NEEDS_MEMBER, error_budget_job, .state = n->uptime},
+        {"alerts", ALWAYS, ON_MAIN_LOOP, NEEDS_MEMBER, .calls.run = alerts_run},
+        {"audit", SECOND, ON_SHARED_THREAD, NEEDS_WRITABLE | NEEDS_LEVEL, audit_upload_job, audit_upload_new(),
          .format = STORE_FORMAT_AUDIT},
 
         /* Accounts */
-        {"logins", ON_MAIN_LOOP, ALWAYS, NEEDS_MEMBER, .calls.run = logins_run},
-        {"activity", ON_SHARED_THREAD, SECOND, NEEDS_WRITABLE | NEEDS_CLOCK | NEEDS_LEVEL | NEEDS_SPACE | NEEDS_MAINTENANCE,
+        {"logins", ALWAYS, ON_MAIN_LOOP, NEEDS_MEMBER, .calls.run = logins_run},
+        {"activity", SECOND, ON_SHARED_THREAD, NEEDS_WRITABLE | NEEDS_CLOCK | NEEDS_LEVEL | NEEDS_SPACE | NEEDS_MAINTENANCE,
          activity_writer_job, activity_writer_new(s, c->hostname, n->metrics), .format = STORE_FORMAT_ATTRIBUTES},
-        {"directory-sync", ON_SHARED_THREAD, SECOND, NEEDS_LEADER, directory_sync_job, .state = n->directory_sync},
-        {"domain-quotas", ON_SHARED_THREAD, 2 * SECOND, NEEDS_LEADER, domain_meter_job, .state = domain_meter_new()},
-        {"leavers", ON_MAIN_LOOP, SECOND, NEEDS_LEADER | NEEDS_CLOCK | NEEDS_MAINTENANCE, leavers_job, &n->leavers,
+        {"directory-sync", SECOND, ON_SHARED_THREAD, NEEDS_LEADER, directory_sync_job, .state = n->directory_sync},
+        {"domain-quotas", 2 * SECOND, ON_SHARED_THREAD, NEEDS_LEADER, domain_meter_job, .state = domain_meter_new()},
+        {"leavers", SECOND, ON_MAIN_LOOP, NEEDS_LEADER | NEEDS_CLOCK | NEEDS_MAINTENANCE, leavers_job, &n->leavers,
          .patience_s = LONG_STEPS},
-        {"expiry", ON_MAIN_LOOP, HOUR, NEEDS_LEADER | NEEDS_CLOCK | NEEDS_LEVEL | NEEDS_MAINTENANCE, expiry_job,
+        {"expiry", HOUR, ON_MAIN_LOOP, NEEDS_LEADER | NEEDS_CLOCK | NEEDS_LEVEL | NEEDS_MAINTENANCE, expiry_job,
          &n->expiry, .patience_s = LONG_STEPS},
-        {"scheduling", ON_MAIN_LOOP, SECOND, NEEDS_LEADER | NEEDS_WRITABLE, .calls.run = scheduling_sweep_run,
+        {"scheduling", SECOND, ON_MAIN_LOOP, NEEDS_LEADER | NEEDS_WRITABLE, .calls.run = scheduling_sweep_run,
          .format = STORE_FORMAT_DAV},
-        {"migrations", ON_MAIN_LOOP, ALWAYS, NEEDS_MEMBER, migration_job,
+        {"migrations", ALWAYS, ON_MAIN_LOOP, NEEDS_MEMBER, migration_job,
          .state = migration_runner_new(&n->loop, s, n->imports, admin_refusal_text)},
 
         /* The queue */
-        {"waiting-mail", ON_QUEUE_LOOP, SECOND, NEEDS_LEADER, .calls.run = queue_release_run},
-        {"quarantine", ON_QUEUE_LOOP, SECOND, NEEDS_LEADER, .calls.run = queue_quarantine_run},
-        {"quota-warnings", ON_QUEUE_LOOP, SECOND, NEEDS_LEADER, .calls.run = queue_warnings_run},
-        {"dkim-rotation", ON_QUEUE_LOOP, SECOND, NEEDS_LEADER | NEEDS_CLOCK, .calls.run = queue_rotation_run},
-        {"mail-reports", ON_QUEUE_LOOP, SECOND, NEEDS_LEADER, .calls.run = queue_reports_run},
+        {"waiting-mail", SECOND, ON_QUEUE_LOOP, NEEDS_LEADER, .calls.run = queue_release_run},
+        {"quarantine", SECOND, ON_QUEUE_LOOP, NEEDS_LEADER, .calls.run = queue_quarantine_run},
+        {"quota-warnings", SECOND, ON_QUEUE_LOOP, NEEDS_LEADER, .calls.run = queue_warnings_run},
+        {"dkim-rotation", SECOND, ON_QUEUE_LOOP, NEEDS_LEADER | NEEDS_CLOCK, .calls.run = queue_rotation_run},
+        {"mail-reports", SECOND, ON_QUEUE_LOOP, NEEDS_LEADER, .calls.run = queue_reports_run},
 
         /* Search and storage */
-        {"indexer", ON_LOW_PRIORITY_THREAD, 3 * SECOND, NEEDS_LEVEL, indexer_job, n->indexer, .is_off = !n->indexer,
+        {"indexer", 3 * SECOND, ON_LOW_PRIORITY_THREAD, NEEDS_LEVEL, indexer_job, n->indexer, .is_off = !n->indexer,
          .patience_s = LONG_STEPS, .reports_itself = true},
-        {"converter", ON_LOW_PRIORITY_THREAD, 2 * SECOND, 0, converter_job, converter, .is_off = !converter,
+        {"converter", 2 * SECOND, ON_LOW_PRIORITY_THREAD, 0, converter_job, converter, .is_off = !converter,
          .patience_s = LONG_STEPS},
-        {"cold-index", ON_MAIN_LOOP, ALWAYS, NEEDS_MEMBER, .calls.run = cold_index_run, .state = n->cold_index_sync},
-        {"tiering", ON_OWN_THREAD, SECOND, NEEDS_LEADER | NEEDS_CLOCK, tiering_job, .patience_s = LONG_STEPS,
+        {"cold-index", ALWAYS, ON_MAIN_LOOP, NEEDS_MEMBER, .calls.run = cold_index_run, .state = n->cold_index_sync},
+        {"tiering", SECOND, ON_OWN_THREAD, NEEDS_LEADER | NEEDS_CLOCK, tiering_job, .patience_s = LONG_STEPS,
          .reports_itself = true},
-        {"suspect-packs", ON_SHARED_THREAD, SECOND, NEEDS_MEMBER, .calls = suspect_packs_job},
-        {"storage-reseal", ON_SHARED_THREAD, 5 * SECOND, NEEDS_LEADER, .calls = storage_reseal_job},
-        {"bucket-backup", ON_MAIN_LOOP, ALWAYS, NEEDS_LEADER | NEEDS_CLOCK, bucket_backup_job, backups,
+        {"suspect-packs", SECOND, ON_SHARED_THREAD, NEEDS_MEMBER, .calls = suspect_packs_job},
+        {"storage-reseal", 5 * SECOND, ON_SHARED_THREAD, NEEDS_LEADER, .calls = storage_reseal_job},
+        {"bucket-backup", ALWAYS, ON_MAIN_LOOP, NEEDS_LEADER | NEEDS_CLOCK, bucket_backup_job, backups,
          .patience_s = LONG_STEPS, .reports_itself = true},
-        {"restore-drill", ON_MAIN_LOOP, ALWAYS, NEEDS_WRITABLE | NEEDS_CLOCK, restore_drill_job, backups,
+        {"restore-drill", ALWAYS, ON_MAIN_LOOP, NEEDS_WRITABLE | NEEDS_CLOCK, restore_drill_job, backups,
          .patience_s = LONG_STEPS, .reports_itself = true},
 
         /* Paired clusters */
-        {"pairing", ON_MAIN_LOOP, ALWAYS, NEEDS_MEMBER, .calls.run = pairing_run},
-        {"pairing-backup", ON_MAIN_LOOP, 5 * SECOND, NEEDS_WRITABLE | NEEDS_CLOCK, pairing_backup_job, backups,
+        {"pairing", ALWAYS, ON_MAIN_LOOP, NEEDS_MEMBER, .calls.run = pairing_run},
+        {"pairing-backup", 5 * SECOND, ON_MAIN_LOOP, NEEDS_WRITABLE | NEEDS_CLOCK, pairing_backup_job, backups,
          .patience_s = LONG_STEPS},
-        {"domain-owners", ON_MAIN_LOOP, ALWAYS, NEEDS_LEADER, ownership_survey_job, .state = &n->ownership_watch},
-        {"freeze-limit", ON_MAIN_LOOP, ALWAYS, NEEDS_MEMBER, freeze_limit_job, .state = &n->ownership_watch},
-        {"domain-moves", ON_MAIN_LOOP, ALWAYS, NEEDS_LEADER | NEEDS_WRITABLE, .calls.run = move_service_run, .state = n->moves},
-        {"move-receiver", ON_MAIN_LOOP, ALWAYS, NEEDS_MEMBER, .calls.run = move_receiver_run, .state = n->moves},
-        {"queue-handover", ON_MAIN_LOOP, ALWAYS, NEEDS_LEADER, .calls.run = queue_handover_run, .state = &n->handover,
+        {"domain-owners", ALWAYS, ON_MAIN_LOOP, NEEDS_LEADER, ownership_survey_job, .state = &n->ownership_watch},
+        {"freeze-limit", ALWAYS, ON_MAIN_LOOP, NEEDS_MEMBER, freeze_limit_job, .state = &n->ownership_watch},
+        {"domain-moves", ALWAYS, ON_MAIN_LOOP, NEEDS_LEADER | NEEDS_WRITABLE, .calls.run = move_service_run, .state = n->moves},
+        {"move-receiver", ALWAYS, ON_MAIN_LOOP, NEEDS_MEMBER, .calls.run = move_receiver_run, .state = n->moves},
+        {"queue-handover", ALWAYS, ON_MAIN_LOOP, NEEDS_LEADER, .calls.run = queue_handover_run, .state = &n->handover,
          .patience_s = LONG_STEPS},
-        {"address-changes", ON_MAIN_LOOP, ALWAYS, NEEDS_LEADER | NEEDS_WRITABLE, .calls.run = address_changes_run},
+        {"address-changes", ALWAYS, ON_MAIN_LOOP, NEEDS_LEADER | NEEDS_WRITABLE, .calls.run = address_changes_run},
     };
     // clang-format on
     n->background = background_start(s, &n->loop, rows, sizeof rows / sizeof *rows);

@@ -29,8 +29,8 @@ enum { BACKGROUND_PATIENCE_S = 300 };
 
 struct background_row {
     const char *name; /* public, in metrics and JSON; at most 15 characters on a thread, which takes this name */
-    enum background_place place;
     int64_t every_ms; /* the rest between two runs; 0, on a loop: at each poll */
+    enum background_place place;
     unsigned needs;
     struct background_calls calls;
     void *state;         /* NULL, on a loop: the argument of background_poll */

@@ -192,6 +192,14 @@ static void error_has_code_text_and_hint(void **state)
     expect_audit("ann: member add\n");
 }
 
+static void expect_part(struct buf *events, const char *part)
+{
+    char *text = mem_strndup(buf_slice(events));
+    assert_non_null(strstr(text, part));
+    mem_free(text);
+    buf_close(events);
+}
+
 static void barrier_needs_a_member(void **state)
 {
     (void)state;
@@ -201,9 +209,7 @@ static void barrier_needs_a_member(void **state)
     for (size_t i = 0; i < 2; i++) {
         struct recorder r = {.client.transport = &plain};
         run(&r, "ann", verbs[i], json_object());
-        buf_append_byte(&r.events, 0);
-        assert_non_null(strstr((const char *)buf_slice(&r.events).p, "this node is not a member of a cluster yet"));
-        buf_close(&r.events);
+        expect_part(&r.events, "this node is not a member of a cluster yet");
     }
 }
 
@@ -217,10 +223,7 @@ static void newer_format_is_refused(void **state)
     principal_init_local(&principal, "ann");
     verb.format = store_format_newest + 1;
     admin_run(&host, &r.client, &principal, &request);
-    buf_append_byte(&r.events, 0);
-    assert_non_null(
-        strstr((const char *)buf_slice(&r.events).p, "node drain: this change requires a finalized upgrade"));
-    buf_close(&r.events);
+    expect_part(&r.events, "node drain: this change requires a finalized upgrade");
     assert_int_equal(drains, 0);
 }
 

@@ -114,9 +114,9 @@ static void a_thread_rests_first_and_can_be_woken(void **state)
 {
     (void)state;
     struct spy rests = {0}, soon = {0}, off = {0};
-    const struct background_row rows[] = {{"rests", ON_OWN_THREAD, HOUR, 0, calls, .state = &rests},
-                                          {"soon", ON_LOW_PRIORITY_THREAD, HOUR, 0, calls, &soon, .starts_soon = true},
-                                          {"off", ON_SHARED_THREAD, SECOND, 0, calls, &off, .is_off = true}};
+    const struct background_row rows[] = {{"rests", HOUR, ON_OWN_THREAD, 0, calls, .state = &rests},
+                                          {"soon", HOUR, ON_LOW_PRIORITY_THREAD, 0, calls, &soon, .starts_soon = true},
+                                          {"off", SECOND, ON_SHARED_THREAD, 0, calls, &off, .is_off = true}};
     start(rows, 3);
     runs_await(&soon, 1);
     background_wake(soon.job);
@@ -132,9 +132,9 @@ static void blocked_jobs_delay_no_other_and_become_overdue(void **state)
 {
     (void)state;
     struct spy a = {.blocks = true}, b = {.blocks = true}, healthy = {0};
-    const struct background_row rows[] = {{"a", ON_SHARED_THREAD, SECOND, 0, calls, .state = &a},
-                                          {"b", ON_SHARED_THREAD, SECOND, 0, calls, &b, .patience_s = 3600},
-                                          {"healthy", ON_SHARED_THREAD, SECOND, 0, calls, .state = &healthy}};
+    const struct background_row rows[] = {{"a", SECOND, ON_SHARED_THREAD, 0, calls, .state = &a},
+                                          {"b", SECOND, ON_SHARED_THREAD, 0, calls, &b, .patience_s = 3600},
+                                          {"healthy", SECOND, ON_SHARED_THREAD, 0, calls, .state = &healthy}};
     start(rows, 3);
     runs_await(&healthy, 2);
     assert_true(a.runs == 1 && b.runs == 1);
@@ -149,8 +149,8 @@ static void a_job_waits_for_its_conditions(void **state)
 {
     (void)state;
     struct spy leader = {0}, own = {.waits_for = "a bucket"};
-    const struct background_row rows[] = {{"leader", ON_MAIN_LOOP, 0, NEEDS_LEADER, calls, .state = &leader},
-                                          {"own", ON_MAIN_LOOP, 0, 0, calls, .state = &own}};
+    const struct background_row rows[] = {{"leader", 0, ON_MAIN_LOOP, NEEDS_LEADER, calls, .state = &leader},
+                                          {"own", 0, ON_MAIN_LOOP, 0, calls, .state = &own}};
     start(rows, 2);
     polls(3);
     assert_true(leader.runs == 0 && own.runs == 3);
@@ -169,7 +169,7 @@ static void a_pending_run_is_not_repeated(void **state)
 {
     (void)state;
     struct spy p = {.result = BACKGROUND_PENDING};
-    start(&(struct background_row){"pending", ON_MAIN_LOOP, HOUR, 0, calls, .state = &p}, 1);
+    start(&(struct background_row){"pending", HOUR, ON_MAIN_LOOP, 0, calls, .state = &p}, 1);
     polls(3);
     assert_int_equal(p.runs, 1);
     codes_expect(6LL * MINUTE, "job-overdue");
@@ -188,8 +188,8 @@ static void only_lasting_failures_are_a_problem(void **state)
 {
     (void)state;
     struct spy p = {.result = ERR_IO}, quiet = {.result = ERR_IO};
-    const struct background_row rows[] = {{"quiet", ON_MAIN_LOOP, 0, 0, calls, &quiet, .reports_itself = true},
-                                          {"fails", ON_MAIN_LOOP, 0, 0, calls, .state = &p}};
+    const struct background_row rows[] = {{"quiet", 0, ON_MAIN_LOOP, 0, calls, &quiet, .reports_itself = true},
+                                          {"fails", 0, ON_MAIN_LOOP, 0, calls, .state = &p}};
     start(rows, 2);
     polls(2);
     codes_expect(2LL * MINUTE, "");
@@ -217,7 +217,7 @@ static void problems_last_until_the_next_run(void **state)
     (void)state;
     struct spy p = {.problem = "100%s; wrong"};
     struct member_problems found = {0};
-    start(&(struct background_row){"finds", ON_MAIN_LOOP, 0, 0, calls, .state = &p}, 1);
+    start(&(struct background_row){"finds", 0, ON_MAIN_LOOP, 0, calls, .state = &p}, 1);
     polls(2);
     job_report_problems(all, clock_steady_ms(), &found);
     assert_string_equal(found.codes, "first second");

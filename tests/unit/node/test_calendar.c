@@ -231,7 +231,7 @@ static void wake_ignore(void *arg)
 static void test_a_stuck_account_delays_no_other(void **state)
 {
     struct loop loop; /* only its queue is used */
-    struct frame frames[4];
+    struct frame *frames = mem_zalloc(4 * sizeof *frames);
     struct calendar_caller stuck[4];
     (void)state;
     task_queue_init(&loop.queue, wake_ignore, NULL);
@@ -246,6 +246,7 @@ static void test_a_stuck_account_delays_no_other(void **state)
     calendar_service_stop(caller.service);
     assert_true(task_queue_run(&loop.queue));
     stuck_run(NULL, &caller);
+    mem_free(frames);
 }
 
 static void faulty_job_run(struct slice job, struct buf *result)
