@@ -21,6 +21,7 @@ struct table {
     struct column column[COLUMNS_MAX];
     struct slice title[COLUMNS_MAX];
     bool has_date_order, is_day_first;
+    unsigned malformed; /* rows, in this pass */
     struct buf notes;
 };
 
@@ -101,13 +102,30 @@ static bool date_split(struct slice text, int number[3])
     return n == 2;
 }
 
+/* An unclosed quote is followed to the end of the file, so after many malformed rows a row must end with its line. */
+static int row_read(struct table *t, struct csv_cursor *at, struct err_detail *e)
+{
+    enum { MALFORMED_MAX = 100 };
+    if (t->malformed < MALFORMED_MAX) {
+        const int rc = csv_record_read(at, t->separator, &t->record, e);
+        t->malformed += rc != 0;
+        return rc;
+    }
+    struct csv_cursor next = *at;
+    struct csv_cursor line = {csv_line_take(&next), at->line};
+    const int rc = csv_record_read(&line, t->separator, &t->record, e);
+    if (rc == 0)
+        *at = next;
+    return rc;
+}
+
 static void date_order_find(struct table *t)
 {
     const char *given = t->file.reader->date_order;
     bool is_month_first = false;
     int number[3];
     for (struct csv_cursor at = t->rows; at.rest.n && !given; arena_reset(&t->scratch)) {
-        if (csv_record_read(&at, t->separator, &t->record, NULL) != 0)
+        if (row_read(t, &at, NULL) != 0)
             csv_line_take(&at);
         for (size_t i = 0; i < t->n; i++) {
             const struct slice text = is_date(t->column[i].group) ? cell(t, i) : SLICE_LITERAL("");
@@ -291,7 +309,7 @@ static void rows_convert(struct table *t)
     for (struct csv_cursor at = t->rows; at.rest.n; arena_reset(&t->scratch)) {
         struct err_detail why;
         struct interchange_item odd = {.line = at.line, .refusal = why.text};
-        if (csv_record_read(&at, t->separator, &t->record, &why) == 0)
+        if (row_read(t, &at, &why) == 0)
             odd.refusal = row_convert(t, odd.line);
         else
             csv_line_take(&at);
@@ -307,6 +325,7 @@ int interchange_csv_read(struct interchange_reader *r, struct slice text, struct
                                                                 : err_set(e, ERR_INVALID, NEEDS_CHARSET);
     if (rc == 0) {
         date_order_find(&t);
+        t.malformed = 0;
         rows_convert(&t);
     }
     number_map_close(&t.file.seen);
