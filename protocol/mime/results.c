@@ -99,3 +99,80 @@ struct sender_verdict results_verdict_infer(struct slice message)
         result_take(slice_trim(slice_first(rest, slice_find(rest, '\n'))), &v);
     return v;
 }
+
+/* ---- a gateway's results ---- */
+
+enum { FOUND_PASS = 1, FOUND_FAILURE = 2 };
+
+/* Takes ";" or "name=value" off a field's value (2.2). A comment or a quoted string may hold anything that the sender likes. */
+static struct slice word_take(struct slice *rest)
+{
+    struct slice s = slice_from(*rest, blank_end(*rest, 0));
+    size_t n = 0;
+    for (bool is_quoted = false; n < s.n && (is_quoted || (s.p[n] > ' ' && s.p[n] != '(' && s.p[n] != ';')); n++) {
+        is_quoted ^= s.p[n] == '"';
+        n += is_quoted && s.p[n] == '\\';
+    }
+    n = n > 0 ? n : 1;
+    *rest = slice_from(s, n);
+    return slice_first(s, n);
+}
+
+/* The value is a domain or an address, and may be quoted as a whole. */
+static bool property_names(struct slice word, struct slice name, struct slice domain)
+{
+    struct slice value = slice_from(word, name.n);
+    if (value.n > 1 && value.p[0] == '"' && value.p[value.n - 1] == '"')
+        value = slice_first(slice_from(value, 1), value.n - 2);
+    while (slice_find(value, '@') < value.n)
+        value = slice_from(value, slice_find(value, '@') + 1);
+    return slice_istarts(word, name) && slice_ieq(value, domain);
+}
+
+static unsigned field_judge(struct slice rest, struct slice domain)
+{
+    static const char *const passes[][2] = {
+        {"dmarc=pass", "header.from="}, {"dkim=pass", "header.d="}, {"spf=pass", "smtp.mailfrom="}};
+    struct slice result = {0};
+    unsigned found = 0;
+    for (struct slice word; (word = word_take(&rest)).n > 0;) {
+        if (word.p[0] == ';' || slice_eq(result, SLICE_LITERAL(";")))
+            result = word;
+        if (slice_ieq(result, SLICE_LITERAL("dmarc=fail")))
+            found |= FOUND_FAILURE;
+        for (size_t i = 0; i < sizeof passes / sizeof *passes; i++)
+            if (slice_ieq(result, slice_str(passes[i][0])) && property_names(word, slice_str(passes[i][1]), domain))
+                found |= FOUND_PASS;
+    }
+    return found;
+}
+
+static bool field_is_of(const struct header_field *field, struct slice id)
+{
+    struct buf name = {0};
+    if (slice_ieq(field->name, SLICE_LITERAL("Authentication-Results")))
+        name_read(field->value, &name);
+    bool is_of = buf_len(&name) > 0 && slice_ieq(buf_slice(&name), id);
+    buf_close(&name);
+    return is_of;
+}
+
+bool results_authenticate(struct slice header, struct slice id, struct slice domain)
+{
+    struct header_field field;
+    unsigned counted = 0, all = 0, fields = 0, hops = 0;
+    bool is_below_from = false;
+    for (size_t at = 0; header_next(header, &at, &field);) {
+        is_below_from |= slice_ieq(field.name, SLICE_LITERAL("From"));
+        if (slice_ieq(field.name, SLICE_LITERAL("Received")) && ++hops == 2)
+            counted |= all;
+        if (!field_is_of(&field, id))
+            continue;
+        unsigned found = field_judge(field.value, domain);
+        if (is_below_from && found != FOUND_PASS)
+            return false;
+        all |= found;
+        counted |= fields++ == 0 ? found : 0;
+    }
+    return counted == FOUND_PASS;
+}

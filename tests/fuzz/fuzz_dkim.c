@@ -25,6 +25,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
         ENSURE(why && (r == DKIM_PASS) == (why[0] == 0));
     }
     (void)results_claim(header, SLICE_LITERAL("mail1.example.org"));
+    (void)results_authenticate(header, SLICE_LITERAL("mx.example.org"), SLICE_LITERAL("example.com"));
     arena_close(&a);
     return 0;
 }

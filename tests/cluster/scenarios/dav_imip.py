@@ -57,6 +57,27 @@ def replies(o):
     becomes(lambda: sorted(params("".join(o.sent()), CAT)), ["DECLINED", "TENTATIVE"], "an invitation that the client has stored")
 
 
+def gateway(o):
+    def relay(author, method, text, *results, to=CAT, name="mx.example.com"):
+        hop = "Received: from a.example by mx.example.com; Mon, 7 Jan 2030 09:00:00 +0000\r\n"
+        send_imip(o, author, [to], method, text, trace="".join(f"Authentication-Results: {name}; {r}\r\n{hop}" for r in results))
+    passed, text = "dmarc=pass header.from=sink.example", meeting("relayed", FAR, [CAT])
+    o.ctl("settings", "set", "check.trusted", "127.0.0.0/8")
+    o.ctl("settings", "set", "check.gateways", "192.0.2.7=mx.example.com")
+    relay(FAR, "REQUEST", text, passed)
+    o.ctl("settings", "add", "check.gateways", "127.0.0.0/8=mx.example.com")
+    relay(FAR, "REQUEST", text, passed, name="other.example.com")
+    relay(FAR, "REQUEST", text, "dmarc=none header.from=sink.example", passed)
+    relay(EVE, "REQUEST", meeting("relayed", EVE, [CAT]), "dmarc=pass header.from=example.net")
+    o.settle()
+    same((o.cat.copy("relayed"), len(methods(o.mail(CAT), "relayed"))), ("", 4), "unverified invitations are only mail")
+    relay(FAR, "REQUEST", text, passed)
+    becomes(lambda: o.cat.inbox("relayed"), ["REQUEST"], "an invitation through the gateway")
+    relay(FAR, "REPLY", answered(meeting("out", ANN, [FAR]), FAR, "TENTATIVE"), "dkim=pass header.d=sink.example", to=ANN)
+    becomes(lambda: params(o.ann.copy("out"), FAR)[0], "TENTATIVE", "an answer through the gateway")
+    o.ctl("settings", "set", "check.trusted", "none")
+
+
 def rooms(o):
     for outsider in FAR, EVE:
         send_imip(o, outsider, [ROOM], "REQUEST", meeting("room", outsider, [ROOM]))
@@ -202,8 +223,8 @@ def run(t):
     office = Office(t, 1, {"sink.example": spf, "email.apple.com": spf}, clock.env)
     office.ctl("settings", "set", "check.trusted", "none")
     office.ctl("domain", "sign", "example.org")
-    for part in (invitations, replies, rooms, all_day_bookings, deferred_recipient, reused_while_deferred, late_invitations, icloud,
-                 names_and_lists, over_quota, sender_rules):
+    for part in (invitations, replies, gateway, rooms, all_day_bookings, deferred_recipient, reused_while_deferred, late_invitations,
+                 icloud, names_and_lists, over_quota, sender_rules):
         part(office)
         t.say(part.__name__)
     waiting_jobs(t, office, clock)

@@ -99,10 +99,11 @@ class Office:
         return [calendar_part(arrival.data) for arrival in self.sink.arrivals if to in arrival.recipients]
 
 
-def send_imip(o, author, to, method, text, subject="Meeting", envelope=None):
-    """A colleague submits it. sink.example passes SPF."""
+def send_imip(o, author, to, method, text, subject="Meeting", envelope=None, trace=None):
+    """A colleague submits it. sink.example passes SPF. trace: the fields of a gateway, which relays it."""
     mail = email.message.EmailMessage(email.policy.SMTP)
     mail["From"], mail["Subject"], mail["Message-ID"] = author, subject, email.utils.make_msgid(domain="sink.example")
     mail.set_content("See the calendar.")
     mail.add_alternative(text.replace("VERSION:2.0", f"VERSION:2.0\r\nMETHOD:{method}"), subtype="calendar", cte="base64")
-    send(Submit(o.node, author) if "@example." in author else Smtp(o.node), envelope or author, to, mail.as_bytes())
+    client = Submit(o.node, author) if "@example." in author and not trace else Smtp(o.node)
+    send(client, envelope or author, to, (trace or "").encode() + mail.as_bytes())

@@ -5,12 +5,14 @@
 #include "store/domain_place.h"
 #include "store/schedule_job.h"
 #include "node/transport/delivery/sieve/blob.h"
+#include "node/transport/inbound/checks/checks.h"
 #include "node/identity/sharing/colleagues.h"
 #include "protocol/backend_delivery.h"
 #include "protocol/ical/validate.h"
 #include "protocol/itip/itip.h"
 #include "protocol/mime/charset.h"
 #include "protocol/mime/record.h"
+#include "protocol/mime/results.h"
 #include "protocol/mime/transfer.h"
 #include "protocol/smtp/submit.h"
 #include "store/dav.h"
@@ -28,6 +30,7 @@ struct imip {
     uint64_t header_n;
     struct arena arena;
     struct schedule_job job; /* `after` is empty unless the part is usable */
+    struct slice gateway;    /* the authserv-id whose results count, for unchecked mail */
     unsigned authors;
     bool is_reply, has_job;
     uint64_t key;
@@ -98,12 +101,14 @@ static void author_take(void *arg, const char *address, bool is_valid)
 }
 
 /* By a login or by DMARC. A domain without a DMARC record needs a pass of DKIM or SPF for exactly its name. */
-static bool is_author_verified(const struct imip *m)
+static bool is_author_verified(const struct imip *m, struct slice header)
 {
     const struct delivery_envelope *e = m->write->envelope;
     struct slice domain = domain_part(m->job.from);
     if (m->write->submitter || e->verdict.result == VERDICT_LOCAL)
         return e->verdict.result == VERDICT_LOCAL;
+    if (e->verdict.result == VERDICT_UNKNOWN)
+        return results_authenticate(header, m->gateway, domain);
     return e->verdict.result == VERDICT_PASS || verdict_is_signer(&e->verdict, domain) ||
            (e->sender_verified && slice_ieq(domain_part(m->write->sender), domain));
 }
@@ -116,8 +121,9 @@ static void message_read(struct compute_job *work)
     struct ical_object object;
     range_read(m, 0, m->header_n, &header);
     smtp_header_address_each(buf_slice(&header), "From", author_take, m);
+    bool is_verified = m->job.from.n > 0 && is_author_verified(m, buf_slice(&header));
     buf_close(&header);
-    if (m->job.from.n == 0 || !is_author_verified(m))
+    if (!is_verified)
         return;
     struct slice text = part_decode(m);
     if (ical_validate(&tree, text, ICAL_ALLOW_METHOD, &object) == ICAL_VALID &&
@@ -140,8 +146,7 @@ struct imip *imip_begin(struct worker_backend *worker, const struct write *w, co
 {
     struct mime_record root, part;
     struct reader r;
-    if (!w->envelope || w->envelope->is_redirect || w->envelope->verdict.result == VERDICT_UNKNOWN ||
-        w->envelope->verdict.result == VERDICT_FAIL)
+    if (!w->envelope || w->envelope->is_redirect || w->envelope->verdict.result == VERDICT_FAIL)
         return NULL;
     (void)mime_summary_open(buf_slice(&message->result.summary), &r);
     mime_record_read(&r, 0, &root);
@@ -159,7 +164,11 @@ struct imip *imip_begin(struct worker_backend *worker, const struct write *w, co
         .part = part,
         .header_n = root.header_n,
         .job = {.kind = SCHEDULE_INCOMING, .actor = w->submitter}};
-    compute_submit(worker->services->compute, &m->work);
+    m->gateway = checks_gateway_id(worker->services, &m->arena, w->envelope->client);
+    if (w->envelope->verdict.result == VERDICT_UNKNOWN && m->gateway.n == 0)
+        imip_free(&m);
+    else
+        compute_submit(worker->services->compute, &m->work);
     return m;
 }
 

@@ -109,6 +109,8 @@ bool checks_wanted(struct services *s, const char *client);
 bool checks_wanted_of_users(struct services *s);
 /* Does check.trusted name the address or its network? The word "private" does not count. Any thread. */
 bool checks_lists_as_trusted(struct services *s, const char *address);
+/* The authserv-id that check.gateways has for the address, in the arena; empty if it has none. Any thread. */
+struct slice checks_gateway_id(struct services *s, struct arena *a, struct slice address);
 /* How much a client's network may do in an hour (traffic.c): true, and it counts. Any thread. */
 bool checks_traffic(struct services *s, const char *client, enum traffic what);
 /* So many different messages of a user that filters refuse, within an hour, stop his sending; 0: never. */
@@ -116,6 +118,6 @@ unsigned checks_stop_after(struct services *s);
 
 /* Upper limits and validators for protocol/admin/settings.def. The validators do not use the view. */
 enum { CHECK_STOP_MAX = 1000, CHECK_GREYLIST_MAX_S = 3600, CHECK_TRAFFIC_MAX = 1000000 };
-setting_validator networks_setting_check, except_setting_check, lists_setting_check;
+setting_validator networks_setting_check, gateways_setting_check, except_setting_check, lists_setting_check;
 
 #endif

@@ -4,7 +4,7 @@
 
 #include <stdio.h>
 
-enum { NETWORK_TEXT_MAX = 64 };
+enum { NETWORK_TEXT_MAX = 64, GATEWAYS_FORMAT = 6 /* nodes of earlier releases would ignore the setting */ };
 static const char *const obeying[] = {[OBEY_WISHES] = "obey", [OBEY_JUNK] = "junk", [OBEY_MARK] = "mark"};
 
 bool setting_word_next(struct slice *rest, struct slice *word_r)
@@ -75,6 +75,19 @@ bool checks_lists_as_trusted(struct services *s, const char *address)
     bool listed = networks_have(setting_value(v, SETTING_CHECK_TRUSTED), address, false);
     store_view_close(&v);
     return listed;
+}
+
+struct slice checks_gateway_id(struct services *s, struct arena *a, struct slice address)
+{
+    struct store_view *v;
+    struct slice word, id = {0};
+    if (store_view_open(s->store, &v))
+        return id;
+    for (struct slice list = setting_value(v, SETTING_CHECK_GATEWAYS); id.n == 0 && setting_word_next(&list, &word);)
+        if (networks_have(slice_first(word, slice_find(word, '=')), arena_str(a, address), false))
+            id = arena_copy(a, slice_from(word, slice_find(word, '=') + 1));
+    store_view_close(&v);
+    return id;
 }
 
 bool checks_wanted(struct services *s, const char *client)
@@ -166,6 +179,18 @@ int networks_setting_check(struct store_view *v, const char *name, struct slice 
                            "%s: expected networks such as \"private 192.0.2.0/24\", or none, but got %.*s", name,
                            (int)slice_first(word, NETWORK_TEXT_MAX).n, (const char *)word.p);
     return 0;
+}
+
+int gateways_setting_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
+{
+    struct slice word;
+    struct network n;
+    while (setting_word_next(&value, &word))
+        if (slice_find(word, '=') + 1 >= word.n || !network_read(slice_first(word, slice_find(word, '=')), &n))
+            return err_set(e, ERR_INVALID,
+                           "%s: expected NETWORK=AUTHSERV-ID, such as 192.0.2.7=mx.example.org, but got %.*s", name,
+                           (int)slice_first(word, NETWORK_TEXT_MAX).n, (const char *)word.p);
+    return setting_format_check(v, name, GATEWAYS_FORMAT, e);
 }
 
 int except_setting_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
