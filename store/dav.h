@@ -41,7 +41,7 @@ enum dav_component { DAV_VEVENT = 1, DAV_VTODO = 2, DAV_VJOURNAL = 4, DAV_VFREEB
 
 /* The ids of the collections that every account has, without a write. They cannot be deleted or renamed. */
 enum {
-    DAV_ID_HOME,     /* not listed, and without items: the account's own properties. A grant on it makes a delegate */
+    DAV_ID_HOME, /* not listed: the account's own properties, and store/meetings.h. A grant on it makes a delegate */
     DAV_ID_CALENDAR, /* "default" */
     DAV_ID_TASKS,    /* "tasks" */
     DAV_ID_INBOX,    /* "inbox": outside the quota, and its UIDs are neither unique nor indexed */

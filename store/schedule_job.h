@@ -10,6 +10,7 @@ enum schedule_kind {
     SCHEDULE_CHANGE, /* the organizer has changed `before` to `after`: updates the accounts' copies, and tells attendees */
     SCHEDULE_REPLY,    /* shows the accounts the new answers, and mails the reply `after` */
     SCHEDULE_INCOMING, /* applies the message `after`, which the accounts have received */
+    SCHEDULE_REVIEW, /* reconciles the owner's meetings whose UIDs are in `after`, one for each of `accounts` (store/meetings.h) */
     SCHEDULE_KINDS
 };
 
@@ -17,7 +18,9 @@ enum { SCHEDULE_METHODS = 3 };
 struct schedule_mail {
     uint8_t method; /* enum itip_method */
     bool is_forced, is_outside;
-    uint64_t group; /* recipients in one group are invited to the same occurrences */
+    bool is_from_copy; /* the meeting's addresses do not reach this colleague, so the mail repeats their own copy */
+    bool is_notice;    /* `to` is a whole message for the job's owner and actor */
+    uint64_t group;    /* recipients in one group are invited to the same occurrences */
     struct slice to;
     uint64_t mark; /* its store_address_mark when the job was created */
 };
@@ -34,7 +37,8 @@ struct schedule_job {
     struct slice mails;    /* by schedule_mail_write */
 };
 
-#define ACCOUNT_FORCED (UINT64_C(1) << 63) /* in schedule_job.accounts: SCHEDULE-FORCE-SEND */
+#define ACCOUNT_FORCED                                                                                                 \
+    (UINT64_C(1) << 63) /* in schedule_job.accounts: SCHEDULE-FORCE-SEND, or a review without a record */
 static inline size_t job_account_count(const struct schedule_job *job)
 {
     return job->accounts.n / sizeof(uint64_t);

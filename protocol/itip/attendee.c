@@ -62,6 +62,8 @@ static void answer_add(struct itip *t, struct ical_node *top, const struct ical_
     for (size_t i = 0; i < sizeof kept / sizeof *kept; i++)
         if (ical_property(source, kept[i]))
             ical_append(entry, ical_clone(t->arena, ical_property(source, kept[i])));
+    if (ical_value(now, "COMMENT").n > 0 && !slice_eq(ical_value(now, "COMMENT"), ical_value(old, "COMMENT")))
+        ical_set(entry, "COMMENT", ical_value(now, "COMMENT"));
     struct ical_node *line = ical_append(entry, ical_clone(t->arena, attendee));
     ical_param_set(line, "PARTSTAT", answer);
     ical_param_remove(line, "RSVP");
@@ -122,7 +124,7 @@ static struct ical_node *own_override_renew(struct itip *t, const struct itip_me
     if (itip_entry(t, series, id) || !itip_same(t, old, itip_derive(t, copy, id), ITIP_TIMES | ITIP_TEXTS))
         return NULL;
     struct ical_node *renewed = itip_derive(t, series, id);
-    return renewed && itip_same(t, copy->master, series->master, ITIP_TIMES) ? renewed : NULL;
+    return renewed && itip_keeps(t, copy, series, itip_key(t, id)) ? renewed : NULL;
 }
 
 struct itip_meeting *itip_copy_update(struct itip *t, const struct itip_meeting *copy, const struct itip_meeting *view,
@@ -181,12 +183,14 @@ static void stamp_record(struct ical_node *entry, const struct ical_node *given)
         ical_set(entry, ITIP_MAIL_STAMP, slice_first(ical_value(given, "DTSTAMP"), ICAL_TIME_TEXT_SIZE));
 }
 
-/* The sender cannot answer for the attendee. */
+/* The sender cannot answer for the attendee, who stays on the list even if the update names only the sender's own mailing list. */
 static void request_add(struct itip *t, struct ical_node *top, const struct ical_node *given,
-                        const struct ical_node *old, const struct itip_party *party)
+                        const struct ical_node *old, const struct itip_party *party, bool is_shortened)
 {
     struct ical_node *entry = entry_adopt(t, top, given, old, party);
-    bool stands = itip_same(t, entry, old, ITIP_TIMES) && !itip_is_canceled(old);
+    bool stands = (is_shortened || itip_same(t, entry, old, ITIP_TIMES)) && !itip_is_canceled(old);
+    if (!itip_attendee(entry, party, false) && itip_attendee(old, party, false))
+        ical_append(entry, ical_clone(t->arena, itip_attendee(old, party, false)));
     itip_answer_set(entry, party, itip_answer(stands ? itip_attendee(old, party, false) : NULL));
     stamp_record(entry, given);
 }
@@ -201,9 +205,11 @@ static void cancel_add(struct ical_node *top, const struct ical_node *given, con
 }
 
 /* A CANCEL that names attendees and has no STATUS removes only those (RFC 5546 3.2.5). */
-static bool concerns(const struct ical_node *given, const struct itip_party *party, bool cancels)
+static bool concerns(const struct ical_node *given, const struct ical_node *old, const struct itip_party *party,
+                     bool cancels)
 {
-    if (cancels && (itip_is_canceled(given) || !ical_property(given, "ATTENDEE")))
+    if (!party || (cancels ? itip_is_canceled(given) || !ical_property(given, "ATTENDEE")
+                           : itip_attendee(old, party, false) && !itip_is_canceled(old)))
         return true;
     return itip_attendee(given, party, false) || itip_attendee(given, party, true);
 }
@@ -234,21 +240,23 @@ static void zones_keep(struct ical_node *top, const struct ical_node *from)
     number_map_close(&present);
 }
 
-/* Outlook and Gmail send a series and its overrides in separate messages, so only a later revision ends an override. */
-static bool outlasts(const struct itip *t, const struct itip_meeting *copy, const struct ical_node *old,
+/* Outlook and Gmail send a series and its overrides in separate messages, so only a later revision ends an override, and not one
+ * that just shortens the series. */
+static bool outlasts(struct itip *t, const struct itip_meeting *copy, const struct ical_node *old,
                      const struct itip_meeting *series)
 {
     uint64_t sequence = itip_sequence(series->master);
     if (itip_find(&series->excluded, itip_key(t, itip_id(old))) || itip_is_canceled(copy->master))
         return false;
-    return !copy->master || (itip_same(t, copy->master, series->master, ITIP_TIMES) &&
-                             (sequence <= itip_sequence(old) || sequence == itip_sequence(copy->master)));
+    return !copy->master || (itip_keeps(t, copy, series, itip_key(t, itip_id(old))) &&
+                             (sequence <= itip_sequence(old) || sequence == itip_sequence(copy->master) ||
+                              itip_is_shortened(t, copy, series)));
 }
 
 /* Within one revision of a series, further exclusions are the attendee's. */
 static void exclusions_carry(struct itip *t, struct itip_meeting *result, const struct itip_meeting *copy)
 {
-    if (!itip_same(t, copy->master, result->master, ITIP_TIMES | ITIP_SEQUENCE))
+    if (!itip_same(t, copy->master, result->master, ITIP_TIMES | ITIP_SEQUENCE) && !itip_is_shortened(t, copy, result))
         return;
     for (size_t i = 0; i < copy->excluded.n; i++)
         if (!itip_find(&result->excluded, copy->excluded.slots[i].key) &&
@@ -266,9 +274,53 @@ static void entry_carry(struct itip *t, struct itip_meeting *result, const struc
     else if (result->master && itip_method_of(message->top) == ITIP_CANCEL)
         cancel_add(result->top, message->master, old);
     else if (result->master && renewed)
-        request_add(t, result->top, renewed, old, party);
+        request_add(t, result->top, renewed, old, party, false);
     else if (!result->master || outlasts(t, copy, old, result))
         ical_append(result->top, ical_clone(t->arena, old));
+}
+
+/* "This and all following" (RFC 5546 3.2.5). Few clients understand RANGE, so the series gets an end instead. */
+static struct itip_meeting *future_cancel(struct itip *t, const struct itip_meeting *copy,
+                                          const struct ical_node *given)
+{
+    int64_t key = itip_key(t, itip_id(given));
+    struct itip_meeting *m = itip_open(t, ical_clone(t->arena, copy->top));
+    if (m->master && itip_end_before(t, m, key)) {
+        if (itip_sequence(given) > itip_sequence(m->master))
+            itip_number_set(m->master, "SEQUENCE", itip_sequence(given));
+        stamp_record(m->master, given);
+        return m;
+    }
+    for (size_t i = 0; i < m->entries.n; i++) {
+        if (m->master || m->entries.slots[i].key >= key) {
+            cancel_add(m->top, given, m->entries.slots[i].node);
+            ical_remove(m->entries.slots[i].node);
+        }
+    }
+    return itip_open(t, m->top);
+}
+
+struct itip_meeting *itip_answers_adopt(struct itip *t, const struct itip_meeting *copy,
+                                        const struct itip_meeting *given, const struct itip_party *party)
+{
+    struct itip_meeting *m = itip_open(t, ical_clone(t->arena, copy->top));
+    bool is_answered = false;
+    ICAL_EACH_ENTRY(entry, given->top) {
+        const struct ical_node *attendee = itip_attendee(entry, party, false);
+        struct ical_node *own = itip_occurrence(t, m, itip_id(entry));
+        bool stands =
+            entry == given->master ? own && !itip_adds(t, given, copy, false) : itip_same(t, own, entry, ITIP_TIMES);
+        if (itip_answer_is(attendee, "NEEDS-ACTION") || !own || itip_is_canceled(own) || !stands)
+            continue;
+        itip_answer_set(own, party, itip_answer(attendee));
+        if (!ical_component(own, "VALARM"))
+            ICAL_EACH_COMPONENT(alarm, entry, "VALARM")
+                ical_append(own, ical_clone(t->arena, alarm));
+        if (!own->parent)
+            ical_append(m->top, own);
+        is_answered = true;
+    }
+    return is_answered ? itip_open(t, m->top) : NULL;
 }
 
 struct itip_meeting *itip_mail_apply(struct itip *t, const struct itip_meeting *copy,
@@ -280,10 +332,12 @@ struct itip_meeting *itip_mail_apply(struct itip *t, const struct itip_meeting *
     for (size_t i = 0; i < message->entries.n; i++) {
         const struct ical_node *given = people_inherit(t, message->entries.slots[i].node, message->master);
         const struct ical_node *old = itip_occurrence(t, copy, itip_id(given));
-        if (!concerns(given, party, cancels) || is_outdated(given, old || !copy ? old : copy->master))
+        if (!concerns(given, old, party, cancels) || is_outdated(given, old || !copy ? old : copy->master))
             continue;
         if (!cancels) {
-            request_add(t, top, given, old, party);
+            request_add(t, top, given, old, party, !itip_id(given) && itip_is_shortened(t, copy, message));
+        } else if (copy && ical_param_is(itip_id(given), "RANGE", "THISANDFUTURE")) {
+            return future_cancel(t, copy, given);
         } else if (old) {
             cancel_add(top, given, old);
         } else if (copy && given == message->master) { /* the party has only single occurrences */

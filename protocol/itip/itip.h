@@ -21,6 +21,8 @@ struct itip_edit {
     const struct itip_party *owner;
     bool merges;                         /* If-Schedule-Tag-Match: the client may not have seen all answers */
     const struct number_map *colleagues; /* by itip_address_key: nobody else may answer for them */
+    uint64_t least_sequence; /* unless 0, attendees do not have `before`: all are asked again, with this SEQUENCE */
+    bool is_sent;            /* the client has mailed `after` itself, so its SEQUENCE stays */
 };
 /* Completes `after`: keeps the attendees' answers or, if the time has changed, resets them, and raises SEQUENCE. */
 void itip_organizer_edit(struct itip *t, const struct itip_edit *edit);
@@ -49,9 +51,14 @@ struct itip_meeting *itip_reply(struct itip *t, const struct itip_meeting *befor
 /* Makes the attendee's new copy of a view, with what is personal in `copy`. */
 struct itip_meeting *itip_copy_update(struct itip *t, const struct itip_meeting *copy, const struct itip_meeting *view,
                                       const struct itip_party *party);
-/* The copy after a mailed REQUEST or CANCEL. NULL: the message is outdated, or not for this party. */
+/* The copy after a mailed REQUEST or CANCEL. NULL: the message is outdated, or not for this party.
+ * Without a party, it is the organizer's copy. */
 struct itip_meeting *itip_mail_apply(struct itip *t, const struct itip_meeting *copy,
                                      const struct itip_meeting *message, const struct itip_party *party);
+/* The copy with the answers and alarms of `given`, an invitation that a client has stored without knowing of the copy. NULL: it is
+ * outdated. */
+struct itip_meeting *itip_answers_adopt(struct itip *t, const struct itip_meeting *copy,
+                                        const struct itip_meeting *given, const struct itip_party *party);
 /* Whether a REQUEST has nothing newer than `last`: the same organizer's CANCEL, or a copy that was deleted at ended_s. */
 bool itip_precedes_end(const struct itip *t, const struct itip_meeting *request, const struct itip_meeting *last,
                        int64_t ended_s);
@@ -60,15 +67,18 @@ bool itip_is_attending(const struct itip_meeting *m, const struct itip_party *pa
 
 /* ---- iMIP (RFC 6047) ---- */
 
+enum itip_language { ITIP_ENGLISH, ITIP_CHINESE };
 struct itip_mail {
     const struct ical_node *message;
+    const struct itip_meeting *before; /* what the recipients have, or NULL */
     struct slice from, from_name;
     const struct slice *to;
     size_t to_n;
     struct slice id; /* the left part of Message-ID */
     bool is_update;
+    enum itip_language language;
 };
 /* Appends a message with a text part and a calendar part. */
-void itip_mail_write(const struct itip *t, const struct itip_mail *mail, struct buf *out);
+void itip_mail_write(struct itip *t, const struct itip_mail *mail, struct buf *out);
 
 #endif

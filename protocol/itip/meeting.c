@@ -78,6 +78,7 @@ void itip_reindex(struct itip *t, struct itip_meeting *m)
 {
     struct buf slots = {0};
     m->master = ical_master(m->top);
+    *(m->series = arena_alloc(t->arena, sizeof *m->series)) = (struct itip_series){0};
     ICAL_EACH_ENTRY(entry, m->top)
         index_add(&slots, itip_key(t, itip_id(entry)), entry);
     m->entries = index_finish(t, &slots);
@@ -190,7 +191,7 @@ struct ical_node *itip_derive(struct itip *t, const struct itip_meeting *m, cons
     static const char *const dropped[] = {"RRULE", "RDATE", "EXRULE", "EXDATE", "DTSTART", "DTEND", "DUE"};
     if (!m || !id || itip_is_exhausted(t) || itip_find(&m->excluded, itip_key(t, id)))
         return NULL;
-    if (!ical_property(m->master, "RRULE") && !ical_property(m->master, "RDATE"))
+    if (!itip_recurs(m->master))
         return NULL;
     struct ical_node *entry = itip_copy(t, m->master);
     for (size_t i = 0; i < sizeof dropped / sizeof *dropped; i++)
@@ -318,12 +319,37 @@ bool itip_same_meeting(struct itip *t, const struct itip_meeting *a, const struc
     return a && b && is_within(t, a, b, aspects) && is_within(t, b, a, aspects);
 }
 
+uint64_t itip_digest(struct itip *t, const struct itip_meeting *m)
+{
+    const struct itip local = {.arena = t->arena, .times = &(struct number_map){0}}; /* tzdata differs between nodes */
+    uint64_t sum = 0;
+    ICAL_EACH_ENTRY(entry, m->top)
+        if (!itip_same(t, entry, itip_derive(t, m, itip_id(entry)), ITIP_TIMES | ITIP_TEXTS))
+            sum +=
+                pair_hash((uint64_t)itip_key(&local, itip_id(entry)), digest(&local, entry, ITIP_TIMES | ITIP_TEXTS));
+    for (size_t i = 0; i < m->excluded.n; i++)
+        sum += pair_hash((uint64_t)itip_key(&local, m->excluded.slots[i].node), 0);
+    return sum | 1;
+}
+
+uint64_t itip_highest_sequence(const struct itip_meeting *m)
+{
+    uint64_t highest = 0;
+    for (size_t i = 0; m && i < m->entries.n; i++)
+        if (itip_sequence(m->entries.slots[i].node) > highest)
+            highest = itip_sequence(m->entries.slots[i].node);
+    return highest;
+}
+
 /* ---- people ---- */
 
 struct slice itip_address(const struct ical_node *property)
 {
     struct slice scheme = SLICE_LITERAL("mailto:"), value = property ? slice_trim(property->value) : (struct slice){0};
-    value = slice_istarts(value, scheme) ? slice_from(value, scheme.n) : ical_param(property, "EMAIL");
+    if (slice_istarts(value, scheme))
+        value = slice_from(value, scheme.n);
+    else if (slice_find(value, '@') == value.n || slice_find(value, ':') < value.n || slice_find(value, '/') < value.n)
+        value = ical_param(property, "EMAIL"); /* but Zoom gives a bare address */
     for (size_t i = 0; i < value.n; i++)
         if (value.p[i] <= ' ' || value.p[i] == '<' || value.p[i] == '>' || value.p[i] == ',')
             return (struct slice){0};

@@ -5,7 +5,7 @@
 #define PROTOCOL_ITIP_MEETING_H
 
 #include "base/number_map.h"
-#include "protocol/ical/datetime.h"
+#include "protocol/ical/instance.h"
 #include "protocol/ical/tree.h"
 
 /* The last SEQUENCE that attendees were sent, if later ones only canceled occurrences. */
@@ -19,6 +19,8 @@ struct itip {
     int64_t now_s;
     struct number_map *times; /* from itip_time_key to UTC; the caller fills it. Other times are taken as UTC */
     size_t copied;            /* bytes, by itip_copy */
+    /* Optional: the instances of a VCALENDAR, sorted by start. 0 if they are not known, and any change of a rule then moves all. */
+    size_t (*expand)(struct itip *t, struct slice text, struct ical_range range, struct ical_instance **instances_r);
 };
 uint64_t itip_time_key(struct slice zone, int64_t local_s);
 /* Copies a node that may be copied once for each occurrence. NULL beyond a limit: all results must then be discarded. */
@@ -39,6 +41,11 @@ struct itip_meeting {
     struct ical_node *top, *master;
     struct itip_index entries;
     struct itip_index excluded; /* a detached RECURRENCE-ID for each value of EXDATE */
+    struct itip_series {
+        bool is_read;
+        struct ical_instance *instances;
+        size_t n;
+    } * series; /* series.c's cache */
 };
 /* NULL if top is NULL or has no entries. */
 struct itip_meeting *itip_open(struct itip *t, struct ical_node *top);
@@ -75,6 +82,24 @@ bool itip_same(const struct itip *t, const struct ical_node *a, const struct ica
 bool itip_same_meeting(struct itip *t, const struct itip_meeting *a, const struct itip_meeting *b, unsigned aspects);
 /* Whether `a` excludes an occurrence that `b` does not. */
 bool itip_excludes_more(const struct itip_meeting *a, const struct itip_meeting *b);
+
+/* Of the times and texts of all occurrences; never 0. It is the same on every node, and answers do not change it. */
+uint64_t itip_digest(struct itip *t, const struct itip_meeting *m);
+uint64_t itip_highest_sequence(const struct itip_meeting *m);
+
+/* ---- series (series.c). Rules are evaluated for ten years from now ---- */
+
+bool itip_recurs(const struct ical_node *entry);
+size_t itip_instances(struct itip *t, const struct ical_node *top, int64_t from_s, struct ical_instance **instances_r);
+/* Whether both masters have this occurrence at the same time. Exclusions do not count. */
+bool itip_keeps(struct itip *t, const struct itip_meeting *before, const struct itip_meeting *after, int64_t key);
+/* Whether the new master has an occurrence that the old one lacks, and so needs new answers. The past counts only if no occurrence
+ * is left. restores: one that was excluded counts too. */
+bool itip_adds(struct itip *t, const struct itip_meeting *before, const struct itip_meeting *after, bool restores);
+/* Whether the rules have changed, and only lost occurrences. */
+bool itip_is_shortened(struct itip *t, const struct itip_meeting *before, const struct itip_meeting *after);
+/* Removes this occurrence and all later ones. False: none would be left, and nothing is changed. */
+bool itip_end_before(struct itip *t, struct itip_meeting *m, int64_t key);
 
 /* ---- people ---- */
 

@@ -1,13 +1,12 @@
 /* iTIP messages, and their form as mail (RFC 6047). Pure. */
 #include "base/base64.h"
-#include "base/civil.h"
 #include "base/domain_part.h"
-#include "protocol/itip/itip.h"
+#include "protocol/itip/words.h"
 #include "protocol/mime/compose.h"
 #include "protocol/mime/date.h"
 
 #define BOUNDARY "=_calendar" /* neither encoding can produce it */
-enum { LINE_BYTES = 57, TITLE_MAX = 300 };
+enum { LINE_BYTES = 57 };
 
 static const char *const methods[ITIP_METHODS] = {"REQUEST", "CANCEL", "REPLY"};
 
@@ -46,58 +45,6 @@ struct ical_node *itip_message(struct itip *t, const struct itip_meeting *m, enu
 
 /* ---- mail ---- */
 
-static void title_write(const struct itip_mail *mail, const struct ical_node *entry, struct buf *out)
-{
-    const struct ical_node *attendee = ical_property(entry, "ATTENDEE");
-    struct slice summary = ical_text(ical_property(entry, "SUMMARY"));
-    enum itip_method method = itip_method_of(mail->message);
-    buf_append_str(out, method == ITIP_CANCEL    ? "Canceled: "
-                        : method == ITIP_REQUEST ? (mail->is_update ? "Updated invitation: " : "Invitation: ")
-                        : itip_answer_is(attendee, "ACCEPTED")  ? "Accepted: "
-                        : itip_answer_is(attendee, "DECLINED")  ? "Declined: "
-                        : itip_answer_is(attendee, "TENTATIVE") ? "Tentative: "
-                                                                : "Reply: ");
-    mime_line_write(summary.n > 0 ? summary : SLICE_LITERAL("(no title)"), TITLE_MAX, out);
-}
-
-static void time_write(const char *label, const struct ical_node *property, struct buf *out)
-{
-    struct ical_time time;
-    if (!property || !ical_time_read(slice_trim(property->value), &time))
-        return;
-    int64_t day = ical_floor_div(time.s, ICAL_DAY_S);
-    int minute = (int)((time.s - day * ICAL_DAY_S) / 60);
-    struct civil_date date = civil_date_of_day(day - (time.form == ICAL_FORM_DATE && ical_is(property, "DTEND")));
-    buf_printf(out, "%s: %04d-%02d-%02d", label, date.year, date.month, date.day);
-    if (time.form != ICAL_FORM_DATE) {
-        buf_printf(out, " %02d:%02d ", minute / 60, minute % 60);
-        buf_append_slice(out, time.form == ICAL_FORM_UTC ? SLICE_LITERAL("UTC") : ical_param(property, "TZID"));
-    }
-    buf_append_byte(out, '\n');
-}
-
-static void line_write(const char *label, struct slice text, struct buf *out)
-{
-    if (text.n > 0)
-        buf_printf(out, "%s%.*s\n", label, (int)text.n, (const char *)text.p);
-}
-
-static void entry_describe(const struct itip_mail *mail, const struct ical_node *entry, struct buf *out)
-{
-    title_write(mail, entry, out);
-    buf_append_str(out, "\n\n");
-    time_write("Only the occurrence of", itip_id(entry), out);
-    time_write("Start", ical_property(entry, "DTSTART"), out);
-    time_write("End", ical_property(entry, "DTEND"), out);
-    time_write("Due", ical_property(entry, "DUE"), out);
-    if (ical_property(entry, "RRULE"))
-        buf_append_str(out, "This event repeats.\n");
-    line_write("Location: ", ical_text(ical_property(entry, "LOCATION")), out);
-    line_write("Organizer: ", itip_address(ical_property(entry, "ORGANIZER")), out);
-    line_write("\n", ical_text(ical_property(entry, "DESCRIPTION")), out);
-    buf_append_byte(out, '\n');
-}
-
 static void header_write(const struct itip *t, const struct itip_mail *mail, struct buf *out)
 {
     struct buf text = {0};
@@ -107,7 +54,7 @@ static void header_write(const struct itip *t, const struct itip_mail *mail, str
         buf_printf(&text, "%s%.*s", i ? ", " : "", (int)mail->to[i].n, (const char *)mail->to[i].p);
     mime_raw_field_write(SLICE_LITERAL("To"), buf_slice(&text), out);
     buf_clear(&text);
-    title_write(mail, ical_entry_next(mail->message, NULL), &text);
+    itip_subject_write(mail, ical_entry_next(mail->message, NULL), &text);
     mime_text_field_write(SLICE_LITERAL("Subject"), buf_slice(&text), out);
     buf_close(&text);
     buf_append_str(out, "Date: ");
@@ -120,14 +67,13 @@ static void header_write(const struct itip *t, const struct itip_mail *mail, str
 }
 
 /* Outlook shows its buttons only if the calendar is an alternative with a method, and not an attachment. */
-void itip_mail_write(const struct itip *t, const struct itip_mail *mail, struct buf *out)
+void itip_mail_write(struct itip *t, const struct itip_mail *mail, struct buf *out)
 {
     struct buf text = {0}, calendar = {0};
     struct slice method = ical_value(mail->message, "METHOD");
     header_write(t, mail, out);
     buf_append_str(out, "\r\n--" BOUNDARY "\r\n");
-    ICAL_EACH_ENTRY(entry, mail->message)
-        entry_describe(mail, entry, &text);
+    itip_text_write(t, mail, &text);
     mime_text_part_write(buf_slice(&text), out);
     buf_printf(out,
                "\r\n--" BOUNDARY "\r\nContent-Type: text/calendar; charset=UTF-8; method=%.*s\r\n"

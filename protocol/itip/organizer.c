@@ -18,10 +18,9 @@ static bool repeats_master(struct itip *t, const struct itip_meeting *m, const s
 
 static void overrides_restore(struct itip *t, const struct itip_edit *e)
 {
-    if (!itip_same(t, e->before->master, e->after->master, ITIP_TIMES))
-        return;
     ICAL_EACH_ENTRY(old, e->before->top) {
-        if (itip_entry(t, e->after, itip_id(old)) || !repeats_master(t, e->before, old))
+        if (itip_entry(t, e->after, itip_id(old)) || !repeats_master(t, e->before, old) ||
+            !itip_keeps(t, e->before, e->after, itip_key(t, itip_id(old))))
             continue;
         struct ical_node *entry = itip_derive(t, e->after, itip_id(old));
         if (entry)
@@ -69,7 +68,8 @@ static void answers_settle(struct itip *t, const struct itip_edit *e, struct ica
 static void sequence_settle(struct itip *t, const struct itip_edit *e, struct ical_node *entry,
                             const struct ical_node *old, bool is_moved)
 {
-    bool is_shortened = entry == e->after->master && itip_excludes_more(e->after, e->before);
+    bool is_shortened =
+        entry == e->after->master && (itip_excludes_more(e->after, e->before) || !itip_same(t, entry, old, ITIP_TIMES));
     uint64_t least =
         itip_sequence(old) + (is_moved || is_shortened || itip_is_canceled(entry) != itip_is_canceled(old));
     if (itip_sequence(entry) < least)
@@ -86,7 +86,7 @@ static void reversions_settle(struct itip *t, const struct itip_edit *e)
 {
     ICAL_EACH_ENTRY(old, e->before->top) {
         if (itip_entry(t, e->after, itip_id(old)) || !itip_derive(t, e->after, itip_id(old)) ||
-            repeats_master(t, e->before, old))
+            repeats_master(t, e->before, old) || !itip_keeps(t, e->before, e->after, itip_key(t, itip_id(old))))
             continue;
         uint64_t least =
             1 + itip_sequence(itip_sequence(old) > itip_sequence(e->before->master) ? old : e->before->master);
@@ -102,15 +102,20 @@ void itip_organizer_edit(struct itip *t, const struct itip_edit *e)
         overrides_restore(t, e);
     ICAL_EACH_ENTRY(entry, e->after->top) {
         const struct ical_node *old = itip_occurrence(t, e->before, itip_id(entry));
-        bool is_moved = old && (!itip_same(t, entry, old, ITIP_TIMES) ||
-                                (entry == e->after->master && itip_excludes_more(e->before, e->after)));
+        bool is_moved =
+            e->least_sequence || (old && (entry == e->after->master ? itip_adds(t, e->before, e->after, true)
+                                                                    : !itip_same(t, entry, old, ITIP_TIMES)));
         if (e->merges)
             members_restore(t, entry, old);
         answers_settle(t, e, entry, old, is_moved);
-        if (old)
+        if (old && !e->is_sent)
             sequence_settle(t, e, entry, old, is_moved);
+        if (itip_sent_sequence(entry) < e->least_sequence)
+            ical_remove_all(entry, ITIP_SENT_SEQUENCE);
+        if (itip_sequence(entry) < e->least_sequence)
+            itip_number_set(entry, "SEQUENCE", e->least_sequence);
     }
-    if (e->before)
+    if (e->before && !e->is_sent)
         reversions_settle(t, e);
 }
 
@@ -158,12 +163,16 @@ struct itip_meeting *itip_updates(struct itip *t, const struct itip_meeting *bef
     return itip_open(t, top);
 }
 
-static void cancellation_add(struct ical_node *top, const struct ical_node *old, uint64_t sequence)
+/* now: the canceled entry, which may have a note for the attendees, or NULL. */
+static void cancellation_add(struct ical_node *top, const struct ical_node *old, const struct ical_node *now,
+                             uint64_t sequence)
 {
     if (!old || itip_is_canceled(old))
         return;
     struct ical_node *entry = ical_append(top, ical_clone(top->arena, old));
     ical_set(entry, "STATUS", SLICE_LITERAL("CANCELLED"));
+    if (ical_property(now, "COMMENT"))
+        ical_set(entry, "COMMENT", ical_value(now, "COMMENT"));
     itip_number_set(entry, "SEQUENCE", sequence > itip_sequence(old) ? sequence : itip_sequence(old));
 }
 
@@ -179,17 +188,17 @@ struct itip_meeting *itip_cancellations(struct itip *t, const struct itip_meetin
         const struct ical_node *old = before->entries.slots[i].node, *now = itip_occurrence(t, after, itip_id(old));
         if (now && !itip_is_canceled(now))
             continue;
-        cancellation_add(top, old, is_deleted ? itip_sequence(old) + 1 : now ? itip_sequence(now) : sequence);
+        cancellation_add(top, old, now, is_deleted ? itip_sequence(old) + 1 : now ? itip_sequence(now) : sequence);
         if (old == before->master)
             return itip_open(t, top);
     }
     for (size_t i = 0; after && i < after->excluded.n; i++)
         if (!itip_entry(t, before, after->excluded.slots[i].node))
-            cancellation_add(top, itip_derive(t, before, after->excluded.slots[i].node), sequence);
+            cancellation_add(top, itip_derive(t, before, after->excluded.slots[i].node), NULL, sequence);
     for (size_t i = 0; after && i < after->entries.n; i++) {
         const struct ical_node *now = after->entries.slots[i].node;
         if (itip_is_canceled(now) && !itip_entry(t, before, itip_id(now)))
-            cancellation_add(top, itip_derive(t, before, itip_id(now)), itip_sequence(now));
+            cancellation_add(top, itip_derive(t, before, itip_id(now)), now, itip_sequence(now));
     }
     return itip_open(t, top);
 }

@@ -28,7 +28,7 @@ static bool entry_replace(const struct mirror_place *p, struct slice key, struct
     struct key k;
     uint64_t version = key.n == 16 ? get_be64(key.p + 8) : 0;
     if (!dav_version_is_valid(version) || name.n == 0 || name.n > DAV_NAME_MAX ||
-        !dav_mirror_collection(p, get_be64(key.p), c_r) || c_r->id == DAV_ID_HOME)
+        !dav_mirror_collection(p, get_be64(key.p), c_r))
         return false;
     *e_r = dav_mirror_begin(p, version);
     entry_drop(e_r, c_r, version);

@@ -3,6 +3,7 @@
  *   *("dav.open" *"dav.item" "dav.close") *"dav.grant" */
 #include "store/account/stream.h"
 #include "store/dav_restore.h"
+#include "store/meetings.h"
 #include "store/tables/dav_schema.h"
 
 struct opened {
@@ -150,8 +151,11 @@ static int items_flush(struct account_load *l)
     struct dav_load *d = l->dav;
     if (!d->command)
         return 0;
+    if (!load_view(l))
+        return ERR_UNAVAILABLE;
+    (void)meetings_review_add(l->view, &d->batch, d->command, false);
     int rc = load_commit(l, d->command, NULL);
-    l->totals->items += rc ? 0 : d->command->dav_write->n_changes;
+    l->totals->items += rc || d->to.collection.id == DAV_ID_HOME ? 0 : d->command->dav_write->n_changes;
     d->command = NULL;
     arena_reset(&d->batch);
     if (rc == ERR_CONFLICT || rc == ERR_EXISTS)
@@ -177,6 +181,9 @@ static int booking_flush(struct account_load *l)
 static int item_load(struct account_load *l, const struct content *in)
 {
     struct dav_load *d = l->dav;
+    bool is_record = d->to.collection.id == DAV_ID_HOME; /* those of an existing account are newer */
+    if (is_record && (!l->is_new || store_view_format(l->view) < STORE_FORMAT_MEETINGS))
+        return 0;
     if (d->existed && dav_restore_is_present(l->view, &d->to.collection, &in->item, !l->is_new))
         return 0;
     if (!l->is_new && in->item.modified_ms < l->since_ms) {
@@ -189,7 +196,9 @@ static int item_load(struct account_load *l, const struct content *in)
     if (!d->command)
         d->command = dav_command_new(&d->batch, 0);
     Merlion__DavWrite *w = d->command->dav_write;
-    dav_restore_item(l->view, &d->batch, w, &d->to.collection, in->item, in->bytes)->ignores_quota = l->is_new;
+    Merlion__DavChange *put = dav_restore_item(l->view, &d->batch, w, &d->to.collection, in->item, in->bytes);
+    put->ignores_quota = l->is_new;
+    put->by_server = is_record;
     if (d->books_room)
         return booking_flush(l);
     return w->n_changes == DAV_CHANGES_MAX || d->batch.total >= DAV_RESTORE_BYTES ? items_flush(l) : 0;

@@ -2,6 +2,7 @@
 #include "store/account_parts.h"
 #include "store/apply/dav_state.h"
 #include "store/apply/domain_limits.h"
+#include "store/meetings.h"
 #include "store/waiting.h"
 
 enum { PROPERTY_COUNT_MAX = 256 };
@@ -169,8 +170,9 @@ static int room_check(const struct check *x)
 static int put_check(const struct check *x)
 {
     const Merlion__DavItem *item = x->change->item;
+    bool takes_records = x->s->st.format >= STORE_FORMAT_MEETINGS && x->change->by_server;
     if (!item || x->name.n == 0 || item->data.len == 0 || item->start_s > item->end_s ||
-        x->change->collection == DAV_ID_HOME)
+        (x->change->collection == DAV_ID_HOME && !takes_records))
         return refuse(x, ERR_INVALID, "malformed item");
     if (item->size > DAV_ITEM_MAX || item->data.len > dav_data_max(item->size) || item->uid.len > DAV_UID_MAX ||
         item->summary.len > DAV_SUMMARY_MAX || strlen(item->etag) > DAV_TAG_MAX ||
@@ -178,7 +180,7 @@ static int put_check(const struct check *x)
         return refuse(x, ERR_TOOBIG, "the item or its UID is too large");
     if (is_uid_taken(x))
         return refuse(x, ERR_EXISTS, "another item of the collection has this UID");
-    if (x->change->collection == DAV_ID_INBOX)
+    if (!dav_is_counted(x->change->collection))
         return 0;
     x->plan->growth = (int64_t)item->size - x->old.size;
     return room_check(x);
@@ -186,7 +188,7 @@ static int put_check(const struct check *x)
 
 static int delete_check(const struct check *x)
 {
-    x->plan->growth = x->change->collection == DAV_ID_INBOX ? 0 : -(int64_t)x->old.size;
+    x->plan->growth = dav_is_counted(x->change->collection) ? -(int64_t)x->old.size : 0;
     return x->old.version ? 0 : refuse(x, ERR_NOTFOUND, "no such item");
 }
 

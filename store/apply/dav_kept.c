@@ -26,7 +26,7 @@ bool dav_kept_exceeds(const struct dav_edit *e, unsigned times)
 
 static bool is_wanted(const struct dav_edit *e, const struct dav_kept *kept)
 {
-    return kept->from.id != DAV_ID_INBOX &&
+    return dav_is_counted(kept->from.id) &&
            (e->account->r.held || (!kept->is_replaced && period_ms(e) > 0 && !dav_kept_exceeds(e, 2)));
 }
 

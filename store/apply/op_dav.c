@@ -1,5 +1,6 @@
 /* The command DavWrite: applies the changes to calendars and contacts once dav_check.c has accepted all of them. Applier thread. */
 #include "store/apply/dav_state.h"
+#include "store/meetings.h"
 #include "store/tables/global_id_schema.h"
 
 enum { TOMBSTONE_STEPS = 4 }; /* a collection keeps this many steps' worth, and one more for each item */
@@ -8,7 +9,7 @@ void dav_usage_add(struct dav_edit *e, struct dav_collection *c, int64_t items, 
 {
     c->items += (uint64_t)items;
     c->bytes += (uint64_t)bytes;
-    if (c->id == DAV_ID_INBOX)
+    if (!dav_is_counted(c->id))
         return;
     e->head.items += (uint64_t)items;
     e->account->usage.dav_bytes += (uint64_t)bytes;
@@ -40,11 +41,15 @@ static void item_delete(struct dav_edit *e, struct dav_collection *c, struct sli
             break;
 }
 
-static void inbox_trim(struct dav_edit *e, struct dav_collection *c)
+static void oldest_trim(struct dav_edit *e, struct dav_collection *c)
 {
     struct key k;
     struct dav_item oldest;
-    while ((c->items > DAV_INBOX_ITEMS || c->bytes > DAV_INBOX_BYTES) &&
+    bool is_inbox = c->id == DAV_ID_INBOX;
+    uint64_t items = is_inbox ? DAV_INBOX_ITEMS : MEETING_RECORDS_MAX;
+    uint64_t bytes = is_inbox ? DAV_INBOX_BYTES : MEETING_RECORD_BYTES;
+    unsigned left = DAV_INBOX_ITEMS + 1; /* bounds the step; later ones go on */
+    while ((c->items > items || c->bytes > bytes) && left-- > 0 &&
            dav_row_first(e->s, DAV_KEY(&k, ITEM, c->account, c->id), dav_item_fields, &oldest).n) {
         c->version = ++e->head.version;
         item_delete(e, c, oldest.name, false);
@@ -74,8 +79,8 @@ static void item_put(struct dav_edit *e, struct dav_collection *c, struct slice 
     dav_item_link(e->s, c, &item);
     dav_opaque_put(e->s, DAV_KEY(&k, DATA, c->account, item.version), slice_make(in->data.data, in->data.len));
     dav_usage_add(e, c, 1, item.size);
-    if (c->id == DAV_ID_INBOX)
-        inbox_trim(e, c);
+    if (!dav_is_counted(c->id))
+        oldest_trim(e, c);
 }
 
 /* ---- collections and grants ---- */

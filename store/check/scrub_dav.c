@@ -98,7 +98,7 @@ static void collection_visit(struct walk *w, const struct dav_scan *row)
     struct key k;
     struct dav_collection *c = &w->collection;
     fields_read_all(row->value, dav_collection_fields, c);
-    if (c->id != DAV_ID_INBOX) {
+    if (dav_is_counted(c->id)) {
         w->head.items -= c->items;
         w->bytes += c->bytes;
     }

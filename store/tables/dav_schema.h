@@ -92,6 +92,11 @@ static inline uint64_t dav_time_ordered(int64_t time)
 }
 uint64_t dav_span_class_max(unsigned span_class); /* seconds */
 
+/* The scheduling inbox and the records of meetings are the server's: they have limits of their own, and are not retained. */
+static inline bool dav_is_counted(uint64_t collection)
+{
+    return collection != DAV_ID_INBOX && collection != DAV_ID_HOME;
+}
 static inline bool dav_uid_is_indexed(uint64_t collection, struct slice uid)
 {
     return uid.n > 0 && collection != DAV_ID_INBOX;

@@ -1,7 +1,7 @@
 /* The stored form of a scheduling job. Pure. */
 #include "store/schedule_job.h"
 
-enum { VERSION = 1, MAIL_FORCED = 1, MAIL_OUTSIDE = 2, MAIL_MARKED = 4 };
+enum { VERSION = 1, MAIL_FORCED = 1, MAIL_OUTSIDE = 2, MAIL_MARKED = 4, MAIL_FROM_COPY = 8, MAIL_NOTICE = 16 };
 
 struct slice schedule_job_pack(struct arena *a, const struct schedule_job *job)
 {
@@ -42,7 +42,8 @@ void schedule_mail_write(const struct schedule_mail *mail, struct buf *out)
 {
     buf_put_u8(out, mail->method);
     buf_put_u8(out, (uint8_t)((mail->is_forced ? MAIL_FORCED : 0) | (mail->is_outside ? MAIL_OUTSIDE : 0) |
-                              (mail->mark ? MAIL_MARKED : 0)));
+                              (mail->mark ? MAIL_MARKED : 0) | (mail->is_from_copy ? MAIL_FROM_COPY : 0) |
+                              (mail->is_notice ? MAIL_NOTICE : 0)));
     buf_put_u64(out, mail->group);
     buf_put_bytes(out, mail->to);
     if (mail->mark)
@@ -56,6 +57,8 @@ bool schedule_mail_next(struct slice *list, struct schedule_mail *mail_r)
     uint8_t flags = read_u8(&r);
     mail_r->is_forced = flags & MAIL_FORCED;
     mail_r->is_outside = flags & MAIL_OUTSIDE;
+    mail_r->is_from_copy = flags & MAIL_FROM_COPY;
+    mail_r->is_notice = flags & MAIL_NOTICE;
     mail_r->group = read_u64(&r);
     mail_r->to = read_bytes(&r, list->n);
     mail_r->mark = flags & MAIL_MARKED ? read_u64(&r) : 0;

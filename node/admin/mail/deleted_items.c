@@ -5,10 +5,13 @@
 #include "node/admin/common/mail.h"
 #include "node/admin/common/moment.h"
 #include "node/admin/steps.h"
+#include "node/core/runtime/frame.h"
 #include "node/groupware/calendar/booking.h"
+#include "node/groupware/scheduling/scheduling.h"
 #include "protocol/ical/tree.h"
 #include "store/dav_kept.h"
 #include "store/dav_restore.h"
+#include "store/meetings.h"
 
 enum { TITLE_MAX = 100, TITLE_SEARCH_BYTES = 64 * 1024 };
 
@@ -204,6 +207,11 @@ static int booking_filter(struct walk *w)
     return 0;
 }
 
+static void reviews_wait(void *services)
+{
+    scheduling_reviews_wait(services);
+}
+
 /* False: the call has failed. */
 static bool step_run(struct walk *w)
 {
@@ -224,11 +232,14 @@ static bool step_run(struct walk *w)
     } else {
         store_dav_kept_each(w->view, w->account, &w->after, entry_visit, w);
     }
+    bool has_meetings = !is_pending && meetings_review_add(w->view, &w->arena, w->command, false);
     int rc = w->status == 0 && w->booking ? booking_filter(w) : w->status;
     if (rc == 0 && (is_pending || w->command->dav_write->n_changes))
         rc = admin_try(w->call, w->command, &outcome);
     else if (rc == 0 && w->is_paused)
         rc = admin_sleep(w->call, 1);
+    if (rc == 0 && has_meetings)
+        (void)frame_work(w->call->frame, w->call->host->services->behind, 1, reviews_wait, w->call->host->services);
     if (rc)
         admin_fail(w->call, rc,
                    rc == ERR_QUOTA ? "raise the quota (mailctl user quota), then run the command again to resume"

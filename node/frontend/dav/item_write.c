@@ -47,6 +47,7 @@ static int schedule(struct dav_request *r, struct dav_item_write *w)
                                     .schedules = w->schedules,
                                     .replies = w->replies,
                                     .merges = w->has_schedule_tag,
+                                    .creates = w->creates,
                                     .may_mail = request_may_send(&r->base)}};
     request_view_close(&r->base);
     scheduling_write(r->base.worker, &s.write);

@@ -5,6 +5,8 @@
 #include "node/frontend/dav/methods.h"
 #include "node/frontend/dav/sharing.h"
 #include "node/frontend/dav/write.h"
+#include "node/groupware/scheduling/scheduling.h"
+#include "node/identity/sharing/room.h"
 #include "protocol/ical/repair.h"
 
 enum { ATTEMPTS_MAX = 30 };
@@ -17,6 +19,7 @@ struct change {
     struct slice summary; /* without bindings */
     struct slice given;   /* write.content before any repair */
     struct slice href;    /* of the item that is stored */
+    bool is_strict;       /* scheduling has not recognized it as a meeting that the calendar already has */
 };
 
 static bool is_off(const struct dav_request *r, const char *field)
@@ -69,6 +72,14 @@ static bool is_same_item(const struct dav_item *a, const struct dav_item *b)
     return a->account == b->account && a->version == b->version;
 }
 
+/* Clients store a mailed invitation as a new item if they have not yet seen the server's copy. */
+static bool may_take_over(struct dav_request *r, const struct change *c, const struct dav_resource *holder)
+{
+    return !c->is_strict && c->write.schedules && holder->item.schedule_tag.n > 0 && scheduling_concerns(r->body) &&
+           (holder->level == DAV_LEVEL_OWNER || !(holder->item.flags & DAV_ITEM_PRIVATE)) &&
+           !room_get(dav_view(r), holder->collection.account, NULL);
+}
+
 static bool uid_check(struct dav_request *r, const struct change *c)
 {
     const struct dav_resource *target = c->write.target;
@@ -82,6 +93,8 @@ static bool uid_check(struct dav_request *r, const struct change *c)
         return true;
     }
     struct dav_resource holder = dav_child_item(target, &other);
+    if (!target->exists && may_take_over(r, c, &holder))
+        return true;
     return dav_refuse_condition(r, 409, target->type == DAV_CONTACT ? "CR:no-uid-conflict" : "C:no-uid-conflict",
                                 dav_href_element(r, &holder), reason);
 }
@@ -124,7 +137,14 @@ static bool source_check(struct dav_request *r, enum dav_level level, const char
 
 static bool put_check(struct dav_request *r, struct change *c)
 {
-    return destination_check(r, c, &r->target) && dav_conditions_check(r) && content_check(r, c, r->body);
+    if (!destination_check(r, c, &r->target))
+        return false;
+    c->write.creates = r->target.exists && slice_eq(dav_header(r, "If-None-Match"), SLICE_LITERAL("*")) &&
+                       !dav_header(r, "If-Match").n && may_take_over(r, c, &r->target);
+    if (c->write.creates && !content_analyze(r, c, r->body))
+        return false;
+    c->write.creates = c->write.creates && slice_eq(c->item.uid, r->target.item.uid);
+    return (c->write.creates || dav_conditions_check(r)) && content_check(r, c, r->body);
 }
 
 static bool post_check(struct dav_request *r, struct change *c)
@@ -196,8 +216,9 @@ static void change_run(struct dav_request *r, struct slice href, bool (*check)(s
                                  .has_schedule_tag = dav_header(r, "If-Schedule-Tag-Match").n > 0},
                        .href = arena_copy(r->arena, href)};
     /* After the other two errors, the checks find the precise refusal. */
-    for (unsigned i = 0; rc == ERR_CONFLICT ? i < ATTEMPTS_MAX : (rc == ERR_EXISTS || rc == ERR_NOTFOUND) && i == 1;
-         i++) {
+    for (unsigned i = 0;
+         rc == ERR_CONFLICT ? i < ATTEMPTS_MAX : (rc == ERR_EXISTS || rc == ERR_NOTFOUND) && !c.is_strict; i++) {
+        c.is_strict |= rc != ERR_CONFLICT;
         if (i > 1)
             back_off(r, i);
         if (dav_has_ended(r) || !check(r, &c) || !dav_memory_charge(r, 0))

@@ -12,6 +12,7 @@ struct dav_item_write {
     struct slice content;
     bool schedules;        /* false for COPY, MOVE and "Scheduling-Enabled: F" */
     bool replies;          /* false for "Schedule-Reply: F" */
+    bool creates;          /* "If-None-Match: *" does not hold, and scheduling decides; it refuses with ERR_EXISTS */
     bool has_schedule_tag; /* If-Schedule-Tag-Match was given, and holds */
 
     /* Results, without quotes. The ETag stays empty if other bytes than `content` were stored (RFC 4791 5.3.4). */

@@ -42,8 +42,13 @@ static void overlaps_mark(const struct booking *b, const struct calendar_item *o
         const struct ical_instance *wanted = &own->instances[i], *taken = other->instances;
         while (k < other->instance_n && (taken[k].busy == ICAL_FREE || taken[k].end <= wanted->start))
             k++;
-        if (k < other->instance_n && taken[k].start < wanted->end && wanted->busy != ICAL_FREE)
-            conflict_mark(b, wanted);
+        if (k == other->instance_n || taken[k].start >= wanted->end || wanted->busy == ICAL_FREE)
+            continue;
+        conflict_mark(b, wanted);
+        if (b->refusal && (!b->refusal->has_conflict || wanted->start < b->refusal->conflict.start)) {
+            b->refusal->has_conflict = true;
+            b->refusal->conflict = *wanted;
+        }
     }
 }
 
@@ -68,9 +73,13 @@ static int range_search(struct search *s)
         if (caller.frame)
             frame_yield(caller.frame);
     }
-    for (size_t i = 0; b->longest_s && i < items[0].instance_n; i++)
-        if (items[0].instances[i].end - items[0].instances[i].start > b->longest_s)
-            conflict_mark(b, &items[0].instances[i]);
+    for (size_t i = 0; b->longest_s && i < items[0].instance_n; i++) {
+        if (items[0].instances[i].end - items[0].instances[i].start <= b->longest_s)
+            continue;
+        conflict_mark(b, &items[0].instances[i]);
+        if (b->refusal)
+            b->refusal->is_too_long = true;
+    }
     buf_close(&s->items);
     arena_close(&s->arena);
     return rc;
@@ -79,7 +88,9 @@ static int range_search(struct search *s)
 int booking_search(const struct booking *b)
 {
     int rc = 0;
-    for (int64_t start = b->span.start; start < b->span.end && rc == 0;) {
+    bool has_future = b->span.end - ICAL_DAY_S > b->now_s; /* a span is padded by a day */
+    for (int64_t start = has_future ? ical_max(b->span.start, b->now_s) : b->span.start;
+         start < b->span.end && rc == 0;) {
         struct search s = {b, .range = {start, (start > b->now_s ? start : b->now_s) + HORIZON_S}};
         rc = range_search(&s);
         start = s.later_s;

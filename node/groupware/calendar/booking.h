@@ -20,8 +20,12 @@ struct booking {
     int64_t longest_s; /* a longer occurrence counts as a conflict; 0: no limit */
     bool *is_taken;    /* out, for each entry; the last one also stands for any further entries */
     size_t entry_n;
+    struct booking_refusal {
+        bool is_too_long, has_conflict;
+        struct ical_instance conflict; /* the event's first occurrence whose time is taken */
+    } * refusal;                       /* out; optional */
 };
-/* What cannot be expanded counts as a conflict. 0 or ERR_UNAVAILABLE. */
+/* Only future occurrences count, if there are any. What cannot be expanded counts as a conflict. 0 or ERR_UNAVAILABLE. */
 int booking_search(const struct booking *b);
 
 /* For an import, undelete or restore: checks a PUT, and adds the condition to it. It must be the only change of its command. Blocks. */

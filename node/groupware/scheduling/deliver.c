@@ -7,10 +7,17 @@ enum { REFRESHED_MAX = 50 }; /* in larger meetings, attendees see others' answer
 
 struct delivery {
     struct scheduler *scheduler;
+    const struct schedule_job *job;
     struct copy organizer;
     struct copy copy;
     const struct itip_party *party;
 };
+
+static void failure_report(struct delivery *d, enum itip_failure failure, struct slice detail)
+{
+    notice_add(d->scheduler, d->job->organizer, d->job->actor, d->organizer.meeting, d->copy.account.address, failure,
+               detail);
+}
 
 static void cancel(struct delivery *d, bool is_room)
 {
@@ -31,26 +38,30 @@ static void cancel(struct delivery *d, bool is_room)
 }
 
 /* booked: the room's copy with its answers. What that lacks is declined. */
-static void room_answers_record(struct delivery *d, const struct itip_meeting *booked)
+static void room_answers_record(struct delivery *d, const struct itip_meeting *booked, struct refusal refusal)
 {
     struct itip *t = &d->scheduler->itip;
+    bool is_lost = false;
     ICAL_EACH_ENTRY(entry, d->organizer.meeting->top) {
         const struct ical_node *given = itip_attendee(itip_entry(t, booked, itip_id(entry)), d->party, false);
-        struct ical_node *attendee = itip_attendee(entry, d->party, false);
+        struct ical_node *attendee = itip_attendee_ensure(entry, d->party);
+        bool had_declined = itip_answer_is(attendee, "DECLINED");
         itip_answer_set(entry, d->party, given ? itip_answer(given) : SLICE_LITERAL("DECLINED"));
+        is_lost |= !had_declined && itip_answer_is(attendee, "DECLINED") && !itip_is_canceled(entry);
         if (itip_answer_is(attendee, "NEEDS-ACTION"))
             continue;
         ical_param_set(attendee, "SCHEDULE-STATUS", SLICE_LITERAL(STATUS_ANSWERED));
         ical_param_remove(attendee, "RSVP");
     }
+    if (is_lost)
+        failure_report(d, refusal.failure, refusal.detail);
 }
 
 static void book(struct delivery *d, const struct itip_meeting *view)
 {
     struct scheduler *s = d->scheduler;
     struct itip_meeting *m = itip_copy_update(&s->itip, d->copy.meeting, view, d->party);
-    room_book(s, &d->copy, m, d->party);
-    room_answers_record(d, m);
+    room_answers_record(d, m, room_book(s, &d->copy, m, d->party));
     inbox_add(s, &d->organizer, itip_reply(&s->itip, view, m, d->party), ITIP_REPLY);
 }
 
@@ -63,10 +74,13 @@ static void invite(struct delivery *d, const struct itip_meeting *view, bool is_
                            : !itip_is_attending(m, d->party)))
         return;
     bool is_news = is_forced || !itip_same_meeting(t, old, m, ITIP_CONTENT | ITIP_ATTENDEES);
-    if ((s->is_withdrawn && !old) || !copy_is_writable(s, &d->copy) || !copy_put(s, &d->copy, m, !is_news))
+    if ((s->is_withdrawn && !old) || !copy_is_writable(s, &d->copy) || !copy_put(s, &d->copy, m, !is_news)) {
         status_set(d->organizer.meeting, "ATTENDEE", d->party, STATUS_FAILED);
-    else if (is_news)
+        if (!s->is_withdrawn)
+            failure_report(d, ITIP_NOT_STORED, (struct slice){0});
+    } else if (is_news) {
         inbox_add(s, &d->copy, view, itip_is_canceled(view->master) ? ITIP_CANCEL : ITIP_REQUEST);
+    }
 }
 
 static void refresh(struct delivery *d)
@@ -88,7 +102,7 @@ static void account_serve(struct delivery *d, const struct schedule_job *job, bo
     bool is_room = room_get(s->view, d->copy.account.id, NULL);
     bool collides = d->copy.item.version && !copy_is_organized_by(s, &d->copy, &d->organizer.account);
     if (collides && is_room && d->organizer.meeting)
-        room_answers_record(d, NULL);
+        room_answers_record(d, NULL, (struct refusal){.failure = ITIP_ROOM_UNAVAILABLE});
     if (collides)
         return;
     if (job->kind == SCHEDULE_REPLY) {
@@ -107,7 +121,7 @@ static void account_serve(struct delivery *d, const struct schedule_job *job, bo
 void deliver_copies(struct scheduler *s, const struct schedule_job *job, struct itip_meeting *m,
                     const struct bindings *b)
 {
-    struct delivery d = {.scheduler = s, .organizer.meeting = m};
+    struct delivery d = {.scheduler = s, .job = job, .organizer.meeting = m};
     struct roster roster = roster_make(s, m, b);
     size_t copied = s->itip.copied;
     plan_check(s, store_account_get(s->view, job->organizer, &d.organizer.account));

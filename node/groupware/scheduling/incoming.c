@@ -39,11 +39,17 @@ static void room_request(struct incoming *in, struct itip_meeting *m, const stru
     struct schedule_job job = {.kind = SCHEDULE_REPLY, .owner = in->copy.account.id, .uid = in->job->uid};
     uint64_t account = principal_of(in, in->organizer);
     struct copy organizer;
-    room_book(s, &in->copy, m, party);
+    struct refusal refusal = room_book(s, &in->copy, m, party);
+    struct buf reason = {0};
     const struct itip_meeting *reply =
         in->method == ITIP_REQUEST ? itip_reply(&s->itip, in->copy.meeting, m, party) : NULL;
     if (!reply)
         return;
+    itip_failure_write(language_of(s, account), refusal.failure, refusal.detail, &reason);
+    ICAL_EACH_ENTRY(entry, reply->top)
+        if (itip_answer_is(ical_property(entry, "ATTENDEE"), "DECLINED"))
+            ical_set_text(entry, "COMMENT", buf_slice(&reason));
+    buf_close(&reason);
     if (copy_find(s, account, job.uid, 0, &organizer) && copy_is_organized_by(s, &organizer, &organizer.account))
         (void)deliver_reply(s, &organizer, reply, job.owner, (struct slice){0}, &job);
     outgoing_reply_add(s, &job, reply, false);
@@ -135,6 +141,16 @@ static void dates_align(struct incoming *in)
     itip_reindex(&in->scheduler->itip, in->message);
 }
 
+/* Clients expect a URI. */
+static void addresses_repair(struct scheduler *s, const struct itip_meeting *m)
+{
+    ICAL_EACH_ENTRY(entry, m->top)
+        ICAL_EACH_PROPERTY(p, entry, NULL)
+            if ((ical_is(p, "ORGANIZER") || ical_is(p, "ATTENDEE")) && p->value.n > 0 &&
+                slice_eq(slice_trim(p->value), itip_address(p)))
+                ical_value_set(p, itip_mailto(&s->arena, itip_address(p)));
+}
+
 void incoming_step(struct scheduler *s, const struct schedule_job *job)
 {
     struct itip_meeting *message = meeting_parse(s, job->after);
@@ -143,14 +159,22 @@ void incoming_step(struct scheduler *s, const struct schedule_job *job)
         s->step.progress = (uint32_t)job_account_count(job);
         return;
     }
+    addresses_repair(s, message);
     in.method = itip_method_of(message->top);
     in.roster = roster_make(s, in.method == ITIP_REPLY ? NULL : message, NULL);
     for (; s->step.progress < job_account_count(job) && !plan_is_full(s); s->step.progress++) {
         in.message = message;
         s->itip.copied = 0;
-        if (!copy_find(s, job_account(job, s->step.progress), job->uid, 0, &in.copy))
+        uint64_t account = job_account(job, s->step.progress);
+        bool is_own = account == job->actor && in.method != ITIP_REPLY;
+        if (!copy_find(s, is_own ? principal_of(&in, in.organizer) : account, job->uid, 0, &in.copy))
             continue;
         dates_align(&in);
+        if (is_own) { /* in a step of its own, because the rooms' answers change this copy */
+            mailed_apply(s, job, &in.copy, in.message);
+            s->step.progress++;
+            return;
+        }
         (in.method == ITIP_REPLY ? reply_apply : request_apply)(&in);
     }
 }

@@ -11,8 +11,8 @@
 #include "node/identity/sharing/colleagues.h"
 #include "node/identity/sharing/room.h"
 #include "node/identity/sharing/schedule_tag.h"
-#include "protocol/itip/itip.h"
-#include "store/dav_write.h"
+#include "protocol/itip/words.h"
+#include "store/meetings.h"
 
 /* RFC 6638 3.2.9. */
 #define STATUS_PENDING "1.0"
@@ -39,6 +39,12 @@ struct scheduling {
     int64_t retry_ms;
 };
 
+struct notice {
+    struct schedule_job job; /* the owner, or 0 if there is no notice; the actor; the last UID */
+    enum itip_language language;
+    struct buf header, text;
+};
+
 struct scheduler {
     struct scheduling *service;
     struct worker_backend *worker;
@@ -60,6 +66,7 @@ struct scheduler {
     struct itip itip;
     Merlion__Command *command;
     Merlion__ScheduleStep step;
+    struct notice notice;
     bool is_withdrawn; /* the job predates a restore or `user secure`: it sends no mail, and makes no new copies */
     size_t bytes;      /* of items, uncompressed */
     int error;         /* it must not be committed */
@@ -68,6 +75,8 @@ struct scheduler {
 /* ---- scheduler.c ---- */
 
 void scheduler_start(struct worker_backend *worker, void (*run)(struct scheduler *s), void *arg, struct task *done);
+/* The same from a thread that may block, until it has ended. 0, or ERR_UNAVAILABLE if the node is stopping. */
+int scheduling_wait(struct services *services, void (*run)(struct scheduler *s), void *arg);
 /* Posts `done` after this time at the latest. */
 void scheduler_release_after(struct scheduler *s, uint64_t ms);
 struct calendar_caller scheduler_caller(struct scheduler *s);
@@ -79,6 +88,11 @@ bool plan_is_full(const struct scheduler *s);
 void plan_job_add(struct scheduler *s, struct schedule_job *job);
 /* Closes the view. ERR_CONFLICT: plan again. */
 int plan_commit(struct scheduler *s);
+/* Whether all nodes know records, notices and reviews. */
+static inline bool has_records(const struct scheduler *s)
+{
+    return store_view_format(s->view) >= STORE_FORMAT_MEETINGS;
+}
 
 /* ---- copies.c: an account's copy of a meeting ---- */
 
@@ -133,9 +147,10 @@ struct roster {
     } * members; /* by account */
     size_t n;
 };
-/* The organizer's colleagues, through the lists that the organizer may send to, and without lost addresses. b: of the organizer's
- * copy, or NULL for the members of all lists. */
+/* The organizer's colleagues, through the lists that the organizer may send to. A lost address counts as a list of the one who was
+ * invited by it. b: of the organizer's copy, or NULL for the members of all lists. */
 struct roster roster_make(struct scheduler *s, const struct itip_meeting *m, const struct bindings *b);
+bool roster_has(const struct roster *roster, uint64_t account);
 /* The account's addresses in two meetings, and its lists in the roster. Each may be NULL. */
 const struct itip_party *party_make(struct scheduler *s, const struct store_account *a, const struct itip_meeting *m,
                                     const struct itip_meeting *other, const struct roster *roster);
@@ -143,17 +158,51 @@ const struct itip_party *party_make(struct scheduler *s, const struct store_acco
 /* Whether the user is the owner, or a delegate who may write. */
 bool acts_for(struct scheduler *s, uint64_t user, uint64_t owner);
 
+/* ---- record.c ---- */
+
+struct record {
+    struct dav_item item; /* version 0: there is none yet, and the organizer's copy is taken to be what was sent */
+    uint64_t sequence;    /* the highest that was sent */
+    uint64_t digest;      /* itip_digest of what was sent last; 0: the meeting was canceled */
+    struct slice guests;  /* the accounts and rooms that were given a copy */
+    struct slice value;
+};
+struct record record_read(struct scheduler *s, uint64_t organizer, struct slice uid);
+/* Whether the attendees have `m`, which may be NULL. */
+bool record_matches(struct scheduler *s, const struct record *r, const struct itip_meeting *m);
+/* Takes the first guest who still exists off the list. */
+bool record_guest_next(struct scheduler *s, struct slice *guests, struct store_account *a_r);
+/* Plans the record for `m`, with the roster and r->guests; or, if `m` is NULL, for a canceled meeting. */
+void record_write(struct scheduler *s, const struct record *r, const struct itip_meeting *m, uint64_t sequence,
+                  const struct roster *roster);
+
+/* ---- notices.c ---- */
+
+enum itip_language language_of(struct scheduler *s, uint64_t account);
+/* Tells the owner, and the actor unless that is 0, when the plan commits. */
+void notice_add(struct scheduler *s, uint64_t owner, uint64_t actor, const struct itip_meeting *m, struct slice address,
+                enum itip_failure failure, struct slice detail);
+/* Moves the plan's notice into a job of the same owner. */
+void notice_attach(struct scheduler *s, struct schedule_job *job);
+void notice_clear(struct notice *n);
+
 /* ---- rooms.c ---- */
 
+/* Why a room declines, if it does. */
+struct refusal {
+    enum itip_failure failure;
+    struct slice detail;
+};
 /* Writes the room's answers into `m`, and plans its copy, if that is needed. */
-void room_book(struct scheduler *s, const struct copy *c, struct itip_meeting *m, const struct itip_party *party);
+struct refusal room_book(struct scheduler *s, const struct copy *c, struct itip_meeting *m,
+                         const struct itip_party *party);
 /* For a direct write. False: the room is taken. */
 bool room_admits(struct scheduler *s, const struct copy *c, struct itip_meeting *m, const struct itip_party *party);
 
 /* ---- organize.c ---- */
 
-/* Completes edit->after, and lists in the job whom the change concerns. Either meeting may be NULL. */
-void organize(struct scheduler *s, struct itip_edit edit, const struct bindings *b, bool may_mail,
+/* Completes edit->after, lists in the job whom the change concerns, and plans the record. Either meeting may be NULL. */
+void organize(struct scheduler *s, struct itip_edit edit, const struct copy *old, bool may_mail,
               struct schedule_job *job);
 
 /* ---- steps. Each begins at s->step.progress, and advances it ---- */
@@ -170,10 +219,17 @@ bool deliver_reply(struct scheduler *s, struct copy *organizer, const struct iti
                    struct slice mailed_by, struct schedule_job *job);
 /* incoming.c */
 void incoming_step(struct scheduler *s, const struct schedule_job *job);
+/* mailed.c: applies the organizer's own REQUEST or CANCEL to their copy. */
+void mailed_apply(struct scheduler *s, const struct schedule_job *job, struct copy *c,
+                  const struct itip_meeting *message);
+/* review.c */
+void review_step(struct scheduler *s, const struct schedule_job *job);
 /* outgoing.c: also commits. is_held: earlier mail to outsiders is waiting. ERR_BUSY: deferred. */
 int outgoing_step(struct scheduler *s, const struct schedule_job *job, bool is_held);
 void outgoing_reply_add(struct scheduler *s, struct schedule_job *job, const struct itip_meeting *reply,
                         bool is_outside);
+/* Appends to a job's mails one that repeats the colleague's copy. */
+void outgoing_copy_add(struct scheduler *s, const struct store_account *guest, struct buf *mails);
 
 /* ---- jobs.c ---- */
 

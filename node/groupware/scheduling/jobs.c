@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "node/core/cluster/problems.h"
 #include "node/groupware/scheduling/internal.h"
+#include "store/hidden.h"
 #include "store/schedule.h"
 
 #include <stdio.h>
@@ -25,7 +26,8 @@ bool job_is_expired(const struct scheduler *s, const struct schedule_job *job)
 static bool job_is_paused(struct scheduler *s, const struct schedule_job *job, uint32_t progress)
 {
     const struct ownership o = store_schedule_job_ownership(s->view, job, progress);
-    return o.is_unconfirmed || o.state == OWNERSHIP_FROZEN || o.state == OWNERSHIP_INCOMING;
+    return o.is_unconfirmed || o.state == OWNERSHIP_FROZEN || o.state == OWNERSHIP_INCOMING ||
+           (job->kind == SCHEDULE_REVIEW && store_account_is_hidden(s->view, job->owner));
 }
 
 /* Another cluster has taken it over. A job without an owner only skips the accounts that have moved. */
@@ -55,6 +57,15 @@ size_t jobs_count(struct scheduler *s, uint64_t actor)
     return n;
 }
 
+static void skip_report(struct scheduler *s, const struct schedule_job *job)
+{
+    struct store_account guest;
+    struct copy c;
+    if (job->kind == SCHEDULE_CHANGE && copy_find(s, job->organizer, job->uid, 0, &c) &&
+        store_account_get(s->view, job_account(job, s->step.progress) & ~ACCOUNT_FORCED, &guest) == 0)
+        notice_add(s, job->organizer, job->actor, c.meeting, guest.address, ITIP_NOT_STORED, (struct slice){0});
+}
+
 /* A step that cannot succeed is skipped, one account at a time. */
 static int copies_step(struct scheduler *s, const struct schedule_job *job, int skipped_for)
 {
@@ -62,7 +73,10 @@ static int copies_step(struct scheduler *s, const struct schedule_job *job, int 
         log_event(LOG_WARN, "calendar not updated",
                   LOG_U("account", job_account(job, s->step.progress) & ~ACCOUNT_FORCED), LOG_E("status", skipped_for));
         counter_add(s->service->failures, 1);
+        skip_report(s, job);
         s->step.progress++;
+    } else if (job->kind == SCHEDULE_REVIEW) {
+        review_step(s, job);
     } else if (job->kind == SCHEDULE_INCOMING) {
         incoming_step(s, job);
     } else {

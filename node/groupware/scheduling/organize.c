@@ -4,6 +4,8 @@
 
 #include <stdlib.h>
 
+enum { FROM_COPY_MAX = 1000 }; /* mails; further calendars are still updated */
+
 struct invitees {
     struct scheduler *scheduler;
     struct number_map colleagues, lists; /* by itip_address_key; a colleague's value is the account */
@@ -13,7 +15,10 @@ struct invitees {
     struct number_map listed[2];         /* the members of lists that are invited to all occurrences: now, and before */
     size_t named_before;                 /* these come first in `mails` */
     uint64_t entries;
-    bool is_changed, may_mail;
+    const struct schedule_job *job;
+    struct roster rosters[2]; /* now, and before */
+    struct record record;
+    bool is_changed, is_resent, may_mail; /* is_resent: the attendees do not have the earlier version */
 };
 
 static struct schedule_mail *invitee_of(struct invitees *v, struct slice address)
@@ -95,8 +100,8 @@ static void invitees_add(struct invitees *v, const struct itip_meeting *m, const
             /* An invitation that did not go out is tried again with the next change. */
             bool has_failed =
                 mail->is_outside && slice_cmp(ical_param(attendee, "SCHEDULE-STATUS"), SLICE_LITERAL("3")) > 0;
-            mail->is_forced |=
-                ical_param_is(attendee, "SCHEDULE-FORCE-SEND", "REQUEST") || (has_failed && v->is_changed);
+            mail->is_forced |= v->is_resent || ical_param_is(attendee, "SCHEDULE-FORCE-SEND", "REQUEST") ||
+                               (has_failed && v->is_changed);
             ical_param_remove(attendee, "SCHEDULE-FORCE-SEND");
             if (mail->is_forced || v->is_changed)
                 ical_param_set(attendee, "SCHEDULE-STATUS", slice_str(status_expected(v, mail)));
@@ -127,8 +132,10 @@ static void listed_find(struct scheduler *s, const struct itip_meeting *m, const
 }
 
 /* Rooms come first, so that the others' copies have their answers. */
-static struct slice accounts_list(struct invitees *v, const struct roster rosters[2])
+static struct slice accounts_list(struct invitees *v)
 {
+    const struct roster *rosters = v->rosters;
+    struct store_account guest;
     struct number_map seen = {0};
     struct buf rooms = {0}, people = {0};
     for (size_t k = 0; k < 2; k++) {
@@ -140,6 +147,9 @@ static struct slice accounts_list(struct invitees *v, const struct roster roster
                             account | (is_forced ? ACCOUNT_FORCED : 0));
         }
     }
+    for (struct slice rest = v->record.guests; v->is_changed && record_guest_next(v->scheduler, &rest, &guest);)
+        if (number_map_add(&seen, guest.id, 0))
+            buf_put_u64(room_get(v->scheduler->view, guest.id, NULL) ? &rooms : &people, guest.id);
     buf_append_slice(&rooms, buf_slice(&people));
     buf_close(&people);
     number_map_close(&seen);
@@ -159,6 +169,43 @@ static int mail_compare(const void *a, const void *b)
     return x->is_forced != y->is_forced ? x->is_forced - y->is_forced : slice_cmp(x->to, y->to);
 }
 
+/* Those who have left an invited list, and those who have lost the address by which they were invited. */
+static void unreached_list(struct invitees *v, const struct itip_edit *edit, struct buf *out)
+{
+    struct scheduler *s = v->scheduler;
+    struct number_map seen = {0};
+    struct store_account guest;
+    bool is_news = v->is_resent || !itip_same_meeting(&s->itip, edit->before, edit->after, ITIP_CONTENT);
+    for (size_t k = 0; k < 2; k++) {
+        for (size_t i = 0; i < v->rosters[k].n; i++) {
+            const struct roster_member *m = &v->rosters[k].members[i];
+            if (is_unreachable(v, m->address) && (is_news || !roster_has(&v->rosters[0], m->account)) &&
+                store_account_get(s->view, m->account, &guest) == 0 && number_map_add(&seen, guest.id, 0))
+                outgoing_copy_add(s, &guest, out);
+        }
+    }
+    for (struct slice rest = v->record.guests; seen.n < FROM_COPY_MAX && record_guest_next(s, &rest, &guest);)
+        if (!roster_has(&v->rosters[0], guest.id) && !roster_has(&v->rosters[1], guest.id) &&
+            number_map_add(&seen, guest.id, 0))
+            outgoing_copy_add(s, &guest, out);
+    number_map_close(&seen);
+}
+
+/* What no step will even try. */
+static void failures_report(struct invitees *v, const struct itip_edit *edit)
+{
+    const struct itip_meeting *m = edit->after ? edit->after : edit->before;
+    for (size_t i = 0; i < v->places.n; i++) {
+        const struct schedule_mail *mail = (struct schedule_mail *)v->mails.base + i;
+        uint64_t key = itip_address_key(mail->to);
+        bool is_lost = number_map_get(&v->lost, key, NULL) && !number_map_get(&v->lists, key, NULL) && edit->after &&
+                       itip_view(&v->scheduler->itip, m, &(struct itip_party){.address = mail->to});
+        if ((v->is_changed || mail->is_forced) && mail->to.n > 0 && (is_lost || (mail->is_outside && !v->may_mail)))
+            notice_add(v->scheduler, v->job->owner, v->job->actor, m, mail->to,
+                       is_lost ? ITIP_ADDRESS_LOST : ITIP_MAY_NOT_SEND, (struct slice){0});
+    }
+}
+
 /* A step finds out whether a listed mail has anything to say. A list's mail also serves the members who are named. If the list
  * is removed, they get its cancellation, and so need a new invitation. */
 static struct slice mails_list(struct invitees *v, const struct itip_edit *edit)
@@ -166,7 +213,7 @@ static struct slice mails_list(struct invitees *v, const struct itip_edit *edit)
     struct schedule_mail *mails = arena_alloc(&v->scheduler->arena, 2 * buf_len(&v->mails) + 1);
     struct buf out = {0};
     size_t n = 0;
-    bool is_resent = !edit->before || !edit->after ||
+    bool is_resent = v->is_resent || !edit->before || !edit->after ||
                      !itip_same(&v->scheduler->itip, edit->before->master, edit->after->master, ITIP_CONTENT);
     for (size_t i = 0; v->may_mail && i < v->places.n; i++) {
         struct schedule_mail mail = ((struct schedule_mail *)v->mails.base)[i];
@@ -187,19 +234,50 @@ static struct slice mails_list(struct invitees *v, const struct itip_edit *edit)
             mails[n++] = mail;
     }
     qsort(mails, n, sizeof *mails, mail_compare);
+    if (v->may_mail && v->is_changed)
+        unreached_list(v, edit, &out);
     for (size_t i = 0; i < n; i++)
         schedule_mail_write(&mails[i], &out);
     return arena_take(&v->scheduler->arena, &out);
 }
 
-void organize(struct scheduler *s, struct itip_edit edit, const struct bindings *b, bool may_mail,
+/* After an undelete, a restore or an import, the attendees have another version than the organizer, or a cancellation. Whatever they
+ * are sent next must outrank that. */
+static void sequence_catch_up(struct invitees *v, struct itip_edit *edit)
+{
+    v->is_resent = true;
+    edit->least_sequence = v->record.sequence + 1;
+    for (size_t i = 0; edit->before && i < edit->before->entries.n; i++)
+        if (itip_sequence(edit->before->entries.slots[i].node) < v->record.sequence)
+            itip_number_set(edit->before->entries.slots[i].node, "SEQUENCE", v->record.sequence);
+}
+
+static void record_update(struct invitees *v, const struct itip_edit *edit)
+{
+    struct record kept = v->record;
+    uint64_t sequence = edit->after ? itip_highest_sequence(edit->after) : itip_highest_sequence(edit->before) + 1;
+    if (v->is_changed) /* the others are sent a cancellation */
+        kept.guests = SLICE_LITERAL("");
+    if (kept.item.version ? v->is_changed || record_matches(v->scheduler, &kept, edit->before) : v->places.n > 0)
+        record_write(v->scheduler, &kept, edit->after, sequence, &v->rosters[0]);
+}
+
+void organize(struct scheduler *s, struct itip_edit edit, const struct copy *old, bool may_mail,
               struct schedule_job *job)
 {
-    struct invitees v = {.scheduler = s, .may_mail = may_mail};
+    const struct bindings *b = &old->bindings;
+    struct invitees v = {.scheduler = s, .job = job, .may_mail = may_mail};
+    const struct roster *rosters = v.rosters;
+    v.record = record_read(s, job->owner, job->uid);
+    bool is_over = edit.before && old->item.end_s < s->itip.now_s &&
+                   itip_same_meeting(&s->itip, edit.before, edit.after, ITIP_TIMES);
+    if (!is_over && !record_matches(s, &v.record, edit.before))
+        sequence_catch_up(&v, &edit);
     if (edit.after)
         lost_renew(edit.after, b);
     lost_find(&v, b);
-    const struct roster rosters[2] = {roster_make(s, edit.after, b), roster_make(s, edit.before, b)};
+    v.rosters[0] = roster_make(s, edit.after, b);
+    v.rosters[1] = roster_make(s, edit.before, b);
     for (size_t k = 0; k < 2; k++) {
         for (size_t i = 0; i < rosters[k].n; i++) {
             const struct roster_member *m = &rosters[k].members[i];
@@ -211,12 +289,17 @@ void organize(struct scheduler *s, struct itip_edit edit, const struct bindings 
     edit.colleagues = &v.colleagues;
     if (edit.after)
         itip_organizer_edit(&s->itip, &edit);
-    v.is_changed = !itip_same_meeting(&s->itip, edit.before, edit.after, ITIP_CONTENT | ITIP_ATTENDEES | ITIP_ANSWERS);
+    v.is_changed = v.is_resent ||
+                   !itip_same_meeting(&s->itip, edit.before, edit.after, ITIP_CONTENT | ITIP_ATTENDEES | ITIP_ANSWERS);
     invitees_add(&v, edit.before, edit.owner, false);
     v.named_before = v.places.n;
     invitees_add(&v, edit.after, edit.owner, true);
-    job->accounts = accounts_list(&v, rosters);
-    job->mails = mails_list(&v, &edit);
+    job->accounts = accounts_list(&v);
+    if (edit.after || !v.is_resent || v.record.digest) { /* otherwise only rooms have yet to be freed */
+        job->mails = mails_list(&v, &edit);
+        failures_report(&v, &edit);
+    }
+    record_update(&v, &edit);
     number_map_close(&v.colleagues);
     number_map_close(&v.lists);
     number_map_close(&v.lost);

@@ -23,6 +23,7 @@ struct sending {
     const char *statuses[BATCH_MAX], *reasons[BATCH_MAX];
     bool has_passed_on[BATCH_MAX]; /* since the job was created */
     bool is_last;                  /* no mail follows these recipients */
+    const struct itip_meeting *content;
     struct itip_mail mail;
     uint64_t account; /* that submits it; 0: none may */
     const char *user;
@@ -44,6 +45,14 @@ void outgoing_reply_add(struct scheduler *s, struct schedule_job *job, const str
     job->after = ical_written(reply->top);
 }
 
+void outgoing_copy_add(struct scheduler *s, const struct store_account *guest, struct buf *mails)
+{
+    struct schedule_mail mail = {.is_from_copy = true, .group = guest->id, .to = guest->address};
+    mail.mark = binding_mark(s->view, &s->arena, mail.to);
+    if (!room_get(s->view, guest->id, NULL))
+        schedule_mail_write(&mail, mails);
+}
+
 /* ---- the message ---- */
 
 /* Takes the recipients of one message off the list. */
@@ -58,13 +67,27 @@ static bool batch_take(struct sending *g, struct slice *list)
     for (struct slice rest = *list;
          g->mail.to_n < BATCH_MAX && g->mail.to_n < g->scheduler->service->limits->recipients_max; *list = rest) {
         if (!schedule_mail_next(&rest, &next) || next.group != g->first.group || next.method != g->first.method ||
-            next.is_outside != g->first.is_outside || next.is_forced != g->first.is_forced)
+            next.is_from_copy || g->first.is_notice || next.is_outside != g->first.is_outside ||
+            next.is_forced != g->first.is_forced)
             break;
         g->marks[g->mail.to_n] = next.mark;
         g->to[g->mail.to_n++] = next.to;
     }
     g->is_last = list->n == 0;
     return true;
+}
+
+static const struct itip_meeting *copy_repeat(struct sending *g)
+{
+    struct scheduler *s = g->scheduler;
+    struct store_account guest, organizer;
+    struct copy c;
+    if (!colleague_find(s->view, g->job->owner, g->first.to, &guest) || !copy_find(s, guest.id, g->job->uid, 0, &c) ||
+        store_account_get(s->view, g->job->owner, &organizer) != 0 || !copy_is_organized_by(s, &c, &organizer))
+        return NULL;
+    g->first.method = itip_is_attending(c.meeting, NULL) ? ITIP_REQUEST : ITIP_CANCEL;
+    g->mail.is_update = true;
+    return c.meeting;
 }
 
 static const struct itip_meeting *content_make(struct sending *g, const struct itip_meeting *before,
@@ -74,8 +97,11 @@ static const struct itip_meeting *content_make(struct sending *g, const struct i
     const struct itip_party party = {.address = g->first.to};
     if (g->first.method == ITIP_REPLY)
         return after;
+    if (g->first.is_from_copy)
+        return copy_repeat(g);
     struct itip_meeting *old = itip_view(t, before, &party), *now = itip_view(t, after, &party);
     g->mail.is_update = old != NULL;
+    g->mail.before = old;
     return g->first.method == ITIP_CANCEL ? itip_cancellations(t, old, now, !after)
                                           : itip_updates(t, g->first.is_forced ? NULL : old, now);
 }
@@ -115,6 +141,7 @@ static struct slice text_make(struct sending *g)
                (unsigned long long)g->job->created_s);
     g->mail.id = arena_take(&s->arena, &text);
     itip_mail_write(&s->itip, &g->mail, &text);
+    s->itip.copied = 0;
     return arena_take(&s->arena, &text);
 }
 
@@ -273,32 +300,54 @@ static void feed_resumed(void *arg)
     (void)arg;
 }
 
-/* A room cannot log in, so its answer to a colleague is delivered as a notice. */
-static int notice_deliver(struct sending *g, uint64_t organizer)
+/* Without a submission: for the server's own notices, and for the answer of a room, which cannot log in. */
+static int local_deliver(struct sending *g, struct slice text, uint64_t *accounts, struct slice *addresses, unsigned n)
 {
     struct scheduler *s = g->scheduler;
     struct backend *b = &s->worker->backend;
-    int status = 0;
-    g->mail.from = g->job->from;
+    int statuses[2] = {0};
     struct write_message message = {
         .in = b->ops->body_begin(
             b, &(struct body_in_config){.client = &s->client, .delivery = true, .room = feed_resumed}),
         .internal_ms = host_now_ms(&g->smtp.host)};
-    (void)b->ops->body_feed(message.in, text_make(g));
+    (void)b->ops->body_feed(message.in, text);
     struct write w = {.op.client = &s->client,
                       .kind = WRITE_DELIVER,
                       .messages = &message,
                       .message_n = 1,
-                      .accounts = &organizer,
-                      .account_n = 1,
-                      .account_status = &status,
-                      .recipients = g->to,
-                      .recipient_n = 1};
+                      .accounts = accounts,
+                      .account_n = n,
+                      .account_status = statuses,
+                      .recipients = addresses,
+                      .recipient_n = n};
     return host_write(&g->smtp, &w);
 }
 
-/* Shows the owner what became of mail to outsiders. Those who wait behind a deferred mail are pending too. */
-static void statuses_plan(struct sending *g, struct slice waiting)
+/* A notice that no mailbox takes is skipped. */
+static int notice_send(struct sending *g)
+{
+    struct scheduler *s = g->scheduler;
+    uint64_t accounts[] = {g->job->owner, g->job->actor};
+    struct slice addresses[2];
+    struct store_account a;
+    unsigned n = 0;
+    for (size_t i = 0; i < 2; i++) {
+        if ((i == 0 || g->job->actor != g->job->owner) && store_account_get(s->view, accounts[i], &a) == 0) {
+            accounts[n] = a.id;
+            addresses[n++] = arena_copy(&s->arena, a.address);
+        }
+    }
+    store_view_close(&s->view);
+    int rc = n ? local_deliver(g, g->first.to, accounts, addresses, n) : ERR_NOTFOUND;
+    if (rc != ERR_NOTFOUND && rc != ERR_QUOTA && rc != ERR_MESSAGES && rc != ERR_DENIED)
+        return rc;
+    s->step = step_after(g);
+    return store_view_open(s->worker->services->store, &s->view) ? ERR_UNAVAILABLE : plan_commit(s);
+}
+
+/* Shows the owner what became of mail to outsiders. Those who wait behind a deferred mail are pending too. Returns whether that
+ * is new. */
+static bool statuses_plan(struct sending *g, struct slice waiting)
 {
     struct scheduler *s = g->scheduler;
     struct number_map places = {0};
@@ -307,7 +356,7 @@ static void statuses_plan(struct sending *g, struct slice waiting)
     uint64_t place;
     if (!g->first.is_outside || !copy_find(s, g->job->owner, g->job->uid, 0, &c) || !c.meeting ||
         !copy_is_writable(s, &c))
-        return;
+        return false;
     for (size_t i = 0; i < g->mail.to_n; i++)
         number_map_add(&places, itip_address_key(g->to[i]), i);
     while (schedule_mail_next(&waiting, &mail))
@@ -322,8 +371,25 @@ static void statuses_plan(struct sending *g, struct slice waiting)
         }
     }
     number_map_close(&places);
-    if (copy_is_edited(&c))
-        copy_put(s, &c, c.meeting, true);
+    return copy_is_edited(&c) && copy_put(s, &c, c.meeting, true);
+}
+
+static void failure_report(const struct sending *g, struct slice to, enum itip_failure failure, const char *reason)
+{
+    notice_add(g->scheduler, g->job->owner, g->job->actor, g->content, to, failure, slice_str(reason));
+}
+
+static void failures_report(const struct sending *g, int rc, const char *reason, struct slice waiting)
+{
+    struct number_map seen = {0};
+    struct schedule_mail mail;
+    for (size_t i = 0; i < g->mail.to_n && rc != ERR_BUSY; i++)
+        if (rc || g->reasons[i])
+            failure_report(g, g->to[i], ITIP_NOT_SENT, g->reasons[i] ? g->reasons[i] : reason);
+    while (rc == ERR_BUSY && reason[0] && schedule_mail_next(&waiting, &mail))
+        if (number_map_add(&seen, itip_address_key(mail.to), 0))
+            failure_report(g, mail.to, ITIP_DELAYED, reason);
+    number_map_close(&seen);
 }
 
 /* rc: the outcome of the submission. A refusal advances the job here. */
@@ -349,8 +415,10 @@ static int outcome_record(struct sending *g, int rc, struct slice waiting)
         if (store_view_open(s->worker->services->store, &s->view) != 0)
             return ERR_UNAVAILABLE;
         s->command = dav_command_new(&s->arena, 0);
-        statuses_plan(g, rc == ERR_BUSY ? waiting : (struct slice){0});
-        recorded = s->step.job || s->command->dav_write->n_changes ? plan_commit(s) : 0;
+        s->step.add.len = 0;
+        if (statuses_plan(g, rc == ERR_BUSY ? waiting : (struct slice){0}) || rc != ERR_BUSY)
+            failures_report(g, rc, reason, waiting);
+        recorded = s->step.job || s->notice.job.owner || s->command->dav_write->n_changes ? plan_commit(s) : 0;
     }
     return rc == ERR_DENIED ? recorded : rc;
 }
@@ -361,13 +429,16 @@ static int batch_send(struct sending *g, bool is_held, bool is_expired, struct s
     struct store_account organizer;
     for (size_t i = 0; i < g->mail.to_n; i++)
         g->has_passed_on[i] = binding_has_passed_on(s->view, &s->arena, g->to[i], g->marks[i]);
-    bool is_notice = g->first.method == ITIP_REPLY && !g->has_passed_on[0] && room_get(s->view, g->job->owner, NULL) &&
-                     colleague_find(s->view, g->job->owner, g->first.to, &organizer);
-    if (!is_notice)
+    bool answers_colleague = g->first.method == ITIP_REPLY && !g->has_passed_on[0] &&
+                             colleague_find(s->view, g->job->owner, g->first.to, &organizer);
+    bool is_rooms = answers_colleague && room_get(s->view, g->job->owner, NULL);
+    g->mail.language = language_of(s, answers_colleague ? organizer.id : g->job->owner);
+    g->mail.from = g->job->from;
+    if (!is_rooms)
         sender_choose(g);
     store_view_close(&s->view);
     int rc = s->is_withdrawn                  ? ERR_DENIED
-             : is_notice                      ? notice_deliver(g, organizer.id)
+             : is_rooms                       ? local_deliver(g, text_make(g), &organizer.id, g->to, 1)
              : is_held && g->first.is_outside ? ERR_BUSY
                                               : submit_within_rate(g);
     if (rc == ERR_CONFLICT)
@@ -385,14 +456,16 @@ int outgoing_step(struct scheduler *s, const struct schedule_job *job, bool is_h
     for (size_t i = job_account_count(job); i < s->step.progress && list.n > 0; i++)
         (void)schedule_mail_next(&list, &g.first);
     for (struct slice waiting = list; !plan_is_full(s) && batch_take(&g, &list); waiting = list) {
+        if (g.first.is_notice)
+            return notice_send(&g);
         s->itip.copied = 0;
-        const struct itip_meeting *content = content_make(&g, before, after);
+        g.content = content_make(&g, before, after);
         if (itip_is_exhausted(&s->itip)) { /* too many differences: the attendee gets the whole meeting instead */
             s->itip.copied = 0;
-            content = content_make(&g, NULL, after);
+            g.content = content_make(&g, NULL, after);
         }
-        if (content) {
-            g.mail.message = itip_message(&s->itip, content, g.first.method);
+        if (g.content) {
+            g.mail.message = itip_message(&s->itip, g.content, g.first.method);
             return batch_send(&g, is_held, is_expired, waiting);
         }
         s->step.progress += (uint32_t)g.mail.to_n;

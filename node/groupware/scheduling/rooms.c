@@ -1,11 +1,12 @@
 /* A room's decisions. Every booking goes into its default calendar, on the condition that this calendar has not changed since
  * it was searched. On a scheduler. */
+#include "base/arena_take.h"
 #include "node/groupware/calendar/booking.h"
 #include "node/groupware/scheduling/internal.h"
 
 /* For each entry, in the order of the text: whether one of its occurrences cannot be had. */
 static const bool *conflicts_find(struct scheduler *s, const struct copy *c, const struct itip_meeting *m,
-                                  uint32_t max_minutes)
+                                  uint32_t max_minutes, struct booking_refusal *refusal_r)
 {
     struct booking b = {.caller = scheduler_caller(s),
                         .view = s->view,
@@ -13,7 +14,8 @@ static const bool *conflicts_find(struct scheduler *s, const struct copy *c, con
                         .now_s = s->itip.now_s,
                         .longest_s = (int64_t)max_minutes * 60,
                         .is_taken = arena_alloc(&s->arena, m->entries.n),
-                        .entry_n = m->entries.n};
+                        .entry_n = m->entries.n,
+                        .refusal = refusal_r};
     struct calendar_analysis a;
     if (itip_is_exhausted(&s->itip) ||
         !plan_check(s, store_dav_collection_get(s->view, c->account.id, DAV_ID_CALENDAR, &b.calendar)) ||
@@ -67,23 +69,46 @@ static const char *answer_choose(struct scheduler *s, enum room_booking policy, 
                                  const struct itip_party *party)
 {
     const struct ical_node *old = itip_occurrence(&s->itip, c->meeting, itip_id(entry));
-    bool stands = itip_same(&s->itip, old, entry, ITIP_TIMES) && !itip_is_canceled(old) &&
-                  (entry != m->master || !itip_excludes_more(c->meeting, m));
+    bool stands =
+        old && !itip_is_canceled(old) &&
+        (entry == m->master ? !itip_adds(&s->itip, c->meeting, m, true) : itip_same(&s->itip, old, entry, ITIP_TIMES));
     if (policy == ROOM_AUTO || (stands && itip_answer_is(itip_attendee(old, party, false), "ACCEPTED")))
         return "ACCEPTED";
     return policy == ROOM_CLOSED || itip_answer_is(itip_attendee(entry, party, false), "DECLINED") ? "DECLINED"
                                                                                                    : "NEEDS-ACTION";
 }
 
-void room_book(struct scheduler *s, const struct copy *c, struct itip_meeting *m, const struct itip_party *party)
+static struct refusal refusal_make(struct scheduler *s, const struct room *room, const struct itip_meeting *m,
+                                   const struct booking_refusal *found)
+{
+    struct buf detail = {0};
+    if (room->booking == ROOM_CLOSED)
+        return (struct refusal){.failure = ITIP_ROOM_CLOSED};
+    if (found->is_too_long) {
+        buf_printf(&detail, "%u", room->max_minutes);
+        return (struct refusal){ITIP_ROOM_TOO_LONG, arena_take(&s->arena, &detail)};
+    }
+    const struct ical_node *entry = ical_entry_next(m->top, NULL);
+    for (uint32_t i = 0; entry && i < found->conflict.entry; i++)
+        entry = ical_entry_next(m->top, entry);
+    if (found->has_conflict)
+        itip_time_write(ical_property(entry, "DTSTART"), found->conflict.local_start, &detail);
+    return (struct refusal){found->has_conflict ? ITIP_ROOM_TAKEN : ITIP_ROOM_UNAVAILABLE,
+                            arena_take(&s->arena, &detail)};
+}
+
+struct refusal room_book(struct scheduler *s, const struct copy *c, struct itip_meeting *m,
+                         const struct itip_party *party)
 {
     struct room room = {0};
+    struct booking_refusal found = {0};
     bool is_writable = copy_is_writable(s, c);
     (void)room_get(s->view, c->account.id, &room);
     details_remove(m, party);
     ICAL_EACH_ENTRY(entry, m->top)
         ical_remove_all(entry, "TRANSP");
-    const bool *is_taken = conflicts_find(s, c, m, room.max_minutes);
+    const bool *is_taken = conflicts_find(s, c, m, room.max_minutes, &found);
+    struct refusal refusal = refusal_make(s, &room, m, &found);
     ICAL_EACH_ENTRY(entry, m->top) {
         itip_answer_set(
             entry, party,
@@ -91,16 +116,17 @@ void room_book(struct scheduler *s, const struct copy *c, struct itip_meeting *m
         transparency_settle(entry, party);
     }
     if (itip_is_attending(m, party) && copy_put(s, c, m, false))
-        return;
+        return refusal;
     ICAL_EACH_ENTRY(entry, m->top)
         itip_answer_set(entry, party, SLICE_LITERAL("DECLINED"));
     if (c->item.version)
         copy_change(s, c, DAV_ACTION(DELETE));
+    return refusal;
 }
 
 bool room_admits(struct scheduler *s, const struct copy *c, struct itip_meeting *m, const struct itip_party *party)
 {
     ICAL_EACH_ENTRY(entry, m->top)
         transparency_settle(entry, party);
-    return !memchr(conflicts_find(s, c, m, 0), true, m->entries.n);
+    return !memchr(conflicts_find(s, c, m, 0, NULL), true, m->entries.n);
 }

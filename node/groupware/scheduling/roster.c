@@ -54,6 +54,16 @@ static void address_expand(struct expansion *e, struct slice address)
     mem_free(accounts);
 }
 
+/* The new owner of the address inherits nothing, and the colleague who was invited stays invited. */
+static void lost_follow(struct expansion *e, const struct bindings *b, struct slice address)
+{
+    struct store_account a;
+    struct slice id = binding_id(b, address);
+    if (id.n > 0 && has_records(e->scheduler) && store_dav_account_find(b->view, id, &a) == 0 &&
+        colleague_is(b->view, e->organizer, a.id))
+        member_add(e, a.id, address, true);
+}
+
 static int member_compare(const void *a, const void *b)
 {
     const struct roster_member *x = a, *y = b;
@@ -68,10 +78,14 @@ struct roster roster_make(struct scheduler *s, const struct itip_meeting *m, con
     for (size_t i = 0; m && i < m->entries.n; i++) {
         ICAL_EACH_PROPERTY(attendee, m->entries.slots[i].node, "ATTENDEE") {
             struct slice address = itip_address(attendee);
-            if (address.n > 0 && (!organizer || itip_is_server_agent(attendee)) &&
-                number_map_add(&seen, itip_address_key(address), 0) && !(b && binding_is_lost(b, address)))
-                address_expand(&e, address);
             frame_yield(&s->frame);
+            if (address.n == 0 || (organizer && !itip_is_server_agent(attendee)) ||
+                !number_map_add(&seen, itip_address_key(address), 0))
+                continue;
+            if (b && binding_is_lost(b, address))
+                lost_follow(&e, b, address);
+            else
+                address_expand(&e, address);
         }
     }
     number_map_close(&seen);
@@ -80,6 +94,12 @@ struct roster roster_make(struct scheduler *s, const struct itip_meeting *m, con
     if (roster.n > 0)
         qsort(roster.members, roster.n, sizeof *roster.members, member_compare);
     return roster;
+}
+
+bool roster_has(const struct roster *roster, uint64_t account)
+{
+    return roster->n > 0 && bsearch(&(struct roster_member){.account = account}, roster->members, roster->n,
+                                    sizeof *roster->members, member_compare);
 }
 
 static void party_add(struct scheduler *s, struct itip_party *first, struct slice address, bool is_list, unsigned *n)

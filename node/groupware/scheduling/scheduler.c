@@ -2,6 +2,8 @@
 #include "node/groupware/scheduling/internal.h"
 #include "store/schedule.h"
 
+#include <semaphore.h>
+
 enum { PLAN_CHANGES = 128, PLAN_BYTES = 1 << 20, PLAN_MEMORY = 32 << 20 };
 
 static void release(struct scheduler *s)
@@ -27,6 +29,7 @@ static void plan_close(struct scheduler *s)
         store_view_close(&s->view);
     number_map_close(&s->times);
     s->times = (struct number_map){0};
+    notice_clear(&s->notice);
     arena_reset(&s->arena);
 }
 
@@ -63,6 +66,32 @@ void scheduler_start(struct worker_backend *worker, void (*run)(struct scheduler
     frame_post(&s->frame);
 }
 
+struct waiter {
+    struct task done;
+    sem_t ended;
+};
+
+static void waiter_wake(struct task *t)
+{
+    sem_post(&container_of(t, struct waiter, done)->ended);
+}
+
+int scheduling_wait(struct services *services, void (*run)(struct scheduler *s), void *arg)
+{
+    struct scheduling *service = container_of(services->scheduling, struct scheduling, handler);
+    struct waiter w = {.done.run = waiter_wake};
+    service->running++; /* before the test, so that the workers outlast the wait */
+    int rc = service->is_stopping ? ERR_UNAVAILABLE : 0;
+    sem_init(&w.ended, 0, 0);
+    if (rc == 0)
+        scheduler_start(services->workers[0], run, arg, &w.done);
+    while (rc == 0 && sem_wait(&w.ended) != 0)
+        continue;
+    sem_destroy(&w.ended);
+    service->running--;
+    return rc;
+}
+
 struct calendar_caller scheduler_caller(struct scheduler *s)
 {
     return (struct calendar_caller){
@@ -71,11 +100,22 @@ struct calendar_caller scheduler_caller(struct scheduler *s)
 
 /* ---- the plan ---- */
 
+static size_t expand(struct itip *t, struct slice text, struct ical_range range, struct ical_instance **instances_r)
+{
+    struct scheduler *s = container_of(t, struct scheduler, itip);
+    struct calendar_caller caller = scheduler_caller(s);
+    struct calendar_item item = {.text = text};
+    if (!plan_check(s, calendar_instances(&caller, range, &item, 1)) || item.is_incomplete)
+        return 0;
+    *instances_r = item.instances;
+    return item.instance_n;
+}
+
 int plan_begin(struct scheduler *s, uint64_t actor)
 {
     struct services *services = s->worker->services;
     plan_close(s);
-    s->itip = (struct itip){.arena = &s->arena, .times = &s->times};
+    s->itip = (struct itip){.arena = &s->arena, .times = &s->times, .expand = expand};
     s->command = dav_command_new(&s->arena, actor);
     merlion__schedule_step__init(&s->step);
     s->bytes = 0;
@@ -101,6 +141,7 @@ bool plan_is_full(const struct scheduler *s)
 
 void plan_job_add(struct scheduler *s, struct schedule_job *job)
 {
+    notice_attach(s, job);
     if (job->accounts.n == 0 && job->mails.n == 0)
         return;
     job->created_s = s->itip.now_s;
@@ -113,6 +154,9 @@ int plan_commit(struct scheduler *s)
 {
     const Merlion__DavWrite *w = s->command->dav_write;
     const Merlion__Result *result;
+    struct schedule_job notice = s->notice.job;
+    if (notice.owner && s->step.add.len == 0)
+        plan_job_add(s, &notice);
     store_view_close(&s->view);
     if (s->error)
         return s->error;

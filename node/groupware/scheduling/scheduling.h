@@ -19,6 +19,11 @@ int scheduling_sweep_run(struct background_job *job);
 /* No further step begins. False: one is still running, so call it again. */
 bool scheduling_stop(struct services *services);
 
+/* ---- on a thread that may block ---- */
+
+/* Runs the jobs of meetings_review_add (store/meetings.h). The leader continues any that fail. */
+void scheduling_reviews_wait(struct services *services);
+
 /* ---- on a worker ---- */
 
 /* A PUT or DELETE in a calendar. Nothing may point into a view. */
@@ -31,8 +36,9 @@ struct scheduling_write {
     bool schedules;         /* false: only a room's bookings are checked */
     bool replies, merges;   /* Schedule-Reply; If-Schedule-Tag-Match */
     bool may_mail;          /* the login may submit mail */
+    bool creates;           /* the client believes that the target does not exist */
 
-    int status;                     /* ERR_CONFLICT: the target has changed */
+    int status; /* ERR_CONFLICT: the target has changed. ERR_EXISTS: it may not replace the calendar's copy */
     const char *condition, *reason; /* of a refusal by the rules of scheduling */
     char etag[DAV_TAG_MAX + 1];     /* empty if the content was changed */
     char schedule_tag[DAV_TAG_MAX + 1];

@@ -12,6 +12,8 @@ struct change {
     struct scheduler *scheduler;
     struct scheduling_write *write;
     struct copy old, now;
+    struct dav_item target;      /* as it is stored; `old` is another item if the write moves the meeting here */
+    bool merges, is_answer_sent; /* the client may not have seen all answers; it mails its answer itself */
     const struct itip_party *party;
     struct schedule_job job;
 };
@@ -41,8 +43,8 @@ static void as_organizer(struct change *c, const struct itip_meeting *before, st
     job->kind = SCHEDULE_CHANGE;
     job->organizer = job->owner;
     job->from = itip_address(itip_organizer(after ? after : before));
-    organize(s, (struct itip_edit){.before = before, .after = after, .owner = c->party, .merges = c->write->merges},
-             &c->old.bindings, c->write->may_mail, job);
+    organize(s, (struct itip_edit){.before = before, .after = after, .owner = c->party, .merges = c->merges}, &c->old,
+             c->write->may_mail, job);
     if (after && (job->accounts.n || job->mails.n) &&
         (store_account_get(s->view, job->actor, &actor) != 0 || actor.state != ACCOUNT_ACTIVE))
         refuse(c, "D:need-privileges", "the user is suspended, and cannot send invitations");
@@ -96,7 +98,7 @@ static void as_attendee(struct change *c, const struct itip_meeting *before, str
     itip_sequences_keep(t, before, after);
     if (after)
         itip_attendee_edit(
-            t, &(struct itip_edit){.before = before, .after = after, .owner = c->party, .merges = c->write->merges});
+            t, &(struct itip_edit){.before = before, .after = after, .owner = c->party, .merges = c->merges});
     if (is_room && before && after && itip_is_canceled(after->master))
         after = NULL;
     const struct itip_meeting *reply = itip_reply(t, after && force_take(after) ? NULL : before, after, c->party);
@@ -104,12 +106,12 @@ static void as_attendee(struct change *c, const struct itip_meeting *before, str
         return;
     c->job.kind = SCHEDULE_REPLY;
     bool is_delivered = is_here && deliver_reply(s, &organizer, reply, c->job.owner, (struct slice){0}, &c->job);
-    if (c->write->may_mail)
+    if (c->write->may_mail && !c->is_answer_sent)
         outgoing_reply_add(s, &c->job, reply, !is_delivered);
     status_set(after, "ORGANIZER", &named,
-               is_delivered         ? STATUS_DELIVERED
-               : c->write->may_mail ? STATUS_SENT
-                                    : STATUS_REJECTED);
+               is_delivered                              ? STATUS_DELIVERED
+               : c->write->may_mail || c->is_answer_sent ? STATUS_SENT
+                                                         : STATUS_REJECTED);
 }
 
 static bool is_invitation(const struct change *c, const struct itip_meeting *m)
@@ -126,6 +128,96 @@ static bool has_attendees(const struct itip_meeting *m)
         if (ical_property(m->entries.slots[i].node, "ATTENDEE"))
             return true;
     return false;
+}
+
+/* ---- which meeting a write is about ---- */
+
+static bool has_guests(const struct itip_meeting *m, const struct itip_party *organizer)
+{
+    for (size_t i = 0; m && i < m->entries.n; i++)
+        ICAL_EACH_PROPERTY(attendee, m->entries.slots[i].node, "ATTENDEE")
+            if (itip_is_server_agent(attendee) && !itip_party_has(organizer, attendee, false))
+                return true;
+    return false;
+}
+
+/* Thunderbird names its user as the organizer, also in somebody else's calendar. The meeting is the owner's. */
+static void organizer_assume(struct change *c)
+{
+    struct scheduler *s = c->scheduler;
+    struct itip_meeting *m = c->now.meeting;
+    struct store_account actor;
+    struct copy own;
+    if (c->job.actor == c->job.owner || !m || store_account_get(s->view, c->job.actor, &actor) != 0 ||
+        !calendar_address_is(s->view, &actor, itip_address(itip_organizer(m))) ||
+        (itip_organizer(c->old.meeting) && !copy_is_organized_by(s, &c->old, &c->old.account)))
+        return;
+    const struct itip_party *party = party_make(s, &actor, m, NULL, NULL);
+    if (!has_guests(m, party))
+        return;
+    if (copy_find(s, actor.id, c->job.uid, 0, &own) && copy_is_organized_by(s, &own, &actor)) {
+        if (!is_invitation(c, m))
+            refuse(c, "C:allowed-organizer-scheduling-object-change",
+                   "a meeting cannot be handed to another organizer");
+        return;
+    }
+    struct slice name = colleague_name(s->view, &c->old.account);
+    ICAL_EACH_ENTRY(entry, m->top) {
+        struct ical_node *chair = itip_attendee(entry, party, false);
+        struct ical_node *lines[] = {ical_property(entry, "ORGANIZER"), NULL};
+        if (itip_answer_is(chair, "ACCEPTED") && !itip_attendee(entry, c->party, false))
+            lines[1] = chair;
+        for (size_t i = 0; i < 2 && lines[i]; i++) {
+            ical_value_set(lines[i], itip_mailto(&s->arena, c->old.account.address));
+            ical_param_set(lines[i], "CN", name);
+            ical_param_set(lines[i], "SENT-BY", itip_mailto(&s->arena, actor.address));
+            ical_param_remove(lines[i], "EMAIL");
+        }
+    }
+    c->now.organizer_id = c->old.organizer_id;
+}
+
+/* A second copy that lacks attendees, or is older, is a stale duplicate. It must not cancel anything. */
+static bool is_same_meeting(struct itip *t, const struct itip_meeting *stored, const struct itip_meeting *given)
+{
+    struct itip_index named = itip_attendees(t, given->entries.slots[0].node);
+    ICAL_EACH_PROPERTY(attendee, stored->entries.slots[0].node, "ATTENDEE")
+        if (!ical_param(attendee, "MEMBER").p && !itip_find(&named, (int64_t)itip_address_key(itip_address(attendee))))
+            return false;
+    return itip_highest_sequence(given) >= itip_highest_sequence(stored) ||
+           itip_same_meeting(t, stored, given, ITIP_TIMES);
+}
+
+/* A client stores as new what the account already has: it moves the meeting to another calendar, or answers a mailed invitation
+ * before it has seen the server's copy. The write then changes that copy. False: it is a different or outdated meeting. */
+static bool copy_take_over(struct change *c, const struct copy *stored)
+{
+    struct scheduler *s = c->scheduler;
+    struct itip_meeting *m = c->now.meeting;
+    const struct ical_node *organizer = itip_organizer(m);
+    bool is_elsewhere = stored->item.collection != c->target.collection;
+    renames_apply(s, stored, m);
+    if (!organizer || !slice_ieq(itip_address(organizer), itip_address(itip_organizer(stored->meeting))))
+        return false;
+    c->party = party_make(s, &stored->account, stored->meeting, m, NULL);
+    if (copy_is_organized_by(s, stored, &stored->account)) {
+        bool is_mailed = ical_property(stored->meeting->entries.slots[0].node, ITIP_MAIL_STAMP) != NULL;
+        if (!is_same_meeting(&s->itip, stored->meeting, m) || (c->target.version && !is_mailed))
+            return false;
+    } else {
+        c->is_answer_sent = !itip_is_server_agent(organizer) && itip_is_server_agent(itip_organizer(stored->meeting));
+        if (!is_elsewhere || c->is_answer_sent || !itip_same_meeting(&s->itip, stored->meeting, m, ITIP_TIMES))
+            m = itip_sequence(m->entries.slots[0].node) > itip_highest_sequence(stored->meeting)
+                    ? m /* an update that the server could not verify */
+                    : itip_answers_adopt(&s->itip, stored->meeting, m, c->party);
+    }
+    if (!m)
+        return false;
+    c->old = *stored;
+    c->now.meeting = m;
+    c->now.organizer_id = stored->organizer_id;
+    c->merges = true;
+    return true;
 }
 
 static void schedule(struct change *c, const struct copy *twin)
@@ -166,6 +258,8 @@ static bool target_read(struct change *c)
         return false;
     if (target->version)
         c->old.item = found;
+    c->target = c->old.item;
+    c->merges = c->write->merges;
     copy_read(s, &c->old);
     c->now.text = c->write->content;
     c->now.meeting = meeting_parse(s, c->now.text);
@@ -177,16 +271,43 @@ static bool target_read(struct change *c)
     return true;
 }
 
+/* False: the calendar's own item with this UID is in the way. */
+static bool meeting_place(struct change *c, struct copy *twin)
+{
+    struct scheduler *s = c->scheduler;
+    struct copy target = c->old;
+    if (c->target.version && c->write->creates)
+        return copy_take_over(c, &target);
+    if (c->target.version || !twin->meeting) {
+        organizer_assume(c);
+        return true;
+    }
+    c->old = *twin;
+    organizer_assume(c);
+    c->old = target;
+    if (!copy_take_over(c, twin))
+        return twin->item.collection != c->target.collection;
+    Merlion__DavChange *source = copy_change(s, twin, DAV_ACTION(DELETE));
+    source->moved = true;
+    source->by_server = false;
+    twin->meeting = NULL;
+    return true;
+}
+
 static void change_plan(struct change *c)
 {
     struct scheduler *s = c->scheduler;
     struct scheduling_write *w = c->write;
-    struct itip_meeting *after = c->now.meeting;
-    const struct itip_meeting *any = after ? after : c->old.meeting;
+    const struct itip_meeting *any = c->now.meeting ? c->now.meeting : c->old.meeting;
     bool is_event = any && ical_component(any->top, "VEVENT");
     struct copy twin;
     (void)copy_find(s, c->job.owner, c->job.uid, w->target.version, &twin);
     bool is_room = room_get(s->view, c->job.owner, NULL);
+    if (w->schedules && !is_room && c->now.meeting && !meeting_place(c, &twin)) {
+        plan_check(s, ERR_EXISTS);
+        return;
+    }
+    struct itip_meeting *after = c->now.meeting;
     if ((w->schedules || (is_room && w->target.version)) && any && (is_event || ical_component(any->top, "VTODO")))
         schedule(c, &twin);
     if (after && is_event && is_room && !room_admits(s, &c->old, after, c->party))
@@ -196,6 +317,7 @@ static void change_plan(struct change *c)
     if (after && c->job.mails.n && jobs_count(s, w->actor) >= USER_JOBS_MAX)
         plan_check(s, ERR_BUSY);
     plan_job_add(s, &c->job);
+    c->old.item = c->target;
     c->old.organizer_id = c->now.organizer_id;
     c->old.item.uid = twin.item.version ? SLICE_LITERAL("") : c->job.uid; /* for if_no_uid */
     Merlion__DavChange *own = w->content.n == 0 ? copy_change(s, &c->old, DAV_ACTION(DELETE))
@@ -207,7 +329,8 @@ static void change_plan(struct change *c)
     }
     /* A user who is over quota can still answer, within the allowance that let the invitation in. */
     own->by_server = c->job.kind == SCHEDULE_REPLY && after && w->target.version && w->actor == c->job.owner;
-    snprintf(w->etag, sizeof w->etag, "%s", own->item && !copy_is_edited(&c->now) ? own->item->etag : "");
+    snprintf(w->etag, sizeof w->etag, "%s",
+             own->item && after->top->parent && !copy_is_edited(&c->now) ? own->item->etag : "");
     snprintf(w->schedule_tag, sizeof w->schedule_tag, "%s", own->item ? own->item->schedule_tag : "");
 }
 

@@ -3,11 +3,12 @@
  * The item map is saved afterwards. If the node dies in between, the next run finds equal items, and records them. */
 #include "node/groupware/calendar/bindings.h"
 #include "node/groupware/calendar/booking.h"
+#include "node/groupware/scheduling/scheduling.h"
 #include "node/transfer/import/internal.h"
 #include "node/identity/sharing/schedule_tag.h"
 #include "protocol/interchange/item.h"
 #include "protocol/itip/meeting.h"
-#include "store/dav_write.h"
+#include "store/meetings.h"
 
 struct incoming {
     struct slice text;
@@ -90,7 +91,7 @@ static struct dav_item item_bind(struct store_view *v, const struct dav_collecti
     return item;
 }
 
-static int plan(struct importing *i, struct arena *a, struct incoming *items, size_t n, Merlion__DavWrite *w)
+static int plan(struct importing *i, struct arena *a, struct incoming *items, size_t n, Merlion__Command *command)
 {
     const struct import_collection *to = &i->collection;
     struct store_view *v;
@@ -107,10 +108,11 @@ static int plan(struct importing *i, struct arena *a, struct incoming *items, si
         if (!is_written(in) || (i->dry && !to->books_room))
             continue;
         const struct dav_item item = item_bind(v, exists ? &c : NULL, a, in);
-        Merlion__DavChange *change = dav_change_put(a, w, &item, in->text);
+        Merlion__DavChange *change = dav_change_put(a, command->dav_write, &item, in->text);
         change->check = change->optional = true;
         change->if_version = in->item.version;
     }
+    (void)meetings_review_add(v, a, command, true);
     store_view_close(&v);
     return 0;
 }
@@ -119,7 +121,7 @@ static int commit(struct importing *i, struct arena *a, struct incoming *items, 
 {
     Merlion__Command *c = dav_command_new(a, 0);
     Merlion__Result *result;
-    int rc = plan(i, a, items, n, c->dav_write);
+    int rc = plan(i, a, items, n, c);
     bool is_taken = false;
     if (rc == 0 && c->dav_write->n_changes && i->collection.books_room &&
         booking_check(i->services, c->dav_write->changes[0], &is_taken) != 0)
@@ -141,6 +143,8 @@ static int commit(struct importing *i, struct arena *a, struct incoming *items, 
                 status == ERR_QUOTA ? "over quota: see mailctl user quota" : "its collection was deleted";
     }
     merlion__result__free_unpacked(result, NULL);
+    if (c->schedule)
+        scheduling_reviews_wait(i->services);
     return 0;
 }
 

@@ -3,6 +3,7 @@
 
 #include "base/crash.h"
 #include "node/groupware/calendar/booking.h"
+#include "node/groupware/scheduling/scheduling.h"
 #include "node/mailbox/objectstore/storage.h"
 #include "node/transfer/stream/restore_target.h"
 #include "node/transfer/stream/transfer.h"
@@ -369,6 +370,7 @@ static int accounts_restore(struct restoring *r, struct services *s)
         store_account_each(r->scratch.view, r->domain, (struct slice){0}, next_restore, r);
     int rc = restore_target_close(&r->target, r->status);
     losses_end(&result->losses);
+    scheduling_reviews_wait(s);
     result->salvaged = r->target.repair.sources.salvaged || backup_was_salvaged(r->backup);
     result->refers_to_cold = backup_point(r->backup)->cold > 0;
     result->repaired = r->target.repair.repaired;

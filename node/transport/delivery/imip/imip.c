@@ -15,7 +15,7 @@
 #include "protocol/mime/results.h"
 #include "protocol/mime/transfer.h"
 #include "protocol/smtp/submit.h"
-#include "store/dav.h"
+#include "store/meetings.h"
 
 enum { ENCODED_MAX = 2 * ICAL_SIZE_MAX, HEADER_MAX = 256 * 1024, COMMAND_RESERVE = 64 * 1024 };
 
@@ -208,6 +208,8 @@ static void accounts_list(struct imip *m, struct store_view *v, const Merlion__C
         (!store_domain_form(&m->arena, domain_part(m->job.from), &domain) ||
          store_domain_place(v, domain) != DOMAIN_OUTSIDE))
         return;
+    if (!m->is_reply && d->submitter && !is_implicit && store_view_format(v) >= STORE_FORMAT_MEETINGS)
+        buf_put_u64(out, d->submitter); /* for the organizer's own calendar */
     for (size_t i = 0; i < d->n_accounts; i++)
         if (d->accounts[i] != d->submitter && is_kept(v, d, i) &&
             !(is_implicit && colleague_is(v, d->submitter, d->accounts[i])))
