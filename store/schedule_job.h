@@ -37,8 +37,9 @@ struct schedule_job {
     struct slice mails;    /* by schedule_mail_write */
 };
 
-#define ACCOUNT_FORCED                                                                                                 \
-    (UINT64_C(1) << 63) /* in schedule_job.accounts: SCHEDULE-FORCE-SEND, or a review without a record */
+/* In schedule_job.accounts. For a change: SCHEDULE-FORCE-SEND. For a reply: the whole copy is updated. For a review: also without a
+ * record. */
+#define ACCOUNT_FORCED (UINT64_C(1) << 63)
 static inline size_t job_account_count(const struct schedule_job *job)
 {
     return job->accounts.n / sizeof(uint64_t);

@@ -384,6 +384,15 @@ bool itip_is_server_agent(const struct ical_node *property)
     return !ical_param(property, "SCHEDULE-AGENT").p || ical_param_is(property, "SCHEDULE-AGENT", "SERVER");
 }
 
+bool itip_has_client_agent(const struct itip_meeting *m)
+{
+    for (size_t i = 0; m && i < m->entries.n; i++)
+        ICAL_EACH_PROPERTY(attendee, m->entries.slots[i].node, "ATTENDEE")
+            if (!itip_is_server_agent(attendee))
+                return true;
+    return false;
+}
+
 struct slice itip_answer(const struct ical_node *attendee)
 {
     struct slice answer = ical_param(attendee, "PARTSTAT");

@@ -109,6 +109,8 @@ uint64_t itip_address_key(struct slice address); /* ignores case; never 0 */
 struct ical_node *itip_organizer(const struct itip_meeting *m);
 /* False if entries name different organizers. */
 bool itip_has_one_organizer(const struct itip_meeting *m);
+/* Whether the organizer's client invites any attendee itself. */
+bool itip_has_client_agent(const struct itip_meeting *m);
 bool itip_is_server_agent(const struct ical_node *property); /* RFC 6638 7.1 */
 struct slice itip_answer(const struct ical_node *attendee);  /* PARTSTAT, or its default */
 bool itip_answer_is(const struct ical_node *attendee, const char *answer);

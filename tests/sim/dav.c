@@ -1,14 +1,14 @@
 #include "tests/sim/dav.h"
 
-#include "store/dav_write.h"
+#include "store/meetings.h"
 #include "store/schedule.h"
 
-enum { NAMES = 26, PAGE = 3, JOB_STEPS = 3 };
+enum { NAMES = 26, PAGE = 3, JOB_STEPS = 3, RECORD = NAMES - 1 /* this name is a meeting's record */ };
 static const char letters[] = "abcdefghijklmnopqrstuvwxyz"; /* names, UIDs and contents */
 
 /* The default calendar of each account. */
 static struct calendar {
-    uint64_t version;
+    uint64_t head, version, record; /* the versions of the account, the calendar and the record */
     struct entry {
         uint64_t version; /* 0: there is none */
         uint32_t size;
@@ -58,11 +58,14 @@ static void change_draw(struct arena *a, Merlion__DavWrite *w, size_t at)
     } else if (calendars[at].items[name].version && sim_chance(800000)) {
         c = dav_change_add(a, w, DAV_ACTION(DELETE), item.account, item.collection, item.name);
     } else {
+        item.collection = name == RECORD ? DAV_ID_HOME : DAV_ID_CALENDAR;
+        item.uid.n = name != RECORD;
         c = dav_change_put(a, w, &item, slice_make(letters, sim_between(1, NAMES)));
+        c->by_server = name == RECORD;
     }
     c->check = sim_chance(500000);
-    c->if_version = calendars[at].items[name].version;
-    c->check_collection = sim_chance(200000);
+    c->if_version = c->by_server ? calendars[at].record : calendars[at].items[name].version;
+    c->check_collection = sim_chance(200000) && !c->by_server;
     c->if_collection = calendars[at].version;
     c->optional = sim_chance(500000);
 }
@@ -119,6 +122,10 @@ static int change_status(const Merlion__DavChange *c, uint64_t actor)
     const struct model_account *a = model_account(c->account);
     const struct calendar *calendar = &calendars[place_of(c->account)];
     const struct entry *old = &calendar->items[c->name[0] - 'a'];
+    if (c->collection == DAV_ID_HOME && c->check && c->if_version != calendar->record)
+        return ERR_CONFLICT;
+    if (c->collection == DAV_ID_HOME)
+        return check_format() < STORE_FORMAT_MEETINGS ? ERR_INVALID : 0;
     if (!is_entitled(c, actor))
         return ERR_DENIED;
     if ((c->check && c->if_version != old->version) || (c->check_collection && c->if_collection != calendar->version))
@@ -135,7 +142,11 @@ static int change_status(const Merlion__DavChange *c, uint64_t actor)
 static void change_apply(const Merlion__DavChange *c)
 {
     struct calendar *calendar = &calendars[place_of(c->account)];
-    calendar->version++;
+    if (c->collection == DAV_ID_HOME) {
+        calendar->record = ++calendar->head;
+        return;
+    }
+    calendar->version = ++calendar->head;
     if (c->action == DAV_ACTION(GRANT))
         calendar->levels[place_of(c->grantee)] = c->level;
     else
@@ -203,6 +214,7 @@ static void follow(struct store_view *v, const struct dav_collection *c, struct 
 void check_dav_same(struct store_view *v)
 {
     struct dav_collection c;
+    struct dav_item record;
     struct store_schedule_job have = {0};
     check_user_changes_same(v);
     for (size_t i = 0; i < model.account_n; i++) {
@@ -211,6 +223,9 @@ void check_dav_same(struct store_view *v)
         if (!want->first_token[0])
             store_dav_token(v, &c, want->first_token);
         follow(v, &c, &want->follower);
+        store_dav_collection_get(v, model.accounts[i].id, DAV_ID_HOME, &c);
+        if ((store_dav_item_find(v, &c, slice_make(&letters[RECORD], 1), &record) ? 0 : record.version) != want->record)
+            sim_fail(&sim_counts.lost, "the record of a meeting is not that of the log");
         for (size_t k = 0; k < NAMES; k++)
             if (want->follower.versions[k] != want->items[k].version)
                 sim_fail(&sim_counts.lost, "a client that follows sync tokens has the wrong item %c", letters[k]);

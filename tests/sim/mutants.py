@@ -26,6 +26,8 @@ MUTANTS = {
     "old-sync-token-answered": [("store/views/dav_changes.c", "p_r->deletions >= c->floor", "true")],
     "sync-token-outlasts-restore": [("store/tables/dav_record.c", "checksum64(renewed)", "0")],
     "calendars-before-finalize": [("store/apply/apply.c", "op_dav_write, STORE_FORMAT_DAV", "op_dav_write, STORE_FORMAT_FIRST")],
+    "meeting-record-in-quota": [("store/apply/op_dav.c", "(!dav_is_counted(c->id))\n        return;", "(c->id == DAV_ID_INBOX)\n        return;")],
+    "meeting-record-before-finalize": [("store/apply/dav_check.c", "format >= STORE_FORMAT_MEETINGS", "format >= STORE_FORMAT_DAV")],
     "directory-misses-lock": [("store/apply/op_account.c", "state = state;\n    user_change_log(s, a);", "state = state;")],
     "probe-inbox-grows": [("store/apply/probe.c", "    batch_messages_expunge(s, inbox, &list, false);\n", "")],
     "delayed-mail-outlasts-account": [("store/account/scheduled.c", "queue_item_cancel(s, &item);", "continue;")],

@@ -153,7 +153,7 @@ STEPS_OF = {
     "protocol/dkim/": "mail-auth mail-checks",
     "protocol/dmarc/": "dmarc-reports mail-checks",
     "protocol/ical/": "dav-*",
-    "protocol/itip/": "dav-scheduling dav-imip",
+    "protocol/itip/": "dav-scheduling dav-imip dav-meetings",
     "protocol/dav/": "dav-*",
     "protocol/fts/": "cold-mail parser-process jmap-query",
     "protocol/http/": "api-streams pair-proxy web-ports",

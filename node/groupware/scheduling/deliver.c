@@ -96,7 +96,7 @@ static void refresh(struct delivery *d)
 }
 
 /* Another event with the same UID is left alone, and the organizer learns nothing of it. */
-static void account_serve(struct delivery *d, const struct schedule_job *job, bool is_forced)
+static void account_serve(struct delivery *d, const struct schedule_job *job, bool is_forced, bool is_invited)
 {
     struct scheduler *s = d->scheduler;
     bool is_room = room_get(s->view, d->copy.account.id, NULL);
@@ -105,17 +105,17 @@ static void account_serve(struct delivery *d, const struct schedule_job *job, bo
         room_answers_record(d, NULL, (struct refusal){.failure = ITIP_ROOM_UNAVAILABLE});
     if (collides)
         return;
-    if (job->kind == SCHEDULE_REPLY) {
+    if (job->kind == SCHEDULE_REPLY && !is_forced) {
         refresh(d);
         return;
     }
-    const struct itip_meeting *view = itip_view(&s->itip, d->organizer.meeting, d->party);
-    if (!view)
-        cancel(d, is_room);
-    else if (is_room)
+    const struct itip_meeting *view = is_invited ? itip_view(&s->itip, d->organizer.meeting, d->party) : NULL;
+    if (view && is_room)
         book(d, view);
-    else
-        invite(d, view, is_forced);
+    else if (view)
+        invite(d, view, is_forced && job->kind != SCHEDULE_REPLY);
+    else if (job->kind != SCHEDULE_REPLY || !d->organizer.meeting) /* a forwarded invitation stays */
+        cancel(d, is_room);
 }
 
 void deliver_copies(struct scheduler *s, const struct schedule_job *job, struct itip_meeting *m,
@@ -131,7 +131,7 @@ void deliver_copies(struct scheduler *s, const struct schedule_job *job, struct 
         if (!colleague_is(s->view, job->organizer, account) || !copy_find(s, account, job->uid, 0, &d.copy))
             continue;
         d.party = party_make(s, &d.copy.account, m, d.copy.meeting, &roster);
-        account_serve(&d, job, listed != account);
+        account_serve(&d, job, listed != account, roster_has(&roster, account));
     }
     s->itip.copied = copied;
 }

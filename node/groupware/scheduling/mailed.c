@@ -2,16 +2,6 @@
 #include "base/arena_take.h"
 #include "node/groupware/scheduling/internal.h"
 
-/* Such a client keeps the calendar itself. */
-static bool has_client_agent(const struct itip_meeting *m)
-{
-    for (size_t i = 0; m && i < m->entries.n; i++)
-        ICAL_EACH_PROPERTY(attendee, m->entries.slots[i].node, "ATTENDEE")
-            if (!itip_is_server_agent(attendee))
-                return true;
-    return false;
-}
-
 /* Outlook takes people off a meeting with a CANCEL that names only them. NULL: it names everybody, or nobody. */
 static struct itip_meeting *guests_remove(struct itip *t, const struct itip_meeting *copy,
                                           const struct itip_meeting *message, const struct itip_party *owner)
@@ -75,7 +65,7 @@ void mailed_apply(struct scheduler *s, const struct schedule_job *job, struct co
     struct record record = record_read(s, c->account.id, job->uid);
     uint64_t sequence = itip_highest_sequence(message);
     bool cancels = itip_method_of(message->top) == ITIP_CANCEL;
-    if (!copy_is_writable(s, c) || has_client_agent(c->meeting) ||
+    if (!copy_is_writable(s, c) || itip_has_client_agent(c->meeting) ||
         (c->item.version ? !copy_is_organized_by(s, c, &c->account) : sequence < record.sequence))
         return;
     const struct itip_party *owner = party_make(s, &c->account, message, c->meeting, NULL);

@@ -295,11 +295,11 @@ void organize(struct scheduler *s, struct itip_edit edit, const struct copy *old
     v.named_before = v.places.n;
     invitees_add(&v, edit.after, edit.owner, true);
     job->accounts = accounts_list(&v);
-    if (edit.after || !v.is_resent || v.record.digest) { /* otherwise only rooms have yet to be freed */
+    if (edit.after || !v.record.item.version || v.record.digest) { /* otherwise only rooms have yet to be freed */
         job->mails = mails_list(&v, &edit);
         failures_report(&v, &edit);
+        record_update(&v, &edit);
     }
-    record_update(&v, &edit);
     number_map_close(&v.colleagues);
     number_map_close(&v.lists);
     number_map_close(&v.lost);

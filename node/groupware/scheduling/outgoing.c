@@ -339,7 +339,7 @@ static int notice_send(struct sending *g)
     }
     store_view_close(&s->view);
     int rc = n ? local_deliver(g, g->first.to, accounts, addresses, n) : ERR_NOTFOUND;
-    if (rc != ERR_NOTFOUND && rc != ERR_QUOTA && rc != ERR_MESSAGES && rc != ERR_DENIED)
+    if (rc == 0 || rc == ERR_CONFLICT || rc == ERR_UNAVAILABLE || rc == ERR_TIMEOUT)
         return rc;
     s->step = step_after(g);
     return store_view_open(s->worker->services->store, &s->view) ? ERR_UNAVAILABLE : plan_commit(s);

@@ -57,7 +57,7 @@ static bool meeting_review(struct scheduler *s, uint64_t account, struct slice u
     struct record record = record_read(s, organizer.id, uid);
     struct itip_meeting *m = copy_is_organized_by(s, &c, &organizer) ? c.meeting : NULL;
     bool is_sent = record_matches(s, &record, m), is_room = room_get(s->view, account, NULL);
-    if (!record.item.version && (needs_record || !m))
+    if ((!record.item.version && (needs_record || !m)) || itip_has_client_agent(m))
         return false;
     if (organizer.id == account)
         rooms_list(s, &c, &record, &accounts);

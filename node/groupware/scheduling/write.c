@@ -1,4 +1,5 @@
 /* A client's PUT or DELETE of a scheduling object (RFC 6638 3.2), or in a room's calendar. On a scheduler. */
+#include "base/arena_take.h"
 #include "node/groupware/scheduling/internal.h"
 
 #include <stdio.h>
@@ -70,6 +71,21 @@ static bool force_take(const struct itip_meeting *m)
     return is_forced;
 }
 
+/* The client has stored a copy of its own, as an undo does. The job brings it up to date with what the organizer has sent since. */
+static void copy_catch_up(struct change *c, uint64_t organizer, const struct itip_meeting *sent)
+{
+    struct scheduler *s = c->scheduler;
+    struct record record = record_read(s, organizer, c->job.uid);
+    struct buf accounts = {0};
+    if (!record.item.version || (sent ? !record_matches(s, &record, sent) : record.digest != 0))
+        return;
+    buf_put_u64(&accounts, c->job.owner | ACCOUNT_FORCED);
+    buf_append_slice(&accounts, c->job.accounts);
+    c->job.kind = SCHEDULE_REPLY;
+    c->job.organizer = organizer;
+    c->job.accounts = arena_take(&s->arena, &accounts);
+}
+
 /* If the organizer's copy is elsewhere, the client may apply updates that the server could not verify. */
 static void as_attendee(struct change *c, const struct itip_meeting *before, struct itip_meeting *after)
 {
@@ -102,10 +118,14 @@ static void as_attendee(struct change *c, const struct itip_meeting *before, str
     if (is_room && before && after && itip_is_canceled(after->master))
         after = NULL;
     const struct itip_meeting *reply = itip_reply(t, after && force_take(after) ? NULL : before, after, c->party);
-    if (!reply || itip_is_exhausted(t))
+    bool answers = reply && !itip_is_exhausted(t);
+    bool is_delivered =
+        answers && is_here && deliver_reply(s, &organizer, reply, c->job.owner, (struct slice){0}, &c->job);
+    if (!before && is_colleague && !is_room)
+        copy_catch_up(c, account.id, is_here ? organizer.meeting : NULL);
+    if (!answers)
         return;
     c->job.kind = SCHEDULE_REPLY;
-    bool is_delivered = is_here && deliver_reply(s, &organizer, reply, c->job.owner, (struct slice){0}, &c->job);
     if (c->write->may_mail && !c->is_answer_sent)
         outgoing_reply_add(s, &c->job, reply, !is_delivered);
     status_set(after, "ORGANIZER", &named,

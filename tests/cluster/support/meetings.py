@@ -9,6 +9,7 @@ from support.cluster import PASSWORD, wait_for
 from support.dav import Dav, event
 from support.dns import Dns
 from support.mail import Imap, Smtp
+from support.mailctl import ask
 from support.sink import Sink
 from support.smtp import send
 from support.submit import Submit
@@ -87,6 +88,11 @@ class Office:
 
     def settle(self):
         becomes(lambda: self.node.metric("merlion_scheduling_jobs"), 0, "unfinished jobs")
+
+    def drain(self):
+        """Until all mail has left."""
+        self.settle()
+        becomes(lambda: ask(self.node, "queue", "list")["queue"], [], "queued mail")
 
     def mail(self, user):
         """The calendar part of each message in the user's inbox."""

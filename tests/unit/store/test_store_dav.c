@@ -1,6 +1,7 @@
 /* Calendars and contacts in the store. The simulation (tests/sim/dav.c) has the races, and test_transfer the account stream. */
 #include "store/apply/dav_state.h"
 #include "store/domain_limits.h"
+#include "store/meetings.h"
 #include "tests/unit/store/support_attributes.h"
 #include "tests/unit/store/support_dav.h"
 
@@ -360,6 +361,35 @@ static void step_of_a_missing_job_with_the_format_raise(void **state)
     fx_close(&old);
 }
 
+static void meeting_records_are_bounded_and_outside_the_quota(void **state)
+{
+    struct dav_item item;
+    char name[16];
+    Merlion__Command finalize = MERLION__COMMAND__INIT;
+    Merlion__FormatRaise raise = MERLION__FORMAT_RAISE__INIT;
+    (void)state;
+    fx_dav_put(bob, DAV_ID_HOME, "early", "", "record")->by_server = true;
+    RUN(ERR_INVALID);
+    fx_format(f, raise.format = STORE_FORMAT_MEETINGS);
+    finalize.op_case = MERLION__COMMAND__OP_FORMAT_RAISE;
+    finalize.format_raise = &raise;
+    OK(fx_run(f, &finalize));
+    fx_dav_put(ann, DAV_ID_HOME, "by a client", "", "record");
+    RUN(ERR_INVALID);
+    fx_dav_put(bob, DAV_ID_HOME, "large", "", "far beyond ten bytes")->by_server = true;
+    RUN(0);
+    for (unsigned i = 0; i <= MEETING_RECORDS_MAX; i++) {
+        (void)snprintf(name, sizeof name, "%u", i);
+        fx_dav_put(ann, DAV_ID_HOME, name, "", "record")->by_server = true;
+        if (i % 200 == 0)
+            RUN(0);
+    }
+    struct dav_collection home = look(DAV_ID_HOME);
+    assert_int_equal(home.items, MEETING_RECORDS_MAX);
+    assert_int_equal(store_dav_item_find(v, &home, SLICE_LITERAL("0"), &item), ERR_NOTFOUND);
+    OK(store_dav_item_find(v, &home, SLICE_LITERAL("1"), &item));
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
@@ -369,6 +399,7 @@ int main(void)
         TEST(spans),
         TEST(delegates),
         TEST(quotas),
+        TEST(meeting_records_are_bounded_and_outside_the_quota),
         TEST(retention_and_hold),
         TEST(removal_leaves_nothing),
         TEST(scrub_misses_no_row),
