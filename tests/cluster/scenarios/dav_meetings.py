@@ -59,6 +59,10 @@ def accept_before_sync(o):
     check("AGENT" not in o.bob.copy("early"), "later answers would not be sent")
     o.bob.put(o.bob.path_of("else"), answered(occurrence("early", ANN, [BOB], "20300114"), BOB, "DECLINED"), NEW).ok()
     same((o.bob.copy("early"), params(o.ann.copy("early"), BOB)), ("", ["ACCEPTED", "DECLINED"]), "one occurrence, at another URL")
+    mailed(o, FAR, [BOB], "REQUEST", meeting("unverified", FAR, [BOB], WEEKLY))
+    update = occurrence("unverified", FAR, [BOB], "20300114", "SEQUENCE:1", start="20300115T090000Z")
+    o.bob.store(answered(update, BOB, "ACCEPTED"), NEW).ok()
+    same(params(o.bob.copy("unverified"), BOB), ["NEEDS-ACTION", "ACCEPTED"], "an update of one occurrence that only the client has seen")
 
 
 def move_and_undo(o):
@@ -166,6 +170,12 @@ def outlook(o):
     mailed(o, ANN, [BOB, ROOM], "CANCEL", text([BOB, ROOM], "SEQUENCE:2"))
     mailed(o, ANN, [BOB], "REQUEST", text([BOB, ROOM], "SEQUENCE:1"))
     same(o.ann.copy("outlook"), "", "after the cancellation and a late invitation")
+    synced = meeting("synced", ANN, [BOB, FAR])
+    mailed(o, ANN, [BOB, FAR], "REQUEST", synced)
+    for summary in "Meeting", "Changed":
+        o.ann.put(o.ann.path_of("addin"), synced.replace("Meeting", summary).replace("ATTENDEE", "ATTENDEE;SCHEDULE-AGENT=CLIENT")).ok()
+    o.ann.delete(o.ann.path_of("addin")).ok()
+    check(len(told(o, "synced")) == 1 and "CANCELLED" not in o.bob.copy("synced"), "a client that mails, and also synchronizes")
 
 
 def own_series(o):
