@@ -83,6 +83,9 @@ def contacts(node, ann, directory):
     sheet = "My list\n\nName\tBirthday\tPhone\nA\t4 Mar 1990\t\nB\t32936\t\nC\t\t6.58E+09\nTotal\n"
     load(node, "contacts", ANN, sheet, "--into", "客户", status=1, imported=2, skipped=2)
     check(str(stored(ann, ann.addressbooks)["客户"]).count("BDAY:1990-03-04") == 2, "a spreadsheet's dates are misread")
+    for broken, skipped in (99, 99), (100, 101):  # after 100 malformed rows, a field cannot span lines
+        rows = 'Name,Notes\n' + '"a"b,c\n' * broken + f'Two {broken},"x\ny"\nOne {broken},z\n'
+        load(node, "contacts", ANN, rows, "--dry-run", status=1, skipped=skipped)
     chinese = "姓,名,移动电话\n王,小明,1\n".encode("gbk")
     check("--charset" in load(node, "contacts", ANN, chinese, status=2)["error"], "a charset is guessed")
     load(node, "contacts", ANN, chinese, "--charset", "gbk", "--into", "客户", imported=1)
