@@ -15,6 +15,7 @@
 #include "node/frontend/listener/recheck.h"
 #include "node/frontend/tls/acme/acme.h"
 #include "node/frontend/tls/acme/served.h"
+#include "node/groupware/scheduling/leavers.h"
 #include "node/groupware/scheduling/scheduling.h"
 #include "node/identity/auth/auth.h"
 #include "node/identity/auth/guesses.h"
@@ -185,6 +186,9 @@ void node_jobs_start(struct node *n)
          &n->expiry, .patience_s = LONG_STEPS},
         {"scheduling", SECOND, ON_MAIN_LOOP, NEEDS_LEADER | NEEDS_WRITABLE, .calls.run = scheduling_sweep_run,
          .format = STORE_FORMAT_DAV},
+        {"room-release", 5 * SECOND, ON_SHARED_THREAD, NEEDS_LEADER | NEEDS_WRITABLE | NEEDS_CLOCK | NEEDS_LEVEL | NEEDS_MAINTENANCE,
+         {room_release_run, .close = background_state_free}, mem_zalloc(sizeof(uint64_t)),
+         .format = STORE_FORMAT_LEAVER_MEETINGS},
         {"migrations", ALWAYS, ON_MAIN_LOOP, NEEDS_MEMBER, migration_job,
          .state = migration_runner_new(&n->loop, s, n->imports, admin_refusal_text)},
 

@@ -440,7 +440,7 @@ static void deliver_start(struct smtp *m, enum special_use use)
                               .sender = slice_str(t->sender),
                               .foreign = t->foreign,
                               .foreign_n = (unsigned)t->foreign_n,
-                              .submitter = smtp_submits(m) ? m->account : 0,
+                              .submitter = smtp_submits(m) && !smtp_is_ordered(m) ? m->account : 0,
                               .identified = m->facts.identified,
                               .skip = m->skip,
                               .utf8 = t->params.utf8,

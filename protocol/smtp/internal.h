@@ -302,7 +302,8 @@ bool smtp_relay_begin(struct smtp *m);
 bool smtp_address_routes(struct slice address);
 
 /* ---- who may send as whom (sender.c): submissions only, all else may ---- */
-bool smtp_submits(const struct smtp *m); /* logged in on submission, and the backend has a queue; or relayed */
+bool smtp_submits(const struct smtp *m);    /* logged in on submission, and the backend has a queue; or relayed */
+bool smtp_is_ordered(const struct smtp *m); /* smtp_submit.is_ordered */
 bool smtp_sender_allowed(struct smtp *m, struct slice address);
 bool smtp_sender_suspended(struct smtp *m, struct slice address); /* one reason why it is not allowed */
 bool smtp_may_send(struct smtp *m);                               /* anything at all */

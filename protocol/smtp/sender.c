@@ -16,6 +16,11 @@ bool smtp_submits(const struct smtp *m)
            (m->kind == SMTP_SUBMISSION && m->authenticated && m->session.backend->delivery->sender_allowed);
 }
 
+bool smtp_is_ordered(const struct smtp *m)
+{
+    return m->submit && m->submit->is_ordered;
+}
+
 bool smtp_sender_suspended(struct smtp *m, struct slice address)
 {
     struct backend *b = m->session.backend;
@@ -47,7 +52,8 @@ bool smtp_may_send(struct smtp *m)
 {
     struct backend *b = m->session.backend;
 
-    return !smtp_submits(m) || !m->authenticated || !b->delivery->may_send || b->delivery->may_send(b, m->account);
+    return !smtp_submits(m) || !m->authenticated || smtp_is_ordered(m) || !b->delivery->may_send ||
+           b->delivery->may_send(b, m->account);
 }
 
 void smtp_sync(struct smtp *m, void (*done)(struct backend_op *op))

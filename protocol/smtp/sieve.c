@@ -67,7 +67,7 @@ void smtp_sieve_begin(struct smtp *m, bool junk)
                            (m->tx.params.origin.kind != SMTP_ORIGIN_UNKNOWN && smtp_link_vouches(m)),
         .is_redirect = m->tx.params.origin.kind == SMTP_ORIGIN_REDIRECT,
         .trusted = m->tx.trusted,
-        .relayed = smtp_is_relayed(m),
+        .relayed = smtp_is_relayed(m) || smtp_is_ordered(m),
         .scored = checked && m->check.scored,
         .score = checked ? m->check.score : 0,
         .verdict = checked ? m->passage.verdict : smtp_sender_verdict(m),

@@ -31,7 +31,9 @@ struct smtp_submit {
     /* Does the write in place of the backend, and returns its status. */
     int (*write)(struct smtp_submit *s, struct write *w);
     struct smtp_client_mail *mail; /* the envelope; each recipient gets the outcome of its RCPT */
-    bool is_trial;                 /* ends before the content is filtered or stored */
+    /* On an operator's order: the user may be locked. It is queued without an account, as relayed mail is. */
+    bool is_ordered;
+    bool is_trial; /* ends before the content is filtered or stored */
 
     /* Results. */
     struct smtp_outcome outcome; /* of the last command */

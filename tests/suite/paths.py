@@ -69,7 +69,7 @@ STEPS_OF = {
     "node/core/cluster/rolling_restart": "+package rolling-restart runbook",
     "node/core/cluster/stop_risks": "previews rolling-restart",
     "node/core/cluster/notices": "references warnings",
-    "node/admin/lifecycle/": "lifecycle leavers references rename stolen-account",
+    "node/admin/lifecycle/": "dav-leavers lifecycle leavers references rename stolen-account",
     "node/admin/accounts/references": "references",
     "node/identity/references/places": "leavers references rename warnings",
     "store/tables/address_places": "+sim-mutants references rename upgrade",

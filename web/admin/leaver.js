@@ -52,6 +52,8 @@ export function leave({ address, leaver }, reload) {
     ],
     fields: [
       { name: "hand_to", label: "Hand the mailbox to", type: "email", help: unchanged || "A colleague, who sees it next to their own until the deletion. To keep it for good, use Make shared instead." },
+      { name: "hand_meetings_to", label: "Hand future meetings to", type: "email", help: "A colleague, who becomes their organizer. Private meetings are canceled. This cannot be undone." },
+      { name: "cancel_meetings", label: "Cancel future meetings", type: "checkbox" },
       { name: "forward", label: "Forward new mail to", type: "email", help: unchanged || "The mailbox keeps a copy." },
       { name: "reply", label: "Automatic reply", type: "textarea", help: unchanged },
       { name: "until", label: "Last day of forward and reply", type: "date", value: days.until, help: "Empty: as long as the account exists." },

@@ -3,11 +3,13 @@
 
 #include "base/clock.h"
 #include "base/json.h"
+#include "base/utc.h"
 #include "node/admin/common/mail.h"
 #include "node/admin/accounts/references.h"
 #include "node/identity/references/referrers.h"
 #include "node/admin/common/rename.h"
 #include "node/admin/steps.h"
+#include "node/groupware/scheduling/leavers.h"
 #include "node/pairing/routes.h"
 #include "store/address_change.h"
 #include "store/dormant.h"
@@ -43,7 +45,48 @@ json_t *user_references_find(struct admin_call *c)
     return found;
 }
 
+static json_t *meetings_scan(const struct admin_call *c)
+{
+    char address[ADMIN_ADDRESS_MAX];
+    struct store_view *v;
+    struct store_account a;
+    if (store_view_open(c->host->services->store, &v) != 0)
+        return NULL;
+    int rc = store_account_find(v, admin_lower(arg(c, "address"), address), &a);
+    store_view_close(&v);
+    return rc ? NULL : leaver_meetings_list(c->host->services, a.id);
+}
+
+json_t *user_meetings_find(struct admin_call *c)
+{
+    return admin_scan(c, meetings_scan);
+}
+
 /* ---- user references ---- */
+
+/* They are no rows of "references", which scripts expect to be the places that a removal changes. */
+static void meetings_add(json_t *data, const json_t *found)
+{
+    enum { NOTES_MAX = 20 };
+    char when[UTC_TEXT_SIZE];
+    json_t *rows = json_array();
+    size_t n = json_array_size(found);
+    if (!found)
+        admin_note(data, json_string("This node cannot read the user's meetings."));
+    else if (n > 0)
+        admin_note(data, json_sprintf("Future meetings that the user organizes: %zu", n));
+    for (size_t i = 0; i < n && i < REFERRERS_MAX; i++) {
+        json_t *m = json_array_get(found, i);
+        json_array_append(rows, m);
+        if (i < NOTES_MAX)
+            admin_note(data, json_sprintf(
+                                 "  %s, %d invited%s%s", utc_text(json_get_int(m, "next_ms"), UTC_MINUTE, when),
+                                 (int)json_get_int(m, "attendees"), json_get_bool(m, "recurring") ? ", recurring" : "",
+                                 json_get_bool(m, "private") ? ", private" : ""));
+    }
+    json_object_update_new(data, json_pack("{s:o, s:o}", "meetings", rows, "meeting_count",
+                                           found ? json_integer((json_int_t)n) : json_null()));
+}
 
 ADMIN_COROUTINE(references_begin)
 {
@@ -59,6 +102,7 @@ ADMIN_COROUTINE(references_begin)
         json_pack("{s:s, s:O, s:b}", "address", arg(c, "address"), "references", found, "truncated", truncated);
     if (truncated)
         admin_note(data, json_sprintf("Only the first %d references are shown.", REFERRERS_MAX));
+    meetings_add(data, user_meetings_find(c));
     admin_ok(c, data);
 }
 
@@ -212,7 +256,9 @@ ADMIN_OPERATION(user_references, 425, references_begin,
              "remove` would do:\n\n"
              "  removed  the reference goes with the user\n"
              "  emptied  the same, and it is the last entry there\n"
-             "  stays    it is not changed",
+             "  stays    it is not changed\n\n"
+             "The future meetings that the user organizes follow, without their titles: up to 20, and in JSON up to "
+             "1,000 (`meetings`). `mailctl user leave` can hand them over or cancel them.",
     .manual = "guide/aliases.md",
     .examples = "mailctl user references ann@example.org\n",
     .args = {ADDRESS_ARG},
@@ -220,5 +266,6 @@ ADMIN_OPERATION(user_references, 425, references_begin,
     .columns = {{"kind", "KIND", ADMIN_TEXT}, {"name", "NAME", ADMIN_TEXT}, {"detail", "DETAIL", ADMIN_TEXT},
                 {"on_removal", "ON REMOVAL", ADMIN_TEXT}},
     .route = {"GET", "/users/{address}/references",
-              "{address, references:[{kind, name, detail, on_removal}], truncated:bool}"},
+              "{address, references:[{kind, name, detail, on_removal}], truncated:bool, "
+              "meetings:[{next_ms:int, recurring:bool, private:bool, attendees:int}], meeting_count:int|null}"},
     .access = {.roles = STAFF, BY_ADDRESS})

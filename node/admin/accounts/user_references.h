@@ -7,6 +7,8 @@
 /* A step (node/admin/steps.h): the references of the argument "address", after a read barrier, as from admin_own. JSON null: there is
  * no such user. NULL: the call has failed. */
 json_t *user_references_find(struct admin_call *c);
+/* A step: the same user's future meetings (node/groupware/scheduling/leavers.h), as from admin_own. NULL: they cannot be read. */
+json_t *user_meetings_find(struct admin_call *c);
 /* An admin_call.finish for UserAdd: extends "inherits" and "notes" with references_find_in_options, and ends the call. */
 void user_references_inherited(struct admin_call *c);
 /* A step after the argument "address" has been removed: waits until it and the aliases in `found` are free (store/removal.h).

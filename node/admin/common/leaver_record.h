@@ -15,7 +15,8 @@
  *   forwards, replies      the account's forward or vacation reply was set by the order, and has yet to end
  *   export                 the deletion waits for an export (leaver_export.h)
  *   delete_handed          the deletion may destroy mail that was handed over, without an export
- *   todo                   while leaving: forward {as in "was"}, reply {text, subject}, hand_to USER, tokens, script, lists
+ *   todo                   while leaving: forward {as in "was"}, reply {text, subject}, hand_to USER, tokens, script, lists,
+ *                          meetings (node/admin/lifecycle/meetings.h)
  *   lists                  [{alias, target}], as memberships_find returned them
  *   handed                 [USER with the earlier share: rights, send_as, common_seen, acl [[mailbox, rights, optional name]],
  *                          optional dav {collection: level}]

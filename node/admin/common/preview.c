@@ -124,6 +124,7 @@ struct counting {
 static void counting_work(struct compute_job *job)
 {
     struct counting *k = container_of(job, struct counting, job);
+    k->preview.services = k->call->host->services;
     k->status = store_view_open(k->call->host->services->store, &k->preview.view);
     if (k->status)
         return;

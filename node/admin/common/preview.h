@@ -37,6 +37,7 @@ struct preview {
     struct store_view *view;
     const struct admin_request *request; /* NULL in the plan of `apply` */
     const struct principal *principal;   /* the same */
+    struct services *services;           /* the same */
     int64_t now_ms;
     const void *arg; /* preview_start */
     json_t *effects;

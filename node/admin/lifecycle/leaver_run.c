@@ -5,6 +5,7 @@
 #include "node/admin/common/commands.h"
 #include "node/admin/common/leaver_export.h"
 #include "node/admin/common/mail.h"
+#include "node/admin/lifecycle/meetings.h"
 #include "node/admin/logins/session.h"
 #include "node/identity/auth/link_attribute.h"
 #include "node/identity/auth/web_login.h"
@@ -60,6 +61,12 @@ static bool lease_take(struct lifecycle *l, Merlion__Command *command)
     json_object_update_new(l->record, json_pack("{s:I, s:I}", "lease", (json_int_t)random + 1, "lease_ms",
                                                 (json_int_t)now_ms(l) + LEASE_MS));
     return admin_commit_step(l->call, lifecycle_record_write(l, command), NULL) && holder_read(l);
+}
+
+/* After a step. */
+static bool lease_keep(struct lifecycle *l)
+{
+    return holder_read(l) && (leaver_lease_left_ms(l) >= LEASE_LEFT_MS || lease_take(l, lifecycle_attributes(l)));
 }
 
 static void lease_drop(struct lifecycle *l)
@@ -128,7 +135,13 @@ void leaver_run(struct lifecycle *l, Merlion__Command *command)
         }
         if (rc && ++l->parts[l->part].refusals == LIFECYCLE_REFUSALS_MAX)
             obstacle = outcome;
-        if (!holder_read(l) || (leaver_lease_left_ms(l) < LEASE_LEFT_MS && !lease_take(l, lifecycle_attributes(l))))
+        if (!lease_keep(l))
+            return;
+    }
+    struct leaver_meetings meetings = {0};
+    while (event == LIFECYCLE_LEAVE && lifecycle_todo(l, "meetings") && !meetings.is_complete && !obstacle.refused) {
+        obstacle.refused = meetings_order_step(l, &meetings, &obstacle.why) != 0;
+        if (!lease_keep(l))
             return;
     }
     if (obstacle.refused)

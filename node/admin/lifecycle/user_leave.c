@@ -4,7 +4,9 @@
 #include "node/identity/access/access.h"
 #include "node/admin/common/leaver_export.h"
 #include "node/admin/lifecycle/leaver_run.h"
+#include "node/admin/lifecycle/meetings.h"
 #include "node/admin/accounts/user_credentials.h"
+#include "node/admin/accounts/user_references.h"
 #include "node/admin/common/attributes.h"
 #include "node/admin/common/memberships.h"
 #include "node/identity/references/referrers.h"
@@ -154,7 +156,7 @@ static int until_check(struct admin_call *c, const struct lifecycle *l, struct e
 static int order_take(struct admin_call *c, struct lifecycle *l, struct err_detail *e)
 {
     static int (*const parts[])(struct admin_call *, struct lifecycle *, struct err_detail *) = {
-        forward_take, reply_take, colleague_take, export_take, handover_check};
+        forward_take, reply_take, colleague_take, meetings_order_take, export_take, handover_check};
     int rc = 0;
     for (size_t i = 0; rc == 0 && i < sizeof parts / sizeof *parts; i++)
         rc = parts[i](c, l, e);
@@ -251,6 +253,8 @@ static void order_run(struct admin_call *c, struct lifecycle *l)
 {
     struct err_detail e;
     const json_t *referrers = is_given(c, "forward") ? admin_scan(c, referrers_scan) : NULL;
+    bool has_order = is_given(c, "hand_meetings_to") || admin_arg_bool(&c->request, "cancel_meetings");
+    size_t meetings = has_order ? 0 : json_array_size(user_meetings_find(c));
     json_t *lists = admin_scan(c, lists_find);
     if (!leaver_read(l))
         return;
@@ -267,6 +271,10 @@ static void order_run(struct admin_call *c, struct lifecycle *l)
         return;
     }
     warnings_prepare(c, l, referrers);
+    if (meetings > 0 && !lifecycle_todo(l, "meetings"))
+        admin_note(admin_result(c), json_sprintf("Future meetings that the user still organizes: %zu. See "
+                                                 "--hand-meetings-to and --cancel-meetings.",
+                                                 meetings));
     leaver_run(l, command);
 }
 
@@ -354,7 +362,10 @@ ADMIN_OPERATION(user_leave, 425, user_leave,
     .summary = "Offboard a user who has left: end access, hand over, forward, and delete later",
     .about = "Ends all of the user's access on all nodes, and takes them off their lists. Their own forward, vacation "
              "reply and Sieve script stop. The account keeps receiving mail, also a copy of what it forwards. Until the "
-             "deletion, `mailctl user reinstate` undoes everything.\n\n"
+             "deletion, `mailctl user reinstate` undoes everything except what was done to meetings.\n\n"
+             "The future meetings that the user organizes stay, unless --hand-meetings-to or --cancel-meetings is given. "
+             "A handover cancels each meeting, and invites its guests to a copy that the colleague organizes and that "
+             "keeps the rooms. Private meetings are canceled instead.\n\n"
              "The deletion waits for the release of a legal hold, for a complete `mailctl user export` if --export is "
              "given, and for the user's directory entry to be disabled. It is recorded in the audit log. An export "
              "counts only until more mail arrives, and a download in the console only after --export-saved.\n\n"
@@ -365,9 +376,12 @@ ADMIN_OPERATION(user_leave, 425, user_leave,
     .manual = "guide/leavers.md",
     .examples = "mailctl user leave ann@example.org --hand-to bob@example.org --export --delete-after 90d\n"
                 "mailctl user leave ann@example.org --forward bob@example.org --reply 'Ann has left.' --until 30d\n"
+                "mailctl user leave ann@example.org --hand-meetings-to bob@example.org\n"
                 "mailctl user leave ann@example.org --export --delete-after 2027-06-30\n",
     .args = {ADDRESS_ARG,
              {"hand_to", ADMIN_STRING, .idn = true, .help = "share all mailboxes, calendars and contacts with this colleague"},
+             {"hand_meetings_to", ADMIN_STRING, .idn = true, .help = "make this colleague the organizer of the user's future meetings"},
+             {"cancel_meetings", ADMIN_BOOL, .help = "cancel the user's future meetings, and free their rooms"},
              {"export", ADMIN_BOOL, .help = "do not delete the account before its mail has been exported"},
              {"no_export", ADMIN_BOOL, .help = "withdraw an earlier --export"},
              {"export_saved", ADMIN_BOOL, .help = "confirm that the archive of the last download is saved"},
@@ -382,9 +396,11 @@ ADMIN_OPERATION(user_leave, 425, user_leave,
              {"step", ADMIN_STRING, .inner = true, .choices = "timer", .help = "only do what is due"}},
     .preview = PREVIEW(leave),
     .done = "%s is a leaver, and has no access. To undo this, use mailctl user reinstate.\n",
-    .route = {"POST", "/users/{address}/leave", "{" USER_FIELDS ", " LEAVER_FIELDS ", warnings?:[string], " UNREACHED "}"},
-    .access = {.roles = DOMAIN_ADMIN, .flags = RULE_SENSITIVE, ARGS(ARG("address", ADDRESS), ARG("hand_to", MEMBER)),
-               .free = "export no_export export_saved delete_handed forward reply subject until delete_after"})
+    .route = {"POST", "/users/{address}/leave", "{" USER_FIELDS ", " LEAVER_FIELDS ", warnings?:[string], "
+              "meetings?:{handed_over:int, canceled:int}, " UNREACHED "}"},
+    .access = {.roles = DOMAIN_ADMIN, .flags = RULE_SENSITIVE,
+               ARGS(ARG("address", ADDRESS), ARG("hand_to", MEMBER), ARG("hand_meetings_to", MEMBER)),
+               .free = "cancel_meetings export no_export export_saved delete_handed forward reply subject until delete_after"})
 
 ADMIN_OPERATION(user_reinstate, 426, user_reinstate,
     .name = "user reinstate",

@@ -1,7 +1,9 @@
 /* Previews of the operations that make a user a leaver or a shared mailbox. Compute threads. */
 #include "base/json.h"
+#include "base/utc.h"
 #include "node/admin/common/leaver_record.h"
 #include "node/admin/preview/effects.h"
+#include "node/groupware/scheduling/leavers.h"
 
 static const struct effect deleted = {"deletion-scheduled", "Mail is deleted at the chosen time", "user", "users"};
 
@@ -18,6 +20,23 @@ void preview_overdue_leaver(struct preview *p, const struct store_account *a, bo
     json_decref(record);
 }
 
+static void meetings_count(struct preview *p, const struct store_account *a, bool hands)
+{
+    static const struct effect handed = {"meetings-handed-over", "Guests are invited anew by the colleague", "meeting",
+                                         "meetings"};
+    static const struct effect canceled = {"meetings-canceled", "Future meetings are canceled", "meeting", "meetings"};
+    char when[UTC_TEXT_SIZE];
+    json_t *found = leaver_meetings_list(p->services, a->id);
+    if (!found)
+        p->rows = PREVIEW_ROWS_MAX + 1; /* the preview is incomplete */
+    for (size_t i = 0; i < json_array_size(found); i++) {
+        const json_t *m = json_array_get(found, i);
+        preview_add(p, hands && !json_get_bool(m, "private") ? &handed : &canceled,
+                    slice_str(utc_text(json_get_int(m, "next_ms"), UTC_MINUTE, when)), 0, 0);
+    }
+    json_decref(found);
+}
+
 static void leave_count(struct preview *p)
 {
     struct store_account a;
@@ -29,6 +48,9 @@ static void leave_count(struct preview *p)
         preview_add(p, &deleted, a.address, a.messages, a.used_bytes);
     if (!when.n && (admin_arg_bool(p->request, "no_export") || admin_arg_bool(p->request, "export_saved")))
         preview_overdue_leaver(p, &a, true);
+    bool hands = preview_argument(p, "hand_meetings_to").n > 0;
+    if (hands || admin_arg_bool(p->request, "cancel_meetings"))
+        meetings_count(p, &a, hands);
 }
 ADMIN_PREVIEW(leave, leave_count)
 

@@ -130,6 +130,7 @@ void deliver_copies(struct scheduler *s, const struct schedule_job *job, struct 
         s->itip.copied = 0; /* one attendee's copy must not spoil the others' */
         if (!colleague_is(s->view, job->organizer, account) || !copy_find(s, account, job->uid, 0, &d.copy))
             continue;
+        room_inherit(s, &d.copy, &d.organizer.account);
         d.party = party_make(s, &d.copy.account, m, d.copy.meeting, &roster);
         account_serve(&d, job, listed != account, roster_has(&roster, account));
     }

@@ -56,8 +56,9 @@ struct scheduler {
     struct frame frame;
     struct task *done; /* of whoever waits; NULL once it is posted */
     uv_timer_t patience;
-    char reason[200];           /* why its last mail was deferred */
-    struct number_map refusing; /* accounts that could not take a copy */
+    char reason[200];                    /* why its last mail was deferred */
+    struct number_map refusing;          /* accounts that could not take a copy */
+    const struct scheduling_write *heir; /* while it plans a write that has a predecessor */
 
     /* The plan. */
     struct arena arena;
@@ -198,6 +199,11 @@ struct refusal room_book(struct scheduler *s, const struct copy *c, struct itip_
                          const struct itip_party *party);
 /* For a direct write. False: the room is taken. */
 bool room_admits(struct scheduler *s, const struct copy *c, struct itip_meeting *m, const struct itip_party *party);
+
+/* ---- leavers.c ---- */
+
+/* For s->heir: replaces a room's missing copy by its booking for the predecessor, which the new one then overwrites. */
+void room_inherit(struct scheduler *s, struct copy *c, const struct store_account *organizer);
 
 /* ---- organize.c ---- */
 

@@ -111,12 +111,19 @@ static bool may_submit(struct store_view *v, uint64_t id, struct store_account *
     return store_account_get(v, id, a_r) == 0 && a_r->state == ACCOUNT_ACTIVE && !protocol_is_off(v, a_r, "submission");
 }
 
+/* By an operator, for a leaver or their successor. */
+static bool is_ordered(const struct schedule_job *job)
+{
+    return job->kind == SCHEDULE_CHANGE && job->actor == 0;
+}
+
 /* A delegate's mail is the owner's. Others who may write to the calendar send it under their own address. */
 static void sender_choose(struct sending *g)
 {
     struct scheduler *s = g->scheduler;
     struct store_account actor, owner;
-    if (!may_submit(s->view, g->job->actor, &actor))
+    if (is_ordered(g->job) ? store_account_get(s->view, g->job->owner, &actor) != 0
+                           : !may_submit(s->view, g->job->actor, &actor))
         return;
     bool is_owners = may_submit(s->view, g->job->owner, &owner) && acts_for(s, actor.id, owner.id);
     const struct store_account *sender = is_owners ? &owner : &actor;
@@ -268,6 +275,7 @@ static int submit(struct sending *g)
         .host = {.wake = host_wake, .released = host_wake, .now_ms = host_now_ms, .turn_over = host_turn_over},
         .wait = host_wait,
         .write = host_write,
+        .is_ordered = is_ordered(g->job),
         .mail = &envelope};
     smtp_submit_open(&g->smtp, &s->worker->backend, &peer, s->service->limits, g->account, g->user, "caldav");
     bool has_sender = smtp_submit_sender(&g->smtp), has_recipients = has_sender && recipients_submit(g) > 0;

@@ -30,13 +30,15 @@ void scheduling_reviews_wait(struct services *services);
 struct scheduling_write {
     struct task done;
     const struct session_peer *peer;
-    uint64_t actor;
+    uint64_t actor;         /* 0: an operator's order, whose mail is sent even if the owner may not send */
     struct dav_item target; /* account, collection, name, and the version that is replaced, or 0 */
     struct slice content;   /* valid; empty for a deletion */
     bool schedules;         /* false: only a room's bookings are checked */
     bool replies, merges;   /* Schedule-Reply; If-Schedule-Tag-Match */
     bool may_mail;          /* the login may submit mail */
     bool creates;           /* the client believes that the target does not exist */
+    uint64_t predecessor;   /* unless 0, the meeting inherits the rooms of this organizer's meeting */
+    struct slice predecessor_uid;
 
     int status; /* ERR_CONFLICT: the target has changed. ERR_EXISTS: it may not replace the calendar's copy */
     const char *condition, *reason; /* of a refusal by the rules of scheduling */

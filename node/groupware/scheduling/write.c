@@ -36,7 +36,7 @@ static void as_organizer(struct change *c, const struct itip_meeting *before, st
     job->from = itip_address(itip_organizer(after ? after : before));
     organize(s, (struct itip_edit){.before = before, .after = after, .owner = c->party, .merges = c->merges}, &c->old,
              c->write->may_mail, job);
-    if (after && (job->accounts.n || job->mails.n) &&
+    if (after && job->actor && (job->accounts.n || job->mails.n) &&
         (store_account_get(s->view, job->actor, &actor) != 0 || actor.state != ACCOUNT_ACTIVE))
         change_refuse(c, "D:need-privileges", "the user is suspended, and cannot send invitations");
     s->bytes = 2 * (c->old.text.n + c->now.text.n) + job->accounts.n + job->mails.n;
@@ -237,8 +237,9 @@ static void change_plan(struct change *c)
     }
     /* A user who is over quota can still answer, within the allowance that let the invitation in. */
     own->by_server = c->job.kind == SCHEDULE_REPLY && after && w->target.version && w->actor == c->job.owner;
+    own->ignores_quota = !w->actor && w->target.version;
     snprintf(w->etag, sizeof w->etag, "%s",
-             own->item && after->top->parent && !copy_is_edited(&c->now) ? own->item->etag : "");
+             after && own->item && after->top->parent && !copy_is_edited(&c->now) ? own->item->etag : "");
     snprintf(w->schedule_tag, sizeof w->schedule_tag, "%s", own->item ? own->item->schedule_tag : "");
 }
 
@@ -248,6 +249,7 @@ static void write_run(struct scheduler *s)
     uint64_t key = 0;
     s->peer = *w->peer;
     s->peer_account = s->client.account = w->actor;
+    s->heir = w->predecessor ? w : NULL;
     w->status = ERR_CONFLICT;
     for (unsigned i = 0; i < ATTEMPTS_MAX && w->status == ERR_CONFLICT; i++) {
         struct change c = {.scheduler = s, .write = w, .job = {.owner = w->target.account, .actor = w->actor}};
@@ -259,6 +261,7 @@ static void write_run(struct scheduler *s)
         key = imip_key(c.job.uid);
         w->status = plan_commit(s);
     }
+    s->heir = NULL;
     if (w->status == 0 && s->step.add.len > 0) {
         scheduler_release_after(s, RESPONSE_WAIT_MS);
         jobs_run(s, key);

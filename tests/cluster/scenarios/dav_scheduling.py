@@ -130,7 +130,7 @@ def find(person, uid):
 def reused_addresses(o):
     old, new, guest, room = (f"{name}@example.com" for name in ("old", "new", "guest", "room"))
 
-    def take_over(address, attendees):
+    def take_over(address, attendees, answer="DECLINED"):
         text = meeting("kept", address, attendees, "SEQUENCE:9", summary="Taken over", start="20400101T090000Z")
         heir = user_add(o, address)
         heir.store(text).ok()
@@ -139,7 +139,7 @@ def reused_addresses(o):
         o.settle()
         copy = Person(o.node, attendees[0]).copy("kept")
         check("SUMMARY:Meeting" in copy and "CANCELLED" not in copy, copy)
-        same(params(heir.copy("kept"), attendees[1]), ["DECLINED"], "the room's answer to the new owner")
+        same(params(heir.copy("kept"), attendees[1]), [answer], "the room's answer to the new owner")
         return heir
 
     def answer_and_move(organizer, attendee, answer, hour):
@@ -169,7 +169,11 @@ def reused_addresses(o):
     new, guest, room = (address.replace(".com", ".edu") for address in (new, guest, room))
     answer_and_move(new, guest, "TENTATIVE", 11)
     o.ctl("user", "remove", new, "--yes")
-    heir = take_over(new, [guest, room])
+    o.ctl("calendar", "share", room, guest)
+    reader = Person(o.node, guest)
+    (shared,) = [href for href in reader.propfind(reader.calendars, "D:owner", depth=1) if href.endswith("~default/")]
+    becomes(lambda: reader.items(shared), {}, "the removed user's booking")
+    heir = take_over(new, [guest, room], "ACCEPTED")
     Person(o.node, guest).delete(attendee.path_of("kept")).ok()
     same(params(heir.copy("kept"), guest), ["NEEDS-ACTION"], "an answer to a removed organizer")
 
@@ -248,7 +252,7 @@ def later_owners(o):
 
 
 def removed_organizer(o):
-    """Copies that were stored without scheduling, and the guide's ways to free a room."""
+    """Copies that were stored without scheduling, and the removed user's bookings."""
     boss, uids, times = "boss@example.org", ("early", "late", "plain"), [f"2033010{day}T120000Z" for day in (1, 2, 3)]
     o.ctl("room", "set", ROOM, "--booking", "auto")
     for uid in "early", "working":
@@ -263,10 +267,8 @@ def removed_organizer(o):
     load(o.node, "calendar", ROOM, private, imported=1)
     o.settle()
     o.ctl("user", "remove", boss, "--yes")
-    o.cat.delete(f"{room_calendar(o)}{times[0]}.ics").ok()
     heir = user_add(o, boss)
-    o.cat.delete(f"{room_calendar(o)}{times[1]}.ics").ok()
-    load(o.node, "calendar", ROOM, private.replace("CLASS", "STATUS:CANCELLED\r\nCLASS"), "--overwrite", changed=1)
+    becomes(lambda: [start for start in times if start in "".join(o.cat.items(room_calendar(o)).values())], [], "the bookings")
     same([book(o.ann, ANN, "freed" + start, start) for start in times], ["ACCEPTED"] * 3, "the freed room")
     load(o.node, "calendar", BOB, meeting("late", boss, [BOB], "LOCATION:Here"), changed=1)
     o.bob.store(meeting("plain", boss, [BOB], "LOCATION:Here"), {"Scheduling-Enabled": "F"}).ok()

@@ -198,6 +198,14 @@ static bool is_kept(struct store_view *v, const Merlion__Deliver *d, size_t at)
     return true;
 }
 
+/* Mail on an operator's order has no submitter. */
+static bool is_senders_colleague(const struct imip *m, struct store_view *v, uint64_t account)
+{
+    struct store_account author;
+    return m->write->submitter ? colleague_is(v, m->write->submitter, account)
+                               : colleague_find(v, account, m->job.from, &author);
+}
+
 static void accounts_list(struct imip *m, struct store_view *v, const Merlion__Command *command, struct buf *out)
 {
     const Merlion__Deliver *d = command->deliver;
@@ -212,7 +220,7 @@ static void accounts_list(struct imip *m, struct store_view *v, const Merlion__C
         buf_put_u64(out, d->submitter); /* for the organizer's own calendar */
     for (size_t i = 0; i < d->n_accounts; i++)
         if (d->accounts[i] != d->submitter && is_kept(v, d, i) &&
-            !(is_implicit && colleague_is(v, d->submitter, d->accounts[i])))
+            !(is_implicit && is_senders_colleague(m, v, d->accounts[i])))
             buf_put_u64(out, d->accounts[i]);
     if (m->is_reply && d->submitter && !is_implicit)
         buf_put_u64(out, d->submitter);
