@@ -42,6 +42,8 @@ struct list_gate {
 bool store_list_gate_matches(const struct list_gate *gate, struct slice address);
 /* May the gate's sender send to this canonical alias? The lists that it leads to are not considered. */
 bool store_list_admits(struct store_view *v, struct list_gate *gate, struct slice alias);
+/* Does the canonical alias lead to the account, through any aliases? */
+bool store_list_has(struct store_view *v, struct slice alias, uint64_t account);
 /* Call before store_list_go_on. The gate must outlive the expansion. */
 void store_list_gate_set(struct store_list *l, struct list_gate *gate);
 /* store_resolve through a gate. */

@@ -45,3 +45,17 @@ void ical_redact(struct slice text, struct buf *out)
     ical_write(calendar, out);
     arena_close(&arena);
 }
+
+void ical_redact_people(struct slice text, struct buf *out)
+{
+    struct arena arena = {0};
+    const struct ical_node *calendar = ical_component(ical_parse(&arena, text), "VCALENDAR");
+    ICAL_EACH_ENTRY(entry, calendar) {
+        ical_remove_all(entry, "ORGANIZER");
+        ical_remove_all(entry, "ATTENDEE");
+        ical_remove_all(entry, "VALARM");
+    }
+    if (calendar)
+        ical_write(calendar, out);
+    arena_close(&arena);
+}

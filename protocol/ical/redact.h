@@ -6,5 +6,7 @@
 
 /* Appends an object with the same UID and instances, whose summary is "Busy". */
 void ical_redact(struct slice text, struct buf *out);
+/* Appends the object without its organizer, attendees and alarms. */
+void ical_redact_people(struct slice text, struct buf *out);
 
 #endif

@@ -63,6 +63,7 @@ static const struct exception {
     {"leaver.api-token/", token_export, token_import},
     {"web.logins", STAYS("a cookie is for one host")},
     {"one-time-link", STAYS("its URL names this cluster")},
+    {"calendar-link/", STAYS("its URL names this cluster")},
     {"directory.passwords", STAYS("only for ending this cluster's sessions")},
     {"user-changes", STAYS("its sync tokens are refused, and the first reader starts a new log")},
     {"usage.users", STAYS("counted again")},

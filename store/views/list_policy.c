@@ -132,3 +132,10 @@ bool store_list_admits(struct store_view *v, struct list_gate *gate, struct slic
     arena_close(&a);
     return admits;
 }
+
+bool store_list_has(struct store_view *v, struct slice alias, uint64_t account)
+{
+    enum { LOOKUPS_MAX = 200000 };
+    struct list_gate gate = {.sender = LIST_SENDER_USER, .account = account, .lookups = LOOKUPS_MAX};
+    return list_contains_sender(v, alias, &gate);
+}

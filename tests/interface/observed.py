@@ -522,6 +522,9 @@ def removal(s):
                      "room remove orchid@example.org --yes", f"calendar share {ANN} {BOB}", f"calendar list {ANN}",
                      f"calendar unshare {ANN} {BOB}"):
             s.ctl(line)
+    if s.has("verb mailctl calendar link add"):
+        for line in "settings set sharing.links yes", *(f"calendar link {verb} {ANN}" for verb in ("add", "list", "remove")):
+            s.ctl(line)
     if s.has("verb mailctl user rename"):
         renames(s)
     for line in (f"share remove {ANN} {BOB} --yes", "alias remove info@example.org --yes", f"user remove {BOB} --yes",

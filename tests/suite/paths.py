@@ -35,7 +35,7 @@ STEPS_OF = {
     "node/": "confined planned-move",
     "node/admin/": "+released-* api-roles http-api operator",
     "node/identity/access/": "access-* api-roles api-tokens",
-    "node/admin/accounts/": "accounts dav-sharing leavers rename sender-policy shared stolen-account user-settings",
+    "node/admin/accounts/": "accounts dav-groups dav-sharing leavers rename sender-policy shared stolen-account user-settings",
     "node/admin/audit/": "trace audit lifecycle",
     "node/admin/bulk/": "accounts api-bulk api-streams",
     "node/admin/cluster/": "joining operator plain-answers rolling-restart runbook time-zones upgrade warnings",

@@ -21,6 +21,7 @@ const KINDS = {
   "share-received": ["Has access to", "users"],
   "send-as-received": ["May send as", "users"],
   "share-given": ["Shares mail with", "users"],
+  "calendar-group-share": ["Shares a calendar with"],
   "send-as-given": ["Lends the address to", "users"],
   "forward": ["Gets the forwarded mail of", "users"],
   "catch-all": ["Catch-all of", "domains"],

@@ -3,6 +3,7 @@
 #include "node/admin/steps.h"
 #include "node/identity/sharing/colleagues.h"
 #include "node/identity/sharing/grants.h"
+#include "node/identity/sharing/group_shares.h"
 #include "protocol/dav/xml.h"
 
 struct selection {
@@ -11,6 +12,7 @@ struct selection {
     struct store_account owner, member;
     enum dav_level level;
     Merlion__Command *command;
+    struct group_edit group; /* in place of `member` and `command`, if it has commands */
     json_t *rows;
 };
 
@@ -24,6 +26,13 @@ static bool selection_open(struct admin_call *c, struct selection *s_r)
 
 /* ---- list ---- */
 
+static bool group_add(void *shares, const struct group_share *s)
+{
+    if (s->level)
+        json_array_append_new(json_object_get(shares, grant_level_name(s->level)), admin_text(s->group));
+    return true;
+}
+
 static json_t *shares_of(const struct selection *s, uint64_t collection)
 {
     struct store_account member;
@@ -33,6 +42,7 @@ static json_t *shares_of(const struct selection *s, uint64_t collection)
         if (store_account_get(s->view, grants.all[i].grantee, &member) == 0)
             json_array_append_new(json_object_get(shares, grant_level_name(grants.all[i].level)),
                                   admin_text(member.address));
+    group_share_each(s->view, s->owner.id, collection, group_add, shares);
     return shares;
 }
 
@@ -91,11 +101,26 @@ static bool is_selected(const struct selection *s, const struct dav_collection *
 
 static bool change_add(void *arg, const struct dav_collection *c)
 {
-    const struct selection *s = arg;
+    struct selection *s = arg;
     struct dav_grant g;
-    if (is_selected(s, c) && (s->level || (store_dav_grant_get(s->view, c, s->member.id, &g) == 0 && g.level)))
+    if (!is_selected(s, c))
+        return true;
+    if (s->group.shares)
+        group_edit_add(&s->group, c);
+    else if (s->level || (store_dav_grant_get(s->view, c, s->member.id, &g) == 0 && g.level))
         grant_change_add(admin_arena(s->call), s->command->dav_write, c, s->member.id, s->level);
     return true;
+}
+
+static int member_find(struct selection *s, struct err_detail *e)
+{
+    const char *member = arg(s->call, "member");
+    s->group = (struct group_edit){s->view, admin_arena(s->call), s->owner, .level = s->level};
+    if (!admin_arg_bool(&s->call->request, "delegate") && group_edit_find(&s->group, slice_str(member)))
+        return group_edit_begin(&s->group, e);
+    if (!colleague_find(s->view, s->owner.id, slice_str(member), &s->member) || s->member.id == s->owner.id)
+        return err_set(e, ERR_NOTFOUND, "%s is not another user of the same domain", member);
+    return 0;
 }
 
 static int changes_plan(struct selection *s, struct err_detail *e)
@@ -107,13 +132,14 @@ static int changes_plan(struct selection *s, struct err_detail *e)
         return err_set(e, ERR_INVALID, "give only one of --calendar, --address-book and --delegate");
     if (others && s->level == DAV_LEVEL_BUSY)
         return err_set(e, ERR_INVALID, "an address book or a delegate needs --access read or write");
-    if (!colleague_find(s->view, s->owner.id, slice_str(arg(c, "member")), &s->member) || s->member.id == s->owner.id)
-        return err_set(e, ERR_NOTFOUND, "%s is not another user of the same domain", arg(c, "member"));
+    int rc = member_find(s, e);
+    if (rc)
+        return rc;
     s->command = dav_command_new(admin_arena(c), 0);
     if (store_dav_collection_get(s->view, s->owner.id, DAV_ID_HOME, &home) == 0)
         (void)change_add(s, &home);
     store_dav_collection_each(s->view, s->owner.id, change_add, s);
-    if (s->command->dav_write->n_changes == 0)
+    if (s->command->dav_write->n_changes == 0 && s->group.collections == 0)
         return err_set(e, ERR_NOTFOUND, "no such %s", s->level ? "calendar or address book" : "share");
     return 0;
 }
@@ -127,9 +153,13 @@ static void level_set(struct admin_call *c, enum dav_level level)
         return;
     s.level = level;
     int rc = changes_plan(&s, &e);
-    if (rc)
-        admin_fail(c, rc, hint, "%s", e.text);
-    else if (admin_commit(c, s.command, "user", hint))
+    if (rc) {
+        admin_fail(c, rc, rc == ERR_VERSION ? "run: mailctl upgrade finalize" : hint, "%s", e.text);
+        return;
+    }
+    if (s.group.marks && s.group.marks->dav_write->n_changes && !admin_commit_step(c, s.group.marks, hint))
+        return;
+    if (admin_commit(c, s.group.shares ? s.group.shares : s.command, "user", hint))
         admin_done(c);
 }
 
@@ -153,7 +183,8 @@ ADMIN_COROUTINE(calendar_unshare)
 #define CALENDAR_OWNER_ARG {"user", ADMIN_STRING, REQUIRED, .idn = true, .help = "the owner's email address"}
 #define CALENDAR_SHARE_ARGS \
     CALENDAR_OWNER_ARG, \
-    {"member", ADMIN_STRING, REQUIRED, .idn = true, .help = "a user of the same domain"}, \
+    {"member", ADMIN_STRING, REQUIRED, .idn = true, \
+     .help = "a user or list of the same domain, `*@DOMAIN` for everybody, or a shared mailbox's own address for its members"}, \
     {"calendar", ADMIN_STRING, .help = "only this calendar: a NAME from `mailctl calendar list`"}, \
     {"address_book", ADMIN_STRING, .help = "only this address book"}, \
     {"delegate", ADMIN_BOOL, .help = "the role of a delegate, which covers later calendars and the owner's invitations"}
@@ -182,11 +213,13 @@ ADMIN_OPERATION(calendar_share, 957, calendar_share,
     .name = "calendar share",
     .barrier = BARRIER_REQUIRED,
     .format = 5,
-    .summary = "Give a colleague access to a user's calendars or contacts",
+    .summary = "Give a colleague or a group access to a user's calendars or contacts",
     .about = "By default, this shares all the calendars that the user has now. They appear next to the member's own. "
-             "Private events show only their times.",
+             "Private events show only their times. A share with a group follows its membership. An alias that leads to only "
+             "one user stands for that user.",
     .manual = "guide/calendars.md",
     .examples = "mailctl calendar share ann@example.org bob@example.org\n"
+                "mailctl calendar share hr@example.org '*@example.org' --calendar default\n"
                 "mailctl calendar share ann@example.org bob@example.org --address-book default --access write\n",
     .args = {CALENDAR_SHARE_ARGS,
              {"access", ADMIN_STRING, .choices = "busy read write", .help = "what the member may do (default: read)"}},
@@ -200,7 +233,7 @@ ADMIN_OPERATION(calendar_unshare, 958, calendar_unshare,
     .barrier = BARRIER_REQUIRED,
     .format = 5,
     .zones = ZONE_NEED_ONE,
-    .summary = "End a colleague's access to a user's calendars or contacts",
+    .summary = "End a colleague's or a group's access to a user's calendars or contacts",
     .about = "By default, the member loses all calendars and address books, and the role of a delegate.",
     .manual = "guide/calendars.md",
     .examples = "mailctl calendar unshare ann@example.org bob@example.org\n",

@@ -11,6 +11,7 @@
 #include "node/admin/common/mentions.h"
 #include "node/identity/references/referrers.h"
 #include "node/identity/auth/account_role.h"
+#include "node/identity/sharing/group_shares.h"
 #include "store/account_names.h"
 #include "store/domains.h"
 #include "store/everyone.h"
@@ -191,6 +192,13 @@ static bool token_visit(void *arg, struct slice key, struct slice stored)
            add(s, "token", slice_from(key, strlen(TOKEN_PREFIX)), NO_DETAIL, "stays");
 }
 
+static bool group_share_visit(void *arg, const struct group_share *share)
+{
+    struct search *s = arg;
+    struct dav_collection c;
+    return !group_share_collection(s->v, share, &c) || add(s, "calendar-group-share", share->group, c.name, "removed");
+}
+
 static void rights_search(struct search *s)
 {
     enum admin_role role = account_role(s->v, s->account.id);
@@ -198,6 +206,8 @@ static void rights_search(struct search *s)
         (void)add(s, "role", slice_str(admin_role_name(role)), NO_DETAIL, "removed");
     if (may_run(s, "share list"))
         store_share_each(s->v, s->account.id, NULL, share_visit, s);
+    if (may_run(s, "calendar list"))
+        group_share_each(s->v, s->account.id, DAV_ID_ANY, group_share_visit, s);
     if (may_run(s, "token list"))
         store_attribute_each(s->v, owner_cluster(), SLICE_LITERAL(TOKEN_PREFIX), SLICE_LITERAL(""), token_visit, s);
 }

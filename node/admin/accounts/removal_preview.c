@@ -22,6 +22,7 @@ static const struct {
     struct effect effect;
 } effects[] = {
     {"share-given", NULL, {"share-given", "Others lose the user's shared mailboxes", "member", "members"}},
+    {"calendar-group-share", NULL, {"calendar-group-share", "Groups lose the user's calendars", "group", "groups"}},
     {"share-received", NULL, {"share-received", "The user loses access to other mailboxes", "owner", "owners"}},
     {"send-as-given", NULL, {"send-as-given", "Others can no longer send as the user", "member", "members"}},
     {"send-as-received", NULL, {"send-as-received", "The right to send as others ends", "address", "addresses"}},

@@ -2,11 +2,55 @@
 #include "base/hash.h"
 #include "base/json.h"
 #include "node/admin/lifecycle/secured_items.h"
+#include "node/identity/sharing/calendar_link.h"
 #include "node/identity/sharing/colleagues.h"
 #include "node/identity/sharing/grants.h"
+#include "node/identity/sharing/group_shares.h"
 
 #include <inttypes.h>
 #include <stdio.h>
+
+/* ---- links, and shares with groups ---- */
+
+struct removal {
+    struct lifecycle *l;
+    Merlion__AttributesSet *set;
+    bool reports;
+};
+
+static bool link_remove(void *arg, const struct calendar_link *link)
+{
+    const struct removal *r = arg;
+    if (r->reports && link->level)
+        lifecycle_removed(r->l, "calendar-link", link->calendar.name, slice_str(grant_level_name(link->level)));
+    attributes_command_add(&r->l->arena, r->set, owner_account(r->l->account.id), link->name, SLICE_LITERAL(""));
+    return r->set->n_changes < ATTRIBUTE_CHANGES_MAX;
+}
+
+static Merlion__Command *links_remove(struct lifecycle *l, bool reports)
+{
+    Merlion__Command *command = lifecycle_attributes(l);
+    calendar_link_each(l->view, &l->account, link_remove, &(struct removal){l, command->attributes_set, reports});
+    return command->attributes_set->n_changes ? command : NULL;
+}
+
+static bool group_remove(void *arg, const struct group_share *s)
+{
+    const struct removal *r = arg;
+    struct dav_collection c;
+    if (group_share_collection(r->l->view, s, &c))
+        lifecycle_removed(r->l, "calendar-group-share", s->group, c.name);
+    attributes_command_add(&r->l->arena, r->set, owner_domain(s->domain), s->name, SLICE_LITERAL(""));
+    return r->set->n_changes < ATTRIBUTE_CHANGES_MAX;
+}
+
+static Merlion__Command *groups_remove(struct lifecycle *l)
+{
+    Merlion__Command *command = lifecycle_attributes(l);
+    group_share_each(l->view, l->account.id, DAV_ID_ANY, group_remove,
+                     &(struct removal){l, command->attributes_set, true});
+    return command->attributes_set->n_changes ? command : NULL;
+}
 
 /* ---- a handover gives read access, because a writer could send invitations as the leaver ---- */
 
@@ -57,6 +101,9 @@ void lifecycle_dav_remember(struct lifecycle *l, uint64_t colleague, json_t *han
 Merlion__Command *lifecycle_dav_leave(struct lifecycle *l)
 {
     struct store_account colleague;
+    Merlion__Command *links = links_remove(l, false);
+    if (links)
+        return links;
     if (!leaver_user_find(l->view, lifecycle_todo(l, "hand_to"), &colleague) ||
         !colleague_is(l->view, l->account.id, colleague.id))
         return NULL;
@@ -103,7 +150,11 @@ static bool grant_revoke(void *arg, const struct dav_grant *g)
 
 Merlion__Command *lifecycle_dav_secure(struct lifecycle *l)
 {
-    Merlion__Command *command = dav_command_new(&l->arena, 0);
+    Merlion__Command *command = links_remove(l, true);
+    command = command ? command : groups_remove(l);
+    if (command)
+        return command;
+    command = dav_command_new(&l->arena, 0);
     store_dav_grant_each(l->view, l->account.id, DAV_ID_ANY, grant_revoke, &(struct revocation){l, command->dav_write});
     return command->dav_write->n_changes ? command : NULL;
 }

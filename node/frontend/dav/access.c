@@ -1,8 +1,10 @@
 /* Which principals and collections the user may see below /dav/, and with which level. On the request's coroutine. */
+#include "base/number_map.h"
 #include "node/frontend/dav/directory.h"
 #include "node/frontend/dav/sharing.h"
 #include "node/identity/sharing/colleagues.h"
 #include "node/identity/sharing/grants.h"
+#include "node/identity/sharing/group_shares.h"
 
 struct grant_search {
     uint64_t owner;
@@ -20,7 +22,7 @@ static bool shares_with(struct dav_request *r, uint64_t owner, uint64_t grantee)
 {
     struct grant_search s = {.owner = owner};
     store_dav_received_each(dav_view(r), grantee, grant_match, &s);
-    return s.found;
+    return s.found || (grantee == r->user && group_level(dav_view(r), owner, DAV_ID_ANY, grantee));
 }
 
 /* A home with DAV_LEVEL_BUSY only leads to those of its collections that the user may see. */
@@ -126,7 +128,8 @@ struct listing {
     struct dav_request *request;
     const struct dav_resource *home;
     struct buf *out;
-    uint64_t owner; /* whose collections were listed last */
+    struct number_map owners; /* whose collections have been listed */
+    struct number_map groups; /* that the user is not in */
 };
 
 /* By way of its name, so that a listing has nothing that a URL could not reach. */
@@ -149,14 +152,25 @@ static bool collection_list(void *arg, const struct dav_collection *c)
     return dav_memory_charge(r, buf_len(l->out)) && request_yield(&r->base);
 }
 
-/* Grants come in the order of their owners. */
 static bool owner_list(void *arg, const struct dav_grant *g)
 {
     struct listing *l = arg;
-    if (g->account != l->owner)
+    if (number_map_add(&l->owners, g->account, 0))
         store_dav_collection_each(dav_view(l->request), g->account, collection_list, l);
-    l->owner = g->account;
     return request_yield(&l->request->base);
+}
+
+static bool group_list(void *arg, const struct group_share *s)
+{
+    struct listing *l = arg;
+    struct dav_request *r = l->request;
+    uint64_t group = checksum64(s->group) | 1;
+    if (s->level && s->owner.id != r->user && !number_map_get(&l->groups, group, NULL)) {
+        if (group_share_level(dav_view(r), s, r->user))
+            return owner_list(l, &(struct dav_grant){.account = s->owner.id});
+        number_map_add(&l->groups, group, 0);
+    }
+    return request_yield(&r->base);
 }
 
 void dav_children_list(struct dav_request *r, const struct dav_resource *parent, struct buf *out)
@@ -164,11 +178,15 @@ void dav_children_list(struct dav_request *r, const struct dav_resource *parent,
     const char *const fixed[] = {"outbox", DAV_DIRECTORY_NAME, dav_proxy_name(DAV_LEVEL_READ),
                                  dav_proxy_name(DAV_LEVEL_WRITE)};
     struct dav_resource child;
-    struct listing l = {r, parent, out, 0};
+    struct listing l = {.request = r, .home = parent, .out = out};
     if (parent->type & DAV_HOMES)
         store_dav_collection_each(dav_view(r), parent->home, collection_list, &l);
-    if (parent->type & DAV_HOMES && parent->home == r->user)
+    if (parent->type & DAV_HOMES && parent->home == r->user) {
         store_dav_received_each(dav_view(r), r->user, owner_list, &l);
+        group_share_domain_each(dav_view(r), r->user, group_list, &l);
+    }
+    number_map_close(&l.owners);
+    number_map_close(&l.groups);
     for (size_t i = 0; i < sizeof fixed / sizeof *fixed; i++)
         if (fixed_child_find(r, parent, slice_str(fixed[i]), &child))
             buf_append(out, &child, sizeof child);

@@ -28,6 +28,11 @@ static int stored_set(struct patch *p, const char *name, const struct xml_node *
     struct dav_request *r = p->request;
     const struct dav_collection *c = &r->target.collection;
     bool is_owner = r->target.level == DAV_LEVEL_OWNER;
+    struct slice own_key = xml_name_expand(name, key);
+    struct slice member_key = r->target.exists ? dav_member_key(r, &r->target, own_key) : SLICE_LITERAL("");
+    if (!p->change && member_key.n)
+        p->change = dav_change_add(r->arena, p->command->dav_write, DAV_ACTION(UPDATE), r->user, DAV_ID_HOME,
+                                   SLICE_LITERAL(""));
     if (!p->change) {
         if (!(r->target.type & (is_owner ? DAV_STORING : DAV_COLLECTIONS)) || dav_is_directory(&r->target))
             return 403;
@@ -40,7 +45,7 @@ static int stored_set(struct patch *p, const char *name, const struct xml_node *
         xml_put_content(&content, value);
     struct slice text = buf_slice(&content);
     if (text.n <= DAV_PROPERTIES_MAX)
-        dav_change_property(r->arena, p->change, xml_name_expand(name, key), value ? &text : NULL);
+        dav_change_property(r->arena, p->change, member_key.n ? member_key : own_key, value ? &text : NULL);
     buf_close(&content);
     return text.n <= DAV_PROPERTIES_MAX ? 200 : 507;
 }

@@ -3,11 +3,14 @@
 #include "node/groupware/calendar/default_zone.h"
 #include "node/frontend/dav/sharing.h"
 #include "node/identity/sharing/colleagues.h"
+#include "node/identity/sharing/room.h"
 #include "protocol/dav/query.h"
+#include "store/lists.h"
 
 enum { BATCH_ITEMS = 32, ATTENDEES_MAX = 100, REQUEST_BYTES_MAX = 64 * 1024 };
+enum { MEMBERS_MAX = 100, LIST_LOOKUPS_MAX = 200000 }; /* for all the lists of one request */
 
-/* The busy time of one account. */
+/* The busy time of one account, or of a list's members. */
 struct busy {
     struct dav_request *request;
     struct ical_range range;
@@ -17,6 +20,8 @@ struct busy {
     struct dav_item batch[BATCH_ITEMS];
     size_t batch_n;
     struct buf periods; /* of struct ical_instance */
+    struct list_gate gate;
+    unsigned members_left;
 };
 
 bool dav_calendar_is_opaque(struct dav_request *r, const struct dav_collection *c)
@@ -155,7 +160,17 @@ static void period_add(struct ical_node *reply, const struct ical_instance *peri
     ical_param_set(ical_add(reply, "FREEBUSY", slice_str(text)), "FBTYPE", slice_str(types[period->busy]));
 }
 
-/* A VFREEBUSY in its VCALENDAR. */
+/* False: the user may not know them. */
+static bool periods_add(struct busy *b, uint64_t account)
+{
+    struct dav_request *r = b->request;
+    if (store_account_get(dav_view(r), account, &b->owner) != 0 || !dav_account_level(r, DAV_CALENDAR_HOME, &b->owner))
+        return false;
+    store_dav_collection_each(dav_view(r), account, calendar_add, b);
+    return true;
+}
+
+/* A VFREEBUSY in its VCALENDAR, which takes the periods. */
 static struct ical_node *reply_make(struct busy *b, struct slice uid)
 {
     char text[ICAL_TIME_TEXT_SIZE];
@@ -170,7 +185,6 @@ static struct ical_node *reply_make(struct busy *b, struct slice uid)
              ical_time_text(replication_clock_ms(r->base.frame.services->replication) / 1000, ICAL_FORM_UTC, text));
     ical_add(reply, "DTSTART", ical_time_text(b->range.start, ICAL_FORM_UTC, text));
     ical_add(reply, "DTEND", ical_time_text(b->range.end, ICAL_FORM_UTC, text));
-    store_dav_collection_each(dav_view(r), b->owner.id, calendar_add, b);
     const struct calendar_item all = {.instances = (void *)b->periods.base,
                                       .instance_n = buf_len(&b->periods) / sizeof *periods};
     size_t n = may_continue(b, 0) ? calendar_busy_periods(r->arena, b->range, &all, 1, &periods) : 0;
@@ -185,7 +199,7 @@ void dav_free_busy_query(struct dav_request *r)
     struct busy b = {.request = r};
     if (!dav_range_read(xml_child(r->xml, "C:time-range"), &b.range)) {
         dav_refuse(r, 400, "a range needs a start and a later end, in UTC");
-    } else if (store_account_get(dav_view(r), r->target.collection.account, &b.owner) == 0) {
+    } else if (periods_add(&b, r->target.collection.account)) {
         const struct ical_node *reply = reply_make(&b, slice_str(r->target.href));
         dav_begin(r, 200, DAV_TYPE_CALENDAR);
         ical_write(reply->parent, &r->out);
@@ -231,16 +245,46 @@ static bool request_check(struct dav_request *r, const struct ical_node *calenda
 }
 
 /* Outsiders, other customers and unknown addresses get the same answer. */
+static const char unknown[] = "3.7;Invalid calendar user";
+
+/* Adds the periods of those whom an invitation to the list would reach. Returns NULL, or the status of a failure. */
+static const char *members_add(struct busy *b, struct slice address)
+{
+    struct dav_request *r = b->request;
+    struct slice targets;
+    uint64_t *members = NULL;
+    unsigned n = 0;
+    bool is_known = false;
+    if (!colleague_address_form(dav_view(r), r->arena, r->user, address, &address) ||
+        store_alias_find(dav_view(r), address, &targets) != 0)
+        return unknown;
+    struct resolve_foreign *outsiders = mem_alloc(sizeof *outsiders);
+    struct store_list *list = store_list_begin(dav_view(r), address, MEMBERS_MAX, outsiders);
+    store_list_gate_set(list, &b->gate);
+    while (store_list_go_on(list, dav_view(r)) && may_continue(b, 0))
+        continue;
+    bool is_too_large = store_list_end(&list, &members, &n) == RESOLVE_MANY || n > b->members_left || b->gate.exhausted;
+    for (unsigned i = 0; i < n && !is_too_large && may_continue(b, 0); i++, b->members_left--)
+        is_known |= !room_get(dav_view(r), members[i], NULL) && periods_add(b, members[i]);
+    mem_free(members);
+    mem_free(outsiders);
+    if (is_too_large)
+        return "3.10;Request entity too large";
+    return is_known ? NULL : unknown;
+}
+
 static void attendee_respond(struct busy *b, const struct ical_node *request, struct slice address)
 {
     struct dav_request *r = b->request;
-    bool is_known =
-        colleague_find(dav_view(r), r->user, address, &b->owner) && dav_account_level(r, DAV_CALENDAR_HOME, &b->owner);
+    const char *failure = unknown;
+    if (!colleague_find(dav_view(r), r->user, address, &b->owner))
+        failure = members_add(b, address);
+    else if (periods_add(b, b->owner.id))
+        failure = NULL;
     buf_append_str(&r->out, "<C:response><C:recipient>");
     xml_put_element(&r->out, "D:href", address);
-    buf_printf(&r->out, "</C:recipient><C:request-status>%s</C:request-status>",
-               is_known ? "2.0;Success" : "3.7;Invalid calendar user");
-    if (is_known) {
+    buf_printf(&r->out, "</C:recipient><C:request-status>%s</C:request-status>", failure ? failure : "2.0;Success");
+    if (!failure) {
         struct ical_node *reply = reply_make(b, ical_value(request, "UID"));
         ical_add(reply->parent, "METHOD", SLICE_LITERAL("REPLY"));
         ical_add(reply, "ORGANIZER", ical_value(request, "ORGANIZER"));
@@ -252,7 +296,9 @@ static void attendee_respond(struct busy *b, const struct ical_node *request, st
 
 void dav_outbox_post(struct dav_request *r)
 {
-    struct busy b = {.request = r};
+    struct busy b = {.request = r,
+                     .gate = {.sender = LIST_SENDER_USER, .account = r->user, .lookups = LIST_LOOKUPS_MAX},
+                     .members_left = MEMBERS_MAX};
     const struct ical_node *calendar =
         ical_component(ical_parse(r->arena, slice_first(r->body, REQUEST_BYTES_MAX)), "VCALENDAR");
     const struct ical_node *request = ical_component(calendar, "VFREEBUSY");

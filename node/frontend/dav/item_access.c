@@ -49,10 +49,13 @@ int dav_item_read(struct dav_request *r, const struct dav_resource *item, struct
     struct buf whole = {0};
     if (dav_is_directory(item))
         return dav_directory_read(r, &item->item, out);
-    if (dav_item_is_whole(r, item))
+    bool is_whole = dav_item_is_whole(r, item);
+    if (is_whole && r->user)
         return store_dav_item_read(dav_view(r), &item->item, out);
     int rc = store_dav_item_read(dav_view(r), &item->item, &whole);
-    if (rc == 0)
+    if (rc == 0 && is_whole)
+        ical_redact_people(buf_slice(&whole), out);
+    else if (rc == 0)
         ical_redact(buf_slice(&whole), out);
     buf_close(&whole);
     return rc;

@@ -1,6 +1,7 @@
 /* Turns the change of an item into a command, or hands it to node/groupware/scheduling. On the request's coroutine. */
 #include "node/frontend/dav/write.h"
 #include "node/groupware/scheduling/scheduling.h"
+#include "node/identity/sharing/grants.h"
 #include "node/identity/sharing/room.h"
 #include "store/dav_write.h"
 
@@ -98,6 +99,7 @@ int dav_item_write(struct dav_request *r, struct dav_item_write *w)
     } else {
         deletion_add(r, command->dav_write, w->target);
     }
+    grant_actor_waive(dav_view(r), command);
     return request_propose(&r->base, r->arena, command);
 }
 

@@ -4,6 +4,8 @@
 #include "node/frontend/dav/sharing.h"
 #include "protocol/http/response.h"
 
+#include <inttypes.h>
+
 static const struct dav_property *const tables[] = {dav_core_properties, dav_share_properties, dav_acl_properties,
                                                     dav_principal_properties, NULL};
 
@@ -36,6 +38,16 @@ static struct stored stored_of(struct dav_request *r, const struct dav_resource 
     return lists;
 }
 
+/* A whole domain's names and colors would not fit into the owner's account, and each would make all clients synchronize. */
+struct slice dav_member_key(struct dav_request *r, const struct dav_resource *resource, struct slice key)
+{
+    const struct dav_collection *c = &resource->collection;
+    if (!(resource->type & DAV_COLLECTIONS) || !r->user || store_dav_access(dav_view(r), c, r->user))
+        return SLICE_LITERAL("");
+    uint64_t hash = checksum64(slice_str(dav_account_href(r, "", c->account))) + checksum64(c->name) + c->kind;
+    return slice_str(dav_printf(r, "%" PRIx64 " %.*s", hash, (int)key.n, (const char *)key.p));
+}
+
 bool dav_property_stored(struct dav_request *r, const struct dav_resource *resource, const char *name,
                          struct slice *value_r)
 {
@@ -44,6 +56,12 @@ bool dav_property_stored(struct dav_request *r, const struct dav_resource *resou
     if (!lists.own.n && !lists.owners.n)
         return false;
     struct slice key = xml_name_expand(name, text);
+    struct slice member_key = dav_member_key(r, resource, key);
+    if (member_key.n) {
+        const struct dav_collection home = {.account = r->user, .id = DAV_ID_HOME};
+        if (dav_properties_find(store_dav_properties(dav_view(r), &home), member_key, value_r))
+            return true;
+    }
     return dav_properties_find(lists.own, key, value_r) || dav_properties_find(lists.owners, key, value_r);
 }
 

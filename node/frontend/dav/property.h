@@ -33,6 +33,8 @@ struct dav_property {
 extern const struct dav_property dav_core_properties[];
 const struct dav_property *dav_property_find(const char *name, enum dav_resource_type type);
 
+/* If the user has a collection only through a group: the key of their own property for it, in their home's list. Otherwise empty. */
+struct slice dav_member_key(struct dav_request *r, const struct dav_resource *resource, struct slice key);
 /* The stored value of a property, as XML content: the user's own for a shared collection, or else the owner's. */
 bool dav_property_stored(struct dav_request *r, const struct dav_resource *resource, const char *name,
                          struct slice *value_r);

@@ -1,7 +1,7 @@
 /* Maps URLs to resources and back. On the request's coroutine. */
 #include "base/percent.h"
 #include "base/utf8.h"
-#include "node/frontend/dav/request.h"
+#include "node/frontend/dav/sharing.h"
 
 #include <ctype.h>
 
@@ -74,7 +74,8 @@ struct dav_resource dav_child_item(const struct dav_resource *collection, const 
 bool dav_collection_refresh(struct dav_request *r, struct dav_resource *collection)
 {
     struct dav_resource now;
-    if (!dav_resolve(r, slice_str(collection->href), &now) || !now.exists || now.level != collection->level ||
+    bool is_found = r->user ? dav_resolve(r, slice_str(collection->href), &now) : dav_link_resolve(r, &now);
+    if (!is_found || !now.exists || now.level != collection->level ||
         now.collection.account != collection->collection.account || now.collection.id != collection->collection.id)
         return dav_refuse_error(r, ERR_CONFLICT);
     *collection = now;

@@ -6,6 +6,7 @@
 #include "node/frontend/dav/directory.h"
 #include "node/frontend/dav/methods.h"
 #include "node/frontend/dav/sharing.h"
+#include "node/identity/sharing/calendar_link.h"
 
 #include <stdio.h>
 
@@ -149,7 +150,10 @@ static void serve(struct user_request *q)
     r->arena = &q->frame.arena;
     r->method = q->http->method;
     r->path = arena_copy(r->arena, q->http->path);
-    if (request_authenticate(q)) {
+    if (slice_istarts(r->path, SLICE_LITERAL(CALENDAR_LINK_PATH))) {
+        if (dav_link_admit(r) && crash_check(r))
+            dav_get_collection(r);
+    } else if (request_authenticate(q)) {
         r->user = q->credential.account;
         if (body_read(r, &body) && crash_check(r))
             dispatch(r);

@@ -32,6 +32,13 @@ void dav_share(struct dav_request *r);
 /* DELETE of another user's collection in the user's own home. */
 void dav_share_leave(struct dav_request *r);
 
+/* ---- link.c: requests for a calendar's secret link, whose r->user is 0 ---- */
+
+/* In place of a login. Sets r->target. False: the request has been refused. */
+bool dav_link_admit(struct dav_request *r);
+/* As dav_resolve, for r->path. */
+bool dav_link_resolve(struct dav_request *r, struct dav_resource *calendar_r);
+
 /* ---- free_busy.c ---- */
 
 /* Is it a calendar that counts towards its owner's busy times (RFC 6638 9.1)? */

@@ -148,6 +148,8 @@ void request_owner_find(struct owner_search *o, const struct http_request *r, st
     } else if (is_api && endpoint) {
         by_parameter(o, endpoint, r, body);
         cookies_write(o, r, credentials);
+    } else if (is_mail && slice_istarts(r->path, SLICE_LITERAL(CALENDAR_LINK_PATH))) {
+        owner_search_name(o, r->query);
     } else if (is_mail && is_bearer) {
         owner_search_token(o, slice_trim(secret));
         http_field_format(credentials, "Authorization", authorization);

@@ -1,6 +1,7 @@
 /* A client's PUT or DELETE of a scheduling object (RFC 6638 3.2), or in a room's calendar. On a scheduler. */
 #include "base/arena_take.h"
 #include "node/groupware/scheduling/change.h"
+#include "node/identity/sharing/grants.h"
 
 #include <stdio.h>
 
@@ -238,6 +239,7 @@ static void change_plan(struct change *c)
     /* A user who is over quota can still answer, within the allowance that let the invitation in. */
     own->by_server = c->job.kind == SCHEDULE_REPLY && after && w->target.version && w->actor == c->job.owner;
     own->ignores_quota = !w->actor && w->target.version;
+    grant_actor_waive(s->view, s->command);
     snprintf(w->etag, sizeof w->etag, "%s",
              after && own->item && after->top->parent && !copy_is_edited(&c->now) ? own->item->etag : "");
     snprintf(w->schedule_tag, sizeof w->schedule_tag, "%s", own->item ? own->item->schedule_tag : "");

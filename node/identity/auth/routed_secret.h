@@ -8,6 +8,7 @@
 #define SESSION_COOKIE "__Host-merlion"
 #define ATTEMPT_COOKIE SESSION_COOKIE "-oidc"
 #define SESSION_OIDC_CALLBACK "/session/oidc/callback/" /* and the domain */
+#define CALENDAR_LINK_PATH "/dav/links/"                /* and the secret; here the domain is the query */
 
 struct routed_suffix {
     char text[256];

@@ -71,6 +71,16 @@ bool colleague_find(struct store_view *v, uint64_t user, struct slice address, s
     return found;
 }
 
+bool colleague_address_form(struct store_view *v, struct arena *a, uint64_t user, struct slice address,
+                            struct slice *form_r)
+{
+    struct store_account own;
+    if (store_account_get(v, user, &own) != 0 || !store_address_form(a, without_scheme(address), &address))
+        return false;
+    *form_r = store_address_primary(v, a, address);
+    return slice_eq(address_domain(*form_r), domain_of(v, &own));
+}
+
 struct listing {
     struct store_view *view;
     uint64_t user;

@@ -9,6 +9,9 @@
 bool colleague_is(struct store_view *v, uint64_t user, uint64_t other);
 /* The colleague, or the user, who has this calendar address. It may be locked or a leaver. False: an outsider, a list, or unknown. */
 bool colleague_find(struct store_view *v, uint64_t user, struct slice address, struct store_account *found_r);
+/* The canonical form of a calendar address, in the primary domain. False: it is not in the user's domain. */
+bool colleague_address_form(struct store_view *v, struct arena *a, uint64_t user, struct slice address,
+                            struct slice *form_r);
 /* May the user look the account up? Not a leaver or one that refuses mail, and only rooms if the setting jmap.principals is "no". */
 bool colleague_is_listed(struct store_view *v, uint64_t user, const struct store_account *other);
 /* The listed accounts by address, the user included, after the one with the address `after` (empty: all). each() returns false to stop. */

@@ -4,12 +4,43 @@
 #include "base/buf.h"
 #include "base/mem.h"
 #include "node/identity/sharing/colleagues.h"
+#include "node/identity/sharing/group_shares.h"
 
 enum dav_level grant_level(struct store_view *v, const struct dav_collection *c, uint64_t user)
 {
     if (c->account == user)
         return DAV_LEVEL_OWNER;
-    return colleague_is(v, user, c->account) ? store_dav_access(v, c, user) : DAV_LEVEL_NONE;
+    if (!colleague_is(v, user, c->account))
+        return DAV_LEVEL_NONE;
+    enum dav_level own = store_dav_access(v, c, user);
+    enum dav_level shared = own < DAV_LEVEL_WRITE ? group_level(v, c->account, c->id, user) : DAV_LEVEL_NONE;
+    return own > shared ? own : shared;
+}
+
+static bool is_permitted(struct store_view *v, const Merlion__DavChange *change, const struct dav_collection *c,
+                         uint64_t user)
+{
+    struct dav_item old;
+    bool is_private = store_dav_item_find(v, c, slice_str(change->name), &old) == 0 && old.flags & DAV_ITEM_PRIVATE;
+    return (change->action == DAV_ACTION(PUT) || change->action == DAV_ACTION(DELETE)) && change->check &&
+           !is_private && grant_level(v, c, user) == DAV_LEVEL_WRITE;
+}
+
+void grant_actor_waive(struct store_view *v, Merlion__Command *command)
+{
+    struct dav_collection c;
+    bool needs_group = false;
+    for (size_t i = 0; i < command->dav_write->n_changes; i++) {
+        const Merlion__DavChange *change = command->dav_write->changes[i];
+        if (change->by_server || change->account == command->actor)
+            continue;
+        if (store_dav_collection_get(v, change->account, change->collection, &c) != 0 ||
+            !is_permitted(v, change, &c, command->actor))
+            return;
+        needs_group |= store_dav_access(v, &c, command->actor) < DAV_LEVEL_WRITE;
+    }
+    if (needs_group)
+        command->actor = 0;
 }
 
 struct search {

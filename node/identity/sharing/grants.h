@@ -5,7 +5,10 @@
 
 #include "store/dav_write.h"
 
+/* The highest that the user has as the owner, a grantee, a delegate or the member of a group. */
 enum dav_level grant_level(struct store_view *v, const struct dav_collection *c, uint64_t user);
+/* Apply knows no groups. If the actor of a complete DavWrite needs one, and may make all its changes, this removes the actor. */
+void grant_actor_waive(struct store_view *v, Merlion__Command *command);
 /* As store_dav_grant_each and store_dav_received_each, but only those that count, as an array in the arena. */
 struct grant_list {
     const struct dav_grant *all;

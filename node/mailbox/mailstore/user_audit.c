@@ -3,6 +3,7 @@
 
 #include "base/json.h"
 #include "node/identity/sharing/grants.h"
+#include "node/identity/sharing/group_shares.h"
 #include "node/core/trace/audit_event.h"
 #include "node/core/trace/trace.h"
 #include "protocol/session.h"
@@ -187,4 +188,19 @@ void user_audit_attach(const struct services *s, const struct backend_client *cl
         record_attach(s, &n, a, command);
     }
     store_view_close(&v);
+}
+
+void user_audit_group_attach(const struct services *s, const struct backend_client *client, const struct group_edit *g,
+                             const struct dav_collection *c)
+{
+    struct note n;
+    struct slice kind = slice_str(g->level ? "calendar share" : "calendar unshare");
+    record_begin(&n, client, g->owner.address);
+    note_text(&n, NOTE_COMMAND, kind);
+    note_text(&n, NOTE_WORD, g->owner.address);
+    option_note(&n, c->kind == DAV_KIND_ADDRESSBOOK ? "--address-book" : "--calendar", c->name);
+    note_text(&n, NOTE_WORD, g->group);
+    option_note(&n, "--access", slice_str(grant_level_name(g->level)));
+    n.source = g->owner.id + checksum64(kind);
+    record_attach(s, &n, g->arena, g->shares);
 }

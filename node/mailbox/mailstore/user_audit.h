@@ -10,5 +10,10 @@
 /* If the command is of such a kind, attaches its record, which is allocated in the arena. The store adds the outcome. */
 void user_audit_attach(const struct services *s, const struct backend_client *client, struct arena *a,
                        Merlion__Command *command);
+/* The same for g->shares, which changes this collection's share with a group. */
+struct dav_collection;
+struct group_edit;
+void user_audit_group_attach(const struct services *s, const struct backend_client *client, const struct group_edit *g,
+                             const struct dav_collection *c);
 
 #endif

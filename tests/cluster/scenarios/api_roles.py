@@ -115,6 +115,8 @@ EXPECTED = {
     "room add": ("D", USER), "room set": ("D", USER), "room remove": ("D", USER), "room list": ("DHA*", {}),
     "calendar list": ("DHAU=", {"user": "$user"}),
     **{f"calendar {verb}": ("D", {"user": "$user", "member": "none@$domain"}) for verb in ("share", "unshare")},
+    "calendar link list": ("DHAU=", {"user": "$user"}), "calendar link add": ("DU", {"user": "$user"}),
+    "calendar link remove": ("DHU", {"user": "$user"}),
     "share create": ("D", {**USER, "members": ["none@$domain"]}),
     "share list": ("DHA*", {}), "share add": ("D", {**USER, "members": ["none@$domain"]}),
     "share remove": ("D", {**USER, "members": ["none@$domain"]}),

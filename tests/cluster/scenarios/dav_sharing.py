@@ -6,16 +6,13 @@ from xml.etree import ElementTree
 from support.checks import same
 from support.cluster import check
 from support.dav import ACCESS, NAMESPACES, Dav, calendar, card, event, hrefs, name_of, prop, refusal, share
+from support.dav_access import DAY, PRIVATE, attempts, calendar_fill, query, received, sync_request
 from support.mailctl import ask, fails
 from support.users import HASH, user_add
 
 OWN, OTHER = "example.org", "other.example"
 ANN, BOB, CY, ROOM = (f"{name}@{OWN}" for name in ("ann", "bob", "cy", "orchid"))
 EVE = f"eve@{OTHER}"
-OPEN = event("open", summary="Lunch")
-PRIVATE = event("private", "CLASS:PRIVATE", "RRULE;X-WHY=Surgery:FREQ=WEEKLY", "LOCATION:Surgery", "X-NOTE:Surgery", "BEGIN:VALARM",
-                "ACTION:DISPLAY", "DESCRIPTION:Surgery", "TRIGGER:-PT5M", "END:VALARM", start="20300107T140000Z", summary="Surgery")
-DAY = '<C:time-range start="20300107T000000Z" end="20300108T000000Z"/>'
 
 
 def delegate(client, principal, level, *members):
@@ -23,62 +20,8 @@ def delegate(client, principal, level, *members):
     return client.proppatch(f"{principal}calendar-proxy-{level}/", value)["D:group-member-set"]
 
 
-def received(client, home):
-    return [href for href, p in client.propfind(home, "D:owner", depth=1).items() if hrefs(p["D:owner"]) != [client.principal]]
-
-
-def query(condition):
-    return (f'<C:calendar-query>{prop("C:calendar-data")}<C:filter><C:comp-filter name="VCALENDAR"><C:comp-filter name="VEVENT">'
-            f"{condition}</C:comp-filter></C:comp-filter></C:filter></C:calendar-query>")
-
-
 def summary_has(text):
     return query(f'<C:prop-filter name="SUMMARY"><C:text-match>{text}</C:text-match></C:prop-filter>')
-
-
-def sync_request(token=""):
-    return f"<D:sync-collection><D:sync-token>{token}</D:sync-token>{prop('C:calendar-data')}</D:sync-collection>"
-
-
-def attempts(c, path):
-    """Yields (what, response, the statuses for: no access, busy, read, write)."""
-    def transfer(method, source, destination):
-        return c.http(method, source, None, {"Destination": destination})
-
-    reads, writes, never = (404, 207, 207, 207), (404, 403, 403, 201), (404, 403, 403, 403)
-    opened, private, mine = path + "open.ics", path + "private.ics", c.calendar + "mine.ics"
-    multiget = f"<C:calendar-multiget>{prop('C:calendar-data')}<D:href>{opened}</D:href><D:href>{private}</D:href></C:calendar-multiget>"
-    for target in path, opened, private:
-        yield f"GET {target}", c.http("GET", target), (404, 200, 200, 200)
-        yield f"PROPFIND {target}", c.xml("PROPFIND", target, f"<D:propfind>{prop('C:calendar-data')}</D:propfind>"), reads
-    for body in multiget, query(DAY), sync_request():
-        yield body, c.xml("REPORT", path, body), reads
-    yield "multiget elsewhere", c.xml("REPORT", c.calendar, multiget), (207,) * 4
-    yield "PROPPATCH", c.xml("PROPPATCH", path,
-                             f"<D:propertyupdate><D:set>{prop('<D:displayname>Mine</D:displayname>')}</D:set></D:propertyupdate>"), reads
-    yield "PUT", c.put(path + "new.ics", event("new")), (409, 403, 403, 201)
-    yield "PUT again", c.put(opened, OPEN), (409, 403, 403, 204)
-    yield "PUT over private", c.put(private, event("private"), {"If-Match": '"x"', "Prefer": "return=representation"}), (409, 403, 403, 403)
-    yield "PUT a private one", c.put(opened, event("open", "CLASS:PRIVATE")), (409, 403, 403, 403)
-    yield "POST", c.http("POST", path, event("posted").encode(), {"Content-Type": "text/calendar"}), writes
-    yield "COPY in", transfer("COPY", mine, path + "copy.ics"), (409, 403, 403, 201)
-    yield "COPY over private", transfer("COPY", mine, private), (409, 403, 403, 403)
-    yield "COPY private out", transfer("COPY", private, c.calendar + "out.ics"), (404, 201, 201, 201)
-    yield "the copy", c.http("GET", c.calendar + "out.ics"), (404, 200, 200, 200)
-    c.delete(c.calendar + "out.ics")
-    yield "MOVE private", transfer("MOVE", private, c.calendar + "out.ics"), never
-    yield "MOVE", transfer("MOVE", opened, path + "moved.ics"), writes
-    yield "DELETE", c.delete(path + "spare.ics"), (404, 403, 403, 204)
-    yield "DELETE private", c.delete(private), never
-    yield "MOVE the calendar", transfer("MOVE", path, c.calendars + "taken/"), never
-    yield "share", share(c, path, CY, "read"), never
-    yield "ACL", c.xml("ACL", path, "<D:acl/>"), never
-
-
-def calendar_fill(ann, path):
-    ann.http("MKCALENDAR", path).ok()
-    for name, text in ("open", OPEN), ("private", PRIVATE), ("spare", event("spare")):
-        ann.put(f"{path}{name}.ics", text).ok()
 
 
 def matrix(w):
@@ -195,7 +138,7 @@ def busy_times(w):
     same(hrefs(ann.value(ann.principal, "C:calendar-user-address-set")), [f"mailto:{ANN}", f"mailto:tan@{OWN}"], "calendar addresses")
     busy = [("BUSY", "09", "11"), ("BUSY", "14", "15"), ("BUSY-TENTATIVE", "20", "21")]
     same(outbox_ask(w.bob, BOB, ANN, f"Tan@{OWN}", ROOM, f"both@{OWN}", EVE, f"none@{OTHER}"),
-         [busy, busy, [], "3.7", "3.7", "3.7"], "busy times")
+         [busy, busy, [], busy, "3.7", "3.7"], "busy times")
     same(outbox_ask(ann, ANN, ANN, mask="private") + outbox_ask(w.bob, BOB, ANN, mask="private"), [busy[::2], busy], "a masked event")
     same(periods(w.bob.xml("REPORT", work, report).ok().body.decode()), [("BUSY", "09", "10"), busy[1]], "a colleague's report")
     same(w.eve.xml("REPORT", work, report).status, 404, "another customer's report")
@@ -205,6 +148,19 @@ def busy_times(w):
     ann.proppatch(work, "<C:schedule-calendar-transp><C:transparent/></C:schedule-calendar-transp>")
     same((outbox_ask(w.bob, BOB, ANN), w.bob.xml("REPORT", work, report).status), ([[("BUSY", "10", "11"), busy[2]]], 404),
          "a transparent calendar")
+
+
+def busy_lists(w):
+    team, far = f"team@{OWN}", f"team@{OTHER}"
+    w.bob.put(w.bob.calendar + "late.ics", event("late", start="20300107T220000Z")).ok()
+    for address in team, far:
+        w.node.ctl("alias", "add", address, f"tan@{OWN}", BOB, EVE, "far@far.example")
+    busy = [("BUSY", "09", "11"), ("BUSY-TENTATIVE", "20", "21"), ("BUSY", "22", "23")]
+    same([sorted(row, key=lambda p: p[1]) for row in outbox_ask(w.cy, CY, team)], [busy], "the colleagues in a list")
+    same(outbox_ask(w.cy, CY, far) + outbox_ask(w.eve, EVE, team), ["3.7"] * 2, "another domain's list")
+    same(outbox_ask(w.cy, CY, *[team] * 34, BOB)[-2:], ["3.1", [("BUSY", "09", "10"), busy[2]]], "more members than a request may have")
+    w.node.ctl("alias", "set", team, "--senders", "members")
+    same((outbox_ask(w.cy, CY, team), len(outbox_ask(w.bob, BOB, team)[0])), (["3.7"], 3), "a list for its members")
 
 
 def search(client, name, text):
@@ -299,6 +255,6 @@ class World:
 
 def run(t):
     w = World(t)
-    for step in matrix, delegates, changing_access, busy_times, principals, directory, administration:
+    for step in matrix, delegates, changing_access, busy_times, busy_lists, principals, directory, administration:
         step(w)
         t.say(step.__name__.replace("_", " "))

@@ -4,10 +4,11 @@ import re
 from support import pairing
 from support.checks import same
 from support.cluster import PASSWORD, check, wait_for
-from support.dav import card, event, share
+from support.dav import Dav, card, event, share
 from support.dns import Dns
 from support.jmap import Jmap
 from support.mail import Imap, Pop3
+from support.mailctl import ask
 from support.meetings import ANN, BOB, EVE, ROOM, Person, answered, becomes, meeting, params
 from support.sink import Sink
 
@@ -53,6 +54,8 @@ def fill(node):
     dav.http("MKCALENDAR", dav.calendars + "work/").ok()
     dav.put(dav.calendars + "work/w.ics", event("w")).ok()
     share(dav, dav.calendars + "work/", BOB, "busy").ok()
+    node.ctl("alias", "add", f"team.{ANN}", ANN, BOB)
+    share(dav, dav.calendars + "work/", f"team.{ANN}", "read").ok()
     dav.put(dav.contacts + "c.vcf", card("c", "Cat")).ok()
     dav.store(meeting("m", ANN, [BOB, ROOM])).ok()
     return ann.upload(b"attachment")["blobId"]
@@ -150,6 +153,8 @@ def run(t):
     same(Jmap(b, ANN).download(upload), b"attachment", "the upload")
     wait_for(lambda: b.metric("merlion_texts_indexed_total") >= INDEX_BATCH, 120, "the moved mail gets no full-text index")
     go_on(b)
+    b.ctl("settings", "set", "sharing.links", "yes")
+    check("UID:m" in Dav(a).get(ask(b, "calendar", "link", "add", ANN)["path"]), "a calendar's link through the other cluster")
 
     move(b, a, "a")
     same(list(dav.sync(dav.calendar, token)[0]), [dav.path_of("m")], "the changes since before both moves")

@@ -32,6 +32,7 @@ static const char *const harmless[] = {
     "session kick", "user web-login remove", /* the user can log in again */
     "settings add", /* no setting that is a list warns of more entries */
     "share add", "room add", "room set", "calendar share", "calendar unshare",
+    "calendar link add", "calendar link remove",
     "sieve activate", "sieve deactivate", "sieve delete", "sieve put", "user forward", "user vacation",
     "storage compact", "storage off", "storage on", "storage remove", "storage set", "storage test",
     "storage key export", "storage key import", "storage key rotate",

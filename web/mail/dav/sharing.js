@@ -1,7 +1,7 @@
-// Who has access: to one collection by CalendarServer's sharing, and to all calendars as a delegate (calendar-proxy).
+// Who has access: to one collection by CalendarServer's sharing or a secret link, and to all calendars as a delegate (calendar-proxy).
 
-import { Problem } from "../../lib/api.js";
-import { button, errorNotice, loaded, row, stack } from "../../lib/components.js";
+import { Problem, call, session } from "../../lib/api.js";
+import { button, copyable, errorNotice, loaded, row, stack } from "../../lib/components.js";
 import { dialog } from "../../lib/dialogs.js";
 import { fill, h, uniqueId } from "../../lib/dom.js";
 import { form } from "../../lib/forms.js";
@@ -19,13 +19,14 @@ import { find, findAll, hrefsOf, textOf, x } from "./xml.js";
  * @property {[string, string][]} levels value and text
  * @property {() => Promise<(Person & {level: string})[]>} list
  * @property {(person: Person, level: string) => Promise<unknown>} set no level: no access
+ * @property {boolean} [takesGroups] lists and the whole domain, which have no principals
  */
 
 /**
  * @param {Access} access
  * @param {() => Promise<void>} onAdded
  */
-function addForm({ levels, list, set }, onAdded) {
+function addForm({ levels, list, set, takesGroups }, onAdded) {
   const options = h("datalist", { id: uniqueId() });
   /** @type {HTMLFormElement} */
   const element = form({
@@ -34,11 +35,11 @@ function addForm({ levels, list, set }, onAdded) {
     submit: t("Add"),
     async onSubmit({ address = "", level }) {
       const refusal = new Problem(400, "notfound", t("No colleague has the address {address}.", { address }));
-      const person = await getPrincipal(`/dav/principals/${encodeURIComponent(address)}/`).catch(error => Promise.reject([403, 404].includes(error.status) ? refusal : error));
-      if (!person.address || person.isRoom || person.address === (await discover()).address)
+      const person = await getPrincipal(`/dav/principals/${encodeURIComponent(address)}/`).catch(error => [403, 404].includes(error.status) ? null : Promise.reject(error));
+      if (person ? !person.address || person.isRoom || person.address === (await discover()).address : !takesGroups)
         throw refusal;
-      await set(person, level);
-      if (!(await list()).some(other => comparable(other.address) === comparable(person.address)))
+      await set(person ?? { href: "", name: "", address }, level).catch(error => Promise.reject(/own domain/.test(error.hint) ? refusal : error));
+      if (person && !(await list()).some(other => comparable(other.address) === comparable(person.address)))
         throw refusal;
       element.reset();
       await onAdded();
@@ -70,7 +71,36 @@ function accessList(access) {
       iconButton("close", t("Remove {name}", person), () => change(person))));
     return rows.length > 0 ? rows : h("p", { class: "muted" }, t("You have not added anybody."));
   });
-  return stack(addForm(access, people.reload), people, errors);
+  const everybody = session().address.replace(/^.*@/, "*@");
+  return stack(addForm(access, people.reload),
+    access.takesGroups && h("p", { class: "help" }, t("You can also enter a list, or {everybody} for all your colleagues.", { everybody })), people, errors);
+}
+
+/** @param {string} href of one of the user's calendars */
+function linkList(href) {
+  const [user, calendar] = [session().address, decodeURIComponent(href.split("/").at(-2) ?? "")];
+  /** @type {["read" | "busy", string][]} */
+  const kinds = [["read", t("Link to the events")], ["busy", t("Link to the busy times")]];
+  /** @type {Record<string, string>} the server shows each only once */
+  const urls = {};
+  return loaded(async reload => {
+    const { links, may_add: mayAdd } = await call("calendar link list", { user });
+    const rows = kinds.map(([access, name]) => {
+      const exists = links.some(link => link.calendar === calendar && link.access === access);
+      const toggle = async () => {
+        if (exists)
+          await call("calendar link remove", { user, calendar, access });
+        else
+          urls[access] = location.origin + (await call("calendar link add", { user, calendar, access })).path;
+        await reload();
+      };
+      const [text, label] = exists ? [t("Revoke"), t("Revoke: {name}", { name })] : [t("Create"), t("Create: {name}", { name })];
+      return (exists || mayAdd) && stack(h("div", { class: "grant" }, h("div", {}, name), button(text, toggle, { small: true, label })),
+        exists && urls[access] && copyable(urls[access], name));
+    });
+    return rows.some(Boolean) && [h("p", { class: "help" },
+      t("Anybody who has a link can subscribe to this calendar, for example in Outlook. Private events show only their times. A link is shown only once.")), rows];
+  });
 }
 
 /** @param {import("./collections.js").Collection} collection */
@@ -81,12 +111,14 @@ export function shareDialog({ kind, href, name }) {
     levels.push(["C:read-free-busy", t("Sees busy times")]);
   return dialog(t("Share {name}", { name }), close => [accessList({
     levels,
+    takesGroups: true,
     list: async () => findAll((await propfind(href, ["CS:invite"]))[0], "CS:user").map(user => {
       const address = textOf(user, "D:href").replace(/^mailto:/i, "");
-      return { href: "", address, name: textOf(user, "CS:common-name") || address, level: levels.find(([level]) => find(user, level))?.[0] ?? "" };
+      const shown = address.startsWith("*@") ? t("All colleagues") : textOf(user, "CS:common-name");
+      return { href: "", address, name: shown || address, level: levels.find(([level]) => find(user, level))?.[0] ?? "" };
     }),
     set: ({ address }, level) => dav("POST", href, { body: x("CS:share", {}, x(level ? "CS:set" : "CS:remove", {}, x("D:href", {}, `mailto:${address}`), level && x(level))) }),
-  }), row(button(t("Close"), close))]);
+  }), kind === "calendar" && linkList(href), row(button(t("Close"), close))]);
 }
 
 /** @param {import("./principals.js").Self} self */
