@@ -1,12 +1,14 @@
 #!/usr/bin/env python3
 """Measures the CPU time of CalDAV on a local three-node cluster, and on a private Cyrus in the same run.
 
-  sync  a new client lists the calendar with sync-collection, and fetches all events in multigets of 100
-  week  a calendar-query for one week, with the events
-  poll  a sync-collection without changes
-  put   a changed event
+  sync     a new client lists the calendar with sync-collection, and fetches all events in multigets of 100
+  week     a calendar-query for one week, with the events
+  poll     a sync-collection without changes
+  put      a changed event
+  meeting  a changed event with four colleagues as attendees, including their copies and mail (only with --against)
 
 Every operation runs on the smallest calendar. Poll and put also run on the larger ones, which only Merlion gets.
+--against compares put and meeting with another build instead, in alternating rounds and as the sum of all nodes.
 docs/internals/calendars.md has the method. Needs maild and mailctl of the release preset, and root for Cyrus."""
 import argparse
 import contextlib
@@ -15,11 +17,12 @@ import http.client
 import importlib
 import os
 import random
+import re
 import ssl
 import statistics
 import sys
 import tempfile
-from typing import Any, Callable
+from typing import Any, Callable, Sequence
 from xml.etree import ElementTree
 
 sys.dont_write_bytecode = True
@@ -29,6 +32,7 @@ servers, require = jmap.servers, jmap.require
 NAMESPACES = 'xmlns:D="DAV:" xmlns:C="urn:ietf:params:xml:ns:caldav"'
 DATA = "{urn:ietf:params:xml:ns:caldav}calendar-data"
 WITH_DATA = "<D:prop><D:getetag/><C:calendar-data/></D:prop>"
+ATTENDEES, MEETINGS = 4, 20
 MONDAY, WEEKS, REPEATS, MULTIGET = datetime.datetime(2022, 1, 3), 261, 26, 100
 
 
@@ -51,7 +55,7 @@ def weeks_of(n: int) -> range:
     return range(first, first + (1 if n % 10 else REPEATS if n % 20 else WEEKS))
 
 
-def event(n: int, version: int, vtimezone: list[str]) -> str:
+def event(n: int, version: int, vtimezone: list[str], people: Sequence[str] = ()) -> str:
     chance = random.Random(n)
     start = MONDAY + datetime.timedelta(weeks=weeks_of(n)[0], days=chance.randrange(5), hours=chance.randrange(8, 18))
     rule = [] if n % 10 else ["RRULE:FREQ=WEEKLY" + (f";COUNT={REPEATS}" if n % 20 else "")]
@@ -59,7 +63,7 @@ def event(n: int, version: int, vtimezone: list[str]) -> str:
     return "\r\n".join([
         "BEGIN:VCALENDAR", "VERSION:2.0", "PRODID:-//Merlion//Benchmark//EN", *vtimezone, "BEGIN:VEVENT", f"UID:event-{n}",
         "DTSTAMP:20220101T000000Z", f"SUMMARY:Topic {n} version {version}", f"DTSTART;TZID=Europe/London:{start:%Y%m%dT%H}0000",
-        f"DTEND;TZID=Europe/London:{start:%Y%m%dT%H}4500", *rule, f"DESCRIPTION:{text}", "END:VEVENT", "END:VCALENDAR", ""])
+        f"DTEND;TZID=Europe/London:{start:%Y%m%dT%H}4500", *rule, f"DESCRIPTION:{text}", *people, "END:VEVENT", "END:VCALENDAR", ""])
 
 
 class Calendar:
@@ -115,21 +119,28 @@ class Calendar:
         self.version += 1
         self.request("PUT", f"event-{n % self.size}.ics", event(n % self.size, self.version, self.vtimezone))
 
+    def meeting(self, n: int) -> None:
+        self.version += 1
+        people = [f"ORGANIZER:mailto:{self.user}", *(f"ATTENDEE:mailto:guest{i + 1}@{servers.DOMAIN}" for i in range(ATTENDEES))]
+        number = self.size + n % MEETINGS
+        text = event(number, self.version, self.vtimezone, people)
+        self.request("PUT", f"event-{number}.ics", re.sub(r"(?<=London:)\d{8}", "20400102", text))  # in the future
+
 
 Operation = Callable[[Calendar, int], None]
 REQUESTS: dict[Operation, int] = {Calendar.sync: 1, Calendar.week: 5, Calendar.poll: 200, Calendar.put: 100}
 
 
-def cpu_ms(cluster: Any, calendar: Calendar, operation: Operation, round_number: int) -> float:
-    """Of one operation, on the busiest node."""
+def cpu_ms(cluster: Any, calendar: Calendar, operation: Operation, round_number: int) -> list[float]:
+    """Of one operation, on each node."""
     calendar.http.close()  # the server may have closed it during the other server's turn
     calendar.changes()
     cluster.wait_quiet()
-    before, count = calendar.server.cpu(), REQUESTS[operation]
+    before, count = calendar.server.cpu(), REQUESTS.get(operation, REQUESTS[Calendar.put])
     for n in range(count):
         operation(calendar, round_number * count + n)
     cluster.wait_quiet()  # the other nodes apply a write later
-    return float(max(1000 * (now - then) / count for now, then in zip(calendar.server.cpu(), before)))
+    return [1000 * (now - then) / count for now, then in zip(calendar.server.cpu(), before)]
 
 
 def measure(a: argparse.Namespace, cluster: Any, cyrus: Any) -> None:
@@ -146,10 +157,34 @@ def measure(a: argparse.Namespace, cluster: Any, cyrus: Any) -> None:
     print(f"{'':32} {'Merlion':>10} {'Cyrus':>10} {'Load':>10}")
     for operation in REQUESTS:
         measured = [c for c in calendars if c.size == a.events[0] or operation in (Calendar.poll, Calendar.put)]
-        rounds = [{c: cpu_ms(cluster, c, operation, i) for c in measured} for i in range(a.rounds)]
+        rounds = [{c: max(cpu_ms(cluster, c, operation, i)) for c in measured} for i in range(a.rounds)]
         for size in sorted({c.size for c in measured}):
             jmap.report(f"dav_cpu_{operation.__name__}_{size}", "ms",
                         *(statistics.median(r[c] for r in rounds) for c in measured if c.size == size))
+
+
+def compare(a: argparse.Namespace, clusters: list[Any]) -> None:
+    calendars = []
+    for cluster in clusters:
+        cluster.users("u", 1)
+        cluster.users("guest", ATTENDEES)
+        cluster.ctl(0, "settings", "set", "queue.rate", "0")
+        tls = ssl.create_default_context(cafile=os.path.join(cluster.ca, "ca.pem"))
+        connection = http.client.HTTPSConnection(cluster.target("web", [cluster.follower()]), context=tls, timeout=600)
+        calendar = Calendar(cluster, connection, f"u1@{servers.DOMAIN}", a.events[0], zone(48 if a.full_zones else 1))
+        for n in range(calendar.size):
+            calendar.put(n)
+        for n in range(MEETINGS):
+            calendar.meeting(n)
+        copy = f"/dav/calendars/guest1@{servers.DOMAIN}/default/event-{calendar.size}.ics"
+        connection.request("GET", copy, headers={"Authorization": jmap.authorization(f"guest1@{servers.DOMAIN}")})
+        require(b"ATTENDEE" in connection.getresponse().read(), f"{cluster.build}: an attendee has no copy")
+        calendars.append(calendar)
+    print(f"{'CPU ms of all nodes':20} {'This build':>12} {'The other':>12} {'Ratio':>8}")
+    for operation in Calendar.put, Calendar.meeting:
+        rounds = [[sum(cpu_ms(c.server, c, operation, i)) for c in calendars] for i in range(a.rounds)]
+        ours, other = (statistics.median(r[i] for r in rounds) for i in range(2))
+        print(f"{operation.__name__:20} {ours:12.2f} {other:12.2f} {ours / other:8.2f}")
 
 
 def main() -> None:
@@ -158,7 +193,8 @@ def main() -> None:
     p.add_argument("--full-zones", action="store_true", help="each event has 14 KB of time zone history, as from Thunderbird")
     p.add_argument("--rounds", type=int, default=3, help="default 3")
     p.add_argument("--cyrus", default="/", metavar="ROOT", help="where Debian's Cyrus packages are unpacked (default /), or none")
-    p.add_argument("--base-port", type=int, default=27000, help="uses 110 ports from here")
+    p.add_argument("--against", metavar="BUILD", help="a directory with another maild and mailctl")
+    p.add_argument("--base-port", type=int, default=27000, help="uses 200 ports from here")
     p.add_argument("--dir", default="/tmp", help="where the data is kept meanwhile")
     a = p.parse_args()
     if min(a.rounds, *a.events) < 1:
@@ -168,6 +204,11 @@ def main() -> None:
         directory = stack.enter_context(tempfile.TemporaryDirectory(prefix="merlion-bench-", dir=a.dir))
         os.chmod(directory, 0o755)  # Cyrus runs as another user
         cluster, cyrus = stack.enter_context(contextlib.closing(servers.Merlion(directory, a.base_port, []))), None
+        if a.against:
+            other = servers.Merlion(os.path.join(directory, "other"), a.base_port + 100, [], build=os.path.abspath(a.against))
+            stack.callback(other.close)
+            compare(a, [cluster, other])
+            return
         if a.cyrus != "none":
             cyrus = servers.Cyrus(directory, a.base_port + 100, cluster.ca, os.path.abspath(a.cyrus), "caldav carddav")
             stack.callback(cyrus.close)
