@@ -5,6 +5,24 @@
 
 /* ---- an edit ---- */
 
+static void answer_spread(struct itip *t, const struct itip_edit *e, struct ical_node *entry)
+{
+    struct itip_index stored = itip_attendees(t, itip_occurrence(t, e->before, itip_id(entry)));
+    ICAL_EACH_PROPERTY(own, entry, "ATTENDEE") {
+        const struct ical_node *was = itip_find(&stored, (int64_t)itip_address_key(itip_address(own)));
+        if (itip_party_has(e->owner, own, false) && !slice_ieq(itip_answer(own), itip_answer(was))) {
+            itip_answer_set(entry, e->owner, itip_answer(own));
+            return;
+        }
+    }
+}
+
+void itip_answers_spread(struct itip *t, const struct itip_edit *e)
+{
+    ICAL_EACH_ENTRY(entry, e->after->top)
+        answer_spread(t, e, entry);
+}
+
 void itip_attendee_edit(struct itip *t, const struct itip_edit *e)
 {
     for (size_t i = 0; e->merges && i < e->after->entries.n; i++) {

@@ -41,6 +41,8 @@ bool itip_reply_apply(struct itip *t, struct itip_meeting *m, const struct itip_
 
 /* Completes `after` with the others' answers, if the edit merges. */
 void itip_attendee_edit(struct itip *t, const struct itip_edit *edit);
+/* Copies a changed answer to all lines that name the attendee, of which a client changes only one. */
+void itip_answers_spread(struct itip *t, const struct itip_edit *edit);
 /* Restores a SEQUENCE that the client has lowered or dropped, with which an answer for the present time would count as outdated. */
 void itip_sequences_keep(struct itip *t, const struct itip_meeting *before, const struct itip_meeting *after);
 /* Whether an edit moves or adds occurrences, which only the organizer may do. */

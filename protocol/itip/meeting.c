@@ -319,10 +319,28 @@ bool itip_same_meeting(struct itip *t, const struct itip_meeting *a, const struc
     return a && b && is_within(t, a, b, aspects) && is_within(t, b, a, aspects);
 }
 
+/* By local parts, and without the organizer, whose renames the server follows by itself. It also adds the members of lists. */
+static uint64_t guests_digest(const struct itip_meeting *m)
+{
+    struct slice organizer = itip_address(itip_organizer(m));
+    struct number_map seen = {0};
+    uint64_t sum = 0;
+    ICAL_EACH_ENTRY(entry, m->top) {
+        ICAL_EACH_PROPERTY(attendee, entry, "ATTENDEE") {
+            struct slice address = itip_address(attendee);
+            uint64_t key = itip_address_key(slice_first(address, slice_find(address, '@')));
+            if (!slice_ieq(address, organizer) && !ical_param(attendee, "MEMBER").p && number_map_add(&seen, key, 0))
+                sum += key;
+        }
+    }
+    number_map_close(&seen);
+    return sum;
+}
+
 uint64_t itip_digest(struct itip *t, const struct itip_meeting *m)
 {
     const struct itip local = {.arena = t->arena, .times = &(struct number_map){0}}; /* tzdata differs between nodes */
-    uint64_t sum = 0;
+    uint64_t sum = guests_digest(m);
     ICAL_EACH_ENTRY(entry, m->top)
         if (!itip_same(t, entry, itip_derive(t, m, itip_id(entry)), ITIP_TIMES | ITIP_TEXTS))
             sum +=

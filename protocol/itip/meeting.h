@@ -12,6 +12,8 @@
 #define ITIP_SENT_SEQUENCE "X-MERLION-SEQUENCE"
 /* The DTSTAMP of the last mail that was applied: a property of an attendee's entry, or a parameter of the organizer's ATTENDEE. */
 #define ITIP_MAIL_STAMP "X-MERLION-DTSTAMP"
+/* A parameter of ORGANIZER: SCHEDULE-AGENT=CLIENT holds only for the answer that was stored with it. */
+#define ITIP_AGENT_ONCE "X-MERLION-AGENT-ONCE"
 #define ITIP_MASTER INT64_MIN /* the master's occurrence */
 
 struct itip {
@@ -83,7 +85,7 @@ bool itip_same_meeting(struct itip *t, const struct itip_meeting *a, const struc
 /* Whether `a` excludes an occurrence that `b` does not. */
 bool itip_excludes_more(const struct itip_meeting *a, const struct itip_meeting *b);
 
-/* Of the times and texts of all occurrences; never 0. It is the same on every node, and answers do not change it. */
+/* Of the guests, and the times and texts of all occurrences; never 0. It is the same on every node, and answers do not change it. */
 uint64_t itip_digest(struct itip *t, const struct itip_meeting *m);
 uint64_t itip_highest_sequence(const struct itip_meeting *m);
 

@@ -243,6 +243,9 @@ void itip_failure_write(enum itip_language language, enum itip_failure failure, 
                                "未发送，因为此登录方式无权发送邮件。"},
         [ITIP_NOT_SENT] = {"Not sent: ", "未发送："},
         [ITIP_DELAYED] = {"Delayed, and tried again for two days: ", "已延迟，两天内会继续重试："},
+        [ITIP_DROPPED] = {"Is still invited, although the restored or imported meeting does not name them. Its next "
+                          "change cancels that.",
+                          "对方仍在受邀之列，但恢复或导入的会议中没有此人。下次更改会议时将取消其邀请。"},
         [ITIP_RESTORED] = {"Does not have this meeting as it was restored or imported. Save the meeting to send it.",
                            "对方没有恢复或导入后的此会议。保存会议即可重新发送。"},
     };

@@ -16,6 +16,7 @@ enum itip_failure {
     ITIP_NOT_SENT,
     ITIP_DELAYED,
     ITIP_RESTORED,
+    ITIP_DROPPED,
     ITIP_FAILURES
 };
 /* Appends a sentence. detail: a time, a number of minutes, or a server's reply, where the failure has one. */

@@ -165,7 +165,7 @@ struct record {
     struct dav_item item; /* version 0: there is none yet, and the organizer's copy is taken to be what was sent */
     uint64_t sequence;    /* the highest that was sent */
     uint64_t digest;      /* itip_digest of what was sent last; 0: the meeting was canceled */
-    struct slice guests;  /* the accounts and rooms that were given a copy */
+    struct slice guests;  /* the accounts and rooms that were given a copy, and the outsiders */
     struct slice value;
 };
 struct record record_read(struct scheduler *s, uint64_t organizer, struct slice uid);
@@ -173,6 +173,8 @@ struct record record_read(struct scheduler *s, uint64_t organizer, struct slice 
 bool record_matches(struct scheduler *s, const struct record *r, const struct itip_meeting *m);
 /* Takes the first guest who still exists off the list. */
 bool record_guest_next(struct scheduler *s, struct slice *guests, struct store_account *a_r);
+/* Adds the outsiders who were invited, and whom `m` does not name, to its first entry. */
+void record_outsiders_add(struct scheduler *s, const struct record *r, const struct itip_meeting *m);
 /* Plans the record for `m`, with the roster and r->guests; or, if `m` is NULL, for a canceled meeting. */
 void record_write(struct scheduler *s, const struct record *r, const struct itip_meeting *m, uint64_t sequence,
                   const struct roster *roster);

@@ -26,9 +26,9 @@ static struct itip_meeting *guests_remove(struct itip *t, const struct itip_meet
     return itip_open(t, m->top);
 }
 
-/* The guests whom the addresses of the cancellation no longer reach. */
+/* The guests whom neither roster has any more, and so no mail of the client reaches. */
 static void former_guests_cancel(struct scheduler *s, const struct schedule_job *mail, const struct copy *c,
-                                 const struct record *record, const struct roster *reached)
+                                 const struct record *record, const struct roster *before, const struct roster *after)
 {
     struct schedule_job job = {.owner = c->account.id,
                                .actor = mail->actor,
@@ -38,7 +38,7 @@ static void former_guests_cancel(struct scheduler *s, const struct schedule_job 
     struct buf accounts = {0}, mails = {0};
     struct store_account a;
     for (struct slice rest = record->guests; record_guest_next(s, &rest, &a);) {
-        if (roster_has(reached, a.id))
+        if (roster_has(before, a.id) || roster_has(after, a.id))
             continue;
         buf_put_u64(&accounts, a.id);
         outgoing_copy_add(s, &a, &mails);
@@ -76,11 +76,11 @@ void mailed_apply(struct scheduler *s, const struct schedule_job *job, struct co
         record_write(s, &record, NULL, sequence, NULL);
     if (!m || itip_is_exhausted(t))
         return;
-    struct roster roster = roster_make(s, message, &c->bindings);
     if (!itip_is_attending(m, NULL)) {
+        struct roster reached = roster_make(s, message, &c->bindings);
         if (c->item.version)
             copy_change(s, c, DAV_ACTION(DELETE));
-        former_guests_cancel(s, job, c, &record, &roster);
+        former_guests_cancel(s, job, c, &record, &reached, &reached);
         record_write(s, &record, NULL, sequence, NULL);
         return;
     }
@@ -90,6 +90,10 @@ void mailed_apply(struct scheduler *s, const struct schedule_job *job, struct co
                                                .merges = true,
                                                .colleagues = &(struct number_map){0},
                                                .is_sent = true});
-    if (copy_put(s, c, m, false))
-        record_write(s, &record, m, sequence, cancels ? &(struct roster){0} : &roster);
+    struct roster before = roster_make(s, c->meeting, &c->bindings), after = roster_make(s, m, &c->bindings);
+    if (!copy_put(s, c, m, false))
+        return;
+    former_guests_cancel(s, job, c, &record, &before, &after);
+    record.guests = SLICE_LITERAL("");
+    record_write(s, &record, m, sequence, &after);
 }

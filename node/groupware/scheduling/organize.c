@@ -247,6 +247,8 @@ static void sequence_catch_up(struct invitees *v, struct itip_edit *edit)
 {
     v->is_resent = true;
     edit->least_sequence = v->record.sequence + 1;
+    if (edit->before) /* so that those whom it does not name are sent a cancellation */
+        record_outsiders_add(v->scheduler, &v->record, edit->before);
     for (size_t i = 0; edit->before && i < edit->before->entries.n; i++)
         if (itip_sequence(edit->before->entries.slots[i].node) < v->record.sequence)
             itip_number_set(edit->before->entries.slots[i].node, "SEQUENCE", v->record.sequence);

@@ -2,11 +2,13 @@
  * organizer's copy and of their addresses. On a scheduler.
  *
  * Its name is a hash of the UID. Its value is a version (u8), the SEQUENCE and the digest (u64 each), and the store_dav_account_id of
- * each guest (bytes), which survives restores and moves. */
+ * each guest (bytes), which survives restores and moves, or the address of an outsider. */
 #include "base/arena_take.h"
+#include "base/domain_part.h"
 #include "node/groupware/scheduling/internal.h"
+#include "store/domain_place.h"
 
-enum { VERSION = 1 };
+enum { VERSION = 1, GUEST_BYTES_MAX = 400 };
 
 struct record record_read(struct scheduler *s, uint64_t organizer, struct slice uid)
 {
@@ -37,12 +39,44 @@ bool record_matches(struct scheduler *s, const struct record *r, const struct it
 bool record_guest_next(struct scheduler *s, struct slice *guests, struct store_account *a_r)
 {
     for (struct reader in = {.in = *guests}; in.in.n > 0 && !in.failed; frame_yield(&s->frame)) {
-        struct slice id = read_bytes(&in, DAV_ACCOUNT_ID_SIZE);
+        struct slice id = read_bytes(&in, GUEST_BYTES_MAX);
         *guests = in.in;
-        if (!in.failed && store_dav_account_find(s->view, id, a_r) == 0)
+        if (!in.failed && slice_find(id, '@') == id.n && store_dav_account_find(s->view, id, a_r) == 0)
             return true;
     }
     return false;
+}
+
+void record_outsiders_add(struct scheduler *s, const struct record *r, const struct itip_meeting *m)
+{
+    struct number_map named = {0};
+    ICAL_EACH_ENTRY(entry, m->top)
+        ICAL_EACH_PROPERTY(attendee, entry, "ATTENDEE")
+            number_map_add(&named, itip_address_key(itip_address(attendee)), 0);
+    for (struct reader in = {.in = r->guests}; in.in.n > 0 && !in.failed; frame_yield(&s->frame)) {
+        struct slice address = read_bytes(&in, GUEST_BYTES_MAX);
+        if (slice_find(address, '@') < address.n && number_map_add(&named, itip_address_key(address), 0))
+            ical_add(m->entries.slots[0].node, "ATTENDEE", itip_mailto(&s->arena, address));
+    }
+    number_map_close(&named);
+}
+
+/* Not the addresses of hosted domains, which may pass to another user. */
+static void outsiders_write(struct scheduler *s, const struct itip_meeting *m, struct buf *out)
+{
+    struct number_map seen = {0};
+    ICAL_EACH_ENTRY(entry, m->top) {
+        ICAL_EACH_PROPERTY(attendee, entry, "ATTENDEE") {
+            struct slice address = itip_address(attendee), domain;
+            if (address.n > 0 && itip_is_server_agent(attendee) && buf_len(out) + GUEST_BYTES_MAX < DAV_ITEM_MAX &&
+                number_map_add(&seen, itip_address_key(address), 0) &&
+                store_domain_form(&s->arena, domain_part(address), &domain) &&
+                store_domain_place(s->view, domain) == DOMAIN_OUTSIDE)
+                buf_put_bytes(out, address);
+        }
+        frame_yield(&s->frame);
+    }
+    number_map_close(&seen);
 }
 
 /* Members of lists beyond the size of an item are reached only through their lists. */
@@ -65,6 +99,8 @@ void record_write(struct scheduler *s, const struct record *r, const struct itip
     buf_put_u8(&value, VERSION);
     buf_put_u64(&value, sequence > r->sequence ? sequence : r->sequence);
     buf_put_u64(&value, m ? itip_digest(&s->itip, m) : 0);
+    if (m)
+        outsiders_write(s, m, &value);
     for (size_t i = 0; m && i < roster->n; i++)
         if (store_account_get(s->view, roster->members[i].account, &a) == 0)
             guest_add(s, &a, &seen, &value);

@@ -30,6 +30,23 @@ static void attendees_doubt(struct scheduler *s, struct copy *c, const struct re
     number_map_close(&seen);
 }
 
+/* Those who were sent a later version, and whom this one does not name. */
+static void dropped_report(struct scheduler *s, const struct copy *c, const struct record *record)
+{
+    struct roster roster = roster_make(s, c->meeting, &c->bindings);
+    struct itip_meeting *all = itip_open(&s->itip, ical_clone(&s->arena, c->meeting->top));
+    struct ical_node *first = all->entries.slots[0].node;
+    struct store_account a;
+    struct itip_index named = itip_attendees(&s->itip, first);
+    record_outsiders_add(s, record, all);
+    for (struct slice rest = record->guests; record_guest_next(s, &rest, &a);)
+        if (!roster_has(&roster, a.id) && !room_get(s->view, a.id, NULL))
+            notice_add(s, c->account.id, 0, all, a.address, ITIP_DROPPED, (struct slice){0});
+    ICAL_EACH_PROPERTY(attendee, first, "ATTENDEE")
+        if (!itip_find(&named, (int64_t)itip_address_key(itip_address(attendee))))
+            notice_add(s, c->account.id, 0, all, itip_address(attendee), ITIP_DROPPED, (struct slice){0});
+}
+
 /* All that the meeting names now, or has booked before. */
 static void rooms_list(struct scheduler *s, const struct copy *c, const struct record *record, struct buf *out)
 {
@@ -65,6 +82,8 @@ static bool meeting_review(struct scheduler *s, uint64_t account, struct slice u
         buf_put_u64(&accounts, account);
     if (organizer.id == account && m && !is_sent && itip_is_attending(m, NULL))
         attendees_doubt(s, &c, &record);
+    if (organizer.id == account && m && !is_sent)
+        dropped_report(s, &c, &record);
     struct schedule_job job = {.organizer = organizer.id, .uid = uid, .accounts = arena_take(&s->arena, &accounts)};
     Merlion__ScheduleStep step = s->step;
     s->step.progress = 0;

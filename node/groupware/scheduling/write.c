@@ -90,7 +90,8 @@ static void as_attendee(struct change *c, const struct itip_meeting *before, str
     bool is_here = is_colleague && copy_find(s, account.id, c->job.uid, 0, &organizer) &&
                    copy_is_organized_by(s, &organizer, &account);
     bool is_room = room_get(s->view, c->job.owner, NULL); /* its organizer must always be told */
-    if (named.address.n == 0 || (!is_room && (!itip_is_server_agent(line) || (!after && !c->write->replies))))
+    if (named.address.n == 0 ||
+        (!is_room && (!(itip_is_server_agent(line) || c->is_answer_sent) || (!after && !c->write->replies))))
         return;
     bool is_gone = is_colleague ? !copy_is_organized_by(s, &c->old, &account) /* the address has a new owner */
                                 : c->old.organizer_id.n > 0 && !copy_organizer_find(s, &c->old, &account);
@@ -103,9 +104,11 @@ static void as_attendee(struct change *c, const struct itip_meeting *before, str
          (is_here && itip_is_moved(t, organizer.meeting, after) && itip_view(t, organizer.meeting, c->party))))
         change_refuse(c, "C:allowed-attendee-scheduling-object-change", "only the organizer can move a meeting");
     itip_sequences_keep(t, before, after);
-    if (after)
-        itip_attendee_edit(
-            t, &(struct itip_edit){.before = before, .after = after, .owner = c->party, .merges = c->merges});
+    const struct itip_edit edit = {.before = before, .after = after, .owner = c->party, .merges = c->merges};
+    if (after) {
+        itip_answers_spread(t, &edit);
+        itip_attendee_edit(t, &edit);
+    }
     if (is_room && before && after && itip_is_canceled(after->master))
         after = NULL;
     const struct itip_meeting *reply = itip_reply(t, after && force_take(after) ? NULL : before, after, c->party);
@@ -212,7 +215,7 @@ static void change_plan(struct change *c)
     struct copy twin;
     (void)copy_find(s, c->job.owner, c->job.uid, w->target.version, &twin);
     bool is_room = room_get(s->view, c->job.owner, NULL);
-    if (w->schedules && !is_room && c->now.meeting && !change_place(c, &twin)) {
+    if (w->schedules && !is_room && !change_place(c, &twin)) {
         plan_check(s, ERR_EXISTS);
         return;
     }

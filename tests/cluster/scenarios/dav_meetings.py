@@ -56,7 +56,10 @@ def accept_before_sync(o):
     o.bob.store(accepted, NEW).ok()
     o.settle()
     same((params(o.ann.copy("early") + o.bob.copy("early"), BOB), methods(o.mail(ANN), "early")), (["ACCEPTED"] * 2, []), "the answer")
-    check("AGENT" not in o.bob.copy("early"), "later answers would not be sent")
+    check("SCHEDULE-AGENT=CLIENT" in o.bob.copy("early"), "Thunderbird would not mail its answer")
+    for answer in "TENTATIVE", "ACCEPTED":
+        o.bob.store(answered(o.bob.copy("early"), BOB, answer)).ok()
+        check("AGENT" not in o.bob.copy("early") and params(o.ann.copy("early"), BOB) == [answer], "a later answer is not sent")
     o.bob.put(o.bob.path_of("else"), answered(occurrence("early", ANN, [BOB], "20300114"), BOB, "DECLINED"), NEW).ok()
     same((o.bob.copy("early"), params(o.ann.copy("early"), BOB)), ("", ["ACCEPTED", "DECLINED"]), "one occurrence, at another URL")
     mailed(o, FAR, [BOB], "REQUEST", meeting("unverified", FAR, [BOB], WEEKLY))
@@ -109,13 +112,15 @@ def former_guests(o):
     for uid in "changed", "deleted":
         o.ann.store(meeting(uid, ANN, [TEAM, old])).ok()
     mailed(o, ANN, [TEAM], "REQUEST", meeting("mailed", ANN, [TEAM]))
+    mailed(o, ANN, [TEAM], "REQUEST", meeting("updated", ANN, [TEAM]))
     o.ctl("alias", "remove", TEAM, CAT, "--yes")
+    mailed(o, ANN, [TEAM], "REQUEST", meeting("updated", ANN, [TEAM], "SEQUENCE:1", summary="Secret"))
     o.ctl("user", "rename", old, new, "--no-alias", "--yes")
     o.ctl("user", "add", old, "--password-stdin", text=PASSWORD + "\n")
     o.ann.store(meeting("changed", ANN, [TEAM, old], summary="Secret")).ok()
     o.ann.delete(o.ann.path_of("deleted")).ok()
     mailed(o, ANN, [TEAM], "CANCEL", meeting("mailed", ANN, [TEAM], "SEQUENCE:1"))
-    for uid in "changed", "deleted", "mailed":
+    for uid in "changed", "deleted", "mailed", "updated":
         check("CANCELLED" in o.cat.copy(uid) and "Secret" not in o.cat.copy(uid) + "".join(o.mail(CAT)), uid)
         same(methods(o.mail(CAT), uid), ["CANCEL", "REQUEST"], f"{uid}: a former member's mail")
     renamed, heir = Person(o.node, new), Person(o.node, old)
@@ -127,6 +132,9 @@ def former_guests(o):
     heir.delete(heir.path_of("changed")).ok()
     o.ctl("undelete", old)
     check("Secret" not in copies + heir.copy("changed") + "".join(o.mail(old)), "the address's new owner reads the meeting")
+    o.ctl("alias", "remove", TEAM, ANN, "--yes")
+    o.bob.store(answered(o.bob.copy("changed"), BOB, "TENTATIVE")).ok()
+    same(params(o.ann.copy("changed"), TEAM), ["TENTATIVE"], "the answer of a list's last member")
 
 
 def brought_back(o):
@@ -153,6 +161,11 @@ def brought_back(o):
     o.bob.delete(o.bob.path_of("back")).ok()
     o.ann.store(o.ann.copy("back").replace("SUMMARY:Meeting", "SUMMARY:Since")).ok()
     o.ctl("undelete", BOB, "--uid", "back")
+    o.ann.store(meeting("fewer", ANN, [BOB, CAT, FAR])).ok()
+    load(o.node, "calendar", ANN, meeting("fewer", ANN, [BOB]), "--overwrite", changed=1)
+    same(re.findall(r"(\S+): Is still invited", "".join(notices(o, ANN, "fewer"))), [CAT, FAR], "guests whom an import drops")
+    o.ann.store(o.ann.copy("fewer")).ok()
+    check([mail[0] for mail in told(o, "fewer")].count("CANCEL") == 1 and "CANCELLED" in o.cat.copy("fewer"), "they keep the meeting")
     check("Since" in o.bob.copy("back") and params(o.bob.copy("back"), BOB) == ["DECLINED"], o.bob.copy("back"))
 
 
