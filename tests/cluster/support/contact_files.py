@@ -19,6 +19,14 @@ CARDS = [
      ["FN:A|EMAIL;TYPE=WORK:a@x|EMAIL;TYPE=WORK:b@x|ADR:;;;Rome;;;|CATEGORIES:Golf"]),
     (b"Name\tBirthday\nA\t3/4/1990\nB\t31/12/1990\nC\t0/0/00\nC\t\nD\t4 Mar 1990\nE\t3/4/90",
      ["FN:A|BDAY:1990-04-03", "FN:B|BDAY:1990-12-31", "FN:C", "FN:D|BDAY:1990-03-04", "FN:E|NOTE:Birthday: 3/4/90"]),
+    *((f"{header}\r\n{family},{given},{company},a@x,1\r\n".encode(charset),
+       [f"N:{family};{given};;;|ORG:{company};|EMAIL:a@x|TEL;TYPE=CELL:1|FN:{family}{given}"])
+      for charset, header, family, given, company in (
+        ("gb18030", "姓,名,单位,电子邮件地址,移动电话", "王", "𠮷明", "华南水泵"),
+        ("big5", "姓氏,名字,公司,電子郵件地址,行動電話", "許", "功蓋", "四海"),  # with the bytes of a backslash and a bar
+        ("shift_jis", "姓,名,会社名,電子メール アドレス,携帯電話", "山田", "太郎", "ソニー"),
+        ("euc-kr", "성,이름,회사,전자 메일 주소,휴대폰", "김", "민준", "한강"))),
+    ("Name\nZoë Müller".encode("cp1252"), ["FN:Zoë Müller"]),
     (b"Name,Home Phone\nA,6.58E+09", ["A spreadsheet has rounded its phone number."]),
     (b"BEGIN:VCARD\nVERSION:2.1\nN;CHARSET=UTF-8;ENCODING=QUOTED-PRINTABLE:=E9=99=88;=E4=\n=BC=9F\nTEL;CELL:1\nEND:VCARD",
      ["N:陈;伟|TEL;TYPE=CELL:1|FN:陈伟"]),

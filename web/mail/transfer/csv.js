@@ -9,18 +9,19 @@ import { escapeText, named, valueOf } from "../dav/lines.js";
 
 /** The headings of each component of a property. The first is Outlook's. */
 const SINGLE = {
-  N: ["Last Name|Family Name|Surname|姓", "First Name|Given Name|名", "Middle Name|Additional Name|中间名", "Title|Name Prefix", "Suffix|Name Suffix"],
-  FN: ["Name|Display Name|Full Name|姓名"],
+  N: ["Last Name|Family Name|Surname|姓|姓氏|성", "First Name|Given Name|名|名字|이름", "Middle Name|Additional Name|中间名|中間名", "Title|Name Prefix|英文称谓", "Suffix|Name Suffix"],
+  FN: ["Name|Display Name|Full Name|姓名|氏名"],
   NICKNAME: ["Nickname"],
-  ORG: ["Company|Organization|Organization Name|Organization 1 - Name|单位|公司", "Department|Organization Department|Organization 1 - Department|部门"],
-  TITLE: ["Job Title|Organization Title|Organization 1 - Title|职务"],
+  ORG: ["Company|Organization|Organization Name|Organization 1 - Name|单位|公司|会社名|회사", "Department|Organization Department|Organization 1 - Department|部门|部門|部署|부서"],
+  TITLE: ["Job Title|Organization Title|Organization 1 - Title|职务|職稱|役職|직함"],
 };
 const LISTS = {
-  EMAIL: /^(primary|secondary|work|home)?email\d*(address|value)?$|^电子邮件\d?(地址)?$/,
-  TEL: /^phone\d+value$|(phone|fax|pager|mobile|电话|传真)(number)?\d?$/,
+  EMAIL: /^(primary|secondary|work|home)?email\d*(address|value)?$|^(电子邮件|電子郵件|電子メール|전자메일)\d?(地址|アドレス|주소)?$/,
+  TEL: /^phone\d+value$|(phone|fax|pager|mobile|电话|传真|電話|傳真|전화|팩스|휴대폰)(number|번호)?\d?$/,
   URL: /^(personal)?web(page|site)\d*(value)?$/,
 };
-const TYPES = { FAX: /fax|传真/, PAGER: /pager/, CELL: /mobile|cell|移动/, WORK: /work|business|company|商务/, HOME: /home|住宅/ };
+const TYPES = { FAX: /fax|传真|傳真|팩스/, PAGER: /pager/, CELL: /mobile|cell|移动|行動|携帯|휴대/, WORK: /work|business|company|商务|商務|会社|근무/,
+  HOME: /home|住宅|住家|自宅|집/ };
 const ADDRESS = ["Address PO Box|PO Box", "Street 2|Extended Address", "Street", "City", "State|Region", "Postal Code", "Country/Region|Country"];
 const IGNORED = /^(email|phone|address|website|organization)\d*(type|label|displayname|formatted)$|^(gender|priority|private|sensitivity|initials|fileas|photo)$/;
 const PHONES = { "Mobile Phone": "cell", "Business Phone": "work", "Business Phone 2": "work", "Home Phone": "home", "Home Phone 2": "home",
@@ -51,13 +52,21 @@ function parseRows(text, separator) {
 
 /**
  * @param {string} text
- * @returns {string[][]} from the row with the most known headings
+ * @returns {{separator: string, at: number, score: number} | undefined} the row with the most known headings. score: their number
  */
-function findTable(text) {
+export function findHeader(text) {
   const score = (/** @type {string[]} */ cells) =>
     cells.map(keyOf).filter(key => KNOWN.includes(key) || (key.length < 20 && Object.values(LISTS).some(pattern => pattern.test(key)))).length;
-  const [best] = [...",;\t|"].flatMap(separator => parseRows(text.slice(0, 50000), separator).slice(0, HEADER_ROWS_MAX)
-    .map((cells, at) => ({ separator, at, score: cells.some(cell => cell.includes("@")) ? 0 : score(cells) }))).sort((a, b) => b.score - a.score);
+  return [...",;\t|"].flatMap(separator => parseRows(text.slice(0, 50000), separator).slice(0, HEADER_ROWS_MAX)
+    .map((cells, at) => ({ separator, at, score: cells.some(cell => cell.includes("@")) ? 0 : score(cells) }))).sort((a, b) => b.score - a.score)[0];
+}
+
+/**
+ * @param {string} text
+ * @returns {string[][]} from the header on
+ */
+function findTable(text) {
+  const best = findHeader(text);
   if (!best?.score)
     throw new Problem(400, "invalid", t("This is neither a vCard file nor a CSV file with headings such as “First Name” and “E-mail Address”."));
   return parseRows(text, best.separator).slice(best.at);
@@ -116,10 +125,10 @@ function readRow(cells, dateOrder) {
       lines.push(dateLine("BDAY", date, "3.0"));
     }
   }
-  const groups = [...take("Categories|类别").split(";"), ...several(take("Labels|Group Membership"))].map(name => name.trim()).filter(name => name && !name.startsWith("* "));
+  const groups = [...take("Categories|类别|類別").split(";"), ...several(take("Labels|Group Membership"))].map(name => name.trim()).filter(name => name && !name.startsWith("* "));
   if (groups.length > 0)
     lines.push({ name: "CATEGORIES", value: groups.map(escapeText).join() });
-  const notes = [take("Notes|Note|附注"), ...[...rest].filter(({ key }) => !IGNORED.test(key)).map(({ heading, text }) => heading ? `${heading}: ${text}` : text)];
+  const notes = [take("Notes|Note|附注|記事|メモ|메모"), ...[...rest].filter(({ key }) => !IGNORED.test(key)).map(({ heading, text }) => heading ? `${heading}: ${text}` : text)];
   add("NOTE", [notes.filter(Boolean).join("\n")]);
   return cardOf(lines);
 }
@@ -131,7 +140,7 @@ function readRow(cells, dateOrder) {
  */
 export function readCsv(text, dateOrder) {
   const [headings, ...rows] = findTable(text);
-  const keys = headings.map(heading => heading === "生日" ? "birthday" : keyOf(heading));
+  const keys = headings.map(heading => ["生日", "誕生日", "생일"].includes(heading) ? "birthday" : keyOf(heading));
   const dates = rows.map(cells => LOCAL_DATE.exec(cells[keys.indexOf("birthday")] ?? "")).filter(match => match !== null);
   const shown = dates.some(match => Number(match[3]) > 12) ? "mdy" : dates.some(match => Number(match[1]) > 12 || match[2] === ".") ? "dmy" : undefined;
   return {

@@ -5,14 +5,14 @@ import { button, errorNotice, notice, row, spinner, table } from "../../lib/comp
 import { dialog } from "../../lib/dialogs.js";
 import { fill, h } from "../../lib/dom.js";
 import { field } from "../../lib/forms.js";
-import { locale, t } from "../../lib/i18n.js";
+import { t } from "../../lib/i18n.js";
 import { books, contactsOf, refresh } from "../contacts/store.js";
 import { summarize } from "../contacts/vcard.js";
 import { dav } from "../dav/client.js";
 import { listCollections } from "../dav/collections.js";
 import { FORMATS, changesSince, inParallel } from "../dav/items.js";
 import { formatLines } from "../dav/lines.js";
-import { digest, readFile } from "./read.js";
+import { digest, guessCharset, readFile } from "./read.js";
 
 /** @typedef {import("../dav/collections.js").Collection} Collection */
 /** @typedef {import("./read.js").FileItem & {href: string, state: "new" | "present" | "added"}} Planned */
@@ -119,8 +119,7 @@ class Importer {
   running;
   area = h("div", { class: "stack" });
   start = button(t("Import"), () => this.running = this.run(), { kind: "primary" });
-  charset = field({ name: "charset", type: "select", label: t("Encoding"), options: CHARSETS, value: locale().startsWith("zh") ? "gb18030" : "",
-    help: t("If the names below look wrong, choose another.") });
+  charset = field({ name: "charset", type: "select", label: t("Encoding"), options: CHARSETS, help: t("If the names below look wrong, choose another.") });
   order = field({ name: "order", type: "select", label: t("Order of dates"), options: [["", ""], ["dmy", t("Day first")], ["mdy", t("Month first")]] });
 
   /** @param {Collection} collection */
@@ -129,11 +128,12 @@ class Importer {
     this.file = field({ name: "file", type: "file", label: t("File"), ...collection.kind === "calendar" ?
       { accept: ".ics,.ical,text/calendar", help: t("An iCalendar (.ics) file. No invitations are sent.") } :
       { accept: ".vcf,.vcard,.csv,.tsv,.txt", help: t("A vCard (.vcf) file, or a CSV file from Outlook or Google.") } });
-    this.choices = h("div", { class: "stack", onchange: () => this.preview() }, this.file.element, this.charset.element, this.order.element);
+    this.choices = h("div", { class: "stack", onchange: event => this.preview(event.target === this.file.control) }, this.file.element, this.charset.element, this.order.element);
     this.charset.element.hidden = this.order.element.hidden = this.start.disabled = true;
   }
 
-  async preview() {
+  /** @param {boolean} isNewFile */
+  async preview(isNewFile) {
     this.current.abort();
     const { signal } = this.current = new AbortController();
     /** @type {File | undefined} */
@@ -145,14 +145,19 @@ class Importer {
     try {
       if (file.size > FILE_MB_MAX * 1e6)
         throw new Problem(413, "toobig", t("The file exceeds {count} MB. Split it, or ask your administrator to import it.", { count: FILE_MB_MAX }));
+      const bytes = new Uint8Array(await file.arrayBuffer());
+      signal.throwIfAborted();
+      if (isNewFile)
+        this.charset.control.value = guessCharset(bytes) ?? "";
       const [charset, dateOrder] = [this.charset.read(), this.order.read()];
-      const { items, isUnicode, ambiguousDate } = await readFile(this.collection.kind, new Uint8Array(await file.arrayBuffer()), { charset, dateOrder });
-      if (!isUnicode) // the preview shows those in which the encoding matters
+      this.charset.element.hidden = !charset; // also if the file cannot be read in this one
+      const { items, ambiguousDate } = await readFile(this.collection.kind, bytes, { charset, dateOrder });
+      if (charset) // the preview shows those in which the encoding matters
         items.sort((a, b) => Number(/[^ -~]/.test(b.title)) - Number(/[^ -~]/.test(a.title)));
       const planned = await plan(this.collection, items);
       const question = !dateOrder && ambiguousDate && notice("warning", t("Choose how to read dates such as {date}.", { date: ambiguousDate }));
       signal.throwIfAborted();
-      [this.items, this.charset.element.hidden, this.order.element.hidden] = [planned, isUnicode, !ambiguousDate];
+      [this.items, this.order.element.hidden] = [planned, !ambiguousDate];
       this.start.disabled = Boolean(question) || inState(planned, "new").length === 0;
       fill(this.area, question, overview(planned));
     } catch (error) {
@@ -186,7 +191,7 @@ export async function importDialog(collection, file) {
   if (file) {
     importer.file.read = () => file;
     importer.choices.hidden = true;
-    importer.preview();
+    importer.preview(true);
   }
   await dialog(t("Import into {name}", { name: collection.name }), close =>
     [importer.choices, h("div", { role: "status" }, importer.area), row(importer.start, button(t("Close"), close))]);

@@ -1,16 +1,17 @@
 // Splits a file of events or contacts into the items that DAV stores. One damaged item does not affect the others.
 
 import { Problem } from "../../lib/api.js";
-import { t } from "../../lib/i18n.js";
+import { locale, t } from "../../lib/i18n.js";
 import { summarize } from "../contacts/vcard.js";
 import { escapeText, named, paramOf, parseLines, unfolded, valueOf } from "../dav/lines.js";
-import { readCsv } from "./csv.js";
+import { findHeader, readCsv } from "./csv.js";
 
 /** @typedef {import("../dav/lines.js").Line} Line */
 /** @typedef {{lines: Line[], problem?: string}} Entry */
 /** @typedef {Entry & {type: string, uid: string, title: string, detail: string, isUidMade: boolean}} FileItem type: such as "VEVENT" */
 
 const COMPONENTS = ["VCARD", "VEVENT", "VTODO", "VJOURNAL", "VTIMEZONE"];
+const HEAD_BYTES = 20000;
 
 const keyword = (/** @type {Line} */ line) => line.value.trim().toUpperCase();
 const content = (/** @type {Line[]} */ lines) => lines.filter(({ name }) => !["DTSTAMP", "REV", "PRODID"].includes(name)).map(unfolded).sort().join("\n");
@@ -39,6 +40,18 @@ function decodeUnicode(bytes) {
   } catch {
     return undefined;
   }
+}
+
+/**
+ * @param {Uint8Array} bytes
+ * @returns {string | undefined} the encoding in which most headings of a CSV file are known, or else the language's usual one. None for Unicode
+ */
+export function guessCharset(bytes) {
+  const candidates = [locale().startsWith("zh") ? "gb18030" : "windows-1252", "gb18030", "big5", "shift_jis", "euc-kr"];
+  if (decodeUnicode(bytes) !== undefined)
+    return undefined;
+  const scores = candidates.map(charset => findHeader(new TextDecoder(charset).decode(bytes.subarray(0, HEAD_BYTES)).replaceAll("\r", "\n"))?.score ?? 0);
+  return candidates[scores.indexOf(Math.max(...scores))];
 }
 
 /**
@@ -167,17 +180,15 @@ async function cardItem({ lines, problem }) {
  * @param {import("../dav/collections.js").Kind} kind
  * @param {Uint8Array} bytes
  * @param {{charset?: string, dateOrder?: string}} [choices] for a file that does not show them
- * @returns {Promise<{items: FileItem[], isUnicode: boolean, ambiguousDate?: string}>}
+ * @returns {Promise<{items: FileItem[], ambiguousDate?: string}>}
  */
-export async function readFile(kind, bytes, { charset = "windows-1252", dateOrder } = {}) {
+export async function readFile(kind, bytes, { charset = guessCharset(bytes), dateOrder } = {}) {
   if (["80,75,3", "31,139,8", "208,207,17"].includes(bytes.subarray(0, 3).join())) // ZIP, gzip and Excel 97
     throw new Problem(400, "invalid", t("Unpack this archive first. If it is a spreadsheet, save it as CSV."));
-  const unicode = decodeUnicode(bytes);
-  const isUnicode = unicode !== undefined;
-  const text = (unicode ?? new TextDecoder(charset).decode(bytes)).replace(/\r{0,2}\n|\r/g, "\n").replace(/[^\P{Cc}\t\n]|\ufeff/gu, "")
+  const text = (decodeUnicode(bytes) ?? new TextDecoder(charset).decode(bytes)).replace(/\r{0,2}\n|\r/g, "\n").replace(/[^\P{Cc}\t\n]|\ufeff/gu, "")
     .replace(/^(END:V\w+)(?=BEGIN:)/gim, "$1\n").replace(/^\s+(?=BEGIN:)/i, "");
   if (kind === "calendar")
-    return { items: await readCalendar(text), isUnicode };
+    return { items: await readCalendar(text) };
   const { cards, ambiguousDate } = /^BEGIN:VCARD/im.test(text) ? { cards: readVcards(text) } : readCsv(text, dateOrder);
-  return { items: withoutCopies(await Promise.all(cards.map(cardItem)), ({ uid }) => uid), isUnicode, ambiguousDate };
+  return { items: withoutCopies(await Promise.all(cards.map(cardItem)), ({ uid }) => uid), ambiguousDate };
 }
