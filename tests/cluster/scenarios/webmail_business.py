@@ -13,7 +13,7 @@ from support.reader import RECORDS, Reader, received_by
 from support.smtp import send
 from support.submit import Submit
 from support.webmail import ANN, BOB, CAROL, Webmail, message
-from support.wrapped import COMPRESSED_RTF, RTF, attachment, signed, tnef
+from support.wrapped import COMPRESSED_RTF, RTF, RTF_TEXTS, attachment, signed, tnef, uncompressed
 
 OTHER_CUSTOMER = "zoe@other.example"
 READER_TEXT = "document.querySelector('.reader').innerText"
@@ -77,6 +77,28 @@ def wrapped(w, reader):
     page.click("button", "More options")
     page.click("menuitemcheckbox", "Request a read receipt")
     page.click("button", "Send")
+
+
+def rich_text(w, reader):
+    page, read = reader.page, "import('/assets/mail/read/rtf.js').then(({readRtf}) => readRtf(%s, 10000))"
+    for content, text in RTF_TEXTS:
+        same(page.run(read % ("Uint8Array.from(%s)" % list(rb"{\rtf1 %s}" % content)))["value"], text, content)
+    long = page.run(read % r"new TextEncoder().encode('{\\rtf1 ' + 'a'.repeat(1e6))")
+    check(long["isTruncated"] and len(long["value"]) < 20000, "a long text is not cut off")
+    html = rb"{\rtf1\fromhtml1{\*\htmltag1 <form><input></form><img src=cid:logo><b>}Agreed}"
+    logo = attachment("logo.png", png(), {0x370e001f: "image/png", 0x3712001f: "logo"})
+    w.append([with_winmail("Rich", "", tnef({0x10090102: COMPRESSED_RTF})),
+              with_winmail("Encapsulated", "Agreed", tnef({0x10090102: uncompressed(html)}, logo))])
+    reader.open("Encapsulated")
+    reader.wait_in_frame("document.querySelector('b').innerText == 'Agreed' && document.images[0].naturalWidth == 32")
+    check(reader.in_frame("!document.querySelector('form, input')"), "the HTML is not sanitized")
+    check(page.run("!document.querySelector('.text-body, .attachments')"), "the text is repeated")
+    reader.open("Rich")
+    page.see("hello world")
+    page.see("message.rtf")
+    page.click("button", "Reply")
+    page.until("document.querySelector('.rich-editor iframe').contentDocument.body.textContent.includes('hello world')", "no quotation")
+    page.click("button", "Discard draft")
 
 
 def forwarded(w):
@@ -175,7 +197,7 @@ def run(t):
     reader = Reader(w)
     unwrapping(w, reader.jmap)
     w.sign_in()
-    for part in wrapped, names, history, wide_table, receipts:
+    for part in rich_text, wrapped, names, history, wide_table, receipts:
         part(w, reader)
     forwarded(w)
     reader.page.check_clean()

@@ -6,6 +6,23 @@ import subprocess
 # The first example of MS-OXRTFCP.
 RTF = b"{\\rtf1\\ansi\\ansicpg1252\\pard hello world}\r\n"
 COMPRESSED_RTF = bytes.fromhex("2d0000002b0000004c5a4675f1c5c7a703000a007263706731323542320af32068656c090020627705b06c647d0a800fa0")
+# The content of an RTF document, and its text.
+RTF_TEXTS = [
+    (rb"{\fonttbl{\f0 Arial;}}{\colortbl;\red0;}{\*\generator X;}a\tab b\par" b"\r\n" rb"\{c\}\\ \ldblquote\'e9\'80",
+     "a\tb\n{c}\\ “é€"),
+    (rb"\ansicpg936\deff0{\fonttbl{\f1\fcharset204{\*\fname A;}A;}{\f2\fcharset136 B;}}\'c4\'e3{\f1\'e4\'e0}\'ba" b"\r\n"
+     rb"\'c3\f2\'b3\\\'a5|\plain\'ba\'c3", "你да好許四好"),
+    (rb"\u20320?{\uc2\u-27068\'d6\'d0}\u-10179?\u-8704?\uc0\u233 x\u-10179 y", "你附😀éx\ufffdy"),
+    (rb"{\field{\*\fldinst HYPERLINK x}{\fldrslt link}}{\pict\bin3 }}}}{\v hidden} a\cell b\row", "link a\tb"),
+    (rb"\fromhtml1{\*\htmltag64 <p title=\'e9>}\htmlrtf{\plain no\par}\htmlrtf0 a{\*\htmltag84 &lt;}\htmlrtf <\htmlrtf0"
+     rb"{\*\mhtmltag1 <img>}", "<p title=é>a&lt;"),
+    (rb"\fromtext{\*\htmltag1 <b>}<i>\ansicpg7\'e9\bin-5 }}}", "<i>é"),
+    (b"a" + b"{" * 1000 + b"b", "a"),
+]
+
+
+def uncompressed(rtf):
+    return struct.pack("<II4sI", len(rtf) + 12, len(rtf), b"MELA", 0) + rtf
 
 
 def attribute(level, tag, data):

@@ -1,6 +1,6 @@
 // Replaces a winmail.dat or an opaque S/MIME signature by the parts inside it, which the server's Email/parse extracts.
 
-import { call } from "../jmap.js";
+import { call, download } from "../jmap.js";
 
 /**
  * @typedef {object} Body the properties of an Email that this changes
@@ -13,6 +13,8 @@ import { call } from "../jmap.js";
 
 const WRAPPERS_MAX = 4;
 const WAIT_MS = 20000;
+const RTF_BYTES_MAX = 8 * 1024 * 1024;
+const TEXT_MAX = 1024 * 1024;
 
 /** @param {Jmap.BodyPart} part */
 function isTnef({ type, name }) {
@@ -55,6 +57,27 @@ function merge(outer, wrapper, inner) {
 }
 
 /**
+ * The server leaves the RTF of a winmail.dat as the file message.rtf, because blob ids name ranges of its conversion. If that is
+ * the only text, it becomes the body. The file stays for its formatting, unless the body is its HTML.
+ * @template {Body} T
+ * @param {string} accountId
+ * @param {T} body
+ * @returns {Promise<T>} the same object if nothing has changed
+ */
+async function withRtfText(accountId, body) {
+  const [file, ...others] = body.attachments;
+  if (file?.name !== "message.rtf" || file.size > RTF_BYTES_MAX || body.htmlBody.some(part => part.type === "text/html") || wordsOf(body).length > 0)
+    return body;
+  const text = await Promise.all([import("./rtf.js"), download(accountId, file, AbortSignal.timeout(WAIT_MS))])
+    .then(async ([{ readRtf }, blob]) => readRtf(new Uint8Array(await blob.arrayBuffer()), TEXT_MAX)).catch(() => undefined);
+  if (!text?.value)
+    return body;
+  const part = { ...file, "partId": `${file.partId}/text`, "type": text.isHtml ? "text/html" : "text/plain", "name": null, "disposition": null, "header:Content-Type": null };
+  const parts = [part, ...body.htmlBody.filter(other => other.type !== "text/plain")];
+  return { ...body, htmlBody: parts, textBody: parts, bodyValues: { [part.partId]: text }, attachments: text.isHtml && !text.isTruncated ? others : body.attachments };
+}
+
+/**
  * Never rejects: a wrapper that cannot be opened, or that has neither text nor files, stays an attachment.
  * @template {Body} T
  * @param {string} accountId
@@ -63,7 +86,7 @@ function merge(outer, wrapper, inner) {
  * @returns {Promise<T & {isSigned?: boolean}>} the same object if nothing was unwrapped
  */
 export async function unwrapped(accountId, stored, options) {
-  let email = stored;
+  let email = await withRtfText(accountId, stored); // it may be attached to the message in a winmail.dat
   const properties = /** @type {const} */ (["htmlBody", "textBody", "attachments", "bodyValues"]);
   const tried = new Set();
   while (tried.size < WRAPPERS_MAX) {
@@ -74,7 +97,7 @@ export async function unwrapped(accountId, stored, options) {
     const inner = await call("Email/parse", { accountId, blobIds: [wrapper.blobId], properties, ...options }, { signal: AbortSignal.timeout(WAIT_MS) })
       .then(({ parsed }) => parsed?.[wrapper.blobId], () => undefined);
     if (inner && (!isTnef(wrapper) || inner.attachments.length + inner.htmlBody.length > 1 || wordsOf(inner).length > 0))
-      email = { ...email, ...merge(email, wrapper, inner) };
+      email = { ...email, ...merge(email, wrapper, await withRtfText(accountId, inner)) };
   }
   return email;
 }
