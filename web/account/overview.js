@@ -43,7 +43,7 @@ function storage(user) {
  */
 function largestFolders(mailboxes) {
   const largest = mailboxes.filter(item => item.messages > 0).sort((a, b) => b.bytes - a.bytes).slice(0, FOLDERS_SHOWN);
-  return card({ title: t("Largest folders") }, largest.length === 0 ? empty(t("You have no mail yet"), link(t("Set up a mail app"), "setup")) :
+  return card({ title: t("Largest folders") }, largest.length === 0 ? empty(t("You have no mail yet"), link(t("Set up a device"), "setup")) :
     h("dl", { class: "states" }, largest.map(item =>
       entry(folderName(item.name), [h("span", { class: "muted" }, t("{count} message|{count} messages", { count: item.messages }), " · "), bytes(item.bytes)]))));
 }

@@ -6,6 +6,14 @@
 let translations = {};
 let current = "en";
 
+/**
+ * @param {unknown} [choice] the user's. Without one, the browser's languages decide
+ * @returns {"en" | "zh-Hans"}
+ */
+export function languageFor(choice) {
+  return [String(choice), ...navigator.languages].find(tag => /^(en|zh)\b/.test(tag))?.startsWith("zh") ? "zh-Hans" : "en";
+}
+
 /** @param {"en" | "zh-Hans"} language */
 export async function setLanguage(language) {
   translations = language === "en" ? {} : (await import("./catalogue.js")).CHINESE;

@@ -1,4 +1,4 @@
-// What mail, the calendar and contacts have in common: a sidebar, which is a drawer on a narrow screen, beside the main area.
+// What all sections have in common: a sidebar beside the main area. On a narrow screen it is a drawer, and a bottom bar switches sections.
 
 import { session } from "../lib/api.js";
 import { showError } from "../lib/components.js";
@@ -13,13 +13,13 @@ import { openMenu } from "./menu.js";
 import { bindKeys } from "./shortcuts.js";
 import { undoLast } from "./toasts.js";
 
-/** @typedef {"mail" | "calendar" | "contacts"} Section */
+/** @typedef {"mail" | "calendar" | "contacts" | "settings"} Section */
 /** @typedef {{show: (path: string[]) => void}} View of a section. path: the whole route */
 
 const BANNER_DELAY_MS = 2000; // most failovers end sooner
 
 /** @type {Record<Section, string>} where the user left each section */
-export const lastRoutes = { mail: "#/", calendar: "#/calendar", contacts: "#/contacts" };
+export const lastRoutes = { mail: "#/", calendar: "#/calendar", contacts: "#/contacts", settings: "#/settings" };
 
 const showShortcuts = async () => (await import("./help.js")).showShortcuts();
 
@@ -42,10 +42,15 @@ function connectionBanner(signal) {
   return element;
 }
 
-/** @param {Section} current */
-function sectionLinks(current) {
+/**
+ * @param {Section} current
+ * @param {boolean} [withSettings]
+ */
+function sectionLinks(current, withSettings) {
   /** @type {[Section, import("./icons.js").Icon, string][]} */
   const links = [["mail", "unread", t("Mail")], ["calendar", "calendar", t("Calendar")], ["contacts", "person", t("Contacts")]];
+  if (withSettings)
+    links.push(["settings", "settings", t("Settings")]);
   return h("div", { class: "sections" }, links.map(([section, name, label]) => section === current ?
     h("strong", {}, icon(name), label) : h("a", { href: lastRoutes[section] }, icon(name), label)));
 }
@@ -71,7 +76,8 @@ export class Frame {
     this.sidebar = this.makeSidebar(label, signOut);
     this.element = h("div", { class: `workspace in-${section}` },
       h("button", { type: "button", class: "skip", onclick: () => this.skip() }, t("Skip to content")),
-      this.sidebar, h("div", { class: "backdrop", onclick: () => this.setDrawer(false) }), this.main);
+      this.sidebar, h("div", { class: "backdrop", onclick: () => this.setDrawer(false) }), this.main,
+      h("nav", { class: "bottom-bar", "aria-label": t("Main") }, sectionLinks(section, true)));
     const goTo = (/** @type {Section} */ other) => () => location.assign(lastRoutes[other]);
     bindKeys({ "z": undoLast, "?": showShortcuts, "g m": goTo("mail"), "g c": goTo("calendar"), "g p": goTo("contacts") }, signal);
     window.addEventListener("resize", () => this.menuButton.checkVisibility() || this.setDrawer(false), { signal });

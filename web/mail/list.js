@@ -11,7 +11,9 @@ import { coalesced } from "./live.js";
 import { reader } from "./parts.js";
 import { Query, allIds } from "./query.js";
 import { drawRow } from "./row.js";
+import { acceptSwipes } from "./swipe.js";
 import { selectedIds } from "./threads.js";
+import { commandsFor } from "./toolbar.js";
 
 /** @typedef {import("./query.js").Row} Row */
 
@@ -203,6 +205,10 @@ export class MessageList {
     const element = h("div", { class: "message-row", role: "row", id: uniqueId(), draggable: "true" });
     element.addEventListener("click", event => this.onClick(event, position()).catch(showError));
     element.addEventListener("pointerenter", () => this.prefetch(position()));
+    acceptSwipes(element, () => {
+      const row = element.isConnected && this.selected.size === 0 && this.rowAt(position());
+      return row ? commandsFor(this.selection(row), () => {}) : [];
+    });
     element.addEventListener("dragstart", event => {
       const row = /** @type {Row} */ (this.rowAt(position()));
       startDrag(event, this.selection(this.isSelected(row) ? undefined : row), () => this.select([]));

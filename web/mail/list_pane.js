@@ -18,7 +18,7 @@ export class ListPane {
   heading = h("h1", { tabindex: -1 });
   detail = h("p", { class: "muted" });
   count = h("p", { class: "strong", role: "status" });
-  bar = h("div", { class: "commands" });
+  bar = h("div", { class: "commands mail-commands" });
   state = h("div", { class: "list-state" });
   /** What `state` shows. */
   stateKey = /** @type {unknown} */ (null);

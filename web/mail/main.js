@@ -3,7 +3,7 @@
 import { hooks, request, session, setSession } from "../lib/api.js";
 import { button, errorNotice, row, showError, spinner } from "../lib/components.js";
 import { fill, h } from "../lib/dom.js";
-import { setLanguage, t } from "../lib/i18n.js";
+import { languageFor, setLanguage, t } from "../lib/i18n.js";
 import { Shell, currentPath } from "../lib/shell.js";
 import { hasPendingChanges, settled } from "./cache.js";
 import { emit, on } from "./events.js";
@@ -14,7 +14,7 @@ import { followChanges } from "./live.js";
 import { loadMailboxes } from "./mailboxes.js";
 import { forgetNotifications, watchForNewMail } from "./notifications.js";
 import { composer, reader, section } from "./parts.js";
-import { followPreferences, isLanguageKept, preference } from "./preferences.js";
+import { followPreferences, isLanguageKept, preference, publishLanguage } from "./preferences.js";
 import { handleKey } from "./shortcuts.js";
 import { hasUnsavedInput, resumeEditors, suspendEditors } from "./unsaved.js";
 import { Workspace } from "./workspace.js";
@@ -81,15 +81,9 @@ class MailShell extends Shell {
       return this.restart();
     try {
       await (this.connecting ??= this.connect());
-      if (!currentSection())
-        this.application.groups = await (await import("./settings.js")).settingsGroups();
       if (!this.signedIn)
         return;
-      const name = currentSection();
-      if (name)
-        this.showSection(name);
-      else
-        this.showSettings();
+      this.showSection(currentSection());
       resumeEditors();
     } catch (error) {
       this.showFailure(error);
@@ -115,7 +109,6 @@ class MailShell extends Shell {
   showSection(name) {
     if (this.shown?.section !== name) {
       this.leave();
-      this.frame = null;
       const { signal } = this.leaving;
       const frame = new Frame(name, () => this.signOut(), signal);
       this.shown = { section: name, view: name === "mail" ? new Workspace(frame, signal) : undefined };
@@ -129,12 +122,12 @@ class MailShell extends Shell {
 
   /**
    * A failure leaves the way to the other sections open.
-   * @param {"calendar" | "contacts"} name
+   * @param {"calendar" | "contacts" | "settings"} name
    * @param {Frame} frame
    * @param {AbortSignal} signal
    */
   async loadSection(name, frame, signal) {
-    const title = name === "calendar" ? t("Calendar") : t("Contacts");
+    const title = { calendar: t("Calendar"), contacts: t("Contacts"), settings: t("Settings") }[name];
     const showState = (/** @type {HTMLElement} */ state) => frame.fill(null, h("div", { class: "section-state stack" }, row(frame.menuButton, h("h1", {}, title)), state));
     document.title = `${title} – ${session().address}`;
     showState(spinner());
@@ -143,16 +136,13 @@ class MailShell extends Shell {
       signal.throwIfAborted();
       const view = await open(frame, signal);
       signal.throwIfAborted();
+      if (name === "calendar")
+        publishLanguage(Boolean(preference("language", "")));
       this.shown = { section: name, view };
       view.show(currentPath());
     } catch (error) {
       showState(errorNotice(error, button(t("Try again"), () => location.reload())));
     }
-  }
-
-  showSettings() {
-    this.application.back = { label: t("Back to mail"), href: lastRoutes.mail };
-    super.showRoute();
   }
 
   async signOut() {
@@ -168,20 +158,18 @@ class MailShell extends Shell {
   }
 }
 
-/** @returns {import("./frame.js").Section | undefined} none in the settings */
+/** @returns {import("./frame.js").Section} */
 function currentSection() {
   const [first = ""] = currentPath();
-  return first === "calendar" || first === "contacts" ? first : MAIL_ROUTES.includes(first) ? "mail" : undefined;
+  return first === "calendar" || first === "contacts" ? first : MAIL_ROUTES.includes(first) ? "mail" : "settings";
 }
 
 function applyTheme() {
   document.documentElement.style.colorScheme = preference("theme", "");
 }
 
-/** @returns {"en" | "zh-Hans"} */
 function language() {
-  const wanted = [preference("language", ""), ...navigator.languages].find(tag => /^(en|zh)\b/.test(tag));
-  return wanted?.startsWith("zh") ? "zh-Hans" : "en";
+  return languageFor(preference("language", ""));
 }
 
 /** After a login. Some texts are fixed when their module loads, so the page is loaded again if that helps and loses nothing. */

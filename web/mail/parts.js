@@ -1,4 +1,4 @@
-// Loads the reader and the composer after the first list, and the calendar and contacts on demand.
+// Loads the reader and the composer after the first list, and the other sections on demand.
 
 import { Problem } from "../lib/api.js";
 import { h } from "../lib/dom.js";
@@ -49,10 +49,12 @@ export function composer() {
 }
 
 /**
- * @param {"calendar" | "contacts"} name
+ * @param {"calendar" | "contacts" | "settings"} name
  * @returns {Promise<{open: (frame: import("./frame.js").Frame, signal: AbortSignal) => Promise<import("./frame.js").View>}>}
  */
 export function section(name) {
+  if (name === "settings")
+    return loadPart(import("./settings.js"), "account/account.css");
   return loadPart(import(`./${name}/${name}.js`), `mail/${name}/${name}.css`);
 }
 

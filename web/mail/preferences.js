@@ -2,7 +2,7 @@
 
 import { session } from "../lib/api.js";
 import { showWarning } from "../lib/components.js";
-import { t } from "../lib/i18n.js";
+import { languageFor, t } from "../lib/i18n.js";
 import { emit, on } from "./events.js";
 import { call, isTransient, jmapSession } from "./jmap.js";
 
@@ -89,6 +89,16 @@ export function setPreference(name, value) {
     write(`mail/${name}`, value);
   emit("preferences", name);
   onChange(name);
+}
+
+/**
+ * Tells the server in which language to write the user's invitations.
+ * @param {boolean} isChosen otherwise it is only this browser's, and does not replace another's
+ */
+export function publishLanguage(isChosen) {
+  const [known, language] = [preference("interfaceLanguage", ""), languageFor(preference("language", "")).slice(0, 2)];
+  if (known !== language && (isChosen || !known))
+    setPreference("interfaceLanguage", language);
 }
 
 /** @type {(a: unknown, b: unknown) => boolean} */

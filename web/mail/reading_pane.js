@@ -31,7 +31,7 @@ export class ReadingPane {
   /** @type {Target | undefined} */
   target;
   leaving = new AbortController();
-  bar = h("div", { class: "commands" });
+  bar = h("div", { class: "commands mail-commands" });
   content = h("div", { class: "reading", tabindex: -1 });
 
   /**

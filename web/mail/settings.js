@@ -1,30 +1,20 @@
-// The settings: webmail's own, the composer's, and the pages of self-service.
+// The settings: webmail's own, the composer's, the calendar's, and the pages of self-service.
 
 import { accountGroups } from "../account/screens.js";
 import { Problem } from "../lib/api.js";
 import { button, card, page, row, showError, showWarning } from "../lib/components.js";
+import { fill, h } from "../lib/dom.js";
 import { field } from "../lib/forms.js";
 import { t } from "../lib/i18n.js";
-import { davScreens } from "./dav/settings.js";
+import { href } from "../lib/shell.js";
+import { calendarScreen } from "./calendar/settings.js";
+import { choice } from "./choice.js";
+import { delegatesScreen } from "./dav/settings.js";
+import { lastRoutes } from "./frame.js";
 import { showShortcuts } from "./help.js";
 import { applyNotifications, notificationsAreOn, pushKey } from "./notifications.js";
-import { composer, loadStyle } from "./parts.js";
-import { preference, preferencesAreShared, setPreference } from "./preferences.js";
-
-/**
- * A field that sets the preference of its name as soon as it changes.
- * @param {import("../lib/forms.js").Field} definition `value` is the default
- * @param {(value: any) => unknown} [then]
- * @returns {HTMLElement}
- */
-function choice(definition, then) {
-  const { element, control, read } = field({ ...definition, keepEmpty: true, value: preference(definition.name, definition.value) });
-  control.addEventListener("change", () => {
-    setPreference(definition.name, read());
-    then?.(read());
-  });
-  return element;
-}
+import { composer } from "./parts.js";
+import { preferencesAreShared, publishLanguage, setPreference } from "./preferences.js";
 
 /** @returns {HTMLElement} */
 function notificationChoice() {
@@ -53,7 +43,10 @@ const generalScreen = {
   render: () => page({ title: t("General"), description: scope() },
     card({ title: t("Appearance") },
       choice({ name: "language", type: "select", label: t("Language"), value: "",
-        options: [["", t("As the browser")], ["en", "English"], ["zh-Hans", "简体中文"]] }, () => location.reload()),
+        options: [["", t("As the browser")], ["en", "English"], ["zh-Hans", "简体中文"]] }, () => {
+        publishLanguage(true);
+        location.reload();
+      }),
       choice({ name: "theme", type: "select", label: t("Theme"), value: "", options: [["", t("As the system")], ["light", t("Light")], ["dark", t("Dark")]] })),
     card({ title: t("Reading") },
       choice({ name: "conversations", type: "checkbox", label: t("Group messages into conversations"), value: true }),
@@ -63,10 +56,31 @@ const generalScreen = {
         button(t("Open email links here"), () => navigator.registerProtocolHandler("mailto", "/mail/#/compose/%s"))))),
 };
 
-/** @returns {Promise<import("../lib/shell.js").Application["groups"]>} */
-export async function settingsGroups() {
-  const [{ settingsScreens }] = await Promise.all([composer(), loadStyle("account/account.css")]);
-  const [first, ...others] = accountGroups;
-  return [{ screens: [generalScreen, ...settingsScreens] }, { title: t("Calendar and contacts"), screens: davScreens },
-    { ...first, title: t("Account") }, ...others];
+/**
+ * @param {import("./frame.js").Frame} frame
+ * @param {AbortSignal} signal
+ * @returns {Promise<import("./frame.js").View>}
+ */
+export async function open(frame, signal) {
+  const [account, mail, security] = accountGroups;
+  const groups = [{ screens: [generalScreen, ...account.screens] }, { ...mail, screens: [...(await composer()).settingsScreens, ...mail.screens] },
+    { title: t("Calendar"), screens: [calendarScreen, delegatesScreen] }, security];
+  const links = h("div", { class: "folders" }, groups.map(({ title, screens }) =>
+    [title && h("p", {}, title), h("ul", {}, screens.map(screen => h("li", {}, h("a", { href: href(screen.id) }, screen.title))))]));
+  const content = h("div", { class: "settings-content" });
+  let leaving = new AbortController();
+  signal.addEventListener("abort", () => leaving.abort());
+  frame.fill([h("a", { class: "back", href: lastRoutes.mail }, t("Back to mail")), links],
+    h("div", { class: "settings" }, h("div", { class: "settings-head" }, frame.menuButton, t("Settings")), content));
+  return { show([id, ...path]) {
+    const screen = groups.flatMap(group => group.screens).find(other => other.id === (id === "connect" ? "setup" : id)) ?? generalScreen;
+    leaving.abort();
+    leaving = new AbortController();
+    document.querySelectorAll("dialog").forEach(dialog => dialog.close());
+    for (const link of links.querySelectorAll("a"))
+      link.ariaCurrent = link.hash === href(screen.id) ? "page" : null;
+    fill(content, screen.render(path, leaving.signal)).scrollTop = 0;
+    document.title = `${screen.title} – ${t("Settings")}`;
+    content.querySelector("h1")?.focus({ preventScroll: true });
+  } };
 }

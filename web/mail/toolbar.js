@@ -1,16 +1,19 @@
 // The commands for chosen mail, as buttons and as shortcuts.
 
+import { fill, h } from "../lib/dom.js";
 import { t } from "../lib/i18n.js";
 import { deleteForever, markFlagged, markSeen, move, moveToRole, snooze } from "./actions.js";
 import { email } from "./cache.js";
 import { iconButton } from "./icons.js";
 import { ownAccount } from "./jmap.js";
 import { canSnooze, mailbox, mailboxByRole, snoozedMailboxId } from "./mailboxes.js";
+import { openMenu } from "./menu.js";
 
 /** @typedef {import("./actions.js").Selection} Selection */
 /** @typedef {{icon: import("./icons.js").Icon, label: string, keys: string[], run: (anchor?: HTMLElement) => unknown, hidden?: boolean}} Command */
 
 const SNOOZE_MAX_S = 3650 * 86400;
+const ON_PHONE = ["archive", "trash", "inbox", "move"]; // by icon
 
 /** @returns {HTMLElement} where a shortcut opens its menu */
 function shortcutAnchor() {
@@ -71,15 +74,33 @@ export function commandsFor(selection, release) {
 export const COMMAND_KEYS = ["e", "y", "#", "Delete", "!", "b", "B", "v", "I", "U", "s"];
 
 /**
- * Shows commands as buttons. A button outlasts a change of its label, so it keeps the focus.
+ * @param {import("./icons.js").Icon} name
+ * @param {string} label
+ * @param {(anchor: HTMLElement) => unknown} action
+ * @returns {HTMLElement} Its text shows only on a phone
+ */
+function commandButton(name, label, action) {
+  const element = iconButton(name, label, action);
+  element.append(h("span", {}, label));
+  element.classList.add(name === "more" ? "overflow" : ON_PHONE.includes(name) ? "frequent" : "rare");
+  return element;
+}
+
+/**
+ * Shows commands as buttons; a phone has the rare ones in a menu. A button outlasts a change of its label, so it keeps the focus.
  * @param {HTMLElement} bar
  * @param {() => Command[]} commands is asked again at each click
  */
 export function showCommands(bar, commands) {
   const all = commands();
+  const run = (/** @type {string} */ icon, /** @type {HTMLElement} */ anchor) => commands().find(command => command.icon === icon)?.run(anchor);
+  const showRare = (/** @type {HTMLElement} */ anchor) => openMenu(anchor, commands().map(({ icon, label, hidden }) =>
+    !hidden && !ON_PHONE.includes(icon) && { icon, label, action: () => run(icon, anchor) }));
   if (bar.dataset.icons !== all.map(command => command.icon).join())
-    bar.replaceChildren(...all.map(({ icon, label }) => iconButton(icon, label, anchor => commands().find(command => command.icon === icon)?.run(anchor))));
+    fill(bar, all.map(({ icon, label }) => commandButton(icon, label, anchor => run(icon, anchor))), all.length > 0 && commandButton("more", t("More"), showRare));
   bar.dataset.icons = all.map(command => command.icon).join();
-  all.forEach(({ label, keys, hidden = false }, i) =>
-    Object.assign(bar.children[i], { ariaLabel: label, title: `${label} (${keys[0].replace(/^[A-Z]$/, "Shift+$&")})`, hidden }));
+  all.forEach(({ label, keys, hidden = false }, i) => {
+    Object.assign(bar.children[i], { ariaLabel: label, title: `${label} (${keys[0].replace(/^[A-Z]$/, "Shift+$&")})`, hidden });
+    bar.children[i].children[1].textContent = label;
+  });
 }

@@ -153,8 +153,10 @@ def invitation(w, page):
 
 def client_setup(w, page):
     w.ctl("settings", "set", "clients.server", "mail.example")
-    w.go("Set up a mail app")
+    w.go("Set up a device")
     page.see(re.compile(rf"Incoming mail \(IMAP\)\s+Server\s+mail\.example\s+Port\s+{w.node.port['imaps']}\s+Security\s+SSL/TLS"))
+    page.see(f"{w.origin}/dav/")
+    check(not page.controls("link", "Open webmail"), "a link to webmail on a port that has none")
     w.audit("setup")
     url = page.call_on(page.find("link", "Download profile"), "function () { return this.href; }")
     with urllib.request.urlopen(url, context=w.cluster.tls, timeout=60) as response:

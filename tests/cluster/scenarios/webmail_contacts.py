@@ -154,6 +154,14 @@ def import_and_export(page, ann, folder):
     finish(page, "Close")
     check("BDAY:1990-04-03" in stored(ann, "Zoë"), "the birthday is wrong")
     page.find("option", re.compile("Zoë"))
+    (folder / "gbk.csv").write_bytes("Name\r\n王小明\r\n".encode("gbk"))  # the header does not tell the encoding
+    command(page, "Contacts", "Import")
+    page.choose_file("File", str(folder / "gbk.csv"))
+    page.see("1 to import")
+    page.select("Encoding", "简体中文 (GB18030)")
+    page.see("王小明")
+    page.screenshot("contacts-encoding")
+    finish(page, "Close")
     for choice, name, text, count in (("vCard, with all details", "Contacts.vcf", UNKNOWN[0], 8),
                                       ("CSV for Outlook or Google", "Contacts.csv", "'=1+A1", 5)):
         command(page, "Contacts", "Export")
@@ -221,7 +229,7 @@ def sharing(w, page):
     page.see("You have not added anybody")
     finish(page, "Close")
     page.click("link", "Settings")
-    page.click("link", "Connect a phone")
+    page.click("link", "Set up a device")
     page.see(f"{w.origin}/dav/")
     page.audit("connect-phone")
     page.click("link", "Delegates")
@@ -231,7 +239,7 @@ def sharing(w, page):
     expect(access, ([], [CAROL]), "the access")
     page.audit("delegates")
     w.ctl("user", "protocols", ANN, "--dav", "off")
-    page.click("link", "Connect a phone")
+    page.click("link", "Set up a device")
     page.see("Your administrator has turned off")
     w.ctl("user", "protocols", ANN, "--dav", "default")
     page.click("link", "Back to mail")

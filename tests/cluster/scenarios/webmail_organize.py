@@ -165,9 +165,51 @@ def snoozing(w, page):
     page.see("Back from snooze")
 
 
+def answering(page):
+    click_row(page, INBOX[0])
+    page.click("button", "Reply")
+    page.find("button", "Send")
+    for width in 800, 1100, 2000, 1300:
+        page.ask("Emulation.setDeviceMetricsOverride", width=width, height=850, deviceScaleFactor=1, mobile=False)
+        page.until("""(([message, reply]) => message.height > 250 && (message.bottom <= reply.top + 1 || message.right <= reply.left))(
+            [".reading", ".composer"].map((name) => document.querySelector(name).getBoundingClientRect()))""",
+                   f"the reply covers the message at a width of {width}")
+    page.click("button", "Discard draft")
+    page.click("button", "Back to the list")
+
+
+def swipe(page, subject, across, down=0):
+    start = point(page, row(subject, ".gist"))
+    for step in range(6):
+        page.ask("Input.dispatchTouchEvent", type="touchMove" if step else "touchStart",
+                 touchPoints=[{"x": start["x"] + across * step / 5, "y": start["y"] + down * step / 5}])
+    page.ask("Input.dispatchTouchEvent", type="touchEnd", touchPoints=[])
+
+
+def swipes(page):
+    page.ask("Emulation.setTouchEmulationEnabled", enabled=True)
+    for across, down in (60, 0), (-160, 300):  # too short, and mostly vertical
+        swipe(page, INBOX[0], across, down)
+    for across, folder in (160, "Archive"), (-160, "Trash"):
+        swipe(page, "Newer", across)
+        page.see(f"to {folder}.")
+        see_rows(page, INBOX[0])
+        page.click("button", "Undo")
+        expect(lambda: set(page.run(SUBJECTS)), {"Newer", INBOX[0]}, "the list after the undo")
+    page.ask("Emulation.setTouchEmulationEnabled", enabled=False)
+
+
 def phone(page):
     page.resize("phone")
+    page.find("link", "Calendar")
+    swipes(page)
     click_row(page, INBOX[0])
+    expect(lambda: page.run("document.querySelector('.reading-head').innerText.split('\\n')"), ["Archive", "Delete", "Move to…", "More"],
+           "the commands")
+    page.check_accessible("message on a phone")
+    page.click("button", "More")
+    page.click("menuitem", "Flag")
+    page.see("Flagged")
     page.click("button", "Back to the list")
     page.click("button", "Sort")
     page.screenshot("sort")
@@ -192,5 +234,6 @@ def run(t):
     deleting(w, page)
     mixed_results(w, page)
     snoozing(w, page)
+    answering(page)
     phone(page)
     page.check_clean()

@@ -66,7 +66,8 @@ def new_browser(w, page):
     page.open("about:blank")
     w.sign_in(BOB)
     page.find("link", re.compile("^收件箱 1"))
-    check(stored(w, BOB) == {"language": "zh-Hans"}, f"Bob has another user's choices: {stored(w, BOB)}")
+    check(stored(w, BOB) == {"language": "zh-Hans", "interfaceLanguage": "zh"},
+          f"Bob has another user's choices: {stored(w, BOB)}")
     errors = page.run(ERRORS)
     check(errors and len(set(errors)) == 4 and not re.search("[a-z]", "".join(errors)), f"the server's errors: {errors}")
 
@@ -99,6 +100,30 @@ def preferences(w, page):
         w.deliver(message("News"))
         return ["Dave Lee", "News"] in (page.run(NOTIFICATIONS) or [])
     page.wait(is_notified, "no notification")
+
+
+def one_page(w, page):
+    """The calendar's choices are among the settings, and the server learns the language."""
+    page.click("link", "Calendar")
+    expect(lambda: stored(w).get("interfaceLanguage"), "en", "the language of invitations")
+    page.click("button", "More")
+    page.click("menuitem", "Calendar settings")
+    page.select("Time format", "24 hours")
+    expect(lambda: stored(w).get("hourCycle"), "h23", "the time format")
+    page.audit("settings-calendar")
+    page.run("location.hash = '#/connect'")
+    page.find("heading", "Set up a device")
+    page.click("link", "Mail")
+
+
+def self_service(w, page):
+    """Bob has chosen Chinese, and the browser prefers English."""
+    page.open(f"{w.origin}/account/")
+    page.see("存储空间")
+    page.find("link", "设置设备")
+    page.screenshot("account-chinese")
+    page.click("link", "打开网页邮箱")
+    page.find("link", re.compile("^收件箱 1"))
 
 
 def ended_login(w, page):
@@ -162,7 +187,9 @@ def run(t):
     installation(page)
     other_browser(w, page)
     preferences(w, page)
+    one_page(w, page)
     ended_login(w, page)
     chinese(w, page)
     new_browser(w, page)
+    self_service(w, page)
     without_server(w, page)

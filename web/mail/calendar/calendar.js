@@ -27,7 +27,6 @@ import { DAY, HOUR, WEEK, isoDate, midnight, monthStart, parseWall, timeOfDay, w
 import { MonthPicker, weekStart } from "./month_picker.js";
 import { BROWSER_ZONE, viewerZone, wallNow } from "./options.js";
 import { askScope } from "./scope.js";
-import { showSettings } from "./settings.js";
 import { sourceList } from "./source_list.js";
 import { loadBlocks, sourcesOf } from "./sources.js";
 import { formatter, zoneName } from "./words.js";
@@ -161,7 +160,7 @@ class Screen {
   /** @param {Frame} frame */
   makeBar(frame) {
     const more = iconButton("more", t("More"), anchor => openMenu(anchor, [
-      { label: t("Print"), icon: "print", action: () => print() }, { label: t("Calendar settings"), icon: "settings", action: showSettings }]));
+      { label: t("Print"), icon: "print", action: () => print() }, { label: t("Calendar settings"), icon: "settings", action: () => location.assign(href("calendar-settings")) }]));
     const search = h("form", { role: "search", onsubmit: event => {
       event.preventDefault();
       location.hash = this.searchInput.value.trim() ? href("calendar", "search", this.searchInput.value.trim()) : this.picker.linkTo(this.day);

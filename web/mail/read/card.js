@@ -125,7 +125,7 @@ export function messageCard(accountId, summary, { onShown }) {
   let line = collapsedLine(summary, onLine);
   const full = h("div", { hidden: true }, openHeader(summary, slots, () => element.matches(":only-child") || toggle(false)), area);
   const label = t("Message from {name}, {date}", { name: displayName(summary.from?.[0] ?? {}) || t("(no sender)"), date: fullDate(summary.receivedAt) });
-  const element = h("article", { class: "message-card", tabindex: -1, "aria-label": label }, line, full);
+  const element = h("article", { class: "message-card", "data-email": summary.id, tabindex: -1, "aria-label": label }, line, full);
   let onReply = () => {};
   const isReply = new Promise(resolve => { onReply = () => resolve(true); }); // the earlier messages may be fetched after this one
 

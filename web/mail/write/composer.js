@@ -95,6 +95,7 @@ export async function compose({ mode, accountId = ownAccount(), emailId = "", ma
       !mode ? newDraft(identitiesIn(all, accountId)[0], mailto)
         : mode === "draft" ? unsentDraft(all, accountId, emailId) : responseDraft(all, mode, accountId, emailId), backup, Boolean(mode));
     composer?.autosave.backUp();
+    document.querySelector(`.message-card[data-email="${CSS.escape(emailId)}"]`)?.scrollIntoView({ block: "nearest" }); // its pane has shrunk
   } finally {
     opening.delete(key);
     if (!composer)

@@ -67,6 +67,7 @@ export class Composer {
     /** @type {HTMLElement} */
     this.element = h("section", { class: "composer", role: "dialog", "aria-labelledby": this.title.id, tabindex: -1 },
       this.head(), this.content, this.errors, this.foot());
+    this.element.classList.toggle("answer", Boolean(draft.intro) || draft.references.length > 0);
     this.listen(this.element);
     on("connection", () => this.showState(), this.closing.signal);
   }
