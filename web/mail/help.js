@@ -16,7 +16,7 @@ export function showShortcuts() {
     [t("Switch to"), [["g m", t("Mail")], ["g c", t("Calendar")], ["g p", t("Contacts")]]],
     [t("Contacts"), [["c", t("New contact")], ["e", t("Edit contact")]]],
     [t("Calendar"), [["c", t("New event")], ["t", t("Today")], ["j", t("Next")], ["k", t("Previous")]]],
-    [t("Calendar view"), [["d", t("Day")], ["w", t("Week")], ["m", t("Month")], ["a", t("Agenda")], ["s", t("Side by side")]]],
+    [t("Calendar view"), [["d", t("Day")], ["x", t("Work week")], ["w", t("Week")], ["m", t("Month")], ["a", t("Agenda")], ["s", t("Side by side")]]],
   ];
   return inform(t("Keyboard shortcuts"), h("div", { class: "shortcuts", tabindex: -1, autofocus: true }, groups.map(([title, entries]) => h("section", {}, h("h3", {}, title),
     h("dl", {}, entries.map(([keys, text]) => h("div", {}, h("dt", {}, text), h("dd", {}, keys.split(" ").map(key => h("kbd", {}, key))))))))));

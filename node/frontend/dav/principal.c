@@ -78,6 +78,17 @@ static int record_type_get(const struct dav_get *g)
     return 200;
 }
 
+/* For webmail, which tells what a room will answer. */
+static int room_policy_get(const struct dav_get *g)
+{
+    struct room room;
+    if (!room_get(dav_view(g->request), g->resource->home, &room))
+        return 404;
+    buf_printf(g->out, "<booking>%s</booking><capacity>%u</capacity><max-minutes>%u</max-minutes>",
+               room_booking_name(room.booking), room.capacity, room.max_minutes);
+    return 200;
+}
+
 static int gateway_get(const struct dav_get *g)
 {
     buf_printf(g->out, "<D:href>%s" DAV_DIRECTORY_NAME "/</D:href>",
@@ -132,6 +143,7 @@ const struct dav_property dav_principal_properties[] = {
     {"C:calendar-user-type", DAV_PRINCIPAL, .get = user_type_get},
     {"CS:email-address-set", DAV_PRINCIPAL, .get = email_get},
     {"CS:record-type", DAV_PRINCIPAL, .get = record_type_get},
+    {"{https://merlion.invalid/dav}room", DAV_PRINCIPAL, .get = room_policy_get},
     {"CR:directory-gateway", DAV_PRINCIPAL, .get = gateway_get},
     {"CS:calendar-proxy-read-for", DAV_PRINCIPAL, .get = read_for_get},
     {"CS:calendar-proxy-write-for", DAV_PRINCIPAL, .get = write_for_get},

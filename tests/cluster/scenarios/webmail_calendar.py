@@ -6,14 +6,17 @@ import re
 from support.checks import same
 from support.cluster import PASSWORD, check
 from support.dav import Dav, event
+from support.meetings import becomes
 from support.webmail import ANN, BOB, CAROL, DOMAIN, Webmail
 from support.webmail_calendar import choose_scope, closed, drag, edit, named, poll, show
 from support.webmail_faults import end_login
 from support.webmail_list import keep_toasts
-from support.webmail_meeting import ROOM, add, check_meeting, stored
+from support.webmail_meeting import ROOM, add, calendar_mail, check_meeting, stored
 
 MONDAY, TUESDAY, WEDNESDAY = (f"2031-01-0{day}" for day in (6, 7, 8))
 MARKUP = "<img src=x onerror=alert(1)>"
+READABLE_TITLES = """[...document.querySelectorAll(".event b")].filter(b => b.scrollWidth <= b.clientWidth &&
+    (r => b.contains(document.elementFromPoint(r.right - 2, r.bottom - 2)))(b.getBoundingClientRect())).map(b => b.textContent)"""
 
 
 def dragging(page, ann):
@@ -82,6 +85,7 @@ def odd_events(page, ann):
 def invitation(page, ann, bob):
     add(bob, "Budget", f"ORGANIZER;CN=Bob Lim:mailto:{BOB}", f"ATTENDEE;CN=Ann Tan:mailto:{ANN}", f"ATTENDEE;CN=Carol Ng:mailto:{CAROL}",
         "CONFERENCE;VALUE=URI:https://meet.example.com/budget", 'DESCRIPTION:<b>Q1</b> P&amp\\;L<br>Hiring', "LOCATION:Level 3",
+        "ATTACH;FILENAME=Papers.pdf:https://files.example.com/p", "ATTACH;FILENAME=Script:javascript:alert(1)",
         start="20310107T070000Z", duration="PT90M")
     stored(ann, "Budget")
     show(page, "week", TUESDAY)
@@ -89,10 +93,49 @@ def invitation(page, ann, bob):
     page.audit("calendar-week")
     page.click("button", named("Budget"))
     page.see("Q1 P&L\nHiring")
+    same(page.run("[...document.querySelectorAll('dialog a')].map(a => [a.textContent, a.href])"),
+         [["Join", "https://meet.example.com/budget"], ["Papers.pdf", "https://files.example.com/p"]], "the links")
     page.audit("calendar-details")
     page.click("button", "Accept")
     closed(page)
     stored(bob, f"PARTSTAT=ACCEPTED.*{ANN}")
+
+
+def notes(w, page, ann, bob):
+    """A refusal and a cancellation each send one message, which has the note."""
+    def finish(button, note, within=None):
+        page.click("DisclosureTriangle", "Add a note")
+        page.fill("Note", note)
+        page.click("button", button, within=within)
+        closed(page)
+    add(bob, "Party", f"ORGANIZER:mailto:{BOB}", f"ATTENDEE:mailto:{ANN}", start="20310204T020000Z")
+    add(ann, "Retro", f"ORGANIZER:mailto:{ANN}", f"ATTENDEE:mailto:{BOB}", "RRULE:FREQ=DAILY;COUNT=2", start="20310205T020000Z")
+    stored(ann, "Party")
+    show(page, "week", "2031-02-04")
+    page.click("button", named("Party"))
+    finish("Decline", "On leave, sorry")
+    for day, scope, note in ("Feb 6", "This event", "Holiday"), ("Feb 5", "All events", "Project ended"):
+        page.click("button", named("Retro", day))
+        page.click("button", "Delete")
+        page.tick(scope)
+        finish("Delete", note, scope)
+        page.wait(lambda: not page.controls("button", named("Retro", day)), "the meeting stays")
+    stored(ann, "Retro", 0)
+    ann.delete(stored(ann, "Party")[0][0]).ok()
+    becomes(lambda: sorted(re.findall(r"(?s)METHOD:(\w+).*?(?:COMMENT:([^\r\n]*)|$)", part)[0] for part in calendar_mail(w, BOB)
+                           if re.search("UID:(Party|Retro)", part)),
+            [("CANCEL", "Holiday"), ("CANCEL", "Project ended"), ("REPLY", "On leave\\, sorry"), ("REQUEST", "")], "Bob's mail")
+
+
+def crowded_week(page, ann):
+    titles = ["Focus time", "Budget review", "Call with Acme", "Interview"]
+    for i, title in enumerate(titles):
+        add(ann, f"crowd{i}", summary=title, start=f"20310218T0{2 + i // 3}0000Z", duration="PT2H")
+    show(page, "workweek", "2031-02-16")
+    page.find("heading", re.compile(r"Feb 17\s*–\s*21"))
+    page.wait(lambda: sorted(page.run(READABLE_TITLES)) == sorted(titles), "titles are cut off or covered")
+    page.click("button", "Next")
+    page.find("heading", re.compile(r"Feb 24\s*–\s*28"))
 
 
 def other_views(page):
@@ -100,10 +143,11 @@ def other_views(page):
     page.fill("Name or address", BOB)
     page.click("button", "Add")
     closed(page)
-    for view in "Side by side", "Month":
+    for view, name in ("Side by side", named("Busy", "3:00 – 4:30")), ("Month", named("Budget", f"3:00 – 4:30.*{BOB}")):
         page.click("button", view)
-        page.find("button", named("Busy", "3:00 – 4:30"))
+        page.find("button", name)
         page.audit(f"calendar-{view.split()[0].lower()}")
+    same(page.controls("button", named("Busy")), [], "a colleague's busy time for a meeting that is shown")
     printed = page.run("dispatchEvent(new Event('beforeprint')), [...document.querySelectorAll('.sheet section')].map(e => e.textContent)")
     same((len(printed), [i for i, day in enumerate(printed) if "Lunch" in day]), (35, [10]), "the printed month")
     page.tick(BOB, False)
@@ -218,10 +262,43 @@ def split_meeting(page, ann):
     stored(ann, f"PARTSTAT=ACCEPTED.*{ROOM}")
 
 
+def room_forecast(w, page):
+    """The room is taken on a later date of the series. The meeting's own bookings are no clash."""
+    lotus, ann = f"lotus@{DOMAIN}", Dav(w.node, ANN)
+    w.ctl("room", "add", lotus, "--name", "Lotus", "--capacity", "8", "--booking", "manual", "--max-minutes", "90")
+    add(Dav(w.node, BOB), "Audit", f"ORGANIZER:mailto:{BOB}", f"ATTENDEE:mailto:{ROOM}", start="20340605T020000Z")
+    show(page, "week", "2031-06-02")
+    drag(page, ("2031-06-02", "10:00"), ("2031-06-02", "11:45"), over=".calendar-grid")
+    page.fill("Title", "Operations")
+    page.audit("calendar-title")
+    page.click("button", "More options")
+    page.select("Room", "Orchid Room")
+    page.see("Everyone is free")
+    page.select("Repeat", "Every week on Monday")
+    page.see("Orchid Room will decline: it is taken on Jun 5, 2034.")
+    check(not re.search("Everyone is free|Free instead", page.text()), "a room that will decline counts as free")
+    page.fill("End time", "11:00")
+    page.click("button", "Lotus · 8 seats · needs approval")
+    page.see("Lotus is free, but the booking needs approval.")
+    same((page.value("Title"), page.value("Location")), ("Operations", "Lotus"), "the form")
+    page.click("button", "Save and send")
+    closed(page)
+    stored(ann, f"(?s)Operations.*SCHEDULE-STATUS.*{lotus}")
+    edit(page, named("Operations"))
+    page.fill("End time", "11:30")
+    page.see("Lotus is free, but")
+    page.fill("End time", "11:45")
+    page.see("Lotus will decline: it can be booked for at most 90 minutes.")
+    page.click("button", "Cancel")
+    closed(page)
+    show(page, "week", "2031-03-25")
+
+
 def refused_meeting(w, page):
     w.ctl("room", "set", ROOM, "--booking", "closed")
     page.click("button", "New event")
     page.select("Room", "Orchid Room")
+    page.see("it is closed for bookings")
     page.fill("Guests", f"nobody@{DOMAIN},")
     page.select("Repeat", "Custom…")
     page.select("Ends", "On a date")
@@ -244,9 +321,10 @@ def run(t):
     page, ann, bob = w.sign_in(), Dav(w.node, ANN), Dav(w.node, BOB)
     keep_toasts(page)
     show(page, "week", MONDAY)
-    for part in dragging, other_device, series, odd_events:
+    for part in dragging, other_device, series, odd_events, crowded_week:
         part(page, ann)
     t.say("editing")
+    notes(w, page, ann, bob)
     invitation(page, ann, bob)
     other_views(page)
     assistant(w, page, bob)
@@ -255,4 +333,5 @@ def run(t):
     t.say("views and reminders")
     check_meeting(t, w)
     split_meeting(page, Dav(w.node, ANN))
+    room_forecast(w, page)
     refused_meeting(w, page)

@@ -4,10 +4,11 @@ import re
 from support.checks import same
 from support.cluster import PASSWORD, check, wait_for
 from support.dav import Dav, event
-from support.meetings import becomes, calendar_part, meeting, params, unfolded
+from support.meetings import becomes, meeting, params, unfolded
 from support.reader import Reader
 from support.webmail import ANN, BOB, CAROL, DOMAIN, Webmail, message
 from support.webmail_faults import LOSE_RESPONSE
+from support.webmail_meeting import calendar_mail, stored
 
 ERIN, ASSISTANT, ALIAS, CREW = "erin@example.uk", "office@example.uk", f"sales@{DOMAIN}", f"crew@{DOMAIN}"
 CARD = "document.querySelector('.reader .invitation')"
@@ -20,9 +21,7 @@ def copy(w, uid, user=ANN):
 
 
 def replies(w, uid, user=ERIN):
-    jmap = w.jmap(user)
-    mails = jmap.call("Email/get", ids=jmap.call("Email/query")["ids"], properties=["blobId"])["list"]
-    return "".join(text for text in (calendar_part(jmap.download(mail["blobId"])) for mail in mails) if f"UID:{uid}" in text.split())
+    return "".join(text for text in calendar_mail(w, user) if f"UID:{uid}" in text.split())
 
 
 def organize(w, user, uid, guest, *lines, **more):
@@ -90,9 +89,12 @@ def colleague(w, page):
     answer(page, "Accept")
     unverified(w, "Tuesday", meeting("Muster", BOB, [CREW], "RECURRENCE-ID:20300108T090000Z", start="20300108T090000Z", summary="Muster"))
     see_answer(page, "Accept")
+    page.click("DisclosureTriangle", "Add a note")
+    page.fill("Note", "At the dentist")
     answer(page, "Decline")
     becomes(lambda: params(copy(w, "Muster", BOB), ANN), ["ACCEPTED", "DECLINED"], "the series and one occurrence")
     becomes(lambda: sorted(params(replies(w, "Muster", BOB), ANN)), ["ACCEPTED", "DECLINED"], "the replies")
+    same(re.findall("COMMENT:(.*?)\r?\n", replies(w, "Muster", BOB)), ["At the dentist"], "the notes")
     bob = Dav(w.node, BOB)
     bob.delete(f"{bob.calendar}Muster.ics").ok()
     becomes(lambda: "CANCELLED" in copy(w, "Muster"), True, "the cancellation")
@@ -107,6 +109,39 @@ def responses(w, page):
     page.see(re.compile("proposes a change.*6:00.*Before:.*5:00.*Would this suit", re.S))
     unverified(w, "Sorry", event("Own", f"ATTENDEE;CN=Carol;PARTSTAT=DECLINED:mailto:{CAROL}"), "REPLY", CAROL)
     page.see(re.compile(r"Carol has declined\.\s+Your calendar does not show"))
+
+
+def unapplied_replies(w, page):
+    """The organizer records an outsider's unverified answer, and adds a colleague who has accepted a forwarded invitation."""
+    def reply(subject, sender, status, *lines):
+        unverified(w, subject, meeting("Own", ANN, [sender], *lines).replace("NEEDS-ACTION", status), "REPLY", sender)
+    see_refusal(page, "must answer in their own calendar")
+    ann, bob = Dav(w.node, ANN), Dav(w.node, BOB)
+    ann.put(ann.calendar + "own.ics", meeting("Own", ANN, [CAROL, ERIN], "SEQUENCE:1")).ok()
+    reply("Old", ERIN, "ACCEPTED")
+    see_refusal(page, "for an earlier version")
+    reply("No", ERIN, "DECLINED", "SEQUENCE:1")
+    page.see("This answer is unverified")
+    page.audit("invitation-unverified")
+    page.click("button", "Record this answer")
+    page.see_no("Your calendar does not show")
+    same(params(copy(w, "Own"), ERIN), ["DECLINED"], "the recorded answer")
+    bob.put(bob.calendar + "own.ics", copy(w, "Own", CAROL).replace(f"NEEDS-ACTION:mailto:{CAROL}", f"ACCEPTED:mailto:{BOB}")
+            .replace(CAROL, BOB), {"Scheduling-Enabled": "F"}).ok()
+    reply("Me too", BOB, "ACCEPTED", "SEQUENCE:1")
+    page.click("button", "Add as a guest")
+    page.see_no("is not a guest")
+    ann.put(ann.calendar + "own.ics", copy(w, "Own").replace("T090000Z", "T110000Z")).ok()
+    becomes(lambda: "T110000Z" in copy(w, "Own", BOB), True, "the added guest's copy follows")
+
+
+def event_from_mail(w, page):
+    w.append([message("Site visit", "Come on Friday.")])
+    Reader(w).open("Site visit")
+    page.click("button", "More for this message")
+    page.click("menuitem", "Create event")
+    page.click("button", "Save")
+    stored(Dav(w.node, ANN), r"SUMMARY:Site visit\s+DESCRIPTION:Come on Friday.*#/message/")
 
 
 def attachment(w, page):
@@ -153,6 +188,6 @@ def run(t):
     w.ctl("alias", "add", ALIAS, ANN)
     w.ctl("alias", "add", CREW, ANN, CAROL)
     page = w.sign_in()
-    for part in updates, forgeries, colleague, responses, attachment, failover:
+    for part in updates, forgeries, colleague, responses, unapplied_replies, event_from_mail, attachment, failover:
         part(w, page)
         t.say(part.__name__)

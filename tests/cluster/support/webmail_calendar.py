@@ -51,6 +51,7 @@ def slot(page, day, time):
 def drag(page, start, end, over=".event"):
     """From one (day, time) to another. `over` is what it takes hold of."""
     def grip():
+        page.run(f"""document.querySelector('.grid-cell[data-time="{start[1]}:00"]')?.scrollIntoView({{block: "center"}})""")
         point = slot(page, *start)
         for _ in range(3):  # the grid measures itself, and then scrolls
             page.run(SETTLED)

@@ -6,6 +6,7 @@ import re
 from support.checks import same
 from support.cluster import PASSWORD, wait_for
 from support.dav import Dav, event
+from support.meetings import calendar_part
 from support.web import origin
 from support.webmail import ANN, BOB, DOMAIN
 from support.webmail_calendar import choose_scope, closed, drag, named, show
@@ -26,6 +27,13 @@ def stored(client, text, count=1):
 
 def add(client, uid, *lines, **options):
     client.put(f"{client.calendar}{uid}.ics", event(uid, *lines, **{"summary": uid, **options})).ok()
+
+
+def calendar_mail(w, user):
+    """The calendar part of each of the user's messages."""
+    jmap = w.jmap(user)
+    mails = jmap.call("Email/get", ids=jmap.call("Email/query")["ids"], properties=["blobId"])["list"]
+    return [calendar_part(jmap.download(mail["blobId"])) for mail in mails]
 
 
 def book_meeting(page):

@@ -3,9 +3,11 @@
 import { deepEqual, equal, match, ok, throws } from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { Conflict, answerEvent, changeEvent, createEvent, deleteEvent, fingerprint, parse, restoreEvent, splitEvent } from "./edit.js";
+import { comingSlots, forecast, heldBy } from "./booking.js";
+import { Conflict, answerEvent, cancelEvent, changeEvent, createEvent, deleteEvent, fingerprint, parse, restoreEvent, splitEvent } from "./edit.js";
 import { fieldsOf, findOccurrence, occurrencesIn } from "./event.js";
 import { component, linesOf, setValue, textOf } from "./icalendar.js";
+import { arrangeDay } from "./layout.js";
 import { Unsupported, expand, parseRule } from "./rule.js";
 import { DAY, HOUR, UTC, formatWall, ianaZone, instantOf, parseWall, startingAt, toInstant } from "./time.js";
 import { makeDefinition, zoneOf } from "./vtimezone.js";
@@ -143,4 +145,36 @@ test("answers are given once, reset by a new time, and kept by an undo", () => {
   equal(answers(moved), "DECLINED,NEEDS-ACTION");
   equal(answers(restoreEvent(text, moved, ann)), "DECLINED,DECLINED");
   deepEqual([moved, restoreEvent(text, moved, ann)].map(version => version.match(/(?<=SEQUENCE:).*/g).join()), ["4,5", "6"]);
+});
+
+test("a room's answer depends on the next five years, but not on the past or the meeting's own bookings", () => {
+  const slots = comingSlots(parse(series("WEEKLY;BYDAY=MO,TU", ...MEETING)), UTC, at("0601T12"));
+  deepEqual([slots[0].from, slots.length, heldBy(slots, bob.address).length, heldBy(slots, "other@example.sg")], [at("0602T08"), 524, 524, []]);
+  const hours = (time, count = 1) => ({ from: at(time), to: at(time) + count * HOUR });
+  const auto = { booking: "auto", capacity: 0, maxMinutes: 0 };
+  for (const [answer, dates, policy, busy, held = []] of [
+    ["free", [], {}, [hours("0530T08"), hours("0603T07"), hours("0603T09")]], ["unknown", [], {}, undefined],
+    ["taken", ["0603T08", "1201T09", "1202T09"], {}, [hours("1201T00", 48), hours("0603T08")]],
+    ["free", [], {}, [hours("0603T07", 3)], [hours("0603T08")]], ["taken", ["0603T08"], {}, [hours("0603T07", 2)], [hours("0603T07", 1.5)]],
+    ["long", [], { maxMinutes: 59 }, []], ["free", [], { maxMinutes: 60 }, []], ["manual", [], { booking: "manual" }, []],
+    ["closed", [], { booking: "closed" }, []], ["free", [], { booking: "closed" }, slots, slots],
+  ]) {
+    const result = forecast({ ...auto, ...policy }, slots, busy, held);
+    deepEqual([result.answer, result.clashes.map(({ from }) => from)], [answer, dates.map(at)]);
+  }
+});
+
+test("events that start together share the width, and later ones are indented", () => {
+  const ranges = [[9, 9.25], [10, 12], [10, 11], [10.25, 11], [11, 13], [11.5, 12], [13, 14]].map(([from, to]) => ({ from: from * HOUR, to: to * HOUR }));
+  const places = arrangeDay(ranges.toReversed());
+  equal(ranges.map(range => places.get(range)).map(({ indent, column, columns }) => `${indent}:${column}/${columns}`).join(" "), "0:0/1 0:0/3 0:1/3 0:2/3 1:0/1 2:0/1 0:0/1");
+});
+
+test("a note cancels for the organizer, and declines for a guest", () => {
+  const text = series("DAILY;COUNT=2", ...MEETING);
+  const canceled = cancelEvent(text, target("0319T09", "one"), "Holiday");
+  deepEqual(occurrencesIn(parse(canceled), YEAR, UTC).map(one => textOf(one.event, "STATUS") + textOf(one.event, "COMMENT")).sort(), ["", "CANCELLEDHoliday"]);
+  equal(shown(deleteEvent(canceled, target("0319T09", "one"))), "0318T09");
+  const declined = cancelEvent(text, target("0319T09", "all", bob), "Away");
+  ok(/DECLINED.*COMMENT:Away/s.test(declined) && !declined.includes("CANCELLED"));
 });

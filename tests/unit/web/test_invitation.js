@@ -3,8 +3,9 @@
 import { deepEqual, doesNotMatch, equal, match, throws } from "node:assert/strict";
 import { test } from "node:test";
 import { Conflict, parse } from "./edit.js";
-import { joinLink } from "./event.js";
+import { attachmentsOf, joinLink } from "./event.js";
 import { answerMail, applyMail, mainEvent, standingOf } from "./invitation.js";
+import { recordReply, replyStanding } from "./reply.js";
 
 const ann = { name: "Ann", address: "ann@example.sg", addresses: ["ann@example.sg"] };
 const USUAL = { UID: "u", DTSTAMP: "20300101T000000Z", SEQUENCE: 1, DTSTART: "20300107T090000Z", RRULE: "FREQ=DAILY", ORGANIZER: "mailto:zoe@example.uk",
@@ -61,4 +62,30 @@ test("joining links", () => {
   for (const url of ["data:text/html,x", "http://zoom.us/j/1", "https://zoom.us@forger.example/j/1", "https://[/"])
     equal(linkOf({ CONFERENCE: url, LOCATION: url }), undefined);
   equal(linkOf({ LOCATION: "https://zoom.us.forger.example/j/1" }), undefined);
+});
+
+test("attachments are links to the web, or files", () => {
+  const namesOf = fields => attachmentsOf(mainEvent(mail(fields))).map(({ name }) => name);
+  deepEqual(namesOf({ ATTACH: "https://example.uk/a/b.pdf?x", "ATTACH;FILENAME=c": "HTTP://example.uk", "ATTACH;ENCODING=BASE64;X-FILENAME=d": "aGk=" }), ["b.pdf", "c", "d"]);
+  for (const url of ["data:text/html,x", "file:///etc/passwd", "cid:1", "/dav/", "https://example.uk@forger.example/", "https://[/"])
+    deepEqual(namesOf({ ATTACH: url }), [], url);
+});
+
+test("a note goes with one answer only", () => {
+  const declined = answerMail(accepted, mail(), ann, "DECLINED", "No,\nsorry");
+  match(declined, /COMMENT:No\\,\\nsorry/);
+  doesNotMatch(answerMail(declined, mail(), ann, "ACCEPTED"), /COMMENT/);
+});
+
+test("an organizer records a reply once, and an outdated one only as a guest", () => {
+  const zoe = { name: "", address: "zoe@example.uk", addresses: ["zoe@example.uk"] };
+  const reply = (who, fields) => mail({ "ATTENDEE;PARTSTAT=ACCEPTED": "", "ATTENDEE;PARTSTAT=DECLINED": `mailto:${who}@example.sg`, ...fields }, "REPLY");
+  for (const [standing, given, expected] of [
+    ["missing", reply("ann"), ["DECLINED"]], ["missing", reply("ann", ONE), ["ACCEPTED", "DECLINED"]], ["outdated", reply("ann", { SEQUENCE: 0 }), ["ACCEPTED"]],
+    ["uninvited", reply("bob"), ["ACCEPTED", "DECLINED"]], ["uninvited", reply("bob", { SEQUENCE: 0 }), ["ACCEPTED", "NEEDS-ACTION"]], ["recorded", mail({}, "REPLY"), ["ACCEPTED"]],
+  ]) {
+    const after = recordReply(accepted, given, zoe);
+    deepEqual([replyStanding(given, mainEvent(parse(accepted))), answers(after), recordReply(after, given, zoe)], [standing, expected, after]);
+  }
+  equal(replyStanding(reply("ann"), mainEvent(parse(accepted.replace("ATTENDEE", "$&;X-MERLION-DTSTAMP=20300102T000000Z")))), "outdated");
 });

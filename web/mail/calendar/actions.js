@@ -9,7 +9,7 @@ import { emit } from "../events.js";
 import { isTransient } from "../jmap.js";
 import { notify } from "../toasts.js";
 import { ownerOf } from "./entries.js";
-import { Conflict, answerEvent, changeEvent, createEvent, deleteEvent, fingerprint, isInvitation, parse, restoreEvent, splitEvent } from "./model/edit.js";
+import { Conflict, answerEvent, cancelEvent, changeEvent, createEvent, deleteEvent, fingerprint, isInvitation, parse, restoreEvent, splitEvent } from "./model/edit.js";
 import { fieldsOf, findOccurrence, guestsOf, seriesStart } from "./model/event.js";
 import { children, serialize, setValue, textOf } from "./model/icalendar.js";
 import { Unsupported } from "./model/rule.js";
@@ -208,23 +208,27 @@ export function update(entry, scope, changes, collection = entry.collection, uid
 /**
  * @param {Entry} entry
  * @param {Scope} scope
+ * @param {string} note for those who are told
  */
-export function remove(entry, scope) {
+export function remove(entry, scope, note) {
   return changing(async () => {
-    const step = await writeIfUnchanged(entry.item, text => deleteEvent(text, { ...entry, scope }));
+    const canceled = note ? await writeIfUnchanged(entry.item, text => cancelEvent(text, { ...entry, scope }, note)) : undefined;
+    const step = await writeIfUnchanged(canceled?.item ?? entry.item, text => deleteEvent(text, { ...entry, scope }));
     if (isInvitation(entry.event, entry.owner)) // only the organizer can bring it back
       notify(t("Event deleted"));
     else
-      offerUndo(t("Event deleted"), entry.owner, [step]);
+      offerUndo(t("Event deleted"), entry.owner, [{ ...step, before: (canceled ?? step).before }]);
   });
 }
 
 /**
- * The server sends the reply.
+ * The server sends the reply, and may add the default reminder.
  * @param {Pick<Entry, "item" | "id" | "owner">} entry
  * @param {Scope} scope
  * @param {Answer} status
+ * @param {string} note
  */
-export function answer(entry, scope, status) {
-  return changing(() => writeIfUnchanged(entry.item, text => answerEvent(text, { ...entry, scope }, status)));
+export function answer(entry, scope, status, note) {
+  const invitation = (/** @type {string} */ text) => JSON.stringify({ ...currentFields({ calendar: parse(text), id: entry.id }), reminders: [], guests: [] });
+  return changing(() => writeIfUnchanged(entry.item, text => answerEvent(text, { ...entry, scope }, status, note), invitation));
 }

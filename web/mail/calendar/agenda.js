@@ -3,7 +3,7 @@
 import { badge, empty } from "../../lib/components.js";
 import { h } from "../../lib/dom.js";
 import { t } from "../../lib/i18n.js";
-import { DAY, midnight, overlaps } from "./model/time.js";
+import { DAY, HOUR, midnight, overlaps } from "./model/time.js";
 import { wallNow } from "./options.js";
 import { CLOCK, formatter } from "./words.js";
 
@@ -11,6 +11,7 @@ import { CLOCK, formatter } from "./words.js";
 /** @typedef {(block: Block, element: HTMLElement) => void} Open */
 
 const RESULTS_MAX = 200;
+const PRINTED_HOURS = { first: 7, count: 12 }; // each is a row of a printed week
 
 /**
  * @param {Block} block
@@ -29,11 +30,12 @@ function timeOn({ from, to }, day) {
  * @param {Open} [open]
  */
 function daySection(day, blocks, open) {
+  const rowOf = (/** @type {Block} */ { from }) => open ? 0 : Math.min(Math.max(Math.floor((from - day) / HOUR) - PRINTED_HOURS.first, 0), PRINTED_HOURS.count - 1);
   return h("section", { class: day === midnight(wallNow()) && "today" },
     h("h2", {}, formatter({ weekday: "short", year: open && "numeric", month: "short", day: "numeric" }).format(day)),
-    h("ul", {}, blocks.sort((a, b) => a.from - b.from).map(block => h("li", {},
+    [...Map.groupBy(blocks.sort((a, b) => a.from - b.from), rowOf)].map(([row, group]) => h("ul", { style: `--row:${row + 2}` }, group.map(block => h("li", {},
       h("button", { type: "button", class: block.look, value: block.key, style: `--color:${block.source.color}`, title: block.source.name, onclick: event => open?.(block, event.currentTarget) },
-        h("time", {}, timeOn(block, day)), h("span", {}, h("b", {}, h("bdi", {}, block.title)), " ", block.remark && badge(block.remark), h("small", {}, block.place)))))));
+        h("time", {}, timeOn(block, day)), h("span", {}, h("b", {}, h("bdi", {}, block.title)), " ", block.remark && badge(block.remark), h("small", {}, block.place))))))));
 }
 
 /**

@@ -62,25 +62,25 @@ export class Availability {
 
   /**
    * @param {Person[]} people the organizer and the guests
-   * @param {Person[]} others for whom `isBusy` must know the answer
+   * @param {Promise<boolean>} isRestFree what the chart does not show: the rooms on all dates, and further guests
    */
-  async update(people, others) {
+  async update(people, isRestFree) {
     const [asked, day] = [++this.asked, midnight(this.period.value.start.wall)];
-    const addresses = [...new Set([...people, ...others].map(({ address }) => address))].sort();
+    const addresses = [...new Set(people.map(({ address }) => address))].sort();
     const range = { from: day - DAY, to: Math.max(day + WEEK, midnight(this.period.value.end.wall)) + 2 * DAY };
     const key = JSON.stringify([addresses, range]);
     this.element.hidden = people.length < 2;
     this.element.ariaBusy = "true";
     if (addresses.length > 1 && !this.answers.has(key))
       this.answers.set(key, busyTimes(addresses, range));
-    const busy = await this.answers.get(key)?.catch(() => void this.answers.delete(key));
+    const [busy, isClear] = await Promise.all([this.answers.get(key)?.catch(() => void this.answers.delete(key)), isRestFree]);
     if (asked !== this.asked)
       return;
     this.busy = busy ?? new Map();
     this.element.ariaBusy = null;
     fill(this.heading, formatter({ weekday: "long", month: "short", day: "numeric" }).format(day));
     this.drawChart(people, day);
-    this.drawVerdict(people);
+    this.drawVerdict(people, isClear);
   }
 
   /**
@@ -101,12 +101,15 @@ export class Availability {
         this.timesOf(person)?.filter(time => percent(time.from) < percent(time.to)).map(time => bar(time, "busy")), bar(this.range(), "chosen"))]));
   }
 
-  /** @param {Person[]} people */
-  drawVerdict(people) {
+  /**
+   * @param {Person[]} people
+   * @param {boolean} isRestFree
+   */
+  drawVerdict(people, isRestFree) {
     const [busy, unknown] = [true, undefined].map(state => people.filter(person => this.isBusy(person) === state));
     const times = busy.length > 0 ? this.freeTimes(people.filter(({ isOptional }) => !isOptional)) : [];
     fill(this.verdict, [busy.length > 0 && t("Busy at this time: {names}.", { names: namesOf(busy) }),
-      unknown.length > 0 && t("No information about {names}.", { names: namesOf(unknown) })].filter(Boolean).join(" ") || t("Everyone is free at this time."));
+      unknown.length > 0 && t("No information about {names}.", { names: namesOf(unknown) })].filter(Boolean).join(" ") || isRestFree && t("Everyone is free at this time."));
     this.verdict.className = busy.length > 0 ? "clash" : "muted";
     fill(this.offers, times.length > 0 && t("Next free:"), times.map(wall => button(formatter({ weekday: "short", ...CLOCK }).format(wall), () => {
       this.verdict.focus();

@@ -25,10 +25,10 @@ import { Grid } from "./grid.js";
 import { children, component, parseCalendar } from "./model/icalendar.js";
 import { DAY, HOUR, WEEK, isoDate, midnight, monthStart, parseWall, timeOfDay, wallIn } from "./model/time.js";
 import { MonthPicker, weekStart } from "./month_picker.js";
-import { BROWSER_ZONE, viewerZone, wallNow } from "./options.js";
+import { BROWSER_ZONE, firstWeekday, viewerZone, wallNow } from "./options.js";
 import { askScope } from "./scope.js";
 import { sourceList } from "./source_list.js";
-import { loadBlocks, sourcesOf } from "./sources.js";
+import { loadBlocks, mergeMeetings, sourcesOf } from "./sources.js";
 import { formatter, zoneName } from "./words.js";
 
 /** @import {Collection} from "../dav/collections.js" */
@@ -38,7 +38,7 @@ import { formatter, zoneName } from "./words.js";
 
 const POLL_MS = 10000;
 const ODD_SHOWN = 3;
-const VIEWS = /** @type {const} */ ([["day", "Day", "d"], ["week", "Week", "w"], ["month", "Month", "m"], ["agenda", "Agenda", "a"], ["columns", "Side by side", "s"]]);
+const VIEWS = /** @type {const} */ ([["day", "Day", "d"], ["workweek", "Work week", "x"], ["week", "Week", "w"], ["month", "Month", "m"], ["agenda", "Agenda", "a"], ["columns", "Side by side", "s"]]);
 
 const listCalendars = async () => (await listCollections("calendar")).filter(holdsEvents);
 
@@ -50,6 +50,9 @@ const listCalendars = async () => (await listCollections("calendar")).filter(hol
 function rangeOfView(view, day) {
   if (view === "month")
     return { from: weekStart(monthStart(day)), to: weekStart(monthStart(day, 1) - DAY) + WEEK };
+  const monday = weekStart(day) + (8 - firstWeekday()) % 7 * DAY;
+  if (view === "workweek")
+    return { from: monday, to: monday + 5 * DAY };
   return view === "week" ? { from: weekStart(day), to: weekStart(day) + WEEK } : { from: day, to: day + (view === "agenda" ? 4 * WEEK : DAY) };
 }
 
@@ -189,7 +192,7 @@ class Screen {
   /** @param {number} by */
   step(by) {
     const { from, to } = rangeOfView(this.view, this.day);
-    this.go(this.view, this.view === "month" ? monthStart(this.day, by) : this.day + by * (to - from));
+    this.go(this.view, this.view === "month" ? monthStart(this.day, by) : this.day + by * (this.view === "workweek" ? WEEK : to - from));
   }
 
   /** @param {string[]} path */
@@ -207,11 +210,11 @@ class Screen {
       showDetails(entry, this.collections, element);
   }
 
-  /** @type {(range: Range, isDate: boolean, source?: Source) => Promise<void>} In a colleague's read-only column, they are invited. */
-  async create(range, isDate, source) {
+  /** @type {(range: Range, isDate: boolean, source?: Source, anchor?: () => Element | null) => Promise<void>} In a colleague's read-only column, they are invited. */
+  async create(range, isDate, source, anchor) {
     const shown = [source, ...sourcesOf(this.collections).filter(({ isShown }) => isShown)].flatMap(other => other?.collection ?? []);
     const guests = !source || source.collection?.canWrite ? [] : [source.collection ? await ownerOf(source.collection) : { name: source.name, address: source.key }];
-    return newEvent({ period: periodFor(range, isDate), guests }, [...shown, ...this.collections]);
+    return newEvent({ period: periodFor(range, isDate), guests }, [...shown, ...this.collections], guests.length > 0 ? undefined : anchor);
   }
 
   createSoon() {
@@ -242,7 +245,7 @@ class Screen {
     document.title = `${fill(this.title, title).textContent} – ${session().address}`;
     fill(this.zone, zoneName(viewerZone().id)).hidden = viewerZone().id === BROWSER_ZONE;
     this.tabs.forEach((tab, i) => { tab.ariaPressed = String(!search && VIEWS[i][0] === view); });
-    this.picker.show(day, view === "week" ? range : rangeOfView("day", day));
+    this.picker.show(day, view.endsWith("week") ? range : rangeOfView("day", day));
     this.body.ariaBusy = "true";
     this.drawn.results = [undefined];
     if (search || view === "agenda") {
@@ -250,7 +253,7 @@ class Screen {
       arrange(this.body, [fill(this.agenda, spinner())]);
     } else {
       arrange(this.body, [this.grid.element]);
-      this.grid.show(view, day, columns);
+      this.grid.show(view, view === "workweek" ? range.from : day, columns);
     }
   }
 
@@ -284,7 +287,8 @@ class Screen {
       return;
     this.drawn.results = results;
     const loaded = results.filter(result => typeof result === "object");
-    const blocks = loaded.flatMap(result => result.blocks);
+    const all = loaded.flatMap(result => result.blocks);
+    const blocks = this.view === "columns" && !this.search ? all : mergeMeetings(all);
     fill(this.notices, settled.map((result, i) => result.status === "rejected" && errorNotice(result.reason, t("“{name}” cannot be shown in full.", { name: sources[i].name }))),
       loaded.flatMap(({ odd }) => odd).slice(0, ODD_SHOWN).map(oddNotice));
     if (this.agenda.isConnected)

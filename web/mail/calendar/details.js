@@ -12,10 +12,14 @@ import { answer, remove } from "./actions.js";
 import { duplicateEvent, editEvent } from "./editor.js";
 import { isWritable, ownAnswer, titleOf } from "./entries.js";
 import { guestLabel, guestStatus } from "./guests_field.js";
+import { attachmentLinks, joinButton } from "./links.js";
 import { isInvitation } from "./model/edit.js";
-import { fieldsOf, guestsOf, isCanceled, isSeries, joinLink, masterOf, organizerOf, seriesStart } from "./model/event.js";
+import { fieldsOf, guestsOf, isCanceled, isSeries, masterOf, organizerOf, seriesStart } from "./model/event.js";
+import { textOf } from "./model/icalendar.js";
 import { UTC, wallIn } from "./model/time.js";
+import { noteField } from "./note_field.js";
 import { viewerZone } from "./options.js";
+import { placeBeside } from "./popover.js";
 import { askScope } from "./scope.js";
 import { describePeriod, describeReminder, describeRule, zoneName } from "./words.js";
 
@@ -23,7 +27,6 @@ import { describePeriod, describeReminder, describeRule, zoneName } from "./word
 /** @import {Entry} from "./entries.js" */
 
 const TEXT_MAX = 50000;
-const MARGIN = 12;
 /** @type {Record<string, string>} */
 const ENTITIES = { "&amp;": "&", "&lt;": "<", "&gt;": ">", "&quot;": '"', "&#39;": "'", "&nbsp;": " " };
 const PIN = { path: "M12 21s7-6 7-11a7 7 0 0 0-14 0c0 5 7 11 7 11zM12 7.5a2.5 2.5 0 1 0 0 5 2.5 2.5 0 0 0 0-5z" };
@@ -56,15 +59,17 @@ function guestList({ event }) {
 function facts(entry) {
   const { period, rule, location, description, reminders, isPrivate, isFree } = fieldsOf(entry.calendar, entry);
   const { zone, wall, isDate } = period.start;
-  const link = joinLink(entry.event);
+  const [join, attachments, comment] = [!isCanceled(entry.event) && joinButton(entry.event), attachmentLinks(entry.event), textOf(entry.event, "COMMENT")];
   return [
     line("clock", h("p", {}, describePeriod(period), " ", isCanceled(entry.event) && badge(t("Canceled"), "danger")),
       aside(zone && zone !== UTC && wallIn(period.start, viewerZone()) !== wall && `${describePeriod(period, zone)} (${zoneName(zone.id)})`),
       aside(describeRule(rule, seriesStart(entry.calendar).wall))),
+    join && line(CAMERA, join),
     location && line(PIN, linkify(location.slice(0, TEXT_MAX))),
-    link && line(CAMERA, linkify(link)),
+    comment && line("reply", h("p", { class: "event-notes", dir: "auto" }, comment.slice(0, TEXT_MAX))),
     guestList(entry),
     description && line("drafts", h("p", { class: "event-notes", dir: "auto" }, linkify(withoutTags(description.slice(0, TEXT_MAX))), description.length > TEXT_MAX && "…")),
+    attachments && line("attachment", attachments),
     reminders.length > 0 && line(BELL, reminders.map(before => h("p", {}, describeReminder(before, isDate)))),
     line("calendar", [entry.collection.name, isPrivate && t("Private"), isFree && t("Free#time")].filter(Boolean).join(" · ")),
   ];
@@ -75,11 +80,11 @@ function facts(entry) {
  * @param {() => void} close
  */
 function answerButtons(entry, close) {
-  const errors = h("div", { class: "form-error" });
+  const [errors, note] = [h("div", { class: "form-error" }), noteField()];
   const choices = /** @type {const} */ ([["ACCEPTED", t("Accept")], ["TENTATIVE", t("Maybe")], ["DECLINED", t("Decline")]]);
-  return h("div", { class: "event-answer stack" }, errors, row(choices.map(([status, label]) => Object.assign(button(label, async () => {
+  return h("div", { class: "event-answer stack" }, errors, note.element, row(choices.map(([status, label]) => Object.assign(button(label, async () => {
     const scope = await askScope(entry, { title: t("Answer the invitation"), submit: label });
-    await (scope && answer(entry, scope, status).then(() => {
+    await (scope && answer(entry, scope, status, note.read()).then(() => {
       close();
       notify(t("Your answer was saved"));
     }, error => fill(errors, errorNotice(error))));
@@ -92,25 +97,16 @@ async function askToDelete(entry) {
   const told = !isCanceled(entry.event) && guestsOf(entry.event).length > 0 &&
     (isInvitation(entry.event, entry.owner) ? t("The organizer will be told that you decline.") : t("The guests will be notified."));
   const note = [isWholeSeries && t("This deletes the whole series."), told].filter(Boolean).join(" ");
-  const scope = await askScope(entry, { title: t("Delete event"), submit: t("Delete"), note });
+  const message = told && ownAnswer(entry) !== "DECLINED" ? noteField() : undefined;
+  const scope = await askScope(entry, { title: t("Delete event"), submit: t("Delete"), note, message: message?.element });
   if (scope)
-    await remove(entry, scope);
+    await remove(entry, scope, message?.read() ?? "");
 }
 
 /** @param {Entry} entry */
 function writeToGuests({ event, owner }) {
   const others = [organizerOf(event) ?? owner, ...guestsOf(event)].filter(({ address, isRoom }) => !isRoom && !owner.addresses.includes(address));
   return compose({ mailto: `mailto:${others.map(({ address }) => encodeURIComponent(address))}?subject=${encodeURIComponent(titleOf(event).toWellFormed())}` });
-}
-
-/**
- * @param {HTMLElement} element
- * @param {DOMRect} anchor
- */
-function placeBeside(element, { left, right, top }) {
-  const x = [right + MARGIN, left - MARGIN - element.offsetWidth].find(at => at > MARGIN && at + element.offsetWidth + MARGIN < innerWidth);
-  if (x) // by its lower edge, so that an error message does not push the buttons out of sight
-    element.style.setProperty("--beside", `auto auto ${Math.max(MARGIN, innerHeight - Math.max(top, MARGIN) - element.offsetHeight)}px ${x}px`);
 }
 
 /**
@@ -138,7 +134,6 @@ export function showDetails(entry, collections, anchor) {
     ];
   });
   const element = /** @type {HTMLDialogElement} */ (document.body.lastElementChild);
-  element.className = "event-details";
   element.addEventListener("click", event => event.target === element && element.close());
-  placeBeside(element, anchor.getBoundingClientRect());
+  placeBeside(element, anchor);
 }

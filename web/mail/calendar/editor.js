@@ -13,14 +13,17 @@ import { create, currentFields, update } from "./actions.js";
 import { Availability } from "./availability.js";
 import { ownerOf } from "./entries.js";
 import { GuestsField } from "./guests_field.js";
-import { isInvitation, parse } from "./model/edit.js";
+import { comingSlots } from "./model/booking.js";
+import { changeEvent, createEvent, isInvitation, parse } from "./model/edit.js";
 import { changedFields } from "./model/fields.js";
 import { UTC, ianaZone, parseWall, wallIn } from "./model/time.js";
 import { defaultReminders, viewerZone } from "./options.js";
 import { PeriodField } from "./period_field.js";
+import { placeBeside } from "./popover.js";
 import { RemindersField } from "./reminders_field.js";
 import { RepeatField } from "./repeat_field.js";
 import { askScope } from "./scope.js";
+import { describePeriod } from "./words.js";
 
 /** @import {Collection} from "../dav/collections.js" */
 /** @import {Entry} from "./entries.js" */
@@ -64,10 +67,10 @@ class Editor {
     this.isPrivate = field({ name: "private", type: "checkbox", label: t("Private"), value: fields.isPrivate });
     /** @type {PeriodField} */
     this.period = new PeriodField(fields.period, old => this.periodChanged(old));
-    this.repeat = new RepeatField(fields.rule, entry?.id ?? fields.period.start.wall);
+    this.repeat = new RepeatField(fields.rule, entry?.id ?? fields.period.start.wall, () => this.guests.check());
     this.reminders = new RemindersField(fields.reminders, () => this.period.value.start.isDate);
     /** @type {GuestsField} */
-    this.guests = new GuestsField(fields.guests, owner, new Availability(this.period, booked), old => this.guestsChanged(old));
+    this.guests = new GuestsField(fields.guests, owner, new Availability(this.period, booked), horizon => this.slots(horizon), old => this.guestsChanged(old));
     this.calendar.control.addEventListener("change", async () => {
       this.offerPrivacy();
       this.guests.owner = await ownerOf(this.collection()).catch(() => owner);
@@ -117,6 +120,16 @@ class Editor {
   isMoved = () => this.collection() !== this.collections[0];
   isChanged = () => this.isMoved() || Object.keys(this.changes()).length > 0;
 
+  /** @param {number} horizon for the occurrences, as they are if the changes are saved for the whole series, and as they are stored */
+  slots(horizon) {
+    const { entry, guests: { owner } } = this;
+    const { period, rule } = this.changes();
+    const text = entry ? changeEvent(entry.item.text, { ...entry, scope: "all" }, currentFields(entry), { ...period && { period }, ...rule && { rule } }) :
+      createEvent(this.uid, this.read(), owner);
+    const wanted = comingSlots(parse(text), viewerZone(), Date.now(), horizon);
+    return { wanted, stored: !entry ? [] : text === entry.item.text ? wanted : comingSlots(entry.calendar, viewerZone(), Date.now(), horizon) };
+  }
+
   /** @returns {Promise<boolean>} false if the user has canceled */
   async save() {
     this.guests.commit();
@@ -156,8 +169,33 @@ class Editor {
   }
 
   /** @param {() => void} close */
-  form(close) {
+  allFields(close) {
     const options = [h("div", { class: "field-pair" }, this.calendar.element, this.reminders.element), row(this.isFree.element, !this.isGuest && this.isPrivate.element)];
+    return [
+      ...this.isGuest ? [notice("neutral", t("Only the organizer can change the time, the text and the guests.")), ...options] : [h("div", { class: "event-columns" },
+        h("div", { class: "stack" }, this.title.element, this.period.element, this.repeat.element, this.location.element, options),
+        h("div", { class: "stack" }, this.guests.element, this.description.element))],
+      h("div", { class: "stack event-buttons" }, this.errors, row(this.submit, button(t("Cancel"), close), h("span", { class: "room-alert" }, t("A room will decline.")))),
+    ];
+  }
+
+  /** @param {() => void} close */
+  titleOnly(close) {
+    const expand = () => {
+      const form = /** @type {HTMLFormElement} */ (this.submit.form);
+      form.closest("dialog")?.classList.remove("event-details");
+      fill(form, this.allFields(close));
+      this.title.control.focus();
+    };
+    return [this.title.element, h("p", { class: "muted" }, describePeriod(this.period.value), this.collections.length > 1 && ` · ${this.collection().name}`),
+      this.errors, row(this.submit, button(t("More options"), expand), button(t("Cancel"), close))];
+  }
+
+  /**
+   * @param {() => void} close
+   * @param {HTMLElement[]} content
+   */
+  form(close, content) {
     /** @type {HTMLFormElement} */
     const element = h("form", { class: "stack event-form",
       onkeydown(event) {
@@ -172,17 +210,18 @@ class Editor {
         event.preventDefault();
         fill(this.errors);
         whileBusy(this.submit, async () => await this.save() && close()).catch(error => fill(this.errors, errorNotice(error)));
-      } },
-    this.isGuest ? [notice("neutral", t("Only the organizer can change the time, the text and the guests.")), options] : h("div", { class: "event-columns" },
-      h("div", { class: "stack" }, this.title.element, this.period.element, this.repeat.element, this.location.element, options),
-      h("div", { class: "stack" }, this.guests.element, this.description.element)),
-    h("div", { class: "stack event-buttons" }, this.errors, row(this.submit, button(t("Cancel"), close))));
+      } }, content);
     return element;
   }
 
-  open() {
-    const closed = dialog(this.entry ? t("Edit event") : t("New event"), close => this.form(close));
-    protectInput(/** @type {HTMLDialogElement} */ (this.submit.closest("dialog")), this.isChanged);
+  /** @param {() => Element | null} [anchor] beside which only the title is asked for, at first */
+  open(anchor) {
+    const closed = dialog(this.entry ? t("Edit event") : t("New event"), close => this.form(close, anchor ? this.titleOnly(close) : this.allFields(close)));
+    const element = /** @type {HTMLDialogElement} */ (this.submit.closest("dialog"));
+    protectInput(element, this.isChanged);
+    element.addEventListener("pointerdown", event => event.target === element && element.matches(".event-details") && !this.isChanged() && element.close());
+    if (anchor)
+      placeBeside(element, anchor());
     return closed;
   }
 }
@@ -190,14 +229,15 @@ class Editor {
 /**
  * @param {Partial<Fields> & Pick<Fields, "period">} fields
  * @param {Collection[]} collections the first writable one is chosen
+ * @param {() => Element | null} [anchor] the selection in the grid
  */
-export async function newEvent(fields, collections) {
+export async function newEvent(fields, collections, anchor) {
   const writable = [...new Set(collections)].filter(({ canWrite }) => canWrite);
   const { isDate } = fields.period.start;
   if (writable.length === 0)
     throw davProblem(403);
   const defaults = { title: "", location: "", description: "", rule: {}, guests: [], reminders: isDate ? [] : defaultReminders(), isFree: isDate, isPrivate: false };
-  await new Editor({ ...defaults, ...fields }, writable, await ownerOf(writable[0])).open();
+  await new Editor({ ...defaults, ...fields }, writable, await ownerOf(writable[0])).open(anchor);
 }
 
 /**

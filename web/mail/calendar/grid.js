@@ -8,7 +8,8 @@ import { icon } from "../icons.js";
 import { isWritable } from "./entries.js";
 import { isInvitation } from "./model/edit.js";
 import { seriesStart } from "./model/event.js";
-import { DAY, HOUR, midnight, partsOf } from "./model/time.js";
+import { arrangeDay } from "./model/layout.js";
+import { DAY, HOUR, midnight, overlaps, partsOf } from "./model/time.js";
 import { firstWeekday, wallNow } from "./options.js";
 import { CLOCK, describePeriod, formatter } from "./words.js";
 
@@ -18,13 +19,14 @@ import { CLOCK, describePeriod, formatter } from "./words.js";
 /**
  * @typedef {object} Handlers
  * @property {(block: Block, element: HTMLElement) => void} open
- * @property {(range: Range, isDate: boolean, source?: Source) => Promise<unknown>} create
+ * @property {(range: Range, isDate: boolean, source: Source | undefined, anchor: () => Element | null) => Promise<unknown>} create
  * @property {(block: Block, range: Range, isDate: boolean) => Promise<unknown>} move
  * @property {(day: number) => void} showDay
  */
 
 /** @type {Record<string, string>} */
 const VIEWS = { day: "timeGridDay", week: "timeGridWeek", month: "dayGridMonth" };
+const STACK_MAX = 5;
 
 /** @type {(...names: (string | false | undefined)[]) => string} */
 const classes = (...names) => names.filter(Boolean).join(" ");
@@ -33,8 +35,8 @@ const blockOf = event => event.extendedProps.block;
 /** @param {Block} block */
 const isMovable = ({ entry }) => Boolean(entry && isWritable(entry) && !isInvitation(entry.event, entry.owner) && !seriesStart(entry.calendar).zone?.isUnknown);
 /** @param {Block} block */
-const describe = ({ from, to, isDate = false, place, remark, source }) =>
-  [describePeriod({ start: { wall: from, isDate }, end: { wall: to, isDate } }), place, remark, source.name].filter(Boolean).join(", ");
+const describe = ({ from, to, isDate = false, place, remark, source, others = [] }) =>
+  [describePeriod({ start: { wall: from, isDate }, end: { wall: to, isDate } }), place, remark, source.name, ...others.map(({ name }) => name)].filter(Boolean).join(", ");
 
 /** @type {CalendarOptions} */
 const THEME = {
@@ -58,7 +60,7 @@ const THEME = {
   columnEventClass: ({ isShort }) => classes("upright", isShort && "short"),
   rowEventClass: "flat",
   listItemEventClass: "flat dotted",
-  eventClass: ({ event, isSelected }) => classes("event", blockOf(event)?.look, isSelected && "selected"),
+  eventClass: ({ event, isSelected }) => classes("event", blockOf(event) ? blockOf(event)?.look : "draft", isSelected && "selected"),
   eventColor: "var(--accent)",
   moreLinkClass: "grid-more",
   popoverClass: "grid-popover",
@@ -66,7 +68,7 @@ const THEME = {
   popoverCloseContent: () => ({ domNodes: [icon("close")] }),
   highlightClass: "grid-selection",
   nowIndicatorLineClass: "grid-now",
-  slotMinHeight: 13,
+  slotMinHeight: 15,
   eventMinHeight: 20,
   eventShortHeight: 36,
 };
@@ -77,8 +79,9 @@ function eventContent({ event, view, isStart }) {
   const to = Number(event.end ?? from);
   const time = view.type === VIEWS.month || midnight(from) !== midnight(to) ? formatter(CLOCK).format(from) : formatter(CLOCK).formatRange(from, to);
   const isRoomless = block?.look === "roomless";
-  return { domNodes: [h("b", { dir: "auto" }, isRoomless && icon("warning"), event.title), h("span", { class: "visually-hidden" }, block && describe(block)),
-    h("time", { "aria-hidden": "true" }, !event.allDay && isStart && time), h("small", { "aria-hidden": "true" }, isRoomless ? block.remark : block?.place)] };
+  return { domNodes: [h("b", { dir: "auto" }, isRoomless && icon("warning"), event.title || t("(no title)")), h("span", { class: "visually-hidden" }, block && describe(block)),
+    h("time", { "aria-hidden": "true" }, !event.allDay && isStart && time), h("small", { "aria-hidden": "true" }, isRoomless ? block.remark : block?.place),
+    h("i", { class: "dots" }, block?.others?.map(({ color }) => h("i", { style: `background:${color}` })))] };
 }
 
 export class Grid {
@@ -88,6 +91,11 @@ export class Grid {
   /** @type {Source[]} Side by side, each takes the place of a day from `day` on. */
   columns = [];
   day = 0;
+  /** @type {Map<number, Map<Block, import("./model/layout.js").Place>>} by day, once it is drawn */
+  places = new Map();
+  /** @type {Source[]} In a week, each colleague's busy times are a narrow strip beside the events. */
+  strips = [];
+  isWeek = false;
   /** Clicks, and drags that are under way or being saved. New data waits for them. */
   holds = 0;
   isStale = false;
@@ -105,7 +113,7 @@ export class Grid {
   layout() {
     return {
       timeZone: "UTC", locale: locale(), now: wallNow, firstDay: firstWeekday(), height: "100%", initialView: VIEWS.week, fixedWeekCount: false,
-      scrollTime: "07:40", scrollTimeReset: false, slotEventOverlap: false, eventMaxStack: 5, dayMaxEvents: 3, views: { dayGrid: { dayMaxEvents: true } },
+      scrollTime: "07:40", scrollTimeReset: false, slotEventOverlap: false, dayMaxEvents: 3, views: { dayGrid: { dayMaxEvents: true } },
       allDayText: t("All day"), closeHint: t("Close"), navLinkHint: "$0", moreLinkText: count => t("{count} more", { count }), moreLinkHint: count => t("{count} more", { count }),
       slotDuration: "00:15", slotHeaderInterval: "01:00", // with a snapDuration instead, a drag to the side can change the time
       slotHeaderContent: (/** @type {SlotHeaderInfo} */ { date }) => formatter({ hour: "numeric" }).format(date),
@@ -130,7 +138,8 @@ export class Grid {
       select: ({ start, end, allDay }) => {
         const source = this.columns[(midnight(Number(start)) - this.day) / DAY];
         if (!document.querySelector("dialog[open]"))
-          this.handlers.create(this.realRange(start, end, source), allDay, source).catch(showError).then(() => this.calendar.unselect());
+          this.handlers.create(this.realRange(start, end, source), allDay, source, () => this.element.querySelector(".draft, .grid-selection"))
+            .catch(showError).then(() => this.calendar.unselect());
       },
       eventAllow: ({ start }, event) => this.columns.length === 0 || midnight(Number(start)) === midnight(Number(event?.start)),
       eventClick: ({ event, el }) => blockOf(event) && this.handlers.open(event.extendedProps.block, el),
@@ -165,9 +174,26 @@ export class Grid {
    */
   mounted(block, element) {
     element.title = `${block.title}\n${describe(block)}`;
+    if (element.matches(".upright") && this.columns.length === 0)
+      this.place(block, /** @type {HTMLElement} */ (element.parentElement));
     element.addEventListener("focus", () => { this.focused = block.key; });
     if (this.focused === block.key)
       requestAnimationFrame(() => document.activeElement === document.body && element.focus({ preventScroll: true }));
+  }
+
+  /**
+   * FullCalendar would give each of several overlapping events only a narrow column.
+   * @param {Block} block
+   * @param {HTMLElement} box that FullCalendar positions
+   */
+  place(block, box) {
+    const day = Date.parse(box.closest("[data-date]")?.getAttribute("data-date") ?? "");
+    const places = this.places.get(day) ??
+      arrangeDay(this.blocks.filter(other => !other.isDate && !this.strips.includes(other.source) && overlaps(other, { from: day, to: day + DAY })));
+    this.places.set(day, places);
+    box.classList.add(places.has(block) ? "placed" : "strip");
+    for (const [name, value] of Object.entries({ strips: this.strips.length || 1, ...places.get(block) ?? { column: this.strips.indexOf(block.source) } }))
+      box.style.setProperty(`--${name}`, String(value));
   }
 
   /** @param {DayHeaderInfo} info */
@@ -185,14 +211,15 @@ export class Grid {
    */
   show(view, day, columns) {
     const { calendar } = this;
-    if (columns.length + this.columns.length > 0)
+    const [days, isWeek] = [view === "workweek" ? 5 : columns.length, view.endsWith("week")];
+    if (columns.length + this.columns.length > 0 || isWeek !== this.isWeek)
       this.setBlocks([]);
-    Object.assign(this, { day, columns });
+    Object.assign(this, { day, columns, isWeek });
     calendar.batchRendering(() => {
       calendar.setOption("dayHeaderContent", (/** @type {DayHeaderInfo} */ info) => ({ domNodes: [this.heading(info)] }));
       calendar.setOption("nowIndicator", columns.length === 0);
       calendar.setOption("navLinks", columns.length === 0);
-      calendar.changeView(columns.length > 0 ? "timeGrid" : VIEWS[view] ?? VIEWS.day, columns.length > 0 ? { start: day, end: day + columns.length * DAY } : day);
+      calendar.changeView(days ? "timeGrid" : VIEWS[view] ?? VIEWS.day, days ? { start: day, end: day + days * DAY } : day);
     });
     calendar.render();
     for (const link of this.element.querySelectorAll(".grid-head [role=link]")) // voice control needs the visible text as its name
@@ -204,6 +231,9 @@ export class Grid {
     this.holds += change;
     if (this.holds === 0 && this.isStale) {
       this.isStale = false;
+      this.places.clear();
+      this.strips = this.isWeek ? [...new Set(this.blocks.flatMap(({ entry, source }) => entry ? [] : source))] : [];
+      this.calendar.setOption("eventMaxStack", STACK_MAX + this.strips.length);
       this.calendar.refetchEvents();
     }
   }

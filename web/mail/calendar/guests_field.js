@@ -3,17 +3,17 @@
 import { Problem } from "../../lib/api.js";
 import { badge } from "../../lib/components.js";
 import { fill, h } from "../../lib/dom.js";
-import { field } from "../../lib/forms.js";
 import { t } from "../../lib/i18n.js";
 import { listRooms } from "../dav/principals.js";
 import { iconButton } from "../icons.js";
 import { isValid, withAsciiDomain } from "../write/addresses.js";
 import { Recipients } from "../write/recipients.js";
 import { learn } from "../write/suggestions.js";
+import { RoomField } from "./room_field.js";
 
 /** @import {Person} from "./model/event.js" */
 
-const CHECKED_MAX = 50; // guests, and rooms, whose busy times are fetched
+const CHECKED_MAX = 50; // guests whose busy times are fetched
 /** @type {Record<string, [import("../../lib/i18n.js").Text, import("../../lib/components.js").Tone]>} */
 const STATUSES = { ACCEPTED: ["Accepted", "good"], TENTATIVE: ["Maybe", "warning"], DECLINED: ["Declined", "danger"], DELEGATED: ["Delegated", "neutral"] };
 
@@ -27,30 +27,33 @@ export function guestStatus({ status, isUnreachable }) {
 }
 
 export class GuestsField {
-  /** @type {Person[]} */
-  rooms = [];
+  /** @type {RoomField} */
+  rooms;
   list = h("ul", { class: "guests" });
   input = new Recipients(t("Guests"), [], () => this.takeAddresses());
-  room = field({ name: "room", type: "select", label: t("Room") });
 
   /**
    * @param {Person[]} guests
    * @param {import("./model/edit.js").Owner} owner
    * @param {import("./availability.js").Availability} availability
+   * @param {RoomField["slots"]} slots
    * @param {(old: Person[]) => void} onChange
    */
-  constructor(guests, owner, availability, onChange) {
+  constructor(guests, owner, availability, slots, onChange) {
     this.value = guests;
     this.owner = owner;
     this.availability = availability;
     this.onChange = onChange;
     this.input.input.placeholder = t("Name or address");
-    this.room.element.hidden = true;
-    this.room.control.addEventListener("change", () => this.add(this.rooms.filter(({ address }) => address === this.room.control.value)));
-    this.element = h("div", { class: "stack" }, this.input.element, this.room.element, this.list, availability.element);
+    this.rooms = new RoomField(slots, (room, replaced) => {
+      this.set([...this.value.filter(({ address }) => address !== replaced?.address), ...[room].filter(this.isNew)]);
+      this.rooms.select.control.focus();
+    });
+    this.element = h("div", { class: "stack" }, this.input.element, this.rooms.select.element, this.list, availability.element);
+    availability.chart.after(this.rooms.verdicts);
     this.draw();
     listRooms().catch(() => []).then(rooms => { // without the list, a room can still be invited by its address
-      this.rooms = rooms.sort((a, b) => a.name.localeCompare(b.name));
+      this.rooms.all = rooms.sort((a, b) => a.name.localeCompare(b.name));
       learn(rooms.map(({ name, address }) => ({ name, email: address })), "directory", false);
       this.check();
     });
@@ -61,7 +64,7 @@ export class GuestsField {
     if (valid.length === 0)
       return;
     this.input.set(this.input.addresses.filter(address => !isValid(address)));
-    this.add(valid.map(person => this.rooms.find(({ address }) => address === person.address) ?? person));
+    this.add(valid.map(person => this.rooms.all.find(({ address }) => address === person.address) ?? person));
   }
 
   /** Takes what is still being typed. */
@@ -101,10 +104,8 @@ export class GuestsField {
   }
 
   /** Finds out who is free. */
-  async check() {
-    await this.availability.update(this.value.length > CHECKED_MAX ? [] : [this.owner, ...this.value], this.rooms.slice(0, CHECKED_MAX));
-    this.room.element.hidden = this.rooms.length === 0;
-    fill(this.room.control, h("option", {}, t("Add a room")), this.rooms.filter(this.isNew).map(room =>
-      h("option", { value: room.address }, this.availability.isBusy(room) ? t("{name} (busy)", { name: room.name }) : room.name)));
+  check() {
+    const people = this.value.length > CHECKED_MAX ? this.value.filter(({ isRoom }) => isRoom).slice(0, CHECKED_MAX) : this.value;
+    this.availability.update([this.owner, ...people], this.rooms.update(this.value).then(areBooked => areBooked && people.length === this.value.length));
   }
 }

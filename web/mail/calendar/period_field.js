@@ -5,7 +5,7 @@ import { field } from "../../lib/forms.js";
 import { t } from "../../lib/i18n.js";
 import { DAY, HOUR, ianaZone, instantOf, isoDate, midnight, startingAt, timeOfDay, wallIn } from "./model/time.js";
 import { viewerZone } from "./options.js";
-import { describePeriod, zoneName } from "./words.js";
+import { CLOCK, describePeriod, formatter, zoneName } from "./words.js";
 
 /** @import {Period, Time} from "./model/time.js" */
 
@@ -13,6 +13,23 @@ import { describePeriod, zoneName } from "./words.js";
 export const zoneOptions = (...first) => [...new Set([...first, "UTC", ...Intl.supportedValuesOf("timeZone")])].map(id => [id, zoneName(id) || t("Local time everywhere")]);
 /** @param {string} label */
 export const dateInput = label => h("input", { type: "date", "aria-label": label, required: true, min: "1000-01-01", max: "9998-12-31" });
+
+/** @param {HTMLInputElement} input */
+function relabel({ type, value, valueAsNumber, parentElement }) {
+  parentElement?.setAttribute("data-text", value && formatter(type === "date" ? { dateStyle: "medium" } : CLOCK).format(valueAsNumber));
+}
+
+/** @param {HTMLInputElement} input A browser shows a date or time in its own language, so a label covers it unless it is being edited */
+export const localized = input => h("div", { class: "localized", onchange: () => relabel(input) }, input);
+
+/**
+ * @param {HTMLInputElement} input a localized one
+ * @param {number} wall
+ */
+export function setInput(input, wall) {
+  input.value = input.type === "date" ? isoDate(wall) : new Date(wall).toISOString().slice(11, 16);
+  relabel(input);
+}
 
 export class PeriodField {
   dates = [t("Start date"), t("End date")].map(dateInput);
@@ -38,7 +55,7 @@ export class PeriodField {
       this.set({ start: { ...this.value.start, zone }, end: { ...this.value.end, wall: this.shownWalls()[1], zone } });
     } }, zoneOptions(ownZone?.id ?? "", viewerZone().id).map(([value, text]) => h("option", { value }, text)));
     this.element = h("div", { class: "period-field" }, [t("Start"), t("End")].map((label, i) =>
-      h("div", { onchange: event => this.typed(i, event.target) }, h("span", {}, label), this.dates[i], this.times[i])), h("div", {}, allDay.element, this.zone), this.note);
+      h("div", { onchange: event => this.typed(i, event.target) }, h("span", {}, label), localized(this.dates[i]), localized(this.times[i]))), h("div", {}, allDay.element, this.zone), this.note);
     this.draw();
   }
 
@@ -84,7 +101,7 @@ export class PeriodField {
     const { start, end } = this.value;
     this.shownWalls().forEach((wall, i) => {
       for (const input of [this.dates[i], this.times[i]].filter(other => other !== typing))
-        input.value = input === this.dates[i] ? isoDate(wall) : new Date(wall).toISOString().slice(11, 16);
+        setInput(input, wall);
       this.zone.hidden = this.times[i].hidden = start.isDate;
     });
     const error = instantOf(end) < instantOf(start) + Number(start.isDate) ? t("The end is before the start.") : "";

@@ -7,7 +7,7 @@ import { t } from "../../lib/i18n.js";
 import { WEEKDAYS, explicit, formatRule, isByMonth, isInLastWeek, isUsual, moveRule, parseRule } from "./model/rule.js";
 import { DAY, formatWall, isoDate, monthStart, monthsBetween, parseWall, partsOf } from "./model/time.js";
 import { firstWeekday } from "./options.js";
-import { dateInput } from "./period_field.js";
+import { dateInput, localized, setInput } from "./period_field.js";
 import { describeDays, describeRule, weekdayName } from "./words.js";
 
 /** @import {Rule} from "./model/rule.js" */
@@ -62,11 +62,12 @@ function askRule(rule, start) {
       fill(pattern, patternOptions(unit.value === rule.FREQ ? rule : { FREQ: unit.value }, start));
     fill(summary, describeRule(read(), start));
   }
-  Object.assign(until, { min: isoDate(start), value: isoDate(parseWall(rule.UNTIL ?? "") || monthStart(start, 4) - DAY) });
+  until.min = isoDate(start);
   draw();
   const done = formDialog({ title: t("Custom repeat"), submit: t("Done"), fields: [], onSubmit: read });
   document.body.lastElementChild?.querySelector("form")?.prepend(h("div", { class: "stack repeat-form", oninput: draw },
-    h("p", {}, h("span", {}, t("Repeat every")), interval, unit), weekdays, pattern, h("p", {}, h("span", {}, t("Ends")), ends, count, until), summary));
+    h("p", {}, h("span", {}, t("Repeat every")), interval, unit), weekdays, pattern, h("p", {}, h("span", {}, t("Ends")), ends, count, localized(until)), summary));
+  setInput(until, parseWall(rule.UNTIL ?? "") || monthStart(start, 4) - DAY);
   interval.focus();
   return done;
 }
@@ -78,8 +79,9 @@ export class RepeatField {
   /**
    * @param {Rule} rule
    * @param {number} start
+   * @param {() => void} onChoose
    */
-  constructor(rule, start) {
+  constructor(rule, start, onChoose) {
     const { element, control } = field({ name: "repeat", type: "select", label: t("Repeat") });
     this.element = element;
     this.control = control;
@@ -90,6 +92,7 @@ export class RepeatField {
       this.isChosen ||= Boolean(chosen);
       this.value = chosen ?? this.value;
       this.draw();
+      onChoose();
     });
     this.draw();
   }

@@ -5,9 +5,9 @@ import { t } from "../../lib/i18n.js";
 import { preference } from "../preferences.js";
 import { loadEntries, ownAnswer, searchEntries, titleOf } from "./entries.js";
 import { busyTimes } from "./free_busy.js";
-import { guestsOf, isCanceled } from "./model/event.js";
+import { guestsOf, isCanceled, organizerOf } from "./model/event.js";
 import { textOf } from "./model/icalendar.js";
-import { MINUTE, toInstant, toWall, wallIn } from "./model/time.js";
+import { MINUTE, overlaps, toInstant, toWall, wallIn } from "./model/time.js";
 import { viewerZone } from "./options.js";
 
 /** @import {Collection} from "../dav/collections.js" */
@@ -16,7 +16,8 @@ import { viewerZone } from "./options.js";
 /** @typedef {{key: string, name: string, color: string, isShown: boolean, collection?: Collection}} Source key: an href, or a colleague's address */
 /**
  * An occurrence or a busy time, in the user's wall time.
- * @typedef {Range & {key: string, source: Source, title: string, place?: string, isDate?: boolean, look?: string, remark?: string, entry?: Entry}} Block
+ * @typedef {Range & {key: string, source: Source, title: string, place?: string, isDate?: boolean, look?: string, remark?: string, entry?: Entry, others?: Source[]}} Block
+ *   others: the further sources that have this meeting
  */
 /** @typedef {{blocks: Block[], odd: Found["odd"]}} Loaded */
 
@@ -86,4 +87,27 @@ export function loadBlocks(source, wanted) {
   if (cache.set(key, loading).size > CACHED_MAX)
     cache.delete([...cache.keys()][0]);
   return loading;
+}
+
+/**
+ * Shows a meeting once, although it is in several calendars and among the busy times of its guests.
+ * @param {Block[]} blocks of which the first stands for the others
+ * @returns {Block[]}
+ */
+export function mergeMeetings(blocks) {
+  const identity = (/** @type {Block} */ { entry, key, from, to, title, look }) => entry && organizerOf(entry.event) ? [textOf(entry.event, "UID"), from, to, title, look === "struck"].join() : key;
+  const events = [...Map.groupBy(blocks.filter(({ entry }) => entry), identity).values()].map(([first, ...rest]) => ({ ...first, others: rest.map(({ source }) => source) }));
+  const busy = blocks.filter(({ entry }) => !entry).flatMap(block => {
+    const meetings = events.filter(other => overlaps(other, block) && !other.isDate && attends(other, block.source.key));
+    meetings.filter(({ others }) => !others.includes(block.source)).forEach(({ others }) => others.push(block.source));
+    return meetings.reduce((rest, { from, to }) => rest.flatMap(part => [{ ...part, to: Math.min(part.to, from) }, { ...part, from: Math.max(part.from, to) }])
+      .filter(part => part.from < part.to), [block]);
+  });
+  return [...events, ...busy];
+}
+
+/** @type {(block: Block, address: string) => boolean} */
+function attends({ entry }, address) {
+  return Boolean(entry && !isCanceled(entry.event) &&
+    [organizerOf(entry.event), ...guestsOf(entry.event)].some(person => person?.address === address && person.status !== "DECLINED"));
 }

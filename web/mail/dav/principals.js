@@ -5,10 +5,10 @@ import { t } from "../../lib/i18n.js";
 import { davXml, propfind } from "./client.js";
 import { findAll, hrefsOf, prop, textOf, x } from "./xml.js";
 
-/** @typedef {{href: string, name: string, address: string, addresses: string[], isRoom: boolean}} Principal addresses are in lower case, without "mailto:" */
+/** @typedef {{href: string, name: string, address: string, addresses: string[], isRoom: boolean, policy: import("../calendar/model/booking.js").Policy}} Principal addresses are in lower case, without "mailto:" */
 /** @typedef {Principal & {homes: {calendar: string, addressbook: string}, inbox: string, outbox: string}} Self */
 
-const PROPERTIES = ["D:displayname", "C:calendar-user-address-set", "C:calendar-user-type"];
+const PROPERTIES = ["D:displayname", "C:calendar-user-address-set", "C:calendar-user-type", "M:room"];
 const PLACES = ["C:calendar-home-set", "CR:addressbook-home-set", "C:schedule-inbox-URL", "C:schedule-outbox-URL"];
 
 /** @type {Promise<Self> | undefined} */
@@ -22,7 +22,8 @@ function principalOf(response) {
   const addresses = hrefsOf(response, "C:calendar-user-address-set").filter(uri => /^mailto:/i.test(uri)).map(uri => uri.slice(7).toLowerCase());
   const [address = ""] = addresses;
   const isRoom = ["ROOM", "RESOURCE"].includes(textOf(response, "C:calendar-user-type"));
-  return { href: textOf(response, "D:href"), name: textOf(response, "D:displayname") || address, address, addresses, isRoom };
+  const policy = { booking: textOf(response, "M:booking"), capacity: Number(textOf(response, "M:capacity")), maxMinutes: Number(textOf(response, "M:max-minutes")) };
+  return { href: textOf(response, "D:href"), name: textOf(response, "D:displayname") || address, address, addresses, isRoom, policy };
 }
 
 /** @returns {Promise<Self>} */

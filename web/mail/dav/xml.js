@@ -7,6 +7,7 @@ const NAMESPACES = {
   CR: "urn:ietf:params:xml:ns:carddav",
   CS: "http://calendarserver.org/ns/",
   A: "http://apple.com/ns/ical/",
+  M: "https://merlion.invalid/dav",
 };
 const factory = document.implementation.createDocument(null, null);
 

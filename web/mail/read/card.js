@@ -46,6 +46,7 @@ function menuItems(message, body) {
     { label: t("Forward as attachment"), icon: "attachment", action: () => compose({ mode: "forwardAttached", accountId, emailId: id }) },
     { label: isFlagged ? t("Unflag this message") : t("Flag this message"), icon: "flagged", action: () => markFlagged({ accountId, ids: [id] }, !isFlagged) },
     person && { label: t("Add to contacts"), icon: "person", action: async () => (await import("../contacts/editor.js")).addAddress(person) },
+    { label: t("Create event"), icon: "calendar", action: async () => (await import("../calendar/from_mail.js")).eventFromMail(message) },
     { label: t("Print"), icon: "print", action: async () => (await import("./print.js")).printMessage(message) },
     { label: t("Show source"), icon: "drafts", action: async () => (await import("./preview.js")).showSource(message) },
     { label: t("Download"), icon: "download", action: () => downloadLink(accountId, messageFile(message), "").click() },

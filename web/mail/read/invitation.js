@@ -5,20 +5,24 @@ import { badge, button, errorNotice, notice, row, whileBusy } from "../../lib/co
 import { fill, h } from "../../lib/dom.js";
 import { t } from "../../lib/i18n.js";
 import { ownAnswer, titleOf } from "../calendar/entries.js";
-import { Conflict, parse } from "../calendar/model/edit.js";
+import { Conflict, isInvitation, parse } from "../calendar/model/edit.js";
 import { guestsOf, isCanceled, organizerOf } from "../calendar/model/event.js";
 import { children, property, textOf } from "../calendar/model/icalendar.js";
 import { cancels, counterparts, mainEvent, methodOf, standingOf, versionOf } from "../calendar/model/invitation.js";
+import { recordReply, replyStanding } from "../calendar/model/reply.js";
 import { Unsupported } from "../calendar/model/rule.js";
 import { isoDate, wallIn } from "../calendar/model/time.js";
+import { noteField } from "../calendar/note_field.js";
 import { viewerZone } from "../calendar/options.js";
+import { updateItem } from "../dav/items.js";
 import { icon } from "../icons.js";
 import { ownAccount } from "../jmap.js";
 import { notify } from "../toasts.js";
 import { isolated } from "./header.js";
-import { authorityOf, lookUp, storeAnswer, storeUpdate } from "./invitation_copy.js";
+import { authorityOf, isColleague, isVerifiedAs, lookUp, storeAnswer, storeUpdate } from "./invitation_copy.js";
 import { dayOverview, invitationFacts, upcomingPeriod } from "./invitation_facts.js";
 import { ANSWERS, STATUSES, answererOf, earlierVersion, mailAnswer, mailedAnswer, readInvitation } from "./invitation_mail.js";
+import { verdictOf } from "./sender.js";
 
 /** @import {Answer} from "../calendar/model/edit.js" */
 /** @import {Version} from "../calendar/model/invitation.js" */
@@ -54,6 +58,7 @@ class Card {
   earlier;
   summary = h("div", { class: "stack" });
   controls = h("div", { class: "stack" });
+  note = noteField();
   day = h("div", {});
   element = h("div", { class: "invitation", role: "group", "aria-label": t("Invitation"), tabindex: -1 }, this.summary, this.controls, this.day);
 
@@ -107,9 +112,29 @@ class Card {
     const [name, status] = [guest?.name || guest?.address, STATUSES.find(candidate => candidate === guest?.status)];
     if (this.method === "COUNTER" || this.method === "DECLINECOUNTER")
       return h("p", { class: "strong" }, this.method === "COUNTER" ? t("The sender proposes a change.") : t("The organizer has declined your proposal."));
-    return this.method === "REPLY" && status && [h("p", { class: "strong" }, isolated(t(ANSWERS[status].report, { name }))),
-      stored && !guestsOf(stored.event).some(other => other.address === guest.address && other.status === status) &&
-        h("p", { class: "muted" }, t("Your calendar does not show this answer. It may be outdated, or from an unverified sender."))];
+    return this.method === "REPLY" && status && [
+      h("p", { class: "strong" }, isolated(t(ANSWERS[status].report, { name })), " ", !isVerifiedAs(this.invitation.message, guest.address) && badge(t("Unverified"), "warning")),
+      stored && replyStanding(this.invitation.mail, stored.event) !== "recorded" && h("p", { class: "muted" }, t("Your calendar does not show this answer."))];
+  }
+
+  /**
+   * The server lets an organizer answer for an outsider, but not for a colleague.
+   * @param {State} state
+   * @returns {{reason: string, offer?: string | false} | undefined} for a reply that the organizer's copy lacks
+   */
+  replyOffer({ stored, isOff }) {
+    const { message, mail, event } = this.invitation;
+    const [guest] = guestsOf(event);
+    if (this.method !== "REPLY" || !stored || isOff || !this.lookup || isInvitation(stored.event, this.lookup.owner) || !STATUSES.some(status => status === guest?.status))
+      return undefined;
+    const [{ address }, isPlausible] = [guest, verdictOf(message) !== "forged" && /^[^\s@]+@[^\s@]+$/.test(guest.address)];
+    return {
+      recorded: undefined,
+      outdated: { reason: t("This answer is for an earlier version of the event, or there is a later answer.") },
+      uninvited: { reason: t("{address} is not a guest, and gets no updates. The invitation may have been forwarded.", { address }), offer: isPlausible && t("Add as a guest") },
+      missing: isColleague(address) ? { reason: t("{address} must answer in their own calendar.", { address }) } : { offer: isPlausible && t("Record this answer"),
+        reason: isVerifiedAs(message, address) ? "" : t("This answer is unverified: anybody could have sent it in the name of {address}.", { address }) },
+    }[replyStanding(mail, stored.event)];
   }
 
   /** @param {State} state */
@@ -121,7 +146,7 @@ class Card {
     fill(this.summary,
       row(icon("calendar"), h("h3", {}, isolated(titleOf(event))), isOff ? badge(t("Canceled#event"), "danger") : standing === "outdated" && badge(t("Outdated"), "warning"),
         property(this.invitation.event, "RECURRENCE-ID") && badge(t("One occurrence")), this.more > 0 && badge(t("and {count} more", { count: this.more }))),
-      this.report(state), invitationFacts(event, { version: shown, earlier, canJoin: isLive, listsGuests: this.method !== "REPLY" }));
+      this.report(state), invitationFacts(event, { version: shown, earlier, canJoin: isLive, listsGuests: this.method !== "REPLY", mailed: this.invitation.event }));
   }
 
   /** @param {State} state */
@@ -141,8 +166,8 @@ class Card {
 
   /** @param {State} state */
   drawControls(state) {
-    const [{ lookup, invitation, mailed }, { standing, stored, authority, isLive }, warning] = [this, state, this.warning(state)];
-    const item = lookup?.item;
+    const [{ lookup, invitation, mailed }, { standing, stored, authority, isLive }, reply] = [this, state, this.replyOffer(state)];
+    const [item, warning] = [lookup?.item, reply?.reason ?? this.warning(state)];
     const chosen = lookup && stored ? ownAnswer({ ...stored, owner: lookup.owner }) : mailed;
     const canAnswer = this.method === "REQUEST" && this.answerer && isLive && standing !== "newer";
     const canImport = this.method === "PUBLISH" || (this.method === "REQUEST" && !this.answerer);
@@ -150,14 +175,15 @@ class Card {
     const actions = [
       canAnswer && h("div", { class: "row answers", role: "group", "aria-label": t("Your answer") }, STATUSES.map(status =>
         Object.assign(action(t(ANSWERS[status].action), () => (item || status !== chosen) && this.answer(status)), { ariaPressed: String(status === chosen) }))),
-      item && standing === "newer" && authority !== "none" && this.answerer && action(t("Update calendar"), () => storeUpdate(invitation, lookup.owner, item)),
-      lookup && !item && canAnswer && this.version && mailed && action(t("Add to calendar"), () => storeAnswer(invitation, lookup, mailed, true)),
+      lookup && item && standing === "newer" && authority !== "none" && this.answerer && action(t("Update calendar"), () => storeUpdate(invitation, lookup.owner, item)),
+      lookup && !item && canAnswer && this.version && mailed && action(t("Add to calendar"), () => storeAnswer(invitation, lookup, mailed, { isSent: true })),
+      lookup && item && reply?.offer && action(reply.offer, () => updateItem(item, text => recordReply(text, invitation.mail, lookup.owner))),
       lookup && (!item || this.more > 0) && canImport && action(t("Add to calendar"), async () =>
         (await import("../transfer/import.js")).importDialog(lookup.calendars[0], new File([invitation.text], "event.ics"))),
       stored && h("a", { href: `#/calendar/day/${isoDate(wallIn(upcomingPeriod(stored).start, viewerZone()))}` }, t("Show in calendar")),
     ];
     const focused = this.controls.contains(document.activeElement) && document.activeElement?.textContent;
-    fill(this.controls, warning && notice("warning", warning), actions.some(Boolean) && row(actions));
+    fill(this.controls, warning && notice("warning", warning), actions.some(Boolean) && row(actions), canAnswer && this.note.element);
     if (focused)
       ([...this.controls.querySelectorAll("button")].find(other => other.textContent === focused) ?? this.element).focus({ preventScroll: true });
   }
@@ -179,15 +205,17 @@ class Card {
   /** @param {Answer} status */
   async answer(status) {
     const { invitation, lookup, answerer } = this;
-    const item = lookup && await storeAnswer(invitation, lookup, status).catch(error => {
+    const note = this.note.read();
+    const item = lookup && await storeAnswer(invitation, lookup, status, { note }).catch(error => {
       const isUnstorable = error instanceof Unsupported || /^(valid|supported|max|same)-/.test(error instanceof Problem ? error.code : "");
       return isUnstorable && !lookup.item ? undefined : Promise.reject(error); // after other errors, the server may have sent the reply
     });
+    this.note = noteField();
     if (item) {
       const delivery = property(mainEvent(parse(item.text)), "ORGANIZER")?.parameters["SCHEDULE-STATUS"] ?? "";
       notify(/^1\.[12]/.test(delivery) ? t("Your answer was sent to the organizer") : t("Your answer was saved"));
     } else if (answerer) {
-      await mailAnswer(invitation, answerer, status);
+      await mailAnswer(invitation, answerer, status, note);
       this.mailed = status;
       notify(lookup ? t("Your answer was sent, but the calendar cannot store this event") : t("Your answer was sent to the organizer"));
     }

@@ -57,6 +57,16 @@ export async function lookUp({ event }) {
   return { calendars, owner: { ...self, addresses: [...self.addresses, ...spellings] }, item: await findItem(calendars, event) };
 }
 
+/** @param {string} address */
+export const isColleague = address => isOwnDomain(domainOf(comparable(address)));
+
+/** @type {(message: Invitation["message"], address: string) => boolean} */
+export function isVerifiedAs(message, address) {
+  const sender = senderOf(message);
+  return verdictOf(message) !== "forged" && sender === comparable(address) &&
+    (isColleague(sender) ? message.content.senderVerdict?.result === "local" : verdictOf(message) === "verified" || signersOf(message).includes(domainOf(sender)));
+}
+
 /**
  * Unverified mail never replaces what a verified sender or a colleague has put into the calendar.
  * @param {Invitation} invitation
@@ -64,16 +74,14 @@ export async function lookUp({ event }) {
  * @returns {"verified" | "unverified" | "none"} the sender's right to change the copy
  */
 export function authorityOf({ message, event }, copy) {
-  const [sender, organizer, verdict] = [senderOf(message), comparable(organizerOf(event)?.address ?? ""), verdictOf(message)];
-  const isColleague = isOwnDomain(domainOf(organizer));
-  const isVerified = isColleague ? message.content.senderVerdict?.result === "local" : verdict === "verified" || signersOf(message).includes(domainOf(organizer));
+  const [sender, organizer] = [senderOf(message), comparable(organizerOf(event)?.address ?? "")];
   const stamps = (/** @type {string} */ name) => copy ? children(copy, "VEVENT").flatMap(stored => properties(stored, name)) : [];
-  if (verdict === "forged" || !sender)
+  if (verdictOf(message) === "forged" || !sender)
     return "none";
-  if (sender === organizer && isVerified)
+  if (isVerifiedAs(message, organizer))
     return "verified";
   const hasSentCopy = stamps(UNVERIFIED_STAMP).some(({ parameters }) => parameters["X-FROM"] === sender); // such as an assistant or a booking service
-  return stamps(VERIFIED_STAMP).length === 0 && (hasSentCopy || (sender === organizer && !isColleague)) ? "unverified" : "none";
+  return stamps(VERIFIED_STAMP).length === 0 && (hasSentCopy || (sender === organizer && !isColleague(organizer))) ? "unverified" : "none";
 }
 
 /** @type {(text: string, invitation: Invitation, owner: Owner) => string} */
@@ -96,11 +104,11 @@ export function storeUpdate(invitation, owner, item) {
  * @param {Invitation} invitation
  * @param {Lookup} lookup
  * @param {Answer} answer
- * @param {boolean} [isSent] the organizer has this answer already
+ * @param {{note?: string, isSent?: boolean}} options isSent: the organizer has this answer already
  * @returns {Promise<Item>}
  */
-export async function storeAnswer(invitation, { calendars, owner }, answer, isSent) {
-  const change = (/** @type {string} */ text) => answerMail(text, invitation.mail, owner, answer);
+export async function storeAnswer(invitation, { calendars, owner }, answer, { note, isSent }) {
+  const change = (/** @type {string} */ text) => answerMail(text, invitation.mail, owner, answer, note);
   let item = await findItem(calendars, invitation.event);
   if (!item) {
     const text = change(apply("", invitation, owner));

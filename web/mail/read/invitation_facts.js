@@ -4,7 +4,8 @@ import { badge, facts } from "../../lib/components.js";
 import { h } from "../../lib/dom.js";
 import { locale, t } from "../../lib/i18n.js";
 import { loadEntries, ownAnswer, titleOf } from "../calendar/entries.js";
-import { isCanceled, isSeries, joinLink, occurrencesIn, ruleOf } from "../calendar/model/event.js";
+import { attachmentLinks, joinButton } from "../calendar/links.js";
+import { isCanceled, isSeries, occurrencesIn, ruleOf } from "../calendar/model/event.js";
 import { properties, property, textOf } from "../calendar/model/icalendar.js";
 import { differences } from "../calendar/model/invitation.js";
 import { DAY, instantOf, midnight, overlaps, rangeOf, toInstant, wallIn } from "../calendar/model/time.js";
@@ -41,24 +42,26 @@ function when({ period: { start, end } }) {
 
 /**
  * @param {Component} event
- * @param {{version?: Version, earlier?: Version, canJoin: boolean, listsGuests: boolean}} options version: unless the event has no time
+ * @param {{version?: Version, earlier?: Version, canJoin: boolean, listsGuests: boolean, mailed: Component}} options version: unless the event has
+ *   no time. mailed: the event as the mail has it
  */
-export function invitationFacts(event, { version, earlier, canJoin, listsGuests }) {
+export function invitationFacts(event, { version, earlier, canJoin, listsGuests, mailed }) {
   const changed = version && earlier ? differences(earlier, version) : [];
   /** @type {(name: (typeof changed)[number], now: Content, describe?: (old: Version) => string) => Content} */
   const marked = (name, now, describe) => !earlier || !changed.includes(name) ? now : h("div", {}, now, " ", badge(t("Changed#event"), "warning"),
     describe?.(earlier) && h("p", { class: "muted" }, t("Before:"), " ", h("s", {}, isolated(describe(earlier)))));
   const guests = listsGuests ? properties(event, "ATTENDEE").map(attendee => displayName(personOf(attendee))) : [];
-  const [organizer, place, link, comment] = [property(event, "ORGANIZER"), shortText(event, "LOCATION"), joinLink(event), shortText(event, "COMMENT")];
+  const [organizer, place, comment] = [property(event, "ORGANIZER"), shortText(event, "LOCATION"), shortText(mailed, "COMMENT")];
   return facts([
     [t("Title#event"), marked("title", "", old => titleOf(old.event))],
     [t("When"), marked("time", version && when(version), when)],
     [t("Repeats"), marked("rule", version && repeats(version), repeats)],
     [t("Where"), marked("location", place && (canJoin ? linkify(place) : place), old => shortText(old.event, "LOCATION"))],
-    [t("Video call"), marked("link", canJoin && link && h("a", { href: link, title: link, target: "_blank", rel: "noopener noreferrer" }, t("Join at {host}", { host: new URL(link).host })))],
+    [t("Video call"), marked("link", canJoin && joinButton(event))],
     [t("Organizer"), organizer && addressList([personOf(organizer)])],
     [t("Guests"), guests.length > 0 && isolated(guests.slice(0, GUESTS_MAX).join(", ") + (guests.length > GUESTS_MAX ? "…" : ""))],
     [t("Description"), marked("description", "")],
+    [t("Attachments"), canJoin && attachmentLinks(event)],
     [t("Comment"), comment && isolated(comment)],
   ]);
 }

@@ -87,15 +87,16 @@ export async function answererOf({ message: { accountId, content }, event }) {
  * @param {Invitation} invitation
  * @param {ReturnType<typeof personOf>} attendee
  * @param {Answer} status
+ * @param {string} note
  */
-export async function mailAnswer({ message: { accountId, content }, mail, event }, attendee, status) {
+export async function mailAnswer({ message: { accountId, content }, mail, event }, attendee, status, note) {
   await (await import("../write/send.js")).sendMessage({
     from: [{ name: session().name, email: attendee.email }],
     to: [personOf(property(event, "ORGANIZER"))],
     subject: t(ANSWERS[status].subject, { title: textOf(event, "SUMMARY") }),
     inReplyTo: content.messageId,
     references: content.messageId,
-    bodyValues: { text: { value: t(ANSWERS[status].report, { name: displayName(attendee) }) }, reply: { value: replyTo(mail, event, attendee, status) } },
+    bodyValues: { text: { value: `${t(ANSWERS[status].report, { name: displayName(attendee) })}\n\n${note}`.trim() }, reply: { value: replyTo(mail, event, attendee, status, note) } },
     bodyStructure: { type: "multipart/alternative", subParts: [
       { partId: "text", type: "text/plain" },
       { partId: "reply", "header:Content-Type": " text/calendar; charset=utf-8; method=REPLY" },

@@ -2,7 +2,7 @@
 
 import { fieldsOf, findOccurrence, masterOf, organizerOf, personOf, seriesStart } from "./event.js";
 import { changedFields, resetAnswers, setDetails, setGuests, setPeriod, setRule } from "./fields.js";
-import { children, component, linesOf, makeProperty, parseCalendar, properties, serialize, setProperties, setValue, textOf, withParameters } from "./icalendar.js";
+import { children, component, escapeText, linesOf, makeProperty, parseCalendar, properties, serialize, setProperties, setValue, textOf, withParameters } from "./icalendar.js";
 import { Unsupported, explicit, firstMatch } from "./rule.js";
 import { beginAt, detach, endBefore, exclude, isEmpty, reschedule } from "./series.js";
 import { formatUtc, startingAt } from "./time.js";
@@ -73,7 +73,7 @@ const nextSequence = (calendar, owner) => eventsOf(calendar).some(event => isInv
  */
 export function fingerprint(text) {
   return text && eventsOf(parse(text)).map(event => [...event.components.flatMap(linesOf), ...event.properties.map(({ name, value, parameters, line }) =>
-    /^(DTSTAMP|LAST-MODIFIED|SEQUENCE)$/.test(name) ? "" : /^(ATTENDEE|ORGANIZER)$/.test(name) ? name + value + parameters.ROLE : line)].sort().join("")).sort().join();
+    /^(DTSTAMP|LAST-MODIFIED|SEQUENCE|X-MERLION-.*)$/.test(name) ? "" : /^(ATTENDEE|ORGANIZER)$/.test(name) ? name + value + parameters.ROLE : line)].sort().join("")).sort().join();
 }
 
 /**
@@ -170,15 +170,36 @@ export function deleteEvent(text, { id, scope, owner }) {
  * @param {string} text
  * @param {Target} target
  * @param {Answer} answer
+ * @param {string} [note] for the organizer
  * @returns {string} unchanged if the owner has already given this answer
  */
-export function answerEvent(text, { id, scope, owner }, answer) {
+export function answerEvent(text, { id, scope, owner }, answer, note = "") {
   const { calendar, occurrence } = scope === "one" ? open(text, id) : { calendar: parse(text) };
   const differs = (/** @type {Person} */ { address, status }) => owner.addresses.includes(address) && status !== answer;
   const events = (occurrence ? [detach(calendar, occurrence)] : eventsOf(calendar)).filter(event => properties(event, "ATTENDEE").map(personOf).some(differs));
-  for (const event of events)
+  for (const event of events) {
     setProperties(event, "ATTENDEE", properties(event, "ATTENDEE").map(line => differs(personOf(line)) ? withParameters(line, { PARTSTAT: answer, RSVP: "" }) : line));
+    setValue(event, "COMMENT", escapeText(note));
+  }
   return events.length > 0 ? finish(calendar, events) : text;
+}
+
+/**
+ * A deletion cannot carry a note, so this comes before it.
+ * @param {string} text
+ * @param {Target} target one occurrence or all
+ * @param {string} note for the guests or, if the owner is one, for the organizer
+ */
+export function cancelEvent(text, target, note) {
+  const { calendar, occurrence } = target.scope === "one" ? open(text, target.id) : { calendar: parse(text) };
+  const events = occurrence ? [detach(calendar, occurrence)] : eventsOf(calendar);
+  if (isInvitation(events[0], target.owner))
+    return answerEvent(text, target, "DECLINED", note);
+  for (const event of events) {
+    setValue(event, "STATUS", "CANCELLED");
+    setValue(event, "COMMENT", escapeText(note));
+  }
+  return finish(calendar, events);
 }
 
 /**

@@ -26,6 +26,7 @@ import { zoneOf } from "./vtimezone.js";
 
 const DURATION_MAX = 36500 * DAY;
 const ALARMS_MAX = 20;
+const ATTACHMENTS_MAX = 25;
 const OCCURRENCES_MAX = 2000;
 const CALLS = [/^https:\/\/teams\.(microsoft|live)\.com\/(l\/meetup-join|meet)\//, /^https:\/\/([\w-]+\.)?(zoom\.(us|com)\/(j|w|my)\/|webex\.com\/(meet\/|[\w-]+\/j\.php))/,
   /^https:\/\/meet\.google\.com\/\w+-/, /^https:\/\/meet(ing)?\.[\w.-]+\/./];
@@ -258,4 +259,16 @@ export function joinLink(event) {
   const mentioned = ["LOCATION", "URL", "DESCRIPTION"].flatMap(name => textOf(event, name).match(/https:\/\/[!#-&*-;=?-Z_a-z~]{0,2000}[\w/=-]/g) ?? [])
     .map(url => url.replaceAll("&amp;", "&"));
   return [...declared, ...CALLS.flatMap(pattern => mentioned.filter(url => pattern.test(url)))].find(url => /^https:\/\/[^\s/\\@]+(\/\S*)?$/i.test(url) && URL.canParse(url));
+}
+
+/**
+ * @param {Component} event
+ * @returns {{name: string, url?: URL, base64?: string}[]} links to the web, and files that the event contains
+ */
+export function attachmentsOf(event) {
+  return properties(event, "ATTACH").slice(0, ATTACHMENTS_MAX).map(({ value, parameters }) => {
+    const url = /^https?:\/\/[^\s/\\@]+(\/|$)/i.test(value) && URL.canParse(value) ? new URL(value) : undefined;
+    const name = parameters.FILENAME ?? parameters["X-FILENAME"] ?? parameters["X-APPLE-FILENAME"] ?? url?.pathname.split("/").at(-1) ?? "";
+    return { name: name.slice(0, 200), url, base64: /^BASE64$/i.test(parameters.ENCODING) ? value : undefined };
+  }).filter(({ url, base64 }) => url ?? base64);
 }

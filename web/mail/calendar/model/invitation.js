@@ -132,7 +132,7 @@ function adopt(given, old, owner) {
   addAttendee(event, owner);
   event.properties = event.properties.map(line => !/^(ORGANIZER|ATTENDEE)$/.test(line.name) ? line :
     withParameters(line, { ...NO_SCHEDULING, ...owner.addresses.includes(personOf(line).address) && { PARTSTAT } }));
-  for (const name of ["CLASS", "CATEGORIES", "COLOR"]) {
+  for (const name of ["CLASS", "CATEGORIES", "COLOR", "X-MERLION-NO-REMINDER"]) {
     if (old && !/^(PUBLIC)?$/i.test(textOf(old.event, name)))
       setProperties(event, name, properties(old.event, name));
   }
@@ -180,10 +180,11 @@ export function applyMail(text, mail, owner, sender) {
  * @param {Component} mail
  * @param {Owner} owner
  * @param {Answer} answer
+ * @param {string} [note]
  * @returns {string} unchanged if this answer has been sent, so that a repetition sends no second reply
  * @throws {Conflict} if the copy is no longer what the mail describes
  */
-export function answerMail(text, mail, owner, answer) {
+export function answerMail(text, mail, owner, answer, note) {
   const copy = parse(text);
   if (standingOf(mail, copy) !== "current")
     throw new Conflict();
@@ -192,7 +193,7 @@ export function answerMail(text, mail, owner, answer) {
   const hasFailed = organizerOf(mainEvent(copy))?.isUnreachable;
   events.forEach(event => addAttendee(event, owner));
   const before = serialize(component("VCALENDAR", [], events));
-  const after = answerEvent(before, { scope: "all", owner }, answer);
+  const after = answerEvent(before, { scope: "all", owner }, answer, note);
   if (after === before && !hasFailed)
     return text;
   eventsOf(parse(after)).forEach((answered, i) => Object.assign(events[i], answered));
