@@ -63,6 +63,10 @@ def user_add(server: Any, user: str, name: str) -> tuple[str, str, str]:
         server.add([user])
     else:
         server.apply([{"user": user, "name": name, "password": servers.PASSWORD}])
+        client = jmap.Account(server, 0, user, server.tls)  # the suite expects no default reminder in an accepted meeting
+        client.request("/jmap/api", {"using": list(client.request("/.well-known/jmap")["capabilities"]),
+                                     "methodCalls": [["Preferences/set", {"values": {"reminder": ""}}, "0"]]})
+        client.http.close()
     principal = href("/dav/principals/", "current-user-principal") + "/"
     calendars = href(principal, 'calendar-home-set xmlns="urn:ietf:params:xml:ns:caldav"')
     if server.name == "cyrus":

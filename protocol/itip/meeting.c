@@ -247,7 +247,7 @@ bool itip_is_canceled(const struct ical_node *entry)
 bool itip_is_personal(const struct ical_node *node)
 {
     return ical_is(node, "VALARM") || ical_is(node, "COLOR") || ical_is(node, "CATEGORIES") ||
-           slice_istarts(node->name, SLICE_LITERAL("X-MOZ-")) ||
+           ical_is(node, ITIP_NO_REMINDER) || slice_istarts(node->name, SLICE_LITERAL("X-MOZ-")) ||
            slice_istarts(node->name, SLICE_LITERAL("X-APPLE-TRAVEL-"));
 }
 

@@ -118,6 +118,8 @@ static void reply_apply(struct incoming *in)
             plan_job_add(s, &job);
     } else if (attendee == c->account.id &&
                reply_record(s, c, in->message, party_make(s, &c->account, c->meeting, in->message, NULL), true)) {
+        reminders_add(s, attendee, meeting_parse(s, c->text), c->meeting,
+                      party_make(s, &c->account, c->meeting, NULL, NULL));
         copy_put(s, c, c->meeting, false);
     }
 }

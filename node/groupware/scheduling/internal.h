@@ -207,6 +207,12 @@ bool room_admits(struct scheduler *s, const struct copy *c, struct itip_meeting 
 /* For s->heir: replaces a room's missing copy by its booking for the predecessor, which the new one then overwrites. */
 void room_inherit(struct scheduler *s, struct copy *c, const struct store_account *organizer);
 
+/* ---- reminders.c ---- */
+
+/* Adds the default reminder to the entries of `after` that the party now accepts, and marks those whose reminder they remove. */
+void reminders_add(struct scheduler *s, uint64_t account, const struct itip_meeting *before,
+                   const struct itip_meeting *after, const struct itip_party *party);
+
 /* ---- organize.c ---- */
 
 /* Completes edit->after, lists in the job whom the change concerns, and plans the record. Either meeting may be NULL. */

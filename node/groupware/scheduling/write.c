@@ -178,6 +178,8 @@ static void schedule(struct change *c, const struct copy *twin)
         as_organizer(c, organized ? before : NULL, organizes ? after : NULL);
     else if (attended || attends)
         as_attendee(c, attended ? before : NULL, attends ? after : NULL);
+    if (attends)
+        reminders_add(s, c->job.owner, before, after, c->party);
 }
 
 static bool target_read(struct change *c)

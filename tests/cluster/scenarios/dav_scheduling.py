@@ -7,6 +7,7 @@ from support.checks import same
 from support.cluster import PASSWORD, check
 from support.dav import event, refusal
 from support.groupware_import import load
+from support.jmap import Jmap
 from support.meetings import (ANN, BOB, CAT, EVE, FAR, ROBERT, ROOM, TEAM, Office, Person, answered, becomes, meeting, methods, params,
                               send_imip, unfolded)
 
@@ -41,6 +42,24 @@ def life_of_a_meeting(o):
     check("STATUS:CANCELLED" in o.bob.copy("m"), "not canceled")
     for read in lambda: methods(o.sent(), "m"), lambda: methods(o.mail(BOB), "m"), lambda: o.bob.inbox("m"):
         becomes(read, ["CANCEL"] + ["REQUEST"] * 3, "messages")
+
+
+def default_reminders(o):
+    def answer(person, user, uid, status="ACCEPTED"):
+        person.store(answered(person.copy(uid), user, status)).ok()
+        return re.findall(r"TRIGGER:(\S+)", person.copy(uid))
+    for uid in "remind", "remind2":
+        o.ann.store(meeting(uid, ANN, [BOB, CAT])).ok()
+    same([answer(o.bob, BOB, "remind", status) for status in ("DECLINED", "TENTATIVE", "ACCEPTED")], [[], ["-PT10M"], ["-PT10M"]], "Bob's")
+    o.bob.store(re.sub(r"(?s)BEGIN:VALARM.*END:VALARM\r\n", "", o.bob.copy("remind"))).ok()
+    o.ann.store(o.ann.copy("remind").replace("T090000Z", "T110000Z")).ok()
+    same(answer(o.bob, BOB, "remind"), [], "a removed reminder, after the meeting has moved")
+    check(not re.search("VALARM|REMINDER", o.ann.copy("remind") + o.cat.copy("remind")), "others have Bob's reminder")
+    Jmap(o.node, CAT).call("Preferences/set", values={"reminder": ""})
+    same(answer(o.cat, CAT, "remind"), [], "no default reminder")
+    Jmap(o.node, CAT).call("Preferences/set", values={"reminder": "3600000"})
+    send_imip(o, CAT, [ANN], "REPLY", answered(meeting("remind2", ANN, [CAT]), CAT, "ACCEPTED"))
+    becomes(lambda: re.findall(r"TRIGGER:(\S+)", o.cat.copy("remind2")), ["-PT60M"], "the reminder after an answer by mail")
 
 
 def unusual_edits(o):
@@ -302,8 +321,8 @@ def large_meeting_and_failover(o):
 
 def run(t):
     office = Office(t, 3)
-    for part in (life_of_a_meeting, unusual_edits, lists_and_collisions, delegates_and_calendars, rooms, reused_addresses,
-                 reused_attendees, later_owners, removed_organizer, large_meeting_and_failover):
+    for part in (life_of_a_meeting, default_reminders, unusual_edits, lists_and_collisions, delegates_and_calendars, rooms,
+                 reused_addresses, reused_attendees, later_owners, removed_organizer, large_meeting_and_failover):
         part(office)
         t.say(part.__name__)
     office.cluster.wait_well()

@@ -128,7 +128,7 @@ def notes(w, page, ann, bob):
 
 
 def crowded_week(page, ann):
-    titles = ["Focus time", "Budget review", "Call with Acme", "Interview"]
+    titles = ["Focus time", "Cost estimate", "Call with Acme", "Interview"]
     for i, title in enumerate(titles):
         add(ann, f"crowd{i}", summary=title, start=f"20310218T0{2 + i // 3}0000Z", duration="PT2H")
     show(page, "workweek", "2031-02-16")

@@ -112,8 +112,7 @@ class Card {
     const [name, status] = [guest?.name || guest?.address, STATUSES.find(candidate => candidate === guest?.status)];
     if (this.method === "COUNTER" || this.method === "DECLINECOUNTER")
       return h("p", { class: "strong" }, this.method === "COUNTER" ? t("The sender proposes a change.") : t("The organizer has declined your proposal."));
-    return this.method === "REPLY" && status && [
-      h("p", { class: "strong" }, isolated(t(ANSWERS[status].report, { name })), " ", !isVerifiedAs(this.invitation.message, guest.address) && badge(t("Unverified"), "warning")),
+    return this.method === "REPLY" && status && [h("p", { class: "strong" }, isolated(t(ANSWERS[status].report, { name }))),
       stored && replyStanding(this.invitation.mail, stored.event) !== "recorded" && h("p", { class: "muted" }, t("Your calendar does not show this answer."))];
   }
 
@@ -145,6 +144,7 @@ class Card {
     const earlier = proposedOver || (!isLive ? undefined : standing === "newer" ? stored : this.earlier);
     fill(this.summary,
       row(icon("calendar"), h("h3", {}, isolated(titleOf(event))), isOff ? badge(t("Canceled#event"), "danger") : standing === "outdated" && badge(t("Outdated"), "warning"),
+        this.method === "REPLY" && !isVerifiedAs(this.invitation.message, guestsOf(this.invitation.event)[0]?.address ?? "") && badge(t("Unverified"), "warning"),
         property(this.invitation.event, "RECURRENCE-ID") && badge(t("One occurrence")), this.more > 0 && badge(t("and {count} more", { count: this.more }))),
       this.report(state), invitationFacts(event, { version: shown, earlier, canJoin: isLive, listsGuests: this.method !== "REPLY", mailed: this.invitation.event }));
   }

@@ -23,7 +23,9 @@ const eventsOf = calendar => children(calendar, "VEVENT");
 /** @param {Component} event */
 const sequenceOf = event => Number(textOf(event, "SEQUENCE")) || 0;
 /** @param {Component} event */
-const timingOf = event => ["DTSTART", "DTEND", "DURATION", "RRULE"].flatMap(name => properties(event, name).map(({ value, parameters }) => [value, parameters.TZID])).join();
+const timesOf = event => ["DTSTART", "DTEND", "DURATION"].flatMap(name => properties(event, name).map(({ value, parameters }) => [value, parameters.TZID])).join();
+/** @param {Component} event */
+const timingOf = event => timesOf(event) + textOf(event, "RRULE");
 
 /** @param {string} text */
 export function parse(text) {
@@ -109,7 +111,7 @@ export function changeEvent(text, { id, scope, owner }, seen, changes) {
   if (master && ours.rule && !ours.rule.FREQ && occurrence.event !== master) // only this occurrence stays, with its own details
     Object.assign(master, { properties: occurrence.event.properties.filter(({ name }) => name !== "RECURRENCE-ID"), components: [...occurrence.event.components] });
   const events = scope === "one" ? [detach(calendar, occurrence)] : eventsOf(calendar);
-  const timings = events.map(timingOf);
+  const times = events.map(timesOf); // for a new rule, the server works out whose answers stay
   const detailsOf = (/** @type {Component} */ event) => fieldsOf(component("", []), { ...occurrence, event });
   const usual = detailsOf(master ?? occurrence.event);
   for (const event of events) {
@@ -124,7 +126,7 @@ export function changeEvent(text, { id, scope, owner }, seen, changes) {
     reschedule(calendar, master, occurrence, ours);
   else if (ours.period)
     setPeriod(scope === "one" ? events[0] : occurrence.event, ours.period);
-  events.filter((event, i) => timingOf(event) !== timings[i]).forEach(resetAnswers);
+  events.filter((event, i) => timesOf(event) !== times[i]).forEach(resetAnswers);
   return finish(calendar, events, ours.period || ours.rule ? nextSequence(calendar, owner) : 0);
 }
 
