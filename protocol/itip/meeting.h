@@ -12,8 +12,6 @@
 #define ITIP_SENT_SEQUENCE "X-MERLION-SEQUENCE"
 /* The DTSTAMP of the last mail that was applied: a property of an attendee's entry, or a parameter of the organizer's ATTENDEE. */
 #define ITIP_MAIL_STAMP "X-MERLION-DTSTAMP"
-/* A parameter of ORGANIZER: SCHEDULE-AGENT=CLIENT holds only for the answer that was stored with it. */
-#define ITIP_AGENT_ONCE "X-MERLION-AGENT-ONCE"
 /* Marks an attendee's entry whose reminder they have removed, so that the default one is not added again. */
 #define ITIP_NO_REMINDER "X-MERLION-NO-REMINDER"
 #define ITIP_MASTER INT64_MIN /* the master's occurrence */

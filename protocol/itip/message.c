@@ -20,8 +20,7 @@ enum itip_method itip_method_of(const struct ical_node *top)
 
 void itip_strip(struct ical_node *entry)
 {
-    static const char *const params[] = {"SCHEDULE-AGENT", "SCHEDULE-STATUS", "SCHEDULE-FORCE-SEND", ITIP_MAIL_STAMP,
-                                         ITIP_AGENT_ONCE};
+    static const char *const params[] = {"SCHEDULE-AGENT", "SCHEDULE-STATUS", "SCHEDULE-FORCE-SEND", ITIP_MAIL_STAMP};
     for (struct ical_node *node = entry->first, *next; node; node = next) {
         next = node->next;
         if (itip_is_personal(node) || ical_is(node, ITIP_SENT_SEQUENCE) || ical_is(node, ITIP_MAIL_STAMP))

@@ -171,7 +171,12 @@ static void changes_write(struct itip *t, const struct text *x, const struct iti
     const struct ical_node *old = itip_occurrence(t, before, itip_id(entry));
     if (!old || itip_is_canceled(old))
         return;
-    if (entry == m->master && itip_is_shortened(t, before, m) && itip_adds(t, m, before, false))
+    struct ical_instance *left;
+    bool is_shortened = entry == m->master && itip_is_shortened(t, before, m) && itip_adds(t, m, before, false);
+    if (is_shortened && itip_instances(t, m->top, t->now_s, &left) == 0)
+        say(x, "This series has ended. All its remaining meetings are canceled.\n",
+            "此系列已结束，其余会议均已取消。\n");
+    else if (is_shortened)
         say(x, "Some meetings of this series are canceled. Those below take place as planned.\n",
             "此系列的部分会议已取消。以下会议照常举行。\n");
     else if (!itip_same(t, old, entry, ITIP_TIMES) && !differs(old, entry, "DTSTART"))

@@ -119,7 +119,8 @@ static int member_find(struct selection *s, struct err_detail *e)
     if (!admin_arg_bool(&s->call->request, "delegate") && group_edit_find(&s->group, slice_str(member)))
         return group_edit_begin(&s->group, e);
     if (!colleague_find(s->view, s->owner.id, slice_str(member), &s->member) || s->member.id == s->owner.id)
-        return err_set(e, ERR_NOTFOUND, "%s is not another user of the same domain", member);
+        return err_set(e, ERR_NOTFOUND, "%s is not another user of the same domain%s", member,
+                       admin_arg_bool(&s->call->request, "delegate") ? "; a group cannot be a delegate" : "");
     return 0;
 }
 

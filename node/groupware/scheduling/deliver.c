@@ -8,7 +8,7 @@ enum { REFRESHED_MAX = 50 }; /* in larger meetings, attendees see others' answer
 struct delivery {
     struct scheduler *scheduler;
     const struct schedule_job *job;
-    struct copy organizer;
+    struct copy organizer; /* only its account, meeting and bindings */
     struct copy copy;
     const struct itip_party *party;
 };
@@ -95,6 +95,17 @@ static void refresh(struct delivery *d)
         copy_put(s, &d->copy, d->copy.meeting, true);
 }
 
+/* A guest who has lost the address keeps the answer that they gave under it. */
+static void answers_follow(struct delivery *d, const struct itip_meeting *view)
+{
+    for (size_t i = 0; view && i < view->entries.n; i++) {
+        struct ical_node *entry = view->entries.slots[i].node;
+        const struct ical_node *old = itip_attendee(entry, d->party, true);
+        if (old && !itip_attendee(entry, d->party, false) && binding_is_lost(&d->organizer.bindings, itip_address(old)))
+            ical_param_set(itip_attendee_ensure(entry, d->party), "PARTSTAT", itip_answer(old));
+    }
+}
+
 /* Another event with the same UID is left alone, and the organizer learns nothing of it. */
 static void account_serve(struct delivery *d, const struct schedule_job *job, bool is_forced, bool is_invited)
 {
@@ -110,6 +121,7 @@ static void account_serve(struct delivery *d, const struct schedule_job *job, bo
         return;
     }
     const struct itip_meeting *view = is_invited ? itip_view(&s->itip, d->organizer.meeting, d->party) : NULL;
+    answers_follow(d, view);
     if (view && is_room)
         book(d, view);
     else if (view)
@@ -121,7 +133,7 @@ static void account_serve(struct delivery *d, const struct schedule_job *job, bo
 void deliver_copies(struct scheduler *s, const struct schedule_job *job, struct itip_meeting *m,
                     const struct bindings *b)
 {
-    struct delivery d = {.scheduler = s, .job = job, .organizer.meeting = m};
+    struct delivery d = {.scheduler = s, .job = job, .organizer = {.meeting = m, .bindings = *b}};
     struct roster roster = roster_make(s, m, b);
     size_t copied = s->itip.copied;
     plan_check(s, store_account_get(s->view, job->organizer, &d.organizer.account));

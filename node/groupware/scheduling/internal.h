@@ -166,6 +166,7 @@ struct record {
     uint64_t sequence;    /* the highest that was sent */
     uint64_t digest;      /* itip_digest of what was sent last; 0: the meeting was canceled */
     struct slice guests;  /* the accounts and rooms that were given a copy, and the outsiders */
+    bool is_mailed;       /* an attendee has had it only by mail, and so goes by SEQUENCE */
     struct slice value;
 };
 struct record record_read(struct scheduler *s, uint64_t organizer, struct slice uid);

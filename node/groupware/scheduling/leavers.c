@@ -135,6 +135,7 @@ static void people_replace(struct scheduler *s, struct ical_node *entry, const s
                            const struct store_account *successor)
 {
     struct slice mailto = itip_mailto(&s->arena, successor->address), name = colleague_name(s->view, successor);
+    struct buf note = {0};
     ICAL_EACH_PROPERTY(attendee, entry, "ATTENDEE") {
         struct slice address = itip_address(attendee);
         ical_param_set(attendee, "PARTSTAT", SLICE_LITERAL("NEEDS-ACTION"));
@@ -144,6 +145,11 @@ static void people_replace(struct scheduler *s, struct ical_node *entry, const s
             ical_remove(attendee);
         frame_yield(&s->frame);
     }
+    buf_printf(&note, "This meeting replaces the one that %.*s organized.", (int)old->account.address.n,
+               (const char *)old->account.address.p);
+    if (!ical_property(entry, "COMMENT"))
+        ical_add_text(entry, "COMMENT", buf_slice(&note));
+    buf_close(&note);
     ical_remove_all(entry, "ORGANIZER");
     ical_param_set(ical_add(entry, "ORGANIZER", mailto), "CN", name);
     struct ical_node *chair = ical_add(entry, "ATTENDEE", mailto);

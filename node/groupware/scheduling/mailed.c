@@ -69,6 +69,7 @@ void mailed_apply(struct scheduler *s, const struct schedule_job *job, struct co
         (c->item.version ? !copy_is_organized_by(s, c, &c->account) : sequence < record.sequence))
         return;
     const struct itip_party *owner = party_make(s, &c->account, message, c->meeting, NULL);
+    record.is_mailed = true;
     stamps_default(c);
     struct itip_meeting *m = cancels && c->meeting ? guests_remove(t, c->meeting, message, owner) : NULL;
     m = m ? m : itip_mail_apply(t, c->meeting, message, NULL);

@@ -254,10 +254,22 @@ static void sequence_catch_up(struct invitees *v, struct itip_edit *edit)
             itip_number_set(edit->before->entries.slots[i].node, "SEQUENCE", v->record.sequence);
 }
 
+/* An undo sends back what the server has stored. */
+static bool was_stored(const struct itip_meeting *m)
+{
+    for (size_t i = 0; m && i < m->entries.n; i++)
+        ICAL_EACH_PROPERTY(attendee, m->entries.slots[i].node, "ATTENDEE")
+            if (ical_param(attendee, "SCHEDULE-STATUS").p)
+                return true;
+    return false;
+}
+
 static void record_update(struct invitees *v, const struct itip_edit *edit)
 {
     struct record kept = v->record;
     uint64_t sequence = edit->after ? itip_highest_sequence(edit->after) : itip_highest_sequence(edit->before) + 1;
+    for (size_t i = 0; i < v->places.n; i++)
+        kept.is_mailed |= ((struct schedule_mail *)v->mails.base)[i].is_outside;
     if (v->is_changed) /* the others are sent a cancellation */
         kept.guests = SLICE_LITERAL("");
     if (kept.item.version ? v->is_changed || record_matches(v->scheduler, &kept, edit->before) : v->places.n > 0)
@@ -273,7 +285,8 @@ void organize(struct scheduler *s, struct itip_edit edit, const struct copy *old
     v.record = record_read(s, job->owner, job->uid);
     bool is_over = edit.before && old->item.end_s < s->itip.now_s &&
                    itip_same_meeting(&s->itip, edit.before, edit.after, ITIP_TIMES);
-    if (!is_over && !record_matches(s, &v.record, edit.before))
+    bool is_new = !edit.before && !v.record.is_mailed && !was_stored(edit.after); /* it only reuses the UID */
+    if (!is_over && !is_new && !record_matches(s, &v.record, edit.before))
         sequence_catch_up(&v, &edit);
     if (edit.after)
         lost_renew(edit.after, b);

@@ -90,12 +90,6 @@ static bool copy_take_over(struct change *c, const struct copy *stored)
     }
     if (!m)
         return false;
-    for (size_t i = 0; c->is_answer_sent && i < m->entries.n; i++) {
-        ICAL_EACH_PROPERTY(line, m->entries.slots[i].node, "ORGANIZER") {
-            ical_param_set(line, "SCHEDULE-AGENT", SLICE_LITERAL("CLIENT"));
-            ical_param_set(line, ITIP_AGENT_ONCE, SLICE_LITERAL("TRUE"));
-        }
-    }
     c->old = *stored;
     c->now.meeting = m;
     c->now.organizer_id = stored->organizer_id;
@@ -103,29 +97,20 @@ static bool copy_take_over(struct change *c, const struct copy *stored)
     return true;
 }
 
-/* Thunderbird reads the item back, and mails its answer only if that still says SCHEDULE-AGENT=CLIENT. So that stays until the next
- * write, from which on the server sends the answers of all clients again. */
-static void agent_restore(struct change *c, const struct copy *stored)
+/* Thunderbird marks its answer to a mailed invitation as the client's job, but sends nothing if the server can schedule. */
+static void agent_correct(const struct itip_meeting *m)
 {
-    const struct itip_meeting *both[] = {stored->meeting, c->now.meeting};
-    if (!ical_param(itip_organizer(stored->meeting), ITIP_AGENT_ONCE).p)
-        return;
-    for (size_t k = 0; k < 2; k++) {
-        for (size_t i = 0; both[k] && i < both[k]->entries.n; i++) {
-            ICAL_EACH_PROPERTY(line, both[k]->entries.slots[i].node, "ORGANIZER") {
-                ical_param_remove(line, "SCHEDULE-AGENT");
-                ical_param_remove(line, ITIP_AGENT_ONCE);
-            }
-        }
+    ICAL_EACH_ENTRY(entry, m->top) {
+        struct ical_node *organizer = ical_property(entry, "ORGANIZER");
+        if (ical_property(entry, "X-MOZ-INVITED-ATTENDEE") && ical_param_is(organizer, "SCHEDULE-AGENT", "CLIENT"))
+            ical_param_remove(organizer, "SCHEDULE-AGENT");
     }
 }
 
 bool change_place(struct change *c, struct copy *twin)
 {
     struct scheduler *s = c->scheduler;
-    agent_restore(c, c->target.version ? &c->old : twin);
-    if (!c->now.meeting)
-        return true;
+    agent_correct(c->now.meeting);
     struct copy target = c->old;
     if (c->target.version && c->write->creates)
         return copy_take_over(c, &target);

@@ -1,7 +1,7 @@
 /* The record of a meeting in its organizer's account (store/meetings.h): what the attendees have been sent, whatever has become of the
  * organizer's copy and of their addresses. On a scheduler.
  *
- * Its name is a hash of the UID. Its value is a version (u8), the SEQUENCE and the digest (u64 each), and the store_dav_account_id of
+ * Its name is a hash of the UID. Its value is a version and is_mailed (u8 each), the SEQUENCE and the digest (u64 each), and the store_dav_account_id of
  * each guest (bytes), which survives restores and moves, or the address of an outsider. */
 #include "base/arena_take.h"
 #include "base/domain_part.h"
@@ -25,6 +25,7 @@ struct record record_read(struct scheduler *s, uint64_t organizer, struct slice 
     r.item.version = item.version;
     struct reader in = {.in = r.value};
     (void)read_u8(&in);
+    r.is_mailed = read_u8(&in);
     r.sequence = read_u64(&in);
     r.digest = read_u64(&in);
     r.guests = in.in;
@@ -97,6 +98,7 @@ void record_write(struct scheduler *s, const struct record *r, const struct itip
     if (!has_records(s))
         return;
     buf_put_u8(&value, VERSION);
+    buf_put_u8(&value, r->is_mailed);
     buf_put_u64(&value, sequence > r->sequence ? sequence : r->sequence);
     buf_put_u64(&value, m ? itip_digest(&s->itip, m) : 0);
     if (m)

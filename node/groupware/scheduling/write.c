@@ -90,8 +90,7 @@ static void as_attendee(struct change *c, const struct itip_meeting *before, str
     bool is_here = is_colleague && copy_find(s, account.id, c->job.uid, 0, &organizer) &&
                    copy_is_organized_by(s, &organizer, &account);
     bool is_room = room_get(s->view, c->job.owner, NULL); /* its organizer must always be told */
-    if (named.address.n == 0 ||
-        (!is_room && (!(itip_is_server_agent(line) || c->is_answer_sent) || (!after && !c->write->replies))))
+    if (named.address.n == 0 || (!is_room && (!itip_is_server_agent(line) || (!after && !c->write->replies))))
         return;
     bool is_gone = is_colleague ? !copy_is_organized_by(s, &c->old, &account) /* the address has a new owner */
                                 : c->old.organizer_id.n > 0 && !copy_organizer_find(s, &c->old, &account);
@@ -217,7 +216,7 @@ static void change_plan(struct change *c)
     struct copy twin;
     (void)copy_find(s, c->job.owner, c->job.uid, w->target.version, &twin);
     bool is_room = room_get(s->view, c->job.owner, NULL);
-    if (w->schedules && !is_room && !change_place(c, &twin)) {
+    if (w->schedules && !is_room && c->now.meeting && !change_place(c, &twin)) {
         plan_check(s, ERR_EXISTS);
         return;
     }

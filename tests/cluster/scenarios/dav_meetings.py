@@ -56,10 +56,12 @@ def accept_before_sync(o):
     o.bob.store(accepted, NEW).ok()
     o.settle()
     same((params(o.ann.copy("early") + o.bob.copy("early"), BOB), methods(o.mail(ANN), "early")), (["ACCEPTED"] * 2, []), "the answer")
-    check("SCHEDULE-AGENT=CLIENT" in o.bob.copy("early"), "Thunderbird would not mail its answer")
-    for answer in "TENTATIVE", "ACCEPTED":
-        o.bob.store(answered(o.bob.copy("early"), BOB, answer)).ok()
-        check("AGENT" not in o.bob.copy("early") and params(o.ann.copy("early"), BOB) == [answer], "a later answer is not sent")
+    check("AGENT" not in o.bob.copy("early"), "later answers would not be sent")
+    mailed(o, FAR, [BOB], "REQUEST", meeting("filed", FAR, [BOB]))
+    for uid in "filed", "unfiled":
+        text = answered(meeting(uid, FAR, [BOB], f"X-MOZ-INVITED-ATTENDEE:mailto:{BOB}"), BOB, "ACCEPTED")
+        o.bob.store(text.replace("ORGANIZER", "ORGANIZER;SCHEDULE-AGENT=CLIENT"), NEW).ok()
+        same([mail[0] for mail in told(o, uid)], ["REPLY"], "the answer that Thunderbird leaves to the server")
     o.bob.put(o.bob.path_of("else"), answered(occurrence("early", ANN, [BOB], "20300114"), BOB, "DECLINED"), NEW).ok()
     same((o.bob.copy("early"), params(o.ann.copy("early"), BOB)), ("", ["ACCEPTED", "DECLINED"]), "one occurrence, at another URL")
     mailed(o, FAR, [BOB], "REQUEST", meeting("unverified", FAR, [BOB], WEEKLY))
@@ -92,6 +94,14 @@ def move_and_undo(o):
         check(expected in o.bob.copy("move"), f"an attendee's undo lacks {expected}")
 
 
+def reused_uid(o):
+    for text, sequence in (meeting("reused", ANN, [BOB]), []), (meeting("reused", ANN, [BOB]), []), (None, ["2"]):
+        stored = text or o.ann.copy("reused")
+        o.ann.http("DELETE", o.ann.path_of("reused"))
+        o.ann.store(stored, NEW).ok()
+        same(re.findall(r"\nSEQUENCE:(\d+)", o.ann.copy("reused")), sequence, "only an undo outranks a cancellation among colleagues")
+
+
 def secretary(o):
     o.ctl("calendar", "share", ANN, CAT, "--delegate", "--access", "write")
     text = answered(meeting("hers", CAT, [CAT, BOB, ROOM, "nobody@example.org"], start="20300301T090000Z"), CAT, "ACCEPTED")
@@ -111,6 +121,7 @@ def former_guests(o):
     o.ctl("user", "add", old, "--password-stdin", text=PASSWORD + "\n")
     for uid in "changed", "deleted":
         o.ann.store(meeting(uid, ANN, [TEAM, old])).ok()
+    Person(o.node, old).store(answered(Person(o.node, old).copy("changed"), old, "ACCEPTED")).ok()
     mailed(o, ANN, [TEAM], "REQUEST", meeting("mailed", ANN, [TEAM]))
     mailed(o, ANN, [TEAM], "REQUEST", meeting("updated", ANN, [TEAM]))
     o.ctl("alias", "remove", TEAM, CAT, "--yes")
@@ -125,6 +136,7 @@ def former_guests(o):
         same(methods(o.mail(CAT), uid), ["CANCEL", "REQUEST"], f"{uid}: a former member's mail")
     renamed, heir = Person(o.node, new), Person(o.node, old)
     check("Secret" in renamed.copy("changed") and "CANCELLED" in renamed.copy("deleted"), "a renamed guest")
+    same(params(renamed.copy("changed"), new), ["ACCEPTED"], "their answer")
     same((methods(o.mail(new), "changed"), methods(o.mail(new), "deleted")), (["REQUEST"] * 2, ["CANCEL", "REQUEST"]), "their mail")
     heir.store(answered(meeting("changed", ANN, [old]), old, "ACCEPTED")).ok()
     o.settle()
@@ -205,6 +217,8 @@ def own_series(o):
     texts = [mail[2] for mail in told(o, "series")]
     check("every week on Monday, Thursday" in texts[0] and "Next meeting: " in texts[0] and "canceled" not in texts[0], texts[0])
     check("are canceled" in texts[2] and "Last meeting: 2030-01-14 13:00 UTC" in texts[2], texts[2])
+    rule("FREQ=WEEKLY;COUNT=2")
+    check("All its remaining meetings are canceled" in told(o, "series")[-1][2], told(o, "series")[-1])
     Jmap(o.node, ANN).call("Preferences/set", values={"interfaceLanguage": "zh"})
     o.ann.store(o.ann.copy("series").replace("DURATION", "STATUS:CANCELLED\r\nCOMMENT:Sorry\r\nDURATION")).ok()
     check("已取消" in told(o, "series")[-1][2] and "留言：Sorry" in told(o, "series")[-1][2], told(o, "series")[-1])
@@ -246,7 +260,8 @@ def reasons(o):
 def run(t):
     office = Office(t, 1, {"sink.example": [("TXT", "v=spf1 ip4:127.0.0.0/8 -all")]})
     office.ctl("settings", "set", "check.trusted", "none")
-    for part in accept_before_sync, move_and_undo, secretary, former_guests, brought_back, outlook, own_series, outside_series, reasons:
+    for part in (accept_before_sync, move_and_undo, reused_uid, secretary, former_guests, brought_back, outlook, own_series,
+                 outside_series, reasons):
         part(office)
         t.say(part.__name__)
     office.cluster.verify()
