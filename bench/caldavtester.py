@@ -64,8 +64,10 @@ def user_add(server: Any, user: str, name: str) -> tuple[str, str, str]:
     else:
         server.apply([{"user": user, "name": name, "password": servers.PASSWORD}])
         client = jmap.Account(server, 0, user, server.tls)  # the suite expects no default reminder in an accepted meeting
-        client.request("/jmap/api", {"using": list(client.request("/.well-known/jmap")["capabilities"]),
-                                     "methodCalls": [["Preferences/set", {"values": {"reminder": ""}}, "0"]]})
+        session = client.request("/.well-known/jmap")
+        call = ["Preferences/set", {"accountId": session["primaryAccounts"][jmap.USING[1]], "values": {"reminder": ""}}, "0"]
+        answer = client.request("/jmap/api", {"using": list(session["capabilities"]), "methodCalls": [call]})
+        jmap.require(answer["methodResponses"][0][0] != "error", f"Preferences/set: {answer}")
         client.http.close()
     principal = href("/dav/principals/", "current-user-principal") + "/"
     calendars = href(principal, 'calendar-home-set xmlns="urn:ietf:params:xml:ns:caldav"')
