@@ -111,5 +111,5 @@ def send_imip(o, author, to, method, text, subject="Meeting", envelope=None, tra
     mail["From"], mail["Subject"], mail["Message-ID"] = author, subject, email.utils.make_msgid(domain="sink.example")
     mail.set_content("See the calendar.")
     mail.add_alternative(text.replace("VERSION:2.0", f"VERSION:2.0\r\nMETHOD:{method}"), subtype="calendar", cte="base64")
-    client = Submit(o.node, author) if "@example." in author and not trace else Smtp(o.node)
+    client = Submit(o.node, author) if re.search(r"[@.]example\.", author) and not trace else Smtp(o.node)
     send(client, envelope or author, to, (trace or "").encode() + mail.as_bytes())

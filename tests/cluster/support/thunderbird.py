@@ -14,10 +14,10 @@ PREFS = {"mail.provider.suppress_dialog_on_startup": True, "mail.spotlight.first
 
 
 class Thunderbird:
-    def __init__(self, directory):
+    def __init__(self, directory, prefs=None):
         port = free_base(2) + 1
         with open(f"{directory}/user.js", "w") as f:
-            for name, value in {**PREFS, "marionette.port": port}.items():
+            for name, value in {**PREFS, **(prefs or {}), "marionette.port": port}.items():
                 f.write(f"user_pref({json.dumps(name)}, {json.dumps(value)});\n")
         with open(f"{directory}/log", "wb") as log:
             self.process = subprocess.Popen(["thunderbird", "--headless", "--no-remote", "--profile", directory, "--marionette", "--remote-allow-system-access"],
@@ -25,7 +25,8 @@ class Thunderbird:
         self.rest, self.asked = b"", 0
         self.sock = wait_for(lambda: self.connect(port), 60, "Thunderbird does not start", every=0.2)
         self.read()
-        self.ask("WebDriver:NewSession", capabilities={"alwaysMatch": {"timeouts": {"script": 120000}}})
+        self.ask("WebDriver:NewSession", capabilities={})
+        self.ask("WebDriver:SetTimeouts", script=120000)
         self.ask("Marionette:SetContext", value="chrome")
 
     @staticmethod
