@@ -100,9 +100,10 @@ static void answers_follow(struct delivery *d, const struct itip_meeting *view)
 {
     for (size_t i = 0; view && i < view->entries.n; i++) {
         struct ical_node *entry = view->entries.slots[i].node;
-        const struct ical_node *old = itip_attendee(entry, d->party, true);
-        if (old && !itip_attendee(entry, d->party, false) && binding_is_lost(&d->organizer.bindings, itip_address(old)))
-            ical_param_set(itip_attendee_ensure(entry, d->party), "PARTSTAT", itip_answer(old));
+        ICAL_EACH_PROPERTY(old, entry, "ATTENDEE")
+            if (itip_party_has(d->party, old, true) && !itip_attendee(entry, d->party, false) &&
+                binding_is_lost(&d->organizer.bindings, itip_address(old)))
+                ical_param_set(itip_attendee_ensure(entry, d->party), "PARTSTAT", itip_answer(old));
     }
 }
 
