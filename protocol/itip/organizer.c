@@ -45,6 +45,7 @@ static void answers_settle(struct itip *t, const struct itip_edit *e, struct ica
                            const struct ical_node *old, bool is_moved)
 {
     struct itip_index stored = itip_attendees(t, is_moved ? NULL : old);
+    bool is_shortened = old && !itip_same(t, entry, old, ITIP_TIMES);
     ICAL_EACH_PROPERTY(attendee, entry, "ATTENDEE") {
         if (!itip_is_server_agent(attendee) || itip_party_has(e->owner, attendee, false))
             continue;
@@ -55,10 +56,10 @@ static void answers_settle(struct itip *t, const struct itip_edit *e, struct ica
             ical_param_is(attendee, "SCHEDULE-FORCE-SEND", "REQUEST") && itip_answer_is(attendee, "NEEDS-ACTION");
         if (is_ours && !asks_again && !slice_ieq(itip_answer(attendee), itip_answer(was)))
             ical_param_set(attendee, "PARTSTAT", itip_answer(was));
-        if (is_moved) {
+        if (is_moved || (is_shortened && itip_answer_is(attendee, "NEEDS-ACTION")))
             ical_param_set(attendee, "RSVP", SLICE_LITERAL("TRUE"));
+        if (is_moved)
             ical_param_remove(attendee, ITIP_MAIL_STAMP);
-        }
         param_copy(attendee, was, "SCHEDULE-STATUS");
         param_copy(attendee, was, ITIP_MAIL_STAMP);
     }
