@@ -93,6 +93,8 @@ uint64_t itip_highest_sequence(const struct itip_meeting *m);
 
 bool itip_recurs(const struct ical_node *entry);
 size_t itip_instances(struct itip *t, const struct ical_node *top, int64_t from_s, struct ical_instance **instances_r);
+/* Whether the master's rules have this occurrence, or cannot be evaluated. */
+bool itip_produces(struct itip *t, const struct itip_meeting *m, int64_t key);
 /* Whether both masters have this occurrence at the same time. Exclusions do not count. */
 bool itip_keeps(struct itip *t, const struct itip_meeting *before, const struct itip_meeting *after, int64_t key);
 /* Whether the new master has an occurrence that the old one lacks, and so needs new answers. The past counts only if no occurrence

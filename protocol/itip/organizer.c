@@ -29,6 +29,20 @@ static void overrides_restore(struct itip *t, const struct itip_edit *e)
     itip_reindex(t, e->after);
 }
 
+/* An occurrence that returns to the series gets an override, so that only its answers are reset. */
+static void returns_detach(struct itip *t, const struct itip_edit *e)
+{
+    for (size_t i = 0; i < e->before->excluded.n; i++) {
+        const struct itip_slot *id = &e->before->excluded.slots[i];
+        bool returns = id->key + ICAL_DAY_S > t->now_s && !itip_find(&e->after->entries, id->key) &&
+                       (i == 0 || id->key != id[-1].key);
+        struct ical_node *entry = returns ? itip_derive(t, e->after, id->node) : NULL;
+        if (entry && itip_produces(t, e->after, id->key))
+            ical_append(e->after->top, entry);
+    }
+    itip_reindex(t, e->after);
+}
+
 /* Members of a list get a line of their own when they answer. */
 static void members_restore(struct itip *t, struct ical_node *entry, const struct ical_node *old)
 {
@@ -70,7 +84,8 @@ static void sequence_settle(struct itip *t, const struct itip_edit *e, struct ic
                             const struct ical_node *old, bool is_moved)
 {
     bool is_shortened =
-        entry == e->after->master && (itip_excludes_more(e->after, e->before) || !itip_same(t, entry, old, ITIP_TIMES));
+        entry == e->after->master && (itip_excludes_more(e->after, e->before) ||
+                                      itip_excludes_more(e->before, e->after) || !itip_same(t, entry, old, ITIP_TIMES));
     uint64_t least =
         itip_sequence(old) + (is_moved || is_shortened || itip_is_canceled(entry) != itip_is_canceled(old));
     if (itip_sequence(entry) < least)
@@ -101,11 +116,16 @@ void itip_organizer_edit(struct itip *t, const struct itip_edit *e)
 {
     if (e->merges && e->before)
         overrides_restore(t, e);
+    bool is_same_rule = e->before && itip_same(t, e->before->master, e->after->master, ITIP_TIMES);
+    if (is_same_rule && !e->least_sequence)
+        returns_detach(t, e);
     ICAL_EACH_ENTRY(entry, e->after->top) {
         const struct ical_node *old = itip_occurrence(t, e->before, itip_id(entry));
-        bool is_moved =
-            e->least_sequence || (old && (entry == e->after->master ? itip_adds(t, e->before, e->after, true)
-                                                                    : !itip_same(t, entry, old, ITIP_TIMES)));
+        bool returns = !old && is_same_rule && itip_find(&e->before->excluded, itip_key(t, itip_id(entry)));
+        old = returns ? e->before->master : old;
+        bool is_moved = e->least_sequence || returns ||
+                        (old && (entry == e->after->master ? itip_adds(t, e->before, e->after, !is_same_rule)
+                                                           : !itip_same(t, entry, old, ITIP_TIMES)));
         if (e->merges)
             members_restore(t, entry, old);
         answers_settle(t, e, entry, old, is_moved);

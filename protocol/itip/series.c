@@ -41,6 +41,11 @@ static const struct ical_instance *instance_find(struct itip *t, const struct it
     return s->n ? bsearch(&start, s->instances, s->n, sizeof *s->instances, start_compare) : NULL;
 }
 
+bool itip_produces(struct itip *t, const struct itip_meeting *m, int64_t key)
+{
+    return series_of(t, m)->n == 0 || instance_find(t, m, key);
+}
+
 bool itip_keeps(struct itip *t, const struct itip_meeting *before, const struct itip_meeting *after, int64_t key)
 {
     if (itip_same(t, before->master, after->master, ITIP_TIMES))

@@ -200,12 +200,15 @@ void itip_text_write(struct itip *t, const struct itip_mail *mail, struct buf *o
     bool invites = itip_method_of(mail->message) == ITIP_REQUEST;
     for (size_t i = 0; m && i < m->entries.n; i++) {
         const struct ical_node *entry = m->entries.slots[i].node;
-        if (invites && itip_id(entry) &&
+        bool returns = invites && mail->before && itip_find(&mail->before->excluded, m->entries.slots[i].key);
+        if (invites && !returns && itip_id(entry) &&
             itip_same(t, entry, itip_derive(t, m, itip_id(entry)), ITIP_TIMES | ITIP_TEXTS))
             continue; /* it only holds answers */
         itip_subject_write(mail, entry, out);
         buf_append_str(out, "\n\n");
         line_write(x, "Note: ", "留言：", ical_text(ical_property(entry, "COMMENT")));
+        if (returns)
+            say(x, "This meeting was canceled, but takes place after all.\n", "此会议曾被取消，现恢复举行。\n");
         if (invites)
             changes_write(t, x, mail->before, m, entry);
         time_write(x, "Only the occurrence of: ", "仅此一次：", itip_id(entry), NULL);
@@ -235,7 +238,7 @@ void itip_failure_write(enum itip_language language, enum itip_failure failure, 
 {
     static const char *const sentences[ITIP_FAILURES][2] = {
         [ITIP_ROOM_TAKEN] = {"The room has declined. It is already booked on ", "会议室已拒绝。以下时间已被预订："},
-        [ITIP_ROOM_TOO_LONG] = {"The room has declined. Its longest booking, in minutes, is ",
+        [ITIP_ROOM_TOO_LONG] = {"The room has declined. The most minutes that it can be booked for: ",
                                 "会议室已拒绝。最长预订时间（分钟）："},
         [ITIP_ROOM_CLOSED] = {"The room has declined. It takes no new bookings.", "会议室已拒绝。它不接受新的预订。"},
         [ITIP_ROOM_UNAVAILABLE] = {"The room has declined. Its calendar cannot take this booking.",

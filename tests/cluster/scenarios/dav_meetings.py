@@ -224,6 +224,17 @@ def own_series(o):
     check("已取消" in told(o, "series")[-1][2] and "留言：Sorry" in told(o, "series")[-1][2], told(o, "series")[-1])
 
 
+def returned_occurrence(o):
+    text = meeting("returns", CAT, [BOB, FAR], WEEKLY)
+    o.cat.store(text).ok()
+    o.bob.store(answered(o.bob.copy("returns"), BOB, "ACCEPTED")).ok()
+    for version in text.replace(WEEKLY, WEEKLY + "\r\nEXDATE:20300114T090000Z,20300115T090000Z"), text:
+        o.cat.store(version).ok()
+    same(params(o.bob.copy("returns"), BOB), ["ACCEPTED", "NEEDS-ACTION"], "the series, and the occurrence whose deletion is undone")
+    mails = told(o, "returns")
+    check([mail[:2] for mail in mails] == [("REQUEST", 0), ("CANCEL", 1), ("REQUEST", 2)] and "after all" in mails[2][2], mails)
+
+
 def outside_series(o):
     def rule():
         return re.findall(r"RRULE:(\S+)|RECURRENCE-ID:(\d{8})", o.bob.copy("theirs"))
@@ -243,7 +254,7 @@ def reasons(o):
         o.bob.store(meeting(uid, BOB, [ROOM, FAR], "LOCATION:" + "x" * 300, start="20300601T090000Z", duration=duration)).ok()
         return "".join(notices(o, BOB, uid))
     o.ctl("room", "set", ROOM, "--max-minutes", "90")
-    check("in minutes, is 90" in book("long", "PT2H"), "too long")
+    check("booked for: 90" in book("long", "PT2H"), "too long")
     same(book("fine", "PT1H"), "", "a meeting without a failure")
     o.ctl("room", "set", ROOM, "--booking", "closed")
     check("no new bookings" in book("closed", "PT1H"), "closed")
@@ -261,7 +272,7 @@ def run(t):
     office = Office(t, 1, {"sink.example": [("TXT", "v=spf1 ip4:127.0.0.0/8 -all")]})
     office.ctl("settings", "set", "check.trusted", "none")
     for part in (accept_before_sync, move_and_undo, reused_uid, secretary, former_guests, brought_back, outlook, own_series,
-                 outside_series, reasons):
+                 returned_occurrence, outside_series, reasons):
         part(office)
         t.say(part.__name__)
     office.cluster.verify()

@@ -65,7 +65,7 @@ static void an_organizer_sends_only_what_has_changed(void **state)
         {SERIES(YES), LATE_SERIES(YES), "all 1 N", "all 1 N", ""},
         {SERIES(YES), SERIES(YES) LATE_SECOND(YES), "all 0 A, one 1 N", "one 1 N", ""},
         {SERIES(YES), SERIES(YES NO_SECOND), "all 1 A gap", "", "one 1 A off"},
-        {SERIES(YES NO_SECOND), SERIES(YES), "all 1 N", "all 1 N", ""},
+        {SERIES(YES NO_SECOND), SERIES(YES), "all 1 A, one 1 N", "all 1 A, one 1 N", ""},
         {SERIES(YES) SECOND(NO), SERIES(ASKED), "all 0 A, one 0 D", "", ""},
         {SERIES(YES) LATE_SECOND(YES "SEQUENCE:1\n"), SERIES(YES), "all 2 A", "all 2 A", ""},
         {SERIES(YES), SERIES(OTHER), "all 0 N", "", "all 0 A off"},

@@ -94,7 +94,7 @@ static void gateway_results(void **state)
         PASS HOP NONE FROM,
         FIELD("DKIM=Pass(x)header.d=\"Example.COM\"") FROM,
         FIELD(" spf=pass smtp.mailfrom=\"a=b@example.com\"") FROM,
-        "Authentication-Results: mx.example.org/4F2 1; dmarc=pass header.from=example.com\r\n" FROM,
+        ("Authentication-Results: mx.example.org/4F2 1; dmarc=pass header.from=example.com\r\n" FROM),
     };
     static const char *const failing[] = {
         HOP FROM,
