@@ -118,7 +118,7 @@ static void series_write(struct itip *t, const struct text *x, const struct itip
     else
         say(x, "on the dates in the attached calendar", "日期见所附日历");
     buf_append_byte(x->out, '\n');
-    struct ical_node **entries = (struct ical_node **)arena_alloc(t->arena, m->entries.n * sizeof *entries);
+    struct ical_node **entries = arena_alloc(t->arena, m->entries.n * sizeof(void *));
     size_t n = 0;
     ICAL_EACH_ENTRY(entry, m->top)
         entries[n++] = entry;

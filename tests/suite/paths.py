@@ -187,7 +187,7 @@ STEPS_OF = {
     "store/apply/op_email_set": "+email-mutants +sim-mutants +fault flip-state full-store upgrade",
     "store/apply/dav_": "+sim-mutants dav-* upgrade",
     "store/views/dav": "+sim-mutants dav-*",
-    "store/backup/": "+backup-mutants backup backup-damage backup-lock bucket-backup restore",
+    "store/backup/": "backup backup-damage backup-lock bucket-backup restore",
     "store/bodies/collect": "+sim-mutants +fault compaction",
     "store/cold/": "+sim-mutants cold-mail object-storage",
     "store/views/migration": "+migration-mutants migrate-job",

@@ -48,7 +48,7 @@ export class RoomField {
   request = { key: "", answer: Promise.resolve(new Map()) };
   asked = 0;
   select = field({ name: "room", type: "select", label: t("Room") });
-  verdicts = h("div", { class: "room-verdicts", role: "status" });
+  verdicts = h("div", { "class": "room-verdicts", "aria-live": "polite" });
 
   /**
    * @param {(horizon: number) => {wanted: Slot[], stored: Slot[]}} slots of the event as it would be saved, and as it is. It throws if they are not known
