@@ -65,7 +65,8 @@ void mailed_apply(struct scheduler *s, const struct schedule_job *job, struct co
     struct record record = record_read(s, c->account.id, job->uid);
     uint64_t sequence = itip_highest_sequence(message);
     bool cancels = itip_method_of(message->top) == ITIP_CANCEL;
-    if (!copy_is_writable(s, c) || itip_has_client_agent(c->meeting) ||
+    bool is_hidden = c->item.flags & DAV_ITEM_PRIVATE && job->actor != c->account.id; /* from a delegate */
+    if (is_hidden || !copy_is_writable(s, c) || itip_has_client_agent(c->meeting) ||
         (c->item.version ? !copy_is_organized_by(s, c, &c->account) : sequence < record.sequence))
         return;
     const struct itip_party *owner = party_make(s, &c->account, message, c->meeting, NULL);

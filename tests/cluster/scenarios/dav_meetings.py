@@ -113,6 +113,10 @@ def secretary(o):
         same(["nobody@example.org: Not sent" in text for text in notices(o, user, "hers")], [True], f"what {user} is told")
     o.cat.store(meeting("own", CAT, [BOB])).ok()
     same(o.cat.put(o.ann.path_of("own"), o.cat.copy("own")).status, 403, "her own meeting, moved to his calendar")
+    for uid, lines, summary in ("open", [], "Mailed"), ("private", ["CLASS:PRIVATE"], "Meeting"):
+        o.ann.store(meeting(uid, ANN, [BOB], *lines)).ok()
+        mailed(o, CAT, [BOB], "REQUEST", meeting(uid, ANN, [BOB], "SEQUENCE:1", summary="Mailed"))
+        check(f"SUMMARY:{summary}" in o.ann.copy(uid), f"the {uid} meeting after her mail")
     o.ctl("calendar", "unshare", ANN, CAT)
 
 
