@@ -20,6 +20,7 @@
 #define PROBLEM_OUT_OF_SERVICE "out-of-service"
 #define PROBLEM_SELF_TEST "self-test-failing"
 #define PROBLEM_CONFIG_DIFFERS "config-differs"
+#define PROBLEM_SHARED_ADDRESS "shared-address"
 #define PROBLEM_REPLICAS_DIFFER "replicas-differ"
 #define PROBLEM_CERTIFICATE_SELF_SIGNED "certificate-self-signed"
 #define PROBLEM_CERTIFICATE_VALIDITY "certificate-validity"

@@ -45,6 +45,7 @@ struct config {
     char *http_listen; /* NULL: none */
     bool http_admin;   /* that port also serves the admin console and the API */
     char *tls_certificate, *tls_key;
+    char *shared_address; /* of the load balancers on the nodes, separated by spaces; NULL: this node runs none */
     char tls_names[CONFIG_TLS_MAX][64]; /* of [tls NAME], whose files are these */
     struct tls_files tls_more[CONFIG_TLS_MAX];
     unsigned tls_more_n;

@@ -14,6 +14,7 @@
 
 #include <jansson.h>
 
+struct node_configs;
 struct readiness;
 
 /* All that this points to outlives the readiness. */
@@ -41,6 +42,8 @@ bool readiness_has_compared(struct readiness *r, unsigned voters_reachable);
 const char *readiness_why_not(const struct readiness *r, enum duty d);
 /* Appends the notices about the configuration of all members. */
 void readiness_notices(const struct readiness *r, json_t *notices);
+/* The configurations and results of this node and of the members that it has heard from. Valid until the loop turns. */
+void readiness_configs(const struct readiness *r, struct node_configs *all_r);
 /* After SIGHUP, as config_file_reloaded. Returns what is not in effect, or "". */
 const char *readiness_reloaded(struct readiness *r, const struct config *fresh, bool has_tls);
 
