@@ -129,6 +129,7 @@ floor(node replication protocol PkgConfig::SYSTEMD PkgConfig::ARGON2 PkgConfig::
 include(node/frontend/http/assets.cmake)
 target_sources(node PRIVATE $<TARGET_OBJECTS:assets>)
 floor(ctl protocol PkgConfig::ZLIB PkgConfig::LZ4 PkgConfig::ZSTD)
+include(ctl/manual_pages.cmake)
 add_executable(maild node/main.c)
 target_link_libraries(maild PRIVATE node)
 add_executable(mailctl ctl/main.c)

@@ -3,6 +3,7 @@
 #include "base/split.h"
 #include "ctl/help.h"
 #include "ctl/options.h"
+#include "ctl/spellings.h"
 
 static void offer(struct slice word, const char *begun, struct buf *out)
 {
@@ -14,16 +15,16 @@ static void offer(struct slice word, const char *begun, struct buf *out)
     buf_append_byte(out, '\n');
 }
 
-/* group "": the first words of all verbs; else the next ones of a group's. */
-static void verbs_offer(const char *group, const char *begun, struct buf *out)
+/* group "": the first words of all verbs; else the next ones of a group's. `others`: in their other spellings. */
+static void verbs_offer(const char *group, const char *begun, bool others, struct buf *out)
 {
     struct slice before = {0};
     size_t n = strlen(group);
 
     for (size_t i = 0; i < admin_verb_n; i++) {
-        const char *name = admin_verbs[i].name;
+        const char *name = others ? admin_verbs[i].name : spelling_listed(&admin_verbs[i]);
         struct slice rest = slice_from(slice_str(name), n ? n + 1 : 0), word = slice_word(&rest);
-        if ((n > 0 && (strncmp(name, group, n) != 0 || name[n] != ' ')) || slice_eq(word, before))
+        if (!name || (n > 0 && (strncmp(name, group, n) != 0 || name[n] != ' ')) || slice_eq(word, before))
             continue;
         offer(word, begun, out);
         before = word;
@@ -45,7 +46,7 @@ static void options_offer(const struct admin_verb *verb, const char *begun, stru
 {
     struct buf usage = {0};
 
-    help_usage(verb, &usage);
+    help_usage(verb, verb->name, &usage);
     buf_append_str(&usage, " --json --timeout --socket --help");
     buf_append_str(&usage, verb->preview ? " --time-zone --preview" : " --time-zone");
     for (struct slice rest = buf_slice(&usage); rest.n > 0;) {
@@ -87,7 +88,9 @@ void complete_write(int argc, char **argv, struct buf *out)
     bool waits_for_value = options_parse(argc > 1 ? argc - 1 : 1, argv, &o, &ignored) != 0;
 
     if (!o.verb && !waits_for_value) {
-        verbs_offer(o.verb_text, begun, out);
+        verbs_offer(o.name, begun, false, out);
+        if (buf_len(out) == 0)
+            verbs_offer(o.name, begun, true, out);
     } else if (o.verb && begun[0] == '-' && !waits_for_value) {
         options_offer(o.verb, begun, out);
     } else if (o.verb) {

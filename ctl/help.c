@@ -3,6 +3,7 @@
 #include "base/split.h"
 #include "ctl/connection.h"
 #include "ctl/options.h"
+#include "ctl/spellings.h"
 
 #include <stdio.h>
 
@@ -69,8 +70,7 @@ void help_wrap(struct slice text, struct buf *out)
     }
 }
 
-/* A list item whose text is `text` followed by `more`. The term is padded to `width`. */
-static void item_write(int width, const char *term, const char *text, const char *more, struct buf *out)
+void help_item(int width, const char *term, const char *text, const char *more, struct buf *out)
 {
     struct buf line = {0};
 
@@ -79,16 +79,15 @@ static void item_write(int width, const char *term, const char *text, const char
     buf_close(&line);
 }
 
-static void verb_line(const struct admin_verb *verb, struct buf *out)
+void help_line(int width, const char *command, struct buf *out)
 {
-    size_t width = 0;
+    const struct admin_verb *verb = spelling_find(command);
 
-    for (size_t i = 0; i < admin_verb_n; i++)
-        width = strlen(admin_verbs[i].name) > width ? strlen(admin_verbs[i].name) : width;
-    item_write((int)width, verb->name, verb->summary, "", out);
+    ENSURE(verb);
+    help_item(width, command, verb->summary, "", out);
 }
 
-static void options_write(struct buf *out)
+void help_options(struct buf *out)
 {
     help_wrap(SLICE_LITERAL(
                   "Options for every command:\n"
@@ -102,70 +101,48 @@ static void options_write(struct buf *out)
                   "(default 300)\n"
                   "  --time-zone ZONE    print and take times in this zone: Asia/Singapore, +08:00, UTC or local "
                   "(default: print them in the zone of the setting time_zone, and take them in UTC)\n"
-                  "  --preview           where a command supports it: show what it would destroy and whom it would "
-                  "lock out, and change nothing\n"
+                  "  --preview           where a command supports it: show what it would do, or what it would "
+                  "destroy and whom it would lock out, and change nothing\n"
                   "  --yes, -y           do not ask for confirmation\n"
                   "  --help, -h          show help for the command, with examples\n"
                   "  --version           print mailctl's version\n"),
               out);
 }
 
-static void exits_write(struct buf *out)
-{
-    buf_append_str(out, "Exit status:\n"
-                        "  0  success\n"
-                        "  1  failure\n"
-                        "  2  usage error\n"
-                        "  3  not found\n"
-                        "  4  unavailable: maild is not running, or no leader or quorum; try again\n"
-                        "  5  refused: not permitted, already exists, or you answered no\n");
-}
-
-void help_all(struct buf *out)
-{
-    buf_append_str(out, "mailctl: administer a Merlion mail cluster through the local maild.\n\n"
-                        "Usage: mailctl COMMAND [ARGUMENTS] [OPTIONS]\n\nCommands:\n");
-    for (size_t i = 0; i < admin_verb_n; i++)
-        verb_line(&admin_verbs[i], out);
-    buf_append_str(out, "\nRun mailctl COMMAND --help for details and examples.\n\n"
-                        "First steps on a new cluster:\n"
-                        "  mailctl cluster init\n"
-                        "  mailctl domain add example.org\n"
-                        "  mailctl user add ann@example.org\n"
-                        "  mailctl member add n2 mail2.example.org:7450\n\n");
-    options_write(out);
-    buf_append_byte(out, '\n');
-    exits_write(out);
-}
-
+/* Lists the group's commands by the names that the help teaches, or else the chosen forms of its other spellings. */
 bool help_group(const char *group, struct buf *out)
 {
-    size_t n = strlen(group);
-    bool any = false;
+    const size_t n = strlen(group), start = buf_len(out);
 
-    for (size_t i = 0; i < admin_verb_n; i++) {
-        const struct admin_verb *v = &admin_verbs[i];
-        if (n == 0 || strncmp(v->name, group, n) != 0 || v->name[n] != ' ')
-            continue;
-        if (!any)
-            buf_printf(out, "Subcommands of %s:\n", group);
-        any = true;
-        verb_line(v, out);
-    }
-    if (any)
+    for (int others = 0; others < 2 && buf_len(out) == start; others++)
+        for (const struct admin_verb *v = admin_verbs; v < admin_verbs + admin_verb_n; v++) {
+            const char *name = others ? v->name : spelling_listed(v);
+            if (!name || strncmp(name, group, n) != 0 || name[n] != ' ')
+                continue;
+            if (buf_len(out) == start)
+                buf_printf(out, others ? "The subcommands of %s are other spellings of:\n" : "Subcommands of %s:\n",
+                           group);
+            help_line(HELP_COMMAND_WIDTH, spelling_chosen(v), out);
+        }
+    if (buf_len(out) > start)
         buf_printf(out, "\nRun mailctl %s COMMAND --help for details and examples.\n", group);
-    return any;
+    return buf_len(out) > start;
 }
 
-void help_usage(const struct admin_verb *verb, struct buf *out)
+static void option_taught(const struct admin_verb *verb, const struct admin_arg *a, char *out, size_t n)
+{
+    option_name(strcmp(a->name, "dry_run") == 0 && spelling_preview_is_dry_run(verb) ? "preview" : a->name, out, n);
+}
+
+void help_usage(const struct admin_verb *verb, const char *command, struct buf *out)
 {
     char name[64], option[64];
 
-    buf_printf(out, "mailctl %s", verb->name);
+    buf_printf(out, "mailctl %s", command);
     for (const struct admin_arg *a = verb->args; a < verb->args + ADMIN_ARGS_MAX && a->name; a++) {
         const char *open = a->required ? "" : "[", *close = a->required ? "" : "]";
         placeholder_name(a->name, name, sizeof(name));
-        option_name(a->name, option, sizeof(option));
+        option_taught(verb, a, option, sizeof(option));
         if (a->inner)
             continue;
         if (a->type == ADMIN_TOKEN)
@@ -201,14 +178,14 @@ static void arguments_write(const struct admin_verb *verb, struct buf *out)
         else if (a->positional)
             placeholder_name(a->name, name, sizeof(name));
         else
-            option_name(a->name, name, sizeof(name));
+            option_taught(verb, a, name, sizeof(name));
         snprintf(choices, sizeof(choices), "; one of: %s", a->choices ? a->choices : "");
-        item_write(ARGUMENT_WIDTH, name, a->help, a->choices ? choices : "", &list);
+        help_item(ARGUMENT_WIDTH, name, a->help, a->choices ? choices : "", &list);
     }
     if (verb->wait)
-        item_write(ARGUMENT_WIDTH, "--wait", "wait ", verb->wait, &list);
+        help_item(ARGUMENT_WIDTH, "--wait", "wait ", verb->wait, &list);
     if (strcmp(verb->name, "status") == 0)
-        item_write(ARGUMENT_WIDTH, "--watch", "refresh every second until interrupted", "", &list);
+        help_item(ARGUMENT_WIDTH, "--watch", "refresh every second until interrupted", "", &list);
     if (buf_len(&list) > 0) {
         buf_append_str(out, "\nArguments:\n");
         buf_append_slice(out, buf_slice(&list));
@@ -227,8 +204,7 @@ static void indented(const char *lines, struct buf *out)
     }
 }
 
-/* Replaces each Markdown link, [text](target), by its text. */
-static void links_strip(const char *text, struct buf *out)
+void help_links_strip(const char *text, struct buf *out)
 {
     for (const char *middle, *end; (middle = strstr(text, "](")) && (end = strchr(middle, ')')); text = end + 1) {
         const char *open = memrchr(text, '[', (size_t)(middle - text));
@@ -240,13 +216,15 @@ static void links_strip(const char *text, struct buf *out)
     buf_append_str(out, text);
 }
 
-void help_verb(const struct admin_verb *verb, struct buf *out)
+void help_verb(const struct admin_verb *verb, const char *command, struct buf *out)
 {
     buf_printf(out, "%s.\n\nUsage: ", verb->summary);
-    help_usage(verb, out);
+    help_usage(verb, command, out);
+    if (strcmp(command, spelling_chosen(verb)) != 0)
+        buf_printf(out, "\nThe manual uses `mailctl %s` for this task.\n", spelling_chosen(verb));
     if (verb->about[0]) {
         struct buf about = {0};
-        links_strip(verb->about, &about);
+        help_links_strip(verb->about, &about);
         buf_append_byte(out, '\n');
         help_wrap(buf_slice(&about), out);
         buf_close(&about);
@@ -257,7 +235,7 @@ void help_verb(const struct admin_verb *verb, struct buf *out)
     if (verb->manual)
         buf_printf(out, "\nSee also: /usr/share/doc/merlion/%s\n", verb->manual);
     buf_append_byte(out, '\n');
-    options_write(out);
+    help_options(out);
     if (verb->args[0].name && verb->args[0].positional)
         buf_append_str(out, "\nPositional arguments can also be given as options: --NAME VALUE.\n");
 }

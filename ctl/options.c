@@ -1,5 +1,6 @@
 #include "ctl/options.h"
 
+#include "ctl/spellings.h"
 #include "protocol/admin/duration.h"
 #include "protocol/admin/size.h"
 
@@ -106,8 +107,7 @@ static json_t *path_absolute(const char *text)
     return json_sprintf("%s/%s", here, text);
 }
 
-/* One character was added, left out or replaced, or two neighbors were swapped. */
-static bool is_misspelling(const char *text, const char *word)
+bool is_misspelling(const char *text, const char *word)
 {
     while (*text && *text == *word)
         text++, word++;
@@ -123,8 +123,8 @@ static int misspelling_refuse(const struct admin_verb *verb, const char *path, s
     enum { SUBCOMMAND_MIN = 5 };
     const size_t n = strlen(verb->name);
 
-    for (size_t i = 0; i < admin_verb_n; i++) {
-        const char *name = admin_verbs[i].name;
+    for (size_t i = 0; i < 2 * admin_verb_n; i++) { /* in both spellings */
+        const char *name = i % 2 ? admin_verbs[i / 2].name : spelling_chosen(&admin_verbs[i / 2]);
         if (strlen(name) > n + SUBCOMMAND_MIN && strncmp(name, verb->name, n) == 0 && name[n] == ' ' &&
             is_misspelling(path, name + n + 1) && access(path, F_OK) != 0)
             return err_set(detail, ERR_INVALID, "did you mean mailctl %s? For a new directory, write ./%s", name, path);
@@ -228,16 +228,18 @@ static int verb_option(struct options *o, struct words *w, const char *name, con
     return ERR_NOTFOUND;
 }
 
+static void name_set(struct options *o, const struct words *w, unsigned n)
+{
+    o->name[0] = '\0';
+    for (size_t i = 0, at = 0; i < n && i < w->n; i++, at = strlen(o->name))
+        (void)snprintf(o->name + at, sizeof(o->name) - at, "%s%s", i > 0 ? " " : "", w->word[i]);
+}
+
 static void verb_look(struct options *o, const struct words *w)
 {
-    char name[64];
-
-    for (unsigned n = 3; n >= 1 && !o->verb; n--) {
-        if (w->n < n)
-            continue;
-        snprintf(name, sizeof(name), "%s%s%s%s%s", w->word[0], n > 1 ? " " : "", n > 1 ? w->word[1] : "",
-                 n > 2 ? " " : "", n > 2 ? w->word[2] : "");
-        o->verb = admin_verb_find(name);
+    for (unsigned n = w->n < 3 ? w->n : 3; n >= 1 && !o->verb; n--) {
+        name_set(o, w, n);
+        o->verb = spelling_find(o->name);
     }
 }
 
@@ -281,6 +283,10 @@ static int option_take(struct options *o, struct words *w, struct err_detail *de
     bool *on = after ? NULL : switch_find(o, name);
     if (on) {
         *on = true;
+        return 0;
+    }
+    if (o->help && w->n == 0 && strcmp(word, "--all") == 0) {
+        o->all = true;
         return 0;
     }
     if (strcmp(name, "--socket") == 0)
@@ -365,18 +371,21 @@ int options_parse(int argc, char **argv, struct options *o, struct err_detail *d
         } else if (w.n == sizeof(w.word) / sizeof(w.word[0])) {
             return err_set(detail, ERR_INVALID, "too many arguments");
         } else if (w.n == 0 && !only_words && strcmp(argv[w.at], "help") == 0) {
-            o->help = true;
+            o->help = o->search = true;
         } else {
             w.word[w.n++] = argv[w.at];
         }
     }
     verb_look(o, &w);
     if (!o->verb) {
-        snprintf(o->verb_text, sizeof(o->verb_text), "%s%s%s", w.n > 0 ? w.word[0] : "", w.n > 1 ? " " : "",
-                 w.n > 1 ? w.word[1] : "");
+        name_set(o, &w, o->search ? w.n : 2);
         return 0;
     }
-    return positionals_take(o, &w, words_count(o->verb->name), detail);
+    if (o->preview && spelling_preview_is_dry_run(o->verb)) {
+        o->preview = false;
+        json_object_set_new(o->args, "dry_run", json_true());
+    }
+    return positionals_take(o, &w, words_count(o->name), detail);
 }
 
 void options_close(struct options *o)
@@ -394,9 +403,9 @@ int options_check(const struct options *o, struct err_detail *detail)
     if (o->watch && strcmp(v->name, "status") != 0)
         return err_set(detail, ERR_INVALID, "--watch is only valid with status");
     if (o->preview && !v->preview)
-        return err_set(detail, ERR_INVALID, "%s does not support --preview", v->name);
+        return err_set(detail, ERR_INVALID, "%s does not support --preview", o->name);
     if (o->wait && !v->wait)
-        return err_set(detail, ERR_INVALID, "%s does not support --wait", v->name);
+        return err_set(detail, ERR_INVALID, "%s does not support --wait", o->name);
     for (const struct admin_arg *a = v->args; a < v->args + ADMIN_ARGS_MAX && a->name; a++) {
         const json_t *value = json_object_get(o->args, a->name);
         placeholder_name(a->name, name, sizeof(name));

@@ -25,8 +25,9 @@ struct options {
     const char *server, *ca_file, *token_file; /* server NULL: the socket is used */
     struct buf token;                          /* for the server, with a NUL */
     bool json, yes, password_stdin, wait, watch, preview, help, version;
+    bool search, all; /* `mailctl help`, which searches if the words are no command; its --all */
     unsigned timeout_s;
-    char verb_text[64];            /* the words given, when verb is NULL */
+    char name[64];                 /* the command as it was spelled; when verb is NULL, the words given */
     const struct admin_verb *verb; /* NULL: none, or only the first word of one */
     json_t *args;                  /* without passwords */
     const char *warning;           /* about a deprecated or doubtful form that was used, or NULL */
@@ -37,6 +38,9 @@ int options_parse(int argc, char **argv, struct options *o, struct err_detail *d
 void options_close(struct options *o);
 /* Required arguments that are still missing: ERR_INVALID with detail. Passwords do not count. */
 int options_check(const struct options *o, struct err_detail *detail);
+
+/* One character was added, left out or replaced, or two neighbors were swapped. */
+bool is_misspelling(const char *text, const char *word);
 
 /* "--catch-all" for "catch_all", "ADDRESS" for "address". */
 void option_name(const char *arg, char *out, size_t n);

@@ -148,7 +148,7 @@ int token_read(bool for_pairing, struct buf *out, struct err_detail *detail)
     if (n > 0)
         return 0;
     return err_set(detail, ERR_INVALID, "no %s token was entered: mailctl %s prints one",
-                   for_pairing ? "pairing" : "join", for_pairing ? "pair invite" : "member add");
+                   for_pairing ? "pairing" : "join", for_pairing ? "pair invite" : "node add");
 }
 
 bool prompt_is_interactive(void)

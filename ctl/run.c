@@ -10,9 +10,11 @@
 #include "ctl/connection.h"
 #include "ctl/file_arguments.h"
 #include "ctl/help.h"
+#include "ctl/overview.h"
 #include "ctl/preview.h"
 #include "ctl/prompt.h"
 #include "ctl/remote_options.h"
+#include "ctl/search.h"
 #include "ctl/show.h"
 #include "ctl/sieve.h"
 #include "ctl/time_zone.h"
@@ -68,7 +70,7 @@ static enum ctl_exit fail(const struct options *o, int code, const char *error, 
     if (o->json) {
         admin_error_write(code, error, hint, &line);
     } else {
-        buf_printf(&line, "mailctl: %s%s", o->verb ? o->verb->name : "", o->verb ? ": " : "");
+        buf_printf(&line, "mailctl: %s%s", o->verb ? o->name : "", o->verb ? ": " : "");
         show_message(o->verb, slice_str(error), &line);
         buf_append_byte(&line, '\n');
         if (hint && hint[0]) {
@@ -88,7 +90,7 @@ static const char *hint_of(const struct options *o, int code)
     if (exit_of_error(code) == CTL_UNAVAILABLE)
         return "See mailctl status: a quorum (a majority of the voters) must be reachable.";
     if (code == ERR_NOTFOUND && !command_is_about_backup(o)) /* those errors say what is missing */
-        return "Check the name with mailctl domain list, user list, alias list or member list.";
+        return "Check the name with mailctl domain list, user list, alias list or node list.";
     return NULL;
 }
 
@@ -122,8 +124,22 @@ static enum ctl_exit usage(const struct options *o, const char *error)
     if (o->verb)
         buf_append_str(&hint, "Usage: ");
     if (o->verb)
-        help_usage(o->verb, &hint);
-    buf_printf(&hint, "See mailctl %s%s--help", o->verb ? o->verb->name : "", o->verb ? " " : "");
+        help_usage(o->verb, o->name, &hint);
+    buf_printf(&hint, "See mailctl %s%s--help", o->verb ? o->name : "", o->verb ? " " : "");
+    buf_append_byte(&hint, '\0');
+    enum ctl_exit code = fail(o, ERR_INVALID, error, (const char *)buf_slice(&hint).p);
+    buf_close(&hint);
+    return code;
+}
+
+static enum ctl_exit nothing_found(const struct options *o)
+{
+    struct buf hint = {0};
+    char error[128];
+
+    (void)snprintf(error, sizeof(error),
+                   o->search ? "no command, setting or manual page matches: %s" : "no such command: %s", o->name);
+    search_suggest(o->name, &hint);
     buf_append_byte(&hint, '\0');
     enum ctl_exit code = fail(o, ERR_INVALID, error, (const char *)buf_slice(&hint).p);
     buf_close(&hint);
@@ -133,16 +149,19 @@ static enum ctl_exit usage(const struct options *o, const char *error)
 static enum ctl_exit help(const struct options *o)
 {
     struct buf out = {0};
-    char error[128];
 
     if (o->verb)
-        help_verb(o->verb, &out);
-    else if (o->verb_text[0] == '\0')
-        help_all(&out);
-    else if (!help_group(o->verb_text, &out)) {
-        snprintf(error, sizeof(error), "no such command: %s", o->verb_text);
-        return usage(o, error);
-    }
+        help_verb(o->verb, o->name, &out);
+    else if (o->name[0] == '\0')
+        (o->all ? overview_all : overview_short)(&out);
+    else if (strcmp(o->name, "spellings") == 0)
+        overview_spellings(&out);
+    else
+        help_group(o->name, &out);
+    if (o->search && (buf_len(&out) == 0 || search_is_topic(o->name))) /* `restore` is a command and a topic */
+        search_write(o->name, &out);
+    if (buf_len(&out) == 0)
+        return nothing_found(o);
     print(stdout, &out);
     return CTL_OK;
 }
@@ -152,14 +171,14 @@ static enum ctl_exit no_verb(const struct options *o)
     struct buf out = {0};
     char error[128], group[64];
 
-    if (o->verb_text[0] == '\0') {
-        help_all(&out);
+    if (o->name[0] == '\0') {
+        overview_short(&out);
         print(stderr, &out);
         return CTL_USAGE;
     }
-    snprintf(group, sizeof(group), "%.*s", (int)strcspn(o->verb_text, " "), o->verb_text);
-    bool is_whole = help_group(o->verb_text, &out), is_group = is_whole || help_group(group, &out);
-    snprintf(error, sizeof(error), is_whole ? "%s requires a subcommand" : "no such command: %s", o->verb_text);
+    snprintf(group, sizeof(group), "%.*s", (int)strcspn(o->name, " "), o->name);
+    bool is_whole = help_group(o->name, &out), is_group = is_whole || help_group(group, &out);
+    snprintf(error, sizeof(error), is_whole ? "%s requires a subcommand" : "no such command: %s", o->name);
     if (!is_group || o->json)
         return usage(o, error);
     fail(o, ERR_INVALID, error, NULL);

@@ -27,7 +27,7 @@ static const char help[] =
     "maild: run one node of a Merlion mail cluster\n\n"
     "  maild                    Run the node in the foreground.\n"
     "  maild --check-config     Check the configuration file and exit.\n"
-    "  maild join               Join a cluster. Reads the token that mailctl member add printed from standard input.\n"
+    "  maild join               Join a cluster. Reads the token that mailctl node add printed from standard input.\n"
     "                           Start maild afterwards. Deprecated: the token as an argument or with --token.\n"
     "        [--check]          Only compare the token with this node, which may be running. Exit codes: 0 a member "
     "of\n"

@@ -62,8 +62,8 @@ static void answered(void *arg, int status, struct slice payload)
     j->answered = true;
     if (status != 0) {
         fail(j, status,
-             "the connection closed before the cluster responded: if `mailctl member list` shows this node as invited, "
-             "create a new token with `mailctl member add`");
+             "the connection closed before the cluster responded: if `mailctl node list` shows this node as invited, "
+             "create a new token with `mailctl node add`");
         return;
     }
     int said = (int)(int32_t)read_u32(&in);

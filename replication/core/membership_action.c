@@ -175,7 +175,7 @@ static void join(struct member_wait *w, struct store_view *v)
     } else if (!slice_eq(m.name, slice_str(w->name))) {
         snprintf(text, sizeof text,
                  "the join token is for %.*s, but this node is named %s: change the name in the configuration, or "
-                 "create a token for it with `mailctl member add`",
+                 "create a token for it with `mailctl node add`",
                  (int)m.name.n, (const char *)m.name.p, w->name);
         member_request_finish(w, ERR_INVALID, text, NULL);
     } else {

@@ -98,7 +98,7 @@ static void single_copy_say(struct replication *r, struct member_problems *out)
     if (r->c.voters_target > 1 && !has_other_replica(r) && identity_recovered(r->data_dir))
         member_problems_add(
             out, PROBLEM_SINGLE_COPY,
-            "there is only one copy of the mail after the recovery or restore: add nodes with mailctl member add, "
+            "there is only one copy of the mail after the recovery or restore: add nodes with mailctl node add, "
             "or set voters = 1 in [peer] of maild.conf to stay with a single node");
 }
 

@@ -104,7 +104,7 @@ static int refuse(struct replication *r, int status, const char *what, uint64_t 
     r->load_status =
         err_set(&r->load_error, status,
                 "%s (the log ends at %llu, %llu is needed): this node must not vote. To rejoin, run `maild reset` here "
-                "and `mailctl member replace` on another node, which prints the next steps",
+                "and `mailctl node replace` on another node, which prints the next steps",
                 what, (unsigned long long)have, (unsigned long long)want);
     return status;
 }

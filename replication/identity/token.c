@@ -64,7 +64,7 @@ int identity_token_read(const char *text, struct identity_token *t_r, struct err
         !secret_read(slice_from(s, addresses.n + 1), t_r->secret))
         return err_set(
             e, ERR_INVALID,
-            "not a join token: `mailctl member add` prints one in the form HOST:PORT/XXXXX-XXXXX-XXXXX-XXXXX-XXXXX");
+            "not a join token: `mailctl node add` prints one in the form HOST:PORT/XXXXX-XXXXX-XXXXX-XXXXX-XXXXX");
     for (size_t i = 0; i < addresses.n; i++)
         if (addresses.p[i] <= ' ' || addresses.p[i] >= 127)
             return err_set(e, ERR_INVALID, "the join token's address is invalid");

@@ -103,7 +103,7 @@ const char *link_refusal_text(int status)
     switch (status) {
     case ERR_DENIED:
         return "the node is not a member: it was removed, or its data directory is an old copy. To rejoin: stop maild, "
-               "move the data directory aside, start maild, and join with a new token (mailctl member add)";
+               "move the data directory aside, start maild, and join with a new token (mailctl node add)";
     case ERR_CONFLICT:
         return "another data directory is registered under the node's name: remove the member, and join with a new "
                "token";

@@ -24,13 +24,16 @@ def each(function, items):
 
 
 def mailctl_entries(mailctl):
-    overview = output(mailctl, "--help").stdout
-
-    def terms(heading):
-        block = re.search(rf"(?ms)^{heading}[^\n]*:\n(.*?)\n\n", overview + "\n")[1]
-        return re.findall(r"(?m)^  (\S.*?)(?:  |$)", block)
-    yield from (f"option mailctl {name}" for term in terms("Options") for name in re.findall(r"(?:^|, )(-[a-z-]+)", term))
-    verbs = terms("Commands")
+    def terms(text):
+        return re.findall(r"(?m)^  (\S.*?)(?:  |$)", text)
+    overview = output(mailctl, "help", "--all")
+    if overview.returncode:  # up to release 0.6.0
+        overview = output(mailctl, "--help")
+    commands, options = re.split(r"\nOptions[^\n]*:\n", overview.stdout)
+    yield from (f"option mailctl {name}" for term in terms(options) for name in re.findall(r"(?:^|, )(-[a-z-]+)", term))
+    others = terms(output(mailctl, "help", "spellings").stdout)
+    yield from (f"option mailctl {other}" for other in others if " --" in other)
+    verbs = terms(commands.split("\nRun mailctl ")[0]) + [other for other in others if " --" not in other]
     for verb, text in zip(verbs, each(lambda verb: output(mailctl, *verb.split(), "--help").stdout, verbs)):
         usage = re.search(rf"(?m)^Usage: mailctl {verb}(.*)", text)[1]
         yield f"verb mailctl {verb}"

@@ -336,9 +336,9 @@ ADMIN_OPERATION(user_import, 550, apply,
              "An invalid row stops the whole import, unless --skip-invalid is given. An alias that two rows claim always "
              "stops it. Existing users keep their passwords. A new user "
              "without a password or hash gets a generated password, which is shown only once.\n\n"
-             "To copy mail from another server, see `mailctl import`.",
+             "To copy mail from another server, see `mailctl migration start`.",
     .manual = "guide/http-api.md",
-    .examples = "mailctl user import users.csv --dry-run\nmailctl user import users.csv --passwords new-passwords\n",
+    .examples = "mailctl user import users.csv --preview\nmailctl user import users.csv --passwords new-passwords\n",
     .args = {{"file", ADMIN_STRING, REQUIRED, .help = "the CSV file, or - for standard input"},
              {"dry_run", ADMIN_BOOL, .help = "show what would change, and change nothing"},
              {"passwords", ADMIN_STRING, .help = "append generated passwords to this file"},
@@ -408,9 +408,9 @@ ADMIN_OPERATION(apply, 1630, apply,
         "Whatever is not in the file is kept, unless --prune or --prune-users is given. Both ask for confirmation, "
         "unless --yes is given. Neither removes the scripts or the vacation reply of a user who stays.",
     .manual = "guide/users-and-quotas.md",
-    .examples = "mailctl apply accounts --dry-run\nmailctl apply accounts --passwords new-passwords\n"
+    .examples = "mailctl apply accounts --preview\nmailctl apply accounts --passwords new-passwords\n"
                 "mailctl apply accounts --prune\n"
-                "mailctl apply users.csv --dry-run\n",
+                "mailctl apply users.csv --preview\n",
     .args = {{"file", ADMIN_STRING, REQUIRED, .help = "the accounts file, or - for standard input"},
              {"dry_run", ADMIN_BOOL, .help = "show what would change, and change nothing"},
              {"prune", ADMIN_BOOL,

@@ -100,7 +100,7 @@ static void join_done(uv_work_t *w, int canceled)
     if (r == 0)
         r = c->host->become_member(c->host->node, &f->e);
     if (r)
-        admin_fail(c, r, "create a new token with: mailctl member add", "%s", f->e.text);
+        admin_fail(c, r, "create a new token with: mailctl node add", "%s", f->e.text);
     else
         admin_ok(c, identity_json(c));
     mem_wipe(f->token, strlen(f->token));
@@ -376,7 +376,7 @@ static void member_done(struct task *t)
     struct admin_call *c = container_of(t, struct admin_call, member.task);
     struct member_request *m = &c->member;
     if (m->status && m->action == MEMBER_INVITE && is_replacement(c)) {
-        admin_fail(c, m->status, "invite the new node with: mailctl member add",
+        admin_fail(c, m->status, "invite the new node with: mailctl node add",
                    "%s was removed, but %s could not be invited: %s", arg(c, "old"), arg(c, "name"),
                    m->detail.text[0] ? m->detail.text : err_text(m->status));
         return;
@@ -471,16 +471,15 @@ static void replace_looked(struct task *t)
     struct admin_call *c = container_of(t, struct admin_call, status.task);
     const struct member_status *old = member_named(c, arg(c, "old")), *other = namesake(c);
     if (!old)
-        admin_fail(c, ERR_NOTFOUND,
-                   "see: mailctl member list; if the old node is already removed, use mailctl member add",
+        admin_fail(c, ERR_NOTFOUND, "see: mailctl node list; if the old node is already removed, use mailctl node add",
                    "no such member: %s", arg(c, "old"));
     else if (answers(old))
         admin_fail(c, ERR_CONFLICT,
-                   "to replace a running node, add the new one with mailctl member add, then remove the old one with "
-                   "mailctl member remove",
+                   "to replace a running node, add the new one with mailctl node add, then remove the old one with "
+                   "mailctl node remove",
                    "%s is still running", old->name);
     else if (other)
-        admin_fail(c, ERR_EXISTS, "see: mailctl member list", "%s already has that name or address", other->name);
+        admin_fail(c, ERR_EXISTS, "see: mailctl node list", "%s already has that name or address", other->name);
     else
         member_ask(c, (struct member_request){.action = MEMBER_REMOVE,
                                               .name = arg(c, "old"),
@@ -540,7 +539,7 @@ ADMIN_OPERATION(cluster_init, 10, cluster_init,
     .zones = ZONE_NEED_NONE,
     .summary = "Create a new cluster with this node as its only member",
     .about = "Creates this node's certificate and starts serving clients. Run it once, on the first node. All other "
-             "nodes join with a token: see `mailctl member add`.",
+             "nodes join with a token: see `mailctl node add`.",
     .manual = "guide/installation.md",
     .examples = "mailctl cluster init\n",
     .columns = {{"cluster", "CLUSTER", ADMIN_TEXT}, {"name", "NODE", ADMIN_TEXT}},
@@ -551,12 +550,12 @@ ADMIN_OPERATION(cluster_join, 20, cluster_join,
     .name = "cluster join",
     .zones = ZONE_NEED_NONE,
     .summary = "Join this node to a cluster with a join token",
-    .about = "Run it on the new node, with maild running. It prompts for the token that `mailctl member add` printed "
+    .about = "Run it on the new node, with maild running. It prompts for the token that `mailctl node add` printed "
              "on an existing member, or reads it from standard input. The node then copies all metadata and mail; "
              "follow its progress with `mailctl status --watch`.\n\n"
              "`merlion-setup --join` runs this command for you.",
     .manual = "guide/installation.md",
-    .examples = "mailctl cluster join\nssh n1 mailctl member add n2 mail2.example.org:7450 --json | jq -r .token | "
+    .examples = "mailctl cluster join\nssh n1 mailctl node add n2 mail2.example.org:7450 --json | jq -r .token | "
                 "mailctl cluster join\n",
     .args = {{"token", ADMIN_TOKEN, REQUIRED,
               .help = "deprecated, as is --token TOKEN, because other users can see a command line; omit it to be "
@@ -575,7 +574,7 @@ ADMIN_OPERATION(cluster_renew, 30, cluster_renew,
              "Run it when a disk, a backup or a copy of a node's data directory may be compromised. The keys in that "
              "copy then give no access to any node, and cannot decrypt secrets that are set later.\n\n"
              "A node that is down renews when it returns, and its old certificate stays valid until then. If that "
-             "node is the compromised one, use `mailctl member remove --compromised`.",
+             "node is the compromised one, use `mailctl node remove --compromised`.",
     .manual = "runbooks/compromised-node.md",
     .examples = "mailctl cluster renew\n",
     .done = "The nodes are renewing their certificates; mailctl status reports any node that has not. A node's old "
@@ -617,7 +616,7 @@ ADMIN_OPERATION(member_list, 80, status_synced,
     .looks = true,
     .summary = "List the nodes with their addresses",
     .about = "Like `mailctl status`, but shows each node's ID, zone and peer address.",
-    .examples = "mailctl member list\n",
+    .examples = "mailctl node list\n",
     .rows = "members",
     .columns = {{"name", "NODE", ADMIN_TEXT},
                 {"id", "ID", ADMIN_TEXT},
@@ -641,7 +640,7 @@ ADMIN_OPERATION(member_add, 90, member_add,
              "The node joins as a standby and copies all data. It is promoted when it has caught up and the cluster "
              "needs another voter.",
     .manual = "guide/installation.md",
-    .examples = "mailctl member add n2 mail2.example.org:7450\n",
+    .examples = "mailctl node add n2 mail2.example.org:7450\n",
     .args = {{"name", ADMIN_STRING, REQUIRED, .help = "the new node's name, as in its configuration"},
              {"address", ADMIN_STRING, REQUIRED,
               .help = "the new node's peer address, HOST:PORT, reachable from the other nodes"}},
@@ -667,7 +666,7 @@ ADMIN_OPERATION(member_remove, 100, member_remove,
              "  DKIM        `mailctl domain sign --rotate`\n"
              "  TLS         `mailctl certificate renew --new-account`",
     .manual = "runbooks/replace-a-node.md",
-    .examples = "mailctl member remove n3\nmailctl member remove n3 --yes\nmailctl member remove n3 --compromised\n",
+    .examples = "mailctl node remove n3\nmailctl node remove n3 --yes\nmailctl node remove n3 --compromised\n",
     .args = {{"name", ADMIN_STRING, REQUIRED, .help = "the node's name"},
              {"force", ADMIN_BOOL, .help = "remove the node even if mail may be lost"},
              {"compromised", ADMIN_BOOL,
@@ -685,12 +684,12 @@ ADMIN_OPERATION(member_replace, 110, member_replace,
     .summary = "Replace a failed node with a new machine",
     .about = "Removes the failed node and invites the new one, which can have the same name and address. The other "
              "nodes keep serving meanwhile: a node that is down does not contribute to the quorum anyway. On the new "
-             "node, run the printed `merlion-setup` command and enter the token, as after `mailctl member add`.\n\n"
+             "node, run the printed `merlion-setup` command and enter the token, as after `mailctl node add`.\n\n"
              "Refused while the old node is running. To move a running node, add the new machine and then remove the "
              "old one. Also refused if any message would be left on fewer than a majority of the nodes; --force "
              "overrides this check and can lose mail.",
     .manual = "runbooks/replace-a-node.md",
-    .examples = "mailctl member replace n2 n2 mail2.example.org:7450\nmailctl member replace n2 n4 "
+    .examples = "mailctl node replace n2 n2 mail2.example.org:7450\nmailctl node replace n2 n4 "
                 "mail4.example.org:7450\n",
     .args = {{"old", ADMIN_STRING, REQUIRED, .help = "the failed node's name"},
              {"name", ADMIN_STRING, REQUIRED, .help = "the new node's name, as in its configuration"},
@@ -712,7 +711,7 @@ ADMIN_OPERATION(member_readdress, 120, member_readdress,
     .about = "A node that can reach the others announces its new address itself, when it restarts with a different "
              "`[peer] advertise`. Use this command for a node that cannot.",
     .manual = "runbooks/replace-a-node.md",
-    .examples = "mailctl member readdress n2 mail2.example.net:7450\n",
+    .examples = "mailctl node readdress n2 mail2.example.net:7450\n",
     .args = {{"name", ADMIN_STRING, REQUIRED, .help = "the node's name"},
              {"address", ADMIN_STRING, REQUIRED, .help = "the node's new peer address, HOST:PORT"}},
     .columns = {{"name", "NODE", ADMIN_TEXT}, {"address", "ADDRESS", ADMIN_TEXT}},
@@ -730,7 +729,7 @@ ADMIN_OPERATION(member_role, 130, member_role,
              "A voter is demoted as soon as another member has taken its place. The command is refused if no member "
              "is eligible. A standby or spare is not promoted automatically until you make it a voter again.",
     .manual = "guide/failover.md",
-    .examples = "mailctl member role n3 voter\n",
+    .examples = "mailctl node role n3 voter\n",
     .args = {{"name", ADMIN_STRING, REQUIRED, .help = "the node's name"},
              {"role", ADMIN_STRING, REQUIRED, .choices = "voter standby spare", .help = "the node's new role"}},
     .columns = {{"name", "NODE", ADMIN_TEXT}, {"role", "ROLE", ADMIN_TEXT}},

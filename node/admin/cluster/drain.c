@@ -46,7 +46,7 @@ static void answered(struct task *t)
         admin_fail(d->call, ERR_UNAVAILABLE, "see: mailctl status",
                    "no node named %s has answered; it may be down, or run an older release", name);
     else
-        admin_fail(d->call, ERR_NOTFOUND, "see: mailctl member list", "no such node: %s", name);
+        admin_fail(d->call, ERR_NOTFOUND, "see: mailctl node list", "no such node: %s", name);
     question_close(&d->question);
     mem_free(d);
 }
@@ -100,7 +100,7 @@ static void verdict_status_got(struct task *t)
     else if (stop_verdict_add(c, &risks))
         admin_done(c);
     else
-        admin_fail(c, ERR_NOTFOUND, "see: mailctl member list", "no such node: %s",
+        admin_fail(c, ERR_NOTFOUND, "see: mailctl node list", "no such node: %s",
                    admin_arg_string(&c->request, "name"));
 }
 

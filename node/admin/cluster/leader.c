@@ -85,7 +85,7 @@ static void names_compare(struct task *t)
     for (struct slice name = slice_word(&rest); name.n > 0; name = slice_word(&rest))
         if (!is_known(&c->status, name))
             json_array_append_new(notes, json_sprintf("Warning: no node or zone is named %.*s, so that name has no "
-                                                      "effect. See: mailctl member list",
+                                                      "effect. See: mailctl node list",
                                                       (int)name.n, (const char *)name.p));
     if (json_array_size(notes))
         json_object_set(c->answer, "notes", notes);

@@ -101,8 +101,8 @@ static bool member_admit(struct admin_call *c, const struct member_status *m)
 static bool member_takes_part(struct admin_call *c, const struct member_status *m)
 {
     if (m->clock_ms == 0)
-        admin_fail(c, ERR_CONFLICT, "bring the node back, or remove it with mailctl member remove",
-                   "%s does not answer", m->name);
+        admin_fail(c, ERR_CONFLICT, "bring the node back, or remove it with mailctl node remove", "%s does not answer",
+                   m->name);
     else if (m->format < RESTART_FORMAT)
         admin_fail(c, ERR_CONFLICT, "restart one node at a time by hand: see docs/runbooks/upgrade-and-rollback.md",
                    "%s runs version %s, and a rolling restart needs 0.7.0 on all nodes", m->name, m->version);

@@ -118,7 +118,7 @@ static void finalize_decide(struct admin_call *c)
                               notes_of("No node supports a newer format: there is nothing to finalize.")));
     else if (u.silent)
         admin_fail(c, ERR_CONFLICT,
-                   "bring the node back online, or remove it from the cluster with mailctl member remove",
+                   "bring the node back online, or remove it from the cluster with mailctl node remove",
                    "%s is not responding and may be running an earlier version", u.silent->name);
     else if (format <= s->format)
         admin_fail(c, ERR_CONFLICT, "install the new version on that node and restart maild",

@@ -322,7 +322,7 @@ ADMIN_OPERATION(directory_sync, 830, directory_sync,
                 "mailctl directory sync example.org --allow-removals 120\n"
                 "mailctl directory sync example.org --adopt ann@example.org\n",
     .args = {{"domain", ADMIN_STRING, REQUIRED, .help = "a domain that has a directory"},
-             {"dry_run", ADMIN_BOOL, .help = "list the changes, including held removals, without making them"},
+             {"dry_run", ADMIN_BOOL, .help = "list the changes, including held removals, without making them; --preview shows only who would be locked out"},
              {"allow_removals", ADMIN_COUNT, .help = "confirm up to this many removals of users, aliases and list members"},
              {"adopt", ADMIN_LIST, .variadic = true, .idn = true,
               .help = "hand these users or aliases to the entries that have their addresses; the domain stands for all"},

@@ -150,7 +150,7 @@ ADMIN_OPERATION(expire_set, 1540, change,
     .examples = "mailctl expire set cluster Trash 30\nmailctl expire set example.org Junk 14\n"
                 "mailctl expire set ann@example.org Trash never\n",
     .args = {EXPIRY_RULE, {"days", ADMIN_STRING, REQUIRED, .unit_s = 86400, .help = "a number of days, or `never`"}},
-    .done = "The rule applies within an hour, also to existing mail. See: mailctl expire run --dry-run\n",
+    .done = "The rule applies within an hour, also to existing mail. See: mailctl expire run --preview\n",
     .route = {"PUT", "/expiry-rules/{scope}/{mailbox}", "{scope}"},
     .access = {.flags = RULE_SENSITIVE})
 

@@ -66,8 +66,11 @@ ADMIN_OPERATION(import, 1490, import,
     .name = "import",
     .audit = AUDIT_FIRST,
     .fails_unless = "whole",
-    .summary = "Migrate mail from Maildir, mbox or an IMAP server",
+    .summary = "Import mail from Maildirs, mbox files or one IMAP account",
     .about =
+        "To move all users of an IMAP server, Microsoft 365 or Google Workspace, use `mailctl migration start`, which runs in "
+        "the background, retries and cuts over. This command is for files, for single accounts, and for a server that "
+        "needs each user's own password.\n\n"
         "FROM is a Maildir (plain, or Dovecot's with its UIDs and subscriptions), an mbox file (including Google "
         "Takeout), an .eml file, a folder of such files, a Thunderbird or Apple Mail folder, `imaps://HOST[:PORT]` or "
         "`imap://HOST[:PORT]`. The latter requires STARTTLS, except on a loopback address or with --insecure. "
@@ -103,9 +106,8 @@ ADMIN_OPERATION(import, 1490, import,
     .manual = "guide/migration.md",
     .examples = "mailctl import /var/vmail/example.org/ann/Maildir --user ann@example.org\n"
                 "mailctl import /var/vmail/%d/%n/Maildir --users users.csv --jobs 4 --last\n"
-                "mailctl import imaps://old.example.org --users users.csv --login '%u*master' --password-stdin\n"
-                "mailctl import imaps://outlook.office365.com --users users.csv --oauth app.json --check\n"
-                "mailctl import imaps://imap.gmail.com --users users.csv --oauth key.json --exclude '[Gmail]/Spam'\n",
+                "mailctl import takeout.mbox --user ann@example.org --preview\n"
+                "mailctl import imaps://old.example.org --user ann@example.org\n",
     .args = {{"from", ADMIN_STRING, .positional = true,
               .help = "the source: a Maildir, a mail file or folder, or an IMAP URL"},
              {"user", ADMIN_STRING, .idn = true, .help = "the user to import the mail for"},
@@ -186,7 +188,7 @@ ADMIN_OPERATION(calendar_import, 1498, import,
     .about = "FROM is an .ics file, or a directory or ZIP archive of them, such as Google's Takeout. Items go into the "
              "calendar that the file names, or else the default one. Nobody is invited.\n\n" ITEM_IMPORT_ABOUT,
     .examples = "mailctl calendar import takeout.zip --user ann@example.org\n"
-                "mailctl calendar import '/srv/old/%u.ics' --all --dry-run\n",
+                "mailctl calendar import '/srv/old/%u.ics' --all --preview\n",
     ITEM_IMPORT({"into", ADMIN_STRING, .help = "put all items into the calendar of this name, which is created if needed"}))
 
 ADMIN_OPERATION(contacts_import, 1499, import,

@@ -30,7 +30,7 @@ static void answers_report(struct admin_call *c, struct store_view *v, const str
         admin_fail(c, ERR_UNAVAILABLE, "see: mailctl status", "%s does not answer, or runs a release before 0.7.0",
                    only);
     else
-        admin_fail(c, ERR_NOTFOUND, "see: mailctl member list", "there is no member %s", only);
+        admin_fail(c, ERR_NOTFOUND, "see: mailctl node list", "there is no member %s", only);
 }
 
 ADMIN_COROUTINE(node_jobs)

@@ -199,7 +199,7 @@ static void unrenewed(const struct replication_status *s, struct services *servi
         if (old && (!(m->reachable || m->self) || now - (int64_t)since > RENEWAL_MS))
             each(arg, m->name, "node-certificate-not-renewed",
                  SLICE_LITERAL("its node certificate is not renewed yet, so the old one is still valid: bring the node "
-                               "back or, if its disk is compromised, run mailctl member remove --compromised"));
+                               "back or, if its disk is compromised, run mailctl node remove --compromised"));
     }
     store_view_close(&v);
 }

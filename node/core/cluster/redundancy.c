@@ -46,8 +46,8 @@ static bool has_expired(struct store_view *v, const struct member_status *m, int
 static const char *delay_text(const struct member_status *m, bool expired)
 {
     if (expired)
-        return "its invitation has expired, so the cluster lacks a voter: run mailctl member add again and join the "
-               "node, or remove it with mailctl member remove";
+        return "its invitation has expired, so the cluster lacks a voter: run mailctl node add again and join the "
+               "node, or remove it with mailctl node remove";
     if (m->role < 0)
         return "it is invited and has not joined, so the cluster lacks a voter: run merlion-setup --join --inherit on "
                "it, and check that the other nodes reach its address";

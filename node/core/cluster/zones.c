@@ -119,7 +119,7 @@ int zones_setting_check(struct store_view *v, const char *name, struct slice val
         return 0;
     return err_set(e, ERR_INVALID,
                    "%s = 2 would refuse all mail, because the nodes are not in two zones: set [node] zone in each "
-                   "maild.conf, restart the nodes, and check with mailctl member list",
+                   "maild.conf, restart the nodes, and check with mailctl node list",
                    name);
 }
 

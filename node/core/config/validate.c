@@ -174,7 +174,7 @@ static void overrides_validate(struct config *c)
         }
     }
     REPORT(c, CONFIG_WARNING, "peer", "addresses",
-           "[peer] addresses overrides the member list: remove it once mailctl member list shows these addresses");
+           "[peer] addresses overrides the member list: remove it once mailctl node list shows these addresses");
 }
 
 static void peer_validate(struct config *c)

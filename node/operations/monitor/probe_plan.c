@@ -84,7 +84,7 @@ int probe_except_check(struct store_view *v, const char *name, struct slice valu
         struct name_search s = {v, word, has_name(setting_value(v, SETTING_PROBE_EXCEPT), word)};
         store_member_each(v, member_match, &s);
         if (!s.is_found)
-            return err_set(e, ERR_INVALID, "%s: no such node or zone: %.*s; see mailctl member list", name, (int)word.n,
+            return err_set(e, ERR_INVALID, "%s: no such node or zone: %.*s; see mailctl node list", name, (int)word.n,
                            (const char *)word.p);
     }
     return 0;

@@ -318,14 +318,14 @@ static void report_write(struct conversion *x, const struct survey *s)
         buf_printf(out, "Messages that now have the EMAILID of a byte-identical message: %llu.\n",
                    (unsigned long long)x->state.merged);
     if (x->state.invitations)
-        buf_printf(out, "Unused join tokens that were dropped: %llu. Run mailctl member add again.\n",
+        buf_printf(out, "Unused join tokens that were dropped: %llu. Run mailctl node add again.\n",
                    (unsigned long long)x->state.invitations);
     if (store_setting_get(s->view, SLICE_LITERAL("queue.routes"), &routes) == 0 &&
         memmem(routes.p, routes.n, "password=", strlen("password=")))
         buf_append_str(out, "The passwords in queue.routes stay unencrypted until you set that setting again.\n");
     buf_append_str(out, x->node.lead
                             ? "This node is now a single-node cluster. Start maild, then add the other nodes with "
-                              "empty data directories:\nmailctl member add NAME ADDRESS.\n"
+                              "empty data directories:\nmailctl node add NAME ADDRESS.\n"
                               "Do not convert them: --lead on a second node creates a second cluster. Writes that "
                               "only they have are lost.\n"
                             : "Convert the other nodes in the same way, then start maild on all of them.\n");

@@ -20,7 +20,7 @@ static bool token_read(char token_r[TOKEN_SIZE])
 {
     if (fgets(token_r, TOKEN_SIZE, stdin))
         return true;
-    (void)fputs("maild: no token on standard input: join requires the token that mailctl member add printed; see maild "
+    (void)fputs("maild: no token on standard input: join requires the token that mailctl node add printed; see maild "
                 "--help\n",
                 stderr);
     return false;

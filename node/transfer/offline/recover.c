@@ -215,7 +215,7 @@ static int take_over(const struct config *c)
     if (rc || marker_set(c->data, false, &e))
         return refuse(e.text);
     printf("\n"
-           "%s is now a single-node cluster. Start maild, then add nodes: mailctl member add NAME ADDRESS.\n"
+           "%s is now a single-node cluster. Start maild, then add nodes: mailctl node add NAME ADDRESS.\n"
            "Before a former member rejoins, run this on it: maild reset\n" RECOVER_RENEWED,
            c->name);
     return RECOVER_DONE;

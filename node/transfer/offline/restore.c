@@ -427,7 +427,7 @@ static void tell(const struct restoring *r)
         puts("Backups to the bucket are paused. When the old cluster is gone for good, run mailctl storage backup "
              "resume.");
     printf(
-        "Start maild, then add nodes: mailctl member add NAME ADDRESS. Never start a node of the old cluster again.\n"
+        "Start maild, then add nodes: mailctl node add NAME ADDRESS. Never start a node of the old cluster again.\n"
         "Mail that was queued at the time of the backup will be sent, possibly for the second time.\n" RECOVER_RENEWED);
     printf("%.*s", (int)buf_len(&r->notes), (const char *)buf_slice(&r->notes).p);
 }

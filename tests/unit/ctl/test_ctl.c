@@ -1,7 +1,9 @@
 #include "ctl/complete.h"
 #include "ctl/help.h"
 #include "ctl/options.h"
+#include "ctl/overview.h"
 #include "ctl/show.h"
+#include "ctl/spellings.h"
 #include "ctl/table.h"
 #include "ctl/wait.h"
 #include "protocol/admin/size.h"
@@ -237,19 +239,19 @@ static void helps(void **state)
     struct buf out = {0};
 
     (void)state;
-    help_usage(admin_verb_find("user add"), &out);
+    help_usage(admin_verb_find("user add"), "user add", &out);
     expect(&out, "mailctl user add ADDRESS [--password-stdin] [--password-hash] [--quota QUOTA] [--messages MESSAGES] "
                  "[--name NAME]\n");
-    help_usage(admin_verb_find("alias add"), &out);
+    help_usage(admin_verb_find("alias add"), "alias add", &out);
     expect(&out, "mailctl alias add ADDRESS TARGETS… [--senders SENDERS] [--send-as SEND-AS]\n");
-    help_usage(admin_verb_find("member remove"), &out);
+    help_usage(admin_verb_find("member remove"), "member remove", &out);
     expect(&out, "mailctl member remove NAME [--force] [--compromised] [--wait] [--yes]\n");
     assert_true(help_group("user", &out));
     assert_false(help_group("us", &out));
     assert_false(help_group("status", &out));
     for (size_t i = 0; i < admin_verb_n; i++)
-        help_verb(&admin_verbs[i], &out);
-    help_all(&out);
+        help_verb(&admin_verbs[i], admin_verbs[i].name, &out);
+    overview_all(&out);
     buf_close(&out);
 }
 
@@ -284,9 +286,9 @@ static bool help_has(const char *verb, const char *text)
     struct buf out = {0};
 
     if (verb)
-        help_verb(admin_verb_find(verb), &out);
+        help_verb(admin_verb_find(verb), verb, &out);
     else
-        help_all(&out);
+        overview_all(&out);
     buf_append_byte(&out, '\0');
     bool found = strstr((const char *)buf_slice(&out).p, text) != NULL;
     buf_close(&out);
@@ -300,7 +302,7 @@ static void help_contents(void **state)
     (void)state;
     for (size_t i = 0; i < sizeof(terms) / sizeof(terms[0]); i++)
         if (!help_has(NULL, terms[i]))
-            fail_msg("mailctl --help does not mention %s", terms[i]);
+            fail_msg("mailctl help --all does not mention %s", terms[i]);
     assert_true(help_has("settings list", "get ACME certificates for")); /* a link in the table */
     assert_true(help_has("domain sign", "\nSee also: /usr/share/doc/merlion/guide/dkim.md\n"));
     assert_true(help_has("status", "\nArguments:\n  --watch "));
@@ -318,6 +320,9 @@ static void completes(void **state)
         {"us", "user\n"},
         {"mem", "member\n"},
         {"member ^", "list\nadd\nremove\nreplace\nreaddress\nrole\n"},
+        {"node re", "remove\nreplace\nreaddress\n"},
+        {"node role n1 s", "standby\nspare\n"},
+        {"apply f --pre", "--preview\n"},
         {"member re", "remove\nreplace\nreaddress\n"},
         {"member role n1 ^", "voter\nstandby\nspare\n"},
         {"member role n1 s", "standby\nspare\n"},
@@ -346,7 +351,8 @@ static void completes(void **state)
     complete_write(1, (char *[]){NULL}, &out);
     for (size_t i = 0; i < admin_verb_n; i++) {
         char first[32];
-        snprintf(first, sizeof(first), "%.*s\n", (int)strcspn(admin_verbs[i].name, " "), admin_verbs[i].name);
+        const char *name = spelling_chosen(&admin_verbs[i]);
+        snprintf(first, sizeof(first), "%.*s\n", (int)strcspn(name, " "), name);
         buf_append_byte(&out, '\0');
         assert_non_null(strstr((const char *)buf_slice(&out).p, first));
         buf_truncate(&out, buf_len(&out) - 1);

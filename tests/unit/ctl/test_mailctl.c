@@ -263,6 +263,16 @@ static void usage_errors(void **state)
         {"user add --help", 0, ""},
         {"user --help", 0, ""},
         {"--help", 0, ""},
+        {"help out of office", 0, ""},
+        {"help spellings", 0, ""},
+        {"member --help", 0, ""},
+        {"member add --help", 0, ""},
+        {"help vacaton", 2,
+         "mailctl: no command, setting or manual page matches: vacaton\nDid you mean: mailctl help vacation\n"},
+        {"help fly", 2, "mailctl: no command, setting or manual page matches: fly\nTry one of the topics"},
+        {"node role n king", 2, "mailctl: node role: role: must be one of: voter standby spare\n"},
+        {"node list --preview", 2,
+         "mailctl: node list: node list does not support --preview\nUsage: mailctl node list\n"},
         {"--version", 0, ""},
         {"settings set deleted.days 3", 2,
          "mailctl: settings set: Mail that was deleted more than 3 days ago will be permanently purged now. Continue?"},
@@ -280,6 +290,49 @@ static void usage_errors(void **state)
         assert_int_equal(r->out[0] != '\0', cases[i].code == 0);
     }
     free(r);
+}
+
+static void both_spellings_agree(void **state)
+{
+    static const struct {
+        const char *lines[2], *verb, *answer;
+        int code;
+    } cases[] = {
+        {{"member list", "node list"}, "member list", "{\"ok\":true,\"data\":{\"members\":[{\"name\":\"n1\"}]}}\n", 0},
+        {{"member add n2 h:1 --json", "node add n2 h:1 --json"},
+         "member add",
+         "{\"ok\":true,\"data\":{\"token\":\"T\"}}\n",
+         0},
+        {{"member remove n2 --yes --json", "node remove n2 --yes --json"},
+         "member remove",
+         "{\"ok\":false,\"code\":\"denied\",\"error\":\"no\"}\n",
+         5},
+        {{"undelete a@b --dry-run", "undelete a@b --preview"},
+         "\"dry_run\":true",
+         "{\"ok\":true,\"data\":{\"mail\":[]}}\n",
+         0},
+        {{"mail purge --from a@b --dry-run", "--preview mail purge --from a@b"},
+         "\"dry_run\":true",
+         "{\"ok\":true,\"data\":{\"messages\":2}}\n",
+         0},
+    };
+    struct run r[2];
+
+    (void)state;
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct server s = {.answers = {cases[i].answer, cases[i].answer}, .connections = 2};
+        server_start(&s);
+        for (size_t k = 0; k < 2; k++) {
+            run(&r[k], s.path, NULL, cases[i].lines[k]);
+            assert_int_equal(r[k].code, cases[i].code);
+        }
+        server_stop(&s);
+        assert_non_null(strstr(s.request[0], cases[i].verb));
+        assert_string_equal(s.request[0], s.request[1]);
+        assert_string_equal(r[0].out, r[1].out);
+        assert_string_equal(r[0].err, r[1].err);
+        assert_true(cases[i].code != 0 || r[0].err[0] == '\0');
+    }
 }
 
 static void join_token_forms(void **state)
@@ -562,7 +615,7 @@ int main(void)
         cmocka_unit_test(prompts),          cmocka_unit_test(waits),
         cmocka_unit_test(watches),          cmocka_unit_test(applies),
         cmocka_unit_test(applies_not),      cmocka_unit_test(exports),
-        cmocka_unit_test(join_token_forms),
+        cmocka_unit_test(join_token_forms), cmocka_unit_test(both_spellings_agree),
     };
     signal(SIGPIPE, SIG_IGN);
     mailctl = path_in(build_folder, "mailctl");

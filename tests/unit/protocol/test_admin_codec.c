@@ -204,7 +204,7 @@ static void verbs(void **state)
         assert_ptr_equal(admin_verb_find(v->name), v); /* no name twice */
         assert_non_null(v->summary);
         assert_non_null(v->about);
-        assert_non_null(strstr(v->examples, v->name));
+        assert_non_null(v->examples); /* test_help checks that they name the command */
         assert_null(v->args[ADMIN_ARGS_MAX - 1].name);
         assert_null(v->columns[ADMIN_COLUMNS_MAX - 1].key);
         assert_true(v->columns[0].key || v->head[0].key || v->done);
