@@ -18,8 +18,8 @@ from support.providers import GoogleWorkspace, Microsoft365, snapshot
 MANUAL = pathlib.Path(TOP, "docs/guide/migration-walkthroughs.md")
 
 
-def commands(heading):
-    section = MANUAL.read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
+def commands(heading, page=MANUAL):
+    section = page.read_text().split(f"\n## {heading}\n")[1].split("\n##")[0]
     return re.findall(r"^ {4,}mailctl (.*)", section, re.M)
 
 
@@ -63,10 +63,11 @@ def from_cpanel(t, node):
         pathlib.Path(domain).mkdir()
         pathlib.Path(domain, "shadow").write_text(f"flo:{hashed}:19000::::::\n")
     write_maildir(write_maildir(f"mail/{by_files}/flo", {1: text_of(1)}, 5) + "/.Lists.dev", {1: text_of(2)}, 6)
-    old = Dovecot(t.folder("dovecot"), {f"flo@{by_imap}": ""})
+    old = Dovecot(t.folder("dovecot"), {f"flo@{by_imap}": "", "flo@dovecot.example": ""})
     conf = pathlib.Path(old.conf)
     conf.write_text(conf.read_text().replace("inbox = yes", "inbox = yes\n  separator = .\n  prefix = INBOX."))
-    shutil.copytree(f"mail/{by_files}/flo", old.maildir(f"flo@{by_imap}"))
+    for domain in by_imap, "dovecot.example":
+        shutil.copytree(f"mail/{by_files}/flo", old.maildir(f"flo@{domain}"))
     subprocess.run(["chown", "-R", "mail:", f"{old.dir}/mail"], check=True)
     t.cleanups.append(old.stop)
     old.start()
@@ -76,6 +77,10 @@ def from_cpanel(t, node):
         follow(node, prepare + steps, domain, f"imap://127.0.0.1:{old.port['imap']}")
         with login(node, f"flo@{domain}", PASSWORD) as client:
             check(client.select("INBOX") == client.select("INBOX.Lists.dev") == ("OK", [b"1"]), client.list())
+    pathlib.Path("users.csv").write_text(f"user,hash\nflo@dovecot.example,{hashed}\n")
+    follow(node, commands("The migration job", MANUAL.with_name("migration.md")), "dovecot.example", f"imap://127.0.0.1:{old.port['imap']}")
+    with login(node, "flo@dovecot.example", PASSWORD) as client:
+        check(client.select("INBOX") == client.select("Lists/dev") == ("OK", [b"1"]), client.list())
 
 
 def run(t):
