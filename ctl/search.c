@@ -137,9 +137,10 @@ static void hits_write(const char *heading, const struct hits *h, size_t most, u
         buf_printf(out, "  %-*s  ", (int)width, h->entry[i].name);
         help_links_strip(h->entry[i].summary, out);
         if (buf_len(out) > start + WIDTH) {
-            const uint8_t *line = buf_slice(out).p + start, *space = memrchr(line, ' ', WIDTH - 3);
-            buf_truncate(out, start + (size_t)(space - line));
-            buf_append_str(out, " ...");
+            buf_truncate(out, start + WIDTH - 3);
+            for (struct slice line = buf_slice(out); line.n > start && line.p[--line.n] != ' ';)
+                buf_truncate(out, line.n);
+            buf_append_str(out, "...");
         }
         buf_append_byte(out, '\n');
     }
