@@ -147,10 +147,10 @@ static int bookings_decline(struct admin_call *c, uint64_t room)
     }
 }
 
-bool room_vacate(struct admin_call *c)
+bool room_vacate(struct admin_call *c, const char *name)
 {
     char text[ADMIN_ADDRESS_MAX];
-    struct slice address = admin_lower(arg(c, "address"), text);
+    struct slice address = admin_lower(name, text);
     struct store_account a;
     json_t *closed;
     struct store_view *v = admin_view(c);
@@ -161,8 +161,8 @@ bool room_vacate(struct admin_call *c)
     int rc = admin_invoke(c, &c->principal, "room set", args, &closed, &(struct err_detail){0});
     rc = rc ? rc : bookings_decline(c, a.id);
     if (rc)
-        admin_fail(c, rc, "run the command again", "the room stays, because not all organizers have been told: %s",
-                   err_text(rc));
+        admin_fail(c, rc, "run the command again", "the room %s stays, because not all organizers have been told: %s",
+                   name, err_text(rc));
     return rc == 0;
 }
 
@@ -172,7 +172,7 @@ ADMIN_COROUTINE(room_remove)
     struct slice policy;
     COMMAND(UserRemove, user_remove, USER_REMOVE);
     op.address = arg(c, "address");
-    if (room_find(c, &room, &policy) && room_vacate(c) &&
+    if (room_find(c, &room, &policy) && room_vacate(c, op.address) &&
         admin_commit(c, &command, "address", "to release a legal hold: mailctl user release"))
         admin_done(c);
 }

@@ -7,8 +7,8 @@
 #include <jansson.h>
 
 struct admin_call;
-/* A step (node/admin/steps.h) before the account "address" is removed. If that is a room, it closes, and declines its future bookings. */
-bool room_vacate(struct admin_call *c);
+/* A step (node/admin/steps.h) before an account is removed. If that is a room, it closes, and declines its future bookings. */
+bool room_vacate(struct admin_call *c, const char *name);
 
 /* The field "room" of mailctl apply and export (node/admin/bulk/attribute_fields.h). Pure. */
 const char *room_field_read(const json_t *given, struct buf *out);

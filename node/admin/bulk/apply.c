@@ -1,8 +1,10 @@
 /* mailctl apply, user import and export. What a file declares comes in pieces over one connection, which keeps it until it is done. */
 #include "node/admin/bulk/apply.h"
 
+#include "node/admin/accounts/rooms.h"
 #include "node/admin/bulk/apply_import.h"
 #include "node/admin/bulk/apply_record.h"
+#include "node/admin/steps.h"
 #include "base/spool.h"
 #include "store/domains.h"
 
@@ -238,6 +240,20 @@ static void run_done(struct admin_call *c, struct apply *a, int stopped)
     admin_ok(c, data);
 }
 
+/* Rooms decline their bookings first, while the organizers' addresses still exist. */
+ADMIN_COROUTINE(plan_run)
+{
+    struct apply *a = admin_kept_take(c, kept_free);
+    const struct apply_list *gone = &a->changes[APPLY_USER_REMOVE];
+    for (size_t i = 0; i < gone->n && c->client; i++) {
+        if (gone->at[i]->is_room && !room_vacate(c, gone->at[i]->name)) {
+            apply_free(a);
+            return;
+        }
+    }
+    apply_run(c, a, run_done);
+}
+
 static void step_take(struct admin_call *c, const char *step, struct apply *a)
 {
     if (strcmp(step, "lines") == 0) {
@@ -249,7 +265,8 @@ static void step_take(struct admin_call *c, const char *step, struct apply *a)
         admin_fail(c, ERR_CONFLICT, NULL,
                    "steps out of order: plan the file, fetch the generated passwords, then run the plan");
     } else if (strcmp(step, "run") == 0) {
-        apply_run(c, a, run_done);
+        keep(c, a);
+        plan_run(c);
     } else {
         apply_passwords_make(a);
         lines_answer(c, a);

@@ -42,6 +42,7 @@ struct apply_item {
     const char **targets; /* as written: only their own host knows what case means */
     unsigned target_n;
     bool of_user;                 /* an alias from the field "aliases" of its only target */
+    bool is_room;                 /* of a user who is removed */
     bool is_blocked;              /* a new user is added without logins */
     struct apply_member *members; /* of a change: the one that it is about */
     unsigned member_n;

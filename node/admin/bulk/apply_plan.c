@@ -1,6 +1,7 @@
 /* What a declaration changes: each item against the state, and against the others, as what it leads to may be new as well. */
 #include "base/split.h"
 #include "node/identity/access/access.h"
+#include "node/admin/accounts/rooms.h"
 #include "node/admin/bulk/apply_attributes.h"
 #include "node/admin/bulk/apply_record.h"
 #include "node/admin/bulk/apply_hosted.h"
@@ -653,7 +654,9 @@ static bool user_prune(void *arg, const struct store_account *account)
         domain_keep(p, address_domain(account->address));
         return true;
     }
-    change_add(p, APPLY_USER_REMOVE, gone_new(p, APPLY_USER, account->address));
+    struct apply_item *gone = gone_new(p, APPLY_USER, account->address);
+    gone->is_room = room_get(p->v, account->id, NULL);
+    change_add(p, APPLY_USER_REMOVE, gone);
     p->a->gone_messages += account->messages;
     buf_printf(&p->a->shown, "- user %.*s with %llu messages\n", (int)account->address.n,
                (const char *)account->address.p, (unsigned long long)account->messages);

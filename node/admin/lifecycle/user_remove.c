@@ -56,7 +56,7 @@ ADMIN_COROUTINE(user_remove)
     COMMAND(UserRemove, user_remove, USER_REMOVE);
     op.address = arg(c, "address");
     json_t *found = user_references_find(c);
-    if (!found || !room_vacate(c) ||
+    if (!found || !room_vacate(c, op.address) ||
         !admin_commit(c, &command, "address", "see: mailctl user list; to release a legal hold: mailctl user release"))
         return;
     report(c, found);

@@ -162,18 +162,21 @@ def removal(o):
 
 
 def room_removal(o):
-    for verb, day in ("room", 16), ("user", 17):
-        attic = f"attic{day}@example.org"
+    for verb, day in ("room", 16), ("user", 17), ("apply", 18):
+        attic, accounts = f"attic{day}@example.org", os.path.join(o.cluster.dir, "accounts")
+        with open(accounts, "w") as f:
+            f.write(o.ctl("export").stdout)
+        command = ("apply", accounts, "--prune-users", "1") if verb == "apply" else (verb, "remove", attic)
         o.ctl("room", "add", attic)
         o.ann.store(meeting(f"once{day}", ANN, [attic, BOB], start=f"203001{day}T120000Z")).ok()
         o.ann.store(meeting(f"weekly{day}", ANN, [attic], WEEKLY, start=PAST + "150000Z")).ok()
         o.ann.store(meeting(f"past{day}", ANN, [attic], start=PAST + "170000Z")).ok()
         o.settle()
         o.ctl("user", "hold", attic)
-        fails(o.node, "hold", verb, "remove", attic, "--yes")
+        fails(o.node, "hold", *command, "--yes")
         same(params(o.ann.copy(f"once{day}"), attic), ["ACCEPTED"], "after a refusal")
         o.ctl("user", "release", attic, "--yes")
-        o.ctl(verb, "remove", attic, "--yes")
+        o.ctl(*command, "--yes")
         same([params(o.ann.copy(f"{uid}{day}"), attic) for uid in ("once", "weekly", "past")], [["DECLINED"], ["DECLINED"], ["ACCEPTED"]],
              "the organizer's meetings")
         same(params(o.bob.copy(f"once{day}"), attic), ["DECLINED"], "a guest's copy")
