@@ -4,10 +4,10 @@
 #include "base/json.h"
 #include "protocol/admin/import.h"
 
-static void entry_add(json_t *entries, const char *key, uint64_t id, const struct report_entry *e)
+static void entry_add(json_t *entries, const char *key, uint64_t id, json_t *summary)
 {
     if (!json_object_get(entries, key))
-        json_object_set_new_nocheck(entries, key, report_entry_summary(e));
+        json_object_set_new_nocheck(entries, key, json_copy(summary));
     json_t *entry = json_object_get(entries, key);
     id += json_get_u64(entry, "id");
     json_object_update_new(entry,
@@ -19,8 +19,9 @@ void left_behind_add(struct left_behind *l, const struct report_entry *e)
     struct buf place = {0};
     char key[24];
     const char *folder = e->kind == REPORT_ITEM ? "/" : e->mailbox ? e->mailbox : "";
-    buf_printf(&place, "%d\n%s\n%s\n%s\n%u\n%llu", (int)e->kind, e->user, folder, e->origin ? e->origin : "", e->uid,
-               (unsigned long long)e->version);
+    json_t *summary = report_entry_summary(e);
+    buf_printf(&place, "%d\n%s\n%s\n%lld\n%llu", (int)e->kind, e->user, json_get_text(summary, "where"),
+               (long long)e->time_ms, (unsigned long long)e->version);
     const uint64_t id = checksum64(buf_slice(&place));
     buf_close(&place);
     if (l->n++ == 0) {
@@ -31,9 +32,10 @@ void left_behind_add(struct left_behind *l, const struct report_entry *e)
     l->is_doubtful |= e->outlook == OUTLOOK_DOUBTFUL;
     (void)snprintf(key, sizeof key, "%llx", (unsigned long long)id);
     if (l->n <= LEFT_BEHIND_ENTRIES_MAX)
-        entry_add(l->items, key, id, e);
+        entry_add(l->items, key, id, summary);
     const bool has_room = json_object_size(l->folders) + 2 < LEFT_BEHIND_ENTRIES_MAX || e->kind == REPORT_ITEM;
-    entry_add(l->folders, has_room || json_object_get(l->folders, folder) ? folder : "", id, e);
+    entry_add(l->folders, has_room || json_object_get(l->folders, folder) ? folder : "", id, summary);
+    json_decref(summary);
 }
 
 static json_t *id_json(uint64_t id)

@@ -1,7 +1,8 @@
 /* The items of one user that cannot be copied, and the operator's consent to leave them behind. The thread of that user's import.
  *
- * An item's ID is a checksum of its place at the source. The ID of several items is the sum of theirs, so it names exactly that set
- * in any order. Beyond LEFT_BEHIND_ENTRIES_MAX items, an entry stands for all those of a folder. */
+ * An item's ID is a checksum of its place at the source and, because sources reuse places, of its arrival time and the header fields
+ * that the list shows. The ID of several items is the sum of theirs, so it names exactly that set in any order.
+ * Beyond LEFT_BEHIND_ENTRIES_MAX items, an entry stands for all those of a folder. */
 #ifndef CTL_LEFT_BEHIND_H
 #define CTL_LEFT_BEHIND_H
 

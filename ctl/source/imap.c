@@ -396,6 +396,7 @@ static int text_take(struct imap *im, struct reply *r, bool cut)
     if (im->at == im->end || uid != im->s.message[im->at].uid)
         return 0;
     im->is_listed = true;
+    im->time_ms = text.time_ms ? text.time_ms : im->time_ms;
     im->is_stand_in = has && !im->is_probing && !im->is_gmail && exchange_is_stand_in(text.octets);
     if (im->is_stand_in)
         buf_append_slice(&im->header, exchange_stand_in_header(text.octets));
@@ -434,7 +435,7 @@ static int fetch(struct imap *im, size_t n, const char *items, struct err_detail
     return imap_client_command(im, &b, text_take, e);
 }
 
-/* Whether the next message, which did not arrive, has been expunged. If not, its envelope helps to find it. */
+/* Whether the next message, which did not arrive, has been expunged. If not, its date and envelope identify it. */
 static bool is_expunged(struct imap *im)
 {
     struct err_detail ignored;
@@ -443,7 +444,9 @@ static bool is_expunged(struct imap *im)
     if (!im->is_listed)
         return true;
     imap_outage_dismiss(im);
-    (void)fetch(im, 1, "UID ENVELOPE", &ignored);
+    (void)fetch(im, 1, "UID INTERNALDATE", &ignored); /* apart, because it does not need the text */
+    if (im->wire.fd >= 0)
+        (void)fetch(im, 1, "UID ENVELOPE", &ignored);
     return false;
 }
 
@@ -462,7 +465,8 @@ static int unreadable_skip(struct imap *im, const struct err_detail *reply)
     if (is_non_mail)
         source_report(&im->s.config, SOURCE_DELETED, why, "left out: an item that Exchange does not send as mail");
     snprintf(why, sizeof why, "the message cannot be fetched (%s)", cause);
-    const struct source_text text = {.error = why, .octets = buf_slice(&im->header), .is_doubtful = im->s.is_doubtful};
+    const struct source_text text = {
+        .error = why, .octets = buf_slice(&im->header), .time_ms = im->time_ms, .is_doubtful = im->s.is_doubtful};
     return is_gone ? 0 : im->each(im->arg, m, &text);
 }
 
@@ -483,6 +487,7 @@ static int imap_read(struct source *s, size_t first, size_t n, source_each *each
         size_t count = first + n - im->at < window ? first + n - im->at : window;
         if ((rc = selection_ensure(im, e)) != 0)
             break;
+        im->time_ms = 0;
         bool has_failed = fetch(im, count, "UID INTERNALDATE BODY.PEEK[]", &reply) != 0;
         if (im->stopped) {
             wire_close(&im->wire); /* the rest of the answer is still under way */

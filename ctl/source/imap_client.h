@@ -51,6 +51,7 @@ struct imap {
     bool is_listed;    /* the server has confirmed that the next message exists */
     bool is_stand_in;  /* and has sent a stand-in for it */
     struct buf header; /* what is known of it, for the report */
+    int64_t time_ms;   /* its INTERNALDATE; 0: not known */
     source_each *each;
     void *arg;
     int stopped; /* what `each` returned */

@@ -78,6 +78,12 @@ def consent(job, provider):
     third = provider.add(job.user, "INBOX", oddity="nil")
     job.do("accept", listed)
     listed = cutover_fails(third)
+    third.time -= 1
+    check(cutover_fails(third) != listed, "consent passes to a message with another date under the same UID")
+    third.time, third.subject, subject = third.time + 1, "another", third.subject
+    check(cutover_fails(third) != listed, "consent passes to a message with another subject under the same UID")
+    third.subject = subject
+    check(cutover_fails(third) == listed, "the same message has another ID")
     passing = provider.add(job.user, "Drafts", oddity="crash")
     check(cutover_fails(third) == listed, "a failure that may be temporary is offered at once")
     passing.oddity = second.oddity = None
