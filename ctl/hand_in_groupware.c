@@ -53,7 +53,8 @@ static void leave(struct upload *u, const char *what, const char *reason)
 {
     struct hand_in *h = container_of(u, struct transfer, upload)->handing->h;
     struct report_entry e = {.kind = REPORT_ITEM, .user = u->user, .origin = what, .reason = reason};
-    e.outlook = strstr(reason, " quota") ? OUTLOOK_OPEN : strstr(reason, "HTTP 5") ? OUTLOOK_DOUBTFUL : OUTLOOK_LASTING;
+    const bool is_doubtful = strstr(reason, "HTTP 5") || strstr(reason, WEB_LOST);
+    e.outlook = strstr(reason, " quota") ? OUTLOOK_OPEN : is_doubtful ? OUTLOOK_DOUBTFUL : OUTLOOK_LASTING;
     h->groupware.is_partial |= handing_record(h, &e);
 }
 

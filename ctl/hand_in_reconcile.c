@@ -11,6 +11,7 @@
 /* The answer to "reconcile" (protocol/admin/import.h). */
 struct comparison {
     json_int_t flags, conflicts, stored, missing, last_missing, lost, changed_here, unclear, local;
+    json_int_t flags_id, first_flags;
     int is_large, is_recognized, is_removed;
 };
 
@@ -35,6 +36,8 @@ static int compare(struct handing *x, bool applies, bool deletes, struct compari
                      &c->last_missing, "lost", &c->lost, "changed_here", &c->changed_here, "unclear", &c->unclear,
                      "local", &c->local, "large", &c->is_large, "recognized", &c->is_recognized, "removed",
                      &c->is_removed);
+    c->flags_id = number_of(&a, "flags_id");
+    c->first_flags = number_of(&a, "first_flags");
     admin_answer_close(&a);
     return rc ? err_set(&x->h->e, ERR_PROTOCOL, "the node's comparison is malformed") : 0;
 }
@@ -103,6 +106,21 @@ static void remainder_report(struct handing *x, const struct hold *hold, const s
                          "added on this cluster or by another source: kept");
 }
 
+/* The mailbox has refused keywords, which the operator may accept. A comparison cannot tell these from changes that the next run would
+ * apply, so it lists both. With --accept, that list decides instead of the number of differences. */
+static void flags_leave(struct handing *x, const struct comparison *c)
+{
+    char text[100];
+    snprintf(text, sizeof text, "%lld message%s whose flags or keywords %s", c->flags,
+             c->flags == 1 ? "" : "s from this one on", x->dry ? "differ" : "could not be changed");
+    handing_report(x, (struct report_entry){.kind = REPORT_DIFFERENCES,
+                                            .outlook = x->dry ? OUTLOOK_DOUBTFUL : OUTLOOK_LASTING,
+                                            .version = (uint64_t)c->flags_id,
+                                            .uid = (uint32_t)c->first_flags,
+                                            .reason = text});
+    x->h->differences -= json_object_get(x->h->o->args, "accept") ? c->flags : 0;
+}
+
 static int mailbox_reconcile(struct handing *x)
 {
     struct comparison before = {0};
@@ -113,6 +131,8 @@ static int mailbox_reconcile(struct handing *x)
     struct comparison after = before;
     bool applies = (!hold.why || hold.spares_flags) && (before.flags || before.missing || x->run.is_gone);
     if (applies && x->dry) {
+        if (before.flags_id && handing_option(x, "compare") && json_object_get(x->h->o->args, "accept"))
+            flags_leave(x, &before);
         after.flags = 0;
         after.missing = hold.why ? after.missing : 0;
     } else if (applies && (rc = compare(x, true, !hold.why, &after)) != 0) {
@@ -120,6 +140,11 @@ static int mailbox_reconcile(struct handing *x)
     }
     x->h->changed += before.flags > after.flags ? before.flags - after.flags : 0;
     x->h->removed += before.missing - after.missing;
+    if (applies && !x->dry && after.flags_id && x->source->config.last) {
+        flags_leave(x, &after);
+        x->h->differences += after.flags;
+        after.flags = 0;
+    }
     remainder_report(x, &hold, &after);
     if (x->run.is_gone)
         handing_report(

@@ -211,11 +211,12 @@ static int status_fail(struct web *w, bool is_busy)
                    w->status, w->origin, (int)strcspn(w->path, "?"), w->path);
 }
 
-/* A broken item can get 503 or 504 for ever. It is told from an outage by a probe just before the attempt. */
+/* A broken item can get 503 or 504, or lose the connection, for ever. It is told from an outage by a probe just before the attempt. */
 int web_run(struct web *w, struct web_request r)
 {
+    bool was_lost = false;
     for (unsigned tries = 0; tries < TRIES_MAX; tries++) {
-        const bool probes = tries >= TRIES_BEFORE_PROBE && w->status >= 500 && w->probe.link;
+        const bool probes = (was_lost || (tries >= TRIES_BEFORE_PROBE && w->status >= 500)) && w->probe.link;
         if (probes)
             w->path = w->probe.link;
         const bool others_work = probes && exchange(w, &w->probe) == 0 && w->status / 100 == 2;
@@ -230,6 +231,13 @@ int web_run(struct web *w, struct web_request r)
             w->probe = r;
         if (rc == 0 && w->status >= 500 && others_work)
             return status_fail(w, false);
+        if (rc == ERR_UNAVAILABLE && was_lost && others_work) {
+            w->status = 502; /* as from a gateway, for web_can_continue */
+            return err_set(w->e, ERR_PROTOCOL, WEB_LOST " at %s%.*s", w->origin, (int)strcspn(path, "?"), path);
+        }
+        was_lost = rc == ERR_UNAVAILABLE && !probes && w->probe.link;
+        if (was_lost)
+            continue;
         if (rc || w->status / 100 == 2)
             return rc;
         libcurl.easy_getinfo(w->curl.easy, CURLINFO_REDIRECT_URL, &location);

@@ -45,6 +45,9 @@ void web_close(struct web *w);
 const char *web_resolve(struct web *w, struct slice link);
 /* A formatted link, valid until web_close. */
 const char *web_link(struct web *w, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* In the error of a request that loses the connection while another one works. */
+#define WEB_LOST "the connection keeps breaking"
+
 /* 0 for a 2xx response. Otherwise ERR_NOTFOUND, ERR_DENIED, ERR_PROTOCOL, ERR_TOOBIG, ERR_UNAVAILABLE or ERR_CANCELED.
  * The first successful request is repeated to tell an outage from one broken item, so its texts must last until web_close. */
 int web_run(struct web *w, struct web_request r);

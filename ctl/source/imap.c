@@ -439,7 +439,7 @@ static int fetch(struct imap *im, size_t n, const char *items, struct err_detail
 static bool is_expunged(struct imap *im)
 {
     struct err_detail ignored;
-    if (im->wire.fd < 0 || fetch(im, 1, "UID", &ignored) != 0 || im->refusal)
+    if (fetch(im, 1, "UID", &ignored) != 0 || im->refusal)
         return false;
     if (!im->is_listed)
         return true;
@@ -451,11 +451,14 @@ static bool is_expunged(struct imap *im)
 }
 
 /* The next message did not arrive when it was fetched alone. reply: what the server did instead; NULL: it said OK. */
-static int unreadable_skip(struct imap *im, const struct err_detail *reply)
+static int unreadable_skip(struct imap *im, const struct err_detail *reply, struct err_detail *e)
 {
     char why[sizeof reply->text + 64];
     const struct source_message *m = &im->s.message[im->at];
     const char *cause = reply ? reply->text : "the old server returned no text";
+    int rc = selection_ensure(im, e);
+    if (rc)
+        return rc;
     if (im->is_stand_in)
         cause = "Exchange sent a \"Retrieval failed\" notice instead: the next run tries again";
     const bool is_non_mail = im->is_stand_in && im->box->is_groupware;
@@ -504,7 +507,7 @@ static int imap_read(struct source *s, size_t first, size_t n, source_each *each
         failures = is_complete || count > 1 ? 0 : failures + 1;
         if (failures == ATTEMPTS || (failures && strstr(im->farewell, "FETCH failed"))) {
             failures = 0;
-            rc = unreadable_skip(im, has_failed ? &reply : NULL);
+            rc = unreadable_skip(im, has_failed ? &reply : NULL, e);
         }
     }
     return rc;

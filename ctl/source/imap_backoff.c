@@ -103,7 +103,7 @@ int imap_backoff(struct imap *im, struct err_detail *e)
     case REFUSAL_OUTAGE:
         if (earlier < OUTAGE_RETRIES)
             return retry_after(im, (int64_t)FIRST_WAIT_MS << earlier, e);
-        return earlier < OUTAGES_MAX && im->wire.fd >= 0 ? 0 : ERR_UNAVAILABLE;
+        return earlier < OUTAGES_MAX && (im->wire.fd >= 0 || im->s.selected) ? 0 : ERR_UNAVAILABLE;
     default:
         return 0;
     }
@@ -111,6 +111,7 @@ int imap_backoff(struct imap *im, struct err_detail *e)
 
 void imap_outage_dismiss(struct imap *im)
 {
+    im->silent_losses = 0;
     if (im->refusals[REFUSAL_OUTAGE] > OUTAGE_RETRIES)
         im->refusals[REFUSAL_OUTAGE] = OUTAGE_RETRIES;
 }

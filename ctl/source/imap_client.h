@@ -78,7 +78,7 @@ void imap_refusal_note(struct imap *im, struct slice reply);
 /* After a command has failed with the detail e. Returns 1 when it is time to try again, possibly in a new session; 0 if the failure
  * is not temporary; or the error that ends the import, which is ERR_BUSY for a pause. */
 int imap_backoff(struct imap *im, struct err_detail *e);
-/* The server works, but for one message. Further refusals are not waited for, and do not add up to an outage. */
+/* The server works, but for one message. Further refusals are not waited for. They and lost connections do not add up to an outage. */
 void imap_outage_dismiss(struct imap *im);
 /* After progress. */
 void imap_backoff_reset(struct imap *im);

@@ -55,7 +55,8 @@
  *       after the last mailbox: compares one with what "follow" and "messages" have listed. gone: it is unvisited. apply: changes
  *       flags, and removes a gone mailbox that ends up empty. deletions: also expunges. overwrite: the source wins conflicts
  *       ► the numbers of messages afterwards:
- *           flags          lack a flag change of the source
+ *           flags          lack a flag change of the source; since 0.7.0, flags_id: a checksum of these changes;
+ *                          first_flags: the source UID of the first one
  *           conflicts      have other flags, and the map does not say which side changed them
  *           stored         came from this source in earlier runs
  *           missing        of those, are no longer listed

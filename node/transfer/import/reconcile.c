@@ -1,5 +1,6 @@
 /* The end of a run: compares a mailbox with what the source has listed, and applies the source's flag changes and deletions. All new
  * mail has been copied by then, so a moved message is never absent, and is told from a lost one. The import's thread. */
+#include "base/hash.h"
 #include "base/json.h"
 #include "node/transfer/import/internal.h"
 
@@ -12,6 +13,8 @@ struct comparison {
     struct store_mailbox mailbox;
     bool has_own_part;
     struct flag_changes changes;
+    uint64_t flags_id;
+    uint32_t first_flags;
     struct uid_set missing;
     struct import_loss loss;
     json_int_t conflicts, changed_here, unclear, local, listed;
@@ -51,6 +54,9 @@ static void flags_compare(struct comparison *c, struct map_pair *p, uint64_t her
     }
     c->changed_here += wanted != p->listed_flags;
     if (here != wanted) {
+        const uint64_t change[] = {p->uidvalidity, p->source_uid, p->listed_flags};
+        c->flags_id += checksum64(slice_make(change, sizeof change));
+        c->first_flags = c->changes.n ? c->first_flags : p->source_uid;
         flag_changes_add(&c->changes, p->uid, wanted);
     } else if (p->flags != p->listed_flags) {
         p->flags = p->listed_flags;
@@ -147,12 +153,13 @@ static int changes_apply(struct comparison *c, const json_t *line)
 
 static json_t *comparison_json(const struct comparison *c, bool is_removed)
 {
-    return json_pack("{s:I, s:I, s:I, s:I, s:I, s:I, s:b, s:I, s:I, s:I, s:b, s:b}", "flags", (json_int_t)c->changes.n,
-                     "conflicts", c->conflicts, "stored", (json_int_t)c->loss.stored, "missing",
-                     (json_int_t)uid_set_count(&c->missing), "last_missing", (json_int_t)c->loss.last_missing, "lost",
-                     (json_int_t)c->loss.missing, "large", import_loss_is_large(&c->loss), "changed_here",
-                     c->changed_here, "unclear", c->unclear, "local", c->local, "recognized", c->i->map.is_recognized,
-                     "removed", is_removed);
+    return json_pack("{s:I, s:I, s:I, s:I, s:I, s:I, s:b, s:I, s:I, s:I, s:b, s:b, s:I, s:I}", "flags",
+                     (json_int_t)c->changes.n, "conflicts", c->conflicts, "stored", (json_int_t)c->loss.stored,
+                     "missing", (json_int_t)uid_set_count(&c->missing), "last_missing",
+                     (json_int_t)c->loss.last_missing, "lost", (json_int_t)c->loss.missing, "large",
+                     import_loss_is_large(&c->loss), "changed_here", c->changed_here, "unclear", c->unclear, "local",
+                     c->local, "recognized", c->i->map.is_recognized, "removed", is_removed, "flags_id",
+                     (json_int_t)c->flags_id, "first_flags", (json_int_t)c->first_flags);
 }
 
 int reconcile_line(struct importing *i, json_t *line, json_t **answer_r)

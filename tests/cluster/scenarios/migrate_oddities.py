@@ -6,7 +6,7 @@ import pathlib
 import random
 
 from support.cluster import PASSWORD, check, wait_for
-from support.dav import Dav
+from support.dav import Dav, event
 from support.groupware import GoogleCalendars, Graph, Radicale, graph_event
 from support.groupware_import import stored
 from support.health import side_by_side
@@ -132,6 +132,38 @@ def misfiled_and_late(node):
         check({name: len(mail) for name, mail in job.mail().items()} == {"Contacts": 1, "Tasks": 1}, f"{job.mail()}")
 
 
+def keywords_and_drops(t, node):
+    """Refused keywords, and messages and events that always cost the connection, can be accepted."""
+    job, calendars = Job(node, "drops.example"), GoogleCalendars()
+    t.cleanups.append(calendars.stop)
+    calendars.calendars[job.user] = {"good": event("good"), "broken": 200}
+    calendars.fault = lambda request: request["PATH_INFO"].endswith("/broken") and (200, {"Content-Length": "9"}, b"cut")
+    with GoogleWorkspace() as provider:
+        provider.scopes |= Radicale.SCOPES
+        tagged = provider.add(job.user, "INBOX", flags=["bad]"])
+        farewell = provider.add(job.user, "INBOX", oddity="outage with BYE")
+        for _ in range(16):
+            provider.add(job.user, "INBOX", oddity="drop")
+        row = job.sync(provider, "--groupware", f"caldav+{calendars.url}/%u/user")
+        check("UID 2: the message cannot be fetched" in str(row["details"]), f"{row}")
+        farewell.oddity = None  # each pass would wait for the outage to end
+        job.do("cutover", "--all", ok=False)
+        job.do("cutover", "--all", ok=False)
+        listed = job.do("left-behind")
+        kinds = sorted(entry["kind"] for entry in listed["entries"])
+        check(kinds == ["differences", "item"] + ["message"] * 16, f"{listed}")
+        tagged.flags = {"worse]"}
+        job.do("accept", listed["id"])
+        job.do("cutover", "--all", ok=False)
+        job.do("cutover", "--all", ok=False)
+        listed = job.do("left-behind")
+        check([e["where"] for e in listed["entries"] if not e["accepted"]] == ["INBOX, UID 1"], f"other keywords: {listed}")
+        job.do("accept", listed["id"])
+        job.do("cutover", "--all")
+        check(job.do("report")["users"][0]["changed"] == 1, "the report hides the keywords")
+        job.do("finish")
+
+
 def plain_import(t, node):
     """More items than are listed one by one, and calendars in the protocol log."""
     user, path, log = Job(node, "plain.example").user, pathlib.Path(t.dir, "app.json"), pathlib.Path(t.dir, "log")
@@ -220,7 +252,8 @@ def seeded(t, node, seed):
 
 def run(t):
     node = t.cluster(nodes=1, settings=["limits.password_cost=1"]).nodes[0]
-    side_by_side(lambda: microsoft_job(node), lambda: plain_import(t, node), lambda: misfiled_and_late(node))
+    side_by_side(lambda: microsoft_job(node), lambda: plain_import(t, node), lambda: misfiled_and_late(node),
+                 lambda: keywords_and_drops(t, node))
     seeds = range(2 if t.quick else 24)
     for first in seeds[::4]:
         side_by_side(*(lambda seed=seed: seeded(t, node, seed) for seed in seeds[first:first + 4]))

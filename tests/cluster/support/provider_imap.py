@@ -117,6 +117,10 @@ class Session(socketserver.StreamRequestHandler):
             raise Refusal("NO Some messages could not be FETCHed (Failure)")
 
     def body(self, uid, message):
+        if message.oddity == "drop":
+            raise ConnectionError
+        if message.oddity == "outage with BYE":
+            raise Refusal("* BYE System Error")
         if message.oddity in BODY_REFUSALS:
             raise Refusal(BODY_REFUSALS[message.oddity])
         if message.oddity in BODIES:
