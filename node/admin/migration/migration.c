@@ -1,17 +1,14 @@
 /* mailctl migration: the commands change the replicated state, and the leader's runner (node/transfer/migration) does the work. Main loop. */
+#include "node/admin/migration/migration.h"
+
 #include "base/hash.h"
 #include "base/json.h"
-#include "base/split.h"
-#include "node/admin/audit.h"
 #include "node/admin/domains/old_server.h"
 #include "node/admin/migration/source.h"
-#include "node/admin/migration/users.h"
-#include "store/attribute_value.h"
 #include "store/command.pb-c.h"
 #include "store/old_server.h"
 
 enum { INTERVAL_S = 900, INTERVAL_MAX_S = 7 * 24 * 3600, BATCH_USERS = 100, CONFLICTS_MAX = 20, NOTES_MAX = 50 };
-enum { ACCEPTED_MAX = 400 * 17 }; /* bytes of a user's accepted IDs; the oldest are forgotten */
 
 /* ---- writing ---- */
 
@@ -78,19 +75,10 @@ static bool job_write(struct admin_call *c, const json_t *before, const json_t *
     return batch_commit(&b, false) == 0;
 }
 
-struct user_edit {
-    const struct admin_request *request;
-    struct batch *batch;
-    struct store_account account;
-    struct migration_entry entry;
-    json_t *user;
-};
-typedef void user_editor(struct user_edit *e);
-
 static void user_change(struct batch *b, uint64_t account, user_editor *edit)
 {
     char name[ATTRIBUTE_NAME_MAX];
-    struct user_edit e = {.request = &b->call->request, .batch = b};
+    struct user_edit e = {.call = b->call, .view = b->view, .job = b->job};
     struct slice value = SLICE_LITERAL("");
     const bool exists = store_account_get(b->view, account, &e.account) == 0;
     if (exists && !edit) {
@@ -106,8 +94,7 @@ static void user_change(struct batch *b, uint64_t account, user_editor *edit)
     batch_set(b, migration_entry_name(account, name), value);
 }
 
-/* Enrolls those who are not in the migration. edit: NULL removes them instead. */
-static bool users_change(struct admin_call *c, const json_t *job, const json_t *accounts, user_editor *edit)
+bool migration_users_change(struct admin_call *c, const json_t *job, const json_t *accounts, user_editor *edit)
 {
     for (size_t at = 0, conflicts = 0; at < json_array_size(accounts);) {
         const size_t n = 1 + ((size_t)BATCH_USERS >> conflicts); /* the runner writes too, but to few users at a time */
@@ -173,8 +160,7 @@ static bool manages_all(struct admin_call *c, const json_t *selection)
     return has_none(c, selection, "superior", "is in the migration, and has a role that is not below yours");
 }
 
-/* The selection, if all that --user names are in the migration. */
-static json_t *enrolled_select(struct admin_call *c)
+json_t *migration_enrolled_select(struct admin_call *c)
 {
     json_t *selection = migration_select(c);
     if (!selection || (!migration_names_users(c) && !manages_all(c, selection)))
@@ -202,7 +188,7 @@ static void check_edit(struct user_edit *e)
 /* An account that has mail is probably in use here. */
 static void start_edit(struct user_edit *e)
 {
-    const char *delivery = admin_arg_string(e->request, "delivery");
+    const char *delivery = admin_arg_string(&e->call->request, "delivery");
     const int64_t phase = json_get_int(e->user, "phase");
     if (delivery && phase < PHASE_CUTTING_OVER)
         e->entry.is_staged = strcmp(delivery, MIGRATION_OLD) == 0;
@@ -263,7 +249,8 @@ static bool enroll(struct admin_call *c, user_editor *edit)
         json_array_clear(others);
     if (!job_update(c, job) || (!(migration_names_users(c) && json_equal(job, before)) && !manages_all(c, selection)) ||
         !may_enroll(c, job, others) || !sources_are_free(c, selection) || !job_write(c, before, job) ||
-        !users_change(c, job, json_object_get(selection, "enrolled"), edit) || !users_change(c, job, others, edit))
+        !migration_users_change(c, job, json_object_get(selection, "enrolled"), edit) ||
+        !migration_users_change(c, job, others, edit))
         return false;
     if (migration_names_users(c))
         return true;
@@ -295,7 +282,7 @@ static void cutover_edit(struct user_edit *e)
         return; /* the old mailbox may have been emptied since */
     e->entry.is_staged = false;
     migration_number_set(e->user, "phase", PHASE_CUTTING_OVER);
-    json_object_set_new(e->user, "allow_deletions", json_boolean(admin_arg_bool(e->request, "allow_deletions")));
+    json_object_set_new(e->user, "allow_deletions", json_boolean(admin_arg_bool(&e->call->request, "allow_deletions")));
     migration_pass_request(e->user, PASS_LAST);
 }
 
@@ -306,14 +293,14 @@ ADMIN_COROUTINE(cutover)
                    "specify either --all, or --user or --group");
         return;
     }
-    json_t *job = migration_open(c, false), *selection = job ? enrolled_select(c) : NULL;
+    json_t *job = migration_open(c, false), *selection = job ? migration_enrolled_select(c) : NULL;
     if (json_object_get(selection, "omitted"))
         admin_fail(
             c, ERR_CONFLICT,
             "add the user with mailctl migration start --user, or leave the user out with migration cancel --user",
             "%s is not in the migration, and has not been copied", json_get_text(selection, "omitted"));
     else if (selection && has_none(c, selection, "uncopied", "cannot be cut over before the first copy is complete") &&
-             users_change(c, job, json_object_get(selection, "enrolled"), cutover_edit))
+             migration_users_change(c, job, json_object_get(selection, "enrolled"), cutover_edit))
         status_answer(c, PASS_LAST);
 }
 
@@ -327,116 +314,9 @@ static void report_edit(struct user_edit *e)
 
 ADMIN_COROUTINE(report)
 {
-    json_t *job = migration_open(c, false), *selection = job ? enrolled_select(c) : NULL;
-    if (selection && users_change(c, job, json_object_get(selection, "enrolled"), report_edit))
+    json_t *job = migration_open(c, false), *selection = job ? migration_enrolled_select(c) : NULL;
+    if (selection && migration_users_change(c, job, json_object_get(selection, "enrolled"), report_edit))
         status_answer(c, PASS_COMPARE);
-}
-
-/* ---- what is left behind ---- */
-
-ADMIN_COROUTINE(behind)
-{
-    json_t *result = migration_open(c, false) && enrolled_select(c) ? migration_behind(c) : NULL;
-    if (!result)
-        return;
-    json_object_del(result, "open");
-    json_object_del(result, "accounts");
-    if (json_get_string(result, "id") && !admin_arg_given(&c->request, "after"))
-        admin_note(
-            result,
-            json_sprintf("To go on without these items, run with the same options: mailctl migration accept %s %s",
-                         arg(c, "domain"), json_get_text(result, "id")));
-    admin_ok(c, json_incref(result));
-}
-
-/* The pass that is due runs at once. A user who waits for `migration start` is checked again. */
-static void rerun(struct user_edit *e)
-{
-    const enum migration_pass pass = migration_pass_next(e->batch->job, e->user);
-    migration_pass_request(e->user, pass == PASS_NONE ? PASS_CHECK : pass);
-}
-
-/* Where an item is can quote its subject, which --text keeps from readers who may not see mail. */
-static void entry_audit(struct admin_call *c, struct slice address, const json_t *entry)
-{
-    struct note record;
-    char count[32];
-    (void)snprintf(count, sizeof count, "items=%lld", (long long)json_get_int(entry, "items"));
-    const char *words[] = {
-        "entry", arena_str(admin_arena(c), address), json_get_text(entry, "id"), json_get_text(entry, "kind"),
-        count,   json_get_text(entry, "reason")};
-    audit_part_begin(c, "migration accept", words, sizeof words / sizeof *words, &record);
-    note_text(&record, NOTE_DOMAIN, migration_domain(c));
-    note_text(&record, NOTE_OPTION, SLICE_LITERAL("--text"));
-    note_text(&record, NOTE_WORD, json_get_slice(entry, "where"));
-    audit_part_end(c, &record, NULL);
-}
-
-/* The call's result has the listed IDs. Each is true until it is audited, because an edit is repeated after a conflict. */
-static void accept_edit(struct user_edit *e)
-{
-    struct admin_call *c = e->batch->call;
-    struct buf ids = {0};
-    json_t *entries = migration_behind_read(e->batch->view, migration_domain(c), e->account.id, e->user);
-    buf_append_str(&ids, json_get_text(e->user, "accepted"));
-    for (size_t i = 0; i < json_array_size(entries); i++) {
-        const json_t *entry = json_array_get(entries, i);
-        const char *id = json_get_text(entry, "id");
-        if (json_get_bool(admin_result(c), id))
-            entry_audit(c, e->account.address, entry);
-        if (json_get_bool(entry, "accepted") || json_object_get(admin_result(c), id)) {
-            json_object_set_new(admin_result(c), id, json_false());
-            buf_printf(&ids, "%s,", id);
-        }
-    }
-    buf_consume(&ids, buf_len(&ids) > ACCEPTED_MAX ? buf_len(&ids) - ACCEPTED_MAX : 0);
-    json_object_set_new(e->user, "accepted", admin_text(buf_slice(&ids)));
-    json_object_del(e->user, "is_accepted"); /* the pass decides */
-    buf_close(&ids);
-    json_decref(entries);
-    rerun(e);
-}
-
-ADMIN_COROUTINE(behind_accept)
-{
-    json_t *job = migration_open(c, false), *list = job && enrolled_select(c) ? migration_behind(c) : NULL;
-    json_object_update(admin_result(c), json_object_get(list, "open"));
-    if (list && strcmp(json_get_text(list, "id"), arg(c, "id")) != 0)
-        admin_fail(c, ERR_CONFLICT, "review it again, with the same --user or --group: mailctl migration left-behind",
-                   "this is not the ID of the list that these users leave behind now");
-    else if (list && users_change(c, job, json_object_get(list, "accounts"), accept_edit))
-        admin_ok(c, json_pack("{s:o}", "domain", admin_text(migration_domain(c))));
-}
-
-static void log_edit(struct user_edit *e)
-{
-    json_object_set_new(e->user, "logs", json_true());
-    rerun(e);
-}
-
-ADMIN_COROUTINE(protocol_log)
-{
-    char name[MIGRATION_NAME_SIZE];
-    struct buf text = {0};
-    json_t *job = migration_open(c, false), *selection = job ? enrolled_select(c) : NULL;
-    const json_t *accounts = json_object_get(selection, "enrolled");
-    if (json_array_size(accounts) > 1)
-        admin_fail(c, ERR_INVALID, NULL, "a protocol log is for a single user");
-    if (json_array_size(accounts) != 1 || !users_change(c, job, accounts, log_edit) ||
-        !migration_status(c, PASS_COPY) || !admin_view(c))
-        return;
-    for (unsigned part = 1; part <= MIGRATION_LOG_PARTS; part++) {
-        migration_report_name((uint64_t)json_integer_value(json_array_get(accounts, 0)), part, name);
-        buf_append_slice(&text, attribute_value(admin_view(c), owner_domain(migration_domain(c)), name));
-    }
-    json_t *lines = admin_own(c, json_array());
-    for (struct slice rest = buf_slice(&text); rest.n;)
-        json_array_append_new(lines, admin_text(split_next(&rest, '\n')));
-    buf_close(&text);
-    if (json_array_size(lines))
-        admin_ok(c, json_pack("{s:o, s:O}", "domain", admin_text(migration_domain(c)), "notes", lines));
-    else
-        admin_fail(c, ERR_IO, "see: mailctl migration status", "the pass has left no protocol log");
 }
 
 /* ---- finish and cancel ---- */
@@ -494,7 +374,7 @@ static bool late_mail_fetch(struct admin_call *c, const json_t *job, const json_
                    "mail for the old server is still queued, and would be left there");
         return false;
     }
-    const json_t *result = users_change(c, job, accounts, late_edit) ? migration_status(c, PASS_LATE) : NULL;
+    const json_t *result = migration_users_change(c, job, accounts, late_edit) ? migration_status(c, PASS_LATE) : NULL;
     const json_t *first = json_array_get(json_object_get(result, "users"), 0);
     if (json_get_int(result, "failed") == 0)
         return result != NULL;
@@ -509,7 +389,7 @@ static bool late_mail_fetch(struct admin_call *c, const json_t *job, const json_
 
 ADMIN_COROUTINE(finish)
 {
-    json_t *job = migration_open(c, false), *selection = job ? enrolled_select(c) : NULL;
+    json_t *job = migration_open(c, false), *selection = job ? migration_enrolled_select(c) : NULL;
     if (selection && has_none(c, selection, "uncut", "is not cut over yet") &&
         (!json_object_get(job, "secret") || late_mail_fetch(c, job, json_object_get(selection, "enrolled"))))
         job_remove(c, job, json_get_text(selection, "omitted"));
@@ -527,7 +407,7 @@ ADMIN_COROUTINE(cancel)
             job_remove(c, job, "");
     } else if (json_array_size(accounts) == 0) {
         admin_fail(c, ERR_NOTFOUND, "see: mailctl migration status", "none of these users are in the migration");
-    } else if (users_change(c, job, accounts, NULL)) {
+    } else if (migration_users_change(c, job, accounts, NULL)) {
         admin_ok(c, json_pack("{s:o}", "domain", admin_text(migration_domain(c))));
     }
 }
@@ -656,55 +536,6 @@ ADMIN_OPERATION(migration_report, 1495, report,
     .fails_if = "failed",
     .route = {"POST", "/domains/{domain}/migration/report", MIGRATION_RESULT},
     .access = {.roles = DOMAIN_ADMIN, MIGRATION_REACH, .free = "background"})
-
-ADMIN_OPERATION(migration_left_behind, 1495, behind,
-    .name = "migration left-behind",
-    .summary = "List the items that a migration cannot copy",
-    .about = "They block a user's cutover until they are repaired or deleted at the source, or accepted with "
-             "`mailctl migration accept`. If a user has more than 200, an entry stands for all those of a folder, and "
-             "describes the first.",
-    .manual = "guide/migration.md",
-    .examples = "mailctl migration left-behind example.org\n",
-    .args = {MIGRATION_DOMAIN, MIGRATION_SELECT, AFTER},
-    .rows = "entries",
-    .columns = {{"user", "USER", ADMIN_TEXT}, {"kind", "KIND", ADMIN_TEXT}, {"items", "ITEMS", ADMIN_NUMBER},
-                {"accepted", "ACCEPTED", ADMIN_TEXT}, {"where", "AT THE SOURCE", ADMIN_TEXT}, {"reason", "REASON", ADMIN_TEXT}},
-    .audit = AUDIT_FIRST,
-    .barrier = BARRIER_REQUIRED,
-    .format = 6,
-    .route = {"POST", "/domains/{domain}/migration/left-behind",
-              "{id:string|null, entries:[{user, id, kind, items:int, accepted:bool, where, reason}], after?}"},
-    .access = {.roles = DOMAIN_ADMIN, MIGRATION_REACH, .free = "after"})
-
-ADMIN_OPERATION(migration_accept, 1495, behind_accept,
-    .name = "migration accept",
-    .summary = "Let a migration go on without the items that it cannot copy",
-    .about = "ID names exactly the items that `mailctl migration left-behind` has listed for the same users. Any further "
-             "item blocks again. The audit log keeps the list, and later passes still try the items.",
-    .manual = "guide/migration.md",
-    .examples = "mailctl migration accept example.org 5f0c2a9be4d17c38\n",
-    .args = {MIGRATION_DOMAIN, {"id", ADMIN_STRING, REQUIRED, .help = "the ID of the list"}, MIGRATION_SELECT},
-    .confirm = "The listed items of %s will be lost when the source is shut down. Continue?",
-    .done = "Accepted what the migration of %s leaves behind.\n",
-    .audit = AUDIT_FIRST,
-    .barrier = BARRIER_REQUIRED,
-    .format = 6,
-    .route = {"POST", "/domains/{domain}/migration/accept", "{domain}"},
-    .access = {.roles = DOMAIN_ADMIN, MIGRATION_REACH, .free = "id"})
-
-ADMIN_OPERATION(migration_log, 1495, protocol_log,
-    .name = "migration log",
-    .summary = "Run a user's next pass now, and print its protocol log",
-    .about = "The log has the IMAP and HTTP exchanges without credentials, names or content, for a bug report.",
-    .manual = "guide/migration.md",
-    .examples = "mailctl migration log example.org --user ann@example.org > protocol.log\n",
-    .args = {MIGRATION_DOMAIN, {"user", ADMIN_LIST, .required = true, .idn = true, .help = "the user"}},
-    .done = "Protocol log of one pass:\n",
-    .audit = AUDIT_FIRST,
-    .barrier = BARRIER_REQUIRED,
-    .format = 6,
-    .route = {"POST", "/domains/{domain}/migration/log", "{domain}"},
-    .access = {.roles = DOMAIN_ADMIN, ARGS(ARG("domain", DOMAIN), ARG("user", ADDRESS))})
 
 ADMIN_OPERATION(migration_finish, 1496, finish,
     .name = "migration finish",
