@@ -4,6 +4,7 @@
 #include "base/split.h"
 #include "protocol/mime/quote.h"
 
+#include <ctype.h>
 #include <stdlib.h>
 #include <time.h>
 
@@ -66,16 +67,11 @@ static bool year_of(struct slice w, int32_t *year_r)
     return true;
 }
 
-static bool is_digit(uint8_t c)
-{
-    return c >= '0' && c <= '9';
-}
-
 /* Removes the leading digits from w and returns them. */
 static struct slice digits_take(struct slice *w)
 {
     size_t n = 0;
-    while (n < w->n && is_digit(w->p[n]))
+    while (n < w->n && isdigit(w->p[n]))
         n++;
     struct slice digits = slice_first(*w, n);
     *w = slice_from(*w, n);
@@ -224,7 +220,7 @@ static bool usual_read(struct fields *f, struct slice s)
     const uint8_t *p = s.p;
     bool fits = s.n == sizeof form - 1;
     for (size_t i = 0; fits && i < s.n; i++)
-        fits = form[i] == '0'   ? is_digit(p[i])
+        fits = form[i] == '0'   ? isdigit(p[i])
                : form[i] == 'a' ? (uint8_t)((p[i] | 0x20) - 'a') < 26
                                 : p[i] == form[i] || (form[i] == '+' && p[i] == '-');
     unsigned month = fits ? month_of(slice_make(p + 8, 3)) : 0;

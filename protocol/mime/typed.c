@@ -3,6 +3,7 @@
 #include "base/utf8.h"
 #include "protocol/mime/match.h"
 
+#include <ctype.h>
 #include <utf8proc.h>
 
 enum {
@@ -15,11 +16,6 @@ enum {
 };
 
 enum kind { KIND_OTHER, KIND_UNSPACED, KIND_ASCII_WORD, KIND_OTHER_WORD };
-
-static bool is_digit(uint8_t c)
-{
-    return (unsigned)(c - '0') < 10;
-}
 
 static bool is_letter(uint8_t c)
 {
@@ -40,7 +36,7 @@ int32_t text_punctuation(int32_t code)
 static enum kind kind_of(int32_t code)
 {
     if (code < 0x80)
-        return is_digit((uint8_t)code) || is_letter((uint8_t)code) ? KIND_ASCII_WORD : KIND_OTHER;
+        return isdigit((uint8_t)code) || is_letter((uint8_t)code) ? KIND_ASCII_WORD : KIND_OTHER;
     if (text_is_sign(code))
         return text_is_unspaced(code) ? KIND_UNSPACED : KIND_OTHER;
     utf8proc_category_t category = utf8proc_category(code);
@@ -91,7 +87,7 @@ void text_typed_feed(struct text_typed *t, struct slice folded, struct buf *out)
 static size_t digits_length(struct slice text)
 {
     size_t n = 0;
-    while (n < text.n && is_digit(text.p[n]))
+    while (n < text.n && isdigit(text.p[n]))
         n++;
     return n;
 }
@@ -101,7 +97,7 @@ size_t text_separator_length(struct slice typed, size_t at)
 {
     static const char *const separators[] = {" ", ",", "-", "'", ".", "(", ")", " (", ") ", ")-"};
 
-    if (at + 1 >= typed.n || typed.p[at + 1] != TEXT_EDGE || !is_digit(typed.p[at]))
+    if (at + 1 >= typed.n || typed.p[at + 1] != TEXT_EDGE || !isdigit(typed.p[at]))
         return 0;
     struct slice rest = slice_first(slice_from(typed, at + 2), SEPARATOR_LOOKAHEAD - 2);
     struct slice separator = slice_first(rest, slice_find(rest, TEXT_EDGE));
@@ -119,7 +115,7 @@ size_t text_digits_join(struct slice typed, bool is_last, struct buf *out)
 
     while (at + (is_last ? 0 : SEPARATOR_LOOKAHEAD) < typed.n) {
         to[n++] = typed.p[at];
-        at += 1 + (is_digit(typed.p[at]) ? text_separator_length(typed, at) : 0);
+        at += 1 + (isdigit(typed.p[at]) ? text_separator_length(typed, at) : 0);
     }
     buf_commit(out, n);
     return at;
@@ -183,7 +179,7 @@ static uint8_t base64_kinds[256];
 __attribute__((constructor)) static void base64_kinds_fill(void)
 {
     for (uint8_t c = 0; c < 0x80; c++)
-        base64_kinds[c] = is_letter(c) ? HAS_LETTER : is_digit(c) ? HAS_DIGIT : c == '+' || c == '/' ? HAS_SIGN : 0;
+        base64_kinds[c] = is_letter(c) ? HAS_LETTER : isdigit(c) ? HAS_DIGIT : c == '+' || c == '/' ? HAS_SIGN : 0;
 }
 
 bool text_noise_next(struct slice header, size_t *at, size_t *end_r)
@@ -208,7 +204,7 @@ bool text_key_is_short(struct slice folded)
     size_t start = 0, end;
 
     for (size_t at = 0, n = 0; at < folded.n; at++) {
-        n = is_digit(folded.p[at]) || is_letter(folded.p[at]) ? n + 1 : 0;
+        n = isdigit(folded.p[at]) || is_letter(folded.p[at]) ? n + 1 : 0;
         if (n > SHORT_WORD_MAX)
             return false;
     }
