@@ -17,8 +17,14 @@ static void status_got(struct task *t)
 {
     struct admin_call *c = container_of(t, struct admin_call, status.task);
     struct stop_risks risks;
+    const char *name = admin_arg_string(&c->request, "name");
+    const bool is_known = stop_verdict_add(c, &risks);
+    if (!is_known && c->status.status == 0 && name && strcmp(name, c->host->config->name) != 0) {
+        admin_fail(c, ERR_NOTFOUND, "see: mailctl member list", "no such node: %s", name);
+        return;
+    }
     bool *is_last = mem_alloc(sizeof *is_last);
-    *is_last = stop_verdict_add(c, &risks) && risks.texts[STOP_CLIENTS][0];
+    *is_last = is_known && risks.texts[STOP_CLIENTS][0];
     preview_start(c, outage_count, is_last);
 }
 
