@@ -15,6 +15,8 @@ enum place_storage {
     PLACE_SENDER_ENTRY, /* what follows `name` in the names of attributes */
 };
 
+enum { STORE_FORMAT_RELAY_RENAME = 6 }; /* relay senders follow a domain that gives up its old name */
+
 enum place_syntax {
     SYNTAX_LIST,  /* separated by NULs */
     SYNTAX_WORDS, /* by spaces */

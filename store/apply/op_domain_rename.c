@@ -1,8 +1,8 @@
 /* The command that renames a domain, and the steps of Upkeep that complete it (store/domains.h). Applier thread. */
+#include "store/address_places.h"
 #include "store/apply/attribute_state.h"
 #include "store/apply/ownership_state.h"
 #include "store/apply/removal_state.h"
-#include "store/address_places.h"
 #include "store/old_server.h"
 #include "store/tables/sieve_schema.h"
 #include "store/apply/address_history.h"
@@ -234,6 +234,8 @@ static void rename_finish(struct step *st)
     retarget_settings(st->s, &st->retarget); /* they may have been set meanwhile */
     if (st->rename.no_alias) {
         retarget_srs(st->s, &st->retarget);
+        if (st->s->st.format >= STORE_FORMAT_RELAY_RENAME)
+            retarget_relay_senders(st->s, &st->retarget);
         domain_alias_drop(st->s, st->rename.from);
     }
     batch_setting_put(st->s, RENAME_SETTING, slice_make(NULL, 0));

@@ -70,6 +70,8 @@ void retarget_catch_all(struct store *s, const struct retarget *t, struct slice 
 void retarget_settings(struct store *s, const struct retarget *t);
 /* queue.srs, for a domain that ceases to be local. */
 void retarget_srs(struct store *s, const struct retarget *t);
+/* For a domain whose old name is about to be removed. */
+void retarget_relay_senders(struct store *s, const struct retarget *t);
 
 /* ---- op_script.c ---- */
 void scripts_domain_move(struct store *s, struct slice from, struct slice to);

@@ -2,6 +2,7 @@
 #include "base/split.h"
 #include "store/address_places.h"
 #include "store/apply/attribute_state.h"
+#include "store/apply/removal_state.h"
 #include "store/apply/rename_state.h"
 #include "store/removal.h"
 
@@ -275,6 +276,32 @@ void retarget_settings(struct store *s, const struct retarget *t)
     }
     first_word_retarget(s, t, SLICE_LITERAL("logins.domain"));
     s->cluster_changed = true;
+}
+
+/* Adds the new spelling after each sender. The removal of the old name then takes that one out. */
+static void relay_senders_add(struct store *s, const struct retarget *t, struct slice name, uint8_t separator)
+{
+    const struct slice option = SLICE_LITERAL(RELAY_SENDERS_OPTION), before = batch_string(s, TABLE_SETTING, name);
+    struct buf out = {0};
+    for (struct slice rest = before, word; rest.n > 0; rest = slice_from(rest, word.n)) {
+        struct slice renamed = t->to;
+        size_t n = slice_istarts(rest, option) ? option.n : relay_word_length(rest, true);
+        word = slice_first(rest, n ? n : 1);
+        buf_append_slice(&out, word);
+        if (slice_ieq(word, t->from) || retarget_address(s, t, word, &renamed)) {
+            buf_append_byte(&out, separator);
+            buf_append_slice(&out, renamed);
+        }
+    }
+    if (buf_len(&out) > before.n && buf_len(&out) <= SETTING_VALUE_MAX)
+        batch_setting_put(s, name, buf_slice(&out));
+    buf_close(&out);
+}
+
+void retarget_relay_senders(struct store *s, const struct retarget *t)
+{
+    relay_senders_add(s, t, SLICE_LITERAL("relay.senders"), ' ');
+    relay_senders_add(s, t, SLICE_LITERAL("relay.networks"), ',');
 }
 
 void retarget_srs(struct store *s, const struct retarget *t)

@@ -2,6 +2,7 @@
  * no lookup may reveal; only the spelling of stored addresses may be the old one until Upkeep reports the end. */
 #include "tests/sim/rename.h"
 
+#include "store/address_places.h"
 #include "store/account_names.h"
 #include "store/address_change.h"
 #include "store/address_release.h"
@@ -435,6 +436,8 @@ static void rename_end(void)
         sim_fail(&sim_counts.other, "Upkeep completes a domain rename that is not running");
     if (running.no_alias)
         domains[running.from].primary = 0;
+    if (running.no_alias && check_format() >= STORE_FORMAT_RELAY_RENAME)
+        has_relay_sender[running.to] |= has_relay_sender[running.from];
     if (running.no_alias && check_format() >= STORE_FORMAT_ALIAS_REMOVAL)
         has_relay_sender[running.from] = false;
     running.from = running.to = 0;

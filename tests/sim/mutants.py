@@ -34,6 +34,7 @@ MUTANTS = {
     "delayed-mail-outlasts-account": [("store/account/scheduled.c", "queue_item_cancel(s, &item);", "continue;")],
     "delayed-mail-of-others-canceled": [("store/account/scheduled.c", " && item.account == account", "")],
     "freed-domain-not-swept": [("store/apply/op_domain_rename.c", "removal_begin(st->s, st->rename.from);", "return;")],
+    "freed-domain-loses-relay-senders": [("store/apply/op_domain_rename.c", "retarget_relay_senders(st->s, &st->retarget);", "(void)0;")],
     "aliased-domain-swept": [("store/apply/op_domain_rename.c", "st->rename.no_alias && st->s", "st->s")],
     "pack-not-read-back": [("store/cold/upload.c", "    if (rc == 0)\n        rc = bucket->compare(",
                             "    if (rc == 0)\n        return 0;\n    if (rc == 0)\n        rc = bucket->compare(")],

@@ -9,7 +9,7 @@
 
 enum { RENAME_DOMAINS = 3, RENAME_LOCALS = 3, RENAME_PPM = 700000 };
 
-/* With plan.removal. Relay senders keep their spelling in a rename, and go when it frees the old name. */
+/* With plan.removal. Relay senders keep their spelling in a rename. When it frees the old name, they go, or follow from format 6 on. */
 #define RELAY_SETTING "relay.senders"
 #define RELAY_SENDERS "scanner@r0.test scanner@r1.test scanner@r2.test"
 

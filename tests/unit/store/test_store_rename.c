@@ -1,4 +1,5 @@
 /* Renaming users and domains, and domain aliases. fx_close also scrubs the store. */
+#include "store/address_places.h"
 #include "store/address_history.h"
 #include "store/address_release.h"
 #include "store/attributes.h"
@@ -487,6 +488,22 @@ static void test_domain_rename_is_invisible_at_each_step(void **state)
     fx_close(&f);
 }
 
+static void test_relay_senders_follow_a_freed_domain(void **state)
+{
+    struct fx f;
+    (void)state;
+    fx_open(&f);
+    fx_format(&f, STORE_FORMAT_RELAY_RENAME);
+    fx_domain(&f, "x.org", NULL);
+    fx_setting(&f, "relay.senders", "Scan@X.org sub.x.org", false);
+    fx_setting(&f, "relay.networks", "192.0.2.0/24 senders=x.org,a@y.org,b@x.org rate=9, 192.0.2.9", false);
+    assert_int_equal(domain_rename(&f, "x.org", "z.org", true), 0);
+    fx_upkeep(&f);
+    assert_string_equal(setting(&f, "relay.senders"), "Scan@z.org sub.x.org");
+    assert_string_equal(setting(&f, "relay.networks"), "192.0.2.0/24 senders=z.org,a@y.org,b@z.org rate=9, 192.0.2.9");
+    fx_close(&f);
+}
+
 static void test_administration_during_a_domain_rename(void **state)
 {
     struct fx f;
@@ -734,6 +751,7 @@ int main(void)
         cmocka_unit_test(test_domain_alias),
         cmocka_unit_test(test_aliases_are_limited_and_keep_their_domain),
         cmocka_unit_test(test_domain_rename_is_invisible_at_each_step),
+        cmocka_unit_test(test_relay_senders_follow_a_freed_domain),
         cmocka_unit_test(test_administration_during_a_domain_rename),
         cmocka_unit_test(test_old_server_and_rename_exclude_each_other),
         cmocka_unit_test(test_list_senders_follow),
