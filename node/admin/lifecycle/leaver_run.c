@@ -2,6 +2,7 @@
 
 #include "base/hash.h"
 #include "base/json.h"
+#include "node/admin/accounts/rooms.h"
 #include "node/admin/common/commands.h"
 #include "node/admin/common/leaver_export.h"
 #include "node/admin/common/mail.h"
@@ -197,6 +198,9 @@ static void account_remove(struct lifecycle *l)
 {
     struct admin_call *c = l->call;
     if (!lease_take(l, lifecycle_attributes(l)))
+        return;
+    if (room_get(l->view, l->account.id, NULL) &&
+        (!room_vacate(c, arena_str(admin_arena(c), l->account.address)) || !holder_read(l)))
         return;
     const char *obstacle = leaver_deletion_obstacle(l->view, &l->account, l->record);
     if (obstacle) {

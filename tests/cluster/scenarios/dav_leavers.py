@@ -182,6 +182,13 @@ def room_removal(o):
         same(params(o.bob.copy(f"once{day}"), attic), ["DECLINED"], "a guest's copy")
         same(sorted(field(text, "UID") for text in o.mail(ANN) if params(text, attic) == ["DECLINED"]), [f"once{day}", f"weekly{day}"],
              "the organizer's mail")
+    o.ctl("room", "add", attic)
+    o.ann.store(meeting("last", ANN, [attic], start="20300119T120000Z")).ok()
+    o.settle()
+    o.ctl("user", "leave", attic, "--delete-after", "1d", "--yes")
+    o.clock.advance(2 * DAY)
+    becomes(lambda: attic in o.ctl("room", "list").stdout, False, "the deletion of a room that has left")
+    same(params(o.ann.copy("last"), attic), ["DECLINED"], "its booking")
 
 
 def run(t):
