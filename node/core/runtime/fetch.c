@@ -258,6 +258,18 @@ void fetch_connect(struct fetch_transfer *t, const char *addresses)
         fetch_fail(t, ERR_UNAVAILABLE, "libcurl cannot start the request");
 }
 
+bool fetch_url_is_valid(struct slice url)
+{
+    char *text = mem_strndup(url);
+    CURLU *parsed = curl_url();
+    bool valid = (slice_istarts(url, SLICE_LITERAL("https://")) || slice_istarts(url, SLICE_LITERAL("http://"))) &&
+                 curl_url_set(parsed, CURLUPART_URL, text, 0) == CURLUE_OK;
+    curl_url_cleanup(parsed);
+    mem_wipe(text, url.n);
+    mem_free(text);
+    return valid;
+}
+
 static int url_parse(struct fetch_transfer *t)
 {
     const struct fetch *f = t->request;
@@ -266,7 +278,8 @@ static int url_parse(struct fetch_transfer *t)
         return err_set(&t->why, ERR_INVALID, "invalid URL: it must begin with https:// or http://");
     if (https && !f->trust)
         return err_set(&t->why, ERR_INVALID, "no CA certificates are loaded");
-    CURLUcode rc = curl_url_set(t->url, CURLUPART_URL, f->url, CURLU_DISALLOW_USER | CURLU_PATH_AS_IS);
+    CURLUcode rc =
+        curl_url_set(t->url, CURLUPART_URL, f->url, (f->url_credentials ? 0 : CURLU_DISALLOW_USER) | CURLU_PATH_AS_IS);
     if (rc == CURLUE_OK)
         rc = curl_url_get(t->url, CURLUPART_HOST, &t->host, 0);
     if (rc == CURLUE_OK)

@@ -30,11 +30,12 @@ struct fetch_response {
 /* A request. Start from all zero. fetch_begin copies the strings and the body; the struct itself, `trust` and `dns` must
  * stay until `done` or fetch_cancel. */
 struct fetch {
-    const char *url;             /* http or https, without credentials */
+    const char *url;             /* http or https */
     const char *type;            /* the Content-Type of a POST; NULL: the request is a GET */
     struct slice post;           /* the body of a POST */
     const char *headers;         /* more header lines, each ending in CRLF; may be NULL. Escape outside text first */
     const char *user, *password; /* Basic authentication (RFC 7617); user NULL: none */
+    bool url_credentials;        /* the URL may have USER:PASSWORD@ for that; otherwise such a URL is an error */
     SSL_CTX *trust;              /* its CA certificates verify the server; required for https */
 
     /* Where to connect: the first of these that is set. With none, the system's resolver (getaddrinfo, so also /etc/hosts)
@@ -74,6 +75,9 @@ void fetch_client_free(struct fetch_client **client);
 int fetch_trust(SSL_CTX **ctx, const char *ca_file);
 /* The same for PEM text in memory. ERR_INVALID if it has no certificate, or a corrupt one. */
 int fetch_trust_pem(SSL_CTX **ctx, struct slice pem);
+
+/* Is it an http or https URL? It may have credentials. */
+bool fetch_url_is_valid(struct slice url);
 
 void fetch_begin(struct fetch *f, struct fetch_client *client);
 /* `read` has data again. Does nothing if the request is not waiting for it. */

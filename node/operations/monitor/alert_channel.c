@@ -1,11 +1,11 @@
 #include "node/operations/monitor/alert_channel.h"
 
 #include "node/core/cluster/sealed.h"
+#include "node/core/runtime/fetch.h"
 #include "node/transport/outbound/queue/deliver/letter.h"
 #include "protocol/smtp/path.h"
 #include "store/domain_place.h"
 
-#include <curl/curl.h>
 #include <stdio.h>
 
 enum { FORMAT_ALERTS = 5, ADDRESSES_MAX = 16, WEBHOOKS_MAX = 8 };
@@ -117,17 +117,6 @@ static enum alert_channel_kind format_find(struct slice word)
     return kind;
 }
 
-static bool is_url(struct slice word)
-{
-    char *text = mem_strndup(word);
-    CURLU *url = curl_url();
-    bool valid = secret_is_url(word) && curl_url_set(url, CURLUPART_URL, text, 0) == CURLUE_OK;
-    curl_url_cleanup(url);
-    mem_wipe(text, word.n);
-    mem_free(text);
-    return valid;
-}
-
 /* The messages quote nothing, because they go to the log. */
 int alert_webhooks_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
 {
@@ -136,7 +125,7 @@ int alert_webhooks_check(struct store_view *v, const char *name, struct slice va
         struct slice url = word_next(&value);
         if (n > WEBHOOKS_MAX)
             return err_set(e, ERR_INVALID, "%s: at most %d webhooks are allowed", name, WEBHOOKS_MAX);
-        if (format_find(format) == ALERT_CHANNEL_KINDS || !(is_url(url) || secret_is_sealed(url)))
+        if (format_find(format) == ALERT_CHANNEL_KINDS || !(fetch_url_is_valid(url) || secret_is_sealed(url)))
             return err_set(e, ERR_INVALID,
                            "%s: webhook %u: expected json, slack, teams or alertmanager, and then an HTTP or HTTPS URL",
                            name, n);

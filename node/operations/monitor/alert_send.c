@@ -100,39 +100,21 @@ static json_t *webhook_body(const struct sending *s)
     }
 }
 
-static char *url_part_take(CURLU *url, CURLUPart part)
-{
-    char *text = NULL;
-    curl_url_get(url, part, &text, CURLU_URLDECODE);
-    curl_url_set(url, part, NULL, 0);
-    return text;
-}
-
 static void webhook_post(struct sending *s)
 {
     struct buf text = {0};
     json_t *body = webhook_body(s);
-    CURLU *url = curl_url();
-    curl_url_set(url, CURLUPART_URL, s->destination, 0);
-    char *user = url_part_take(url, CURLUPART_USER), *password = url_part_take(url, CURLUPART_PASSWORD), *bare = NULL;
-    if (user) /* any other URL may be signed, and goes out exactly as it was given */
-        curl_url_get(url, CURLUPART_URL, &bare, 0);
     json_append(&text, body, JSON_COMPACT);
-    s->fetch = (struct fetch){.url = bare ? bare : s->destination,
+    s->fetch = (struct fetch){.url = s->destination,
                               .type = "application/json",
                               .post = buf_slice(&text),
-                              .user = user,
-                              .password = password ? password : "",
+                              .url_credentials = true,
                               .trust = s->sender->trust,
                               .ms = WEBHOOK_MS,
                               .body_max = RESPONSE_MAX,
                               .any_status = true,
                               .done = webhook_answered};
     fetch_begin(&s->fetch, s->sender->http);
-    curl_free(user);
-    curl_free(password);
-    curl_free(bare);
-    curl_url_cleanup(url);
     json_decref(body);
     buf_close(&text);
 }

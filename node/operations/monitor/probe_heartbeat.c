@@ -17,8 +17,8 @@ struct call {
 int heartbeat_url_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
 {
     bool one_word = slice_find(value, ' ') == value.n;
-    if (!one_word || !(secret_is_url(value) || secret_is_sealed(value)))
-        return err_set(e, ERR_INVALID, "%s: expected one HTTP or HTTPS URL", name);
+    if (!one_word || !(fetch_url_is_valid(value) || secret_is_sealed(value)))
+        return err_set(e, ERR_INVALID, "%s: expected one HTTP or HTTPS URL, with special characters as %%XX", name);
     return setting_format_check(v, name, STORE_FORMAT_PROBE, e);
 }
 
@@ -60,7 +60,11 @@ void heartbeat_call(struct heartbeat *h, SSL_CTX *trust, probe_heartbeat_done *d
 {
     struct buf url = {0};
     struct call *c = mem_alloc(sizeof *c);
-    *c = (struct call){.fetch = {.trust = trust, .body_max = RESPONSE_MAX, .any_status = true, .done = call_answered},
+    *c = (struct call){.fetch = {.url_credentials = true,
+                                 .trust = trust,
+                                 .body_max = RESPONSE_MAX,
+                                 .any_status = true,
+                                 .done = call_answered},
                        .heartbeat = h,
                        .done = done,
                        .arg = arg};
