@@ -1,9 +1,11 @@
 /* mailctl role. Main loop. */
 #include "node/admin/roles/roles.h"
 
+#include "base/json.h"
 #include "node/identity/access/link_record.h"
 #include "node/admin/common/attributes.h"
 #include "node/admin/common/mail.h"
+#include "node/identity/auth/second_factor.h"
 #include "store/domains.h"
 
 #define LIST_HINT "see: mailctl role list"
@@ -111,9 +113,21 @@ static void role_set(struct admin_call *c, const struct grant *g)
         admin_propose(c, &command, "address", "another command changed this role at the same time; " LIST_HINT);
 }
 
+static void password_warn(struct admin_call *c, json_t *data)
+{
+    struct store_account a;
+    struct store_view *v = admin_view_if_possible(c);
+    if (!v || store_account_find(v, json_get_slice(data, "address"), &a) || !second_factor_required(v, &a))
+        return;
+    admin_note(data, json_string("This user needs a second factor, so their password does not work in mail clients "
+                                 "(IMAP, POP3, SMTP). Those need an app password."));
+    admin_note(data, json_string("To create one: mailctl user app-password add ADDRESS NAME"));
+}
+
 static void role_grant(struct admin_call *c)
 {
     struct grant g;
+    c->after = password_warn;
     if (admin_grant_from_call(c, &g, role_grant))
         role_set(c, &g);
 }
@@ -190,7 +204,9 @@ ADMIN_OPERATION(role_grant, 1050, role_grant,
     .name = "role grant",
     .barrier = BARRIER_REQUIRED,
     .summary = "Give a user a role in the admin console",
-    .about = "A user has one role; this command replaces the previous one, also in logins that are open.\n\n"
+    .about = "A user has one role; this command replaces the previous one, also in logins that are open. If the role "
+             "requires a second factor (`mailctl user totp policy`), the user's password stops working in mail clients, which then "
+             "need an app password.\n\n"
              "  administrator  everything except commands that use a node's files\n"
              "  domain-administrator  the users, aliases and mail of the given domains\n"
              "  helpdesk  looks at users and deliveries, resets passwords, locks and unlocks\n"
