@@ -1,5 +1,6 @@
 #include "ctl/options.h"
 
+#include "ctl/setting_pairs.h"
 #include "ctl/spellings.h"
 #include "protocol/admin/duration.h"
 #include "protocol/admin/size.h"
@@ -330,6 +331,8 @@ static int positionals_take(struct options *o, const struct words *w, unsigned a
 {
     const struct admin_verb *v = o->verb;
 
+    if (strcmp(v->name, "settings set") == 0 && json_object_size(o->args) == 0 && at < w->n && strchr(w->word[at], '='))
+        return setting_pairs_parse(o, w->word + at, w->n - at, detail);
     for (const struct admin_arg *a = v->args; a < v->args + ADMIN_ARGS_MAX && a->name; a++) {
         if (!a->positional || json_object_get(o->args, a->name)) /* none, or named */
             continue;
@@ -390,8 +393,9 @@ int options_parse(int argc, char **argv, struct options *o, struct err_detail *d
 
 void options_close(struct options *o)
 {
+    json_decref(o->pairs);
     json_decref(o->args);
-    o->args = NULL;
+    o->args = o->pairs = NULL;
     buf_wipe(&o->token);
 }
 

@@ -30,6 +30,7 @@ struct options {
     char name[64];                 /* the command as it was spelled; when verb is NULL, the words given */
     const struct admin_verb *verb; /* NULL: none, or only the first word of one */
     json_t *args;                  /* without passwords */
+    json_t *pairs;                 /* of settings set NAME=VALUE...: the arguments of each; otherwise NULL */
     const char *warning;           /* about a deprecated or doubtful form that was used, or NULL */
 };
 

@@ -137,8 +137,7 @@ int preview_confirm(const struct options *o, const char *question, struct err_de
     return question && !o->yes ? confirm(question, e) : 0;
 }
 
-/* Notes cause no question, so only --preview shows them. */
-static void preview_print_whole(const json_t *preview)
+void preview_print_whole(const json_t *preview)
 {
     struct buf out = {0};
 

@@ -12,6 +12,8 @@ bool preview_write(const json_t *preview, struct buf *out);
 int preview_wanted(const struct options *o, bool asks_anyway, struct err_detail *e);
 /* Prints a preview. Returns false if it has nothing to warn of. */
 bool preview_print(const json_t *preview);
+/* For --preview: also prints the notes, which cause no question. */
+void preview_print_whole(const json_t *preview);
 
 /* Shows the command's preview if that is wanted, then asks `question`. With question NULL, it asks only if the preview warns of
  * something. Returns 0 to go ahead, or an error with the reason in e. */

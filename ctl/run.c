@@ -15,6 +15,7 @@
 #include "ctl/prompt.h"
 #include "ctl/remote_options.h"
 #include "ctl/search.h"
+#include "ctl/setting_pairs.h"
 #include "ctl/show.h"
 #include "ctl/sieve.h"
 #include "ctl/time_zone.h"
@@ -498,6 +499,8 @@ static enum ctl_exit verb_run(struct options *o)
         return fail(o, rv, detail.text, NULL);
     if (time_zone_begin(o, &detail) != 0)
         return fail(o, ERR_INVALID, detail.text, NULL);
+    if (o->pairs)
+        return setting_pairs_run(o);
     if (command->dialog)
         return command->dialog(o);
     if (command->file && (rv = command->file(o, &detail)) != 0)

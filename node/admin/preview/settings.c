@@ -1,4 +1,4 @@
-/* The preview of `settings set`. Compute threads. */
+/* The effects of a new value of a setting. Compute threads. */
 #include "node/core/settings/settings.h"
 
 #include "node/admin/preview/effects.h"
@@ -67,9 +67,3 @@ void preview_setting(struct preview *p, struct slice name, struct slice value)
         if (warnings[i].id == id && is_warned_of(i, setting_value(p->view, id), after))
             preview_add(p, &warnings[i].effect, SLICE_LITERAL(""), 0, 0);
 }
-
-static void setting_count(struct preview *p)
-{
-    preview_setting(p, preview_argument(p, "name"), preview_argument(p, "value"));
-}
-ADMIN_PREVIEW(setting, setting_count)
