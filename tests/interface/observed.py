@@ -442,6 +442,7 @@ def members(s, n1, n2, n3, n4):
                  "upgrade", "upgrade finalize --yes", "verify", "member role n3 voter"):
         s.ctl(line)
     s.ctl("probe", 1, when="off")
+    s.ctl("checklist --domains 0", 1, when="items are left")
     routes(s, n1, [entry.split()[-1] for entry in s.declared if entry.startswith("route http")])
     poll(lambda: n1.request("/metrics")[2], lambda text: "{peer=" in text or "merlion_slow" not in text)
     metrics(s, n1, label_values=False)

@@ -5,6 +5,7 @@ import { button, errorNotice, loaded, notice, toast } from "../lib/components.js
 import { confirmAction } from "../lib/dialogs.js";
 import { h } from "../lib/dom.js";
 import { healthView } from "../lib/health.js";
+import { checklistView } from "./checklist.js";
 
 const NOTICES_MS = 10000;
 
@@ -66,14 +67,18 @@ export const healthScreen = {
   title: "Health",
   needs: "cluster health",
   render(_, signal) {
-    const view = healthView(nodeActions);
+    const checklist = checklistView();
+    const view = healthView(nodeActions, checklist.element);
     let askedAt = -Infinity;
     const show = (/** @type {Api.Health} */ health) => {
       view.show(health);
       if (!health.leader || !can("status") || performance.now() - askedAt < NOTICES_MS)
         return;
       askedAt = performance.now();
-      call("status").then(status => view.showNotices(status.notices), () => {}); // the stream reports an interruption
+      call("status").then(status => {
+        view.showNotices(status.notices);
+        checklist.show(status.cluster);
+      }, () => {}); // the stream reports an interruption
     };
     follow("health events", signal, show, error =>
       view.interrupt(isStale => errorNotice(error, h("p", {}, isStale ? "What you see is out of date. Trying again…" : "Trying again…"))));

@@ -197,10 +197,11 @@ function trafficCharts() {
  * `show` takes the result of `cluster health`. `interrupt` says why there is none; what was shown before stays until the next one.
  * `showNotices` takes those of `status`, which may name users.
  * @param {NodeActions} [nodeActions] the buttons of a node
+ * @param {Content} [afterProblems]
  * @returns {{element: HTMLElement, show: (health: Api.Health) => void, showNotices: (list: Api.Row<"status", "notices">[]) => void,
  *   interrupt: (why: (isStale: boolean) => Content) => void}}
  */
-export function healthView(nodeActions = () => null) {
+export function healthView(nodeActions = () => null, afterProblems = null) {
   const source = h("span", {}, "The state of all nodes, updated live.");
   const interruption = stack(spinner());
   const verdict = area(h("div", { role: "status", class: "stack" }), verdictCard);
@@ -211,7 +212,7 @@ export function healthView(nodeActions = () => null) {
     [h("h2", {}, "Notices"), texts.map(text => notice("neutral", sentence(text)))]);
   const nodes = nodeList(nodeActions);
   const traffic = trafficCharts();
-  const details = stack(problems.element, quarantine.element, notices.element, h("h2", {}, "Mail"), traffic.element, h("h2", {}, "Nodes"), nodes.element);
+  const details = stack(problems.element, afterProblems, quarantine.element, notices.element, h("h2", {}, "Mail"), traffic.element, h("h2", {}, "Nodes"), nodes.element);
   const body = stack(verdict.element, details);
   body.hidden = true;
   return {

@@ -48,19 +48,17 @@ static void file_row(void *rows, const struct tls_shown *s)
     int64_t now_s = clock_wall_ms() / 1000;
     if (!s->file)
         return;
-    json_array_append_new(
-        rows,
-        json_pack("{s:o, s:o, s:s, s:o, s:n, s:s}", "name", admin_text(slice_str(s->names)), "from",
-                  admin_text(slice_str(s->file)), "state",
-                  s->generated         ? "untrusted"
-                  : s->ends_s <= now_s ? "ended"
-                  : s->from_s > now_s  ? "not yet"
-                  : s->warn_s <= now_s ? "ends soon"
-                                       : "ok",
-                  "ends_ms", time_json(s->ends_s * 1000), "next_ms", "why",
-                  s->generated
-                      ? "self-signed by this node: list the host names that clients use in the setting certificates"
-                      : ""));
+    json_array_append_new(rows, json_pack("{s:o, s:o, s:s, s:o, s:n, s:s}", "name", admin_text(slice_str(s->names)),
+                                          "from", admin_text(slice_str(s->file)), "state",
+                                          s->generated         ? "untrusted"
+                                          : s->ends_s <= now_s ? "ended"
+                                          : s->from_s > now_s  ? "not yet"
+                                          : s->warn_s <= now_s ? "ends soon"
+                                                               : "ok",
+                                          "ends_ms", time_json(s->ends_s * 1000), "next_ms", "why",
+                                          s->generated ? "self-signed by this node: list the host names that clients "
+                                                         "use (see clients.server) in the setting certificates"
+                                                       : ""));
 }
 
 static void certificate_list(struct admin_call *c)

@@ -8,11 +8,13 @@
 #include "node/admin/cluster/setting_entries.h"
 #include "node/admin/cluster/time_zone.h"
 #include "node/admin/common/text_check.h"
+#include "node/admin/monitor/checklist.h"
 #include "node/identity/auth/lockout.h"
 #include "node/identity/auth/policy.h"
 #include "node/identity/auth/unusual.h"
 #include "node/transfer/backup/schedule.h"
 #include "node/transport/domain/access.h"
+#include "node/transport/domain/topology.h"
 #include "node/transport/inbound/checks/checks.h"
 #include "node/operations/monitor/alert_channel.h"
 #include "node/operations/monitor/probe_heartbeat.h"
@@ -603,11 +605,13 @@ ADMIN_OPERATION(settings_set, 1140, settings_set,
     .summary = "Change a setting on all nodes",
     .about = "Several words are joined with spaces. An empty value restores the default. The value `-` is read from standard input, which keeps passwords "
              "off the command line. `mailctl settings list --help` describes all settings.\n\n"
+             "`NAME=VALUE NAME=VALUE...` changes several settings, and none if one of the values is invalid. Quote a value that has spaces.\n\n"
              "The previous value is shown, with its secrets encrypted. `mailctl settings revert` restores it.",
     .manual = "reference/settings.md",
     .examples = "mailctl settings set postmaster ann@example.org\n"
                 "mailctl settings set relay.networks 192.168.5.0/24 192.168.6.20\n"
-                "mailctl settings set queue.routes - <routes\n",
+                "mailctl settings set queue.routes - <routes\n"
+                "mailctl settings set postmaster=ann@example.org clients.server=mail.example.org\n",
     .args = {{"name", ADMIN_STRING, REQUIRED, .help = "the setting's name"},
              {"value", ADMIN_STRING, REQUIRED, .empty_ok = true, .help = "the new value"}},
     .done = "Set %s.\n",

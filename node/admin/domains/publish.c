@@ -47,16 +47,16 @@ void admin_chains_answer(struct tls *t, const char *hostname, struct asked *a)
     buf_close(&answer);
 }
 
-static struct domain_shown shown_by(const struct question *q, const struct member_status *m)
+struct domain_shown admin_chains_read(const struct question *q, uint64_t node)
 {
     for (unsigned i = 0; i < q->answer_n; i++) {
         struct reader in = {.in = buf_slice(&q->answers[i].bytes)};
         bool lasts = read_u8(&in);
         uint32_t n = read_u32(&in);
-        if (q->answers[i].node == m->id && !in.failed)
-            return (struct domain_shown){m, slice_first(in.in, n), slice_from(in.in, n), lasts};
+        if (q->answers[i].node == node && !in.failed)
+            return (struct domain_shown){NULL, slice_first(in.in, n), slice_from(in.in, n), lasts};
     }
-    return (struct domain_shown){.node = m};
+    return (struct domain_shown){0};
 }
 
 typedef void records_taker(struct admin_call *c, struct domain_records *r); /* takes them over */
@@ -74,8 +74,10 @@ static void chains_got(struct task *t)
     struct domain_shown shown[REPLICATION_MEMBERS_MAX];
     unsigned n = 0;
     for (unsigned i = 0; i < s->n; i++)
-        if (s->members[i].hostname[0] && s->members[i].role >= 0)
-            shown[n++] = shown_by(&f->question, &s->members[i]);
+        if (s->members[i].hostname[0] && s->members[i].role >= 0) {
+            shown[n] = admin_chains_read(&f->question, s->members[i].id);
+            shown[n++].node = &s->members[i];
+        }
     if (n)
         domain_records_tlsa_add(&f->records, shown, n);
     admin_turn_begin(f->call);

@@ -225,7 +225,8 @@ const struct problem_kind problem_kinds[] = {
     {.code = PROBLEM_CERTIFICATE_SELF_SIGNED,
      .old_prefix = "the certificate that clients see is the node's own",
      .advice = "Mail clients show a warning or refuse to connect. Let the cluster obtain certificates for the names "
-               "that clients use: `mailctl settings set certificates \"mail.example.org terms=agreed\"`.",
+               "that clients use, first that in `clients.server`: `mailctl settings set certificates "
+               "\"mail.example.org terms=agreed\"`. Behind a load balancer, a node's own name cannot be validated.",
      .command = "mailctl certificate list",
      .fix = "mailctl settings set certificates 'NAME terms=agreed'",
      .runbook = "guide/tls-certificates.md#set-up-certificates"},

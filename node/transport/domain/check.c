@@ -26,6 +26,7 @@ static void tick_closed(uv_handle_t *h)
 static void check_end(struct domain_check *c)
 {
     keys_settle(c);
+    spf_settle(c);
     c->config.done(c->config.arg, &c->findings);
     LIST_EACH(it, tmp, &c->parts) {
         struct part *p = container_of(it, struct part, place);

@@ -36,6 +36,7 @@ struct mx_probe {
 struct sender {
     const char *address;
     const char *host; /* the node's name; NULL: not known */
+    bool unshared;    /* as in domain_source */
 };
 
 struct domain_check {
@@ -56,6 +57,7 @@ struct domain_check {
     int64_t probes_until_ms;
     struct sender *senders;
     unsigned sender_n;
+    struct part *own_spf, *shared_spf; /* of the domain's record, and of the one that it should include; or NULL */
 };
 
 /* A question about one thing, over as many steps as it needs. */
@@ -73,6 +75,10 @@ struct part {
     bool spf_read;                 /* the first answer, with the domain's own record, has come */
     struct domain_record proposal; /* that record with the addresses that it lacks; text NULL: there is none */
     size_t proposal_at;            /* where in its text the next address goes */
+    unsigned spf_questions;        /* for the present sender */
+    bool includes;                 /* the record leads to the shared one */
+    bool lacks_unshared;           /* it does not authorize an address that only this domain uses */
+    bool proposes_include;
     struct dmarc_walk walk;
     struct fetch fetch;
     char addresses[WEB_ADDRESSES][DNS_ADDRESS_TEXT_MAX];
@@ -107,9 +113,10 @@ void keys_settle(struct domain_check *c);   /* the same, when all is known */
 void mx_judge(struct domain_check *c);      /* mx.c: all MX records together */
 void senders_find(struct domain_check *c);  /* senders.c: fills `senders`, before the next two */
 void senders_judge(struct domain_check *c,
-                   struct domain_finding *f);                        /* senders.c: may our hosts send for the domain, */
-void reverse_judge(struct domain_check *c);                          /* and do their addresses lead back to them? */
-part_got host_spf_got;                                               /* senders.c: has a node's name an SPF record? */
+                   struct domain_finding *f); /* senders.c: may our hosts send for the domain, */
+void spf_settle(struct domain_check *c);      /* when all is known: which of the two records is to blame? */
+void reverse_judge(struct domain_check *c);   /* and do their addresses lead back to them? */
+part_got host_spf_got;                        /* senders.c: has a node's name an SPF record? */
 void policy_judge(struct domain_check *c, struct domain_finding *f); /* web.c: is the MTA-STS policy there? */
 
 #endif

@@ -300,6 +300,7 @@ static void record_judge(struct domain_check *c, const struct domain_record *r)
         [RECORD_NOTE] = {"-", NULL, NULL, NULL},
         [RECORD_MX] = {"MX", NULL, NULL, NULL}, /* mx_judge */
         [RECORD_SPF] = {"SPF", NULL, NULL, senders_judge},
+        [RECORD_SHARED_SPF] = {"SPF", NULL, NULL, senders_judge},
         [RECORD_HOST_SPF] = {"EHLO", dns_texts, host_spf_got, NULL},
         [RECORD_KEY] = {"DKIM", dns_texts, key_got, NULL},
         [RECORD_DMARC] = {"DMARC", NULL, NULL, dmarc_judge},

@@ -223,8 +223,8 @@ static bool is_printed(const struct domain_records *r, const char *host, struct 
 void domain_records_tlsa_add(struct domain_records *r, const struct domain_shown *shown, unsigned n)
 {
     char note[400];
-    domain_note_add(
-        r, "TLSA records require DNSSEC, and block inbound mail if the key changes: run certbot with --reuse-key");
+    domain_note_add(r, "TLSA records require DNSSEC, and block inbound mail if the key changes: renew certificates "
+                       "with the same key, as the built-in ACME client does");
     for (const struct domain_shown *s = shown; s < shown + n; s++) {
         if (s->node->limits.no_clients)
             continue;

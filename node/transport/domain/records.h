@@ -10,8 +10,9 @@ enum record_kind {
     RECORD_NOTE, /* no record: what an operator should know, in text */
     RECORD_MX,
     RECORD_SPF,
-    RECORD_HOST_SPF, /* of a node's EHLO name, which SPF checks for the null sender (RFC 7208 2.4) */
-    RECORD_KEY,      /* of DKIM; of each kind of key the newest comes last */
+    RECORD_SHARED_SPF, /* the one that all domains include (setting spf.include) */
+    RECORD_HOST_SPF,   /* of a node's EHLO name, which SPF checks for the null sender (RFC 7208 2.4) */
+    RECORD_KEY,        /* of DKIM; of each kind of key the newest comes last */
     RECORD_DMARC,
     RECORD_STS,
     RECORD_STS_HOST, /* whose web server has the policy */
@@ -38,6 +39,7 @@ struct domain_record {
 struct domain_source {
     const char *address;
     const char *host; /* in domain_records.hosts: the node whose default it is; NULL: a setting names it */
+    bool unshared;    /* only this domain uses it, so the shared SPF record lacks it */
 };
 
 #define DOMAIN_BALANCER_HINT                                                                                           \
@@ -45,7 +47,7 @@ struct domain_source {
 
 enum {
     DOMAIN_SOURCES_MAX = 2 * REPLICATION_MEMBERS_MAX + 32,
-    DOMAIN_RECORDS_MAX = 77 + 5 * REPLICATION_MEMBERS_MAX + DOMAIN_SOURCES_MAX,
+    DOMAIN_RECORDS_MAX = 82 + 5 * REPLICATION_MEMBERS_MAX + 2 * DOMAIN_SOURCES_MAX,
 };
 struct domain_records {
     struct arena arena; /* has all texts */
@@ -65,10 +67,12 @@ struct domain_records {
     bool lacks_balancer;                   /* some do, and its name is not known */
     struct domain_source sources[DOMAIN_SOURCES_MAX];
     unsigned source_n;
-    bool more_sources;     /* than fit here */
-    bool fixed_source;     /* the default route names the source address */
-    bool excluded[2];      /* IPv4, IPv6: routes exclude the nodes' default addresses of this family */
-    const char *smarthost; /* of the default route, or NULL */
+    bool more_sources;        /* than fit here */
+    bool fixed_source;        /* the default route names the source address */
+    bool excluded[2];         /* IPv4, IPv6: routes exclude the nodes' default addresses of this family */
+    const char *smarthost;    /* of the default route, or NULL */
+    const char *include;      /* the name of the shared SPF record, or NULL */
+    unsigned include_lookups; /* the DNS lookups that including it costs */
 };
 /* All records but MX and SPF (topology.h) and TLSA. status: of all members, sorted here. 0, or an error; ERR_NOTFOUND: it is no domain of ours. */
 int domain_records_open(struct domain_records *r, struct services *s, const char *domain,

@@ -8,12 +8,12 @@
 
 /* ---- the addresses that mail comes from ---- */
 
-static void sender_add(struct domain_check *c, const char *address, const char *host)
+static void sender_add(struct domain_check *c, const char *address, const char *host, bool unshared)
 {
     for (unsigned i = 0; i < c->sender_n; i++)
         if (strcmp(c->senders[i].address, address) == 0)
             return;
-    c->senders[c->sender_n++] = (struct sender){address, host};
+    c->senders[c->sender_n++] = (struct sender){address, host, unshared};
 }
 
 static bool is_six(const char *address)
@@ -48,7 +48,7 @@ static void node_senders_add(struct domain_check *c, const struct host *h)
             continue;
         if (is_visible(h, s->address)) {
             known[is_six(s->address)] = true;
-            sender_add(c, s->address, h->name);
+            sender_add(c, s->address, h->name, false);
         } else if (!is_six(s->address) && domain_source_is_private(s->address)) {
             finding_set(
                 finding_new(c, h->name, "SPF", NULL), FINDING_NOTE,
@@ -58,10 +58,10 @@ static void node_senders_add(struct domain_check *c, const struct host *h)
     }
     for (unsigned i = 0; i < h->n; i++)
         if (!known[is_six(h->addresses[i])] && !c->records.excluded[is_six(h->addresses[i])])
-            sender_add(c, h->addresses[i], h->name);
+            sender_add(c, h->addresses[i], h->name, false);
 }
 
-static void configured_sender_add(struct domain_check *c, const char *address)
+static void configured_sender_add(struct domain_check *c, const char *address, bool unshared)
 {
     const char *host = NULL;
     bool visible = !domain_source_is_private(address);
@@ -72,7 +72,7 @@ static void configured_sender_add(struct domain_check *c, const char *address)
             host = h->name;
     }
     if (visible)
-        sender_add(c, address, host);
+        sender_add(c, address, host, unshared);
 }
 
 void senders_find(struct domain_check *c)
@@ -87,7 +87,7 @@ void senders_find(struct domain_check *c)
             node_senders_add(c, &c->hosts[i]);
     for (unsigned i = 0; i < r->source_n; i++)
         if (!r->sources[i].host)
-            configured_sender_add(c, r->sources[i].address);
+            configured_sender_add(c, r->sources[i].address, r->sources[i].unshared);
 }
 
 /* ---- SPF, by our own evaluator: for each of them ---- */
@@ -111,6 +111,14 @@ static unsigned spf_records_find(const struct dns_answer *a, const char **last_r
     return n;
 }
 
+static bool names_include(const struct domain_records *r, const char *record)
+{
+    for (struct slice rest = slice_str(record), term; r->include && (term = slice_word(&rest)).n > 0;)
+        if (slice_ieq(slice_from(term, slice_find(term, ':') + 1), slice_str(r->include)))
+            return true;
+    return false;
+}
+
 /* A published record may authorize other senders and sets the domain's policy, so ours is never proposed in its place. */
 static void proposal_begin(struct part *p, const struct dns_answer *a)
 {
@@ -124,19 +132,35 @@ static void proposal_begin(struct part *p, const struct dns_answer *a)
     p->finding->write = NULL;
 }
 
-/* Before the record's own terms, where none of them can override it. An address costs no DNS lookup. */
-static void proposal_add(struct part *p, const char *address)
+/* Inserts a term, and returns where it ends. */
+static size_t proposal_insert(struct part *p, size_t before, const char *mechanism, const char *value)
 {
     struct slice old = slice_str(p->proposal.text);
     struct buf text = {0};
-    buf_append_slice(&text, slice_first(old, p->proposal_at));
-    buf_printf(&text, " ip%c:%s", is_six(address) ? '6' : '4', address);
+    buf_append_slice(&text, slice_first(old, before));
+    buf_printf(&text, " %s:%s", mechanism, value);
     size_t at = buf_len(&text);
-    buf_append_slice(&text, slice_from(old, p->proposal_at));
+    buf_append_slice(&text, slice_from(old, before));
     p->proposal.text = arena_str(&p->check->records.arena, buf_slice(&text));
-    p->proposal_at = at;
     p->finding->write = &p->proposal;
     buf_close(&text);
+    return at;
+}
+
+/* An address goes before the record's own terms, where none of them can override it, and costs no DNS lookup. The include goes
+ * after them, so that the domain's other senders do not pay for its lookups, and only if those fit the limit. */
+static void proposal_add(struct part *p, const struct sender *s)
+{
+    const struct domain_records *r = &p->check->records;
+    const char *text = p->proposal.text, *last = strrchr(text, ' ');
+    const bool is_covered = r->include && p == p->check->own_spf && !s->unshared;
+    if (is_covered && (p->proposes_include || p->includes))
+        return;
+    if (is_covered && !names_include(r, text) && last && last[1] && strcasecmp(last + 2, "all") == 0 &&
+        p->spf_questions - 1 + r->include_lookups <= SPF_LOOKUPS_MAX)
+        p->proposes_include = proposal_insert(p, (size_t)(last - text), "include", r->include) > 0;
+    else
+        p->proposal_at = proposal_insert(p, p->proposal_at, is_six(s->address) ? "ip6" : "ip4", s->address);
 }
 
 /* The finding names the first such sender; the proposal has all of them. */
@@ -146,8 +170,9 @@ static void sender_unauthorized(struct part *p)
     if (p->finding->state != FINDING_WRONG)
         finding_set(p->finding, FINDING_WRONG, "does not authorize %s (%s): %s", s->address,
                     s->host ? s->host : "a configured source address", spf_result_names[spf_result(p->spf)]);
+    p->lacks_unshared |= s->unshared;
     if (p->proposal.text)
-        proposal_add(p, s->address);
+        proposal_add(p, s);
 }
 
 static void sender_end(struct part *p)
@@ -183,10 +208,14 @@ static void spf_got(struct dns_lookup *l, const struct dns_answer *a);
 static void spf_go_on(struct part *p)
 {
     const struct spf_question *q = spf_question(p->spf);
-    if (q)
-        part_ask(p, spf_asker(q), q->name, spf_got);
-    else
+    const char *include = p->check->records.include;
+    if (!q) {
         sender_end(p);
+        return;
+    }
+    p->spf_questions++;
+    p->includes |= include && q->wanted == SPF_TXT && strcasecmp(q->name, include) == 0;
+    part_ask(p, spf_asker(q), q->name, spf_got);
 }
 
 static void spf_got(struct dns_lookup *l, const struct dns_answer *a)
@@ -202,6 +231,8 @@ static void spf_got(struct dns_lookup *l, const struct dns_answer *a)
 static void sender_next(struct part *p)
 {
     struct domain_check *c = p->check;
+    while (p == c->shared_spf && p->at < c->sender_n && c->senders[p->at].unshared)
+        p->at++;
     if (p->at == c->sender_n) {
         if (p->finding->state != FINDING_WRONG)
             finding_set(p->finding, FINDING_RIGHT, "authorizes all nodes");
@@ -210,7 +241,8 @@ static void sender_next(struct part *p)
     }
     const struct sender *s = &c->senders[p->at];
     char sender[DNS_NAME_MAX + 16];
-    snprintf(sender, sizeof sender, "postmaster@%s", c->records.domain);
+    snprintf(sender, sizeof sender, "postmaster@%s", p->finding->name);
+    p->spf_questions = 0;
     p->spf = spf_new(&(struct spf_identity){s->address, s->host ? s->host : c->records.domain, sender});
     spf_go_on(p);
 }
@@ -222,10 +254,13 @@ static void smarthost_spf_got(struct dns_lookup *l, const struct dns_answer *a)
     const char *published = NULL;
     unsigned records = spf_records_find(a, &published);
     proposal_begin(p, a);
+    p->includes = records == 1 && names_include(&p->check->records, published);
     if (records == 0)
         part_end_without(p, a);
     else if (records > 1)
         part_end(p, FINDING_WRONG, "multiple records found: keep only one");
+    else if (p == p->check->shared_spf)
+        part_end(p, FINDING_NOTE, "published, but not evaluated: this domain does not send from the nodes' addresses");
     else
         part_end(p, FINDING_NOTE, "published, but not evaluated: it must authorize the smarthost %s",
                  p->check->records.smarthost);
@@ -249,12 +284,30 @@ void host_spf_got(struct dns_lookup *l, const struct dns_answer *a)
 void senders_judge(struct domain_check *c, struct domain_finding *f)
 {
     struct part *p = part_new(c, f);
-    if (c->records.smarthost)
-        part_ask(p, dns_texts, c->records.domain, smarthost_spf_got);
+    const bool is_shared = f->write->kind == RECORD_SHARED_SPF;
+    bool is_evaluated = !is_shared;
+    *(is_shared ? &c->shared_spf : &c->own_spf) = p;
+    for (unsigned i = 0; i < c->sender_n; i++)
+        is_evaluated |= !c->senders[i].unshared;
+    if (c->records.smarthost || !is_evaluated)
+        part_ask(p, dns_texts, f->name, smarthost_spf_got);
     else if (c->sender_n)
         sender_next(p);
     else
         part_end(p, FINDING_UNKNOWN, "no node has a public IP address to check");
+}
+
+/* A fault of the shared record is reported once, for that record, and fails no domain that does without it. */
+void spf_settle(struct domain_check *c)
+{
+    if (!c->shared_spf || c->shared_spf->finding->state == FINDING_RIGHT)
+        return;
+    struct domain_finding *own = c->own_spf->finding, *shared = c->shared_spf->finding;
+    const bool is_faulty = shared->state == FINDING_MISSING || shared->state == FINDING_WRONG;
+    if (!c->own_spf->includes && (own->state == FINDING_RIGHT || own->state == FINDING_NOTE))
+        shared->state = FINDING_NOTE;
+    else if (is_faulty && own->state == FINDING_WRONG && c->own_spf->includes && !c->own_spf->lacks_unshared)
+        finding_set(own, FINDING_NOTE, "includes %s: correct only that record, once for all domains", shared->name);
 }
 
 /* ---- reverse names ---- */

@@ -1,5 +1,6 @@
 #include "node/transport/domain/tlsa.h"
 
+#include <openssl/err.h>
 #include <openssl/sha.h>
 #include <openssl/x509v3.h>
 
@@ -53,6 +54,26 @@ bool tlsa_chain_is_for(struct slice chain, const char *host)
     bool named = x && X509_check_host(x, host, 0, 0, NULL) == 1;
     X509_free(x);
     return named;
+}
+
+const char *tlsa_chain_objection(struct slice chain, SSL_CTX *trust, const char *host)
+{
+    STACK_OF(X509) *all = sk_X509_new_null();
+    X509_STORE_CTX *check = X509_STORE_CTX_new();
+    const char *why = "it cannot be read";
+    for (X509 *x; (x = chain_next(&chain)) != NULL;)
+        if (!sk_X509_push(all, x))
+            X509_free(x);
+    if (check && X509_STORE_CTX_init(check, SSL_CTX_get_cert_store(trust), sk_X509_value(all, 0), all) == 1) {
+        X509_VERIFY_PARAM *rules = X509_STORE_CTX_get0_param(check);
+        X509_STORE_CTX_set_default(check, "ssl_server");
+        if (X509_VERIFY_PARAM_set1_ip_asc(rules, host) == 1 || X509_VERIFY_PARAM_set1_host(rules, host, 0) == 1)
+            why = X509_verify_cert(check) == 1 ? NULL : X509_verify_cert_error_string(X509_STORE_CTX_get_error(check));
+    }
+    X509_STORE_CTX_free(check);
+    sk_X509_pop_free(all, X509_free);
+    ERR_clear_error();
+    return why;
 }
 
 static bool names(struct slice record, X509 *x)

@@ -7,11 +7,36 @@
 #include "store/domain_place.h"
 
 #include <arpa/inet.h>
+#include <ctype.h>
 #include <stdio.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
-enum { SPF_LOOKUPS_MAX = 10 /* RFC 7208 4.6.4 */ };
+enum { FORMAT_SPF_INCLUDE = 6, LABEL_MAX = 63, NAME_TEXT_MAX = 253 };
+
+static const char no_domain[] = "unlisted.invalid"; /* gets only the routes and sources that all domains get */
+
+/* Labels of letters, digits, hyphens and underscores. The last one begins with a letter. */
+static bool is_dns_name(struct slice name)
+{
+    size_t start = 0;
+    for (size_t i = 0; i < name.n; i++) {
+        if (name.p[i] == '.' && i > start)
+            start = i + 1;
+        else if (i - start == LABEL_MAX || !(isalnum(name.p[i]) || name.p[i] == '-' || name.p[i] == '_'))
+            return false;
+    }
+    return name.n <= NAME_TEXT_MAX && start > 0 && start < name.n && isalpha(name.p[start]);
+}
+
+int spf_include_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
+{
+    if (!is_dns_name(value))
+        return err_set(e, ERR_INVALID, "%s: expected one DNS name, such as _spf.example.org", name);
+    if (store_domain_place(v, value) != DOMAIN_OUTSIDE)
+        return err_set(e, ERR_INVALID, "%s: a mail domain has its own SPF record; put _spf. before the name", name);
+    return setting_format_check(v, name, FORMAT_SPF_INCLUDE, e);
+}
 
 bool domain_address_is_loopback(const char *address)
 {
@@ -70,7 +95,7 @@ static void source_add(struct domain_records *r, const char *address, const char
     if (r->source_n == DOMAIN_SOURCES_MAX)
         r->more_sources = true;
     else
-        r->sources[r->source_n++] = (struct domain_source){arena_str(&r->arena, slice_str(canonical)), host};
+        r->sources[r->source_n++] = (struct domain_source){arena_str(&r->arena, slice_str(canonical)), host, false};
 }
 
 static struct slice answer_of(const struct question *q, uint64_t node)
@@ -111,7 +136,7 @@ static void excluded_sources_drop(struct domain_records *r, const struct routes 
     r->source_n = kept;
 }
 
-static void routes_read(struct domain_records *r, struct services *s)
+static void routes_read(struct domain_records *r, struct services *s, const char *domain)
 {
     struct store_view *v;
     struct routes *routes;
@@ -120,9 +145,9 @@ static void routes_read(struct domain_records *r, struct services *s)
         return;
     if (routes_new(setting_value(v, SETTING_QUEUE_ROUTES), setting_value(v, SETTING_QUEUE_SOURCES), slice_str(""),
                    &routes, &e) == 0) {
-        const struct route *usual = route_of_sender(routes, v, slice_str(r->domain));
+        const struct route *usual = route_of_sender(routes, v, slice_str(domain));
         if (!usual)
-            usual = route_find(routes, SLICE_LITERAL("unlisted.invalid"));
+            usual = route_find(routes, slice_str(no_domain));
         if (usual->host || usual->source)
             r->source_n = 0; /* the nodes' default addresses are not used */
         excluded_sources_drop(r, routes);
@@ -130,7 +155,7 @@ static void routes_read(struct domain_records *r, struct services *s)
         if (usual->host)
             r->smarthost = arena_str(&r->arena, slice_str(usual->host));
         else
-            route_sources_each(routes, r->domain, configured_source_add, r);
+            route_sources_each(routes, domain, configured_source_add, r);
         routes_free(&routes);
     }
     store_view_close(&v);
@@ -161,6 +186,11 @@ static void inbound_add(struct domain_records *r)
         domain_note_add(r, "the MX record is omitted: " DOMAIN_BALANCER_HINT);
     else if (any_proxied && r->clients)
         mx_add(r, r->clients);
+}
+
+static bool is_same_host(const char *a, const char *b)
+{
+    return a && slice_ieq(slice_str(a), slice_str(b));
 }
 
 static bool is_listed(const struct domain_records *r, unsigned source)
@@ -200,14 +230,31 @@ static void names_put(struct domain_records *r, struct buf *out)
             r, "SPF allows only ten host names: add the public addresses of the other nodes with ip4: and ip6:");
 }
 
-static void outbound_add(struct domain_records *r)
+/* Each name costs all domains one of their ten lookups, so only nodes with an unknown public address are named. */
+static void shared_names_put(struct domain_records *r, struct buf *out)
 {
+    r->include_lookups = 1;
+    for (unsigned i = 0; i < r->host_n; i++) {
+        bool is_known = has_public_source(r, r->hosts[i]);
+        for (unsigned k = 0; k < r->source_n; k++)
+            is_known &= r->sources[k].host != r->hosts[i] || !domain_source_is_private(r->sources[k].address);
+        if (!is_known && !r->no_deliveries[i] && strchr(r->hosts[i], '.') && r->include_lookups++ < SPF_LOOKUPS_MAX)
+            buf_printf(out, " a:%s", r->hosts[i]);
+    }
+    if (r->include_lookups > SPF_LOOKUPS_MAX)
+        domain_note_add(r, "SPF allows only ten lookups: replace each a: with ip4: and ip6:, and add the other nodes");
+}
+
+/* kind: RECORD_SPF or RECORD_SHARED_SPF. shared_smarthost: the one that the shared record covers, or NULL. */
+static void outbound_add(struct domain_records *r, enum record_kind kind, const char *shared_smarthost)
+{
+    const bool is_shared = kind == RECORD_SHARED_SPF, includes = r->include && !is_shared;
     struct buf text = {0};
-    char note[ROUTE_TEXT_MAX + 200];
+    char note[ROUTE_TEXT_MAX + 400];
     buf_append_str(&text, "v=spf1");
     for (unsigned i = 0; i < r->source_n; i++) {
         const struct domain_source *s = &r->sources[i];
-        if (is_listed(r, i))
+        if (is_listed(r, i) || (includes && !s->unshared))
             continue;
         if (!domain_source_is_private(s->address)) {
             buf_printf(&text, " ip%c:%s", strchr(s->address, ':') ? '6' : '4', s->address);
@@ -219,20 +266,50 @@ static void outbound_add(struct domain_records *r)
     }
     if (r->more_sources)
         domain_note_add(r, "there are too many source addresses to list: add their networks to the SPF record");
-    if (r->smarthost) {
+    if (r->smarthost && !is_same_host(shared_smarthost, r->smarthost)) {
         snprintf(note, sizeof note,
-                 "mail leaves through the smarthost %s: add its provider's include: to the SPF record", r->smarthost);
+                 "mail leaves through the smarthost %s: add its provider's include: to the SPF record%s%s",
+                 r->smarthost, is_shared ? " of " : "", is_shared ? r->include : "");
         domain_note_add(r, note);
     }
-    names_put(r, &text);
+    if (includes)
+        buf_printf(&text, " include:%s", r->include);
+    else if (is_shared)
+        shared_names_put(r, &text);
+    else
+        names_put(r, &text);
     buf_append_str(&text, r->smarthost || r->more_sources ? " ~all" : " -all");
-    domain_record_add(r, RECORD_SPF, "", buf_slice(&text));
+    domain_record_add(r, kind, "", buf_slice(&text))->name = is_shared ? r->include : r->domain;
     buf_close(&text);
 }
 
-static bool is_same_host(const char *a, const char *b)
+/* Adds the record that all domains include, which is the same whichever domain it is printed for. Returns its text, or NULL. */
+static const char *shared_add(struct domain_records *r, struct services *s)
 {
-    return a && slice_ieq(slice_str(a), slice_str(b));
+    struct store_view *v;
+    if (store_view_open(s->store, &v))
+        return NULL;
+    const struct slice name = setting_value(v, SETTING_SPF_INCLUDE);
+    if (name.n > 0 && store_domain_place(v, name) == DOMAIN_OUTSIDE)
+        r->include = arena_str(&r->arena, name);
+    store_view_close(&v);
+    if (!r->include)
+        return NULL;
+    routes_read(r, s, no_domain);
+    domain_note_add(
+        r, "the SPF record that follows is for all domains: publish it once, and update it when the nodes change");
+    outbound_add(r, RECORD_SHARED_SPF, NULL);
+    return r->list[r->n - 1].text;
+}
+
+/* Marks the configured source addresses that the shared record lacks. */
+static void unshared_mark(struct domain_records *r, const char *shared)
+{
+    char term[INET6_ADDRSTRLEN + 8];
+    for (struct domain_source *s = r->sources; shared && s < r->sources + r->source_n; s++) {
+        snprintf(term, sizeof term, " ip%c:%s ", strchr(s->address, ':') ? '6' : '4', s->address);
+        s->unshared = !s->host && !strstr(shared, term);
+    }
 }
 
 /* The record is the same whichever domain it is printed for. Addresses that settings name are therefore left to "~all". */
@@ -271,7 +348,7 @@ static void hosts_spf_add(struct domain_records *r, struct services *s)
     for (unsigned i = 0; i < r->host_n; i++) {
         const char *host = r->hosts[i];
         if (!r->no_deliveries[i] && strchr(host, '.') && senders_count(r, host, i) == 0 &&
-            store_domain_place(v, slice_str(host)) == DOMAIN_OUTSIDE)
+            !is_same_host(r->include, host) && store_domain_place(v, slice_str(host)) == DOMAIN_OUTSIDE)
             host_spf_add(r, host, has_other_sources || senders_count(r, host, r->host_n) > 1);
     }
     store_view_close(&v);
@@ -282,9 +359,16 @@ void domain_topology_add(struct domain_records *r, struct services *s, const str
 {
     unsigned others = r->n;
     nodes_read(r, status, q);
-    routes_read(r, s);
     inbound_add(r);
-    outbound_add(r);
+    const char *shared = shared_add(r, s), *shared_smarthost = r->smarthost;
+    if (shared) { /* the domain's own routes apply to the nodes' addresses anew */
+        r->source_n = 0;
+        r->smarthost = NULL;
+        nodes_read(r, status, q);
+    }
+    routes_read(r, s, r->domain);
+    unshared_mark(r, shared);
+    outbound_add(r, RECORD_SPF, shared_smarthost);
     hosts_spf_add(r, s);
     for (unsigned i = others; i < r->n; i++) {
         struct domain_record last = r->list[r->n - 1];

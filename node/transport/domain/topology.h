@@ -4,7 +4,12 @@
 #define NODE_DOMAIN_TOPOLOGY_H
 
 #include "node/core/cluster/questions.h"
+#include "node/core/settings/settings.h"
 #include "node/transport/domain/records.h"
+
+enum { SPF_LOOKUPS_MAX = 10 /* RFC 7208 4.6.4 */ };
+
+setting_validator spf_include_check;
 
 /* Answers QUESTION_TOPOLOGY: u8 proxied, then as bytes the IPv4 and the IPv6 address that the kernel chooses for connections to the
  * Internet (empty: no route). proxied: this node's SMTP listener requires a PROXY header. */

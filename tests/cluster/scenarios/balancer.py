@@ -129,6 +129,42 @@ def readers_outlast_full_disks(t, cluster, balancer, user):
     t.say("all disks are full: HAProxy passes IMAP and no SMTP")
 
 
+def spf_is_shared(dns, node, domain, net):
+    """With spf.include, a node's new address makes one record wrong, and no domain's."""
+    shared = "_spf.hoster.example"
+
+    def printed():
+        return {name: record[1] for line in node.ctl("domain", "dns", domain).stdout.splitlines()
+                for name, record in zone_line(line).items() if name in (domain, shared) and record[0] == "TXT"}
+
+    def expect(own, common, states, proposed=None):
+        dns.records.update({domain: [("TXT", own)], shared: [("TXT", common)] if common else []})
+        rows = {r["name"]: r for r in json.loads(node.ctl("domain", "check", domain, "--json", ok=False).stdout)["records"]
+                if r["type"] == "SPF"}
+        check(f"{rows[domain]['state']} {rows[shared]['state']}" == states and
+              rows[domain]["write"] == (proposed and f'{domain}. IN TXT "{proposed}"'), f"{own}, {common}: {rows}")
+
+    node.ctl("settings", "set", f"spf.include={shared}", "queue.routes=", "queue.sources=")
+    dns.records["node1.example"] = [("A", f"{net}1")]
+    own, common = printed()[domain], printed()[shared]
+    check(own == f"v=spf1 include:{shared} -all" and " mx" not in common, printed())
+    expect(own, common, "right right")
+    expect(own, f"v=spf1 ip4:{net}1 ip4:{net}2 ip4:{net}9 -all", "note wrong")
+    expect(own, None, "note missing")
+    expect(f"v=spf1 ip4:{net}0/24 -all", None, "right note")
+    expect(f"v=spf1 -include:{shared} -all", common, "wrong right")
+    expect("v=spf1 ip4:203.0.113.1 ~all", common, "wrong right", f"v=spf1 ip4:203.0.113.1 include:{shared} ~all")
+    dns.records["other.example"] = [("A", "203.0.113.1")]
+    full = " a:other.example" * 10 + " ~all"
+    expect("v=spf1" + full, common, "wrong right", f"v=spf1 ip4:{net}1 ip4:{net}2 ip4:{net}3{full}")
+    node.ctl("settings", "set", "queue.sources", f"@{domain} 192.0.2.77")
+    check(printed() == {domain: f"v=spf1 ip4:192.0.2.77 include:{shared} -all", shared: common}, printed())
+    expect(own, common, "wrong right", printed()[domain])
+    node.ctl("settings", "set", "queue.routes", "* host=[smarthost.example]")
+    check(f"to the SPF record of {shared}" in node.ctl("domain", "dns", domain).stdout, "the smarthost is left to each domain")
+    expect(own, None, "note missing")
+
+
 def records_fit(t, dns, node, balancer):
     """domain dns names the balancer, and domain check finds out where mail arrives and which addresses it leaves from."""
     domain, net = "example.sg", f"127.{random.randrange(1, 255)}.7."
@@ -188,6 +224,7 @@ def records_fit(t, dns, node, balancer):
         check(checked & {f"{net}1", "::1"} == wanted and "192.0.2.77" in checked, f"family={family}: PTR is checked for {checked}")
     node.ctl("settings", "set", "queue.routes", "* host=[smarthost.example]")
     expect("SPF", "note", "smarthost.example")
+    spf_is_shared(dns, node, domain, net)
     t.say("the printed records fit the balancer, and domain check finds those that do not")
 
 

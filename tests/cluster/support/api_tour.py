@@ -288,6 +288,7 @@ def members(t, api, cluster):
     check(api.call("cluster time")["time_zone"] == "UTC", "the default time zone is not UTC")
     for operation in ("status", "cluster health"):
         api.call(operation)
+    check(api.call("checklist", domains=0)["left"], "a test cluster is ready to go live")
     check(not api.call("probe")["success"], "the probe succeeds while it is off")
     api.call("member remove", name="node5")
     api.call("leader transfer", to=cluster.follower().name)

@@ -1,0 +1,162 @@
+"""A new cluster gets ready to go live: mailctl checklist and the console's first page follow each step, and several settings are
+set in one command."""
+import base64
+import json
+import random
+
+from support import rspamd
+from support.alerts import Hooks
+from support.cluster import PASSWORD, check, free_base, wait_for
+from support.dns import Dns, zone_line
+from support.forward import Forward
+from support.web import Page, origin
+
+DOMAIN, ANN = "example.org", "ann@example.org"
+
+
+def expect(node, item, state, next_step="", detail="", *options):
+    last = {}
+
+    def matches():
+        r = node.ctl("checklist", "--json", *(options or ("--domains", "20" if item == "dns" else "0")), ok=False)
+        result = json.loads(r.stdout)
+        left = sum(row["state"] in ("todo", "unknown") for row in result["items"])
+        check((result["left"], r.returncode) == (left, min(left, 1)), f"exit status {r.returncode}: {result}")
+        last.update(next(row for row in result["items"] if row["item"] == item))
+        return last["state"] == state and last["next"].startswith(next_step) and detail in last["detail"]
+    wait_for(matches, 60, lambda: f"{item} is not {state} with {next_step!r} and {detail!r}: {last}", every=0.3)
+
+
+def value(node, name):
+    return json.loads(node.ctl("settings", "get", name, "--json").stdout)["value"]
+
+
+def setting_pairs(node):
+    for bad in ("postmaster=nobody@example.org", "no.such=1", "trace.days=8", "word", "checklist.skip=dns spam", "spf.include=a b",
+                f"spf.include={DOMAIN}", "heartbeat.url=https://ann:pass/word@beat.example/"):
+        r = node.ctl("settings", "set", "trace.days=7", bad, ok=False)
+        check(r.returncode == 2 and not value(node, "trace.days") and "pass/word" not in r.stderr, f"{bad}: {r}")
+    check(node.ctl("settings", "set", "trace.days=7", "deleted.days=1", ok=False).returncode, "mail is purged without a question")
+    node.ctl("settings", "set", "trace.days=7", "--preview")
+    check(not value(node, "trace.days"), "a setting has changed")
+    r = node.ctl("settings", "set", "trace.days=7", "queue.routes=-", "check.except=a.example b.example", "--json", text="* tls=verify\n")
+    check([row["name"] for row in json.loads(r.stdout)["settings"]] == ["trace.days", "queue.routes", "check.except"], r.stdout)
+    check((value(node, "queue.routes"), value(node, "check.except")) == ("* tls=verify", "a.example b.example"), "wrong values")
+    check("Previous value: 7" in node.ctl("settings", "set", "trace.days=", "queue.routes=").stdout, "no previous value is shown")
+
+
+def console_open(t, cluster, dns):
+    node, page = cluster.nodes[0], Page(t, cluster)
+    dns.asked.clear()
+    page.open(origin(node) + json.loads(node.ctl("console", "link", "--json").stdout)["path"])
+    for label, text in (("Email address", f"root@{DOMAIN}"), ("Password", PASSWORD), ("Repeat the password", PASSWORD)):
+        page.fill(label, text)
+    page.click("button", "Continue")
+    page.see("mailctl settings set clients.server NAME")
+    check(not any(DOMAIN in name for name, _ in dns.asked), f"the page makes DNS lookups: {dns.asked}")
+    page.audit("console-checklist")
+    page.click("button", "Check with DNS")
+    page.see(f"mailctl domain sign {DOMAIN}")
+    page.click("button", "Skip this item: Backup")
+    page.see("Skipped")
+    expect(node, "backup", "skipped")
+    node.ctl("settings", "remove", "checklist.skip", "backup")
+    return page
+
+
+def certificates(node):
+    node.ctl("settings", "set", "clients.server", "other.example")
+    expect(node, "certificates", "todo", "mailctl settings set certificates 'other.example terms=agreed'", "hostname mismatch")
+    node.ctl("settings", "set", "clients.server", "mail.example")
+    expect(node, "certificates", "done")
+
+
+def records(t, cluster, dns):
+    node, net = cluster.nodes[0], f"127.{random.randrange(1, 255)}.8."
+    for i, n in enumerate(cluster.nodes, 1):
+        dns.records[f"{n.name}.example"] = [("A", f"{net}{i}")]
+        dns.records[".".join(reversed(f"{net}{i}".split("."))) + ".in-addr.arpa"] = [("PTR", f"{n.name}.example")]
+        t.cleanups.append(Forward((f"{net}{i}", 25), [("127.0.0.1", n.port["smtp"])]).end)
+    dns.records["mail.example"] = [("A", f"{net}1")]
+    node.ctl("domain", "sign", DOMAIN)
+    expect(node, "dns", "todo", f"mailctl domain check {DOMAIN}")
+    for line in node.ctl("domain", "dns", DOMAIN).stdout.splitlines():
+        for name, record in zone_line(line).items():
+            dns.records.setdefault(name, []).append(record)
+    expect(node, "dns", "done")
+    node.ctl("domain", "add", "z.example")
+    expect(node, "dns", "unknown", "mailctl checklist --domains 10", "others were not checked", "--domains", "1")
+    expect(node, "dns", "todo", "mailctl domain sign z.example")
+    node.ctl("domain", "remove", "z.example", "--yes")
+
+
+def alerts(t, node):
+    node.ctl("settings", "set", "alert.to", ANN)
+    expect(node, "alerts", "todo", "mailctl settings set alert.to")
+    node.ctl("settings", "set", "alert.to", "none")
+    expect(node, "alerts", "skipped")
+    node.ctl("settings", "set", "alert.webhooks", f"json {Hooks(t).url}/json")
+    expect(node, "alerts", "done")
+
+
+def heartbeat(t, node):
+    hooks = Hooks(t)
+    node.ctl("settings", "set", "probe=yes", "probe.via=local", "probe.interval_s=1", "heartbeat.url=-",
+             text=hooks.url.replace("//", "//ann:swordfish%40@") + "/beat")
+    call = wait_for(lambda: hooks.at("/beat"), 60, "the heartbeat URL is not called")[0]
+    check(base64.b64decode(call.headers["Authorization"][6:]) == b"ann:swordfish@", call)
+    shown = [node.ctl(*words.split(), ok=False).stdout for words in ("settings list", "audit", "export", "alert test", "status")]
+    check("swordfish" not in node.log_text() + "".join(shown), "the heartbeat's password is shown")
+
+
+def backup(t, node):
+    expect(node, "backup", "todo", "mailctl backup set")
+    node.ctl("backup", t.folder("backup"))
+    expect(node, "backup", "todo", "mailctl backup drill")
+    node.ctl("backup", "drill")
+    expect(node, "backup", "done")
+
+
+def nodes_and_filter(t, cluster):
+    node, spam_filter = cluster.nodes[0], rspamd.Filter(free_base(3) + 1)
+    t.cleanups.append(spam_filter.end)
+    for n in reversed(cluster.nodes):
+        expect(node, "filter", "todo", "merlion-setup --spam-filter")
+        n.stop()
+        if n is not node:
+            expect(node, "nodes", "todo", "mailctl status", n.name)
+        with open(n.conf, "a") as f:
+            f.write(f"\n[filter]\nrspamd = 127.0.0.1:{spam_filter.port}\n")
+        n.start()
+        cluster.wait_well()
+    expect(node, "filter", "done")
+    expect(node, "nodes", "done")
+
+
+def run(t):
+    dns = Dns()
+    t.cleanups.append(dns.end)
+    settings = [f"queue.resolvers={dns.address}"]
+    cluster = t.cluster(settings=settings, prepare=lambda folder: settings.append(f"queue.ca_file={folder}/tls/ca.pem"))
+    node = cluster.nodes[0]
+    expect(node, "dns", "todo", "mailctl domain add")
+    node.ctl("domain", "add", DOMAIN)
+    node.ctl("user", "add", ANN, "--password-stdin", text=PASSWORD)
+    t.say(node.ctl("checklist", ok=False).stdout)
+    setting_pairs(node)
+    page = console_open(t, cluster, dns)
+    certificates(node)
+    records(t, cluster, dns)
+    alerts(t, node)
+    backup(t, node)
+    page.open("about:blank")
+    nodes_and_filter(t, cluster)
+    check("Nothing is left" in node.ctl("checklist").stdout, "the checklist is not complete")
+    page.open(origin(node) + "/admin/")
+    page.until("'admin/checklist-complete' in localStorage", "the console does not find the checklist complete")
+    page.see_no("Before going live")
+    heartbeat(t, node)
+
+    check("app password" not in node.ctl("role", "grant", ANN, "auditor").stdout, "a needless warning about the password")
+    node.ctl("user", "totp", "policy", "cluster", "administrator", "--yes")
+    check("app password" in node.ctl("role", "grant", ANN, "administrator").stdout, "no warning that the password stops working")
