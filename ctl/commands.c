@@ -3,6 +3,7 @@
 #include "base/json.h"
 #include "ctl/apply.h"
 #include "ctl/audit_dump.h"
+#include "ctl/backup.h"
 #include "ctl/directory.h"
 #include "ctl/groupware_export.h"
 #include "ctl/import.h"
@@ -84,6 +85,8 @@ static void backup_epilogue(const struct options *o, const json_t *data)
     const char *folder = json_get_string(o->args, "folder");
     struct buf out = {0};
 
+    if (!folder)
+        return;
     if (json_get_bool(data, "encrypted"))
         buf_printf(&out, "%s is encrypted. A restore needs the keys: mailctl storage key export\n", folder);
     else
@@ -126,6 +129,8 @@ static const struct command commands[] = {
     {"apply", .dialog = apply_file},
     {"audit dump", .run = ctl_audit_dump},
     {"backup", .epilogue = backup_epilogue},
+    {"backup run", .epilogue = backup_epilogue},
+    {"backup set", .run = backup_set_run},
     {"calendar export", .work = groupware_export_run},
     {"calendar import", .work = import_run},
     {"cluster restart", .run = restart_run},

@@ -218,6 +218,8 @@ void help_links_strip(const char *text, struct buf *out)
 
 void help_verb(const struct admin_verb *verb, const char *command, struct buf *out)
 {
+    if (!spelling_listed(verb) && help_group(command, out)) /* `backup` is above all the name of a group */
+        buf_append_byte(out, '\n');
     buf_printf(out, "%s.\n\nUsage: ", verb->summary);
     help_usage(verb, command, out);
     if (strcmp(command, spelling_chosen(verb)) != 0)

@@ -127,6 +127,7 @@ static int misspelling_refuse(const struct admin_verb *verb, const char *path, s
     for (size_t i = 0; i < 2 * admin_verb_n; i++) { /* in both spellings */
         const char *name = i % 2 ? admin_verbs[i / 2].name : spelling_chosen(&admin_verbs[i / 2]);
         if (strlen(name) > n + SUBCOMMAND_MIN && strncmp(name, verb->name, n) == 0 && name[n] == ' ' &&
+            strncmp(path, "re", 2) != 0 && /* "remote" and "restored" are ordinary names too */
             is_misspelling(path, name + n + 1) && access(path, F_OK) != 0)
             return err_set(detail, ERR_INVALID, "did you mean mailctl %s? For a new directory, write ./%s", name, path);
     }

@@ -4,6 +4,7 @@
 #include "base/json.h"
 #include "base/mem.h"
 #include "base/split.h"
+#include "ctl/backup.h"
 #include "ctl/bucket_secret.h"
 #include "ctl/commands.h"
 #include "ctl/complete.h"
@@ -547,8 +548,10 @@ enum ctl_exit ctl_run(int argc, char **argv)
     struct options o;
     struct err_detail detail;
     enum ctl_exit code;
-    int rv = options_parse(argc, argv, &o, &detail);
+    int rv = backup_directory_parse(argc, argv, &o) ? 0 : options_parse(argc, argv, &o, &detail);
 
+    if (rv == 0 && !o.help && strcmp(o.name, "backup") == 0 && json_object_size(o.args) == 0)
+        o.verb = NULL; /* lists the subcommands */
     if (rv == 0)
         rv = remote_options_choose(&o, &detail);
     if (!o.socket)

@@ -208,11 +208,8 @@ static void backup_foot(const json_t *data, struct buf *out)
 {
     const char *drill_error = json_get_string(data, "drill_error");
     const char *damage = json_get_string(data, "backup_damage");
-    const char *bucket_state = json_string_value(json_object_get(json_object_get(data, "bucket"), "state"));
     age_foot("\nLast backup", json_object_get(data, "backup_age_ms"), out);
     age_foot("Last successful restore drill", json_object_get(data, "drill_age_ms"), out);
-    if (bucket_state)
-        buf_printf(out, "Backups to the bucket: %s\n", bucket_state);
     if (drill_error)
         buf_printf(out, "The last restore drill FAILED: %s\n", drill_error);
     if (damage)
@@ -358,9 +355,10 @@ static void verify_foot(const json_t *data, struct buf *out)
     buf_append_str(out, text);
     json_int_t lost = json_get_int(data, "lost");
     if (lost)
-        buf_printf(out,
-                   "MESSAGE BODIES ARE LOST: no reachable node has %lld of them. Repair them with mailctl restore.\n",
-                   (long long)lost);
+        buf_printf(
+            out,
+            "MESSAGE BODIES ARE LOST: no reachable node has %lld of them. Repair them with mailctl backup restore.\n",
+            (long long)lost);
 }
 
 /* One row, a line for each column. */
@@ -401,6 +399,20 @@ static void rows_write(const struct admin_verb *verb, const json_t *rows, struct
     json_array_foreach(rows, i, row) row_add(&t, verb, verb->columns, row);
     table_write(&t, out);
     table_close(&t);
+}
+
+static void backup_status_foot(const struct admin_verb *verb, const json_t *data, struct buf *out)
+{
+    static const struct admin_column columns[ADMIN_COLUMNS_MAX] = {{"destination", "BUCKET", ADMIN_TEXT},
+                                                                   {"endpoint", "ENDPOINT", ADMIN_TEXT},
+                                                                   {"state", "STATE", ADMIN_TEXT},
+                                                                   {"next_ms", "NEXT BACKUP", ADMIN_TIME},
+                                                                   {"locked_until_ms", "LOCKED UNTIL", ADMIN_TIME}};
+    if (json_is_object(json_object_get(data, "bucket"))) {
+        buf_append_byte(out, '\n');
+        list_write(verb, columns, json_object_get(data, "bucket"), out);
+    }
+    backup_foot(data, out);
 }
 
 static void more_foot(const json_t *data, struct buf *out)
@@ -453,7 +465,7 @@ void show_data(const struct admin_verb *verb, const json_t *data, struct buf *ou
     if (strcmp(verb->name, "status") == 0)
         status_foot(data, out);
     if (strcmp(verb->name, "backup status") == 0)
-        backup_foot(data, out);
+        backup_status_foot(verb, data, out);
     if (strcmp(verb->name, "domain reports") == 0)
         show_reports(data, out);
     if (strcmp(verb->name, "uptime") == 0)

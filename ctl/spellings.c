@@ -10,6 +10,10 @@ const struct spelling spellings[] = {
     {"member replace", "node replace"},
     {"member readdress", "node readdress"},
     {"member role", "node role"},
+    {"backup", "backup run"}, {"backup points", "backup list"}, {"restore", "backup restore"}, {"user restore", "backup restore"},
+    {"storage backup set", "backup set"}, {"storage backup run", "backup run"}, {"storage backup list", "backup list"},
+    {"storage backup verify", "backup verify"}, {"storage backup status", "backup status"}, {"storage backup restore", "backup restore"},
+    {"storage backup resume", "backup resume"}, {"storage backup remove", "backup remove"},
     {NULL, NULL},
 };
 // clang-format on

@@ -310,9 +310,10 @@ static void note_add(json_t *data, uint64_t count, const char *note)
 
 static void notes_add(const struct user_export *x, json_t *data, uint64_t escaped)
 {
-    note_add(data, json_get_u64(data, "lost"),
-             "INCOMPLETE: see mailctl status, repair with mailctl restore, and export to a new directory. Messages "
-             "left out because no reachable node has their body");
+    note_add(
+        data, json_get_u64(data, "lost"),
+        "INCOMPLETE: see mailctl status, repair with mailctl backup restore, and export to a new directory. Messages "
+        "left out because no reachable node has their body");
     note_add(data, json_get_u64(data, "without_keywords"),
              x->archive.format == &archive_maildir
                  ? "A Maildir holds 26 keywords per mailbox; --format mbox has no such limit. Messages that lack some"

@@ -47,7 +47,7 @@ static const char help[] =
     "        [--key-file FILE]  For an encrypted backup: the output of mailctl storage key export.\n"
     "  maild restore --key-file FILE --endpoint URL --region NAME --bucket NAME --access-key ID\n"
     "        [--prefix PATH] [--ca-file FILE] [--virtual-host] [--point TIME] [--keep-cold] [--as-of TIME]\n"
-    "                           The same from a bucket (mailctl storage backup set). The secret key is prompted\n"
+    "                           The same from a bucket (mailctl backup set). The secret key is prompted\n"
     "                           for, or read from standard input. --as-of reads a versioned bucket as it was then.\n"
     "                           Exit codes: 3 restored, but mail or secrets are lost; 4 restored from kept\n"
     "                           versions, because the bucket was tampered with.\n"

@@ -19,6 +19,9 @@
     {"until", ADMIN_STRING, .time = true, .help = "only " which " until this time, in the same format"}
 #define BACKUP_SOURCE \
     {"source", ADMIN_STRING, .required = true, .help = "`bucket`, or a directory of this node from `mailctl backup sources`"}
+#define BACKUP_FOLDER \
+    {"folder", ADMIN_PATH, .positional = true, .help = "a backup directory (default: the bucket, or else the one that is backed up regularly)"}
+#define BACKUP_POINT {"point", ADMIN_STRING, .help = "a restore point from `mailctl backup list` (default: the newest)"}
 #define BACKUP_AS_OF \
     {"as_of", ADMIN_STRING, .time = true, \
      .help = "read a versioned bucket as it was at this time: an age (4h, 2d) or \"2026-12-22 15:30\" (UTC)"}

@@ -7,22 +7,22 @@
 #include <unistd.h>
 
 static const char about[] =
-    "This directory is a backup of a Merlion mail cluster, created by `mailctl backup`.\n\n"
+    "This directory is a backup of a Merlion mail cluster, created by `mailctl backup run`.\n\n"
     "ANYONE WHO CAN READ IT CAN READ ALL MAIL, and can attack the password hashes. Encrypt off-site copies.\n\n"
     "  Restore everything on a new machine     maild restore --config /etc/merlion/maild.conf DIRECTORY\n"
-    "  Restore one user, mailbox or message    mailctl restore DIRECTORY --user ann@example.org\n"
+    "  Restore one user, mailbox or message    mailctl backup restore DIRECTORY --user ann@example.org\n"
     "  Verify the backup                       mailctl backup verify DIRECTORY\n\n"
     "Each directory in points/ is a complete restore point, named by its time (UTC). To delete a restore point,\n"
     "remove its directory: the next backup frees the data that no other point needs. Do not remove or change\n"
     "anything else.\n";
 
 static const char about_encrypted[] =
-    "This directory is an encrypted backup of a Merlion mail cluster, created by `mailctl backup --encrypt`.\n"
+    "This directory is an encrypted backup of a Merlion mail cluster, created by `mailctl backup run --encrypt`.\n"
     "It cannot be read without the cluster's storage keys, which `mailctl storage key export` prints.\n\n"
     "  Restore everything on a new machine     maild restore --key-file FILE DIRECTORY\n"
-    "  Restore one user, mailbox or message    mailctl restore DIRECTORY --user ann@example.org\n"
+    "  Restore one user, mailbox or message    mailctl backup restore DIRECTORY --user ann@example.org\n"
     "  Verify the backup                       mailctl backup verify DIRECTORY\n\n"
-    "Do not remove or change any file. To delete old restore points, run `mailctl backup DIRECTORY --keep N`.\n";
+    "Do not remove or change any file. To delete old restore points, run `mailctl backup run DIRECTORY --keep N`.\n";
 
 enum { NAMES_MAX = 100000 };
 

@@ -206,7 +206,7 @@ int repository_open(struct bucket *bucket, const struct backup_place *place, boo
                      "its catalog are corrupt%s",
                      backup_place_name(place),
                      !make           ? ""
-                     : place->bucket ? ". Keep it, and continue with mailctl storage backup set --prefix NEW"
+                     : place->bucket ? ". Keep it, and continue with mailctl backup set --prefix NEW"
                                      : ". Keep it, and back up to a new directory");
     *r_r = r;
     if (rc)

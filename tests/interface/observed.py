@@ -324,6 +324,9 @@ def storage(s):
             s.ctl("storage backup " + line)
             if line == "run":
                 s.ctl("backup status")
+        s.ctl("backup set --endpoint URL --region here --bucket mail --access-key key --every 0 --drill-every 0", text="secret\n", URL=url)
+        for line in ("run --drill", "list", "verify", f"restore --user {ANN}", "resume --yes", "remove --yes"):
+            s.ctl("backup " + line)
     s.ctl("storage key import --key-file -", text=(s.ctl("storage key export") or {}).get("text", ""))
     s.ctl("storage compact", 5, "tiering is off")
     s.ctl("storage test", 1, "the bucket is down")

@@ -11,6 +11,7 @@ STEPS_OF = {
     "base/": "bad-input",
     "base/log": "bad-input logs stalls",
     "ctl/": "accounts api-tokens arguments logs operator previews time-zones warnings",
+    "ctl/backup": "restore",
     "ctl/export/": "limits-stored mail-tools",
     "protocol/unwrap/": "webmail-business",
     "protocol/zip/": "mail-download",

@@ -54,7 +54,7 @@ export const backupsScreen = {
         { title: "Messages", kind: "number", cell: run => typeof run.messages === "number" && number(run.messages) },
       ], result.backups, empty("No backup is on record", "Replication does not protect against the loss of the whole cluster."))),
       card({ title: "Take a backup and prove it", description: "Run these commands on a node." },
-        copyable(result.bucket ? "mailctl storage backup run" : "mailctl backup /var/lib/merlion-backup --keep 14", "backup command"),
+        copyable(result.bucket ? "mailctl backup run" : "mailctl backup run /var/lib/merlion-backup --keep 14", "backup command"),
         copyable("mailctl backup drill", "drill command"))];
     })),
 };

@@ -593,7 +593,7 @@ ADMIN_OPERATION(status, 40, status_synced,
              "  LAG      replication lag: log entries that the node has yet to apply\n"
              "  MISSING  message bodies that the node has yet to fetch\n"
              "  LOST     missing bodies that no reachable node has; those messages cannot be read. A node that is "
-             "down may have them, so bring it back. Otherwise `mailctl restore` repairs them from a backup\n\n"
+             "down may have them, so bring it back. Otherwise `mailctl backup restore` repairs them from a backup\n\n"
              "Below the table are the nodes that are more than 1.5 s behind, in time and bytes, and the duties that nodes "
              "are relieved of. A distant standby is not waited for: its row is its last answer.\n\n"
              "Problems follow, one per line: unreachable or slow nodes and links, mail that is in one zone only, "

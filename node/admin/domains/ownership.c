@@ -108,9 +108,10 @@ static int purge_decide(struct decision *d)
     if (d->is_forced)
         return 0;
     if (verdict == OWNERSHIP_KEPT && ownership_may_have_diverged(local))
-        return refuse_for(d, ERR_CONFLICT, local->peer,
-                          "may lack mail that this copy has: merge it there with mailctl restore --retained-domain. "
-                          "Then, or to discard that mail, add --force");
+        return refuse_for(
+            d, ERR_CONFLICT, local->peer,
+            "may lack mail that this copy has: merge it there with mailctl backup restore --retained-domain. "
+            "Then, or to discard that mail, add --force");
     return refuse_for(d, ERR_CONFLICT, local->peer,
                       "does not confirm that it has the domain: this may be the last copy");
 }
@@ -239,13 +240,13 @@ ADMIN_OPERATION(domain_release, 355, domain_release,
     .name = "domain release",
     .summary = "Stop serving a domain that a paired cluster serves too",
     .about = "This cluster's copy is hidden, and kept until `mailctl domain purge --force`. To merge its mail into the "
-             "other, back up this cluster afterwards, and run `mailctl restore --retained-domain` there.",
+             "other, back up this cluster afterwards, and run `mailctl backup restore --retained-domain` there.",
     .manual = MANUAL,
     .examples = "mailctl domain release example.org\n",
     .args = {DOMAIN_ARGUMENT},
     .confirm = "Give up this cluster's copy of the domain?",
     .done = "This cluster no longer serves the domain, and keeps its copy. The owner lacks the mail that arrived here:\n"
-            "back up this cluster now, and run mailctl restore with --retained-domain at the owner.\n",
+            "back up this cluster now, and run mailctl backup restore with --retained-domain at the owner.\n",
     .access = {.flags = RULE_LOCAL})
 
 ADMIN_OPERATION(pair_confirm, 145, pair_confirm,

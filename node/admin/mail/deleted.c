@@ -550,8 +550,8 @@ ADMIN_OPERATION(undelete, 1580, undelete_now,
              "Calendars and contacts return too, unless --mailbox, --message or --to is given. Nobody is invited again. "
              "A room's bookings whose time is taken are named instead, and the exit status is 1.\n\n"
              "Deleted mail is retained for 14 days by default (see the setting `deleted.days`, and `mailctl user "
-             "retention`). Backups may have older mail: see `mailctl restore`.\n\n"
-             "An interrupted or repeated run resumes where it stopped. Mail that `mailctl restore` has already "
+             "retention`). Backups may have older mail: see `mailctl backup restore`.\n\n"
+             "An interrupted or repeated run resumes where it stopped. Mail that `mailctl backup restore` has already "
              "restored is not added again, and --to skips messages that the target mailbox already has.",
     .manual = "runbooks/undelete-and-legal-hold.md",
     .examples = "mailctl undelete ann@example.org --since 2h\n"

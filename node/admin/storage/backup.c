@@ -5,6 +5,7 @@
 #include "node/transfer/backup/bucket_run.h"
 #include "node/core/backup/bucket_state.h"
 #include "node/transfer/backup/directory_run.h"
+#include "node/transfer/backup/drill.h"
 #include "node/mailbox/objectstore/storage.h"
 
 /* ---- on the job's thread ---- */
@@ -19,7 +20,7 @@ static int key_ensure(struct flow *f)
     return rc;
 }
 
-static void backup_work(struct flow *f)
+static void directory_work(struct flow *f)
 {
     const struct backup_order o = {.place = &f->place.place,
                                    .data = f->scratch.data,
@@ -55,6 +56,22 @@ static void bucket_work(struct flow *f)
     f->status = bucket_run(f->services, &o, &f->job, &f->answer, &f->e);
 }
 
+/* A drill that fails does not undo the backup, so its outcome is a part of the answer. */
+static void run_work(struct flow *f)
+{
+    (f->destination.folder ? directory_work : bucket_work)(f);
+    if (f->status || !flow_flag(f, "drill"))
+        return;
+    const struct drill_order o = {.destination = f->destination, .scratch = f->scratch};
+    json_t *drill = NULL;
+    const int rc = drill_run(f->services, &o, &f->place, &f->job, &drill, &f->e);
+    const bool passed = json_get_bool(drill, "passed");
+    flow_note(
+        f, json_pack("s+", passed ? "The restore drill passed." : "The restore drill FAILED. ", rc ? f->e.text : ""));
+    json_array_extend(json_object_get(f->answer, "notes"), json_object_get(drill, "notes"));
+    json_object_update_new(f->answer, json_pack("{s:o?, s:i}", "drill", drill, "failed_drills", !passed));
+}
+
 static void point_add(void *arg, const struct backup_point *p)
 {
     json_t *row = json_pack("{s:s, s:b}", "point", p->name, "damaged", p->damaged);
@@ -84,9 +101,10 @@ static void outcome_record(struct flow *f, bool damaged)
     if (is_newest && backup_check_record(f->services, &f->destination, damaged, true, &why) != 0 && f->answer)
         flow_note(f, json_pack("s+", "mailctl status may not show this result: ", why.text));
     else if (is_newest && damaged && f->answer)
-        flow_note(f, f->destination.folder ? json_sprintf("To write again what is damaged: mailctl backup %s --verify",
-                                                          f->destination.folder)
-                                           : json_string(BACKUP_DAMAGE_ADVICE));
+        flow_note(f, f->destination.folder
+                         ? json_sprintf("To write again what is damaged: mailctl backup run %s --verify",
+                                        f->destination.folder)
+                         : json_string(BACKUP_DAMAGE_ADVICE));
     json_decref(last);
 }
 
@@ -114,23 +132,35 @@ static void verify_work(struct flow *f)
 
 /* ---- main loop ---- */
 
-static void backup_synced(struct admin_call *c)
+static void run(struct admin_call *c)
 {
-    flow_begin(c, backup_work, admin_backup_result_record);
+    flow_begin(c, run_work, admin_backup_result_record);
 }
 
-/* All that was acknowledged before is in it. Of a node that was given up: all that it has. */
-static void backup(struct admin_call *c)
+/* All that was acknowledged before is in it. Of a node that was given up: all that it has, but only in a directory that is named. */
+static void run_synced(struct admin_call *c)
 {
-    if (c->host->services->given_up)
-        backup_synced(c);
+    if (c->host->services->given_up && admin_arg_given(&c->request, "folder"))
+        run(c);
     else
-        admin_synced(c, backup_synced);
+        admin_synced(c, run);
 }
 
-static void list(struct admin_call *c)
+static void read_begin(struct admin_call *c)
 {
-    flow_begin(c, list_work, NULL);
+    if (c->request.verb->rows)
+        flow_begin(c, list_work, NULL);
+    else
+        flow_begin(c, verify_work, admin_backup_result_record);
+}
+
+/* A directory that is named can be read on a node that is no member. */
+static void list_or_verify(struct admin_call *c)
+{
+    if (admin_arg_given(&c->request, "folder"))
+        read_begin(c);
+    else
+        admin_synced_if_possible(c, read_begin);
 }
 
 static void points(struct admin_call *c)
@@ -138,76 +168,68 @@ static void points(struct admin_call *c)
     flow_begin_at_source(c, list_work);
 }
 
-static void verify(struct admin_call *c)
-{
-    flow_begin(c, verify_work, admin_backup_result_record);
-}
-
-static void bucket(struct admin_call *c)
-{
-    const char *verb = strrchr(c->request.verb->name, ' ') + 1;
-    flow_begin(c, strcmp(verb, "run") == 0 ? bucket_work : strcmp(verb, "list") == 0 ? list_work : verify_work, NULL);
-}
-
 /* ---- declarations (node/admin/operation.h) ---- */
 // clang-format off
 
-/* Result: {point, messages, added, added_bytes, state_bytes, lost, removed}. */
-ADMIN_OPERATION(backup, 1250, backup,
+#define BACKUP_RUN_ARGS \
+    {"full", ADMIN_BOOL, .help = "write all mail again, instead of only what is new"}, \
+    {"verify", ADMIN_BOOL, .help = "first read and check the whole backup"}
+#define BACKUP_DIRECTORY_ARGS \
+    {"keep", ADMIN_COUNT, .help = "keep only this many of the directory's newest restore points (default: all)"}, \
+    {"no_keys", ADMIN_BOOL, .help = "omit the key that decrypts the cluster's secrets from the directory"}, \
+    {"encrypt", ADMIN_BOOL, .help = "encrypt a new backup directory with the storage keys"}
+#define BACKUP_RUN_COLUMNS(state) \
+    {{"point", "POINT", ADMIN_TEXT}, {"messages", "MESSAGES", ADMIN_NUMBER}, {"added", "NEW", ADMIN_NUMBER}, \
+     {"added_bytes", "WRITTEN", ADMIN_BYTES}, {"state_bytes", state, ADMIN_BYTES}, {"lost", "LOST", ADMIN_NUMBER}, \
+     {"removed", "POINTS REMOVED", ADMIN_NUMBER}}
+#define BACKUP_POINT_COLUMNS {"point", "POINT", ADMIN_TEXT}, {"messages", "MESSAGES", ADMIN_NUMBER}
+#define BACKUP_STATE_COLUMNS {"lost", "LOST", ADMIN_NUMBER}, {"damaged", "DAMAGED", ADMIN_TEXT}
+
+/* Result: {point, messages, added, added_bytes, state_bytes, lost, removed}, and with --drill {drill, failed_drills}. */
+ADMIN_OPERATION(backup_run, 1252, run_synced,
+    .name = "backup run",
+    .audit = AUDIT_FIRST,
+    .zones = ZONE_NEED_NONE,
+    .fails_if = "failed_drills",
+    .summary = "Back up the whole cluster now",
+    .about = "This node writes a restore point with all that was acknowledged before: users and their passwords, domains, aliases, "
+             "settings, mailboxes with UIDs and flags, the queue, and all mail. Only what is new is written, and an interrupted run "
+             "resumes when it is repeated. A backup to the bucket that is under way elsewhere is stopped.\n\n"
+             "Each run checks that all files are still there, and reads a share of them (`backup.verify_days`). It warns "
+             "about what is missing or corrupt, and writes that again for the new restore point.\n\n"
+             "A directory must be empty or hold an earlier backup, and maild and mailctl must both see it. maild's user must be able to write "
+             "to it. Anyone who can read it can read all mail, the DKIM keys and the smarthost passwords, unless it has --encrypt. A "
+             "directory that is not named gets --encrypt and --no-keys if its last run had them, but not --keep.",
+    .manual = "runbooks/backup-and-restore.md",
+    .examples = "mailctl backup run --drill\nmailctl backup run /var/lib/merlion-backup --keep 14\n",
+    .args = {BACKUP_FOLDER, BACKUP_RUN_ARGS, BACKUP_DIRECTORY_ARGS,
+             {"drill", ADMIN_BOOL, .help = "then run `mailctl backup drill`; the exit status is 1 if that fails"}},
+    .columns = BACKUP_RUN_COLUMNS("METADATA"),
+    .access = {.flags = RULE_LOCAL})
+
+ADMIN_OPERATION(backup, 1250, run_synced,
     .name = "backup",
     .audit = AUDIT_FIRST,
     .zones = ZONE_NEED_NONE,
     .summary = "Back up the whole cluster into a directory",
-    .about = "Writes a consistent snapshot of the cluster: users and their passwords, domains, aliases, settings, "
-             "mailboxes with UIDs and flags, the queue, and all mail.\n\n"
-             "maild writes the backup itself, so the directory must be on the node's machine and writable by maild's "
-             "user. A directory that maild and mailctl do not both see is refused, such as maild's private "
-             "`/var/tmp`. Prefer a follower, because the leader is busier.\n\n"
-             "Backups are incremental: later runs write only what is new, and an interrupted run resumes when it is "
-             "repeated. Each run creates a restore point. --keep removes old restore points and the data that only "
-             "they need, unless the new point is incomplete. Files in an unencrypted directory never change, so restic, borg "
-             "or rclone can copy it at any time.\n\n"
-             "Each run checks that all files are still there, and reads a share of them (`backup.verify_days`). It warns "
-             "about what is missing or corrupt, and writes that again for the new restore point.\n\n"
-             "Anyone who can read the directory can read all mail, the DKIM keys and the smarthost passwords, so "
-             "encrypt off-site copies, or use --encrypt, after which a restore needs the output of `mailctl storage key "
-             "export`. With --no-keys, the DKIM keys and smarthost passwords cannot be recovered from "
-             "the backup and must be set again after a restore.\n\n"
-             "To restore a whole cluster, see `maild restore` in maild(8).",
-    .manual = "runbooks/backup-and-restore.md",
-    .examples = "mailctl backup /var/lib/merlion-backup\nmailctl backup /var/lib/merlion-backup --keep 14\n",
-    .args = {{"folder", ADMIN_PATH, REQUIRED,
-              .help = "the backup directory: an empty one, or that of the previous backup"},
-             {"keep", ADMIN_COUNT, .help = "keep only this many of the newest restore points (default: all)"},
-             {"no_keys", ADMIN_BOOL, .help = "omit the key that decrypts the cluster's secrets"},
-             {"encrypt", ADMIN_BOOL, .help = "encrypt a new backup directory with the storage keys"},
-             {"full", ADMIN_BOOL, .help = "write all mail again, instead of only what is new"},
-             {"verify", ADMIN_BOOL, .help = "first read and check the whole directory"}},
-    .columns = {{"point", "POINT", ADMIN_TEXT},
-                {"messages", "MESSAGES", ADMIN_NUMBER},
-                {"added", "NEW", ADMIN_NUMBER},
-                {"added_bytes", "WRITTEN", ADMIN_BYTES},
-                {"state_bytes", "STATE", ADMIN_BYTES},
-                {"lost", "LOST", ADMIN_NUMBER},
-                {"removed", "POINTS REMOVED", ADMIN_NUMBER}},
+    .about = "",
+    .examples = "mailctl backup /var/lib/merlion-backup --keep 14\n",
+    .args = {{"folder", ADMIN_PATH, REQUIRED, .help = "the backup directory"}, BACKUP_DIRECTORY_ARGS, BACKUP_RUN_ARGS},
+    .columns = BACKUP_RUN_COLUMNS("STATE"),
     .access = {.flags = RULE_LOCAL})
 
-/* Result: {points:[{point, messages, lost, state_bytes}]}, with null where a point's manifest is corrupt. */
-ADMIN_OPERATION(backup_list, 1260, list,
+/* Result: {points:[{point, messages, cold, lost, state_bytes, damaged}]}, with null where a point's manifest is corrupt. */
+ADMIN_OPERATION(backup_list, 1260, list_or_verify,
     .name = "backup list",
     .looks = true,
-    .summary = "List the restore points in a backup",
-    .about = "Each restore point is the whole cluster as it was at that time (UTC). DAMAGED: a backup has "
-             "found that a file which the point needs is missing or corrupt.",
+    .summary = "List the restore points",
+    .about = "Each restore point is the whole cluster as it was at that time (UTC). DAMAGED: a backup has found that a file which the point "
+             "needs is missing or corrupt. REFERRED TO counts the cold messages that it does not contain (`backup.cold_mail`).",
     .manual = "runbooks/backup-and-restore.md",
-    .examples = "mailctl backup list /var/lib/merlion-backup\n",
-    .args = {{"folder", ADMIN_PATH, REQUIRED, .help = "the backup directory"}},
+    .examples = "mailctl backup list\nmailctl backup list /var/lib/merlion-backup\nmailctl backup list --as-of 2d\n",
+    .args = {BACKUP_FOLDER, BACKUP_AS_OF},
     .rows = "points",
-    .columns = {{"point", "POINT", ADMIN_TEXT},
-                {"messages", "MESSAGES", ADMIN_NUMBER},
-                {"state_bytes", "STATE", ADMIN_BYTES},
-                {"lost", "LOST", ADMIN_NUMBER},
-                {"damaged", "DAMAGED", ADMIN_TEXT}},
+    .columns = {BACKUP_POINT_COLUMNS, {"state_bytes", "STATE", ADMIN_BYTES}, BACKUP_STATE_COLUMNS, {"cold", "REFERRED TO", ADMIN_NUMBER}},
     .access = {.flags = RULE_LOCAL})
 
 ADMIN_OPERATION(backup_points, 1264, points,
@@ -215,96 +237,63 @@ ADMIN_OPERATION(backup_points, 1264, points,
     .barrier = BARRIER_REQUIRED,
     .looks = true,
     .summary = "List the restore points of one of the backup sources",
-    .about = "As `mailctl backup list`, for `mailctl user restore`.",
+    .about = "The form of `mailctl backup list` that the console and the API have.",
     .manual = "runbooks/backup-and-restore.md",
     .examples = "mailctl backup points --source bucket\n",
     .args = {BACKUP_SOURCE},
     .rows = "points",
-    .columns = {{"point", "POINT", ADMIN_TEXT},
-                {"messages", "MESSAGES", ADMIN_NUMBER},
-                {"lost", "LOST", ADMIN_NUMBER},
-                {"damaged", "DAMAGED", ADMIN_TEXT}},
+    .columns = {BACKUP_POINT_COLUMNS, BACKUP_STATE_COLUMNS},
     .route = {"GET", "/backups/points",
               "{points:[{point, damaged:bool, messages:int|null, cold:int|null, state_bytes:int|null, lost:int|null}]}"},
     .access = {ADMINISTRATORS_ONLY})
 
 /* Result: {point, messages, damaged, lost, pack}. */
-ADMIN_OPERATION(backup_verify, 1270, verify,
+ADMIN_OPERATION(backup_verify, 1270, list_or_verify,
     .name = "backup verify",
     .fails_if = "damaged lost",
     .looks = true,
     .summary = "Check a backup for corruption",
-    .about = "The exit status is 1 if anything in the backup is corrupt, or if messages were already lost when it was "
-             "made. `mailctl backup DIRECTORY --verify` then writes again what is damaged. To rehearse a whole restore, "
-             "use `mailctl backup drill`.",
+    .about = "The exit status is 1 if anything is missing or corrupt, or if messages were already lost when the point was made. "
+             "`mailctl backup run --verify` then writes again what is damaged. Cold mail to which the point only refers is not checked. "
+             "To rehearse a whole restore, use `mailctl backup drill`.",
     .manual = "runbooks/backup-and-restore.md",
-    .examples = "mailctl backup verify /var/lib/merlion-backup\n",
-    .args = {{"folder", ADMIN_PATH, REQUIRED, .help = "the backup directory"},
-             {"point", ADMIN_STRING, .help = "a restore point from `mailctl backup list` (default: the newest)"}},
-    .columns = {{"point", "POINT", ADMIN_TEXT},
-                {"messages", "MESSAGES", ADMIN_NUMBER},
-                {"damaged", "DAMAGED", ADMIN_NUMBER},
-                {"pack", "IN FILE", ADMIN_TEXT},
-                {"lost", "LOST BEFORE", ADMIN_NUMBER}},
+    .examples = "mailctl backup verify\nmailctl backup verify /var/lib/merlion-backup\n",
+    .args = {BACKUP_FOLDER, BACKUP_POINT},
+    .columns = {BACKUP_POINT_COLUMNS, {"damaged", "DAMAGED", ADMIN_NUMBER}, {"pack", "IN FILE", ADMIN_TEXT}, {"lost", "LOST BEFORE", ADMIN_NUMBER}},
     .access = {.flags = RULE_LOCAL})
 
-ADMIN_OPERATION(storage_backup_run, 1430, bucket,
+ADMIN_OPERATION(storage_backup_run, 1430, run,
     .name = "storage backup run",
     .barrier = BARRIER_IF_POSSIBLE,
     .audit = AUDIT_FIRST,
     .zones = ZONE_NEED_NONE,
     .summary = "Back up to the bucket now",
-    .about = "This node writes a restore point with all mail that was acknowledged before. A backup that is under way "
-             "elsewhere is stopped. If the command is interrupted, the next backup resumes its work.\n\n"
-             "Each run checks that all objects are still there, and downloads a share of them (`backup.verify_days`). It "
-             "reports what is missing or corrupt, and uploads that again for the new restore point.",
-    .manual = "runbooks/backup-and-restore.md",
-    .examples = "mailctl storage backup run\nmailctl storage backup run --full\n",
-    .args = {{"full", ADMIN_BOOL, .help = "upload all mail again"},
-             {"verify", ADMIN_BOOL, .help = "first download and check the whole backup"}},
-    .columns = {{"point", "POINT", ADMIN_TEXT},
-                {"messages", "MESSAGES", ADMIN_NUMBER},
-                {"added", "NEW", ADMIN_NUMBER},
-                {"added_bytes", "WRITTEN", ADMIN_BYTES},
-                {"state_bytes", "METADATA", ADMIN_BYTES},
-                {"lost", "LOST", ADMIN_NUMBER},
-                {"removed", "POINTS REMOVED", ADMIN_NUMBER}},
+    .about = "",
+    .examples = "mailctl storage backup run\n",
+    .args = {BACKUP_RUN_ARGS},
+    .columns = BACKUP_RUN_COLUMNS("METADATA"),
     .access = {.flags = RULE_LOCAL})
 
-ADMIN_OPERATION(storage_backup_list, 1440, bucket,
+ADMIN_OPERATION(storage_backup_list, 1440, read_begin,
     .name = "storage backup list",
     .barrier = BARRIER_IF_POSSIBLE,
     .looks = true,
     .summary = "List the restore points in the backup bucket",
-    .about = "Each restore point is the whole cluster as it was at that time (UTC). REFERRED TO counts the cold messages "
-             "that it does not contain (`backup.cold_mail`). DAMAGED: a backup has found that an object which the "
-             "point needs is missing or corrupt.",
-    .manual = "runbooks/backup-and-restore.md",
-    .examples = "mailctl storage backup list\nmailctl storage backup list --as-of 2d\n",
+    .about = "",
+    .examples = "mailctl storage backup list\n",
     .args = {BACKUP_AS_OF},
     .rows = "points",
-    .columns = {{"point", "POINT", ADMIN_TEXT},
-                {"messages", "MESSAGES", ADMIN_NUMBER},
-                {"cold", "REFERRED TO", ADMIN_NUMBER},
-                {"state_bytes", "METADATA", ADMIN_BYTES},
-                {"lost", "LOST", ADMIN_NUMBER},
-                {"damaged", "DAMAGED", ADMIN_TEXT}},
+    .columns = {BACKUP_POINT_COLUMNS, {"cold", "REFERRED TO", ADMIN_NUMBER}, {"state_bytes", "METADATA", ADMIN_BYTES}, BACKUP_STATE_COLUMNS},
     .access = {.flags = RULE_LOCAL})
 
-ADMIN_OPERATION(storage_backup_verify, 1450, bucket,
+ADMIN_OPERATION(storage_backup_verify, 1450, read_begin,
     .name = "storage backup verify",
     .barrier = BARRIER_IF_POSSIBLE,
     .fails_if = "damaged lost",
     .looks = true,
     .summary = "Download and check a restore point in the backup bucket",
-    .about = "The exit status is 1 if anything is missing or corrupt, or if messages were already lost when the point "
-             "was made. The next backup then checks everything, and uploads again what is damaged.\n\n"
-             "Cold mail to which the point only refers is not checked; see `mailctl backup drill`.",
-    .manual = "runbooks/backup-and-restore.md",
+    .about = "",
     .examples = "mailctl storage backup verify\n",
-    .args = {{"point", ADMIN_STRING, .help = "a restore point from `mailctl storage backup list` (default: the newest)"}},
-    .columns = {{"point", "POINT", ADMIN_TEXT},
-                {"messages", "MESSAGES", ADMIN_NUMBER},
-                {"damaged", "DAMAGED", ADMIN_NUMBER},
-                {"lost", "LOST BEFORE", ADMIN_NUMBER}},
+    .args = {BACKUP_POINT},
+    .columns = {BACKUP_POINT_COLUMNS, {"damaged", "DAMAGED", ADMIN_NUMBER}, {"lost", "LOST BEFORE", ADMIN_NUMBER}},
     .access = {.flags = RULE_LOCAL})

@@ -1,6 +1,5 @@
 /* mailctl backup drill. */
 #include "node/admin/storage/backup_flow.h"
-#include "node/core/backup/bucket_state.h"
 #include "node/transfer/backup/drill.h"
 
 static void drill_work(struct flow *f)
@@ -11,27 +10,14 @@ static void drill_work(struct flow *f)
         f->hint = "free some disk space, or run the drill on another node";
 }
 
-static bool has_bucket(const struct services *s)
-{
-    struct bucket_state st;
-    const bool configured = bucket_state_read(s, &st, NULL) == 0 && buf_len(&st.bucket);
-    bucket_state_close(&st);
-    return configured;
-}
-
+/* Unlike the other commands, it takes the last of several directories. */
 static void drill(struct admin_call *c)
 {
     const struct services *s = c->host->services;
-    if (!admin_arg_given(&c->request, "folder") && !has_bucket(s)) {
-        json_t *last = backup_directory_get(s, &(struct backup_destination){.node = c->host->config->name});
-        if (!last) {
-            admin_fail(c, ERR_NOTFOUND, "name the directory, on the node that has it; see: mailctl backup status",
-                       "there is no backup bucket, and no directory backup of this node is on record");
-            return;
-        }
+    json_t *last = backup_directory_get(s, &(struct backup_destination){.node = c->host->config->name});
+    if (last && !admin_arg_given(&c->request, "folder") && !flow_has_bucket(s))
         json_object_set(c->request.args, "folder", json_object_get(last, "folder"));
-        json_decref(last);
-    }
+    json_decref(last);
     flow_begin(c, drill_work, NULL);
 }
 
@@ -58,7 +44,7 @@ ADMIN_OPERATION(backup_drill, 1275, drill,
     .examples = "mailctl backup drill\nmailctl backup drill /var/lib/merlion-backup --point 20261218T030000Z\n",
     .args = {{"folder", ADMIN_PATH, .positional = true,
               .help = "the backup directory (default: the backup bucket, or else this node's last directory)"},
-             {"point", ADMIN_STRING, .help = "a restore point from the backup's list (default: the newest)"}},
+             BACKUP_POINT},
     .columns = {{"point", "POINT", ADMIN_TEXT},
                 {"passed", "PASSED", ADMIN_TEXT},
                 {"messages", "MESSAGES", ADMIN_NUMBER},

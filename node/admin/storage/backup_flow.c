@@ -1,7 +1,9 @@
 #include "node/admin/storage/backup_flow.h"
 
+#include "base/json.h"
 #include "node/admin/common/moment.h"
 #include "node/admin/refusal.h"
+#include "node/core/backup/bucket_state.h"
 
 /* ---- on the job's thread ---- */
 
@@ -49,7 +51,7 @@ static void run(struct job *j)
     if (!folder && (f->status == ERR_DENIED || f->status == ERR_PROTOCOL)) /* it is the bucket that denies */
         f->status = ERR_UNAVAILABLE;
     if (!folder && f->status == ERR_UNAVAILABLE && !f->hint)
-        f->hint = "see: mailctl storage backup status";
+        f->hint = "see: mailctl backup status";
 }
 
 /* ---- main loop ---- */
@@ -90,6 +92,8 @@ static void done(struct job *j)
     if (f->report)
         f->report(f->call, f->answer);
     if (f->status == 0) {
+        if (flow_flag(f, "is_default"))
+            flow_note(f, json_sprintf("Backup directory: %s", f->destination.folder));
         admin_ok(f->call, f->answer);
     } else {
         json_decref(f->answer);
@@ -99,9 +103,58 @@ static void done(struct job *j)
     mem_free(f);
 }
 
+bool flow_has_bucket(const struct services *s)
+{
+    struct bucket_state st;
+    const bool configured = bucket_state_read(s, &st, NULL) == 0 && buf_len(&st.bucket);
+    bucket_state_close(&st);
+    return configured;
+}
+
+/* Adds this node's one regular directory to the arguments, with the options that protect its contents. False: the call has failed. */
+static bool directory_choose(struct admin_call *c)
+{
+    json_t *all = backup_directories_regular(c->host->services), *ours = NULL;
+    size_t n = 0;
+    for (size_t i = 0; i < json_array_size(all); i++)
+        if (slice_eq(json_get_slice(json_array_get(all, i), "node"), slice_str(c->host->config->name)) && n++ == 0)
+            ours = json_array_get(all, i);
+    const bool chosen = n == 1 && (json_object_get(ours, "no_keys") || !admin_verb_arg(c->request.verb, "no_keys"));
+    if (chosen)
+        json_object_update_new(
+            c->request.args,
+            json_pack("{s:O, s:b, s:b, s:b}", "folder", json_object_get(ours, "folder"), "is_default", true, "no_keys",
+                      json_get_bool(ours, "no_keys") || admin_arg_bool(&c->request, "no_keys"), "encrypt",
+                      json_get_bool(ours, "encrypted") || admin_arg_bool(&c->request, "encrypt")));
+    else if (ours)
+        admin_fail(c, ERR_INVALID, "name the directory; mailctl backup sources lists them", "%s",
+                   n > 1 ? "this node has several backup directories"
+                         : "the options of the last backup are not on record");
+    else if (json_array_size(all))
+        admin_fail(c, ERR_NOTFOUND, "run the command there, or name a directory of this node",
+                   "the backup directory is on %s", json_get_text(json_array_get(all, 0), "node"));
+    else
+        admin_fail(c, ERR_NOTFOUND, "set a bucket (mailctl backup set --help), or name a directory",
+                   "there is no backup bucket, and no backup directory is on record");
+    json_decref(all);
+    return chosen;
+}
+
 void flow_begin(struct admin_call *c, flow_work *work, flow_report *report)
 {
-    flow_begin_in(c, admin_arg_string(&c->request, "folder"), work, report);
+    const struct admin_request *r = &c->request;
+    if (admin_verb_arg(r->verb, "folder") && !admin_arg_given(r, "folder") && !admin_arg_given(r, "as_of") &&
+        !flow_has_bucket(c->host->services) && !directory_choose(c))
+        return;
+    const char *folder = admin_arg_string(r, "folder");
+    if (folder && admin_arg_given(r, "as_of"))
+        admin_fail(c, ERR_INVALID, "select a restore point with --point", "--as-of applies only to the bucket");
+    else if (!folder && (admin_arg_given(r, "keep") || admin_arg_bool(r, "no_keys") || admin_arg_bool(r, "encrypt")))
+        admin_fail(c, ERR_INVALID,
+                   "name a directory. The bucket is always encrypted, and follows the setting backup.keep",
+                   "--keep, --no-keys and --encrypt apply only to a directory");
+    else
+        flow_begin_in(c, folder, work, report);
 }
 
 void flow_begin_in(struct admin_call *c, const char *folder, flow_work *work, flow_report *report)

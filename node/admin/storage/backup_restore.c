@@ -238,7 +238,7 @@ static void restore(struct admin_call *c)
     SINCE_UNTIL("messages saved to their mailbox"), \
     {"to", ADMIN_STRING, \
     .help = "restore into this mailbox; for a whole user, it becomes the parent of all restored mailboxes"}, \
-    {"point", ADMIN_STRING, .help = "a restore point from the backup's list (default: the newest)"}
+    BACKUP_POINT
 #define RESTORE_ARGS \
     {"user", ADMIN_STRING, .idn = true, .help = "the user's email address (default: all users)"}, \
     RESTORE_SELECTION, \
@@ -259,8 +259,8 @@ static void restore(struct admin_call *c)
 
 /* Result: {restored, present, repaired, lost, account_made, skipped_users, over_quota_users, subfolders_left_out,
  * item_count, booking_conflicts, collections_left_out, losses_file, notes}, and with --retained-domain the unmerged_* counts. */
-ADMIN_OPERATION(restore, 1290, restore,
-    .name = "restore",
+ADMIN_OPERATION(backup_restore, 1290, restore,
+    .name = "backup restore",
     .audit = AUDIT_FIRST,
     .fails_if = RESTORE_FAILURES,
     .summary = "Restore users, a mailbox or a message from a backup",
@@ -276,15 +276,28 @@ ADMIN_OPERATION(restore, 1290, restore,
              "`mailctl upgrade finalize`.\n\n"
              "Mail belongs to an account, not to its address. If the address now belongs to a different account, a "
              "restore of all users skips it and says so, and --user is refused. --into-new-account overrides that.\n\n"
+             "In a versioned bucket, objects that were deleted or overwritten are read from their kept versions. If the "
+             "list of restore points itself was replaced, use --as-of.\n\n"
              "To restore a whole cluster, see `maild restore` in maild(8).",
     .manual = "runbooks/backup-and-restore.md",
-    .examples = "mailctl restore /var/lib/merlion-backup --user ann@example.org\n"
-                "mailctl restore /var/lib/merlion-backup --user ann@example.org --mailbox INBOX --to Restored\n"
-                "mailctl restore /var/lib/merlion-backup --user ann@example.org --mailbox Projects --subfolders\n"
-                "mailctl restore /var/lib/merlion-backup --user ann@example.org --message "
-                "'<20261218.4711@example.com>'\n",
-    .args = {{"folder", ADMIN_PATH, REQUIRED, .help = "the backup directory"},
-             RESTORE_ARGS},
+    .examples = "mailctl backup restore --user ann@example.org\n"
+                "mailctl backup restore --user ann@example.org --mailbox INBOX --to Restored\n"
+                "mailctl backup restore --user ann@example.org --mailbox Projects --subfolders\n"
+                "mailctl backup restore /var/lib/merlion-backup --user ann@example.org --message '<20261218.4711@example.com>'\n",
+    .args = {BACKUP_FOLDER, RESTORE_ARGS, BACKUP_AS_OF},
+    .confirm = "Without --user, this restores the mail of all users, and can re-create removed ones. Continue?",
+    .unasked = "user",
+    .columns = {RESTORE_COLUMNS},
+    .access = {.flags = RULE_LOCAL})
+
+ADMIN_OPERATION(restore, 1290, restore,
+    .name = "restore",
+    .audit = AUDIT_FIRST,
+    .fails_if = RESTORE_FAILURES,
+    .summary = "Restore users, a mailbox or a message from a backup directory",
+    .about = "",
+    .examples = "mailctl restore /var/lib/merlion-backup --user ann@example.org\n",
+    .args = {{"folder", ADMIN_PATH, REQUIRED, .help = "the backup directory"}, RESTORE_ARGS},
     .columns = {RESTORE_COLUMNS},
     .access = {.flags = RULE_LOCAL})
 
@@ -292,7 +305,7 @@ ADMIN_OPERATION(user_restore, 545, restore,
     .name = "user restore",
     .audit = AUDIT_FIRST,
     .summary = "Restore an existing user's mail from one of the backup sources",
-    .about = "This is the form of `mailctl restore` that the console and the API have. It reads only a backup that the "
+    .about = "This is the form of `mailctl backup restore` that the console and the API have. It reads only a backup that the "
              "cluster has written, and adds only mailboxes and mail. It never re-creates a user, and refuses the mail of "
              "an earlier account with the same address. It fails if a message could not be restored.",
     .manual = "runbooks/backup-and-restore.md",
@@ -309,12 +322,7 @@ ADMIN_OPERATION(storage_backup_restore, 1460, restore,
     .audit = AUDIT_FIRST,
     .fails_if = RESTORE_FAILURES,
     .summary = "Restore users, a mailbox or a message from the backup bucket",
-    .about = "The same as `mailctl restore`, but from the bucket: it adds missing mail to the running cluster, and "
-             "changes nothing that exists. The exit status is 1 if a message could not be restored.\n\n"
-             "In a versioned bucket, objects that were deleted or overwritten are read from their kept versions. If the "
-             "list of restore points itself was replaced, use --as-of.\n\n"
-             "To restore a whole cluster, see `maild restore` in maild(8).",
-    .manual = "runbooks/backup-and-restore.md",
+    .about = "",
     .examples = "mailctl storage backup restore --user ann@example.org --mailbox INBOX --to Restored\n",
     .args = {RESTORE_ARGS, BACKUP_AS_OF},
     .columns = {RESTORE_COLUMNS},

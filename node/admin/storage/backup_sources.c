@@ -1,7 +1,6 @@
 #include "node/admin/storage/backup_sources.h"
 
 #include "base/json.h"
-#include "node/core/backup/bucket_state.h"
 
 #define SOURCE_BUCKET "bucket" /* a directory's path is absolute */
 
@@ -20,12 +19,10 @@ void flow_begin_at_source(struct admin_call *c, flow_work *work)
 
 static void sources(struct admin_call *c)
 {
-    struct bucket_state st;
     json_t *rows = json_array();
     json_t *directories = backup_record_get(c->host->services, BACKUP_DIRECTORIES);
-    if (bucket_state_read(c->host->services, &st, NULL) == 0 && buf_len(&st.bucket))
+    if (flow_has_bucket(c->host->services))
         json_array_append_new(rows, json_pack("{s:s, s:n, s:b}", "source", SOURCE_BUCKET, "node", "readable", true));
-    bucket_state_close(&st);
     for (size_t i = 0; i < json_array_size(directories); i++) {
         const json_t *record = json_array_get(directories, i);
         const char *node = json_get_string(record, "node");
@@ -44,9 +41,9 @@ ADMIN_OPERATION(backup_sources, 1262, sources,
     .name = "backup sources",
     .barrier = BARRIER_REQUIRED,
     .looks = true,
-    .summary = "List the backups from which the console and the API can restore",
-    .about = "These are the backup bucket, and the last 16 directories into which `mailctl backup` has written. Only the "
-             "node that has a directory can read it.",
+    .summary = "List the backup bucket and the backup directories",
+    .about = "These are the backup bucket, and the last 16 directories into which backups were written. Only the "
+             "node that has a directory can read it. The console and the API can restore only from these.",
     .manual = "runbooks/backup-and-restore.md",
     .examples = "mailctl backup sources\n",
     .rows = "sources",

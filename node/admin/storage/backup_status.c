@@ -5,6 +5,7 @@
 #include "base/json.h"
 #include "node/core/backup/bucket_state.h"
 #include "node/transfer/backup/records.h"
+#include "node/transfer/backup/schedule.h"
 #include "node/mailbox/objectstore/storage_config.h"
 #include "node/core/trace/trail.h"
 #include "store/audit.h"
@@ -22,6 +23,8 @@ struct inquiry {
 
 void admin_backup_result_record(struct admin_call *c, const json_t *answer)
 {
+    if (!admin_arg_given(&c->request, "folder")) /* the bucket has records of its own */
+        return;
     json_t *words = json_array();
 
     if (answer)
@@ -103,6 +106,30 @@ static void record_insert(json_t *rows, const json_t *record, const char *kind, 
     json_array_insert_new(rows, at, row);
 }
 
+void admin_backup_bucket_explain(const struct services *s, const struct bucket_state *st, json_t *answer)
+{
+    const char *error = json_get_string(st->failure, "error");
+    if (st->paused)
+        admin_note(answer,
+                   json_sprintf("Backups are paused, because %s. See: mailctl backup resume --help", st->paused));
+    else if (buf_len(&st->bucket) && st->next_ms == 0)
+        admin_note(answer, json_string("No backups are scheduled (backup.every_hours)."));
+    if (st->alive)
+        admin_note(answer, json_sprintf("%s is %s: %lld of %lld messages.", json_get_string(st->alive, "node"),
+                                        json_get_string(st->alive, "what"), json_get_int(st->alive, "messages"),
+                                        json_get_int(st->alive, "total")));
+    if (error && !st->paused)
+        admin_note(answer, json_sprintf("The last backup failed: %s", error));
+    if (st->damaged)
+        admin_note(answer, json_string(BACKUP_DAMAGE_ADVICE));
+    if (bucket_key_is_unexported(s, st))
+        admin_note(answer,
+                   json_string("WARNING: a restore needs the newest storage key. Save it: mailctl storage key export"));
+    if (json_get_int(st->result, "undeleted"))
+        admin_note(answer,
+                   json_string("The last backup could not delete all unneeded objects. The next one tries again."));
+}
+
 static void records_add(const struct services *s, json_t *data)
 {
     json_t *rows = json_object_get(data, "backups");
@@ -116,11 +143,13 @@ static void records_add(const struct services *s, json_t *data)
     record_insert(rows, st.result, "backup", bucket);
     record_insert(rows, st.failure, "backup", bucket);
     record_insert(rows, drill, "drill", bucket);
-    json_object_set_new(data, "bucket",
-                        configured
-                            ? json_pack("{s:s, s:s, s:o?}", "destination", bucket, "state", bucket_state_name(&st),
-                                        "next_ms", st.next_ms && !st.alive ? json_integer(st.next_ms) : NULL)
-                            : json_null());
+    json_t *summary =
+        json_pack("{s:s, s:s, s:s, s:o?, s:O?}", "destination", bucket, "endpoint", config.endpoint, "state",
+                  bucket_state_name(&st), "next_ms", st.next_ms && !st.alive ? json_integer(st.next_ms) : NULL,
+                  "locked_until_ms", json_object_get(st.result, "locked_until_ms"));
+    json_object_set(data, "bucket", configured ? summary : json_null());
+    json_decref(summary);
+    admin_backup_bucket_explain(s, &st, data);
     backup_summary_add(s, data);
     storage_config_close(&config);
     bucket_state_close(&st);
@@ -136,7 +165,9 @@ static json_t *rows_of(struct store_view *v, struct trail *trail)
         struct slice command = note_field_find(&steps[i - 1].note, NOTE_COMMAND).text;
         if (slice_eq(note_field_find(&steps[i - 1].note, NOTE_REPLY).text, SLICE_LITERAL(AUDIT_STARTED)))
             continue;
-        if (slice_eq(command, SLICE_LITERAL("backup")))
+        if (!slice_istarts(note_field_find(&steps[i - 1].note, NOTE_WORD).text, SLICE_LITERAL("/"))) /* no directory */
+            continue;
+        if (slice_eq(command, SLICE_LITERAL("backup")) || slice_eq(command, SLICE_LITERAL("backup run")))
             json_array_append_new(rows, row_of(v, &steps[i - 1], "backup"));
         else if (slice_eq(command, SLICE_LITERAL("backup verify")))
             json_array_append_new(rows, row_of(v, &steps[i - 1], "verify"));
@@ -191,6 +222,7 @@ static void status_ask(struct admin_call *c)
     struct keys *keys = trail_word(inquiry->trail);
     keys_add(keys, note_key_by_command());
     keys_add(keys, note_key_text(NOTE_COMMAND, SLICE_LITERAL("backup")));
+    keys_add(keys, note_key_text(NOTE_COMMAND, SLICE_LITERAL("backup run")));
     keys_add(keys, note_key_text(NOTE_COMMAND, SLICE_LITERAL("backup verify")));
     ENSURE(trail_next(inquiry->trail, &query));
     search_query_write(&query, &inquiry->question.ask);
@@ -205,9 +237,9 @@ ADMIN_OPERATION(backup_status, 1280, status_ask,
     .name = "backup status",
     .barrier = BARRIER_IF_POSSIBLE,
     .looks = true,
-    .summary = "Show the latest backups, verifications and drills, of directories and the bucket",
-    .about = "Lists the last backup to the bucket, the last restore drill, and the last 50 runs of `mailctl backup` and "
-             "`mailctl backup verify` that the nodes' audit logs still hold, newest first. POINTS is the number of restore "
+    .summary = "Show the latest backups and drills",
+    .about = "Lists the last backup to the bucket, the last restore drill, and the last 50 backups and "
+             "verifications of directories that the nodes' audit logs still hold, newest first. POINTS is the number of restore "
              "points that the destination had afterwards. OUTCOME is `ok`, `incomplete` (message bodies were lost before the backup), "
              "`damaged` or `failed`.",
     .manual = "runbooks/backup-and-restore.md",
@@ -225,6 +257,7 @@ ADMIN_OPERATION(backup_status, 1280, status_ask,
     .route = {"GET", "/backups",
               "{backups:[{node, time_ms:int, kind, folder, destination, outcome, error:string|null, point:string|null, "
               "messages:int|null, added_bytes:int|null, lost:int|null, damaged:int|null, damaged_files:int|null, "
-              "points:int|null}], silent:[string], bucket:{destination, state, next_ms:int|null}|null, "
+              "points:int|null}], silent:[string], "
+              "bucket:{destination, endpoint, state, next_ms:int|null, locked_until_ms:int|null}|null, "
               "backup_age_ms:int|null, drill_age_ms:int|null, drill_error:string|null, backup_damage:string|null}"},
     .access = {.roles = AUDITOR})

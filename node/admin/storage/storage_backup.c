@@ -3,15 +3,15 @@
 #include "node/admin/storage/storage.h"
 
 #include "base/json.h"
+#include "node/admin/storage/backup_status.h"
 #include "node/core/backup/bucket_state.h"
 #include "node/transfer/backup/records.h"
 #include "node/mailbox/objectstore/probe.h"
 #include "store/backup.h"
-#include "node/transfer/backup/schedule.h"
 
 static int no_bucket(struct storage_command *c, struct err_detail *e)
 {
-    c->hint = "see: mailctl storage backup set --help";
+    c->hint = "see: mailctl backup set --help";
     return err_set(e, ERR_NOTFOUND, "no backup bucket is configured");
 }
 
@@ -112,7 +112,7 @@ static int set_work(struct storage_command *c, struct err_detail *e)
     if (rc == 0)
         rc = storage_command_config(c, buf_slice(&st.bucket), &config, &moved, e);
     if (rc == ERR_INVALID)
-        c->hint = "see: mailctl storage backup set --help";
+        c->hint = "see: mailctl backup set --help";
     if (rc == 0)
         rc = bucket_test(c, &config, &empty, e);
     if (rc == 0)
@@ -121,7 +121,7 @@ static int set_work(struct storage_command *c, struct err_detail *e)
         json_object_update_new(c->answer, storage_config_json(&config));
         storage_command_note(c, "A restore needs the storage keys. Keep a copy outside the cluster: mailctl storage "
                                 "key export");
-        storage_command_note(c, "To follow the backups: mailctl storage backup status");
+        storage_command_note(c, "To follow the backups: mailctl backup status");
     }
     storage_config_close(&config);
     bucket_state_close(&st);
@@ -134,35 +134,6 @@ static void member_copy(json_t *to, const char *name, const json_t *from, const 
 {
     json_t *value = json_object_get(from, source);
     json_object_set(to, name, value ? value : json_null());
-}
-
-static void status_explain(struct storage_command *c, const struct bucket_state *st)
-{
-    const char *error = json_get_string(st->failure, "error");
-    if (buf_len(&st->bucket) == 0)
-        storage_command_note(c, "No backup bucket is configured. See: mailctl storage backup set --help");
-    else if (st->paused)
-        storage_command_note(c, "Backups are paused, because %s. See: mailctl storage backup resume --help",
-                             st->paused);
-    else if (st->next_ms == 0)
-        storage_command_note(c, "No backups are scheduled (backup.every_hours).");
-    if (st->alive)
-        storage_command_note(c, "%s is %s: %lld of %lld messages.", json_get_string(st->alive, "node"),
-                             json_get_string(st->alive, "what"), (long long)json_get_int(st->alive, "messages"),
-                             (long long)json_get_int(st->alive, "total"));
-    if (error && !st->paused)
-        storage_command_note(c, "The last backup failed: %s", error);
-    if (st->damaged)
-        storage_command_note(c, BACKUP_DAMAGE_ADVICE);
-    json_t *damage = backup_damage_get(c->services, BACKUP_BUCKET_DAMAGE);
-    if (damage)
-        storage_command_note(c, "WARNING: a backup found that %s. A successful mailctl backup drill ends this report.",
-                             json_get_string(damage, "text"));
-    json_decref(damage);
-    if (bucket_key_is_unexported(c->services, st))
-        storage_command_note(c, "WARNING: a restore needs the newest storage key. Save it: mailctl storage key export");
-    if (json_get_int(st->result, "undeleted"))
-        storage_command_note(c, "The last backup could not delete all unneeded objects. The next one tries again.");
 }
 
 static int status_work(struct storage_command *c, struct err_detail *e)
@@ -182,7 +153,15 @@ static int status_work(struct storage_command *c, struct err_detail *e)
             member_copy(c->answer, counts[i], st.result, counts[i]);
         member_copy(c->answer, "last_ms", st.result, "time_ms");
         member_copy(c->answer, "error", st.failure, "error");
-        status_explain(c, &st);
+        if (buf_len(&st.bucket) == 0)
+            storage_command_note(c, "No backup bucket is configured. See: mailctl backup set --help");
+        admin_backup_bucket_explain(c->services, &st, c->answer);
+        json_t *damage = backup_damage_get(c->services, BACKUP_BUCKET_DAMAGE);
+        if (damage)
+            storage_command_note(c,
+                                 "WARNING: a backup found that %s. A successful mailctl backup drill ends this report.",
+                                 json_get_string(damage, "text"));
+        json_decref(damage);
     }
     storage_config_close(&config);
     bucket_state_close(&st);
@@ -224,6 +203,12 @@ static int remove_work(struct storage_command *c, struct err_detail *e)
     return rc;
 }
 
+/* ctl/backup.c makes it out of other operations. */
+static void client_only(struct admin_call *c)
+{
+    admin_fail(c, ERR_INVALID, NULL, "only mailctl can run this command");
+}
+
 STORAGE_HANDLER(set_begin, admin_synced, set_work)
 STORAGE_HANDLER(status_begin, admin_synced_if_possible, status_work)
 STORAGE_HANDLER(resume_begin, admin_synced, resume_work)
@@ -232,10 +217,11 @@ STORAGE_HANDLER(remove_begin, admin_synced, remove_work)
 /* ---- declarations (node/admin/operation.h) ---- */
 // clang-format off
 
-ADMIN_OPERATION(storage_backup_set, 1410, set_begin,
-    .name = "storage backup set",
-    .audit = AUDIT_FIRST,
-    .zones = ZONE_NEED_ONE,
+#define BACKUP_PLACE_COLUMNS \
+    {"endpoint", "ENDPOINT", ADMIN_TEXT}, {"region", "REGION", ADMIN_TEXT}, {"bucket", "BUCKET", ADMIN_TEXT}, {"prefix", "PREFIX", ADMIN_TEXT}
+
+ADMIN_OPERATION(backup_set, 1251, client_only,
+    .name = "backup set",
     .summary = "Back up the cluster to an S3-compatible bucket",
     .about = "The first call needs `--endpoint`, `--region`, `--bucket` and `--access-key`. It tests the bucket, and the "
              "leader starts the first backup. Later ones are incremental, and follow the settings `backup.every_hours`, "
@@ -243,16 +229,28 @@ ADMIN_OPERATION(storage_backup_set, 1410, set_begin,
              "Cold mail need not be in use, and may be at another provider.\n\n"
              "The secret key is prompted for, or read from standard input. Later calls change only the options that are "
              "given.\n\n"
-             "Backups are encrypted with the storage keys. Keep the output of `mailctl storage key export` outside the "
-             "cluster: nothing can be restored without it.",
+             "Backups are encrypted with the storage keys. Keep the file of --key-to outside the cluster: nothing can be restored "
+             "without it. The audit log has the steps: `storage backup set`, `storage key export` and `settings set`.",
     .manual = "runbooks/backup-and-restore.md",
-    .examples = "mailctl storage backup set --endpoint https://s3.example.net --region garage --bucket backup --access-key GK5e1a90c3\n"
-                "mailctl storage backup set --access-key GK7d09e1b4 < new-secret.txt\n",
+    .examples = "mailctl backup set --endpoint https://s3.example.net --region garage --bucket backup --access-key GK5e1a90c3 "
+                "--every 15m --drill-every 30d --key-to storage.key\n"
+                "mailctl backup set --access-key GK7d09e1b4 < new-secret.txt\n",
+    .args = {STORAGE_BUCKET_ARGS,
+             {"every", ADMIN_COUNT, .unit_s = 60, .help = "back up this often, such as 15m, and not only daily (`backup.every_minutes`)"},
+             {"drill_every", ADMIN_COUNT, .unit_s = 24 * 3600, .help = "run a restore drill this often, such as 30d (`backup.drill_days`)"},
+             {"key_to", ADMIN_STRING, .help = "write the storage keys to this new file, which only its owner can read"}},
+    .columns = {BACKUP_PLACE_COLUMNS},
+    .access = {.flags = RULE_LOCAL})
+
+ADMIN_OPERATION(storage_backup_set, 1410, set_begin,
+    .name = "storage backup set",
+    .audit = AUDIT_FIRST,
+    .zones = ZONE_NEED_ONE,
+    .summary = "Back up the cluster to an S3-compatible bucket",
+    .about = "The first call needs the endpoint, the region, the bucket and the access key. Later calls change only what is given.",
+    .examples = "mailctl storage backup set --access-key GK7d09e1b4 < new-secret.txt\n",
     .args = {STORAGE_BUCKET_ARGS},
-    .columns = {{"endpoint", "ENDPOINT", ADMIN_TEXT},
-                {"region", "REGION", ADMIN_TEXT},
-                {"bucket", "BUCKET", ADMIN_TEXT},
-                {"prefix", "PREFIX", ADMIN_TEXT}},
+    .columns = {BACKUP_PLACE_COLUMNS},
     .route = {"PATCH", "/storage/backup", "{" BUCKET_PLACE_FIELDS "}"},
     .access = {.flags = RULE_SENSITIVE})
 
@@ -264,10 +262,7 @@ ADMIN_OPERATION(storage_backup_status, 1420, status_begin,
     .manual = "runbooks/backup-and-restore.md",
     .examples = "mailctl storage backup status\n",
     .columns = {{"state", "STATE", ADMIN_TEXT},
-                {"endpoint", "ENDPOINT", ADMIN_TEXT},
-                {"region", "REGION", ADMIN_TEXT},
-                {"bucket", "BUCKET", ADMIN_TEXT},
-                {"prefix", "PREFIX", ADMIN_TEXT},
+                BACKUP_PLACE_COLUMNS,
                 {"point", "LAST POINT", ADMIN_TEXT},
                 {"messages", "MESSAGES", ADMIN_NUMBER},
                 {"cold", "REFERRED TO", ADMIN_NUMBER},
@@ -280,23 +275,23 @@ ADMIN_OPERATION(storage_backup_status, 1420, status_begin,
               "lost:int|null, points:int|null, locked_until_ms:int|null, error:string|null, next_ms:int|null}"},
     .access = {ADMINISTRATORS_ONLY})
 
-ADMIN_OPERATION(storage_backup_resume, 1470, resume_begin,
+ADMIN_OPERATION(storage_backup_resume, 1292, resume_begin,
     .name = "storage backup resume",
     .audit = AUDIT_FIRST,
     .zones = ZONE_NEED_ONE,
     .summary = "Continue backups after a restore, a recovery or a clone",
     .about = "Two clusters must not write to one backup, because each removes the other's restore points. So a restored "
              "or recovered cluster pauses its backups, and so does one that finds another's writes.\n\n"
-             "Run this only on the cluster that remains. For a copy that runs beside the original, use `mailctl storage "
-             "backup set` with another `--prefix`, or `mailctl storage backup remove`.",
+             "Run this only on the cluster that remains. For a copy that runs beside the original, use `mailctl "
+             "backup set` with another `--prefix`, or `mailctl backup remove`.",
     .manual = "runbooks/backup-and-restore.md",
-    .examples = "mailctl storage backup resume\n",
+    .examples = "mailctl backup resume\n",
     .confirm = "This cluster will add and remove restore points, and any other that uses them will pause. Resume?",
     .done = "Backups to the bucket are active.\n",
     .route = {"POST", "/storage/backup/resume", "{}"},
     .access = {.flags = RULE_SENSITIVE})
 
-ADMIN_OPERATION(storage_backup_remove, 1480, remove_begin,
+ADMIN_OPERATION(storage_backup_remove, 1294, remove_begin,
     .name = "storage backup remove",
     .audit = AUDIT_FIRST,
     .zones = ZONE_NEED_ONE,
@@ -304,7 +299,7 @@ ADMIN_OPERATION(storage_backup_remove, 1480, remove_begin,
     .about = "The objects stay in the bucket, and `maild restore` can still read them. Restore points that only refer "
              "to cold mail no longer keep its packs from being deleted.",
     .manual = "runbooks/backup-and-restore.md",
-    .examples = "mailctl storage backup remove\n",
+    .examples = "mailctl backup remove\n",
     .confirm = "Stop backing up to the bucket?",
     .done = "The cluster no longer backs up to a bucket.\n",
     .route = {"DELETE", "/storage/backup", "{}"},

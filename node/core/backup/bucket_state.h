@@ -21,7 +21,7 @@
 #define BACKUP_KEY_EXPORTED "backup.key_exported" /* the id of the newest storage key at the last export, as %08x */
 
 #define BACKUP_DAMAGE_ADVICE                                                                                           \
-    "WARNING: the backup is damaged. The next one writes again what is missing: mailctl storage backup run"
+    "WARNING: the backup is damaged. The next one writes again what is missing: mailctl backup run"
 
 enum { BACKUP_HEARTBEAT_MS = 20 * 1000 };
 

@@ -362,16 +362,16 @@ const struct problem_kind problem_kinds[] = {
     {.code = PROBLEM_BACKUP_FAILING,
      .says = "has no complete new backup in the bucket",
      .advice = "Earlier restore points are intact, and a failed backup is retried every 10 minutes. Remove the cause, "
-               "which `mailctl storage backup status` shows, then run `mailctl storage backup run`.",
+               "which `mailctl backup status` shows, then run `mailctl backup run`.",
      .command = "mailctl storage backup status",
-     .fix = "mailctl storage backup run",
+     .fix = "mailctl backup run",
      .runbook = "runbooks/backup-and-restore.md#back-up-to-a-bucket"},
     {.code = PROBLEM_BACKUP_PAUSED,
      .says = "has paused the backups to the bucket",
-     .advice = "Another cluster may use the same backup. If it is permanently gone, run `mailctl storage backup "
-               "resume`. Otherwise give this cluster another prefix with `mailctl storage backup set`.",
+     .advice = "Another cluster may use the same backup. If it is permanently gone, run `mailctl backup "
+               "resume`. Otherwise give this cluster another prefix with `mailctl backup set`.",
      .command = "mailctl storage backup resume --help",
-     .fix = "mailctl storage backup resume",
+     .fix = "mailctl backup resume",
      .runbook = "runbooks/backup-and-restore.md#back-up-to-a-bucket"},
     {.code = PROBLEM_BACKUP_SCHEDULE,
      .command = "mailctl backup status",
@@ -483,7 +483,7 @@ const struct problem_kind problem_kinds[] = {
      .advice = "That backup may be gone, and no new ones are made. Schedule backups on another node and run the first "
                "one now, or back up to a bucket.",
      .command = "mailctl backup sources",
-     .fix = "mailctl backup DIRECTORY",
+     .fix = "mailctl backup run DIRECTORY",
      .runbook = "runbooks/backup-and-restore.md#schedule-nightly-backups"},
     {.code = "disk-corrupt",
      .says = "has read corrupt mail from its disk",

@@ -498,7 +498,7 @@ static json_t *backup_notice(const struct alerts *a)
     if (!lacks_backup(a))
         return NULL;
     return json_pack("{s:s, s:[], s:s}", "code", ALERT_NO_BACKUP, "nodes", "text",
-                     "the cluster has mail, but no backup. Run mailctl storage backup set, or back up to a directory. "
+                     "the cluster has mail, but no backup. Run mailctl backup set, or back up to a directory. "
                      "If it is backed up by other means, run mailctl settings set alert.no_backup_s 0");
 }
 

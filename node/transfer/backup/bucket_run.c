@@ -68,9 +68,8 @@ static int claim(void *arg, uint64_t found, uint64_t writer, struct err_detail *
     const size_t kept = (size_t)WRITERS_KEPT * WRITER_SIZE;
     r->rival = rc == 0 && found && known.n && !is_listed(known, found);
     if (r->rival)
-        rc = err_set(
-            e, ERR_CONFLICT,
-            "another cluster has written to the backup, or it was rolled back: see mailctl storage backup status");
+        rc = err_set(e, ERR_CONFLICT,
+                     "another cluster has written to the backup, or it was rolled back: see mailctl backup status");
     buf_put_u64(&writers, writer);
     buf_put_u64(&writers, found);
     buf_append(&writers, known.p, known.n < kept ? known.n : kept);
@@ -232,8 +231,7 @@ static int may_start(const struct run *r, struct err_detail *e)
     if (buf_len(&st->bucket) == 0)
         return node_place_bucket(r->services, buf_slice(&st->bucket), NULL, &r->job->watch, &none, e);
     if (st->paused)
-        return err_set(e, ERR_CONFLICT, "backups are paused, because %s: see mailctl storage backup resume --help",
-                       st->paused);
+        return err_set(e, ERR_CONFLICT, "backups are paused, because %s: see mailctl backup resume --help", st->paused);
     if (r->order->scheduled && (st->alive || st->next_ms == 0 || st->next_ms > r->started_ms))
         return err_set(e, ERR_BUSY, "no backup is due");
     return 0;

@@ -143,11 +143,11 @@ void drill_failure_record(struct services *s, const struct drill_order *o, const
 static json_t *remedy(const struct drill *d, const struct drill_order *o)
 {
     if (o->destination.folder)
-        return json_sprintf("To write again what is damaged: mailctl backup %s --verify", o->destination.folder);
+        return json_sprintf("To write again what is damaged: mailctl backup run %s --verify", o->destination.folder);
     if (backup_used_versions(d->backup))
         return json_string("Objects were deleted or overwritten. If that may be an attack, follow the runbook \"Backup "
-                           "and restore\". Otherwise run mailctl storage backup run.");
-    return json_string(o->point ? "To write again what is damaged: mailctl storage backup run --verify"
+                           "and restore\". Otherwise run mailctl backup run.");
+    return json_string(o->point ? "To write again what is damaged: mailctl backup run --verify"
                                 : "The next backup checks everything, and writes again what is damaged.");
 }
 

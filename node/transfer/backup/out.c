@@ -173,9 +173,9 @@ void backup_result_notes(const struct backup_result *r, json_t *result)
                                            "reachable node has the bodies of %llu messages; see mailctl status.",
                                            (unsigned long long)r->lost));
     if (r->governance_remains)
-        json_array_append_new(
-            notes, json_string("WARNING: the server keeps older objects in governance mode. For a restore "
-                               "point that is wholly in compliance mode: mailctl storage backup run --full"));
+        json_array_append_new(notes,
+                              json_string("WARNING: the server keeps older objects in governance mode. For a restore "
+                                          "point that is wholly in compliance mode: mailctl backup run --full"));
     if (json_array_size(notes))
         json_object_set(result, "notes", notes);
     json_decref(notes);

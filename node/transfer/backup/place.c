@@ -54,7 +54,7 @@ int node_place_bucket(struct services *s, struct slice stored, const _Atomic boo
     struct storage_config config;
     node_place_directory(s, NULL, watch, p_r);
     if (stored.n == 0)
-        return err_set(e, ERR_NOTFOUND, "no backup bucket is configured: see mailctl storage backup set --help");
+        return err_set(e, ERR_NOTFOUND, "no backup bucket is configured: see mailctl backup set --help");
     const int rc = storage_config_decode(stored, s->replication, &config, e);
     if (rc)
         return rc;

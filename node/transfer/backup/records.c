@@ -80,15 +80,32 @@ static bool series_has_stopped(const json_t *newest, int64_t now_ms)
     return last_ms - json_get_int(newest, "series_ms") >= SERIES_MIN_MS && now_ms - last_ms >= GAP_MAX_MS;
 }
 
+static bool is_daily(const struct services *s, const json_t *entry)
+{
+    const int64_t daily_ms = json_get_int(entry, "daily_ms");
+    return daily_ms && json_get_int(entry, "time_ms") - daily_ms >= SERIES_MIN_MS &&
+           !series_has_stopped(entry, replication_trusted_ms(s->replication));
+}
+
+json_t *backup_directories_regular(const struct services *s)
+{
+    json_t *all = backup_record_get(s, BACKUP_DIRECTORIES), *daily = json_array();
+    for (size_t i = 0; i < json_array_size(all); i++)
+        if (is_daily(s, json_array_get(all, i)))
+            json_array_append(daily, json_array_get(all, i));
+    if (json_array_size(daily) == 0)
+        json_array_extend(daily, all);
+    json_decref(all);
+    return daily;
+}
+
 json_t *backup_directory_unpaired(const struct services *s, uint64_t member)
 {
     const uint64_t pairings = backup_start_read(s).pairings;
     json_t *all = pairings ? backup_record_get(s, BACKUP_DIRECTORIES) : NULL, *found = NULL;
     for (size_t i = 0; !found && i < json_array_size(all); i++) {
         json_t *entry = json_array_get(all, i);
-        const int64_t last_ms = json_get_int(entry, "time_ms"), daily_ms = json_get_int(entry, "daily_ms");
-        if (json_get_u64(entry, "member") == member && daily_ms && last_ms - daily_ms >= SERIES_MIN_MS &&
-            !series_has_stopped(entry, replication_trusted_ms(s->replication)) &&
+        if (json_get_u64(entry, "member") == member && is_daily(s, entry) &&
             json_get_u64(entry, "pairings") != pairings)
             found = json_incref(entry);
     }

@@ -35,7 +35,8 @@ bool backup_records_are_active(const struct services *s);
 
 /* A new reference to the directory's entry in BACKUP_DIRECTORIES, or NULL. d->folder NULL: the node's most recent one. */
 json_t *backup_directory_get(const struct services *s, const struct backup_destination *d);
-
+/* A new array of the entries of all nodes' directories that get daily backups, or of all entries if none does. */
+json_t *backup_directories_regular(const struct services *s);
 /* A new reference to the entry of a directory that this node backs up to daily, and that lacks the cluster's pairings; or NULL. */
 json_t *backup_directory_unpaired(const struct services *s, uint64_t member);
 

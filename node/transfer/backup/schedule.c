@@ -225,7 +225,7 @@ static const char *obstacle_of(const struct services *s, const struct bucket_sta
     const bool hours_are_set = store_setting_get(v, slice_str(setting_name(SETTING_BACKUP_EVERY_HOURS)), &value) == 0;
     store_view_close(&v);
     if (buf_len(&st->bucket) == 0 && (minutes || (hours && hours_are_set)))
-        return "scheduled backups cannot run without a bucket: run mailctl storage backup set, or clear "
+        return "scheduled backups cannot run without a bucket: run mailctl backup set, or clear "
                "backup.every_minutes and backup.every_hours with mailctl settings set NAME ''";
     if (minutes && !hours)
         return "backups every few minutes do not run while backup.every_hours is 0: raise that setting, or set "

@@ -357,7 +357,7 @@ static int cluster_restore(struct restoring *r)
         if (r->had_bucket || r->had_backup_bucket || backup_is_encrypted(r->backup))
             puts("Cold mail and encrypted backups need mailctl storage key import, and each bucket needs its secret "
                  "key\n"
-                 "again (mailctl storage set --access-key ID, storage backup set --access-key ID).");
+                 "again (mailctl storage set --access-key ID, backup set --access-key ID).");
     }
     const struct replication_restored n = {.data_dir = r->c->data,
                                            .name = r->c->name,
@@ -424,7 +424,7 @@ static void tell(const struct restoring *r)
                  : "Cold mail was restored to this disk, and no bucket is configured: run mailctl storage set with a "
                    "new prefix.");
     if (r->had_backup_bucket)
-        puts("Backups to the bucket are paused. When the old cluster is gone for good, run mailctl storage backup "
+        puts("Backups to the bucket are paused. When the old cluster is gone for good, run mailctl backup "
              "resume.");
     printf(
         "Start maild, then add nodes: mailctl node add NAME ADDRESS. Never start a node of the old cluster again.\n"

@@ -27,6 +27,7 @@ CONTEXT = {
     "mail search": f"--user {ANN}", "junk list": f"--user {ANN}", "mail purge": f"--user {ANN} --subject none",
     "undelete": ANN, "undelete list": ANN, "undelete matching": f"--user {ANN} --subject none --deleted-since 1d",
     "restore": f"{{backup}} --user {ANN}", "user restore": f"{ANN} --source {{backup}}",
+    "backup list": "", "backup restore": f"--user {ANN}",
     "storage backup list": "", "storage backup restore": f"--user {ANN}",
     "import": f"imap://127.0.0.1:{{imap}} --user {ANN} --password-stdin --dry-run",
     **{f"queue {verb}": "" for verb in ("list", "hold", "release", "retry", "cancel")},

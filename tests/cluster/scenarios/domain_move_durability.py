@@ -103,6 +103,7 @@ def pairing_starts_backups(t, a, b, clock, url):
             wait_metric(a, "backup_age_seconds", lambda age: age >= NIGHT_S, 60)
         a.ctl("backup", nightly)
     a.ctl("backup", once)
+    check(len(points("backup", "list")) == 3, "the nightly directory is not the default")
     before = wait_for(lambda: ask(b, "storage", "backup", "status")["point"], 60, "the bucket gets no backup", every=0.2)
     pairing.pair(b.cluster, a.cluster, ("b", "a"), direct=True)  # the inviter's clock decides whether the token has expired
     wait_for(lambda: ask(b, "storage", "backup", "status")["point"] != before, 60, "pairing starts no backup to the bucket", every=0.2)

@@ -1,4 +1,5 @@
-"""mailctl restore into a running cluster: --since, undelete, reused addresses, hidden directories, and the age of the last backup."""
+"""mailctl restore into a running cluster: --since, undelete, reused addresses, hidden directories, and the age of the last backup.
+The backup commands without a directory."""
 import json
 import math
 import os
@@ -6,6 +7,7 @@ import shutil
 import subprocess
 import time
 
+from support import backup_commands
 from support.api import Api
 from support.cluster import PASSWORD, check, wait_for
 from support.mail import Imap
@@ -238,3 +240,4 @@ def run(t):
     by_source(cluster, folder + "-source")
     cluster.verify()
     other_cluster(t, folder, users[0])
+    backup_commands.run(t, cluster)

@@ -80,6 +80,8 @@ def repaired_from_a_backup(t, cluster, user, messages, backup):
     incomplete = os.path.join(cluster.dir, "incomplete")
     check("backup is incomplete" in first.ctl("backup", incomplete).stdout, "an incomplete backup does not say so")
     check(ctl_json(first, "backup", "verify", incomplete)[0] == 1, "an incomplete backup verifies")
+    code, result = ctl_json(first, "backup", "run", incomplete, "--drill")
+    check((code, result["drill"]["lost"]) == (1, 2), f"a backup with a drill that fails: {code} {result}")
     result = ctl_json(first, "restore", incomplete, "--user", user)[1]
     check((result["repaired"], result["lost"]) == (0, 2), f"restore from the incomplete backup: {result}")
     result = ctl_json(first, "restore", backup, "--user", user)[1]

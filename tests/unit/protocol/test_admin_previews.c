@@ -15,6 +15,7 @@
 static const char *const harmless[] = {
     "alert silence", "alert test",
     "alias add", "alias permit", "alias revoke", "alias set",
+    "backup run", "backup set", "backup restore",
     "backup", "restore", "user restore", "storage backup restore", "storage backup run", "storage backup set",
     "certificate renew", "cluster init", "cluster join", "cluster renew",
     "cluster restart", "cluster restart cancel", /* an outage needs --allow-outage */

@@ -1,0 +1,124 @@
+#include "ctl/backup.h"
+
+#include "base/file.h"
+#include "base/json.h"
+#include "ctl/connection.h"
+#include "ctl/run.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <unistd.h>
+
+/* ---- backup set ---- */
+
+/* Takes the reference to args, and reports an error. The caller closes *answer_r in any case. */
+static enum ctl_exit step(const struct options *o, const char *verb, json_t *args, struct admin_answer *answer_r)
+{
+    struct err_detail e;
+    const int rc = connection_ask_once(o, o->timeout_s, verb, args, answer_r, &e);
+    json_decref(args);
+    if (rc)
+        return ctl_fail(o, rc, e.text, NULL);
+    return answer_r->kind == ADMIN_OK ? CTL_OK : ctl_fail(o, answer_r->code, answer_r->text, answer_r->hint);
+}
+
+static enum ctl_exit setting_set(const struct options *o, const char *arg, const char *name, json_t *notes)
+{
+    struct admin_answer a = {0};
+    if (!json_object_get(o->args, arg))
+        return CTL_OK;
+    json_t *args = json_pack("{s:s, s:o}", "name", name, "value", json_sprintf("%lld", json_get_int(o->args, arg)));
+    const enum ctl_exit code = step(o, "settings set", args, &a);
+    json_array_extend(notes, json_object_get(a.data, "notes"));
+    admin_answer_close(&a);
+    return code;
+}
+
+/* The file is created first, because the cluster takes an export for a saved key. A trial removes it again. */
+static enum ctl_exit key_save(const struct options *o, const char *path, bool is_trial, json_t *notes)
+{
+    struct admin_answer a = {0};
+    struct err_detail e;
+    const int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    int error = fd < 0 ? errno : 0;
+    const enum ctl_exit code = error || is_trial ? CTL_OK : step(o, "storage key export", json_object(), &a);
+    if (a.data && code == CTL_OK && (error = file_write_all(fd, json_get_slice(a.data, "text"))) == 0)
+        error = fsync(fd) ? errno : file_sync_parent(path);
+    admin_answer_close(&a);
+    if (fd >= 0)
+        close(fd);
+    if (fd >= 0 && (is_trial || code || error))
+        unlink(path);
+    for (size_t i = 0; i < json_array_size(notes); i++)
+        if (strstr(json_string_value(json_array_get(notes, i)), "storage key export"))
+            json_array_set_new(notes, i, json_sprintf("A restore needs %s. Keep a copy outside the cluster.", path));
+    const char *hint = is_trial ? "give --key-to a new file" : "the bucket is set, but the keys are NOT saved";
+    err_set(&e, 0, "%s: %s", path, strerror(error));
+    return error ? ctl_fail(o, error == EEXIST ? ERR_EXISTS : ERR_IO, e.text, hint) : code;
+}
+
+/* Input is checked before the first change. The key file comes last, so that the command can be repeated after a failure. */
+enum ctl_exit backup_set_run(const struct options *o)
+{
+    struct admin_answer a = {0};
+    const char *path = json_get_string(o->args, "key_to");
+    if (json_get_int(o->args, "every") > 1440 || json_get_int(o->args, "drill_every") > 365)
+        return ctl_fail(o, ERR_INVALID, "--every can be at most 24h, and --drill-every at most 365d", NULL);
+    json_t *bucket = json_copy(o->args);
+    json_object_del(bucket, "every");
+    json_object_del(bucket, "drill_every");
+    json_object_del(bucket, "key_to");
+    enum ctl_exit code = path ? key_save(o, path, true, NULL) : CTL_OK;
+    code = code ? code : step(o, "storage backup set", json_incref(bucket), &a);
+    json_t *notes = json_object_get(a.data, "notes");
+    code = code ? code : setting_set(o, "every", "backup.every_minutes", notes);
+    code = code ? code : setting_set(o, "drill_every", "backup.drill_days", notes);
+    code = code || !path ? code : key_save(o, path, false, notes);
+    if (code == CTL_OK)
+        ctl_data_print(o, a.data);
+    json_decref(bucket);
+    admin_answer_close(&a);
+    return code;
+}
+
+/* ---- directories that are named like a subcommand ---- */
+
+/* As store/backup/folder.c decides. That the directory exists is not enough: cron and systemd start commands beside /run. */
+static bool takes_backup(const char *path)
+{
+    DIR *dir = opendir(path);
+    bool is_empty = dir != NULL, is_backup = false;
+    for (const struct dirent *e; dir && (e = readdir(dir));) {
+        is_empty &= e->d_name[0] == '.';
+        is_backup |= strcmp(e->d_name, "points") == 0 || strstr(e->d_name, "backup-catalog.") == e->d_name;
+    }
+    if (dir)
+        closedir(dir);
+    return is_empty || is_backup;
+}
+
+bool backup_directory_parse(int argc, char **argv, struct options *o)
+{
+    char here[PATH_MAX], path[2 * PATH_MAX], padded[16];
+    struct err_detail ignored;
+    for (int i = 2; i < argc; i++) {
+        char *word = argv[i];
+        (void)snprintf(padded, sizeof padded, ",%s,", word);
+        if (!strstr(",run,set,restore,resume,remove,", padded) || !takes_backup(word) || !getcwd(here, sizeof here))
+            continue;
+        (void)snprintf(path, sizeof path, "%s/%s", here, word);
+        argv[i] = path;
+        const int rc = options_parse(argc, argv, o, &ignored);
+        argv[i] = word;
+        if (rc == 0 && !o->help && o->verb == admin_verb_find("backup") &&
+            strcmp(json_get_text(o->args, "folder"), path) == 0) {
+            o->warning =
+                "the subcommand's name was taken for the directory of that name; write mailctl backup run ./NAME";
+            return true;
+        }
+        options_close(o);
+    }
+    return false;
+}

@@ -1,0 +1,14 @@
+/* mailctl's own part of the backup commands. */
+#ifndef CTL_BACKUP_H
+#define CTL_BACKUP_H
+
+#include "ctl/options.h"
+
+/* `backup set`: sets the bucket, saves the storage keys and changes the schedule. */
+enum ctl_exit backup_set_run(const struct options *o);
+
+/* `mailctl backup run` is also how `mailctl backup FOLDER` names the directory ./run. True if the words are valid in that meaning, and
+ * that directory is empty or holds a backup; `o` is then as from options_parse. */
+bool backup_directory_parse(int argc, char **argv, struct options *o);
+
+#endif
