@@ -4,6 +4,7 @@
 #include "ctl/apply.h"
 #include "ctl/audit_dump.h"
 #include "ctl/backup.h"
+#include "ctl/balancer.h"
 #include "ctl/directory.h"
 #include "ctl/groupware_export.h"
 #include "ctl/import.h"
@@ -131,6 +132,7 @@ static const struct command commands[] = {
     {"backup", .epilogue = backup_epilogue},
     {"backup run", .epilogue = backup_epilogue},
     {"backup set", .run = backup_set_run},
+    {"balancer config", .run = balancer_config_run},
     {"calendar export", .work = groupware_export_run},
     {"calendar import", .work = import_run},
     {"cluster restart", .run = restart_run},

@@ -2,11 +2,14 @@
 install(TARGETS maild DESTINATION /usr/sbin)
 install(TARGETS mailctl DESTINATION /usr/bin)
 install(PROGRAMS merlion-setup DESTINATION /usr/sbin)
-install(PROGRAMS attachment-text DESTINATION /usr/lib/merlion)
-install(FILES maild.service merlion-backup.service merlion-backup.timer DESTINATION /usr/lib/systemd/system)
+install(PROGRAMS attachment-text balancer DESTINATION /usr/lib/merlion)
+install(FILES setup-balancer setup-filters DESTINATION /usr/lib/merlion)
+install(FILES maild.service merlion-backup.service merlion-backup.timer merlion-balancer.service merlion-clamav-milter.service
+        DESTINATION /usr/lib/systemd/system)
 install(FILES merlion.sysusers DESTINATION /usr/lib/sysusers.d RENAME merlion.conf)
 install(FILES mailctl.bash DESTINATION /usr/share/bash-completion/completions RENAME mailctl)
-install(FILES maild.conf accounts haproxy.cfg haproxy-sites.cfg keepalived.conf prometheus.yml alerts.yml grafana.json DESTINATION /usr/share/merlion)
+install(FILES maild.conf accounts haproxy.cfg haproxy-sites.cfg keepalived.conf clamav-milter.conf prometheus.yml alerts.yml grafana.json
+        DESTINATION /usr/share/merlion)
 install(FILES fail2ban/merlion.conf DESTINATION /usr/share/merlion/fail2ban)
 install(PROGRAMS certbot-hook DESTINATION /usr/share/merlion)
 foreach(page mailctl.1 maild.conf.5 maild.8 merlion-setup.8)

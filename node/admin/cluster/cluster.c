@@ -2,6 +2,7 @@
 #include "base/clock.h"
 #include "node/core/cluster/setting.h"
 #include "node/admin/admin.h"
+#include "node/admin/cluster/balancer.h"
 #include "node/admin/cluster/invitation.h"
 #include "node/admin/cluster/settings.h"
 #include "node/admin/storage/storage.h"
@@ -144,6 +145,7 @@ static void renewal_note(struct admin_call *c, json_t *data)
         json_string("The remaining nodes are renewing their certificates; mailctl status reports any that has not."));
     admin_note(data, json_string("Next steps: change the smarthost passwords (settings set queue.routes) "
                                  "and rotate the DKIM keys (domain sign DOMAIN --rotate)."));
+    balancer_note(c, data);
     departure_note(c, data);
 }
 
@@ -404,6 +406,8 @@ static void member_done(struct task *t)
         invitation_describe(c, m, data);
     if (m->action == MEMBER_REMOVE || (m->action == MEMBER_ROLE && m->role == 2))
         departure_note(c, data);
+    if (m->action != MEMBER_ROLE)
+        balancer_note(c, data);
     mem_free(m->token);
     c->answer = data;
     if (m->action == MEMBER_REMOVE)
@@ -715,7 +719,7 @@ ADMIN_OPERATION(member_readdress, 120, member_readdress,
     .args = {{"name", ADMIN_STRING, REQUIRED, .help = "the node's name"},
              {"address", ADMIN_STRING, REQUIRED, .help = "the node's new peer address, HOST:PORT"}},
     .columns = {{"name", "NODE", ADMIN_TEXT}, {"address", "ADDRESS", ADMIN_TEXT}},
-    .route = {"PUT", "/members/{name}/address", "{name, address}"},
+    .route = {"PUT", "/members/{name}/address", "{name, address, notes?:[string]}"},
     .access = {.flags = RULE_SENSITIVE})
 
 ADMIN_OPERATION(member_role, 130, member_role,

@@ -136,6 +136,7 @@ const struct problem_kind problem_kinds[] = {
      .runbook = "runbooks/crashes.md#what-to-do"},
     {.code = "limits-differ", .runbook = "guide/monitoring.md#problem-codes"},
     {.code = PROBLEM_CONFIG_DIFFERS, .runbook = "guide/failover.md#differences-in-maildconf"},
+    {.code = PROBLEM_SHARED_ADDRESS, .runbook = "guide/failover.md#load-balancers-on-the-nodes"},
     {.code = PROBLEM_OUT_OF_SERVICE, .runbook = "guide/failover.md#nodes-that-fail-their-self-test"},
     {.code = PROBLEM_SELF_TEST, .runbook = "guide/failover.md#nodes-that-fail-their-self-test"},
     {.code = "node-certificate-not-renewed", .runbook = "runbooks/compromised-node.md#rotate-the-clusters-keys"},

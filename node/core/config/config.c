@@ -45,6 +45,7 @@ const struct config_key config_keys[] = {
     KEY("admin", "socket", OWN, TEXT, admin_socket, 0, 107),
     KEY("http", "listen", PRESENCE, TEXT, http_listen, 0, 127),
     KEY("http", "admin", USUAL, YES_NO, http_admin, 0, 0),
+    KEY("balancer", "address", PRESENCE, TEXT, shared_address, 0, 400),
     KEY("tls", "certificate", PRESENCE, TEXT, tls_certificate, 0, 4000),
     KEY("tls", "key", PRESENCE, TEXT, tls_key, 0, 4000),
     KEY("store", "state_max_mb", EQUAL, BYTES_MB, state_max, 1, 1 << 30),
@@ -317,10 +318,11 @@ static int section_pair(struct parse *p, const char *section, const char *name, 
     if (p->unknown_line == p->section_line)
         return ERR_NOTFOUND;
     p->unknown_line = p->section_line;
-    return UNKNOWN(p,
-                   "unknown section [%s]: expected [node], [peer], [admin], [http], [tls], [tls NAME], [store], "
-                   "[queue], [filter], [limits] or [listener NAME]",
-                   section);
+    return UNKNOWN(
+        p,
+        "unknown section [%s]: expected [node], [peer], [admin], [http], [balancer], [tls], [tls NAME], [store], "
+        "[queue], [filter], [limits] or [listener NAME]",
+        section);
 }
 
 /* Quotes and semicolons from other programs' syntax would become part of the value. */
@@ -469,6 +471,7 @@ void config_free(struct config **cp)
                      c->data,
                      c->hostname,
                      c->zone,
+                     c->shared_address,
                      c->peer_listen,
                      c->peer_advertise,
                      c->admin_socket,

@@ -10,11 +10,11 @@ struct selection {
     unsigned section_line; /* of the last entry that was written */
 };
 
-/* Three whole sections, and each key whose difference would be a problem. */
+/* Whole sections, the attachment converter, and each key whose difference would be a problem. */
 static bool is_shared(const char *section, const char *name)
 {
-    if (strcmp(section, "http") == 0 || strcmp(section, "filter") == 0 ||
-        slice_istarts(slice_str(section), SLICE_LITERAL("listener")))
+    if (strcmp(section, "http") == 0 || strcmp(section, "filter") == 0 || strcmp(section, "balancer") == 0 ||
+        strcmp(name, "attachment_text") == 0 || slice_istarts(slice_str(section), SLICE_LITERAL("listener")))
         return true;
     const struct config_key *key = config_key_find(section, name);
     return key && (key->agreement == AGREE_EQUAL || key->agreement == AGREE_LIMIT);

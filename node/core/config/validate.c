@@ -4,6 +4,7 @@
 
 #include "base/inside.h"
 #include "base/mem.h"
+#include "base/split.h"
 #include "replication/addresses.h"
 
 #include <arpa/inet.h>
@@ -336,6 +337,25 @@ static void http_validate(struct config *c)
         socket_validate(c, "http", &http, c->listener_n);
 }
 
+/* HAProxy listens on the shared addresses, at the same ports. */
+static void balancer_validate(struct config *c)
+{
+    struct inside_address parsed;
+    for (struct slice rest = slice_str(c->shared_address); rest.n > 0;) {
+        char *address = mem_strndup(split_next(&rest, ' '));
+        if (*address && !inside_parse(address, &parsed))
+            REPORT(c, CONFIG_ERROR, "balancer", "address",
+                   "[balancer] address = %s: expected IP addresses, such as 192.0.2.10", c->shared_address);
+        mem_free(address);
+    }
+    for (const struct config_listener *l = c->listeners; l < c->listeners + c->listener_n; l++)
+        if (l->listener.proxy && (!strcmp(l->listener.address, "::") || !strcmp(l->listener.address, "0.0.0.0")))
+            REPORT(c, CONFIG_ERROR, "balancer", "address",
+                   "[listener %s] would take its port on the shared address too: let it listen on this machine's own "
+                   "address only",
+                   l->name);
+}
+
 /* access(2) also accepts a directory. */
 static void attachment_text_validate(struct config *c)
 {
@@ -366,6 +386,8 @@ void config_validate(struct config *c)
     else if (c->http_admin)
         REPORT(c, CONFIG_ERROR, "http", "admin",
                "[http] admin = yes requires listen: set it, such as to 127.0.0.1:8080");
+    if (c->shared_address)
+        balancer_validate(c);
     if (c->attachment_text)
         attachment_text_validate(c);
     if (!c->admin_socket)

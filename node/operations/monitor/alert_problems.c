@@ -20,7 +20,7 @@ static const struct {
      "error-budget-burning "
      "disk-stalled worker-hung integrity-check disk-full state-full memory-full cluster-disk-full mail-in-one-zone "
      "second-zone-away acknowledgement-degraded version-too-old not-a-member connection-limit file-limit "
-     "voter-missing out-of-service self-test-failing config-differs"},
+     "voter-missing out-of-service self-test-failing config-differs shared-address"},
     {"clock", "clock-skew clock-jump"},
     {"certificate", "certificate-self-signed certificate-validity acme-failed"},
     {"filter", "filter-unreachable filter-controller-unreachable milter-unreachable"},

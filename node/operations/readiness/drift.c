@@ -181,10 +181,12 @@ void drift_notices(const struct node_configs *all, json_t *notices)
             notice_add(notices, node->file_code, node->config->name,
                        json_sprintf("%s: %s", node->config->name, node->file));
         if (balancers && (node->results.serves & DUTIES_CLIENTS) && !(node->results.balancers & balancers))
-            notice_add(notices, "not-behind-balancer", node->config->name,
-                       json_sprintf("the load balancer does not check the health of %s, so it probably sends it no "
-                                    "clients. Check its server list, the firewall, and [http] listen on that node",
-                                    node->config->name));
+            notice_add(
+                notices, "not-behind-balancer", node->config->name,
+                json_sprintf("the load balancer does not check the health of %s, so it probably sends it no "
+                             "clients. Compare its configuration with that from mailctl balancer config haproxy, and "
+                             "check the firewall and [http] listen on that node",
+                             node->config->name));
         buf_close(&keys);
     }
     json_decref(ids);

@@ -20,8 +20,7 @@ static bool can_replace(const struct listener_config *l, const struct listener_c
            serves_webmail(l) >= serves_webmail(model);
 }
 
-/* The listener that gets the same clients. A balancer goes by the port; where nodes share a machine, the name decides. */
-static const struct config_listener *counterpart(const struct config *c, const struct config_listener *model)
+const struct config_listener *listener_counterpart(const struct config *c, const struct config_listener *model)
 {
     const struct config_listener *best = NULL;
     unsigned best_score = 0;
@@ -49,7 +48,7 @@ static bool most_have(const struct node_configs *all, const struct config_listen
 {
     unsigned serving = 0, having = 0;
     for (unsigned i = 0; i < all->n; i++) {
-        const struct config_listener *l = counterpart(all->nodes[i].config, model);
+        const struct config_listener *l = listener_counterpart(all->nodes[i].config, model);
         serving += all->nodes[i].config->clients;
         having += l && can_replace(&l->listener, &model->listener) && (!balancer || takes_header_from(l, balancer));
     }
@@ -60,7 +59,7 @@ static bool most_have(const struct node_configs *all, const struct config_listen
 static void proxy_test(const struct node_configs *all, struct proxy_watch *watch, const struct config_listener *model,
                        const char *balancer, struct fault *fault)
 {
-    const struct config_listener *own = counterpart(all->nodes[0].config, model);
+    const struct config_listener *own = listener_counterpart(all->nodes[0].config, model);
     const unsigned duties = listener_duties(&model->listener);
     bool fails = own && proxy_watch_fails(watch, balancer, &own->listener);
     if (fails && own->listener.proxy && !model->listener.proxy && !most_have(all, own, balancer))
@@ -96,7 +95,7 @@ static bool has_same_proxy(const struct listener_config *a, const struct listene
 static void listener_test(const struct node_configs *all, struct proxy_watch *watch,
                           const struct config_listener *model, struct fault *fault)
 {
-    const struct config_listener *own = counterpart(all->nodes[0].config, model);
+    const struct config_listener *own = listener_counterpart(all->nodes[0].config, model);
     struct balancer_list balancers;
     if (own && !can_replace(&own->listener, &model->listener) && most_have(all, model, NULL))
         fault_add(fault, listener_duties(&model->listener),

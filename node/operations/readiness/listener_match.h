@@ -12,4 +12,8 @@ unsigned listener_duties(const struct listener_config *l);
 
 void listener_match_test(const struct node_configs *all, struct proxy_watch *watch, struct fault *fault);
 
+/* The listener of `c` that gets the same clients as `model`, or NULL. A balancer goes by the port; where nodes share a machine,
+ * the name decides. */
+const struct config_listener *listener_counterpart(const struct config *c, const struct config_listener *model);
+
 #endif

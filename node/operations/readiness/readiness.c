@@ -10,6 +10,7 @@
 #include "node/operations/readiness/listener_match.h"
 #include "node/operations/readiness/peers.h"
 #include "node/operations/readiness/self_test.h"
+#include "node/operations/readiness/shared_address.h"
 #include "node/operations/readiness/sni_test.h"
 #include "node/core/runtime/request_counts.h"
 
@@ -19,7 +20,8 @@ enum {
     REQUEST_MS = 5000, /* between tests on request */
     COMPARE_MS = 1000, /* the longest that a start waits for the other nodes' reports */
     SNI_MS = 10000,
-    RETURN_MS = 2000, /* a fault must have been gone for so long */
+    SHARED_ADDRESS_MS = 20000, /* longer than a load balancer needs to start, and an address to move */
+    RETURN_MS = 2000,          /* a fault must have been gone for so long */
     /* Messages that choke a filter make it count as silent until the next ping, a second later. */
     FILTER_CONFIRM_MS = 3000,
     WRITE_WAIT_MIN_MS = 1000, /* with less, writes time out on a node that is merely busy */
@@ -45,7 +47,8 @@ struct readiness {
     json_t *limits;
     int64_t wait_until_ms;
     struct fault sni;
-    int64_t sni_ms; /* of its last test; 0: it is due */
+    int64_t sni_ms;            /* of its last test; 0: it is due */
+    int64_t shared_failing_ms; /* since when shared_address_fault finds something; 0: it does not */
 
     struct test_state tests[TESTS];
     enum test ejected_by[DUTIES]; /* 0: it has not left the duty */
@@ -94,6 +97,11 @@ void readiness_notices(const struct readiness *r, json_t *notices)
     struct node_configs all;
     readiness_peers_configs(r->peers, &all);
     drift_notices(&all, notices);
+}
+
+void readiness_configs(const struct readiness *r, struct node_configs *all_r)
+{
+    readiness_peers_configs(r->peers, all_r);
 }
 
 /* ---- tests ---- */
@@ -257,6 +265,17 @@ static void problems_add(const struct readiness *r, struct member_problems *out)
                             (int)buf_len(&r->differences), (const char *)buf_slice(&r->differences).p);
 }
 
+static void shared_address_watch(struct readiness *r, const struct node_configs *all, struct member_problems *out)
+{
+    struct balancer_list checkers;
+    proxy_watch_balancers(listeners_proxy_watch(r->host.listeners), &checkers);
+    const char *fault = shared_address_fault(all, &checkers);
+    if (!fault || !r->shared_failing_ms)
+        r->shared_failing_ms = fault ? clock_steady_ms() : 0;
+    else if (clock_steady_ms() - r->shared_failing_ms >= SHARED_ADDRESS_MS)
+        member_problems_add(out, PROBLEM_SHARED_ADDRESS, "%s", fault);
+}
+
 void readiness_tick(struct readiness *r, unsigned serves, struct member_problems *problems)
 {
     const struct config *c = r->host.config;
@@ -265,7 +284,8 @@ void readiness_tick(struct readiness *r, unsigned serves, struct member_problems
     struct test_results peers[REPLICATION_MEMBERS_MAX];
     struct test_results own = {.serves = serves & offered,
                                .balancers = balancers_hash(r),
-                               .account = ldap_service_failing_account(r->host.services->ldap)};
+                               .account = ldap_service_failing_account(r->host.services->ldap),
+                               .holds_address = shared_address_is_held(c)};
     if (config_file_poll(&r->file))
         config_publish(r);
     uint64_t generation = readiness_peers_configs(r->peers, &all);
@@ -288,6 +308,7 @@ void readiness_tick(struct readiness *r, unsigned serves, struct member_problems
     for (unsigned d = 0; d < DUTIES; d++)
         duty_decide(r, d, offered >> d & 1 ? test_that_ejects(&own, peers, n, d) : 0);
     problems_add(r, problems);
+    shared_address_watch(r, &all, problems);
 }
 
 bool readiness_has_compared(struct readiness *r, unsigned voters_reachable)

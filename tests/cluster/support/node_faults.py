@@ -39,6 +39,7 @@ TEXTS = {
     "peer.addresses": f"node1={NOWHERE}:7470 node2={NOWHERE}:7480",
     "admin.socket": lambda m: m.dir / "wrong.sock",
     "http.listen": f"{NOWHERE}:9180",
+    "balancer.address": NOWHERE,
     "tls.certificate": lambda m: m.site.certificate("wrong.example"),
     "tls.key": lambda m: m.site.tls / "ca.key",
     "store.map_size_mb": "1",

@@ -1,0 +1,159 @@
+/* What a load balancer must know about the cluster. mailctl makes the configuration files of it (ctl/balancer.h). Main thread. */
+#include "node/admin/cluster/balancer.h"
+
+#include "base/inside.h"
+#include "base/json.h"
+#include "node/operations/readiness/listener_match.h"
+#include "node/operations/readiness/readiness.h"
+
+struct survey {
+    struct node_configs all;
+    const struct config *model; /* has the services; also stands for members whose configuration is unknown */
+    json_t *nodes;
+};
+
+static bool is_proxied(const struct config *c)
+{
+    for (unsigned i = 0; c->clients && i < c->listener_n; i++)
+        if (c->listeners[i].listener.proxy)
+            return true;
+    return false;
+}
+
+static void survey_init(const struct admin_call *c, struct survey *s)
+{
+    *s = (struct survey){0};
+    if (c->host->readiness)
+        readiness_configs(c->host->readiness, &s->all);
+    for (unsigned i = 0; !s->model && i < s->all.n; i++)
+        if (is_proxied(s->all.nodes[i].config))
+            s->model = s->all.nodes[i].config;
+}
+
+static bool is_loopback(const char *address)
+{
+    struct inside_address a;
+    return strcmp(address, "localhost") == 0 || (inside_parse(address, &a) && inside_loopback(&a));
+}
+
+/* host: of the member's peer address. A listener on loopback is left out, unless the whole cluster is there. */
+static void endpoint_add(json_t *endpoints, const char *service, const struct listener_config *l, const char *host,
+                         bool is_own)
+{
+    bool is_specific = is_own && strcmp(l->address, "::") != 0 && strcmp(l->address, "0.0.0.0") != 0;
+    if (!is_loopback(l->address) || is_loopback(host))
+        json_object_set_new(endpoints, service,
+                            json_pack("{s:s, s:i}", "address", is_specific ? l->address : host, "port", l->port));
+}
+
+/* Fills in "listeners", by service, and "health". own: NULL if it is unknown. */
+static void endpoints_add(const struct survey *s, const struct config *own, const char *host, json_t *row)
+{
+    const struct config *c = own ? own : s->model;
+    struct listener_config health;
+    json_t *listeners = json_object();
+    for (unsigned i = 0; i < s->model->listener_n; i++) {
+        const struct config_listener *service = &s->model->listeners[i], *l = listener_counterpart(c, service);
+        if (service->listener.proxy && l && l->listener.proxy)
+            endpoint_add(listeners, service->name, &l->listener, host, own != NULL);
+    }
+    const char *address = json_get_text(json_object_iter_value(json_object_iter(listeners)), "address");
+    json_object_set_new(row, "address", json_string(*address ? address : host));
+    if (c->http_listen && listener_address_parse(slice_str(c->http_listen), &health) == 0)
+        endpoint_add(row, "health", &health, json_get_text(row, "address"), own != NULL);
+    json_object_set_new(row, "listeners", listeners);
+}
+
+static bool member_add(void *arg, const struct store_member *m)
+{
+    struct survey *s = arg;
+    const struct node_config *n = NULL;
+    for (unsigned i = 0; i < s->all.n; i++)
+        n = slice_eq(m->name, slice_str(s->all.nodes[i].config->name)) ? &s->all.nodes[i] : n;
+    if (n && !n->config->clients)
+        return true;
+    const struct config *own = n ? n->config : NULL;
+    char *address = mem_strndup(m->address), *host = address + (address[0] == '['), *colon = strrchr(host, ':');
+    if (colon > host)
+        colon[colon[-1] == ']' ? -1 : 0] = 0;
+    json_t *row = json_pack("{s:o, s:s, s:b, s:b, s:s, s:o}", "name", admin_text(m->name), "zone",
+                            own && own->zone ? own->zone : "", "self", n == s->all.nodes, "known", n != NULL,
+                            "shared_address", own && own->shared_address ? own->shared_address : "", "holds",
+                            n && n->results.serves ? json_boolean(n->results.holds_address) : json_null());
+    endpoints_add(s, own, host, row);
+    json_array_append_new(s->nodes, row);
+    mem_free(address);
+    return true;
+}
+
+static void balancer_status(struct admin_call *c)
+{
+    struct survey s;
+    struct store_view *v = admin_view(c);
+    if (!v)
+        return;
+    survey_init(c, &s);
+    if (!s.model) {
+        admin_fail(c, ERR_NOTFOUND, "see /usr/share/doc/merlion/guide/failover.md#add-a-load-balancer-later",
+                   "the nodes expect no load balancer: no listener has proxy_protocol");
+        return;
+    }
+    json_t *services = json_array();
+    for (const struct config_listener *l = s.model->listeners; l < s.model->listeners + s.model->listener_n; l++)
+        if (l->listener.proxy)
+            json_array_append_new(services, json_pack("{s:s, s:i, s:b}", "name", l->name, "port", l->listener.port,
+                                                      "takes_mail", listener_duties(&l->listener) == DUTIES_WRITE));
+    s.nodes = json_array();
+    store_member_each(v, member_add, &s);
+    admin_ok(c, json_pack("{s:o, s:o}", "services", services, "nodes", s.nodes));
+}
+
+void balancer_note(const struct admin_call *c, json_t *data)
+{
+    struct survey s;
+    survey_init(c, &s);
+    if (s.model && !s.model->shared_address)
+        admin_note(data, json_string("Unless the nodes' IP addresses stay the same, the load balancers' configuration "
+                                     "is now out of date. Print a new one: mailctl balancer config haproxy"));
+}
+
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+ADMIN_OPERATION(balancer_status, 135, balancer_status,
+    .name = "balancer status",
+    .barrier = BARRIER_IF_POSSIBLE,
+    .looks = true,
+    .summary = "List the nodes behind the load balancers",
+    .about = "SHARED ADDRESS is that of a node that runs a load balancer itself, and HAS IT shows where that address is "
+             "now. With --json, the result also has each node's ports, for configuring another kind of load balancer.",
+    .manual = "guide/failover.md",
+    .examples = "mailctl balancer status\n",
+    .rows = "nodes",
+    .columns = {{"name", "NODE", ADMIN_TEXT}, {"zone", "ZONE", ADMIN_TEXT}, {"address", "ADDRESS", ADMIN_TEXT},
+                {"shared_address", "SHARED ADDRESS", ADMIN_TEXT}, {"holds", "HAS IT", ADMIN_TEXT}},
+    .access = {.flags = RULE_LOCAL})
+
+ADMIN_OPERATION(balancer_config, 136, balancer_status,
+    .name = "balancer config",
+    .barrier = BARRIER_REQUIRED,
+    .looks = true,
+    .summary = "Print the configuration of HAProxy or keepalived",
+    .about = "The HAProxy configuration has every member that serves clients, also invited ones, and every listener that "
+             "expects the PROXY protocol. Print it again after you add, remove or move a node.\n\n"
+             "keepalived gives two or more load balancers in one network a shared address. It needs --shared-address, "
+             "--interface and --balancers, and each machine gets a file of its own.\n\n"
+             "To run both on the nodes, use `merlion-setup --shared-address` instead, which keeps the files up to date.",
+    .manual = "guide/failover.md",
+    .examples = "mailctl balancer config haproxy >haproxy.cfg\nmailctl balancer config haproxy --zone sg1\n"
+                "mailctl balancer config keepalived --shared-address 192.0.2.10 --interface eth0 --balancers 192.0.2.8 192.0.2.9\n",
+    .args = {{"program", ADMIN_STRING, REQUIRED, .choices = "haproxy keepalived", .help = "whose configuration to print"},
+             {"zone", ADMIN_STRING,
+              .help = "for the load balancer of this zone: other zones' nodes are used only while none of its own is ready"},
+             {"shared_address", ADMIN_LIST, .variadic = true,
+              .help = "the addresses to which clients connect (default for haproxy: all IPv4 addresses of its machine)"},
+             {"interface", ADMIN_STRING, .help = "for keepalived: the network interface that gets the shared address"},
+             {"balancers", ADMIN_LIST, .variadic = true,
+              .help = "for keepalived: the load balancers' own addresses, starting with the one that gets this file"},
+             {"on_node", ADMIN_BOOL, .help = "for this node's own load balancer; merlion-balancer.service uses it"}},
+    .access = {.flags = RULE_LOCAL})

@@ -1,0 +1,152 @@
+/* The configuration files of mailctl balancer config. With MERLION_UPDATE=1, this program rewrites the examples in deploy/. */
+#include "ctl/balancer.h"
+#include "tests/unit/support_folder.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+
+static const struct {
+    const char *name;
+    int port;
+    bool takes_mail;
+} services[] = {{"imaps", 993, false},  {"imap", 143, false},       {"pop3s", 995, false},
+                {"sieve", 4190, false}, {"submissions", 465, true}, {"submission", 587, true},
+                {"smtp", 25, true},     {"https", 443, false},      {"http", 80, false}};
+
+static void node_add(json_t *cluster, const char *name, const char *address, const char *zone)
+{
+    json_t *listeners = json_object();
+    for (size_t i = 0; i < sizeof services / sizeof services[0]; i++)
+        json_object_set_new(listeners, services[i].name,
+                            json_pack("{s:s, s:i}", "address", address, "port", services[i].port));
+    json_array_append_new(json_object_get(cluster, "nodes"),
+                          json_pack("{s:s, s:s, s:s, s:b, s:{s:s, s:i}, s:o}", "name", name, "address", address, "zone",
+                                    zone, "known", true, "health", "address", address, "port", 9180, "listeners",
+                                    listeners));
+}
+
+static json_t *cluster_new(void)
+{
+    json_t *cluster = json_pack("{s:[], s:[]}", "nodes", "services");
+    for (size_t i = 0; i < sizeof services / sizeof services[0]; i++)
+        json_array_append_new(json_object_get(cluster, "services"),
+                              json_pack("{s:s, s:i, s:b}", "name", services[i].name, "port", services[i].port,
+                                        "takes_mail", services[i].takes_mail));
+    return cluster;
+}
+
+static json_t *three_nodes(void)
+{
+    json_t *cluster = cluster_new();
+    node_add(cluster, "n1", "192.0.2.11", "");
+    node_add(cluster, "n2", "192.0.2.12", "");
+    node_add(cluster, "n3", "192.0.2.13", "");
+    return cluster;
+}
+
+/* The file or the error, until the next call. Takes the reference to the cluster. */
+static const char *config(const char *args_json, json_t *cluster)
+{
+    static char text[16384];
+    struct buf out = {0};
+    struct err_detail e;
+    json_t *args = json_loads(args_json, 0, NULL);
+    assert_non_null(args);
+    if (balancer_config_write(args, cluster, &out, &e) == 0)
+        (void)snprintf(text, sizeof text, "%.*s", (int)buf_len(&out), (const char *)buf_slice(&out).p);
+    else
+        (void)snprintf(text, sizeof text, "error: %s", e.text);
+    buf_close(&out);
+    json_decref(args);
+    json_decref(cluster);
+    return text;
+}
+
+static void example_compare(const char *name, const char *text)
+{
+    char path[1024], stored[16384] = "";
+    (void)snprintf(path, sizeof path, "%s/deploy/%s", source_folder, name);
+    FILE *f = fopen(path, getenv("MERLION_UPDATE") ? "w+" : "r");
+    assert_non_null(f);
+    if (getenv("MERLION_UPDATE"))
+        assert_true(fputs(text, f) >= 0 && fseek(f, 0, SEEK_SET) == 0);
+    assert_true(fread(stored, 1, sizeof stored - 1, f) > 0);
+    assert_int_equal(fclose(f), 0);
+    assert_string_equal(stored, text);
+}
+
+#define KEEPALIVED "{\"program\": \"keepalived\", \"interface\": \"eth0\", "
+
+static void the_examples_are_current(void **state)
+{
+    json_t *sites = cluster_new();
+    (void)state;
+    node_add(sites, "local1", "192.0.2.11", "sg1");
+    node_add(sites, "local2", "192.0.2.12", "sg1");
+    node_add(sites, "remote1", "198.51.100.13", "sg2");
+    node_add(sites, "remote2", "198.51.100.14", "sg2");
+    example_compare("haproxy-sites.cfg", config("{\"program\": \"haproxy\", \"zone\": \"sg1\"}", sites));
+    example_compare("haproxy.cfg", config("{\"program\": \"haproxy\"}", three_nodes()));
+    example_compare("keepalived.conf",
+                    config(KEEPALIVED
+                           "\"shared_address\": [\"192.0.2.10\"], \"balancers\": [\"192.0.2.8\", \"192.0.2.9\"]}",
+                           three_nodes()));
+}
+
+static void names_cannot_add_directives(void **state)
+{
+    json_t *cluster = cluster_new();
+    (void)state;
+    node_add(cluster, "n1\n    external-check", "$HOME\" x", "");
+    const char *text = config("{\"program\": \"haproxy\"}", cluster);
+    assert_non_null(strstr(text, "setenv NODE1 _HOME__x\n"));
+    assert_non_null(strstr(text, "server n1_____external-check \"${NODE1}:25\" track write/n1_____external-check\n"));
+}
+
+static void a_node_prefers_those_with_its_address(void **state)
+{
+    json_t *cluster = three_nodes(), *nodes = json_object_get(cluster, "nodes");
+    (void)state;
+    json_object_update_new(json_array_get(nodes, 1),
+                           json_pack("{s:b, s:s}", "self", true, "shared_address", "192.0.2.10"));
+    json_object_set_new(json_array_get(nodes, 2), "known", json_false());
+    const char *text =
+        config("{\"program\": \"haproxy\", \"on_node\": true, \"shared_address\": [\"192.0.2.10\"]}", cluster);
+    assert_non_null(strstr(text, "    bind 192.0.2.10:25 transparent\n"
+                                 "    server n1 \"${REMOTE1}:25\" track write/n1 backup\n"
+                                 "    server n2 \"${LOCAL1}:25\" track write/n2\n    .if"));
+    assert_non_null(strstr(text, "monitor fail"));
+}
+
+static void wrong_options_are_explained(void **state)
+{
+    static const char *const rows[][2] = {
+        {"{\"program\": \"haproxy\", \"zone\": \"sg9\"}", "in that zone"},
+        {"{\"program\": \"haproxy\", \"interface\": \"eth0\"}", "options for keepalived"},
+        {"{\"program\": \"haproxy\", \"shared_address\": [\"192.0.2.10/24\"]}", "without a prefix length"},
+        {"{\"program\": \"haproxy\", \"on_node\": true, \"shared_address\": [\"192.0.2.10\"]}",
+         "no [balancer] address"},
+        {KEEPALIVED "\"shared_address\": [\"192.0.2.10\"], \"balancers\": [\"192.0.2.8\"]}", "at least two"},
+        {KEEPALIVED "\"shared_address\": [\"192.0.2.10\"], \"balancers\": [\"192.0.2.8\", \"::1\"]}", "family"},
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        const char *text = config(rows[i][0], three_nodes());
+        assert_true(strncmp(text, "error: ", 7) == 0 && strstr(text, rows[i][1]));
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_examples_are_current),
+        cmocka_unit_test(names_cannot_add_directives),
+        cmocka_unit_test(a_node_prefers_those_with_its_address),
+        cmocka_unit_test(wrong_options_are_explained),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
