@@ -16,6 +16,7 @@ from pathlib import Path
 
 from machine import Failure, check
 from manual import TOP, chapter, recipe
+from spam_filter import PROSE, message
 
 sys.path.insert(0, os.path.join(TOP, "tests", "cluster"))
 from support import s3_memory  # noqa: E402
@@ -27,7 +28,8 @@ from support.sink import Sink  # noqa: E402
 
 USER, ACME_PORT, WAIT_S = "olga@example.org", 14000, 120
 # These depend on DNS caches or on background work of the nodes, so the operator may have to repeat them.
-REPEATED = ("mailctl domain check", "mailctl probe", "mailctl alert test", "mailctl storage backup run", "mailctl backup drill")
+REPEATED = ("mailctl checklist", "mailctl alert test", "mailctl backup run")
+LINES_MAX = 25
 
 
 def inbox(client):
@@ -42,23 +44,28 @@ def inbox(client):
 class GoingLive:
     """Runs the outside services that the page names, in the test's own network. Create it before the nodes load their trusted CAs."""
 
-    def __init__(self, operator, zone, balancer):
+    def __init__(self, operator, zone, balancer, outside):
+        self.outside = outside
         self.operator, self.zone, self.balancer, self.mail1 = operator, zone, balancer, operator.machines["mail1"]
         self.stack = contextlib.ExitStack()
         self.folder = Path(self.stack.enter_context(tempfile.TemporaryDirectory(prefix="merlion-")))
         self.authority = Authority(self.folder, ACME_PORT, lambda: [(balancer, 80)])
         self.authority.url, self.authority.bad_nonces, self.authority.busy = "https://ca.example.net", 0, 0
-        self.hooks, self.sink = Hooks(types.SimpleNamespace(cleanups=[])), Sink(address=balancer, keep=True)
+        self.hooks, self.sink = Hooks(types.SimpleNamespace(cleanups=[])), Sink(address=outside, keep=True)
         self.dovecot = Dovecot(str(self.folder / "dovecot"), {USER: ""})
         self.dovecot.start()
         self.serve({"ca.example.net": (443, f"127.0.0.1:{ACME_PORT} ssl verify none"),
                     "heartbeat.example.net": (443, self.hooks.url),
                     "s3.example.net": (443, self.stack.enter_context(s3_memory.endpoint())),
                     "old.example.org": (993, f"127.0.0.1:{self.dovecot.port['imap']}")})
-        for m in operator.machines.values():  # a bare machine rebuilds the bundle when it installs ca-certificates
-            m.feed("mkdir -p /etc/ssl/certs /usr/local/share/ca-certificates &&"
-                   " tee /usr/local/share/ca-certificates/test.crt >>/etc/ssl/certs/ca-certificates.crt",
-                   Path(self.authority.ca).read_text())
+        for m in operator.machines.values():
+            self.trust(m)
+
+    def trust(self, machine):
+        """A bare machine rebuilds the bundle when it installs ca-certificates."""
+        machine.feed("mkdir -p /etc/ssl/certs /usr/local/share/ca-certificates &&"
+                     " tee /usr/local/share/ca-certificates/test.crt >>/etc/ssl/certs/ca-certificates.crt",
+                     Path(self.authority.ca).read_text())
 
     def serve(self, services):
         """Gives each of {name: (port, server on loopback)} an address and TLS."""
@@ -105,14 +112,14 @@ class GoingLive:
                  lambda: self.mail1.output("mailctl certificate list"), every=0.3)
 
     def alerts(self):
-        self.mail1.feed("mailctl settings set queue.routes -", f"example.net host=[{self.balancer}]:{self.sink.port}\n")
+        self.mail1.feed("mailctl settings set queue.routes -", f"example.net host=[{self.outside}]:{self.sink.port}\n")
         self.type(recipe("Turn on alerts"))
         check(any("oncall@example.net" in a.recipients for a in self.sink.arrivals), "no alert has reached the outside address")
-        check(self.hooks.at("/4f1c"), "the heartbeat URL was not called")
+        wait_for(lambda: self.hooks.at("/4f1c"), WAIT_S, "the heartbeat URL was not called")
 
     def backups(self):
         self.type(recipe("Turn on backups"))
-        points = self.operator.machines["mail2"].feed("mailctl storage backup list", "")
+        points = self.operator.machines["mail2"].feed("mailctl backup list", "")
         check(re.search(r"\d{8}T\d{6}Z", points), f"mail2 finds no restore point in the bucket:\n{points}")
         check(self.mail1.output("test -s /root/storage.key && stat -c %a /root/storage.key") == ["600"], "storage.key is empty or public")
 
@@ -124,8 +131,9 @@ class GoingLive:
             c.login(USER, OLD_PASSWORD)
             check(c.append("INBOX", flags, None, f"Subject: {flags}\r\n\r\nHello.\r\n".encode())[0] == "OK", "Dovecot refuses a message")
         self.type(steps)
-        old, new = inbox(self.old_server()), inbox(imaplib.IMAP4_SSL(self.balancer, timeout=WAIT_S))
-        check(old == new, f"Dovecot has {old}, and the cluster {new}")
+
+    def is_in_step(self):
+        return inbox(self.old_server()) == inbox(imaplib.IMAP4_SSL(self.balancer, timeout=WAIT_S))
 
     def migration(self):
         title = "Copy the old server's mail"
@@ -133,14 +141,26 @@ class GoingLive:
         hashed = self.authority.openssl("passwd", "-6", OLD_PASSWORD).decode().strip()
         self.mail1.feed(f"cat >{path}", textwrap.dedent(text).replace("$6$…", hashed))
         self.import_new_message(r"\Flagged", recipe(title))
-        sign, records, *rest = recipe("Switch over")
+        wait_for(self.is_in_step, WAIT_S, lambda: self.mail1.output("mailctl migration status example.org"), every=0.5)
+        sign, records, cutover, *rest = recipe("Switch over")
         self.type([sign, records])
         check("._domainkey." in self.zone.publish(self.mail1), "the printed records have no DKIM key")
-        self.import_new_message(r"\Seen", rest)
+        self.import_new_message(r"\Seen", [cutover])
+        check(self.is_in_step(), "the two sides differ after the cutover")
+        if not self.operator.has_spam_filter:
+            self.mail1.feed("mailctl settings set filter.expected no", "")
+        self.type(rest)
         with smtplib.SMTP(self.balancer, 25, local_hostname="remote.example", timeout=WAIT_S) as s:
-            s.sendmail("bob@remote.example", ["office@example.org"], "From: bob@remote.example\r\n\r\nWelcome.\r\n")
+            s.sendmail("bob@remote.example", ["office@example.org"], message("office@example.org", PROSE))
         _, messages = inbox(imaplib.IMAP4_SSL(self.balancer, timeout=WAIT_S))
         check(len(messages) == 3, f"after mail to the alias, the inbox has {messages}")
+
+    def page_was_typed(self):
+        lines = re.findall(r"(?m)^    (?!#|user,|olga@)(.+)$", Path(TOP, "docs/guide/installation.md").read_text())
+        typed = iter(re.sub(r"directory=\S+ ", "", f"{name}# {command}") for name, command in self.operator.typed)
+        check(all(line in typed for line in lines), f"not every line of the page was typed, in its order: {lines}")
+        check(len(lines) <= LINES_MAX, f"the page has {len(lines)} command lines")
+        return len(lines)
 
     def follow(self):
         self.certificates()
@@ -148,13 +168,13 @@ class GoingLive:
         self.backups()
         self.migration()
         self.wait_status(lambda said: said.endswith("exit 0\n"))
-        self.operator.say("trusted certificates, alerts, a backup and Dovecot's mail; the cluster has no problem")
+        self.operator.say(f"{self.page_was_typed()} command lines: trusted certificates, alerts, a backup and Dovecot's mail; the cluster has no problem")
 
     def undo(self):
         """Later steps use machines that do not trust the CA, and backup directories instead of a bucket."""
         unset = [f"settings set {name} ''"
                  for name in ("heartbeat.url", "queue.routes", "certificates", "backup.every_minutes", "backup.drill_days")]
-        for command in "settings set alert.to none", *unset, "storage backup remove --yes":
+        for command in "settings set alert.to none", *unset, "backup remove --yes":
             self.mail1.feed(f"mailctl {command}", "")
         self.wait_status(lambda said: "is self-signed" in said)
         self.dovecot.stop()

@@ -7,8 +7,8 @@ import smtplib
 import threading
 import time
 
+from clients import PASSWORD, subjects, trust_all
 from machine import check
-from scenario import PASSWORD, subjects, trust_all
 
 ANN = "ann@example.org"
 

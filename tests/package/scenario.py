@@ -6,21 +6,23 @@ import os
 import re
 import shutil
 import smtplib
-import socket
-import ssl
 import subprocess
 import sys
 import textwrap
 import time
 import urllib.request
 
+from clients import PASSWORD, ThroughProxy, subjects, trust_all
 from going_live import OLD_PASSWORD, GoingLive
+from load import eventually
 from machine import Failure, Machine, check
 from manual import TOP, Operator, chapter, recipe
 from zone import Zone
+from shared_address import SHARED
+import shared_address
 import spam_filter
 
-NETWORK, OWN, PASSWORD = "192.0.2.0/24", "192.0.2.10", "correct-horse-battery"
+NETWORK, OWN = "192.0.2.0/24", "192.0.2.1"  # OWN: this test, which is DNS, the outside world, and a separate load balancer
 NAMES = {"mail1": "192.0.2.11", "mail2": "192.0.2.12", "mail3": "192.0.2.13",  # as deploy/haproxy.cfg has them
          "mail4": "192.0.2.14"}
 started = time.monotonic()
@@ -50,6 +52,7 @@ class Owner(Operator):
     def __init__(self, below, folder, debs):
         super().__init__(say, PASSWORD)
         self.below, self.folder, self.debs, self.count = below, folder, debs, 0
+        self.typed, self.has_spam_filter = [], False
 
     def answers(self, machine):
         return {"by which the other nodes reach it": "", "Zone (": "", "Load balancers": NETWORK, "Install a spam filter": "n",
@@ -57,7 +60,8 @@ class Owner(Operator):
 
     def do(self, machine, command):
         """mailctl status ends with 1 as long as clients see certificates that nobody trusts. spam_filter.py covers rspamd, which is slow to start."""
-        command = command.replace("--spam-filter", "--no-spam-filter")
+        self.typed.append((machine.name, command))
+        command = command if self.has_spam_filter else command.replace("--spam-filter", "--no-spam-filter")
         return super().do(machine, command + " || [ $? = 1 ]" if command == "mailctl status" else command)
 
     def buy(self, name):
@@ -80,37 +84,22 @@ class Owner(Operator):
         m.boot()
 
 
-class ThroughProxy(imaplib.IMAP4_SSL):
-    """One node, as the balancer comes to it."""
-
-    def _create_socket(self, timeout):
-        plain = socket.create_connection((self.host, self.port), 20)
-        plain.sendall(f"PROXY TCP4 198.51.100.7 {self.host} 40000 {self.port}\r\n".encode())
-        return self.ssl_context.wrap_socket(plain, server_hostname=self.host)
-
-
-def trust_all():
-    c = ssl.create_default_context()
-    c.check_hostname, c.verify_mode = False, ssl.CERT_NONE  # each node made its own
-    return c
-
-
-def balancer_start(folder):
-    """deploy/haproxy.cfg as it is, but for the right to open so many files, and patience with a busy machine."""
+def balancer_start(folder, text=None):
+    """That configuration or deploy/haproxy.cfg as it is, but for the right to open so many files, and patience with a busy machine."""
     with open(os.path.join(TOP, "deploy", "haproxy.cfg")) as f:
-        text = f.read().replace("maxconn 40000", "maxconn 1000").replace("timeout check 500ms", "timeout check 2s")
+        text = (text or f.read()).replace("maxconn 40000", "maxconn 1000").replace("timeout check 500ms", "timeout check 2s")
     path = os.path.join(folder, "haproxy.cfg")
     with open(path, "w") as f:
         f.write(text)
     subprocess.Popen(["/usr/sbin/haproxy", "-db", "-f", path], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
 
 
-def send(port, subject):
+def send(port, subject, address=SHARED):
     message = f"From: ann@example.org\r\nTo: ann@example.org\r\nSubject: {subject}\r\n\r\nHello.\r\n"
     deadline = time.monotonic() + 20
     while True:
         try:
-            with smtplib.SMTP(OWN, port, timeout=20) as s:
+            with smtplib.SMTP(address, port, timeout=20) as s:
                 s.starttls(context=trust_all())
                 s.login("ann@example.org", PASSWORD)
                 s.sendmail("ann@example.org", ["ann@example.org"], message)
@@ -118,14 +107,6 @@ def send(port, subject):
         except (OSError, smtplib.SMTPServerDisconnected):  # the balancer has not seen yet that nodes are ready
             check(time.monotonic() < deadline, f"port {port} of the balancer does not serve")
             time.sleep(0.2)
-
-
-def subjects(address, client=ThroughProxy):
-    with client(address, 993, ssl_context=trust_all()) as c:
-        c.login("ann@example.org", PASSWORD)
-        c.select("INBOX", readonly=True)
-        _, parts = c.fetch("1:*", "(BODY.PEEK[HEADER.FIELDS (SUBJECT)])")
-    return re.findall(r"Subject: (.+?)\r\n", "".join(p[1].decode() for p in parts if isinstance(p, tuple)))
 
 
 def http(address, path):
@@ -163,14 +144,14 @@ def records_without_balancer(operator, zone):
     say("without a balancer: mail arrives by the printed records")
 
 
-def first_cluster(operator, folder, zone):
-    steps = [(name, "merlion-setup --attachment-search" if name == "mail2" and "--join" in command else command)  # its questions lead to the same
-             for name, command in recipe("First cluster")]
+def first_cluster(operator, zone):
+    steps = recipe("First cluster")
     steps.insert(2, ("mail1", "mailctl settings set alert.to none"))  # ann's messages are counted, and she is the postmaster
     operator.follow(steps)
+    holder = shared_address.holder(operator)
+    check(holder.name == "mail1", f"the shared address has moved to {holder.name} as the nodes joined")
     for title in "Current disk usage", "Bulk provisioning", "Create a shared mailbox":
         operator.follow(recipe(title))
-    balancer_start(folder)
     send(587, "by submission")
     records_behind_balancer(operator, zone)
     seen = subjects(NAMES["mail3"])
@@ -186,7 +167,7 @@ def first_cluster(operator, folder, zone):
 def probe(m):
     """Later steps give the nodes certificates that nobody trusts, so it is turned off at the end."""
     check('"yes"' in m.feed("mailctl settings get probe --json", ""), "a new cluster has no probe")
-    for via in OWN, "local":
+    for via in SHARED, "local":
         m.feed(f"mailctl settings set probe.via {via} && (mailctl probe || mailctl probe)", "")
     m.feed("mailctl settings set probe no", "")
     say("the probe works under the unit, through the balancer and locally")
@@ -206,7 +187,8 @@ def joined_twice(machine, token, first):
     machine.setup_refuses(f"--join --inherit --balancer {NETWORK}", "cannot be combined")
     said = machine.feed("systemctl stop maild && merlion-setup --join --inherit", token)
     check("serves mail" in said and "was already a member" not in said, f"a stopped member repeats its join:\n{said}")
-    ours, theirs = (m.output(r"sed -n '/^\[http/,$p' /etc/merlion/maild.conf | grep -v -e '^#' -e '^$'") for m in (machine, first))
+    ours, theirs = (m.output(rf"sed -n 's/{m.address}/OWN/; /^\[http/,$p' /etc/merlion/maild.conf | grep -v -e '^#' -e '^$' | sort")
+                    for m in (machine, first))
     check(f"proxy_trusted = {NETWORK}" in ours and ours == theirs, f"--inherit has written {ours}, not {theirs}")
 
 
@@ -225,7 +207,8 @@ def twice(machines, token):
     said = machines["mail1"].feed(f"{spoofing} --json", "")
     check(json.loads(said)["action"] == "reject", f"merlion-setup has changed the spoofing protection of an existing cluster:\n{said}")
     joined_twice(machines["mail3"], token, machines["mail1"])
-    for option in "--balancer none", "--balancer 198.51.100.7", "--host mail2.example.org", "--name mail2", "--console 0.0.0.0:8443":
+    for option in "--balancer none", "--balancer 198.51.100.7", "--host mail2.example.org", "--name mail2", "--console 0.0.0.0:8443", \
+            "--shared-address 192.0.2.9":
         machines["mail3"].setup_refuses(option, f"does not match {option}")
     say("merlion-setup again: nothing changes")
 
@@ -315,13 +298,6 @@ def move(operator):
     left = old.output("pidof maild; ls /etc/merlion /usr/sbin/maild 2>/dev/null; ls /var/lib/merlion")
     check("bodies" in left and "maild.conf" not in left and "/usr/sbin/maild" not in left, f"after the purge there are {left}")
     old.end()
-    well(operator)
-
-
-def node_lost(operator):
-    operator.machines["mail2"].end()
-    operator.buy("mail2")
-    operator.follow(recipe("Replace a failed node"))
     well(operator)
 
 
@@ -444,6 +420,11 @@ def balancer_added(operator):
     said = "".join(operator.do(m, command) for _, command in recipe("Add a load balancer later"))
     check("not in use until maild is restarted" in said, f"merlion-setup does not ask for a restart:\n{said}")
     check("directly" in subjects(m.address), "no mail is shown through the PROXY protocol")
+    balancer_start(operator.folder, m.feed("mailctl balancer config haproxy", ""))
+    eventually(lambda: "directly" in subjects(OWN, imaplib.IMAP4_SSL), "the printed HAProxy configuration does not work", 30)
+    said = m.feed("mailctl node add mail2 mail2.example.org:7450 && mailctl balancer config haproxy && mailctl node remove mail2 --yes", "")
+    check(said.count("out of date") == 2 and re.search(rf"setenv NODE. {NAMES['mail2']}", said) and "server mail4" not in said,
+          f"separate load balancers as the members change:\n{said}")
 
 
 def reinstalled_and_purged(m):
@@ -461,7 +442,7 @@ def network_make(folder):
     os.mkdir(folder)
     shell(f"mount -t tmpfs tmpfs {folder}", "mkdir -p /run/systemd/nspawn", "mount -t tmpfs tmpfs /run/systemd/nspawn", "ip link set lo up",
           "ip link add lan type bridge", f"ip addr add {OWN}/24 dev lan", "ip link set lan up")
-    return folder, Zone(OWN, {"mail.example.org": OWN, **{f"{name}.example.org": address for name, address in NAMES.items()}})
+    return folder, Zone(OWN, {"mail.example.org": SHARED, **{f"{name}.example.org": address for name, address in NAMES.items()}})
 
 
 def main(below, folder, much, *debs):
@@ -470,8 +451,14 @@ def main(below, folder, much, *debs):
     for name in ("mail1", "mail2", "mail3"):
         operator.buy(name)
     say("three machines run")
-    going_live = GoingLive(operator, zone, OWN)
-    first_cluster(operator, folder, zone)
+    going_live = GoingLive(operator, zone, SHARED, OWN)
+    operator.has_spam_filter = much == "page"
+    if operator.has_spam_filter:
+        operator.follow(recipe("First cluster"))
+        going_live.follow()
+        shared_address.power_off(operator, going_live.trust)
+        return
+    first_cluster(operator, zone)
     going_live.follow()
     probe(operator.machines["mail1"])
     going_live.undo()
@@ -480,17 +467,22 @@ def main(below, folder, much, *debs):
     undelete(operator)
     operator.follow(recipe("Rotate the cluster's keys"))
     well(operator)
+    shared_address.power_off(operator)
+    well(operator)
+    shared_address.cut_off(operator)
+    well(operator)
     if much == "all":
+        shared_address.faults_are_reported(operator)
         watchdog(operator)
         upgrade(operator, folder)
         move(operator)
-        node_lost(operator)
     majority_lost(operator)
     nightly_backup(operator)
     cluster_lost(operator)
     encrypted_backup_restored(operator)
     records_without_balancer(operator, zone)
     spam_filter.added_later(operator)
+    spam_filter.virus_filter_added(operator)
     tiebreaker(operator)
     balancer_added(operator)
     reinstalled_and_purged(operator.machines["mail1"])

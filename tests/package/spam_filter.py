@@ -1,4 +1,4 @@
-"""merlion-setup --spam-filter, with Debian's rspamd and Redis."""
+"""merlion-setup --spam-filter and --virus-filter, with Debian's rspamd, Redis and ClamAV."""
 import email.utils
 import imaplib
 import json
@@ -21,15 +21,19 @@ def wait_for(condition, text):
         time.sleep(0.2)
 
 
+def message(to, text):
+    head = {"From": f"bob@{REMOTE}", "To": to, "Subject": "Tomorrow", "Date": email.utils.formatdate(),
+            "Message-ID": email.utils.make_msgid(domain=REMOTE), "MIME-Version": "1.0", "Content-Type": "text/plain"}
+    return "".join(f"{name}: {value}\r\n" for name, value in head.items()) + f"\r\n{text}\r\n"
+
+
 def offer(machine, text):
     """The reply to a message from the remote server."""
-    head = {"From": f"bob@{REMOTE}", "To": f"ann@{DOMAIN}", "Subject": "Tomorrow", "Date": email.utils.formatdate(),
-            "Message-ID": email.utils.make_msgid(domain=REMOTE), "MIME-Version": "1.0", "Content-Type": "text/plain"}
     with smtplib.SMTP(machine.address, 25, local_hostname=REMOTE, timeout=60) as s:
         s.ehlo()
-        s.mail(head["From"])
-        s.rcpt(head["To"])
-        return s.data("".join(f"{name}: {value}\r\n" for name, value in head.items()) + f"\r\n{text}\r\n")
+        s.mail(f"bob@{REMOTE}")
+        s.rcpt(f"ann@{DOMAIN}")
+        return s.data(message(f"ann@{DOMAIN}", text))
 
 
 def unfiltered(machine):
@@ -83,6 +87,21 @@ def added_later(operator):
     learns(operator, [m])
     m.feed("systemctl kill --signal=KILL rspamd; systemctl stop rspamd", "")  # it would go on compiling its rules
     operator.say("--spam-filter on a running node: GTUBE is rejected, and Junk trains rspamd")
+
+
+def virus_filter_added(operator):
+    """With a local signature file, since the machine cannot reach ClamAV's mirror."""
+    m, virus = operator.machines["mail1"], "merlion-test-virus-7f3a"
+    m.feed("mkdir -p /var/lib/clamav && cat >/var/lib/clamav/local.ndb", f"Merlion-Test:0:*:{virus.encode().hex()}\n")
+    m.feed(f"sed -i /^rspamd/d {CONF}", "")
+    said = m.feed(f"merlion-setup --virus-filter && merlion-setup --virus-filter && systemctl restart maild && grep ^milter {CONF}", "")
+    check(said.count("systemctl restart maild") == 1 and said.endswith("\nmilter = inet:127.0.0.1:7359\n"), f"--virus-filter:\n{said}")
+    infected, clean = offer(m, virus), offer(m, PROSE)
+    check(infected[0] == 550 and b"Merlion-Test" in infected[1] and clean[0] == 250, f"ClamAV causes the replies {infected} and {clean}")
+    m.feed("systemctl kill --signal=KILL clamav-daemon", "")
+    wait_for(lambda: m.output("systemctl is-active merlion-clamav-milter") != ["active"], lambda: "the milter outlives clamd")
+    wait_for(lambda: offer(m, virus)[0] == 550, lambda: f"ClamAV does not return: {m.output('systemctl status merlion-clamav-milter')}")
+    operator.say("--virus-filter: an infected message is rejected, also after a crash of clamd")
 
 
 def without_mirror(machine):

@@ -20,6 +20,14 @@ echo 'deb [signed-by=/merlion/merlion.asc] file:/merlion bookworm main' >>source
 apt-get update; apt-get install -y {PREVIOUS}; apt-get install -y merlion
 sed -i s/bookworm/trixie/ sources.list; apt-get update; apt-get full-upgrade -y --download-only
 cd /; mkdir fetched; cp -a --parents /etc/apt/apt.conf.d/offline /var/lib/apt/lists /var/cache/apt/archives /fetched"""
+# In the commands of the previous release.
+FIRST_CLUSTER = [
+    ("mail1", "merlion-setup"),
+    *(step for name in ("mail2", "mail3") for step in (("mail1", f"mailctl member add {name} {name}.example.org:7450"),
+                                                       (name, f"merlion-setup --join --balancer {NETWORK} --host {name}.example.org"))),
+    *(("mail2", f"mailctl {words}") for words in ("domain add example.org", "user add ann@example.org",
+                                                  "settings set clients.server mail.example.org")),
+]
 
 
 def all_ok(m):
@@ -58,13 +66,13 @@ def main(folder):
     in_layer(base("bookworm"), fetcher, repository, FETCH)
     shutil.copytree(repository, fetcher / "upper/fetched/srv/merlion")
     network_leave()
-    folder, _ = network_make(folder)
+    folder, zone = network_make(folder)
+    zone.host_add("mail.example.org", OWN)
     operator = Owner(f"{fetcher}/upper/fetched:{base('bookworm')}", folder, [])
     for name in "mail1", "mail2", "mail3":
         operator.buy(name)
         operator.follow((name, command.replace("install merlion", f"install {PREVIOUS}")) for _, command in recipe("Package repository"))
-    operator.follow((name, command.replace("--inherit", f"--balancer {NETWORK}").replace("--attachment-search", ""))  # both are newer
-                    for name, command in recipe("First cluster") if not command.startswith("apt "))
+    operator.follow(FIRST_CLUSTER)
     balancer_start(folder)
     load = Load(OWN)
     load.verify()
