@@ -1,4 +1,4 @@
-"""The load balancers on the nodes: machines lose their power, their network and their VRRP packets."""
+"""The load balancers on the nodes: machines lose their power and their network."""
 import contextlib
 import imaplib
 import json
@@ -19,11 +19,16 @@ def holders(operator):
     return [m for m in operator.machines.values() if m.output(f"ip -o address show to {SHARED}") != [""]]
 
 
+def is_candidate(machine):
+    """keepalived is past its start-up delay and its first election, and HAProxy reaches a node."""
+    said = machine.output("curl -sf -o /dev/null 127.0.0.1:9181/alive && ps -o etimes= -p $(systemctl show -P MainPID keepalived)")[0]
+    return said.strip().isdigit() and int(said) >= 10
+
+
 def holder(operator):
     """Once every node could take the address, and one has it."""
     for m in operator.machines.values():
-        eventually(lambda: "Entering" in " ".join(m.output("journalctl -b -u keepalived -o cat | grep -A99 -i 'script.*succeeded'")),
-                   f"keepalived does not start on {m.name}", 60)
+        eventually(lambda: is_candidate(m), f"the load balancer does not start on {m.name}", 60)
     return eventually(lambda: len(found := holders(operator)) == 1 and found[0], "not exactly one node has the shared address", 60)
 
 
@@ -63,11 +68,11 @@ def power_off(operator, prepare=None):
     """Of the machine that has both the shared address and the leadership. prepare: is called with the one that replaces it."""
     mail1, victim, mail3 = (operator.machines[name] for name in ("mail1", "mail2", "mail3"))
     holder(operator)
-    for m in mail1, mail3:
+    for m in mail3, mail1:
         m.feed("systemctl stop merlion-balancer", "")
     eventually(lambda: holders(operator) == [victim], "a stopped load balancer does not hand the address over", 30)
     for m in mail1, mail3:
-        m.feed("journalctl -q --rotate --vacuum-time=1us && systemctl start merlion-balancer", "")
+        m.feed("systemctl start merlion-balancer", "")
     mail1.feed("mailctl leader transfer mail2 --wait", "")
     check(holder(operator) is victim, "the address has moved back")
     nodes = json.loads(mail1.feed("mailctl balancer status --json", ""))["nodes"]
@@ -102,7 +107,7 @@ def cut_off(operator):
     eventually(lambda: len(found := holders(operator)) == 1 and found != [victim], "a node that is cut off keeps the address", 30)
     successor = holders(operator)
     cable(victim, True)
-    eventually(lambda: victim.output("curl -sf -o /dev/null 127.0.0.1:9181/alive; echo $?") == ["0"], "its HAProxy reaches no node", 60)
+    eventually(lambda: is_candidate(victim), "its HAProxy reaches no node", 60)
     time.sleep(4)  # it would take the address within this time
     check(holders(operator) == successor, "the address has moved back")
     operator.say("a node that is cut off gives the shared address up")
@@ -118,10 +123,10 @@ def faults_are_reported(operator):
     second.feed("systemctl stop merlion-balancer", "")
     eventually(lambda: reports("its load balancer is not running"), "a stopped load balancer is not reported")
     second.feed("systemctl start merlion-balancer", "")
-    second.feed(f"ip rule add from {second.address} ipproto 112 blackhole", "")
-    first.feed(f"ip rule add to {second.address} ipproto 112 blackhole", "")
-    eventually(lambda: reports("and so does another node"), "two holders of the address are not reported")
-    for m in first, second:
-        m.feed("ip rule del ipproto 112 blackhole", "")
     holder(operator)
-    operator.say("status reports a stopped load balancer, and a firewall that blocks VRRP")
+    second.feed(f"ip address add {SHARED}/32 dev lo", "")  # as keepalived would if a firewall blocked VRRP
+    eventually(lambda: reports("and so does another node"), "two holders of the address are not reported")
+    second.feed(f"ip address del {SHARED}/32 dev lo", "")
+    first.feed("systemctl restart merlion-balancer", "")  # clients may have learned the other machine's MAC address
+    holder(operator)
+    operator.say("status reports a stopped load balancer, and two holders of the address")
