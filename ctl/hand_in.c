@@ -283,7 +283,7 @@ static void late_add(struct handing *x, size_t position)
 
 static void late_note(struct handing *x, const json_t *lacks)
 {
-    const size_t non_mail = x->run.box->is_groupware ? first_from(x->source, source_non_mail_get(x->source)) : 0;
+    const size_t non_mail = x->run.box->has_non_mail ? first_from(x->source, source_non_mail_get(x->source)) : 0;
     size_t i;
     json_t *uid;
     json_array_foreach(lacks, i, uid)
@@ -413,7 +413,8 @@ static int messages_hand_in(struct handing *x, const json_t *target)
     r->keeps = r->uidvalidity && !json_is_false(json_object_get(target, "keeps"));
     r->sends = !x->dry || json_get_bool(target, "compares");
     r->is_compared =
-        handing_option(x, "compare") && (r->sends || json_object_get(x->h->o->args, "accept") || r->box->is_groupware);
+        handing_option(x, "compare") && (r->sends || json_object_get(x->h->o->args, "accept") || r->box->is_groupware ||
+                                         (r->box->has_non_mail && json_get_bool(target, "mapped")));
     x->h->earlier += (json_int_t)known;
     x->late_n = 0;
     r->must_retry = !x->map_is_saved && r->uidvalidity && !r->keeps && s->is_incomplete && hand_in_is_imap(x->h->who);
@@ -430,7 +431,7 @@ static int messages_hand_in(struct handing *x, const json_t *target)
                              r->keeps ? "with a new UID, because an earlier run passed the old one"
                                       : "with a new UID, because the mailbox has its own numbering on this cluster");
     }
-    if (rc == 0 && r->box->is_groupware && !x->dry && x->h->skipped == skipped && x->h->waiting == waiting)
+    if (rc == 0 && r->box->has_non_mail && !x->dry && x->h->skipped == skipped && x->h->waiting == waiting)
         source_non_mail_set(s);
     return mailbox_end(x, rc, end, x->h->skipped > skipped || (is_unread(x) && (known < s->message_n || x->late_n)));
 }

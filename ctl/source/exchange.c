@@ -2,6 +2,7 @@
  * tasks like mail folders, under names in the mailbox's language. The source's thread. */
 #include "base/json.h"
 #include "ctl/source/imap_client.h"
+#include "ctl/source/special_use.h"
 #include "protocol/backend.h"
 #include "protocol/mime/text.h"
 
@@ -153,6 +154,9 @@ static int folder_judge(struct imap *im, struct source_mailbox *m, unsigned pres
         m->is_groupware |= present >> k & 1 && is_among(name, languages[k], RESERVED);
         is_suspect |= (!present || present >> k & 1) && is_among(top, languages[k], NAMES);
     }
+    /* Deleted appointments, contacts and tasks go to Deleted Items, and so do whole calendars. */
+    const bool is_trash = m->use == USE_TRASH || special_use_of(top) == USE_TRASH;
+    m->has_non_mail = m->is_groupware || (im->is_exchange && !is_suspect && is_trash);
     m->is_left_out |= m->is_groupware && !im->s.config.searches_groupware;
     return is_suspect && !m->is_left_out ? folder_probe(im, m, present ? 0 : 1, e) : 0;
 }

@@ -461,7 +461,7 @@ static int unreadable_skip(struct imap *im, const struct err_detail *reply, stru
         return rc;
     if (im->is_stand_in)
         cause = "Exchange sent a \"Retrieval failed\" notice instead: the next run tries again";
-    const bool is_non_mail = im->is_stand_in && im->box->is_groupware;
+    const bool is_non_mail = im->is_stand_in && im->box->has_non_mail;
     const bool is_gone = is_non_mail || (!im->is_stand_in && is_expunged(im));
     im->at = (size_t)(m - im->s.message) + 1;
     snprintf(why, sizeof why, "UID %u", m->uid);

@@ -23,8 +23,8 @@ struct source_mailbox {
     bool subscribed;
     bool was_selected; /* set by source_select */
     bool is_left_out;
-    bool
-        is_groupware; /* meant for appointments, contacts or tasks, which are reported as SOURCE_DELETED when they are read */
+    bool has_non_mail; /* besides mail, it lists items that are reported as SOURCE_DELETED when they are read */
+    bool is_groupware; /* meant for appointments, contacts or tasks */
     bool is_view;      /* it only repeats messages of other folders */
     bool is_remainder; /* it lists what no other folder has, so messages appear in it with old UIDs */
 };

@@ -48,9 +48,11 @@ def downloads(provider, user):
 
 
 def not_content(job, provider):
-    """An appointment blocks nothing, and a second pass downloads nothing. New mail among appointments is still found."""
+    """A deleted appointment blocks nothing, and a second pass downloads nothing. New mail among appointments is still found."""
     provider.account(job.user, non_mail=("Calendar", "Contacts", "Tasks", "Calendar/Team", "Calendar/Mixed"))
+    provider.add(job.user, provider.trash, failures=math.inf)
     provider.populate(job.user, 8)
+    provider.add(job.user, provider.trash, failures=math.inf)
     check(job.sync(provider)["state"] == "in-step", f"{job.row()}")
     before = downloads(provider, job.user)
     check(job.sync()["state"] == "in-step" and downloads(provider, job.user) == before, "an unchanged account is downloaded")
@@ -68,7 +70,7 @@ def consent(job, provider):
         shown = [entry["where"] for entry in listed["entries"] if not entry["accepted"]]
         check(len(shown) == len(wanted) and all(m.subject in str(shown) for m in wanted), f"{listed}")
         return listed["id"]
-    first = provider.add(job.user, provider.trash, failures=math.inf)  # may be mail or an appointment
+    first = provider.add(job.user, "INBOX", failures=math.inf)
     outdated = cutover_fails(first)
     second = provider.add(job.user, "Archive", oddity="refused")
     listed = cutover_fails(first, second)
