@@ -13,7 +13,7 @@ static const struct section {
 } sections[] = {
     {"Cluster",
      "status checklist cluster node leader balancer upgrade verify settings certificate alert uptime probe crash pair",
-     "status,node add,node replace,cluster restart,settings set,certificate list"},
+     "status,checklist,node add,node replace,cluster restart,settings set,certificate list"},
     {"Domains and users", "domain user alias share mailbox sieve room calendar contacts apply export",
      "domain add,domain dns,domain check,user add,user list,user passwd,user quota,user lock,alias add"},
     {"Logins and roles", "console role token session directory oidc", NULL},
