@@ -115,6 +115,7 @@ def long() -> list[Step]:
         *(Step(f"jepsen-like-full-{name}", jepsen(f"full-{name}", f"{options} --seed {seed}"), RELEASE, slots=2, network=True,
                disk=True) for name, options in JEPSEN_LONG.items()),
         Step("backup-mutants", "tests/unit/store/backup_mutants.py build/release", RELEASE, slots=1),
+        Step("soak", f"tests/soak/run --minutes 5 --seed {seed}", RELEASE, slots=2),
         Step("fault-explore", f"tests/fault/run --quick --build build/release --seed {seed}", RELEASE, slots=2),
         Step("sim-explore", f"tests/sim/run --first-seed {seed} --seeds 4000", ("sim",)),
         Step("fuzz-explore", f"{SANITIZERS} tests/fuzz/run --seconds 20", ("fuzz",)),
