@@ -200,11 +200,11 @@ static void run(struct store *s, const Merlion__Command *c, Merlion__Result *r)
 
 static void answer(struct store *s, const struct request_id *id, struct slice result)
 {
-    if (s->events.result && !s->failed)
+    if (s->events.result && !s->failed && !s->rollback)
         s->events.result(s->events.arg, *id, s->modseq, result);
 }
 
-static void execute(struct store *s, const Merlion__Command *c)
+static void execute(struct store *s, const Merlion__Command *c, bool is_refused)
 {
     struct request_id id = {c->id->node, c->id->boot, c->id->seq};
     struct slice stored;
@@ -226,7 +226,10 @@ static void execute(struct store *s, const Merlion__Command *c)
         break;
     }
     uint32_t audit_days = audit_command_begin(s, c);
-    run(s, c, &r);
+    if (is_refused)
+        op_refuse(&r, ERR_INVALID, "the command leads to a record that cannot be stored");
+    else
+        run(s, c, &r);
     audit_command_end(s, c, &r, audit_days);
     struct slice packed = result_pack(s, &r);
     batch_request_put(s, &id, c->id->answered, packed);
@@ -234,19 +237,19 @@ static void execute(struct store *s, const Merlion__Command *c)
 }
 
 /* Cached records are written after each command, so that a failure in writing them is this command's too. */
-static void execute_trial(struct store *s, uint32_t at, const Merlion__Command *c)
+static void execute_trial(struct store *s, uint32_t at, const Merlion__Command *c, bool is_refused)
 {
     size_t op = (size_t)c->op_case;
     s->trial->command.place = at;
     snprintf(s->trial->operation, sizeof s->trial->operation, "%s",
              known(s, op) ? ops[op].name + strlen("op_") : "unknown");
-    execute(s, c);
+    execute(s, c, is_refused);
     batch_caches_flush(s);
     queue_caches_flush(s);
 }
 
 /* One packed command, at place `at` of the entry. */
-static void apply_command(struct store *s, uint32_t at, struct slice packed)
+static void apply_command(struct store *s, uint32_t at, struct slice packed, bool is_refused)
 {
     ProtobufCAllocator allocator = {arena_allocate, arena_release, &s->command_arena};
     arena_reset(&s->command_arena);
@@ -261,9 +264,49 @@ static void apply_command(struct store *s, uint32_t at, struct slice packed)
     if (!c || !c->id || c->id->seq == 0)
         log_event(LOG_ERROR, "command skipped: malformed", LOG_U("index", s->index), LOG_U("place", at));
     else if (s->trial)
-        execute_trial(s, at, c);
+        execute_trial(s, at, c, is_refused);
     else
-        execute(s, c);
+        execute(s, c, is_refused);
+}
+
+struct applied {
+    uint64_t index, term;
+    uint32_t at;
+    bool is_refused;
+};
+
+/* LMDB has no cheap savepoint, so the batch begins again. The events that do not wait for its commit have been sent. */
+static void batch_repeat(struct store *s)
+{
+    const struct store_events events = s->events;
+    struct applied a;
+    batch_restart(s);
+    s->events.result = NULL;
+    s->events.body_referenced = NULL;
+    s->events.judged = NULL;
+    for (struct reader in = {.in = buf_slice(&s->applied)}; in.in.n > 0 && !s->failed;) {
+        memcpy(&a, read_exact(&in, sizeof a).p, sizeof a);
+        s->index = a.index;
+        s->term = a.term;
+        apply_command(s, a.at, read_bytes(&in, COMMAND_MAX), a.is_refused);
+    }
+    s->events = events;
+}
+
+/* Commands check their values first. If a check is missing and a key is impossible, all replicas find that at the same place. */
+static void apply_or_refuse(struct store *s, uint32_t at, struct slice packed)
+{
+    apply_command(s, at, packed, false);
+    const struct applied a = {s->index, s->term, at, s->rollback != NULL};
+    if (a.is_refused) {
+        log_event(LOG_ERROR, "command rolled back", LOG_S("table", s->rollback), LOG_U("index", a.index));
+        batch_repeat(s);
+        s->index = a.index;
+        s->term = a.term;
+        apply_command(s, at, packed, true);
+    }
+    buf_append(&s->applied, &a, sizeof a);
+    buf_put_bytes(&s->applied, packed);
 }
 
 struct walk {
@@ -275,7 +318,7 @@ static int walk_command(void *arg, struct slice command)
 {
     struct walk *w = arg;
     if (!skip_listed(w->s, w->at))
-        apply_command(w->s, w->at, command);
+        apply_or_refuse(w->s, w->at, command);
     w->at++;
     return w->s->failed;
 }

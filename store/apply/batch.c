@@ -62,15 +62,15 @@ void store_set_events(struct store *s, const struct store_events *e)
     s->events = *e;
 }
 
-int store_batch_begin(struct store *s)
+static void transaction_begin(struct store *s)
 {
-    ENSURE(!s->txn);
     int rc = mdb_txn_begin(s->env->env, NULL, 0, &s->txn);
+    s->failed = store_env_error(rc);
+    s->rollback = NULL;
     if (rc) {
         log_event(LOG_ERROR, "store transaction failed", LOG_S("why", mdb_strerror(rc)));
-        return store_env_error(rc);
+        return;
     }
-    s->failed = 0;
     struct slice v;
     struct position_record p = {0};
     s->st = (struct state_record){.next_account = 1, .next_mailbox = 1, .next_email = 1, .format = STORE_FORMAT_FIRST};
@@ -82,6 +82,13 @@ int store_batch_begin(struct store *s)
     s->term = p.term;
     s->digest = p.digest;
     modseq_offset_load(s);
+}
+
+int store_batch_begin(struct store *s)
+{
+    ENSURE(!s->txn);
+    buf_clear(&s->applied);
+    transaction_begin(s);
     int failed = s->failed;
     if (failed)
         store_batch_abort(s);
@@ -115,10 +122,17 @@ static void cursors_close(struct store *s)
 
 void store_batch_abort(struct store *s)
 {
-    ENSURE(s->txn);
+    ENSURE(s->txn || s->failed);
     cursors_close(s);
-    mdb_txn_abort(s->txn);
+    if (s->txn)
+        mdb_txn_abort(s->txn);
     batch_end(s);
+}
+
+void batch_restart(struct store *s)
+{
+    store_batch_abort(s);
+    transaction_begin(s);
 }
 
 static int hash_order(const void *a, const void *b)
@@ -197,6 +211,8 @@ int store_batch_commit(struct store *s)
     freed_settle(s);
     format_note(s);
     state_write(s);
+    if (s->rollback) /* outside any command */
+        batch_fail(s, ERR_INVALID, s->rollback, 0);
     if (atomic_load(&s->env->is_damaged)) /* a cursor stopped short, or a view met it */
         batch_fail(s, ERR_CORRUPT, "the state as read", 0);
     int rc = s->failed;

@@ -2,11 +2,14 @@
 #include "store/apply/probe.h"
 #include "store/apply/removal_state.h"
 #include "store/conditions.h"
+#include "store/tables/domain_schema.h"
+#include "store/tables/removal_schema.h"
 #include "store/apply/address_release.h"
 
 /* What the cluster knows of itself: settings, members, the active format. */
 
 enum { MEMBER_TEXT_MAX = 255, INVITATION_MAX = 255, SETTINGS_AT_ONCE_MAX = 1000 };
+enum { STORE_FORMAT_OWN_SETTINGS = 6 };
 
 /* Printable ASCII without spaces. */
 static bool setting_name_valid(struct slice name)
@@ -17,6 +20,15 @@ static bool setting_name_valid(struct slice name)
         if (name.p[i] <= ' ' || name.p[i] >= 0x7f)
             return false;
     return true;
+}
+
+/* Apply keeps the progress of its own work in these, and takes a value that does not fit the other records for corruption. */
+static bool is_written_by_apply(const struct store *s, struct slice name)
+{
+    return s->st.format >= STORE_FORMAT_OWN_SETTINGS &&
+           (slice_eq(name, RENAME_SETTING) || slice_eq(name, SWEEP_SETTING) ||
+            key_starts(name, SLICE_LITERAL(ALIASES_PREFIX)) || key_starts(name, SLICE_LITERAL(REMOVED_PREFIX)) ||
+            key_starts(name, SLICE_LITERAL(RETURNING_PREFIX)));
 }
 
 static bool is_as_expected(struct store *s, const Merlion__Setting *set)
@@ -37,7 +49,7 @@ static int settings_check(struct store *s, const Merlion__Settings *set, const c
     for (size_t i = 0; i < set->n_set; i++) {
         struct slice name = slice_str(set->set[i]->name);
         *why_r = "not a setting's name";
-        if (!setting_name_valid(name))
+        if (!setting_name_valid(name) || (set->set[i]->value.len && is_written_by_apply(s, name)))
             return ERR_INVALID;
         *why_r = "the setting's value is too long";
         if (set->set[i]->value.len > SETTING_VALUE_MAX)

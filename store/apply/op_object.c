@@ -144,7 +144,7 @@ static void submissions_trim(struct store *s, struct email_index *x)
     struct object_record r;
     uint64_t id = 0;
     while (
-        (x->r.objects[AT] > OBJECT_SUBMISSIONS_MAX || x->r.object_bytes[AT] > OBJECT_BYTES_MAX) &&
+        (x->r.objects[AT] > OBJECT_SUBMISSIONS_MAX || x->r.object_bytes[AT] > OBJECT_BYTES_MAX) && id < UINT64_MAX &&
         batch_seek(s, TABLE_EMAIL, KEY_EMAIL(&from, x->account, ROW_OBJECT, EMAIL_TYPE_SUBMISSION, id + 1), &key, &v) &&
         key_starts(key, prefix) && email_whole(s, record_object_read(v, &r))) {
         id = key_email_number(key, 1);

@@ -12,7 +12,7 @@
  * `next` says how far the other mailbox has been taken over, so nothing comes twice, however often the import is cut short
  * and run again. Flags and expunges follow those over there only while nobody else has changed the mailbox. */
 
-enum { ORIGIN_GAP = 1 << 20, UIDL_MAX = 200 };
+enum { ORIGIN_GAP = 1 << 20, UIDL_MAX = 200, STORE_FORMAT_ORIGIN_BOUND = 6 };
 static const uint32_t ORIGIN_UID_MAX = 0xf0000000; /* UIDs of its own are to follow */
 static const int64_t ORIGIN_EPOCH_S = 1577836800;
 
@@ -48,7 +48,9 @@ void origin_leave(struct store *s, struct mailbox *m)
     if (!origin_get(s, m, &o) || !o.keeps)
         return;
     int64_t seconds = s->st.time_ms / 1000 - ORIGIN_EPOCH_S;
-    if (keeps_uids(m, &o)) {
+    /* Only a mirror's page can have set a higher one, and the gap would make it overflow. */
+    bool has_room = m->r.uidnext <= ORIGIN_UID_MAX + 1 || s->st.format < STORE_FORMAT_ORIGIN_BOUND;
+    if (keeps_uids(m, &o) && has_room) {
         m->r.uidnext += ORIGIN_GAP;
         if (seconds > m->r.uidnext && seconds < ORIGIN_UID_MAX)
             m->r.uidnext = (uint32_t)seconds;

@@ -29,7 +29,7 @@ struct row {
     struct placed placed;
 };
 
-/* False: the batch has failed. */
+/* False: the batch has failed, or no row can have that key. */
 static bool row_init(struct store *s, enum table t, struct slice key, struct row *r)
 {
     MDB_cursor **cursor = &s->rows.cursor[place_of(t, key)];
@@ -37,7 +37,7 @@ static bool row_init(struct store *s, enum table t, struct slice key, struct row
         return false;
     r->cursor = *cursor;
     r->key = val_of(place_key(&r->placed, t, key));
-    return true;
+    return r->key.mv_size > 0;
 }
 
 static bool row_find(struct store *s, enum table t, struct slice key, MDB_cursor_op op, struct row *r)
@@ -96,10 +96,17 @@ static void page_count(struct batch_rows *rows, MDB_cursor *cursor)
     rows->touched[block / 8] |= bit;
 }
 
+static bool is_storable(struct store *s, enum table t, struct slice key)
+{
+    if (key.n > KEY_MAX && !s->failed)
+        s->rollback = table_name(t);
+    return key.n <= KEY_MAX;
+}
+
 static void row_write(struct store *s, enum table t, struct slice key, struct slice value, bool may_replace)
 {
     struct row r;
-    if (!row_init(s, t, key, &r))
+    if (!is_storable(s, t, key) || !row_init(s, t, key, &r))
         return;
     r.value = val_of(value);
     int rc = mdb_cursor_put(r.cursor, &r.key, &r.value, MDB_NOOVERWRITE);
@@ -130,7 +137,7 @@ void batch_insert(struct store *s, enum table t, struct slice key, struct slice 
 void batch_del(struct store *s, enum table t, struct slice key)
 {
     struct row r;
-    if (!succeeded(s, t, row_find(s, t, key, MDB_SET, &r) ? 0 : MDB_NOTFOUND))
+    if (!is_storable(s, t, key) || !succeeded(s, t, row_find(s, t, key, MDB_SET, &r) ? 0 : MDB_NOTFOUND))
         return;
     digest_sub(s, t, key, slice_of(r.value));
     if (succeeded(s, t, mdb_cursor_del(r.cursor, 0)))

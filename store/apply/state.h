@@ -99,6 +99,8 @@ struct store {
     /* one batch */
     MDB_txn *txn; /* NULL: none */
     int failed;
+    const char *rollback; /* the table for which the command under way has an impossible key; NULL: none */
+    struct buf applied;   /* the commands so far, to roll that one back (apply.c) */
     struct table_cursor cursor[TABLE_N];
     struct batch_rows rows;
     unsigned commands, unfinished; /* all so far, and the steps among them that another one will follow */
@@ -146,6 +148,8 @@ void batch_rows_close(struct batch_rows *rows);
 
 /* ---- batch.c ---- */
 void batch_fail(struct store *s, int code, const char *what, int mdb_rc);
+/* Undoes all changes of the batch, and its failure. It is still open afterwards, but may have failed again. */
+void batch_restart(struct store *s);
 /* One shared cursor a table: nested walks over one table are not possible. */
 struct table_cursor *batch_cursor(struct store *s, enum table t); /* NULL: the batch has failed */
 bool batch_seek(struct store *s, enum table t, struct slice key, struct slice *key_r, struct slice *value_r);

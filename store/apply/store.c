@@ -137,6 +137,7 @@ void store_close(struct store **sp)
     buf_close(&s->sum_scratch);
     buf_close(&s->value);
     buf_close(&s->result);
+    buf_close(&s->applied);
     tracker_free(&s->tracker);
     mem_free(s->freed);
     pthread_mutex_destroy(&s->lock);

@@ -9,6 +9,7 @@ static const struct field head_fields[] = {
     U64(struct audit_head, pruned_ms), U64(struct audit_head, earlier_next), U32(struct audit_head, earlier_days),
     U32(struct audit_head, minor_day), U32(struct audit_head, minor_bytes),  FIELDS_END};
 
+enum { OUTCOME_MAX = 2 * COMMAND_MAX }; /* a refusal may quote its command, and is not cut */
 #define TEXT(member) BYTES(struct audit_record, member, AUDIT_TEXT_MAX)
 static const struct field record_fields[] = {U64(struct audit_record, id),
                                              U64(struct audit_record, time_ms),
@@ -17,7 +18,7 @@ static const struct field record_fields[] = {U64(struct audit_record, id),
                                              TEXT(who),
                                              TEXT(client),
                                              TEXT(command),
-                                             TEXT(outcome),
+                                             BYTES(struct audit_record, outcome, OUTCOME_MAX),
                                              TEXT(detail),
                                              TEXT(domains),
                                              TEXT(keys),

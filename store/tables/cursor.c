@@ -66,7 +66,7 @@ bool cursor_before(struct table_cursor *c, struct slice key, struct slice *key_r
 {
     struct placed p;
     MDB_val k = val_of(place_key(&p, c->table, key)), value;
-    if (!c->mdb)
+    if (!c->mdb || k.mv_size == 0)
         return false;
     int rc = mdb_cursor_get(c->mdb, &k, &value, MDB_SET_RANGE);
     return cursor_get(c, &k, key_r, value_r, rc == MDB_NOTFOUND ? MDB_LAST : MDB_PREV);

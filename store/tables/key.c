@@ -1,6 +1,6 @@
 #include "store/tables/schema.h"
 
-#include "base/err.h"
+#include "store/tables/place.h"
 #include "store/tables/text.h"
 
 static const char *const names[TABLE_N] = {
@@ -98,7 +98,8 @@ struct slice key_pair(struct key *k, uint64_t a, uint64_t b)
 struct slice key_address(struct key *k, struct slice address)
 {
     size_t at = slice_find(address, '@');
-    ENSURE(at < address.n && address.n < KEY_MAX);
+    if (at == address.n || address.n >= KEY_MAX)
+        return KEY_IMPOSSIBLE;
     size_t domain_n = address.n - at - 1;
     memcpy(k->b, address.p + at + 1, domain_n);
     k->b[domain_n] = 0;

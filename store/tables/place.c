@@ -3,6 +3,7 @@
 #include "base/err.h"
 
 enum { ID = 8 };
+const uint8_t key_too_long[KEY_MAX + 1];
 
 static const char *const tree_names[TREE_N] = {[TREE_MAIL] = "mailboxes", [TREE_REST] = "rest"};
 
@@ -41,7 +42,9 @@ static uint8_t leader(enum table t)
 struct slice place_key(struct placed *p, enum table t, struct slice key)
 {
     size_t n = 0, id = places[t].place ? ID : 0;
-    ENSURE(key.n >= id && key.n <= KEY_MAX);
+    ENSURE(key.n >= id);
+    if (key.n > KEY_MAX)
+        return slice_make(p->b, 0);
     if (places[t].tree != TREE_MAIL)
         p->b[n++] = leader(t);
     if (id) {

@@ -23,8 +23,11 @@ struct placed {
 };
 enum tree place_tree(enum table t);
 /* The key of a record, or where a search for one begins, as LMDB has it; points into p. The id of a table that lies with
- * others must be there. */
+ * others must be there. Empty if the key is too long: LMDB finds nothing under that. */
 struct slice place_key(struct placed *p, enum table t, struct slice key);
+/* The key of a name that fits none. A read with it finds nothing, and a write refuses its command (store/apply/apply.c). */
+#define KEY_IMPOSSIBLE slice_make(key_too_long, KEY_MAX + 1)
+extern const uint8_t key_too_long[KEY_MAX + 1];
 /* The way back; false: no table has such a key. The key points into `placed` or k. */
 bool place_read(enum tree tree, struct slice placed, enum table *t_r, struct key *k, struct slice *key_r);
 

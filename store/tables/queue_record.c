@@ -1,6 +1,7 @@
 #include "store/tables/queue_schema.h"
 
 #include "store/tables/fields.h"
+#include "store/tables/place.h"
 
 /* ---- keys ---- */
 
@@ -24,7 +25,8 @@ struct slice key_queue_attempt(struct key *k, uint64_t item, uint32_t leg, uint3
 
 struct slice key_queue_due_prefix(struct key *k, struct slice destination)
 {
-    ENSURE(destination.n > 0 && destination.n <= QUEUE_DESTINATION_MAX);
+    if (destination.n == 0 || destination.n > QUEUE_DESTINATION_MAX)
+        return KEY_IMPOSSIBLE;
     memcpy(k->b, destination.p, destination.n);
     k->b[destination.n] = 0;
     return slice_make(k->b, destination.n + 1);
@@ -33,6 +35,8 @@ struct slice key_queue_due_prefix(struct key *k, struct slice destination)
 struct slice key_queue_due(struct key *k, struct slice destination, int64_t due_ms, uint64_t item, uint32_t leg)
 {
     struct slice prefix = key_queue_due_prefix(k, destination);
+    if (prefix.n > KEY_MAX)
+        return prefix;
     put_be64(k->b + prefix.n, (uint64_t)due_ms);
     put_be64(k->b + prefix.n + 8, item);
     put_be32(k->b + prefix.n + 16, leg);
@@ -62,7 +66,8 @@ struct slice key_queue_lease(struct key *k, uint64_t node, uint64_t boot, uint64
 
 struct slice key_queue_next(struct key *k, int64_t due_ms, struct slice destination)
 {
-    ENSURE(destination.n <= KEY_MAX - 8);
+    if (destination.n > KEY_MAX - 8)
+        return KEY_IMPOSSIBLE;
     put_be64(k->b, (uint64_t)due_ms);
     if (destination.n)
         memcpy(k->b + 8, destination.p, destination.n);

@@ -6,7 +6,7 @@
 #include "store/sieve.h"
 #include "tests/fuzz/fuzz_store.h"
 
-enum { ENTRIES_MAX = 24, REPEATED_MAX = 3 };
+enum { ENTRIES_MAX = 24, REPEATED_MAX = 3, LARGE_BYTES = 256 * 1024, LARGE_ONE_IN = 24 };
 
 static const int64_t start_ms = 1700000000000;
 
@@ -15,6 +15,9 @@ struct maker {
     struct slice in; /* steers the choices, octet by octet, until it is used up */
     struct arena arena;
     unsigned sieve_depth; /* of the SieveEffects under construction */
+    size_t large_left;    /* bytes that long strings and lists may still take */
+    unsigned depth;       /* of the message under construction */
+    bool is_in_list;      /* in a long one */
 };
 
 static uint32_t choose(struct maker *m, uint32_t below)
@@ -26,14 +29,49 @@ static uint32_t choose(struct maker *m, uint32_t below)
     return c % below;
 }
 
+/* Mostly 0. Otherwise a length at or beside a limit of the store, of which each unit takes `weight` bytes of the input's share. */
+static size_t large_size(struct maker *m, size_t weight)
+{
+    static const size_t limits[] = {20, 64, 100, 189, 246, 254, 400, 502, 510, 512, 1000, 1024, 20000, 65536};
+    if (m->is_in_list || choose(m, LARGE_ONE_IN) != 1)
+        return 0;
+    size_t n = limits[choose(m, sizeof limits / sizeof *limits)] + choose(m, 4) - 1;
+    if (n * weight > m->large_left)
+        return 0;
+    m->large_left -= n * weight;
+    return n;
+}
+
+/* A word, an address, a domain or a mailbox name of n bytes, which has no other fault than its length. */
+static char *long_name_make(struct maker *m, size_t n)
+{
+    static const struct {
+        const char *head, *tail;
+        char separator;
+    } shapes[] = {{"", "", 'l'},          {"", "@x.test", 'l'}, {"u@", ".test", '.'}, {"", ".test", '.'},
+                  {"u+", "@x.test", 'l'}, {"a/", "", '/'},      {"/shared/", "", 'l'}};
+    uint32_t shape = choose(m, sizeof shapes / sizeof *shapes);
+    char *name = arena_alloc(&m->arena, n + 1);
+    for (size_t i = 0; i < n; i++)
+        name[i] = i % 50 == 49 ? shapes[shape].separator : 'l';
+    memcpy(name, shapes[shape].head, strlen(shapes[shape].head));
+    memcpy(name + n - strlen(shapes[shape].tail), shapes[shape].tail, strlen(shapes[shape].tail) + 1);
+    return name;
+}
+
 /* Few names and numbers, so that commands meet. */
 static char *name_make(struct maker *m, const char *field)
 {
     static const char *const names[] = {"INBOX",    "a",          "a/b",     "a/c",  "d",        "u@x.test", "v@x.test",
                                         "x.test",   "y.test",     "$Junk",   "key",  "w@y.test", "",         "inbox",
                                         "\xc3\xa9", "u+d@x.test", "@x.test", "a//b", "\xff",     "INBOX/s"};
-    if (strcmp(field, "destination") == 0 && choose(m, 8))
-        return arena_str(&m->arena, slice_str(names[6 + choose(m, 2)]));
+    size_t n = large_size(m, 1);
+    if (n)
+        return long_name_make(m, n);
+    if (strstr("destination domain", field) && choose(m, 8))
+        return arena_str(&m->arena, slice_str(names[7 + choose(m, 2)]));
+    if (strstr("address members", field) && choose(m, 2))
+        return arena_str(&m->arena, slice_str(names[5 + choose(m, 2)]));
     return arena_str(&m->arena, slice_str(names[choose(m, sizeof(names) / sizeof(names[0]))]));
 }
 
@@ -61,8 +99,12 @@ static uint64_t number_make(struct maker *m, const char *name)
     for (size_t i = 0; i < sizeof steered / sizeof steered[0]; i++)
         if (strcmp(name, steered[i].name) == 0 && choose(m, 8))
             return steered[i].first + choose(m, steered[i].n);
+    static const uint64_t extremes[] = {INT32_MAX, 0xf0000000, UINT32_MAX, UINT64_C(1) << 40, INT64_MAX, UINT64_MAX};
     uint32_t roll = choose(m, 20);
-    return roll < 14 ? roll : roll < 18 ? (uint64_t)roll << 7 : roll == 18 ? UINT32_MAX : UINT64_MAX;
+    if (roll < 17)
+        return roll < 14 ? roll : (uint64_t)roll << 7;
+    uint64_t extreme = extremes[choose(m, sizeof extremes / sizeof *extremes)];
+    return extreme + choose(m, 3) - 1;
 }
 
 static void message_fill(struct maker *m, ProtobufCMessage *message);
@@ -84,18 +126,23 @@ static ProtobufCMessage *message_make(struct maker *m, const ProtobufCMessageDes
 {
     ProtobufCMessage *message = arena_alloc(&m->arena, d->sizeof_message);
     protobuf_c_message_init(d, message);
+    m->depth++;
     m->sieve_depth += d == &merlion__sieve_effects__descriptor;
     if (d == &merlion__attribute_owner__descriptor && choose(m, 8))
         owner_fill(m, (Merlion__AttributeOwner *)message);
     else
         message_fill(m, message);
+    m->depth--;
     m->sieve_depth -= d == &merlion__sieve_effects__descriptor;
     return message;
 }
 
 static ProtobufCBinaryData bytes_make(struct maker *m, const ProtobufCFieldDescriptor *f)
 {
-    size_t n = strcmp(f->name, "hash") == 0 && choose(m, 16) ? BODY_HASH_SIZE : choose(m, 9);
+    size_t n = large_size(m, 1);
+    if (n)
+        return (ProtobufCBinaryData){n, (uint8_t *)long_name_make(m, n)};
+    n = strstr("hash blob", f->name) && choose(m, 16) ? BODY_HASH_SIZE : choose(m, 9);
     if (strcmp(f->name, "key") == 0 && choose(m, 16))
         n = SIEVE_KEY_SIZE;
     uint8_t *p = arena_alloc(&m->arena, n + 1);
@@ -157,11 +204,31 @@ static size_t size_of(const ProtobufCFieldDescriptor *f)
 /* Sieve effects contain deliveries, so they must be rare and shallow. These mostly lack what would refuse the command. */
 static bool is_left_out(struct maker *m, const char *name)
 {
+    if (m->depth == 0 && strstr("actor guard object term schedule", name))
+        return choose(m, 8) != 0;
+    if (m->is_in_list && strstr("journal notices sieve", name))
+        return true;
+    if (strstr("journal submitted warns", name) && choose(m, 4) != 0)
+        return true;
     if (strcmp(name, "attributes") == 0) /* a bad one would refuse the domain, user or alias */
         return choose(m, 4) != 0;
     if (strcmp(name, "sieve") == 0 || strcmp(name, "sieve_bodies") == 0)
         return m->sieve_depth > 1 || choose(m, 4) != 0;
     return m->sieve_depth > 0 && strstr("journal fingerprint submitter warns body", name) && choose(m, 16) != 0;
+}
+
+/* A long list repeats its first values, because one bad value among many would refuse the command. */
+static void values_make(struct maker *m, const ProtobufCFieldDescriptor *f, uint8_t *values, size_t n)
+{
+    const bool was_in_list = m->is_in_list;
+    const size_t different = n > REPEATED_MAX ? 1 + choose(m, 2) : n;
+    m->is_in_list |= n > REPEATED_MAX;
+    for (size_t i = 0; i < n; i++)
+        if (i < different)
+            value_make(m, f, values + i * size_of(f));
+        else
+            memcpy(values + i * size_of(f), values + (i - different) * size_of(f), size_of(f));
+    m->is_in_list = was_in_list;
 }
 
 static void message_fill(struct maker *m, ProtobufCMessage *message)
@@ -173,16 +240,27 @@ static void message_fill(struct maker *m, ProtobufCMessage *message)
         if ((f->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) || is_left_out(m, f->name)) {
             continue;
         } else if (f->label == PROTOBUF_C_LABEL_REPEATED) {
-            size_t n = choose(m, REPEATED_MAX + 1);
+            size_t large = large_size(m, f->type == PROTOBUF_C_TYPE_MESSAGE ? 200 : 10);
+            size_t n = large ? large : choose(m, REPEATED_MAX + 1);
             uint8_t *values = arena_alloc(&m->arena, n * size_of(f) + 1);
-            for (size_t j = 0; j < n; j++)
-                value_make(m, f, values + j * size_of(f));
+            values_make(m, f, values, n);
             *(size_t *)(void *)((uint8_t *)message + f->quantifier_offset) = n;
             *(void **)(void *)at = values;
         } else if (f->type != PROTOBUF_C_TYPE_MESSAGE || choose(m, 16) != 0) {
             value_make(m, f, at);
         }
     }
+}
+
+/* A node proposes no larger one. */
+static void command_add(struct buf *entry, const Merlion__Command *c)
+{
+    size_t n = merlion__command__get_packed_size(c);
+    if (n > COMMAND_MAX)
+        return;
+    uint8_t *packed = mem_alloc(n);
+    entry_add(entry, slice_make(packed, merlion__command__pack(c, packed)));
+    mem_free(packed);
 }
 
 /* A command with one operation chosen; ids and times mostly rise. */
@@ -207,17 +285,32 @@ static void command_make(struct maker *m, uint32_t seq, struct buf *entry)
         c.id->boot = 1;
         c.id->seq = seq;
     }
-    if (choose(m, 8))
-        c.time_ms = start_ms + seq;
-    uint8_t *packed = arena_alloc(&m->arena, merlion__command__get_packed_size(&c) + 1);
-    entry_add(entry, slice_make(packed, merlion__command__pack(&c, packed)));
+    /* The time is that of a node's clock, whatever the command's source. */
+    c.time_ms = choose(m, 8) ? start_ms + seq : c.time_ms % (2 * start_ms);
+    command_add(entry, &c);
+}
+
+/* Years later, Upkeep reads and removes what has expired. */
+static void epilogue(struct buf *entry, uint64_t steps)
+{
+    Merlion__RequestId id = MERLION__REQUEST_ID__INIT;
+    Merlion__Upkeep upkeep = MERLION__UPKEEP__INIT;
+    Merlion__Command c = MERLION__COMMAND__INIT;
+    id.node = 8;
+    c.id = &id;
+    c.time_ms = 3 * start_ms;
+    c.op_case = MERLION__COMMAND__OP_UPKEEP;
+    c.upkeep = &upkeep;
+    entry_begin(entry);
+    for (id.seq = 1; id.seq <= steps; id.seq++)
+        command_add(entry, &c);
+    entry_end(entry);
 }
 
 /* What every log begins with, so that random commands find something to work on. */
-static void prologue(struct buf *entry)
+static void prologue(struct buf *entry, uint32_t format)
 {
     static const char *const users[] = {"u@x.test", "v@x.test"};
-    uint8_t packed[512];
     Merlion__RequestId id = MERLION__REQUEST_ID__INIT;
     Merlion__DomainAdd domain = MERLION__DOMAIN_ADD__INIT;
     Merlion__Command c = MERLION__COMMAND__INIT;
@@ -230,7 +323,7 @@ static void prologue(struct buf *entry)
     c.op_case = MERLION__COMMAND__OP_DOMAIN_ADD;
     c.domain_add = &domain;
     entry_begin(entry);
-    entry_add(entry, slice_make(packed, merlion__command__pack(&c, packed)));
+    command_add(entry, &c);
     for (size_t i = 0; i < 2; i++) {
         Merlion__UserAdd user = MERLION__USER_ADD__INIT;
         user.address = (char *)(uintptr_t)users[i];
@@ -238,8 +331,21 @@ static void prologue(struct buf *entry)
         c.op_case = MERLION__COMMAND__OP_USER_ADD;
         c.user_add = &user;
         id.seq++;
-        entry_add(entry, slice_make(packed, merlion__command__pack(&c, packed)));
+        command_add(entry, &c);
     }
+    Merlion__MemberSet member = MERLION__MEMBER_SET__INIT;
+    member.id = 9;
+    member.format_max = format;
+    c.op_case = MERLION__COMMAND__OP_MEMBER_SET;
+    c.member_set = &member;
+    id.seq++;
+    command_add(entry, &c);
+    Merlion__EmailIndex index = MERLION__EMAIL_INDEX__INIT;
+    index.account = 1;
+    c.op_case = MERLION__COMMAND__OP_EMAIL_INDEX;
+    c.email_index = &index;
+    id.seq++;
+    command_add(entry, &c);
     entry_end(entry);
 }
 
@@ -298,11 +404,11 @@ static struct sum128 replay(struct buf *log, size_t n, size_t batch, struct buf 
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 {
-    struct maker m = {.in = slice_make(data, n)};
-    struct buf log[ENTRIES_MAX + 1] = {0}, one = {0}, other = {0};
+    struct maker m = {.in = slice_make(data, n), .large_left = LARGE_BYTES};
+    struct buf log[ENTRIES_MAX + 2] = {0}, one = {0}, other = {0};
     log_set_level(getenv("FUZZ_VERBOSE") ? LOG_DEBUG : LOG_ERROR + 1);
     m.dice = fuzz_dice_take(&m.in);
-    prologue(&log[0]);
+    prologue(&log[0], store_format_newest - (choose(&m, 2) ? 0 : choose(&m, store_format_newest)));
     size_t entries = 1;
     for (uint32_t seq = 1; entries <= ENTRIES_MAX && (m.in.n > 0 || entries == 1); entries++) {
         entry_begin(&log[entries]);
@@ -310,6 +416,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
             command_make(&m, seq++, &log[entries]);
         entry_end(&log[entries]);
     }
+    epilogue(&log[entries++], 8);
     struct sum128 a = replay(log, entries, 1, &one);
     struct sum128 b = replay(log, entries, 1 + fuzz_roll(&m.dice, ENTRIES_MAX), &other);
     ENSURE(a.lo == b.lo && a.hi == b.hi);

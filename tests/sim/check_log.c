@@ -81,6 +81,8 @@ static void run_new(struct walk *w, const Merlion__Command *c, const struct mode
         model_audit_run(c, r);
     if (c->term && fence_check(c, r))
         return;
+    if (command_is_unstorable(c) && r->status != ERR_INVALID)
+        sim_fail(&sim_counts.other, "a command that cannot be stored is answered with %s", err_name(r->status));
     if (plan.probe && model_probe_run(c, r))
         return;
     if (!too_late(c))

@@ -740,6 +740,10 @@ void client_act(struct client *c)
         upkeep(c);
         return;
     }
+    if (plan.probe && sim_chance(100000)) { /* most of these are rolled back: script_poison.c */
+        setting(c);
+        return;
+    }
     if (plan.hosted && model.account_n > 0 && sim_chance(HOSTED_PPM)) {
         client_hosted(c);
         return;

@@ -30,6 +30,7 @@ MUTANTS = {
                                  "(c->id == DAV_ID_INBOX)\n        return;")],
     "meeting-record-before-finalize": [("store/apply/dav_check.c", "format >= STORE_FORMAT_MEETINGS", "format >= STORE_FORMAT_DAV")],
     "directory-misses-lock": [("store/apply/op_account.c", "state = state;\n    user_change_log(s, a);", "state = state;")],
+    "rollback-loses-earlier-commands": [("store/apply/apply.c", "in.in.n > 0 && !s->failed", "in.in.n > 0 && s->failed")],
     "probe-inbox-grows": [("store/apply/probe.c", "    batch_messages_expunge(s, inbox, &list, false);\n", "")],
     "delayed-mail-outlasts-account": [("store/account/scheduled.c", "queue_item_cancel(s, &item);", "continue;")],
     "delayed-mail-of-others-canceled": [("store/account/scheduled.c", " && item.account == account", "")],

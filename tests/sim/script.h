@@ -193,6 +193,7 @@ void round_trips_check(void); /* while no fault is under way */
 /* ---- script_poison.c ---- */
 void fault_poison(void);
 bool command_is_poison(const Merlion__Command *c);
+bool command_is_unstorable(const Merlion__Command *c);
 /* Before a node starts: skips the command at which it exited, if any. */
 int poison_skip(const char *dir, const struct store_options *o, struct err_detail *e);
 

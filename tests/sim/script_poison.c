@@ -1,5 +1,5 @@
 /* A command that fails in apply on every node, and the operator's way out: each node that exits there gets the command on its
- * skip list before it starts again, as maild skip does it. */
+ * skip list before it starts again, as maild skip does it. Also a command that every node must roll back and refuse. */
 #include "store/apply/state.h"
 #include "tests/sim/script.h"
 
@@ -14,10 +14,29 @@ bool command_is_poison(const Merlion__Command *c)
     return c->op_case == MERLION__COMMAND__OP_SETTINGS && strcmp(c->settings->set[0]->name, poison) == 0;
 }
 
+bool command_is_unstorable(const Merlion__Command *c)
+{
+    return plan.probe && c->op_case == MERLION__COMMAND__OP_SETTINGS &&
+           strcmp(c->settings->set[0]->name, "sim.1") >= 0 && strcmp(c->settings->set[0]->name, "sim.3") <= 0;
+}
+
+/* As a command would whose check is missing: it writes one row, and then one whose key is too long. */
+static void unstorable_run(struct store *s)
+{
+    struct key k;
+    struct slice value;
+    if (batch_setting(s, "sim.unstorable", &value))
+        sim_fail(&sim_counts.other, "a command that was rolled back has left a row");
+    batch_put(s, TABLE_SETTING, SLICE_LITERAL("sim.unstorable"), SLICE_LITERAL("\1\1\0\0\0x"));
+    batch_put(s, TABLE_ADDRESS, key_address(&k, SLICE_LITERAL("no address")), SLICE_LITERAL(""));
+}
+
 op_function __real_op_settings, __wrap_op_settings;
 void __wrap_op_settings(struct store *s, const Merlion__Command *c, Merlion__Result *r)
 {
     __real_op_settings(s, c, r);
+    if (command_is_unstorable(c))
+        unstorable_run(s);
     if (!command_is_poison(c) || s->failed)
         return;
     unsigned host = sim_host_index(sim_host_now());

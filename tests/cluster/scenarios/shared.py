@@ -82,6 +82,8 @@ def run(t):
     cluster.add_users(3)
     ann, bob = Imap(nodes[1], ANN), Imap(nodes[2], BOB)
     check(not any(n.startswith("Shared") for n in names(ann)), "something is shared")
+    refused = nodes[0].ctl("share", "add", TEAM, "x" * 30_000, ok=False)
+    check(refused.returncode == 3 and "too long" in refused.stderr, f"a very long member: {refused.stderr[:200]}")
     nodes[0].ctl("share", "add", TEAM, ANN, BOB, "--send-as")
     check(INBOX in names(ann) and SENT in names(bob), f"what members see: {names(ann)}")
     work(t, nodes, ann, bob)

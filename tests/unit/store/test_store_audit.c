@@ -120,6 +120,31 @@ static void a_command_is_recorded_once_with_its_outcome(void **state)
     fx_close(&f);
 }
 
+/* Pruning took such a record for corruption, and so stopped every node. */
+static void a_refusal_that_quotes_a_long_value_stays_readable(void **state)
+{
+    static char member[2 * AUDIT_TEXT_MAX];
+    struct fx f;
+    (void)state;
+    log_open(&f, STORE_FORMAT_AUDIT);
+    assert_int_equal(fx_domain(&f, "x.org", NULL), 0);
+    assert_true(fx_user(&f, "a@x.org", 0));
+    memset(member, 'x', sizeof member - 1);
+    Merlion__AuditEvent e = event(&f, 1, "share add");
+    Merlion__Share m = MERLION__SHARE__INIT;
+    m.address = text("a@x.org");
+    m.members = (char *[]){member};
+    m.n_members = 1;
+    m.rights = STORE_RIGHT_LOOKUP;
+    COMMAND(c, share, SHARE, m);
+    c.audit = &e;
+    assert_int_equal(fx_run(&f, &c), ERR_NOTFOUND);
+    expect_range(&f, 1, 2);
+    days_pass(&f, AUDIT_DAYS_DEFAULT);
+    expect_range(&f, 2, 2);
+    fx_close(&f);
+}
+
 static void pruning_takes_steps_and_leaves_a_chain(void **state)
 {
     struct fx f;
@@ -222,6 +247,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(nothing_before_its_format),
         cmocka_unit_test(a_command_is_recorded_once_with_its_outcome),
+        cmocka_unit_test(a_refusal_that_quotes_a_long_value_stays_readable),
         cmocka_unit_test(pruning_takes_steps_and_leaves_a_chain),
         cmocka_unit_test(a_shorter_period_does_not_reach_back),
         cmocka_unit_test(minor_records_have_a_daily_limit),
