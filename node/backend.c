@@ -374,6 +374,7 @@ static const struct backend_mailbox_ops mailbox_ops = {
     .view_open = backend_view_open,
     .body_get = backend_body_get,
     .compute = backend_compute,
+    .parse = backend_parse,
     .memory_begin = backend_memory_begin,
     .memory_take = backend_memory_take,
     .memory_end = backend_memory_end,

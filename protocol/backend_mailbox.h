@@ -169,6 +169,15 @@ struct backend_compute {
     void *arg;
 };
 
+/* Makes the preview of a stored message in a parser process; the arguments are its summary. ERR_DENIED: the message is blocked, or makes
+ * that process fail. Other errors are not the message's fault. Both buffers are the session's. */
+struct backend_parse {
+    struct backend_op op;
+    struct body_hash hash;
+    uint64_t size; /* of the message */
+    struct buf arguments, result;
+};
+
 /* Tells when a mailbox changed (new mail, flags, expunge, deletion), through whichever node. Not an operation: may be called
  * any number of times until unwatched; changes may be folded; those before the call of `watch` are not told. From the loop, never from inside another call. */
 struct backend_watch {
@@ -214,6 +223,7 @@ struct backend_mailbox_ops {
     struct backend_view *(*view_open)(struct backend *b, uint64_t account);
     void (*body_get)(struct backend *b, struct backend_body *op);
     void (*compute)(struct backend *b, struct backend_compute *op);
+    void (*parse)(struct backend *b, struct backend_parse *op); /* NULL: there is no parser process */
     /* Memory that a command needs with the number of messages: there is so much for all together, and who holds most gives
      * way. take: any thread, one at a time. False: there is none left for him, or it is wanted by others: let go of all.
      * `revoked` says the latter to who takes no more: on the session's thread, from its loop, once at most, never after end. */

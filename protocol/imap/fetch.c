@@ -2,6 +2,7 @@
  * piece of a few messages asked for ahead. What has to be made from a body first is made on the pool, unless it is little. */
 #include "protocol/body.h"
 #include "protocol/imap/fetch_seen.h"
+#include "protocol/imap/push.h"
 #include "protocol/imap/resync.h"
 #include "protocol/mime/opaque.h"
 #include "protocol/mime/text.h"
@@ -48,7 +49,8 @@ struct fetch_run {
     bool spaced; /* something is there already: a space comes before the next item */
     struct section section;
     struct backend_compute compute; /* makes it */
-    bool making, started, in_literal;
+    struct backend_parse parse;     /* or this does */
+    bool making, parsed, started, in_literal;
     int unreadable;      /* why the section cannot be sent now */
     struct bytes *marks; /* of the long part of this message that was decoded last */
     uint64_t marks_at;   /* where that begins */
@@ -71,6 +73,8 @@ static void run_cleanup(struct imap *im)
     }
     mem_free(r->slots);
     section_close(&r->section);
+    buf_close(&r->parse.arguments);
+    buf_close(&r->parse.result);
     bytes_unref(&r->marks);
     uid_set_close(&r->want);
     fetch_seen_close(&r->seen, im);
@@ -245,6 +249,12 @@ static bool slot_needs_field(void *arg, struct slice name)
     return false;
 }
 
+/* One delivery starts this on all nodes, so the parser process makes it. It must not even be opened here. */
+static bool is_delegated(const struct fetch_run *r, const struct fetch_item *item)
+{
+    return item->kind == FETCH_PREVIEW && imap_is_push(r->im) && r->im->s.backend->mailbox->parse != NULL;
+}
+
 /* Asks for what the first section begins with. */
 static void slot_ask(struct fetch_run *r, struct slot *s)
 {
@@ -274,7 +284,8 @@ static void slot_start(struct fetch_run *r, const struct mailbox_info *box, cons
     body_reader_open(&s->body, &r->im->s, &m->hash, body_ready, r);
     s->body.no_bucket = r->failed != 0 && now_ms(r) - r->failed_ms > FAILING_MS;
     s->body.hint = (struct read_hint){slot_upcoming, slot_needs_field, s, r->im->box->id, m->uid};
-    slot_ask(r, s);
+    if (!is_delegated(r, section_item(r->f, 0)))
+        slot_ask(r, s);
 }
 
 static bool window_wants(const struct fetch_run *r)
@@ -449,14 +460,31 @@ static void section_compute(struct fetch_run *r)
     im->s.backend->mailbox->compute(im->s.backend, &r->compute);
 }
 
-static void section_begin(struct fetch_run *r, const struct fetch_item *item)
+/* False: pump is called when the parser process has answered. A message that it refuses has an empty preview. */
+static bool section_begin(struct fetch_run *r, const struct fetch_item *item)
 {
     struct slot *s = &r->slots[r->first];
-    section_open(&r->section, item, bytes_slice(s->summary), s->size);
-    r->started = false;
+    struct backend_parse *p = &r->parse;
+    if (!r->parsed && is_delegated(r, item)) {
+        r->making = r->parsed = true;
+        buf_close(&p->arguments);
+        buf_close(&p->result);
+        *p = (struct backend_parse){.op = {.done = section_made, .owner = r}, .hash = s->body.hash, .size = s->size};
+        buf_append_slice(&p->arguments, bytes_slice(s->summary));
+        session_op_begin(&r->im->s, &p->op);
+        r->im->s.backend->mailbox->parse(r->im->s.backend, p);
+        return false;
+    }
+    section_close(&r->section);
+    if (r->parsed && (p->op.status == 0 || p->op.status == ERR_DENIED))
+        r->section = (struct section){.item = item, .made = true, .here = buf_slice(&p->result)};
+    else
+        section_open(&r->section, item, bytes_slice(s->summary), s->size);
+    r->started = r->parsed = false;
     r->unreadable = r->section.status == ERR_UNAVAILABLE ? ERR_UNAVAILABLE : 0;
     if (r->section.twice)
         marks_find(r);
+    return true;
 }
 
 /* Goes on making the section. False: pump is called when there are octets to make it of, or when it is further. */
@@ -569,9 +597,7 @@ static bool emit(struct fetch_run *r)
     }
     if (r->making)
         return false;
-    if (r->section.item != item)
-        section_begin(r, item);
-    if (!section_make(r) || !section_await(r))
+    if ((r->section.item != item && !section_begin(r, item)) || !section_make(r) || !section_await(r))
         return false;
     if (r->unreadable != 0)
         section_omit(r);

@@ -1,5 +1,6 @@
 /* A library for LD_PRELOAD that stands in for parser bugs in maild. While the file $CHARSET_CRASH exists, opening the charset
- * KOI8-U raises SIGSEGV, opening KOI8-T overflows the stack, and opening KOI8-RU never ends. */
+ * KOI8-U raises SIGSEGV, opening KOI8-T overflows the stack, and opening KOI8-RU never ends. Opening MAC-CYRILLIC always raises
+ * SIGSEGV, also in the parser process, which does not get that variable. */
 #include <alloca.h>
 #include <dlfcn.h>
 #include <iconv.h>
@@ -39,6 +40,8 @@ iconv_t iconv_open(const char *tocode, const char *fromcode)
     iconv_t (*real)(const char *, const char *);
     *(void **)&real = dlsym(RTLD_NEXT, "iconv_open");
     if (is_buggy && strcasecmp(fromcode, "koi8-u") == 0)
+        raise(SIGSEGV);
+    if (strcasecmp(fromcode, "mac-cyrillic") == 0)
         raise(SIGSEGV);
     while (is_buggy && strcasecmp(fromcode, "koi8-t") == 0)
         *(volatile char *)alloca(1024) = 0;

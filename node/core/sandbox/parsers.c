@@ -3,6 +3,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "node/core/crash/blocks.h"
+#include "node/core/runtime/compute.h"
 #include "node/core/sandbox/kinds.h"
 #include "node/core/sandbox/process.h"
 
@@ -10,7 +11,7 @@
 #include <stdio.h>
 #include <sys/wait.h>
 
-enum { PROCESSES_MAX = 4, ATTEMPTS = 3, REFUSALS_MAX = 1024 };
+enum { PROCESSES_MAX = 4, THREADS = 2, ATTEMPTS = 3, REFUSALS_MAX = 1024 };
 
 static const char *const fault_names[PARSER_FAULTS] = {[FAULT_CRASH] = "crash",
                                                        [FAULT_TIMEOUT] = "timeout",
@@ -27,6 +28,7 @@ struct parsers {
     struct counter *jobs, *restarts, *failures[PARSER_FAULTS];
     _Atomic bool stopping, has_started;
     struct parser_process processes[PROCESSES_MAX];
+    struct compute *threads; /* they block, which those of the node's pool must not */
 
     pthread_mutex_t lock; /* all below */
     pthread_cond_t released;
@@ -165,6 +167,11 @@ int parsers_run(struct parsers *p, struct parser_job *job, struct buf *result)
     return rc;
 }
 
+void parsers_submit(struct parsers *p, struct compute_job *job)
+{
+    compute_submit(p->threads, job);
+}
+
 int parsers_run_in(struct parsers *p, struct parser_process *process, struct parser_job *job, bool will_retry,
                    struct buf *result)
 {
@@ -212,6 +219,7 @@ struct parsers *parsers_new(struct metrics *m)
         p->processes[i].stopping = &p->stopping;
         process_release(p, &p->processes[i]);
     }
+    p->threads = compute_new(THREADS);
     metrics_register(p, m);
     return p;
 }
@@ -219,6 +227,7 @@ struct parsers *parsers_new(struct metrics *m)
 void parsers_stop(struct parsers *p)
 {
     atomic_store(&p->stopping, true);
+    compute_free(&p->threads);
 }
 
 void parsers_free(struct parsers **pp)

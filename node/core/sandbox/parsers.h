@@ -18,13 +18,16 @@ struct parsers;
 /* The program's main must call parser_child_main (child.h). */
 struct parsers *parsers_new(struct metrics *m);
 extern const struct background_calls parser_probe_job; /* its state is the pool */
-/* From now on, jobs that take over a second end with ERR_CANCELED. */
+/* From now on, jobs that take over a second end with ERR_CANCELED. Waits for those of parsers_submit, which takes no more. */
 void parsers_stop(struct parsers *p);
 void parsers_free(struct parsers **p); /* no job may be running; NULL is fine */
 
 /* Waits for the job, so not on an event loop. Returns 0, and replaces the content of `result`; one of the codes above;
  * ERR_CANCELED; or the error of the job's `read`. Failures of the process are logged and counted here. */
 int parsers_run(struct parsers *p, struct parser_job *job, struct buf *result);
+/* For event loops: as compute_submit, on threads whose work may call parsers_run. */
+struct compute_job;
+void parsers_submit(struct parsers *p, struct compute_job *job);
 /* One attempt in a process of the caller, which is started if need be. A failure is logged and counted, but blocks no message.
  * Returns as parser_process_run (process.h), or PARSER_DOWN. */
 struct parser_process;

@@ -7,10 +7,9 @@
 #include "node/core/sandbox/parsers.h"
 #include "protocol/unwrap/unwrap.h"
 
-enum { THREADS = 2, CACHED_MAX = 64, PIECE_BYTES = 64 * 1024, COPIED_BYTES_MAX = 512 * 1024 };
+enum { CACHED_MAX = 64, PIECE_BYTES = 64 * 1024, COPIED_BYTES_MAX = 512 * 1024 };
 
 struct jmap_unwrapper {
-    struct compute *pool; /* its threads block, which those of the node's pool must not */
     struct lru contents;
 };
 
@@ -26,7 +25,6 @@ struct unwrapping {
 struct jmap_unwrapper *jmap_unwrapper_new(void)
 {
     struct jmap_unwrapper *u = mem_zalloc(sizeof *u);
-    u->pool = compute_new(THREADS);
     lru_init(&u->contents,
              (struct lru_config){.values = &lru_bytes, .weight_max = UNWRAP_OUTPUT_MAX, .count_max = CACHED_MAX});
     return u;
@@ -36,7 +34,6 @@ void jmap_unwrapper_free(struct jmap_unwrapper **unwrapper)
 {
     struct jmap_unwrapper *u = *unwrapper;
     *unwrapper = NULL;
-    compute_free(&u->pool);
     lru_close(&u->contents);
     mem_free(u);
 }
@@ -84,7 +81,7 @@ static struct bytes *content_make(struct jmap_call *c, struct jmap_blob wrapper)
                            .status = ERR_CANCELED};
     wrapper.id.layers[wrapper.id.layer_n - 1].is_wrapper = false;
     if (jmap_blob_read(c, &wrapper, wrapper_take, &u) == 0 && !jmap_failed(c)) {
-        compute_submit(x->server->unwrapper->pool, &u.job);
+        parsers_submit(jmap_services(c)->parsers, &u.job);
         (void)frame_wait(jmap_frame(c));
         if (u.status != 0 && u.status != PARSER_REFUSED)
             jmap_fail(c, "serverUnavailable", "the parser process is not available");

@@ -13,6 +13,7 @@ void backend_durable_wait(struct backend *b, struct backend_op *op);
 void backend_body_get(struct backend *b, struct backend_body *op);
 struct bytes *backend_body_here(struct backend *b, const struct body_hash *hash, uint64_t from, uint64_t count,
                                 struct slice *octets_r);
+void backend_parse(struct backend *b, struct backend_parse *op);
 struct text_lookup *backend_text_lookup(struct backend *b, uint64_t account, const struct fts_term *terms, unsigned n);
 bool backend_old_index_lacks(struct backend *b, const struct body_hash *hash, struct slice text);
 struct bytes *backend_attached(struct backend *b, const struct body_hash *hash, struct slice *text_r);

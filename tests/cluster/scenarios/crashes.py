@@ -284,6 +284,37 @@ def idle(w):
     check("node-crashed" in str(ask(w.other, "status")["notices"]), "no notice")
 
 
+def fetched(session, n):
+    """The next n FETCH responses that arrive unasked."""
+    responses = []
+    while len(responses) < n:
+        responses += [r for r in [session.response()] if b" FETCH " in r[0]]
+    return responses
+
+
+def notified(w):
+    """A delivery reaches NOTIFY on all nodes at once, and must crash none."""
+    user, items = w.users[7], "(UID PREVIEW BODY.PEEK[HEADER.FIELDS (Subject)] ENVELOPE)"
+    sessions = [Imap(node, user) for node in w.cluster.nodes]
+    for session in sessions:
+        first = session.select("INBOX")["uidnext"]
+        session.do(f"NOTIFY SET (selected (MessageNew {items} MessageExpunge))")
+    for mail in message("short"), message("long", lines=100_000):
+        check(deliver(w.other, user, mail) == 250, "not accepted")
+    told = [fetched(session, 2) for session in sessions]
+    w.bug.unlink()
+    for session, responses in zip(sessions, told):
+        check(responses[0][1] == "привет confidential".encode(), responses)
+        check(responses == session.do(f"UID FETCH {first}:* {items}"), responses)
+
+    check([deliver(w.other, user, message(name, name)) for name in ("x-mac-cyrillic", "koi8-r")] == [250] * 2, "not accepted")
+    for session in sessions:
+        odd, ordinary = fetched(session, 2)
+        check(odd[1] == b"" and b"<x-mac-cyrillic@" in odd[0] and "привет".encode() in ordinary[1], (odd, ordinary))
+    check(all(node.pid() for node in w.cluster.nodes), "a node has crashed")
+    check(any(row["blocks"] == ["message"] and row["user"] == user for row in crashes(w.other)), "the message is not blocked")
+
+
 def run(t):
     w = World(t)
     for part in stored, header, imported, queued, request, arriving, checked, campaign, endless, idle:
@@ -291,3 +322,4 @@ def run(t):
         t.say(part.__name__)
     w.cluster.wait_well()
     w.cluster.verify()
+    notified(w)  # leaves a message blocked
