@@ -169,12 +169,12 @@ struct backend_compute {
     void *arg;
 };
 
-/* Makes the preview of a stored message in a parser process; the arguments are its summary. ERR_DENIED: the message is blocked, or makes
+/* Runs imap_parse_job (protocol/imap/parse_job.h) on a stored message in a parser process. ERR_DENIED: the message is blocked, or makes
  * that process fail. Other errors are not the message's fault. Both buffers are the session's. */
 struct backend_parse {
     struct backend_op op;
     struct body_hash hash;
-    uint64_t size; /* of the message */
+    uint64_t size; /* of the message; 0: its bytes are not needed */
     struct buf arguments, result;
 };
 

@@ -2,6 +2,7 @@
  * piece of a few messages asked for ahead. What has to be made from a body first is made on the pool, unless it is little. */
 #include "protocol/body.h"
 #include "protocol/imap/fetch_seen.h"
+#include "protocol/imap/parse_job.h"
 #include "protocol/imap/push.h"
 #include "protocol/imap/resync.h"
 #include "protocol/mime/opaque.h"
@@ -73,8 +74,7 @@ static void run_cleanup(struct imap *im)
     }
     mem_free(r->slots);
     section_close(&r->section);
-    buf_close(&r->parse.arguments);
-    buf_close(&r->parse.result);
+    imap_parse_close(&r->parse);
     bytes_unref(&r->marks);
     uid_set_close(&r->want);
     fetch_seen_close(&r->seen, im);
@@ -249,10 +249,11 @@ static bool slot_needs_field(void *arg, struct slice name)
     return false;
 }
 
-/* One delivery starts this on all nodes, so the parser process makes it. It must not even be opened here. */
+/* Is it made in the parser process? Then it must not even be opened here. */
 static bool is_delegated(const struct fetch_run *r, const struct fetch_item *item)
 {
-    return item->kind == FETCH_PREVIEW && imap_is_push(r->im) && r->im->s.backend->mailbox->parse != NULL;
+    return imap_is_push(r->im) && r->im->s.backend->mailbox->parse != NULL &&
+           (item->kind != FETCH_SECTION || item->field_n > 0);
 }
 
 /* Asks for what the first section begins with. */
@@ -260,6 +261,8 @@ static void slot_ask(struct fetch_run *r, struct slot *s)
 {
     struct section first = {0};
     uint64_t at, end;
+    if (is_delegated(r, section_item(r->f, 0)))
+        return;
     section_open(&first, section_item(r->f, 0), bytes_slice(s->summary), s->size);
     section_range(&first, &at, &end);
     if (at < end)
@@ -284,8 +287,7 @@ static void slot_start(struct fetch_run *r, const struct mailbox_info *box, cons
     body_reader_open(&s->body, &r->im->s, &m->hash, body_ready, r);
     s->body.no_bucket = r->failed != 0 && now_ms(r) - r->failed_ms > FAILING_MS;
     s->body.hint = (struct read_hint){slot_upcoming, slot_needs_field, s, r->im->box->id, m->uid};
-    if (!is_delegated(r, section_item(r->f, 0)))
-        slot_ask(r, s);
+    slot_ask(r, s);
 }
 
 static bool window_wants(const struct fetch_run *r)
@@ -460,25 +462,34 @@ static void section_compute(struct fetch_run *r)
     im->s.backend->mailbox->compute(im->s.backend, &r->compute);
 }
 
-/* False: pump is called when the parser process has answered. A message that it refuses has an empty preview. */
+/* False: the parser process has not made it. A message that it refuses has an empty preview, and no other such item. */
+static bool section_adopt(struct fetch_run *r, const struct fetch_item *item)
+{
+    int status = r->parse.op.status;
+    if (status != ERR_DENIED && (status != 0 || buf_len(&r->parse.result) == 0))
+        return false;
+    section_close(&r->section);
+    r->section = (struct section){.item = item, .made = true};
+    if (status == 0)
+        r->section.here = slice_from(buf_slice(&r->parse.result), 1);
+    else if (item->kind != FETCH_PREVIEW)
+        r->section.status = ERR_UNAVAILABLE;
+    return true;
+}
+
+/* False: pump is called when the parser process has answered. */
 static bool section_begin(struct fetch_run *r, const struct fetch_item *item)
 {
     struct slot *s = &r->slots[r->first];
-    struct backend_parse *p = &r->parse;
     if (!r->parsed && is_delegated(r, item)) {
         r->making = r->parsed = true;
-        buf_close(&p->arguments);
-        buf_close(&p->result);
-        *p = (struct backend_parse){.op = {.done = section_made, .owner = r}, .hash = s->body.hash, .size = s->size};
-        buf_append_slice(&p->arguments, bytes_slice(s->summary));
-        session_op_begin(&r->im->s, &p->op);
-        r->im->s.backend->mailbox->parse(r->im->s.backend, p);
+        r->parse.op = (struct backend_op){.done = section_made, .owner = r};
+        r->parse.hash = s->body.hash;
+        r->parse.size = s->size;
+        imap_parse_section(r->im, &r->parse, item, bytes_slice(s->summary));
         return false;
     }
-    section_close(&r->section);
-    if (r->parsed && (p->op.status == 0 || p->op.status == ERR_DENIED))
-        r->section = (struct section){.item = item, .made = true, .here = buf_slice(&p->result)};
-    else
+    if (!r->parsed || !section_adopt(r, item))
         section_open(&r->section, item, bytes_slice(s->summary), s->size);
     r->started = r->parsed = false;
     r->unreadable = r->section.status == ERR_UNAVAILABLE ? ERR_UNAVAILABLE : 0;

@@ -144,7 +144,7 @@ static bool message_look(struct search_run *r, const struct message_info *info)
     }
     if (v == SEARCH_UNKNOWN && r->view->ops->summary(r->view, info->email_id, &summary) != 0)
         return true;
-    if (v == SEARCH_UNKNOWN && summary.n <= SUMMARY_ON_LOOP_MAX) {
+    if (v == SEARCH_UNKNOWN && summary.n <= SUMMARY_ON_LOOP_MAX && !search_is_delegated(l->s, r->im->s.backend)) {
         l->summary = summary;
         l->has_summary = true;
         v = search_look_verdict(l);

@@ -49,6 +49,7 @@ struct search_key {
     struct search_key *text_next;
     struct search_group *group; /* with those that look for a text in the same place */
     uint32_t text_number;       /* in the group's keys */
+    uint32_t text_place;        /* in search.texts */
     uint64_t term;              /* its bit in search_known; 0: none */
     bool uid;                   /* SET: of UIDs */
     bool numbered;              /* as written, it depends on the moment: sequence numbers, "$" */
@@ -138,7 +139,8 @@ bool search_criteria_take(struct imap *im, struct search *s, struct imap_args *a
 bool search_program_take(struct imap *im, struct search *s, struct imap_args *a);  /* returns and criteria */
 struct search *search_again(struct imap *im, struct slice text);                   /* search.text; NULL: not now */
 void search_group(struct search *s, struct arena *a);                              /* once parsed */
-void search_close(struct search *s);                                               /* groups and sets */
+void search_groups_make(struct search *s, struct arena *a); /* its part that needs only s->texts */
+void search_close(struct search *s);                        /* groups and sets */
 /* Searches a mailbox: its id and uids are set; it may be another one than the selected. */
 void search_begin(struct imap *im, struct search *s, const struct imap_box *box);
 
@@ -162,6 +164,7 @@ struct search_look {
     struct search_found *found; /* by group */
     struct text_scan *scan;     /* of the body, under way */
     bool header_read, body_read, attached_read;
+    struct slice parsed; /* the result of imap_parse_search, if that has read the message instead */
 };
 void search_look_begin(struct search_look *l, const struct search *s, const struct message_info *info, uint32_t seq);
 void search_look_close(struct search_look *l);
@@ -173,6 +176,9 @@ bool search_look_wants(const struct search_look *l, uint64_t *at_r, uint64_t *en
 void search_look_give(struct search_look *l, uint64_t at, struct slice octets);
 /* Reads on in what it was given. False: it needs others, or there is nothing more to read. Any thread. */
 bool search_look_read(struct search_look *l);
+
+/* Is the text of this key in the summary's field, or in what has been read? */
+bool search_look_has(struct search_look *l, const struct search_key *k);
 
 /* A portion of what the message's attachments say; last: that was all. */
 void search_look_attached(struct search_look *l, struct slice text, bool last);
@@ -192,7 +198,9 @@ struct search_candidate {
     uint32_t seq;
     struct search_known known;
     struct bytes *summary;
-    bool found; /* result: it matches */
+    struct bytes *parsed; /* as in search_look, or NULL */
+    bool is_refused;      /* by the parser process */
+    bool found;           /* result: it matches */
 };
 struct search_batch {
     struct imap *im; /* only for search_batch_start */
@@ -202,11 +210,13 @@ struct search_batch {
     struct search_candidate candidates[SEARCH_BATCH];
     unsigned n, at;    /* at: those before are read */
     unsigned filtered; /* the n-gram filters were asked about those before */
+    unsigned parsed;   /* and the parser process about those before */
     uint64_t size;     /* of all together */
     bool begun;        /* look is about the one at `at` */
     bool asked;        /* body is open */
     bool under_way;    /* the owner's to use */
     struct backend_compute compute;
+    struct backend_parse parse;
     struct search_look look;
     struct bytes *octets;    /* that the pool read */
     struct bytes *attached;  /* what the attachments say: read before the body, which may not be wanted then */
@@ -214,6 +224,8 @@ struct search_batch {
     uint64_t given;          /* octets that the pool has to read yet */
     struct body_reader body; /* for what is not on this node */
 };
+/* Does the parser process look for its texts (parse_job.h)? */
+bool search_is_delegated(const struct search *s, const struct backend *b);
 /* What is known of it is copied. False: there is no room for another one. */
 bool search_batch_add(struct search_batch *b, const struct search_look *l, struct slice summary);
 void search_batch_start(struct search_batch *b);

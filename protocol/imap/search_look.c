@@ -62,13 +62,12 @@ static void spellings_add(struct search *s, struct arena *a)
     buf_close(&other);
 }
 
-void search_group(struct search *s, struct arena *a)
+void search_groups_make(struct search *s, struct arena *a)
 {
-    size_t n = 0;
-    spellings_add(s, a);
+    uint32_t n = 0;
     struct search_key **sorted = arena_alloc(a, (s->keys + 1) * sizeof(struct search_key *));
     for (struct search_key *k = s->texts; k != NULL; k = k->text_next)
-        sorted[n++] = k;
+        sorted[k->text_place = n++] = k;
     qsort(sorted, n, sizeof(struct search_key *), key_cmp);
     s->groups = arena_alloc(a, (n + 1) * sizeof *s->groups);
     for (size_t i = 0; i < n; i++) {
@@ -81,6 +80,12 @@ void search_group(struct search *s, struct arena *a)
     }
     for (unsigned i = 0; i < s->group_n; i++)
         text_keys_ready(s->groups[i].keys);
+}
+
+void search_group(struct search *s, struct arena *a)
+{
+    spellings_add(s, a);
+    search_groups_make(s, a);
     search_terms_make(s, a);
 }
 
@@ -125,6 +130,8 @@ static struct search_found *found_begin(struct search_look *l, const struct sear
 
 static bool is_found(const struct search_look *l, const struct search_key *k)
 {
+    if (k->text_place < l->parsed.n && l->parsed.p[k->text_place])
+        return true;
     if (l->found == NULL)
         return false;
     const struct search_found *f = &l->found[k->group - l->s->groups];
@@ -145,6 +152,14 @@ static void field_read(struct search_look *l, const struct search_group *g)
     text_match_feed(&f->match, buf_slice(&f->text));
     text_match_break(&f->match);
     buf_clear(&f->text);
+}
+
+bool search_look_has(struct search_look *l, const struct search_key *k)
+{
+    if (k->kind != SEARCH_FIELD || l->parsed.n > 0)
+        return is_found(l, k);
+    field_read(l, k->group);
+    return l->found[k->group - l->s->groups].present && is_found(l, k);
 }
 
 static struct text_match *header_field(void *arg, struct slice name)
@@ -328,10 +343,8 @@ static enum search_verdict match_summary(const struct search_key *k, struct sear
         return verdict(k->term & l->known.has);
     if (!l->has_summary)
         return SEARCH_UNKNOWN;
-    if (k->kind == SEARCH_FIELD) {
-        field_read(l, k->group);
-        return verdict(l->found[k->group - l->s->groups].present && is_found(l, k));
-    }
+    if (k->kind == SEARCH_FIELD)
+        return verdict(search_look_has(l, k));
     if (!mime_summary_date(l->summary, &ms, &day))
         return SEARCH_NO;
     return verdict(k->kind == SEARCH_SENTBEFORE ? day < k->day

@@ -1,5 +1,6 @@
 /* Reading the messages that nothing else decides. Most take less time than the way to the pool and back, so they go there some at a
  * time, and a long one by itself; whoever else waits for the pool has his turn after a quarter of a megabyte. */
+#include "protocol/imap/parse_job.h"
 #include "protocol/imap/search.h"
 
 enum { PIECE = 256 * 1024, FILTER_BYTES = 4096 };
@@ -7,13 +8,16 @@ _Static_assert((int)SEARCH_BATCH <= (int)READ_HINT_MAX, "a hint can name a whole
 
 void search_batch_close(struct search_batch *b)
 {
-    for (unsigned i = 0; i < b->n; i++)
+    for (unsigned i = 0; i < b->n; i++) {
         bytes_unref(&b->candidates[i].summary);
+        bytes_unref(&b->candidates[i].parsed);
+    }
+    imap_parse_close(&b->parse);
     body_reader_close(&b->body);
     bytes_unref(&b->octets);
     bytes_unref(&b->attached);
     search_look_close(&b->look);
-    b->n = b->at = b->filtered = 0;
+    b->n = b->at = b->filtered = b->parsed = 0;
     b->size = 0;
     b->begun = b->asked = false;
 }
@@ -69,6 +73,8 @@ static void candidate_begin(struct search_batch *b, const struct search_candidat
     search_look_begin(&b->look, b->s, &c->info, c->seq);
     b->look.known = c->known;
     b->look.summary = bytes_slice(c->summary);
+    b->look.parsed = bytes_slice(c->parsed);
+    b->look.header_read = b->look.body_read = b->look.parsed.n > 0;
     b->look.has_summary = b->begun = true;
     attached_begin(b);
 }
@@ -128,7 +134,7 @@ bool search_batch_work(void *batch)
         CRASH_MESSAGE(.hash = c->info.hash);
         if (!b->begun)
             candidate_begin(b, c);
-        enum search_verdict v = candidate_read(b, &spent);
+        enum search_verdict v = c->is_refused ? SEARCH_NO : candidate_read(b, &spent);
         if (v == SEARCH_UNKNOWN)
             return spent >= PIECE;
         spent += given_spend(b);
@@ -175,9 +181,33 @@ static void worked(struct backend_op *op)
         b->done(b, op->status);
 }
 
+bool search_is_delegated(const struct search *s, const struct backend *b)
+{
+    return s->update != NULL && s->texts != NULL && b->mailbox->parse != NULL;
+}
+
+static void candidate_parsed(struct backend_op *op)
+{
+    struct search_batch *b = op->owner;
+    if (!session_op_end(&b->im->s))
+        return;
+    struct search_candidate *c = &b->candidates[b->parsed++];
+    c->parsed = op->status == 0 ? bytes_copy(buf_slice(&b->parse.result)) : NULL;
+    c->is_refused = op->status == ERR_DENIED;
+    search_batch_start(b);
+}
+
 void search_batch_start(struct search_batch *b)
 {
     struct imap *im = b->im;
+    if (b->parsed < b->n && search_is_delegated(b->s, b->backend)) {
+        const struct search_candidate *c = &b->candidates[b->parsed];
+        b->parse.op = (struct backend_op){.done = candidate_parsed, .owner = b};
+        b->parse.hash = c->info.hash;
+        b->parse.size = search_needs_message(b->s, &c->known) ? c->info.size : 0;
+        imap_parse_search(im, &b->parse, b->s, bytes_slice(c->summary));
+        return;
+    }
     b->compute = (struct backend_compute){.op = {.done = worked, .owner = b}, .work = search_batch_work, .arg = b};
     session_op_begin(&im->s, &b->compute.op);
     im->s.backend->mailbox->compute(im->s.backend, &b->compute);

@@ -68,6 +68,7 @@ STEPS_OF = {
     "node/core/crash/": "crashes",
     "node/core/cluster/crash": "crashes",
     "tests/cluster/charset_crash.c": "crashes",
+    "protocol/imap/parse_job": "crashes notify",
     "node/mailbox/mailstore/parse.c": "crashes notify",
     "node/core/cluster/redundancy": "joining warnings",
     "node/core/cluster/rolling_restart": "+package rolling-restart runbook",

@@ -14,6 +14,7 @@ enum parser_kind {
     PARSE_REPORT_SUBJECT, /* summary; none; u8 report_is_announced */
     PARSE_REPORT,         /* see report_job.h; message; see report_job.h */
     PARSE_UNWRAP,         /* none; wrapper; its content, or nothing (protocol/unwrap/unwrap.h) */
+    PARSE_NOTIFY,         /* see protocol/imap/parse_job.h; message; the same */
     PARSE_CALENDAR,       /* node/groupware/calendar/request.h; only in a process of parser_child_serve */
     PARSER_KINDS
 };

@@ -3,11 +3,12 @@
 #include "base/utf8.h"
 #include "node/core/sandbox/report_job.h"
 #include "protocol/fts/document.h"
+#include "protocol/imap/parse_job.h"
 #include "protocol/mime/preview.h"
 #include "protocol/mime/transfer.h"
 #include "protocol/unwrap/unwrap.h"
 
-enum { PREVIEW_MAX = 4 * PREVIEW_CHARACTERS, CALENDAR_RESULT_MAX = 32 * 1024 * 1024 };
+enum { PREVIEW_MAX = 4 * PREVIEW_CHARACTERS, NOTIFY_RESULT_MAX = 1024 * 1024, CALENDAR_RESULT_MAX = 32 * 1024 * 1024 };
 
 void parser_input_read_all(struct parser_input *in, struct buf *out)
 {
@@ -94,6 +95,11 @@ static void unwrap_run(struct parser_input *in, struct buf *result)
     buf_close(&wrapper);
 }
 
+static void notify_run(struct parser_input *in, struct buf *result)
+{
+    imap_parse_job(in->arguments, in->size, input_read, in, result);
+}
+
 const struct parser_kind_row parser_kinds[PARSER_KINDS] = {
     [PARSE_INDEX] = {"index", index_run, document_is_valid, FTS_DOCUMENT_MAX, 2},
     [PARSE_PREVIEW] = {"preview", preview_run, preview_is_valid, PREVIEW_MAX, 2},
@@ -102,5 +108,6 @@ const struct parser_kind_row parser_kinds[PARSER_KINDS] = {
     [PARSE_REPORT_SUBJECT] = {"report-subject", subject_run, subject_is_valid, 1, 2},
     [PARSE_REPORT] = {"report", report_job_run, report_job_is_valid, REPORT_JOB_RESULT_MAX, 10},
     [PARSE_UNWRAP] = {"unwrap", unwrap_run, NULL, UNWRAP_OUTPUT_MAX, 2},
+    [PARSE_NOTIFY] = {"notify", notify_run, NULL, NOTIFY_RESULT_MAX, 2},
     [PARSE_CALENDAR] = {"calendar", NULL, NULL, CALENDAR_RESULT_MAX, 2},
 };

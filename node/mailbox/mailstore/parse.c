@@ -30,7 +30,7 @@ static int body_read(void *arg, uint64_t at, uint64_t count, struct slice *bytes
 static void parsing_run(struct compute_job *job)
 {
     struct parsing *p = container_of(job, struct parsing, job);
-    struct parser_job parse = {.kind = PARSE_PREVIEW,
+    struct parser_job parse = {.kind = PARSE_NOTIFY,
                                .arguments = buf_slice(&p->op->arguments),
                                .hash = p->op->hash,
                                .account = job->account,

@@ -1,8 +1,10 @@
 """A stored message, a request or an arriving message that crashes one node (charset_crash.c) crashes no second one."""
+import base64
 import contextlib
 import imaplib
 import json
 import os
+import re
 import shlex
 import signal
 import smtplib
@@ -284,33 +286,47 @@ def idle(w):
     check("node-crashed" in str(ask(w.other, "status")["notices"]), "no notice")
 
 
-def fetched(session, n):
-    """The next n FETCH responses that arrive unasked."""
-    responses = []
-    while len(responses) < n:
-        responses += [r for r in [session.response()] if b" FETCH " in r[0]]
+def heard(session, start):
+    """The responses that arrive unasked, up to the first that starts so."""
+    responses = [session.response()]
+    while not re.match(start, responses[-1][0]):
+        responses.append(session.response())
     return responses
 
 
 def notified(w):
-    """A delivery reaches NOTIFY on all nodes at once, and must crash none."""
-    user, items = w.users[7], "(UID PREVIEW BODY.PEEK[HEADER.FIELDS (Subject)] ENVELOPE)"
+    """A delivery reaches NOTIFY and updating searches on all nodes at once, and must crash none."""
+    user, items = w.users[7], "(UID PREVIEW BODY.PEEK[HEADER.FIELDS (Subject)] BINARY.PEEK[1]<2.9> BINARY.SIZE[1] ENVELOPE)"
     sessions = [Imap(node, user) for node in w.cluster.nodes]
     for session in sessions:
         first = session.select("INBOX")["uidnext"]
         session.do(f"NOTIFY SET (selected (MessageNew {items} MessageExpunge))")
-    for mail in message("short"), message("long", lines=100_000):
-        check(deliver(w.other, user, mail) == 250, "not accepted")
-    told = [fetched(session, 2) for session in sessions]
+        session.do("UID SEARCH RETURN (UPDATE) CHARSET UTF-8 OR BODY {} SUBJECT {} NOT HEADER Message-ID <absent@", *["привет".encode()] * 2)
     w.bug.unlink()
-    for session, responses in zip(sessions, told):
-        check(responses[0][1] == "привет confidential".encode(), responses)
-        check(responses == session.do(f"UID FETCH {first}:* {items}"), responses)
+    with contextlib.closing(Imap(w.other, user)) as writer:
+        writer.do("CREATE Held")
+        writer.append("Held", message("subject", subject="=?koi8-u?q?=D0=D2=C9=D7=C5=D4?=").replace("привет".encode("koi8-r"), b""))
+        w.bug.touch()
+        writer.select("Held")
+        writer.do("MOVE 1 INBOX")
+    long = b"Content-Transfer-Encoding: base64\r\n\r\n" + base64.encodebytes("ab привет ".encode() * 20_000).replace(b"\n", b"\r\n")
+    told = [[heard(session, rb"\* ESEARCH") for session in sessions]]
+    for mails in [message("absent"), message("body")], [b"Content-Type: text/plain; charset=utf-8\r\n" + long]:
+        check([deliver(w.other, user, mail) for mail in mails] == [250] * len(mails), "not accepted")
+        told.append([heard(session, rb"\* ESEARCH") for session in sessions])
+    w.bug.unlink()
+    for i, session in enumerate(sessions):
+        responses = [r for step in told for r in step[i]]
+        check([r[0].split()[-1] for r in responses if b"ADDTO" in r[0]] == [b"%d)" % (first + n) for n in (0, 2, 3)], responses)
+        check([r for r in responses if b" FETCH " in r[0]] == session.do(f"UID FETCH {first}:* {items}"), responses)
+        check("привет confidential".encode() in [part for r in responses for part in r], responses)
 
     check([deliver(w.other, user, message(name, name)) for name in ("x-mac-cyrillic", "koi8-r")] == [250] * 2, "not accepted")
     for session in sessions:
-        odd, ordinary = fetched(session, 2)
-        check(odd[1] == b"" and b"<x-mac-cyrillic@" in odd[0] and "привет".encode() in ordinary[1], (odd, ordinary))
+        responses = heard(session, rb"\* ESEARCH")
+        odd, ordinary = (r for r in responses if b" FETCH " in r[0])
+        check(odd[1] == b"" and b"<x-mac-cyrillic@" in odd[0] and "привет".encode() in ordinary[1], responses)
+        check(responses[-1][0].endswith(b"(0 %d)" % (first + 5)), responses)
     check(all(node.pid() for node in w.cluster.nodes), "a node has crashed")
     check(any(row["blocks"] == ["message"] and row["user"] == user for row in crashes(w.other)), "the message is not blocked")
 
