@@ -36,7 +36,8 @@ def inbox(client):
     """What a mail client has cached: UIDVALIDITY, and the UID, flags and text of each message."""
     with client:
         client.login(USER, OLD_PASSWORD)
-        client.select("INBOX", readonly=True)
+        if client.select("INBOX", readonly=True)[1] == [b"0"]:
+            return None
         parts = [p for p in client.fetch("1:*", "(UID FLAGS BODY.PEEK[])")[1] if isinstance(p, tuple)]
         return client.response("UIDVALIDITY"), [(re.search(rb"UID (\d+)", head)[1], b"\\Flagged" in head, text) for head, text in parts]
 
@@ -168,7 +169,7 @@ class GoingLive:
         self.backups()
         self.migration()
         self.wait_status(lambda said: said.endswith("exit 0\n"))
-        self.operator.say(f"{self.page_was_typed()} command lines: trusted certificates, alerts, a backup and Dovecot's mail; the cluster has no problem")
+        self.operator.say(f"{self.page_was_typed()} command lines: trusted certificates, alerts, a backup and Dovecot's mail; no problem")
 
     def undo(self):
         """Later steps use machines that do not trust the CA, and backup directories instead of a bucket."""

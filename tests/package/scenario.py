@@ -10,6 +10,7 @@ import subprocess
 import sys
 import textwrap
 import time
+import traceback
 import urllib.request
 
 from clients import PASSWORD, ThroughProxy, subjects, trust_all
@@ -496,5 +497,6 @@ if __name__ == "__main__":
     try:
         main(*sys.argv[1:])
         print("package: from bare machines to a mail read on the third ... PASS")
-    except Failure as e:
-        sys.exit(f"{e}\npackage ... FAIL")
+    except Exception as e:
+        print(e if isinstance(e, Failure) else traceback.format_exc(), "package ... FAIL", sep="\n", flush=True)
+        os._exit(1)  # the outside services' threads would keep the process alive

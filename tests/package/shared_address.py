@@ -60,7 +60,8 @@ def load_expunge():
     with imaplib.IMAP4_SSL(SHARED, ssl_context=trust_all(), timeout=60) as c:
         c.login(ANN, PASSWORD)
         c.select("INBOX")
-        c.store(b",".join(c.search(None, "NOT", "SUBJECT", "submission", "NOT", "SUBJECT", "server")[1][0].split()), "+FLAGS", r"(\Deleted)")
+        found = c.search(None, "NOT", "SUBJECT", "submission", "NOT", "SUBJECT", "server")[1][0].split()
+        c.store(b",".join(found), "+FLAGS", r"(\Deleted)")
         c.expunge()
 
 
