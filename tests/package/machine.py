@@ -35,6 +35,7 @@ class Machine:
         # A copy of a machine has its services: none of those that it runs for itself.
         group = self.folder.strip("/").replace("/", "-")
         command = ["sh", "-c", IN_GROUP, "sh", group, "systemd-nspawn", "--quiet", "--register=no", "--keep-unit", "--resolv-conf=off", "--network-bridge=lan",
+                   "--system-call-filter=landlock_create_ruleset landlock_add_rule landlock_restrict_self",
                    f"--machine={self.name}", f"--directory={self.root}", "--boot", "systemd.unit=basic.target"]
         with open(os.path.join(self.folder, "console"), "wb") as log:
             self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)

@@ -151,8 +151,6 @@ def first_cluster(operator, zone):
     operator.follow(steps)
     holder = shared_address.holder(operator)
     check(holder.name == "mail1", f"the shared address has moved to {holder.name} as the nodes joined")
-    for title in "Current disk usage", "Bulk provisioning", "Create a shared mailbox":
-        operator.follow(recipe(title))
     send(587, "by submission")
     records_behind_balancer(operator, zone)
     seen = subjects(NAMES["mail3"])
@@ -461,6 +459,8 @@ def main(below, folder, much, *debs):
         return
     first_cluster(operator, zone)
     going_live.follow()
+    for title in "Current disk usage", "Bulk provisioning", "Create a shared mailbox":
+        operator.follow(recipe(title))
     probe(operator.machines["mail1"])
     going_live.undo()
     twice(operator.machines, operator.token)
