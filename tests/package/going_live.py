@@ -174,7 +174,8 @@ class GoingLive:
     def undo(self):
         """Later steps use machines that do not trust the CA, and backup directories instead of a bucket."""
         unset = [f"settings set {name} ''"
-                 for name in ("heartbeat.url", "queue.routes", "certificates", "backup.every_minutes", "backup.drill_days")]
+                 for name in ("heartbeat.url", "queue.routes", "certificates", "backup.every_minutes", "backup.drill_days",
+                              "filter.expected")]
         for command in "settings set alert.to none", *unset, "backup remove --yes":
             self.mail1.feed(f"mailctl {command}", "")
         self.wait_status(lambda said: "is self-signed" in said)

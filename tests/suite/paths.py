@@ -26,6 +26,7 @@ STEPS_OF = {
     "deploy/": "+package balancer confined probe",
     "deploy/attachment-text": "+attachment-text confined",
     "deploy/haproxy.cfg": "balancer balancer-pair one-bad-node",
+    "ctl/balancer.c": "+package",
     "deploy/keepalived.conf": "balancer-pair",
     "deploy/haproxy-sites.cfg": "site-balancers balancer-pair",
     "dev/package": "+package",
