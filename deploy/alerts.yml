@@ -163,7 +163,7 @@ groups:
         labels: { severity: page }
         annotations:
           summary: "{{ $value }} message bodies are missing on all reachable nodes"
-          description: "Bring the unreachable nodes back. If that is not possible, restore the messages from a backup with mailctl restore: see runbooks/corruption.md."
+          description: "Bring the unreachable nodes back. If that is not possible, restore the messages from a backup with mailctl backup restore: see runbooks/corruption.md."
       - alert: MerlionScrubOverdue
         expr: merlion_scrub_age_seconds > 21 * 86400
         labels: { severity: ticket }
