@@ -455,6 +455,7 @@ def members(s, n1, n2, n3, n4):
     s.ctl("leader transfer n2 --wait")
     s.ctl("node ok-to-stop n3")
     s.ctl("node jobs")
+    s.ctl("balancer status", 3, "no listener expects one")
     n3.configure(store_keys="unknown = key\n")
     s.ctl("cluster restart", 1, "a configuration is invalid")
     s.ctl("cluster restart status", 1, "it has failed")
@@ -545,10 +546,14 @@ def offline(s, n3):
     s.maild("convert missing --config n4.conf", 1, "no such directory")
     s.maild("reset --config n3.conf --yes")
     if s.maild("restore saved --config n3.conf"):  # the restored node shows the metrics of the optional modules
-        n3.configure(f"[filter]\nrspamd = {n3.closed}\nmilter = inet:{n3.closed}\n", "attachment_text = /bin/true\n")
+        proxied = f"[listener proxied]\nprotocol = imap\nlisten = 127.0.0.2:{n3.port['imap']}\n"
+        proxied += "proxy_protocol = yes\nproxy_trusted = 127.0.0.0/8\n"
+        n3.configure(f"[filter]\nrspamd = {n3.closed}\nmilter = inet:{n3.closed}\n{proxied}", "attachment_text = /bin/true\n")
         n3.start()
         n3.wait_ready()
         metrics(s, n3, label_values=True)
+        s.ctl("balancer status", node="n3")
+        s.ctl("balancer config haproxy", node="n3")
 
 
 def log_lines(s, node):
