@@ -45,13 +45,22 @@ static int family_of(const json_t *address)
     return inet_pton(AF_INET, text, &raw) == 1 ? AF_INET : inet_pton(AF_INET6, text, &raw) == 1 ? AF_INET6 : 0;
 }
 
-static int addresses_check(const json_t *list, const char *option, struct err_detail *e)
+static int addresses_check(const json_t *args, struct err_detail *e)
 {
-    for (size_t i = 0; i < json_array_size(list); i++)
-        if (!family_of(json_array_get(list, i)))
-            return err_set(e, ERR_INVALID, "%s %s: expected an IP address without a prefix length", option,
-                           json_string_value(json_array_get(list, i)));
-    return 0;
+    json_t *all = json_array();
+    int rc = 0;
+    json_array_extend(all, json_object_get(args, "shared_address"));
+    json_array_extend(all, json_object_get(args, "balancers"));
+    for (size_t i = 0; rc == 0 && i < json_array_size(all); i++) {
+        const char *text = json_string_value(json_array_get(all, i));
+        if (!family_of(json_array_get(all, i)) || !text[strspn(text, "0.:")])
+            rc = err_set(e, ERR_INVALID, "%s: expected a machine's IP address, without a prefix length", text);
+        for (size_t k = 0; rc == 0 && k < i; k++)
+            if (json_equal(json_array_get(all, i), json_array_get(all, k)))
+                rc = err_set(e, ERR_INVALID, "%s is given twice", text);
+    }
+    json_decref(all);
+    return rc;
 }
 
 /* ---- HAProxy ---- */
@@ -317,7 +326,7 @@ int balancer_config_write(const json_t *args, const json_t *cluster, struct buf 
                      .zone = json_get_string(args, "zone"),
                      .on_node = json_get_bool(args, "on_node"),
                      .out = out};
-    int rc = addresses_check(p.shared, "--shared-address", e);
+    int rc = addresses_check(args, e);
     if (rc)
         return rc;
     if (strcmp(json_get_text(args, "program"), "haproxy") == 0)

@@ -131,6 +131,8 @@ static void wrong_options_are_explained(void **state)
         {"{\"program\": \"haproxy\", \"on_node\": true, \"shared_address\": [\"192.0.2.10\"]}",
          "no [balancer] address"},
         {KEEPALIVED "\"shared_address\": [\"192.0.2.10\"], \"balancers\": [\"192.0.2.8\"]}", "at least two"},
+        {KEEPALIVED "\"shared_address\": [\"192.0.2.10\"], \"balancers\": [\"192.0.2.8\", \"192.0.2.10\"]}", "twice"},
+        {"{\"program\": \"haproxy\", \"shared_address\": [\"0.0.0.0\"]}", "a machine's IP address"},
         {KEEPALIVED "\"shared_address\": [\"192.0.2.10\"], \"balancers\": [\"192.0.2.8\", \"::1\"]}", "family"},
     };
     (void)state;
