@@ -147,7 +147,10 @@ static int arg_set(struct options *o, const struct admin_arg *a, const char *tex
     } else if (a->type == ADMIN_COUNT) {
         if (slice_u64(slice_str(text), UINT32_MAX, &size) != 0)
             return err_set(detail, ERR_INVALID, "%s: %s is not a number%s", name, text,
-                           a->unit_s ? " or a duration in whole units" : "");
+                           a->unit_s == 86400 ? " or a duration in whole days"
+                           : a->unit_s == 60  ? " or a duration in whole minutes"
+                           : a->unit_s        ? " or a duration in seconds"
+                                              : "");
         value = json_integer((json_int_t)size);
     } else if (a->type == ADMIN_PATH) {
         if (misspelling_refuse(o->verb, text, detail) != 0)
@@ -308,7 +311,10 @@ static int option_take(struct options *o, struct words *w, struct err_detail *de
     }
     verb_look(o, w);
     int rv = o->verb ? verb_option(o, w, name, after, detail) : ERR_NOTFOUND;
-    return rv == ERR_NOTFOUND ? err_set(detail, ERR_INVALID, "unknown option %s", name) : rv;
+    const bool means_preview = o->verb && o->verb->preview && strcmp(name, "--dry-run") == 0;
+    return rv == ERR_NOTFOUND
+               ? err_set(detail, ERR_INVALID, "unknown option %s%s", name, means_preview ? "; use --preview" : "")
+               : rv;
 }
 
 /* ---- words ---- */
@@ -408,7 +414,7 @@ int options_check(const struct options *o, struct err_detail *detail)
     if (o->watch && strcmp(v->name, "status") != 0)
         return err_set(detail, ERR_INVALID, "--watch is only valid with status");
     if (o->preview && !v->preview)
-        return err_set(detail, ERR_INVALID, "%s does not support --preview", o->name);
+        return err_set(detail, ERR_INVALID, "this command does not support --preview");
     if (o->wait && !v->wait)
         return err_set(detail, ERR_INVALID, "%s does not support --wait", o->name);
     for (const struct admin_arg *a = v->args; a < v->args + ADMIN_ARGS_MAX && a->name; a++) {

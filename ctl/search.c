@@ -28,7 +28,7 @@ static const char *const topics[] = {
     "smarthost,relayhost,routes",
     "bounce,dsn,ndr",
     "hacked,stolen,compromised,unusual",
-    "failover,balancer,haproxy,keepalived,high availability",
+    "failover,balancer,haproxy,keepalived,high availability,vip,virtual ip,vrrp",
     "monitoring,alert,prometheus,metrics",
     "migration,migrate,import,imapsync",
 };
@@ -39,6 +39,16 @@ struct entry {
 static const struct entry settings[] = {
 #define SETTING(id, name, otherwise, section, move, validator, help) {name, help, NULL},
 #include "protocol/admin/settings.def"
+};
+/* Answers that no search of names and summaries finds. `page` has the queries, separated by commas. */
+static const struct entry answers[] = {
+    {"domain add --catch-all ADDRESS", "See guide/aliases.md", "catchall,catch-all"},
+    {"queue list", "Postfix's mailq; see guide/outbound-queue.md", "mailq,postqueue"},
+    {"queue.routes", "Its key family=; see guide/outbound-queue.md", "ipv6,ipv4"},
+    {"[listener NAME] listen", "Inbound addresses; see man maild.conf", "ipv6,ipv4"},
+    {"--preview", "Show what a command would do; see guide/mailctl.md", "dry-run,dryrun"},
+    {"[limits] message_size_mb", "The largest message; see man maild.conf",
+     "message size,size limit,message_size_mb,message_size_limit"},
 };
 static const struct entry pages[] = {
 #include <manual_pages.def>
@@ -72,15 +82,22 @@ static bool mentions(struct slice text, struct slice term)
     return false;
 }
 
+static bool has_synonym(const char *row, struct slice query)
+{
+    for (struct slice rest = slice_str(row); rest.n > 0;) {
+        const struct slice term = split_next(&rest, ',');
+        if (mentions(term, query) && mentions(query, term))
+            return true;
+    }
+    return false;
+}
+
 /* The row that has the query as a synonym, or nothing. */
 static struct slice topic_of(struct slice query)
 {
     for (size_t i = 0; i < TOPICS; i++)
-        for (struct slice rest = slice_str(topics[i]); rest.n > 0;) {
-            const struct slice term = split_next(&rest, ',');
-            if (mentions(term, query) && mentions(query, term))
-                return slice_str(topics[i]);
-        }
+        if (has_synonym(topics[i], query))
+            return slice_str(topics[i]);
     return (struct slice){0};
 }
 
@@ -149,8 +166,11 @@ static void hits_write(const char *heading, const struct hits *h, size_t most, u
 void search_write(const char *text, struct buf *out)
 {
     const struct slice query = slice_str(text);
-    struct hits commands = {0}, keys = {0}, manual = {0};
+    struct hits commands = {0}, keys = {0}, manual = {0}, direct = {0};
 
+    for (size_t i = 0; i < sizeof answers / sizeof answers[0]; i++)
+        hit_add(&direct, &answers[i], has_synonym(answers[i].page, query));
+    hits_write("Use", &direct, HITS_MAX, 0, out);
     for (const struct admin_verb *v = admin_verbs; v < admin_verbs + admin_verb_n; v++) {
         const struct entry e = {spelling_listed(v), v->summary, v->manual};
         if (e.name) /* the text of `settings list` has every setting */

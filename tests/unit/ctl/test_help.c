@@ -143,6 +143,12 @@ static void usual_words_find_their_commands(void **state)
         {"2FA", NULL, {"user totp policy", "user totp remove", "guide/web-logins.md"}},
         {"hacked", "user secure", {NULL}},
         {"readdress", "node readdress", {"runbooks/replace-a-node.md"}},
+        {"catchall", "domain add --catch-all ADDRESS", {NULL}},
+        {"mailq", "queue list", {NULL}},
+        {"IPv6", "queue.routes", {"[listener NAME] listen"}},
+        {"vip", NULL, {"guide/failover.md"}},
+        {"dry-run", "--preview", {NULL}},
+        {"message size", "[limits] message_size_mb", {NULL}},
         {"containers", "guide/containers.md", {NULL}},
     };
 
