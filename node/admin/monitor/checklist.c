@@ -10,6 +10,7 @@
 #include "node/core/runtime/frame.h"
 #include "node/frontend/tls/certificates.h"
 #include "node/operations/monitor/alerts.h"
+#include "node/transfer/backup/records.h"
 #include "node/transport/domain/access.h"
 #include "node/transport/domain/tlsa.h"
 
@@ -242,17 +243,39 @@ static json_t *alerts_check(struct admin_call *c, struct store_view *v, const js
     return row ? row : DONE("alerts go to %s", json_get_text(outside, "name"));
 }
 
+/* NULL if a directory outside the data directory gets daily backups. Their timer is outside the server, so only runs on two days show it. */
+static json_t *schedule_row(struct admin_call *c, const char *next)
+{
+    enum { HOUR_MS = 3600000, NEXT_DAY_MS = 12 * HOUR_MS };
+    const json_t *all = admin_own(c, backup_record_get(c->host->services, BACKUP_DIRECTORIES)), *d, *outside = NULL;
+    for (size_t i = 0; (d = json_array_get(all, i)); i++) {
+        const int64_t last_ms = json_get_int(d, "time_ms");
+        if (json_get_bool(d, "in_data") || admin_now_ms(c) - last_ms >= (int64_t)BACKUP_HOURS * HOUR_MS)
+            continue;
+        if (last_ms - json_get_int(d, json_object_get(d, "daily_ms") ? "daily_ms" : "series_ms") >= NEXT_DAY_MS)
+            return NULL;
+        outside = outside ? outside : d;
+    }
+    if (outside)
+        return TODO("systemctl enable --now merlion-backup.timer",
+                    "%s on %s has backups of only one day: schedule them there, and check again tomorrow",
+                    json_get_text(outside, "folder"), json_get_text(outside, "node"));
+    return TODO(next, "no backup is scheduled%s",
+                json_get_bool(json_array_get(all, 0), "in_data")
+                    ? ", and the last one is inside its node's data directory"
+                    : "");
+}
+
 static json_t *backup_check(struct admin_call *c, struct store_view *v, const json_t *status)
 {
     const json_t *age = json_object_get(status, "backup_age_ms");
     const long long hours = json_integer_value(age) / 3600000;
     const long long interval = (long long)setting_number(v, SETTING_BACKUP_EVERY_HOURS, UINT32_MAX);
     struct slice bucket;
+    const bool has_bucket = store_setting_get(v, SLICE_LITERAL(BACKUP_BUCKET), &bucket) == 0 && bucket.n > 0;
     const char *next =
-        store_setting_get(v, SLICE_LITERAL(BACKUP_BUCKET), &bucket) == 0 && bucket.n > 0
-            ? "mailctl backup run"
-            : "mailctl backup set --endpoint URL --region REGION --bucket BUCKET --access-key KEY --key-to FILE";
-    (void)c;
+        has_bucket ? "mailctl backup run"
+                   : "mailctl backup set --endpoint URL --region REGION --bucket BUCKET --access-key KEY --key-to FILE";
     if (setting_number(v, SETTING_ALERT_NO_BACKUP_S, UINT32_MAX) == 0)
         return SKIPPED("alert.no_backup_s is 0");
     json_t *row = problem_row(status, "backup-", "mailctl backup status");
@@ -264,7 +287,9 @@ static json_t *backup_check(struct admin_call *c, struct store_view *v, const js
         return TODO(next, "the last backup is %lld hours old", hours);
     if (!json_is_integer(json_object_get(status, "drill_age_ms")))
         return TODO("mailctl backup drill", "no restore drill has passed");
-    return DONE("the last backup is recent, and a restore drill has passed");
+    row = has_bucket && interval ? NULL
+                                 : schedule_row(c, has_bucket ? "mailctl settings set backup.every_hours 24" : next);
+    return row ? row : DONE("backups recur, the last one is recent, and a restore drill has passed");
 }
 
 /* ---- the list ---- */

@@ -4,9 +4,16 @@
 #include "base/log.h"
 #include "node/core/backup/age.h"
 
+#include <limits.h>
 #include <unistd.h>
 
 enum { POLL_US = 50 * 1000 };
+
+static bool is_inside(const char *folder, const char *parent)
+{
+    char a[PATH_MAX], b[PATH_MAX];
+    return realpath(folder, a) && realpath(parent, b) && strncmp(a, b, strlen(b)) == 0 && strchr("/", a[strlen(b)]);
+}
 
 static int run(struct services *s, const struct backup_destination *d, struct backup_order o, struct job *job,
                struct backup_result *r, bool *is_recorded_r, struct err_detail *e)
@@ -22,9 +29,10 @@ static int run(struct services *s, const struct backup_destination *d, struct ba
     log_event(LOG_INFO, "backup written", LOG_S("folder", d->folder), LOG_S("point", r->name),
               LOG_U("messages", r->bodies), LOG_U("new", r->added), LOG_U("bytes", r->added_bytes),
               LOG_U("lost", r->lost));
-    json_t *details = start.modseq ? json_pack("{s:I, s:b, s:b}", "pairings", (json_int_t)start.pairings, "no_keys",
-                                               o.no_keys, "encrypted", r->encrypted)
-                                   : NULL;
+    json_t *details = start.modseq
+                          ? json_pack("{s:I, s:b, s:b, s:b}", "pairings", (json_int_t)start.pairings, "no_keys",
+                                      o.no_keys, "encrypted", r->encrypted, "in_data", is_inside(d->folder, o.data))
+                          : NULL;
     backup_run_record(s, d, r, o.full, details);
     json_decref(details);
     *is_recorded_r = r->lost || !s->replication || backup_age_reset(s, &start, e) == 0;

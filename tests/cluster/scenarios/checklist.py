@@ -1,11 +1,14 @@
 """A new cluster gets ready to go live: mailctl checklist and the console's first page follow each step, and several settings are
 set in one command."""
 import base64
+import contextlib
 import json
+import os
 import random
 
-from support import rspamd
+from support import rspamd, s3_memory
 from support.alerts import Hooks
+from support.clock import DAY, Clock
 from support.cluster import PASSWORD, check, free_base, wait_for
 from support.dns import Dns, zone_line
 from support.forward import Forward
@@ -109,11 +112,31 @@ def heartbeat(t, node):
     check("swordfish" not in node.log_text() + "".join(shown), "the heartbeat's password is shown")
 
 
+def directory_backups(t):
+    clock = Clock(t.folder("clock"), t.preset)
+    node = t.cluster(nodes=1, env=clock.env).nodes[0]
+    inside, outside = os.path.join(node.data, "backup"), node.data + "-backup"
+    node.ctl("backup", "run", inside, "--drill")
+    expect(node, "backup", "todo", "mailctl backup set", "inside its node's data directory")
+    node.ctl("backup", "run", outside)
+    clock.advance(DAY)
+    wait_for(lambda: json.loads(node.ctl("backup", "status", "--json").stdout)["backup_age_ms"] >= DAY * 1000, 60, "time does not advance")
+    node.ctl("backup", "run", inside)
+    expect(node, "backup", "todo", "systemctl enable --now merlion-backup.timer", outside)
+    node.ctl("backup", "run", outside)
+    expect(node, "backup", "done")
+
+
 def backup(t, node):
     expect(node, "backup", "todo", "mailctl backup set")
     node.ctl("backup", t.folder("backup"))
     expect(node, "backup", "todo", "mailctl backup drill")
     node.ctl("backup", "drill")
+    expect(node, "backup", "todo", "systemctl enable --now merlion-backup.timer", "only one day")
+    stack = contextlib.ExitStack()
+    t.cleanups.append(stack.close)
+    node.ctl("backup", "set", "--endpoint", stack.enter_context(s3_memory.endpoint()), "--region", "here", "--bucket", "backup",
+             "--access-key", "key", "--key-to", os.path.join(t.dir, "storage.key"), text="secret\n")
     expect(node, "backup", "done")
 
 
@@ -134,6 +157,7 @@ def nodes_and_filter(t, cluster):
 
 
 def run(t):
+    directory_backups(t)
     dns = Dns()
     t.cleanups.append(dns.end)
     settings = [f"queue.resolvers={dns.address}"]
