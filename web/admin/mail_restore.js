@@ -76,7 +76,7 @@ export async function restoreMail(user) {
   const elsewhere = sources.filter(item => !item.readable).map(item => `${item.source} on ${item.node}`);
   const stopped = new AbortController();
   await dialog(`Restore mail of ${user}`, close => {
-    const hint = elsewhere.length > 0 && h("p", { class: "help" }, `Only the console of its own node can read ${elsewhere.join(", ")}.`);
+    const hint = elsewhere.length > 0 && h("p", { class: "help" }, `Missing, or readable only on another node: ${elsewhere.join(", ")}.`);
     if (readable.length === 0)
       return [empty("This node can read no backup"), hint, row(button("Close", close))];
     const source = field({ name: "source", label: "Backup", type: "select",

@@ -10,14 +10,8 @@ static void drill_work(struct flow *f)
         f->hint = "free some disk space, or run the drill on another node";
 }
 
-/* Unlike the other commands, it takes the last of several directories. */
 static void drill(struct admin_call *c)
 {
-    const struct services *s = c->host->services;
-    json_t *last = backup_directory_get(s, &(struct backup_destination){.node = c->host->config->name});
-    if (last && !admin_arg_given(&c->request, "folder") && !flow_has_bucket(s))
-        json_object_set(c->request.args, "folder", json_object_get(last, "folder"));
-    json_decref(last);
     flow_begin(c, drill_work, NULL);
 }
 

@@ -5,6 +5,9 @@
 #include "node/admin/refusal.h"
 #include "node/core/backup/bucket_state.h"
 
+#include <errno.h>
+#include <unistd.h>
+
 /* ---- on the job's thread ---- */
 
 const char *flow_arg(const struct flow *f, const char *name)
@@ -52,6 +55,26 @@ static void run(struct job *j)
         f->status = ERR_UNAVAILABLE;
     if (!folder && f->status == ERR_UNAVAILABLE && !f->hint)
         f->hint = "see: mailctl backup status";
+}
+
+/* Removes this node's vanished directories from the candidates in `answer`, if it has another that exists. One that has had backups
+ * for half a day, or whose history is unknown, stays: it may be the regular one, on a disk that is not mounted. */
+static void candidates_probe(struct job *j)
+{
+    enum { ONE_OFF_MS = 12 * 3600 * 1000 };
+    struct flow *f = container_of(j, struct flow, job);
+    json_t *kept = json_array(), *entry;
+    bool one_exists = false;
+    for (size_t i = 0; (entry = json_array_get(f->answer, i)); i++) {
+        const bool ours = strcmp(json_get_text(entry, "node"), f->call->host->config->name) == 0;
+        const bool vanished = ours && access(json_get_text(entry, "folder"), F_OK) != 0 && errno == ENOENT;
+        const int64_t since_ms = json_get_int(entry, "daily_ms");
+        one_exists |= ours && !vanished;
+        if (!vanished || !since_ms || json_get_int(entry, "time_ms") - since_ms >= ONE_OFF_MS)
+            json_array_append(kept, entry);
+    }
+    json_decref(one_exists ? f->answer : kept);
+    f->answer = one_exists ? kept : f->answer;
 }
 
 /* ---- main loop ---- */
@@ -111,15 +134,22 @@ bool flow_has_bucket(const struct services *s)
     return configured;
 }
 
-/* Adds this node's one regular directory to the arguments, with the options that protect its contents. False: the call has failed. */
-static bool directory_choose(struct admin_call *c)
+/* Unlike the other commands, a drill takes the last of several directories. */
+static bool takes_last(const struct admin_call *c)
 {
-    json_t *all = backup_directories_regular(c->host->services), *ours = NULL;
+    return strcmp(c->request.verb->name, "backup drill") == 0;
+}
+
+/* Adds this node's one directory among `all` to the arguments, with the options that protect its contents. False: the call has failed. */
+static bool directory_choose(struct admin_call *c, const json_t *all)
+{
+    json_t *ours = NULL;
     size_t n = 0;
     for (size_t i = 0; i < json_array_size(all); i++)
         if (slice_eq(json_get_slice(json_array_get(all, i), "node"), slice_str(c->host->config->name)) && n++ == 0)
             ours = json_array_get(all, i);
-    const bool chosen = n == 1 && (json_object_get(ours, "no_keys") || !admin_verb_arg(c->request.verb, "no_keys"));
+    const bool chosen = (n == 1 || (n > 1 && takes_last(c))) &&
+                        (json_object_get(ours, "no_keys") || !admin_verb_arg(c->request.verb, "no_keys"));
     if (chosen)
         json_object_update_new(
             c->request.args,
@@ -136,16 +166,36 @@ static bool directory_choose(struct admin_call *c)
     else
         admin_fail(c, ERR_NOTFOUND, "set a bucket (mailctl backup set --help), or name a directory",
                    "there is no backup bucket, and no backup directory is on record");
-    json_decref(all);
     return chosen;
+}
+
+static void candidates_probed(struct job *j)
+{
+    struct flow *f = container_of(j, struct flow, job);
+    if (directory_choose(f->call, f->answer))
+        flow_begin(f->call, f->work, f->report);
+    json_decref(f->answer);
+    mem_free(f);
 }
 
 void flow_begin(struct admin_call *c, flow_work *work, flow_report *report)
 {
     const struct admin_request *r = &c->request;
+    const struct services *s = c->host->services;
     if (admin_verb_arg(r->verb, "folder") && !admin_arg_given(r, "folder") && !admin_arg_given(r, "as_of") &&
-        !flow_has_bucket(c->host->services) && !directory_choose(c))
+        !flow_has_bucket(s)) {
+        struct flow *f = mem_alloc(sizeof *f);
+        *f = (struct flow){.job = {.work = candidates_probe, .tick = tick, .done = candidates_probed},
+                           .call = c,
+                           .work = work,
+                           .report = report};
+        f->answer = takes_last(c) ? backup_record_get(s, BACKUP_DIRECTORIES) : backup_directories_regular(s);
+        if (jobs_busy(c->host->jobs)) /* flow_begin_in will refuse */
+            candidates_probed(&f->job);
+        else
+            job_start(c->host->jobs, &f->job); /* a network file system may hang */
         return;
+    }
     const char *folder = admin_arg_string(r, "folder");
     if (folder && admin_arg_given(r, "as_of"))
         admin_fail(c, ERR_INVALID, "select a restore point with --point", "--as-of applies only to the bucket");

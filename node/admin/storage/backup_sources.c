@@ -1,6 +1,9 @@
 #include "node/admin/storage/backup_sources.h"
 
 #include "base/json.h"
+#include "node/admin/steps.h"
+
+#include <unistd.h>
 
 #define SOURCE_BUCKET "bucket" /* a directory's path is absolute */
 
@@ -17,7 +20,8 @@ void flow_begin_at_source(struct admin_call *c, flow_work *work)
     json_decref(record);
 }
 
-static void sources(struct admin_call *c)
+/* On the thread for bulk work, as a network file system may hang. */
+static json_t *sources_scan(const struct admin_call *c)
 {
     json_t *rows = json_array();
     json_t *directories = backup_record_get(c->host->services, BACKUP_DIRECTORIES);
@@ -25,13 +29,21 @@ static void sources(struct admin_call *c)
         json_array_append_new(rows, json_pack("{s:s, s:n, s:b}", "source", SOURCE_BUCKET, "node", "readable", true));
     for (size_t i = 0; i < json_array_size(directories); i++) {
         const json_t *record = json_array_get(directories, i);
-        const char *node = json_get_string(record, "node");
-        json_array_append_new(rows,
-                              json_pack("{s:s, s:s, s:b}", "source", json_get_string(record, "folder"), "node", node,
-                                        "readable", slice_eq(slice_str(node), slice_str(c->host->config->name))));
+        const char *node = json_get_string(record, "node"), *folder = json_get_text(record, "folder");
+        const bool readable = slice_eq(slice_str(node), slice_str(c->host->config->name)) && access(folder, R_OK) == 0;
+        json_array_append_new(rows, json_pack("{s:s, s:s, s:b}", "source", folder, "node", node, "readable", readable));
     }
     json_decref(directories);
-    admin_ok(c, json_pack("{s:o}", "sources", rows));
+    return json_pack("{s:o}", "sources", rows);
+}
+
+ADMIN_COROUTINE(sources)
+{
+    json_t *result = admin_scan(c, sources_scan);
+    if (result)
+        admin_ok(c, json_incref(result));
+    else
+        admin_fail(c, ERR_UNAVAILABLE, NULL, "the node is stopping");
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */

@@ -272,11 +272,14 @@ void backup_records_problems(const struct services *s, bool has_bucket, struct m
     json_t *damage = backup_damage_get(s, BACKUP_DIRECTORY_DAMAGE);
     json_t *directories = has_bucket ? NULL : backup_record_get(s, BACKUP_DIRECTORIES);
     const json_t *newest = json_array_get(directories, 0);
-    if (json_get_string(drill, "error") && (json_get_string(drill, "folder") ? node_is_member(s, drill) : has_bucket))
-        member_problems_add(out, PROBLEM_BACKUP_DRILL, "the last restore drill failed: see mailctl backup status");
+    const char *folder = json_get_string(drill, "folder");
+    if (json_get_string(drill, "error") && (folder ? node_is_member(s, drill) : has_bucket))
+        member_problems_add(out, PROBLEM_BACKUP_DRILL,
+                            "the last restore drill failed (%s on %s): see mailctl backup status",
+                            folder ? folder : "the bucket", json_get_text(drill, "node"));
     else if (damage && node_is_member(s, damage))
-        member_problems_add(out, PROBLEM_BACKUP_DIRECTORY, "the backup directory on %s was damaged",
-                            json_get_string(damage, "node"));
+        member_problems_add(out, PROBLEM_BACKUP_DIRECTORY, "the backup directory on %s was damaged: %s",
+                            json_get_string(damage, "node"), json_get_text(damage, "folder"));
     if (newest && !node_is_member(s, newest))
         member_problems_add(out, PROBLEM_BACKUP_NODE,
                             "the newest backup is on %s, which was removed or replaced: back up on another node",

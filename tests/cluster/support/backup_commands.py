@@ -1,10 +1,12 @@
 """For the scenario `restore`: the backup commands find their destination, and `backup set` sets up a bucket in one line."""
 import json
 import os
+import shutil
 import subprocess
 
 from support import s3_memory
 from support.api import Api
+from support.clock import DAY, Clock
 from support.cluster import check, wait_for
 from support.laptop import Laptop
 from support.mail import Imap
@@ -64,12 +66,43 @@ def named_like_subcommands(t, node):
         refused(node, USAGE, "several backup directories", *words)
 
 
+def vanished(t):
+    """A directory that is gone is passed over, unless it was the regular one."""
+    clock = Clock(t.folder("vanished-clock"), t.preset)
+    node = t.cluster(nodes=1, env=clock.env).nodes[0]
+    kept, gone = t.folder("kept"), t.folder("gone")
+
+    def problems():
+        return " ".join(json.loads(node.ctl("status", "--json", ok=False).stdout)["problems"])
+    for folder in kept, gone:
+        node.ctl("backup", "run", folder)
+    shutil.rmtree(gone)
+    for word in "drill", "list", "run":
+        check(f"Backup directory: {kept}" in ask(node, "backup", word)["notes"], f"backup {word} takes another directory")
+    sources = ask(node, "backup", "sources")["sources"]
+    check({row["source"]: row["readable"] for row in sources} == {kept: True, gone: False}, sources)
+    refused(node, NOT_FOUND, gone, "drill", gone)
+    wait_for(lambda: f"drill failed ({gone} on {node.name})" in problems(), 30, problems)
+    node.ctl("backup", "drill", kept)
+    wait_for(lambda: "drill failed" not in problems() and f"was damaged: {gone}" in problems(), 30, problems)
+    node.ctl("backup", "run", gone, "--full")
+    wait_for(lambda: gone not in problems(), 30, problems)
+
+    clock.advance(DAY)
+    wait_for(lambda: ask(node, "backup", "status")["backup_age_ms"] >= DAY * 1000, 60, "the cluster's time does not advance")
+    node.ctl("backup", "run", gone)
+    shutil.rmtree(gone)
+    refused(node, NOT_FOUND, gone, "drill")
+    refused(node, USAGE, "several backup directories", "run")
+
+
 def bucket(t, node, user, url):
     def schedule():
         return [ask(node, "settings", "get", name)["value"] for name in ("backup.every_minutes", "backup.drill_days")]
     key = os.path.join(t.dir, "storage.key")
     words = ["set", "--endpoint", url, "--region", "here", "--bucket", "backup", "--access-key", "key"]
     refused(node, USAGE, "at most 24h", *words, "--every", "2d", "--key-to", key)
+    refused(node, USAGE, "whole days", *words, "--drill-every", "12h", "--key-to", key)
     refused(node, 1, "No such file", *words, "--key-to", key + "/missing")
     refused(node, USAGE, "endpoint", "set", "--every", "15m", "--key-to", key)
     check(ask(node, "backup", "status")["bucket"] is None and not any(schedule()) and not os.path.exists(key), "a refused set has effects")
@@ -103,3 +136,4 @@ def run(t, used):
     named_like_subcommands(t, node)
     with s3_memory.endpoint() as url:
         bucket(t, node, user, url)
+    vanished(t)
