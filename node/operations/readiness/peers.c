@@ -96,15 +96,10 @@ static void former_members_forget(struct readiness_peers *p)
 
 void readiness_peers_tell(struct readiness_peers *p, const struct test_results *own)
 {
-    const uint64_t fields[] = {own->serves,
-                               own->failed[DUTY_READ],
-                               own->failed[DUTY_WRITE],
-                               own->failed[DUTY_OUTBOUND],
-                               own->passed,
-                               own->balancers,
-                               own->account,
-                               own->holds_address,
-                               p->own.checksum};
+    const uint64_t fields[] = {
+        own->serves,    own->failed[DUTY_READ], own->failed[DUTY_WRITE], own->failed[DUTY_OUTBOUND],
+        own->passed,    own->holds_address,     own->balancers,          own->account,
+        p->own.checksum};
     const int64_t now = clock_steady_ms();
     struct buf out = {0};
     p->own.results = *own;
@@ -143,9 +138,9 @@ static void results_read(const struct readiness_peers *p, struct peer *peer, str
     for (unsigned d = 0; d < DUTIES; d++)
         results.failed[d] = (uint32_t)read_u64(&r);
     results.passed = (uint32_t)read_u64(&r);
+    results.holds_address = read_u64(&r) != 0;
     results.balancers = read_u64(&r);
     results.account = read_u64(&r);
-    results.holds_address = read_u64(&r) != 0;
     uint64_t checksum = read_u64(&r);
     if (r.failed)
         return;

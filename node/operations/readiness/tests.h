@@ -47,9 +47,9 @@ struct test_results {
     uint32_t serves;         /* duties that it could take, apart from these tests */
     uint32_t failed[DUTIES]; /* a bit for each test */
     uint32_t passed;         /* the tests that it has passed since it learned that another node fails them */
+    bool holds_address;      /* the first one of [balancer] address */
     uint64_t balancers;      /* a bit for the hash of each address that checks its health */
     uint64_t account;        /* whose directory TEST_DIRECTORY failed for */
-    bool holds_address;      /* the first one of [balancer] address */
 };
 
 /* The test for which a node leaves this duty to one of the peers, or 0 if it stays. Nodes are ordered by their worst failure,

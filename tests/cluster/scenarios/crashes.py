@@ -301,7 +301,8 @@ def notified(w):
     for session in sessions:
         first = session.select("INBOX")["uidnext"]
         session.do(f"NOTIFY SET (selected (MessageNew {items} MessageExpunge))")
-        session.do("UID SEARCH RETURN (UPDATE) CHARSET UTF-8 OR BODY {} SUBJECT {} NOT HEADER Message-ID <absent@", *["привет".encode()] * 2)
+        session.do("UID SEARCH RETURN (UPDATE) CHARSET UTF-8 OR BODY {} SUBJECT {} NOT HEADER Message-ID <absent@",
+                   *["привет".encode()] * 2)
     w.bug.unlink()
     with contextlib.closing(Imap(w.other, user)) as writer:
         writer.do("CREATE Held")

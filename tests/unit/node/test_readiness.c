@@ -24,7 +24,7 @@ enum { NODES = 3 };
 
 static struct test_results results(uint32_t failed, uint32_t passed, uint64_t balancers)
 {
-    return (struct test_results){DUTIES_CLIENTS, {failed, failed, 0}, passed, balancers, 0, false};
+    return (struct test_results){DUTIES_CLIENTS, {failed, failed, 0}, passed, false, balancers, 0};
 }
 
 static void a_node_leaves_only_for_a_peer_that_has_passed(void **state)
