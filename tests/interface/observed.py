@@ -552,7 +552,7 @@ def offline(s, n3):
         n3.start()
         n3.wait_ready()
         metrics(s, n3, label_values=True)
-        s.ctl("balancer status", node="n3")
+        s.ctl("balancer status", node="n3", until=lambda data: data["nodes"])
         s.ctl("balancer config haproxy", node="n3")
 
 

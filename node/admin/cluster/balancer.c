@@ -156,4 +156,5 @@ ADMIN_OPERATION(balancer_config, 136, balancer_status,
              {"balancers", ADMIN_LIST, .variadic = true,
               .help = "for keepalived: the load balancers' own addresses, starting with the one that gets this file"},
              {"on_node", ADMIN_BOOL, .help = "for this node's own load balancer; merlion-balancer.service uses it"}},
+    .columns = {{"config", "CONFIGURATION", ADMIN_TEXT}},
     .access = {.flags = RULE_LOCAL})
