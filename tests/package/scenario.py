@@ -456,6 +456,8 @@ def main(below, folder, much, *debs):
         operator.follow(recipe("First cluster"))
         going_live.follow()
         shared_address.power_off(operator, going_live.trust)
+        shared_address.removed_node_stops(operator)
+        going_live.dovecot.stop()
         return
     first_cluster(operator, zone)
     going_live.follow()

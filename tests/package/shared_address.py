@@ -80,10 +80,11 @@ def power_off(operator, prepare=None):
     check({n["name"]: n["holds"] for n in nodes} == {"mail1": False, "mail2": True, "mail3": False}, f"balancer status: {nodes}")
     load = Load(SHARED)
     load.verify()
+    usual, _ = first_served()
     cable(victim, False)
     threading.Thread(target=victim.end).start()
     wait, attempts = first_served()
-    operator.say(f"mail2 is off, with the shared address and the leadership: a new connection is served after {wait:.1f} s")
+    operator.say(f"mail2 is off, with the address and the leadership: a new message is accepted after {wait:.1f} s (usually {usual:.1f} s)")
     victim.process.wait(30)
     operator.buy("mail2")
     if prepare:
@@ -134,3 +135,16 @@ def faults_are_reported(operator):
     first.feed("systemctl restart merlion-balancer", "")  # clients may have learned the other machine's MAC address
     holder(operator)
     operator.say("status reports a stopped load balancer, and two holders of the address")
+
+
+def removed_node_stops(operator):
+    """It keeps running, and its HAProxy still reaches the others. It must not claim the address beside their holder."""
+    kept = holder(operator)
+    removed = next(m for m in operator.machines.values() if m is not kept)
+    kept.feed(f"mailctl node remove {removed.name} --yes --wait", "")
+    deadline = time.monotonic() + 170
+    while removed.output("systemctl is-active keepalived") == ["active"]:
+        check(holders(operator) == [kept], "the shared address has moved, or two machines have it")
+        check(time.monotonic() < deadline, "a removed node keeps its load balancer")
+        time.sleep(1)
+    operator.say("a removed node stops its load balancer, and never takes the address")
