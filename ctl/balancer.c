@@ -275,6 +275,16 @@ static void shared_write(const struct plan *p, const char *block, int family, bo
     buf_append_str(p->out, is_open ? "    }\n" : "");
 }
 
+/* Of the first balancer, by its place in the order of all. A step delays its takeover by a tenth of a second. */
+static unsigned priority_of(const json_t *balancers)
+{
+    const char *own = json_string_value(json_array_get(balancers, 0));
+    unsigned rank = 0;
+    for (size_t i = 1; i < json_array_size(balancers); i++)
+        rank += strcmp(json_string_value(json_array_get(balancers, i)), own) < 0;
+    return rank < 5 ? 250 - 50 * rank : 50 - rank % 50;
+}
+
 static int keepalived_write(const struct plan *p, struct err_detail *e)
 {
     const json_t *balancers = json_object_get(p->args, "balancers");
@@ -311,7 +321,13 @@ static int keepalived_write(const struct plan *p, struct err_detail *e)
                    "    nopreempt\n    advert_int 0.5\n    unicast_src_ip $THIS\n    unicast_peer {\n        $OTHER\n");
     for (size_t i = 2; i < n; i++)
         buf_printf(p->out, "        %s\n", json_string_value(json_array_get(balancers, i)));
-    buf_append_str(p->out, "    }\n");
+    buf_printf(
+        p->out,
+        "    }\n"
+        "    # Each machine has another priority, so that two do not take over at once. If they do, the winner "
+        "announces the address again.\n"
+        "    priority %u\n    higher_prio_send_advert true\n    garp_master_delay 1\n    garp_master_refresh 60\n",
+        priority_of(balancers));
     shared_write(p, "virtual_ipaddress", family, true);
     shared_write(p, "virtual_ipaddress_excluded", family, false);
     buf_append_str(p->out, "    track_script {\n        haproxy\n    }\n}\n");

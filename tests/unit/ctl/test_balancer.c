@@ -122,6 +122,18 @@ static void a_node_prefers_those_with_its_address(void **state)
     assert_non_null(strstr(text, "monitor fail"));
 }
 
+/* Otherwise two take over at the same moment, and clients may learn the loser's MAC address. */
+static void balancers_have_different_priorities(void **state)
+{
+#define OF(first, second, third)                                                                                       \
+    KEEPALIVED "\"shared_address\": [\"192.0.2.10\"], \"balancers\": [\"192.0.2." #first "\", \"192.0.2." #second      \
+               "\", \"192.0.2." #third "\"]}"
+    (void)state;
+    assert_non_null(strstr(config(OF(1, 2, 3), three_nodes()), "priority 250\n"));
+    assert_non_null(strstr(config(OF(2, 3, 1), three_nodes()), "priority 200\n"));
+    assert_non_null(strstr(config(OF(3, 1, 2), three_nodes()), "priority 150\n"));
+}
+
 static void wrong_options_are_explained(void **state)
 {
     static const char *const rows[][2] = {
@@ -148,6 +160,7 @@ int main(void)
         cmocka_unit_test(the_examples_are_current),
         cmocka_unit_test(names_cannot_add_directives),
         cmocka_unit_test(a_node_prefers_those_with_its_address),
+        cmocka_unit_test(balancers_have_different_priorities),
         cmocka_unit_test(wrong_options_are_explained),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
