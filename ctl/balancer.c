@@ -119,7 +119,8 @@ static void global_write(const struct plan *p)
                            "many megabytes would hide.\n"
                            "    tune.rcvbuf.server 262144\n");
     for (const struct server *s = p->servers; s < p->servers + p->n; s++)
-        buf_printf(p->out, "    setenv %s %s\n", s->variable, WORD(s->node, "address"));
+        buf_printf(p->out, "    setenv %s %s\n", s->variable,
+                   WORD(s->node, json_object_get(s->node, "resolved") ? "resolved" : "address"));
 }
 
 static void monitor_write(const struct plan *p)
@@ -353,33 +354,17 @@ int balancer_config_write(const json_t *args, const json_t *cluster, struct buf 
 /* ---- the command ---- */
 
 /* So that HAProxy starts without DNS. A name stays if it has no address here, or a loopback one, as Debian gives a machine's own. */
-static void address_resolve(json_t *object)
+static void node_resolve(json_t *node)
 {
     struct addrinfo *found = NULL;
     char text[NI_MAXHOST];
     const struct addrinfo hints = {.ai_family = AF_INET, .ai_socktype = SOCK_STREAM};
-    if (!object || getaddrinfo(json_get_text(object, "address"), NULL, &hints, &found) != 0)
+    if (getaddrinfo(json_get_text(node, "address"), NULL, &hints, &found) != 0)
         return;
     if (getnameinfo(found->ai_addr, found->ai_addrlen, text, sizeof text, NULL, 0, NI_NUMERICHOST) == 0 &&
         strncmp(text, "127.", 4) != 0)
-        json_object_set_new(object, "address", json_string(text));
+        json_object_set_new(node, "resolved", json_string(text));
     freeaddrinfo(found);
-}
-
-static void node_resolve(json_t *node)
-{
-    json_t *name = json_incref(json_object_get(node, "address")), *endpoint;
-    const char *service;
-    address_resolve(node);
-    json_object_foreach(json_object_get(node, "listeners"), service, endpoint)
-    {
-        if (json_equal(json_object_get(endpoint, "address"), name))
-            json_object_set(endpoint, "address", json_object_get(node, "address"));
-    }
-    endpoint = json_object_get(node, "health");
-    if (json_equal(json_object_get(endpoint, "address"), name))
-        json_object_set(endpoint, "address", json_object_get(node, "address"));
-    json_decref(name);
 }
 
 enum ctl_exit balancer_config_run(const struct options *o)

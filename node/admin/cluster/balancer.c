@@ -1,10 +1,11 @@
 /* What a load balancer must know about the cluster. mailctl makes the configuration files of it (ctl/balancer.h). Main thread. */
 #include "node/admin/cluster/balancer.h"
 
-#include "base/inside.h"
 #include "base/json.h"
+#include "io/resolver.h"
 #include "node/operations/readiness/listener_match.h"
 #include "node/operations/readiness/readiness.h"
+#include "node/transport/domain/topology.h"
 
 struct survey {
     struct node_configs all;
@@ -32,8 +33,7 @@ static void survey_init(const struct admin_call *c, struct survey *s)
 
 static bool is_loopback(const char *address)
 {
-    struct inside_address a;
-    return strcmp(address, "localhost") == 0 || (inside_parse(address, &a) && inside_loopback(&a));
+    return strcmp(address, "localhost") == 0 || domain_address_is_loopback(address);
 }
 
 /* host: of the member's peer address. A listener on loopback is left out, unless the whole cluster is there. */
@@ -73,14 +73,14 @@ static bool member_add(void *arg, const struct store_member *m)
     if (n && !n->config->clients)
         return true;
     const struct config *own = n ? n->config : NULL;
-    char *address = mem_strndup(m->address), *host = address + (address[0] == '['), *colon = strrchr(host, ':');
-    if (colon > host)
-        colon[colon[-1] == ']' ? -1 : 0] = 0;
+    char *address = mem_strndup(m->address), host[RESOLVER_HOST_SIZE];
+    uint16_t port;
+    const bool has_port = resolver_split(address, host, &port);
     json_t *row = json_pack("{s:o, s:s, s:b, s:b, s:s, s:o}", "name", admin_text(m->name), "zone",
                             own && own->zone ? own->zone : "", "self", n == s->all.nodes, "known", n != NULL,
                             "shared_address", own && own->shared_address ? own->shared_address : "", "holds",
                             n && n->results.serves ? json_boolean(n->results.holds_address) : json_null());
-    endpoints_add(s, own, host, row);
+    endpoints_add(s, own, has_port ? host : address, row);
     json_array_append_new(s->nodes, row);
     mem_free(address);
     return true;

@@ -349,7 +349,7 @@ static void balancer_validate(struct config *c)
         mem_free(address);
     }
     for (const struct config_listener *l = c->listeners; l < c->listeners + c->listener_n; l++)
-        if (l->listener.proxy && (!strcmp(l->listener.address, "::") || !strcmp(l->listener.address, "0.0.0.0")))
+        if (l->listener.proxy && is_wildcard(slice_str(l->listener.address)))
             REPORT(c, CONFIG_ERROR, "balancer", "address",
                    "[listener %s] would take its port on the shared address too: let it listen on this machine's own "
                    "address only",
