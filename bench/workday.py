@@ -3,8 +3,12 @@
 
 Prints p50 and p99 of each operation in each phase, and the nodes' memory over time. Fails if an acknowledged message is lost, an
 operation never succeeds, Raft or the health checks of the shipped HAProxy give up a node that was not killed, or the cluster pages.
-docs/benchmarks.md has the rates and the method. Needs maild and mailctl of the release preset, and
-about 25 GB of disk with the default options."""
+
+Four users in five use IMAP; the others use JMAP, mostly with a TLS handshake for each request. Operations start at random times, at
+the RATES below, whether or not earlier ones have ended, and their times include reconnections and retries. A follower writes full backups
+in the second third of the run. Then the leader is killed and restarted. The probe and a webhook are on.
+
+Needs maild and mailctl of the release preset, and about 25 GB of disk with the default options."""
 import argparse
 import asyncio
 import contextlib
