@@ -239,10 +239,30 @@ def route_needs_its_domain(w):
     check(said.returncode and "has the route @" in said.stdout + said.stderr, said)
 
 
+def system_cas_verify(w):
+    """Without ca_file. The node reads them at its first handshake, whether or not that one needs them."""
+    untrusted = Sink(RELAY, cert=certificate(w.t.folder("untrusted"), RELAY), keep=True)
+    w.t.cleanups.append(untrusted.end)
+    w.node.configure("queue", ca_file=None)
+    w.cluster.env["SSL_CERT_FILE"] = w.cert[0]
+    for modes in ("may", "verify"), ("verify",):
+        w.node.stop()
+        w.node.start()
+        w.cluster.wait_well()
+        for mode in modes:
+            w.route(f"tls={mode}", sink := w.sink())
+            w.submit(mode, w.ann)
+            arrival(sink, mode)
+    w.route("tls=verify", untrusted)
+    w.submit("untrusted", w.ann)
+    wait_for(lambda: "self-signed certificate" in w.ctl("queue", "list", "--json").stdout, 60, "the certificate is not refused")
+    check(not untrusted.by_name, "mail went to a host with an untrusted certificate")
+
+
 def run(t):
     w = World(t)
     for step in (routes_by_sender, signatures_by_route, forwards_are_rewritten, empty_senders_are_rewritten, oauth, client_is_hidden,
                  *([] if t.quick else [rspamd_seals]), route_follows_rename, route_does_not_outlive_its_domain,
-                 route_needs_its_domain):
+                 route_needs_its_domain, system_cas_verify):
         step(w)
         t.say(step.__name__)

@@ -416,7 +416,7 @@ void pool_flush(struct pool *p)
 
 /* ---- life ---- */
 
-static int context_open(SSL_CTX **ctx_r, const char *ca_file, struct err_detail *e)
+static int context_open(SSL_CTX **ctx_r, struct err_detail *e)
 {
     SSL_CTX *ctx = *ctx_r = SSL_CTX_new(TLS_client_method());
     if (!ctx)
@@ -425,11 +425,30 @@ static int context_open(SSL_CTX **ctx_r, const char *ca_file, struct err_detail 
     SSL_CTX_set_mode(ctx, SSL_MODE_RELEASE_BUFFERS);
     if (SSL_CTX_dane_enable(ctx) != 1)
         return err_set(e, ERR_NOMEM, "cannot create a TLS context");
+    return 0;
+}
+
+static int first_verify(X509_STORE_CTX *check, void *arg)
+{
+    struct pool *p = arg;
+    SSL_CTX_set_default_verify_paths(p->tls_verify);
+    SSL_CTX_set_cert_verify_callback(p->tls_any, NULL, NULL);
+    SSL_CTX_set_cert_verify_callback(p->tls_verify, NULL, NULL);
+    return X509_verify_cert(check);
+}
+
+/* Both contexts share the CAs. Parsing the system's takes longer than the rest of a node's start, so it waits for the first handshake. */
+static int trust_open(struct pool *p, const char *ca_file, struct err_detail *e)
+{
     struct err_detail why;
-    if (!ca_file)
-        SSL_CTX_set_default_verify_paths(ctx);
-    else if (pem_trust_load(ctx, ca_file, &why))
+    SSL_CTX_set1_cert_store(p->tls_any, SSL_CTX_get_cert_store(p->tls_verify));
+    SSL_CTX_set_verify(p->tls_verify, SSL_VERIFY_PEER, NULL);
+    if (!ca_file) {
+        SSL_CTX_set_cert_verify_callback(p->tls_any, first_verify, p);
+        SSL_CTX_set_cert_verify_callback(p->tls_verify, first_verify, p);
+    } else if (pem_trust_load(p->tls_verify, ca_file, &why)) {
         return err_set(e, ERR_INVALID, "[queue] ca_file = %s", why.text);
+    }
     ERR_clear_error();
     return 0;
 }
@@ -441,12 +460,10 @@ int pool_open(struct pool *p, struct ground *g, const struct pool_events *events
     list_init(&p->idle);
     for (unsigned i = 0; i < POOL_TABLE; i++)
         list_init(&p->hosts[i]);
-    int r = context_open(&p->tls_any, ca_file, e);
+    int r = context_open(&p->tls_any, e);
     if (r == 0)
-        r = context_open(&p->tls_verify, ca_file, e);
-    if (r == 0)
-        SSL_CTX_set_verify(p->tls_verify, SSL_VERIFY_PEER, NULL);
-    return r;
+        r = context_open(&p->tls_verify, e);
+    return r ? r : trust_open(p, ca_file, e);
 }
 
 void pool_close(struct pool *p)
