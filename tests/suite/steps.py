@@ -78,6 +78,10 @@ def released(sample: bool) -> list[Step]:
 
 def regular(base: str) -> list[Step]:
     """Those of --all and of LEFT_TO_LONG, and the lint of the files that have changed since the commit `base`."""
+    cluster = [Step(f"cluster-{name}", f"tests/cluster/run --release --quick {name}", RELEASE,
+                    slots=CORES + 1 if name in HEAVY_SCENARIOS else 1) for name in scenarios()]
+    # Steps with two slots leave CPU time unused. After this many scenarios the builds have ended, but other batch steps can still use it.
+    early = len(cluster) // 4
     return [
         Step("build", build("release"), urgent=True),
         Step("layers", "tests/layers"),
@@ -94,9 +98,7 @@ def regular(base: str) -> list[Step]:
         Step("unit-asan", f"{SANITIZERS} tests/suite/unit build/asan 3 -E '^({SLOW_UNITS})$'", ASAN, slots=3, live_timeout_s=1800),
         Step("unit-asan-slow", f"{SANITIZERS} tests/suite/unit build/asan 2 -R '^({SLOW_UNITS})$'", ASAN,
              slots=SLOTS, live_timeout_s=1800),  # alone: it shares ctest's log with unit-asan
-        *(Step(f"cluster-{name}", f"tests/cluster/run --release --quick {name}", RELEASE,
-               slots=CORES + 1 if name in HEAVY_SCENARIOS else 1) for name in scenarios()),
-        *released(sample=True),
+        *cluster[:early],
         *(Step(f"asan-{name}", f"{SANITIZERS} tests/cluster/run --asan --quick {name}", ASAN, slots=2)
           for name in ASAN_SCENARIOS),
         Step("fault", "tests/fault/run --quick --build build/release", RELEASE, slots=2),
@@ -104,6 +106,8 @@ def regular(base: str) -> list[Step]:
         Step("jepsen-like", "jepsen-like/run --smoke --seed 1", RELEASE, slots=SLOTS, network=True, disk=True, live_timeout_s=1800),
         *(Step(f"jepsen-like-{name}", jepsen(name, options), RELEASE, slots=2, network=True, disk=True)
           for name, options in JEPSEN_SHORT.items()),
+        *cluster[early:],
+        *released(sample=True),
         Step("sim", "tests/sim/run --seeds 500", RELEASE),
         Step("sim-mutants", "tests/sim/run --mutants", ("sim",)),
         Step("email-mutants", "tests/unit/store/email_mutants.py build/release", RELEASE, slots=1),
