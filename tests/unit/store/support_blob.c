@@ -107,6 +107,8 @@ int blob_bench_append(struct blob_bench *t, unsigned from, unsigned to)
     unsigned left = to - from;
     struct one *all = mem_zalloc(left * sizeof *all + 1);
     int worst = 0;
+    if (t->slow)
+        pthread_rwlock_rdlock(&t->log->index.lock);
     for (unsigned i = from; i < to; i++) {
         struct bytes *body = blob_bench_body(i);
         struct body_hash hash = body_hash_of(bytes_slice(body));
@@ -119,6 +121,8 @@ int blob_bench_append(struct blob_bench *t, unsigned from, unsigned to)
         if (t->unhurried)
             assert_int_equal(blob_bench_check(t, i), 0);
     }
+    if (t->slow)
+        pthread_rwlock_unlock(&t->log->index.lock);
     blob_bench_wait(t, &left);
     for (unsigned i = from; i < to; i++) {
         if (all[i - from].append.status)

@@ -24,6 +24,7 @@ struct blob_bench {
     pthread_cond_t woken;
     bool woke;
     bool unhurried; /* appends are, and each is read back at once */
+    bool slow;      /* the writer ends no group until all appends are queued */
 };
 
 enum { BLOB_BENCH_KEPT = 1000 };

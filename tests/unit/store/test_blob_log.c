@@ -13,6 +13,7 @@ static void append_and_read(void **state)
     struct blob_stats st;
     blob_bench_open(t);
     assert_int_equal(blob_bench_check(t, 1), ERR_NOTFOUND);
+    t->slow = true;
     assert_int_equal(blob_bench_append(t, 0, 300), 0);
     for (unsigned i = 0; i < 300; i++)
         assert_int_equal(blob_bench_check(t, i), 0);
