@@ -62,6 +62,8 @@ def two_full(cluster, rest):
         other.configure("store", disk_reserve_mb=mb)
         other.stop()
         other.start()
+        if full:  # the same problem is reported while the node is down, and may vanish until the leader has its status
+            wait_for(lambda: cluster.members(cluster.leader())[other.name]["state"] == "disk-full", 30, f"{other.name} is not seen as full")
         for n in rest:
             def says(n=n):
                 return n.ready(), n.read_ready(), "no node accepts new mail" in json.dumps(cluster.status(n)["problems"])
