@@ -353,9 +353,9 @@ static void node_end(struct node *n)
     ldap_service_stop(n->services.ldap);
     pairing_work_stop(n->services.pairing);
     compute_free(&n->services.behind); /* it asks replication for secrets */
+    trace_stop(n->services.trace);     /* its thread asks replication for the time; trace_free writes later records */
     /* Workers still run: what was pending comes home to them as canceled. */
     replication_end(n);
-    trace_stop(n->services.trace);
     hashing_free(&n->services.hashing);
     checks_drain(n->services.checks);
     compute_free(&n->services.compute);
