@@ -47,10 +47,33 @@ static void init_answer(struct admin_call *c, json_t *data)
     json_object_update_new(data, identity_json(c));
 }
 
-/* A leader answers a read: the cluster takes writes. SRS is turned on here rather than by the setting's default, which would change
- * existing clusters. */
+static bool own_record_exists(struct admin_call *c)
+{
+    struct replication_now now;
+    struct store_view *v;
+    if (store_view_open(c->host->services->store, &v) != 0)
+        return false;
+    replication_now(c->host->services->replication, &now);
+    const bool exists = store_member_get(v, now.id, &(struct store_member){0}) == 0;
+    store_view_close(&v);
+    return exists;
+}
+
+/* A leader answers a read: the cluster takes writes. It has the oldest format until the leader has recorded itself as the first
+ * member. SRS is turned on here rather than by the setting's default, which would change existing clusters. */
 static void init_done(struct admin_call *c)
 {
+    enum { RECORD_POLL_MS = 10, RECORD_POLLS_MAX = 1000 };
+    if (!admin_needs_member(c))
+        return;
+    if (!own_record_exists(c)) {
+        if (c->tries++ < RECORD_POLLS_MAX)
+            admin_later(c, RECORD_POLL_MS, init_done);
+        else
+            admin_fail(c, ERR_TIMEOUT, "see: mailctl status",
+                       "the cluster was created, but has not recorded its first member");
+        return;
+    }
     const struct setting *srs = setting_find("queue.srs");
     struct setting_command set;
     struct buf value = {0};

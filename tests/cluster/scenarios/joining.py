@@ -174,10 +174,21 @@ def restore(t, restored, old, absent):
     verdict(restored, earlier, OTHER, "the token is of the old one")
 
 
+def first_command(member, new):
+    """The command that follows `cluster init` finds the newest format."""
+    def state_format(node):
+        return json.loads(node.ctl("upgrade", "--json").stdout)["format"]
+    new.start()
+    new.ctl("cluster", "init")
+    check(state_format(new) == state_format(member), "a new cluster begins with an old format")
+    new.stop()
+
+
 def run(t):
     cluster, hooks = t.cluster(nodes=1), Hooks(t)
-    cluster.machines_add(3)
-    first, second, third, fourth = cluster.nodes
+    cluster.machines_add(4)
+    first, second, third, fourth, fifth = cluster.nodes
+    first_command(first, fifth)
     first.ctl("settings", "set", "alert.delay_s", "2")
     first.ctl("settings", "set", "alert.webhooks", f"json {hooks.url}/json")
     tokens = growth(hooks, first, second, third)
