@@ -8,6 +8,7 @@
  * lacks itself (it may have been away) comes with the answers. The old ones stay, as they open what was sealed. */
 #include "replication/core/core.h"
 
+#include "replication/keys.h"
 #include "store/command.pb-c.h"
 
 #include <inttypes.h>
@@ -105,6 +106,18 @@ static void wanted_read(struct store_view *v, struct wanted *w)
         w->made_ms = (int64_t)n;
 }
 
+static int wanted_use(struct replication *r, struct wanted *w)
+{
+    struct store_view *v;
+    int rc = store_view_open(r->store, &v);
+    if (rc)
+        return rc;
+    wanted_read(v, w);
+    store_view_close(&v);
+    seal_use(r->identity.seal, w->number);
+    return 0;
+}
+
 static bool majority_has(struct replication *r, const struct seal_keys *keys)
 {
     unsigned have = core_is_voter(r, r->identity.node_id) && seal_kept(r->identity.seal, keys);
@@ -170,14 +183,11 @@ static bool has(const struct seal_keys *keys, uint32_t number)
 
 int replication_keys(struct replication *r, struct buf *out)
 {
-    struct store_view *v;
     struct seal_keys keys;
     struct wanted w = {0};
-    int rc = store_view_open(r->store, &v);
+    int rc = wanted_use(r, &w);
     if (rc)
         return rc;
-    wanted_read(v, &w);
-    store_view_close(&v);
     seal_get(r->identity.seal, &keys);
     if (has(&keys, w.number))
         seal_keys_write(&keys, out);
@@ -187,16 +197,24 @@ int replication_keys(struct replication *r, struct buf *out)
     return rc;
 }
 
+bool replication_key_update(struct replication *r)
+{
+    struct seal_keys keys;
+    struct wanted w = {0};
+    if (wanted_use(r, &w) != 0 || w.renewed_ms > w.made_ms)
+        return false;
+    seal_get(r->identity.seal, &keys);
+    const bool is_here = has(&keys, w.number);
+    mem_wipe(&keys, sizeof keys);
+    return is_here;
+}
+
 void keys_tick(struct replication *r, int64_t now)
 {
-    struct store_view *v;
     struct wanted w = {0};
-    if (!r->member || now < r->keys.next_ms || store_view_open(r->store, &v) != 0)
+    if (!r->member || now < r->keys.next_ms || wanted_use(r, &w) != 0)
         return;
     r->keys.next_ms = now + LOOK_MS;
-    wanted_read(v, &w);
-    store_view_close(&v);
-    seal_use(r->identity.seal, w.number);
     if (membership_known(r)) {
         lead(r, &w);
         return;

@@ -1,8 +1,11 @@
 /* Secrets of the state, for the rest of the node. */
 #include "replication/core/core.h"
 
+#include "replication/keys.h"
+
 void replication_seal(struct replication *r, struct slice name, struct slice secret, struct buf *out)
 {
+    (void)replication_key_update(r); /* `cluster renew` may have ended since the last tick */
     seal_close(r->identity.seal, name, secret, out);
 }
 

@@ -16,6 +16,7 @@
 #include "node/core/cluster/upgrade.h"
 #include "node/core/cluster/zones.h"
 #include "node/pairing/routes.h"
+#include "replication/keys.h"
 #include "store/command.pb-c.h"
 
 #include <stdio.h>
@@ -155,13 +156,18 @@ static void departure_note(struct admin_call *c, json_t *data)
         admin_note(data, json_string(warning));
 }
 
+static bool is_removal(const struct admin_call *c)
+{
+    return strcmp(c->request.verb->name, "member remove") == 0;
+}
+
 static void renewal_note(struct admin_call *c, json_t *data)
 {
     json_object_del(data, "renew");
     if (pair_any(c->host->services))
         admin_note(data, json_string("The keys shared with paired clusters stay valid. To replace them, pair again: "
                                      "mailctl pair invite NAME."));
-    if (strcmp(c->request.verb->name, "member remove") != 0)
+    if (!is_removal(c))
         return;
     admin_note(
         data,
@@ -172,6 +178,34 @@ static void renewal_note(struct admin_call *c, json_t *data)
     departure_note(c, data);
 }
 
+static void removal_await(struct admin_call *c);
+
+/* Until the new key is in use, a secret that the operator sets would be encrypted with the exposed one. A node that has removed
+ * itself is not told the key. */
+static void key_await(struct admin_call *c)
+{
+    enum { KEY_POLL_MS = 100, KEY_POLLS_MAX = 600 };
+    if (is_removal(c) && strcmp(arg(c, "name"), c->host->config->name) == 0) {
+        admin_note(c->answer,
+                   json_string("Before you set new secrets, run mailctl cluster renew on a remaining node."));
+        removal_await(c);
+    } else if (admin_is_member(c->host) && replication_key_update(c->host->services->replication)) {
+        if (is_removal(c))
+            removal_await(c);
+        else
+            admin_ok(c, c->answer);
+    } else if (admin_is_member(c->host) && c->tries++ < KEY_POLLS_MAX) {
+        admin_later(c, KEY_POLL_MS, key_await);
+    } else {
+        json_decref(c->answer);
+        c->answer = NULL;
+        admin_fail(
+            c, ERR_TIMEOUT, "see mailctl status and the leader's log, then run: mailctl cluster renew",
+            "%sthe nodes are renewing their certificates, but new secrets would still be encrypted with the old key",
+            is_removal(c) ? "the node was removed, and " : "");
+    }
+}
+
 /* Every node looks at that (replication_refresh). */
 static void cluster_renew(struct admin_call *c)
 {
@@ -180,8 +214,8 @@ static void cluster_renew(struct admin_call *c)
     snprintf(since, sizeof since, "%lld", (long long)replication_time_ms(c->host->services->replication));
     setting_command(&renew, "member.renew", slice_str(since));
     c->after = renewal_note;
-    admin_propose(c, &renew.command, strcmp(c->request.verb->name, "member remove") == 0 ? "name" : "renew",
-                  "see: mailctl status");
+    c->finish = key_await;
+    admin_propose(c, &renew.command, is_removal(c) ? "name" : "renew", "see: mailctl status");
 }
 
 /* ---- status and verify ---- */
@@ -415,7 +449,6 @@ static void member_done(struct task *t)
         return;
     }
     if (m->action == MEMBER_REMOVE && admin_arg_bool(&c->request, "compromised")) {
-        c->finish = removal_await;
         cluster_renew(c);
         return;
     }
@@ -597,7 +630,7 @@ ADMIN_OPERATION(cluster_renew, 30, cluster_renew,
     .zones = ZONE_NEED_ONE,
     .summary = "Rotate node certificates and the key that encrypts secrets",
     .about = "Every node creates a new certificate, as it does automatically once a month, and secrets that are set "
-             "from then on are encrypted with a new key. This takes a few seconds.\n\n"
+             "from then on are encrypted with a new key. The command waits until that key is in use, usually for 5 to 20 seconds.\n\n"
              "Run it when a disk, a backup or a copy of a node's data directory may be compromised. The keys in that "
              "copy then give no access to any node, and cannot decrypt secrets that are set later.\n\n"
              "A node that is down renews when it returns, and its old certificate stays valid until then. If that "

@@ -20,7 +20,7 @@ static void status_got(struct task *t)
     const char *name = admin_arg_string(&c->request, "name");
     const bool is_known = stop_verdict_add(c, &risks);
     if (!is_known && c->status.status == 0 && name && strcmp(name, c->host->config->name) != 0) {
-        admin_fail(c, ERR_NOTFOUND, "see: mailctl member list", "no such node: %s", name);
+        admin_fail(c, ERR_NOTFOUND, "see: mailctl node list", "no such node: %s", name);
         return;
     }
     bool *is_last = mem_alloc(sizeof *is_last);

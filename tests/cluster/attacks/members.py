@@ -182,7 +182,10 @@ def old_disk(a):
         old.append(os.path.join(a.t.folder("old"), n.name))
         shutil.copy(os.path.join(n.data, "node", "pair.pem"), old[-1])
     check(gets_in(a.cluster.nodes[0], old[1]), "this try shows nothing: a member does not get in either")
+    exposed = sealing_key(a, "early")
     a.cluster.nodes[0].ctl("cluster", "renew")
+    check(sealing_key(a, "late") != exposed, "a secret that is set after cluster renew is encrypted with the old key")
+    a.cluster.nodes[0].ctl("settings", "set", "queue.routes", "")
     wait_for(lambda: not any(gets_in(n, pair) for pair in old for n in a.cluster.nodes), 60, "an old key still opens", every=1)
     new = os.path.join(a.cluster.nodes[1].data, "node", "pair.pem")
     check(gets_in(a.cluster.nodes[0], new), "nor does the new one")
@@ -204,7 +207,7 @@ def later_secrets(a):
         known = {int(line.split()[1]) for line in f if line.startswith("key ")}
     check(sealing_key(a, "early") in known, "this try shows nothing: a member has not the key either")
     a.cluster.nodes[0].ctl("member", "remove", "spare5", "--yes", "--force", "--compromised")
-    wait_for(lambda: sealing_key(a, "late") not in known, 60, "what is set later is sealed under the old key", every=1)
+    check(sealing_key(a, "late") not in known, "what is set later is sealed under the old key")
     a.cluster.nodes[0].ctl("settings", "set", "queue.routes", "")
 
 
