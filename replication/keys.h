@@ -3,10 +3,19 @@
 #define REPLICATION_KEYS_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 struct replication;
 
-/* Makes this node use the key that its state names. True if that key is newer than the last `cluster renew`. Any thread of a member. */
-bool replication_key_update(struct replication *r);
+struct key_state {
+    int64_t renewed_ms; /* the last `cluster renew` */
+    int64_t made_ms;    /* when the current key was made */
+    uint32_t number;    /* of that key; 0: the cluster's first */
+};
+
+/* Reads the state into *w, which must be zeroed, and makes this node use the key that it names. Any thread of a member. */
+int replication_key_update(struct replication *r, struct key_state *w);
+/* Whether this node uses a key that was made after the last `cluster renew`. Any thread of a member. */
+bool replication_key_is_renewed(struct replication *r);
 
 #endif

@@ -86,38 +86,6 @@ static void members_tell(struct replication *r, const struct seal_keys *keys)
 
 /* ---- the leader ---- */
 
-struct wanted {
-    int64_t renewed_ms, made_ms; /* the last `cluster renew`, and the key that seals */
-    uint32_t number;             /* of that; 0: the cluster's first */
-};
-
-static void wanted_read(struct store_view *v, struct wanted *w)
-{
-    struct slice value;
-    uint64_t n;
-    if (store_setting_get(v, SLICE_LITERAL("member.renew"), &value) == 0 && slice_u64(value, INT64_MAX, &n) == 0)
-        w->renewed_ms = (int64_t)n;
-    if (store_setting_get(v, SLICE_LITERAL("seal.key"), &value) != 0)
-        return;
-    struct slice number = slice_first(value, slice_find(value, ' '));
-    if (slice_u64(number, UINT32_MAX, &n) == 0)
-        w->number = (uint32_t)n;
-    if (slice_u64(slice_from(value, number.n + 1), INT64_MAX, &n) == 0)
-        w->made_ms = (int64_t)n;
-}
-
-static int wanted_use(struct replication *r, struct wanted *w)
-{
-    struct store_view *v;
-    int rc = store_view_open(r->store, &v);
-    if (rc)
-        return rc;
-    wanted_read(v, w);
-    store_view_close(&v);
-    seal_use(r->identity.seal, w->number);
-    return 0;
-}
-
 static bool majority_has(struct replication *r, const struct seal_keys *keys)
 {
     unsigned have = core_is_voter(r, r->identity.node_id) && seal_kept(r->identity.seal, keys);
@@ -160,7 +128,7 @@ static void make(struct replication *r, int64_t renewed_ms)
     r->keys.too_many = r->keys.number == 0;
 }
 
-static void lead(struct replication *r, const struct wanted *w)
+static void lead(struct replication *r, const struct key_state *w)
 {
     struct seal_keys keys;
     bool wanted = w->renewed_ms > w->made_ms;
@@ -184,8 +152,8 @@ static bool has(const struct seal_keys *keys, uint32_t number)
 int replication_keys(struct replication *r, struct buf *out)
 {
     struct seal_keys keys;
-    struct wanted w = {0};
-    int rc = wanted_use(r, &w);
+    struct key_state w = {0};
+    int rc = replication_key_update(r, &w);
     if (rc)
         return rc;
     seal_get(r->identity.seal, &keys);
@@ -197,11 +165,11 @@ int replication_keys(struct replication *r, struct buf *out)
     return rc;
 }
 
-bool replication_key_update(struct replication *r)
+bool replication_key_is_renewed(struct replication *r)
 {
     struct seal_keys keys;
-    struct wanted w = {0};
-    if (wanted_use(r, &w) != 0 || w.renewed_ms > w.made_ms)
+    struct key_state w = {0};
+    if (replication_key_update(r, &w) != 0 || w.renewed_ms > w.made_ms)
         return false;
     seal_get(r->identity.seal, &keys);
     const bool is_here = has(&keys, w.number);
@@ -211,8 +179,8 @@ bool replication_key_update(struct replication *r)
 
 void keys_tick(struct replication *r, int64_t now)
 {
-    struct wanted w = {0};
-    if (!r->member || now < r->keys.next_ms || wanted_use(r, &w) != 0)
+    struct key_state w = {0};
+    if (!r->member || now < r->keys.next_ms || replication_key_update(r, &w) != 0)
         return;
     r->keys.next_ms = now + LOOK_MS;
     if (membership_known(r)) {

@@ -3,9 +3,36 @@
 
 #include "replication/keys.h"
 
+static void key_state_read(struct store_view *v, struct key_state *w)
+{
+    struct slice value;
+    uint64_t n;
+    if (store_setting_get(v, SLICE_LITERAL("member.renew"), &value) == 0 && slice_u64(value, INT64_MAX, &n) == 0)
+        w->renewed_ms = (int64_t)n;
+    if (store_setting_get(v, SLICE_LITERAL("seal.key"), &value) != 0)
+        return;
+    struct slice number = slice_first(value, slice_find(value, ' '));
+    if (slice_u64(number, UINT32_MAX, &n) == 0)
+        w->number = (uint32_t)n;
+    if (slice_u64(slice_from(value, number.n + 1), INT64_MAX, &n) == 0)
+        w->made_ms = (int64_t)n;
+}
+
+int replication_key_update(struct replication *r, struct key_state *w)
+{
+    struct store_view *v;
+    int rc = store_view_open(r->store, &v);
+    if (rc)
+        return rc;
+    key_state_read(v, w);
+    store_view_close(&v);
+    seal_use(r->identity.seal, w->number);
+    return 0;
+}
+
 void replication_seal(struct replication *r, struct slice name, struct slice secret, struct buf *out)
 {
-    (void)replication_key_update(r); /* `cluster renew` may have ended since the last tick */
+    (void)replication_key_update(r, &(struct key_state){0}); /* `cluster renew` may have ended since the last tick */
     seal_close(r->identity.seal, name, secret, out);
 }
 

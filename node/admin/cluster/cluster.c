@@ -189,7 +189,7 @@ static void key_await(struct admin_call *c)
         admin_note(c->answer,
                    json_string("Before you set new secrets, run mailctl cluster renew on a remaining node."));
         removal_await(c);
-    } else if (admin_is_member(c->host) && replication_key_update(c->host->services->replication)) {
+    } else if (admin_is_member(c->host) && replication_key_is_renewed(c->host->services->replication)) {
         if (is_removal(c))
             removal_await(c);
         else
