@@ -8,6 +8,7 @@
 
 #include <pthread.h>
 #include <stdatomic.h>
+#include <string.h>
 
 enum {
     REACTION_MS = 30000,  /* until a fault is named and its node has left service */
@@ -57,13 +58,19 @@ static unsigned follower(struct nemesis *n)
 
 /* ---- while the fault lasts ---- */
 
+/* A node that loses packets can be unready for want of a leader, and ready again, before it finds that it is slow. */
+static bool is_out_of_service(unsigned victim, const struct reaction *r)
+{
+    return strcmp(r->codes, "slow-link") == 0 ? node_reports_slowness(victim) : node_readyz(victim) == 503;
+}
+
 static bool has_reacted(unsigned victim, const struct reaction *r)
 {
     json_t *status = cluster_status_of(victim == 1 ? 2 : 1);
     unsigned leader = cluster_status_leader(status);
     bool named = cluster_status_names(status, victim, r->codes);
     json_decref(status);
-    return named && leader != 0 && (!r->leaves_service || (leader != victim && node_readyz(victim) == 503));
+    return named && leader != 0 && (!r->leaves_service || (leader != victim && is_out_of_service(victim, r)));
 }
 
 static void reaction_await(struct nemesis *n, const struct reaction *r)

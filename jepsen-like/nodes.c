@@ -77,17 +77,37 @@ pid_t node_pid(unsigned node)
     return all.nodes[node].pid;
 }
 
-unsigned node_readyz(unsigned node)
+/* reason: NULL, or gets the first line of the body. */
+static unsigned readyz_ask(unsigned node, struct text *reason)
 {
     struct conn c = {.fd = -1};
     struct text line = {0};
     unsigned status = 0;
     if (conn_open(&c, node, NODE_HTTP_PORT, READYZ_MS) &&
         conn_print(&c, "GET /readyz HTTP/1.1\r\nHost: 10.77.0.%u\r\n\r\n", node) && conn_line(&c, &line) && line.n > 9)
-        status = (unsigned)strtoul(line.p + 9, NULL, 10); /* after "HTTP/1.1 " */
+        status = (unsigned)strtoul(line.p + 9, NULL, 10);           /* after "HTTP/1.1 " */
+    for (size_t before = 0; status && reason && line.n > before;) { /* up to the empty line */
+        before = line.n;
+        conn_line(&c, &line);
+    }
+    if (status && reason)
+        conn_line(&c, reason);
     conn_close(&c);
     text_free(&line);
     return status;
+}
+
+unsigned node_readyz(unsigned node)
+{
+    return readyz_ask(node, NULL);
+}
+
+bool node_reports_slowness(unsigned node)
+{
+    struct text reason = {0};
+    bool is_slow = readyz_ask(node, &reason) == 503 && reason.n && strstr(reason.p, "slow:");
+    text_free(&reason);
+    return is_slow;
 }
 
 /* ---- processes ---- */

@@ -40,6 +40,8 @@ bool node_running(unsigned node);
 pid_t node_pid(unsigned node); /* 0: it does not run */
 /* The HTTP status of its /readyz; 0: no answer. Any thread. */
 unsigned node_readyz(unsigned node);
+/* Whether its /readyz says that it has left service because it is slow. Any thread. */
+bool node_reports_slowness(unsigned node);
 /* From its next start on it is of the other build, or of the first one. */
 void node_build_set(unsigned node, bool next);
 /* What maild --version of that build says. */
