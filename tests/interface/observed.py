@@ -552,6 +552,8 @@ def offline(s, n3):
         n3.start()
         n3.wait_ready()
         metrics(s, n3, label_values=True)
+        # It first removes the members of the backup, and then records itself.
+        poll(n3.log.read_text, lambda text: "this node alone is the cluster" in text)
         s.ctl("balancer status", node="n3", until=lambda data: data["nodes"])
         s.ctl("balancer config haproxy", node="n3")
 
