@@ -295,9 +295,9 @@ const struct problem_kind problem_kinds[] = {
      .runbook = "guide/full-text-search.md#rebuilding-the-index"},
     {.code = PROBLEM_PARSER,
      .says = "cannot start its parser process",
-     .advice = "Mail service continues, but this node does not index new mail or attachments, and cannot read DMARC "
-               "reports. Check its memory and process limits, and that `/proc` and seccomp filters are available. "
-               "After an upgrade of the system, restart maild.",
+     .advice = "The node cannot index mail, read DMARC reports or answer calendar queries, so it leaves service while "
+               "another node can. Check its memory and process limits, and that `/proc` and seccomp filters are "
+               "available. After an upgrade of the system, restart maild.",
      .command = "journalctl -u maild",
      .runbook = "guide/full-text-search.md#when-the-parser-process-fails"},
     {.code = PROBLEM_PROBE_FAILING, .command = "mailctl probe", .runbook = "guide/monitoring.md#when-the-probe-fails"},

@@ -179,8 +179,10 @@ int parsers_run_in(struct parsers *p, struct parser_process *process, struct par
     if (!process->pid && parsers_are_down(p, NULL))
         return PARSER_DOWN;
     int rc = process->pid ? 0 : parser_process_start(process, &e);
-    if (rc == ERR_UNAVAILABLE)
+    if (rc == ERR_UNAVAILABLE) {
         log_event(LOG_ERROR, "cannot start the parser process", LOG_S("why", e.text));
+        atomic_store(&p->has_started, false); /* the probe reports the fault if it lasts */
+    }
     rc = rc ? PARSER_DOWN : parser_process_run(process, job, result);
     if (rc > 0)
         failure_record(p, job, (enum parser_fault)rc, process->status, will_retry);

@@ -9,6 +9,8 @@ import signal
 from pathlib import Path
 
 from support.cluster import check, wait_for
+from support.dav import Dav, event
+from support.dav_access import DAY, query
 from support.mail import Imap
 
 BATCH = 64  # INDEX_BATCH of node/mailbox/search/indexer.h
@@ -120,8 +122,22 @@ def block_is_lifted(w):
     wait_for(lambda: w.search("text-crash") == w.search("file-crash") == [CRASHES], 60, "the unblocked message is not found")
 
 
+def calendar_finds_the_fault(w):
+    """The node has started a process before, and has no other job that would need one."""
+    wait_for(w.is_reported, 60, "status does not report that the process cannot start")
+    w.broken.unlink()
+    wait_for(lambda: not w.is_reported(), 60, "the problem outlasts its cause")
+    ann = Dav(w.node, w.user)
+    ann.put(ann.calendar + "weekly", event("weekly", "RRULE:FREQ=WEEKLY", start="20291231T090000Z")).ok()
+    w.broken.touch()
+    for pid in w.children():
+        os.kill(pid, signal.SIGKILL)
+    wait_for(lambda: ann.xml("REPORT", ann.calendar, query(DAY), {"Depth": "1"}).status == 503 and w.is_reported(), 30,
+             "status does not report that calendar queries fail", every=0.5)
+
+
 def run(t):
     w = World(t)
-    for step in (cannot_start, crashes_and_hangs, is_killed, block_is_lifted):
+    for step in (calendar_finds_the_fault, cannot_start, crashes_and_hangs, is_killed, block_is_lifted):
         step(w)
         t.say(step.__name__.replace("_", " "))

@@ -16,7 +16,7 @@ from pathlib import Path
 from support.cluster import TOP, check
 from support.haproxy import PORTS
 from support.mail_site import INODES, config_write, run
-from support.outside_client import HOST
+from support.outside_client import DOMAIN, HOST, TEAM
 
 NOWHERE = "127.0.3.1"  # nothing listens there
 # Keys of listeners are falsified on these. The other listeners lose only their PROXY settings, or their whole section.
@@ -147,6 +147,10 @@ def parser_broken(machine):
         with contextlib.suppress(OSError):
             for pid in path.read_text().split():
                 os.kill(int(pid), signal.SIGKILL)
+    with machine.site.mailbox(TEAM[0]) as imap:  # a node notices the fault at its next job, and ordinary mail is indexed in batches
+        imap.append("INBOX", b"Subject: DMARC\r\nContent-Type: application/zip\r\n\r\nreport\r\n")
+    r = machine.node.ctl("domain", "reports", DOMAIN, "--address", TEAM[0], ok=False)
+    check("parser process is not available" in r.stdout + r.stderr, f"domain reports: {r.stdout}{r.stderr}")
     yield
     switch.unlink()
 
