@@ -22,16 +22,27 @@ unshare --map-root-user --mount --net sh -ec '
     mount -t binfmt_misc none /mnt
     grep ^: /usr/lib/binfmt.d/qemu-aarch64.conf >/mnt/register
     unshare --map-user=1000 --map-group=1000 tests/suite/unit build/arm64 $(nproc) "base|protocol|store|io|replication|node|ctl"' """
+# The node starts its parser process with an empty environment, so its binfmt_misc names a script that sets QEMU's.
+INTERPRETER = "#!/bin/sh\n" + QEMU + """usr={layer}/upper/usr
+exec /usr/bin/qemu-aarch64 -L $usr -E GCONV_PATH=$usr/lib/aarch64-linux-gnu/gconv "$@"
+"""
 LAUNCHER = """case $3 in
-*/node3/maild.conf) shift; touch "$0.used"; exec qemu-aarch64 -L {layer}/upper/usr {source}/build/arm64/maild "$@" ;;
+*/node3/maild.conf)
+    shift
+    touch "$0.used"
+    rule=$(grep ^: {layer}/upper/usr/lib/binfmt.d/qemu-aarch64.conf | cut -d: -f-6):{interpreter}:
+    exec unshare --map-root-user --mount sh -ec 'mount -t binfmt_misc none /mnt; printf %s "$0" >/mnt/register; exec "$@"' \\
+        "$rule" {source}/build/arm64/maild "$@" ;;
 *) exec "$@" ;;
 esac
 """
 
 
 def mixed_cluster(folder, builder):
-    launcher, used = Path(folder, "launcher"), Path(folder, "launcher.used")
-    launcher.write_text((QEMU + LAUNCHER).format(layer=builder.layer, source=builder.source))
+    interpreter, launcher, used = (Path(folder, name) for name in ("interpreter", "launcher", "launcher.used"))
+    for path, text in (interpreter, INTERPRETER), (launcher, LAUNCHER):
+        path.write_text(text.format(layer=builder.layer, source=builder.source, interpreter=interpreter))
+        path.chmod(0o755)
     for name in SCENARIOS:
         subprocess.run([TOP / "tests/cluster/run", "--release", "--quick", name], check=True,
                        env=os.environ | {"MERLION_LAUNCHER": f"sh {launcher}"})
