@@ -12,7 +12,8 @@ from systems import TOP, Builder, own_release
 SCENARIOS = ["undelete", "sieve-delivery"]
 SHIM = "aarch64-linux-gnu-gcc -D_GNU_SOURCE -Wall -Werror -shared -fPIC -o build/qemu_shim.so tests/package/qemu_shim.c"
 # qemu is slow with mappings as large as the disk, or fails them. The store adapts to a smaller address space.
-QEMU = "export QEMU_RESERVED_VA=24G QEMU_SET_ENV=LD_PRELOAD={source}/build/qemu_shim.so\n"
+# Every function authenticates its return address, which with the architected cipher takes five sixths of qemu's time.
+QEMU = "export QEMU_RESERVED_VA=24G QEMU_CPU=max,pauth-impdef=on QEMU_SET_ENV=LD_PRELOAD={source}/build/qemu_shim.so\n"
 # Tests start programs of their own. A new user namespace has its own binfmt_misc (Linux 6.7), so the machine's stays as it is.
 # It has only one user, so the tests run as an ordinary one: as root they would try to switch users.
 UNIT = r"""cmake --build build/arm64 --target $(ls tests/unit/*/test_*.c | xargs basename -s .c)
@@ -21,7 +22,7 @@ unshare --map-root-user --mount --net sh -ec '
     ip link set lo up
     mount -t binfmt_misc none /mnt
     grep ^: /usr/lib/binfmt.d/qemu-aarch64.conf >/mnt/register
-    unshare --map-user=1000 --map-group=1000 tests/suite/unit build/arm64 $(nproc) "base|protocol|store|io|replication|node|ctl"' """
+    unshare --map-user=1000 --map-group=1000 tests/suite/unit build/arm64 $(nproc) -L "base|protocol|store|io|replication|node|ctl"' """
 # The node starts its parser process with an empty environment, so its binfmt_misc names a script that sets QEMU's.
 INTERPRETER = "#!/bin/sh\n" + QEMU + """usr={layer}/upper/usr
 exec /usr/bin/qemu-aarch64 -L $usr -E GCONV_PATH=$usr/lib/aarch64-linux-gnu/gconv "$@"
