@@ -273,7 +273,8 @@ class Scenario:
             if status["empty_packs"] and self.clock.offset < 20 * HOUR * 10**9:  # compaction may have emptied more
                 self.hours_pass(4)
             return not status["empty_packs"] and status["packs"] == len(self.packs())
-        self.wait_status(lambda s: not s["rewriting_packs"] and self.idle(), "compaction does not end")
+        quiet_s = 2 if self.t.quick else 30  # on a busy machine, one pack of 64 MB takes many seconds
+        self.wait_status(lambda s: not s["rewriting_packs"] and self.idle(quiet_s), "compaction does not end")
         status = self.wait_status(tidy, "empty packs stay")
         deleted = set(before) - set(self.packs())
         check(deleted and status["pack_bytes"] <= 2 * status["live_bytes"] + 32 * MB, f"no space is reclaimed: {status}")
@@ -281,10 +282,10 @@ class Scenario:
         self.t.say(self.mail.check_all(self.cluster.nodes))
         self.cluster.verify()
 
-    def idle(self):
-        """No request for two rounds of the leader."""
+    def idle(self, seconds=2):
+        """No new request. The leader has a round every second."""
         before = self.proxy.count()
-        time.sleep(2)
+        time.sleep(seconds)
         return self.proxy.count() == before
 
     # ---- restore ----
