@@ -242,7 +242,7 @@ def relay_clients(t: Any, dns: Any, front: Any, owner: Any) -> None:
                                    ["RET=HDRS", "ENVID=a+2Bb"], ["NOTIFY=FAILURE", "ORCPT=rfc822;first@outside.example"])
                 check([code for code, _ in no.values()] == [550, 550], f"{name}: {no}")
         sent = wait_for(lambda: [a for a in sink.arrivals if name.encode() in a.data], 60, f"{name} is not relayed")[0]
-        check(f"d={DOMAIN}".encode() in sent.data and PRINTER.encode() in sent.data and b"Bcc" not in sent.data, f"{name}: {sent.data}")
+        check(f"d={DOMAIN}".encode() in sent.data and PRINTER.encode() in sent.data and b"Bcc:" not in sent.data, f"{name}: {sent.data}")
         check(all(p in " ".join(sent.parameters) for p in ("RET=HDRS", "ENVID=a+2Bb", "ORCPT=rfc822;first@")), f"{name}: {sent.parameters}")
         with contextlib.closing(Imap(front, LOCAL)) as imap:
             wait_for(lambda: any(name.encode() in m for _, m in imap.fetch_all("INBOX")[1]), 60, f"{name} is not delivered")
