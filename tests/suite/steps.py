@@ -17,13 +17,15 @@ FAST = ["layers", "format", "links", "man-config", "suite", "lint-changed", "ref
 CORE = ["sim", *(f"cluster-{name}" for name in ("clients", "read-your-writes", "managesieve", "http-api", "queue-exchange", "kill-leader"))]
 
 # --all leaves these to --long, to fit its time. They also run by name, and most of them when their paths change.
-LEFT_TO_LONG = ["*-mutants", "jepsen-like", "unit-asan-slow", "asan-kill-leader", "cluster-object-storage", "cluster-lists",
+LEFT_TO_LONG = ["*-mutants", "jepsen-like", "unit-asan-slow", "cluster-object-storage", "cluster-lists",
                 "cluster-queue-large", "cluster-roundcube*", "cluster-sogo", "cluster-thunderbird*", "cluster-imapflow", "cluster-imapsync",
                 "cluster-directory-ad",
+                *(f"asan-{name}" for name in ("alert-channels", "dav-scheduling", "jmap-core", "kill-leader")),
                 *(f"cluster-webmail-{name}" for name in ("contacts", "firefox", "format", "large", "organize", "settings", "webkit"))]
 # The unit tests that take longest with the sanitizers. The step `unit` runs them too.
-SLOW_UNITS = ("monitoring|hardened|test_(directory_sync|fts_property|imap_index|known|left_behind|sieve_limits|store_flips|"
-              "store_mirror_model|store_removal|texts|transfer|uptime)")
+SLOW_UNITS = ("monitoring|hardened|openspf|recurrences|sieve-differential|test_(alerts|backup_(bucket|chain)|bulk_(get|state)|"
+              "core_(contact|decisions|duplicate|lost|members|restart)|directory_sync|fts|fts_property|imap_index|known|left_behind|"
+              "mime_outbound|mirror_clients|sieve_limits|store_flips|store_mirror|store_mirror_model|store_removal|texts|transfer|uptime)")
 
 ASAN_SCENARIOS = ["clients", "bad-input", "kill-leader", "queue-exchange", "http-api", "jmap-core", "jmap-model", "alert-channels",
                   "dav-basics", "dav-scheduling", "pair-proxy", "domain-move-parts"]
