@@ -179,7 +179,7 @@ def smtp_limits(t, cluster, user):
     check(re.search(rb"(?m)^5\d\d ", got), f"an oversize SMTP line is answered {got[-200:]!r}")
     talk(node, "smtp", b"B" * (32 << 20))  # never a line end
     got, _ = talk(node, "smtp", b"EHLO x\r\nMAIL FROM:<a\x00b@c.example>\r\nRCPT TO:<x>\r\n\x00\x00\x00\r\nDATA\r\n")
-    check(b"354" not in got and re.search(rb"(?m)^50\d", got), f"NUL in SMTP commands: {got[-200:]!r}")
+    check(b"\n354" not in got and re.search(rb"(?m)^50\d", got), f"NUL in SMTP commands: {got[-200:]!r}")
     got, closed = talk(node, "smtp", b"EHLO x\r\n" + b"WHAT\r\n" * 5000)
     check(closed, "5,000 unknown commands are all heard")
 

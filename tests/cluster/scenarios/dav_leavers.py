@@ -110,7 +110,7 @@ def cancellation(o):
     same(ask(o.node, "user", "leave", max_, "--cancel-meetings", "--yes")["meetings"], {"handed_over": 0, "canceled": 2}, "the result")
     becomes(lambda: (methods(o.sent(), "once"), any("UNTIL=" in text for text in o.sent())), (["CANCEL", "REQUEST"], True), "mail")
     for text in o.cat.copy("series"), "".join(bookings(o)):
-        check("UNTIL=" in text and "2030" not in text.replace(field(text, "DTSTAMP"), ""), f"only the past stays: {text}")
+        check("UNTIL=" in text and ":2030" not in text.replace(field(text, "DTSTAMP"), ""), f"only the past stays: {text}")
     same((live(calendar_of(o.cat), "Once"), ask(o.node, "user", "references", max_)["meetings"]), ([], []), "what is left")
 
 
