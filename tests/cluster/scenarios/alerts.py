@@ -1,12 +1,11 @@
 """An incident is one alert and one end notice, whichever nodes die or restart, and without a quorum. Maintenance is quiet.
 A total outage is reported afterwards."""
-import json
 import re
 import shutil
 import time
 from datetime import datetime
 
-from support.alerts import Hooks, alert_list, wait_sent
+from support.alerts import Hooks, alert_list, wait_saved, wait_sent
 from support.cluster import check, wait_for
 from support.health import problems
 from support.mail import Imap
@@ -43,16 +42,6 @@ def maintenance(w, hooks):
     node.start()
     hooks.expect("resolved")
     wait_sent(*w.cluster.nodes)
-
-
-def saved_cursors(node, group):
-    with open(f"{node.data}/node/alerts") as f:
-        records = json.load(f)["records"]
-    return sum(key.startswith(f"sent/{group}/") and r["rev"] == records[f"incident/{group}"]["rev"] for key, r in records.items())
-
-
-def wait_saved(node, channels, group="service"):
-    wait_for(lambda: saved_cursors(node, group) == channels, 60, "what was sent is not saved")
 
 
 def quorum_loss(w, hooks):

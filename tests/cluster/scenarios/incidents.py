@@ -2,7 +2,7 @@
 import threading
 import time
 
-from support.alerts import Hooks, wait_sent
+from support.alerts import Hooks, wait_saved, wait_sent
 from support.cluster import UNAVAILABLE, Failure, check, wait_for
 from support.health import say_alert, wait_alert, wait_problem
 from support.mail import Imap, ImapNo
@@ -125,6 +125,8 @@ def dead_balancer(w):
 
 
 def all_stopped(w):
+    for node in w.cluster.nodes:
+        wait_saved(node, 1, ended=True)
     for node in w.cluster.nodes:
         node.kill()
     w.outage()

@@ -95,3 +95,16 @@ def wait_sent(*nodes, but=()):
     """Until these nodes know that the channels have all notifications, so that the sender may die without a duplicate."""
     for node in nodes:
         wait_for(lambda: all(set(a["unsent"]) <= set(but) for a in alert_list(node)["alerts"]), 60, lambda: f"unsent: {alert_list(node)}")
+
+
+def wait_saved(node, channels, group="service", ended=False):
+    """Until the node's disk records that this many channels have the group's last notification, or with `ended`, its end notice.
+    All nodes may then die without a duplicate."""
+    def saved():
+        with open(f"{node.data}/node/alerts") as f:
+            records = json.load(f)["records"]
+        incident = records.get(f"incident/{group}")
+        if not incident or (ended and "ended_ms" not in incident):
+            return False
+        return sum(key.startswith(f"sent/{group}/") and r["rev"] == incident["rev"] for key, r in records.items()) == channels
+    wait_for(saved, 60, "what was sent is not saved")
