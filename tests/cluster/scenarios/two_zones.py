@@ -139,13 +139,19 @@ class Writes:
 
 # ---- with the rule ----
 
-def duplicate_waits(sites, user, text):
-    """The first attempt is committed in zone A, and its sender gives up. The retry finds it, but must not be told 250 yet."""
+def cut_during_delivery(sites, user, text):
+    """The message is committed in zone A, and its sender gives up. The leader refuses it once it has noticed the cut, so the
+    dialogue begins before the cut, and no other client competes with it."""
     first = until_data(sites.leader, user)
+    sites.cut()
     first.wire.send(dot_stuff(text))
     wait_for(lambda: found(sites.leader, user), 30, "the first attempt is not committed")
     first.wire.sock.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
     first.close()
+
+
+def duplicate_waits(sites, user, text):
+    """The retry finds the first attempt, but must not be told 250 yet."""
     for node in sites.follower, sites.leader:
         check(smtp_outcome(Smtp(node), SENDER, user, text) != ACKNOWLEDGED, "a duplicate of a message in one zone is acknowledged")
 
@@ -199,7 +205,7 @@ def zone_cut_off(sites):
     check(sites.deliver(LARGE, sites.b) == ACKNOWLEDGED, "zone B refuses mail")
     Writes(sites).attempt("with both zones", ACKNOWLEDGED)
     early, late = Writes(sites), Writes(sites)
-    sites.cut()
+    cut_during_delivery(sites, retried, text)
     outcomes, _ = side_by_side(lambda: early.attempt("just after the cut", REFUSED, UNKNOWN), lambda: duplicate_waits(sites, retried, text))
     away_is_reported(sites)
     late.attempt("while zone B is known to be away", REFUSED)
