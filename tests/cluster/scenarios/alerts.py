@@ -47,7 +47,7 @@ def maintenance(w, hooks):
 def quorum_loss(w, hooks):
     """After a power cut, only one node starts."""
     survivor, *others = w.cluster.nodes
-    wait_saved(survivor, 3)
+    wait_saved(survivor, 3, ended=True)
     for node in w.cluster.nodes:
         node.kill()
     survivor.start()
