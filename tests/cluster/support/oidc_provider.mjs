@@ -13,7 +13,9 @@ const RESOURCE = "urn:example:mail";
 function newKey(alg) {
     const [type, parameters] = { RS256: ["rsa", { modulusLength: 2048 }], PS256: ["rsa", { modulusLength: 2048 }],
         ES256: ["ec", { namedCurve: "P-256" }], EdDSA: ["ed25519"] }[alg];
-    return { ...generateKeyPairSync(type, parameters).privateKey.export({ format: "jwk" }), kid: randomUUID(), alg, use: "sig" };
+    // Node.js 20 can deadlock in export() of a key that it has just generated, so the generator does the encoding.
+    const encodings = { publicKeyEncoding: { format: "jwk" }, privateKeyEncoding: { format: "jwk" } };
+    return { ...generateKeyPairSync(type, { ...parameters, ...encodings }).privateKey, kid: randomUUID(), alg, use: "sig" };
 }
 
 class Realm {
