@@ -19,10 +19,12 @@ struct server {
 
 struct plan {
     const json_t *args, *shared, *services;
-    const char *zone; /* NULL: none */
+    const json_t *own; /* --balancers: HAProxy listens there too, so that the nodes can test a standby */
+    const char *zone;  /* NULL: none */
     bool on_node, has_remote;
     struct server servers[SERVERS_MAX];
     unsigned n;
+    const json_t *self; /* the health port of the node that runs this load balancer, or NULL */
     struct buf *out;
 };
 
@@ -91,6 +93,8 @@ static int servers_choose(struct plan *p, const json_t *nodes, struct err_detail
                                     : p->zone && strcmp(json_get_text(node, "zone"), p->zone) != 0;
         p->servers[p->n++] = (struct server){.node = node, .is_remote = is_remote};
         p->has_remote = p->has_remote || is_remote;
+        if (p->on_node && json_get_bool(node, "self"))
+            p->self = json_object_get(node, "health");
     }
     for (struct server *s = p->servers; s < p->servers + p->n; s++) {
         const char *local = p->has_remote ? "LOCAL" : "NODE";
@@ -137,6 +141,8 @@ static void monitor_write(const struct plan *p)
     /* A node that is cut off reaches none that is ready, so it gives the address up. A single node keeps it while it drains. */
     if (p->zone || (p->on_node && p->n > 1))
         buf_append_str(p->out, "    monitor fail if { nbsrv(read) eq 0 }\n");
+    if (p->self)
+        buf_append_str(p->out, "    monitor fail if { nbsrv(stand-aside) gt 1 }\n");
 }
 
 static const char defaults[] =
@@ -193,6 +199,16 @@ static void checks_write(const struct plan *p, const char *name, const char *pat
     buf_append_byte(p->out, '\n');
 }
 
+/* Only an answer of 200 has an effect, so the request ends when maild stops. */
+static void aside_write(const struct plan *p)
+{
+    buf_printf(p->out,
+               "# `requested` is up only while this node asks keepalived to leave the shared address to another one.\n"
+               "backend stand-aside\n    no log\n    option httpchk GET /balancer/aside\n    server unused 127.0.0.1\n"
+               "    server requested %s check port %d rise 1 fall 1 no-send-proxy-v2\n\n",
+               WORD(p->self, "address"), (int)json_get_int(p->self, "port"));
+}
+
 static const json_t *endpoint_of(const struct server *s, const json_t *service)
 {
     return json_object_get(json_object_get(s->node, "listeners"), json_get_text(service, "name"));
@@ -215,13 +231,16 @@ static void service_write(const struct plan *p, const json_t *service)
 {
     const char *name = WORD(service, "name");
     const int port = (int)json_get_int(service, "port");
-    bool is_taken = !strcmp(name, "read") || !strcmp(name, "write") || !strcmp(name, "alive") || !strcmp(name, "site");
+    bool is_taken = !strcmp(name, "read") || !strcmp(name, "write") || !strcmp(name, "alive") ||
+                    !strcmp(name, "site") || !strcmp(name, "stand-aside");
     buf_printf(p->out, "\nlisten %s%s\n", name, is_taken ? "-service" : "");
     if (!p->shared)
         buf_printf(p->out, "    bind :%d\n", port);
     for (size_t i = 0; i < json_array_size(p->shared);
          i++) /* transparent: also while another machine has the address */
         buf_printf(p->out, "    bind %s:%d transparent\n", json_string_value(json_array_get(p->shared, i)), port);
+    for (size_t i = 0; i < json_array_size(p->own); i++)
+        buf_printf(p->out, "    bind %s:%d transparent\n", json_string_value(json_array_get(p->own, i)), port);
     for (const struct server *s = p->servers; s < p->servers + p->n; s++) {
         if (!endpoint_of(s, service))
             continue;
@@ -237,8 +256,9 @@ static void service_write(const struct plan *p, const json_t *service)
 
 static int haproxy_write(struct plan *p, const json_t *nodes, struct err_detail *e)
 {
-    if (json_object_get(p->args, "interface") || json_object_get(p->args, "balancers"))
-        return err_set(e, ERR_INVALID, "--interface and --balancers are options for keepalived");
+    if (json_object_get(p->args, "interface") || (p->own && !p->shared))
+        return err_set(e, ERR_INVALID,
+                       "--interface, and --balancers without --shared-address, are options for keepalived");
     if (p->on_node && (p->zone || !p->shared))
         return err_set(e, ERR_INVALID, "--on-node requires --shared-address, and cannot be combined with --zone");
     int rc = servers_choose(p, nodes, e);
@@ -249,6 +269,8 @@ static int haproxy_write(struct plan *p, const json_t *nodes, struct err_detail 
     buf_append_str(p->out, defaults);
     checks_write(p, "write", "/readyz");
     checks_write(p, "read", "/readyz/read");
+    if (p->self)
+        aside_write(p);
     buf_append_str(p->out, "# Each service has a filter that works around a bug in HAProxy 3.0.11 (Debian 13): without "
                            "it, shutdown-sessions never closes a\n"
                            "# client whose connection to the node is still being opened. The filter's limit, 1 GiB/s "
@@ -310,6 +332,8 @@ static int keepalived_write(const struct plan *p, struct err_detail *e)
                json_string_value(n > 1 ? json_array_get(balancers, 1) : json_array_get(p->shared, 0)));
     buf_append_str(p->out, "\nglobal_defs {\n    vrrp_version 3\n    enable_script_security\n"
                            "    script_user nobody nogroup\n    vrrp_priority -20\n");
+    if (p->on_node)
+        buf_append_str(p->out, "    vrrp_notify_fifo /run/merlion-balancer/keepalived.fifo\n");
     if (p->on_node && n > 1)
         buf_append_str(p->out,
                        "    # Until the other nodes have added this one to their peers.\n    vrrp_startup_delay 7\n");
@@ -339,6 +363,7 @@ int balancer_config_write(const json_t *args, const json_t *cluster, struct buf 
 {
     struct plan p = {.args = args,
                      .shared = json_object_get(args, "shared_address"),
+                     .own = json_object_get(args, "balancers"),
                      .services = json_object_get(cluster, "services"),
                      .zone = json_get_string(args, "zone"),
                      .on_node = json_get_bool(args, "on_node"),

@@ -16,6 +16,7 @@
 #include "node/transport/domain/access.h"
 #include "node/transport/domain/topology.h"
 #include "node/transport/inbound/checks/checks.h"
+#include "node/operations/balancers/ways.h"
 #include "node/operations/monitor/alert_channel.h"
 #include "node/operations/monitor/probe_heartbeat.h"
 #include "node/operations/monitor/probe_plan.h"

@@ -14,6 +14,7 @@ enum tell_kind {
     TELL_GREYS,     /* node/transport/inbound/checks/checks.h: who sent mail that nobody answers for */
     TELL_LIMITS,    /* node/core/cluster/debts.h: how much was done of what has a limit */
     TELL_READINESS, /* node/operations/readiness/peers.h: a node's configuration and test results */
+    TELL_WAYS,      /* node/operations/balancers/report.h: what a node sees of the load balancers */
 };
 /* Gives it to a member; 0: to all others. At most REPLICATION_TELL_MAX long. */
 typedef void tell_function(void *arg, uint64_t member, struct slice bytes);

@@ -37,6 +37,7 @@ struct storage;
 struct texts;
 struct tiering;
 struct trace;
+struct ways;
 struct worker_backend;
 struct mail_access;
 struct names;
@@ -82,6 +83,7 @@ struct services {
     struct cold_index *cold_index; /* node/mailbox/search/cold/cold_index.h */
     struct parsers *parsers;       /* node/core/sandbox/parsers.h */
     struct pairing *pairing;       /* node/pairing/link.h */
+    struct ways *ways;             /* node/operations/balancers/ways.h */
     struct calendar_service *calendar;
     struct imip_handler *scheduling;
     struct login_counts *login_counts;
@@ -99,6 +101,8 @@ struct services {
     _Atomic bool bodies_held;                             /* a backup is being taken: no body goes (janitor) */
     struct worker_backend *workers[SERVICES_WORKERS_MAX]; /* complete before mail flows; then fixed */
     unsigned worker_n;
+    /* IDs of members on which the load balancers depend, or 0 (node/core/cluster/stop_risks.h). Set by main. */
+    _Atomic uint64_t last_balancers[REPLICATION_MEMBERS_MAX], only_backends[REPLICATION_MEMBERS_MAX];
 };
 
 /* Any thread. Is there anything that upkeep has to clear away? */

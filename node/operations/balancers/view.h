@@ -1,0 +1,24 @@
+/* Judges the load balancers from all members' reports (report.h). Pure. The view is a JSON array of
+ *
+ *   {name,              of the node; of a separate load balancer, its address
+ *    kind,              node | separate
+ *    address,           from which it connects to the nodes
+ *    shared_address,    [balancer] address of the node, or ""
+ *    state,             works | fails | not-tested: the worst of its ways
+ *    holds,             it has the shared address; null: unknown
+ *    keepalived,        master | backup | starting | aside | fault | stopped | unknown
+ *    uses, unused,      the names of ready nodes that get clients from it, and of those that do not
+ *    cause, fix,        of its worst way, or of `unused`
+ *    ways: [{address, family, port, service, state, witness, age_ms, cause, fix}]}
+ *
+ * A way's address is the one that clients use. witness and age_ms are null unless another node has tested it. */
+#ifndef NODE_BALANCERS_VIEW_H
+#define NODE_BALANCERS_VIEW_H
+
+#include "base/json.h"
+
+#define WAY_WORKS "works"
+#define WAY_FAILS "fails"
+#define WAY_NOT_TESTED "not-tested"
+
+#endif

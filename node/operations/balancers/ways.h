@@ -1,0 +1,58 @@
+/* The ways in to the cluster: each load balancer, address and port, as other machines see it (docs/guide/load-balancers.md). The
+ * state is in memory only. Main thread, unless noted.
+ *
+ *   knock ─────────┐                                     ┌──► mailctl balancer status, notices, problems
+ *   health checks ─┼──► report ──► all members ──► view ─┼──► node ok-to-stop
+ *   local_balancer ┘                                     └──► aside ──► HAProxy's /alive ──► keepalived */
+#ifndef NODE_BALANCERS_WAYS_H
+#define NODE_BALANCERS_WAYS_H
+
+#include "node/core/config/config.h"
+#include "node/core/runtime/services.h"
+#include "node/core/settings/settings.h"
+
+#include <jansson.h>
+
+struct loop;
+struct proxy_watch;
+
+/* What the rest of the node knows. */
+struct ways_node {
+    bool is_listening;
+    bool is_read_ready, is_write_ready; /* its answers to health checks */
+    bool probes_remotely;               /* probe_is_witness */
+};
+
+/* The arguments outlive the result. */
+struct ways *ways_new(struct services *s, const struct config *c, struct loop *loop, struct proxy_watch *watch);
+void ways_stop(struct ways *w);  /* while the loop still runs; no tick may follow */
+void ways_free(struct ways **w); /* after it has ended */
+
+/* A few times a second, on a member. */
+void ways_tick(struct ways *w, const struct replication_now *now, const struct ways_node *node,
+               struct member_problems *problems);
+/* TELL_WAYS without its first byte. Any thread. */
+void ways_told(struct ways *w, uint64_t member, struct slice bytes);
+
+/* The load balancers, as view.h describes them. Borrowed until the next tick. */
+const json_t *ways_view(const struct ways *w);
+void ways_notices(const struct ways *w, json_t *notices);
+/* This node's load balancer must not have the shared address now. */
+bool ways_stands_aside(const struct ways *w);
+/* Another node's probe reaches the service from outside the machine of the load balancer. */
+bool ways_has_witness(const struct ways *w);
+
+/* ---- for the failover drill; each effect ends by itself ---- */
+
+/* Call it on every node. Until the lease ends, the load balancers that share an address with that of the node `name` leave it to
+ * that one, even if it is worse. They give up if none has had the address for 3 s. A call renews the lease, and NULL ends it. */
+void ways_address_give(struct ways *w, const char *name, int64_t lease_ms);
+/* This node's load balancer gives the address to any other one, which takes about 3 s. */
+void ways_address_leave(struct ways *w, int64_t lease_ms);
+/* Has this machine lose the shared address within 0.3 s, without telling the others, as in a power cut. Its keepalived returns after
+ * 10 s. False: the node runs no load balancer, or merlion-balancer.service does not listen. */
+bool ways_balancer_crash(struct ways *w);
+
+setting_validator balancer_addresses_check;
+
+#endif
