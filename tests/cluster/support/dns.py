@@ -46,9 +46,9 @@ class Dns(threading.Thread):
         super().__init__(daemon=True)
         self.records, self.silent, self.failing, self.signed = dict(records or {}), set(), set(), set()
         self.asked = []
-        self.socket = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+        self.socket = socket.socket(socket.AF_INET6 if ":" in address else socket.AF_INET, socket.SOCK_DGRAM)
         self.socket.bind((address, port))
-        self.address = "%s:%d" % self.socket.getsockname()
+        self.address = "%s:%d" % self.socket.getsockname()[:2]
         self.start()
 
     def rdata(self, record):
