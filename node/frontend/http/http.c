@@ -7,6 +7,7 @@
 #include "node/frontend/http/server.h"
 #include "node/frontend/listener/socket.h"
 #include "node/core/runtime/client.h"
+#include "node/core/runtime/proxy.h"
 #include "node/core/config/listener_config.h"
 
 #include <stdio.h>
@@ -40,6 +41,7 @@ struct connection {
     int64_t active_ms;              /* uv_now of the last traffic */
     uint64_t traffic;
     bool has_input; /* that the session has not taken yet */
+    bool has_begun; /* no PROXY header can come any more */
 };
 
 static void handle_free(uv_handle_t *h)
@@ -147,10 +149,24 @@ static int64_t host_now_ms(struct session_host *h)
     return clock_wall_ms();
 }
 
+/* Some load balancers send a PROXY header with their health checks too. Anyone may, so its address is not used. Returns false
+ * while more input is needed. A malformed header is left for HTTP to refuse. */
+static bool proxy_skip(struct connection *c, struct slice in, size_t *used_r)
+{
+    struct proxy_header ignored;
+    size_t n;
+    int rc = proxy_parse(in, &ignored, &n);
+    *used_r = rc == 0 ? n : 0;
+    c->has_begun = rc <= 0;
+    return c->has_begun;
+}
+
 static size_t on_read(void *arg, struct slice in)
 {
     struct connection *c = arg;
     size_t used = 0;
+    if (!c->has_begun && !proxy_skip(c, in, &used))
+        return 0;
     int64_t until = clock_steady_us() + TURN_US / (int64_t)c->http->count;
     while (used < in.n && takes_input(c->session) && (used == 0 || clock_steady_us() < until)) {
         used += c->session->ops->input(c->session, slice_from(in, used));

@@ -308,10 +308,35 @@ static void bad_addresses(void **state)
     loop_close(&l);
 }
 
+static void proxy_headers(void **state)
+{
+#define GET "GET /healthz HTTP/1.0\r\n\r\n"
+#define V1 "PROXY TCP4 192.0.2.1 192.0.2.2 1 2\r\n"
+    const struct {
+        struct slice request;
+        const char *status;
+    } cases[] = {{SLICE_LITERAL(V1 GET), " 200 "},
+                 {SLICE_LITERAL("\r\n\r\n\0\r\nQUIT\n\x20\0\0\3\4\0\0" GET), " 200 "},
+                 {SLICE_LITERAL("\r\n" GET), " 200 "},
+                 {SLICE_LITERAL("PROXY TCP4 nonsense\r\n" GET), " 400 "},
+                 {SLICE_LITERAL(V1 V1 GET), " 400 "}};
+    struct server s;
+    char out[2048];
+    (void)state;
+    server_open(&s);
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++)
+        for (size_t step = 1; step < 1000; step *= 5) {
+            talk(&s, (const char *)cases[i].request.p, cases[i].request.n, step, out, sizeof out);
+            assert_non_null(strstr(out, cases[i].status));
+        }
+    server_close(&s);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(requests), cmocka_unit_test(keep_alive),
-                                       cmocka_unit_test(limits),   cmocka_unit_test(answers_that_wait),
-                                       cmocka_unit_test(turns),    cmocka_unit_test(bad_addresses)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(requests),     cmocka_unit_test(keep_alive),
+                                       cmocka_unit_test(limits),       cmocka_unit_test(answers_that_wait),
+                                       cmocka_unit_test(turns),        cmocka_unit_test(bad_addresses),
+                                       cmocka_unit_test(proxy_headers)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
