@@ -2,6 +2,7 @@
 #include "ctl/balancer.h"
 
 #include "base/json.h"
+#include "ctl/balancer_local.h"
 #include "ctl/connection.h"
 #include "ctl/run.h"
 
@@ -118,7 +119,10 @@ static void global_write(const struct plan *p)
                            "    log /dev/log local0\n");
     if (!p->on_node) /* there, HAProxy derives it from the unit's limit */
         buf_append_str(p->out, "    # Needs a limit on open files (ulimit -Hn) of a little over twice this number.\n"
-                               "    maxconn 40000\n");
+                               "    maxconn 40000\n"
+                               "    # Keeps failover for the sessions that are open at a reload. Copy the file from "
+                               "a node's /usr/share/merlion.\n"
+                               "    #lua-load /etc/haproxy/haproxy-reload.lua\n");
     buf_append_str(p->out, "    # A node that stops waits for downloads only while it sees progress, which a buffer of "
                            "many megabytes would hide.\n"
                            "    tune.rcvbuf.server 262144\n");
@@ -127,13 +131,24 @@ static void global_write(const struct plan *p)
                    WORD(s->node, json_object_get(s->node, "resolved") ? "resolved" : "address"));
 }
 
+/* /alive ignores the nodes, as without a zone: an outage of the cluster must not take the address from both of a pair. */
+static void site_write(const struct plan *p)
+{
+    buf_append_str(p->out, "\n# For a DNS service with health checks: /site returns 503 while this load balancer "
+                           "reaches no node that serves mail clients.\n"
+                           "# /alive is for keepalived.\n"
+                           "frontend site\n    mode http\n    bind :9181\n");
+    for (size_t i = 0; i < json_array_size(p->shared); i++)
+        if (family_of(json_array_get(p->shared, i)) == AF_INET6)
+            buf_printf(p->out, "    bind %s:9181 transparent\n", json_string_value(json_array_get(p->shared, i)));
+    buf_append_str(p->out, "    timeout client 5s\n    http-request return status 200 if { path /alive }\n"
+                           "    monitor-uri /site\n");
+}
+
 static void monitor_write(const struct plan *p)
 {
     if (p->zone)
-        buf_append_str(p->out,
-                       "\n# For a DNS service with health checks: /site returns 503 while this load balancer reaches "
-                       "no node that serves mail clients.\n"
-                       "frontend site\n    mode http\n    bind :9181\n    timeout client 5s\n    monitor-uri /site\n");
+        site_write(p);
     else
         buf_append_str(p->out, "\n# For keepalived.\n"
                                "frontend alive\n    mode http\n    bind 127.0.0.1:9181\n    timeout client 5s\n"
@@ -202,11 +217,12 @@ static void checks_write(const struct plan *p, const char *name, const char *pat
 /* Only an answer of 200 has an effect, so the request ends when maild stops. */
 static void aside_write(const struct plan *p)
 {
+    const char *address = WORD(p->self, "address"); /* HAProxy takes what follows the last colon for a port */
     buf_printf(p->out,
                "# `requested` is up only while this node asks keepalived to leave the shared address to another one.\n"
                "backend stand-aside\n    no log\n    option httpchk GET /balancer/aside\n    server unused 127.0.0.1\n"
-               "    server requested %s check port %d rise 1 fall 1 no-send-proxy-v2\n\n",
-               WORD(p->self, "address"), (int)json_get_int(p->self, "port"));
+               "    server requested %s%s check port %d rise 1 fall 1 no-send-proxy-v2\n\n",
+               address, strchr(address, ':') ? ":" : "", (int)json_get_int(p->self, "port"));
 }
 
 static const json_t *endpoint_of(const struct server *s, const json_t *service)
@@ -298,6 +314,14 @@ static void shared_write(const struct plan *p, const char *block, int family, bo
     buf_append_str(p->out, is_open ? "    }\n" : "");
 }
 
+static bool has_ipv6(const json_t *addresses)
+{
+    for (size_t i = 0; i < json_array_size(addresses); i++)
+        if (family_of(json_array_get(addresses, i)) == AF_INET6)
+            return true;
+    return false;
+}
+
 /* Of the first balancer, by its place in the order of all. A step delays its takeover by a tenth of a second. */
 static unsigned priority_of(const json_t *balancers)
 {
@@ -353,10 +377,18 @@ static int keepalived_write(const struct plan *p, struct err_detail *e)
         "announces the address again.\n"
         "    priority %u\n    higher_prio_send_advert true\n    garp_master_delay 1\n    garp_master_refresh 60\n",
         priority_of(balancers));
+    if (!p->on_node && has_ipv6(p->shared))
+        buf_append_str(p->out, "    # HAProxy listens on an IPv6 address only if its file was printed with the same "
+                               "--shared-address.\n");
     shared_write(p, "virtual_ipaddress", family, true);
     shared_write(p, "virtual_ipaddress_excluded", family, false);
     buf_append_str(p->out, "    track_script {\n        haproxy\n    }\n}\n");
     return 0;
+}
+
+static bool is_haproxy(const json_t *args)
+{
+    return strcmp(json_get_text(args, "program"), "haproxy") == 0;
 }
 
 int balancer_config_write(const json_t *args, const json_t *cluster, struct buf *out, struct err_detail *e)
@@ -371,7 +403,7 @@ int balancer_config_write(const json_t *args, const json_t *cluster, struct buf 
     int rc = addresses_check(args, e);
     if (rc)
         return rc;
-    if (strcmp(json_get_text(args, "program"), "haproxy") == 0)
+    if (is_haproxy(args))
         return haproxy_write(&p, json_object_get(cluster, "nodes"), e);
     return keepalived_write(&p, e);
 }
@@ -383,11 +415,13 @@ static void node_resolve(json_t *node)
 {
     struct addrinfo *found = NULL;
     char text[NI_MAXHOST];
-    const struct addrinfo hints = {.ai_family = AF_INET, .ai_socktype = SOCK_STREAM};
-    if (getaddrinfo(json_get_text(node, "address"), NULL, &hints, &found) != 0)
+    const struct addrinfo ipv4 = {.ai_family = AF_INET, .ai_socktype = SOCK_STREAM};
+    const struct addrinfo ipv6 = {.ai_family = AF_INET6, .ai_socktype = SOCK_STREAM};
+    const char *name = json_get_text(node, "address");
+    if (getaddrinfo(name, NULL, &ipv4, &found) != 0 && getaddrinfo(name, NULL, &ipv6, &found) != 0)
         return;
     if (getnameinfo(found->ai_addr, found->ai_addrlen, text, sizeof text, NULL, 0, NI_NUMERICHOST) == 0 &&
-        strncmp(text, "127.", 4) != 0)
+        strncmp(text, "127.", 4) != 0 && strcmp(text, "::1") != 0)
         json_object_set_new(node, "resolved", json_string(text));
     freeaddrinfo(found);
 }
@@ -408,6 +442,8 @@ enum ctl_exit balancer_config_run(const struct options *o)
         code = ctl_fail(o, a.code, a.text, a.hint);
     } else if ((rc = balancer_config_write(o->args, a.data, &text, &e)) != 0) {
         code = ctl_fail(o, rc, e.text, "see: mailctl balancer config --help");
+    } else if (is_haproxy(o->args) && (rc = balancer_local_add(&text, &e)) != 0) {
+        code = ctl_fail(o, rc, e.text, "see FILES in merlion-setup(8)");
     } else if (o->json) {
         json_t *data = json_pack("{s:s%}", "config", buf_slice(&text).p, buf_len(&text));
         ctl_data_print(o, data);

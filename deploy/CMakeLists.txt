@@ -10,6 +10,7 @@ install(FILES merlion.sysusers DESTINATION /usr/lib/sysusers.d RENAME merlion.co
 install(FILES mailctl.bash DESTINATION /usr/share/bash-completion/completions RENAME mailctl)
 install(FILES maild.conf accounts haproxy.cfg haproxy-sites.cfg keepalived.conf clamav-milter.conf prometheus.yml alerts.yml grafana.json
         DESTINATION /usr/share/merlion)
+install(FILES haproxy-reload.lua DESTINATION /usr/share/merlion)
 install(FILES fail2ban/merlion.conf DESTINATION /usr/share/merlion/fail2ban)
 install(PROGRAMS certbot-hook DESTINATION /usr/share/merlion)
 foreach(page mailctl.1 maild.conf.5 maild.8 merlion-setup.8)

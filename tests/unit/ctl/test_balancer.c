@@ -1,5 +1,6 @@
 /* The configuration files of mailctl balancer config. With MERLION_UPDATE=1, this program rewrites the examples in deploy/. */
 #include "ctl/balancer.h"
+#include "ctl/balancer_local.h"
 #include "tests/unit/support_folder.h"
 
 #include <setjmp.h>
@@ -154,6 +155,37 @@ static void wrong_options_are_explained(void **state)
     }
 }
 
+static void local_lines_are_merged(void **state)
+{
+#define GLOBAL "global\n    a\n"
+#define IMAPS "\n# Next.\nlisten imaps\n    b\n"
+    static const char *const rows[][2] = {
+        {"\n# Nothing, in Latin-1: \xe9\n", GLOBAL IMAPS},
+        {"\xef\xbb\xbf listen\timaps# c\r\n\tx 1 # d\r\n\r\nglobal\ry\nlisten imaps\nz",
+         GLOBAL "    # From f:4\n    y\n" IMAPS "    # From f:1\n    x 1 # d\n    # From f:6\n    z\n"},
+        {"listen new\nbind :1\nglobal\n.if 1\nx\n.endif\n",
+         GLOBAL "    # From f:3\n    .if 1\n    x\n    .endif\n" IMAPS "\nlisten new\n    # From f:1\n    bind :1\n"},
+        {"# c\nmaxconn 5\n", "f:2: maxconn 5: expected a section heading first"},
+        {"global\r\nlisten imap4\r\nx\r\nlisten new\r\nbind :1",
+         "f:2: listen imap4: the generated configuration has no"},
+        {"listen imaps from x\n", "f:1: listen imaps from x: the heading"},
+        {"global\n.if 1\nlisten imaps\n.endif\n", "f:3: listen imaps: a section cannot begin"},
+        {"global\n\xc2\xa0x\n", "f:2: the first word"},
+        {"\xff\xfeg", "f:1: save the file as UTF-8"},
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        struct buf text = {0};
+        struct err_detail e;
+        buf_append_str(&text, GLOBAL IMAPS);
+        int rc = balancer_local_merge(&text, slice_str(rows[i][0]), "f", &e);
+        buf_append_byte(&text, 0);
+        assert_string_equal(buf_slice(&text).p, rc ? GLOBAL IMAPS : rows[i][1]);
+        assert_true(rc == 0 || strstr(e.text, rows[i][1]) == e.text);
+        buf_close(&text);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -162,6 +194,7 @@ int main(void)
         cmocka_unit_test(a_node_prefers_those_with_its_address),
         cmocka_unit_test(balancers_have_different_priorities),
         cmocka_unit_test(wrong_options_are_explained),
+        cmocka_unit_test(local_lines_are_merged),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
