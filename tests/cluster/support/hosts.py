@@ -92,7 +92,8 @@ class Machine:
         """The cable's other end is called BRIDGE-NAME on the client's machine. The bridge is made if it is new."""
         sh(f"ip link add name {bridge} up type bridge || true\n"
            f"ip link add name {bridge}-{self.name} group {self.number} up master {bridge} type veth peer name {interface} netns {self.pid}")
-        self.must("".join(f"ip address add {a} dev {interface} {'nodad' * (':' in a)}\n" for a in addresses) + f"ip link set {interface} up")
+        lines = [f"ip address add {a} dev {interface} {'nodad' * (':' in a)}" for a in addresses]
+        self.must("\n".join([*lines, f"ip link set {interface} up"]))
 
     def run(self, command, text=""):
         """As root, in bash -e."""
@@ -141,8 +142,8 @@ class Machine:
         if pair:
             shared = shared or self.lan.shared
             own = [m.address6 if ":" in shared[0] else m.address for m in sorted(pair, key=lambda m: m is not self)]
-            self.write(f"{MADE}/keepalived.conf",
-                       node.ctl("balancer", "config", "keepalived", "--shared-address", *shared, "--interface", "eth0", "--balancers", *own))
+            words = ["--shared-address", *shared, "--interface", "eth0", "--balancers", *own]
+            self.write(f"{MADE}/keepalived.conf", node.ctl("balancer", "config", "keepalived", *words))
         self.must("systemctl restart haproxy" + " keepalived" * bool(pair))
 
     def holds(self, address=None):
@@ -178,7 +179,7 @@ class Lan:
     def __exit__(self, kind, *_):
         with self.cleanups:
             logs = {f"{path.parts[-3]} {path.name}": path.read_text(errors="replace") for path in sorted(self.dir.glob("*/logs/*"))}
-            reports = [name for name, text in logs.items() if re.search(r"ERROR: \w+Sanitizer|WARNING: ThreadSanitizer|runtime error:", text)]
+            reports = [name for name, text in logs.items() if re.search(r"(ERROR|WARNING): \w+Sanitizer|runtime error:", text)]
             if reports or (kind and not issubclass(kind, Skipped)):
                 print("\n".join(f"    {name}: {line[:300]}" for name, text in logs.items() for line in text.splitlines()[-8:]), flush=True)
             check(kind or not reports, f"a sanitizer's report in the logs of {reports}")
@@ -199,6 +200,7 @@ class Lan:
     def files_write(self):
         key = "-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes"
         sh(f"""mkdir bin share
+            cp {TOP}/deploy/haproxy-reload.lua share
             ln -s {TOP}/tests/cluster/support/systemctl bin
             ln -s /bin/true bin/systemd-sysusers
             printf '#!/bin/sh\\ntail -n 3 $LOGS/*\\n' >bin/journalctl
@@ -211,7 +213,8 @@ class Lan:
         tls = f"[tls]\ncertificate = {self.dir}/mail.pem\nkey = {self.dir}/mail.key\n\n[queue]\nca_file = {self.ca}\n"
         (self.dir / "share/maild.conf").write_text(re.sub(r"#\[tls\]\n(.+\n)+", tls, Path(TOP, "deploy/maild.conf").read_text()))
         prefix = "2001:db8::" if ":" in self.shared[0] else "192.0.2."
-        names = ["127.0.0.1 localhost", *(f"{a} {SERVER}" for a in self.shared), *(f"{prefix}{130 + n} mail{n}.{DOMAIN}" for n in range(1, 10))]
+        names = ["127.0.0.1 localhost", *(f"{a} {SERVER}" for a in self.shared)]
+        names += [f"{prefix}{130 + n} mail{n}.{DOMAIN}" for n in range(1, 10)]
         (self.dir / "hosts").write_text("\n".join(names) + "\n")
         (self.dir / "resolv.conf").write_text(f"nameserver {CLIENT if self.ipv4 else CLIENT6}\n")
 
