@@ -16,6 +16,7 @@
 #include "ctl/sieve.h"
 #include "ctl/text_file.h"
 #include "ctl/user_export.h"
+#include "ctl/ways.h"
 #include "protocol/admin/codec.h"
 #include "ctl/harmless.h"
 
@@ -133,6 +134,7 @@ static const struct command commands[] = {
     {"backup run", .epilogue = backup_epilogue},
     {"backup set", .run = backup_set_run},
     {"balancer config", .run = balancer_config_run},
+    {"balancer status", .epilogue = ways_epilogue},
     {"calendar export", .work = groupware_export_run},
     {"calendar import", .work = import_run},
     {"cluster restart", .run = restart_run},

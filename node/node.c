@@ -44,6 +44,7 @@
 #include "node/frontend/listener/tunnel.h"
 #include "node/frontend/listener/visit.h"
 #include "node/mailbox/mailstore/mailstore.h"
+#include "node/operations/balancers/ways.h"
 #include "node/operations/maintenance/check.h"
 #include "node/operations/maintenance/janitor.h"
 #include "node/operations/maintenance/suspect.h"
@@ -157,6 +158,9 @@ static void told(void *arg, uint64_t member, struct slice bytes)
         break;
     case TELL_READINESS:
         readiness_told(n->readiness, member, rest);
+        break;
+    case TELL_WAYS:
+        ways_told(n->services.ways, member, rest);
         break;
     case TELL_QUESTION:
     case TELL_HEARD:
@@ -334,6 +338,7 @@ static void node_end(struct node *n)
     pairing_stop(n->services.pairing);
     probe_stop(n->probe);
     readiness_stop(n->readiness);
+    ways_stop(n->services.ways);
     alerts_stop(n->alerts);
     http_server_stop(n->http_server);
     tiering_stop(&n->services); /* first: others may be waiting for the bucket */
@@ -484,6 +489,7 @@ static void check(uv_timer_t *t)
         serving_close(n);
     n->health.left_reads = readiness_why_not(n->readiness, DUTY_READ);
     n->health.left_writes = readiness_why_not(n->readiness, DUTY_WRITE);
+    n->health.stands_aside = ways_stands_aside(n->services.ways);
     health_set(&n->health, n->services.replication != NULL, &now, n->serving == SERVING_OPEN, n->draining);
     queue_duty_check(n);
     if (n->services.replication)
@@ -818,6 +824,7 @@ int node_start(struct config *c, struct node **n_r, struct err_detail *e)
         return r;
     n->readiness =
         readiness_new(&(struct readiness_host){&n->services, c, &n->loop, n->listeners, n->tls, node_limits_change, n});
+    n->services.ways = ways_new(&n->services, c, &n->loop, listeners_proxy_watch(n->listeners));
     n->probe = probe_new(&n->services, c, n->tls, &n->loop, n->metrics);
     n->uptime = uptime_new(&n->services, c->data, n->probe, n->health_report, n->questions);
     n->alerts = alerts_new(&n->services, &n->loop, c, n->questions, n->metrics);
@@ -896,6 +903,7 @@ void node_free(struct node **np)
     page_free(&n->page);
     probe_free(&n->probe);
     readiness_free(&n->readiness);
+    ways_free(&n->services.ways);
     alerts_free(&n->alerts);
     uptime_free(&n->uptime);
     http_server_free(&n->http_server);

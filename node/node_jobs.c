@@ -28,6 +28,7 @@
 #include "node/mailbox/search/cold/cold_index_sync.h"
 #include "node/mailbox/search/converter.h"
 #include "node/mailbox/search/indexer.h"
+#include "node/operations/balancers/ways.h"
 #include "node/operations/maintenance/activity_writer.h"
 #include "node/operations/maintenance/check.h"
 #include "node/operations/maintenance/chores.h"
@@ -98,6 +99,15 @@ static int readiness_run(struct background_job *job)
     return 0;
 }
 
+static int ways_run(struct background_job *job)
+{
+    struct node *n = job->state;
+    const struct ways_node node = {n->serving == SERVING_OPEN, !n->health.not_read_ready, !n->health.not_ready,
+                                   probe_is_witness(n->probe)};
+    ways_tick(job->services->ways, &job->now, &node, &job->problems);
+    return 0;
+}
+
 static int pairing_run(struct background_job *job)
 {
     struct node *n = job->state;
@@ -156,6 +166,7 @@ void node_jobs_start(struct node *n)
         /* Monitoring */
         {"probe", ALWAYS, ON_MAIN_LOOP, NEEDS_MEMBER, .calls.run = probe_run},
         {"readiness", ALWAYS, ON_MAIN_LOOP, NEEDS_MEMBER, .calls.run = readiness_run},
+        {"ways-in", ALWAYS, ON_MAIN_LOOP, NEEDS_MEMBER, .calls.run = ways_run},
         {"uptime", SECOND, ON_SHARED_THREAD, NEEDS_MEMBER, uptime_job, .state = n->uptime},
         {"error-budget", ALWAYS, ON_MAIN_LOOP, NEEDS_MEMBER, error_budget_job, .state = n->uptime},
         {"alerts", ALWAYS, ON_MAIN_LOOP, NEEDS_MEMBER, .calls.run = alerts_run},

@@ -3,6 +3,7 @@
 
 #include "base/json.h"
 #include "io/resolver.h"
+#include "node/operations/balancers/ways.h"
 #include "node/operations/readiness/listener_match.h"
 #include "node/operations/readiness/readiness.h"
 #include "node/transport/domain/topology.h"
@@ -105,7 +106,8 @@ static void balancer_status(struct admin_call *c)
                                                       "takes_mail", listener_duties(&l->listener) == DUTIES_WRITE));
     s.nodes = json_array();
     store_member_each(v, member_add, &s);
-    admin_ok(c, json_pack("{s:o, s:o}", "services", services, "nodes", s.nodes));
+    admin_ok(c, json_pack("{s:o, s:o, s:o}", "services", services, "nodes", s.nodes, "balancers",
+                          json_deep_copy(ways_view(c->host->services->ways))));
 }
 
 void balancer_note(const struct admin_call *c, json_t *data)
@@ -120,19 +122,30 @@ void balancer_note(const struct admin_call *c, json_t *data)
 /* ---- declarations (node/admin/operation.h) ---- */
 // clang-format off
 
+#define ENDPOINT "{address, port:int}"
+
 ADMIN_OPERATION(balancer_status, 135, balancer_status,
     .name = "balancer status",
     .barrier = BARRIER_IF_POSSIBLE,
     .looks = true,
-    .summary = "List the nodes behind the load balancers",
-    .about = "SHARED ADDRESS is that of a node that runs a load balancer itself, and HAS IT shows where that address is "
-             "now. With --json, the result also has each node's ports, for configuring another kind of load balancer.",
+    .summary = "Show the load balancers, and whether each way in works",
+    .about = "The first table lists the nodes behind the load balancers. SHARED ADDRESS is that of a node that runs a load "
+             "balancer itself, and HAS IT shows where that address is now.\n\n"
+             "The second has the ways in: each load balancer, address and port, standbys included. A way `works` only if another "
+             "node, the WITNESS, has just reached it. Otherwise it `fails` or is `not-tested`, and the cause and the fix follow. "
+             "The exit status does not depend on them. `mailctl cluster drill` proves what these tests cannot.\n\n"
+             "With --json, the result also has each node's ports, for configuring another kind of load balancer.",
     .manual = "guide/failover.md",
     .examples = "mailctl balancer status\n",
     .rows = "nodes",
     .columns = {{"name", "NODE", ADMIN_TEXT}, {"zone", "ZONE", ADMIN_TEXT}, {"address", "ADDRESS", ADMIN_TEXT},
                 {"shared_address", "SHARED ADDRESS", ADMIN_TEXT}, {"holds", "HAS IT", ADMIN_TEXT}},
-    .access = {.flags = RULE_LOCAL})
+    .route = {"GET", "/balancers",
+              "{services:[{name, port:int, takes_mail:bool}], nodes:[{name, zone, self:bool, known:bool, shared_address, "
+              "holds:bool|null, address, health?:" ENDPOINT ", listeners:{*:" ENDPOINT "}}], balancers:[{name, kind, address, "
+              "shared_address, state, holds:bool|null, keepalived, uses:[string], unused:[string], cause, fix, ways:[{address, "
+              "family, port:int, service, state, witness:string|null, age_ms:int|null, cause, fix, only_shared?:bool}]}]}"},
+    .access = {.roles = AUDITOR})
 
 ADMIN_OPERATION(balancer_config, 136, balancer_status,
     .name = "balancer config",
@@ -154,7 +167,8 @@ ADMIN_OPERATION(balancer_config, 136, balancer_status,
               .help = "the addresses to which clients connect (default for haproxy: all IPv4 addresses of its machine)"},
              {"interface", ADMIN_STRING, .help = "for keepalived: the network interface that gets the shared address"},
              {"balancers", ADMIN_LIST, .variadic = true,
-              .help = "for keepalived: the load balancers' own addresses, starting with the one that gets this file"},
+              .help = "the load balancers' own addresses. For keepalived, start with the one that gets this file. HAProxy with "
+                      "--shared-address listens on them too, so that the nodes can test a standby"},
              {"on_node", ADMIN_BOOL, .help = "for this node's own load balancer; merlion-balancer.service uses it"}},
     .columns = {{"config", "CONFIGURATION", ADMIN_TEXT}},
     .access = {.flags = RULE_LOCAL})

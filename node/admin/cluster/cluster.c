@@ -9,10 +9,12 @@
 #include "node/transfer/backup/records.h"
 #include "node/core/cluster/notices.h"
 #include "node/core/cluster/problems.h"
+#include "node/operations/balancers/ways.h"
 #include "node/operations/monitor/alerts.h"
 #include "node/operations/monitor/probe.h"
 #include "node/operations/readiness/readiness.h"
 #include "node/core/cluster/srs_setting.h"
+#include "node/core/cluster/stop_risks.h"
 #include "node/core/cluster/upgrade.h"
 #include "node/core/cluster/zones.h"
 #include "node/pairing/routes.h"
@@ -316,6 +318,7 @@ static void status_got(struct task *t)
         json_t *notices = alerts_notices(c->host->alerts);
         json_array_append_new(notices, probe_notice(c->host->probe));
         readiness_notices(c->host->readiness, notices);
+        ways_notices(c->host->services->ways, notices);
         notices_add(s, c->host->services->store, notices, data);
     }
     admin_ok(c, data);
@@ -560,8 +563,21 @@ static void member_readdress(struct admin_call *c)
                (struct member_request){.action = MEMBER_ADDRESS, .name = arg(c, "name"), .address = arg(c, "address")});
 }
 
+static bool has_last_balancer(const struct admin_call *c)
+{
+    return member_has_last_balancer(c->host->services, ways_member(c->host->services->ways, arg(c, "name")));
+}
+
 static void member_remove(struct admin_call *c)
 {
+    if (!admin_arg_bool(&c->request, "force") && !admin_arg_bool(&c->request, "compromised") && has_last_balancer(c)) {
+        admin_fail(c, ERR_CONFLICT,
+                   "repair another one first: mailctl balancer status. To remove the node anyway, first run on it: "
+                   "systemctl stop merlion-balancer",
+                   "clients could not connect without %s, because no other load balancer can take over from its own",
+                   arg(c, "name"));
+        return;
+    }
     member_ask(c, (struct member_request){
                       .action = MEMBER_REMOVE, .name = arg(c, "name"), .force = admin_arg_bool(&c->request, "force")});
 }
@@ -715,7 +731,7 @@ ADMIN_OPERATION(member_remove, 100, member_remove,
     .zones = ZONE_NEED_ONE,
     .summary = "Permanently remove a node from the cluster",
     .about = "Refused if any message would be left on fewer than a majority of the nodes. --force overrides this "
-             "check and can lose mail. A removed node can return only as a new node, with a new token.\n\n"
+             "check and can lose mail. Also refused for the node with the last load balancer that works. A removed node can return only as a new node, with a new token.\n\n"
              "The removed node's disk holds all mail up to now, the password hashes, and the secrets in the settings. "
              "With --compromised, the other nodes get new certificates and secrets that are set from then on are "
              "encrypted with a new key, as with `mailctl cluster renew`. Afterwards, replace the exposed secrets:\n\n"

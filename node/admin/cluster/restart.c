@@ -83,9 +83,10 @@ static void answer(struct admin_call *c, json_t *run)
 
 static bool member_admit(struct admin_call *c, const struct member_status *m)
 {
-    const struct stop_risks risks = stop_risks_now(c->host->services->replication, &c->status, m);
+    const struct stop_risks risks = restart_risks_now(c->host->services, &c->status, m);
     const char *risk = stop_risks_first(&risks);
-    bool can_wait = !risk || risk == risks.texts[STOP_BODIES]; /* nodes fetch missing bodies by themselves */
+    bool can_wait = !risk || (risk == risks.texts[STOP_BODIES] &&
+                              !risks.texts[STOP_BALANCER][0]); /* nodes fetch missing bodies by themselves */
     if (!can_wait && !risks.others_available)
         admin_fail(c, ERR_CONFLICT,
                    "bring the other nodes back, or run mailctl node undrain for those that drain; see: mailctl status",

@@ -2,11 +2,11 @@
 
 bool stop_verdict_add(struct admin_call *c, struct stop_risks *risks_r)
 {
-    static const char *const codes[STOP_RISKS] = {"quorum", "zones", "clients", "bodies"};
+    static const char *const codes[STOP_RISKS] = {"quorum", "zones", "clients", "bodies", "balancer"};
     const struct member_status *m = stop_member_find(&c->status, admin_arg_string(&c->request, "name"));
     if (!m)
         return false;
-    *risks_r = stop_risks_now(c->host->services->replication, &c->status, m);
+    *risks_r = stop_risks_now(c->host->services, &c->status, m);
     bool is_ok = stop_risks_first(risks_r) == NULL;
     json_t *result = admin_result(c);
     json_object_update_new(result, json_pack("{s:s, s:b, s:[]}", "name", m->name, "ok_to_stop", is_ok, "risks"));

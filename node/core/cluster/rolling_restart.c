@@ -156,7 +156,7 @@ static void turn_take(struct restarter *r, json_t *run, json_t *own, const struc
     const struct member_status *self = is_free ? status_ask(r) : NULL;
     if (!self)
         return;
-    const struct stop_risks risks = stop_risks_now(r->services->replication, &r->status, self);
+    const struct stop_risks risks = restart_risks_now(r->services, &r->status, self);
     bool accepts_risks = risks.others_available && json_get_bool(run, "allow_outage");
     const char *risk = accepts_risks ? NULL : stop_risks_first(&risks);
     json_object_set_new(own, "detail", json_string(risk ? risk : ""));

@@ -77,12 +77,40 @@ struct stop_risks stop_risks_find(const struct replication_status *s, const stru
     return risks;
 }
 
-struct stop_risks stop_risks_now(struct replication *r, const struct replication_status *s,
-                                 const struct member_status *stopped)
+static bool is_among(const _Atomic uint64_t ids[REPLICATION_MEMBERS_MAX], uint64_t id)
+{
+    for (unsigned i = 0; id && i < REPLICATION_MEMBERS_MAX; i++)
+        if (ids[i] == id)
+            return true;
+    return false;
+}
+
+bool member_has_last_balancer(const struct services *services, uint64_t id)
+{
+    return is_among(services->last_balancers, id);
+}
+
+struct stop_risks restart_risks_now(const struct services *services, const struct replication_status *s,
+                                    const struct member_status *stopped)
 {
     struct replication_health h;
-    replication_health(r, &h);
-    return stop_risks_find(s, stopped, h.zones_wanted && !h.zone_degraded);
+    replication_health(services->replication, &h);
+    struct stop_risks risks = stop_risks_find(s, stopped, h.zones_wanted && !h.zone_degraded);
+    if (is_among(services->only_backends, stopped->id))
+        (void)snprintf(risks.texts[STOP_BALANCER], sizeof risks.texts[0],
+                       "The load balancer sends clients to no other node; see mailctl balancer status");
+    return risks;
+}
+
+struct stop_risks stop_risks_now(const struct services *services, const struct replication_status *s,
+                                 const struct member_status *stopped)
+{
+    struct stop_risks risks = restart_risks_now(services, s, stopped);
+    if (member_has_last_balancer(services, stopped->id))
+        (void)snprintf(risks.texts[STOP_BALANCER], sizeof risks.texts[0],
+                       "Clients could not connect, because no other load balancer can take over from the one on its "
+                       "machine; see mailctl balancer status");
+    return risks;
 }
 
 const char *stop_risks_first(const struct stop_risks *risks)

@@ -2,9 +2,9 @@
 #ifndef NODE_CLUSTER_STOP_RISKS_H
 #define NODE_CLUSTER_STOP_RISKS_H
 
-#include "replication/replication.h"
+#include "node/core/runtime/services.h"
 
-enum stop_risk { STOP_QUORUM, STOP_ZONES, STOP_CLIENTS, STOP_BODIES, STOP_RISKS };
+enum stop_risk { STOP_QUORUM, STOP_ZONES, STOP_CLIENTS, STOP_BODIES, STOP_BALANCER, STOP_RISKS };
 
 struct stop_risks {
     char texts[STOP_RISKS][320]; /* a sentence without its full stop; "": no such risk */
@@ -16,9 +16,14 @@ const struct member_status *stop_member_find(const struct replication_status *s,
 /* stopped: one of s->members. needs_two_zones: acknowledge.zones is being enforced. */
 struct stop_risks stop_risks_find(const struct replication_status *s, const struct member_status *stopped,
                                   bool needs_two_zones);
-/* The same with the rule that is in force. r may be NULL. Any thread. */
-struct stop_risks stop_risks_now(struct replication *r, const struct replication_status *s,
+/* The same with the rule that is in force, and with the load balancers. Any thread. */
+struct stop_risks stop_risks_now(const struct services *services, const struct replication_status *s,
                                  const struct member_status *stopped);
+/* The same for a restart of maild, which leaves the machine's load balancer running. */
+struct stop_risks restart_risks_now(const struct services *services, const struct replication_status *s,
+                                    const struct member_status *stopped);
+/* Clients would lose a way in with this member's machine. */
+bool member_has_last_balancer(const struct services *services, uint64_t id);
 /* The text of the gravest risk; NULL if the member can stop. */
 const char *stop_risks_first(const struct stop_risks *risks);
 

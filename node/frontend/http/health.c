@@ -35,6 +35,15 @@ static void readyz_read(void *arg, struct http_reply *reply)
     readiness_reply(h, h->not_read_ready, reply);
 }
 
+/* For the HAProxy on this machine (ctl/balancer.c). */
+static void balancer_aside(void *arg, struct http_reply *reply)
+{
+    const struct health *h = arg;
+    reply->status = h->stands_aside ? 200 : 503;
+    buf_append_str(&reply->body, h->stands_aside ? "another node should have the shared address\n"
+                                                 : "this node may have the shared address\n");
+}
+
 /* It costs some milliseconds, which new mail connections wait for, too: who asks on and on gets what is a moment old. */
 static void metrics_route(void *arg, struct http_reply *reply)
 {
@@ -188,6 +197,7 @@ void health_init(struct health *h, struct metrics *m, struct services *s, bool c
     h->routes[1] = (struct http_route){"/readyz", readyz, h, NULL};
     h->routes[2] = (struct http_route){"/metrics", metrics_route, h, NULL};
     h->routes[3] = (struct http_route){"/readyz/read", readyz_read, h, NULL};
+    h->routes[4] = (struct http_route){"/balancer/aside", balancer_aside, h, NULL};
     const struct {
         const char *name, *help;
         uint64_t *field;

@@ -1,4 +1,4 @@
-/* /healthz, /readyz, /readyz/read and /metrics. Main loop. */
+/* /healthz, /readyz, /readyz/read, /balancer/aside and /metrics. Main loop. */
 #ifndef NODE_HTTP_HEALTH_H
 #define NODE_HTTP_HEALTH_H
 
@@ -7,7 +7,7 @@
 #include "node/core/runtime/services.h"
 #include "replication/health.h"
 
-enum { HEALTH_ROUTES = 4 };
+enum { HEALTH_ROUTES = 5 };
 
 struct health {
     struct http_route routes[HEALTH_ROUTES];
@@ -18,6 +18,7 @@ struct health {
     bool draining, clients;
     bool could_write, could_read;         /* if it were not for the next two, which the node sets before health_set: */
     const char *left_writes, *left_reads; /* why it leaves these to other nodes (readiness_why_not) */
+    bool stands_aside;                    /* ways_stands_aside */
     struct proxy_watch *proxy_watch;
     int64_t member_ms; /* steady: since when the node is a member; 0: it is none */
     bool had_leader;

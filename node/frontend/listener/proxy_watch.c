@@ -22,6 +22,7 @@ struct port {
 struct balancer {
     char address[64];
     int64_t until_ms;
+    struct health_checks checks;
     struct port ports[PORTS_MAX];
 };
 
@@ -75,8 +76,13 @@ void proxy_watch_health_check(struct proxy_watch *w, const char *address)
             *b = (struct balancer){0};
             (void)snprintf(b->address, sizeof b->address, "%s", address);
         }
-    if (b)
+    if (b) {
+        if (b->until_ms <= now)
+            b->checks = (struct health_checks){.first_ms = now};
+        b->checks.last_ms = now;
+        b->checks.count++;
         b->until_ms = now + CHECKED_MS;
+    }
     pthread_mutex_unlock(&w->lock);
 }
 
@@ -97,8 +103,10 @@ void proxy_watch_balancers(struct proxy_watch *w, struct balancer_list *list_r)
     list_r->n = 0;
     pthread_mutex_lock(&w->lock);
     for (unsigned i = 0; i < PROXY_WATCH_BALANCERS_MAX; i++)
-        if (w->balancers[i].until_ms > now)
+        if (w->balancers[i].until_ms > now) {
+            list_r->checks[list_r->n] = w->balancers[i].checks;
             memcpy(list_r->addresses[list_r->n++], w->balancers[i].address, sizeof list_r->addresses[0]);
+        }
     pthread_mutex_unlock(&w->lock);
 }
 

@@ -9,9 +9,15 @@ enum { PROXY_WATCH_BALANCERS_MAX = 16 };
 
 struct proxy_watch;
 
+/* Times are steady. */
+struct health_checks {
+    int64_t first_ms, last_ms, count;
+};
+
 struct balancer_list {
     unsigned n;
     char addresses[PROXY_WATCH_BALANCERS_MAX][64];
+    struct health_checks checks[PROXY_WATCH_BALANCERS_MAX];
 };
 
 struct proxy_watch *proxy_watch_new(void);

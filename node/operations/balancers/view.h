@@ -11,7 +11,8 @@
  *    cause, fix,        of its worst way, or of `unused`
  *    ways: [{address, family, port, service, state, witness, age_ms, cause, fix}]}
  *
- * A way's address is the one that clients use. witness and age_ms are null unless another node has tested it. */
+ * A way's address is the one that clients use. witness and age_ms are null unless another node has tested it. A way that fails only
+ * at the shared address, and not at the machine's own, also has "only_shared". */
 #ifndef NODE_BALANCERS_VIEW_H
 #define NODE_BALANCERS_VIEW_H
 
@@ -20,5 +21,8 @@
 #define WAY_WORKS "works"
 #define WAY_FAILS "fails"
 #define WAY_NOT_TESTED "not-tested"
+
+/* A new view. inventory: from these reports. clock_ms: the cluster's time. */
+json_t *view_make(const json_t *reports, const json_t *inventory, int64_t clock_ms);
 
 #endif

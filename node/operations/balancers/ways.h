@@ -36,6 +36,8 @@ void ways_told(struct ways *w, uint64_t member, struct slice bytes);
 
 /* The load balancers, as view.h describes them. Borrowed until the next tick. */
 const json_t *ways_view(const struct ways *w);
+/* The ID of the member that reports under this name, or 0. */
+uint64_t ways_member(const struct ways *w, const char *name);
 void ways_notices(const struct ways *w, json_t *notices);
 /* This node's load balancer must not have the shared address now. */
 bool ways_stands_aside(const struct ways *w);

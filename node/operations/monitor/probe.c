@@ -6,6 +6,7 @@
 #include "io/loop.h"
 #include "node/core/cluster/problems.h"
 #include "node/core/config/config.h"
+#include "node/operations/balancers/ways.h"
 #include "node/operations/monitor/probe_check.h"
 #include "node/operations/monitor/probe_heartbeat.h"
 #include "node/core/runtime/metrics.h"
@@ -29,6 +30,7 @@ struct round {
     struct probe_client client;
     struct probe_check *checks[PROBE_PROTOCOLS]; /* in progress */
     struct probe_report report;
+    unsigned paths; /* a bit for each enum probe_path of its checks */
     bool scheduled; /* otherwise it was requested, and is no sample */
     bool excused;   /* a failure is explained by the node's own state, which is reported anyway */
 };
@@ -51,6 +53,8 @@ struct probe {
     struct probe_report last;
     struct probe_sample counted; /* its sample, without the failures of checks that have never passed */
     bool is_good;                /* that has no failure, and the node has no other sign of an outage */
+    bool is_witness;             /* that round came from another machine than the server's */
+    bool is_hearsay;             /* it stayed on this machine, and another node is a witness */
     unsigned failures;           /* rounds in a row */
 };
 
@@ -233,6 +237,7 @@ static void check_end(struct probe *p, struct round *r, enum probe_protocol i)
     struct probe_outcome o = probe_check_end(&r->checks[i]);
     r->report.sample.results[i] = o.result;
     r->report.details[i].ms = o.ms;
+    r->paths |= 1U << o.path;
     r->report.details[i].is_paired = o.peer == PROBE_PEER_PAIRED;
     if (o.result.state == PROBE_UP)
         probe_passes_add(&p->passes, &r->client.plan, i, o.peer == PROBE_PEER_OWN);
@@ -289,6 +294,16 @@ static void quorum_require(struct probe_report *r)
     }
 }
 
+/* Traffic to this machine's own address meets neither its firewall nor the network, so a success proves nothing. */
+static struct probe_sample sample_witnessed(const struct probe *p)
+{
+    struct probe_sample s = p->counted;
+    for (unsigned i = 0; p->is_hearsay && i < PROBE_PROTOCOLS; i++)
+        if (s.results[i].state == PROBE_UP)
+            s.results[i].state = PROBE_NOT_MEASURED;
+    return s;
+}
+
 static void round_end(struct probe *p, struct round *r)
 {
     for (unsigned i = 0; i < PROBE_PROTOCOLS; i++)
@@ -300,9 +315,14 @@ static void round_end(struct probe *p, struct round *r)
     p->counted = sample_counted(&r->report, 0);
     p->is_good = first_failure(&p->counted) == PROBE_PROTOCOLS && (has_success(&p->counted) || !r->excused);
     failures_count(p, r);
-    heartbeat_follow(p, &p->counted);
+    const bool is_local = r->paths >> PROBE_PATH_LOCAL & 1;
+    p->is_witness = !is_local && r->paths >> PROBE_PATH_REMOTE & 1 && !r->report.sample.cut_off;
+    p->is_hearsay = is_local && ways_has_witness(p->services->ways);
+    const struct probe_sample witnessed = sample_witnessed(p);
+    if (!p->is_hearsay)
+        heartbeat_follow(p, &p->counted);
     if (r->scheduled && p->observer)
-        p->observer(p->observer_arg, &p->counted);
+        p->observer(p->observer_arg, &witnessed);
     round_free(r);
 }
 
@@ -359,13 +379,19 @@ bool probe_works(const struct probe *p)
     return p->plan.enabled && r[PROBE_SUBMISSION].state == PROBE_UP && r[PROBE_IMAP].state == PROBE_UP;
 }
 
+bool probe_is_witness(const struct probe *p)
+{
+    return p->plan.enabled && p->is_witness;
+}
+
 bool probe_sees_service(const struct probe *p)
 {
     static const enum probe_protocol essential[] = {PROBE_SUBMISSION, PROBE_IMAP, PROBE_SMTP};
     for (size_t i = 0; i < sizeof essential / sizeof essential[0]; i++)
         if (p->counted.results[essential[i]].reason[0] && p->last.details[essential[i]].has_passed)
             return false;
-    return probe_works(p) || (p->plan.enabled && p->ended > 0 && !p->counted.cut_off);
+    const bool is_hearsay = p->is_hearsay && ways_has_witness(p->services->ways);
+    return !is_hearsay && (probe_works(p) || (p->plan.enabled && p->ended > 0 && !p->counted.cut_off));
 }
 
 json_t *probe_notice(const struct probe *p)

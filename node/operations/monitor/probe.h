@@ -7,6 +7,8 @@
  * One node's failure may be that of its own network. So a protocol was up in an interval if any node found it up; otherwise down
  * if any found it down; otherwise it was not measured. That is the maximum of enum probe_state.
  *
+ * A success that stayed on the node's own machine counts for neither samples nor the heartbeat while another node is a witness.
+ *
  * A check that has never passed (probe_passes.h) may fail because of the network, or reach another server. Its failure is a notice,
  * and samples leave the protocol out. No check logs in before the server has named this cluster (protocol/cluster_tag.h).
  *
@@ -57,6 +59,8 @@ void probe_free(struct probe **p); /* after the loop has ended */
 
 /* Has this node's last round submitted a message and read it? False while the node does not probe. */
 bool probe_works(const struct probe *p);
+/* Did that round leave this machine? */
+bool probe_is_witness(const struct probe *p);
 /* Did that round show that mail can be sent, received and read, as far as those checks have ever passed? */
 bool probe_sees_service(const struct probe *p);
 /* For mailctl status: the checks that have never passed, or NULL. A new reference. */

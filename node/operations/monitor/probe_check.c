@@ -1,12 +1,14 @@
 #include "node/operations/monitor/probe_check.h"
 
 #include "base/clock.h"
+#include "base/inside.h"
 #include "base/libcurl.h"
 #include "base/probe_account.h"
 #include "io/resolver.h"
 #include "node/frontend/listener/probe_sockets.h"
 #include "node/core/runtime/tls_groups.h"
 #include "node/frontend/tls/tls_mark.h"
+#include "node/transport/domain/topology.h"
 #include "protocol/cluster_tag.h"
 
 #include <openssl/x509v3.h>
@@ -37,6 +39,7 @@ struct probe_check {
     int certificate_error;
     bool is_greeted, is_declined; /* the connection; declined: it has been closed because of its greeting */
     enum probe_peer peer;
+    enum probe_path path;
     int status;
     struct err_detail why;
     int64_t ms;
@@ -182,6 +185,8 @@ static void host_resolve(struct probe_check *c, struct slice name, struct buf *l
     resolver_wait(host, (struct resolver_wait_options){.abandoned = is_aborted, .arg = c}, &found);
     for (unsigned i = 0; i < found.n; i++) {
         resolver_address_text(&found.addresses[i], address);
+        const bool is_here = domain_address_is_loopback(address) || inside_machine(address);
+        c->path = is_here || c->path == PROBE_PATH_LOCAL ? PROBE_PATH_LOCAL : PROBE_PATH_REMOTE;
         buf_printf(list, strchr(address, ':') ? "%s[%s]" : "%s%s", buf_len(list) ? "," : "", address);
     }
     if (found.n == 0)
@@ -435,7 +440,7 @@ struct probe_outcome probe_check_end(struct probe_check **check)
         check_abort(c);
     if (c->has_thread)
         pthread_join(c->thread, NULL);
-    struct probe_outcome o = {.result.state = PROBE_UP, .peer = c->peer, .ms = c->ms};
+    struct probe_outcome o = {.result.state = PROBE_UP, .peer = c->peer, .path = c->path, .ms = c->ms};
     if (c->status) {
         o.result.state = c->status == ERR_UNAVAILABLE ? PROBE_DOWN : PROBE_NOT_MEASURED;
         text_append(o.result.reason, sizeof o.result.reason, slice_str(c->why.text));

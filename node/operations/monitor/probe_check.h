@@ -21,9 +21,13 @@ struct probe_client {
 
 enum probe_peer { PROBE_PEER_UNTAGGED, PROBE_PEER_OWN, PROBE_PEER_PAIRED, PROBE_PEER_FOREIGN };
 
+/* Local: one of the server's addresses is on this machine. */
+enum probe_path { PROBE_PATH_UNKNOWN, PROBE_PATH_LOCAL, PROBE_PATH_REMOTE };
+
 struct probe_outcome {
     struct probe_result result;
     enum probe_peer peer;
+    enum probe_path path;
     int64_t ms;
 };
 

@@ -35,7 +35,7 @@ const struct config_listener *listener_counterpart(const struct config *c, const
     return best;
 }
 
-static bool takes_header_from(const struct config_listener *l, const char *balancer)
+bool listener_takes_header_from(const struct config_listener *l, const char *balancer)
 {
     for (unsigned i = 0; l && l->listener.proxy && i < l->listener.trusted_n; i++)
         if (network_has(&l->listener.trusted[i], balancer))
@@ -50,7 +50,8 @@ static bool most_have(const struct node_configs *all, const struct config_listen
     for (unsigned i = 0; i < all->n; i++) {
         const struct config_listener *l = listener_counterpart(all->nodes[i].config, model);
         serving += all->nodes[i].config->clients;
-        having += l && can_replace(&l->listener, &model->listener) && (!balancer || takes_header_from(l, balancer));
+        having +=
+            l && can_replace(&l->listener, &model->listener) && (!balancer || listener_takes_header_from(l, balancer));
     }
     return 2 * having > serving;
 }
@@ -67,7 +68,7 @@ static void proxy_test(const struct node_configs *all, struct proxy_watch *watch
                   "[listener %s] expects the PROXY protocol, but the load balancer does not use it. Configure the "
                   "balancer, or remove proxy_protocol" RESTART,
                   own->name);
-    if (!takes_header_from(model, balancer) || takes_header_from(own, balancer) ||
+    if (!listener_takes_header_from(model, balancer) || listener_takes_header_from(own, balancer) ||
         !(fails || most_have(all, model, balancer)))
         return;
     if (!own)

@@ -15,5 +15,7 @@ void listener_match_test(const struct node_configs *all, struct proxy_watch *wat
 /* The listener of `c` that gets the same clients as `model`, or NULL. A balancer goes by the port; where nodes share a machine,
  * the name decides. */
 const struct config_listener *listener_counterpart(const struct config *c, const struct config_listener *model);
+/* Whether it accepts a PROXY header from this address. l may be NULL. */
+bool listener_takes_header_from(const struct config_listener *l, const char *balancer);
 
 #endif

@@ -1,0 +1,25 @@
+/* What follows from the view of the load balancers (view.h). `own` is one of its elements. Pure. */
+#ifndef NODE_BALANCERS_DECISIONS_H
+#define NODE_BALANCERS_DECISIONS_H
+
+#include "base/json.h"
+
+/* NULL if there is none. */
+const json_t *balancer_find(const json_t *view, const char *name);
+/* Whether the two are different load balancers with the same shared address. */
+bool balancer_is_partner(const json_t *own, const json_t *other);
+
+/* A standby that can take the address, fails nowhere that `own` does not, and has been seen to work somewhere that `own` fails; or
+ * NULL. No two load balancers are better than each other, and a fault that all share makes none better. */
+const json_t *balancer_better(const json_t *view, const json_t *own);
+/* Clients would lose a way in with its machine. reports: those from which the view was made. */
+bool balancer_is_last(const json_t *view, const json_t *reports, const json_t *own);
+/* It has the address and works, and no way in works at any of its standbys, although their nodes report. */
+bool balancer_lacks_standby(const json_t *view, const json_t *own);
+/* Other nodes are ready, but a shared address, or every separate load balancer, leads only to this one. */
+bool balancers_use_only(const json_t *view, const char *node);
+
+/* Appends a notice for each load balancer that has a fault. */
+void balancers_notices(const json_t *view, const json_t *reports, json_t *notices);
+
+#endif

@@ -1,0 +1,46 @@
+/* What a member tells the others every second about the load balancers, as JSON. Unknown members are ignored. A release before
+ * 0.8.0 sends nothing. Main thread, unless noted.
+ *
+ *   {name, listening,
+ *    probes,    its probe comes from another machine than the load balancer's
+ *    settled,   it has run for long enough to have seen every load balancer's health checks
+ *    ports:     {PORT: {service, address, ready}}, of its listeners that expect the PROXY protocol
+ *    checkers:  {ADDRESS: {fresh, steady, frequent, untrusted: {PORT: true}}}, which request its health checks
+ *    knocks:    knocks_results
+ *    balancer:  {group, keepalived, aside, local_rejected, sources: {ADDRESS: true},
+ *                addresses: {SHARED: {holds, unusable, own, failed: {PORT: true}}}}, if it runs one
+ *    silent}    set by the receiver: the report is old
+ *
+ * `failed` are the ports that did not answer when it last had the address, although they do at its own. */
+#ifndef NODE_BALANCERS_REPORT_H
+#define NODE_BALANCERS_REPORT_H
+
+#include "base/json.h"
+#include "node/operations/balancers/ways.h"
+
+struct reports {
+    struct services *services;
+    struct task_queue *home;
+    struct member_report {
+        uint64_t id; /* 0: unused */
+        json_t *json;
+        uint64_t checksum;
+        int64_t until_ms;
+    } members[REPLICATION_MEMBERS_MAX]; /* the first is this node */
+    int64_t due_ms;
+};
+
+/* A new report with "name", "listening", "probes", "ports" and "checkers". */
+json_t *report_new(const struct config *c, const struct ways_node *node, struct proxy_watch *watch);
+
+void reports_close(struct reports *r);
+/* Takes this node's report, and sends it if it has changed or is due. */
+void reports_own_set(struct reports *r, uint64_t id, json_t *own);
+/* Any thread. */
+void reports_told(struct reports *r, uint64_t member, struct slice bytes);
+/* A new array, with this node's first. It forgets former members. *is_complete_r: no member that has joined lacks a report. */
+json_t *reports_all(struct reports *r, struct store_view *v, bool *is_complete_r);
+/* The ID of the member with this name, or 0. */
+uint64_t reports_member(const struct reports *r, const char *name);
+
+#endif
