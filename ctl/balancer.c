@@ -141,8 +141,8 @@ static void site_write(const struct plan *p)
     for (size_t i = 0; i < json_array_size(p->shared); i++)
         if (family_of(json_array_get(p->shared, i)) == AF_INET6)
             buf_printf(p->out, "    bind %s:9181 transparent\n", json_string_value(json_array_get(p->shared, i)));
-    buf_append_str(p->out, "    timeout client 5s\n    http-request return status 200 if { path /alive }\n"
-                           "    monitor-uri /site\n");
+    buf_append_str(p->out, "    timeout client 5s\n    monitor-uri /site\n    monitor fail if { nbsrv(read) eq 0 }\n"
+                           "    http-request return status 200 if { path /alive }\n");
 }
 
 static void monitor_write(const struct plan *p)
@@ -154,7 +154,7 @@ static void monitor_write(const struct plan *p)
                                "frontend alive\n    mode http\n    bind 127.0.0.1:9181\n    timeout client 5s\n"
                                "    monitor-uri /alive\n");
     /* A node that is cut off reaches none that is ready, so it gives the address up. A single node keeps it while it drains. */
-    if (p->zone || (p->on_node && p->n > 1))
+    if (p->on_node && p->n > 1)
         buf_append_str(p->out, "    monitor fail if { nbsrv(read) eq 0 }\n");
     if (p->self)
         buf_append_str(p->out, "    monitor fail if { nbsrv(stand-aside) gt 1 }\n");

@@ -67,7 +67,8 @@ const json_t *balancer_better(const json_t *view, const json_t *own)
 {
     for (size_t i = 0; json_is(own, "state", WAY_FAILS) && i < json_array_size(view); i++) {
         const json_t *other = json_array_get(view, i);
-        if (!balancer_is_partner(own, other) || !json_is(other, "keepalived", "backup") || json_get_bool(other, "holds"))
+        if (!balancer_is_partner(own, other) || !json_is(other, "keepalived", "backup") ||
+            json_get_bool(other, "holds"))
             continue;
         const struct change c = change_find(own, other);
         if (c.gains && !c.loses)
@@ -91,7 +92,8 @@ bool balancer_is_last(const json_t *view, const json_t *reports, const json_t *o
         const bool serves = other != own && !fails_everywhere(other);
         if (!balancer_is_partner(own, other))
             has_other_address |= serves;
-        else if (serves && (json_get_bool(other, "holds") || (is_staying(reports, other) && !change_find(own, other).loses)))
+        else if (serves &&
+                 (json_get_bool(other, "holds") || (is_staying(reports, other) && !change_find(own, other).loses)))
             return false;
         else
             has_partner = true;

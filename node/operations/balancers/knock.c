@@ -118,10 +118,8 @@ static void answered_expire(struct knocks *k, int64_t now)
     const char *address, *port;
     json_t *ports, *ms;
     void *next, *next_port;
-    json_object_foreach_safe(k->answered, next, address, ports)
-    {
-        json_object_foreach_safe(ports, next_port, port, ms)
-        {
+    json_object_foreach_safe(k->answered, next, address, ports) {
+        json_object_foreach_safe(ports, next_port, port, ms) {
             if (now - json_integer_value(ms) > MEMORY_MS)
                 json_object_del(ports, port);
         }

@@ -170,10 +170,11 @@ static bool configuration_judge(const struct subject *s, const json_t *address, 
                     json_sprintf("Add %s to proxy_trusted in each node's maild.conf, and run mailctl cluster restart",
                                  json_object_iter_key(json_object_iter(json_object_get(s->balancer, "sources")))));
     else if (json_at(address, "failed", port) && !json_get_bool(address, "holds"))
-        verdict_set(way, WAY_FAILS, json_string("the shared address did not answer when this node last had it"),
-                    json_sprintf("Check the firewall's rules for the shared address. Then run mailctl cluster drill, or "
-                                 "on %s: systemctl restart merlion-balancer",
-                                 s->name));
+        verdict_set(
+            way, WAY_FAILS, json_string("the shared address did not answer when this node last had it"),
+            json_sprintf("Check the firewall's rules for the shared address. Then run mailctl cluster drill, or "
+                         "on %s: systemctl restart merlion-balancer",
+                         s->name));
     else
         return false;
     return true;
@@ -220,9 +221,10 @@ static void network_judge(const struct subject *s, const char *shared, const cha
 
 static json_t *way_make(const struct subject *s, const char *shared, const char *port, bool is_meant)
 {
-    json_t *way = json_pack("{s:s, s:s, s:i, s:s, s:s, s:n, s:n}", "address", shared, "family",
-                            strchr(shared, ':') ? "IPv6" : "IPv4", "port", (int)strtol(port, NULL, 10), "service",
-                            json_get_text(json_at(s->entry, "ports", port), "service"), "state", "", "witness", "age_ms");
+    json_t *way =
+        json_pack("{s:s, s:s, s:i, s:s, s:s, s:n, s:n}", "address", shared, "family",
+                  strchr(shared, ':') ? "IPv6" : "IPv4", "port", (int)strtol(port, NULL, 10), "service",
+                  json_get_text(json_at(s->entry, "ports", port), "service"), "state", "", "witness", "age_ms");
     if (!is_meant)
         verdict_set(way, WAY_NOT_TESTED, json_string("it checks the nodes' health, but answers on no mail port"),
                     json_string("If it is a load balancer, let it listen on this address too, and open its firewall "
@@ -282,7 +284,8 @@ static unsigned badness(const json_t *way)
 
 static json_t *balancer_make(const struct subject *s)
 {
-    json_t *ways = json_array(), *addresses = json_object_get(s->balancer, "addresses"), *worst = NULL, *address, *value;
+    json_t *ways = json_array(), *addresses = json_object_get(s->balancer, "addresses"), *worst = NULL, *address,
+           *value;
     const bool is_meant = is_meant_to_answer(s), is_told = !s->is_separate && !json_get_bool(s->entry, "silent");
     const char *shared, *port;
     json_object_foreach(addresses, shared, address)
@@ -295,13 +298,13 @@ static json_t *balancer_make(const struct subject *s)
         }
     }
     const char *source = json_object_iter_key(json_object_iter(json_object_get(s->balancer, "sources")));
-    json_t *row = json_pack(
-        "{s:s, s:s, s:s, s:s, s:s, s:O?, s:s, s:[], s:[], s:s, s:s, s:o}", "name", s->name, "kind",
-        s->is_separate ? "separate" : "node", "address", source ? source : "", "shared_address",
-        json_get_text(s->balancer, "group"), "state", worst ? json_get_text(worst, "state") : WAY_NOT_TESTED, "holds",
-        is_told ? json_object_get(json_first(addresses), "holds") : NULL, "keepalived",
-        is_told ? json_get_text(s->balancer, "keepalived") : "unknown", "uses", "unused", "cause",
-        json_get_text(worst, "cause"), "fix", json_get_text(worst, "fix"), "ways", ways);
+    json_t *row =
+        json_pack("{s:s, s:s, s:s, s:s, s:s, s:O?, s:s, s:[], s:[], s:s, s:s, s:o}", "name", s->name, "kind",
+                  s->is_separate ? "separate" : "node", "address", source ? source : "", "shared_address",
+                  json_get_text(s->balancer, "group"), "state", worst ? json_get_text(worst, "state") : WAY_NOT_TESTED,
+                  "holds", is_told ? json_object_get(json_first(addresses), "holds") : NULL, "keepalived",
+                  is_told ? json_get_text(s->balancer, "keepalived") : "unknown", "uses", "unused", "cause",
+                  json_get_text(worst, "cause"), "fix", json_get_text(worst, "fix"), "ways", ways);
     if (is_meant)
         nodes_list(s, row);
     return row;

@@ -4,9 +4,10 @@ Each set-up has a network of its own, with real HAProxy and keepalived. MERLION_
 import concurrent.futures
 import imaplib
 import os
+import re
 
 from support.cluster import check, wait_for
-from support.hosts import CLIENT, MADE, NETWORK, NETWORK6, PATIENCE_S, SHARED, SHARED6, Lan, each, sh
+from support.hosts import CLIENT, CLIENT6, MADE, NETWORK, NETWORK6, PATIENCE_S, SHARED, SHARED6, Lan, each, sh
 
 LOCAL = "/etc/merlion/haproxy-local.cfg"
 SITE2 = "192.0.2.200"  # the shared address of the second site
@@ -54,11 +55,9 @@ def pair_start(lan, node, options=""):
 def answers(session):
     try:
         return session.noop()[0] == "OK"
-    except imaplib.IMAP4.abort as e:
+    except (OSError, imaplib.IMAP4.abort) as e:
         check("timed out" not in str(e), "a client hangs")
-    except ConnectionError:
-        pass
-    return False
+        return False
 
 
 def workers(machine):
@@ -66,42 +65,38 @@ def workers(machine):
 
 
 def reload_keeps_failover(lan, nodes, reload):
-    """The replaced process closes the sessions of a frozen node, and no others. It ends with its last session."""
-    holder = lan.holder()
-    victim = next(m for m in nodes if m is not holder)
-    until(lambda: len(workers(holder)) == 1, "a replaced HAProxy without sessions stays")
-    old = workers(holder)
+    """The replaced process closes the sessions of a frozen node, but not everyone's. It ends with its last session."""
+    holder = until(lan.holder, "not exactly one machine has the address")
+    victim = next(m for m in reversed(nodes) if m is not holder)
     sessions = []
 
-    def on(machine):
-        return len(machine.must("ss -Htn state established sport :993 and not dst " + machine.address + " and dst "
-                                + holder.address + f" and not src {lan.shared[0]}").splitlines())
-    until(lambda: sessions.extend(lan.imap(timeout=PATIENCE_S) for _ in range(6)) or on(victim) > 1, "the node gets no sessions")
+    def doomed():
+        ports = re.findall(rf'event="session opened".* client=(?:{CLIENT}|{CLIENT6}) port=(\d+)', victim.log("maild")[start:])
+        return [s for s in sessions if str(s.sock.getsockname()[1]) in ports]
+    until(lambda: len(workers(holder)) == 1, "a replaced HAProxy without sessions stays")
+    old, start = workers(holder), len(victim.log("maild"))
+    until(lambda: sessions.extend(lan.imap(timeout=PATIENCE_S) for _ in range(6)) or doomed(), "the node gets no sessions")
+    lost = doomed()
     reload(holder)
     until(lambda: len(workers(holder)) > 1, "HAProxy is not reloaded")
     victim.must("kill -STOP $(systemctl show -P MainPID maild)")
-    kept = [s for s in sessions if answers(s)]
+    check(not any(map(answers, lost)), "a frozen node answers")
+    check(any(answers(s) for s in sessions if s not in lost), "the sessions of the other nodes are closed too")
     victim.must("kill -CONT $(systemctl show -P MainPID maild)")
-    check(0 < len(kept) < len(sessions), f"{len(kept)} of {len(sessions)} sessions have survived the failure of one node")
     for session in sessions:
-        session.sock.close()
         session.file.close()
+        session.sock.close()
     until(lambda: old[0] not in workers(holder), "a replaced HAProxy stays after its last session")
 
 
-def local_lines(lan, node, member):
-    """Lines that mailctl or HAProxy refuses, or that cannot take effect, leave the last good ones in use."""
+def bad_lines_add(node):
+    """Lines that mailctl refuses, that HAProxy refuses, or whose port is in use leave the last good ones in use."""
     def write(text, is_rejected):
         node.write(LOCAL, text)
         until(lambda: ("local-rejected" in state(node)) == is_rejected, f"local-rejected is not {is_rejected} with {text!r}")
         until(lambda: status_of(f"{node.address}:8404/mine") == "200", "the good lines are not in use")
-
-    def member_add(name):
-        member.ctl("node", "add", name, f"{name}.example.org:7450")
-    good = "frontend mine\r\n\tmode http\r\n\tbind :8404\r\n\tmonitor-uri /mine"
-    write(good, False)
     for bad in "maxconn 5\n", "listen imaps\n no-such-keyword\n", "frontend taken\n bind :7450\n":
-        write(good, False)
+        write("frontend mine\r\n\tmode http\r\n\tbind :8404\r\n\tmonitor-uri /mine", False)
         write(bad, True)
     check(f"{LOCAL}:1: maxconn 5: expected a section heading" in node.log("merlion-balancer"), "the log does not name the line")
 
@@ -111,9 +106,8 @@ def local_lines(lan, node, member):
 def on_nodes(t):
     """Also the state file, the drill's crash, a reload, and the operator's lines."""
     with Lan(t) as lan:
-        mail1, mail2, mail3 = nodes = lan.three_nodes()
-        reload_keeps_failover(lan, nodes, lambda m: m.write(LOCAL, "defaults\n timeout client 36m\n"))
-        first = lan.holder()
+        reload_keeps_failover(lan, lan.three_nodes(), lambda m: m.write(LOCAL, "defaults\n timeout client 36m\n"))
+        first = until(lan.holder, "not exactly one machine has the address")
         until(lambda: "keepalived MASTER" in state(first), lambda: f"the holder's state: {state(first)}")
         first.must("touch /run/merlion/drill-crash")
         until(lambda: lan.holder() not in (first, None), "the address stays in a rehearsed crash")
@@ -126,9 +120,9 @@ def own_lines(t):
     with Lan(t) as lan:
         mail1, mail2 = lan.add(1, 2)
         mail1.create()
-        local_lines(lan, mail1, mail1)
+        bad_lines_add(mail1)
         mail2.join(mail1)
-        until(lambda: workers(mail1) and "write/mail2" in mail1.must(f"cat {MADE}/haproxy.cfg"), "a new member does not reach HAProxy")
+        until(lambda: lan.logs_in() and f"client={CLIENT} user=" in mail2.log("maild"), "a new member does not reach HAProxy")
         mail1.power_off()
         mail1.power_on()
         lan.settle([mail1, mail2])
@@ -168,22 +162,20 @@ def vpn(t):
             m.plug("vpn", "vpn0", f"192.0.2.{m.number}/24")
             m.must(r"sed -i -E 's/^192.0.2.13([123]) /192.0.2.\1 /' /etc/hosts")
         lan.three_nodes(nodes)
-        check(lan.holder().holds() == "eth0", "the address is on the VPN")
+        until(lambda: {m.holds() for m in nodes} == {"eth0", ""}, "the address is on the VPN")
         fails_over(lan)
 
 
 def sites_on_nodes(t):
-    """Each site has a shared address. One of them can have its address while its only node serves nobody."""
+    """Each site has a shared address. Its load balancers turn to the other site when its own nodes stop."""
     with Lan(t) as lan:
         mail1, mail2, mail3, mail4, mail5 = lan.add(1, 2, 3, 4, 5)
         mail1.create(f"--zone sg1 --shared-address {SHARED}")
         second = f"--zone sg2 --shared-address {SITE2}"
         options = {mail2: "--zone sg1", mail3: second, mail4: second, mail5: "--zone sg3 --tiebreaker"}
-        for m in mail3, mail4:  # two sites in one LAN would share their VRRP router ID
-            m.firewall(f"ip protocol vrrp ip saddr {{ {mail1.address}, {mail2.address} }} drop")
         each(lambda m: m.join(mail1, options[m]), options)
         lan.settle([mail1, mail2, mail3, mail4])
-        check(lan.holder(SITE2) in (mail3, mail4) and lan.holder() in (mail1, mail2), "a site's address is not on one of its nodes")
+        until(lambda: lan.holder(SITE2) in (mail3, mail4) and lan.holder() in (mail1, mail2), "a site lacks its address")
         fails_over(lan, SITE2).power_on()
         for m in mail1, mail2:
             m.must("systemctl stop maild")
@@ -216,7 +208,7 @@ def site_pair(t):
         mail1, mail2, mail3 = behind_separate(lan, "--zone sg1", "--zone sg2", "--zone sg2")
         pair_start(lan, mail1, f"--zone sg1 --shared-address {SHARED} {SHARED6}")
         fails_over(lan)
-        until(lambda: [n["role"] for n in mail1.ask("status")["nodes"]] == ["voter"] * 3, "there are not three voters")
+        until(lambda: mail1.run("mailctl status").stdout.count(" voter ") == 3, "there are not three voters")
         mail1.power_off()
         lan.wait_login()
         until(lambda: status_of(f"{SHARED}:9181/site") == status_of(f"[{SHARED6}]:9181/site") == "200", "/site fails")
