@@ -70,7 +70,7 @@ static json_t *checkers_describe(const struct config *c, const json_t *ports, st
     return checkers;
 }
 
-json_t *report_new(const struct config *c, const struct ways_node *node, struct proxy_watch *watch)
+json_t *way_report_new(const struct config *c, const struct ways_node *node, struct proxy_watch *watch)
 {
     json_t *ports = ports_describe(c, node), *checkers = checkers_describe(c, ports, watch);
     return json_pack("{s:s, s:b, s:b, s:o, s:o}", "name", c->name, "listening", node->is_listening, "probes",
@@ -85,7 +85,7 @@ static void member_clear(struct member_report *m)
     *m = (struct member_report){0};
 }
 
-void reports_own_set(struct reports *r, uint64_t id, json_t *own)
+void way_reports_own_set(struct way_reports *r, uint64_t id, json_t *own)
 {
     const int64_t now = clock_steady_ms();
     struct buf message = {0};
@@ -103,13 +103,13 @@ void reports_own_set(struct reports *r, uint64_t id, json_t *own)
 
 struct arrival {
     struct task task;
-    struct reports *reports;
+    struct way_reports *reports;
     uint64_t member;
     size_t n;
     uint8_t bytes[];
 };
 
-static struct member_report *member_find(struct reports *r, uint64_t id)
+static struct member_report *member_find(struct way_reports *r, uint64_t id)
 {
     for (struct member_report *m = r->members + 1; m < r->members + REPLICATION_MEMBERS_MAX; m++)
         if (m->id == id)
@@ -132,7 +132,7 @@ static void arrived(struct task *t)
     mem_free(a);
 }
 
-void reports_told(struct reports *r, uint64_t member, struct slice bytes)
+void way_reports_told(struct way_reports *r, uint64_t member, struct slice bytes)
 {
     struct arrival *a = mem_alloc(sizeof *a + bytes.n);
     *a = (struct arrival){.task.run = arrived, .reports = r, .member = member, .n = bytes.n};
@@ -142,7 +142,7 @@ void reports_told(struct reports *r, uint64_t member, struct slice bytes)
 }
 
 struct census {
-    struct reports *reports;
+    struct way_reports *reports;
     bool is_complete;
 };
 
@@ -153,7 +153,7 @@ static bool member_count(void *arg, const struct store_member *m)
     return c->is_complete;
 }
 
-json_t *reports_all(struct reports *r, struct store_view *v, bool *is_complete_r)
+json_t *way_reports_all(struct way_reports *r, struct store_view *v, bool *is_complete_r)
 {
     struct store_member record;
     struct census census = {r, true};
@@ -172,7 +172,7 @@ json_t *reports_all(struct reports *r, struct store_view *v, bool *is_complete_r
     return all;
 }
 
-uint64_t reports_member(const struct reports *r, const char *name)
+uint64_t way_reports_member(const struct way_reports *r, const char *name)
 {
     for (const struct member_report *m = r->members; m < r->members + REPLICATION_MEMBERS_MAX; m++)
         if (m->id && strcmp(json_get_text(m->json, "name"), name) == 0)
@@ -180,7 +180,7 @@ uint64_t reports_member(const struct reports *r, const char *name)
     return 0;
 }
 
-void reports_close(struct reports *r)
+void way_reports_close(struct way_reports *r)
 {
     for (unsigned i = 0; i < REPLICATION_MEMBERS_MAX; i++)
         member_clear(&r->members[i]);

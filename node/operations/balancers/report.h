@@ -18,7 +18,7 @@
 #include "base/json.h"
 #include "node/operations/balancers/ways.h"
 
-struct reports {
+struct way_reports {
     struct services *services;
     struct task_queue *home;
     struct member_report {
@@ -31,16 +31,16 @@ struct reports {
 };
 
 /* A new report with "name", "listening", "probes", "ports" and "checkers". */
-json_t *report_new(const struct config *c, const struct ways_node *node, struct proxy_watch *watch);
+json_t *way_report_new(const struct config *c, const struct ways_node *node, struct proxy_watch *watch);
 
-void reports_close(struct reports *r);
+void way_reports_close(struct way_reports *r);
 /* Takes this node's report, and sends it if it has changed or is due. */
-void reports_own_set(struct reports *r, uint64_t id, json_t *own);
+void way_reports_own_set(struct way_reports *r, uint64_t id, json_t *own);
 /* Any thread. */
-void reports_told(struct reports *r, uint64_t member, struct slice bytes);
+void way_reports_told(struct way_reports *r, uint64_t member, struct slice bytes);
 /* A new array, with this node's first. It forgets former members. *is_complete_r: no member that has joined lacks a report. */
-json_t *reports_all(struct reports *r, struct store_view *v, bool *is_complete_r);
+json_t *way_reports_all(struct way_reports *r, struct store_view *v, bool *is_complete_r);
 /* The ID of the member with this name, or 0. */
-uint64_t reports_member(const struct reports *r, const char *name);
+uint64_t way_reports_member(const struct way_reports *r, const char *name);
 
 #endif

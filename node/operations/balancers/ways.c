@@ -37,7 +37,7 @@ struct ways {
     const struct config *config;
     struct proxy_watch *watch;
     struct knocks *knocks;
-    struct reports reports;
+    struct way_reports reports;
     struct local_balancer local;
     struct ways_node node;
     json_t *all, *view;        /* the reports, and what follows from them */
@@ -103,7 +103,7 @@ static json_t *balancer_describe(struct ways *w, json_t *ports)
 
 static json_t *report_make(struct ways *w)
 {
-    json_t *report = report_new(w->config, &w->node, w->watch);
+    json_t *report = way_report_new(w->config, &w->node, w->watch);
     const int64_t settle_ms = w->config->shared_address ? SETTLE_MS : SETTLE_SLOW_MS;
     json_object_set_new(report, "settled", json_boolean(clock_steady_ms() - w->awake_ms >= settle_ms));
     json_object_set_new(report, "knocks", knocks_results(w->knocks));
@@ -227,7 +227,7 @@ static void stop_risks_publish(const struct ways *w, bool is_complete)
     for (size_t i = 0; i < REPLICATION_MEMBERS_MAX; i++) {
         const char *name = is_complete ? json_get_text(json_array_get(w->all, i), "name") : "";
         const json_t *balancer = balancer_find(w->view, name);
-        const uint64_t id = reports_member(&w->reports, name);
+        const uint64_t id = way_reports_member(&w->reports, name);
         w->services->last_balancers[i] = balancer && balancer_is_last(w->view, w->all, balancer) ? id : 0;
         w->services->only_backends[i] = balancers_use_only(w->view, name) ? id : 0;
     }
@@ -286,9 +286,9 @@ static void update(struct ways *w, const struct replication_now *now)
     bool is_complete;
     if (store_view_open(w->services->store, &v))
         return;
-    reports_own_set(&w->reports, now->id, report_make(w));
+    way_reports_own_set(&w->reports, now->id, report_make(w));
     json_decref(w->all);
-    w->all = reports_all(&w->reports, v, &is_complete);
+    w->all = way_reports_all(&w->reports, v, &is_complete);
     view_update(w, setting_value(v, SETTING_BALANCER_ADDRESSES));
     const bool is_removed = now->refused == ERR_DENIED || (now->applied > 0 && !now->syncing && w->node.is_listening &&
                                                            store_member_get(v, now->id, &record) == ERR_NOTFOUND);
@@ -332,7 +332,7 @@ void ways_tick(struct ways *w, const struct replication_now *now, const struct w
 
 void ways_told(struct ways *w, uint64_t member, struct slice bytes)
 {
-    reports_told(&w->reports, member, bytes);
+    way_reports_told(&w->reports, member, bytes);
 }
 
 const json_t *ways_view(const struct ways *w)
@@ -342,7 +342,7 @@ const json_t *ways_view(const struct ways *w)
 
 uint64_t ways_member(const struct ways *w, const char *name)
 {
-    return reports_member(&w->reports, name);
+    return way_reports_member(&w->reports, name);
 }
 
 void ways_notices(const struct ways *w, json_t *notices)
@@ -431,7 +431,7 @@ void ways_free(struct ways **wp)
     if (!w)
         return;
     knocks_free(&w->knocks);
-    reports_close(&w->reports);
+    way_reports_close(&w->reports);
     json_decref(w->all);
     json_decref(w->view);
     json_decref(w->failed);
