@@ -98,7 +98,8 @@ def bad_lines_add(node):
     for bad in "maxconn 5\n", "listen imaps\n no-such-keyword\n", "frontend taken\n bind :7450\n":
         write("frontend mine\r\n\tmode http\r\n\tbind :8404\r\n\tmonitor-uri /mine", False)
         write(bad, True)
-    check(f"{LOCAL}:1: maxconn 5: expected a section heading" in node.log("merlion-balancer"), "the log does not name the line")
+    for cause in f"{LOCAL}:1: maxconn 5: expected a section heading", "no-such-keyword":
+        check(cause in node.log("merlion-balancer"), f"the log lacks {cause!r}")
 
 
 # ---- the set-ups ----
