@@ -65,7 +65,9 @@ static bool fails_everywhere(const json_t *balancer)
 
 const json_t *balancer_better(const json_t *view, const json_t *own)
 {
-    for (size_t i = 0; json_is(own, "state", WAY_FAILS) && i < json_array_size(view); i++) {
+    /* Standing aside puts keepalived into its fault state, which would hide a real one. */
+    const bool is_out = json_is(own, "keepalived", "fault") || json_is(own, "keepalived", "stopped");
+    for (size_t i = 0; !is_out && json_is(own, "state", WAY_FAILS) && i < json_array_size(view); i++) {
         const json_t *other = json_array_get(view, i);
         if (!balancer_is_partner(own, other) || !json_is(other, "keepalived", "backup") ||
             json_get_bool(other, "holds"))
