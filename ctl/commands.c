@@ -6,6 +6,7 @@
 #include "ctl/backup.h"
 #include "ctl/balancer.h"
 #include "ctl/directory.h"
+#include "ctl/drill.h"
 #include "ctl/groupware_export.h"
 #include "ctl/import.h"
 #include "ctl/preview.h"
@@ -137,6 +138,8 @@ static const struct command commands[] = {
     {"balancer status", .epilogue = ways_epilogue},
     {"calendar export", .work = groupware_export_run},
     {"calendar import", .work = import_run},
+    {"cluster drill", .run = drill_run},
+    {"cluster drill status", .exit = drill_exit},
     {"cluster restart", .run = restart_run},
     {"cluster restart status", .exit = restart_exit},
     {"contacts export", .work = groupware_export_run},

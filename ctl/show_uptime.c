@@ -34,6 +34,17 @@ static const struct admin_verb tables[] = {
     {.name = "\nFailovers, upgrades and drills:\n",
      .rows = "events",
      .columns = {{"time_ms", "TIME", ADMIN_MOMENT}, {"kind", "KIND", ADMIN_TEXT}, {"text", "EVENT", ADMIN_TEXT}}},
+    {.name = "\nFailover drills:\n",
+     .rows = "failover_drills",
+     .columns = {{"started_ms", "START", ADMIN_MOMENT},
+                 {"number", "DRILL", ADMIN_NUMBER},
+                 {"by", "BY", ADMIN_TEXT},
+                 {"zone", "ZONE", ADMIN_TEXT},
+                 {"state", "RESULT", ADMIN_TEXT},
+                 {"longest_wait_ms", "LONGEST WAIT MS", ADMIN_NUMBER},
+                 {"sent", "SENT", ADMIN_NUMBER},
+                 {"lost", "LOST", ADMIN_NUMBER},
+                 {"error", "CAUSE", ADMIN_TEXT}}},
 };
 
 static void duration_reword(json_t *row, const char *key, const char *suffix)

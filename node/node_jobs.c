@@ -29,6 +29,7 @@
 #include "node/mailbox/search/converter.h"
 #include "node/mailbox/search/indexer.h"
 #include "node/operations/balancers/ways.h"
+#include "node/operations/drill/drill.h"
 #include "node/operations/maintenance/activity_writer.h"
 #include "node/operations/maintenance/check.h"
 #include "node/operations/maintenance/chores.h"
@@ -139,6 +140,7 @@ void node_jobs_start(struct node *n)
     const struct config *c = n->config;
     struct converter *converter = converter_open(s, c->data, c->attachment_text, c->disk_reserve, n->metrics);
     struct backup_schedule *backups = backup_schedule_new(s, &n->loop, c->name, c->data, c->disk_reserve);
+    struct drill *drill = drill_new(s, c, n->tls);
     n->expiry.host = n->leavers.host = &n->admin_host;
     // clang-format off
     const struct background_row rows[] = {
@@ -157,6 +159,8 @@ void node_jobs_start(struct node *n)
         {"refresh", 5 * SECOND, ON_SHARED_THREAD, NEEDS_MEMBER, .calls = refresh_job},
         {"peer-names", SECOND, ON_SHARED_THREAD, NEEDS_MEMBER, peer_names_job, .state = peer_names_new(c)},
         {"restart", SECOND, ON_SHARED_THREAD, NEEDS_MEMBER, restarter_job, .state = n->restarter},
+        {"failover-drill", SECOND, ON_SHARED_THREAD, NEEDS_MEMBER, drill_job, drill, .format = STORE_FORMAT_DRILL},
+        {"drill-balancer", ALWAYS, ON_MAIN_LOOP, NEEDS_MEMBER, drill_balancer_job, .state = drill},
         {"upkeep", 400, ON_MAIN_LOOP, NEEDS_LEADER | NEEDS_MAINTENANCE, chores_job, .state = chores_new(&n->loop)},
         {"receipts", 400, ON_MAIN_LOOP, NEEDS_MEMBER, receipts_job, .state = chores_new(&n->loop)},
         {"acme", SECOND, ON_SHARED_THREAD, NEEDS_LEADER, acme_job, acme_new(s, c->queue_resolvers, c->queue_ca_file),

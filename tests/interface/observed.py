@@ -461,6 +461,12 @@ def members(s, n1, n2, n3, n4):
     s.ctl("cluster restart status", 1, "it has failed")
     s.ctl("cluster restart cancel")
     n3.configure()
+    s.ctl("cluster drill --yes", 5, "it is not safe")
+    s.ctl("cluster drill --yes --zone nowhere", 3)
+    for verb in ("status", "cancel"):
+        s.ctl(f"cluster drill {verb}", 3, "none was started")
+    for verb in ("--preview", "list", "clear"):
+        s.ctl(f"cluster drill {verb}")
     s.ctl("node drain", node="n3")
     s.ctl("alert list", until=lambda data: data["alerts"])
     poll(lambda: n3.request("/readyz")[0], lambda status: status != 200)

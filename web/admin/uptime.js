@@ -1,7 +1,7 @@
 // The availability report, for the screen and for print.
 
 import { call } from "../lib/api.js";
-import { badge, button, card, empty, figures, loaded, notesOf, page, table } from "../lib/components.js";
+import { badge, button, card, empty, figures, loaded, notesOf, page, sentence, table } from "../lib/components.js";
 import { formDialog } from "../lib/dialogs.js";
 import { h } from "../lib/dom.js";
 import { number } from "../lib/format.js";
@@ -46,6 +46,26 @@ function summary(report, isMonth) {
 }
 
 /**
+ * @param {Api.Row<"uptime", "failover_drills">} drill
+ * @returns {HTMLElement}
+ */
+function drillCard(drill) {
+  const title = `Failover drill ${drill.number}`;
+  const tone = drill.state === "passed" ? "good" : drill.state === "failed" ? "danger" : "neutral";
+  return card({
+    title,
+    description: `Started ${moment(drill.start)} by ${drill.scheduled ? "the schedule" : drill.by}${drill.zone && `, for the zone ${drill.zone}`}.`,
+  }, h("p", {}, badge(drill.state[0].toUpperCase() + drill.state.slice(1), tone), " ", drill.error && sentence(drill.error)), table(title, [
+    { title: "Step", cell: step => `${step.nodes.join(", ")} ${step.kind === "away" ? "taken away" : "at the shared address"}` },
+    { title: "Witness", cell: step => step.witness },
+    { title: "Result", cell: step => step.state },
+    { title: "Wait", kind: "number", cell: step => step.wait_ms === null ? "" : `${(step.wait_ms / 1000).toFixed(1)} s` },
+    { title: "Messages sent", kind: "number", cell: step => number(step.sent) },
+    { title: "Lost", kind: "number", cell: step => twoLines(number(step.lost), step.unchecked > 0 && `${number(step.unchecked)} not read back`) },
+  ], drill.steps), drill.not_rehearsed.length > 0 && h("p", { class: "help" }, `Not rehearsed: ${drill.not_rehearsed.join("; ")}.`));
+}
+
+/**
  * @param {Api.Uptime} report
  * @returns {HTMLElement[]}
  */
@@ -80,6 +100,7 @@ function details(report) {
       { title: "Kind", kind: "nowrap", cell: row => NAMES[row.kind] },
       { title: "Event", cell: row => row.text },
     ], report.events, empty("None in this period"))),
+    ...(report.failover_drills ?? []).map(drillCard),
     h("p", { class: "help" }, "Each node regularly uses the service as a mail client does. The service is available while every listed protocol works ",
       "for at least one node. Time without a measurement and planned maintenance count as lost, and percentages are rounded down. ",
       "The error budget is the time that the target allows to be lost in the whole period. Requests are counted by the hour, ",

@@ -5,6 +5,7 @@
 #include "node/core/cluster/rolling_restart.h"
 #include "node/core/cluster/stop_risks.h"
 #include "node/core/settings/settings.h"
+#include "node/operations/drill/record.h"
 #include "store/conditions.h"
 
 enum { STATUS_WAIT_MS = 3000, SETTLE_S = 5, STEP_TIMEOUT_S = 600, SECONDS_MAX = 86400 };
@@ -120,6 +121,14 @@ static bool replicas_pass(struct admin_call *c, bool (*passes)(struct admin_call
     return true;
 }
 
+static bool drill_is_over(struct admin_call *c, struct store_view *v)
+{
+    if (!drill_is_running(admin_own(c, drill_record_read(v, NULL, NULL))))
+        return true;
+    admin_fail(c, ERR_CONFLICT, "wait for it, or run: mailctl cluster drill cancel", "a failover drill is running");
+    return false;
+}
+
 static void status_got(struct task *t)
 {
     admin_wake(container_of(t, struct admin_call, status.task));
@@ -166,7 +175,7 @@ ADMIN_COROUTINE(restart_start)
     }
     admin_status(c, false, STATUS_WAIT_MS, status_got);
     struct store_view *v = admin_wait(c) ? admin_view(c) : NULL;
-    if (!v || !replicas_pass(c, member_takes_part) || !replicas_pass(c, member_admit))
+    if (!v || !drill_is_over(c, v) || !replicas_pass(c, member_takes_part) || !replicas_pass(c, member_admit))
         return;
     run = record_new(c, v);
     struct setting_command set;

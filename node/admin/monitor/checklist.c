@@ -9,6 +9,7 @@
 #include "node/core/runtime/fetch.h"
 #include "node/core/runtime/frame.h"
 #include "node/frontend/tls/certificates.h"
+#include "node/operations/drill/record.h"
 #include "node/operations/monitor/alerts.h"
 #include "node/transfer/backup/records.h"
 #include "node/transport/domain/access.h"
@@ -328,6 +329,20 @@ int checklist_skip_check(struct store_view *v, const char *name, struct slice va
     return setting_format_check(v, name, FORMAT_CHECKLIST, e);
 }
 
+/* A drill disturbs users, so it is only suggested, and is no item. */
+static void drill_suggest(struct admin_call *c, const json_t *status, json_t *result)
+{
+    struct store_view *v = admin_view_if_possible(c);
+    if (!v || store_view_format(v) < STORE_FORMAT_DRILL ||
+        json_array_size(json_object_get(status, "members")) < VOTERS_MIN)
+        return;
+    const json_t *latest = admin_own(c, drill_record_read(v, NULL, NULL));
+    if (!field_is(latest, "state", "passed") && !drill_is_running(latest))
+        admin_note(result,
+                   json_sprintf("Suggested: rehearse failover%s with mailctl cluster drill",
+                                latest ? " again, as the last drill has not passed," : " before users depend on it,"));
+}
+
 ADMIN_COROUTINE(checklist)
 {
     json_t *status, *rows = admin_own(c, json_array()), *result = admin_result(c);
@@ -357,6 +372,7 @@ ADMIN_COROUTINE(checklist)
     admin_note(result,
                json_string(left ? "If an item does not apply to this cluster: mailctl settings add checklist.skip ITEM"
                                 : "Nothing is left to do before going live."));
+    drill_suggest(c, status, result);
     json_object_update_new(
         result, json_pack("{s:s, s:i, s:O}", "cluster", json_get_text(status, "cluster"), "left", left, "items", rows));
     admin_done(c);

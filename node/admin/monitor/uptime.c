@@ -1,5 +1,6 @@
 /* mailctl uptime. Main loop; the report is computed on the compute pool. */
 #include "node/admin/steps.h"
+#include "node/operations/drill/record.h"
 #include "node/operations/monitor/uptime_record.h"
 #include "node/operations/monitor/uptime_requests.h"
 #include "node/operations/monitor/uptime_store.h"
@@ -114,6 +115,15 @@ static void notes_add(const struct report_job *j, struct store_view *v)
     }
 }
 
+/* Each also gets its start as text in the report's time zone. */
+static json_t *drills_report(struct store_view *v, const struct uptime_query *q)
+{
+    json_t *drills = drill_reports(v, 1000 * q->since_s, 1000 * q->until_s, UPTIME_LIST_MAX), *drill;
+    for (size_t i = 0; (drill = json_array_get(drills, i)); i++)
+        uptime_time_set(q, drill, "start", json_get_int(drill, "started_ms") / 1000);
+    return drills;
+}
+
 static void report_work(struct compute_job *job)
 {
     struct report_job *j = container_of(job, struct report_job, job);
@@ -126,6 +136,7 @@ static void report_work(struct compute_job *job)
         uptime_series_merge(&series, buf_slice(&j->pending.answers[i].bytes));
     j->result = uptime_report(buf_slice(&series), &j->query);
     json_object_set_new(j->result, "requests", uptime_requests_report(buf_slice(&series), &j->query));
+    json_object_set_new(j->result, "failover_drills", drills_report(v, &j->query));
     json_object_set_new(j->result, "time_zone", admin_text(slice_str(j->zone)));
     json_object_set_new(j->result, "server",
                         admin_text(slice_word((struct slice[]){setting_value(v, SETTING_CLIENTS_SERVER)})));
@@ -203,5 +214,6 @@ ADMIN_OPERATION(uptime, 52, uptime,
               "requests?:[{protocol, attempted:int, served:int, failed:int, availability, met:bool}], "
               "days?:[{start, start_ms:int, " UPTIME_TOTALS "}], incident_count?:int, "
               "incidents?:[{kind, start, start_ms:int, duration_ms:int, ongoing:bool, protocols:[string], cause}], "
-              "event_count?:int, events?:[{kind, time, time_ms:int, text}]}"},
+              "event_count?:int, events?:[{kind, time, time_ms:int, text}], "
+              "failover_drills?:[{start, start_ms:int, " DRILL_MEMBERS "}]}"},
     .access = {.roles = AUDITOR, .free = "month since until csv time_zone"})

@@ -137,6 +137,12 @@ const struct problem_kind problem_kinds[] = {
     {.code = "limits-differ", .runbook = "guide/monitoring.md#problem-codes"},
     {.code = PROBLEM_CONFIG_DIFFERS, .runbook = "guide/failover.md#differences-in-maildconf"},
     {.code = PROBLEM_SHARED_ADDRESS, .runbook = "guide/failover.md#load-balancers-on-the-nodes"},
+    {.code = PROBLEM_FAILOVER_DRILL,
+     .says = "reports that a scheduled failover drill has failed or keeps being refused",
+     .advice = "A real failure may stop the service. `mailctl status` shows the cause. Remove it, and run `mailctl "
+               "cluster drill`. A drill that passes ends this report, and so does `mailctl cluster drill clear`.",
+     .command = "mailctl cluster drill list",
+     .runbook = "guide/failover-drill.md#schedule"},
     {.code = PROBLEM_OUT_OF_SERVICE, .runbook = "guide/failover.md#nodes-that-fail-their-self-test"},
     {.code = PROBLEM_SELF_TEST, .runbook = "guide/failover.md#nodes-that-fail-their-self-test"},
     {.code = "node-certificate-not-renewed", .runbook = "runbooks/compromised-node.md#rotate-the-clusters-keys"},

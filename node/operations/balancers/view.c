@@ -171,7 +171,7 @@ static bool configuration_judge(const struct subject *s, const json_t *address, 
                                  json_object_iter_key(json_object_iter(json_object_get(s->balancer, "sources")))));
     else if (json_at(address, "failed", port) && !json_get_bool(address, "holds"))
         verdict_set(
-            way, WAY_FAILS, json_string("the shared address did not answer when this node last had it"),
+            way, WAY_FAILS, json_string(WAY_FAILED_WITH_ADDRESS),
             json_sprintf("Check the firewall's rules for the shared address. Then run mailctl cluster drill, or "
                          "on %s: systemctl restart merlion-balancer",
                          s->name));

@@ -21,6 +21,7 @@
 #define WAY_WORKS "works"
 #define WAY_FAILS "fails"
 #define WAY_NOT_TESTED "not-tested"
+#define WAY_FAILED_WITH_ADDRESS "the shared address did not answer when this node last had it" /* a cause */
 
 /* A new view. inventory: from these reports. clock_ms: the cluster's time. */
 json_t *view_make(const json_t *reports, const json_t *inventory, int64_t clock_ms);

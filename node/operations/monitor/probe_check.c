@@ -38,6 +38,7 @@ struct probe_check {
     char refusal[PROBE_REASON_MAX];         /* the server's first negative reply */
     int certificate_error;
     bool is_greeted, is_declined; /* the connection; declined: it has been closed because of its greeting */
+    bool is_missing;
     enum probe_peer peer;
     enum probe_path path;
     int status;
@@ -194,6 +195,19 @@ static void host_resolve(struct probe_check *c, struct slice name, struct buf *l
     mem_free(host);
 }
 
+/* Moves the first n addresses to the end. */
+static void addresses_rotate(struct buf *list, unsigned n)
+{
+    for (struct slice all; n > 0 && (all = buf_slice(list), slice_find(all, ',') < all.n); n--) {
+        struct buf next = {0};
+        buf_append_slice(&next, slice_from(all, slice_find(all, ',') + 1));
+        buf_append_byte(&next, ',');
+        buf_append_slice(&next, slice_first(all, slice_find(all, ',')));
+        buf_close(list);
+        *list = next;
+    }
+}
+
 /* libcurl connects to a placeholder that has these addresses. The URL's host is only for SNI and the Host header. */
 static int addresses_set(struct probe_check *c)
 {
@@ -202,6 +216,7 @@ static int addresses_set(struct probe_check *c)
         host_resolve(c, host, &list);
     if (buf_len(&list) == 0)
         return ERR_UNAVAILABLE;
+    addresses_rotate(&list, c->client->first_address);
     libcurl_list_add(&c->connect_to, "::server.invalid:");
     libcurl_list_add(&c->resolve, "server.invalid:%u:%.*s", c->target->port, (int)buf_len(&list),
                      (const char *)buf_slice(&list).p);
@@ -221,6 +236,7 @@ static void options_set(struct probe_check *c)
 {
     bool is_http = c->protocol == PROBE_HTTPS || c->protocol == PROBE_DAV;
     SET(c, CURLOPT_PROTOCOLS_STR, "smtp,smtps,imap,imaps,pop3,pop3s,https");
+    SET(c, CURLOPT_CONNECTTIMEOUT_MS, (long)c->client->connect_timeout_ms);
     SET(c, CURLOPT_OPENSOCKETFUNCTION, socket_open);
     SET(c, CURLOPT_OPENSOCKETDATA, c);
     SET(c, CURLOPT_CLOSESOCKETFUNCTION, socket_close);
@@ -263,6 +279,8 @@ static int failure_describe(struct probe_check *c, CURLcode result)
         return err_set(&c->why, ERR_UNAVAILABLE, "the server replied: %s", c->refusal);
     if (c->is_declined)
         return other_server_judge(c);
+    if (result == CURLE_OPERATION_TIMEDOUT && c->client->connect_timeout_ms && !c->is_greeted)
+        return err_set(&c->why, ERR_UNAVAILABLE, "no answer from %s port %u", c->target->hosts, c->target->port);
     if (result == CURLE_OPERATION_TIMEDOUT || is_aborted(c))
         return err_set(&c->why, ERR_UNAVAILABLE, "no answer within %d s", (int)(c->client->timeout_ms / 1000));
     if (result == CURLE_COULDNT_CONNECT)
@@ -318,7 +336,7 @@ static int smtp_check(struct probe_check *c)
 {
     char sender[sizeof c->client->sender.text + sizeof PROBE_SENDER_DOMAIN];
     (void)snprintf(sender, sizeof sender, "%s" PROBE_SENDER_DOMAIN, c->client->sender.text);
-    return message_send(c, sender, "inbound");
+    return message_send(c, sender, c->client->names_inbound ? c->client->subject : "inbound");
 }
 
 static int imap_check(struct probe_check *c)
@@ -331,12 +349,14 @@ static int imap_check(struct probe_check *c)
     if (rc || !c->submitted || c->is_declined)
         return rc;
     const char *uids = strstr(c->download, found);
+    c->is_missing = !uids;
     if (!uids)
         return err_set(&c->why, ERR_UNAVAILABLE, "the submitted message is not in INBOX");
     (void)snprintf(text, sizeof text, "INBOX;UID=%lu;SECTION=TEXT", strtoul(uids + strlen(found), NULL, 10));
     SET(c, CURLOPT_CUSTOMREQUEST, (const char *)NULL);
     rc = request(c, "imap", text);
-    if (rc == 0 && !c->is_declined && !strstr(c->download, c->client->subject))
+    c->is_missing = rc == 0 && !c->is_declined && !strstr(c->download, c->client->subject);
+    if (c->is_missing)
         return err_set(&c->why, ERR_UNAVAILABLE, "the fetched message differs from the submitted one");
     return rc;
 }
@@ -440,7 +460,8 @@ struct probe_outcome probe_check_end(struct probe_check **check)
         check_abort(c);
     if (c->has_thread)
         pthread_join(c->thread, NULL);
-    struct probe_outcome o = {.result.state = PROBE_UP, .peer = c->peer, .path = c->path, .ms = c->ms};
+    struct probe_outcome o = {
+        .result.state = PROBE_UP, .peer = c->peer, .path = c->path, .ms = c->ms, .is_missing = c->is_missing};
     if (c->status) {
         o.result.state = c->status == ERR_UNAVAILABLE ? PROBE_DOWN : PROBE_NOT_MEASURED;
         text_append(o.result.reason, sizeof o.result.reason, slice_str(c->why.text));

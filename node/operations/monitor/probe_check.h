@@ -17,6 +17,10 @@ struct probe_client {
     int64_t timeout_ms; /* of each check */
     SSL_CTX *trust;
     bool accepts_self_signed; /* for any name */
+    /* For the failover drill. */
+    int64_t connect_timeout_ms; /* 0: only timeout_ms */
+    unsigned first_address;     /* the index of the address to try first, modulo their number */
+    bool names_inbound;         /* the message of PROBE_SMTP has the subject too */
 };
 
 enum probe_peer { PROBE_PEER_UNTAGGED, PROBE_PEER_OWN, PROBE_PEER_PAIRED, PROBE_PEER_FOREIGN };
@@ -29,6 +33,7 @@ struct probe_outcome {
     enum probe_peer peer;
     enum probe_path path;
     int64_t ms;
+    bool is_missing; /* IMAP works, but the submitted message is not there, or differs */
 };
 
 struct probe_check;

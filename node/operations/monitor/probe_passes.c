@@ -101,6 +101,16 @@ void probe_passes_read(struct probe_passes *p, struct store_view *v, const struc
     pthread_mutex_unlock(&p->lock);
 }
 
+struct probe_history probe_history_read(struct store_view *v, const struct probe_plan *plan)
+{
+    struct probe_passes none;
+    struct probe_history history;
+    probe_passes_init(&none);
+    probe_passes_read(&none, v, plan, &history);
+    probe_passes_close(&none);
+    return history;
+}
+
 void probe_passes_add(struct probe_passes *p, const struct probe_plan *plan, enum probe_protocol protocol,
                       bool is_tagged)
 {

@@ -39,6 +39,8 @@ void probe_passes_init(struct probe_passes *p);
 void probe_passes_close(struct probe_passes *p);
 void probe_passes_read(struct probe_passes *p, struct store_view *v, const struct probe_plan *plan,
                        struct probe_history *history_r);
+/* The same from the replicated records alone. Any thread. */
+struct probe_history probe_history_read(struct store_view *v, const struct probe_plan *plan);
 void probe_passes_add(struct probe_passes *p, const struct probe_plan *plan, enum probe_protocol protocol,
                       bool is_tagged);
 /* Writes what is new to the replicated state. Blocks: not on the main thread. */

@@ -90,9 +90,10 @@ int probe_except_check(struct store_view *v, const char *name, struct slice valu
     return 0;
 }
 
-static bool is_excepted(const struct config *c, struct slice names)
+bool probe_is_excepted(struct store_view *v, const char *node, const char *zone)
 {
-    return has_name(names, slice_str(c->name)) || (c->zone && has_name(names, slice_str(c->zone)));
+    const struct slice names = setting_value(v, SETTING_PROBE_EXCEPT);
+    return has_name(names, slice_str(node)) || (zone && has_name(names, slice_str(zone)));
 }
 
 static const struct listener_config *listener_find(const struct config *c, enum probe_protocol p, enum listener_tls tls)
@@ -178,7 +179,7 @@ void probe_plan_read(const struct services *s, const struct config *c, struct st
         plan_r->obstacle = "the probe is off; turn it on with mailctl settings set probe yes";
     } else if (!c->clients) {
         plan_r->obstacle = "this node does not probe, because it serves no clients";
-    } else if (is_excepted(c, setting_value(v, SETTING_PROBE_EXCEPT))) {
+    } else if (probe_is_excepted(v, c->name, c->zone)) {
         plan_r->obstacle = "this node does not probe, because of the setting probe.except";
     } else {
         plan_r->enabled = true;

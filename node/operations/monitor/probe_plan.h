@@ -30,6 +30,9 @@ void probe_plan_read(const struct services *s, const struct config *c, struct st
 /* Adds the IDs, which only a round needs. */
 void probe_plan_clusters_read(const struct services *s, struct store_view *v, struct probe_plan *plan);
 
+/* By the setting probe.except. zone may be NULL. */
+bool probe_is_excepted(struct store_view *v, const char *node, const char *zone);
+
 setting_validator probe_via_check, probe_except_check;
 
 #endif

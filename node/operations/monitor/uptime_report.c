@@ -68,11 +68,11 @@ json_t *uptime_percent_json(int64_t share)
 }
 
 /* Sets NAME_ms, and NAME to the local time (RFC 3339). */
-static void time_set(const struct report *r, json_t *object, const char *name, int64_t time_s)
+void uptime_time_set(const struct uptime_query *q, json_t *object, const char *name, int64_t time_s)
 {
     char text[UTC_TEXT_SIZE];
     char key[32];
-    int64_t local_s = tzif_to_local(&r->query->zone, time_s);
+    int64_t local_s = tzif_to_local(&q->zone, time_s);
     int minutes = (int)(llabs(local_s - time_s) / 60);
     json_object_set_new(object, name,
                         json_sprintf("%.19s%c%02d:%02d", utc_text(1000 * local_s, UTC_RFC3339, text),
@@ -154,7 +154,7 @@ static json_t *incident_json(const struct report *r, const struct incident *i)
     json_t *row = json_pack("{s:s, s:I, s:b, s:o, s:s%}", "kind", i->is_outage ? "outage" : "unmeasured", "duration_ms",
                             (json_int_t)(i->end_s - i->start_s) * 1000, "ongoing", i->end_s == r->latest_s, "protocols",
                             protocols, "cause", cause.p, cause.n);
-    time_set(r, row, "start", i->start_s);
+    uptime_time_set(r->query, row, "start", i->start_s);
     return row;
 }
 
@@ -185,7 +185,7 @@ static void day_finish(struct report *r)
 {
     if (totals_sum(&r->day) > 0) {
         json_t *row = json_object();
-        time_set(r, row, "start", r->day_start_s);
+        uptime_time_set(r->query, row, "start", r->day_start_s);
         totals_set(r, row, &r->day);
         json_array_append_new(r->days, row);
     }
@@ -248,7 +248,7 @@ static void event_add(struct report *r, int64_t time_s, const struct uptime_even
         ++r->event_count > UPTIME_LIST_MAX)
         return;
     json_t *row = json_pack("{s:s, s:s%}", "kind", kinds[e->kind], "text", e->text.p, e->text.n);
-    time_set(r, row, "time", time_s);
+    uptime_time_set(r->query, row, "time", time_s);
     json_array_append_new(r->events, row);
 }
 
@@ -364,11 +364,11 @@ json_t *uptime_report(struct slice series, const struct uptime_query *q)
     r->days = json_array();
     r->events = json_array();
     bounds_find(r, series);
-    time_set(r, data, "since", q->since_s);
-    time_set(r, data, "until", q->until_s);
+    uptime_time_set(r->query, data, "since", q->since_s);
+    uptime_time_set(r->query, data, "until", q->until_s);
     if (r->from_s < r->to_s) {
-        time_set(r, data, "from", r->from_s);
-        time_set(r, data, "to", r->to_s);
+        uptime_time_set(r->query, data, "from", r->from_s);
+        uptime_time_set(r->query, data, "to", r->to_s);
         series_count(r, series);
     }
     json_object_update_new(data, json_pack("{s:I, s:o, s:o, s:I, s:o, s:I, s:o, s:o}", "internal_ms",

@@ -44,6 +44,8 @@ EXPECTED = {
     "member replace": ("", {**NO_NODE, "old": "n8", "address": "?"}), "member readdress": ("", {**NO_NODE, "address": "?"}),
     "member role": ("", {**NO_NODE, "role": "spare"}), "node undrain": ("", {}), "node drain": ("", {}), "cluster renew": ("", {}),
     "node ok-to-stop": ("A", NO_NODE), "cluster restart": ("", {}), "cluster restart status": ("", {}), "cluster restart cancel": ("", {}),
+    "cluster drill": ("", {"zone": "none"}), "cluster drill cancel": ("", {}), "cluster drill clear": ("", {}),
+    "cluster drill status": ("A", {}), "cluster drill list": ("A", {}),
     "pair list": ("A", {}), "pair invite": ("", {"name": "?"}), "pair accept": ("", {"name": "?", "token": "?"}),
     "pair revoke": ("", NO_NODE), "node jobs": ("", {}),
     "domain owner": ("A", {"domain": "none.example"}),

@@ -11,6 +11,7 @@ from support.faulty_imap import FaultyImap
 from support.ldap import BASE, SERVICE, SERVICE_PASSWORD, Slapd
 from support.mail import Imap, Smtp
 from support.pairing import invite
+from support.probe import server_setting, trusting_cluster
 from support.submit import Submit, message
 
 DOMAIN, ANN, BOB = "example.org", "ann@example.org", "bob@example.org"
@@ -328,6 +329,19 @@ def pairing(t, api):
     other.nodes[0].stop()
 
 
+def drill(t, api):
+    """On a cluster of its own, which has the probe, and may still lose a node after the cancel."""
+    cluster = trusting_cluster(t)
+    other = type(api).with_token(cluster.nodes[0], strict=True)
+    other.node.ctl("settings", "set", f"clients.server={server_setting(other.node)}", "probe.via=local", "probe.interval_s=1", "probe=yes")
+    wait_for(lambda: "refused" not in str(other.call("preview", operation="cluster drill")), 60, "a drill is not safe", every=0.3)
+    for operation in ("cluster drill", "cluster drill cancel", "cluster drill status", "cluster drill clear"):
+        other.call(operation)
+    rows(other, "cluster drill list", "drills")
+    rows(other, "uptime", "failover_drills", since="1h")
+    api.validated |= other.validated
+
+
 def run(t, api, cluster):
     for step in (domains, users, logins, addressing, mail, queue, storage):
         step(api)
@@ -335,3 +349,4 @@ def run(t, api, cluster):
     identity(t, api)
     pairing(t, api)
     members(t, api, cluster)
+    drill(t, api)

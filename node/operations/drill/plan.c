@@ -1,0 +1,271 @@
+#include "node/operations/drill/plan.h"
+
+#include "node/core/cluster/problems.h"
+#include "node/core/cluster/rolling_restart.h"
+#include "node/core/cluster/stop_risks.h"
+#include "node/identity/auth/admission.h"
+#include "node/operations/balancers/view.h"
+#include "node/operations/monitor/probe_passes.h"
+
+#include <stdio.h>
+
+#define MEMBERS_EACH(m, s)                                                                                             \
+    for (const struct member_status *m = (s)->status->members; (m) < (s)->status->members + (s)->status->n; (m)++)
+
+enum {
+    VOTER = 1,
+    ELECTION_MAX_MS = 3000
+}; /* an election begins within twice that, and must end while the node is away */
+
+const json_t *drill_balancer_find(const json_t *balancers, const char *node)
+{
+    const json_t *b;
+    for (size_t i = 0; (b = json_array_get(balancers, i)); i++)
+        if (drill_text_is(b, "kind", "node") && drill_text_is(b, "name", node))
+            return b;
+    return NULL;
+}
+
+bool drill_balancers_share_address(const json_t *a, const json_t *b)
+{
+    return a && b && drill_text_is(a, "shared_address", json_get_text(b, "shared_address"));
+}
+
+/* ---- safety ---- */
+
+/* Problems that mean lost redundancy, or that would spoil the measurement. */
+static void problem_judge(void *arg, const char *node, const char *code, struct slice what)
+{
+    static const char *const codes[] = {"no-leader",         "bodies-lost",           "voter-missing",
+                                        "cluster-disk-full", PROBLEM_ONE_ZONE,        PROBLEM_ZONE_AWAY,
+                                        PROBLEM_DEGRADED,    PROBLEM_INTEGRITY_CHECK, PROBLEM_SELF_TEST,
+                                        PROBLEM_WORKER_HUNG, PROBLEM_SHARED_ADDRESS,  PROBLEM_REPLICAS_DIFFER,
+                                        PROBLEM_TORN_LOG,    PROBLEM_SINGLE_COPY,     PROBLEM_PROBE_FAILING,
+                                        PROBLEM_CLOCK_JUMP,  PROBLEM_PEER_PORT,       PROBLEM_BODY_PORT,
+                                        PROBLEM_BODY_LINK,   PROBLEM_DISK_STALLED,    PROBLEM_SLOW_LINK};
+    struct err_detail *e = arg;
+    for (size_t i = 0; i < sizeof codes / sizeof codes[0] && !e->text[0]; i++)
+        if (strcmp(code, codes[i]) == 0)
+            err_set(e, 0, "%s: %.*s", node, (int)what.n, (const char *)what.p);
+}
+
+static int members_check(const struct drill_scene *s, struct err_detail *e)
+{
+    MEMBERS_EACH(m, s)
+    {
+        if (member_is_replica(m) && m->clock_ms == 0)
+            return err_set(e, ERR_CONFLICT, "%s does not answer", m->name);
+        if (member_is_replica(m) && strcmp(problems_member_state(m), "ok") != 0)
+            return err_set(e, ERR_CONFLICT, "%s is not in service (%s)", m->name, problems_member_state(m));
+    }
+    e->text[0] = 0;
+    problems_find(s->status, s->services, problem_judge, e);
+    return e->text[0] ? ERR_CONFLICT : 0;
+}
+
+/* Each node is judged as the last of the step's nodes to stop. */
+static int risks_check(const struct drill_scene *s, const json_t *step, struct err_detail *e)
+{
+    struct replication_status *rest = mem_alloc(sizeof *rest);
+    int rc = 0;
+    *rest = *s->status;
+    for (struct member_status *m = rest->members; m < rest->members + rest->n; m++)
+        if (drill_step_has(step, m->name))
+            (void)snprintf(m->state, sizeof m->state, "in that zone");
+    for (struct member_status *m = rest->members; rc == 0 && m < rest->members + rest->n; m++) {
+        if (!drill_step_has(step, m->name))
+            continue;
+        const struct stop_risks risks = stop_risks_now(s->services, rest, m);
+        if (stop_risks_first(&risks))
+            rc = err_set(e, ERR_CONFLICT, "the cluster cannot do without %s. %s", m->name, stop_risks_first(&risks));
+    }
+    mem_free(rest);
+    return rc;
+}
+
+/* A standby that has failed with the address can clear its name only by having it again, which a serve step arranges. */
+static bool awaits_retest(const json_t *balancer)
+{
+    const json_t *way;
+    for (size_t i = 0; (way = json_array_get(json_object_get(balancer, "ways"), i)); i++)
+        if (drill_text_is(way, "state", WAY_FAILS) && !drill_text_is(way, "cause", WAY_FAILED_WITH_ADDRESS))
+            return false;
+    return true;
+}
+
+static int balancers_check(const struct drill_scene *s, const json_t *step, struct err_detail *e)
+{
+    const json_t *b;
+    bool is_one_left = false;
+    for (size_t i = 0; (b = json_array_get(s->balancers, i)); i++) {
+        const char *name = json_get_text(b, "name"), *keepalived = json_get_text(b, "keepalived");
+        bool is_on_node = drill_text_is(b, "kind", "node");
+        is_one_left |= !drill_step_has(step, name);
+        if (is_on_node && strcmp(keepalived, "unknown") == 0)
+            return err_set(e, ERR_CONFLICT,
+                           "the load balancer of %s does not report its state: run systemctl restart merlion-balancer "
+                           "there",
+                           name);
+        if (drill_text_is(b, "state", WAY_FAILS) && !(drill_text_is(step, "state", "pending") && awaits_retest(b)))
+            return err_set(e, ERR_CONFLICT, "the load balancer %s fails: %s", name, json_get_text(b, "cause"));
+        if (json_array_size(json_object_get(b, "unused")))
+            return err_set(e, ERR_CONFLICT, "the load balancer %s does not use every node: %s", name,
+                           json_get_text(b, "cause"));
+        if (is_on_node && strcmp(keepalived, "master") != 0 && strcmp(keepalived, "backup") != 0)
+            return err_set(e, ERR_CONFLICT, "the keepalived of %s is not ready (%s)", name, keepalived);
+    }
+    if (json_array_size(s->balancers) && !is_one_left)
+        return err_set(e, ERR_CONFLICT, "no load balancer would be left");
+    return 0;
+}
+
+static int restart_check(const struct drill_scene *s, struct err_detail *e)
+{
+    struct arena arena = {0};
+    json_t *restart = restart_record_read(s->view, &arena, &(struct slice){0});
+    int rc = restart_is_running(restart) ? err_set(e, ERR_CONFLICT, "a rolling restart is running") : 0;
+    json_decref(restart);
+    arena_close(&arena);
+    return rc;
+}
+
+/* On a node that does not probe, the others' problems are all that is known. */
+static int probe_state_check(const struct drill_scene *s, struct err_detail *e)
+{
+    struct probe_plan plan;
+    probe_plan_read(s->services, s->config, s->view, &plan);
+    if (plan.obstacle && (plan.enabled || !setting_equals(s->view, SETTING_PROBE, "yes")))
+        return err_set(e, ERR_CONFLICT, "%s", plan.obstacle);
+    if (!plan.enabled)
+        return 0;
+    const struct probe_history history = probe_history_read(s->view, &plan);
+    if (!history.has_passed[PROBE_SUBMISSION] || !history.has_passed[PROBE_IMAP])
+        return err_set(e, ERR_CONFLICT, "the probe has not yet submitted and read a message; see mailctl probe");
+    return 0;
+}
+
+int drill_safety_check(const struct drill_scene *s, const json_t *step, struct err_detail *e)
+{
+    int rc = restart_check(s, e);
+    rc = rc ? rc : members_check(s, e);
+    rc = rc ? rc : risks_check(s, step, e);
+    rc = rc ? rc : balancers_check(s, step, e);
+    rc = rc ? rc : probe_state_check(s, e);
+    if (rc == 0 && s->config->election_ms > ELECTION_MAX_MS)
+        rc = err_set(e, ERR_CONFLICT, "with an election_ms above %d, a node would be back before the failover",
+                     ELECTION_MAX_MS);
+    if (rc == 0 && drill_text_is(step, "witness", ""))
+        rc = err_set(e, ERR_CONFLICT, "no other node can measure the wait; see the setting probe.except");
+    return rc;
+}
+
+/* ---- steps ---- */
+
+/* A node that probes, if possible with the same shared address. */
+static const char *witness_choose(const struct drill_scene *s, const json_t *step)
+{
+    const json_t *tested = drill_balancer_find(s->balancers, json_get_text(step, "balancer"));
+    const char *witness = "";
+    int best = -1;
+    MEMBERS_EACH(m, s)
+    {
+        const json_t *own = drill_balancer_find(s->balancers, m->name);
+        int rank = 4 * drill_balancers_share_address(own, tested) + 2 * (own != NULL) + (m->role == VOTER);
+        if (member_is_replica(m) && !m->limits.no_clients && !drill_step_has(step, m->name) &&
+            !probe_is_excepted(s->view, m->name, m->zone) && rank > best) {
+            witness = m->name;
+            best = rank;
+        }
+    }
+    return witness;
+}
+
+/* For one node, or else for those of the zone. Of several, the present leader and holder keep their roles. */
+static json_t *step_new(const struct drill_scene *s, const char *kind, const struct member_status *one,
+                        const char *zone)
+{
+    const char *leader = "", *balancer = "";
+    json_t *nodes = json_array();
+    MEMBERS_EACH(m, s)
+    {
+        const json_t *b = drill_balancer_find(s->balancers, m->name);
+        if (one ? m != one : !member_is_replica(m) || strcmp(m->zone, zone) != 0)
+            continue;
+        json_array_append_new(nodes, json_string(m->name));
+        if (m->role == VOTER && !m->limits.no_lead && (!*leader || m->leader))
+            leader = m->name;
+        if (b && (!*balancer || json_get_bool(b, "holds")))
+            balancer = m->name;
+    }
+    json_t *step = json_pack("{s:s, s:o, s:s, s:s, s:s, s:s, s:[], s:i, s:i, s:i, s:n, s:{}, s:{}}", "kind", kind,
+                             "nodes", nodes, "leader", leader, "balancer", balancer, "state", "pending", "detail", "",
+                             "protocols", "sent", 0, "lost", 0, "unchecked", 0, "wait_ms", "boots", "absent");
+    json_object_set_new(step, "witness", json_string(witness_choose(s, step)));
+    return step;
+}
+
+/* Any standby may inherit the address from a node that is taken away, so each has proved itself before. The last one to do so is
+ * the first to go, which saves a move. */
+static json_t *steps_new(const struct drill_scene *s, const char *zone)
+{
+    json_t *steps = json_array(), *away = json_array();
+    MEMBERS_EACH(m, s)
+    {
+        const json_t *b = drill_balancer_find(s->balancers, m->name);
+        bool is_standby = b && !json_get_bool(b, "holds");
+        if (member_is_replica(m) && is_standby && (!*zone || strcmp(m->zone, zone) != 0))
+            json_array_append_new(steps, step_new(s, "serve", m, NULL));
+        if (member_is_replica(m) && !*zone)
+            json_array_insert_new(away, is_standby ? 0 : json_array_size(away), step_new(s, "away", m, NULL));
+    }
+    if (*zone)
+        json_array_append_new(away, step_new(s, "away", NULL, zone));
+    json_array_extend(steps, away);
+    json_decref(away);
+    return steps;
+}
+
+static json_t *omissions_new(const struct drill_scene *s, const json_t *last)
+{
+    const json_t *b, *own = drill_balancer_find(s->balancers, json_get_text(last, "witness"));
+    const json_t *lost = drill_balancer_find(s->balancers, json_get_text(last, "balancer"));
+    json_t *texts = json_array();
+    bool has_separate = false, has_shared = false;
+    for (size_t i = 0; (b = json_array_get(s->balancers, i)); i++)
+        *(drill_text_is(b, "kind", "node") ? &has_shared : &has_separate) = true;
+    if (has_separate)
+        json_array_append_new(texts, json_string("the failure of a separate load balancer"));
+    else if (!has_shared)
+        json_array_append_new(texts, json_string("the move of a shared address, as the cluster knows of none"));
+    if (lost && own && !drill_balancers_share_address(lost, own))
+        json_array_append_new(texts, json_string("how clients find the address of another site"));
+    if (!has_shared && setting_equals(s->view, SETTING_PROBE_VIA, "local"))
+        json_array_append_new(texts, json_string("the clients' way to the nodes, as probe.via is local"));
+    return texts;
+}
+
+int drill_plan(const struct drill_scene *s, const char *zone, const char *by, json_t **run_r, struct err_detail *e)
+{
+    struct slice renewed = {0};
+    json_t *latest = drill_record_read(s->view, NULL, NULL), *steps = steps_new(s, zone);
+    const json_t *step, *last = json_array_get(steps, json_array_size(steps) - 1);
+    json_int_t now_ms = replication_clock_ms(s->services->replication);
+    int rc = drill_is_running(latest) ? err_set(e, ERR_CONFLICT, "another drill is running") : 0;
+    (void)store_setting_get(s->view, SLICE_LITERAL(SETTING_RENEWED), &renewed);
+    *run_r = NULL;
+    if (json_array_size(json_object_get(last, "nodes")) == 0)
+        rc = err_set(e, ERR_NOTFOUND, "no voter or standby is in the zone %.64s", zone);
+    else
+        *run_r = json_pack("{s:I, s:s, s:s, s:s, s:b, s:s, s:I, s:n, s:o, s:s%, s:i, s:I, s:O}", "number",
+                           json_get_int(latest, "number") + 1, "state", "running", "error", "", "by",
+                           by ? by : "schedule", "scheduled", !by, "zone", zone, "started_ms", now_ms, "ended_ms",
+                           "not_rehearsed", omissions_new(s, last), "renewed", renewed.n ? (const char *)renewed.p : "",
+                           renewed.n, "step", 0, "phase_ms", now_ms, "steps", steps);
+    if (rc == 0 && !*run_r)
+        rc = err_set(e, ERR_INVALID, "a name is not valid UTF-8");
+    for (size_t i = 0; rc == 0 && (step = json_array_get(steps, i)); i++)
+        rc = drill_safety_check(s, step, e);
+    json_decref(steps);
+    json_decref(latest);
+    return rc;
+}

@@ -1,0 +1,155 @@
+#include "node/operations/drill/record.h"
+
+#include <stdio.h>
+
+#define LATEST_SETTING "member.drill"
+
+enum { NAME_SIZE = 40 };
+
+static const char *kept_name(json_int_t number, char name_r[NAME_SIZE])
+{
+    (void)snprintf(name_r, NAME_SIZE, LATEST_SETTING ".%lld", number % DRILL_RECORDS_KEPT);
+    return name_r;
+}
+
+static json_t *setting_load(struct store_view *v, const char *name, struct slice *value_r)
+{
+    if (store_setting_get(v, slice_str(name), value_r) == 0)
+        return json_loadb((const char *)value_r->p, value_r->n, 0, NULL);
+    *value_r = (struct slice){0};
+    return NULL;
+}
+
+json_t *drill_record_read(struct store_view *v, struct arena *a, struct slice *stored_r)
+{
+    struct slice value;
+    json_t *run = setting_load(v, LATEST_SETTING, &value);
+    if (stored_r)
+        *stored_r = value.n ? arena_copy(a, value) : value;
+    return run;
+}
+
+json_t *drill_record_find(struct store_view *v, json_int_t number)
+{
+    char kept[NAME_SIZE];
+    const char *const names[] = {kept_name(number, kept), LATEST_SETTING};
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        json_t *run = setting_load(v, names[i], &(struct slice){0});
+        if (run && json_get_int(run, "number") == number)
+            return run;
+        json_decref(run);
+    }
+    return NULL;
+}
+
+bool drill_is_running(const json_t *run)
+{
+    return drill_text_is(run, "state", "running");
+}
+
+json_t *drill_step(const json_t *run)
+{
+    return json_array_get(json_object_get(run, "steps"), (size_t)json_get_int(run, "step"));
+}
+
+bool drill_step_has(const json_t *step, const char *node)
+{
+    const json_t *name;
+    for (size_t i = 0; (name = json_array_get(json_object_get(step, "nodes"), i)); i++)
+        if (json_is_string(name) && strcmp(json_string_value(name), node) == 0)
+            return true;
+    return false;
+}
+
+void drill_end(json_t *run, const char *state, json_t *error, int64_t now_ms)
+{
+    json_t *step = drill_step(run);
+    bool is_unproven = drill_text_is(step, "state", "moving") || drill_text_is(step, "state", "using");
+    json_object_update_new(run, json_pack("{s:s, s:I, s:b}", "state", state, "ended_ms", (json_int_t)now_ms,
+                                          "turns_back", is_unproven && strcmp(state, "passed") != 0));
+    json_object_update_new(step, json_pack("{s:s, s:s}", "state", state, "detail", ""));
+    if (error)
+        json_object_set_new(run, "error", error);
+}
+
+/* ---- commands ---- */
+
+static void setting_add(struct drill_command *c, const char *name, struct slice value, struct arena *a)
+{
+    ENSURE(c->op.n_set < sizeof c->list / sizeof c->list[0]);
+    Merlion__Setting *s = c->list[c->op.n_set] = &c->settings[c->op.n_set];
+    c->op.n_set++;
+    merlion__setting__init(s);
+    s->name = arena_str(a, slice_str(name));
+    s->value = (ProtobufCBinaryData){value.n, (uint8_t *)arena_str(a, value)};
+}
+
+void drill_command_add(struct drill_command *c, const char *name, const json_t *value, struct arena *a)
+{
+    struct buf text = {0};
+    json_append(&text, value, JSON_COMPACT);
+    setting_add(c, name, buf_slice(&text), a);
+    buf_close(&text);
+}
+
+void drill_record_command(const json_t *run, struct slice stored, struct arena *a, struct drill_command *command_r)
+{
+    struct drill_command *c = command_r;
+    char kept[NAME_SIZE];
+    *c = (struct drill_command){.command = MERLION__COMMAND__INIT, .op = MERLION__SETTINGS__INIT};
+    c->command.op_case = MERLION__COMMAND__OP_SETTINGS;
+    c->command.settings = &c->op;
+    c->op.set = c->list;
+    drill_command_add(c, LATEST_SETTING, run, a);
+    c->settings[0].has_expected = true;
+    c->settings[0].expected = (ProtobufCBinaryData){stored.n, (uint8_t *)(uintptr_t)stored.p};
+    if (drill_is_running(run))
+        return;
+    drill_command_add(c, kept_name(json_get_int(run, "number"), kept), run, a);
+    if (drill_text_is(run, "state", "passed") && drill_text_is(run, "zone", "")) {
+        setting_add(c, DRILL_PROBLEM_SETTING, SLICE_LITERAL(""), a);
+    } else if (drill_text_is(run, "state", "failed") && json_get_bool(run, "scheduled")) {
+        json_t *text = json_sprintf("the scheduled failover drill has failed: %s", json_get_text(run, "error"));
+        setting_add(c, DRILL_PROBLEM_SETTING, slice_str(text ? json_string_value(text) : "?"), a);
+        json_decref(text);
+    }
+}
+
+/* ---- reports ---- */
+
+json_t *drill_report(const json_t *run)
+{
+    static const char *const inner[] = {"renewed", "step",    "phase_ms", "turns_back",
+                                        "moved",   "away_ms", "boots",    "absent"};
+    static const char *const counts[] = {"sent", "lost", "unchecked"};
+    json_t *report = json_deep_copy(run), *step;
+    json_object_set_new(report, "longest_wait_ms", json_null());
+    for (size_t i = 0; (step = json_array_get(json_object_get(report, "steps"), i)); i++) {
+        for (size_t k = 0; k < sizeof inner / sizeof inner[0]; k++) {
+            json_object_del(report, inner[k]);
+            json_object_del(step, inner[k]);
+        }
+        for (size_t k = 0; k < sizeof counts / sizeof counts[0]; k++)
+            json_object_set_new(report, counts[k],
+                                json_integer(json_get_int(report, counts[k]) + json_get_int(step, counts[k])));
+        if (json_get_int(step, "wait_ms") > json_get_int(report, "longest_wait_ms"))
+            json_object_set(report, "longest_wait_ms", json_object_get(step, "wait_ms"));
+        if (!drill_is_running(run) && drill_text_is(step, "state", "pending"))
+            json_object_set_new(step, "state", json_string("skipped"));
+    }
+    return report;
+}
+
+json_t *drill_reports(struct store_view *v, int64_t since_ms, int64_t until_ms, size_t most)
+{
+    json_t *reports = json_array(), *run = drill_record_read(v, NULL, NULL);
+    while (run && json_array_size(reports) < most) {
+        json_int_t number = json_get_int(run, "number"), started_ms = json_get_int(run, "started_ms");
+        if (started_ms >= since_ms && started_ms < until_ms)
+            json_array_append_new(reports, drill_report(run));
+        json_decref(run);
+        run = drill_record_find(v, number - 1);
+    }
+    json_decref(run);
+    return reports;
+}

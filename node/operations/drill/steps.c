@@ -1,0 +1,435 @@
+#include "node/operations/drill/steps.h"
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "node/core/cluster/stop_risks.h"
+#include "node/operations/balancers/view.h"
+#include "node/operations/drill/client.h"
+#include "protocol/admin/text.h"
+
+#include <stdarg.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+enum {
+    STATUS_WAIT_MS = 2000,
+    WITNESS_LOST_MS = 2000,
+    UNHELD_MS = 3000,    /* for which nobody may have the address */
+    WAYS_TEST_MS = 2000, /* between two tests of a way in */
+    WAYS_WAIT_MS = 10000,
+    NOTICE_MS = 2000, /* between the order to stop and the stop, so that all learn of it while there is a leader */
+    BEFORE_MS = 750,  /* for which mail is sent before the stop */
+    LATE_MS = 1500,   /* by then the nodes have stopped */
+    EARLY_MS = 250,   /* for the differences between the nodes' ideas of the cluster's time */
+    SETTLE_MS = 3000, /* lets load balancers notice a node that has returned */
+};
+
+static int64_t now_ms(const struct drill *d)
+{
+    return replication_clock_ms(d->services->replication);
+}
+
+static void sleep_until(const struct drill *d, int64_t time_ms)
+{
+    int64_t ms = time_ms - now_ms(d);
+    if (ms > 0)
+        usleep((useconds_t)(ms < NOTICE_MS ? ms : NOTICE_MS) * 1000);
+}
+
+/* ---- the record ---- */
+
+static void phase_move(struct drill *d, json_t *run, const char *state)
+{
+    json_object_update_new(drill_step(run), json_pack("{s:s, s:s}", "state", state, "detail", ""));
+    json_object_set_new(run, "phase_ms", json_integer(now_ms(d)));
+}
+
+static void step_pass(struct drill *d, json_t *run)
+{
+    json_int_t next = json_get_int(run, "step") + 1;
+    phase_move(d, run, "passed");
+    if ((size_t)next < json_array_size(json_object_get(run, "steps")))
+        json_object_set_new(run, "step", json_integer(next));
+    else
+        drill_end(run, "passed", NULL, now_ms(d));
+}
+
+__attribute__((format(printf, 3, 4))) static void run_fail(struct drill *d, json_t *run, const char *format, ...)
+{
+    char text[600];
+    va_list args;
+    va_start(args, format);
+    // NOLINTNEXTLINE(clang-analyzer-valist.Uninitialized): a false positive
+    (void)vsnprintf(text, sizeof text, format, args);
+    va_end(args);
+    drill_end(run, "failed", admin_text(slice_str(text)), now_ms(d));
+}
+
+/* What the step waits for. Returns false. */
+static bool step_waits(json_t *step, const char *why)
+{
+    json_object_set_new(step, "detail", admin_text(slice_str(why)));
+    return false;
+}
+
+/* The node, or the zone. */
+static const char *subject_of(const json_t *run)
+{
+    const json_t *step = drill_step(run);
+    const char *first = json_string_value(json_array_get(json_object_get(step, "nodes"), 0));
+    return first && (drill_text_is(run, "zone", "") || drill_text_is(step, "kind", "serve"))
+               ? first
+               : json_get_text(run, "zone");
+}
+
+/* Takes the reference. */
+static void omission_add(json_t *run, json_t *text)
+{
+    json_t *texts = json_object_get(run, "not_rehearsed");
+    size_t i = 0;
+    while (i < json_array_size(texts) && !json_equal(json_array_get(texts, i), text))
+        i++;
+    if (i == json_array_size(texts))
+        json_array_append(texts, text);
+    json_decref(text);
+}
+
+/* ---- the cluster ---- */
+
+static void status_got(struct task *t)
+{
+    container_of(t, struct drill, status.task)->waiter.away--;
+}
+
+bool drill_scene_open(struct drill *d, struct drill_scene *scene_r)
+{
+    d->status =
+        (struct replication_status){.task.run = status_got, .home = &d->waiter.home, .timeout_ms = STATUS_WAIT_MS};
+    d->waiter.away++;
+    replication_status(d->services->replication, &d->status);
+    waiter_wait(&d->waiter);
+    *scene_r = (struct drill_scene){d->services, d->config, .status = &d->status,
+                                    .balancers = drill_machine_balancers(&d->machine)};
+    if (scene_r->balancers && stop_member_find(&d->status, NULL) &&
+        store_view_open(d->services->store, &scene_r->view) == 0)
+        return true;
+    json_decref((json_t *)(uintptr_t)scene_r->balancers);
+    return false;
+}
+
+void drill_scene_close(struct drill_scene *scene)
+{
+    store_view_close(&scene->view);
+    json_decref((json_t *)(uintptr_t)scene->balancers);
+}
+
+static void transferred(struct task *t)
+{
+    container_of(t, struct drill, transfer.task)->waiter.away--;
+}
+
+/* to: NULL for the best one. */
+static int leader_transfer(struct drill *d, const char *to)
+{
+    d->transfer = (struct member_request){
+        .task.run = transferred, .home = &d->waiter.home, .action = LEADER_TRANSFER, .name = to};
+    d->waiter.away++;
+    replication_member(d->services->replication, &d->transfer);
+    waiter_wait(&d->waiter);
+    return d->transfer.status;
+}
+
+/* holds_r: the step's load balancer has the address, or it has none. */
+static bool is_safe(struct drill *d, json_t *step, bool *holds_r)
+{
+    struct drill_scene scene;
+    struct err_detail e;
+    if (!drill_scene_open(d, &scene))
+        return false;
+    int rc = drill_safety_check(&scene, step, &e);
+    *holds_r = drill_text_is(step, "balancer", "") ||
+               json_get_bool(drill_balancer_find(scene.balancers, json_get_text(step, "balancer")), "holds");
+    drill_scene_close(&scene);
+    step_waits(step, rc ? e.text : "");
+    return rc == 0;
+}
+
+/* After is_safe. It is repeated before the stop, because leader.prefer may have moved the leadership. */
+static bool is_leading(struct drill *d, json_t *step)
+{
+    const char *name = json_get_text(step, "leader");
+    const struct member_status *m = stop_member_find(&d->status, name);
+    if (!*name || (m && m->id == d->status.leader))
+        return true;
+    if (leader_transfer(d, name))
+        step_waits(step, d->transfer.detail.text[0] ? d->transfer.detail.text : "the leadership does not move");
+    return false;
+}
+
+/* ---- the witness ---- */
+
+static void pending_witness(struct drill *d, json_t *run, json_t *step)
+{
+    bool holds;
+    if (!is_safe(d, step, &holds) || !is_leading(d, step))
+        return;
+    json_object_set_new(step, "moved", json_boolean(!holds));
+    phase_move(d, run, holds ? "using" : "moving");
+}
+
+static void moving_witness(struct drill *d, json_t *run, json_t *step)
+{
+    json_t *balancers = drill_machine_balancers(&d->machine);
+    const json_t *b, *own = drill_balancer_find(balancers, json_get_text(step, "balancer"));
+    bool is_held_elsewhere = false;
+    for (size_t i = 0; (b = json_array_get(balancers, i)); i++)
+        is_held_elsewhere |= b != own && json_get_bool(b, "holds") && drill_balancers_share_address(b, own);
+    if (is_held_elsewhere)
+        d->phase.since_ms = clock_steady_ms();
+    else if (json_get_bool(own, "holds"))
+        phase_move(d, run, "using");
+    else if (clock_steady_ms() - d->phase.since_ms > UNHELD_MS)
+        run_fail(d, run, "%s did not take over the shared address: check its keepalived",
+                 json_get_text(step, "balancer"));
+    json_decref(balancers);
+}
+
+static int protocols_use(struct drill *d, json_t *run, json_t *step, const json_t *balancer, struct err_detail *e)
+{
+    struct drill_client *c =
+        drill_client_new(d->job, d->config, balancer, drill_machine_is_self_signed(&d->machine), e);
+    if (!c)
+        return ERR_UNAVAILABLE;
+    json_t *used = json_array(), *omitted = json_array();
+    int rc = drill_client_use(c, json_get_bool(step, "moved"), used, omitted, e);
+    drill_client_free(&c, step);
+    json_object_set_new(step, "protocols", used);
+    for (size_t i = 0; i < json_array_size(omitted); i++)
+        omission_add(
+            run, json_sprintf("%s, which the probe has never passed", json_string_value(json_array_get(omitted, i))));
+    json_decref(omitted);
+    return rc;
+}
+
+/* 1: not every way in has been tested since the move. A way fails at its second miss, so one test is not enough. */
+static int ways_judge(struct drill *d, json_t *run, json_t *step, const json_t *balancer, struct err_detail *e)
+{
+    const int64_t held_ms = clock_steady_ms() - d->phase.seen_ms;
+    const json_t *way;
+    int rc = 0;
+    if (!json_get_bool(balancer, "holds"))
+        return err_set(e, ERR_UNAVAILABLE, "it has lost the shared address");
+    for (size_t i = 0; (way = json_array_get(json_object_get(balancer, "ways"), i)); i++) {
+        const char *address = json_get_text(way, "address");
+        bool is_seen = drill_text_is(way, "state", WAY_WORKS) && json_get_string(way, "witness") &&
+                       (!json_get_bool(step, "moved") || json_get_int(way, "age_ms") < held_ms - WAYS_TEST_MS);
+        if (drill_text_is(way, "state", WAY_FAILS))
+            return err_set(e, ERR_UNAVAILABLE, "%s port %lld: %s", address, json_get_int(way, "port"),
+                           json_get_text(way, "cause"));
+        if (!is_seen && held_ms < WAYS_WAIT_MS)
+            rc = 1;
+        else if (!is_seen && drill_text_is(way, "state", WAY_NOT_TESTED))
+            omission_add(
+                run, json_sprintf("%s at %s, which no other node can test", address, json_get_text(step, "balancer")));
+        else if (!is_seen)
+            return err_set(e, ERR_UNAVAILABLE, "no other node has tested %s port %lld", address,
+                           json_get_int(way, "port"));
+    }
+    return rc;
+}
+
+static void using_witness(struct drill *d, json_t *run, json_t *step)
+{
+    struct err_detail e;
+    json_t *balancers = drill_machine_balancers(&d->machine);
+    const json_t *balancer = drill_balancer_find(balancers, json_get_text(step, "balancer"));
+    if (!balancers)
+        return;
+    int rc = json_array_size(json_object_get(step, "protocols")) ? 0 : protocols_use(d, run, step, balancer, &e);
+    if (rc == 0 && !drill_text_is(step, "balancer", ""))
+        rc = ways_judge(d, run, step, balancer, &e);
+    if (rc < 0)
+        run_fail(d, run, "the service fails with %s %s: %s", subject_of(run),
+                 balancer ? "at the shared address" : "in turn", e.text);
+    else if (rc == 0 && drill_text_is(step, "kind", "serve"))
+        step_pass(d, run);
+    else if (rc == 0)
+        phase_move(d, run, "arming");
+    json_decref(balancers);
+}
+
+static bool all_have_reported(const json_t *step, const char *key)
+{
+    return json_object_size(json_object_get(step, key)) == json_array_size(json_object_get(step, "nodes"));
+}
+
+static void arming_witness(struct drill *d, json_t *run, json_t *step)
+{
+    bool holds;
+    if (!all_have_reported(step, "boots") || !is_safe(d, step, &holds) || !is_leading(d, step))
+        return;
+    if (!holds) {
+        run_fail(d, run, "%s has lost the shared address", json_get_text(step, "balancer"));
+        return;
+    }
+    json_object_set_new(step, "away_ms", json_integer(now_ms(d) + NOTICE_MS));
+    phase_move(d, run, "away");
+}
+
+static void away_witness(struct drill *d, json_t *run, json_t *step)
+{
+    struct err_detail e, unread;
+    int64_t wait_ms;
+    json_t *balancers = drill_machine_balancers(&d->machine);
+    struct drill_client *c = drill_client_new(d->job, d->config, drill_balancer_find(balancers, d->config->name),
+                                              drill_machine_is_self_signed(&d->machine), &e);
+    json_decref(balancers);
+    sleep_until(d, json_get_int(step, "away_ms") - BEFORE_MS);
+    const int64_t in_ms = json_get_int(step, "away_ms") - now_ms(d), away_ms = clock_steady_ms() + in_ms;
+    if (!c || in_ms < -EARLY_MS) {
+        run_fail(d, run, "%s could not measure the wait: %s", d->config->name, c ? "it began too late" : e.text);
+    } else if (drill_client_measure(c, away_ms + LATE_MS + EARLY_MS, away_ms + DRILL_AWAY_MS - EARLY_MS, &wait_ms,
+                                    &e)) {
+        (void)drill_client_read_back(c, &unread);
+        run_fail(d, run, "there was no service in the %d s without %s: %s", DRILL_AWAY_MS / 1000, subject_of(run),
+                 e.text);
+    } else {
+        json_object_set_new(step, "wait_ms", json_integer(wait_ms));
+        if (drill_client_read_back(c, &e))
+            run_fail(d, run, "after the loss of %s, %s", subject_of(run), e.text);
+        else
+            phase_move(d, run, "returning");
+    }
+    if (c)
+        drill_client_free(&c, step);
+}
+
+static void returning_witness(struct drill *d, json_t *run, json_t *step)
+{
+    bool holds;
+    if (!all_have_reported(step, "absent") || !is_safe(d, step, &holds))
+        d->phase.since_ms = clock_steady_ms();
+    else if (clock_steady_ms() - d->phase.since_ms >= SETTLE_MS)
+        step_pass(d, run);
+}
+
+/* ---- the nodes that are taken away ---- */
+
+static void arming_subject(struct drill *d, json_t *run, json_t *step)
+{
+    if (drill_machine_obstacle())
+        run_fail(d, run, "%s cannot be taken away: %s", d->config->name, drill_machine_obstacle());
+    else
+        json_object_set_new(json_object_get(step, "boots"), d->config->name, json_integer((json_int_t)d->now.boot));
+}
+
+/* Returns what went wrong, or NULL. A stop that is late or short would make the wait look better than it is. */
+static const char *stop_run(struct drill *d, const json_t *run, int64_t away_ms)
+{
+    json_t *balancers = drill_machine_balancers(&d->machine);
+    const bool has_balancer = drill_balancer_find(balancers, d->config->name) != NULL;
+    json_decref(balancers);
+    log_event(LOG_INFO, "failover drill stops this node", LOG_I("drill", json_get_int(run, "number")));
+    sleep_until(d, away_ms);
+    if (llabs(now_ms(d) - away_ms) > LATE_MS || background_is_stopping(d->job))
+        return "it missed the agreed time";
+    if (has_balancer && !drill_machine_crash_balancer(&d->machine))
+        return "merlion-balancer.service does not respond; restart it";
+    if (now_ms(d) - away_ms > LATE_MS)
+        return "it missed the agreed time";
+    d->stop.absent_ms = drill_machine_freeze(DRILL_AWAY_MS);
+    return d->stop.absent_ms < DRILL_AWAY_MS - EARLY_MS ? "its process did not stay stopped" : NULL;
+}
+
+/* Only the process that has agreed obeys, and only once. */
+static void away_subject(struct drill *d, json_t *run, json_t *step)
+{
+    const json_int_t away_ms = json_get_int(step, "away_ms");
+    if (json_get_u64(json_object_get(step, "boots"), d->config->name) != d->now.boot || d->stop.away_ms == away_ms)
+        return;
+    d->stop.away_ms = away_ms;
+    d->stop.failure = stop_run(d, run, away_ms);
+}
+
+static void returning_subject(struct drill *d, json_t *run, json_t *step)
+{
+    if (d->stop.away_ms != json_get_int(step, "away_ms"))
+        run_fail(d, run, "%s has restarted, or missed the order to stop", d->config->name);
+    else if (d->stop.failure)
+        run_fail(d, run, "%s was not taken away: %s", d->config->name, d->stop.failure);
+    else
+        json_object_set_new(json_object_get(step, "absent"), d->config->name, json_integer(d->stop.absent_ms));
+    if (!drill_is_running(run))
+        json_object_set_new(step, "wait_ms", json_null());
+}
+
+/* ---- every node ---- */
+
+typedef void phase_part(struct drill *d, json_t *run, json_t *step);
+
+static const struct phase {
+    const char *name;
+    int64_t limit_s;
+    phase_part *witness, *subject;
+    const char *overdue; /* after the subject's name */
+} phases[] = {
+    {"pending", 30, pending_witness, NULL, "could not safely begin its turn"},
+    {"moving", 15, moving_witness, NULL, "did not get the shared address"},
+    {"using", 40, using_witness, NULL, "was not tested in time"},
+    {"arming", 45, arming_witness, arming_subject, "could not safely be taken away"},
+    {"away", 60, away_witness, away_subject, "was away, but no result came"},
+    {"returning", 120, returning_witness, returning_subject, "did not return to service in time"},
+};
+
+/* Only the leader knows. */
+static bool is_witness_lost(struct drill *d, const json_t *step)
+{
+    struct store_view *v;
+    struct store_member m;
+    bool is_dead = false;
+    if (d->now.dead_n && store_view_open(d->services->store, &v) == 0) {
+        for (unsigned i = 0; i < d->now.dead_n; i++)
+            is_dead |=
+                store_member_get(v, d->now.dead[i], &m) == 0 && slice_eq(m.name, json_get_slice(step, "witness"));
+        store_view_close(&v);
+    }
+    if (!is_dead || !d->witness_lost_ms)
+        d->witness_lost_ms = is_dead ? clock_steady_ms() : 0;
+    return is_dead && clock_steady_ms() - d->witness_lost_ms > WITNESS_LOST_MS;
+}
+
+void drill_advance(struct drill *d, json_t *run)
+{
+    json_t *step = drill_step(run);
+    const char *detail = json_get_text(step, "detail");
+    const struct phase *p = phases;
+    while (p + 1 < phases + sizeof phases / sizeof phases[0] && !drill_text_is(step, "state", p->name))
+        p++;
+    if (d->phase.began_ms != json_get_int(run, "phase_ms")) {
+        d->phase.began_ms = json_get_int(run, "phase_ms");
+        d->phase.seen_ms = d->phase.since_ms = clock_steady_ms();
+    }
+    const bool is_overdue = llabs(now_ms(d) - d->phase.began_ms) > 1000 * p->limit_s; /* also if clocks are set back */
+    const bool is_moving = !is_overdue && drill_text_is(step, "state", "moving");
+    drill_machine_give(&d->machine, is_moving ? json_get_text(step, "balancer") : "");
+    if (is_overdue)
+        run_fail(d, run, "%s %s%s%s", subject_of(run), p->overdue, *detail ? ": " : "", detail);
+    else if (is_witness_lost(d, step))
+        run_fail(d, run, "the witness %s has failed", json_get_text(step, "witness"));
+    else if (drill_text_is(step, "witness", d->config->name))
+        p->witness(d, run, step);
+    else if (p->subject && drill_step_has(step, d->config->name))
+        p->subject(d, run, step);
+}
+
+void drill_turn_back(struct drill *d, const json_t *run)
+{
+    const json_t *step = drill_step(run);
+    drill_machine_give(&d->machine, "");
+    if (!json_get_bool(run, "turns_back"))
+        return;
+    if (json_get_bool(step, "moved") && drill_text_is(step, "balancer", d->config->name))
+        drill_machine_leave(&d->machine);
+    if (d->now.is_leader && drill_text_is(step, "leader", d->config->name))
+        (void)leader_transfer(d, NULL);
+}

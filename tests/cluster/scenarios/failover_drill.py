@@ -1,0 +1,233 @@
+"""mailctl cluster drill without a shared address: refusals, a drill that passes and pages nobody, its record, a lost message, cancel,
+the death of nodes, the loss of a zone, and the schedule."""
+import contextlib
+import json
+import os
+import socket
+import subprocess
+import threading
+import time
+
+from support.alerts import Hooks
+from support.cluster import check, wait_for
+from support.ledger import Ledger
+from support.load import Load
+from support.probe import probe_start, probed_cluster, server_setting, trusting_cluster, wait_probe
+
+FAILED, NOT_FOUND, REFUSED = 1, 3, 5
+PROBLEM = "failover-drill-failed"
+
+
+def ask(node, command, status):
+    r = node.ctl(*command.split(), "--json", ok=False, timeout=600)
+    check(r.returncode == status, f"mailctl {command} exits with {r.returncode}: {r.stdout}{r.stderr}")
+    return json.loads(r.stdout or r.stderr)
+
+
+def refusal(node, *options):
+    effects = json.loads(node.ctl("cluster", "drill", "--preview", "--json", *options).stdout)["effects"]
+    return "".join(e["title"] for e in effects if e["code"] == "refused")
+
+
+def wait_safe(node, *options):
+    wait_for(lambda: not refusal(node, *options), 120, lambda: refusal(node, *options), every=0.3)
+
+
+def refused(node, why, options=""):
+    wait_for(lambda: why in refusal(node, *options.split()), 60, lambda: f"{why}: {refusal(node, *options.split())}", every=0.3)
+    check(why in ask(node, f"cluster drill --yes {options}", REFUSED)["error"], f"the preview and the drill disagree on: {why}")
+
+
+def start(node, *options):
+    """Returns mailctl, once the drill runs."""
+    wait_safe(node, *options)
+    mailctl = subprocess.Popen([os.path.join(node.cluster.build, "mailctl"), "--socket", node.admin, "cluster", "drill", "--yes", *options],
+                               stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+    check((line := mailctl.stderr.readline()).startswith("Started"), line)
+    return mailctl
+
+
+def latest(node):
+    return json.loads(node.ctl("cluster", "drill", "status", "--json", ok=False).stdout or "{}")
+
+
+def wait_ended(node, number=0):
+    return wait_for(lambda: (run := latest(node)).get("ended_ms") and run["number"] >= number and run, 240, lambda: latest(node), every=0.3)
+
+
+def stops(cluster):
+    return [n.log_text().count("failover drill stops this node") for n in cluster.nodes]
+
+
+def is_frozen(node):
+    with open(f"/proc/{node.pid()}/stat") as f:
+        return f.read().rpartition(") ")[2][0] == "T"
+
+
+def codes(node):
+    return node.cluster.status(node)["codes"]
+
+
+def refusals(t, cluster, balancer):
+    first, second, third = cluster.nodes
+    ask(first, "cluster drill status", NOT_FOUND)
+    refused(first, "the probe is off")
+    probe_start(cluster, balancer)
+    wait_safe(first)
+    ask(first, "cluster drill --yes --zone nowhere", NOT_FOUND)
+    check("without warning for 10 s" in first.ctl("cluster", "drill", "--preview").stdout, "the preview does not say what users feel")
+    check("Suggested" in first.ctl("checklist", "--domains", "0", ok=False).stdout, "the checklist suggests no drill")
+    first.ctl("settings", "set", "probe.except", f"{second.name} {third.name}")
+    refused(first, "no other node can measure")
+    first.ctl("settings", "set", "probe.except", "")
+    third.ctl("node", "drain")
+    refused(first, f"{third.name} is not in service")
+    third.ctl("node", "undrain")
+    if not t.quick:
+        third.kill()
+        refused(first, f"{third.name} does not answer")
+        third.start()
+        refused(trusting_cluster(t, nodes=1).nodes[0], "cannot do without")
+    check(ask(first, "cluster drill list", 0)["drills"] == [], "a refusal has left a record")
+    t.say("it refuses when it is not safe")
+
+
+def passes(t, cluster):
+    first, hooks, ledger = cluster.nodes[0], Hooks(t), Ledger()
+    first.ctl("settings", "set", "alert.webhooks", f"json {hooks.url}/json")
+    pids = [n.pid() for n in cluster.nodes]
+    with Load(cluster, ledger, smtp=1, append=1, pause=0.3) as load:
+        mailctl = start(first)
+        check("drill is running" in ask(cluster.nodes[2], "cluster restart", REFUSED)["error"], "a restart begins during a drill")
+        check("another drill" in ask(cluster.nodes[2], "cluster drill --yes", REFUSED)["error"], "two drills run at once")
+        for node in cluster.nodes:
+            wait_for(lambda: mailctl.poll() is not None or is_frozen(node), 240, f"{node.name} is not taken away")
+        said = "".join(mailctl.communicate(timeout=240))
+    load.check()
+    check(mailctl.returncode == 0 and "clients waited" in said and "Not rehearsed" in said, said)
+    run = ask(cluster.nodes[1], "cluster drill status", 0)
+    for node, step in zip(cluster.nodes, run["steps"], strict=True):
+        check(step["nodes"] == [node.name] == [step["leader"]] and step["witness"] != node.name, step)
+        check(step["wait_ms"] >= 400 and step["sent"] >= 2 and {"submission", "imap", "pop3", "https"} <= set(step["protocols"]), step)
+    check(run["lost"] == 0 and stops(cluster) == [1, 1, 1] and pids == [n.pid() for n in cluster.nodes], run)
+    check([d["state"] for d in ask(first, "uptime --since 1h", 0)["failover_drills"]] == ["passed"], "uptime lacks the drill")
+    check("Failover drills:" in first.ctl("uptime", "--since", "1h").stdout, "the text of uptime lacks the drill")
+    check("Suggested" not in first.ctl("checklist", "--domains", "0", ok=False).stdout, "the checklist still suggests a drill")
+    check(not hooks.news() and not ask(first, "crash list", 0)["crashes"], f"the drill has raised an alarm: {hooks.news()}")
+    wait_safe(first)
+    t.say(f"a drill passes in {(run['ended_ms'] - run['started_ms']) / 1000:.0f} s: waits of {[s['wait_ms'] for s in run['steps']]} ms, "
+          f"{run['sent']} messages, {run['unchecked']} unchecked")
+
+
+class BlackHole(threading.Thread):
+    """An SMTP server that greets as a node does, acknowledges all mail, and keeps none."""
+
+    def __init__(self, t, node):
+        super().__init__(daemon=True)
+        with node.connect("smtp") as s:
+            self.greeting = s.makefile("rb").readline()
+        self.listener = socket.create_server(("127.0.0.1", 0))
+        self.port = self.listener.getsockname()[1]
+        t.cleanups.append(self.listener.close)
+        self.start()
+
+    def run(self):
+        while self.listener.fileno() >= 0:
+            with contextlib.suppress(OSError), self.listener.accept()[0] as s, s.makefile("rb") as lines:
+                s.sendall(self.greeting)
+                for line in lines:
+                    if line.startswith(b"DATA"):
+                        s.sendall(b"354 go on\r\n")
+                        while lines.readline() not in (b".\r\n", b""):
+                            pass
+                    s.sendall(b"221 bye\r\n" if line.startswith(b"QUIT") else b"250 ok\r\n")
+
+
+def scheduled_loss(t, cluster, balancer):
+    """The probe does not read what it sends to the SMTP port, so only a drill notices."""
+    first, before = cluster.nodes[0], stops(cluster)
+    number = latest(first)["number"] + 1
+    first.ctl("settings", "set", "clients.server", f"{server_setting(balancer)} smtp:{BlackHole(t, first).port}")
+    for node in cluster.nodes:
+        wait_probe(node, "up")
+    wait_for(lambda: "smtp" in [p["protocol"] for p in ask(first, "uptime", 0)["protocols"]], 60, "SMTP is not probed", every=0.5)
+    time.sleep(2)  # until that has been replicated
+    zone = "+00:30" if time.gmtime().tm_min >= 50 else "+00:00"  # the hour must not end meanwhile
+    hour = time.gmtime(time.time() + 1800 * (zone == "+00:30")).tm_hour
+    first.ctl("settings", "set", f"time_zone={zone}", f"drill.hour={hour}", "drill.every_days=7")
+    run = wait_ended(first, number)
+    check(run["scheduled"] and run["state"] == "failed" and run["lost"] == 1 and "is lost" in run["error"], run)
+    check([s["state"] for s in run["steps"]] == ["failed", "skipped", "skipped"] and stops(cluster) == before, run)
+    wait_for(lambda: PROBLEM in codes(first), 60, "a failed drill raises no problem", every=0.3)
+    first.ctl("cluster", "drill", "clear")
+    wait_for(lambda: PROBLEM not in codes(first), 60, "the problem cannot be cleared", every=0.3)
+    time.sleep(0 if t.quick else 25)
+    check(latest(first)["number"] == number, "the schedule starts a second drill on the same day")
+    first.ctl("settings", "set", f"clients.server={server_setting(balancer)}", "drill.every_days=0")
+    t.say(f"a scheduled drill finds a lost message: {run['error']}")
+
+
+def cancel(t, cluster):
+    first, second, _ = cluster.nodes
+    before, mailctl = stops(cluster), start(second)
+    wait_for(lambda: is_frozen(first), 120, "no node is taken away")
+    check(ask(second, "cluster drill cancel", 0)["state"] == "canceled" and mailctl.wait(120) == FAILED, "the drill continues")
+    mailctl.communicate()
+    wait_safe(second)
+    check(stops(cluster) == [before[0] + 1, *before[1:]] and latest(first)["state"] == "canceled", "a step follows the cancel")
+    t.say("after a cancel, the node returns")
+
+
+def deaths(t, cluster):
+    """node2 is the first witness, and runs mailctl."""
+    first, second, third = cluster.nodes
+    mailctl = start(second)
+    wait_for(lambda: is_frozen(first), 120, "no node is taken away")
+    second.kill()
+    mailctl.kill()
+    mailctl.communicate()
+    run = wait_ended(third)
+    check(run["state"] == "failed" and not is_frozen(first), run)
+    t.say(f"without the witness and the quorum, the node returns by itself: {run['error']}")
+    second.start()
+    before, mailctl = stops(cluster), start(second)
+    wait_for(lambda: is_frozen(first), 120, "no node is taken away")
+    first.kill()
+    first.start()
+    said = "".join(mailctl.communicate(timeout=240))
+    check(mailctl.returncode == FAILED and "has restarted" in said and stops(cluster)[0] <= before[0] + 1, said)
+    t.say("a node that restarts in its turn does not stop again")
+
+
+def zone(t):
+    cluster = trusting_cluster(t, nodes=4)
+    for node, name in zip(cluster.nodes, "abca"):
+        node.configure("node", zone=name)
+        node.stop()
+        node.start()
+        cluster.wait_well()
+    asked = cluster.nodes[1]
+    asked.ctl("settings", "set", f"clients.server={server_setting(asked)}", "probe.via=local", "probe.interval_s=1", "probe=yes")
+    mailctl = start(asked, "--zone", "a")
+    wait_for(lambda: mailctl.poll() is not None or is_frozen(cluster.nodes[0]) and is_frozen(cluster.nodes[3]), 120, "the zone stays")
+    said = "".join(mailctl.communicate(timeout=240))
+    check(mailctl.returncode == 0 and stops(cluster) == [1, 0, 0, 1] and "probe.via is local" in said, said)
+    t.say(f"the loss of a zone costs {latest(asked)['longest_wait_ms']} ms")
+    for node in cluster.nodes[2:]:
+        node.configure("node", zone="b")
+        node.stop()
+        node.start()
+        cluster.wait_well()
+    refused(asked, "the quorum needs", "--zone b")
+
+
+def run(t):
+    cluster, balancer = probed_cluster(t)
+    cluster.add_users(2)
+    refusals(t, cluster, balancer)
+    passes(t, cluster)
+    scheduled_loss(t, cluster, balancer)
+    if not t.quick:
+        cancel(t, cluster)
+        deaths(t, cluster)
+        zone(t)
