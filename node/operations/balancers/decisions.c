@@ -161,6 +161,16 @@ static void notice_add(json_t *notices, const char *code, const json_t *balancer
     json_array_append_new(notices, json_pack("{s:s, s:o, s:o}", "code", code, "nodes", nodes, "text", text));
 }
 
+/* A node whose own load balancer fails has a notice already, and one firewall usually causes both. */
+static bool omits_sound_node(const json_t *view, const json_t *balancer)
+{
+    const json_t *unused = json_object_get(balancer, "unused");
+    for (size_t i = 0; i < json_array_size(unused); i++)
+        if (!json_is(balancer_find(view, json_string_value(json_array_get(unused, i))), "state", WAY_FAILS))
+            return true;
+    return false;
+}
+
 void balancers_notices(const json_t *view, const json_t *reports, json_t *notices)
 {
     for (size_t i = 0; i < json_array_size(view); i++) {
@@ -174,7 +184,7 @@ void balancers_notices(const json_t *view, const json_t *reports, json_t *notice
             notice_add(notices, "way-in-fails", b, json_array(),
                        json_sprintf("the load balancer %s fails on %s: %s. %s", name, (const char *)buf_slice(&ports).p,
                                     cause, fix));
-        else if (json_array_size(json_object_get(b, "unused")) > 0)
+        else if (omits_sound_node(view, b))
             notice_add(notices, "balancer-omits-node", b, json_copy(json_object_get(b, "unused")),
                        json_sprintf("the load balancer %s does not use all nodes: %s. %s", name, cause, fix));
         if (json_is_true(json_at(report, "balancer", "local_rejected")))

@@ -7,7 +7,7 @@ import threading
 import time
 
 from support.cluster import check, wait_for
-from support.hosts import MADE, PATIENCE_S, SHARED, SHARED6, Lan, each
+from support.hosts import MADE, NETWORK, PATIENCE_S, SHARED, SHARED6, Lan, each
 
 PORTS = [993, 143, 995, 4190, 465, 587, 25, 443, 80]
 MAIL_PORTS = "{ " + ", ".join(map(str, PORTS)) + " }"
@@ -264,5 +264,27 @@ def holders(t):
         removed_node_releases(t, lan)
 
 
+def separate_pair(t):
+    with Lan(t) as lan:
+        node, other, *pair = lan.add(1, 2, 8, 9)
+        node.create(f"--balancer {NETWORK}")
+        other.join(node)
+        for m in pair:
+            m.balance(node, f"--shared-address {SHARED} --balancers {pair[0].address} {pair[1].address}", pair)
+        wait_for(lambda: [(b["state"], len(b["uses"])) for b in balancers(node)] == [("works", 2)] * 2, PATIENCE_S,
+                 lambda: node.run("mailctl balancer status").stdout, 0.5)
+        standby = next(m for m in pair if not m.holds())
+        for plant, text in ((lambda: standby.must(f"sed -i '/server mail2 /d' {MADE}/haproxy.cfg; systemctl reload haproxy"), "not reach mail2"),
+                            (lambda: standby.firewall("tcp dport 465 drop"), "port 465"), (standby.power_off, "not running")):
+            plant()
+            began = time.monotonic()
+            wait_for(lambda: [standby.address in n["text"] and text in n["text"] for n in notices(node)] == [True], PATIENCE_S,
+                     lambda: f"a separate standby, {text}: {notices(node)}", 0.5)
+            t.say(f"separate standby, {text}: named after {time.monotonic() - began:.0f} s")
+        holder = lan.holder()
+        node.ctl("settings", "set", "balancer.addresses", holder.address)
+        wait_for(lambda: [b["name"] for b in balancers(node)] == [holder.address], PATIENCE_S, "a retired load balancer stays listed", 0.5)
+
+
 def run(t):
-    each(lambda part: part(t), [standbys, holders])
+    each(lambda part: part(t), [standbys, holders, *[separate_pair] * (not t.quick)])
