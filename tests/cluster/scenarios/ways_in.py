@@ -2,7 +2,9 @@
 address must stay. At the holder, an outside client must get its service back. MERLION_CASES selects faults."""
 import dataclasses
 import fnmatch
+import itertools
 import os
+import re
 import threading
 import time
 
@@ -139,7 +141,9 @@ def chosen(t, role):
 
 
 def moves(lan):
-    return sum(m.log("keepalived").count("Entering MASTER") for m in lan.machines)
+    """The first node's taking the address counts as one."""
+    taken = sorted((time.strptime(at), m.name) for m in lan.machines for at in re.findall(r"(?m)^(.*): .* Entering MASTER", m.log("keepalived")))
+    return len(list(itertools.groupby(name for _, name in taken)))
 
 
 def standby_breaks(t, lan, name, fault):
