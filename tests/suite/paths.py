@@ -101,6 +101,7 @@ STEPS_OF = {
     "node/frontend/request/": "jmap-* dav-basics domain-move-clients limits-* webmail-access",
     "node/frontend/jmap/": "jmap-* domain-move-clients limits-* search-equal webmail-access",
     "node/core/config/": "one-bad-node",
+    "node/operations/balancers/": "+package ways-in",
     "node/operations/readiness/": "one-bad-node",
     "node/frontend/listener/": "balancer fair pair-proxy planned-move probe* reconnect",
     "node/frontend/listener/owner_search": "pair-webmail",
