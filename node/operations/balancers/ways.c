@@ -84,12 +84,19 @@ static json_t *sources_find(const struct ways *w, json_t *ports)
     return sources;
 }
 
+/* Otherwise HAProxy fails keepalived's check on purpose, as without a quorum. */
+static bool has_ready_node(const struct ways *w)
+{
+    const json_t *own = balancer_find(w->view, w->config->name);
+    return json_array_size(json_object_get(own, "uses")) + json_array_size(json_object_get(own, "unused")) > 0;
+}
+
 static json_t *balancer_describe(struct ways *w, json_t *ports)
 {
     const uint64_t instance = w->local.instance;
     const char *shared;
     json_t *failed;
-    local_balancer_poll(&w->local, w->stands_aside);
+    local_balancer_poll(&w->local, w->stands_aside || !has_ready_node(w));
     if (w->local.instance != instance)
         json_object_clear(w->failed);
     json_t *balancer = local_balancer_describe(&w->local, w->config, w->stands_aside);

@@ -40,7 +40,8 @@ static const char *others(unsigned node)
     return (const char *const[]){"23", "13", "12"}[node];
 }
 
-static void knock_set(const char *witnesses, const char *name, const char *address, const char *port, const char *result)
+static void knock_set(const char *witnesses, const char *name, const char *address, const char *port,
+                      const char *result)
 {
     set(witnesses, "{'knocks': {'%s': {'%s': {'at': 1000, '%s': '%s'}}}}", name, address, port, result);
 }
@@ -97,7 +98,8 @@ static void assert_judged(const char *name, const char *listed, const char *stat
 {
     const json_t *b = judged(name, listed);
     if (!json_is(b, "state", state) || !strstr(json_get_text(b, "cause"), cause))
-        fail_msg("%s: %s (%s), and not %s (%s)", name, json_get_text(b, "state"), json_get_text(b, "cause"), state, cause);
+        fail_msg("%s: %s (%s), and not %s (%s)", name, json_get_text(b, "state"), json_get_text(b, "cause"), state,
+                 cause);
 }
 
 static bool is_strict_subset(unsigned a, unsigned b)
@@ -158,7 +160,8 @@ static void causes_are_told_apart(void **state)
         {"3", "{'checkers': {'192.0.2.12': {'fresh': false}}}", WAY_WORKS, "do not reach n3"},
         {"3", "{'checkers': {'192.0.2.12': {'fresh': false}}, 'settled': false}", WAY_WORKS, ""},
         {"3", "{'checkers': {'192.0.2.12': {'untrusted': {'25': true}}}}", WAY_FAILS, "n3 does not trust"},
-        {"3", "{'checkers': {'192.0.2.12': {'untrusted': {'25': true}}}, 'ports': {'25': {'ready': false}}}", WAY_WORKS, ""},
+        {"3", "{'checkers': {'192.0.2.12': {'untrusted': {'25': true}}}, 'ports': {'25': {'ready': false}}}", WAY_WORKS,
+         ""},
         {"2", "{'knocks': {'n3': {'192.0.2.13': {'993': 'never', '25': 'lost'}}}}", WAY_WORKS, "mail ports of n3"},
         {"2", "{'balancer': {'keepalived': 'fault'}}", WAY_FAILS, "fault state"},
         {"2", "{'balancer': {'keepalived': 'aside'}}", WAY_WORKS, ""},
