@@ -31,6 +31,7 @@ USER, DOMAIN, NAME, OWNER = {"address": "$user"}, {"domain": "$domain"}, {"name"
 GONE, NO_DOMAIN, NO_NODE = {"address": "$gone"}, {"name": "none.example"}, {"name": "n9"}
 EXPECTED = {
     "probe": ("A", {}),
+    "balancer status": ("A", {}),
     "checklist": ("A", {"domains": 0}),
     "status": ("A", {}), "cluster health": ("A", {}), "health events": ("A", {}), "verify": ("A", {}), "upgrade": ("A", {}),
     "alert list": ("A", {}), "alert test": ("", {}), "alert silence": ("", {"duration": "0"}),

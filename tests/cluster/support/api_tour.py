@@ -8,6 +8,7 @@ import subprocess
 from support import s3_memory
 from support.cluster import PASSWORD, check, wait_for
 from support.faulty_imap import FaultyImap
+from support.haproxy import offered_settings
 from support.ldap import BASE, SERVICE, SERVICE_PASSWORD, Slapd
 from support.mail import Imap, Smtp
 from support.pairing import invite
@@ -311,6 +312,16 @@ def members(t, api, cluster):
     api.call("cluster renew")
 
 
+def balancers(t, api):
+    """In a cluster of its own, because a listener that expects a load balancer changes what clients are told."""
+    node = t.cluster(nodes=1, settings=offered_settings()).nodes[0]
+    node.ctl("settings", "set", "balancer.addresses", "127.0.0.9")
+    behind = type(api).with_token(node, strict=True)
+    rows(behind, "balancer status", "balancers")
+    api.validated |= behind.validated
+    node.stop()
+
+
 def pairing(t, api):
     other = t.cluster(nodes=1)
     api.call("pair accept", name="other", token=invite(other, "first"))
@@ -348,5 +359,6 @@ def run(t, api, cluster):
         t.say(step.__name__)
     identity(t, api)
     pairing(t, api)
+    balancers(t, api)
     members(t, api, cluster)
     drill(t, api)

@@ -15,6 +15,11 @@ def proxy_settings(services):
     return [f"listener {name}.{line}" for name in services for line in ("proxy_protocol=yes", "proxy_trusted=127.0.0.0/8")]
 
 
+def offered_settings():
+    """For a cluster of one node that has ways in. Listeners on loopback do not count as such."""
+    return [*proxy_settings(["pop3s"]), f"listener pop3s.listen=0.0.0.0:{free_base(2) + 1}"]
+
+
 class Balancer:
     """Like a node, for clients. It may not serve yet when start() returns."""
 
