@@ -153,7 +153,8 @@ ADMIN_OPERATION(balancer_config, 136, balancer_status,
     .looks = true,
     .summary = "Print the configuration of HAProxy or keepalived",
     .about = "The HAProxy configuration has every member that serves clients, also invited ones, and every listener that "
-             "expects the PROXY protocol. Print it again after you add, remove or move a node.\n\n"
+             "expects the PROXY protocol. Print it again after you add, remove or move a node. Your own lines in "
+             "/etc/merlion/haproxy-local.cfg are merged into it.\n\n"
              "keepalived gives two or more load balancers in one network a shared address. It needs --shared-address, "
              "--interface and --balancers, and each machine gets a file of its own.\n\n"
              "To run both on the nodes, use `merlion-setup --shared-address` instead, which keeps the files up to date.",
