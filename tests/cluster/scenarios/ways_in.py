@@ -1,5 +1,6 @@
 """Breaks each part of a way in, one at a time, with real HAProxy and keepalived. At a standby, the status must name the fault, and the
 address must stay. At the holder, an outside client must get its service back. MERLION_CASES selects faults."""
+import collections
 import dataclasses
 import fnmatch
 import itertools
@@ -85,13 +86,20 @@ class Client(threading.Thread):
     def attempt(self, address):
         began = time.monotonic()
         if not self.lan.logs_in(address):
-            self.failures.append(began)
+            self.failures.append((began, address))
+
+    def lost_s(self):
+        """At the worst address."""
+        worst = max(collections.Counter(address for _, address in self.failures).values(), default=0)
+        return self.lasted * worst * len(self.lan.shared) / len(self.attempts)
 
     def run(self):
+        began = time.monotonic()
         while not self.ends.wait(0.2):
             for address in self.lan.shared:
                 self.attempts.append(threading.Thread(target=self.attempt, args=[address]))
                 self.attempts[-1].start()
+        self.lasted = time.monotonic() - began
 
     def __enter__(self):
         self.start()
@@ -178,10 +186,11 @@ def holder_breaks(t, lan, name, fault):
         lan.wait_login()
         served = time.monotonic()
         time.sleep(3 if t.quick else 10)
-    late = [at for at in client.failures if at > served]
+    failed = [at for at, _ in client.failures]
+    late = [at for at in failed if at > served]
     check(t.quick or len(late) <= 1, f"{name}: {len(late)} logins failed after the service was back")
-    outage, recorded = max(client.failures, default=began) - min(client.failures, default=began), down_s(other) - before
-    t.say(f"holder, {name}: the last login failed after {max(client.failures, default=began) - began:.1f} s; "
+    outage, recorded = client.lost_s(), down_s(other) - before
+    t.say(f"holder, {name}: the last login failed after {max(failed, default=began) - began:.1f} s; "
           f"the client lost {outage:.0f} s, and uptime {recorded:.0f} s")
     check(t.quick or not fault.stops_logins or abs(outage - recorded) <= 10, f"{name}: uptime disagrees with the client")
     fault.repair(holder)
