@@ -15,10 +15,9 @@ static void answer(struct admin_call *c, const json_t *run)
     for (size_t i = 0; (text = json_array_get(json_object_get(report, "not_rehearsed"), i)); i++)
         admin_note(report, json_sprintf("Not rehearsed: %s.", json_string_value(text)));
     if (json_get_int(report, "unchecked"))
-        admin_note(
-            report,
-            json_sprintf("Messages that could not be read back: %lld. The probe's mailbox keeps only its last 100.",
-                         json_get_int(report, "unchecked")));
+        admin_note(report, json_sprintf("Messages that were not read back, because the drill stopped or the probe's "
+                                        "mailbox keeps only 100: %lld.",
+                                        json_get_int(report, "unchecked")));
     admin_ok(c, report);
 }
 
@@ -239,7 +238,7 @@ ADMIN_OPERATION(cluster_drill_cancel, 59, drill_cancel,
     .name = "cluster drill cancel",
     .zones = ZONE_NEED_ONE,
     .summary = "Cancel a failover drill",
-    .about = "A node that is away, or about to go, returns after its 10 s. No further step begins.",
+    .about = "A node that is away returns after its 10 s. No further step begins.",
     .examples = "mailctl cluster drill cancel\n",
     DRILL_TABLE,
     .route = {"POST", "/cluster/drill/cancel", DRILL_REPORT},

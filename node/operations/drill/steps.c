@@ -202,6 +202,7 @@ static int protocols_use(struct drill *d, json_t *run, json_t *step, const json_
         return ERR_UNAVAILABLE;
     json_t *used = json_array(), *omitted = json_array();
     int rc = drill_client_use(c, json_get_bool(step, "moved"), used, omitted, e);
+    rc = rc ? rc : drill_client_read_back(c, e);
     drill_client_free(&c, step);
     json_object_set_new(step, "protocols", used);
     for (size_t i = 0; i < json_array_size(omitted); i++)
@@ -249,8 +250,8 @@ static void using_witness(struct drill *d, json_t *run, json_t *step)
     if (rc == 0 && !drill_text_is(step, "balancer", ""))
         rc = ways_judge(d, run, step, balancer, &e);
     if (rc < 0)
-        run_fail(d, run, "the service fails with %s %s: %s", subject_of(run),
-                 balancer ? "at the shared address" : "in turn", e.text);
+        run_fail(d, run, "the service fails %s %s: %s", balancer ? "with the shared address at" : "in the turn of",
+                 subject_of(run), e.text);
     else if (rc == 0 && drill_text_is(step, "kind", "serve"))
         step_pass(d, run);
     else if (rc == 0)
@@ -276,6 +277,25 @@ static void arming_witness(struct drill *d, json_t *run, json_t *step)
     phase_move(d, run, "away");
 }
 
+/* Otherwise the lost node's load balancer has kept serving, and the wait says nothing about its failure. */
+static bool is_address_taken_over(struct drill *d, const json_t *step)
+{
+    bool has_partner, is_taken = false;
+    const int64_t until_ms = clock_steady_ms() + WAYS_TEST_MS;
+    do {
+        json_t *balancers = drill_machine_balancers(&d->machine);
+        const json_t *b, *lost = drill_balancer_find(balancers, json_get_text(step, "balancer"));
+        has_partner = false;
+        for (size_t i = 0; (b = json_array_get(balancers, i)); i++) {
+            bool is_partner = drill_balancers_share_address(b, lost) && !drill_step_has(step, json_get_text(b, "name"));
+            has_partner |= is_partner;
+            is_taken |= is_partner && json_get_bool(b, "holds");
+        }
+        json_decref(balancers);
+    } while (has_partner && !is_taken && clock_steady_ms() < until_ms);
+    return is_taken || !has_partner;
+}
+
 static void away_witness(struct drill *d, json_t *run, json_t *step)
 {
     struct err_detail e, unread;
@@ -297,6 +317,9 @@ static void away_witness(struct drill *d, json_t *run, json_t *step)
         json_object_set_new(step, "wait_ms", json_integer(wait_ms));
         if (drill_client_read_back(c, &e))
             run_fail(d, run, "after the loss of %s, %s", subject_of(run), e.text);
+        else if (!is_address_taken_over(d, step))
+            run_fail(d, run, "%s kept the shared address: restart merlion-balancer there",
+                     json_get_text(step, "balancer"));
         else
             phase_move(d, run, "returning");
     }
@@ -323,16 +346,28 @@ static void arming_subject(struct drill *d, json_t *run, json_t *step)
         json_object_set_new(json_object_get(step, "boots"), d->config->name, json_integer((json_int_t)d->now.boot));
 }
 
+static bool is_canceled(const struct drill *d)
+{
+    struct store_view *v;
+    if (store_view_open(d->services->store, &v))
+        return true;
+    json_t *run = drill_record_read(v, NULL, NULL);
+    bool is_running = drill_is_running(run);
+    json_decref(run);
+    store_view_close(&v);
+    return !is_running;
+}
+
 /* Returns what went wrong, or NULL. A stop that is late or short would make the wait look better than it is. */
 static const char *stop_run(struct drill *d, const json_t *run, int64_t away_ms)
 {
     json_t *balancers = drill_machine_balancers(&d->machine);
     const bool has_balancer = drill_balancer_find(balancers, d->config->name) != NULL;
     json_decref(balancers);
-    log_event(LOG_INFO, "failover drill stops this node", LOG_I("drill", json_get_int(run, "number")));
     sleep_until(d, away_ms);
-    if (llabs(now_ms(d) - away_ms) > LATE_MS || background_is_stopping(d->job))
+    if (llabs(now_ms(d) - away_ms) > LATE_MS || background_is_stopping(d->job) || is_canceled(d))
         return "it missed the agreed time";
+    log_event(LOG_INFO, "failover drill stops this node", LOG_I("drill", json_get_int(run, "number")));
     if (has_balancer && !drill_machine_crash_balancer(&d->machine))
         return "merlion-balancer.service does not respond; restart it";
     if (now_ms(d) - away_ms > LATE_MS)

@@ -30,11 +30,15 @@ class Watcher(threading.Thread):
         self.join()
 
 
-def drill(lan, asked):
-    """Returns its record, and the outside client's longest outage in seconds."""
+def wait_safe(asked):
     def refusal():
         return [e["title"] for e in asked.ask("cluster drill --preview")["effects"] if e["code"] == "refused"]
     wait_for(lambda: not refusal(), PATIENCE_S, refusal, 0.5)
+
+
+def drill(lan, asked):
+    """Returns its record, and the outside client's longest outage in seconds."""
+    wait_safe(asked)
     with Watcher(lan) as watcher:
         r = asked.run("mailctl cluster drill --yes --json")
         check(r.stdout, r.stderr)
@@ -79,10 +83,26 @@ def passes(t, lan, machines):
           f"the outside client's longest outage is {outage_s:.1f} s")
 
 
+def first_loss(t, lan, machines):
+    """Follows a drill only until it has lost its first node. That is not the first machine, which answers."""
+    asked = machines[0]
+    wait_safe(asked)
+    asked.must("mailctl cluster drill --yes >/dev/null 2>&1 &")
+
+    def measured():
+        run = asked.ask("cluster drill status")
+        return run.get("number") == 2 and (run["longest_wait_ms"] or run["ended_ms"]) and run
+    run = wait_for(measured, 3 * PATIENCE_S, "no wait is measured", 0.5)
+    check(run["state"] == "running" and run["lost"] == 0 and [s["state"] for s in run["steps"][:2]] == ["passed"] * 2, run)
+    t.say(f"after the repair both standbys pass, and the loss of the holder costs {run['longest_wait_ms']} ms")
+
+
 def run(t):
     with Lan(t) as lan:
         machines = lan.three_nodes()
         firewall(t, lan, machines)
-        if not t.quick:
+        if t.quick:
+            first_loss(t, lan, machines)
+        else:
             stopped_keepalived(t, lan, machines)
-        passes(t, lan, machines)
+            passes(t, lan, machines)

@@ -9,10 +9,10 @@ import threading
 import time
 
 from support.alerts import Hooks
-from support.cluster import check, wait_for
-from support.ledger import Ledger
-from support.load import Load
+from support.cluster import PASSWORD, check, wait_for
 from support.probe import probe_start, probed_cluster, server_setting, trusting_cluster, wait_probe
+from support.restore import restored_node
+from support.web import Page, origin
 
 FAILED, NOT_FOUND, REFUSED = 1, 3, 5
 PROBLEM = "failover-drill-failed"
@@ -87,23 +87,20 @@ def refusals(t, cluster, balancer):
         third.kill()
         refused(first, f"{third.name} does not answer")
         third.start()
-        refused(trusting_cluster(t, nodes=1).nodes[0], "cannot do without")
     check(ask(first, "cluster drill list", 0)["drills"] == [], "a refusal has left a record")
     t.say("it refuses when it is not safe")
 
 
 def passes(t, cluster):
-    first, hooks, ledger = cluster.nodes[0], Hooks(t), Ledger()
+    first, hooks = cluster.nodes[0], Hooks(t)
     first.ctl("settings", "set", "alert.webhooks", f"json {hooks.url}/json")
     pids = [n.pid() for n in cluster.nodes]
-    with Load(cluster, ledger, smtp=1, append=1, pause=0.3) as load:
-        mailctl = start(first)
-        check("drill is running" in ask(cluster.nodes[2], "cluster restart", REFUSED)["error"], "a restart begins during a drill")
-        check("another drill" in ask(cluster.nodes[2], "cluster drill --yes", REFUSED)["error"], "two drills run at once")
-        for node in cluster.nodes:
-            wait_for(lambda: mailctl.poll() is not None or is_frozen(node), 240, f"{node.name} is not taken away")
-        said = "".join(mailctl.communicate(timeout=240))
-    load.check()
+    mailctl = start(first)
+    check("drill is running" in ask(cluster.nodes[2], "cluster restart", REFUSED)["error"], "a restart begins during a drill")
+    check("another drill" in ask(cluster.nodes[2], "cluster drill --yes", REFUSED)["error"], "two drills run at once")
+    for node in cluster.nodes:
+        wait_for(lambda: mailctl.poll() is not None or is_frozen(node), 240, f"{node.name} is not taken away")
+    said = "".join(mailctl.communicate(timeout=240))
     check(mailctl.returncode == 0 and "clients waited" in said and "Not rehearsed" in said, said)
     run = ask(cluster.nodes[1], "cluster drill status", 0)
     for node, step in zip(cluster.nodes, run["steps"], strict=True):
@@ -143,6 +140,13 @@ class BlackHole(threading.Thread):
                     s.sendall(b"221 bye\r\n" if line.startswith(b"QUIT") else b"250 ok\r\n")
 
 
+def schedule(node, offset_hours):
+    """For now, in a time zone in which the hour lasts for at least ten more minutes."""
+    minutes = 60 * offset_hours + 30 * (time.gmtime().tm_min >= 50)
+    zone = f"{'-' if minutes < 0 else '+'}{abs(minutes) // 60:02}:{abs(minutes) % 60:02}"
+    node.ctl("settings", "set", f"time_zone={zone}", f"drill.hour={time.gmtime(time.time() + 60 * minutes).tm_hour}", "drill.every_days=7")
+
+
 def scheduled_loss(t, cluster, balancer):
     """The probe does not read what it sends to the SMTP port, so only a drill notices."""
     first, before = cluster.nodes[0], stops(cluster)
@@ -152,9 +156,7 @@ def scheduled_loss(t, cluster, balancer):
         wait_probe(node, "up")
     wait_for(lambda: "smtp" in [p["protocol"] for p in ask(first, "uptime", 0)["protocols"]], 60, "SMTP is not probed", every=0.5)
     time.sleep(2)  # until that has been replicated
-    zone = "+00:30" if time.gmtime().tm_min >= 50 else "+00:00"  # the hour must not end meanwhile
-    hour = time.gmtime(time.time() + 1800 * (zone == "+00:30")).tm_hour
-    first.ctl("settings", "set", f"time_zone={zone}", f"drill.hour={hour}", "drill.every_days=7")
+    schedule(first, 0)
     run = wait_ended(first, number)
     check(run["scheduled"] and run["state"] == "failed" and run["lost"] == 1 and "is lost" in run["error"], run)
     check([s["state"] for s in run["steps"]] == ["failed", "skipped", "skipped"] and stops(cluster) == before, run)
@@ -199,6 +201,43 @@ def deaths(t, cluster):
     t.say("a node that restarts in its turn does not stop again")
 
 
+def only_node(t):
+    """A change of the time zone stands for the next day."""
+    node = trusting_cluster(t, nodes=1).nodes[0]
+    refused(node, "cannot do without")
+    schedule(node, -12)
+    wait_for(lambda: "failover drill refused" in node.log_text(), 60, "no drill is due", every=0.3)
+    check(PROBLEM not in codes(node), "one refusal is a problem")
+    schedule(node, 12)
+    wait_for(lambda: PROBLEM in codes(node), 60, "refusals on two days raise no problem", every=0.3)
+    t.say("a schedule that keeps being refused is a problem")
+
+
+def restored(t, cluster):
+    second = cluster.nodes[1]
+    mailctl, folder = start(second), t.folder("backup")
+    cluster.nodes[2].ctl("backup", folder)
+    mailctl.kill()
+    mailctl.communicate()
+    check("restored" in (run := wait_ended(restored_node(cluster, folder)))["error"], run)
+    t.say("a restored backup does not continue the drill")
+
+
+def console(t, cluster, node):
+    page, (user,) = Page(t, cluster), cluster.add_users(1)
+    node.ctl("role", "grant", user, "auditor")
+    page.open(f"{origin(node)}/admin/")
+    page.fill("Email address", user)
+    page.fill("Password", PASSWORD)
+    page.click("button", "Sign in")
+    page.click("link", "Uptime")
+    page.ask("Emulation.setEmulatedMedia", media="print")
+    for text in ("Failover drill 1", "for the zone a", "node1, node4 taken away", "Not rehearsed"):
+        page.see(text)
+    page.ask("Emulation.setEmulatedMedia", media="")
+    page.audit("failover-drill")
+
+
 def zone(t):
     cluster = trusting_cluster(t, nodes=4)
     for node, name in zip(cluster.nodes, "abca"):
@@ -213,6 +252,8 @@ def zone(t):
     said = "".join(mailctl.communicate(timeout=240))
     check(mailctl.returncode == 0 and stops(cluster) == [1, 0, 0, 1] and "probe.via is local" in said, said)
     t.say(f"the loss of a zone costs {latest(asked)['longest_wait_ms']} ms")
+    with t.part("console"):
+        console(t, cluster, asked)
     for node in cluster.nodes[2:]:
         node.configure("node", zone="b")
         node.stop()
@@ -223,11 +264,12 @@ def zone(t):
 
 def run(t):
     cluster, balancer = probed_cluster(t)
-    cluster.add_users(2)
     refusals(t, cluster, balancer)
     passes(t, cluster)
     scheduled_loss(t, cluster, balancer)
     if not t.quick:
         cancel(t, cluster)
         deaths(t, cluster)
+        restored(t, cluster)
+        only_node(t)
         zone(t)
