@@ -106,7 +106,9 @@ static int balancers_check(const struct drill_scene *s, const json_t *step, stru
                            "the load balancer of %s does not report its state: run systemctl restart merlion-balancer "
                            "there",
                            name);
-        if (drill_text_is(b, "state", WAY_FAILS) && !(drill_text_is(step, "state", "pending") && awaits_retest(b)))
+        if (drill_text_is(b, "state", WAY_FAILS) && drill_text_is(step, "state", "pending") && awaits_retest(b))
+            continue;
+        if (drill_text_is(b, "state", WAY_FAILS))
             return err_set(e, ERR_CONFLICT, "the load balancer %s fails: %s", name, json_get_text(b, "cause"));
         if (json_array_size(json_object_get(b, "unused")))
             return err_set(e, ERR_CONFLICT, "the load balancer %s does not use every node: %s", name,

@@ -181,9 +181,19 @@ static void moving_witness(struct drill *d, json_t *run, json_t *step)
 {
     json_t *balancers = drill_machine_balancers(&d->machine);
     const json_t *b, *own = drill_balancer_find(balancers, json_get_text(step, "balancer"));
+    const json_t *obstacle = NULL; /* the holder goes last, so a standby that stays is the cause */
     bool is_held_elsewhere = false;
-    for (size_t i = 0; (b = json_array_get(balancers, i)); i++)
-        is_held_elsewhere |= b != own && json_get_bool(b, "holds") && drill_balancers_share_address(b, own);
+    for (size_t i = 0; (b = json_array_get(balancers, i)); i++) {
+        if (b == own || !drill_balancers_share_address(b, own))
+            continue;
+        is_held_elsewhere |= json_get_bool(b, "holds");
+        if (drill_text_is(b, "keepalived", "backup") || (!obstacle && json_get_bool(b, "holds")))
+            obstacle = b;
+    }
+    json_object_set_new(step, "detail",
+                        obstacle
+                            ? json_sprintf("the keepalived of %s has not made way", json_get_text(obstacle, "name"))
+                            : json_string(""));
     if (is_held_elsewhere)
         d->phase.since_ms = clock_steady_ms();
     else if (json_get_bool(own, "holds"))

@@ -65,7 +65,8 @@ def firewall(t, lan, machines):
 
 
 def stopped_keepalived(t, lan, machines):
-    broken = next(m for m in machines if not m.holds())
+    wait_safe(machines[0])
+    broken = [m for m in machines if not m.holds()][-1]
     child = broken.must("pgrep -n -x keepalived").strip()
     broken.must(f"kill -STOP {child}")
     finds(t, lan, machines[0], broken, "a keepalived that never takes over", "shared address")

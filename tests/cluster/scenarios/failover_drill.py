@@ -51,6 +51,14 @@ def latest(node):
     return json.loads(node.ctl("cluster", "drill", "status", "--json", ok=False).stdout or "{}")
 
 
+def first_turn(asked):
+    """Waits until the first step's node is away. Returns it, its witness, and the third node."""
+    step, cluster = latest(asked)["steps"][0], asked.cluster
+    away, witness = cluster.node(step["nodes"][0]), cluster.node(step["witness"])
+    wait_for(lambda: is_frozen(away), 120, "no node is taken away")
+    return away, witness, next(n for n in cluster.nodes if n not in (away, witness))
+
+
 def wait_ended(node, number=0):
     return wait_for(lambda: (run := latest(node)).get("ended_ms") and run["number"] >= number and run, 240, lambda: latest(node), every=0.3)
 
@@ -98,12 +106,13 @@ def passes(t, cluster):
     mailctl = start(first)
     check("drill is running" in ask(cluster.nodes[2], "cluster restart", REFUSED)["error"], "a restart begins during a drill")
     check("another drill" in ask(cluster.nodes[2], "cluster drill --yes", REFUSED)["error"], "two drills run at once")
-    for node in cluster.nodes:
+    order = [cluster.node(step["nodes"][0]) for step in latest(cluster.nodes[2])["steps"]]
+    for node in order:
         wait_for(lambda: mailctl.poll() is not None or is_frozen(node), 240, f"{node.name} is not taken away")
     said = "".join(mailctl.communicate(timeout=240))
     check(mailctl.returncode == 0 and "clients waited" in said and "Not rehearsed" in said, said)
     run = ask(cluster.nodes[1], "cluster drill status", 0)
-    for node, step in zip(cluster.nodes, run["steps"], strict=True):
+    for node, step in zip(order, run["steps"], strict=True):
         check(step["nodes"] == [node.name] == [step["leader"]] and step["witness"] != node.name, step)
         check(step["wait_ms"] >= 400 and step["sent"] >= 2 and {"submission", "imap", "pop3", "https"} <= set(step["protocols"]), step)
     check(run["lost"] == 0 and stops(cluster) == [1, 1, 1] and pids == [n.pid() for n in cluster.nodes], run)
@@ -170,34 +179,31 @@ def scheduled_loss(t, cluster, balancer):
 
 
 def cancel(t, cluster):
-    first, second, _ = cluster.nodes
-    before, mailctl = stops(cluster), start(second)
-    wait_for(lambda: is_frozen(first), 120, "no node is taken away")
-    check(ask(second, "cluster drill cancel", 0)["state"] == "canceled" and mailctl.wait(120) == FAILED, "the drill continues")
+    before, mailctl = sum(stops(cluster)), start(cluster.nodes[0])
+    away, _, third = first_turn(cluster.nodes[0])
+    check(ask(third, "cluster drill cancel", 0)["state"] == "canceled" and mailctl.wait(120) == FAILED, "the drill continues")
     mailctl.communicate()
-    wait_safe(second)
-    check(stops(cluster) == [before[0] + 1, *before[1:]] and latest(first)["state"] == "canceled", "a step follows the cancel")
+    wait_safe(third)
+    check(sum(stops(cluster)) == before + 1 and latest(away)["state"] == "canceled", "a step follows the cancel")
     t.say("after a cancel, the node returns")
 
 
 def deaths(t, cluster):
-    """node2 is the first witness, and runs mailctl."""
-    first, second, third = cluster.nodes
-    mailctl = start(second)
-    wait_for(lambda: is_frozen(first), 120, "no node is taken away")
-    second.kill()
+    mailctl = start(cluster.nodes[0])
+    away, witness, third = first_turn(cluster.nodes[0])
+    witness.kill()
     mailctl.kill()
     mailctl.communicate()
     run = wait_ended(third)
-    check(run["state"] == "failed" and not is_frozen(first), run)
-    t.say(f"without the witness and the quorum, the node returns by itself: {run['error']}")
-    second.start()
-    before, mailctl = stops(cluster), start(second)
-    wait_for(lambda: is_frozen(first), 120, "no node is taken away")
-    first.kill()
-    first.start()
+    check(run["state"] == "failed" and not is_frozen(away), run)
+    t.say(f"without mailctl, the witness and the quorum, the node returns by itself: {run['error']}")
+    witness.start()
+    before, mailctl = sum(stops(cluster)), start(cluster.nodes[0])
+    away, _, _ = first_turn(cluster.nodes[0])
+    away.kill()
+    away.start()
     said = "".join(mailctl.communicate(timeout=240))
-    check(mailctl.returncode == FAILED and "has restarted" in said and stops(cluster)[0] <= before[0] + 1, said)
+    check(mailctl.returncode == FAILED and "has restarted" in said and sum(stops(cluster)) <= before + 1, said)
     t.say("a node that restarts in its turn does not stop again")
 
 
@@ -232,7 +238,7 @@ def console(t, cluster, node):
     page.click("button", "Sign in")
     page.click("link", "Uptime")
     page.ask("Emulation.setEmulatedMedia", media="print")
-    for text in ("Failover drill 1", "for the zone a", "node1, node4 taken away", "Not rehearsed"):
+    for text in ("Failover drill 1", "for the zone a", "taken away", "Not rehearsed"):
         page.see(text)
     page.ask("Emulation.setEmulatedMedia", media="")
     page.audit("failover-drill")
