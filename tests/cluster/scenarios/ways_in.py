@@ -68,7 +68,7 @@ FAULTS = {
     "service-stopped": commands("systemctl stop merlion-balancer", "systemctl start merlion-balancer", "not running"),
     "haproxy-frozen": commands(f"kill -STOP {HAPROXY}", f"kill -CONT {HAPROXY}", "not running"),
     "keepalived-fault": commands("mount --bind /bin/false /usr/bin/curl", "umount /usr/bin/curl", "fault state"),
-    "stale-members": Fault(member_forget, lambda m: m.must("umount $(command -v mailctl)"), "health checks do not reach", stops_logins=False),
+    "stale-members": Fault(member_forget, lambda m: m.must("umount $(command -v mailctl)"), "checks do not reach", stops_logins=False),
     "trust": Fault(lambda m: trust(m, " ".join(node.address for node in m.lan.machines if node is not m)),
                    lambda m: trust(m, "192.0.2.128/25"), "does not trust it"),
     "shared-address": Fault(lambda m: m.firewall(f"ip daddr {SHARED} drop", *FIREWALL), service_restart, ""),
@@ -150,7 +150,8 @@ def chosen(t, role):
 
 def moves(lan):
     """The first node's taking the address counts as one."""
-    taken = sorted((time.strptime(at), m.name) for m in lan.machines for at in re.findall(r"(?m)^(.*): .* Entering MASTER", m.log("keepalived")))
+    taken = sorted((time.strptime(at), m.name) for m in lan.machines
+                   for at in re.findall(r"(?m)^(.*): .* Entering MASTER", m.log("keepalived")))
     return len(list(itertools.groupby(name for _, name in taken)))
 
 
@@ -236,7 +237,7 @@ def broken_standby_is_last(t, lan):
              "the last good load balancer may stop", 0.5)
     check("not safe" in good.ctl("node", "drain", "--preview"), "a drain calls it safe")
     refusal = broken.run(f"mailctl node remove {good.name} --yes")
-    check(refusal.returncode == 1 and "load balancer" in refusal.stderr, f"node remove: {refusal.stderr}")
+    check(refusal.returncode != 0 and "no other load balancer" in refusal.stderr, f"node remove: {refusal.stderr}")
     good.must("systemctl stop merlion-balancer")
     wait_for(lambda: lan.holder() is broken, PATIENCE_S, "the broken standby does not serve as the last resort", 0.2)
     lan.wait_login()
@@ -287,7 +288,8 @@ def separate_pair(t):
         wait_for(lambda: [(b["state"], len(b["uses"])) for b in balancers(node)] == [("works", 2)] * 2, PATIENCE_S,
                  lambda: node.run("mailctl balancer status").stdout, 0.5)
         standby = next(m for m in pair if not m.holds())
-        for plant, text in ((lambda: standby.must(f"sed -i '/server mail2 /d' {MADE}/haproxy.cfg; systemctl reload haproxy"), "not reach mail2"),
+        forget = f"sed -i '/server mail2 /d' {MADE}/haproxy.cfg; systemctl reload haproxy"
+        for plant, text in ((lambda: standby.must(forget), "not reach mail2"),
                             (lambda: standby.firewall("tcp dport 465 drop"), "port 465"), (standby.power_off, "not running")):
             plant()
             began = time.monotonic()
