@@ -8,6 +8,7 @@ import { healthView } from "../lib/health.js";
 import { checklistView } from "./checklist.js";
 
 const NOTICES_MS = 10000;
+const BALANCER_NOTICES = ["way-in-fails", "balancer-omits-node", "balancer-lines-rejected"];
 
 /**
  * @param {string} name
@@ -61,6 +62,11 @@ function nodeActions({ name, state, leads, role }) {
   ];
 }
 
+/** @type {(code: string) => import("../lib/dom.js").Content} */
+function noticeLink(code) {
+  return BALANCER_NOTICES.includes(code) && can("balancer status") && h("p", {}, h("a", { href: "#/balancers" }, "Show the load balancers"));
+}
+
 /** @type {import("../lib/shell.js").Screen} */
 export const healthScreen = {
   id: "health",
@@ -68,7 +74,7 @@ export const healthScreen = {
   needs: "cluster health",
   render(_, signal) {
     const checklist = checklistView();
-    const view = healthView(nodeActions, checklist.element);
+    const view = healthView(nodeActions, checklist.element, noticeLink);
     let askedAt = -Infinity;
     const show = (/** @type {Api.Health} */ health) => {
       view.show(health);

@@ -6,6 +6,7 @@ import { alertsScreen } from "./alerts.js";
 import { aliasesScreen } from "./aliases.js";
 import { auditScreen } from "./audit.js";
 import { backupsScreen } from "./backups.js";
+import { balancersScreen } from "./balancers.js";
 import { deletedScreen } from "./deleted.js";
 import { directoryScreen } from "./directory.js";
 import { domainsScreen } from "./domains.js";
@@ -27,7 +28,7 @@ start({
   needsRole: true,
   link: { label: "My account", href: "/account/" },
   groups: [
-    { screens: [healthScreen, alertsScreen, uptimeScreen] },
+    { screens: [healthScreen, balancersScreen, alertsScreen, uptimeScreen] },
     { title: "Accounts", screens: [usersScreen, aliasesScreen, roomsScreen, domainsScreen, importScreen, migrationScreen, directoryScreen] },
     { title: "Mail", screens: [queueScreen, traceScreen, junkScreen, sendersScreen, deletedScreen, purgeScreen] },
     { title: "System", screens: [backupsScreen, accessScreen, settingsScreen, auditScreen] },

@@ -81,7 +81,7 @@ function problemNotice({ grave, title, advice, command: look, fix, runbook, anyw
  * @param {(data: T) => Content} draw
  * @returns {{element: HTMLElement, show: (data: T) => void}}
  */
-function area(element, draw) {
+export function area(element, draw) {
   let shown = "";
   return {
     element,
@@ -198,18 +198,19 @@ function trafficCharts() {
  * `showNotices` takes those of `status`, which may name users.
  * @param {NodeActions} [nodeActions] the buttons of a node
  * @param {Content} [afterProblems]
+ * @param {(code: string) => Content} [noticeLink] follows the text of a notice
  * @returns {{element: HTMLElement, show: (health: Api.Health) => void, showNotices: (list: Api.Row<"status", "notices">[]) => void,
  *   interrupt: (why: (isStale: boolean) => Content) => void}}
  */
-export function healthView(nodeActions = () => null, afterProblems = null) {
+export function healthView(nodeActions = () => null, afterProblems = null, noticeLink = () => null) {
   const source = h("span", {}, "The state of all nodes, updated live.");
   const interruption = stack(spinner());
   const verdict = area(h("div", { role: "status", class: "stack" }), verdictCard);
   const problems = area(stack(), (/** @type {Api.Row<"cluster health", "problems">[]} */ list) => list.map(problemNotice));
   const quarantine = area(stack(), (/** @type {number} */ n) => n > 0 &&
     notice("neutral", `${count(n, "message is", "messages are")} in the quarantine of the outbound queue, to be released or canceled.`));
-  const notices = area(stack(), (/** @type {string[]} */ texts) => texts.length > 0 &&
-    [h("h2", {}, "Notices"), texts.map(text => notice("neutral", sentence(text)))]);
+  const notices = area(stack(), (/** @type {Api.Row<"status", "notices">[]} */ list) => list.length > 0 &&
+    [h("h2", {}, "Notices"), list.map(({ code, text }) => notice("neutral", sentence(text), noticeLink(code)))]);
   const nodes = nodeList(nodeActions);
   const traffic = trafficCharts();
   const details = stack(problems.element, afterProblems, quarantine.element, notices.element, h("h2", {}, "Mail"), traffic.element, h("h2", {}, "Nodes"), nodes.element);
@@ -232,7 +233,7 @@ export function healthView(nodeActions = () => null, afterProblems = null) {
       traffic.show(health);
     },
     showNotices(list) {
-      notices.show(list.filter(item => item.code !== "mail-quarantined").map(item => item.text)); // the quarantine has its own line
+      notices.show(list.filter(item => item.code !== "mail-quarantined")); // the quarantine has its own line
     },
     interrupt(why) {
       fill(interruption, why(!body.hidden));

@@ -582,6 +582,8 @@ def auditor(c):
                   ("Directory", STAFF), ("Roles and tokens",), ("Settings",)]:
         c.go(*links)
         check(c.offered("button") == set() and not c.controls("alert"), f"{links}: {c.offered('button')}: {c.text()}")
+    c.go("Load balancers")
+    c.see("The nodes expect no load balancer")
 
 
 def without_role(c):

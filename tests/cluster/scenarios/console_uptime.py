@@ -1,11 +1,15 @@
-"""A made-up month in the availability report: periods and time zones in mailctl, CSV, and the console's page on screen and in print."""
+"""A made-up month in the availability report: periods and time zones in mailctl, CSV, and the console's page on screen and in print.
+
+Its node and browser also serve to test the page of load balancers."""
 import base64
 import csv
 import datetime
 import os
 import pathlib
 
+from support import console_balancers
 from support.cluster import PASSWORD, check, wait_for
+from support.haproxy import offered_settings
 from support.uptime import DOWN, UNMEASURED, report, restart_with_history
 from support.web import Page, origin
 
@@ -68,7 +72,7 @@ def printed(page):
 
 
 def run(t):
-    cluster = t.cluster(nodes=1)
+    cluster = t.cluster(nodes=1, settings=offered_settings())
     node, (user,) = cluster.nodes[0], cluster.add_users(1)
     node.ctl("role", "grant", user, "auditor")
     for name, value in (("time_zone", "Asia/Singapore"), ("uptime.target", "99.95"), ("clients.server", "mail.example.sg")):
@@ -101,3 +105,4 @@ def run(t):
     for text in (MARKUP, "Target missed", "9 min 17 s over"):
         page.see(text)
     check(page.run("document.querySelectorAll('main img').length") == 0, "text was parsed as markup")
+    console_balancers.run(page, node)
