@@ -142,7 +142,10 @@ static void verdict_set(json_t *way, const char *state, json_t *cause, json_t *f
 /* False: its programs have no known fault. */
 static bool programs_judge(const struct subject *s, json_t *way)
 {
-    if (is_stopped(s))
+    const bool has_stopped = is_stopped(s);
+    if (has_stopped && json_get_bool(s->entry, "silent"))
+        verdict_set(way, WAY_FAILS, json_string("its machine is down or cut off"), json_string("See: mailctl status"));
+    else if (has_stopped)
         verdict_set(way, WAY_FAILS, json_string("it checks no node's health, so it is probably not running"),
                     s->is_separate
                         ? json_string("Start it. If it is retired, list the others in the setting balancer.addresses")
@@ -267,9 +270,9 @@ static void nodes_list(const struct subject *s, json_t *row)
 {
     for (size_t i = 0; i < json_array_size(s->reports); i++) {
         const json_t *node = json_array_get(s->reports, i);
-        const bool is_checked = checker_find(s, node) || !json_get_bool(node, "settled");
+        const bool is_checked = checker_find(s, node) != NULL;
         const bool is_used = is_checked && !is_shut_out(s, node);
-        if (!is_ready_somewhere(node))
+        if (!is_ready_somewhere(node) || (!is_checked && !json_get_bool(node, "settled")))
             continue;
         json_array_append(json_object_get(row, is_used ? "uses" : "unused"), json_object_get(node, "name"));
         if (!is_used && !json_is(row, "state", WAY_FAILS))
