@@ -64,12 +64,13 @@ def firewall(t, lan, machines):
     broken.firewall()
 
 
-def stopped_keepalived(t, lan, machines):
+def stopped_keepalived(t, lan, machines, which):
+    """which: 0 for the standby that is to get the address first, 1 for the other."""
     wait_safe(machines[0])
-    broken = [m for m in machines if not m.holds()][-1]
+    broken = [m for m in machines if not m.holds()][which]
     child = broken.must("pgrep -n -x keepalived").strip()
     broken.must(f"kill -STOP {child}")
-    finds(t, lan, machines[0], broken, "a keepalived that never takes over", "shared address")
+    finds(t, lan, machines[0], broken, f"a keepalived that never {('takes over', 'makes way')[which]}", "shared address")
     broken.must(f"kill -CONT {child}")
 
 
@@ -105,5 +106,6 @@ def run(t):
         if t.quick:
             first_loss(t, lan, machines)
         else:
-            stopped_keepalived(t, lan, machines)
+            for which in (0, 1):
+                stopped_keepalived(t, lan, machines, which)
             passes(t, lan, machines)

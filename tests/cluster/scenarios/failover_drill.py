@@ -3,13 +3,14 @@ the death of nodes, the loss of a zone, and the schedule."""
 import contextlib
 import json
 import os
+import shutil
 import socket
 import subprocess
 import threading
 import time
 
 from support.alerts import Hooks
-from support.cluster import PASSWORD, check, wait_for
+from support.cluster import PASSWORD, TOP, check, wait_for
 from support.probe import probe_start, probed_cluster, server_setting, trusting_cluster, wait_probe
 from support.restore import restored_node
 from support.web import Page, origin
@@ -205,6 +206,20 @@ def deaths(t, cluster):
     said = "".join(mailctl.communicate(timeout=240))
     check(mailctl.returncode == FAILED and "has restarted" in said and sum(stops(cluster)) <= before + 1, said)
     t.say("a node that restarts in its turn does not stop again")
+    mailctl = start(cluster.nodes[0])
+    first_turn(cluster.nodes[0])[0].resume()
+    said = "".join(mailctl.communicate(timeout=240))
+    check(mailctl.returncode == FAILED and "did not stay stopped" in said, said)
+    t.say("a node that was not really away fails the drill")
+
+
+def before_finalize(t):
+    folder = t.folder("0.7.0")
+    shutil.unpack_archive(os.path.join(TOP, "tests", "cluster", "releases", "0.7.0.tar.xz"), folder)
+    node = t.woken(folder).nodes[0]
+    wait_for(node.ready, 60, "the node does not serve")
+    r = node.ctl("cluster", "drill", "--yes", ok=False)
+    check(r.returncode and "upgrade finalize" in r.stderr and "upgrade finalize" in refusal(node), r)
 
 
 def only_node(t):
@@ -277,5 +292,6 @@ def run(t):
         cancel(t, cluster)
         deaths(t, cluster)
         restored(t, cluster)
+        before_finalize(t)
         only_node(t)
         zone(t)
