@@ -191,7 +191,7 @@ static int work(struct background_job *job)
 static int balancer_work(struct background_job *job)
 {
     struct drill *d = job->state;
-    drill_machine_tick(&d->machine, d->services->ways, d->tls);
+    drill_machine_tick(&d->machine, d->config->name, d->services->ways, d->tls);
     return 0;
 }
 

@@ -28,12 +28,14 @@ static void generated_find(void *only_generated, const struct tls_shown *s)
     *(bool *)only_generated &= s->generated;
 }
 
-void drill_machine_tick(struct drill_machine *m, struct ways *ways, struct tls *tls)
+void drill_machine_tick(struct drill_machine *m, const char *self, struct ways *ways, struct tls *tls)
 {
     pthread_mutex_lock(&m->lock);
     if (m->has_request) {
         if (m->gives)
             ways_address_give(ways, m->give_to[0] ? m->give_to : NULL, GIVE_MS);
+        if (m->gives && strcmp(m->give_to, self) == 0)
+            ways_address_leave(ways, 0); /* the last drill may have ended a moment ago */
         if (m->leaves)
             ways_address_leave(ways, LEAVE_MS);
         if (m->crashes)

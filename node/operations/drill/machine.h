@@ -23,7 +23,7 @@ struct drill_machine {
 void drill_machine_init(struct drill_machine *m);
 void drill_machine_close(struct drill_machine *m);
 /* Serves the requests. A few times a second, on the main thread. */
-void drill_machine_tick(struct drill_machine *m, struct ways *ways, struct tls *tls);
+void drill_machine_tick(struct drill_machine *m, const char *self, struct ways *ways, struct tls *tls);
 
 /* ways_view, as a new reference. NULL: the main thread does not answer. Blocks for a tick. */
 json_t *drill_machine_balancers(struct drill_machine *m);

@@ -118,6 +118,7 @@ def passes(t, cluster):
         check(step["wait_ms"] >= 400 and step["sent"] >= 2 and {"submission", "imap", "pop3", "https"} <= set(step["protocols"]), step)
     check(run["lost"] == 0 and stops(cluster) == [1, 1, 1] and pids == [n.pid() for n in cluster.nodes], run)
     check([d["state"] for d in ask(first, "uptime --since 1h", 0)["failover_drills"]] == ["passed"], "uptime lacks the drill")
+    check("set back" not in first.ctl("uptime", "--since", "1h").stdout, "a pause counts as a clock that was set back")
     check("Failover drills:" in first.ctl("uptime", "--since", "1h").stdout, "the text of uptime lacks the drill")
     check("Suggested" not in first.ctl("checklist", "--domains", "0", ok=False).stdout, "the checklist still suggests a drill")
     check(not hooks.news() and not ask(first, "crash list", 0)["crashes"], f"the drill has raised an alarm: {hooks.news()}")
