@@ -19,7 +19,7 @@ CORE = ["sim", *(f"cluster-{name}" for name in ("clients", "read-your-writes", "
 # --all leaves these to --long, to fit its time. They also run by name, and most of them when their paths change.
 LEFT_TO_LONG = ["*-mutants", "jepsen-like", "unit-asan-slow", "cluster-object-storage", "cluster-lists",
                 "cluster-queue-large", "cluster-roundcube*", "cluster-sogo", "cluster-thunderbird*", "cluster-imapflow", "cluster-imapsync",
-                "cluster-directory-ad",
+                "cluster-directory-ad", "cluster-balancer-setups",
                 *(f"asan-{name}" for name in ("alert-channels", "dav-scheduling", "jmap-core", "kill-leader")),
                 *(f"cluster-webmail-{name}" for name in ("contacts", "firefox", "format", "large", "organize", "settings", "webkit"))]
 # The unit tests that take longest with the sanitizers. The step `unit` runs them too.
@@ -33,7 +33,7 @@ TSAN_SCENARIOS = ["clients", "kill-leader", "queue-exchange", "http-api", "api-s
                   "jmap-model"]
 # These keep the CPUs busy, or compare latencies, so no two of them run together. Other scenarios take one slot.
 HEAVY_SCENARIOS = ["neighbours", "fair", "unfinished", "attachments", "reconnect", "queue-large", "lists", "attack", "object-storage",
-                   "one-bad-node"]
+                   "one-bad-node", "ways-in", "balancer-setups"]
 # At full size these do too, or they write too much for the memory file system. They run alone, on the disk.
 LARGE_SCENARIOS = [*HEAVY_SCENARIOS, "backup", "catch-up", "outage", "queue-chaos", "transfer", "webmail-large"]
 JEPSEN_SHORT = {

@@ -106,8 +106,10 @@ static void balancer_status(struct admin_call *c)
                                                       "takes_mail", listener_duties(&l->listener) == DUTIES_WRITE));
     s.nodes = json_array();
     store_member_each(v, member_add, &s);
-    admin_ok(c, json_pack("{s:o, s:o, s:o}", "services", services, "nodes", s.nodes, "balancers",
-                          json_deep_copy(ways_view(c->host->services->ways))));
+    json_t *data = json_pack("{s:o, s:o}", "services", services, "nodes", s.nodes);
+    if (strcmp(c->request.verb->name, "balancer status") == 0) /* merlion-balancer.service keeps asking for the rest */
+        json_object_set_new(data, "balancers", json_deep_copy(ways_view(c->host->services->ways)));
+    admin_ok(c, data);
 }
 
 void balancer_note(const struct admin_call *c, json_t *data)

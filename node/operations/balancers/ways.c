@@ -20,7 +20,7 @@
 enum {
     STORE_FORMAT_BALANCERS = 7,
     LISTED_MAX = 32,
-    UPDATE_MS = 1000,
+    UPDATE_MS = 950,  /* every fifth tick, in step with the results of the knocks */
     SETTLE_MS = 3000, /* until HAProxy has checked a node that has started; others take up to SETTLE_SLOW_MS */
     SETTLE_SLOW_MS = 35000,
     CONFIRM_MS = 2500,       /* longer than the witnesses of a fault that all share can differ */
@@ -322,7 +322,7 @@ void ways_tick(struct ways *w, const struct replication_now *now, const struct w
     if (has_news || ms >= w->update_ms || ms < w->give_until_ms || is_urgent ||
         memcmp(node, &w->node, sizeof *node) != 0) {
         w->node = *node;
-        w->update_ms = clock_beat_ms(ms, UPDATE_MS);
+        w->update_ms = ms + UPDATE_MS;
         update(w, now);
     }
     if (w->crash_until_ms && ms >= w->crash_until_ms) {

@@ -126,7 +126,7 @@ static void only_a_tested_standby_is_better(void **state)
 {
     static const char *const changes[] = {"{'listening': false}", "{'balancer': {'keepalived': 'unknown'}}",
                                           "{'balancer': {'keepalived': 'starting'}}", "{'silent': true}",
-                                          "{'balancer': {'addresses': {'" SHARED "': {'failed': {'993': true}}}}}"};
+                                          ("{'balancer': {'addresses': {'" SHARED "': {'failed': {'993': true}}}}}")};
     (void)state;
     for (size_t i = 0; i < sizeof changes / sizeof changes[0]; i++) {
         on_nodes(1 | 3 << 4);
