@@ -463,6 +463,8 @@ def main(below, folder, much, *debs):
     going_live.follow()
     for title in "Current disk usage", "Bulk provisioning", "Create a shared mailbox":
         operator.follow(recipe(title))
+    if much == "all":
+        shared_address.drill(operator)
     probe(operator.machines["mail1"])
     going_live.undo()
     twice(operator.machines, operator.token)

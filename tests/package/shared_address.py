@@ -115,6 +115,16 @@ def cut_off(operator):
     operator.say("a node that is cut off gives the shared address up")
 
 
+def drill(operator):
+    """Under the sandbox of maild.service, and systemd's watchdog."""
+    first = holder(operator)
+    eventually(lambda: "refused" not in first.feed("mailctl cluster drill --preview", ""), "a drill stays unsafe", 60)
+    record = json.loads("".join(first.output("mailctl cluster drill --yes --json")))
+    waits = [step["wait_ms"] for step in record["steps"] if step["kind"] == "away"]
+    check(record["state"] == "passed" and len(waits) == 3, f"the drill: {record}")
+    operator.say(f"a failover drill passes, with waits of {waits} ms")
+
+
 def faults_are_reported(operator):
     def reports(text):
         return text in " ".join(first.output("mailctl status"))

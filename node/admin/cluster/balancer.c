@@ -146,7 +146,7 @@ ADMIN_OPERATION(balancer_status, 135, balancer_status,
               "{services:[{name, port:int, takes_mail:bool}], nodes:[{name, zone, self:bool, known:bool, shared_address, "
               "holds:bool|null, address, health?:" ENDPOINT ", listeners:{*:" ENDPOINT "}}], balancers:[{name, kind, address, "
               "shared_address, state, holds:bool|null, keepalived, uses:[string], unused:[string], cause, fix, ways:[{address, "
-              "family, port:int, service, state, witness:string|null, age_ms:int|null, cause, fix, only_shared?:bool}]}]}"},
+              "family, port:int, service, state, witness:string|null, age_ms:int|null, cause, fix, only_shared?:bool, only_node?}]}]}"},
     .access = {.roles = AUDITOR})
 
 ADMIN_OPERATION(balancer_config, 136, balancer_status,

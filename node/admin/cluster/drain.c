@@ -121,7 +121,8 @@ ADMIN_OPERATION(node_ok_to_stop, 1605, ok_to_stop,
              "  zones     `acknowledge.zones` is 2, and no second zone would be left\n"
              "  clients   no other node serves clients\n"
              "  bodies    no other node is up to date and has all message bodies\n"
-             "  balancer  no other load balancer can take over from the one on its machine, or clients get to no other node\n\n"
+             "  balancer  no other load balancer can take over from the one on its machine, or clients get to no other node\n"
+             "  drill     a failover drill is running\n\n"
              "Nodes that are down, draining, syncing or out of disk space do not count. The answer reserves nothing, so "
              "stop one node at a time, and ask again before the next. `mailctl cluster restart` does that for a restart.",
     .manual = "guide/failover.md",

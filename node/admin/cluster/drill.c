@@ -15,8 +15,7 @@ static void answer(struct admin_call *c, const json_t *run)
     for (size_t i = 0; (text = json_array_get(json_object_get(report, "not_rehearsed"), i)); i++)
         admin_note(report, json_sprintf("Not rehearsed: %s.", json_string_value(text)));
     if (json_get_int(report, "unchecked"))
-        admin_note(report, json_sprintf("Messages that were not read back, because the drill stopped or the probe's "
-                                        "mailbox keeps only 100: %lld.",
+        admin_note(report, json_sprintf("Messages that were sent, but not read back: %lld.",
                                         json_get_int(report, "unchecked")));
     admin_ok(c, report);
 }
@@ -251,6 +250,6 @@ ADMIN_OPERATION(cluster_drill_clear, 59, drill_clear,
     .about = "The problem `failover-drill-failed` also ends when a drill of all nodes passes. The drill's record stays.",
     .manual = "guide/failover-drill.md",
     .examples = "mailctl cluster drill clear\n",
-    .done = "The problem is cleared.",
+    .done = "No drill is reported as failed any more.\n",
     .route = {"POST", "/cluster/drill/clear", "{}"},
     .access = {ADMINISTRATORS_ONLY})

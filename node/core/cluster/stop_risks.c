@@ -97,8 +97,9 @@ struct stop_risks restart_risks_now(const struct services *services, const struc
     replication_health(services->replication, &h);
     struct stop_risks risks = stop_risks_find(s, stopped, h.zones_wanted && !h.zone_degraded);
     if (is_among(services->only_backends, stopped->id))
-        (void)snprintf(risks.texts[STOP_BALANCER], sizeof risks.texts[0],
-                       "The load balancer sends clients to no other node; see mailctl balancer status");
+        (void)snprintf(
+            risks.texts[STOP_BALANCER], sizeof risks.texts[0],
+            "On some ports, the load balancer can send clients to no other node; see mailctl balancer status");
     return risks;
 }
 
@@ -106,7 +107,7 @@ struct stop_risks stop_risks_now(const struct services *services, const struct r
                                  const struct member_status *stopped)
 {
     struct stop_risks risks = restart_risks_now(services, s, stopped);
-    if (member_has_last_balancer(services, stopped->id))
+    if (!risks.texts[STOP_BALANCER][0] && member_has_last_balancer(services, stopped->id))
         (void)snprintf(risks.texts[STOP_BALANCER], sizeof risks.texts[0],
                        "Clients could not connect, because no other load balancer can take over from the one on its "
                        "machine; see mailctl balancer status");

@@ -4,7 +4,7 @@
 
 #include "node/core/runtime/services.h"
 
-enum stop_risk { STOP_QUORUM, STOP_ZONES, STOP_CLIENTS, STOP_BODIES, STOP_BALANCER, STOP_RISKS };
+enum stop_risk { STOP_QUORUM, STOP_ZONES, STOP_CLIENTS, STOP_BODIES, STOP_BALANCER, STOP_DRILL, STOP_RISKS };
 
 struct stop_risks {
     char texts[STOP_RISKS][320]; /* a sentence without its full stop; "": no such risk */

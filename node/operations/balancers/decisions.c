@@ -79,6 +79,17 @@ const json_t *balancer_better(const json_t *view, const json_t *own)
     return NULL;
 }
 
+bool balancer_has_sound_standby(const json_t *view, const json_t *own)
+{
+    for (size_t i = 0; !json_get_bool(own, "holds") && i < json_array_size(view); i++) {
+        const json_t *other = json_array_get(view, i);
+        if (balancer_is_partner(own, other) && json_is(other, "keepalived", "backup") &&
+            json_is(other, "state", WAY_WORKS))
+            return true;
+    }
+    return false;
+}
+
 /* A node that drains or is silent may stop at any moment. */
 static bool is_staying(const json_t *reports, const json_t *balancer)
 {
@@ -117,18 +128,25 @@ bool balancer_lacks_standby(const json_t *view, const json_t *own)
     return has_partner && json_get_bool(own, "holds") && !fails_everywhere(own);
 }
 
+static bool is_confined_to(const json_t *balancer, const char *node)
+{
+    const json_t *ways = json_object_get(balancer, "ways");
+    for (size_t i = 0; node[0] && i < json_array_size(ways); i++)
+        if (json_is(json_array_get(ways, i), "only_node", node))
+            return true;
+    return false;
+}
+
 bool balancers_use_only(const json_t *view, const char *node)
 {
     unsigned separate = 0, confined = 0;
     for (size_t i = 0; i < json_array_size(view); i++) {
-        const json_t *b = json_array_get(view, i), *uses = json_object_get(b, "uses");
-        const bool is_confined = json_array_size(uses) == 1 && json_array_size(json_object_get(b, "unused")) > 0 &&
-                                 strcmp(json_string_value(json_array_get(uses, 0)), node) == 0;
-        if (is_confined && json_get_bool(b, "holds"))
+        const json_t *b = json_array_get(view, i);
+        if (json_get_bool(b, "holds") && is_confined_to(b, node))
             return true;
         if (json_is(b, "kind", "separate") && !fails_everywhere(b)) {
             separate++;
-            confined += is_confined;
+            confined += is_confined_to(b, node);
         }
     }
     return separate > 0 && confined == separate;

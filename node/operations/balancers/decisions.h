@@ -12,11 +12,13 @@ bool balancer_is_partner(const json_t *own, const json_t *other);
 /* A standby that can take the address, fails nowhere that `own` does not, and has been seen to work somewhere that `own` fails; or
  * NULL. No two load balancers are better than each other, and a fault that all share makes none better. */
 const json_t *balancer_better(const json_t *view, const json_t *own);
+/* `own` is a standby, and another standby has been seen to work everywhere. */
+bool balancer_has_sound_standby(const json_t *view, const json_t *own);
 /* Clients would lose a way in with its machine. reports: those from which the view was made. */
 bool balancer_is_last(const json_t *view, const json_t *reports, const json_t *own);
 /* It has the address and works, and no way in works at any of its standbys, although their nodes report. */
 bool balancer_lacks_standby(const json_t *view, const json_t *own);
-/* Other nodes are ready, but a shared address, or every separate load balancer, leads only to this one. */
+/* Other nodes are ready, but a shared address, or every separate load balancer, leads only to this one on some port. */
 bool balancers_use_only(const json_t *view, const char *node);
 
 /* Appends a notice for each load balancer that has a fault. */

@@ -7,7 +7,8 @@
 static bool is_known(const json_t *inventory, const char *address)
 {
     for (size_t i = 0; i < json_array_size(inventory); i++)
-        if (json_object_get(json_at(json_array_get(inventory, i), "balancer", "sources"), address))
+        if (json_object_get(json_at(json_array_get(inventory, i), "balancer", "sources"), address) ||
+            json_object_get(json_at(json_array_get(inventory, i), "balancer", "addresses"), address))
             return true;
     return false;
 }

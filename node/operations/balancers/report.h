@@ -11,7 +11,7 @@
  *                addresses: {SHARED: {holds, unusable, own, failed: {PORT: true}}}}, if it runs one
  *    silent}    set by the receiver: the report is old
  *
- * `failed` are the ports that did not answer when it last had the address, although they do at its own. */
+ * `failed` are the ports that did not work when it last had the address, or should have taken it, although they answer at its own. */
 #ifndef NODE_BALANCERS_REPORT_H
 #define NODE_BALANCERS_REPORT_H
 

@@ -146,10 +146,12 @@ static bool programs_judge(const struct subject *s, json_t *way)
     if (has_stopped && json_get_bool(s->entry, "silent"))
         verdict_set(way, WAY_FAILS, json_string("its machine is down or cut off"), json_string("See: mailctl status"));
     else if (has_stopped)
-        verdict_set(way, WAY_FAILS, json_string("it checks no node's health, so it is probably not running"),
-                    s->is_separate
-                        ? json_string("Start it. If it is retired, list the others in the setting balancer.addresses")
-                        : json_sprintf("On %s, see: systemctl status merlion-balancer haproxy", s->name));
+        verdict_set(
+            way, WAY_FAILS, json_string("it checks no node's health, so it is probably not running"),
+            s->is_separate
+                ? json_string(
+                      "Start it. If it is retired, list the others' own addresses in the setting balancer.addresses")
+                : json_sprintf("On %s, see: systemctl status merlion-balancer haproxy", s->name));
     else if (json_is(s->balancer, "keepalived", "fault"))
         verdict_set(way, WAY_FAILS, json_string("keepalived is in its fault state, and would not take the address"),
                     json_sprintf("On %s, see journalctl -u keepalived, and try: curl 127.0.0.1:9181/alive", s->name));
@@ -173,11 +175,11 @@ static bool configuration_judge(const struct subject *s, const json_t *address, 
                     json_sprintf("Add %s to proxy_trusted in each node's maild.conf, and run mailctl cluster restart",
                                  json_object_iter_key(json_object_iter(json_object_get(s->balancer, "sources")))));
     else if (json_at(address, "failed", port) && !json_get_bool(address, "holds"))
-        verdict_set(
-            way, WAY_FAILS, json_string(WAY_FAILED_WITH_ADDRESS),
-            json_sprintf("Check the firewall's rules for the shared address. Then run mailctl cluster drill, or "
-                         "on %s: systemctl restart merlion-balancer",
-                         s->name));
+        verdict_set(way, WAY_FAILS, json_string(WAY_FAILED_WITH_ADDRESS),
+                    json_sprintf("Check its keepalived, and its firewall's rules for the shared address. Then run "
+                                 "mailctl cluster drill, or "
+                                 "on %s: systemctl restart merlion-balancer",
+                                 s->name));
     else
         return false;
     return true;
@@ -216,10 +218,40 @@ static void network_judge(const struct subject *s, const char *shared, const cha
         verdict_set(way, WAY_NOT_TESTED, json_string("no node has ever reached it"),
                     json_string("If it is meant to serve clients, let the nodes through its firewall"));
     else
-        verdict_set(way, WAY_FAILS, json_sprintf("no other node can connect to %s", holds ? shared : own),
+        verdict_set(way, WAY_FAILS,
+                    json_sprintf("no other node can connect to %s on the failing ports", holds ? shared : own),
                     json_sprintf("Open the firewall of %s to clients and to the nodes", s->name));
     if (holds && e.level == LOST && at_own.level != LOST && at_own.level != NEVER)
         json_object_set_new(way, "only_shared", json_true());
+}
+
+/* The load balancer's own machine has failed to connect to the node on this port. */
+static bool is_shut_out_of(const struct subject *s, const json_t *node, const char *port)
+{
+    const json_t *results = json_object_get(json_at(s->entry, "knocks", json_get_text(node, "name")),
+                                            json_get_text(json_at(node, "ports", port), "address"));
+    return json_object_get(results, port) && !json_is(results, port, KNOCK_OK);
+}
+
+static void nodes_judge(const struct subject *s, const char *port, json_t *way)
+{
+    const char *last = NULL;
+    unsigned ready = 0, reached = 0;
+    for (size_t i = 0; i < json_array_size(s->reports); i++) {
+        const json_t *node = json_array_get(s->reports, i);
+        if (!is_ready(node, port))
+            continue;
+        ready++;
+        if ((checker_find(s, node) || !json_get_bool(node, "settled")) && !is_shut_out_of(s, node, port)) {
+            reached++;
+            last = json_get_text(node, "name");
+        }
+    }
+    if (ready > 0 && reached == 0)
+        verdict_set(way, WAY_FAILS, json_string("it reaches no ready node on the failing ports"),
+                    json_string("Open them, and the health port, on each node to the load balancers"));
+    else if (ready > 1 && reached == 1)
+        json_object_set_new(way, "only_node", json_string(last));
 }
 
 static json_t *way_make(const struct subject *s, const char *shared, const char *port, bool is_meant)
@@ -234,6 +266,8 @@ static json_t *way_make(const struct subject *s, const char *shared, const char 
                                 "to the nodes"));
     else if (!programs_judge(s, way) && !configuration_judge(s, json_at(s->balancer, "addresses", shared), port, way))
         network_judge(s, shared, port, way);
+    if (is_meant && !json_is(way, "state", WAY_FAILS))
+        nodes_judge(s, port, way);
     return way;
 }
 
@@ -242,13 +276,11 @@ static json_t *way_make(const struct subject *s, const char *shared, const char 
 /* Its own machine reaches none of the node's mail ports. */
 static bool is_shut_out(const struct subject *s, const json_t *node)
 {
-    const json_t *knocks = json_at(s->entry, "knocks", json_get_text(node, "name"));
     const char *port;
     json_t *listener;
     json_object_foreach(json_object_get(node, "ports"), port, listener)
     {
-        const json_t *results = json_object_get(knocks, json_get_text(listener, "address"));
-        if (!json_object_get(results, port) || json_is(results, port, KNOCK_OK))
+        if (!is_shut_out_of(s, node, port))
             return false;
     }
     return true;
@@ -278,6 +310,18 @@ static void nodes_list(const struct subject *s, json_t *row)
         if (!is_used && !json_is(row, "state", WAY_FAILS))
             unused_explain(s, json_get_text(node, "name"), is_checked, row);
     }
+}
+
+static bool has_rival(const struct subject *s)
+{
+    for (size_t i = 0; i < json_array_size(s->inventory); i++) {
+        const json_t *entry = json_array_get(s->inventory, i), *other = json_object_get(entry, "balancer");
+        if (entry != s->entry && !json_get_bool(entry, "silent") &&
+            json_is(other, "group", json_get_text(s->balancer, "group")) &&
+            json_get_bool(json_first(json_object_get(other, "addresses")), "holds"))
+            return true;
+    }
+    return false;
 }
 
 static unsigned badness(const json_t *way)
@@ -310,6 +354,9 @@ static json_t *balancer_make(const struct subject *s)
                   json_get_text(worst, "cause"), "fix", json_get_text(worst, "fix"), "ways", ways);
     if (is_meant)
         nodes_list(s, row);
+    if (json_get_bool(row, "holds") && !json_is(row, "state", WAY_FAILS) && has_rival(s))
+        verdict_set(row, json_get_text(row, "state"), json_string("another node has the shared address too"),
+                    json_string("Let VRRP (IP protocol 112) pass between them"));
     return row;
 }
 

@@ -12,7 +12,8 @@
  *    ways: [{address, family, port, service, state, witness, age_ms, cause, fix}]}
  *
  * A way's address is the one that clients use. witness and age_ms are null unless another node has tested it. A way that fails only
- * at the shared address, and not at the machine's own, also has "only_shared". */
+ * at the shared address, and not at the machine's own, also has "only_shared". One whose clients get to only one of several
+ * ready nodes has its name in "only_node". */
 #ifndef NODE_BALANCERS_VIEW_H
 #define NODE_BALANCERS_VIEW_H
 
@@ -21,7 +22,7 @@
 #define WAY_WORKS "works"
 #define WAY_FAILS "fails"
 #define WAY_NOT_TESTED "not-tested"
-#define WAY_FAILED_WITH_ADDRESS "the shared address did not answer when this node last had it" /* a cause */
+#define WAY_FAILED_WITH_ADDRESS "the shared address did not work there at the last attempt" /* a cause */
 
 /* A new view. inventory: from these reports. clock_ms: the cluster's time. */
 json_t *view_make(const json_t *reports, const json_t *inventory, int64_t clock_ms);

@@ -27,6 +27,7 @@ enum {
     VACANT_MS = 3000,        /* longer than a standby needs to take a released address */
     BACKOFF_MS = 600 * 1000, /* after it has given the address up in vain */
     NOTICE_MS = 10000,       /* longer than a new member needs to get into the load balancers */
+    IGNORED_MS = 8000,       /* keepalived follows a request to stand aside within 3 s */
     PROBLEM_MS = 20000,
     CRASH_ORDER_MS = 2000,
 };
@@ -47,7 +48,7 @@ struct ways {
 
     bool stands_aside, held_then;
     /* Since when this has been true, or 0. */
-    int64_t worse_ms, vacant_ms, only_shared_ms, alone_ms;
+    int64_t worse_ms, vacant_ms, only_shared_ms, ignored_ms, alone_ms;
     int64_t backoff_until_ms;
 
     char receiver[RESOLVER_HOST_SIZE]; /* ways_address_give */
@@ -169,37 +170,74 @@ static bool is_giving(const struct ways *w, const json_t *own)
     return true;
 }
 
-/* A standby's tests cannot show such a failure, so without this record it would count as good again, and the address would circle. */
-static void failures_remember(struct ways *w, const json_t *own)
+static bool way_fails_only_shared(const json_t *way)
 {
-    const json_t *ways = json_object_get(own, "ways");
-    json_t *failed = json_object();
-    bool is_tested = true;
+    return json_get_bool(way, "only_shared");
+}
+
+static bool way_is_unproven(const json_t *way)
+{
+    return !json_is(way, "state", WAY_WORKS);
+}
+
+/* A new {SHARED: {PORT: true}} of the chosen ways, or with NULL of all. */
+static json_t *ways_choose(const json_t *balancer, bool (*is_chosen)(const json_t *way))
+{
+    const json_t *ways = json_object_get(balancer, "ways");
+    json_t *chosen = json_object();
     for (size_t i = 0; i < json_array_size(ways); i++) {
         const json_t *way = json_array_get(ways, i);
-        const char *shared = json_get_text(way, "address");
         char port[24];
         (void)snprintf(port, sizeof port, "%d", (int)json_get_int(way, "port"));
-        is_tested &= !json_is_null(json_object_get(way, "witness")) || !json_at(w->failed, shared, port);
-        if (!json_get_bool(way, "only_shared"))
+        if (is_chosen && !is_chosen(way))
             continue;
-        if (!json_object_get(failed, shared))
-            json_object_set_new(failed, shared, json_object());
-        json_object_set_new(json_object_get(failed, shared), port, json_true());
+        json_t *one = json_pack("{s:{s:b}}", json_get_text(way, "address"), port, true);
+        json_object_update_recursive(chosen, one);
+        json_decref(one);
     }
-    const bool has_failed = has_lasted(&w->only_shared_ms, json_object_size(failed) > 0, KNOCK_ROUND_MS);
-    if (json_get_bool(own, "holds") && (has_failed || (is_tested && !w->only_shared_ms))) {
-        json_object_clear(w->failed);
-        json_object_update(w->failed, failed);
+    return chosen;
+}
+
+/* Takes the reference. */
+static void failures_set(struct ways *w, json_t *failed)
+{
+    json_decref(w->failed);
+    w->failed = failed;
+}
+
+/* A standby's tests cannot show these failures, so without a record it would count as good again, and the address would circle. */
+static void failures_remember(struct ways *w, const json_t *own)
+{
+    json_t *only_shared = ways_choose(own, way_fails_only_shared);
+    const bool has_failed = has_lasted(&w->only_shared_ms, json_object_size(only_shared) > 0, KNOCK_ROUND_MS);
+    const bool holds = json_get_bool(own, "holds") && clock_steady_ms() >= w->leave_until_ms;
+    const char *shared, *port;
+    json_t *ports, *value;
+    void *next;
+    if (has_lasted(&w->ignored_ms, w->stands_aside && json_is(own, "keepalived", "backup"), IGNORED_MS)) {
+        failures_set(w, ways_choose(own, NULL));
+    } else if (holds && has_failed) {
+        failures_set(w, json_incref(only_shared));
+    } else if (holds && json_object_size(w->failed) > 0) {
+        json_t *unproven = ways_choose(own, way_is_unproven);
+        json_object_foreach(w->failed, shared, ports)
+        {
+            json_object_foreach_safe(ports, next, port, value) {
+                if (!json_at(unproven, shared, port))
+                    json_object_del(ports, port);
+            }
+        }
+        json_decref(unproven);
     }
-    json_decref(failed);
+    json_decref(only_shared);
 }
 
 /* Why this node's load balancer should not have the address, or NULL. Without a holder, any load balancer is better than none. */
 static const char *aside_reason(struct ways *w, const json_t *own, bool is_removed)
 {
     const int64_t now = clock_steady_ms();
-    const bool is_worse = has_lasted(&w->worse_ms, balancer_better(w->view, own) != NULL, CONFIRM_MS);
+    const bool is_leaving = !w->node.is_listening && balancer_has_sound_standby(w->view, own);
+    const bool is_worse = has_lasted(&w->worse_ms, is_leaving || balancer_better(w->view, own), CONFIRM_MS);
     const bool is_vacant = has_lasted(&w->vacant_ms, !is_held(w, own), VACANT_MS);
     if (is_removed)
         return "this node is no member of the cluster";
@@ -378,8 +416,13 @@ void ways_address_give(struct ways *w, const char *name, int64_t lease_ms)
     w->give_until_ms = name ? clock_steady_ms() + lease_ms : 0;
 }
 
-void ways_address_leave(struct ways *w, int64_t lease_ms)
+void ways_address_leave(struct ways *w, int64_t lease_ms, bool has_failed)
 {
+    const json_t *own = balancer_find(w->view, w->config->name);
+    if (has_failed && json_get_bool(own, "holds"))
+        failures_set(w, ways_choose(own, way_is_unproven));
+    else if (has_failed && (w->vacant_ms || w->has_given_up))
+        failures_set(w, ways_choose(own, NULL));
     w->leave_until_ms = clock_steady_ms() + lease_ms;
     w->update_ms = 0;
 }
@@ -402,9 +445,9 @@ int balancer_addresses_check(struct store_view *v, const char *name, struct slic
             if (!resolver_address_parse(text, &address) || ++count > LISTED_MAX)
                 return err_set(
                     e, ERR_INVALID,
-                    "%s: expected up to %d IP addresses without ports. Spaces separate the load balancers, and "
+                    "%s: %.60s: expected up to %d IP addresses without ports. Spaces separate the load balancers, and "
                     "commas the addresses of one",
-                    name, LISTED_MAX);
+                    name, text, LISTED_MAX);
         }
     return count ? setting_format_check(v, name, STORE_FORMAT_BALANCERS, e) : 0;
 }

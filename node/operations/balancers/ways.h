@@ -49,8 +49,9 @@ bool ways_has_witness(const struct ways *w);
 /* Call it on every node. Until the lease ends, the load balancers that share an address with that of the node `name` leave it to
  * that one, even if it is worse. They give up if none has had the address for 3 s. A call renews the lease, and NULL ends it. */
 void ways_address_give(struct ways *w, const char *name, int64_t lease_ms);
-/* This node's load balancer gives the address to any other one, which takes about 3 s. */
-void ways_address_leave(struct ways *w, int64_t lease_ms);
+/* This node's load balancer gives the address to any other one, which takes about 3 s. has_failed: the ways that have not
+ * worked with the address count as failed from now on. */
+void ways_address_leave(struct ways *w, int64_t lease_ms, bool has_failed);
 /* Has this machine lose the shared address within 0.3 s, without telling the others, as in a power cut. Its keepalived returns after
  * 10 s. False: the node runs no load balancer, or merlion-balancer.service does not listen. */
 bool ways_balancer_crash(struct ways *w);

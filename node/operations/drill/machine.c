@@ -35,9 +35,9 @@ void drill_machine_tick(struct drill_machine *m, const char *self, struct ways *
         if (m->gives)
             ways_address_give(ways, m->give_to[0] ? m->give_to : NULL, GIVE_MS);
         if (m->gives && strcmp(m->give_to, self) == 0)
-            ways_address_leave(ways, 0); /* the last drill may have ended a moment ago */
+            ways_address_leave(ways, 0, false); /* the last drill may have ended a moment ago */
         if (m->leaves)
-            ways_address_leave(ways, LEAVE_MS);
+            ways_address_leave(ways, LEAVE_MS, m->has_failed);
         if (m->crashes)
             m->has_crashed = ways_balancer_crash(ways);
         json_decref(m->balancers);
@@ -87,9 +87,10 @@ void drill_machine_give(struct drill_machine *m, const char *node)
     pthread_mutex_unlock(&m->lock);
 }
 
-void drill_machine_leave(struct drill_machine *m)
+void drill_machine_leave(struct drill_machine *m, bool has_failed)
 {
     pthread_mutex_lock(&m->lock);
+    m->has_failed = has_failed;
     m->has_request = m->leaves = true;
     pthread_mutex_unlock(&m->lock);
 }

@@ -15,7 +15,7 @@ struct drill_machine {
     bool has_request;
     _Atomic uint64_t ticks; /* that have served a request */
     char give_to[64];
-    bool gives, leaves, crashes, has_crashed;
+    bool gives, leaves, has_failed, crashes, has_crashed;
     json_t *balancers;
     bool has_only_self_signed;
 };
@@ -32,7 +32,7 @@ bool drill_machine_is_self_signed(struct drill_machine *m);
 /* ways_address_give for a few seconds; "" ends it. */
 void drill_machine_give(struct drill_machine *m, const char *node);
 /* ways_address_leave for some seconds. */
-void drill_machine_leave(struct drill_machine *m);
+void drill_machine_leave(struct drill_machine *m, bool has_failed);
 
 /* Why this process cannot stop itself, or NULL. */
 const char *drill_machine_obstacle(void);

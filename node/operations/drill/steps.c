@@ -474,7 +474,7 @@ void drill_turn_back(struct drill *d, const json_t *run)
     if (!json_get_bool(run, "turns_back"))
         return;
     if (json_get_bool(step, "moved") && drill_text_is(step, "balancer", d->config->name))
-        drill_machine_leave(&d->machine);
+        drill_machine_leave(&d->machine, drill_text_is(run, "state", "failed"));
     if (d->now.is_leader && drill_text_is(step, "leader", d->config->name))
         (void)leader_transfer(d, NULL);
 }

@@ -54,6 +54,8 @@ def finds(t, lan, asked, broken, what, cause):
     check(run["state"] == "failed" and broken.name in run["error"] and cause in run["error"], run)
     check(all(s["state"] == "skipped" for s in run["steps"] if s["kind"] == "away"), f"a node was taken away: {run}")
     check(lan.holder() not in (None, broken), "the address stays with the broken standby")
+    wait_for(lambda: [n["nodes"] for n in asked.ask("status")["notices"] if n["code"] == "way-in-fails"] == [[broken.name]], PATIENCE_S,
+             lambda: f"the standby counts as good again: {asked.ctl('balancer', 'status')}", 0.5)
     t.say(f"{what}: an outage of {outage_s:.1f} s; {run['error']}")
 
 
@@ -71,7 +73,7 @@ def stopped_keepalived(t, lan, machines, which):
     child = broken.must("pgrep -n -x keepalived").strip()
     broken.must(f"kill -STOP {child}")
     finds(t, lan, machines[0], broken, f"a keepalived that never {('takes over', 'makes way')[which]}", "shared address")
-    broken.must(f"kill -CONT {child}")
+    broken.must(f"kill -CONT {child}; systemctl restart merlion-balancer")
 
 
 def passes(t, lan, machines):
@@ -96,6 +98,7 @@ def first_loss(t, lan, machines):
         return run.get("number") == 2 and (run["longest_wait_ms"] or run["ended_ms"]) and run
     run = wait_for(measured, 3 * PATIENCE_S, "no wait is measured", 0.5)
     check(run["state"] == "running" and run["lost"] == 0 and [s["state"] for s in run["steps"][:2]] == ["passed"] * 2, run)
+    check("drill" in [r["code"] for r in asked.ask("node ok-to-stop")["risks"]], "a node may stop during a drill")
     t.say(f"after the repair both standbys pass, and the loss of the holder costs {run['longest_wait_ms']} ms")
 
 

@@ -192,6 +192,23 @@ static void a_node_that_gets_all_clients_must_stay(void **state)
     (void)judged("", "");
     assert_true(balancers_use_only(view, "n2"));
     assert_false(balancers_use_only(view, "n1"));
+
+    on_nodes(1 << 2 | 1 << 4); /* both standbys' machines drop port 993 */
+    assert_judged("n1", "", WAY_WORKS, "");
+    assert_true(balancers_use_only(view, "n1"));
+    set("1", "{'listening': false, 'ports': {'993': {'ready': false}}}");
+    assert_judged("n1", "", WAY_FAILS, "reaches no ready node");
+}
+
+static void a_draining_standby_defers_to_a_sound_one(void **state)
+{
+    (void)state;
+    on_nodes(0);
+    set("2", "{'listening': false}");
+    const json_t *draining = judged("n2", "");
+    assert_true(balancer_has_sound_standby(view, draining));
+    assert_false(balancer_has_sound_standby(view, balancer_find(view, "n1")));
+    assert_false(balancer_has_sound_standby(view, balancer_find(view, "n3")));
 }
 
 static void separate_balancers_are_discovered(void **state)
@@ -227,6 +244,7 @@ int main(void)
         cmocka_unit_test(one_witness_is_enough),
         cmocka_unit_test(causes_are_told_apart),
         cmocka_unit_test(a_node_that_gets_all_clients_must_stay),
+        cmocka_unit_test(a_draining_standby_defers_to_a_sound_one),
         cmocka_unit_test(separate_balancers_are_discovered),
     };
     return cmocka_run_group_tests(tests, NULL, clear);
