@@ -1,5 +1,5 @@
 """The releases whose scenarios must keep passing, and those scenarios that drive administration, the API and setup."""
-RELEASES = {"0.5.0": "97afa3ee", "0.6.0": "bf45da8c"}  # oldest first
+RELEASES = {"0.5.0": "97afa3ee", "0.6.0": "bf45da8c", "0.7.0": "a761bbe5"}  # oldest first
 SETUP = "package"  # tests/package/run: the package and merlion-setup, in containers
 
 # A release's scenarios are these, and those of the releases before it.
@@ -10,9 +10,10 @@ ADDED = {
         restore storage-commands import-files mail-download directory-sync directory-servers operator runbook {SETUP}""",
     # The `backup` of 0.5.0 damages a backup's files by their names, which are not an interface.
     "0.6.0": "backup alerts alert-channels probe probe-account uptime lifecycle provider-users member-removal pair domain-move-commands",
+    "0.7.0": "arguments checklist jobs joining probe-going-live rolling-restart uptime-requests",
 }
 # What dev/test --all runs. The others are in --long.
-SAMPLE = ["0.5.0 plain-answers", "0.6.0 references", "0.6.0 previews", "0.6.0 http-api", "0.6.0 hosted"]
+SAMPLE = ["0.5.0 plain-answers", "0.6.0 references", "0.7.0 previews", "0.7.0 http-api", "0.6.0 hosted"]
 
 
 def scenarios():

@@ -6,7 +6,7 @@ from pathlib import Path
 import apt_repository
 from systems import KEPT, TOP, Builder, base, in_layer, own_architecture, own_release, run
 
-PREVIOUS_COMMIT, PREVIOUS_VERSION = "bf45da8c", "0.6.0"
+PREVIOUS_COMMIT, PREVIOUS_VERSION = "a761bbe5", "0.7.0"
 CLONE_NEWNET = 0x40000000
 
 
