@@ -22,6 +22,9 @@ struct background_job {
     struct member_problems problems; /* in mailctl status until the next run ends, or the job pauses */
     const char *waits_for;           /* a condition that its row cannot state; a static text */
     int64_t rest_ms;                 /* until the next run; preset from its row */
+    /* Why work that the job started or supervises has failed. Every run sets it for as long as that is true. It is the
+     * job's result in mailctl node jobs, but raises no problem. */
+    struct err_detail work_error;
 };
 
 /* Only `run` is required. */

@@ -121,6 +121,9 @@ void background_finish(struct background_job *job, int status)
     pthread_mutex_lock(&b->lock);
     if (!job->waits_for)
         result_record(e, status, is_excused);
+    if (status >= 0 && job->work_error.text[0] && !e->status.work_error.text[0]) /* once, however long it lasts */
+        e->totals.failures++;
+    e->status.work_error = job->work_error;
     e->status.waits_for = job->waits_for;
     e->status.problems = job->problems;
     e->status.is_running = false;
@@ -137,7 +140,7 @@ void background_finish(struct background_job *job, int status)
 static void job_run(struct entry *e)
 {
     struct background_job *job = &e->job;
-    job->error.text[0] = job->problems.texts[0] = job->problems.codes[0] = 0;
+    job->error.text[0] = job->work_error.text[0] = job->problems.texts[0] = job->problems.codes[0] = 0;
     job->waits_for = NULL;
     job->rest_ms = e->row.every_ms;
     e->has_run = true;
@@ -163,7 +166,7 @@ static void job_hold(struct entry *e, const char *obstacle, const struct replica
     st->waits_for = obstacle;
     st->is_running = e->is_woken = false;
     st->streak = 0;
-    st->problems.texts[0] = st->problems.codes[0] = 0;
+    st->work_error.text[0] = st->problems.texts[0] = st->problems.codes[0] = 0;
     if (is_on_thread(e))
         e->due_ms = due_after(e, e->row.every_ms);
     else if ((e->row.needs & NEEDS_LEADER) && !now->is_leader)

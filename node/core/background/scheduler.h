@@ -78,6 +78,7 @@ struct background_status {
     int64_t streak_ms;
     struct background_totals *totals; /* valid until background_free */
     struct member_problems problems;
+    struct err_detail work_error;
 };
 /* Any thread. False: there is no row with that index. */
 bool background_status_get(struct background *b, size_t index, struct background_status *status_r);

@@ -268,7 +268,7 @@ int sandbox_run(char **argv)
         calls_limit(false))
         return SANDBOX_NONE;
     execve(argv[0], argv, env);
-    return 127;
+    return SANDBOX_NO_PROGRAM;
 }
 
 int sandbox_client_run(char **argv)

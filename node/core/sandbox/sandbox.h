@@ -22,6 +22,7 @@ enum {
     SANDBOX_FILE_MAX = 64 << 20, /* octets of a file in memory (memfd_create); it can write no other */
     SANDBOX_PROCESSES = 32,      /* more than there are */
     SANDBOX_NONE = 113,          /* exit code: there is no sandbox here */
+    SANDBOX_NO_PROGRAM = 114,    /* exit code of sandbox_run: the program cannot be executed */
 };
 
 /* The program and its arguments, which end with NULL. It reads standard input and writes standard output. Returns only when it cannot

@@ -84,19 +84,21 @@ static const char *result_of(const struct background_status *st)
         return st->problems.texts;
     if (st->error)
         return st->why.text;
+    if (st->work_error.text[0])
+        return st->work_error.text;
     return st->ended_ms ? "ok" : NULL;
 }
 
 static json_t *row_of(const struct background_status *st, int64_t now_ms)
 {
     const int64_t ended_ms = clock_wall_ms() - (now_ms - st->ended_ms);
-    return json_pack("{s:s, s:s, s:o, s:I, s:o, s:o, s:b, s:o, s:I, s:I}", "name", st->row->name, "state",
-                     state_of(st, now_ms), "waits_for", text_or_null(st->row->is_off ? NULL : st->waits_for),
-                     "every_ms", (json_int_t)st->row->every_ms, "last_run_ms",
-                     st->ended_ms ? json_integer(ended_ms) : json_null(), "took_ms",
-                     st->ended_ms ? json_integer(st->took_us / 1000) : json_null(), "ok",
-                     !st->error && !st->problems.texts[0], "result", text_or_null(result_of(st)), "runs",
-                     (json_int_t)st->totals->runs, "failures", (json_int_t)st->totals->failures);
+    return json_pack(
+        "{s:s, s:s, s:o, s:I, s:o, s:o, s:b, s:o, s:I, s:I}", "name", st->row->name, "state", state_of(st, now_ms),
+        "waits_for", text_or_null(st->row->is_off ? NULL : st->waits_for), "every_ms", (json_int_t)st->row->every_ms,
+        "last_run_ms", st->ended_ms ? json_integer(ended_ms) : json_null(), "took_ms",
+        st->ended_ms ? json_integer(st->took_us / 1000) : json_null(), "ok",
+        !st->error && !st->problems.texts[0] && !st->work_error.text[0], "result", text_or_null(result_of(st)), "runs",
+        (json_int_t)st->totals->runs, "failures", (json_int_t)st->totals->failures);
 }
 
 json_t *job_report_rows(struct background *b, int64_t now_ms)
