@@ -1,5 +1,6 @@
 #include "ctl/options.h"
 
+#include "ctl/free_word.h"
 #include "ctl/setting_pairs.h"
 #include "ctl/spellings.h"
 #include "protocol/admin/duration.h"
@@ -118,22 +119,6 @@ bool is_misspelling(const char *text, const char *word)
            (text[0] == word[1] && text[1] == word[0] && strcmp(text + 2, word + 2) == 0);
 }
 
-/* `mailctl backup dril` must not write all mail into a new directory. Short subcommands are too close to ordinary names. */
-static int misspelling_refuse(const struct admin_verb *verb, const char *path, struct err_detail *detail)
-{
-    enum { SUBCOMMAND_MIN = 5 };
-    const size_t n = strlen(verb->name);
-
-    for (size_t i = 0; i < 2 * admin_verb_n; i++) { /* in both spellings */
-        const char *name = i % 2 ? admin_verbs[i / 2].name : spelling_chosen(&admin_verbs[i / 2]);
-        if (strlen(name) > n + SUBCOMMAND_MIN && strncmp(name, verb->name, n) == 0 && name[n] == ' ' &&
-            strncmp(path, "re", 2) != 0 && /* "remote" and "restored" are ordinary names too */
-            is_misspelling(path, name + n + 1) && access(path, F_OK) != 0)
-            return err_set(detail, ERR_INVALID, "did you mean mailctl %s? For a new directory, write ./%s", name, path);
-    }
-    return 0;
-}
-
 static int arg_set(struct options *o, const struct admin_arg *a, const char *text, struct err_detail *detail)
 {
     char name[64];
@@ -153,8 +138,6 @@ static int arg_set(struct options *o, const struct admin_arg *a, const char *tex
                                               : "");
         value = json_integer((json_int_t)size);
     } else if (a->type == ADMIN_PATH) {
-        if (misspelling_refuse(o->verb, text, detail) != 0)
-            return ERR_INVALID;
         value = path_absolute(text);
     } else if (a->type == ADMIN_SIZE) {
         if (size_parse(text, &size) != 0)
@@ -343,6 +326,8 @@ static int positionals_take(struct options *o, const struct words *w, unsigned a
     for (const struct admin_arg *a = v->args; a < v->args + ADMIN_ARGS_MAX && a->name; a++) {
         if (!a->positional || json_object_get(o->args, a->name)) /* none, or named */
             continue;
+        if (a == v->args && at < w->n && free_word_check(o, a, w->word[at], detail) != 0)
+            return ERR_INVALID;
         do {
             if (at >= w->n)
                 return 0;

@@ -233,6 +233,8 @@ def misspelled_subcommand(b):
     for word in "dril", "stats", "verfiy":
         r = b.node.ctl("backup", word, ok=False)
         check(r.returncode == 2 and "did you mean" in r.stderr and not os.path.exists(word), f"mailctl backup {word}: {r.stderr}")
+    for words in "undelete lst", "undelete help", "domain move stats", "domain move help --to other":
+        check(b.node.ctl(*words.split(), ok=False).returncode, f"mailctl {words} succeeds")
 
 
 def restores(t, server):

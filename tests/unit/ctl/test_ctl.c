@@ -1,6 +1,7 @@
 #include "ctl/complete.h"
 #include "ctl/help.h"
 #include "ctl/options.h"
+#include "tests/unit/support_folder.h"
 #include "ctl/overview.h"
 #include "ctl/show.h"
 #include "ctl/spellings.h"
@@ -12,6 +13,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cmocka.h>
@@ -210,6 +212,61 @@ static void paths(void **state)
     options_close(&o);
 }
 
+static void word_expect(const char *command, const char *words, const char *error)
+{
+    char line[100];
+    for (struct slice rest = slice_str(words); rest.n > 0;) {
+        struct options o;
+        struct err_detail d = {0};
+        const struct slice word = slice_word(&rest);
+        (void)snprintf(line, sizeof line, "%s %.*s", command, (int)word.n, (const char *)word.p);
+        const int rv = parse(line, &o, &d);
+        if (error ? rv != ERR_INVALID || !strstr(d.text, error) : rv != 0)
+            fail_msg("%s: %d, %s", line, rv, d.text);
+        options_close(&o);
+    }
+}
+
+static void words_in_the_place_of_a_subcommand(void **state)
+{
+    struct options o;
+    struct err_detail d;
+    char here[4096];
+    (void)state;
+    assert_non_null(getcwd(here, sizeof here));
+    const char *dir = folder_make();
+    assert_int_equal(chdir(dir), 0);
+    word_expect("backup", "lst lsit lis lists List", "did you mean mailctl backup list?");
+    word_expect("backup", "dril stats stat verfiy rnu ste remov restor resme", "did you mean");
+    word_expect("backup", "help ls show check now", "neither a subcommand nor a directory");
+    word_expect("backup", "nightly ./lst lst/ /help last lost sat sun sep remote restored mail 2027 --folder=ls", NULL);
+    word_expect("backup run", "help", "write ./help");
+    word_expect("backup run", "lst test", NULL);
+    word_expect("backup --help", "lst", NULL);
+    assert_int_equal(mkdir("ls", 0700), 0);
+    word_expect("backup", "ls", NULL);
+    word_expect("audit", "verfy verif dum dmup", "did you mean mailctl audit ");
+    word_expect("audit", "unusual jump purge ann@example.org --what=verfy", NULL);
+    word_expect("audit user", "verfy", NULL);
+    assert_int_equal(parse("audit check", &o, &d), 0);
+    assert_non_null(o.warning);
+    options_close(&o);
+    assert_int_equal(chdir(here), 0);
+    folder_remove(dir);
+}
+
+/* A further command with subcommands and a free word needs a decision in ctl/free_word.c. */
+static void commands_with_a_free_word(void **state)
+{
+    (void)state;
+    for (const struct admin_verb *v = admin_verbs; v < admin_verbs + admin_verb_n; v++)
+        for (const struct admin_verb *sub = admin_verbs; v->args[0].positional && sub < admin_verbs + admin_verb_n;
+             sub++)
+            if (strncmp(sub->name, v->name, strlen(v->name)) == 0 && sub->name[strlen(v->name)] == ' ' &&
+                !strstr("audit, backup, domain move, undelete", v->name))
+                fail_msg("%s takes a free word, and has the subcommand %s", v->name, sub->name);
+}
+
 static void checks(void **state)
 {
     static const struct {
@@ -405,9 +462,17 @@ static void waits(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(tables),        cmocka_unit_test(sizes),  cmocka_unit_test(command_lines),
-        cmocka_unit_test(paths),         cmocka_unit_test(checks), cmocka_unit_test(helps),
-        cmocka_unit_test(completes),     cmocka_unit_test(waits),  cmocka_unit_test(wraps_help),
+        cmocka_unit_test(tables),
+        cmocka_unit_test(sizes),
+        cmocka_unit_test(command_lines),
+        cmocka_unit_test(paths),
+        cmocka_unit_test(words_in_the_place_of_a_subcommand),
+        cmocka_unit_test(commands_with_a_free_word),
+        cmocka_unit_test(checks),
+        cmocka_unit_test(helps),
+        cmocka_unit_test(completes),
+        cmocka_unit_test(waits),
+        cmocka_unit_test(wraps_help),
         cmocka_unit_test(help_contents),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
