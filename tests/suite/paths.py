@@ -75,6 +75,7 @@ STEPS_OF = {
     "tests/cluster/charset_crash.c": "crashes",
     "protocol/imap/parse_job": "crashes notify",
     "node/mailbox/mailstore/parse.c": "crashes notify",
+    "node/core/cluster/problems": "cut-off dependencies node-states operator reconnect",
     "node/core/cluster/redundancy": "joining warnings",
     "node/core/cluster/rolling_restart": "+package rolling-restart runbook",
     "node/core/cluster/stop_risks": "previews rolling-restart",

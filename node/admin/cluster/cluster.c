@@ -252,7 +252,7 @@ static json_t *member_json(const struct replication_status *s, const struct memb
 {
     char id[21];
     snprintf(id, sizeof id, "%llu", (unsigned long long)m->id);
-    bool known = m->reachable || m->self;
+    bool known = problems_member_answers(m);
     uint64_t lag = s->commit > m->applied ? s->commit - m->applied : 0;
     json_t *row = json_pack("{s:s, s:s, s:s, s:s, s:b, s:b, s:I, s:s, s:s, s:s}", "name", m->name, "id", id, "role",
                             role_name(m->role), "state", problems_member_state(m), "leader", m->leader, "self", m->self,

@@ -26,16 +26,11 @@ static json_t *number(uint64_t n)
     return json_integer((json_int_t)n);
 }
 
-static bool answers(const struct member_status *m)
-{
-    return m->self || (m->reachable && strcmp(m->state, "no-answer") != 0);
-}
-
 static json_t *member_json(const struct replication_status *s, const struct member_status *m)
 {
     static const char *const roles[] = {"standby", "voter", "spare"};
     const struct member_load *l = &m->load;
-    bool known = answers(m);
+    bool known = problems_member_answers(m);
     json_t *row =
         json_pack("{s:s, s:s, s:s, s:b, s:b}", "name", m->name, "role", m->role < 0 ? "invited" : roles[m->role],
                   "state", problems_member_state(m), "leads", m->id == s->leader, "answers", known);
@@ -117,7 +112,7 @@ static void members_write(struct health_report *r, json_t *root)
         if (!s->members[i].name[0]) /* removed a moment ago */
             continue;
         json_array_append_new(members, member_json(s, &s->members[i]));
-        answering += answers(&s->members[i]);
+        answering += problems_member_answers(&s->members[i]);
         if (s->members[i].id == s->leader)
             json_object_set_new(root, "leader", json_string(s->members[i].name));
     }

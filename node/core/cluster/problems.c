@@ -48,6 +48,11 @@ static size_t find(struct slice text, const char *mark)
     return text.n;
 }
 
+bool problems_member_answers(const struct member_status *m)
+{
+    return m->self || (m->reachable && strcmp(m->state, "no-answer") != 0);
+}
+
 const char *problems_member_state(const struct member_status *m)
 {
     bool has_left = strcmp(m->state, "ok") == 0 && strstr(m->problems.codes, PROBLEM_OUT_OF_SERVICE);
@@ -107,20 +112,33 @@ static void places_judge(const struct replication_status *s, problem_each *each,
 
 static void duties_judge(const struct replication_status *s, problem_each *each, void *arg)
 {
-    bool serves = false, sends = false;
+    unsigned servers = 0, senders = 0, drained_servers = 0, drained_senders = 0;
+    bool is_reported = false;
     if (s->leader == 0 || voters_in(s, NULL) == 0)
         return;
     for (unsigned i = 0; i < s->n; i++) {
         const struct member_status *m = &s->members[i];
         bool works = (m->role == 0 || m->role == 1) && (m->self || m->reachable);
-        serves = serves || (works && !m->limits.no_clients);
-        sends = sends || (works && !m->limits.no_deliveries);
+        bool is_drained = strcmp(m->state, "draining") == 0;
+        servers += works && !m->limits.no_clients;
+        senders += works && !m->limits.no_deliveries;
+        drained_servers += works && !m->limits.no_clients && is_drained;
+        drained_senders += works && !m->limits.no_deliveries && is_drained;
+        is_reported = is_reported || strstr(m->problems.codes, PROBLEM_NO_NODE_SERVES); /* after alert.delay_s */
     }
-    if (!serves)
+    if (servers > 0 && drained_servers == servers && !is_reported)
+        each(arg, "cluster", PROBLEM_NO_NODE_SERVES,
+             SLICE_LITERAL("no client is served, because every reachable node that serves clients is drained: run "
+                           "mailctl node undrain NAME"));
+    if (senders > 0 && drained_senders == senders && drained_servers < servers)
+        each(arg, "cluster", "no-node-sends",
+             SLICE_LITERAL("outbound mail waits, because every reachable node that sends is drained: run mailctl node "
+                           "undrain NAME"));
+    if (servers == 0)
         each(arg, "cluster", "no-node-serves",
              SLICE_LITERAL("no client is served, because every reachable node has clients = no: start a node that "
                            "serves them, or remove that line from one maild.conf and restart the node"));
-    if (!sends)
+    if (senders == 0)
         each(arg, "cluster", "no-node-sends",
              SLICE_LITERAL("outbound mail waits, because every reachable node has deliveries = 0: start a node that "
                            "sends, or remove that line from one maild.conf and restart the node"));

@@ -79,6 +79,8 @@
 typedef void problem_each(void *arg, const char *node, const char *code, struct slice what);
 void problems_find(const struct replication_status *s, struct services *services, problem_each *each, void *arg);
 
+/* False: the member's figures are unknown, even if its link is up. */
+bool problems_member_answers(const struct member_status *m);
 /* The state to show: "out-of-service" for a node that replicates well, but has left some duty to the others. */
 const char *problems_member_state(const struct member_status *m);
 

@@ -111,6 +111,14 @@ static bool may_serve(const struct member_status *m)
     return (m->role == 0 || m->role == 1) && !alert_member_is_away(m) && !m->limits.no_clients;
 }
 
+static bool any_node_may_serve(const struct alert_problems *p)
+{
+    for (unsigned i = 0; i < p->status->n; i++)
+        if (may_serve(&p->status->members[i]))
+            return true;
+    return false;
+}
+
 static bool any_node_serves(const struct alert_problems *p)
 {
     for (unsigned i = 0; i < p->status->n; i++) {
@@ -221,8 +229,8 @@ void alert_problems_add(void *arg, const char *node, const char *code, struct sl
     char key[KEY_SIZE];
     if (!problem_explain(node, code, what, p->observation->quorum, &a))
         return;
-    if (strcmp(code, PROBLEM_NO_NODE_SERVES) == 0 && strcmp(node, "cluster") != 0)
-        return; /* the deciding node's copy for mailctl status */
+    if (strcmp(code, PROBLEM_NO_NODE_SERVES) == 0 && (strcmp(node, "cluster") != 0 || any_node_may_serve(p)))
+        return; /* for mailctl status: drain_add or unserved_add has the alert */
     bool is_probe = strcmp(code, PROBLEM_PROBE_FAILING) == 0;
     if (is_probe && !p->probe_passes)
         outage_explain(what, &a);
