@@ -24,6 +24,7 @@ enum join_verdict {
     JOIN_NO_MEMBER,
     JOIN_SAME_CLUSTER,
     JOIN_OTHER_CLUSTER, /* with the reason in `e` */
+    JOIN_UNRELATED,     /* the same, unless all addresses have changed: the token has no name, and names no member */
     JOIN_UNVERIFIED,    /* the token has no name, or the node has no metadata store yet */
 };
 /* Is the node in data_dir a member of the token's cluster? `token` may be empty. live: as for store_setting_peek. Asks other

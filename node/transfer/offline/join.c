@@ -49,7 +49,7 @@ int join_command(const struct config *c, const char *argument)
 
 /* ---- --check ---- */
 
-int join_check_command(const struct config *c)
+int join_check_command(const struct config *c, bool is_strict)
 {
     struct err_detail e = {{0}};
     char token[TOKEN_SIZE];
@@ -59,7 +59,7 @@ int join_check_command(const struct config *c)
     bool readable = folder_is_new(c->data) || folder_lock(c->data, &live) == 0;
     enum join_verdict verdict = readable ? join_token_check(c->data, live, token, &e) : JOIN_UNVERIFIED;
     mem_wipe(token, sizeof token);
-    switch (verdict) {
+    switch (verdict == JOIN_UNRELATED && !is_strict ? JOIN_UNVERIFIED : verdict) {
     case JOIN_SAME_CLUSTER:
         puts("this node is a member of the token's cluster");
         return JOIN_DONE;
@@ -71,6 +71,7 @@ int join_check_command(const struct config *c)
              "or from a release before 0.7.0, or the data directory is unreadable or has no metadata yet");
         return JOIN_CANNOT_TELL;
     case JOIN_OTHER_CLUSTER:
+    case JOIN_UNRELATED:
         break;
     }
     return fail(&e);

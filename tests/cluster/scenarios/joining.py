@@ -36,8 +36,8 @@ def without_name(token):
     return token.split(",", 1)[1]
 
 
-def verdict(node, token, expected, reason=""):
-    r = maild(node, "join", "--check", text=token)
+def verdict(node, token, expected, reason="", options=()):
+    r = maild(node, "join", "--check", *options, text=token)
     check(r.returncode == expected and reason in r.stdout,
           f"{node.name} exits with {r.returncode} for {token!r}, not {expected}: {r.stdout}")
 
@@ -105,6 +105,9 @@ def foreign_token(t, member, new):
         verdict(member, token, OTHER, "none of its cluster")
     other.stop()
     verdict(member, token, CANNOT_TELL)
+    for node in member, member.cluster.nodes[0]:  # as merlion-setup asks; the second has created the cluster
+        verdict(node, token, OTHER, "none of the members", ["--strict"])
+        verdict(node, f"{member.host}:{member.port['peer']}/{token.split('/')[1]}", CANNOT_TELL, options=["--strict"])
 
 
 def replacement(hooks, first, dead, new):
