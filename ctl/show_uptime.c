@@ -31,6 +31,11 @@ static const struct admin_verb tables[] = {
                  {"kind", "KIND", ADMIN_TEXT},
                  {"protocols", "PROTOCOLS", ADMIN_JOINED},
                  {"cause", "CAUSE", ADMIN_TEXT}}},
+    {.name = "\nOutages of outbound mail, which is not part of all:\n",
+     .rows = "outbound_incidents",
+     .columns = {{"start_ms", "START", ADMIN_MOMENT},
+                 {"duration_ms", "LENGTH", ADMIN_DURATION},
+                 {"cause", "CAUSE", ADMIN_TEXT}}},
     {.name = "\nFailovers, upgrades and drills:\n",
      .rows = "events",
      .columns = {{"time_ms", "TIME", ADMIN_MOMENT}, {"kind", "KIND", ADMIN_TEXT}, {"text", "EVENT", ADMIN_TEXT}}},
@@ -75,6 +80,11 @@ static void table_show(const struct admin_verb *table, json_t *data, struct buf 
 void show_uptime(const json_t *data, struct buf *out)
 {
     json_t *copy = json_deep_copy(data);
+    json_t *outbound = json_object_get(copy, "outbound");
+    if (outbound) {
+        json_array_append(json_object_get(copy, "protocols"), outbound);
+        json_object_set(copy, "outbound_incidents", json_object_get(outbound, "incidents"));
+    }
     buf_append_slice(out, json_get_slice(data, "csv"));
     for (size_t i = 0; i < sizeof tables / sizeof tables[0]; i++)
         table_show(&tables[i], copy, out);

@@ -50,6 +50,7 @@
 #include "node/pairing/pairing.h"
 #include "node/transfer/backup/schedule.h"
 #include "node/transfer/migration/runner.h"
+#include "node/transport/inbound/checks/checks.h"
 #include "node/transport/outbound/queue/queue.h"
 #include "store/attributes.h"
 #include "store/audit.h"
@@ -84,9 +85,22 @@ static int logins_run(struct background_job *job)
     return 0;
 }
 
+static void sender_note(struct node *n, const struct replication_now *now)
+{
+    struct member_problems found = {0};
+    checks_problem(n->services.checks, &found);
+    queue_problems(n->services.queue, &found);
+    uptime_sender_note(n->uptime, &(struct uptime_sender){.sends = n->config->queue_deliveries > 0 && !n->queue_rests,
+                                                          .has_quorum = now->writable,
+                                                          .codes = found.codes,
+                                                          .delivered_ms = queue_last_delivery_ms(n->services.queue)});
+}
+
 static int probe_run(struct background_job *job)
 {
     struct node *n = job->state;
+    if (job->services->queue)
+        sender_note(n, &job->now);
     probe_tick(n->probe, &job->now, n->serving == SERVING_OPEN, &job->problems);
     return 0;
 }
@@ -116,7 +130,7 @@ static int pairing_run(struct background_job *job)
     const bool is_serving =
         n->serving == SERVING_OPEN && n->config->clients && replication_contact_epoch(s->replication) != 0;
     pairing_tick(s->pairing, (struct pairing_node){job->now.is_leader, is_serving, oidc_in_use(s->oidc)},
-                 &job->problems);
+                 &job->problems, &job->work_error);
     return 0;
 }
 

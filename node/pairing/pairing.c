@@ -130,7 +130,8 @@ void pairing_start(struct pairing *p)
     replication_divert(p->services->replication, (struct divert){pair_tls_take, p});
 }
 
-void pairing_tick(struct pairing *p, struct pairing_node node, struct member_problems *problems)
+void pairing_tick(struct pairing *p, struct pairing_node node, struct member_problems *problems,
+                  struct err_detail *poll_error_r)
 {
     bool is_refresh_wanted = atomic_exchange(&p->is_refresh_wanted, false), any_accepts_tokens = false;
     p->serving = node.is_serving;
@@ -150,6 +151,8 @@ void pairing_tick(struct pairing *p, struct pairing_node node, struct member_pro
             peer->poll_due_ms = 0;
         if (peer->id.cluster)
             pair_poll_tick(p, peer, problems);
+        if (peer->id.cluster && peer->poll_status && peer->why.text[0])
+            err_set(poll_error_r, 0, "the last poll of %s failed: %s", peer->id.name, peer->why.text);
     }
     p->any_accepts_tokens = any_accepts_tokens;
 }

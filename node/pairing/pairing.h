@@ -19,8 +19,9 @@ struct pairing_node {
     bool is_leader, is_serving;
     bool accepts_tokens; /* for OAuth logins */
 };
-/* A few times a second. */
-void pairing_tick(struct pairing *p, struct pairing_node node, struct member_problems *problems);
+/* A few times a second. Sets poll_error_r if the last poll of a paired cluster has failed. */
+void pairing_tick(struct pairing *p, struct pairing_node node, struct member_problems *problems,
+                  struct err_detail *poll_error_r);
 /* Before replication and the workers stop. Every call has ended when it returns, and later ones end at once. */
 void pairing_stop(struct pairing *p);
 /* After that and tiering_stop, before replication stops: waits for pair_job_work. */

@@ -13,7 +13,7 @@ import { dayOf, exactDuration, uptimeChart } from "./uptime_chart.js";
 const MONTHS = 14; // the records last 13 months
 /** @type {Record<string, string>} */
 const NAMES = { ...PROTOCOLS, https: "HTTPS", smtp: "Inbound SMTP", dav: "CalDAV and CardDAV", lmtp: "LMTP", sieve: "ManageSieve",
-  all: "All protocols", failover: "Failover", transfer: "Transfer", upgrade: "Upgrade", drill: "Drill" };
+  all: "All protocols", outbound: "Outbound mail", failover: "Failover", transfer: "Transfer", upgrade: "Upgrade", drill: "Drill" };
 
 const moment = (/** @type {string} */ time) => `${dayOf(time, { dateStyle: "medium" })}, ${time.slice(11, 19)}`;
 const monthName = (/** @type {string} */ time) => dayOf(time, { month: "long", year: "numeric" });
@@ -70,7 +70,8 @@ function drillCard(drill) {
  * @returns {HTMLElement[]}
  */
 function details(report) {
-  const affected = (/** @type {string[]} */ names) => names.length === report.protocols.length - 1 ? "All" : names.map(name => NAMES[name]).join(", ");
+  const affected = (/** @type {string[]} */ names) =>
+    names.length === report.protocols.length - 1 && names[0] !== "outbound" ? "All" : names.map(name => NAMES[name]).join(", ");
   return [
     card({ title: "Time lost by day" }, uptimeChart(report)),
     card({ title: "Protocols" }, table("Protocols", [
@@ -80,7 +81,7 @@ function details(report) {
       { title: "Not measured", kind: "number", cell: row => exactDuration(row.unmeasured_ms) },
       { title: "Error budget left", kind: "number", cell: budgetLeft },
       { title: "Target", kind: "number", cell: row => row.met ? badge("Met", "good") : badge("Missed", "danger") },
-    ], report.protocols.slice(1))),
+    ], report.protocols.slice(1).concat(report.outbound ?? []))),
     card({ title: "Requests of clients" }, table("Requests of clients", [
       { title: "Protocol", cell: row => NAMES[row.protocol] },
       { title: "Served", kind: "number", cell: row => `${row.availability}%` },
@@ -94,7 +95,7 @@ function details(report) {
       { title: "Kind", kind: "nowrap", cell: row => row.kind === "outage" ? badge("Outage", "danger") : badge("Not measured") },
       { title: "Protocols", cell: row => affected(row.protocols) },
       { title: "Cause", cell: row => row.cause },
-    ], report.incidents, empty("No incidents"))),
+    ], report.incidents.concat(report.outbound?.incidents ?? []).sort((a, b) => a.start_ms - b.start_ms), empty("No incidents"))),
     card({ title: "Failovers, upgrades and drills" }, table("Failovers, upgrades and drills", [
       { title: "Time", kind: "nowrap", cell: row => moment(row.time) },
       { title: "Kind", kind: "nowrap", cell: row => NAMES[row.kind] },
@@ -102,7 +103,8 @@ function details(report) {
     ], report.events, empty("None in this period"))),
     ...(report.failover_drills ?? []).map(drillCard),
     h("p", { class: "help" }, "Each node regularly uses the service as a mail client does. The service is available while every listed protocol works ",
-      "for at least one node. Time without a measurement and planned maintenance count as lost, and percentages are rounded down. ",
+      "for at least one node; outbound mail is counted separately. ",
+      "Time without a measurement and planned maintenance count as lost, and percentages are rounded down. ",
       "The error budget is the time that the target allows to be lost in the whole period. Requests are counted by the hour, ",
       "without clients' own errors, such as wrong passwords."),
   ];

@@ -189,13 +189,16 @@ ADMIN_COROUTINE(uptime)
 // clang-format off
 
 #define UPTIME_TOTALS "availability, met:bool, up_ms:int, down_ms:int, unmeasured_ms:int"
+#define UPTIME_LINE "protocol, " UPTIME_TOTALS ", not_probed_ms:int, budget_ms:int, budget_left_ms:int"
+#define UPTIME_INCIDENTS "[{kind, start, start_ms:int, duration_ms:int, ongoing:bool, protocols:[string], cause}]"
 
 ADMIN_OPERATION(uptime, 52, uptime,
     .name = "uptime",
     .looks = true,
     .summary = "Report availability, error budget and incidents for a month or any period",
     .about = "Shows what the built-in probe has measured, against the setting `uptime.target`. `all` is the time in which "
-             "every probed protocol worked. Time without a measurement counts against availability, and percentages are "
+             "every probed protocol worked. `outbound` is the time in which mail could leave for other servers, and is not part of `all`. "
+             "Time without a measurement counts against availability, and percentages are "
              "rounded down. The error budget is the time that the target allows to be lost in the whole period. A second "
              "table counts the requests of real clients, without their own errors, in every hour that the period touches.\n\n"
              "Unlike in other commands, months and dates are in the cluster's time zone, unless --time-zone names another. "
@@ -210,10 +213,10 @@ ADMIN_OPERATION(uptime, 52, uptime,
     .done = "", /* ctl/show_uptime.c has the tables */
     .route = {"GET", "/uptime",
               "{csv?, server?, time_zone?, target?, since?, since_ms?:int, until?, until_ms?:int, from?, from_ms?:int, to?, to_ms?:int, "
-              "internal_ms?:int, protocols?:[{protocol, " UPTIME_TOTALS ", not_probed_ms:int, budget_ms:int, budget_left_ms:int}], "
+              "internal_ms?:int, protocols?:[{" UPTIME_LINE "}], outbound?:{" UPTIME_LINE ", incidents:" UPTIME_INCIDENTS "}, "
               "requests?:[{protocol, attempted:int, served:int, failed:int, availability, met:bool}], "
               "days?:[{start, start_ms:int, " UPTIME_TOTALS "}], incident_count?:int, "
-              "incidents?:[{kind, start, start_ms:int, duration_ms:int, ongoing:bool, protocols:[string], cause}], "
+              "incidents?:" UPTIME_INCIDENTS ", "
               "event_count?:int, events?:[{kind, time, time_ms:int, text}], "
               "failover_drills?:[{start, start_ms:int, " DRILL_MEMBERS "}]}"},
     .access = {.roles = AUDITOR, .free = "month since until csv time_zone"})

@@ -23,7 +23,9 @@ struct restarter {
     /* The job's. */
     struct waiter waiter;
     struct replication_status status;
-    int64_t ready_since_ms; /* steady clock; 0: not ready */
+    int64_t ready_since_ms;    /* steady clock; 0: not ready */
+    bool is_following;         /* a run was under way in the last round */
+    struct err_detail failure; /* of the last run that this process has followed */
 };
 
 /* ---- the record ---- */
@@ -239,6 +241,11 @@ static bool round_run(struct restarter *r)
     struct replication_now now;
     json_t *run = record_get(r, &arena, &stored);
     bool was_running = restart_is_running(run);
+    if (was_running)
+        r->failure.text[0] = 0;
+    else if (r->is_following && is_in(run, "failed"))
+        err_set(&r->failure, 0, "the rolling restart failed: %s", json_get_text(run, "error"));
+    r->is_following = was_running;
     json_decref(run);
     run = was_running && read_barrier_wait(r->services, WAIT_MS, &e) == 0 ? record_get(r, &arena, &stored) : NULL;
     replication_now(r->services->replication, &now);
@@ -258,6 +265,7 @@ static int work(struct background_job *job)
     struct restarter *r = job->state;
     while (!r->is_due && !background_is_stopping(job) && round_run(r))
         usleep(POLL_US);
+    job->work_error = r->failure;
     return 0;
 }
 

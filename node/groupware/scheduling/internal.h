@@ -32,7 +32,7 @@ struct scheduling {
     _Atomic unsigned running;
     _Atomic bool is_stopping, is_sweeping;
     struct counter *failures;
-    _Atomic unsigned late; /* jobs that the last sweep could not finish */
+    _Atomic unsigned failed, late; /* jobs that the last sweep could not finish, and the old ones among them */
     /* The sweep's. */
     uint64_t seen_id;
     struct number_map deferred, logged;

@@ -205,7 +205,7 @@ static void sweep_run(struct scheduler *s)
     struct schedule_job job;
     struct number_map held = {0};
     uint64_t due_id = service->seen_id;
-    unsigned late = 0;
+    unsigned failed = 0, late = 0;
     if (clock_steady_ms() >= service->retry_ms) {
         number_map_close(&service->deferred);
         service->deferred = (struct number_map){0};
@@ -226,12 +226,14 @@ static void sweep_run(struct scheduler *s)
             number_map_add(&held, order, 0);
         if (rc && rc != ERR_CONFLICT)
             number_map_add(&service->deferred, stored.id, 0);
+        failed += rc && rc != ERR_CONFLICT;
         late += is_late && rc && rc != ERR_CONFLICT;
     }
     if (late == 0) {
         number_map_close(&service->logged);
         service->logged = (struct number_map){0};
     }
+    service->failed = failed;
     service->late = late;
     number_map_close(&held);
     service->is_sweeping = false;
@@ -253,9 +255,11 @@ int scheduling_sweep_run(struct background_job *job)
         if (service->is_sweeping)
             scheduler_start(job->services->workers[0], sweep_run, NULL, NULL);
         else
-            service->late = 0;
+            service->failed = service->late = 0;
     }
-    const unsigned late = service->late;
+    const unsigned failed = service->failed, late = service->late;
+    if (failed)
+        err_set(&job->work_error, 0, "calendar invitations or replies that wait for another attempt: %u", failed);
     if (late)
         member_problems_add(&job->problems, PROBLEM_SCHEDULING_DELAYED,
                             "calendar invitations or replies that are delayed: %u", late);

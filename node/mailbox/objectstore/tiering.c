@@ -261,9 +261,9 @@ static int suspect_report(struct background_job *job)
     job->rest_ms = SUSPECT_EVERY_MS;
     waiter_init(&waiter);
     waiter.wait_ms = WRITE_WAIT_MS;
-    tiering_scrub_request(job->services, &waiter, pack);
+    const int rc = tiering_scrub_request(job->services, &waiter, pack);
     waiter_close(&waiter);
-    return 0;
+    return rc;
 }
 
 const struct background_calls suspect_packs_job = {.run = suspect_report};

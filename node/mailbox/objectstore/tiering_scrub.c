@@ -131,15 +131,15 @@ static int position_write(struct services *s, struct waiter *w, uint64_t positio
     return rc;
 }
 
-void tiering_scrub_request(struct services *s, struct waiter *w, uint64_t pack)
+int tiering_scrub_request(struct services *s, struct waiter *w, uint64_t pack)
 {
     struct progress p = {0};
     if (progress_read(s, &p) != 0 || p.days == 0 || p.requested)
-        return;
+        return 0;
     for (unsigned i = 0; i < p.damaged_n; i++)
         if (p.damaged[i] == pack)
-            return;
-    number_set(s, w, SCRUB_REQUESTED, pack, NULL);
+            return 0;
+    return number_set(s, w, SCRUB_REQUESTED, pack, NULL);
 }
 
 /* The request is removed first, so that a pack which the bucket fails to send cannot hold up the pass. */

@@ -16,6 +16,6 @@ struct tiering_scrub {
 int tiering_scrub_step(struct tiering_scrub *t, struct services *s, struct waiter *w, struct cold_engine *engine,
                        struct err_detail *e);
 /* Asks the leader to check a pack out of turn, unless it is known to be damaged or the scrub is off. Any node. Blocks. */
-void tiering_scrub_request(struct services *s, struct waiter *w, uint64_t pack);
+int tiering_scrub_request(struct services *s, struct waiter *w, uint64_t pack);
 
 #endif

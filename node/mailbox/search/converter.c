@@ -20,6 +20,7 @@ enum {
     ATTACHMENTS_MAX = 20, /* of a message; what is behind them is not read */
     PARTS = 256,          /* of attached_sweep */
     TRIES = 5,            /* rounds, of what may be this machine's fault */
+    FAILURES_MIN = 20,    /* in a row, before the program is blamed instead of the attachments */
     BUCKET_WAIT_MS = 5000,
     COLD_ROUND_MS = 5000, /* then new mail has its turn again */
     COLD_REST_MS = 30000, /* after the bucket has failed */
@@ -48,7 +49,9 @@ struct converter {
     uint64_t stuck,
         missing; /* stuck: which message could not be read at the last try; missing: bodies, at the last round */
     unsigned tries;
-    int write_status; /* of the last text that was to be stored */
+    bool cannot_start; /* the program, at its last run */
+    unsigned failures; /* of the program, in a row */
+    int write_status;  /* of the last text that was to be stored */
     /* Cold messages that this node has no copy of have a pass of their own, so that the bucket never holds up new mail. */
     bool in_cold_pass;
     uint64_t cold_at, cold_end, cold_failed; /* email ids; cold_failed: where the next pass starts, or 0 */
@@ -123,8 +126,11 @@ static int attachment_convert(struct converter *c, const struct body_hash *hash,
     int64_t left_ms = *end_ms - clock_steady_ms();
     int r = octets_write(c, hash, a, how.in);
     how.end_ms = *end_ms = clock_steady_ms() + left_ms;
-    if (r == 0)
+    if (r == 0) {
         r = convert_run(&how, a->type, a->ending, text);
+        c->cannot_start = r == CONVERT_NO_PROGRAM;
+        c->failures = r ? c->failures + (r != ERR_CANCELED && !c->cannot_start) : 0;
+    }
     close(how.in);
     counter_add(r ? c->failed : c->made, r == 0 || r == ERR_INVALID);
     return r;
@@ -224,7 +230,7 @@ static void no_sandbox(struct converter *c)
 /* Is it worth another try? What is gone, or was lost, is not waited for; and no message holds up the others for ever. */
 static bool tries_again(struct converter *c, uint64_t email_id, int status)
 {
-    if (status == ERR_CANCELED || status == ERR_VERSION || status == PARSER_DOWN)
+    if (status == ERR_CANCELED || status == ERR_VERSION || status == PARSER_DOWN || status == CONVERT_NO_PROGRAM)
         return true;
     if (status == ERR_STALE)
         return false;
@@ -368,6 +374,12 @@ static int job_run(struct background_job *job)
     converter_round(c, CONVERT_MS);
     if (c->program && c->is_off)
         return err_set(&job->error, ERR_VERSION, "this machine has no sandbox for the converter");
+    if (c->cannot_start)
+        err_set(&job->work_error, 0, "cannot execute %s: check the file and its interpreter", c->program);
+    else if (c->failures >= FAILURES_MIN)
+        err_set(&job->work_error, 0, "%s has failed on the last %u attachments", c->program, c->failures);
+    if (c->program && !has_room(c))
+        job->waits_for = "free disk space";
     return c->write_status ? err_set(&job->error, c->write_status, "the text of attachments cannot be stored") : 0;
 }
 

@@ -64,8 +64,13 @@ static bool round_run(struct drill *d)
     json_t *run = record_get(d, NULL, NULL, &is_restored);
     const bool was_running = drill_is_running(run);
     replication_now(d->services->replication, &d->now);
-    if (!was_running && d->followed && d->followed == json_get_int(run, "number"))
+    if (was_running)
+        d->failure.text[0] = 0;
+    if (!was_running && d->followed && d->followed == json_get_int(run, "number")) {
         drill_turn_back(d, run);
+        if (drill_text_is(run, "state", "failed"))
+            err_set(&d->failure, 0, "drill %lld failed: %s", d->followed, json_get_text(run, "error"));
+    }
     d->followed = was_running ? json_get_int(run, "number") : 0;
     json_decref(run);
     bool is_current = was_running && d->now.clock_known && read_barrier_wait(d->services, WAIT_MS, &e) == 0;
@@ -185,6 +190,7 @@ static int work(struct background_job *job)
     }
     if (d->now.is_leader && !background_is_stopping(job))
         leader_work(d);
+    job->work_error = d->failure;
     return 0;
 }
 

@@ -22,8 +22,9 @@ struct drill {
     struct replication_now now; /* of this round */
     struct replication_status status;
     struct member_request transfer;
-    json_int_t followed; /* the number of the run that was last seen running */
-    int64_t planned_ms;  /* the schedule's last attempt; steady clock, as are the next */
+    json_int_t followed;       /* the number of the run that was last seen running */
+    struct err_detail failure; /* of that run, once it has failed */
+    int64_t planned_ms;        /* the schedule's last attempt; steady clock, as are the next */
     int64_t witness_lost_ms;
     struct {
         json_int_t began_ms; /* the record's phase_ms */

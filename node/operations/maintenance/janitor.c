@@ -33,8 +33,9 @@ struct janitor {
     bool undecided;                      /* struct compaction */
     struct sweep_schedule sweeps;
     struct blob_sweep sweep;
-    int64_t sweep_us; /* steady; its next slice */
-    int64_t next_us;  /* steady; no look before, unless space gets short */
+    bool has_sweep_failed; /* the last one that has ended */
+    int64_t sweep_us;      /* steady; its next slice */
+    int64_t next_us;       /* steady; no look before, unless space gets short */
     int64_t looked_us, took_us;
     uint64_t cold_bodies;  /* at the last look */
     int64_t cold_index_us; /* steady; its next collection */
@@ -208,6 +209,7 @@ static uint64_t sweep_slice(struct janitor *j, int64_t time_ms)
     j->sweep_us = now_us + SHORT_SHARE * (now_us - begun_us);
     if (!more) {
         sweep_schedule_end(&j->sweeps, time_ms, !j->sweep.incomplete);
+        j->has_sweep_failed = j->sweep.incomplete;
         j->sweep = (struct blob_sweep){0};
     }
     return freed;
@@ -239,6 +241,9 @@ static int janitor_run(struct background_job *job)
         job->waits_for = "the integrity check";
     else
         collect(j);
+    if (j->has_sweep_failed)
+        err_set(&job->work_error, 0,
+                "the last sweep left deleted bodies on the disk, for lack of space or after an error");
     return 0;
 }
 

@@ -4,6 +4,7 @@
 #include "node/core/runtime/systemd_notify.h"
 #include "replication/health.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
@@ -20,28 +21,36 @@ struct watchdog {
     int64_t patience_ms;     /* with a thread that makes no progress; 0: systemd wants no keep-alives */
     int files[PROBE_FILES];  /* without names, one on each file system; -1: none */
     unsigned probe_in_s;
+    int probe_errno; /* of the last test; 0: it passed */
     int64_t stalled_s;
 };
 
 /* ---- test writes ---- */
 
-/* Errors are left to the writes that matter. */
-static int probe(struct background_job *job)
+static void files_write(struct watchdog *w, struct replication *r)
 {
     static const char block[PROBE_BYTES] = {1};
-    struct watchdog *w = job->state;
-    struct replication *r = job->services->replication;
-    if (w->probe_in_s-- > 0 && !replication_disk_doubted(r))
-        return 0;
+    w->probe_errno = 0;
     w->probe_in_s = PROBE_EVERY_S - 1;
     for (unsigned i = 0; i < PROBE_FILES; i++) {
         if (w->files[i] < 0)
             continue;
         io_timer_begin(replication_disk_probe_timer(r));
-        if (pwrite(w->files[i], block, sizeof block, 0) > 0)
-            (void)fdatasync(w->files[i]);
+        if (pwrite(w->files[i], block, sizeof block, 0) < 0 || fdatasync(w->files[i]) != 0)
+            w->probe_errno = errno;
         io_timer_end(replication_disk_probe_timer(r));
     }
+}
+
+/* Acting on errors is left to the writes that matter. */
+static int probe(struct background_job *job)
+{
+    struct watchdog *w = job->state;
+    struct replication *r = job->services->replication;
+    if (w->probe_in_s-- == 0 || replication_disk_doubted(r))
+        files_write(w, r);
+    if (w->probe_errno)
+        err_set(&job->work_error, 0, "the test write failed: %s", err_text(err_from_errno(w->probe_errno)));
     return 0;
 }
 

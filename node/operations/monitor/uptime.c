@@ -39,12 +39,14 @@ struct uptime {
     struct health_report_request request;
     struct probe_sample failures[FAILURES_MAX]; /* wait for that request, to be added again with a fuller cause */
     unsigned failure_n;
+    enum uptime_outbound outbound;
+    int64_t outbound_failing_ms;
 
     /* The writer's. */
     struct uptime_events events;
     uint64_t situation; /* at the last complete replication */
     int64_t replicated_ms;
-    int save_status;
+    int save_status, replicate_status;
 
     pthread_mutex_t lock; /* for the rest */
     struct uptime_file pending;
@@ -169,6 +171,8 @@ static void replicate_if_due(struct uptime *u, bool is_leader, uint64_t situatio
     int rc = buf_len(&pending) ? ERR_CONFLICT : 0;
     for (unsigned i = 0; rc == ERR_CONFLICT && i < REPLICATION_MEMBERS_MAX; i++) /* all nodes write at once */
         rc = store_update(u, buf_slice(&pending));
+    if (rc != ERR_BUSY && rc != ERR_CONFLICT)
+        u->replicate_status = rc;
     if (rc == 0) {
         u->situation = situation;
         u->replicated_ms = steady_ms;
@@ -222,6 +226,8 @@ static int writer_run(struct background_job *job)
         replicate_if_due(u, now.is_leader, situation);
     else
         u->situation = 0;
+    if (can_write && u->replicate_status)
+        err_set(&job->work_error, 0, "cannot replicate the records: %s", err_text(u->replicate_status));
     if (u->save_status)
         err_set(&job->error, u->save_status, "cannot save %s/uptime: %s", u->data_dir, err_text(u->save_status));
     return u->save_status;
@@ -299,6 +305,8 @@ static void sampled(void *arg, const struct probe_sample *sample)
     u->pending.is_gap_explained = false;
     pthread_mutex_unlock(&u->lock);
     uptime_sample_add(&s, NULL, &series);
+    if (u->outbound && store_format(u->services->store) >= STORE_FORMAT_UPTIME_OUTBOUND)
+        uptime_series_add_run(&series, s.time_ms / 1000, end_s, (uint32_t)u->outbound << UPTIME_OUTBOUND_SHIFT, "");
     pending_add(u, &series);
     uptime_alarm_sample(u->alarm, &s);
     if (!uptime_sample_has(&s, PROBE_DOWN) || u->failure_n == FAILURES_MAX)
@@ -306,6 +314,11 @@ static void sampled(void *arg, const struct probe_sample *sample)
     u->failures[u->failure_n++] = s;
     if (u->failure_n == 1)
         health_report_get(u->health, &u->request);
+}
+
+void uptime_sender_note(struct uptime *u, const struct uptime_sender *sender)
+{
+    u->outbound = uptime_outbound_judge(sender, clock_steady_ms(), &u->outbound_failing_ms);
 }
 
 static void asked(void *arg, struct asked *a)

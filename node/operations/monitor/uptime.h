@@ -10,6 +10,7 @@
 #include "node/core/cluster/health_report.h"
 #include "node/core/cluster/questions.h"
 #include "node/operations/monitor/probe.h"
+#include "node/operations/monitor/uptime_outbound.h"
 
 struct uptime;
 
@@ -18,6 +19,8 @@ struct uptime *uptime_new(struct services *s, const char *data_dir, struct probe
                           struct questions *questions);
 /* Once the node is a member. */
 void uptime_start(struct uptime *u);
+/* A few times a second. The state is recorded with the probe's next sample. */
+void uptime_sender_note(struct uptime *u, const struct uptime_sender *sender);
 /* The writer, which blocks; and on the main loop, the report of an error budget that burns fast. */
 extern const struct background_calls uptime_job, error_budget_job;
 void uptime_free(struct uptime **u);

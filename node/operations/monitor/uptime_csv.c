@@ -61,6 +61,15 @@ static void requests_write(const json_t *rows, struct buf *out)
     }
 }
 
+static void outbound_write(json_t *outbound, struct buf *out)
+{
+    const json_t *incidents = json_object_get(outbound, "incidents");
+    if (outbound)
+        row_write("outbound", json_incref(outbound), out);
+    for (size_t i = 0; i < json_array_size(incidents); i++)
+        row_write("outbound-incident", json_incref(json_array_get(incidents, i)), out);
+}
+
 void uptime_report_csv(const json_t *report, struct buf *out)
 {
     static const char *const lists[][2] = {
@@ -82,4 +91,5 @@ void uptime_report_csv(const json_t *report, struct buf *out)
         }
     }
     requests_write(json_object_get(report, "requests"), out);
+    outbound_write(json_object_get(report, "outbound"), out);
 }

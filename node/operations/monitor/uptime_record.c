@@ -45,6 +45,12 @@ unsigned uptime_protocols_in(uint32_t states, enum uptime_state low, enum uptime
     return protocols;
 }
 
+static struct uptime_run run_make(uint16_t end, uint32_t stored, struct slice cause)
+{
+    return (struct uptime_run){end, stored & ((1U << UPTIME_OUTBOUND_SHIFT) - 1), cause,
+                               (uint8_t)(stored >> UPTIME_OUTBOUND_SHIFT)};
+}
+
 /* ---- reading ---- */
 
 static struct slice text_read(struct reader *in)
@@ -71,7 +77,7 @@ static bool runs_read(struct reader *in, bool is_wide, struct uptime_record *r)
         if (end <= reached || end > UPTIME_HOUR_S || cause > cause_n ||
             uptime_protocols_in(states, UPTIME_UNMEASURED, UPTIME_UP) != (1U << UPTIME_PROTOCOLS) - 1)
             return false;
-        r->runs[i] = (struct uptime_run){end, states, causes[cause]};
+        r->runs[i] = run_make(end, states, causes[cause]);
         reached = end;
     }
     return reached == UPTIME_HOUR_S;
@@ -176,6 +182,7 @@ static void run_write(struct writer *w, struct uptime_run run)
     if (run.end == w->end)
         return;
     uint8_t cause = cause_number(w, &run);
+    run.states |= (uint32_t)run.outbound << UPTIME_OUTBOUND_SHIFT;
     if (w->run_n && run.states == w->states && cause == w->cause)
         buf_truncate(&w->runs, buf_len(&w->runs) - RUN_SIZE);
     else
@@ -249,7 +256,8 @@ static void writer_finish(struct writer *w, struct buf *out)
 static struct uptime_run run_merge(const struct uptime_run *a, const struct uptime_run *b)
 {
     struct uptime_run run = {.end = a->end < b->end ? a->end : b->end,
-                             .states = (a->states | b->states) & UPTIME_REPEATED};
+                             .states = (a->states | b->states) & UPTIME_REPEATED,
+                             .outbound = a->outbound > b->outbound ? a->outbound : b->outbound};
     int order = 0;
     for (unsigned p = 0; p < UPTIME_PROTOCOLS; p++) {
         unsigned x = code_of(a->states, p);
@@ -391,7 +399,7 @@ void uptime_series_add_run(struct buf *series, int64_t start_s, int64_t end_s, u
         int64_t hour_s = start_s - start_s % UPTIME_HOUR_S;
         int64_t end = end_s - hour_s < UPTIME_HOUR_S ? end_s - hour_s : UPTIME_HOUR_S;
         run_write(&w, (struct uptime_run){.end = (uint16_t)(start_s - hour_s)});
-        run_write(&w, (struct uptime_run){(uint16_t)end, states, text});
+        run_write(&w, run_make((uint16_t)end, states, text));
         series_add(series, hour_s, &w);
         start_s = hour_s + end;
     }

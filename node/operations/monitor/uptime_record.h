@@ -11,6 +11,8 @@
  * Version 2 needs data format 6, and is written only if version 1 cannot hold the record. For its two further protocols, 0 means
  * that they were not probed. A tally counts the requests of one process in the hour, so merging takes the greater numbers.
  *
+ * From data format 7 on, the highest byte of version 2's states is an enum uptime_outbound. It is merged by itself, and has no cause.
+ *
  * A second that passes again after the clocks were set back has the flag UPTIME_REPEATED, which merging keeps. It never reads as up:
  * it is down if it was down the first time or a node has failed in it since (state 6), and otherwise unmeasured.
  *
@@ -30,6 +32,7 @@ enum {
     UPTIME_CAUSES_MAX = 32,         /* in an hour */
     UPTIME_EVENTS_MAX = 20,         /* of one kind in an hour */
     UPTIME_REPEATED = 0x8888,       /* in `states` */
+    UPTIME_OUTBOUND_SHIFT = 24,     /* in the stored states, and those of uptime_series_add_run */
     UPTIME_NOTHING_PASSED = 0x1111, /* `states` while no check has ever passed: the time is not covered */
 };
 
@@ -59,8 +62,9 @@ struct uptime_record {
     unsigned run_n, event_n, tally_n;
     struct uptime_run {
         uint16_t end;
-        uint32_t states;
+        uint32_t states; /* of the protocols */
         struct slice cause;
+        uint8_t outbound;
     } runs[UPTIME_HOUR_S];
     struct uptime_event {
         uint16_t second;

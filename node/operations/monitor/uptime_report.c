@@ -2,6 +2,7 @@
 
 #include "base/utc.h"
 #include "node/operations/monitor/probe.h"
+#include "node/operations/monitor/uptime_outbound.h"
 #include "node/operations/monitor/uptime_record.h"
 
 #include <stdlib.h>
@@ -22,6 +23,7 @@ struct incident {
 
 struct report {
     const struct uptime_query *query;
+    bool is_outbound;     /* it counts outbound mail, in the place of the first protocol */
     int64_t from_s, to_s; /* the part of the period that is counted */
     int64_t latest_s;     /* how far a report can reach */
     int64_t reached_s, day_start_s, day_end_s, internal_s;
@@ -148,7 +150,9 @@ static json_t *incident_json(const struct report *r, const struct incident *i)
     struct slice cause =
         i->cause.n ? i->cause : slice_str(i->is_outage ? "the probe failed" : "no node took a measurement");
     json_t *protocols = json_array();
-    for (unsigned p = 0; p < UPTIME_PROTOCOLS; p++)
+    if (r->is_outbound)
+        json_array_append_new(protocols, json_string("outbound"));
+    for (unsigned p = 0; p < UPTIME_PROTOCOLS && !r->is_outbound; p++)
         if ((i->protocols & (1U << p)) && is_reported(r, p))
             json_array_append_new(protocols, json_string(probe_protocol_name(p)));
     json_t *row = json_pack("{s:s, s:I, s:b, s:o, s:s%}", "kind", i->is_outage ? "outage" : "unmeasured", "duration_ms",
@@ -216,7 +220,7 @@ static void span_count(struct report *r, int64_t end_s, uint32_t states, struct 
     r->measured |= ~(left_out | unmeasured);
     if (uptime_protocols_in(states, UPTIME_UP_INTERNAL, UPTIME_UP_INTERNAL))
         r->internal_s += seconds;
-    if (down || unmeasured)
+    if (down || (unmeasured && !r->is_outbound))
         incident_extend(r, end_s, down, down ? down : unmeasured, cause);
 }
 
@@ -252,6 +256,15 @@ static void event_add(struct report *r, int64_t time_s, const struct uptime_even
     json_array_append_new(r->events, row);
 }
 
+static void outbound_select(struct uptime_run *run)
+{
+    const char *cause = uptime_outbound_cause(run->outbound);
+    const enum uptime_state state = cause ? UPTIME_DOWN : UPTIME_UP;
+    const uint32_t states = (UPTIME_NOTHING_PASSED & ~0xfU) | uptime_states_make(state, 0);
+    run->states = run->outbound ? states | (run->states & UPTIME_REPEATED) : 0;
+    run->cause = slice_str(cause ? cause : "");
+}
+
 static bool record_next(struct report *r, struct slice *series, int64_t *hour_s_r)
 {
     uint32_t hour;
@@ -259,6 +272,8 @@ static bool record_next(struct report *r, struct slice *series, int64_t *hour_s_
     if (!uptime_series_next(series, &hour, &bytes))
         return false;
     uptime_record_read(bytes, &r->record);
+    for (unsigned i = 0; r->is_outbound && i < r->record.run_n; i++)
+        outbound_select(&r->record.runs[i]);
     *hour_s_r = (int64_t)hour * UPTIME_HOUR_S;
     return true;
 }
@@ -356,25 +371,48 @@ static json_t *notes_json(const struct report *r)
     return notes;
 }
 
-json_t *uptime_report(struct slice series, const struct uptime_query *q)
+static struct report *report_make(struct slice series, const struct uptime_query *q, bool is_outbound)
 {
     struct report *r = mem_zalloc(sizeof *r);
-    json_t *data = json_pack("{s:o}", "target", uptime_percent_json(q->target));
     r->query = q;
+    r->is_outbound = is_outbound;
     r->days = json_array();
     r->events = json_array();
     bounds_find(r, series);
+    if (r->from_s < r->to_s)
+        series_count(r, series);
+    return r;
+}
+
+/* It is kept apart from the protocols, because it is no part of "all" and of the error budget that pages. */
+static void outbound_add(json_t *data, struct slice series, const struct uptime_query *q)
+{
+    struct report *r = report_make(series, q, true);
+    if (totals_sum(&r->all) > 0) {
+        json_t *row = protocol_json(r, "outbound", &r->all);
+        json_object_set_new(row, "incidents", incidents_json(r));
+        json_object_set_new(data, "outbound", row);
+    }
+    json_decref(r->days);
+    json_decref(r->events);
+    mem_free(r);
+}
+
+json_t *uptime_report(struct slice series, const struct uptime_query *q)
+{
+    struct report *r = report_make(series, q, false);
+    json_t *data = json_pack("{s:o}", "target", uptime_percent_json(q->target));
     uptime_time_set(r->query, data, "since", q->since_s);
     uptime_time_set(r->query, data, "until", q->until_s);
     if (r->from_s < r->to_s) {
         uptime_time_set(r->query, data, "from", r->from_s);
         uptime_time_set(r->query, data, "to", r->to_s);
-        series_count(r, series);
     }
     json_object_update_new(data, json_pack("{s:I, s:o, s:o, s:I, s:o, s:I, s:o, s:o}", "internal_ms",
                                            (json_int_t)r->internal_s * 1000, "protocols", protocols_json(r), "days",
                                            r->days, "incident_count", r->incident_count, "incidents", incidents_json(r),
                                            "event_count", r->event_count, "events", r->events, "notes", notes_json(r)));
     mem_free(r);
+    outbound_add(data, series, q);
     return data;
 }

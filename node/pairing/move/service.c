@@ -45,6 +45,9 @@ int move_service_run(struct background_job *job)
         service->starting = json_array_get(records, i);
         if (json_get_bool(service->starting, "stuck"))
             stuck = service->starting;
+        if (json_get_text(service->starting, "error")[0])
+            err_set(&job->work_error, 0, "the move of %s is being retried: %s",
+                    json_get_text(service->starting, "domain"), json_get_text(service->starting, "error"));
         if (!json_object_get(service->running, json_get_text(service->starting, "domain")))
             pair_job_start(service->services, job_run, service);
     }

@@ -285,6 +285,8 @@ static int bucket_tick(struct background_job *job)
     struct bucket_state st;
     (void)bucket_state_read(b->services, &st, NULL);
     const bool due = st.next_ms && !st.alive && st.next_ms <= replication_trusted_ms(b->services->replication);
+    if (json_get_string(st.failure, "error")) /* also on an earlier leader */
+        err_set(&job->work_error, 0, "the last backup failed: %s", json_get_text(st.failure, "error"));
     bucket_state_close(&st);
     return due && !jobs_busy(b->jobs) ? run_start(b->jobs, &b->backup, job, work, done) : BACKGROUND_IDLE;
 }

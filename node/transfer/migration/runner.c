@@ -319,6 +319,9 @@ static int runner_run(struct background_job *job)
     runner_tick(r, &job->now);
     if (!r->term)
         job->waits_for = "leadership";
+    if (r->schedule.found.failed)
+        err_set(&job->work_error, 0, "users whose last pass failed: %u; see mailctl migration status",
+                r->schedule.found.failed);
     if (r->schedule.found.failing)
         member_problems_add(&job->problems, PROBLEM_MIGRATION_FAILING,
                             "users whose migration keeps failing: %u, the first in %s", r->schedule.found.failing,

@@ -42,6 +42,7 @@ static bool user_see(void *arg, struct slice name, struct slice value)
     int64_t since_ms = json_get_int(user, "request") ? -1 : json_get_int(user, "next_ms");
     if (user && since_ms <= step->now_ms && migration_pass_next(step->job, user) != PASS_NONE)
         due_add(&s->partial, (struct migration_due){s->account, checksum64(slice_str(s->domain)), since_ms});
+    s->partial.failed += json_get_int(user, "failures") > 0;
     if (json_get_int(user, "failures") > 1 && s->partial.failing++ == 0)
         memcpy(s->partial.failing_domain, s->domain, sizeof s->domain);
     json_decref(user);

@@ -15,7 +15,7 @@ struct migration_due {
 struct migration_scan {
     struct migration_due *due; /* the longest wait first */
     size_t n, capacity;
-    unsigned jobs, failing; /* failing: users whose retry has failed too */
+    unsigned jobs, failed, failing; /* users whose last pass has failed, and those whose retry has failed too */
     char failing_domain[MIGRATION_DOMAIN_SIZE];
 };
 

@@ -11,6 +11,7 @@ import time
 
 from support.alerts import Hooks
 from support.cluster import PASSWORD, TOP, check, wait_for
+from support.health import wait_job_result
 from support.probe import probe_start, probed_cluster, server_setting, trusting_cluster, wait_probe
 from support.restore import restored_node
 from support.web import Page, origin
@@ -171,6 +172,7 @@ def scheduled_loss(t, cluster, balancer):
     run = wait_ended(first, number)
     check(run["scheduled"] and run["state"] == "failed" and run["lost"] == 1 and "is lost" in run["error"], run)
     check([s["state"] for s in run["steps"]] == ["failed", "skipped", "skipped"] and stops(cluster) == before, run)
+    wait_job_result(cluster.follower(), "failover-drill", "is lost")
     wait_for(lambda: PROBLEM in codes(first), 60, "a failed drill raises no problem", every=0.3)
     first.ctl("cluster", "drill", "clear")
     wait_for(lambda: PROBLEM not in codes(first), 60, "the problem cannot be cleared", every=0.3)

@@ -3,10 +3,12 @@ import json
 import pathlib
 import re
 import shutil
+import socket
 import time
 
 from support.cluster import check, wait_for
-from support.health import wait_no_problem, wait_problem
+from support.health import problems, wait_job_result, wait_no_problem, wait_problem
+from support.mail import Smtp
 
 MANUAL = pathlib.Path(__file__).parents[3] / "docs/guide/monitoring.md"
 OF_THE_LEADER = {"replicas", "upkeep", "acme", "directory-sync", "domain-quotas", "leavers", "expiry", "scheduling", "waiting-mail",
@@ -63,7 +65,45 @@ def failing(t, cluster):
     wait_no_problem(node, "job-failing")
 
 
+def failing_work(t):
+    """Work on another thread or in another process gives the job its result, and raises no problem."""
+    converter = pathlib.Path(t.folder("converter"), "convert")
+    converter.write_text("#!/usr/bin/removed-interpreter\n")
+    converter.chmod(0o755)
+    cluster = t.cluster(nodes=1, settings=[f"store.attachment_text={converter}"])
+    node, (user,) = cluster.nodes[0], cluster.add_users(1)
+
+    def deliver(*numbers):
+        for n in numbers:
+            Smtp(node).send("bob@remote.example", [user], b'Content-Type: application/pdf; name="a.pdf"\r\n\r\nscan %d\r\n' % n)
+    node.ctl("domain", "add", "directory.example")
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        node.ctl("directory", "set", "directory.example", "--preset", "openldap", "--base", "dc=example",
+                 "--server", f"ldaps://127.0.0.1:{closed.getsockname()[1]}")
+        wait_job_result(node, "directory-sync", "the last sync of directory.example failed")
+    node.ctl("directory", "remove", "directory.example", "--yes")
+    wait_job_result(node, "directory-sync", "ok")
+
+    deliver(0)
+    wait_for(lambda: not jobs(node, node)["converter"]["ok"], 60, "the converter is ok", every=0.3)
+    if "no sandbox" in jobs(node, node)["converter"]["result"]:
+        return t.skip("converter", "this machine has no sandbox")
+    wait_job_result(node, "converter", "cannot execute")
+    converter.write_text("#!/bin/sh\nexec cat\n")
+    wait_for(lambda: node.metric("merlion_attachments_read_total") == 1, 60, "the attachment is not converted after the repair", every=0.3)
+    wait_job_result(node, "converter", "ok")
+    converter.write_text("#!/bin/sh\nexit 1\n")
+    deliver(1)
+    wait_for(lambda: node.metric("merlion_attachments_unread_total") == 1, 60, "the failure is not counted", every=0.3)
+    check(jobs(node, node)["converter"]["ok"], "one unreadable attachment fails the job")
+    deliver(*range(2, 21))
+    wait_job_result(node, "converter", "the last 20 attachments")
+    check("job-failing" not in dict(problems(node)), f"the problems are {problems(node)}")
+
+
 def run(t):
+    failing_work(t)
     cluster = t.cluster()
     placed(cluster, cluster.nodes)
     listed(cluster)

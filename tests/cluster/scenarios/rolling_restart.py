@@ -8,6 +8,7 @@ import socket
 import subprocess
 
 from support.cluster import check, wait_for
+from support.health import wait_job_result
 from support.ledger import Ledger
 from support.load import Load
 from support.probe import server_setting, trusting_cluster
@@ -171,6 +172,7 @@ def no_return(t, cluster):
     spared = next(n for n in broken if n is not gone)
     states = {n["name"]: n["state"] for n in run["nodes"]}
     check((states[gone.name], states[spared.name]) == ("failed", "checked") and spared.pid(), f"the run has continued: {run}")
+    wait_job_result(first, "restart", run["error"][:40])
     t.say(run["error"])
     return gone
 

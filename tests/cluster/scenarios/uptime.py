@@ -1,5 +1,6 @@
 """mailctl uptime: a quorum loss that only a crashed node has seen, a stop of all nodes, the probe turned off and a clock jump are never
-counted as up. Events are listed. The records survive the replacement of every node, and a restore."""
+counted as up. Events and outages of outbound mail are listed.
+The records survive the replacement of every node, and a restore."""
 import json
 import os
 import pathlib
@@ -9,6 +10,8 @@ from support.clock import Clock
 from support.cluster import check, wait_for
 from support.probe import server_setting, trusting_cluster
 from support.restore import restored_node
+from support.sink import Sink
+from support.submit import Submit, message
 from support.uptime import report, restart_with_history, saved_until
 
 
@@ -45,6 +48,26 @@ def events(t, cluster):
     new.ctl("backup", os.path.join(t.dir, "backup"))
     new.ctl("backup", "drill")
     check(len(wait_listed(new, "events", "drill", "passed")) == 1, "the drill is listed more than once")
+
+
+def outbound(t, cluster):
+    """Only one node tries the smarthost, and knows that it is down."""
+    def line():
+        return report(node, "--since", "1d").get("outbound", {"incidents": [], "up_ms": 0})
+
+    def outages():
+        return [i for i in line()["incidents"] if "smarthost" in i["cause"]]
+    node, (user,), sink = cluster.nodes[0], cluster.add_users(1), Sink()
+    sink.end()
+    wait_for(lambda: line()["up_ms"], 60, "outbound mail is not measured", every=0.3)
+    node.ctl("settings", "set", "queue.hosts", "relay.example 127.0.0.1")
+    node.ctl("settings", "set", "queue.routes", f"* host=[relay.example]:{sink.port}")
+    Submit(node, user).send(user, ["pat@far.example"], message("out", user, "pat@far.example"))
+    check(wait_for(outages, 60, lambda: f"no outage: {line()}", every=0.3)[-1]["ongoing"], line())
+    check("outbound " in (shown := node.ctl("uptime").stdout) and "a smarthost is unavailable" in shown, shown)
+    check("smarthost" not in str(report(node, "--since", "1d")["incidents"]), "it counts as an outage of the protocols")
+    t.cleanups.append(Sink(port=sink.port).end)
+    wait_for(lambda: not outages()[-1]["ongoing"], 60, "the outage does not end", every=0.3)
 
 
 def crashes(cluster):
@@ -130,6 +153,7 @@ def run(t):
     check("The probe is off" in node.ctl("uptime").stdout and not report(node)["protocols"], "a report without measurements")
     for name, value in (("clients.server", server_setting(node)), ("probe.via", "local"), ("probe.interval_s", "1"), ("probe", "yes")):
         node.ctl("settings", "set", name, value)
+    outbound(t, cluster)
     events(t, cluster)
     period, before = crashes(cluster)
     check(before["internal_ms"] and "public address" in " ".join(before["notes"]), before)

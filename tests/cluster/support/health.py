@@ -44,6 +44,14 @@ def wait_no_problem(node, *codes, seconds=60):
              lambda: f"{node.name} still reports one of {codes}: {problems(node)}", every=EVERY_S)
 
 
+def wait_job_result(node, name, words):
+    """Until mailctl node jobs has the words in the job's result. The job must be ok only if they are "ok"."""
+    def row():
+        return next(job for job in json.loads(node.ctl("node", "jobs", node.name, "--json").stdout)["jobs"] if job["name"] == name)
+    wait_for(lambda: words in ((job := row())["result"] or "") and job["ok"] == (words == "ok"), 60,
+             lambda: f"not {words!r}: {row()}", every=0.3)
+
+
 def wait_page_problem(node, code, seconds=30):
     """Returns the problem as the status page gets it."""
     def shown():

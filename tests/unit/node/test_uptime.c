@@ -1,5 +1,6 @@
 /* Uptime records: their format, merging, and the arithmetic of the report. */
 #include "node/operations/monitor/uptime_file.h"
+#include "node/operations/monitor/uptime_outbound.h"
 #include "node/operations/monitor/uptime_record.h"
 #include "node/operations/monitor/uptime_sample.h"
 #include "node/operations/monitor/uptime_store.h"
@@ -117,6 +118,79 @@ static void test_later_protocols_and_unproven_time(void **state)
     assert_text("protocols", 5, "protocol", "smtp");
     assert_seconds("protocols", 5, "down_ms", 30);
     assert_seconds("protocols", 5, "unmeasured_ms", 7);
+}
+
+static void outbound_add(int64_t start_s, int64_t end_s, uint32_t state)
+{
+    add(start_s, end_s, state << UPTIME_OUTBOUND_SHIFT, "");
+}
+
+static void test_outbound_is_a_line_of_its_own(void **state)
+{
+    struct buf csv = {0};
+    (void)state;
+    add(0, 100, UP, "");
+    report_at(100);
+    assert_null(json_object_get(report, "outbound"));
+    outbound_add(10, 90, OUTBOUND_READY);
+    outbound_add(20, 50, OUTBOUND_RESOLVER);
+    outbound_add(40, 60, OUTBOUND_DELIVERING);
+    outbound_add(70, 80, OUTBOUND_NO_QUORUM);
+    outbound_add(95, 100, OUTBOUND_NO_QUORUM);
+    add(60, 63, UPTIME_REPEATED, "");
+    report_at(100);
+    assert_rows("protocols", 5);
+    assert_seconds("protocols", 0, "up_ms", 97);
+    assert_rows("incidents", 1);
+    uptime_report_csv(report, &csv);
+    buf_append_byte(&csv, 0);
+    const char *text = (const char *)buf_slice(&csv).p;
+    assert_string_equal(
+        text ? strstr(text, "outbound") : "",
+        "outbound,,\"outbound\",,,\"63.333\",,no,57,25,8,2558,\n"
+        "outbound-incident,\"outage\",outbound,\"2026-11-01T00:00:20+00:00\",20,,,,,,,,\"no DNS resolver answers\"\n"
+        "outbound-incident,\"outage\",outbound,\"2026-11-01T00:01:35+00:00\",5,,,,,,,,\"no quorum\"\n");
+    buf_close(&csv);
+}
+
+static void test_golden_bytes_of_outbound(void **state)
+{
+    (void)state;
+    add(0, 10, UP, "");
+    outbound_add(0, 10, OUTBOUND_RESOLVER);
+    assert_true(slice_eq(slice_from(buf_slice(&series), 8),
+                         SLICE_LITERAL("\2\0\2\0\12\0\x55\x55\0\10\0\x10\x0e\0\0\0\0\0\0\0")));
+}
+
+static void test_state_of_a_sender(void **state)
+{
+    static const struct {
+        int64_t now_s, delivered_s;
+        const char *codes;
+        bool rests, is_cut_off;
+        enum uptime_outbound expected;
+    } steps[] = {
+        {1, 0, "", .expected = OUTBOUND_READY},
+        {2, 0, "old-server-unavailable outbound-rate-limited blocklist-unavailable", .expected = OUTBOUND_READY},
+        {20, 10, "", .expected = OUTBOUND_DELIVERING},
+        {30, 10, "smarthost-unavailable", .expected = OUTBOUND_SMARTHOST},
+        {50, 40, "smarthost-unavailable", .expected = OUTBOUND_DELIVERING}, /* on another route */
+        {340, 40, "smarthost-login-refused", .expected = OUTBOUND_SMARTHOST_LOGIN},
+        {341, 40, "filter-unreachable resolver-unavailable outbound-deferred", .expected = OUTBOUND_RESOLVER},
+        {342, 40, "resolver-unavailable", .rests = true, .expected = OUTBOUND_UNMEASURED},
+        {343, 40, "", .is_cut_off = true, .expected = OUTBOUND_NO_QUORUM},
+        {344, 40, "", .expected = OUTBOUND_READY},
+        {360, 350, "outbound-blocked", .expected = OUTBOUND_BLOCKED},
+        {361, 350, "outbound-rejected", .expected = OUTBOUND_REJECTED},
+        {362, 350, "outbound-deferred", .expected = OUTBOUND_DEFERRED},
+    };
+    int64_t failing_ms = 0;
+    (void)state;
+    for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++) {
+        const struct uptime_sender s = {!steps[i].rests, !steps[i].is_cut_off, steps[i].codes,
+                                        1000 * steps[i].delivered_s};
+        assert_int_equal(uptime_outbound_judge(&s, 1000 * steps[i].now_s, &failing_ms), steps[i].expected);
+    }
 }
 
 static void test_damaged_records(void **state)
@@ -334,6 +408,9 @@ int main(void)
         cmocka_unit_test_teardown(test_golden_bytes, reset),
         cmocka_unit_test_teardown(test_golden_bytes_of_version_2, reset),
         cmocka_unit_test_teardown(test_later_protocols_and_unproven_time, reset),
+        cmocka_unit_test_teardown(test_outbound_is_a_line_of_its_own, reset),
+        cmocka_unit_test_teardown(test_golden_bytes_of_outbound, reset),
+        cmocka_unit_test(test_state_of_a_sender),
         cmocka_unit_test_teardown(test_damaged_records, reset),
         cmocka_unit_test_teardown(test_merging_against_a_model, reset),
         cmocka_unit_test_teardown(test_flapping_is_bounded_and_exact, reset),

@@ -319,6 +319,17 @@ static void jobs_start(struct directory_sync *d, unsigned running)
 
 /* ---- the scheduler ---- */
 
+static void failure_describe(struct directory_sync *d, struct err_detail *why_r)
+{
+    LIST_EACH(it, next, &d->domains) {
+        const struct sync_domain *domain = container_of(it, struct sync_domain, item);
+        if (domain->outcome == SYNC_FAILED) {
+            err_set(why_r, 0, "the last sync of %s failed: %s", domain->name, domain->message);
+            return;
+        }
+    }
+}
+
 static int scheduler_run(struct background_job *job)
 {
     struct directory_sync *d = job->state;
@@ -328,6 +339,7 @@ static int scheduler_run(struct background_job *job)
     unsigned running = jobs_tend(d, true);
     if (job->now.clock_known && !background_is_stopping(job))
         jobs_start(d, running);
+    failure_describe(d, &job->work_error);
     pthread_mutex_unlock(&d->lock);
     directory_sync_problems(d, &job->problems);
     return 0;

@@ -57,6 +57,8 @@ static int end(pid_t pid, bool wait, int64_t end_ms)
     (void)kill(-pid, SIGKILL);
     while (waitpid(pid, NULL, 0) < 0 && errno == EINTR)
         continue;
+    if (status == SANDBOX_NO_PROGRAM)
+        return CONVERT_NO_PROGRAM;
     return status == 0 ? 0 : status == SANDBOX_NONE ? ERR_VERSION : ERR_INVALID;
 }
 

@@ -12,6 +12,7 @@
 enum {
     CONVERT_MS = 20 * 1000,              /* that a message may take */
     CONVERT_TEXT_MAX = 16 * 1024 * 1024, /* octets that come out */
+    CONVERT_NO_PROGRAM = ERR_CONFLICT,   /* the program cannot be executed; the attachment is not at fault */
 };
 
 struct convert {
@@ -24,7 +25,7 @@ struct convert {
 /* Makes in, for octets to be written to; -1: not now. The caller closes it. */
 int convert_open(void);
 /* 0, and the text appended to out. ERR_INVALID: it has none, as far as the program knows. ERR_CANCELED; ERR_VERSION: this machine has no
- * sandbox; else it cannot be told now. */
+ * sandbox; CONVERT_NO_PROGRAM; else it cannot be told now. */
 int convert_run(const struct convert *c, const char *type, const char *ending, struct buf *out);
 
 #endif

@@ -239,6 +239,11 @@ void queue_problems(const struct queue *q, struct member_problems *out)
                             "outbound mail is delayed by a rate limit: see queue.warmup, and rate= in queue.routes");
 }
 
+int64_t queue_last_delivery_ms(const struct queue *q)
+{
+    return outages_last_delivery_ms(q->dispatch.deliveries.outages);
+}
+
 static double limited_read(void *arg)
 {
     return caps_hold_long(arg);

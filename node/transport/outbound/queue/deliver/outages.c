@@ -78,6 +78,7 @@ struct outages {
 
     int64_t delivered_ms;    /* state time of the last delivery, or of the start */
     struct samples deferred; /* of messages that are newer */
+    _Atomic int64_t last_delivery_ms;
 
     struct exit exits[EXITS_MAX];
     uint64_t settings; /* checksum of those that chose the exits */
@@ -280,6 +281,7 @@ void outages_settled(struct outages *o, const struct target *t)
             continue;
         if (outcome->kind == SMTP_DELIVERED) {
             o->delivered_ms = ground_time_ms(a->ground);
+            o->last_delivery_ms = clock_steady_ms();
             o->deferred.n = 0;
             return;
         }
@@ -408,6 +410,11 @@ void outages_problems(struct outages *o, struct member_problems *out)
     for (unsigned i = 0; i < OUTAGES; i++)
         member_problems_add(out, codes[i], "%s", o->texts[i]);
     pthread_mutex_unlock(&o->lock);
+}
+
+int64_t outages_last_delivery_ms(const struct outages *o)
+{
+    return o->last_delivery_ms;
 }
 
 /* ---- life cycle ---- */

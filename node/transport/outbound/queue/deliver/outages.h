@@ -1,7 +1,7 @@
 /* Outages of what outbound mail depends on: smarthosts, old servers, and port 25. A failed delivery only raises a suspicion.
  * Connection tests (route_check.h) confirm it, and go on until one passes, so the end of an outage needs no mail.
  * Deferrals and rejections (rejections.h) of all mail cannot be tested, and end with a delivery.
- * The queue's thread, except for outages_problems. */
+ * The queue's thread, except where noted. */
 #ifndef NODE_OUTBOUND_QUEUE_DELIVER_OUTAGES_H
 #define NODE_OUTBOUND_QUEUE_DELIVER_OUTAGES_H
 
@@ -26,5 +26,6 @@ void outages_settled(struct outages *o, const struct target *t);
 void outages_tick(struct outages *o);                                  /* about once a second, with no view open */
 void outages_retest(struct outages *o);                                /* at the next tick */
 void outages_problems(struct outages *o, struct member_problems *out); /* any thread */
+int64_t outages_last_delivery_ms(const struct outages *o);             /* steady clock; 0: none. Any thread */
 
 #endif
