@@ -6,6 +6,7 @@ import subprocess
 from support import s3
 from support.clock import HOUR, Clock
 from support.cluster import check, wait_for
+from support.health import wait_job_result
 from support.mailboxes import expunge_all
 from support.restore import destroy
 from support.s3_mail import KB, MB, Mail
@@ -115,6 +116,7 @@ class Scenario:
         with self.bucket.proxy.fault("drop", "PUT"):
             self.refused(self.node, ["run"], "read back")
         self.wait_problem("backup-failing")
+        wait_job_result(self.cluster.leader(), "bucket-backup", "the last backup failed")
         self.backup("verify")
         objects = self.bucket.objects(DATA)
         self.bucket.delete(max(objects, key=objects.get))
