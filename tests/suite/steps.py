@@ -3,7 +3,6 @@ import dataclasses
 import fnmatch
 import os
 import subprocess
-import time
 
 from scheduler import Step
 
@@ -21,7 +20,9 @@ LEFT_TO_LONG = ["*-mutants", "jepsen-like", "unit-asan-slow", "cluster-object-st
                 "cluster-queue-large", "cluster-roundcube*", "cluster-sogo", "cluster-thunderbird*", "cluster-imapflow", "cluster-imapsync",
                 "cluster-directory-ad", "cluster-balancer-setups",
                 *(f"asan-{name}" for name in ("alert-channels", "dav-scheduling", "jmap-core", "kill-leader")),
-                *(f"cluster-webmail-{name}" for name in ("contacts", "firefox", "format", "large", "organize", "settings", "webkit"))]
+                *(f"cluster-console-{name}" for name in ("migration", "operations", "uptime")),
+                *(f"cluster-webmail-{name}" for name in ("calendar", "contacts", "firefox", "format", "invitations", "large", "organize",
+                                                         "settings", "webkit"))]
 # The unit tests that take longest with the sanitizers. The step `unit` runs them too.
 SLOW_UNITS = ("monitoring|hardened|openspf|recurrences|sieve-differential|test_(alerts|backup_(bucket|chain)|bulk_(get|state)|"
               "core_(contact|decisions|duplicate|lost|members|restart)|directory_sync|fts|fts_property|imap_index|known|left_behind|"
@@ -80,10 +81,8 @@ def released(sample: bool) -> list[Step]:
 
 def regular(base: str) -> list[Step]:
     """Those of --all and of LEFT_TO_LONG, and the lint of the files that have changed since the commit `base`."""
-    cluster = [Step(f"cluster-{name}", f"tests/cluster/run --release --quick {name}", RELEASE,
+    cluster = [Step(f"cluster-{name}", f"tests/cluster/run --release --quick {name}", RELEASE, reentrant=True,
                     slots=CORES + 1 if name in HEAVY_SCENARIOS else 1) for name in scenarios()]
-    # Steps with two slots leave CPU time unused. After this many scenarios the builds have ended, but other batch steps can still use it.
-    early = len(cluster) // 4
     return [
         Step("build", build("release"), urgent=True),
         Step("layers", "tests/layers"),
@@ -100,15 +99,14 @@ def regular(base: str) -> list[Step]:
         Step("unit-asan", f"{SANITIZERS} tests/suite/unit build/asan 3 -E '^({SLOW_UNITS})$'", ASAN, slots=3, live_timeout_s=1800),
         Step("unit-asan-slow", f"{SANITIZERS} tests/suite/unit build/asan 2 -R '^({SLOW_UNITS})$'", ASAN,
              slots=SLOTS, live_timeout_s=1800),  # alone: it shares ctest's log with unit-asan
-        *cluster[:early],
-        *(Step(f"asan-{name}", f"{SANITIZERS} tests/cluster/run --asan --quick {name}", ASAN, slots=2)
+        *(Step(f"asan-{name}", f"{SANITIZERS} tests/cluster/run --asan --quick {name}", ASAN, slots=2, reentrant=True)
           for name in ASAN_SCENARIOS),
         Step("fault", "tests/fault/run --quick --build build/release", RELEASE, slots=2),
         Step("package", "tests/package/run", RELEASE, slots=2, network=True, disk=True, live_timeout_s=1800),
         Step("jepsen-like", "jepsen-like/run --smoke --seed 1", RELEASE, slots=SLOTS, network=True, disk=True, live_timeout_s=1800),
         *(Step(f"jepsen-like-{name}", jepsen(name, options), RELEASE, slots=2, network=True, disk=True)
           for name, options in JEPSEN_SHORT.items()),
-        *cluster[early:],
+        *cluster,
         *released(sample=True),
         Step("sim", "tests/sim/run --seeds 500", RELEASE),
         Step("sim-mutants", "tests/sim/run --mutants", ("sim",)),
@@ -125,7 +123,6 @@ def regular(base: str) -> list[Step]:
 
 
 def long() -> list[Step]:
-    seed = int(time.time())
     steps = [
         Step("lint-deep", "tests/lint --deep build/release", RELEASE),
         Step("package-all", "tests/package/run --all", ("package",), slots=SLOTS, network=True, disk=True),
@@ -133,13 +130,13 @@ def long() -> list[Step]:
           for name in ("page", "upgrade", "containers", "arm64")),
         *released(sample=False),
         Step("jepsen-like-mutants", "jepsen-like/mutants", RELEASE, slots=SLOTS, network=True, disk=True),
-        Step("jepsen-like-explore", f"jepsen-like/run --smoke --seed {seed}", RELEASE, slots=SLOTS, network=True, disk=True),
-        *(Step(f"jepsen-like-full-{name}", jepsen(f"full-{name}", f"{options} --seed {seed}"), RELEASE, slots=2, network=True,
+        Step("jepsen-like-explore", "jepsen-like/run --smoke --seed {seed}", RELEASE, slots=SLOTS, network=True, disk=True),
+        *(Step(f"jepsen-like-full-{name}", jepsen(f"full-{name}", options + " --seed {seed}"), RELEASE, slots=2, network=True,
                disk=True) for name, options in JEPSEN_LONG.items()),
         Step("backup-mutants", "tests/unit/store/backup_mutants.py build/release", RELEASE, slots=1),
-        Step("soak", f"tests/soak/run --minutes 5 --seed {seed}", RELEASE, slots=2),
-        Step("fault-explore", f"tests/fault/run --quick --build build/release --seed {seed}", RELEASE, slots=2),
-        Step("sim-explore", f"tests/sim/run --first-seed {seed} --seeds 4000", ("sim",)),
+        Step("soak", "tests/soak/run --minutes 5 --seed {seed}", RELEASE, slots=2),
+        Step("fault-explore", "tests/fault/run --quick --build build/release --seed {seed}", RELEASE, slots=2),
+        Step("sim-explore", "tests/sim/run --first-seed {seed} --seeds 4000", ("sim",)),
         Step("fuzz-explore", f"{SANITIZERS} tests/fuzz/run --seconds 20", ("fuzz",)),
         Step("build-tsan", build("tsan"), RELEASE),
         Step("unit-tsan", "tests/suite/unit build/tsan 3 -L 'io|store|replication|node'", TSAN, slots=SLOTS),

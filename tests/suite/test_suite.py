@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Tests of the test runner: its counts, the steps that it selects, and the lint cache."""
+"""Tests of the test runner: its counts, the steps that it selects, schedules and runs again, and the lint cache."""
 import contextlib
 import fnmatch
 import glob
@@ -7,6 +7,8 @@ import io
 import json
 import os
 import re
+import shutil
+import subprocess
 import sys
 import tempfile
 import unittest
@@ -40,6 +42,103 @@ class Counts(unittest.TestCase):
     def test_skipped_steps_and_parts_are_counted(self):
         self.assertEqual(self.outcome(Step("a", "echo 'a ... SKIPPED: no program'"), Step("b", "echo '  SKIPPED PART: x: no program'")),
                          (True, "1 passed, 0 failed, 2 skipped"))
+
+
+class Slots(unittest.TestCase):
+    def started(self, running, waiting, spare_cpu=False):
+        """The slots of the waiting steps that start, on a machine with four."""
+        chosen = [Step(str(number), "", slots=slots) for number, slots in enumerate(running + waiting)]
+        scheduler = Scheduler(chosen, "", slots=4, batch_jobs=2)
+        if scheduler.memory:
+            os.rmdir(scheduler.memory)
+        scheduler.cpu.is_spare = lambda: spare_cpu
+        scheduler.start = lambda step: (scheduler.running.append(step), setattr(step, "process", True))
+        for step in chosen[:len(running)]:
+            scheduler.start(step)
+        scheduler.start_ready()
+        return [step.slots for step in scheduler.running[len(running):]]
+
+    def test_narrow_steps_fill_gaps_without_delaying_a_wide_one(self):
+        self.assertEqual(self.started([], [1, 1, 3, 3]), [3, 1])
+        self.assertEqual(self.started([1, 1], [1, 3]), [])
+        self.assertEqual(self.started([1], [1, 4]), [])
+
+    def test_idle_cpus_admit_one_more_step_but_not_beside_a_heavy_one(self):
+        self.assertEqual(self.started([1] * 4, [1, 1]), [])
+        self.assertEqual(self.started([1] * 4, [1, 1], spare_cpu=True), [1])
+        self.assertEqual(self.started([1] * 7, [1], spare_cpu=True), [])
+        self.assertEqual(self.started([3, 1], [1], spare_cpu=True), [])
+
+
+class RunningAgain(unittest.TestCase):
+    """The runner as a program, in a repository whose steps fail while build/NAME.fails exists, and remove that file."""
+    STEPS = """
+from fnmatch import fnmatchcase
+from scheduler import Step
+CORES, SLOTS, FAST, CORE, LEFT_TO_LONG = 1, 2, [], [], []
+matches = lambda name, patterns: any(fnmatchcase(name, pattern) for pattern in patterns)
+step = lambda name, *needs: Step(name, f"echo {name} {{seed}} >>build/ran; . build/{name}.sh; ! rm build/{name}.fails", needs, slots=1)
+regular = lambda base: [step("build"), step("a", "build"), step("b", "build")]
+long = lambda: [step("slow", "build")]
+"""
+
+    def setUp(self):
+        top = self.enterContext(tempfile.TemporaryDirectory())
+        shutil.copytree("tests/suite", f"{top}/tests/suite")
+        self.enterContext(contextlib.chdir(top))
+        os.mkdir("build")
+        Path("tests/suite/steps.py").write_text(self.STEPS)
+        Path(".gitignore").write_text("build\n")
+        for name in "build", "a", "b", "slow":
+            Path(f"build/{name}.sh").touch()
+        subprocess.run("git init -q && git add .", shell=True, check=True)
+
+    def ran(self, *words, failing=(), status=0):
+        for name in "ran", *(f"{name}.fails" for name in failing):
+            Path(f"build/{name}").write_text("")
+        r = subprocess.run(["tests/suite/run", *words], text=True, capture_output=True)
+        self.assertEqual(r.returncode, status, r.stdout + r.stderr)
+        self.output, rows = r.stdout, [line.split() for line in Path("build/ran").read_text().splitlines()]
+        self.seeds = dict(rows)
+        return " ".join(sorted(name for name, _ in rows))
+
+    def test_failure_is_not_retried_and_a_later_pass_is_marked(self):
+        self.assertEqual(self.ran("--all", failing=["a"], status=1), "a b build")
+        self.assertIn(f"$ echo a {self.seeds['a']} ", self.output)
+        results = Path("build/test-logs/results.json")
+        results.write_text(results.read_text().replace(self.seeds["a"], "7"))
+        self.assertEqual(self.ran("--failed"), "a build")
+        self.assertEqual(self.seeds["a"], "7")
+        self.assertIn("INTERMITTENT: a ", self.output)
+        self.assertEqual(self.ran("--failed"), "")
+
+    def test_resume_ends_in_one_report(self):
+        Path("build/b.sh").write_text("kill $(ps -o ppid= $$); sleep 60")
+        self.ran("--long", "--skip", "slow", status=1)
+        Path("build/b.sh").write_text("")
+        self.assertEqual(self.ran("--long", "--resume", "--skip", "b", "--skip", "a"), "build slow")
+        self.assertNotIn("slow", self.ran("--resume"))
+        self.assertIn("4 passed, 0 failed, 0 skipped", self.output)
+        self.assertEqual(self.ran("--resume"), "")
+        self.assertEqual(self.ran("--long"), "a b build slow")
+
+    def test_resume_repeats_skipped_steps_and_those_of_another_tree(self):
+        Path("build/a.sh").write_text("echo SKIPPED; exit")
+        self.ran("--all")
+        self.assertEqual(self.ran("--resume"), "a build")
+        Path("untracked.c").touch()
+        self.assertEqual(self.ran("--resume"), "a b build")
+
+    def test_results_count_for_no_tree_if_it_changes_during_the_run(self):
+        Path("build/build.sh").write_text("touch new.c")
+        self.ran("--all")
+        Path("new.c").unlink()
+        self.assertEqual(self.ran("--resume"), "a b build")
+
+    def test_one_failure_among_repetitions_fails_the_run(self):
+        self.assertEqual(self.ran("--repeat", "3", "--load", "1", "a", failing=["a"], status=1), "a a a build")
+        self.assertIn("a failed in 1 of 3 runs", self.output)
+        self.assertEqual(self.ran("--failed"), "a build")
 
 
 class Selection(unittest.TestCase):
