@@ -98,7 +98,8 @@ def run(t):
     cluster = t.cluster(settings=["store.snapshot_threshold=128", "store.snapshot_trailing=64", "store.check_interval_s=2"])
     users = cluster.add_users(4)
     ledger = Ledger()
-    random.seed(1 if t.quick else time.time_ns())
+    if t.quick:
+        random.seed(1)
     with Load(cluster, ledger, smtp=2, append=2, pause=0.01) as load:
         load.run_for(3 if t.quick else 8)
         for n, kinds in enumerate([["state"], ["local"], ["state", "local"], ["state"]]):

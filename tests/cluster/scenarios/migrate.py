@@ -207,7 +207,7 @@ def over_tls(cluster, node, user):
         check(not tried(*way, "--insecure"), f"{way}: {tried(*way, '--insecure')}")
         os.environ["SSL_CERT_FILE"] = cluster.ca
         check(not tried(*way), f"{way}: {tried(*way)}")
-        del os.environ["SSL_CERT_FILE"]
+        os.environ["SSL_CERT_FILE"] = os.devnull
 
 
 def odd_lines(node, user):

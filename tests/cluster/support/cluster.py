@@ -99,7 +99,7 @@ def free_base(room):
     """A base port with so many ports behind it, for this process until it ends, below those that the system takes for outgoing
     connections."""
     bases = list(range(22000, 32700 - room, 100))
-    random.shuffle(bases)
+    random.SystemRandom().shuffle(bases)
     for base in bases:
         if range_take(base, room):
             return base
@@ -219,17 +219,18 @@ class Node:
 
 
 class Cluster:
-    """`prepare(dir)` runs before the nodes are made; `settings` are lines as dev/cluster --set takes them; env is the nodes' own."""
+    """`prepare(dir)` runs before the nodes are made; `settings` are lines as dev/cluster --set takes them, and override `defaults`;
+    env is the nodes' own."""
 
-    def __init__(self, directory, base_port, preset, nodes=3, settings=(), prepare=None, env=None):
+    def __init__(self, directory, base_port, preset, nodes=3, settings=(), prepare=None, env=None, defaults=()):
         self.dir, self.build = directory, os.path.join(TOP, "build", preset)
         self.users, self.env = [], dict(os.environ, **(env or {}))
         if prepare:
             prepare(directory)
         if "JEPSEN_SHIM" in self.env:  # support/clock.py: a jump stands for time that has really passed
             settings = ["peer.clock_jump_s=0", *settings]
-        sets = [word for s in settings for word in ("--set", s)]
-        self.run("up", "--nodes", str(nodes), "--base-port", str(base_port), "--build", self.build, *sets)
+        with self.managed("up") as cluster:
+            cluster.up(nodes, base_port, self.build, [*defaults, *settings])
         self.nodes_read()
 
     @classmethod
@@ -256,10 +257,19 @@ class Cluster:
         self.tls = ssl.create_default_context(cafile=self.ca)
         self.nodes = [Node(self, row) for row in endpoints["nodes"]]
 
-    def run(self, verb, *words):
-        r = subprocess.run([os.path.join(TOP, "dev", "cluster"), verb, "--dir", self.dir, *words], text=True,
-                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, env=self.env)
-        check(r.returncode == 0, f"dev/cluster {verb} {' '.join(words)}: {r.stdout}")
+    @contextlib.contextmanager
+    def managed(self, what):
+        """dev/cluster's view of this cluster. Its errors become failures."""
+        cluster = devcluster.Cluster(self.dir)
+        cluster.env = self.env
+        try:
+            yield cluster
+        except SystemExit as e:
+            raise Failure(f"dev/cluster {what}: {e}") from None
+
+    def run(self, verb, number):
+        with self.managed(f"{verb} {number}") as cluster:
+            cluster.act(verb, int(number))
 
     def machines_add(self, count):
         """Machines with a configuration, that run nothing and are no members yet."""
@@ -378,17 +388,21 @@ class Cluster:
                         bad.append(f"{n.name}: {line}")
         return bad
 
-    def last_words(self, most=5, width=220):
+    def last_words(self, most=8, width=300):
         """What the nodes logged last: warnings and errors before anything else. For a failure whose logs nobody can look at."""
         out = []
         for n in self.nodes:
             lines = n.log_text().splitlines() if os.path.exists(n.log) else []
             bad = [i for i, line in enumerate(lines) if not re.search(r" level=(info|debug) ", line)][-most:]
-            kept = sorted(set(bad + list(range(max(0, len(lines) - 2), len(lines)))))[-most:]
+            kept = sorted(set(bad + list(range(max(0, len(lines) - 3), len(lines)))))[-most:]
             out.append(f"{n.name} ({'runs' if n.pid() else 'does not run'}):")
             out += ["  " + lines[i][:width] for i in kept]
         return out
 
     @staticmethod
     def end(directory):
-        subprocess.run([os.path.join(TOP, "dev", "cluster"), "down", "--dir", directory], check=True)
+        for folder in glob.glob(os.path.join(directory, "node*")):
+            if pid := devcluster.daemon_pid(folder):
+                with contextlib.suppress(ProcessLookupError):
+                    os.kill(pid, signal.SIGKILL)
+                wait_for(lambda: not devcluster.daemon_pid(folder), 30, f"{folder}: the node survives SIGKILL", every=0.005)
