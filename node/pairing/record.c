@@ -195,7 +195,7 @@ struct slice pair_own_addresses(struct arena *a, struct store_view *v, struct sl
     return list;
 }
 
-/* Two origins must differ in their top 11 bits, or a moved account's ID would look like one that the target has yet to assign
+/* A target below format 7 refuses a moved account's ID unless the two origins differ in their top 11 bits
  * (id_account_is_free). Each side flips another bit, because the peer may have its origin already. */
 uint64_t pair_origin_choose(uint64_t own, uint64_t peer)
 {

@@ -2,6 +2,8 @@
 #include "store/apply/global_id_state.h"
 #include "store/apply/rename_state.h"
 
+enum { STORE_FORMAT_ID_SKIP = 7 };
+
 static void row_put(struct store *s, struct slice key, uint64_t value)
 {
     struct buf *b = batch_value(s);
@@ -12,7 +14,17 @@ static void row_put(struct store *s, struct slice key, uint64_t value)
 bool id_account_is_free(struct store *s, uint64_t global)
 {
     uint64_t local = id_local(batch_reader(s), ID_ACCOUNT, 0, global);
-    return local && !batch_account(s, local) && (local < s->st.next_account || local >= LOCAL_ID_END);
+    const bool is_unassigned = local >= s->st.next_account && local < LOCAL_ID_END;
+    return local && !batch_account(s, local) && (!is_unassigned || s->st.format >= STORE_FORMAT_ID_SKIP);
+}
+
+uint64_t id_account_assign(struct store *s)
+{
+    const struct table_reader t = batch_reader(s);
+    const uint64_t origin = s->st.format >= STORE_FORMAT_ID_SKIP ? id_origin(t, 0) : 0;
+    while (origin && id_row_get(t, ID_ROW_LOCAL, ID_ACCOUNT, 0, s->st.next_account ^ origin))
+        s->st.next_account++;
+    return s->st.next_account++;
 }
 
 void id_bind(struct store *s, enum id_kind kind, uint64_t account, uint64_t local, uint64_t global)

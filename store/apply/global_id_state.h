@@ -7,8 +7,10 @@
 
 static const uint64_t LOCAL_ID_END = (uint64_t)1 << 53; /* store/apply/renew.c */
 
-/* False: an account has this global id, or one that is yet to be created here would get it. */
+/* False: an account has this global id or, below format 7, one that is yet to be created here would get it. */
 bool id_account_is_free(struct store *s, uint64_t global);
+/* The local id for a new account. It skips those whose global id belongs to an account that has arrived. */
+uint64_t id_account_assign(struct store *s);
 /* origin: id_origin of the account in the other cluster. */
 void id_account_bind(struct store *s, uint64_t account, uint64_t global, uint64_t origin);
 /* Idempotent. The object replaces any other of its account and kind that had this global id. */

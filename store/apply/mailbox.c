@@ -1,3 +1,4 @@
+#include "store/apply/global_id_state.h"
 #include "store/apply/email_state.h"
 #include "store/apply/rename_state.h"
 
@@ -117,7 +118,7 @@ struct account *batch_account_new_unlisted(struct store *s, uint64_t id, struct 
 struct account *batch_account_new(struct store *s, struct slice address)
 {
     struct key k;
-    struct account *a = batch_account_new_unlisted(s, s->st.next_account++, address);
+    struct account *a = batch_account_new_unlisted(s, id_account_assign(s), address);
     struct address_record r = {.kind = ADDRESS_USER, .account = a->id};
     struct buf *b = batch_value(s);
     record_address_write(b, &r);

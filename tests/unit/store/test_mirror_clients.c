@@ -183,6 +183,26 @@ static void ids_stay_there_back_and_onward(void **state)
     move_unnoticed();
 }
 
+/* The origins differ only in their low bits, so ann and bob arrive with the global ids of the target's fourth and seventh account. */
+static void similar_origins_move(void **state)
+{
+    (void)state;
+    fx_close(x.to);
+    fx_open_steps(x.to, STEP);
+    fx_format(x.to, 7);
+    OK(fx_setting(x.to, ID_ORIGIN_SETTING, "13787848793156543932", true));
+    OK(fx_domain(x.to, "y.org", ""));
+    move_unnoticed();
+    for (unsigned i = 0; i < 8; i++) {
+        char address[16];
+        (void)snprintf(address, sizeof address, "u%u@y.org", i);
+        const uint64_t id = fx_user(x.from, address, 0);
+        const uint64_t shown = store_id_public(look(), ID_ACCOUNT, 0, id);
+        assert_int_not_equal(shown, public_of(ID_ACCOUNT, ANN));
+        assert_int_not_equal(shown, public_of(ID_ACCOUNT, BOB));
+    }
+}
+
 static void numeric_until_set(struct fx *f, int64_t after_ms)
 {
     char until[24];
@@ -426,15 +446,11 @@ int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
     const struct CMUnitTest tests[] = {
-        TEST(ids_stay_there_back_and_onward),
-        TEST(each_emailid_keeps_its_kind),
-        TEST(threads_stay_although_their_origin_is_gone),
-        TEST(objects_and_snoozes_follow),
-        TEST(calendars_and_their_tokens_stay),
-        TEST(a_later_round_costs_only_its_changes),
-        TEST(jobs_move_without_other_domains),
-        TEST(damaged_pages_leave_the_store_whole),
-        TEST(a_page_in_the_name_of_a_user_is_refused),
+        TEST(ids_stay_there_back_and_onward),       TEST(similar_origins_move),
+        TEST(each_emailid_keeps_its_kind),          TEST(threads_stay_although_their_origin_is_gone),
+        TEST(objects_and_snoozes_follow),           TEST(calendars_and_their_tokens_stay),
+        TEST(a_later_round_costs_only_its_changes), TEST(jobs_move_without_other_domains),
+        TEST(damaged_pages_leave_the_store_whole),  TEST(a_page_in_the_name_of_a_user_is_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
