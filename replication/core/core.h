@@ -364,7 +364,9 @@ struct replication {
     struct link_identity identity;
     uint64_t boot;
     int64_t started_ms;
-    unsigned prefer_after_ms;  /* 60,000: zones.c */
+    int64_t down_from_ms,
+        down_until_ms;        /* lost.c: the state's time before this start's first leader, and the wall clock's then */
+    unsigned prefer_after_ms; /* 60,000: zones.c */
     unsigned replace_after_ms; /* 60,000: a voter silent for longer may be replaced */
     struct bulk *bulk;
     struct scrub *scrub;
@@ -586,6 +588,8 @@ bool core_roster_names(struct replication *r, uint64_t id); /* is it a member by
 /* ---- lost.c ---- */
 void lost_ask(struct replication *r); /* before this node takes part in Raft */
 bool lost_asks(const struct replication *r);
+/* Has a cluster that was restored at this time, at a member's address, replaced this one? 0: no. */
+bool lost_is_replaced(struct replication *r, int64_t restored_ms);
 void lost_told(struct replication *r, struct peer *by);
 void lost_tick(struct replication *r, int64_t now);
 

@@ -10,7 +10,11 @@
  *
  * The word of a member counts, known by its certificate: no stranger can say it, and nobody who was removed. A node that was
  * away may not have heard of a removal yet. So one without a leader, which serves nobody, waits for what others say of who is a
- * member (roster.c). */
+ * member (roster.c).
+ *
+ * A cluster that was restored from a backup has none of the members' keys. If it has a member's address, the node that dials it sees
+ * the time of the restore in its certificate (identity/cert.c). That counts as the member's word if the node was out of service at that
+ * time. A cluster that was running then has been copied, as for a rehearsal, and goes on. */
 #include "replication/core/core.h"
 #include "replication/replication.h"
 
@@ -43,6 +47,25 @@ static void end(struct replication *r, const struct peer *by)
     core_fatal(r, ERR_STALE, REPLICATION_FENCED);
 }
 
+static void downtime_note(struct replication *r)
+{
+    struct store_position p;
+    if (r->down_until_ms != 0)
+        return;
+    store_position(r->store, &p);
+    if (core_leader(r) != 0)
+        r->down_until_ms = clock_wall_ms();
+    else
+        r->down_from_ms = p.time_ms;
+}
+
+bool lost_is_replaced(struct replication *r, int64_t restored_ms)
+{
+    downtime_note(r);
+    return r->down_from_ms != 0 && r->down_from_ms < restored_ms &&
+           (r->down_until_ms == 0 || restored_ms < r->down_until_ms);
+}
+
 void lost_told(struct replication *r, struct peer *by)
 {
     by->gave_up = true;
@@ -58,6 +81,7 @@ void lost_tick(struct replication *r, int64_t now)
 {
     const struct peer *by = NULL;
     bool open = false;
+    downtime_note(r);
     if (!lost_asks(r))
         return;
     for (unsigned i = 0; i < r->n_peers; i++) {

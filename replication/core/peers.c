@@ -288,12 +288,12 @@ static void out_failed(void *arg, struct link *l, int status, const char *why)
 {
     struct peer *p = arg;
     struct replication *r = p->r;
-    (void)l, (void)why;
+    (void)why;
     p->asked = true;
     p->rejects |= status == ERR_DENIED;
     refusal_note(r, status);
     duplicate_dialled(r, p, status);
-    if (status == ERR_STALE)
+    if (status == ERR_STALE || lost_is_replaced(r, link_restored_ms(l)))
         lost_told(r, p);
     /* ERR_IO: the network's answer, as "connection refused"; not silence, nor a peer's own words. */
     if (status == ERR_IO) {

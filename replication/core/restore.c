@@ -3,6 +3,8 @@
 #include "replication/core/core.h"
 #include "replication/core/new_log.h"
 
+#include "base/clock.h"
+
 #include <string.h>
 
 static bool highest(void *arg, const struct store_member *m)
@@ -39,7 +41,7 @@ static int identity_make(const struct replication_restored *n, uint64_t id, stru
         seal_keys_make(&keys);
     else if (seal_keys_read(n->keys, &keys) != 0)
         return err_set(e, ERR_CORRUPT, "the encryption keys for the cluster's secrets are corrupt");
-    int rc = identity_pair_make(NULL, &pair, e);
+    int rc = identity_pair_make_restored(&keys, clock_wall_ms(), &pair, e);
     const struct identity_new new = {
         .cluster_id = n->cluster_id, .node_id = id, .name = n->name, .pair = pair, .roster = &nobody, .keys = &keys};
     if (rc == 0)

@@ -14,6 +14,10 @@
 
 enum { YEARS = 20, SHOWN_MAX = 24 /* with one a month: who was away for two years joins anew */ };
 
+/* A restored node's first certificate has the time of the restore as its description: encrypted with the cluster's key, in hexadecimal. */
+#define PROOF_NAME SLICE_LITERAL("restore time")
+enum { PROOF_SIZE = SEAL_EXTRA + sizeof(int64_t) };
+
 static int tls_fail(struct err_detail *e, const char *what)
 {
     char text[160];
@@ -24,13 +28,15 @@ static int tls_fail(struct err_detail *e, const char *what)
 
 /* ---- the pair as text ---- */
 
-static X509 *cert_make(EVP_PKEY *key, EVP_PKEY *signer)
+static X509 *cert_make(EVP_PKEY *key, EVP_PKEY *signer, const char *description)
 {
     X509 *cert = certificate_new(key, YEARS);
     X509_NAME *name = cert ? X509_get_subject_name(cert) : NULL;
     if (name &&
         X509_NAME_add_entry_by_NID(name, NID_commonName, MBSTRING_ASC, (const unsigned char *)"merlion", -1, -1, 0) ==
             1 &&
+        (!description || X509_NAME_add_entry_by_NID(name, NID_description, MBSTRING_ASC,
+                                                    (const unsigned char *)description, -1, -1, 0) == 1) &&
         X509_set_issuer_name(cert, name) == 1 && X509_sign(cert, signer, EVP_sha256()) > 0)
         return cert;
     X509_free(cert);
@@ -45,11 +51,10 @@ static bool before_write(BIO *b, const struct trust *t)
     return good;
 }
 
-int identity_pair_make(const struct link_identity *of, char **pair_r, struct err_detail *e)
+static int pair_make(const struct trust *t, const char *description, char **pair_r, struct err_detail *e)
 {
-    const struct trust *t = of ? of->trust : NULL; /* its pair is changed by the caller alone */
     EVP_PKEY *key = EVP_EC_gen("P-256");
-    X509 *cert = key ? cert_make(key, t ? t->key : key) : NULL;
+    X509 *cert = key ? cert_make(key, t ? t->key : key, description) : NULL;
     BIO *b = BIO_new(BIO_s_secmem());
     char *p = NULL;
     int rv = 0;
@@ -64,6 +69,25 @@ int identity_pair_make(const struct link_identity *of, char **pair_r, struct err
     X509_free(cert);
     EVP_PKEY_free(key);
     return rv;
+}
+
+int identity_pair_make(const struct link_identity *of, char **pair_r, struct err_detail *e)
+{
+    return pair_make(of ? of->trust : NULL, NULL, pair_r, e); /* its pair is changed by the caller alone */
+}
+
+int identity_pair_make_restored(const struct seal_keys *keys, int64_t time_ms, char **pair_r, struct err_detail *e)
+{
+    uint8_t time[sizeof time_ms];
+    char text[2 * PROOF_SIZE + 1];
+    struct buf proof = {0};
+    struct seal *seal = seal_new(keys);
+    put_le64(time, (uint64_t)time_ms);
+    seal_close(seal, PROOF_NAME, slice_make(time, sizeof time), &proof);
+    hex_encode(buf_slice(&proof), text);
+    buf_close(&proof);
+    seal_free(&seal);
+    return pair_make(NULL, text, pair_r, e);
 }
 
 static bool pair_read(const char *pair, struct trust *t)
@@ -168,6 +192,29 @@ static uint64_t owner_of(struct trust *t, uint64_t (*known)(struct trust *t, con
     return 0;
 }
 
+/* 0: the certificate has no proof of a restore of this cluster. */
+static int64_t restore_time_of(struct seal *seal, const X509 *cert)
+{
+    char text[2 * PROOF_SIZE + 2];
+    uint8_t proof[PROOF_SIZE];
+    struct buf time = {0};
+    const int n = X509_NAME_get_text_by_NID(X509_get_subject_name(cert), NID_description, text, sizeof text);
+    const bool is_valid = n == 2 * PROOF_SIZE && hex_decode(slice_make(text, (size_t)n), proof, sizeof proof) == 0 &&
+                          seal_open(seal, PROOF_NAME, slice_make(proof, sizeof proof), &time) == 0;
+    const int64_t time_ms = is_valid ? (int64_t)get_le64(buf_slice(&time).p) : 0;
+    buf_close(&time);
+    return time_ms;
+}
+
+/* For identity_peer_restored_ms: OpenSSL keeps no certificate that was rejected. The first one is shown last. */
+static void restore_time_note(X509_STORE_CTX *store, const struct trust *t)
+{
+    SSL *ssl = X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx());
+    STACK_OF(X509) *shown = X509_STORE_CTX_get0_untrusted(store);
+    if (t->seal && !SSL_is_server(ssl) && sk_X509_num(shown) > 0)
+        SSL_set_app_data(ssl, (void *)(intptr_t)restore_time_of(t->seal, sk_X509_value(shown, sk_X509_num(shown) - 1)));
+}
+
 /* In the place of all that OpenSSL would look at. The other end has proved that it has the key. Of one that was given up
  * nothing is read behind the handshake (links/link.c). */
 static int peer_verify(X509_STORE_CTX *store, void *trust)
@@ -177,6 +224,7 @@ static int peer_verify(X509_STORE_CTX *store, void *trust)
     STACK_OF(X509) *shown = X509_STORE_CTX_get0_untrusted(store);
     if (owner_of(trust, trust_member, cert, shown, &pin) != 0 || owner_of(trust, trust_lost, cert, shown, &pin) != 0)
         return 1;
+    restore_time_note(store, trust);
     X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_REJECTED);
     return 0;
 }
@@ -305,6 +353,11 @@ int identity_join_context_make(const char *secret, SSL_CTX **client_r, struct er
 }
 
 /* ---- who is there ---- */
+
+int64_t identity_peer_restored_ms(SSL *ssl)
+{
+    return ssl && !SSL_is_server(ssl) ? (int64_t)(intptr_t)SSL_get_app_data(ssl) : 0;
+}
 
 int identity_peer_check(SSL *ssl, const struct link_identity *id, struct identity_peer *p_r)
 {

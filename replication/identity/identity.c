@@ -268,6 +268,7 @@ static int parts_load(int dir, struct link_identity *id, struct err_detail *e)
     roster_load(dir, "members", id->trust, trust_set);
     roster_load(dir, "lost", id->trust, trust_lost_set);
     int rv = seal_load(dir, &id->seal, e);
+    id->trust->seal = id->seal;
     if (rv == 0)
         rv = tls_load(dir, id, e);
     return rv == ERR_NOTFOUND ? ERR_CORRUPT : rv; /* the identity is there: this is not "no member yet" */

@@ -43,6 +43,8 @@ struct identity_peer {
     struct pin pin; /* else: of the certificate that it is known by */
 };
 int identity_peer_check(SSL *ssl, const struct link_identity *id, struct identity_peer *p_r); /* ERR_DENIED */
+/* After a dialled connection has failed: when the node that answered was restored from a backup of this cluster. Else 0. */
+int64_t identity_peer_restored_ms(SSL *ssl);
 
 /* ---- joining ---- */
 
@@ -70,6 +72,8 @@ int identity_write(const char *data_dir, const struct identity_new *n, struct er
 /* A new certificate and its key, as one PEM text: wipe it, mem_free. of: the node that has one and replaces it, NULL: its first.
  * The old one signs the new one, and goes with it: so members that were away know the node all the same. */
 int identity_pair_make(const struct link_identity *of, char **pair_r, struct err_detail *e);
+/* The first one of a restored node. It proves the time of the restore to nodes that have these keys. */
+int identity_pair_make_restored(const struct seal_keys *keys, int64_t time_ms, char **pair_r, struct err_detail *e);
 int identity_pair_pin(const char *pair, struct pin *pin_r);
 /* Takes the place of the one in DIR/node, and is shown from now on. */
 int identity_pair_renew(const char *data_dir, struct link_identity *id, const char *pair, struct err_detail *e);

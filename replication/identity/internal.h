@@ -33,6 +33,7 @@ struct trust {
     X509 *cert; /* this node's own; cert.c's */
     EVP_PKEY *key;
     STACK_OF(X509) * before; /* those that it had, the last one first */
+    struct seal *seal;       /* the identity's; may be NULL */
     bool (*invited)(void *arg, struct slice name, struct invitation *i_r);
     void *invited_arg;
 };

@@ -56,9 +56,10 @@ struct link {
     uint64_t request_last;
     int64_t request_due_ms; /* no open request times out before */
     int64_t state_ms, seen_ms, sent_ms;
-    int64_t data_ms;  /* when a part of a large frame last arrived */
-    int64_t alive_ms; /* seen_ms, or later: what the peer's silence is counted from */
-    int logged;       /* status in the last line of the log; 1: none yet, 0: up */
+    int64_t restored_ms; /* link_restored_ms */
+    int64_t data_ms;     /* when a part of a large frame last arrived */
+    int64_t alive_ms;    /* seen_ms, or later: what the peer's silence is counted from */
+    int logged;          /* status in the last line of the log; 1: none yet, 0: up */
 };
 
 /* Takes over an accepted connection; ends in the listener's accepted() or vanishes. from: listener.c's. */

@@ -224,6 +224,7 @@ static void redial(struct link *l)
         next * (192 + dice / 2) / 256; /* 0.75 .. 1.25 of it: nodes that lost one peer do not come back in step */
     if (l->backoff_ms < LINK_BACKOFF_MIN_MS)
         l->backoff_ms = LINK_BACKOFF_MIN_MS;
+    l->restored_ms = 0;
     state_set(l, LINK_STATE_CONNECTING);
     l->stream = stream_connect(l->loop, l->address, l->id->client, NULL, &STREAM_EVENTS, l, NULL);
 }
@@ -551,7 +552,9 @@ static void on_drained(void *arg)
 /* ERR_DENIED: it does not take our certificate, and says no more than that. */
 static void on_closed(void *arg, int status, const char *why)
 {
-    link_down(arg, status, status == ERR_DENIED ? link_refusal_text(status) : why);
+    struct link *l = arg;
+    l->restored_ms = identity_peer_restored_ms(stream_ssl(l->stream));
+    link_down(l, status, status == ERR_DENIED ? link_refusal_text(status) : why);
 }
 
 static const struct stream_events STREAM_EVENTS = {on_read, on_drained, on_tls_ready, on_closed};
@@ -632,6 +635,11 @@ uint64_t link_peer(const struct link *l)
 uint64_t link_peer_incarnation(const struct link *l)
 {
     return l->peer_incarnation;
+}
+
+int64_t link_restored_ms(const struct link *l)
+{
+    return l->restored_ms;
 }
 
 int64_t link_data_ms(const struct link *l)

@@ -122,6 +122,7 @@ uint64_t link_peer_incarnation(const struct link *l); /* of a link that is up */
 int64_t link_seen_ms(const struct link *l);           /* steady clock of the last received byte, 0: never */
 enum { LINK_DATA_BYTES = 4096 };                      /* more than pings and probes */
 int64_t link_data_ms(const struct link *l);           /* the same, of so many bytes at once */
+int64_t link_restored_ms(const struct link *l); /* identity_peer_restored_ms of the attempt that has just failed */
 size_t link_queued(const struct link *l);
 /* One-way frame. ERR_CLOSED when down, ERR_BUSY over LINK_QUEUE_HIGH (nothing is queued then). parts are copied. */
 int link_send(struct link *l, uint8_t type, struct slice a, struct slice b);

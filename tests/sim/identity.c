@@ -19,6 +19,19 @@ int identity_pair_make(const struct link_identity *of, char **pair_r, struct err
     return 0;
 }
 
+/* The simulation restores no cluster. */
+int identity_pair_make_restored(const struct seal_keys *keys, int64_t time_ms, char **pair_r, struct err_detail *e)
+{
+    (void)keys, (void)time_ms;
+    return identity_pair_make(NULL, pair_r, e);
+}
+
+int64_t identity_peer_restored_ms(SSL *ssl)
+{
+    (void)ssl;
+    return 0;
+}
+
 static uint64_t serial_of(const char *pair)
 {
     uint64_t serial;
