@@ -161,7 +161,7 @@ export async function review(domain, reload) {
   const entries = after ? await allRows("migration left-behind", "entries", { domain }) : first;
   const keys = /** @type {const} */ (["user", "kind", "items", "accepted", "where", "reason"]);
   const list = [table("Left behind", [
-    { title: "User", cell: entry => twoLines(entry.user, entry.kind === "discarded" ? "Discarded" : entry.accepted ? "Accepted" : "Not accepted") },
+    { title: "User", cell: entry => twoLines(entry.user, entry.accepted ? "Accepted" : "Not accepted") },
     { title: "At the source", cell: ({ items, where, reason }) => twoLines(items > 1 ? `${count(items, "item")}, such as ${where}` : where, reason) },
   ], entries, empty("Nothing is left behind")),
   entries.length > 0 && button("Download list", () => saveCsv(`left-behind-${domain}.csv`, [...keys], entries.map(entry => keys.map(key => inert(`${entry[key]}`)))))];

@@ -387,11 +387,23 @@ static bool late_mail_fetch(struct admin_call *c, const json_t *job, const json_
     return false;
 }
 
+/* Deleted items that may be mail block no pass. The job's list is the only record of them. */
+static bool is_all_accepted(struct admin_call *c)
+{
+    const json_t *list = migration_behind(c);
+    if (!json_get_string(list, "id"))
+        return list != NULL;
+    admin_fail(c, ERR_CONFLICT, "review and accept them with: mailctl migration left-behind",
+               "items that may be mail were not copied, and nobody has accepted their loss");
+    return false;
+}
+
 ADMIN_COROUTINE(finish)
 {
     json_t *job = migration_open(c, false), *selection = job ? migration_enrolled_select(c) : NULL;
     if (selection && has_none(c, selection, "uncut", "is not cut over yet") &&
-        (!json_object_get(job, "secret") || late_mail_fetch(c, job, json_object_get(selection, "enrolled"))))
+        (!json_object_get(job, "secret") ||
+         (late_mail_fetch(c, job, json_object_get(selection, "enrolled")) && is_all_accepted(c))))
         job_remove(c, job, json_get_text(selection, "omitted"));
 }
 
@@ -542,7 +554,7 @@ ADMIN_OPERATION(migration_finish, 1496, finish,
     .name = "migration finish",
     .summary = "End a completed migration, and delete its credentials",
     .about = "All users must be cut over. The command first fetches the mail that has reached the source since then. "
-             "If that fails, the migration continues.",
+             "If that fails, or `mailctl migration left-behind` lists items that are not accepted, the migration continues.",
     .manual = "guide/migration.md",
     .examples = "mailctl migration finish example.org\n",
     .args = {MIGRATION_DOMAIN},

@@ -69,7 +69,7 @@ json_t *migration_behind_read(struct store_view *v, struct slice domain, uint64_
     for (size_t i = 0; i < json_array_size(list); i++) {
         json_t *entry = json_array_get(list, i);
         const bool is_accepted = strstr(json_get_text(user, "accepted"), json_get_text(entry, "id"));
-        json_object_set_new(entry, "accepted", json_boolean(is_accepted || is_discarded(entry)));
+        json_object_set_new(entry, "accepted", json_boolean(is_accepted));
     }
     return list;
 }
@@ -178,7 +178,8 @@ static bool has_entry(const json_t *entries, const json_t *id)
     return false;
 }
 
-/* Exchange's stand-ins in Deleted Items need no consent, and come last in the list. Scheduled passes see only new ones. */
+/* Exchange's stand-ins in Deleted Items need consent only for `finish`, and come last in the list. Scheduled passes see only
+ * new ones. */
 static void discarded_record(json_t *user, const json_t *row, const struct migration_outcome *o, json_t *entries)
 {
     const json_t *found = json_object_get(json_object_get(row, "stand_ins"), "entries");
@@ -208,7 +209,7 @@ bool migration_behind_record(json_t *user, const struct migration_outcome *o, st
     json_array_extend(entries, json_object_get(left, "entries"));
     for (size_t i = 0; o->pass == PASS_LATE && i < json_array_size(o->behind); i++) {
         json_t *old = json_array_get(o->behind, i); /* such a pass does not see the older mail */
-        if (json_get_bool(old, "accepted") && !has_entry(entries, json_object_get(old, "id"))) {
+        if ((json_get_bool(old, "accepted") || is_discarded(old)) && !has_entry(entries, json_object_get(old, "id"))) {
             json_array_append(entries, old);
             items += is_discarded(old) ? 0 : json_get_int(old, "items");
         }

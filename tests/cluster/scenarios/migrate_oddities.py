@@ -67,7 +67,7 @@ def consent(job, provider):
     def cutover_fails(*wanted):
         job.do("cutover", "--all", "--allow-deletions", ok=False)
         listed = job.do("left-behind")
-        shown = [entry["where"] for entry in listed["entries"] if not entry["accepted"]]
+        shown = [entry["where"] for entry in listed["entries"] if not entry["accepted"] and entry["kind"] != "discarded"]
         check(len(shown) == len(wanted) and all(m.subject in str(shown) for m in wanted), f"{listed}")
         return listed["id"]
     first = provider.add(job.user, "INBOX", failures=math.inf)
@@ -97,7 +97,7 @@ def consent(job, provider):
     deleted = [m.subject for m in provider.accounts[job.user].folders[provider.trash].messages.values() if m.failures]
     check(all(subject in e["where"] for subject, e in zip(deleted, entries[2:], strict=True)), f"{deleted} are not named: {entries}")
     check((row["discarded"], job.row()["discarded"], job.row()["left_behind"]) == (2, 2, 2), f"{row} {job.row()}")
-    wait_for(lambda: job.node.ctl("audit", "migration", "accept").stdout.count(f"migration accept entry {job.user}") == 3, 60,
+    wait_for(lambda: job.node.ctl("audit", "migration", "accept").stdout.count(f"migration accept entry {job.user}") == 5, 60,
              "the audit log lacks the list", every=0.5)
 
 
@@ -115,6 +115,12 @@ def microsoft_job(node):
         consent(job, provider)
         log = node.ctl("migration", "log", job.domain, "--user", job.user).stdout
         log_check(log, provider, job.user, "C: AUTHENTICATE\n", "BODY[] NIL", "ran to its end")
+        deleted = provider.add(job.user, provider.trash, failures=math.inf)
+        for _ in range(2):  # the second pass does not download it again
+            check("migration left-behind" in str(job.do("finish", ok=False)), "finish discards what may be deleted mail")
+        listed = job.do("left-behind")
+        check([deleted.subject in e["where"] for e in listed["entries"] if not e["accepted"]] == [True], f"{listed}")
+        job.do("accept", listed["id"])
         job.do("finish")
         check(not provider.violations, f"{provider.violations}")
 
