@@ -40,6 +40,8 @@ struct backend_paired_ops {
     void (*close)(struct mail_link **l); /* a wait ends later, with an error */
     /* Records that cluster's reply, positive or not, for `mailctl trace`. */
     void (*trace)(struct backend *b, uint64_t cluster, const struct backend_refusal *r);
+    /* Was mail that has waited so long in that cluster's queue meant for an earlier owner of the address? Immediate. */
+    bool (*has_new_owner)(struct backend *b, uint64_t cluster, struct slice address, int64_t age_ms, bool is_forward);
 };
 
 #endif

@@ -4,7 +4,8 @@
  * have arrived (node/pairing/move/address_changes.h). The peer applies one by setting ADDRESS_CHANGE_APPLY, which is not stored:
  *
  *   owner      effect
- *   cluster    a removal begins the sweep (store/removal.h), a return ends dormancy (store/dormant.h), a rename changes the settings
+ *   cluster    a removal begins the sweep (store/removal.h), a return ends dormancy (store/dormant.h), a rename changes the settings,
+ *              and a domain's rename begins the steps that rewrite all references (store/domains.h)
  *   alias      a rename changes its targets and permitted senders
  *   domain     a rename changes its catch-all
  *
@@ -15,7 +16,7 @@
 #include "base/buf.h"
 #include "store/store.h"
 
-enum { STORE_FORMAT_ADDRESS_CHANGE = 6 };
+enum { STORE_FORMAT_ADDRESS_CHANGE = 6, STORE_FORMAT_DOMAIN_CHANGE = 7 };
 
 #define ADDRESS_CHANGE_PREFIX                                                                                          \
     "pair.change/" /* the peer's ID, "/" and the change's number, each as 16 hexadecimal digits */
@@ -28,7 +29,14 @@ enum address_change_kind {
     ADDRESS_STAYS_DORMANT, /* an empty alias was removed: what it has lost before may still return */
     ADDRESS_RETURNED,
     ADDRESS_RENAMED,
+    ADDRESS_DOMAIN_RENAMED,  /* from STORE_FORMAT_DOMAIN_CHANGE on; both addresses are domain names */
+    ADDRESS_DOMAIN_REPLACED, /* the same, but the old name does not stay as a domain alias */
 };
+
+static inline bool address_change_is_of_domain(uint8_t kind)
+{
+    return kind == ADDRESS_DOMAIN_RENAMED || kind == ADDRESS_DOMAIN_REPLACED;
+}
 
 /* Stored and sent in this order. A later release may append more. */
 struct address_change {

@@ -12,5 +12,8 @@ uint64_t store_address_mark(struct store_view *v, struct slice address);
 /* If the address leads to one account: may it have led to another one since the mark? A restored or moved account is the same.
  * If it is a list or unused: has it been taken from anybody since the mark? */
 bool store_address_has_passed_on(struct store_view *v, struct slice address, uint64_t mark);
+/* Has the address, in any spelling, been removed or renamed after this time of the state, and does it lead to somebody else now?
+ * An alias that only got other targets does not count. */
+bool store_address_is_reassigned(struct store_view *v, struct slice address, int64_t since_ms);
 
 #endif

@@ -33,7 +33,7 @@ static struct pair_call route_call(uint64_t cluster, struct slice domain)
     return (struct pair_call){.cluster = cluster, .method = METHOD_ROUTE, .request = domain, .timeout_ms = QUERY_MS};
 }
 
-static bool has_domain(struct frame *job, uint64_t cluster, struct slice domain)
+bool pair_peer_has_domain(struct frame *job, uint64_t cluster, struct slice domain)
 {
     struct pair_call call = route_call(cluster, domain);
     pair_job_call(job, &call);
@@ -59,7 +59,7 @@ int pair_route_follow(struct frame *job, struct slice domain, struct pair_route 
         return 0;
     if (!pair_peer_of(p, next.cluster))
         *route = (struct pair_route){.epoch = next.cluster ? 0 : next.epoch};
-    else if (next.epoch > route->epoch || has_domain(job, next.cluster, domain))
+    else if (next.epoch > route->epoch || pair_peer_has_domain(job, next.cluster, domain))
         *route = next;
     return 0;
 }

@@ -25,6 +25,8 @@ int pair_route_get(struct services *s, struct slice domain, struct pair_route *r
 
 /* A step of a handler: ERR_DENIED if the domain belongs to a third cluster, which does not confirm that it has given it up. */
 int pair_claim_check(struct pair_request *r, struct slice domain);
+/* A step of a job: asks that cluster. False also if it does not answer. */
+bool pair_peer_has_domain(struct frame *job, uint64_t cluster, struct slice domain);
 /* Brings this node's next poll of the peers forward. The leader polls every second anyway. */
 void pair_routes_refresh(struct services *s);
 

@@ -274,6 +274,8 @@ void smtp_link_begin(struct smtp *m, struct slice line);
 bool smtp_is_from_outside(const struct smtp *m); /* on the SMTP port, here or at a paired cluster */
 bool smtp_link_vouches(const struct smtp *m);    /* for the envelope sender */
 bool smtp_link_is_queue(const struct smtp *m);   /* the client is a paired cluster's queue */
+/* Is this queued mail for an earlier owner of the recipient's address? */
+bool smtp_link_is_outdated(const struct smtp *m, struct slice recipient);
 /* Is it a submission whose From nobody has verified? After smtp_screen_authors_read. */
 bool smtp_link_needs_check(const struct smtp *m, struct slice header);
 struct sender_verdict smtp_link_verdict(const struct smtp *m);

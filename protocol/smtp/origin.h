@@ -1,7 +1,7 @@
 /* The MAIL parameter XORIGIN, with which a cluster's queue tells a paired cluster who sent a message (link.h). Pure.
  *
- * The value is hexadecimal: u8 kind, u8 verdict, and then the submitter and the DKIM signers, each after its length as u32. A later
- * release may append more. */
+ * The value is hexadecimal: u8 kind, u8 verdict, and then the submitter and the DKIM signers, each after its length as u32. Since
+ * 0.8.0, u8 is_forward and u64 age_ms follow. A later release may append more. */
 #ifndef SMTP_ORIGIN_H
 #define SMTP_ORIGIN_H
 
@@ -25,6 +25,9 @@ struct smtp_origin {
     /* The login address, or the relay client's envelope sender unless that is a user's. Else empty. */
     char submitter[SMTP_ADDRESS_MAX + 1];
     struct sender_verdict verdict;
+    bool has_age;    /* the peer sends the next two */
+    bool is_forward; /* an alias, a forward or a setting has named a recipient, rather than the sender */
+    int64_t age_ms;  /* how long the message has been in the peer's queue */
 };
 
 /* Appends the parameter, after a space. */

@@ -43,25 +43,62 @@ bool address_changes_are_recorded(struct store *s)
     return peer_next(s, &id);
 }
 
+/* From STORE_FORMAT_DOMAIN_CHANGE on, the limit on the cluster's attributes does not apply: a change that is not recorded would leave
+ * the peer's references to the address's next owner. */
+static void peers_record(struct store *s, struct address_change c)
+{
+    struct buf value = {0};
+    c.number = s->st.next_mailbox++;
+    c.time_ms = s->st.time_ms;
+    address_change_write(&value, &c);
+    for (struct slice id = SLICE_LITERAL(""); peer_next(s, &id) && (s->st.format >= STORE_FORMAT_DOMAIN_CHANGE ||
+                                                                    attributes_have_room(s, owner_cluster()));) {
+        char name[ATTRIBUTE_NAME_MAX];
+        (void)snprintf(name, sizeof name, ADDRESS_CHANGE_PREFIX "%.*s/%016" PRIx64, (int)id.n, id.p, c.number);
+        batch_attribute_set(s, owner_cluster(), slice_str(name), buf_slice(&value));
+    }
+    buf_close(&value);
+}
+
 void address_change_record(struct store *s, enum address_change_kind kind, struct slice address,
                            struct slice new_address)
 {
     struct key k;
-    struct buf value = {0};
     if (!address_changes_are_recorded(s) || !domain_is_here(s, address_domain(address)))
         return;
     const struct slice domain = arena_copy(&s->command_arena, domain_primary(batch_reader(s), address_domain(address)));
-    address = address_at(&k, address, domain);
-    const uint64_t number = s->st.next_mailbox++;
-    const struct address_change c = {(uint8_t)kind, number,      s->st.time_ms,
-                                     address,       new_address, domain_aliases(s, domain)};
-    address_change_write(&value, &c);
-    for (struct slice id = SLICE_LITERAL(""); peer_next(s, &id) && attributes_have_room(s, owner_cluster());) {
-        char name[ATTRIBUTE_NAME_MAX];
-        (void)snprintf(name, sizeof name, ADDRESS_CHANGE_PREFIX "%.*s/%016" PRIx64, (int)id.n, id.p, number);
-        batch_attribute_set(s, owner_cluster(), slice_str(name), buf_slice(&value));
-    }
-    buf_close(&value);
+    peers_record(s, (struct address_change){.kind = (uint8_t)kind,
+                                            .address = address_at(&k, address, domain),
+                                            .new_address = new_address,
+                                            .domain_aliases = domain_aliases(s, domain)});
+}
+
+void domain_change_record(struct store *s, const struct retarget *t, bool no_alias)
+{
+    if (s->st.format >= STORE_FORMAT_DOMAIN_CHANGE && address_changes_are_recorded(s))
+        peers_record(s, (struct address_change){.kind = no_alias ? ADDRESS_DOMAIN_REPLACED : ADDRESS_DOMAIN_RENAMED,
+                                                .address = t->from,
+                                                .new_address = t->to});
+}
+
+/* False: it is not the rename of a paired cluster's domain. */
+static bool domain_change_read(struct store *s, const struct address_change *c, struct retarget *t_r)
+{
+    return s->st.format >= STORE_FORMAT_DOMAIN_CHANGE && address_change_is_of_domain(c->kind) &&
+           domain_check(&s->command_arena, c->address, &t_r->from) &&
+           domain_check(&s->command_arena, c->new_address, &t_r->to) && !slice_eq(t_r->from, t_r->to) &&
+           !domain_is_here(s, t_r->from) && !domain_is_here(s, t_r->to);
+}
+
+int address_change_check(struct store *s, struct slice value, const char **why_r)
+{
+    struct address_change c;
+    struct retarget t;
+    struct store_domain_rename running;
+    if (!address_change_read(value, &c) || !domain_change_read(s, &c, &t))
+        return 0;
+    *why_r = "references are still being changed: try again shortly";
+    return domain_rename_get(batch_reader(s), &running) || removal_running(s) ? ERR_BUSY : 0;
 }
 
 static void removal_apply(struct store *s, const struct address_change *c, struct slice address)
@@ -77,7 +114,11 @@ void address_change_apply(struct store *s, struct attribute_owner owner, struct 
 {
     struct address_change c;
     struct retarget t;
-    if (!address_change_read(value, &c) || !address_check(&s->command_arena, c.address, &t.from) ||
+    if (!address_change_read(value, &c))
+        return;
+    if (owner.kind == OWNER_CLUSTER && domain_change_read(s, &c, &t))
+        domain_rename_follow(s, &t, c.kind == ADDRESS_DOMAIN_REPLACED);
+    if (address_change_is_of_domain(c.kind) || !address_check(&s->command_arena, c.address, &t.from) ||
         domain_is_here(s, address_domain(t.from)))
         return;
     if (c.kind == ADDRESS_RETURNED)

@@ -134,7 +134,8 @@ static int change_check(struct store *s, const Merlion__AttributeChange *m, stru
         if (!slice_eq(old, binary_slice(m->expected)))
             return ERR_CONFLICT;
     }
-    rc = old_server_check(s, c, why_r);
+    rc = slice_eq(c->name, SLICE_LITERAL(ADDRESS_CHANGE_APPLY)) ? address_change_check(s, c->value, why_r)
+                                                                : old_server_check(s, c, why_r);
     return rc ? rc : room_check(s, changes, i, why_r);
 }
 

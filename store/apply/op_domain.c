@@ -66,7 +66,7 @@ void op_domain_add(struct store *s, const Merlion__Command *c, Merlion__Result *
     struct slice name, catch_all;
     const char *why;
     int rc = domain_add_check(s, c->domain_add, &name, &catch_all, &why);
-    if (rc) {
+    if (rc || (rc = domain_new_check(s, name, &why)) != 0) {
         op_refuse(r, rc, why);
         return;
     }

@@ -141,7 +141,7 @@ void op_domain_alias_add(struct store *s, const Merlion__Command *c, Merlion__Re
     struct slice domain;
     const char *why;
     int rc = add_check(s, c->domain_alias_add, &alias, &domain, &why);
-    if (rc)
+    if (rc || (rc = domain_new_check(s, alias, &why)) != 0)
         op_refuse(r, rc, why);
     else
         domain_alias_link(s, alias, domain);

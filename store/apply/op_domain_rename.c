@@ -22,6 +22,13 @@ bool domain_in_rename(struct store *s, struct slice domain)
     return domain_rename_get(batch_reader(s), &r) && (slice_eq(domain, r.from) || slice_eq(domain, r.to));
 }
 
+int domain_new_check(struct store *s, struct slice name, const char **why_r)
+{
+    *why_r = "a paired cluster is renaming this domain: try again shortly";
+    return s->st.format >= STORE_FORMAT_DOMAIN_CHANGE && domain_in_rename(s, name) && !domain_known(s, name) ? ERR_BUSY
+                                                                                                             : 0;
+}
+
 struct slice address_renamed(struct store *s, struct slice address)
 {
     struct store_domain_rename r;
@@ -138,6 +145,14 @@ void op_domain_rename(struct store *s, const Merlion__Command *c, Merlion__Resul
         batch_setting_put(s, keys, slice_make(d->dkim_keys.data, d->dkim_keys.len));
     progress_save(s, &(struct store_domain_rename){
                          .from = t.from, .to = t.to, .no_alias = d->no_alias, .phase = RENAME_ADDRESSES});
+    domain_change_record(s, &t, d->no_alias);
+}
+
+void domain_rename_follow(struct store *s, const struct retarget *t, bool no_alias)
+{
+    retarget_settings(s, t);
+    progress_save(
+        s, &(struct store_domain_rename){.from = t->from, .to = t->to, .no_alias = no_alias, .phase = RENAME_TARGETS});
 }
 
 /* ---- the steps ---- */
@@ -236,7 +251,10 @@ static void rename_finish(struct step *st)
         retarget_srs(st->s, &st->retarget);
         if (st->s->st.format >= STORE_FORMAT_RELAY_RENAME)
             retarget_relay_senders(st->s, &st->retarget);
-        domain_alias_drop(st->s, st->rename.from);
+        if (st->s->st.format < STORE_FORMAT_DOMAIN_CHANGE ||
+            (domain_is_here(st->s, st->rename.to) &&
+             slice_eq(domain_primary(batch_reader(st->s), st->rename.from), st->rename.to))) /* else a peer's */
+            domain_alias_drop(st->s, st->rename.from);
     }
     batch_setting_put(st->s, RENAME_SETTING, slice_make(NULL, 0));
     if (st->rename.no_alias && st->s->st.format >= STORE_FORMAT_ALIAS_REMOVAL)

@@ -42,8 +42,14 @@ bool address_changes_are_recorded(struct store *s);
 /* Does nothing for an address of another cluster. new_address: empty, unless it was renamed. */
 void address_change_record(struct store *s, enum address_change_kind kind, struct slice address,
                            struct slice new_address);
-/* The attribute ADDRESS_CHANGE_APPLY. */
+void domain_change_record(struct store *s, const struct retarget *t, bool no_alias);
+/* The attribute ADDRESS_CHANGE_APPLY. The check returns 0 or ERR_BUSY. */
+int address_change_check(struct store *s, struct slice value, const char **why_r);
 void address_change_apply(struct store *s, struct attribute_owner owner, struct slice value);
+
+/* ---- op_domain_rename.c ---- */
+/* Begins the steps that rewrite the references to a paired cluster's domain. No rename or removal may be running. */
+void domain_rename_follow(struct store *s, const struct retarget *t, bool no_alias);
 
 /* ---- op_user_rename.c ---- */
 /* Lets an alias, a domain's catch-all or the cluster's settings follow a user's rename. Returns the work. */

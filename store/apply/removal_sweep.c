@@ -1,5 +1,6 @@
 /* The sweep that removes the references to removed users, in bounded steps (store/removal.h). Applier thread. */
 #include "store/apply/address_history.h"
+#include "store/apply/address_release.h"
 #include "store/apply/ownership_state.h"
 #include "store/apply/removal_state.h"
 
@@ -60,6 +61,8 @@ static size_t alias_sweep(struct store *s, const struct sweep *sweep, struct sli
         buf_append_slice(&address, slice_first(key, domain_n));
         removed_record(s, buf_slice(&address), sweep->pass + 1);
         address_history_end(s, buf_slice(&address));
+        if (s->st.format >= STORE_FORMAT_DOMAIN_CHANGE)
+            address_release(s, buf_slice(&address));
         address_change_record(s, dormant.n > 0 ? ADDRESS_DORMANT : ADDRESS_REMOVED, buf_slice(&address),
                               SLICE_LITERAL(""));
         if (dormant.n > 0)

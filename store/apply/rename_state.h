@@ -42,6 +42,8 @@ size_t account_readdress(struct store *s, struct account *a, struct slice addres
 /* ---- op_domain_rename.c ---- */
 /* Is this the old or the new name of the domain that is being renamed? */
 bool domain_in_rename(struct store *s, struct slice domain);
+/* For commands that add a domain or domain alias: 0, or ERR_BUSY while references follow a paired cluster's rename of it. */
+int domain_new_check(struct store *s, struct slice name, const char **why_r);
 /* For a new reference to an address in any letter case: the new spelling if its domain is being renamed, since the steps
  * may have passed that place already. Otherwise the address itself. */
 struct slice address_renamed(struct store *s, struct slice address);

@@ -1,4 +1,5 @@
 /* Domain aliases in a scrub: each is listed by a primary domain, and has addresses only while they are being moved. */
+#include "store/address_change.h"
 #include "store/check/scrub_domain.h"
 
 #include "store/domain_place.h"
@@ -57,7 +58,10 @@ void scrub_domains(struct scrub *c)
     struct slice text;
     if (store_setting_get(c->v, RENAME_SETTING, &text) == 0) {
         bool valid = rename_string_read(text, &rename);
-        scrub_expect(c, valid && slice_eq(store_domain_primary(c->v, rename.from), rename.to), "domain rename", 0);
+        const bool is_paired =
+            valid && rename.phase != RENAME_ADDRESSES && store_view_format(c->v) >= STORE_FORMAT_DOMAIN_CHANGE;
+        scrub_expect(c, is_paired || (valid && slice_eq(store_domain_primary(c->v, rename.from), rename.to)),
+                     "domain rename", 0);
         if (valid && rename.phase == RENAME_ADDRESSES)
             d.moving = rename.from;
     }

@@ -22,5 +22,5 @@ bool address_change_read(struct slice value, struct address_change *c_r)
     c_r->address = read_bytes(&in, ATTRIBUTE_NAME_MAX);
     c_r->new_address = read_bytes(&in, ATTRIBUTE_NAME_MAX);
     c_r->domain_aliases = read_bytes(&in, ATTRIBUTE_VALUE_MAX);
-    return !in.failed && c_r->kind >= ADDRESS_REMOVED && c_r->kind <= ADDRESS_RENAMED;
+    return !in.failed && c_r->kind >= ADDRESS_REMOVED && c_r->kind <= ADDRESS_DOMAIN_REPLACED;
 }

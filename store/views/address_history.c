@@ -1,5 +1,8 @@
 #include "store/address_history.h"
 
+#include "store/address.h"
+#include "store/address_release.h"
+#include "store/domains.h"
 #include "store/tables/address_history_schema.h"
 #include "store/tables/text.h"
 #include "store/views/address.h"
@@ -27,4 +30,19 @@ bool store_address_has_passed_on(struct store_view *v, struct slice address, uin
     }
     arena_close(&arena);
     return has_passed_on;
+}
+
+bool store_address_is_reassigned(struct store_view *v, struct slice address, int64_t since_ms)
+{
+    struct arena arena = {0};
+    bool was_released = false;
+    if (store_address_form(&arena, address, &address) &&
+        store_address_has_passed_on(v, address, since_ms > 0 ? (uint64_t)since_ms : 0)) {
+        const struct address_path p =
+            address_path_find(view_reader(v), &arena, store_address_primary(v, &arena, address));
+        for (size_t i = 0; i < p.n; i++)
+            was_released |= store_address_released(v, p.hops[i]) > since_ms / 1000;
+    }
+    arena_close(&arena);
+    return was_released;
 }

@@ -233,7 +233,7 @@ static bool domain_add(const Merlion__DomainAdd *c, bool store_accepted)
     if (domains[d].primary && (!is_primary(d) || !is_change))
         return false;
     bool has_old_server = check_format() >= STORE_FORMAT_ATTRIBUTES && c->n_attributes && c->attributes[0]->value.len;
-    if (has_old_server && is_running(d))
+    if ((has_old_server || !domains[d].primary) && is_running(d))
         return false;
     tenure_begin(d);
     domains[d].has_old_server = has_old_server;
@@ -268,7 +268,7 @@ static bool domain_remove(unsigned d)
 
 static bool domain_alias_add(const Merlion__DomainAliasAdd *c)
 {
-    if (domains[domain_of(c->name)].primary || !is_primary(domain_of(c->domain)))
+    if (domains[domain_of(c->name)].primary || is_running(domain_of(c->name)) || !is_primary(domain_of(c->domain)))
         return false;
     tenure_begin(domain_of(c->name));
     domains[domain_of(c->name)].primary = domain_of(c->domain);
@@ -374,6 +374,33 @@ static bool alias_remove(const Merlion__AliasRemove *c)
     return true;
 }
 
+static void domain_follow(struct place *p, struct place from, struct place to)
+{
+    if (p->domain == from.domain)
+        p->domain = to.domain;
+}
+
+static void rename_begin(unsigned from, unsigned to, bool no_alias)
+{
+    references_each(domain_follow, (struct place){from, 0}, (struct place){to, 0}, false);
+    running.from = from;
+    running.to = to;
+    running.no_alias = no_alias;
+}
+
+static bool paired_domain_rename(unsigned from, const struct address_change *change)
+{
+    char text[TEXT];
+    (void)snprintf(text, sizeof text, "%.*s", (int)change->new_address.n, change->new_address.p);
+    const unsigned to = domain_of(text);
+    if (check_format() < STORE_FORMAT_DOMAIN_CHANGE || from == to || domains[from].primary || domains[to].primary)
+        return true;
+    if (running.from)
+        return false;
+    rename_begin(from, to, change->kind == ADDRESS_DOMAIN_REPLACED);
+    return true;
+}
+
 /* -1: these are ordinary attributes. */
 static int paired_remove(const Merlion__AttributesSet *c)
 {
@@ -384,6 +411,8 @@ static int paired_remove(const Merlion__AttributesSet *c)
         return -1;
     char text[TEXT];
     (void)snprintf(text, sizeof text, "%.*s", (int)change.address.n, change.address.p);
+    if (address_change_is_of_domain(change.kind))
+        return paired_domain_rename(domain_of(text), &change);
     if (check_format() >= STORE_FORMAT_ADDRESS_CHANGE && !domains[place_of(text).domain].primary)
         references_remove(place_of(text), false);
     return true;
@@ -403,12 +432,6 @@ static bool user_rename(const Merlion__UserRename *c)
     return true;
 }
 
-static void domain_follow(struct place *p, struct place from, struct place to)
-{
-    if (p->domain == from.domain)
-        p->domain = to.domain;
-}
-
 static bool domain_rename(const Merlion__DomainRename *c)
 {
     unsigned from = domain_of(c->from);
@@ -423,10 +446,7 @@ static bool domain_rename(const Merlion__DomainRename *c)
     for (unsigned d = 1; d < NAMES; d++)
         if (domains[d].primary == from)
             domains[d].primary = to;
-    references_each(domain_follow, (struct place){from, 0}, (struct place){to, 0}, false);
-    running.from = from;
-    running.to = to;
-    running.no_alias = c->no_alias;
+    rename_begin(from, to, c->no_alias);
     return true;
 }
 
@@ -434,7 +454,7 @@ static void rename_end(void)
 {
     if (!running.from)
         sim_fail(&sim_counts.other, "Upkeep completes a domain rename that is not running");
-    if (running.no_alias)
+    if (running.no_alias && domains[running.from].primary == running.to)
         domains[running.from].primary = 0;
     if (running.no_alias && check_format() >= STORE_FORMAT_RELAY_RENAME)
         has_relay_sender[running.to] |= has_relay_sender[running.from];

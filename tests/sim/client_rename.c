@@ -153,14 +153,19 @@ static void domain_rename(struct client *c)
     client_propose(c, &command, NULL);
 }
 
-/* A paired cluster reports a removal. That must have no effect if the domain is here. */
+/* A paired cluster reports a removal, or the rename of a domain. That must have no effect if the domain is here. */
 static void paired_remove(struct client *c)
 {
     Merlion__Command command;
     struct arena arena = {0};
     struct buf value = {0};
-    address_change_write(&value,
-                         &(struct address_change){.kind = ADDRESS_REMOVED, .address = slice_str(address_any())});
+    struct address_change change = {.kind = ADDRESS_REMOVED, .address = slice_str(address_any())};
+    if (sim_chance(500000)) {
+        change.kind = sim_chance(500000) ? ADDRESS_DOMAIN_RENAMED : ADDRESS_DOMAIN_REPLACED;
+        change.address = slice_str(sim_chance(700000) ? domains[1] : domain_any()); /* aliases lead there */
+        change.new_address = slice_str(sim_chance(700000) ? domains[2] : domain_any());
+    }
+    address_change_write(&value, &change);
     attributes_command_add(&arena, attributes_command(&arena, &command), owner_cluster(),
                            SLICE_LITERAL(ADDRESS_CHANGE_APPLY), buf_slice(&value));
     client_propose(c, &command, NULL);

@@ -259,6 +259,9 @@ MUTANTS = {
                                        "dormant_wake(s, address, targets.n ? NULL : &targets)")],
     # Format 6: a paired cluster reports a removal (plan.rename).
     "paired-address-stays-a-target": [("store/apply/address_change.c", "    removal_begin(s, address);\n", "")],
+    "paired-domain-keeps-its-name": [("store/apply/op_domain_rename.c", ".phase = RENAME_TARGETS", ".phase = RENAME_FORWARDS")],
+    "domain-added-during-paired-rename": [("store/apply/op_domain_rename.c", "&& !domain_known(s, name)", "&& false")],
+    "peer-renames-a-local-domain": [("store/apply/address_change.c", "!domain_is_here(s, t_r->from) &&", "")],
     "peer-removes-a-local-address": [("store/apply/address_change.c", "domain_is_here(s, address_domain(t.from)))", "false)")],
     # Format 3: renames and domain aliases (plan.rename).
     "unmoved-address-not-found": [("store/tables/domain_record.c", "if (exact_get(t, unmoved, &value))",

@@ -170,8 +170,8 @@ static bool peers_are_following(struct admin_call *c, bool may_wait)
     for (unsigned i = 0; i < n && !waits; i++)
         if (since_ms[i])
             admin_note(admin_result(c), json_sprintf("The paired cluster %s has not yet changed its references to the "
-                                                     "address, and may have mail for it. Give the address to nobody "
-                                                     "else until that cluster is reachable: see mailctl pair list.",
+                                                     "address: see mailctl pair list. Until it has, what it forwards "
+                                                     "to a new owner of the address bounces.",
                                                      peers[i].name));
     return waits;
 }

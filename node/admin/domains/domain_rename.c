@@ -9,6 +9,8 @@
 #include "node/admin/steps.h"
 #include "node/core/cluster/sealed.h"
 #include "node/core/settings/dkim_keys.h"
+#include "node/pairing/routes.h"
+#include "store/address_change.h"
 #include "store/address_places.h"
 #include "store/command.pb-c.h"
 #include "store/domains.h"
@@ -48,6 +50,9 @@ static void report(struct admin_call *c, json_t *remaining)
                    json_sprintf("Any allow entries, spoofing exceptions and relay senders for %s were removed.", old));
     if (!alias && remaining && admin_format(c) >= STORE_FORMAT_RELAY_RENAME)
         admin_note(c->answer, json_sprintf("Relay clients may use the same sender addresses in %s instead.", new));
+    if (pair_any(c->host->services) && admin_format(c) < STORE_FORMAT_DOMAIN_CHANGE)
+        admin_note(c->answer,
+                   json_sprintf("Until the upgrade is finalized, paired clusters keep their references to %s.", old));
     admin_note(c->answer, json_sprintf("Publish the records that mailctl domain dns %s prints.", new));
     if (!alias && rename_has_identity_service(c, new))
         rename_identity_note(c->answer, old);

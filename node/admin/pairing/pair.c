@@ -1,6 +1,7 @@
 /* mailctl pair invite, accept, list and revoke. Main loop. */
 #include "node/admin/common/mail.h"
 #include "node/admin/steps.h"
+#include "node/pairing/move/address_changes.h"
 #include "node/pairing/manage.h"
 #include "replication/joining.h"
 
@@ -155,6 +156,14 @@ static void invitations_list(struct admin_call *c, struct store_view *v)
     json_object_set_new(admin_result(c), "invitations", rows);
 }
 
+static void unfollowed_note(struct admin_call *c, struct slice names, const char *peer, const char *advice)
+{
+    if (names.n > 0)
+        admin_note(admin_result(c),
+                   json_sprintf("%s has not changed its references to these removed or renamed addresses: %.*s. %s",
+                                peer, (int)names.n, names.p, advice));
+}
+
 ADMIN_COROUTINE(pair_list)
 {
     struct pair_record records[PAIR_PEERS_MAX];
@@ -170,6 +179,8 @@ ADMIN_COROUTINE(pair_list)
         s.row = json_pack("{s:s, s:o, s:o}", "name", s.peer.name, "cluster", cluster_text(s.peer.cluster), "addresses",
                           admin_text(records[i].addresses));
         json_array_append_new(rows, s.row);
+        unfollowed_note(c, address_changes_pending(v, admin_arena(c), s.peer.cluster), s.peer.name,
+                        "It does so once it is reachable, and its upgrade is finalized");
         pair_job_start(c->host->services, describe_run, &s);
     }
     while (s.open_n > 0)
@@ -220,7 +231,9 @@ ADMIN_COROUTINE(pair_revoke)
     struct store_view *v = admin_view(c);
     if (!v)
         return;
-    if (!revocation_plan(&s, v, &command)) {
+    const bool exists = revocation_plan(&s, v, &command);
+    const struct slice unfollowed = address_changes_pending(v, admin_arena(c), s.peer.cluster);
+    if (!exists) {
         admin_fail(c, ERR_NOTFOUND, "see: mailctl pair list", "no such paired or invited cluster: %s", arg(c, "name"));
     } else if (s.status && !admin_arg_bool(&c->request, "force")) {
         admin_fail(c, s.status, "let the move finish or cancel it; if that cluster is lost or compromised, add --force",
@@ -228,6 +241,8 @@ ADMIN_COROUTINE(pair_revoke)
     } else if (admin_commit(c, &command, "name", "run the command again")) {
         if (s.status)
             admin_note(admin_result(c), json_sprintf("%s: that move cannot finish without the pairing", s.why.text));
+        unfollowed_note(c, unfollowed, s.peer.name,
+                        "Remove its aliases and forwards to them there, or their next owners get that mail");
         pair_job_start(c->host->services, prune_run, &s);
         admin_wait(c);
         admin_done(c);

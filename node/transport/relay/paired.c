@@ -3,9 +3,11 @@
 
 #include "node/transport/delivery/notes.h"
 #include "node/transport/outbound/queue/plan/destination.h"
+#include "node/pairing/move/address_changes.h"
 #include "node/pairing/routes.h"
 #include "node/transport/relay/mail_link.h"
 #include "node/core/runtime/worker_backend.h"
+#include "store/address_history.h"
 #include "store/queue_handover.h"
 
 struct lookup {
@@ -110,6 +112,20 @@ static void trace(struct backend *b, uint64_t cluster, const struct backend_refu
     notes_proxied(s->trace, peer.name, r);
 }
 
+static bool has_new_owner(struct backend *b, uint64_t cluster, struct slice address, int64_t age_ms, bool is_forward)
+{
+    struct services *s = worker_of(b)->services;
+    struct store_view *v;
+    if (store_view_open(s->store, &v))
+        return false;
+    int64_t since_ms = replication_time_ms(s->replication) - age_ms;
+    if (is_forward)
+        since_ms = address_changes_known_until(v, cluster, since_ms);
+    const bool has = store_address_is_reassigned(v, address, since_ms);
+    store_view_close(&v);
+    return has;
+}
+
 const struct backend_paired_ops backend_paired = {.any = any,
                                                   .owner = owner,
                                                   .is_hosted = is_hosted,
@@ -120,4 +136,5 @@ const struct backend_paired_ops backend_paired = {.any = any,
                                                   .send = mail_link_send,
                                                   .wait = mail_link_wait,
                                                   .close = mail_link_close,
-                                                  .trace = trace};
+                                                  .trace = trace,
+                                                  .has_new_owner = has_new_owner};

@@ -222,11 +222,18 @@ static void paired_trace(struct backend *b, uint64_t cluster, const struct backe
     b->delivery->refused(b, r);
 }
 
+static bool paired_has_new_owner(struct backend *b, uint64_t cluster, struct slice address, int64_t age_ms,
+                                 bool is_forward)
+{
+    (void)b, (void)cluster;
+    return contains(address, "reused") && (is_forward || age_ms > 1000);
+}
+
 void fake_delivery_attach(struct fake_backend *fb)
 {
-    static const struct backend_paired_ops paired = {paired_any,        paired_owner, paired_is_hosted, paired_locate,
-                                                     paired_srs_issuer, link_open,    link_is_broken,   link_send,
-                                                     link_wait,         link_close,   paired_trace};
+    static const struct backend_paired_ops paired = {
+        paired_any,     paired_owner, paired_is_hosted, paired_locate, paired_srs_issuer, link_open,
+        link_is_broken, link_send,    link_wait,        link_close,    paired_trace,      paired_has_new_owner};
     struct backend_delivery_ops *ops = &fb->delivery_ops;
     ops->recipient = recipient;
     ops->list = list;

@@ -9,7 +9,7 @@
 
 static void golden_bytes(void **state)
 {
-    const struct smtp_origin sent = {SMTP_ORIGIN_USER, "a@b", {VERDICT_PASS, "c d "}};
+    const struct smtp_origin sent = {.kind = SMTP_ORIGIN_USER, .submitter = "a@b", .verdict = {VERDICT_PASS, "c d "}};
     struct smtp_origin got;
     struct buf out = {0};
     (void)state;
@@ -21,6 +21,19 @@ static void golden_bytes(void **state)
     assert_int_equal(got.verdict.result, VERDICT_PASS);
     assert_string_equal(got.submitter, "a@b");
     assert_string_equal(got.verdict.signers, "c d ");
+}
+
+static void age(void **state)
+{
+    struct smtp_origin got;
+    struct buf out = {0};
+    (void)state;
+    assert_true(smtp_origin_parse(SLICE_LITERAL("0102" FIELDS), &got) && !got.has_age && got.age_ms == 0);
+    assert_true(smtp_origin_parse(SLICE_LITERAL("0102" FIELDS "01e803000000000000"), &got));
+    assert_true(got.has_age && got.is_forward && got.age_ms == 1000);
+    smtp_origin_write(&got, &out);
+    assert_true(slice_eq(buf_slice(&out), SLICE_LITERAL(" XORIGIN=0102" FIELDS "01e803000000000000")));
+    buf_close(&out);
 }
 
 static void later_releases(void **state)
@@ -46,7 +59,7 @@ static void malformed(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(golden_bytes), cmocka_unit_test(later_releases),
-                                       cmocka_unit_test(malformed)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(golden_bytes), cmocka_unit_test(age),
+                                       cmocka_unit_test(later_releases), cmocka_unit_test(malformed)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,5 +1,6 @@
 /* Two stores stand for paired clusters: the owner of b.org records its changes, and a.org's cluster applies them. */
 #include "store/address_change.h"
+#include "store/address_history.h"
 #include "store/ownership.h"
 #include "store/removal.h"
 #include "tests/unit/store/support_attributes.h"
@@ -82,9 +83,11 @@ static unsigned changes_pass(struct fx *from, const char *prefix, struct fx *to)
         store_view_close(&v);
         if (row.name.n == 0)
             return n;
-        for (int i = 0; i < 2; i++)
+        for (int i = 0; i < 2; i++) {
             attribute_set(to, &row.arena, SLICE_LITERAL(ADDRESS_CHANGE_APPLY), row.value);
-        assert_int_equal(fx_run(to, &c), 0);
+            for (int step = 0; step < 5; step++) /* a domain's rename has several */
+                assert_int_equal(fx_run(to, &c), 0);
+        }
         attribute_set(from, &row.arena, row.name, SLICE_LITERAL(""));
         arena_close(&row.arena);
     }
@@ -137,6 +140,85 @@ static void test_only_a_former_target_gets_the_references_back(void **state)
     teardown(&p);
 }
 
+static void domain_rename(struct fx *f, const char *from, const char *to, bool no_alias)
+{
+    Merlion__DomainRename m = MERLION__DOMAIN_RENAME__INIT;
+    COMMAND(c, domain_rename, DOMAIN_RENAME, m);
+    m.from = text(from);
+    m.to = text(to);
+    m.no_alias = no_alias;
+    assert_int_equal(fx_run(f, &c), 0);
+}
+
+static void test_renamed_domain(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i < 3; i++) {
+        struct pair p;
+        setup(&p, STORE_FORMAT_DOMAIN_CHANGE - (i == 2));
+        domain_rename(&p.b, "b.org", "c.org", i == 1);
+        if (i == 2)
+            list_follows(&p, 0, SLICE_LITERAL("role@b.org\0eve@b.org"));
+        else
+            list_follows(&p, 1, SLICE_LITERAL("role@c.org\0eve@c.org"));
+        teardown(&p);
+    }
+}
+
+static void test_many_attributes_lose_no_change(void **state)
+{
+    struct pair p;
+    (void)state;
+    setup(&p, STORE_FORMAT_DOMAIN_CHANGE);
+    for (unsigned n = 0; n < store_attributes_max(OWNER_CLUSTER) / 5 * 4;) {
+        Merlion__Command c;
+        struct arena a = {0};
+        Merlion__AttributesSet *set = attributes_command(&a, &c);
+        for (unsigned i = 0; i < 100; i++) {
+            char name[16];
+            (void)snprintf(name, sizeof name, "x%06u", n++);
+            attributes_command_add(&a, set, owner_cluster(), arena_copy(&a, slice_str(name)), SLICE_LITERAL("1"));
+        }
+        assert_int_equal(fx_run(&p.b, &c), 0);
+        arena_close(&a);
+    }
+    user_remove(&p.b, "eve@b.org");
+    list_follows(&p, 1, SLICE_LITERAL("role@b.org"));
+    teardown(&p);
+}
+
+static bool is_reassigned(struct fx *f, const char *address, int64_t since_ms)
+{
+    struct store_view *v;
+    assert_int_equal(store_view_open(f->s, &v), 0);
+    const bool is = store_address_is_reassigned(v, slice_str(address), since_ms);
+    store_view_close(&v);
+    return is;
+}
+
+static void test_reassigned(void **state)
+{
+    struct pair p;
+    (void)state;
+    setup(&p, STORE_FORMAT_DOMAIN_CHANGE);
+    fx_alias(&p.b, "duty@b.org", "eve@b.org", NULL);
+    const int64_t before_ms = p.b.time_ms += 5000;
+    p.b.time_ms += 5000;
+    user_remove(&p.b, "bob@b.org");
+    fx_user(&p.b, "bob@b.org", 0);
+    fx_user(&p.b, "new@b.org", 0);
+    fx_alias(&p.b, "role@b.org", "eve@b.org", NULL);
+    fx_alias(&p.b, "duty@b.org", "new@b.org", NULL);
+    static const char *const reassigned[] = {"bob@b.org", "Bob+x@B.org", "role@b.org"};
+    static const char *const others[] = {"eve@b.org", "new@b.org", "duty@b.org"};
+    for (size_t i = 0; i < 3; i++) {
+        assert_true(is_reassigned(&p.b, reassigned[i], before_ms));
+        assert_false(is_reassigned(&p.b, reassigned[i], p.b.time_ms + 100));
+        assert_false(is_reassigned(&p.b, others[i], before_ms));
+    }
+    teardown(&p);
+}
+
 static void test_older_format_records_nothing(void **state)
 {
     struct pair p;
@@ -150,9 +232,9 @@ static void test_older_format_records_nothing(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_removed_user),
-        cmocka_unit_test(test_only_a_former_target_gets_the_references_back),
-        cmocka_unit_test(test_older_format_records_nothing),
+        cmocka_unit_test(test_removed_user),   cmocka_unit_test(test_only_a_former_target_gets_the_references_back),
+        cmocka_unit_test(test_renamed_domain), cmocka_unit_test(test_many_attributes_lose_no_change),
+        cmocka_unit_test(test_reassigned),     cmocka_unit_test(test_older_format_records_nothing),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
