@@ -130,7 +130,9 @@ static bool check_end(struct drill_client *c, struct attempt *a)
         a->message = READ;
     else if (has_passed && (a->protocol == PROBE_SUBMISSION || a->protocol == PROBE_SMTP))
         a->message = ACKNOWLEDGED;
-    if (!has_passed && !(o.is_missing && a->message != LOST)) {
+    if (o.is_off)
+        c->model.plan.targets[a->protocol].port = 0;
+    else if (!has_passed && !(o.is_missing && a->message != LOST)) {
         c->failures++;
         err_set(&c->why, 0, "%s: %s", probe_protocol_name(is_reading && !o.is_missing ? PROBE_IMAP : a->protocol),
                 o.is_missing         ? "an acknowledged message is lost"
@@ -190,26 +192,28 @@ void drill_client_free(struct drill_client **client, json_t *step)
 
 /* ---- the three uses ---- */
 
+static bool is_used(const struct drill_client *c, enum probe_protocol p)
+{
+    return c->model.plan.targets[p].port && (c->model.history.has_passed[p] || p <= PROBE_IMAP);
+}
+
 int drill_client_use(struct drill_client *c, bool is_urgent, json_t *used, json_t *omitted, struct err_detail *e)
 {
     const int64_t retry_until_ms = clock_steady_ms() + RETRY_FOR_MS;
-    bool uses[PROBE_PROTOCOLS] = {0};
     c->model.connect_timeout_ms = is_urgent ? CONNECT_URGENT_MS : 0;
-    for (unsigned p = 0; p < PROBE_PROTOCOLS; p++) {
-        uses[p] = c->model.plan.targets[p].port && (c->model.history.has_passed[p] || p <= PROBE_IMAP);
-        if (c->model.plan.targets[p].port)
-            json_array_append_new(uses[p] ? used : omitted, json_string(probe_protocol_name(p)));
-    }
     do {
         usleep(c->failures ? ATTEMPT_EVERY_MS * 1000 : 0);
         c->failures = 0;
         for (unsigned p = 0; p < PROBE_PROTOCOLS; p++)
-            if (uses[p] && p != PROBE_IMAP)
+            if (is_used(c, p) && p != PROBE_IMAP)
                 attempt_start(c, p);
         while (attempts_poll(c) && !c->failures && !background_is_stopping(c->job))
             continue;
         attempts_abort(c);
     } while (c->failures && clock_steady_ms() < retry_until_ms && !messages_count(c, LOST));
+    for (unsigned p = 0; p < PROBE_PROTOCOLS; p++)
+        if (c->model.plan.targets[p].port)
+            json_array_append_new(is_used(c, p) ? used : omitted, json_string(probe_protocol_name(p)));
     return c->failures ? err_set(e, ERR_UNAVAILABLE, "%s", c->why.text) : 0;
 }
 

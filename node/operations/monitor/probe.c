@@ -239,6 +239,8 @@ static void check_end(struct probe *p, struct round *r, enum probe_protocol i)
     r->report.details[i].ms = o.ms;
     r->paths |= 1U << o.path;
     r->report.details[i].is_paired = o.peer == PROBE_PEER_PAIRED;
+    if (o.is_off)
+        r->report.details[i].server[0] = 0;
     if (o.result.state == PROBE_UP)
         probe_passes_add(&p->passes, &r->client.plan, i, o.peer == PROBE_PEER_OWN);
 }

@@ -38,7 +38,7 @@ struct probe_check {
     char refusal[PROBE_REASON_MAX];         /* the server's first negative reply */
     int certificate_error;
     bool is_greeted, is_declined; /* the connection; declined: it has been closed because of its greeting */
-    bool is_missing;
+    bool is_missing, is_off;
     enum probe_peer peer;
     enum probe_path path;
     int status;
@@ -383,12 +383,17 @@ static int https_check(struct probe_check *c)
     return rc || is_own_cluster(c) ? rc : other_server_judge(c);
 }
 
-/* The first request has no password, and shows whose server this is. */
+/* The first request has no password, and shows whose server this is. A listener without self-service refuses its method. If a
+ * proxy in front does, the reply has no tag, and that is a failure. */
 static int dav_check(struct probe_check *c)
 {
-    enum { MULTI_STATUS = 207 };
+    enum { MULTI_STATUS = 207, METHOD_NOT_ALLOWED = 405 };
     SET(c, CURLOPT_CUSTOMREQUEST, "OPTIONS");
     int rc = https_check(c);
+    c->is_off = libcurl_info(&c->curl, CURLINFO_RESPONSE_CODE) == METHOD_NOT_ALLOWED &&
+                (c->peer == PROBE_PEER_OWN || c->peer == PROBE_PEER_PAIRED);
+    if (c->is_off)
+        return 0;
     if (rc || !is_own_cluster(c))
         return rc;
     login_set(c);
@@ -460,8 +465,12 @@ struct probe_outcome probe_check_end(struct probe_check **check)
         check_abort(c);
     if (c->has_thread)
         pthread_join(c->thread, NULL);
-    struct probe_outcome o = {
-        .result.state = PROBE_UP, .peer = c->peer, .path = c->path, .ms = c->ms, .is_missing = c->is_missing};
+    struct probe_outcome o = {.result.state = c->is_off ? PROBE_NOT_MEASURED : PROBE_UP,
+                              .peer = c->peer,
+                              .path = c->path,
+                              .ms = c->ms,
+                              .is_missing = c->is_missing,
+                              .is_off = c->is_off};
     if (c->status) {
         o.result.state = c->status == ERR_UNAVAILABLE ? PROBE_DOWN : PROBE_NOT_MEASURED;
         text_append(o.result.reason, sizeof o.result.reason, slice_str(c->why.text));

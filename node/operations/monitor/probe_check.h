@@ -34,6 +34,7 @@ struct probe_outcome {
     enum probe_path path;
     int64_t ms;
     bool is_missing; /* IMAP works, but the submitted message is not there, or differs */
+    bool is_off;     /* the listener does not offer the protocol: it is not measured, and that is no failure */
 };
 
 struct probe_check;
