@@ -63,7 +63,7 @@ const struct config_key config_keys[] = {
     KEY("store", "scrub_interval_s", USUAL, NUMBER, scrub_interval_s, 0, 31536000),
     KEY("store", "scrub_rate_mb", USUAL, BYTES_MB, scrub_rate, 1, 1 << 16),
     KEY("filter", "rspamd", PRESENCE, TEXT, filter_rspamd, 0, 127),
-    KEY("filter", "milter", PRESENCE, TEXT, filter_milter, 0, 1000),
+    KEY("filter", "milter", OWN, TEXT, filter_milter, 0, 1000), /* drift.c compares their number */
     KEY("filter", "controller", PRESENCE, TEXT, filter_controller, 0, 127),
     KEY("queue", "resolvers", PRESENCE, TEXT, queue_resolvers, 0, 1000),
     KEY("queue", "dnssec", USUAL, YES_NO, queue_dnssec, 0, 0),

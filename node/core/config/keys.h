@@ -13,7 +13,7 @@ enum config_agreement {
     AGREE_OWN,      /* each node has its own value */
     AGREE_PRESENCE, /* likewise, but it is a notice if a node sets the key and most do not, or the reverse */
     AGREE_USUAL,    /* another value than that of most nodes is a notice */
-    AGREE_EQUAL,    /* any difference is a problem */
+    AGREE_EQUAL,    /* any difference is a notice, and a problem once it has lasted */
     AGREE_LIMIT,    /* likewise, and a node with a lower value than most applies theirs */
 };
 

@@ -14,6 +14,13 @@ struct health_checks {
     int64_t first_ms, last_ms, count;
 };
 
+/* They are too many, over too long a time, to be an operator's. */
+static inline bool health_checks_are_steady(const struct health_checks *h)
+{
+    enum { STEADY_MS = 10000, STEADY_CHECKS = 3 };
+    return h->last_ms - h->first_ms >= STEADY_MS && h->count >= STEADY_CHECKS;
+}
+
 struct balancer_list {
     unsigned n;
     char addresses[PROXY_WATCH_BALANCERS_MAX][64];

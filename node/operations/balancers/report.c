@@ -9,7 +9,7 @@
 #include <stdio.h>
 
 enum { REPORT_MS = 1000, REPORT_VALID_MS = 3000 };
-enum { FRESH_MIN_MS = 5000, STEADY_MS = 10000, STEADY_CHECKS = 3, FREQUENT_MS = 1000 };
+enum { FRESH_MIN_MS = 5000, FREQUENT_MS = 1000 };
 
 /* ---- this node's report ---- */
 
@@ -63,9 +63,8 @@ static json_t *checkers_describe(const struct config *c, const json_t *ports, st
         if (!domain_address_is_loopback(list.addresses[i]))
             json_object_set_new(checkers, list.addresses[i],
                                 json_pack("{s:b, s:b, s:b, s:o}", "fresh", age_ms < FRESH_MIN_MS + 4 * interval_ms,
-                                          "steady", span_ms >= STEADY_MS && h->count >= STEADY_CHECKS, "frequent",
-                                          interval_ms <= FREQUENT_MS, "untrusted",
-                                          untrusted_describe(c, ports, list.addresses[i])));
+                                          "steady", health_checks_are_steady(h), "frequent", interval_ms <= FREQUENT_MS,
+                                          "untrusted", untrusted_describe(c, ports, list.addresses[i])));
     }
     return checkers;
 }

@@ -3,9 +3,11 @@
 #include "base/inside.h"
 #include "base/json.h"
 #include "node/core/cluster/problems.h"
+#include "node/transport/domain/topology.h"
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <strings.h>
 
 enum { KEYS_NAMED = 3, CAPACITY_FACTOR = 10 };
 
@@ -104,21 +106,33 @@ static bool must_be_equal(const struct config_key *k)
     return k->agreement == AGREE_EQUAL || k->agreement == AGREE_LIMIT;
 }
 
-void drift_describe(const struct node_configs *all, struct buf *out)
+static void differences_describe(const struct node_configs *all, unsigned node, struct buf *out)
 {
     struct list_text list = {out, 0};
     struct column c;
     const char *id;
     json_t *value;
-    json_object_foreach(all->nodes[0].values, id, value)
+    json_object_foreach(all->nodes[node].values, id, value)
     {
         if (!column_read(all, id, false, &c) || !must_be_equal(c.key) || problems_compare_limit(c.key->name))
             continue;
-        unsigned other = opponent_find(&c, 0);
+        unsigned other = opponent_find(&c, node);
         if (other < c.n)
-            difference_add(&list, all, &c, 0, other);
+            difference_add(&list, all, &c, node, other);
     }
     list_end(&list);
+}
+
+void drift_describe(const struct node_configs *all, struct buf *out)
+{
+    differences_describe(all, 0, out);
+}
+
+bool drift_has_lasted(bool differs, int64_t now_ms, int64_t *since_ms)
+{
+    if (!differs || !*since_ms)
+        *since_ms = differs ? now_ms : 0;
+    return differs && now_ms - *since_ms >= DRIFT_CHANGE_MS;
 }
 
 /* Every listener has a protocol, so that key shows which listeners a node has. */
@@ -146,6 +160,60 @@ static void variations_describe(const struct node_configs *all, json_t *ids, uns
 static void notice_add(json_t *notices, const char *code, const char *node, json_t *text)
 {
     json_array_append_new(notices, json_pack("{s:s, s:[s], s:o}", "code", code, "nodes", node, "text", text));
+}
+
+void drift_change_notices(const struct node_configs *all, json_t *notices)
+{
+    for (unsigned i = 0; i < all->n; i++) {
+        const char *name = all->nodes[i].config->name;
+        struct buf keys = {0};
+        differences_describe(all, i, &keys);
+        if (buf_len(&keys) > 0)
+            notice_add(notices, "config-varies", name,
+                       json_sprintf("maild.conf of %s differs in keys that must be equal on all nodes: %.*s. This is a "
+                                    "problem once it has lasted %d minutes",
+                                    name, (int)buf_len(&keys), (const char *)buf_slice(&keys).p,
+                                    DRIFT_CHANGE_MS / 60000));
+        buf_close(&keys);
+    }
+}
+
+static unsigned milters_count(const struct config *c)
+{
+    unsigned n = 0;
+    for (struct slice rest = slice_str(c->clients && c->filter_milter ? c->filter_milter : "");
+         slice_word(&rest).n > 0;)
+        n++;
+    return n;
+}
+
+/* Each node has its own addresses, so only their number is comparable. It takes no majority to show that a filter is missing. */
+static void milters_compare(const struct node_configs *all, const struct config *c, json_t *notices)
+{
+    const struct config *fullest = c;
+    for (unsigned i = 0; c->clients && i < all->n; i++)
+        if (milters_count(all->nodes[i].config) > milters_count(fullest))
+            fullest = all->nodes[i].config;
+    if (fullest != c)
+        notice_add(notices, "config-varies", c->name,
+                   json_sprintf("mail that %s receives skips a filter: its [filter] milter lists %u, and that of %s "
+                                "lists %u. Compare maild.conf on the two nodes",
+                                c->name, milters_count(c), fullest->name, milters_count(fullest)));
+}
+
+static void certificates_compare(const struct node_configs *all, const struct node_config *node, json_t *notices)
+{
+    uint32_t lacking = 0;
+    for (unsigned i = 0; i < all->n; i++)
+        lacking |= all->nodes[i].results.passed & node->results.failed[DUTY_READ] & TESTS_OF_NAMES;
+    if (lacking)
+        notice_add(notices, "config-varies", node->config->name,
+                   json_sprintf("%s has no valid TLS certificate for %s, but another node has. Clients get an error if "
+                                "that name leads to %s",
+                                node->config->name,
+                                lacking & 1U << TEST_CERTIFICATE_NAME ? "the name in clients.server"
+                                                                      : "a name of the [tls NAME] sections",
+                                node->config->name));
 }
 
 /* The bits of test_results.balancers that most nodes have. */
@@ -177,6 +245,8 @@ void drift_notices(const struct node_configs *all, json_t *notices)
             notice_add(notices, "config-varies", node->config->name,
                        json_sprintf("maild.conf of %s differs from that of most nodes: %.*s", node->config->name,
                                     (int)buf_len(&keys), (const char *)buf_slice(&keys).p));
+        milters_compare(all, node->config, notices);
+        certificates_compare(all, node, notices);
         if (node->file[0])
             notice_add(notices, node->file_code, node->config->name,
                        json_sprintf("%s: %s", node->config->name, node->file));
@@ -236,4 +306,31 @@ void drift_capacity_test(const struct node_configs *all, const char *id, struct 
             "it has refused clients because %s is %s, but most nodes have %llu. Raise it in maild.conf and restart "
             "maild, or lower it on the other nodes too",
             id, c.values[0], reached_by_most(&c));
+}
+
+static bool is_proxied(const struct config *c)
+{
+    for (unsigned i = 0; i < c->listener_n; i++)
+        if (c->listeners[i].listener.proxy)
+            return true;
+    return false;
+}
+
+bool drift_is_balanced(const struct node_configs *all, const struct balancer_list *checkers)
+{
+    for (unsigned i = 0; i < all->n; i++)
+        if (is_proxied(all->nodes[i].config))
+            return true;
+    for (unsigned i = 0; i < checkers->n; i++)
+        if (health_checks_are_steady(&checkers->checks[i]) && !domain_address_is_loopback(checkers->addresses[i]))
+            return true;
+    return false;
+}
+
+bool drift_names_another_node(const struct node_configs *all, const char *server)
+{
+    for (unsigned i = 1; !is_proxied(all->nodes[0].config) && i < all->n; i++)
+        if (all->nodes[i].config->hostname && strcasecmp(all->nodes[i].config->hostname, server) == 0)
+            return true;
+    return false;
 }

@@ -4,8 +4,12 @@
 #define NODE_READINESS_DRIFT_H
 
 #include "node/core/config/keys.h"
+#include "node/frontend/listener/proxy_watch.h"
 #include "node/operations/readiness/tests.h"
 #include "replication/replication.h"
+
+/* How long a change of maild.conf may take to reach all nodes. */
+enum { DRIFT_CHANGE_MS = 30 * 60 * 1000 };
 
 struct node_config {
     const struct config *config;
@@ -20,16 +24,29 @@ struct node_config {
 struct node_configs {
     unsigned n;
     struct node_config nodes[REPLICATION_MEMBERS_MAX + 1];
+    /* Another node has changed its configuration within DRIFT_CHANGE_MS, and this one has not since. So it serves its clients as
+     * it did before, and need not have what the others have gained. */
+    bool awaits_change;
+    bool is_balanced; /* drift_is_balanced. Otherwise the name that a client uses decides which node it reaches */
 };
 
 /* Appends the keys that must be equal, and in which this node differs from another without agreeing with most. */
 void drift_describe(const struct node_configs *all, struct buf *out);
-/* Appends a notice for each node that differs from most in other keys, whose file is not in effect, or that the load balancer
- * of most does not check. */
+/* Whether a difference has outlasted a change. *since_ms starts as 0, and belongs to this function. */
+bool drift_has_lasted(bool differs, int64_t now_ms, int64_t *since_ms);
+/* Appends a notice for each node that differs in these keys. */
+void drift_change_notices(const struct node_configs *all, json_t *notices);
+/* Appends a notice for each node that differs from most in other keys, has fewer milters or certificates than another, whose
+ * file is not in effect, or that the load balancer of most does not check. */
 void drift_notices(const struct node_configs *all, json_t *notices);
 /* A new description of this node, with each AGREE_LIMIT raised to the highest value that most nodes reach. */
 json_t *drift_limits(const struct node_configs *all);
 /* For a limit at which this node has refused clients: it is a fault if most nodes allow ten times as much. */
 void drift_capacity_test(const struct node_configs *all, const char *id, struct fault *fault);
+
+/* Whether a load balancer is in front: a node expects the PROXY protocol, or another machine keeps checking this one's health. */
+bool drift_is_balanced(const struct node_configs *all, const struct balancer_list *checkers);
+/* Whether `server`, the host of clients.server, leads only to another node, so that the clients of this one use its own name. */
+bool drift_names_another_node(const struct node_configs *all, const char *server);
 
 #endif

@@ -14,9 +14,17 @@ static bool serves_webmail(const struct listener_config *l)
     return l->self_service && !l->admin;
 }
 
+/* Where nobody logs in, STARTTLS is optional. */
+static bool speaks_like(const struct listener_config *l, const struct listener_config *model)
+{
+    const bool adds_starttls = (l->protocol == LISTENER_RELAY || l->protocol == LISTENER_LMTP) &&
+                               l->tls == LISTENER_TLS_STARTTLS && model->tls == LISTENER_TLS_NONE;
+    return l->protocol == model->protocol && (l->tls == model->tls || adds_starttls);
+}
+
 static bool can_replace(const struct listener_config *l, const struct listener_config *model)
 {
-    return l->protocol == model->protocol && l->tls == model->tls && l->self_service >= model->self_service &&
+    return speaks_like(l, model) && l->self_service >= model->self_service &&
            serves_webmail(l) >= serves_webmail(model);
 }
 
@@ -93,12 +101,14 @@ static bool has_same_proxy(const struct listener_config *a, const struct listene
            memcmp(a->trusted, b->trusted, a->trusted_n * sizeof a->trusted[0]) == 0;
 }
 
+/* Without a load balancer, users choose the node, and each may offer other web pages. */
 static void listener_test(const struct node_configs *all, struct proxy_watch *watch,
                           const struct config_listener *model, struct fault *fault)
 {
     const struct config_listener *own = listener_counterpart(all->nodes[0].config, model);
     struct balancer_list balancers;
-    if (own && !can_replace(&own->listener, &model->listener) && most_have(all, model, NULL))
+    if (own && !all->awaits_change && most_have(all, model, NULL) &&
+        !(all->is_balanced ? can_replace : speaks_like)(&own->listener, &model->listener))
         fault_add(fault, listener_duties(&model->listener),
                   "[listener %s] has another protocol, tls, self_service or admin than on most nodes. Copy their "
                   "values" RESTART,

@@ -26,6 +26,7 @@ struct readiness_peers {
     struct task_queue *home;
     struct peer own, others[REPLICATION_MEMBERS_MAX];
     uint64_t generation;
+    int64_t change_until_ms; /* node_configs.awaits_change */
     struct buf config_sent, results_sent;
     int64_t results_due_ms;
 };
@@ -46,14 +47,23 @@ static void peer_clear(struct peer *peer)
     *peer = (struct peer){0};
 }
 
+static bool is_same_member(const json_t *a, const json_t *b, const char *key)
+{
+    return json_equal(json_object_get(a, key), json_object_get(b, key));
+}
+
 static void peer_config_set(struct readiness_peers *p, struct peer *peer, struct slice json)
 {
     if (peer->checksum == checksum64(json))
         return;
-    json_decref(peer->message);
+    json_t *before = peer->message;
     config_free(&peer->config);
     peer->checksum = checksum64(json);
     peer->message = json_loadb((const char *)json.p, json.n, 0, NULL);
+    if (before &&
+        !(is_same_member(before, peer->message, "values") && is_same_member(before, peer->message, "sni_names")))
+        p->change_until_ms = peer == &p->own ? 0 : clock_steady_ms() + DRIFT_CHANGE_MS;
+    json_decref(before);
     peer->config = config_from_description(json_object_get(peer->message, "values"));
     if (!peer->config->name)
         config_free(&peer->config);
@@ -195,7 +205,7 @@ static void config_add(const struct peer *peer, struct node_configs *all)
 
 uint64_t readiness_peers_configs(const struct readiness_peers *p, struct node_configs *all_r)
 {
-    all_r->n = 0;
+    *all_r = (struct node_configs){.awaits_change = clock_steady_ms() < p->change_until_ms};
     if (p->own.config)
         config_add(&p->own, all_r);
     for (unsigned i = 0; p->own.config && i < REPLICATION_MEMBERS_MAX; i++)

@@ -13,6 +13,7 @@
 #include "node/operations/readiness/shared_address.h"
 #include "node/operations/readiness/sni_test.h"
 #include "node/core/runtime/request_counts.h"
+#include "node/core/settings/settings.h"
 
 #include <stdio.h>
 
@@ -45,6 +46,7 @@ struct readiness {
     uint64_t compared;      /* the generation of configurations that these two are from */
     struct buf differences; /* drift_describe */
     json_t *limits;
+    int64_t differs_ms; /* drift_has_lasted */
     int64_t wait_until_ms;
     struct fault sni;
     int64_t sni_ms;            /* of its last test; 0: it is due */
@@ -97,6 +99,7 @@ void readiness_notices(const struct readiness *r, json_t *notices)
     struct node_configs all;
     readiness_peers_configs(r->peers, &all);
     drift_notices(&all, notices);
+    drift_change_notices(&all, notices);
 }
 
 void readiness_configs(const struct readiness *r, struct node_configs *all_r)
@@ -156,9 +159,31 @@ static int64_t sni_result(struct readiness *r, const struct node_configs *all, s
     return r->sni_ms;
 }
 
+static bool lacks_ca_file(const struct node_configs *all)
+{
+    for (unsigned i = 1; !all->nodes[0].config->queue_ca_file && i < all->n; i++)
+        if (all->nodes[i].config->queue_ca_file)
+            return true;
+    return false;
+}
+
+/* Without the others' ca_file, a node cannot judge its certificate. Only mail for routes can then need that CA. */
+static int64_t trust_result(const struct readiness *r, const struct node_configs *all, struct fault *fault)
+{
+    struct store_view *v;
+    const int64_t passed_ms = self_test_result(r->self_test, TEST_CERTIFICATE_TRUST, fault);
+    if (fault->duties && lacks_ca_file(all) && store_view_open(r->host.services->store, &v) == 0) {
+        fault->duties = setting_value(v, SETTING_QUEUE_ROUTES).n > 0 && !all->awaits_change ? DUTIES_OUTBOUND : 0;
+        store_view_close(&v);
+    }
+    return passed_ms;
+}
+
 /* Returns when the test last passed. */
 static int64_t result_read(struct readiness *r, const struct node_configs *all, enum test test, struct fault *fault)
 {
+    if (test == TEST_CERTIFICATE_TRUST)
+        return trust_result(r, all, fault);
     if (is_of_self_test(test))
         return self_test_result(r->self_test, test, fault);
     if ((test == TEST_FILTER || test == TEST_MILTER) && !has_filter(r->host.config, test))
@@ -208,7 +233,9 @@ static void test_run(struct readiness *r, const struct node_configs *all, enum t
     if (is_doubted && !s->doubted_ms)
         s->request_ms = 0;
     s->doubted_ms = !is_doubted ? 0 : s->doubted_ms ? s->doubted_ms : now;
-    int64_t passed_ms = result_read(r, all, test, &seen);
+    struct node_configs configs = *all;
+    configs.awaits_change &= !s->fault.duties; /* a change elsewhere does not excuse an older fault */
+    int64_t passed_ms = result_read(r, &configs, test, &seen);
     fault_follow(s, &seen, test == TEST_FILTER || test == TEST_MILTER ? FILTER_CONFIRM_MS : 0, now);
     bool fails = seen.duties || s->fault.duties;
     bool passes = !fails && passed_ms >= (is_doubted ? s->doubted_ms : now);
@@ -219,13 +246,11 @@ static void test_run(struct readiness *r, const struct node_configs *all, enum t
         own->failed[d] |= (s->fault.duties >> d & 1U) << test;
 }
 
-static uint64_t balancers_hash(const struct readiness *r)
+static uint64_t balancers_hash(const struct balancer_list *balancers)
 {
-    struct balancer_list balancers;
     uint64_t bits = 0;
-    proxy_watch_balancers(listeners_proxy_watch(r->host.listeners), &balancers);
-    for (unsigned i = 0; i < balancers.n; i++)
-        bits |= (uint64_t)1 << checksum64(slice_str(balancers.addresses[i])) % 64;
+    for (unsigned i = 0; i < balancers->n; i++)
+        bits |= (uint64_t)1 << checksum64(slice_str(balancers->addresses[i])) % 64;
     return bits;
 }
 
@@ -244,7 +269,7 @@ static void duty_decide(struct readiness *r, enum duty d, enum test ejected_by)
 }
 
 /* The other tests have problem codes of their own, or mean something only in comparison. */
-static void problems_add(const struct readiness *r, struct member_problems *out)
+static void problems_add(struct readiness *r, struct member_problems *out)
 {
     static const char *const duties[DUTIES] = {"all clients", "new mail", "outbound mail"};
     static const enum test unreported[] = {TEST_LISTENERS, TEST_SESSION, TEST_INODES};
@@ -258,18 +283,17 @@ static void problems_add(const struct readiness *r, struct member_problems *out)
         if (r->tests[unreported[i]].fault.duties && (d == DUTIES || r->ejected_by[d] != unreported[i]))
             member_problems_add(out, PROBLEM_SELF_TEST, "it fails a test of its own service: %s",
                                 r->tests[unreported[i]].fault.text);
-    if (buf_len(&r->differences) > 0)
+    if (drift_has_lasted(buf_len(&r->differences) > 0, clock_steady_ms(), &r->differs_ms))
         member_problems_add(out, PROBLEM_CONFIG_DIFFERS,
                             "its maild.conf differs in keys that must be equal on all nodes: %.*s. Give all nodes "
                             "the same values, and restart those that change",
                             (int)buf_len(&r->differences), (const char *)buf_slice(&r->differences).p);
 }
 
-static void shared_address_watch(struct readiness *r, const struct node_configs *all, struct member_problems *out)
+static void shared_address_watch(struct readiness *r, const struct node_configs *all,
+                                 const struct balancer_list *checkers, struct member_problems *out)
 {
-    struct balancer_list checkers;
-    proxy_watch_balancers(listeners_proxy_watch(r->host.listeners), &checkers);
-    const char *fault = shared_address_fault(all, &checkers);
+    const char *fault = shared_address_fault(all, checkers);
     if (!fault || !r->shared_failing_ms)
         r->shared_failing_ms = fault ? clock_steady_ms() : 0;
     else if (clock_steady_ms() - r->shared_failing_ms >= SHARED_ADDRESS_MS)
@@ -282,8 +306,10 @@ void readiness_tick(struct readiness *r, unsigned serves, struct member_problems
     const unsigned offered = (c->clients ? DUTIES_CLIENTS : 0) | (c->queue_deliveries ? DUTIES_OUTBOUND : 0);
     struct node_configs all;
     struct test_results peers[REPLICATION_MEMBERS_MAX];
+    struct balancer_list checkers;
+    proxy_watch_balancers(listeners_proxy_watch(r->host.listeners), &checkers);
     struct test_results own = {.serves = serves & offered,
-                               .balancers = balancers_hash(r),
+                               .balancers = balancers_hash(&checkers),
                                .account = ldap_service_failing_account(r->host.services->ldap),
                                .holds_address = shared_address_is_held(c)};
     if (config_file_poll(&r->file))
@@ -294,6 +320,7 @@ void readiness_tick(struct readiness *r, unsigned serves, struct member_problems
     if (generation != r->compared)
         configs_compare(r, &all);
     r->compared = generation;
+    all.is_balanced = drift_is_balanced(&all, &checkers);
 
     unsigned n = readiness_peers_results(r->peers, peers);
     uint32_t doubted = 0;
@@ -301,14 +328,16 @@ void readiness_tick(struct readiness *r, unsigned serves, struct member_problems
         doubted |= peers[i].failed[DUTY_READ] | peers[i].failed[DUTY_WRITE] | peers[i].failed[DUTY_OUTBOUND];
         r->dependencies.account = peers[i].account ? peers[i].account : r->dependencies.account;
     }
-    self_test_tick(r->self_test, all.n > 1 && !listeners_are_full(r->host.listeners) ? own.serves : 0);
+    self_test_tick(r->self_test, &all, all.n > 1 && !listeners_are_full(r->host.listeners) ? own.serves : 0);
     for (unsigned test = 1; test < TESTS; test++)
         test_run(r, &all, (enum test)test, doubted >> test & 1, &own);
     readiness_peers_tell(r->peers, &own);
-    for (unsigned d = 0; d < DUTIES; d++)
+    for (unsigned d = 0; d < DUTIES; d++) {
+        own.failed[d] &= all.is_balanced ? UINT32_MAX : ~(uint32_t)TESTS_OF_NAMES;
         duty_decide(r, d, offered >> d & 1 ? test_that_ejects(&own, peers, n, d) : 0);
+    }
     problems_add(r, problems);
-    shared_address_watch(r, &all, problems);
+    shared_address_watch(r, &all, &checkers, problems);
 }
 
 bool readiness_has_compared(struct readiness *r, unsigned voters_reachable)

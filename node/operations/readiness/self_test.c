@@ -27,7 +27,7 @@ struct self_test {
     uv_loop_t *loop;
     SSL_CTX *tls; /* made at its first use */
     struct dialog dialog;
-    bool is_running, checks_name, can_write;
+    bool is_running, checks_name, accepts_hostname, can_write;
     unsigned current, turn;
     int64_t turn_ms, retry_ms;
     struct listener_result listeners[CONFIG_LISTENERS_MAX];
@@ -66,16 +66,21 @@ static bool is_trusted(const struct self_test *t, STACK_OF(X509) * chain, time_t
     return trusted;
 }
 
+static bool has_name(X509 *certificate, const char *name)
+{
+    return X509_check_host(certificate, name, 0, 0, NULL) == 1 || X509_check_ip_asc(certificate, name, 0) == 1;
+}
+
 /* Each defect is a test of its own: where no node knows the cluster's private CA, the others still tell the nodes apart. */
 static uint32_t certificate_judge(const struct self_test *t, STACK_OF(X509) * chain)
 {
     X509 *own = sk_X509_value(chain, 0);
-    const char *name = t->dialog.name;
     time_t now = (time_t)(replication_clock_ms(t->services->replication) / 1000);
     uint32_t failed = 0;
     if (X509_cmp_time(X509_get0_notAfter(own), &now) < 0 || X509_cmp_time(X509_get0_notBefore(own), &now) > 0)
         failed |= 1U << TEST_CERTIFICATE_DATES;
-    if (t->checks_name && X509_check_host(own, name, 0, 0, NULL) != 1 && X509_check_ip_asc(own, name, 0) != 1)
+    if (t->checks_name && !has_name(own, t->dialog.name) &&
+        !(t->accepts_hostname && has_name(own, t->config->hostname)))
         failed |= 1U << TEST_CERTIFICATE_NAME;
     if (!is_trusted(t, chain, now))
         failed |= 1U << TEST_CERTIFICATE_TRUST | (X509_self_signed(own, 0) == 1 ? 1U << TEST_CERTIFICATE_ISSUER : 0);
@@ -85,7 +90,7 @@ static uint32_t certificate_judge(const struct self_test *t, STACK_OF(X509) * ch
 
 /* ---- sessions ---- */
 
-static void session_start(struct self_test *t, unsigned listener)
+static void session_start(struct self_test *t, const struct node_configs *all, unsigned listener)
 {
     struct store_view *v;
     struct mail_access access;
@@ -98,6 +103,7 @@ static void session_start(struct self_test *t, unsigned listener)
                                 .has_account = t->can_write && setting_equals(v, SETTING_PROBE, "yes")};
     store_view_close(&v);
     (void)snprintf(t->dialog.name, sizeof t->dialog.name, "%s", t->checks_name ? access.host : t->config->hostname);
+    t->accepts_hostname = t->checks_name && drift_names_another_node(all, access.host);
     t->dialog.password = probe_token_make(t->services, PROBE_TOKEN_PASSWORD);
     t->listeners[listener].is_wanted = false;
     t->current = listener;
@@ -130,7 +136,7 @@ static void session_end(struct self_test *t)
     t->is_running = false;
 }
 
-static void schedule(struct self_test *t)
+static void schedule(struct self_test *t, const struct node_configs *all)
 {
     const int64_t now = clock_steady_ms();
     const unsigned n = t->config->listener_n;
@@ -145,10 +151,10 @@ static void schedule(struct self_test *t)
     }
     for (unsigned i = 1; i <= n && !t->is_running; i++)
         if (t->listeners[(t->current + i) % n].is_wanted)
-            session_start(t, (t->current + i) % n);
+            session_start(t, all, (t->current + i) % n);
 }
 
-void self_test_tick(struct self_test *t, unsigned duties)
+void self_test_tick(struct self_test *t, const struct node_configs *all, unsigned duties)
 {
     const bool can_run = (duties & DUTIES_CLIENTS) != 0;
     t->can_write = (duties & DUTIES_WRITE) != 0;
@@ -158,7 +164,7 @@ void self_test_tick(struct self_test *t, unsigned duties)
         session_judge(t);
     session_end(t);
     if (can_run && t->config->listener_n > 0)
-        schedule(t);
+        schedule(t, all);
 }
 
 void self_test_repeat(struct self_test *t)

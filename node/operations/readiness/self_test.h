@@ -3,7 +3,7 @@
 #define NODE_READINESS_SELF_TEST_H
 
 #include "node/core/config/config.h"
-#include "node/operations/readiness/tests.h"
+#include "node/operations/readiness/drift.h"
 #include "node/core/runtime/services.h"
 
 #include <uv.h>
@@ -14,7 +14,7 @@ struct self_test *self_test_new(struct services *s, const struct config *c, uv_l
 void self_test_free(struct self_test **t); /* while the loop still runs */
 
 /* A few times a second. duties: those to test, a bit each. Without any, the session in progress is discarded. */
-void self_test_tick(struct self_test *t, unsigned duties);
+void self_test_tick(struct self_test *t, const struct node_configs *all, unsigned duties);
 /* Tests every listener soon, instead of in its turn. */
 void self_test_repeat(struct self_test *t);
 

@@ -45,7 +45,7 @@ static bool is_common(const struct node_configs *all, unsigned node, const json_
     return 2 * having > serving;
 }
 
-static bool is_served(struct tls *tls, const char *name, time_t now)
+static bool is_served(struct tls *tls, const char *name, time_t now, bool may_be_missing)
 {
     struct buf chain = {0};
     bool matches = tls_chain_write(tls, name, &chain);
@@ -56,7 +56,7 @@ static bool is_served(struct tls *tls, const char *name, time_t now)
     X509_free(own);
     ERR_clear_error();
     buf_close(&chain);
-    return is_valid;
+    return is_valid || (!matches && may_be_missing);
 }
 
 void sni_test(struct tls *tls, const struct node_configs *all, time_t now, struct fault *fault)
@@ -64,7 +64,8 @@ void sni_test(struct tls *tls, const struct node_configs *all, time_t now, struc
     for (unsigned i = 0; all->nodes[0].config->clients && i < all->n; i++)
         for (size_t k = 0; k < json_array_size(all->nodes[i].sni_names); k++) {
             const json_t *name = json_array_get(all->nodes[i].sni_names, k);
-            if (json_is_string(name) && is_common(all, i, name) && !is_served(tls, json_string_value(name), now))
+            if (json_is_string(name) && is_common(all, i, name) &&
+                !is_served(tls, json_string_value(name), now, all->awaits_change))
                 fault_add(fault, DUTIES_CLIENTS,
                           "it has no valid TLS certificate for a name that most nodes have one for. Compare the [tls "
                           "NAME] sections of maild.conf and their files, and run systemctl reload maild");

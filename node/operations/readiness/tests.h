@@ -32,6 +32,9 @@ enum test {
     TESTS = 32
 };
 
+/* Without a load balancer, the names that these tests miss may lead only to other nodes. */
+enum { TESTS_OF_NAMES = 1 << TEST_CERTIFICATE_NAME | 1 << TEST_SNI };
+
 enum { FAULT_TEXT_MAX = 300 };
 
 /* A failed test. The text has the cause and the fix. It appears on the status page, so it has no addresses. */

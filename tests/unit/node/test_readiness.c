@@ -15,7 +15,9 @@
 #define BALANCER "192.0.2.1"
 #define IMAPS "[listener imaps]\nprotocol = imap\nlisten = [::]:993\ntls = implicit\n"
 #define SMTP "[listener smtp]\nprotocol = smtp\nlisten = [::]:25\n"
+#define WEB "[listener https]\nprotocol = web\nlisten = [::]:443\ntls = implicit\n"
 #define PROXY "proxy_protocol = yes\nproxy_trusted = 192.0.2.0/24\n"
+#define MILTERS(list) "[filter]\nmilter = " list "\n"
 #define OTHER_PROXY "proxy_protocol = yes\nproxy_trusted = 198.51.100.0/24\n"
 
 enum { NODES = 3 };
@@ -123,6 +125,7 @@ static void fixture_open(struct fixture *f, const char *const texts[NODES])
         json_decref(again);
         config_free(&c);
     }
+    f->all.is_balanced = drift_is_balanced(&f->all, &(struct balancer_list){0});
 }
 
 static void fixture_close(struct fixture *f)
@@ -162,6 +165,10 @@ static void listeners_are_compared(void **state)
          false,
          DUTIES_WRITE,
          "another protocol"},
+        {{SMTP, SMTP "tls = none\n", SMTP "tls = none\n"}, false, 0, ""},
+        {{SMTP "tls = none\n", SMTP, SMTP}, false, DUTIES_WRITE, "another protocol, tls"},
+        {{WEB "self_service = no\n", WEB, WEB}, false, 0, ""},
+        {{WEB PROXY "self_service = no\n", WEB PROXY, WEB PROXY}, false, DUTIES_CLIENTS, "self_service"},
         {{"[node]\nclients = no\n", IMAPS PROXY, IMAPS PROXY}, false, 0, ""},
         /* A load balancer is added one node at a time. Only its connections can show who is right. */
         {{IMAPS PROXY, IMAPS, IMAPS}, false, 0, ""},
@@ -209,6 +216,13 @@ static void differences_follow_the_declarations(void **state)
         {{"[node]\nclients = no\n[limits]\nconnections = 1\n", IMAPS, IMAPS}, "", "", "", "50"},
         {{"[filter]\nrspamd = a:1\n", "[filter]\nrspamd = b:1\n", "[filter]\nrspamd = c:1\n"}, "", "", "", "50"},
         {{"", "[filter]\nrspamd = b:1\n", "[filter]\nrspamd = c:1\n"}, "", "rspamd is not set (set on n3)", "", "50"},
+        {{MILTERS("unix:/a"), MILTERS("unix:/b"), MILTERS("unix:/c")}, "", "", "", "50"},
+        {{MILTERS("unix:/a unix:/b"), MILTERS("unix:/a unix:/b"), MILTERS("unix:/a")},
+         "",
+         "n3 receives skips a filter",
+         "",
+         "50"},
+        {{"[node]\nclients = no\n", "", MILTERS("unix:/a")}, "", "n2 receives skips a filter", "", "50"},
         {{SMTP, SMTP, ""}, "", "n3 differs from that of most nodes: [listener smtp] protocol is not set", "", "50"},
         {{SMTP OTHER_PROXY, SMTP PROXY, SMTP PROXY}, "", "proxy_trusted is not as on n3", "", "50"},
     };
@@ -235,6 +249,76 @@ static void differences_follow_the_declarations(void **state)
         buf_close(&problem);
         fixture_close(&f);
     }
+}
+
+static void a_change_under_way_is_a_notice(void **state)
+{
+    struct fixture f;
+    struct fault fault = {0};
+    struct proxy_watch *watch = proxy_watch_new();
+    json_t *notices = json_array();
+    int64_t since_ms = 0;
+    (void)state;
+    fixture_open(&f, (const char *const[]){WEB PROXY "self_service = no\n", WEB PROXY, WEB PROXY});
+    f.all.awaits_change = true;
+    listener_match_test(&f.all, watch, &fault);
+    assert_int_equal(fault.duties, 0);
+    drift_change_notices(&f.all, notices);
+    assert_int_equal(json_array_size(notices), 1);
+    assert_says(json_string_value(json_object_get(json_array_get(notices, 0), "text")),
+                "self_service is no (yes on n3)");
+
+    assert_false(drift_has_lasted(true, 5, &since_ms));
+    assert_false(drift_has_lasted(true, 4 + DRIFT_CHANGE_MS, &since_ms));
+    assert_true(drift_has_lasted(true, 5 + DRIFT_CHANGE_MS, &since_ms));
+    assert_false(drift_has_lasted(false, 6 + DRIFT_CHANGE_MS, &since_ms));
+    assert_false(drift_has_lasted(true, 7 + DRIFT_CHANGE_MS, &since_ms)); /* the next change */
+    json_decref(notices);
+    proxy_watch_free(&watch);
+    fixture_close(&f);
+}
+
+static void a_missing_name_is_a_notice(void **state)
+{
+    struct fixture f;
+    json_t *notices = json_array();
+    (void)state;
+    fixture_open(&f, (const char *const[]){IMAPS, IMAPS, IMAPS});
+    for (unsigned i = 0; i < NODES; i++)
+        f.all.nodes[i].results = results(BIT(CERTIFICATE_NAME), 0, 0);
+    drift_notices(&f.all, notices);
+    assert_int_equal(json_array_size(notices), 0);
+    f.all.nodes[0].results = f.all.nodes[1].results = results(0, BIT(CERTIFICATE_NAME), 0);
+    drift_notices(&f.all, notices);
+    assert_int_equal(json_array_size(notices), 1);
+    assert_says(json_string_value(json_object_get(json_array_get(notices, 0), "text")),
+                "n3 has no valid TLS certificate for the name in clients.server");
+    json_decref(notices);
+    fixture_close(&f);
+}
+
+static void steady_checks_show_a_balancer(void **state)
+{
+    struct fixture f;
+    (void)state;
+    fixture_open(&f, (const char *const[]){IMAPS, IMAPS, IMAPS});
+    assert_true(drift_is_balanced(&f.all, &(struct balancer_list){1, {BALANCER}, {{0, 10000, 10}}}));
+    assert_false(drift_is_balanced(&f.all, &(struct balancer_list){1, {BALANCER}, {{0, 10000, 2}}}));
+    assert_false(drift_is_balanced(&f.all, &(struct balancer_list){1, {"127.0.0.1"}, {{0, 10000, 10}}}));
+    fixture_close(&f);
+}
+
+static void clients_server_may_name_one_node(void **state)
+{
+    struct fixture f;
+    (void)state;
+    fixture_open(&f, (const char *const[]){IMAPS, "[node]\nhostname = n2.example\n", ""});
+    assert_true(drift_names_another_node(&f.all, "N2.example"));
+    assert_false(drift_names_another_node(&f.all, "mail.example"));
+    fixture_close(&f);
+    fixture_open(&f, (const char *const[]){IMAPS PROXY, "[node]\nhostname = n2.example\n", ""});
+    assert_false(drift_names_another_node(&f.all, "n2.example")); /* a load balancer may run there */
+    fixture_close(&f);
 }
 
 static void a_node_that_the_balancer_leaves_out_is_named(void **state)
@@ -322,6 +406,10 @@ int main(void)
         cmocka_unit_test(some_node_always_stays),
         cmocka_unit_test(listeners_are_compared),
         cmocka_unit_test(differences_follow_the_declarations),
+        cmocka_unit_test(a_change_under_way_is_a_notice),
+        cmocka_unit_test(a_missing_name_is_a_notice),
+        cmocka_unit_test(steady_checks_show_a_balancer),
+        cmocka_unit_test(clients_server_may_name_one_node),
         cmocka_unit_test(a_node_that_the_balancer_leaves_out_is_named),
         cmocka_unit_test(one_node_has_the_shared_address),
         cmocka_unit_test(a_reload_says_what_is_not_in_effect),
