@@ -36,7 +36,7 @@ TSAN_SCENARIOS = ["clients", "kill-leader", "queue-exchange", "http-api", "api-s
 HEAVY_SCENARIOS = ["neighbours", "fair", "unfinished", "attachments", "reconnect", "queue-large", "lists", "attack", "object-storage",
                    "one-bad-node", "ways-in", "balancer-setups"]
 # At full size these do too, or they write too much for the memory file system. They run alone, on the disk.
-LARGE_SCENARIOS = [*HEAVY_SCENARIOS, "backup", "catch-up", "outage", "queue-chaos", "transfer", "webmail-large"]
+LARGE_SCENARIOS = [*HEAVY_SCENARIOS, "backup", "catch-up", "outage", "queue-chaos", "still-healthy", "transfer", "webmail-large"]
 JEPSEN_SHORT = {
     "two-sites": "--layout 2+1 --rounds 1 --fault zone-bodies-cut,zone-log-lag --workload set,reg --seed 1",
     "tiebreaker": "--layout 2+2+1 --rounds 1 --fault zone-cut --workload set --seed 1",

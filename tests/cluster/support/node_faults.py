@@ -25,7 +25,8 @@ LISTENERS = ("smtp", "submissions", "imaps", "https")
 # The right values of keys that the site's maild.conf lacks: of all that take one of a few words, and of those at an end of their range.
 DEFAULTS = {"node.clients": "yes", "node.log_level": "info", "node.log_format": "text", "peer.lead": "yes", "peer.read_lease": "no",
             "http.admin": "no", "store.maintenance": "yes", "store.search_index": "yes", "queue.dnssec": "no", "limits.recipients": "1000",
-            "listener.tls_legacy": "no", "listener smtp.tls_legacy": "yes", "listener.self_service": "yes", "listener.admin": "no"}
+            "listener.tls_legacy": "no", "listener smtp.tls_legacy": "yes", "listener.self_service": "yes", "listener.admin": "no",
+            "listener.proxy_protocol": "no"}
 WEB_ONLY = ("self_service", "admin")
 
 # Values that the parser accepts, for the keys that take free text. A function gets the Machine.
