@@ -42,6 +42,7 @@ struct probe {
     SSL_CTX *trust; /* loaded at its first use */
     struct heartbeat heartbeat;
     struct probe_passes passes;
+    bool is_off[PROBE_PROTOCOLS]; /* as in the last outcome from this cluster */
     probe_observer *observer;
     void *observer_arg;
 
@@ -235,11 +236,15 @@ static void round_start(struct probe *p, int64_t time_ms, bool scheduled)
 static void check_end(struct probe *p, struct round *r, enum probe_protocol i)
 {
     struct probe_outcome o = probe_check_end(&r->checks[i]);
+    if (o.is_off || o.peer == PROBE_PEER_OWN)
+        p->is_off[i] = o.is_off;
+    if (p->is_off[i]) /* also while the server cannot be reached to say so */
+        o.result = (struct probe_result){.state = PROBE_NOT_MEASURED};
     r->report.sample.results[i] = o.result;
     r->report.details[i].ms = o.ms;
     r->paths |= 1U << o.path;
     r->report.details[i].is_paired = o.peer == PROBE_PEER_PAIRED;
-    if (o.is_off)
+    if (p->is_off[i])
         r->report.details[i].server[0] = 0;
     if (o.result.state == PROBE_UP)
         probe_passes_add(&p->passes, &r->client.plan, i, o.peer == PROBE_PEER_OWN);

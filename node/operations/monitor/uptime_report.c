@@ -412,7 +412,9 @@ json_t *uptime_report(struct slice series, const struct uptime_query *q)
                                            (json_int_t)r->internal_s * 1000, "protocols", protocols_json(r), "days",
                                            r->days, "incident_count", r->incident_count, "incidents", incidents_json(r),
                                            "event_count", r->event_count, "events", r->events, "notes", notes_json(r)));
+    struct uptime_query covered = *q;
+    covered.since_s = r->from_s < r->to_s ? r->from_s : q->since_s;
     mem_free(r);
-    outbound_add(data, series, q);
+    outbound_add(data, series, &covered);
     return data;
 }
