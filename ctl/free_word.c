@@ -58,6 +58,8 @@ static int path_check(const struct admin_verb *verb, const char *path, const cha
 
     if (stat(path, &st) == 0 && S_ISDIR(st.st_mode))
         return 0;
+    if (is_group && !path[0])
+        return err_set(detail, ERR_INVALID, "the directory's name is empty");
     if (meant)
         return err_set(detail, ERR_INVALID, "did you mean mailctl %s? For a new directory, write ./%s", meant, path);
     if (is_group ? is_guess(word) : strcmp(word, "help") == 0)
