@@ -43,6 +43,7 @@ ENDED = threading.Event()  # stops the other threads after an error or an interr
 # (case, what today's cluster may report): the user whom the earlier release harmed without a word.
 EXCEPTIONS = {
     ("listener-https.tls=none", "out-of-service"): "a user whose browser reaches the one node with the other mode gets a protocol error",
+    ("backup.*", "backup-schedule-blocked"): "there is no bucket, so users lack the backups that their operator has scheduled",
 }
 
 

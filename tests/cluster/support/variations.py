@@ -26,7 +26,7 @@ KEY_TEXTS = {
     "tls.certificate": "{tls}/node{n}.pem", "tls.key": "{tls}/../tls/key.pem",
     "store.map_size_mb": "1024", "store.attachment_text": "/bin/cat",
     "filter.rspamd": "127.0.0.1:11333", "filter.milter": "inet:127.0.0.1:7357",
-    "queue.resolvers": "{resolver} {resolver}", "queue.ca_file": "{tls}/../tls/ca.pem",
+    "queue.resolvers": "{resolver},{resolver}", "queue.ca_file": "{tls}/../tls/ca.pem",
     "listener.listen": "0.0.0.0:{port[NAME]}", "listener.proxy_trusted": "127.0.4.0/24",
 }
 NOT_VARIED = ["balancer.address"]  # it needs keepalived, which the scenario `balancer-setups` has
