@@ -4,14 +4,18 @@
 #include "base/mem.h"
 #include "io/dns.h"
 #include "io/pem.h"
+#include "node/core/config/machine.h"
 #include "node/transport/inbound/checks/checks.h"
 #include "node/frontend/tls/tls.h"
 
 #include <errno.h>
 #include <libgen.h>
 #include <stdio.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/un.h>
 #include <time.h>
+#include <unistd.h>
 
 static void resolvers_check(struct config *c)
 {
@@ -112,6 +116,17 @@ static void data_check(struct config *c)
         config_report(c, CONFIG_ERROR, config_line(c, "node", "data"), "[node] data = %s: not a directory", c->data);
 }
 
+/* Its ports cannot be told from another program's. */
+static bool node_may_run(const struct config *c)
+{
+    struct sockaddr_un at = {.sun_family = AF_UNIX};
+    (void)snprintf(at.sun_path, sizeof at.sun_path, "%s", c->admin_socket ? c->admin_socket : "");
+    int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0);
+    bool may_run = connect(fd, (struct sockaddr *)&at, sizeof at) == 0 || (errno != ENOENT && errno != ECONNREFUSED);
+    close(fd);
+    return may_run;
+}
+
 bool check_config(struct config *c)
 {
     char validity[250] = "";
@@ -128,6 +143,9 @@ bool check_config(struct config *c)
                       "separated by spaces",
                       c->filter_milter);
     certificates_check(c, validity, sizeof validity);
+    (void)config_addresses_check(c);
+    if (!node_may_run(c))
+        (void)config_ports_check(c, NULL);
     config_problems_print(c);
     if (c->worst > CONFIG_WARNING)
         return false;

@@ -4,6 +4,7 @@
 #include "node/groupware/calendar/child.h"
 #include "node/check_config.h"
 #include "node/node.h"
+#include "node/core/config/machine.h"
 #include "node/core/sandbox/child.h"
 #include "node/core/sandbox/sandbox.h"
 #include "node/operations/maintenance/check.h"
@@ -20,6 +21,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/resource.h>
+#include <systemd/sd-daemon.h>
 #include <unistd.h>
 #include <uv.h>
 
@@ -63,6 +65,7 @@ static const char help[] =
     "See maild(8), maild.conf(5), mailctl(1).\n";
 
 enum { EXIT_OK = 0, EXIT_START = 1, EXIT_USAGE = 2 };
+enum { ADDRESS_WAIT_S = 30 };
 
 struct arguments {
     const char *token; /* of join, in its deprecated form */
@@ -156,6 +159,28 @@ static void cores_empty(void)
     }
 }
 
+/* systemd would start maild again each second. An address may come late, at boot, so it is worth a wait there. */
+static int addresses_await(struct config *c, struct err_detail *e)
+{
+    const char *missing = config_addresses_check(c);
+    if (!missing)
+        return 0;
+    int rc = err_set(e, ERR_UNAVAILABLE,
+                     "%s. If its address has changed, edit each line of %s that maild --check-config names, and "
+                     "[peer] advertise if it has the old one",
+                     missing, c->path);
+    if (sd_notifyf(0, "STATUS=%s", e->text) <= 0)
+        return rc;
+    log_event(LOG_ERROR, "cannot listen", LOG_E("code", rc), LOG_S("why", e->text));
+    for (unsigned s = 0; missing && s < ADDRESS_WAIT_S; s++) {
+        sleep(1);
+        missing = config_addresses_check(c);
+    }
+    if (!missing)
+        (void)sd_notify(0, "STATUS=");
+    return missing ? rc : 0;
+}
+
 static int run_node(struct config *c)
 {
     struct node *n;
@@ -177,7 +202,7 @@ static int run_node(struct config *c)
     log_set_json(c->log_json);
     check_config_files(c);
     config_problems_log(c);
-    if (node_start(c, &n, &e)) {
+    if (addresses_await(c, &e) || node_start(c, &n, &e)) {
         char line[sizeof e.text + 16];
         snprintf(line, sizeof line, "%smaild: %s\n", log_priority_prefix(LOG_ERROR), e.text);
         log_output_write(slice_str(line), true);

@@ -597,6 +597,7 @@ static void node_reload(struct node *n)
         const struct tls_config files = node_tls_config(n, fresh);
         int failed = tls_reload(n->tls, &files, &e);
         const char *pending = readiness_reloaded(n->readiness, fresh, !failed);
+        restarter_certificate_note(n->restarter, failed == ERR_CONFLICT);
         if (failed)
             log_event(LOG_ERROR, "TLS certificate not reloaded", LOG_S("why", e.text));
         else
@@ -836,7 +837,7 @@ int node_start(struct config *c, struct node **n_r, struct err_detail *e)
     n->indexer = indexer_open(&n->services, n->index_peers, c->disk_reserve, n->metrics);
     n->checker = c->check_interval_s || n->check_deferred ? checker_new(fatal, n) : NULL;
     n->janitor = janitor_new(&n->services, n->checker, c->data, c->disk_reserve);
-    n->restarter = restarter_new(&n->services, c->path);
+    n->restarter = restarter_new(&n->services, c);
     n->jobs = jobs_new(&n->loop);
     n->imports = imports_new(&n->loop, &n->services, c->message_size_max);
     node_jobs_start(n);

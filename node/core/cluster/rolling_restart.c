@@ -6,6 +6,7 @@
 #include "node/core/cluster/problems.h"
 #include "node/core/cluster/stop_risks.h"
 #include "node/core/cluster/writes.h"
+#include "node/core/config/machine.h"
 #include "node/core/runtime/installed.h"
 
 #include <stdlib.h>
@@ -18,8 +19,8 @@ enum { WAIT_MS = 2000, POLL_US = 200 * 1000 };
 
 struct restarter {
     struct services *services;
-    const char *config_path;
-    _Atomic bool is_due;
+    const struct config *running;
+    _Atomic bool is_due, keeps_certificate;
     /* The job's. */
     struct waiter waiter;
     struct replication_status status;
@@ -63,11 +64,7 @@ json_t *restart_record_read(struct store_view *v, struct arena *a, struct slice 
 
 void restart_record_command(const json_t *run, struct slice stored, struct arena *a, struct setting_command *command_r)
 {
-    size_t size = json_dumpb(run, NULL, 0, JSON_COMPACT);
-    char *text = arena_alloc(a, size);
-    setting_command(command_r, RESTART_SETTING, slice_make(text, json_dumpb(run, text, size, JSON_COMPACT)));
-    command_r->one.has_expected = true;
-    command_r->one.expected = (ProtobufCBinaryData){stored.n, (uint8_t *)(uintptr_t)stored.p};
+    setting_swap_command(command_r, RESTART_SETTING, run, stored, a);
 }
 
 bool restart_is_running(const json_t *run)
@@ -117,18 +114,33 @@ static void expire(struct restarter *r, json_t *run)
     }
 }
 
+/* For maild --check-config these are only warnings, because the file may be meant for another machine. */
+static int sockets_check(const struct config *running, struct err_detail *e)
+{
+    struct config *fresh;
+    (void)config_load(running->path, &fresh, NULL); /* the installed release may know more keys */
+    const char *why = config_sockets_check(fresh, running);
+    int rc = why ? err_set(e, ERR_INVALID, "%s", why) : 0;
+    config_free(&fresh);
+    return rc;
+}
+
 /* False: the run has failed. */
 static bool installed_check(struct restarter *r, json_t *run, json_t *own)
 {
     struct err_detail said;
     const char *failure = "has no maild that runs";
-    if (installed_run("--version", r->config_path, &said) == 0) {
+    if (installed_run("--version", r->running->path, &said) == 0) {
         const char *version = strrchr(said.text, ' ') ? strrchr(said.text, ' ') + 1 : said.text;
         json_object_set_new(own, "installed", json_string(version));
         if (strverscmp(version, FIRST_RELEASE) < 0)
             failure = "has a release installed that must be restarted by hand";
-        else if (installed_run("--check-config", r->config_path, &said))
+        else if (installed_run("--check-config", r->running->path, &said))
             failure = "has a configuration that the installed maild rejects";
+        else if (sockets_check(r->running, &said))
+            failure = "has a configuration with which maild could not start";
+        else if (r->keeps_certificate && err_set(&said, ERR_CONFLICT, "correct it, and run systemctl reload maild"))
+            failure = "has a certificate file that is worse than the certificate in use";
         else
             return true;
     }
@@ -269,11 +281,16 @@ static int work(struct background_job *job)
     return 0;
 }
 
-struct restarter *restarter_new(struct services *s, const char *config_path)
+void restarter_certificate_note(struct restarter *r, bool is_kept)
+{
+    r->keeps_certificate = is_kept;
+}
+
+struct restarter *restarter_new(struct services *s, const struct config *running)
 {
     struct restarter *r = mem_zalloc(sizeof *r);
     r->services = s;
-    r->config_path = config_path;
+    r->running = running;
     waiter_init(&r->waiter);
     r->waiter.wait_ms = WAIT_MS;
     return r;

@@ -30,10 +30,13 @@ void restart_end(json_t *run, const char *state, int64_t now_ms);
 /* ---- this node's part: a thread of its own, started and stopped by the main thread while replication runs ---- */
 
 struct restarter;
-/* config_path must outlive it. */
-struct restarter *restarter_new(struct services *s, const char *config_path);
+struct config;
+/* `running` must outlive it. */
+struct restarter *restarter_new(struct services *s, const struct config *running);
 /* This node must restart now. */
 bool restarter_is_due(const struct restarter *r);
+/* After a reload. is_kept: a certificate file has become worse than the one in use, and a restart would take it. */
+void restarter_certificate_note(struct restarter *r, bool is_kept);
 extern const struct background_calls restarter_job;
 
 #endif

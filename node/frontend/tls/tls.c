@@ -18,7 +18,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { DAY_S = 24 * 3600, WARN_S = 14 * DAY_S };
+enum { DAY_S = 24 * 3600, WARN_S = 14 * DAY_S, CLOCK_SKEW_S = 300 };
 
 /* One certificate. */
 struct shown {
@@ -193,6 +193,50 @@ int tls_given_check(const struct tls_given *g, struct err_detail *e)
     return ctx ? 0 : ERR_INVALID;
 }
 
+/* ---- a file that has become worse ---- */
+
+static bool is_valid_now(const struct shown *s)
+{
+    const int64_t now_s = time(NULL);
+    return s->from_s <= now_s + CLOCK_SKEW_S && now_s < s->ends_s;
+}
+
+/* The chain has an intermediate in `old`, and none in `fresh`, although that is neither self-signed nor issued by the same root. */
+static bool has_lost_chain(const struct shown *old, const struct shown *fresh)
+{
+    STACK_OF(X509) *had = NULL, *has = NULL;
+    X509 *own = SSL_CTX_get0_certificate(fresh->ctx);
+    SSL_CTX_get0_chain_certs(old->ctx, &had);
+    SSL_CTX_get0_chain_certs(fresh->ctx, &has);
+    if (sk_X509_num(has) > 0 || sk_X509_num(had) <= 0 || X509_self_signed(own, 0) == 1 ||
+        X509_self_signed(sk_X509_value(had, 0), 0) == 1)
+        return false;
+    return X509_NAME_cmp(X509_get_issuer_name(own), X509_get_issuer_name(sk_X509_value(had, sk_X509_num(had) - 1))) !=
+           0;
+}
+
+/* Each file on its own, so that a bad one does not hold up the renewal of the others. */
+static int working_keep(const struct shelf *old, struct shelf *fresh, struct err_detail *e)
+{
+    int rc = 0;
+    for (unsigned i = 0; i < fresh->n; i++) {
+        struct shown *now = &fresh->all[i];
+        const struct shown *was = NULL;
+        for (unsigned k = 0; k < old->n && !was; k++)
+            was = strcmp(old->all[k].file, now->file) == 0 ? &old->all[k] : NULL;
+        if (!was || !is_valid_now(was) || (is_valid_now(now) && !has_lost_chain(was, now)))
+            continue;
+        rc = err_set(e, ERR_CONFLICT, "certificate %s: %s, so the previous one stays in use", now->file,
+                     is_valid_now(now)           ? "the intermediate certificate is missing"
+                     : now->ends_s <= time(NULL) ? "it has expired"
+                                                 : "it is not valid yet");
+        SSL_CTX_free(now->ctx);
+        SSL_CTX_up_ref(was->ctx);
+        *now = (struct shown){was->ctx, now->file, was->from_s, was->ends_s, was->warn_s};
+    }
+    return rc;
+}
+
 /* ---- what clients see ---- */
 
 /* These from now on; on failure what was stays. The generated certificate is for those who have no other. */
@@ -238,7 +282,7 @@ int tls_reload(struct tls *t, const struct tls_config *c, struct err_detail *e)
 {
     struct shelf fresh = {0};
     t->secrets = c->secrets;
-    int rc = files_read(&fresh, c, e);
+    int rc = files_read(&fresh, c, e), kept = rc ? 0 : working_keep(&t->files, &fresh, e);
     if (rc == 0 && c->legacy && t->spare.n == 0)
         spare_add(&t->spare, c);
     if (rc == 0 && show(t, &fresh, &t->given, !c->certificate))
@@ -249,7 +293,7 @@ int tls_reload(struct tls *t, const struct tls_config *c, struct err_detail *e)
     }
     shelf_take(&t->files, &fresh);
     t->generated = !c->certificate;
-    return 0;
+    return kept;
 }
 
 void tls_given_set(struct tls *t, const struct tls_given *given, unsigned n, uint64_t refused_r[2])

@@ -33,7 +33,7 @@ struct tls_config {
 int tls_new(const struct tls_config *c, struct tls **t_r, struct err_detail *e);
 void tls_free(struct tls **t); /* contexts that were handed out live on */
 /* Reads the files that c names now. On failure the old ones stay in use. New connections use the new context. The thread of
- * tls_new. */
+ * tls_new. ERR_CONFLICT: a file's new certificate is worse than its valid old one, which stays; the other files are in use. */
 int tls_reload(struct tls *t, const struct tls_config *c, struct err_detail *e);
 
 struct tls_given {

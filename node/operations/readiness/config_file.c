@@ -2,6 +2,7 @@
 
 #include "base/buf.h"
 #include "base/clock.h"
+#include "node/core/config/machine.h"
 
 #include <stdio.h>
 
@@ -40,6 +41,7 @@ static void pending_describe(struct config_file *f, const struct config *fresh)
     json_object_foreach(changes, id, value)
     {
         needs_restart |= !is_reloadable(id);
+        f->changes_listen |= strstr(id, "] listen") != NULL;
         if (n++ < KEYS_NAMED)
             buf_printf(&keys, "%s%s", n > 1 ? ", " : "", id);
     }
@@ -58,14 +60,27 @@ static void pending_describe(struct config_file *f, const struct config *fresh)
 /* The cause can name paths, so only the log has it. */
 static void notice_update(struct config_file *f, const struct config *fresh)
 {
+    f->changes_listen = false;
     if (fresh && !f->has_reload_failed) {
         pending_describe(f, fresh);
         return;
     }
     f->code = "config-invalid";
-    (void)snprintf(f->text, sizeof f->text, "%s. Run maild --check-config there, and then systemctl reload maild",
-                   fresh ? "the last reload failed, so the earlier certificates are still in use"
-                         : "maild.conf is unreadable or has an error, so it is not in effect and a restart would fail");
+    (void)snprintf(f->text, sizeof f->text, "%s there, and then systemctl reload maild",
+                   fresh ? "the last reload failed, so an earlier certificate is still in use. Correct the file that "
+                           "journalctl -u maild -g 'not reloaded' names"
+                         : "maild.conf is unreadable or has an error, so it is not in effect and a restart would fail. "
+                           "Run maild --check-config");
+}
+
+static void sockets_check(struct config_file *f, struct config *fresh)
+{
+    const char *why = fresh && f->changes_listen ? config_sockets_check(fresh, f->started) : NULL;
+    f->lacks_socket = why != NULL;
+    if (why) {
+        f->code = "config-invalid";
+        (void)snprintf(f->text, sizeof f->text, "with the changes in maild.conf, a restart would fail: %s", why);
+    }
 }
 
 bool config_file_poll(struct config_file *f)
@@ -76,12 +91,14 @@ bool config_file_poll(struct config_file *f)
     if (clock_steady_ms() < f->due_ms)
         return false;
     f->due_ms = clock_steady_ms() + POLL_MS;
-    bool is_file = stat(f->path, &st) != 0 || S_ISREG(st.st_mode); /* a pipe cannot be read again */
-    if (!is_file || (st.st_ino == f->seen.st_ino && st.st_size == f->seen.st_size && st.st_mode == f->seen.st_mode &&
-                     memcmp(&st.st_ctim, &f->seen.st_ctim, sizeof st.st_ctim) == 0))
+    bool is_file = stat(f->started->path, &st) != 0 || S_ISREG(st.st_mode); /* a pipe cannot be read again */
+    if (!is_file || (!f->lacks_socket && st.st_ino == f->seen.st_ino && st.st_size == f->seen.st_size &&
+                     st.st_mode == f->seen.st_mode && memcmp(&st.st_ctim, &f->seen.st_ctim, sizeof st.st_ctim) == 0))
         return false;
     f->seen = st;
-    notice_update(f, config_load(f->path, &fresh, &e) ? NULL : fresh);
+    const bool is_valid = config_load(f->started->path, &fresh, &e) == 0;
+    notice_update(f, is_valid ? fresh : NULL);
+    sockets_check(f, is_valid ? fresh : NULL);
     config_free(&fresh);
     return true;
 }
@@ -102,11 +119,12 @@ void config_file_reloaded(struct config_file *f, const struct config *fresh, boo
         json_decref(values);
     }
     notice_update(f, fresh);
+    f->seen = (struct stat){0}; /* the next poll checks the sockets */
 }
 
 void config_file_init(struct config_file *f, const struct config *c)
 {
-    *f = (struct config_file){.path = c->path, .running = config_describe(c), .code = ""};
+    *f = (struct config_file){.started = c, .running = config_describe(c), .code = ""};
 }
 
 void config_file_close(struct config_file *f)

@@ -7,11 +7,13 @@
 #include <sys/stat.h>
 
 struct config_file {
-    const char *path;
+    const struct config *started;
     json_t *running;  /* config_describe */
     const char *code; /* of the notice */
     char text[400];   /* "": the file is in effect */
     bool has_reload_failed;
+    bool changes_listen;
+    bool lacks_socket; /* that can end without a change of the file */
     struct stat seen;
     int64_t due_ms;
 };

@@ -12,6 +12,7 @@ from support.health import wait_job_result
 from support.ledger import Ledger
 from support.load import Load
 from support.probe import server_setting, trusting_cluster
+from support.sink import certificate
 
 FAILED, NOT_FOUND, REFUSED = 1, 3, 5
 SUPERVISED = "node2"  # it has a NOTIFY_SOCKET, and the scenario is its systemd
@@ -24,7 +25,7 @@ exec "$node/maild" "$2" "$3"
 """
 INSTALLED = """#!/bin/bash
 [ "$1" != --version ] || exec echo maild {version}
-[ "$1" != --config ] || {{ echo "event=launched version={version}"; sleep {delay_s}; }}
+[ "$1" != --config ] || {{ echo "event=launched version={version}"; {before_start}; }}
 exec -a "$0" {maild} "$@"
 """
 
@@ -36,8 +37,8 @@ def script(path, text):
     return path
 
 
-def install(node, version, delay_s=0):
-    text = INSTALLED.format(version=version, delay_s=delay_s, maild=os.path.join(node.cluster.build, "maild"))
+def install(node, version, before_start="true"):
+    text = INSTALLED.format(version=version, before_start=before_start, maild=os.path.join(node.cluster.build, "maild"))
     script(os.path.join(node.dir, "maild"), text)
 
 
@@ -80,6 +81,29 @@ def start(node, *options):
                             stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
 
 
+def notices(node):
+    return json.loads(node.ctl("status", "--json", ok=False).stdout)["notices"]
+
+
+def worse_certificate(cluster):
+    first, _, last = cluster.nodes
+    usual = {"certificate": f"{cluster.dir}/tls/cert.pem", "key": f"{cluster.dir}/tls/key.pem"}
+
+    def reload_until(code, is_present):
+        last.reload()
+        wait_for(lambda: any(n["code"] == code for n in notices(first)) == is_present, 30, lambda: notices(first))
+    last.configure("tls", **dict(zip(usual, certificate(last.dir, "renewed"))))
+    wait_for(lambda: any(n["code"] == "restart-pending" for n in notices(first)), 30, "no notice")
+    reload_until("restart-pending", False)
+    certificate(last.dir, "renewed", expired=True)
+    reload_until("config-invalid", True)
+    check("worse than the certificate in use" in ask(first, "cluster restart", FAILED)["error"], "a restart takes the expired file")
+    check("might not come back" in last.ctl("node", "turn", "take", ok=False).stderr, "a reboot would take the expired file")
+    last.configure("tls", **usual)
+    reload_until("config-invalid", False)
+    cluster.wait_well()
+
+
 def bad_installations(t, cluster):
     first, _, last = cluster.nodes
     ask(first, "cluster restart status", NOT_FOUND)
@@ -90,6 +114,17 @@ def bad_installations(t, cluster):
     check(re.match(f"{last.name} has a configuration.*colour", run["error"]), run)
     check(run["longest_pause_ms"] is None and "probe was off" in run["notes"][-1], run)
     last.configure("node", colour=None)
+    imap = f"127.0.0.1:{last.port['imap']}"
+    with socket.create_server(("127.0.0.1", 0)) as other:
+        for address, cause in ("192.0.2.77:143", "does not have the address"), (f"127.0.0.1:{other.getsockname()[1]}", "has port"):
+            last.configure("listener imap", listen=address)
+            run = ask(first, "cluster restart", FAILED)
+            check(re.match(f"{last.name} has a configuration.*listener imap.*{cause}", run["error"]), run)
+            wait_for(lambda: any(n["code"] == "config-invalid" and cause in n["text"] for n in notices(first)), 30, "no notice")
+            r = last.ctl("node", "turn", "take", ok=False)
+            check(r.returncode == REFUSED and "might not come back" in r.stderr, f"the maintenance turn: {r}")
+    last.configure("listener imap", listen=imap)
+    worse_certificate(cluster)
     if not t.quick:
         install(last, "0.6.0")
         check("by hand: maild 0.6.0" in ask(first, "cluster restart", FAILED)["error"], "a rollback to 0.6.0 is attempted")
@@ -157,18 +192,17 @@ def cancel(t, cluster):
 
 
 def no_return(t, cluster):
-    """A port that is in use passes the check. Returns the node that is down."""
+    """The installed program passes the checks, and does not start. Returns the node that is down."""
     first, *broken = cluster.nodes
-    with socket.create_server(("127.0.0.1", 0)) as taken:
-        for node in broken:
-            node.configure("http", listen=f"127.0.0.1:{taken.getsockname()[1]}")
-        for seconds in 3, 30:  # on a busy machine, an earlier step may exceed the first limit
-            cluster.wait_well()
-            run = ask(first, f"cluster restart --settle 0 --step-timeout {seconds}", FAILED)
-            if gone := next((n for n in broken if run["error"].startswith(f"{n.name} did not return ready")), None):
-                break
-        check(gone, run)
-        wait_for(lambda: not gone.pid(), 60, f"{gone.name} runs")
+    for node in broken:
+        install(node, "9.0", before_start="exit 1")
+    for seconds in 3, 30:  # on a busy machine, an earlier step may exceed the first limit
+        cluster.wait_well()
+        run = ask(first, f"cluster restart --settle 0 --step-timeout {seconds}", FAILED)
+        if gone := next((n for n in broken if run["error"].startswith(f"{n.name} did not return ready")), None):
+            break
+    check(gone, run)
+    wait_for(lambda: not gone.pid(), 60, f"{gone.name} runs")
     spared = next(n for n in broken if n is not gone)
     states = {n["name"]: n["state"] for n in run["nodes"]}
     check((states[gone.name], states[spared.name]) == ("failed", "checked") and spared.pid(), f"the run has continued: {run}")
@@ -194,7 +228,7 @@ def needed_voter(cluster, gone):
 def only_node(t, env):
     """Its restart is an outage, which the slow start makes long enough for the probe."""
     node = trusting_cluster(t, nodes=1, env=env).nodes[0]
-    install(node, "9.0", delay_s=4)
+    install(node, "9.0", before_start="sleep 4")
     probe_on(node)
     check("--allow-outage" in ask(node, "cluster restart", REFUSED)["hint"], "the only node restarts without consent")
     run = ask(node, "cluster restart --allow-outage --settle 3", 0)

@@ -91,6 +91,10 @@ static void test_check(void **state)
     file_write(path_in(dir, "old.conf"),
                BASIC "[store]\nmap_size_mb = 16384\n[queue]\nresolvers = 127.0.0.1\nca_file = soon.crt\n");
     expect("--config old.conf --check-config", 0, "old.conf:9: warning: [store] map_size_mb is deprecated");
+    file_write(path_in(dir, "moved.conf"), BASIC "[listener i]\nprotocol = imap\nlisten = 192.0.2.77:143\n");
+    expect("--config moved.conf --check-config", 0,
+           "moved.conf:10: warning: [listener i] listen: this machine does not");
+    expect("--config moved.conf", 1, "address 192.0.2.77. If its address has changed, edit each line of moved.conf");
     struct stat st;
     assert_int_equal(stat(path_in(dir, "data"), &st), -1); /* a check makes nothing */
 }

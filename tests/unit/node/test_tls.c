@@ -2,6 +2,7 @@
 
 #include "base/buf.h"
 #include "base/clock.h"
+#include "base/mem.h"
 #include "node/frontend/tls/tls_identity.h"
 #include "node/core/cluster/secrets.h"
 #include "tests/unit/support_folder.h"
@@ -138,6 +139,46 @@ static void reload(void **state)
     assert_int_equal(X509_check_host(x, "two.test", 0, 0, NULL), 1);
     X509_free(x);
     tls_free(&t);
+}
+
+static void reload_keeps_a_better_certificate(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *before, *after, *cause; /* cause NULL: the new one is taken */
+    } rows[] = {{"old.pem middle.pem", "new.pem middle.pem", NULL},
+                {"old.pem middle.pem", "expired.pem middle.pem", "has expired"},
+                {"old.pem middle.pem", "new.pem", "intermediate"},
+                {"old.pem middle.pem", "direct.pem", NULL},
+                {"old.pem middle.pem", "root.pem", NULL},
+                {"direct.pem root.pem", "new.pem", NULL},
+                {"expired.pem middle.pem", "new.pem", NULL},
+                {"old.pem", "new.pem", NULL}};
+    shell_in(folder, "openssl ecparam -name prime256v1 -genkey -out any.key &&"
+                     " openssl req -x509 -key any.key -subj /CN=root -out root.pem &&"
+                     " issue() { openssl req -new -key any.key -subj /CN=$1 |"
+                     " openssl x509 -req -CA $2.pem -CAkey any.key -days $3 -out $1.pem 2>/dev/null; } &&"
+                     " issue middle root 9 && issue direct root 9 && issue old middle 9 && issue new middle 9 &&"
+                     " issue expired middle -1");
+    char *path = mem_strdup(path_in(folder, "live.pem")), *key = mem_strdup(path_in(folder, "any.key"));
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        const struct tls_config c = {.certificate = path, .key = key};
+        struct err_detail e = {{0}};
+        struct tls *t;
+        shell_in(folder, "cat %s >live.pem", rows[i].before);
+        assert_int_equal(tls_new(&c, &t, &e), 0);
+        X509 *before = certificate(t);
+        shell_in(folder, "cat %s >live.pem", rows[i].after);
+        assert_int_equal(tls_reload(t, &c, &e), rows[i].cause ? ERR_CONFLICT : 0);
+        assert_true(!rows[i].cause || strstr(e.text, rows[i].cause));
+        X509 *after = certificate(t);
+        assert_int_equal(X509_cmp(before, after) == 0, rows[i].cause != NULL);
+        X509_free(before);
+        X509_free(after);
+        tls_free(&t);
+    }
+    mem_free(path);
+    mem_free(key);
 }
 
 /* As the cluster's certificates come: a chain, and a key as DER. */
@@ -464,10 +505,15 @@ static void name_is_durable(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(self_signed),    cmocka_unit_test(long_and_numeric_names),
-                                       cmocka_unit_test(errors),         cmocka_unit_test(reload),
-                                       cmocka_unit_test(tickets),        cmocka_unit_test(names),
-                                       cmocka_unit_test(legacy_clients), cmocka_unit_test(problems),
+    const struct CMUnitTest tests[] = {cmocka_unit_test(self_signed),
+                                       cmocka_unit_test(long_and_numeric_names),
+                                       cmocka_unit_test(errors),
+                                       cmocka_unit_test(reload),
+                                       cmocka_unit_test(reload_keeps_a_better_certificate),
+                                       cmocka_unit_test(tickets),
+                                       cmocka_unit_test(names),
+                                       cmocka_unit_test(legacy_clients),
+                                       cmocka_unit_test(problems),
                                        cmocka_unit_test(name_is_durable)};
     return cmocka_run_group_tests(tests, setup, NULL);
 }
