@@ -67,8 +67,9 @@ def learns(operator, machines):
 
 
 def hasten(machine):
-    """rspamd spends most of its first start on compiling the list of top-level domains."""
-    machine.feed("[ ! -d /usr/share/rspamd ] || cat >/usr/share/rspamd/effective_tld_names.dat", "com\norg\nexample\n")
+    """rspamd spends most of its first start on compiling the list of top-level domains. It need not be installed yet."""
+    path = "/usr/share/rspamd/effective_tld_names.dat"
+    machine.feed(f"dpkg-divert --no-rename --local {path} && install -D -m 644 /dev/stdin {path}", "com\norg\nexample\n")
 
 
 def added_later(operator):
@@ -98,6 +99,8 @@ def virus_filter_added(operator):
     check(said.count("systemctl restart maild") == 1 and said.endswith("\nmilter = inet:127.0.0.1:7359\n"), f"--virus-filter:\n{said}")
     infected, clean = offer(m, virus), offer(m, PROSE)
     check(infected[0] == 550 and b"Merlion-Test" in infected[1] and clean[0] == 250, f"ClamAV causes the replies {infected} and {clean}")
+    wait_for(lambda: "virus-signatures-old" in (said := "".join(m.output("mailctl status --json"))) and "milter-unreachable" not in said,
+             lambda: f"without official signatures: {m.output('mailctl status')}")
     m.feed("systemctl kill --signal=KILL clamav-daemon", "")
     wait_for(lambda: m.output("systemctl is-active merlion-clamav-milter") != ["active"], lambda: "the milter outlives clamd")
     wait_for(lambda: offer(m, virus)[0] == 550, lambda: f"ClamAV does not return: {m.output('systemctl status merlion-clamav-milter')}")

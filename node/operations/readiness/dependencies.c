@@ -80,8 +80,11 @@ int64_t dependency_result(struct dependencies *d, enum test test, struct fault *
         worked_ms = checks_filters_answered_ms(s->checks, test == TEST_MILTER, &is_silent);
         if (is_silent || (test == TEST_FILTER && worked_ms < d->filter_asked_ms &&
                           clock_steady_ms() - d->filter_asked_ms >= FILTER_ANSWER_MS))
-            fault_add(fault, DUTIES_WRITE, "%s does not respond. Start it, or correct [filter] in maild.conf",
-                      test == TEST_MILTER ? "one of its milters" : "its spam filter");
+            fault_add(fault, DUTIES_WRITE, "%s. Start or repair it, or correct [filter] in maild.conf",
+                      test == TEST_MILTER ? "one of its milters does not work; the log names it"
+                                          : "its spam filter does not respond");
+        if (test == TEST_FILTER && checks_filter_misses_pattern(s->checks))
+            fault_add(fault, DUTIES_WRITE, "its spam filter lets the test pattern GTUBE pass. Check its configuration");
         break;
     case TEST_RESOLVER:
         worked_ms = d->resolved_ms;

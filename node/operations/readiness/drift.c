@@ -178,7 +178,7 @@ void drift_change_notices(const struct node_configs *all, json_t *notices)
     }
 }
 
-static unsigned milters_count(const struct config *c)
+unsigned milters_count(const struct config *c)
 {
     unsigned n = 0;
     for (struct slice rest = slice_str(c->clients && c->filter_milter ? c->filter_milter : "");
@@ -250,6 +250,10 @@ void drift_notices(const struct node_configs *all, json_t *notices)
         if (node->file[0])
             notice_add(notices, node->file_code, node->config->name,
                        json_sprintf("%s: %s", node->config->name, node->file));
+        const char *code;
+        json_t *text;
+        json_object_foreach(node->notices, code, text) if (json_is_string(text)) notice_add(
+            notices, code, node->config->name, json_sprintf("%s: %s", node->config->name, json_string_value(text)));
         if (balancers && (node->results.serves & DUTIES_CLIENTS) && !(node->results.balancers & balancers))
             notice_add(
                 notices, "not-behind-balancer", node->config->name,

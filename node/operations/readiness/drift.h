@@ -16,6 +16,7 @@ struct node_config {
     json_t *values;   /* config_describe */
     const char *file; /* what the node says about a maild.conf that is not in effect, or "" */
     const char *file_code;
+    json_t *notices;             /* {code: text} about its filters */
     json_t *sni_names;           /* sni_test.h */
     struct test_results results; /* all zero unless they are recent */
 };
@@ -44,6 +45,8 @@ json_t *drift_limits(const struct node_configs *all);
 /* For a limit at which this node has refused clients: it is a fault if most nodes allow ten times as much. */
 void drift_capacity_test(const struct node_configs *all, const char *id, struct fault *fault);
 
+/* 0 for a node without clients. */
+unsigned milters_count(const struct config *c);
 /* Whether a load balancer is in front: a node expects the PROXY protocol, or another machine keeps checking this one's health. */
 bool drift_is_balanced(const struct node_configs *all, const struct balancer_list *checkers);
 /* Whether `server`, the host of clients.server, leads only to another node, so that the clients of this one use its own name. */

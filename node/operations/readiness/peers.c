@@ -1,5 +1,6 @@
 /* A message is a form byte, and then
- *   FORM_CONFIG    JSON: {"values": config_describe, "file": text, "file_code": text, "sni_names": [text]}
+ *   FORM_CONFIG    JSON: {"values": config_describe, "file": text, "file_code": text, "sni_names": [text],
+ *                  "notices": {code: text}}
  *   FORM_RESULTS   the members of struct test_results, in their order, and the checksum of that JSON, each as a u64
  *   FORM_REQUEST   nothing: the sender has missed the configuration with that checksum
  * Other forms, and anything after the known fields, are ignored. */
@@ -81,8 +82,8 @@ static void tell(const struct readiness_peers *p, uint64_t member, struct slice 
 
 void readiness_peers_config_set(struct readiness_peers *p, const struct node_config *own)
 {
-    json_t *message = json_pack("{s:O, s:s, s:s, s:O}", "values", own->values, "file", own->file, "file_code",
-                                own->file_code, "sni_names", own->sni_names);
+    json_t *message = json_pack("{s:O, s:s, s:s, s:O, s:O*}", "values", own->values, "file", own->file, "file_code",
+                                own->file_code, "sni_names", own->sni_names, "notices", own->notices);
     buf_clear(&p->config_sent);
     buf_append(&p->config_sent, (const uint8_t[]){TELL_READINESS, FORM_CONFIG}, 2);
     json_append(&p->config_sent, message, JSON_COMPACT);
@@ -199,6 +200,7 @@ static void config_add(const struct peer *peer, struct node_configs *all)
         .values = json_object_get(peer->message, "values"),
         .file = json_get_text(peer->message, "file"),
         .file_code = json_get_text(peer->message, "file_code"),
+        .notices = json_object_get(peer->message, "notices"),
         .sni_names = json_object_get(peer->message, "sni_names"),
         .results = clock_steady_ms() < peer->results_until_ms ? peer->results : (struct test_results){0}};
 }

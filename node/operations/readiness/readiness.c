@@ -14,6 +14,7 @@
 #include "node/operations/readiness/sni_test.h"
 #include "node/core/runtime/request_counts.h"
 #include "node/core/settings/settings.h"
+#include "node/transport/inbound/checks/checks.h"
 
 #include <stdio.h>
 
@@ -21,6 +22,7 @@ enum {
     REQUEST_MS = 5000, /* between tests on request */
     COMPARE_MS = 1000, /* the longest that a start waits for the other nodes' reports */
     SNI_MS = 10000,
+    FILTER_NOTICES_MS = 2000,
     SHARED_ADDRESS_MS = 20000, /* longer than a load balancer needs to start, and an address to move */
     RETURN_MS = 2000,          /* a fault must have been gone for so long */
     /* Messages that choke a filter make it count as silent until the next ping, a second later. */
@@ -42,6 +44,8 @@ struct readiness {
     struct self_test *self_test;
     struct dependencies dependencies;
     struct config_file file;
+    json_t *filter_notices;
+    int64_t filter_notices_due_ms;
 
     uint64_t compared;      /* the generation of configurations that these two are from */
     struct buf differences; /* drift_describe */
@@ -64,10 +68,23 @@ static void config_publish(struct readiness *r)
     const struct node_config own = {.values = r->file.running,
                                     .file = r->file.text,
                                     .file_code = r->file.code,
+                                    .notices = r->filter_notices,
                                     .sni_names = sni_names(r->host.tls)};
     readiness_peers_config_set(r->peers, &own);
     json_decref(own.sni_names);
     r->sni_ms = 0;
+}
+
+static void filter_notices_poll(struct readiness *r)
+{
+    if (clock_steady_ms() < r->filter_notices_due_ms)
+        return;
+    json_t *before = r->filter_notices;
+    r->filter_notices_due_ms = clock_steady_ms() + FILTER_NOTICES_MS;
+    r->filter_notices = checks_filter_tests_update(r->host.services->checks);
+    if ((before || json_object_size(r->filter_notices)) && !json_equal(before, r->filter_notices))
+        config_publish(r);
+    json_decref(before);
 }
 
 static void configs_compare(struct readiness *r, const struct node_configs *all)
@@ -132,18 +149,19 @@ static void capacity_test(const struct readiness *r, const struct node_configs *
         drift_capacity_test(all, "[limits] write_wait_ms", fault);
 }
 
-static bool has_filter(const struct config *c, enum test test)
+static unsigned filters_count(const struct config *c, enum test test)
 {
-    return (test == TEST_FILTER ? c->filter_rspamd : c->filter_milter) != NULL;
+    return test == TEST_FILTER ? c->filter_rspamd != NULL : milters_count(c);
 }
 
-/* Otherwise a node without the filter must not draw the mail that the others defer. */
-static bool most_do_without(const struct node_configs *all, enum test test)
+/* Most nodes have no more filters than this one. Otherwise it must not draw the mail that the others defer. */
+static bool has_usual_filters(const struct node_configs *all, enum test test)
 {
+    const unsigned own = filters_count(all->nodes[0].config, test);
     unsigned serving = 0, without = 0;
     for (unsigned i = 0; i < all->n; i++) {
         serving += all->nodes[i].config->clients;
-        without += all->nodes[i].config->clients && !has_filter(all->nodes[i].config, test);
+        without += all->nodes[i].config->clients && filters_count(all->nodes[i].config, test) <= own;
     }
     return 2 * without > serving;
 }
@@ -186,8 +204,12 @@ static int64_t result_read(struct readiness *r, const struct node_configs *all, 
         return trust_result(r, all, fault);
     if (is_of_self_test(test))
         return self_test_result(r->self_test, test, fault);
-    if ((test == TEST_FILTER || test == TEST_MILTER) && !has_filter(r->host.config, test))
-        return most_do_without(all, test) ? clock_steady_ms() : 0;
+    if (test == TEST_FILTER || test == TEST_MILTER) {
+        const bool has_any =
+            (test == TEST_FILTER ? r->host.config->filter_rspamd : r->host.config->filter_milter) != NULL;
+        const int64_t passed_ms = has_any ? dependency_result(&r->dependencies, test, fault) : clock_steady_ms();
+        return has_usual_filters(all, test) ? passed_ms : 0;
+    }
     if (test == TEST_SNI)
         return sni_result(r, all, fault);
     if (test == TEST_CAPACITY)
@@ -314,6 +336,7 @@ void readiness_tick(struct readiness *r, unsigned serves, struct member_problems
                                .holds_address = shared_address_is_held(c)};
     if (config_file_poll(&r->file))
         config_publish(r);
+    filter_notices_poll(r);
     uint64_t generation = readiness_peers_configs(r->peers, &all);
     if (all.n == 0)
         return;
@@ -396,6 +419,7 @@ void readiness_free(struct readiness **r)
     config_file_close(&(*r)->file);
     buf_close(&(*r)->differences);
     json_decref((*r)->limits);
+    json_decref((*r)->filter_notices);
     mem_free(*r);
     *r = NULL;
 }

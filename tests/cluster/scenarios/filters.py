@@ -200,6 +200,28 @@ def infected(t, mail, scanner):
     t.say("ClamAV refuses what is infected, and mail goes on without it")
 
 
+def self_tests(t, mail, milter):
+    """The stand-ins know no test pattern."""
+    node = mail.cluster.nodes[0]
+
+    def findings():
+        status = json.loads(node.ctl("status", "--json", ok=False).stdout)
+        return " ".join(status["problems"] + [n["code"] for n in status["notices"]])
+    check("EICAR" not in findings() and "spam-test" not in findings(), "filters are tested without a request")
+    check(node.ctl("settings", "set", "filter.test", "clamav", ok=False).returncode != 0, "an unknown filter is accepted")
+    before = len(mail.found("INBOX")), len(mail.found("Junk"))
+    node.ctl("settings", "set", f"filter.test=rspamd inet:127.0.0.1:{milter.port}", "filter.on_failure=defer")
+    wait_for(lambda: findings().count("EICAR test file pass") == findings().count("spam-test-missed") == 3, 60, findings)
+    expect(mail.send("x", "unscanned"), "451")
+    node.ctl("settings", "set", "filter.test=inet:127.0.0.1:1", "filter.on_failure=accept")
+    wait_for(lambda: "config-varies" in findings(), 60, "nobody is told that filter.test names an unknown milter")
+    node.ctl("settings", "set", "filter.test=installed")
+    mail.cluster.wait_well()
+    wait_for(lambda: "milter" not in findings() and "scanner" not in findings() and "spam-test" not in findings(), 60, findings)
+    check((len(mail.found("INBOX")), len(mail.found("Junk"))) == before, "a test pattern has reached a mailbox")
+    t.say("filters that let their test pattern pass are reported, and on_failure decides")
+
+
 def hanging(t, mail, milter):
     """A milter that takes connections, greets, and has an answer to no mail: nobody waits for it for long."""
     began = time.monotonic()
@@ -420,6 +442,7 @@ def run(t):
     cluster.nodes[0].ctl("settings", "set", "check.trusted", "none")
     decided(t, mail)
     scanned(t, mail, milter)
+    self_tests(t, mail, milter)
     if spamass.installed():
         replaced(t, mail)
     else:

@@ -536,6 +536,37 @@ static void chokes_on_bodies(void **state)
     assert_non_null(memmem(buf_slice(&rig.told).p, buf_len(&rig.told), "\nB", 2));
 }
 
+static void run_until_probed(void)
+{
+    rig.ours = false;
+    while (!rig.ours || rig.peer)
+        uv_run(&rig.loop.uv, UV_RUN_ONCE);
+}
+
+static void scanner_must_catch_the_pattern(void **state)
+{
+    struct breaker *b = milter_breaker(rig.milter);
+    (void)state;
+    rig.end = SLICE_LITERAL("\0\0\0\1t");
+    assert_int_equal(ask_once(), 0); /* any other milter means it */
+    b->gets_pattern = rig.chokes = true;
+    assert_int_equal(ask_once(), ERR_UNAVAILABLE);
+    rig.end = SLICE_LITERAL("\0\0\0\1r");
+    run_until_probed();
+    assert_true(b->failures == 0 && !b->misses_pattern && !breaker_wants_probe(b));
+
+    rig.end = GO_ON;
+    b->pattern_due_ms = 0;
+    while (!milter_is_silent(rig.milter))
+        uv_run(&rig.loop.uv, UV_RUN_ONCE);
+    assert_true(b->misses_pattern);
+    assert_int_equal(ask_once(), ERR_UNAVAILABLE);
+    rig.end = SLICE_LITERAL("\0\0\0\1r");
+    while (milter_is_silent(rig.milter))
+        uv_run(&rig.loop.uv, UV_RUN_ONCE);
+    assert_false(b->misses_pattern);
+}
+
 /* After some failures it is left alone, until it is there again. */
 static void breaker(void **state)
 {
@@ -572,6 +603,7 @@ int main(void)
                                        TEST(odd_messages),
                                        TEST(chokes_on_all),
                                        TEST(chokes_on_bodies),
+                                       TEST(scanner_must_catch_the_pattern),
                                        TEST(breaker)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

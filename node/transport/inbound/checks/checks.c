@@ -226,15 +226,18 @@ void checks_judged(struct checks *c, uint64_t account, const struct body_hash *h
 
 void checks_problem(const struct checks *c, struct member_problems *out)
 {
-    bool milter_silent = false;
-    for (unsigned i = 0; i < c->milter_n; i++)
-        milter_silent = milter_silent || milter_is_silent(c->milters[i]);
+    const struct breaker *silent = NULL;
+    for (unsigned i = 0; i < c->milter_n && !silent; i++)
+        silent = milter_is_silent(c->milters[i]) ? milter_breaker(c->milters[i]) : NULL;
     if (c->filter && filter_is_silent(c->filter))
         member_problems_add(out, PROBLEM_FILTER, "the spam filter is not responding");
     else if (c->teacher && teacher_is_silent(c->teacher))
         member_problems_add(out, PROBLEM_FILTER_CONTROLLER, "the spam filter's controller is not responding");
-    if (milter_silent)
-        member_problems_add(out, PROBLEM_MILTER, "a milter is not responding");
+    if (silent)
+        member_problems_add(out, PROBLEM_MILTER,
+                            !silent->gets_pattern    ? "a milter is not responding"
+                            : silent->misses_pattern ? "the virus scanner lets the EICAR test file pass"
+                                                     : "the virus scanner is not responding, or cannot scan");
     if (dns_resolvers_are_down()) /* the queue's lookups count too */
         member_problems_add(out, PROBLEM_RESOLVER,
                             "no DNS resolver answers: check [queue] resolvers in maild.conf, or /etc/resolv.conf");

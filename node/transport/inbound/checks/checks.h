@@ -94,6 +94,10 @@ void checks_problem(const struct checks *c, struct member_problems *out);
  * at which the slowest last did, or 0 if there is none. */
 void checks_filters_probe(struct checks *c, bool milters);
 int64_t checks_filters_answered_ms(struct checks *c, bool milters, bool *is_silent_r);
+/* Applies filter.test; call it every few seconds. Returns a new object {code: text} with this node's notices. Any thread. */
+struct json_t *checks_filter_tests_update(struct checks *c);
+/* Does the spam filter let its test pattern pass? A virus scanner that does so counts as silent. Any thread. */
+bool checks_filter_misses_pattern(struct checks *c);
 /* Is all inbound mail deferred, because a filter is not responding? Any thread; c may be NULL. */
 bool checks_defer_all(struct checks *c);
 /* What is under way ends as if DNS were silent, and so does what comes after. When it returns the compute pool is not
@@ -118,6 +122,7 @@ unsigned checks_stop_after(struct services *s);
 
 /* Upper limits and validators for protocol/admin/settings.def. The validators do not use the view. */
 enum { CHECK_STOP_MAX = 1000, CHECK_GREYLIST_MAX_S = 3600, CHECK_TRAFFIC_MAX = 1000000 };
-setting_validator networks_setting_check, gateways_setting_check, except_setting_check, lists_setting_check;
+setting_validator networks_setting_check, gateways_setting_check, except_setting_check, lists_setting_check,
+    filter_test_setting_check;
 
 #endif

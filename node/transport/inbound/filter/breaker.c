@@ -50,3 +50,17 @@ void breaker_pinged(struct breaker *b, int status)
     b->failures = b->silent ? FAILURES_MAX - 1 : b->failures;
     speaks(b);
 }
+
+bool breaker_wants_probe(const struct breaker *b)
+{
+    return b->silent || b->wants_probe || (b->gets_pattern && clock_steady_ms() >= b->pattern_due_ms);
+}
+
+void breaker_pattern_note(struct breaker *b, int status, bool is_caught)
+{
+    b->pattern_due_ms = clock_steady_ms() + (status == 0 && is_caught ? PATTERN_MS : 10 * PROBE_MS);
+    if (status == 0 && !is_caught && !b->misses_pattern)
+        log_event(LOG_ERROR, "filter lets its test pattern pass", LOG_S("address", b->address));
+    if (status == 0)
+        b->misses_pattern = !is_caught;
+}

@@ -196,8 +196,14 @@ void filter_ask(struct filter *f, struct filter_call *c)
 
 /* ---- time ---- */
 
+#define PROBE_HEADER "From: <postmaster@mail.invalid>\r\nSubject: Does this filter work?\r\n\r\n"
+static const char gtube_message[] =
+    PROBE_HEADER "XJS*C4JDBQADN1.NSBN3*2IDNEN*GTUBE-STANDARD-ANTI-UBE-TEST-EMAIL*C.34X\r\n";
+
 static void probed(struct filter_call *c)
 {
+    if (c->mail.header.p == (const uint8_t *)gtube_message)
+        breaker_pattern_note(&c->filter->breaker, c->status, c->answer.advice != FILTER_TAKE);
     filter_answer_close(&c->answer);
     c->filter->probing = false;
 }
@@ -205,14 +211,14 @@ static void probed(struct filter_call *c)
 /* A node that has left service gets no mail that would show whether a filter that answers pings can also scan again. */
 static void probe(struct filter *f)
 {
-    static const char header[] = "From: <postmaster@mail.invalid>\r\nSubject: Does this filter work?\r\n\r\n";
+    const bool has_pattern = f->breaker.gets_pattern && clock_steady_ms() >= f->breaker.pattern_due_ms;
     static const struct slice recipient = {(const uint8_t *)"postmaster@mail.invalid", 23};
     f->probing = true;
     f->is_tested |= f->breaker.wants_probe;
     f->breaker.wants_probe = false;
     f->probed_ms = clock_steady_ms();
     f->probe = (struct filter_call){.ping = true, .done = probed};
-    if (f->is_tested && f->breaker.failures > 0)
+    if (has_pattern || (f->is_tested && f->breaker.failures > 0))
         f->probe.mail = (struct filter_mail){.client = "192.0.2.1",
                                              .client_name = "",
                                              .helo = "mail.invalid",
@@ -220,7 +226,7 @@ static void probe(struct filter *f)
                                              .id = "probe",
                                              .recipients = &recipient,
                                              .recipient_n = 1,
-                                             .header = slice_str(header)};
+                                             .header = slice_str(has_pattern ? gtube_message : PROBE_HEADER)};
     call_begin(f, &f->probe);
 }
 
@@ -228,7 +234,7 @@ static void tick(uv_timer_t *t)
 {
     struct filter *f = t->data;
     int64_t now = clock_steady_ms();
-    if ((f->breaker.silent || f->breaker.wants_probe) && !f->probing && !f->cut && now - f->probed_ms >= PROBE_MS)
+    if (breaker_wants_probe(&f->breaker) && !f->probing && !f->cut && now - f->probed_ms >= PROBE_MS)
         probe(f);
 }
 

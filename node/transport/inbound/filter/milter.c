@@ -84,7 +84,10 @@ static void decide(struct milter_call *c, const struct milter_answer *a)
     }
     snprintf(c->words, sizeof c->words, "%s", words);
     c->changes = c->unfit ? 0 : c->changes;
-    call_end(c, 0);
+    bool has_failed = c->milter->breaker.gets_pattern && c->advice == FILTER_DEFER;
+    if (c->has_pattern)
+        breaker_pattern_note(&c->milter->breaker, has_failed ? ERR_UNAVAILABLE : 0, c->advice != FILTER_TAKE);
+    call_end(c, has_failed || (c->has_pattern && c->advice == FILTER_TAKE) ? ERR_UNAVAILABLE : 0);
 }
 
 /* ---- what it is told ---- */
@@ -448,26 +451,32 @@ static void probed(struct milter_call *c)
 static void probe(struct milter *m)
 {
     static const struct slice recipient = {(const uint8_t *)"postmaster@mail.invalid", 23};
+    static const char eicar[] = "WDVPIVAlQEFQWzRcUFpYNTQoUF4pN0NDKTd9JEVJQ0FSLVNUQU5EQVJELUFOVElWSVJVUy1URVNU\r\n"
+                                "LUZJTEUhJEgrSCo=\r\n",
+                      plain[] = "This is a probe, sent because the filter did not respond to an earlier message.\r\n";
+    const bool has_pattern = m->breaker.gets_pattern;
     m->probing = true;
     m->breaker.wants_probe = false;
     m->probed_ms = clock_steady_ms();
     buf_clear(&m->probe_header);
     buf_append_str(&m->probe_header, "From: <postmaster@mail.invalid>\r\nTo: <postmaster@mail.invalid>\r\n"
-                                     "Subject: Does this filter work?\r\n\r\n");
-    m->probe = (struct milter_call){
-        .mail = {.client = "192.0.2.1",
-                 .client_name = "",
-                 .helo = "mail.invalid",
-                 .sender = "postmaster@mail.invalid",
-                 .id = "probe",
-                 .recipients = &recipient,
-                 .recipient_n = 1},
-        .host = "mail.invalid",
-        .header = &m->probe_header,
-        .piece = bytes_copy(
-            SLICE_LITERAL("This is a probe, sent because the filter did not respond to an earlier message.\r\n")),
-        .probe = true,
-        .done = probed};
+                                     "Subject: Does this filter work?\r\n");
+    buf_append_str(&m->probe_header, has_pattern ? "MIME-Version: 1.0\r\nContent-Type: application/octet-stream\r\n"
+                                                   "Content-Transfer-Encoding: base64\r\n\r\n"
+                                                 : "\r\n");
+    m->probe = (struct milter_call){.mail = {.client = "192.0.2.1",
+                                             .client_name = "",
+                                             .helo = "mail.invalid",
+                                             .sender = "postmaster@mail.invalid",
+                                             .id = "probe",
+                                             .recipients = &recipient,
+                                             .recipient_n = 1},
+                                    .host = "mail.invalid",
+                                    .header = &m->probe_header,
+                                    .piece = bytes_copy(slice_str(has_pattern ? eicar : plain)),
+                                    .has_pattern = has_pattern,
+                                    .probe = true,
+                                    .done = probed};
     call_begin(m, &m->probe);
 }
 
@@ -490,8 +499,7 @@ static void tick(uv_timer_t *t)
         if (now >= c->until_ms || now - c->begun_ms >= MILTER_MOST_MS || (m->breaker.silent && !c->probe))
             call_end(c, ERR_TIMEOUT); /* nobody waits for one that is silent */
     }
-    if ((m->breaker.silent || m->breaker.wants_probe || m->doubts) && !m->probing && !m->cut &&
-        now - m->probed_ms >= PROBE_MS)
+    if ((breaker_wants_probe(&m->breaker) || m->doubts) && !m->probing && !m->cut && now - m->probed_ms >= PROBE_MS)
         probe(m);
 }
 

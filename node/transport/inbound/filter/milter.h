@@ -7,7 +7,10 @@
  * It has MILTER_MS for each answer, MILTER_END_MS for the last one, and more while it says that it is at work. When one is late, it is
  * shown a message of ours that nobody can mind: who fails again and again, with that one, too, is silent (breaker.h), and is so until it
  * has an answer to it. On a loop of somebody else's; every call and event is on
- * that thread. */
+ * that thread.
+ *
+ * A milter whose breaker has gets_pattern is a virus scanner. Its probe is the EICAR test file. It has no answer if it lets that
+ * pass, or if it reports a temporary failure, which is how ClamAV says that it cannot scan. */
 #ifndef NODE_INBOUND_FILTER_MILTER_H
 #define NODE_INBOUND_FILTER_MILTER_H
 
@@ -53,7 +56,7 @@ struct milter_call {
     struct bytes *piece; /* of it, sent up to piece_at */
     size_t piece_at;
     struct buf in;
-    bool probe, waits, reading, ended;
+    bool probe, has_pattern, waits, reading, ended;
     bool doubted; /* it is late, and that was counted */
     bool *gone;   /* set when the call is done */
 };

@@ -1,0 +1,123 @@
+/* Chooses the filters that get a test pattern (filter.test), and reports on them. Any thread. */
+#include "node/transport/inbound/checks/internal.h"
+
+#include "base/clock.h"
+#include "base/file.h"
+
+#include <fcntl.h>
+#include <jansson.h>
+
+/* What merlion-setup installs. It leaves an existing configuration of rspamd alone, and does not write this file then. */
+#define INSTALLED_SCANNER "127.0.0.1:7359"
+#define INSTALLED_RSPAMD "127.0.0.1:11333"
+#define RSPAMD_FILE "/etc/rspamd/local.d/redis.conf"
+#define RSPAMD_MARK "# Written by merlion-setup."
+
+enum { FILTER_TEST_FORMAT = 7, SIGNATURES_DAYS_MAX = 7, DAY_S = 24 * 3600, CVD_HEADER_SIZE = 512, CVD_FIELDS = 9 };
+
+static bool has_word(struct slice list, const char *wanted)
+{
+    struct slice word;
+    while (setting_word_next(&list, &word))
+        if (slice_eq(slice_istarts(word, SLICE_LITERAL("inet:")) ? slice_from(word, 5) : word, slice_str(wanted)))
+            return true;
+    return false;
+}
+
+static bool is_at(const struct breaker *b, const char *address)
+{
+    return strcmp(b->address, address) == 0;
+}
+
+static bool is_installed_rspamd(struct filter *f)
+{
+    char start[sizeof RSPAMD_MARK] = "";
+    return is_at(filter_breaker(f), INSTALLED_RSPAMD) &&
+           file_read_start(AT_FDCWD, RSPAMD_FILE, start, sizeof start - 1) > 0 && strcmp(start, RSPAMD_MARK) == 0;
+}
+
+/* The last field of the header of a ClamAV database is the time at which it was built. 0: there is none. */
+static uint64_t signatures_built_s(const char *path)
+{
+    char header[CVD_HEADER_SIZE];
+    ssize_t n = file_read_start(AT_FDCWD, path, header, sizeof header);
+    struct slice rest = slice_make(header, n > 0 ? (size_t)n : 0);
+    uint64_t seconds;
+    for (unsigned i = 1; i < CVD_FIELDS && rest.n; i++)
+        rest = slice_from(rest, slice_find(rest, ':') + 1);
+    return slice_u64(slice_trim(rest), INT32_MAX * 4ULL, &seconds) == 0 ? seconds : 0;
+}
+
+static void signatures_report(json_t *notices)
+{
+    uint64_t cvd = signatures_built_s("/var/lib/clamav/daily.cvd"),
+             cld = signatures_built_s("/var/lib/clamav/daily.cld");
+    long long days = (clock_wall_ms() / 1000 - (int64_t)(cvd > cld ? cvd : cld)) / DAY_S;
+    if (days >= SIGNATURES_DAYS_MAX)
+        json_object_set_new(notices, "virus-signatures-old",
+                            cvd || cld ? json_sprintf("its virus signatures are %lld days old. See journalctl -u "
+                                                      "clamav-freshclam there",
+                                                      days)
+                                       : json_string("ClamAV lacks its official daily signatures. See journalctl -u "
+                                                     "clamav-freshclam there"));
+}
+
+/* Nodes may have their own addresses, so one match is enough. */
+static bool misses_all_milters(struct checks *c, struct slice chosen)
+{
+    for (unsigned i = 0; i < c->milter_n; i++)
+        if (has_word(chosen, milter_breaker(c->milters[i])->address))
+            return false;
+    return slice_find(chosen, ':') < chosen.n;
+}
+
+json_t *checks_filter_tests_update(struct checks *c)
+{
+    json_t *notices = json_object();
+    struct store_view *v;
+    if ((!c->filter && c->milter_n == 0) || store_view_open(c->services->store, &v))
+        return notices;
+    const struct slice chosen = setting_value(v, SETTING_FILTER_TEST);
+    const bool tests_installed = has_word(chosen, "installed");
+    for (unsigned i = 0; i < c->milter_n; i++) {
+        struct breaker *b = milter_breaker(c->milters[i]);
+        b->gets_pattern = has_word(chosen, b->address) || (tests_installed && is_at(b, INSTALLED_SCANNER));
+        if (b->gets_pattern && is_at(b, INSTALLED_SCANNER))
+            signatures_report(notices);
+    }
+    if (c->filter)
+        filter_breaker(c->filter)->gets_pattern =
+            has_word(chosen, "rspamd") || (tests_installed && is_installed_rspamd(c->filter));
+    if (misses_all_milters(c, chosen) || (has_word(chosen, "rspamd") && !c->filter))
+        json_object_set_new(
+            notices, "config-varies",
+            json_string("filter.test names a filter that its maild.conf lacks, so that test does not run"));
+    store_view_close(&v);
+    if (checks_filter_misses_pattern(c))
+        json_object_set_new(
+            notices, "spam-test-missed",
+            json_string("its spam filter lets the test pattern GTUBE pass, so it may not be filtering"));
+    return notices;
+}
+
+bool checks_filter_misses_pattern(struct checks *c)
+{
+    return c->filter && filter_breaker(c->filter)->gets_pattern && filter_breaker(c->filter)->misses_pattern;
+}
+
+int filter_test_setting_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
+{
+    struct slice word, rest = value;
+    while (!slice_eq(value, SLICE_LITERAL("none")) && setting_word_next(&rest, &word)) {
+        char *text = mem_strndup(word);
+        bool is_valid =
+            strcmp(text, "installed") == 0 || strcmp(text, "rspamd") == 0 || checks_milters_check(text) == 0;
+        mem_free(text);
+        if (!is_valid)
+            return err_set(e, ERR_INVALID,
+                           "%s: expected none, or any of installed, rspamd and milters as in maild.conf, such as "
+                           "inet:127.0.0.1:7357",
+                           name);
+    }
+    return setting_format_check(v, name, FILTER_TEST_FORMAT, e);
+}
