@@ -34,6 +34,16 @@ int secret_open(struct replication *r, const char *setting, struct slice sealed,
     return rc == ERR_UNAVAILABLE ? rc : rc ? ERR_CORRUPT : 0;
 }
 
+int secret_open_with(struct slice keys, struct slice setting, struct slice sealed, struct buf *out)
+{
+    struct buf raw = {0};
+    bool is_open = secret_is_sealed(sealed) &&
+                   base64url_decode(slice_from(sealed, sizeof prefix - 1), SECRET_MAX, &raw) == 0 &&
+                   replication_open_with(keys, setting, buf_slice(&raw), out) == 0;
+    buf_close(&raw);
+    return is_open ? 0 : ERR_CORRUPT;
+}
+
 bool secret_has_current_key(struct replication *r, struct slice sealed)
 {
     enum { KEY_ID_N = 5 }; /* the format and the key's number come first (replication/identity/seal.c) */

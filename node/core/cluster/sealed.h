@@ -12,6 +12,8 @@ void secret_seal(struct replication *r, const char *setting, struct slice secret
 /* Appends the secret: buf_wipe it. ERR_UNAVAILABLE: the key is not here yet, try later; ERR_CORRUPT: not sealed under that
  * name. */
 int secret_open(struct replication *r, const char *setting, struct slice sealed, struct buf *out);
+/* The same offline, with the keys of a backup. 0 or ERR_CORRUPT. */
+int secret_open_with(struct slice keys, struct slice setting, struct slice sealed, struct buf *out);
 
 /* Is it encrypted with the key that is in use now? `mailctl cluster renew` replaces that key. */
 bool secret_has_current_key(struct replication *r, struct slice sealed);

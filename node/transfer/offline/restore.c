@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "base/tree.h"
 #include "node/core/backup/bucket_state.h"
+#include "node/transfer/backup/config_copy.h"
 #include "node/transfer/backup/losses.h"
 #include "node/transfer/backup/sources.h"
 #include "node/transfer/offline/appender.h"
@@ -389,6 +390,8 @@ static int restore(struct restoring *r, const struct backup_place *place, const 
         rc = later_pairings_await(r, place);
     if (rc == 0 && (rc = keys_read(r)) == 0 && (rc = bodies_complete(r)) == 0 && (rc = heartbeat_remove(r)) == 0)
         rc = cluster_restore(r);
+    if (rc == 0 && config_copies_extract(r->store, buf_slice(&r->keys), r->c->data))
+        buf_printf(&r->notes, "The nodes' configuration files are in %s/" CONFIG_COPY_DIRECTORY ".\n", r->c->data);
     if (rc == 0)
         offline_audit(r->c, "maild restore", backup_point(r->backup)->name);
     return rc;
