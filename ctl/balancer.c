@@ -444,12 +444,8 @@ enum ctl_exit balancer_config_run(const struct options *o)
         code = ctl_fail(o, rc, e.text, "see: mailctl balancer config --help");
     } else if (is_haproxy(o->args) && (rc = balancer_local_add(&text, &e)) != 0) {
         code = ctl_fail(o, rc, e.text, "see FILES in merlion-setup(8)");
-    } else if (o->json) {
-        json_t *data = json_pack("{s:s%}", "config", buf_slice(&text).p, buf_len(&text));
-        ctl_data_print(o, data);
-        json_decref(data);
-    } else if (fwrite(buf_slice(&text).p, buf_len(&text), 1, stdout) != 1 || fflush(stdout) != 0) {
-        code = ctl_fail(o, ERR_IO, "cannot write to standard output", NULL);
+    } else {
+        code = ctl_file_print(o, "config", buf_slice(&text));
     }
     buf_close(&text);
     admin_answer_close(&a);

@@ -7,6 +7,7 @@
 #include "ctl/balancer.h"
 #include "ctl/directory.h"
 #include "ctl/drill.h"
+#include "ctl/firewall.h"
 #include "ctl/groupware_export.h"
 #include "ctl/import.h"
 #include "ctl/preview.h"
@@ -152,6 +153,7 @@ static const struct command commands[] = {
     {"leader transfer", .prints_new_leader = true},
     {"mail purge", .confirm = purge_confirm},
     {"member remove", .prints_after_wait = true},
+    {"node firewall", .run = firewall_run},
     {"migration check", .secret = source_password_read},
     {"migration start", .secret = source_password_read},
     {"settings revert", .epilogue = setting_epilogue},

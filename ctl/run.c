@@ -269,6 +269,18 @@ static void qr_print(const json_t *rows)
     }
 }
 
+enum ctl_exit ctl_file_print(const struct options *o, const char *member, struct slice text)
+{
+    if (o->json) {
+        json_t *data = json_pack("{s:s%}", member, text.p, text.n);
+        ctl_data_print(o, data);
+        json_decref(data);
+    } else if (fwrite(text.p, text.n, 1, stdout) != 1 || fflush(stdout) != 0) {
+        return ctl_fail(o, ERR_IO, "cannot write to standard output", NULL);
+    }
+    return CTL_OK;
+}
+
 void ctl_data_print(const struct options *o, const json_t *data)
 {
     struct buf out = {0};

@@ -18,5 +18,7 @@ void ctl_print_escaped(FILE *to, struct slice text);
 void ctl_print_lines(FILE *to, struct slice text);
 /* Prints a command's result: as JSON, or as the table of verbs describes it. */
 void ctl_data_print(const struct options *o, const json_t *data);
+/* Prints a generated file as it is, or with --json as that member of an object. */
+enum ctl_exit ctl_file_print(const struct options *o, const char *member, struct slice text);
 
 #endif

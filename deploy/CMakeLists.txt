@@ -1,11 +1,12 @@
 # Where the unit, merlion-setup and Debian look for them: no prefix but DESTDIR changes it.
 install(TARGETS maild DESTINATION /usr/sbin)
 install(TARGETS mailctl DESTINATION /usr/bin)
-install(PROGRAMS merlion-setup DESTINATION /usr/sbin)
-install(PROGRAMS attachment-text balancer DESTINATION /usr/lib/merlion)
-install(FILES setup-balancer setup-filters DESTINATION /usr/lib/merlion)
+install(PROGRAMS merlion-setup merlion-maintain DESTINATION /usr/sbin)
+install(PROGRAMS attachment-text balancer clamav-test-signature DESTINATION /usr/lib/merlion)
+install(FILES setup-balancer setup-filters setup-restore DESTINATION /usr/lib/merlion)
 install(FILES maild.service merlion-backup.service merlion-backup.timer merlion-balancer.service merlion-clamav-milter.service
-        DESTINATION /usr/lib/systemd/system)
+        merlion-maintain-restart.service merlion-maintain-resume.service DESTINATION /usr/lib/systemd/system)
+install(FILES apt-daily-upgrade.conf DESTINATION /usr/lib/systemd/system/apt-daily-upgrade.service.d RENAME merlion.conf)
 install(FILES merlion.sysusers DESTINATION /usr/lib/sysusers.d RENAME merlion.conf)
 install(FILES mailctl.bash DESTINATION /usr/share/bash-completion/completions RENAME mailctl)
 install(FILES maild.conf accounts haproxy.cfg haproxy-sites.cfg keepalived.conf clamav-milter.conf prometheus.yml alerts.yml grafana.json
@@ -13,7 +14,7 @@ install(FILES maild.conf accounts haproxy.cfg haproxy-sites.cfg keepalived.conf 
 install(FILES haproxy-reload.lua DESTINATION /usr/share/merlion)
 install(FILES fail2ban/merlion.conf DESTINATION /usr/share/merlion/fail2ban)
 install(PROGRAMS certbot-hook DESTINATION /usr/share/merlion)
-foreach(page mailctl.1 maild.conf.5 maild.8 merlion-setup.8)
+foreach(page mailctl.1 maild.conf.5 maild.8 merlion-maintain.8 merlion-setup.8)
   string(REGEX REPLACE ".*\\." "" section ${page})
   install(FILES ${CMAKE_SOURCE_DIR}/docs/man/${page} DESTINATION /usr/share/man/man${section})
 endforeach()

@@ -5,6 +5,7 @@
 #include "base/log_output.h"
 #include "node/transfer/backup/schedule.h"
 #include "node/core/cluster/problems.h"
+#include "node/core/cluster/turn.h"
 #include "node/identity/directory/oidc/service.h"
 #include "node/transport/inbound/checks/checks.h"
 #include "node/frontend/listener/capacity.h"
@@ -42,8 +43,10 @@ static void disk_problems(struct node *n, struct member_problems *out)
 /* What concerns the whole cluster. */
 static void leader_problems(const struct node *n, const struct replication_now *now, struct member_problems *out)
 {
-    if (now->clock_known)
+    if (now->clock_known) {
         backup_schedule_problems(&n->services, out);
+        turn_problems(&n->services, out);
+    }
     if (n->stopped_users)
         member_problems_add(out, PROBLEM_SENDING_SUSPENDED, "users whose sending is suspended: %llu",
                             (unsigned long long)n->stopped_users);

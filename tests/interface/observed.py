@@ -461,6 +461,9 @@ def members(s, n1, n2, n3, n4):
     s.ctl("cluster restart status", 1, "it has failed")
     s.ctl("cluster restart cancel")
     n3.configure()
+    for verb in ("firewall", "turn status", "turn return", "turn cancel"):
+        s.ctl(f"node {verb}")
+    s.ctl("node turn take --expect 30d", 2, "too long")
     s.ctl("cluster drill --yes", 5, "it is not safe")
     s.ctl("cluster drill --yes --zone nowhere", 3)
     for verb in ("status", "cancel"):

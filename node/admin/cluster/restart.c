@@ -4,6 +4,7 @@
 #include "node/admin/steps.h"
 #include "node/core/cluster/rolling_restart.h"
 #include "node/core/cluster/stop_risks.h"
+#include "node/core/cluster/turn.h"
 #include "node/core/settings/settings.h"
 #include "node/operations/drill/record.h"
 #include "store/conditions.h"
@@ -121,11 +122,16 @@ static bool replicas_pass(struct admin_call *c, bool (*passes)(struct admin_call
     return true;
 }
 
-static bool drill_is_over(struct admin_call *c, struct store_view *v)
+static bool other_work_is_over(struct admin_call *c, struct store_view *v)
 {
-    if (!drill_is_running(admin_own(c, drill_record_read(v, NULL, NULL))))
+    const json_t *turn = admin_own(c, turn_read(v));
+    if (turn)
+        admin_fail(c, ERR_CONFLICT, "see: mailctl node turn status", "%s is in maintenance",
+                   json_get_text(turn, "name"));
+    else if (drill_is_running(admin_own(c, drill_record_read(v, NULL, NULL))))
+        admin_fail(c, ERR_CONFLICT, "wait for it, or run: mailctl cluster drill cancel", "a failover drill is running");
+    else
         return true;
-    admin_fail(c, ERR_CONFLICT, "wait for it, or run: mailctl cluster drill cancel", "a failover drill is running");
     return false;
 }
 
@@ -175,7 +181,7 @@ ADMIN_COROUTINE(restart_start)
     }
     admin_status(c, false, STATUS_WAIT_MS, status_got);
     struct store_view *v = admin_wait(c) ? admin_view(c) : NULL;
-    if (!v || !drill_is_over(c, v) || !replicas_pass(c, member_takes_part) || !replicas_pass(c, member_admit))
+    if (!v || !other_work_is_over(c, v) || !replicas_pass(c, member_takes_part) || !replicas_pass(c, member_admit))
         return;
     run = record_new(c, v);
     struct setting_command set;

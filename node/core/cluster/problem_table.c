@@ -143,6 +143,12 @@ const struct problem_kind problem_kinds[] = {
                "cluster drill`. A drill that passes ends this report, and so does `mailctl cluster drill clear`.",
      .command = "mailctl cluster drill list",
      .runbook = "guide/failover-drill.md#schedule"},
+    {.code = PROBLEM_MAINTENANCE_OVERDUE,
+     .advice =
+         "No other node is patched or rebooted meanwhile. Look at that machine. The node gives up its turn once it "
+         "is healthy. To let the others go on without it, run `mailctl node turn cancel`.",
+     .command = "mailctl node turn status",
+     .runbook = "guide/failover.md#planned-maintenance"},
     {.code = PROBLEM_OUT_OF_SERVICE, .runbook = "guide/failover.md#nodes-that-fail-their-self-test"},
     {.code = PROBLEM_SELF_TEST, .runbook = "guide/failover.md#nodes-that-fail-their-self-test"},
     {.code = "node-certificate-not-renewed", .runbook = "runbooks/compromised-node.md#rotate-the-clusters-keys"},

@@ -22,6 +22,7 @@
 #define PROBLEM_CONFIG_DIFFERS "config-differs"
 #define PROBLEM_SHARED_ADDRESS "shared-address"
 #define PROBLEM_FAILOVER_DRILL "failover-drill-failed"
+#define PROBLEM_MAINTENANCE_OVERDUE "maintenance-overdue"
 #define PROBLEM_REPLICAS_DIFFER "replicas-differ"
 #define PROBLEM_CERTIFICATE_SELF_SIGNED "certificate-self-signed"
 #define PROBLEM_CERTIFICATE_VALIDITY "certificate-validity"

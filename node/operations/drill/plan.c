@@ -3,6 +3,7 @@
 #include "node/core/cluster/problems.h"
 #include "node/core/cluster/rolling_restart.h"
 #include "node/core/cluster/stop_risks.h"
+#include "node/core/cluster/turn.h"
 #include "node/identity/auth/admission.h"
 #include "node/operations/balancers/view.h"
 #include "node/operations/monitor/probe_passes.h"
@@ -126,6 +127,10 @@ static int restart_check(const struct drill_scene *s, struct err_detail *e)
     struct arena arena = {0};
     json_t *restart = restart_record_read(s->view, &arena, &(struct slice){0});
     int rc = restart_is_running(restart) ? err_set(e, ERR_CONFLICT, "a rolling restart is running") : 0;
+    json_t *turn = turn_read(s->view);
+    if (turn)
+        rc = err_set(e, ERR_CONFLICT, "%s is in maintenance", json_get_text(turn, "name"));
+    json_decref(turn);
     json_decref(restart);
     arena_close(&arena);
     return rc;

@@ -19,6 +19,7 @@ static const char *const harmless[] = {
     "backup", "restore", "user restore", "storage backup restore", "storage backup run", "storage backup set",
     "certificate renew", "cluster init", "cluster join", "cluster renew",
     "cluster restart", "cluster restart cancel", /* an outage needs --allow-outage */
+    "node turn take", "node turn return", "node turn cancel", /* likewise */
     "cluster drill cancel", "cluster drill clear",
     "console link", "role grant", "token add",
     "directory test", "oidc test",

@@ -1,0 +1,257 @@
+/* mailctl node turn: takes, returns, shows and cancels the maintenance turn (node/core/cluster/turn.h). Main loop. */
+#include "node/core/cluster/turn.h"
+
+#include "base/clock.h"
+#include "base/json.h"
+#include "node/admin/steps.h"
+#include "node/core/cluster/problems.h"
+#include "node/core/cluster/rolling_restart.h"
+#include "node/core/cluster/stop_risks.h"
+#include "node/core/runtime/installed.h"
+#include "node/operations/drill/record.h"
+#include "node/operations/readiness/drift.h"
+#include "node/operations/readiness/readiness.h"
+#include "store/conditions.h"
+
+enum {
+    STATUS_WAIT_MS = 3000,
+    POLL_MS = 250,
+    DRAIN_MS = 20000,
+    SETTLE_MS = 10000,
+    EXPECT_MINUTES = 30,
+    MINUTES_MAX = 10080
+};
+
+struct look {
+    json_t *turn; /* as from admin_own; NULL: it is free */
+    struct slice stored;
+    bool is_own;
+};
+
+/* Returns a view after a read barrier, or NULL if the call has failed. */
+static struct store_view *look_take(struct admin_call *c, struct look *l)
+{
+    struct store_view *v = admin_sync(c) ? admin_view(c) : NULL;
+    struct replication_now now;
+    if (!v)
+        return NULL;
+    replication_now(c->host->services->replication, &now);
+    *l = (struct look){.turn = admin_own(c, turn_read(v))};
+    l->is_own = l->turn && json_get_u64(l->turn, "id") == now.id;
+    if (store_setting_get(v, SLICE_LITERAL(TURN_SETTING), &l->stored) == 0)
+        l->stored = arena_copy(admin_arena(c), l->stored);
+    return v;
+}
+
+/* turn NULL: frees it. */
+static bool turn_write(struct admin_call *c, const struct look *l, const json_t *turn)
+{
+    struct setting_command set;
+    turn = turn ? turn : admin_own(c, json_pack("{s:I}", "ended_ms", (json_int_t)admin_now_ms(c)));
+    setting_swap_command(&set, TURN_SETTING, turn, l->stored, admin_arena(c));
+    return admin_commit(c, &set.command, "name", "see: mailctl node turn status");
+}
+
+static json_t *turn_describe(const json_t *turn, bool is_own)
+{
+    return json_pack("{s:O?, s:b, s:O?, s:O?}", "holder", json_object_get(turn, "name"), "self", is_own, "started_ms",
+                     json_object_get(turn, "started_ms"), "deadline_ms", json_object_get(turn, "deadline_ms"));
+}
+
+static void status_got(struct task *t)
+{
+    admin_wake(container_of(t, struct admin_call, status.task));
+}
+
+/* Asks all members. NULL: the call has failed. */
+static const struct member_status *self_get(struct admin_call *c)
+{
+    admin_status(c, false, STATUS_WAIT_MS, status_got);
+    if (!admin_wait(c) || !admin_view(c))
+        return NULL;
+    const struct member_status *self = stop_member_find(&c->status, NULL);
+    if (!self)
+        admin_fail(c, ERR_UNAVAILABLE, "see: mailctl status", "this node is joining or stopping");
+    return self;
+}
+
+/* ---- taking ---- */
+
+static bool is_free(struct admin_call *c, struct store_view *v, const struct look *l)
+{
+    if (l->turn && !l->is_own)
+        admin_fail(c, ERR_CONFLICT, "see: mailctl node turn status", "%s has the turn", json_get_text(l->turn, "name"));
+    else if (restart_is_running(admin_own(c, restart_record_read(v, admin_arena(c), &(struct slice){0}))))
+        admin_fail(c, ERR_CONFLICT, "see: mailctl cluster restart status", "a rolling restart is running");
+    else if (drill_is_running(admin_own(c, drill_record_read(v, NULL, NULL))))
+        admin_fail(c, ERR_CONFLICT, "see: mailctl cluster drill status", "a failover drill is running");
+    else
+        return true;
+    return false;
+}
+
+static json_t *config_try(const struct admin_call *c)
+{
+    struct err_detail said;
+    return installed_run("--check-config", c->host->config->path, &said) ? json_string(said.text) : json_null();
+}
+
+/* Work in the turn usually ends in a restart, often without anybody watching. */
+static bool can_start_again(struct admin_call *c)
+{
+    struct node_configs all;
+    const char *why = json_string_value(admin_scan(c, config_try));
+    if (!admin_view(c))
+        return false;
+    readiness_configs(c->host->readiness, &all);
+    if (!why && all.n > 0 && all.nodes[0].file[0] && strcmp(all.nodes[0].file_code, "config-invalid") == 0)
+        why = all.nodes[0].file;
+    if (why)
+        admin_fail(c, ERR_CONFLICT, "correct that first", "this node might not come back: %s", why);
+    return !why;
+}
+
+static bool is_safe(struct admin_call *c, const struct member_status *self)
+{
+    const struct stop_risks risks = stop_risks_now(c->host->services, &c->status, self);
+    const char *risk = stop_risks_first(&risks);
+    if (!risk || (risks.others_available && admin_arg_bool(&c->request, "allow_outage")))
+        return true;
+    admin_fail(c, ERR_CONFLICT,
+               risks.others_available ? "if this lasts, accept it with --allow-outage" : "see: mailctl status",
+               "it is not safe to stop %s. %s", self->name, risk);
+    return false;
+}
+
+/* Long transfers go on, and a stop of maild waits for them. A node may have nobody to hand the leadership to. */
+static bool drain_await(struct admin_call *c)
+{
+    c->host->drain(c->host->node);
+    for (const int64_t end_ms = clock_steady_ms() + DRAIN_MS; clock_steady_ms() < end_ms; admin_sleep(c, POLL_MS)) {
+        const struct member_status *self = self_get(c);
+        if (!self || ((!self->leader || c->status.n == 1) && self->load.connections == 0))
+            return self != NULL;
+    }
+    return true;
+}
+
+ADMIN_COROUTINE(turn_take)
+{
+    const uint64_t minutes =
+        admin_arg_given(&c->request, "expect") ? admin_arg_size(&c->request, "expect") : EXPECT_MINUTES;
+    if (minutes > MINUTES_MAX) {
+        admin_fail(c, ERR_INVALID, NULL, "--expect may be at most 7 days");
+        return;
+    }
+    struct look l;
+    struct store_view *v = look_take(c, &l);
+    const struct member_status *self = v && is_free(c, v, &l) && (l.is_own || can_start_again(c)) ? self_get(c) : NULL;
+    if (!self || !is_safe(c, self) || !admin_format_available(c, STORE_FORMAT_CONDITIONS))
+        return;
+    const json_int_t now_ms = admin_now_ms(c);
+    json_t *turn =
+        admin_own(c, l.turn ? json_copy(l.turn)
+                            : json_pack("{s:I, s:s, s:s, s:I}", "id", (json_int_t)self->id, "name", self->name, "state",
+                                        problems_member_state(self), "started_ms", now_ms));
+    json_object_set_new(turn, "deadline_ms", json_integer(now_ms + (json_int_t)minutes * 60000));
+    if (turn_write(c, &l, turn) && drain_await(c))
+        admin_ok(c, turn_describe(turn, true));
+}
+
+/* ---- returning ---- */
+
+/* A node that had a fault before its turn need not be better after it. The pause lets load balancers and self-tests notice it. */
+static bool health_await(struct admin_call *c, const char *before)
+{
+    for (const int64_t end_ms = clock_steady_ms() + SETTLE_MS; clock_steady_ms() < end_ms;
+         admin_sleep(c, 4 * POLL_MS)) {
+        const struct member_status *self = self_get(c);
+        if (!self)
+            return false;
+        const char *state = problems_member_state(self);
+        if (strcmp(state, "ok") != 0 && strcmp(state, before) != 0) {
+            admin_fail(c, ERR_CONFLICT, "see: mailctl status", "%s is not healthy yet: %s", self->name, state);
+            return false;
+        }
+    }
+    return true;
+}
+
+ADMIN_COROUTINE(turn_return)
+{
+    struct look l;
+    if (!look_take(c, &l))
+        return;
+    if (l.is_own && strcmp(json_get_text(l.turn, "state"), "draining") != 0)
+        c->host->undrain(c->host->node);
+    if (!l.is_own || (health_await(c, json_get_text(l.turn, "state")) && turn_write(c, &l, NULL)))
+        admin_ok(c, turn_describe(l.is_own ? NULL : l.turn, false));
+}
+
+ADMIN_COROUTINE(turn_cancel)
+{
+    struct look l;
+    if (!look_take(c, &l) || (l.turn && !turn_write(c, &l, NULL)))
+        return;
+    json_t *data = turn_describe(NULL, false);
+    if (l.turn)
+        admin_note(data,
+                   json_sprintf("%s had the turn. It stays drained until a restart, or mailctl node undrain there.",
+                                json_get_text(l.turn, "name")));
+    admin_ok(c, data);
+}
+
+ADMIN_COROUTINE(turn_status)
+{
+    struct look l;
+    if (look_take(c, &l))
+        admin_ok(c, turn_describe(l.turn, l.is_own));
+}
+
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+#define TURN_RESULT \
+    .manual = "guide/failover.md", \
+    .columns = {{"holder", "HOLDER", ADMIN_TEXT}, {"started_ms", "SINCE", ADMIN_MOMENT}, {"deadline_ms", "EXPECTED BY", ADMIN_MOMENT}}, \
+    .access = {.flags = RULE_LOCAL}
+
+ADMIN_OPERATION(node_turn_status, 1630, turn_status,
+    .name = "node turn status",
+    .looks = true,
+    .summary = "Show which node has the maintenance turn",
+    .about = "One node at a time has the turn, while `merlion-maintain` works on its machine. With --json, `self` says whether "
+             "it is this one.",
+    .examples = "mailctl node turn status\n",
+    TURN_RESULT)
+
+ADMIN_OPERATION(node_turn_take, 1631, turn_take,
+    .name = "node turn take",
+    .zones = ZONE_NEED_ONE,
+    .summary = "Take the maintenance turn, and drain this node",
+    .about = "This is the first step of `merlion-maintain`, which also waits for the turn and moves the shared address. It exits "
+             "with 5 while another node has the turn, while it is not safe to stop this one, and while its `maild.conf` or a "
+             "certificate file would spoil a restart.",
+    .examples = "mailctl node turn take --expect 2h\n",
+    .args = {{"expect", ADMIN_COUNT, .unit_s = 60, .help = "minutes until the problem maintenance-overdue is reported (default: 30)"},
+             {"allow_outage", ADMIN_BOOL,
+              .help = "also if the cluster cannot do without this node, such as the only one, once all others are available"}},
+    TURN_RESULT)
+
+ADMIN_OPERATION(node_turn_return, 1632, turn_return,
+    .name = "node turn return",
+    .zones = ZONE_NEED_ONE,
+    .summary = "Undrain this node, and give up its maintenance turn",
+    .about = "This is the last step of `merlion-maintain`. The node must be `ok` for 10 seconds, or in the state that it had before. "
+             "Otherwise it keeps the turn, and the exit status is 5. On a node without the turn, it does nothing.",
+    .examples = "mailctl node turn return\n",
+    TURN_RESULT)
+
+ADMIN_OPERATION(node_turn_cancel, 1633, turn_cancel,
+    .name = "node turn cancel",
+    .zones = ZONE_NEED_ONE,
+    .summary = "Take the maintenance turn away from its holder",
+    .about = "For a node that will not return soon. It stays drained, and its work is not stopped. Other nodes still get the turn "
+             "only when it is safe to stop them.",
+    .examples = "mailctl node turn cancel\n",
+    TURN_RESULT)

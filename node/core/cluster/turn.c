@@ -1,0 +1,29 @@
+#include "node/core/cluster/turn.h"
+
+#include "base/json.h"
+#include "node/core/cluster/problems.h"
+
+json_t *turn_read(struct store_view *v)
+{
+    struct slice stored;
+    if (store_setting_get(v, SLICE_LITERAL(TURN_SETTING), &stored))
+        return NULL;
+    json_t *turn = json_loadb((const char *)stored.p, stored.n, 0, NULL);
+    if (json_get_u64(turn, "id") && store_member_get(v, json_get_u64(turn, "id"), &(struct store_member){0}) == 0)
+        return turn;
+    json_decref(turn);
+    return NULL;
+}
+
+void turn_problems(const struct services *s, struct member_problems *out)
+{
+    struct store_view *v;
+    if (store_view_open(s->store, &v))
+        return;
+    json_t *turn = turn_read(v);
+    if (turn && replication_clock_ms(s->replication) > json_get_int(turn, "deadline_ms"))
+        member_problems_add(out, PROBLEM_MAINTENANCE_OVERDUE, "%s has not returned from its maintenance",
+                            json_get_text(turn, "name"));
+    json_decref(turn);
+    store_view_close(&v);
+}
