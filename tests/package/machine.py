@@ -24,6 +24,8 @@ def check(condition, text):
 
 
 class Machine:
+    patience_s = 120  # for a command with input
+
     def __init__(self, name, address, below, folder, files):
         self.name, self.address, self.folder, self.files = name, address, os.path.join(folder, name), files
         self.root = os.path.join(self.folder, "root")
@@ -70,7 +72,7 @@ class Machine:
 
     def feed(self, command, text):
         """With something on standard input."""
-        p = subprocess.run(self.inside(command), input=text, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=120)
+        p = subprocess.run(self.inside(command), input=text, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=self.patience_s)
         return self.done(command, p.returncode, p.stdout)
 
     def type(self, command, answers):
@@ -111,7 +113,7 @@ class Machine:
 
 
 def read(terminal):
-    if not select.select([terminal], [], [], 300)[0]:
+    if not select.select([terminal], [], [], max(300, Machine.patience_s))[0]:
         return SILENT
     for _ in range(2):  # a terminal ends with EIO, which Linux can report just before the last output
         with contextlib.suppress(OSError):

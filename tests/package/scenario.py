@@ -59,16 +59,19 @@ class Owner(Operator):
         return {"by which the other nodes reach it": "", "Zone (": "", "Load balancers": NETWORK, "Install a spam filter": "n",
                 "Secret key: ": "secret", "Password on the old server: ": OLD_PASSWORD, **super().answers(machine)}
 
+    def spoken(self, command):
+        return command if self.has_spam_filter else command.replace("--spam-filter", "--no-spam-filter")
+
     def do(self, machine, command):
         """mailctl status ends with 1 as long as clients see certificates that nobody trusts. spam_filter.py covers rspamd, which is slow to start."""
         self.typed.append((machine.name, command))
-        command = command if self.has_spam_filter else command.replace("--spam-filter", "--no-spam-filter")
+        command = self.spoken(command)
         return super().do(machine, command + " || [ $? = 1 ]" if command == "mailctl status" else command)
 
-    def buy(self, name):
+    def buy(self, name, kind=Machine):
         """A new machine with nothing but the packages."""
         self.count += 1
-        m = self.machines[name] = Machine(name, NAMES[name], self.below, os.path.join(self.folder, str(self.count)), "/root/packages")
+        m = self.machines[name] = kind(name, NAMES[name], self.below, os.path.join(self.folder, str(self.count)), "/root/packages")
         os.makedirs(m.root + m.files)
         for deb in self.debs:
             shutil.copy(deb, m.root + m.files)

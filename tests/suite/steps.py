@@ -127,7 +127,7 @@ def long() -> list[Step]:
         Step("lint-deep", "tests/lint --deep build/release", RELEASE),
         Step("package-all", "tests/package/run --all", ("package",), slots=SLOTS, network=True, disk=True),
         *(Step(f"package-{name}", f"dev/setup --release && tests/package/run --{name}", RELEASE, slots=SLOTS, network=True, disk=True)
-          for name in ("page", "upgrade", "containers", "arm64")),
+          for name in ("page", "upgrade", "containers", "arm64", "virtual")),
         *released(sample=False),
         Step("jepsen-like-mutants", "jepsen-like/mutants", RELEASE, slots=SLOTS, network=True, disk=True),
         Step("jepsen-like-explore", "jepsen-like/run --smoke --seed {seed}", RELEASE, slots=SLOTS, network=True, disk=True),
