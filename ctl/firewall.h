@@ -4,9 +4,6 @@
 
 #include "ctl/options.h"
 
-/* Blocks while it resolves host names. ERR_NOTFOUND if one has no address. */
-int firewall_rules_write(const json_t *node, struct buf *out, struct err_detail *e);
-
 enum ctl_exit firewall_run(const struct options *o);
 
 #endif

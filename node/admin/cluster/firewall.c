@@ -1,7 +1,8 @@
 /* What a firewall must know about this node. mailctl makes the rules of it (ctl/firewall.h). Main loop. */
 #include "base/json.h"
 #include "io/resolver.h"
-#include "node/admin/steps.h"
+#include "node/admin/admin.h"
+#include "node/pairing/record.h"
 #include "node/transport/domain/topology.h"
 
 #include <arpa/inet.h>
@@ -53,17 +54,13 @@ static void listener_add(json_t *result, const struct config *config, const stru
     }
 }
 
-ADMIN_COROUTINE(node_firewall)
+static void node_firewall(struct admin_call *c)
 {
     const struct config *config = c->host->config;
     struct listener_config health;
-    struct err_detail e;
     char host[RESOLVER_HOST_SIZE];
     uint16_t peer_port = 0;
-    json_t *pairs = NULL, *pair;
-    size_t i;
-    (void)admin_invoke(c, &c->principal, "pair list", json_object(), &pairs,
-                       &e); /* fails before pairing is available */
+    struct pair_record pairs[PAIR_PEERS_MAX];
     struct store_view *v = admin_view(c);
     if (!v)
         return;
@@ -72,9 +69,9 @@ ADMIN_COROUTINE(node_firewall)
                                "balancers", "vrrp", config->shared_address != NULL, "ports", "everyone", "balancers",
                                "members", peer_port, peer_port + 1, "paired", peer_port, "chosen");
     store_member_each(v, member_add, json_object_get(result, "members"));
-    json_array_foreach(json_object_get(pairs, "clusters"), i, pair)
-        hosts_add(json_object_get(result, "paired"), slice_str(json_get_text(pair, "addresses")));
-    for (i = 0; config->clients && i < config->listener_n; i++)
+    for (unsigned i = 0, n = pair_records(v, PAIR_PEER_PREFIX, pairs); i < n; i++)
+        hosts_add(json_object_get(result, "paired"), pairs[i].addresses);
+    for (size_t i = 0; config->clients && i < config->listener_n; i++)
         listener_add(result, config, &config->listeners[i].listener);
     if (config->http_listen && listener_address_parse(slice_str(config->http_listen), &health) == 0 &&
         !domain_address_is_loopback(health.address)) {
