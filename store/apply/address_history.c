@@ -3,15 +3,20 @@
 #include "store/apply/rename_state.h"
 #include "store/tables/address_history_schema.h"
 
-static void history_put(struct store *s, struct slice address, struct address_history h)
+static void history_write(struct store *s, struct slice key, struct address_history h)
 {
-    struct key k;
     uint8_t value[sizeof h];
     put_le64(value, h.last);
     put_le64(value + 8, h.holder);
     put_le64(value + 16, h.other);
     put_le64(value + 24, h.ended);
-    batch_setting_put(s, address_history_key(batch_reader(s), &k, address), slice_make(value, sizeof value));
+    batch_setting_put(s, key, slice_make(value, sizeof value));
+}
+
+static void history_put(struct store *s, struct slice address, struct address_history h)
+{
+    struct key k;
+    history_write(s, address_history_key(batch_reader(s), &k, address), h);
 }
 
 /* Marks are near the time, so that those in an account that is restored from another history still mean something. */
@@ -50,6 +55,21 @@ void address_history_end(struct store *s, struct slice address)
 void address_history_share(struct store *s, struct slice address)
 {
     change_record(s, address, false);
+}
+
+void address_history_name_end(struct store *s, struct slice domain)
+{
+    if (s->st.format < STORE_FORMAT_NAME_HISTORY)
+        return;
+    struct key k;
+    const struct table_reader t = batch_reader(s);
+    const uint64_t holder = address_history_id(t, domain_primary(t, domain));
+    struct address_history h = address_history_of_name(t, domain);
+    if (holder != h.holder)
+        h.other = h.last;
+    h.holder = holder;
+    h.last = h.ended = (uint64_t)s->st.time_ms;
+    history_write(s, key_domain_setting(&k, HELD_NAME_PREFIX, domain), h);
 }
 
 static void id_put(struct store *s, struct slice domain, uint64_t id)

@@ -8,6 +8,8 @@
 void address_history_end(struct store *s, struct slice address);
 /* Call before an alias with one target becomes a list that includes it. */
 void address_history_share(struct store *s, struct slice address);
+/* Call before the name of a domain or domain alias is dropped. */
+void address_history_name_end(struct store *s, struct slice domain);
 void address_history_rename(struct store *s, struct slice from_domain, struct slice to_domain);
 
 #endif

@@ -1,3 +1,4 @@
+#include "store/apply/address_history.h"
 #include "store/apply/arrival.h"
 #include "store/apply/attribute_state.h"
 #include "store/apply/removal_state.h"
@@ -29,6 +30,7 @@ void domain_name_drop(struct store *s, struct slice name)
 {
     struct key k;
     domain_tenure_end(s, name);
+    address_history_name_end(s, name);
     batch_del(s, TABLE_DOMAIN, name);
     if (s->st.format >= STORE_FORMAT_TENURE)
         batch_setting_put(s, key_domain_setting(&k, SINCE_PREFIX, name), slice_make(NULL, 0));

@@ -52,14 +52,24 @@ bool address_history_is_valid(struct slice value)
     return value.n == sizeof(struct address_history) && get_le64(value.p) <= INT64_MAX;
 }
 
+static struct address_history history_read(struct table_reader t, struct slice key)
+{
+    struct slice v;
+    if (!table_string(t, TABLE_SETTING, key, &v) || v.n != sizeof(struct address_history))
+        return (struct address_history){0};
+    return (struct address_history){get_le64(v.p), get_le64(v.p + 8), get_le64(v.p + 16), get_le64(v.p + 24)};
+}
+
 struct address_history address_history_get(struct table_reader t, struct slice address)
 {
     struct key k;
-    struct slice v;
-    if (!table_string(t, TABLE_SETTING, address_history_key(t, &k, address), &v) ||
-        v.n != sizeof(struct address_history))
-        return (struct address_history){0};
-    return (struct address_history){get_le64(v.p), get_le64(v.p + 8), get_le64(v.p + 16), get_le64(v.p + 24)};
+    return history_read(t, address_history_key(t, &k, address));
+}
+
+struct address_history address_history_of_name(struct table_reader t, struct slice domain)
+{
+    struct key k;
+    return history_read(t, key_domain_setting(&k, HELD_NAME_PREFIX, domain));
 }
 
 /* ---- where an address leads ---- */

@@ -1,7 +1,8 @@
 /* The history of addresses, in internal settings, for views and apply. ID and HASH have 16 hexadecimal digits.
  *
  *   held-id.DOMAIN  the ID of a name that was part of a rename; any other domain's is the hash of its name
- *   held.ID.HASH    struct address_history, as four u64, by the hash of the local part. That of the empty one has the domain's mark */
+ *   held.ID.HASH    struct address_history, as four u64, by the hash of the local part. That of the empty one has the domain's mark
+ *   held-name.NAME  the same for the name of a domain or domain alias that was dropped. Its holder is an ID, and its marks are times */
 #ifndef STORE_TABLES_ADDRESS_HISTORY_SCHEMA_H
 #define STORE_TABLES_ADDRESS_HISTORY_SCHEMA_H
 
@@ -9,6 +10,7 @@
 #include "store/tables/domain_schema.h"
 
 #define HELD_ID_PREFIX "held-id."
+#define HELD_NAME_PREFIX "held-name."
 
 enum { ADDRESS_HISTORY_HASH_DIGITS = 16, ADDRESS_HOPS_MAX = 20 };
 
@@ -28,6 +30,7 @@ struct slice address_of_mark(struct slice address);
 bool address_history_is_valid(struct slice value);
 /* All zero if there is none. */
 struct address_history address_history_get(struct table_reader t, struct slice address);
+struct address_history address_history_of_name(struct table_reader t, struct slice domain);
 
 /* The hash of the account's identity. As in store_dav_account_id, a second copy of one original is somebody else. */
 uint64_t address_holder(struct table_reader t, uint64_t account, int64_t created_ms);

@@ -32,12 +32,21 @@ bool store_address_has_passed_on(struct store_view *v, struct slice address, uin
     return has_passed_on;
 }
 
+static bool name_has_passed_on(struct table_reader t, struct slice domain, uint64_t since_ms)
+{
+    const struct address_history h = address_history_of_name(t, domain);
+    return (address_history_id(t, domain_primary(t, domain)) == h.holder ? h.other : h.last) > since_ms;
+}
+
 bool store_address_is_reassigned(struct store_view *v, struct slice address, int64_t since_ms)
 {
     struct arena arena = {0};
     bool was_released = false;
-    if (store_address_form(&arena, address, &address) &&
-        store_address_has_passed_on(v, address, since_ms > 0 ? (uint64_t)since_ms : 0)) {
+    const uint64_t mark = since_ms > 0 ? (uint64_t)since_ms : 0;
+    const bool is_valid = store_address_form(&arena, address, &address);
+    if (is_valid && name_has_passed_on(view_reader(v), address_domain(address), mark)) {
+        was_released = true;
+    } else if (is_valid && store_address_has_passed_on(v, address, mark)) {
         const struct address_path p =
             address_path_find(view_reader(v), &arena, store_address_primary(v, &arena, address));
         for (size_t i = 0; i < p.n; i++)

@@ -5,6 +5,7 @@
 #include "store/address_places.h"
 #include "store/account_names.h"
 #include "store/address_change.h"
+#include "store/address_history.h"
 #include "store/address_release.h"
 #include "store/attributes.h"
 #include "store/conditions.h"
@@ -63,6 +64,8 @@ static struct holder {
     uint64_t account;
     bool is_alias;
     int64_t released;
+    uint64_t former; /* the last account that lost it, from STORE_FORMAT_NAME_HISTORY on */
+    int64_t former_until_ms;
 } holders[NAMES][RENAME_LOCALS];
 
 static int64_t since_ms[NAMES]; /* of a name, while it is local */
@@ -505,6 +508,10 @@ static void releases_note(const struct run *run)
             bool is_alias = is_used(e) && !e->account;
             if ((h->account && h->account != e->account) || (h->is_alias && !is_alias))
                 h->released = run->c->time_ms / 1000;
+            if (h->account && h->account != e->account && check_format() >= STORE_FORMAT_NAME_HISTORY) {
+                h->former = h->account;
+                h->former_until_ms = model.time_ms;
+            }
             h->account = e->account;
             h->is_alias = is_alias;
         }
@@ -560,6 +567,9 @@ static void entry_same(struct store_view *v, struct place p)
     expect(store_address_released(v, slice_str(text)) >= released ||
                store_address_released(v, text_of(stored, primary)) >= released,
            v, "time of release", text);
+    const struct holder *h = &holders[p.domain][p.local];
+    if (e->account && h->former && h->former != e->account)
+        expect(store_address_is_reassigned(v, slice_str(text), h->former_until_ms - 1), v, "former owner", text);
     expect((store_alias_find(v, slice_str(text), &targets) == 0) == (is_used(e) && !e->account), v, "kind", text);
     if (is_primary(p.domain) && e->emptied && e->has_send_as)
         expect(slice_eq(store_list_send_as(v, slice_str(text)), SLICE_LITERAL(NOBODY)), v, "emptied senders", text);

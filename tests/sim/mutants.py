@@ -246,6 +246,7 @@ MUTANTS = {
     "restore-meets-user-quota": [("store/apply/op_mail.c", "if (p->command->ignores_quota && ", "if (false && ")],
     "trash-is-unbounded": [("store/apply/op_copy.c", "is_deletion(c) && quota_trash_fits(s, a, bytes, n)", "is_deletion(c)")],
     "alias-name-keeps-tenure": [("store/apply/op_domain_alias.c", "    domain_tenure_begin(s, alias);\n", "")],
+    "dropped-name-has-no-history": [("store/apply/op_domain.c", "    address_history_name_end(s, name);\n", "")],
     "other-customer-follows-rename": [("store/apply/op_user_rename.c", "s->st.format < STORE_FORMAT_TENURE", "s->st.format > 0")],
     "removed-user-stays-a-target": [("store/apply/unlink.c", "r.kind != ADDRESS_ALIAS)", "true)")],
     "emptied-alias-stays-a-target": [("store/apply/removal_sweep.c", "if (emptied) {", "if (false) {")],

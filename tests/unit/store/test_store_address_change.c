@@ -219,6 +219,29 @@ static void test_reassigned(void **state)
     teardown(&p);
 }
 
+static void test_reassigned_domain_name(void **state)
+{
+    (void)state;
+    for (unsigned is_renamed_back = 0; is_renamed_back < 2; is_renamed_back++) {
+        struct pair p;
+        setup(&p, STORE_FORMAT_DOMAIN_CHANGE);
+        const int64_t before_ms = p.b.time_ms += 5000;
+        p.b.time_ms += 5000;
+        domain_rename(&p.b, "b.org", "c.org", true);
+        (void)fx_upkeep(&p.b);
+        if (is_renamed_back) {
+            domain_rename(&p.b, "c.org", "b.org", false);
+        } else {
+            assert_int_equal(fx_domain(&p.b, "b.org", NULL), 0);
+            fx_user(&p.b, "bob@b.org", 0);
+        }
+        assert_int_equal(is_reassigned(&p.b, "bob@b.org", before_ms), !is_renamed_back);
+        assert_false(is_reassigned(&p.b, "bob@b.org", p.b.time_ms + 100));
+        assert_false(is_reassigned(&p.b, "bob@c.org", before_ms));
+        teardown(&p);
+    }
+}
+
 static void test_older_format_records_nothing(void **state)
 {
     struct pair p;
@@ -232,9 +255,13 @@ static void test_older_format_records_nothing(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_removed_user),   cmocka_unit_test(test_only_a_former_target_gets_the_references_back),
-        cmocka_unit_test(test_renamed_domain), cmocka_unit_test(test_many_attributes_lose_no_change),
-        cmocka_unit_test(test_reassigned),     cmocka_unit_test(test_older_format_records_nothing),
+        cmocka_unit_test(test_removed_user),
+        cmocka_unit_test(test_only_a_former_target_gets_the_references_back),
+        cmocka_unit_test(test_renamed_domain),
+        cmocka_unit_test(test_many_attributes_lose_no_change),
+        cmocka_unit_test(test_reassigned_domain_name),
+        cmocka_unit_test(test_reassigned),
+        cmocka_unit_test(test_older_format_records_nothing),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
