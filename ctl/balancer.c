@@ -154,8 +154,10 @@ static void monitor_write(const struct plan *p)
                                "frontend alive\n    mode http\n    bind 127.0.0.1:9181\n    timeout client 5s\n"
                                "    monitor-uri /alive\n");
     /* A node that is cut off reaches none that is ready, so it gives the address up. A single node keeps it while it drains. */
-    if (p->on_node && p->n > 1)
-        buf_append_str(p->out, "    monitor fail if { nbsrv(read) eq 0 }\n");
+    if (p->on_node && p->n > 1) /* deploy/balancer asks for /read-only */
+        buf_append_str(p->out, "    monitor fail if { nbsrv(read) eq 0 }\n"
+                               "    http-request return status 200 if { path /read-only } { nbsrv(read) eq 0 } { "
+                               "nbsrv(read-only) gt 0 }\n");
     if (p->self)
         buf_append_str(p->out, "    monitor fail if { nbsrv(stand-aside) gt 1 }\n");
 }
@@ -192,7 +194,8 @@ static const char defaults[] =
     "# The health checks, which all services share. /readyz reports whether a node accepts mail, and /readyz/read "
     "whether it serves logins\n"
     "# and reads, which it still does with a full disk. On 503 its sessions are closed. On 404 it drains: it gets no "
-    "new sessions.\n";
+    "new sessions.\n"
+    "# /readyz/read-only also passes on a node that lets users read without a quorum (quorum_loss.read).\n";
 
 static void server_write(const struct plan *p, const struct server *s, const json_t *endpoint)
 {
@@ -243,12 +246,35 @@ static bool is_offered(const struct plan *p, size_t index)
     return is_reachable;
 }
 
+/* For when no node is ready. A browser that finds no read-only node either goes to any node, which shows what is happening. */
+static void fallbacks_write(const struct plan *p, const json_t *service)
+{
+    const char *name = WORD(service, "name"), *protocol = json_get_text(service, "protocol");
+    const bool is_web = strcmp(protocol, "web") == 0;
+    if (!is_web && strcmp(protocol, "imap") != 0)
+        return;
+    buf_printf(p->out, "    use_backend %s-read-only if { nbsrv(read) eq 0 } { nbsrv(read-only) gt 0 }\n", name);
+    if (is_web)
+        buf_printf(p->out, "    use_backend %s-any if { nbsrv(read) eq 0 }\n", name);
+    for (int is_any = 0; is_any <= is_web;
+         is_any++) { /* `first`: only one node knows a login that was made without a quorum */
+        buf_printf(p->out, "\nbackend %s-%s\n", name,
+                   is_any ? "any\n    balance roundrobin" : "read-only\n    balance first");
+        for (const struct server *s = p->servers; s < p->servers + p->n; s++) {
+            if (!endpoint_of(s, service))
+                continue;
+            server_write(p, s, endpoint_of(s, service));
+            buf_printf(p->out, "%s%s\n", is_any ? "no-check" : "track read-only/", is_any ? "" : WORD(s->node, "name"));
+        }
+    }
+}
+
 static void service_write(const struct plan *p, const json_t *service)
 {
     const char *name = WORD(service, "name");
     const int port = (int)json_get_int(service, "port");
     bool is_taken = !strcmp(name, "read") || !strcmp(name, "write") || !strcmp(name, "alive") ||
-                    !strcmp(name, "site") || !strcmp(name, "stand-aside");
+                    !strcmp(name, "site") || !strcmp(name, "stand-aside") || !strcmp(name, "read-only");
     buf_printf(p->out, "\nlisten %s%s\n", name, is_taken ? "-service" : "");
     if (!p->shared)
         buf_printf(p->out, "    bind :%d\n", port);
@@ -268,6 +294,7 @@ static void service_write(const struct plan *p, const json_t *service)
                            "        filter bwlim-in closer default-limit 1g default-period 1s\n"
                            "        tcp-request content set-bandwidth-limit closer\n"
                            "    .endif\n");
+    fallbacks_write(p, service);
 }
 
 static int haproxy_write(struct plan *p, const json_t *nodes, struct err_detail *e)
@@ -285,6 +312,7 @@ static int haproxy_write(struct plan *p, const json_t *nodes, struct err_detail 
     buf_append_str(p->out, defaults);
     checks_write(p, "write", "/readyz");
     checks_write(p, "read", "/readyz/read");
+    checks_write(p, "read-only", "/readyz/read-only");
     if (p->self)
         aside_write(p);
     buf_append_str(p->out, "# Each service has a filter that works around a bug in HAProxy 3.0.11 (Debian 13): without "
@@ -361,13 +389,14 @@ static int keepalived_write(const struct plan *p, struct err_detail *e)
     if (p->on_node && n > 1)
         buf_append_str(p->out,
                        "    # Until the other nodes have added this one to their peers.\n    vrrp_startup_delay 7\n");
-    buf_append_str(p->out,
-                   "}\n\n# HAProxy must answer, so a frozen one counts as stopped.\n"
-                   "vrrp_script haproxy {\n"
-                   "    script \"/usr/bin/curl --silent --fail --noproxy 127.0.0.1 http://127.0.0.1:9181/alive\"\n"
-                   "    interval 1\n    fall 2\n}\n\n"
-                   "vrrp_instance mail {\n    interface $INTERFACE\n    virtual_router_id 25\n    state BACKUP\n"
-                   "    nopreempt\n    advert_int 0.5\n    unicast_src_ip $THIS\n    unicast_peer {\n        $OTHER\n");
+    buf_printf(p->out,
+               "}\n\n# HAProxy must answer, so a frozen one counts as stopped.\n"
+               "vrrp_script haproxy {\n"
+               "    script \"%s/usr/bin/curl --silent --fail --noproxy 127.0.0.1 http://127.0.0.1:9181/alive%s\"\n"
+               "    interval 1\n    fall 2\n}\n\n"
+               "vrrp_instance mail {\n    interface $INTERFACE\n    virtual_router_id 25\n    state BACKUP\n"
+               "    nopreempt\n    advert_int 0.5\n    unicast_src_ip $THIS\n    unicast_peer {\n        $OTHER\n",
+               p->on_node ? "/bin/sh -c '" : "", p->on_node ? " || test -e /run/merlion-balancer/read-only'" : "");
     for (size_t i = 2; i < n; i++)
         buf_printf(p->out, "        %s\n", json_string_value(json_array_get(balancers, i)));
     buf_printf(

@@ -55,7 +55,7 @@ static void rules_write(const char *title, json_t *sources, const json_t *ports,
 }
 
 /* Blocks while it resolves host names. ERR_NOTFOUND if one has no address. */
-static int rules_write(const json_t *node, struct buf *out, struct err_detail *e)
+static int ruleset_write(const json_t *node, struct buf *out, struct err_detail *e)
 {
     const json_t *ports = json_object_get(node, "ports"), *networks = json_object_get(node, "balancers");
     json_t *members = json_object(), *paired = json_object(), *balancers = json_object();
@@ -95,7 +95,7 @@ enum ctl_exit firewall_run(const struct options *o)
         return ctl_fail(o, rc, e.text, NULL);
     if (a.kind != ADMIN_OK)
         code = ctl_fail(o, a.code, a.text, a.hint);
-    else if ((rc = rules_write(a.data, &text, &e)) != 0)
+    else if ((rc = ruleset_write(a.data, &text, &e)) != 0)
         code = ctl_fail(o, rc, e.text, "add the name to DNS or /etc/hosts");
     else
         code = ctl_file_print(o, "rules", buf_slice(&text));

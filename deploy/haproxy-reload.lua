@@ -4,7 +4,7 @@
 -- merlion-balancer.service loads this file. Copy it to a separate load balancer, and add to the global section:
 --     lua-load /etc/haproxy/haproxy-reload.lua
 
-local PATHS = {read = "/readyz/read", write = "/readyz"} -- by the backend whose servers the services track
+local PATHS = {read = "/readyz/read", write = "/readyz", ["read-only"] = "/readyz/read-only"} -- by the backend whose servers the services track
 local INTER_MS, FASTINTER_MS, TIMEOUT_S = 400, 100, 1
 
 -- A node that drains answers 404, and keeps its sessions.

@@ -55,7 +55,11 @@ static void backend_sync(struct backend *b, struct backend_sync *op)
     c->barrier.task.run = sync_done;
     c->barrier.home = home_of(w);
     c->barrier.deadline_ms = backend_deadline(w);
-    replication_read(w->services->replication, &c->barrier);
+    c->barrier.for_client = true;
+    if (op->op.client && op->op.client->is_read_only)
+        task_post(c->barrier.home, &c->barrier.task);
+    else
+        replication_read(w->services->replication, &c->barrier);
 }
 
 struct compute_carrier {
@@ -265,6 +269,8 @@ static int backend_admit(struct backend *b, const struct backend_client *client,
     struct services *s = worker_of(b)->services;
     struct replication_now now;
     replication_now(s->replication, &now);
+    if (client->is_read_only)
+        return ERR_UNAVAILABLE;
     if (now.disk_full || now.state_full || now.others_full || atomic_load(&s->memory_full))
         return ERR_NOSPACE;
     return budget_has(s->budget, client->account, size) ? 0 : ERR_BUSY;

@@ -80,6 +80,7 @@
 #include "replication/addresses.h"
 #include "replication/joining.h"
 #include "replication/offline.h"
+#include "node/operations/readiness/read_only.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -161,6 +162,9 @@ static void told(void *arg, uint64_t member, struct slice bytes)
         break;
     case TELL_WAYS:
         ways_told(n->services.ways, member, rest);
+        break;
+    case TELL_READ_ONLY:
+        read_only_told(n->services.read_only.control, member, rest);
         break;
     case TELL_QUESTION:
     case TELL_HEARD:
@@ -489,6 +493,8 @@ static void check(uv_timer_t *t)
         serving_close(n);
     n->health.left_reads = readiness_why_not(n->readiness, DUTY_READ);
     n->health.left_writes = readiness_why_not(n->readiness, DUTY_WRITE);
+    if (n->services.replication)
+        read_only_tick(n->services.read_only.control, &now, n->serving == SERVING_OPEN && n->config->clients);
     n->health.stands_aside = ways_stands_aside(n->services.ways);
     health_set(&n->health, n->services.replication != NULL, &now, n->serving == SERVING_OPEN, n->draining);
     queue_duty_check(n);
@@ -825,6 +831,7 @@ int node_start(struct config *c, struct node **n_r, struct err_detail *e)
         return r;
     n->readiness =
         readiness_new(&(struct readiness_host){&n->services, c, &n->loop, n->listeners, n->tls, node_limits_change, n});
+    n->services.read_only.control = read_only_new(&n->services, &n->loop.queue, n->metrics);
     n->services.ways = ways_new(&n->services, c, &n->loop, listeners_proxy_watch(n->listeners));
     n->probe = probe_new(&n->services, c, n->tls, &n->loop, n->metrics);
     n->uptime = uptime_new(&n->services, c->data, n->probe, n->health_report, n->questions);
@@ -904,6 +911,7 @@ void node_free(struct node **np)
     page_free(&n->page);
     probe_free(&n->probe);
     readiness_free(&n->readiness);
+    read_only_free(&n->services.read_only.control);
     ways_free(&n->services.ways);
     alerts_free(&n->alerts);
     uptime_free(&n->uptime);

@@ -56,6 +56,7 @@
 #include "store/attributes.h"
 #include "store/audit.h"
 #include "store/dav.h"
+#include "node/operations/maintenance/email_indexes.h"
 
 static void tell(void *arg, uint64_t member, struct slice bytes)
 {
@@ -91,10 +92,12 @@ static void sender_note(struct node *n, const struct replication_now *now)
     struct member_problems found = {0};
     checks_problem(n->services.checks, &found);
     queue_problems(n->services.queue, &found);
-    uptime_sender_note(n->uptime, &(struct uptime_sender){.sends = n->config->queue_deliveries > 0 && !n->queue_rests,
-                                                          .has_quorum = now->writable,
-                                                          .codes = found.codes,
-                                                          .delivered_ms = queue_last_delivery_ms(n->services.queue)});
+    uptime_sender_note(n->uptime,
+                       &(struct uptime_sender){.sends = n->config->queue_deliveries > 0 && !n->queue_rests,
+                                               .has_quorum = now->writable,
+                                               .is_read_only = services_read_only(&n->services) != READ_ONLY_OFF,
+                                               .codes = found.codes,
+                                               .delivered_ms = queue_last_delivery_ms(n->services.queue)});
 }
 
 static int probe_run(struct background_job *job)
@@ -222,6 +225,8 @@ void node_jobs_start(struct node *n)
          .patience_s = LONG_STEPS, .reports_itself = true},
         {"converter", 2 * SECOND, ON_LOW_PRIORITY_THREAD, 0, converter_job, converter, .is_off = !converter,
          .patience_s = LONG_STEPS},
+        {"jmap-indexes", 2 * SECOND, ON_SHARED_THREAD, NEEDS_LEADER | NEEDS_WRITABLE | NEEDS_LEVEL | NEEDS_SPACE | NEEDS_MAINTENANCE,
+         {email_indexes_run, .close = background_state_free}, .state = mem_zalloc(sizeof(uint64_t))},
         {"cold-index", 2 * SECOND, ON_MAIN_LOOP, NEEDS_MEMBER, .calls.run = cold_index_sync_run, .state = n->cold_index_sync},
         {"tiering", SECOND, ON_OWN_THREAD, NEEDS_LEADER | NEEDS_CLOCK, tiering_job, .patience_s = LONG_STEPS,
          .reports_itself = true},

@@ -57,6 +57,8 @@ struct backend_client {
     uint64_t account; /* or, before login, BACKEND_STRANGER and a hash of the address. 0: nobody in particular */
     /* Hung up: what waits is dropped, and what runs ends at its next piece (ERR_CANCELED). Any thread. */
     _Atomic bool gone;
+    /* The node has no quorum, and serves what it has: `sync` succeeds at once, and writes fail with ERR_UNAVAILABLE. Set by the host. */
+    bool is_read_only;
     /* Processor time of what was done for it, added on its own thread. The session sets it to 0 when a command begins. */
     uint64_t used_us;
     const struct session *session; /* who asks, for whoever wants to know later (mailctl trace); NULL: no client does */
@@ -226,7 +228,7 @@ struct backend_ops {
     void (*body_convert)(struct body_in *in, struct mime_binary_encoder *encoder);
     void (*write)(struct backend *b, struct write *op);
     /* May this client send a message of that size now (0: not known)? 0; ERR_NOSPACE (of disk, state or memory too little
-     * is left), ERR_BUSY (too much is on its way in, by him or all together). */
+     * is left), ERR_BUSY (too much is on its way in, by him or all together), ERR_UNAVAILABLE (the client is read-only). */
     int (*admit)(struct backend *b, const struct backend_client *client, uint64_t size);
 };
 struct backend {

@@ -136,6 +136,8 @@ int replication_restore(const struct replication_restored *n, struct store *s, s
 
 /* ---- requests ---- */
 
+enum { REPLICATION_CLIENT_WAIT_MS = 400 };
+
 struct propose {
     struct task task;
     struct task_queue *home;
@@ -143,10 +145,11 @@ struct propose {
      */
     struct slice command;
     int64_t deadline_ms; /* steady clock; 0: write_wait_ms from now */
-    bool early;    /* answer as soon as it is applied, a moment before this node's views show it (read barriers wait
+    bool early;      /* answer as soon as it is applied, a moment before this node's views show it (read barriers wait
                    for the views); false: the views show it */
-    bool one_zone; /* exempt from the two-zone rule */
-    int status;    /* of getting it committed: 0; ERR_UNAVAILABLE, ERR_NOSPACE, ERR_TOOBIG, ERR_CANCELED: it did not
+    bool one_zone;   /* exempt from the two-zone rule */
+    bool for_client; /* waits only for REPLICATION_CLIENT_WAIT_MS while replication_now.quorum_is_lost */
+    int status;      /* of getting it committed: 0; ERR_UNAVAILABLE, ERR_NOSPACE, ERR_TOOBIG, ERR_CANCELED: it did not
                    and will not take effect; ERR_TIMEOUT: not known, it may have or still may */
     struct bytes *result; /* status 0: packed merlion.Result; the caller unrefs */
     uint64_t index;       /* where it was applied */
@@ -164,7 +167,8 @@ struct read_barrier {
     struct task task;
     struct task_queue *home;
     int64_t deadline_ms;
-    int status; /* 0: this node's store shows everything acknowledged anywhere before the call */
+    bool for_client; /* as in struct propose */
+    int status;      /* 0: this node's store shows everything acknowledged anywhere before the call */
     void *impl;
 };
 void replication_read(struct replication *r, struct read_barrier *b);
@@ -188,6 +192,7 @@ struct body_put {
      * says the same (merlion.Body). A body that is put once more is kept for the same command: it stays as it was set. */
     int64_t until_ms;
     int64_t deadline_ms;
+    bool for_client; /* as in struct propose */
     int status;      /* 0: durable on a majority of voters, and in two zones if that is required */
     uint64_t voters; /* who they were: for propose.voters */
     bool two_zones;  /* set by replication */
@@ -333,6 +338,7 @@ struct replication_now {
     bool writable;              /* in touch with a majority as leader, with the leader else: a write would get there */
     int64_t contact_ms;         /* when it was last writable and not stuck (clock_steady_ms) */
     uint64_t contact_lapses;    /* how often that was interrupted for longer than quorum_timeout_ms */
+    bool quorum_is_lost;        /* not writable for longer than quorum_timeout_ms, and for half a second of running */
     bool listening;             /* replication_listening */
     bool clock_known;           /* replication_clock_ms is the cluster's. Before, no mail may be timed by it */
     bool disk_full, state_full; /* new mail is refused */

@@ -273,6 +273,17 @@ static bool comma_ends_set(struct imap_args *a)
     return true;
 }
 
+/* A range may reach up to UIDNEXT, and some clients write a huge number for "*". */
+static void latest_note(struct imap_args *a, struct imap_span s)
+{
+    enum { HUGE = 1000 * 1000 * 1000 };
+    const uint32_t first = s.first < HUGE ? s.first : 0, last = s.last < HUGE ? s.last : 0;
+    const uint32_t top = first > last ? first : last;
+    const uint32_t known = top == 0 || s.first == s.last ? top : top - 1;
+    if (known > a->latest)
+        a->latest = known;
+}
+
 bool imap_args_set(struct imap_args *a, struct imap_set *set_r)
 {
     *set_r = (struct imap_set){0};
@@ -291,6 +302,7 @@ bool imap_args_set(struct imap_args *a, struct imap_set *set_r)
         s->last = s->first;
         if (imap_args_try(a, ':') && !imap_args_seq_number(a, &s->last))
             return false;
+        latest_note(a, *s);
         set_r->n++;
     } while (imap_args_try(a, ',') && !comma_ends_set(a));
     return a->error == NULL;

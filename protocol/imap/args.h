@@ -15,6 +15,7 @@ struct imap_args {
     const struct imap_input *input; /* for messages kept apart; may be NULL */
     struct arena *arena;
     size_t ranges_max; /* of a set; 0: none is taken */
+    uint32_t latest;   /* the highest number of which the sets so far show that the client knows it */
     const char *error;
     bool message;  /* the text ends where a message is to come */
     char over[96]; /* the text of imap_args_over */

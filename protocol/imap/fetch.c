@@ -702,6 +702,8 @@ static void vanished_go_on(struct imap *im)
 void imap_fetch_run(struct imap *im)
 {
     struct fetch *f = im->data;
+    if (f->changed_only && imap_refuse_later(im, 0, f->changed_since))
+        return;
     struct fetch_run *r = run_new(im, f, "OK FETCH completed");
     if (!imap_resolve(im, &f->set, &r->want))
         return;

@@ -207,6 +207,8 @@ const char *imap_error_text(int status)
 
 void imap_finish_error(struct imap *im, int status)
 {
+    if (status == ERR_NOTFOUND && im->s.client.is_read_only) /* it may exist on the other side */
+        status = ERR_UNAVAILABLE;
     const char *limit = imap_stored_limit(im, status);
     if (status == ERR_TIMEOUT)
         finish_unknown(im);

@@ -251,6 +251,9 @@ void imap_myrights_write(struct imap *im, struct slice name, uint32_t rights);
 /* The untagged LIST of one mailbox, with OLDNAME when the client called it otherwise (RFC 9051 6.3.2, 6.3.4). */
 void imap_mailbox_tell(struct imap *im, const struct mailbox_info *info);
 /* Answers NO and returns true when the mailbox was opened by EXAMINE. */
+/* For a read-only client (struct backend_client) that presents a UID or MODSEQ which the selected mailbox has not reached: ends the
+ * command and the session, and returns true. The client would take what is missing for deleted. */
+bool imap_refuse_later(struct imap *im, uint32_t uid, uint64_t modseq);
 bool imap_read_only(struct imap *im);
 void imap_capability_write(const struct imap *im, struct buf *out);
 

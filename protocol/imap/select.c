@@ -163,6 +163,26 @@ static void opened(struct imap *im)
         imap_pause(im, opened);
 }
 
+static void later_refuse(struct imap *im)
+{
+    imap_finish(im, "NO [UNAVAILABLE] This server has no contact with its cluster, and is behind your client");
+    imap_bye(im, "[UNAVAILABLE] Try again later");
+}
+
+bool imap_refuse_later(struct imap *im, uint32_t uid, uint64_t modseq)
+{
+    struct mailbox_info info;
+    if (!im->s.client.is_read_only)
+        return false;
+    struct backend_view *v = imap_view(im);
+    const bool is_later =
+        v->ops->mailbox_get(v, im->box->id, &info) == 0 && (uid >= info.uidnext || modseq > info.highest_modseq);
+    v->ops->close(v);
+    if (is_later)
+        later_refuse(im);
+    return is_later;
+}
+
 static void open_named(struct imap *im, bool read_only)
 {
     struct select *s = im->data;
@@ -176,7 +196,9 @@ static void open_named(struct imap *im, bool read_only)
     int status = v->ops->mailbox_find(v, s->name, &info);
     if (status == 0)
         status = info.selectable ? imap_rights_check(&info, RIGHT_READ) : ERR_NOTFOUND;
-    if (status == 0) {
+    const bool is_later = status == 0 && im->s.client.is_read_only && s->resync.given &&
+                          (s->resync.uidvalidity > info.uidvalidity || s->resync.since > info.highest_modseq);
+    if (status == 0 && !is_later) {
         box_open(im, v, &info, read_only);
         box_announce(im, &info);
         if (s->resync.given)
@@ -185,6 +207,8 @@ static void open_named(struct imap *im, bool read_only)
     v->ops->close(v);
     if (status != 0)
         imap_finish_error(im, status);
+    else if (is_later)
+        later_refuse(im);
     else
         opened(im);
 }

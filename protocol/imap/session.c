@@ -220,6 +220,8 @@ static void command_start(struct imap *im)
         imap_finish_bad(im, a.error ? a.error : "Syntax error");
     } else if (im->bad_name && c->run != imap_select_run && c->run != imap_examine_run) { /* those close the last one */
         imap_finish(im, "NO [CANNOT] Mailbox name is malformed, or has more than %d bytes", NAME_OCTETS_MAX);
+    } else if (c->states == IMAP_SELECTED && imap_refuse_later(im, a.latest, 0)) {
+        return;
     } else if (!(c->options & COMMAND_SYNC) || im->account == 0) {
         c->run(im);
     } else if (im->synced) {

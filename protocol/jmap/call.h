@@ -32,6 +32,7 @@ struct jmap_call {
     bool is_implicit;  /* another call has caused this one */
     size_t counted;    /* bytes of the result that jmap_result_count has seen */
     bool has_written;  /* set by the host: the call has changed something, or may have */
+    bool is_read_only; /* set by the host: as in struct backend_client */
     bool is_contested; /* set by the host: another client has written between the call's own writes and states */
 
     /* Of the request. */

@@ -28,7 +28,11 @@ bool jmap_changes_read(struct jmap_call *c, const char *since, size_t max, struc
                                        .is_page = max > 0,
                                        .more = json_object(),
                                        .ids = json_object()};
-    return c->type->changes && c->type->changes(c, changes_r) && !jmap_failed(c);
+    const bool is_known = c->type->changes && c->type->changes(c, changes_r);
+    if (!is_known && c->type->changes &&
+        c->is_read_only) /* cannotCalculateChanges would make the client drop its newer data */
+        jmap_fail(c, "serverUnavailable", "this server has no contact with its cluster, and does not know that state");
+    return is_known && !jmap_failed(c);
 }
 
 void jmap_changes_close(struct jmap_changes *changes)

@@ -45,6 +45,7 @@ unsigned bulk_unreached(struct bulk *b, uint64_t ids_r[REPLICATION_MEMBERS_MAX])
 bool bulk_is_stalled(struct bulk *b, uint64_t id);
 /* Requests of replication.h; any thread. */
 void bulk_body_put(struct bulk *b, struct body_put *p);
+void bulk_refuse_clients(struct bulk *b, bool refuses); /* ends puts that are `for_client` early */
 struct body_sending *bulk_body_ahead(struct bulk *b, struct blob_draft *d);
 void bulk_body_get(struct bulk *b, struct body_get *g);
 /* Apply found a reference to a body that is not here: fetch it in the background. Any thread. */

@@ -108,7 +108,7 @@ struct bulk {
     struct task recheck; /* at the checker while rechecking */
     bool rechecking;
     int64_t recheck_next_ms;
-    atomic_bool recheck_stop;
+    atomic_bool recheck_stop, refuses_clients;
     unsigned exports;
     uint64_t state_requests;
     struct worker_thread readers[BULK_READERS], exporter, importer, checker;

@@ -21,7 +21,7 @@ struct body_sending {
     bool ahead;             /* not put yet */
     struct bytes *record;
     struct blob_draft *draft; /* instead of it */
-    int64_t deadline_ms;
+    int64_t asked_ms, deadline_ms;
     struct list item; /* bulk.puts, while not complete */
     struct list copies;
     unsigned refs; /* itself while not complete, own append, copies */
@@ -381,6 +381,7 @@ static void put_run(struct task *t)
     struct bulk *b = u->b;
     u->ahead = false;
     u->p = u->asked;
+    u->asked_ms = clock_steady_ms();
     u->deadline_ms = u->p->deadline_ms ? u->p->deadline_ms : clock_steady_ms() + BULK_DEADLINE_MS;
     list_append(&b->puts, &u->item);
     bulk_busy(b);
@@ -395,6 +396,11 @@ static void put_run(struct task *t)
     u->own = (struct blob_append){
         .task = {.run = own_appended}, .home = &b->loop.queue, .record = u->record, .draft = u->draft};
     blob_append(b->c.blobs, &u->own);
+}
+
+void bulk_refuse_clients(struct bulk *b, bool refuses)
+{
+    atomic_store(&b->refuses_clients, refuses);
 }
 
 void bulk_body_put(struct bulk *b, struct body_put *p)
@@ -414,7 +420,8 @@ void put_tick(struct bulk *b, int64_t now)
 {
     LIST_EACH(it, next, &b->puts) {
         struct body_sending *u = container_of(it, struct body_sending, item);
-        if (u->deadline_ms <= now)
+        if (u->deadline_ms <= now ||
+            (u->p->for_client && atomic_load(&b->refuses_clients) && now - u->asked_ms >= REPLICATION_CLIENT_WAIT_MS))
             put_complete(u, refusal(u));
         else if (u->p->two_zones)
             put_check(u);

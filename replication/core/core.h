@@ -230,7 +230,7 @@ struct read_wait {
     uint64_t term; /* in which it was asked, by this node (internal) or by the asker; 0: unknown */
     struct origin origin;
     uint64_t asker; /* the other node; 0: none */
-    int64_t deadline_ms;
+    int64_t asked_ms, deadline_ms;
     uint64_t round;   /* once it is asked */
     int64_t round_us; /* steady clock: when that began */
     uint64_t index;
@@ -504,6 +504,9 @@ struct replication {
     uint64_t status_serial;
     _Atomic bool draining;
     pthread_mutex_t now_lock;
+    int64_t lapsed_ms;          /* since when contact has been seen to have lapsed; 0: it has not */
+    int64_t unheard_ms;         /* when a majority was last not heard */
+    bool refuses_clients;       /* the quorum is lost, and no election is to be expected */
     struct replication_now now; /* under now_lock; contact.c writes who is dead */
     _Atomic uint64_t lost;      /* bodies that nobody had when they were looked for last */
 };

@@ -63,6 +63,7 @@ static void read_run(struct task *t)
         read_done(r, w, ERR_CANCELED);
         return;
     }
+    w->asked_ms = clock_steady_ms();
     if (w->deadline_ms == 0)
         w->deadline_ms = clock_steady_ms() + r->c.write_wait_ms;
     list_append(&r->reads.waiting, &w->item);
@@ -421,7 +422,8 @@ void reads_tick(struct replication *r, int64_t now)
     for (int i = 0; i < 3; i++) {
         LIST_EACH(it, tmp, all[i]) {
             struct read_wait *w = container_of(it, struct read_wait, item);
-            if (w->deadline_ms <= now)
+            if (w->deadline_ms <= now ||
+                (r->refuses_clients && w->b && w->b->for_client && now - w->asked_ms >= REPLICATION_CLIENT_WAIT_MS))
                 read_done(r, w, ERR_UNAVAILABLE);
         }
     }

@@ -738,6 +738,23 @@ static bool contact_lapsed(const struct replication *r, int64_t now)
     return r->c.quorum_timeout_ms != 0 && !only_voter && now - r->now.contact_ms > r->c.quorum_timeout_ms;
 }
 
+/* Under now_lock. The delay lets a process that was paused find its leader again. */
+static void quorum_loss_update(struct replication *r, int64_t now)
+{
+    enum { DELAY_MS = 500 };
+    if (r->now.writable || !contact_lapsed(r, now))
+        r->lapsed_ms = 0;
+    else if (!r->lapsed_ms)
+        r->lapsed_ms = now;
+    r->now.quorum_is_lost = r->lapsed_ms && now - r->lapsed_ms >= DELAY_MS;
+    if (!hears_majority(r, now))
+        r->unheard_ms = now;
+    const bool has_just_returned = r->unheard_ms != now && now - r->unheard_ms <= 6 * (int64_t)r->c.election_ms;
+    r->refuses_clients = r->now.quorum_is_lost && !has_just_returned;
+    if (r->bulk)
+        bulk_refuse_clients(r->bulk, r->refuses_clients);
+}
+
 void status_now_update(struct replication *r)
 {
     int64_t now = clock_steady_ms();
@@ -752,6 +769,7 @@ void status_now_update(struct replication *r)
     }
     n->ms = now;
     n->writable = writable;
+    quorum_loss_update(r, now);
     /* Long enough for a split vote. */
     r->health.expects_leader = now - n->contact_ms <= 3 * (int64_t)r->c.election_ms && hears_majority(r, now);
     n->is_leader = core_is_leader(r);

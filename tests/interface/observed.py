@@ -461,7 +461,7 @@ def members(s, n1, n2, n3, n4):
     s.ctl("cluster restart status", 1, "it has failed")
     s.ctl("cluster restart cancel")
     n3.configure()
-    for verb in ("firewall", "turn status", "turn return", "turn cancel"):
+    for verb in ("firewall", "read-only", "read-only off", "read-only on", "turn status", "turn return", "turn cancel"):
         s.ctl(f"node {verb}")
     s.ctl("node turn take --expect 30d", 2, "too long")
     s.ctl("cluster drill --yes", 5, "it is not safe")
@@ -473,7 +473,7 @@ def members(s, n1, n2, n3, n4):
     s.ctl("node drain", node="n3")
     s.ctl("alert list", until=lambda data: data["alerts"])
     poll(lambda: n3.request("/readyz")[0], lambda status: status != 200)
-    routes(s, n3, ["/healthz", "/readyz"], "draining")
+    routes(s, n3, ["/healthz", "/readyz", "/readyz/read-only"], "draining")
     s.ctl("node undrain", node="n3")
     if s.has("verb mailctl crash list"):
         n3.process.send_signal(signal.SIGABRT)

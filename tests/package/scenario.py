@@ -66,7 +66,8 @@ class Owner(Operator):
         """mailctl status ends with 1 as long as clients see certificates that nobody trusts. spam_filter.py covers rspamd, which is slow to start."""
         self.typed.append((machine.name, command))
         command = self.spoken(command)
-        return super().do(machine, command + " || [ $? = 1 ]" if command == "mailctl status" else command)
+        may_fail = command == "mailctl status" or " migration status " in command  # the page cancels the user whose login fails
+        return super().do(machine, command + " || [ $? = 1 ]" if may_fail else command)
 
     def buy(self, name, kind=Machine):
         """A new machine with nothing but the packages."""

@@ -113,6 +113,7 @@ STEPS_OF = {
     "node/operations/balancers/": "+package ways-in drill-address",
     "node/operations/drill/": "failover-drill drill-address",
     "node/operations/readiness/": "one-bad-node still-healthy",
+    "node/operations/readiness/read_only": "quorum-loss*",
     "node/frontend/listener/": "balancer fair pair-proxy planned-move probe* reconnect",
     "node/frontend/listener/owner_search": "pair-webmail",
     "node/frontend/listener/capacity": "dependencies",

@@ -18,7 +18,7 @@ CORE = ["sim", *(f"cluster-{name}" for name in ("clients", "read-your-writes", "
 # --all leaves these to --long, to fit its time. They also run by name, and most of them when their paths change.
 LEFT_TO_LONG = ["*-mutants", "jepsen-like", "unit-asan-slow", "cluster-object-storage", "cluster-lists",
                 "cluster-queue-large", "cluster-roundcube*", "cluster-sogo", "cluster-thunderbird*", "cluster-imapflow", "cluster-imapsync",
-                "cluster-directory-ad", "cluster-balancer-setups",
+                "cluster-directory-ad", "cluster-balancer-setups", "cluster-quorum-loss-clients",
                 *(f"asan-{name}" for name in ("alert-channels", "dav-scheduling", "jmap-core", "kill-leader")),
                 *(f"cluster-console-{name}" for name in ("migration", "operations", "uptime")),
                 *(f"cluster-webmail-{name}" for name in ("calendar", "contacts", "firefox", "format", "invitations", "large", "organize",

@@ -92,7 +92,7 @@ function details(report) {
     card({ title: "Incidents" }, table("Incidents", [
       { title: "Start", kind: "nowrap", cell: row => moment(row.start) },
       { title: "Length", kind: "nowrap", cell: row => twoLines(exactDuration(row.duration_ms), row.ongoing && "Ongoing") },
-      { title: "Kind", kind: "nowrap", cell: row => row.kind === "outage" ? badge("Outage", "danger") : badge("Not measured") },
+      { title: "Kind", kind: "nowrap", cell: row => row.kind === "outage" ? badge("Outage", "danger") : row.kind === "read-only" ? badge("Read-only", "danger") : badge("Not measured") },
       { title: "Protocols", cell: row => affected(row.protocols) },
       { title: "Cause", cell: row => row.cause },
     ], report.incidents.concat(report.outbound?.incidents ?? []).sort((a, b) => a.start_ms - b.start_ms), empty("No incidents"))),

@@ -1,7 +1,7 @@
 // The frame around all screens: login, navigation and routing by the fragment of the URL.
 
 import { Problem, can, hooks, request, session, setSession } from "./api.js";
-import { button, empty, errorNotice, page, showWarning } from "./components.js";
+import { button, empty, errorNotice, notice, page, showWarning } from "./components.js";
 import { approve } from "./dialogs.js";
 import { fill, h } from "./dom.js";
 import { enrollmentPage } from "./enrollment.js";
@@ -25,6 +25,16 @@ import { brand, fetchBranding, linkPage, loginPage, reauthenticate } from "./log
  * @property {{label: string, href: string}} [link] to another application
  * @property {{label: string, href: string}} [back] a link above the navigation
  */
+
+const OUTAGE_RETRY_MS = 3000;
+
+/**
+ * @param {unknown} error
+ * @returns {boolean} whether the server or its cluster is away
+ */
+export function isOutage(error) {
+  return error instanceof Problem && [0, 502, 503, 504].includes(error.status);
+}
 
 /**
  * @param {...string} segments
@@ -110,9 +120,20 @@ export class Shell {
     } catch (error) {
       if (error instanceof Problem && error.status === 401)
         return this.showLogin("");
+      if (isOutage(error))
+        return this.showOutage();
       return this.showAlone(h("main", { class: "entry" }, h("h1", {}, this.application.title), errorNotice(error, button(t("Try again"), () => this.start()))));
     }
     return this.enter();
+  }
+
+  /** Starts again by itself. */
+  showOutage() {
+    this.showAlone(h("main", { class: "entry" }, h("h1", {}, this.application.title),
+      notice("warning", t("The mail service is interrupted. This page continues by itself when it is back, and drafts are kept.")),
+      button(t("Try again"), () => this.start())));
+    const timer = setTimeout(() => this.start(), OUTAGE_RETRY_MS);
+    this.leaving.signal.addEventListener("abort", () => clearTimeout(timer));
   }
 
   async signOut() {

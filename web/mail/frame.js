@@ -7,8 +7,9 @@ import { t } from "../lib/i18n.js";
 import { brand, fetchBranding } from "../lib/login.js";
 import { href } from "../lib/shell.js";
 import { on } from "./events.js";
+import { fullDate } from "./format.js";
 import { icon, iconButton } from "./icons.js";
-import { isConnected } from "./jmap.js";
+import { isConnected, readOnlySince } from "./jmap.js";
 import { openMenu } from "./menu.js";
 import { bindKeys } from "./shortcuts.js";
 import { undoLast } from "./toasts.js";
@@ -25,14 +26,15 @@ const showShortcuts = async () => (await import("./help.js")).showShortcuts();
 
 /**
  * @param {AbortSignal} signal
- * @returns {HTMLElement} says that the network or the cluster is away
+ * @returns {HTMLElement} says that the network or the cluster is away, or that the server is read-only
  */
 function connectionBanner(signal) {
   const element = h("div", { class: "connection", role: "status" });
   let timer = 0;
   function update() {
     clearTimeout(timer);
-    fill(element);
+    const asOf = readOnlySince();
+    fill(element, asOf && t("Read-only: the mail service is interrupted. You see your mail as of {time}, and cannot send or change anything.", { time: fullDate(asOf) }));
     if (!isConnected())
       timer = window.setTimeout(() => fill(element, navigator.onLine ? t("The server cannot be reached. Reconnecting…") :
         t("You are offline. Your mail will update when the connection is back.")), BANNER_DELAY_MS);

@@ -20,6 +20,7 @@ const READ_METHOD = /\/(get|changes|query|queryChanges|parse)$/;
 
 let resource = /** @type {Jmap.Session} */ ({ accounts: {}, primaryAccounts: {}, capabilities: {} });
 let connected = true;
+let readOnlyAsOf = 0;
 let latestState = "";
 /** navigator.onLine alone is also false on a machine that reaches the server only by loopback or through a VPN. */
 let wentOffline = false;
@@ -50,6 +51,19 @@ export function isConnected() {
   return connected;
 }
 
+/** @returns {Date | undefined} if the server has no quorum and is read-only: the time up to which it has all mail */
+export function readOnlySince() {
+  return readOnlyAsOf ? new Date(1000 * readOnlyAsOf) : undefined;
+}
+
+/** @param {Response} response */
+function noteReadOnly(response) {
+  const [before, asOf] = [readOnlyAsOf, Number(response.headers.get("Merlion-Read-Only"))];
+  readOnlyAsOf = response.status < 502 ? asOf : before;
+  if (readOnlyAsOf !== before)
+    emit("connection", connected);
+}
+
 /** @param {boolean} value */
 function setConnected(value) {
   wentOffline &&= !value;
@@ -70,6 +84,8 @@ export function isTransient(error) {
  * @returns {Problem} whose code is the error's type
  */
 export function problemOf({ type, description }) {
+  if (type === "serverUnavailable" && readOnlyAsOf)
+    return new Problem(400, type, t("Mail is read-only at the moment. Try again later."));
   const [message, hint] = errorTexts(type, description ?? "");
   return new Problem(400, type, message, type === "overQuota" ? t("To make room, delete messages and then empty Trash.") : hint);
 }
@@ -104,7 +120,8 @@ async function exchange(url, init, read) {
   try {
     const { csrf } = session();
     const response = await fetch(url, init.method === "POST" ? { ...init, headers: { ...init.headers, "X-CSRF-Token": csrf } } : init);
-    setConnected(response.status < 502);
+    noteReadOnly(response);
+    setConnected(response.status < 502 || response.headers.has("Merlion-Read-Only"));
     if (response.ok)
       return await read(response);
     if ([401, 403].includes(response.status) && await isLoginReplaced(csrf))
@@ -134,7 +151,7 @@ export async function retrying(action, signal) {
     try {
       return await action();
     } catch (error) {
-      if (!isTransient(error) || wentOffline)
+      if (!isTransient(error) || wentOffline || (readOnlyAsOf && connected))
         throw error;
     }
     await new Promise(resolve => setTimeout(resolve, delay));

@@ -4,7 +4,7 @@ import { hooks, request, session, setSession } from "../lib/api.js";
 import { button, errorNotice, row, showError, spinner } from "../lib/components.js";
 import { fill, h } from "../lib/dom.js";
 import { languageFor, setLanguage, t } from "../lib/i18n.js";
-import { Shell, currentPath } from "../lib/shell.js";
+import { Shell, currentPath, isOutage } from "../lib/shell.js";
 import { hasPendingChanges, settled } from "./cache.js";
 import { emit, on } from "./events.js";
 import { Frame, lastRoutes } from "./frame.js";
@@ -92,7 +92,9 @@ class MailShell extends Shell {
 
   /** @param {unknown} error */
   showFailure(error) {
-    if (this.signedIn)
+    if (this.signedIn && isOutage(error))
+      this.showOutage();
+    else if (this.signedIn)
       this.showAlone(h("main", { class: "entry" }, h("h1", {}, this.application.title),
         errorNotice(error, row(button(t("Try again"), () => location.reload()), button(t("Sign out"), () => this.signOut())))));
   }

@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "node/admin/api/session.h"
 #include "node/identity/access/link_record.h"
 #include "node/identity/access/role_grant.h"
 #include "node/admin/cluster/settings.h"
@@ -195,7 +196,7 @@ static int redemption_run(struct redemption *x)
 {
     struct store_view *v;
     struct err_detail e;
-    if (frame_sync(&x->co->frame) || !admin_is_member(x->request->host) || store_view_open(x->services->store, &v))
+    if (!session_sync(x->co) || !admin_is_member(x->request->host) || store_view_open(x->services->store, &v))
         return redemption_fail(x, ERR_UNAVAILABLE, "the server cannot check the link now: try again later");
     int rc = redemption_plan(x, v, &e);
     store_view_close(&v);

@@ -39,12 +39,18 @@ struct session_flow {
         may_enroll; /* the result is a login that is confined to the enrollment, if its user lacks a required second factor */
     bool second_factor; /* for web_login.second_factor, once the credentials are accepted */
     bool password_changed;
-    bool one_zone; /* only one zone has the new password */
+    bool is_read_only; /* session_is_read_only when the flow began */
+    bool one_zone;     /* only one zone has the new password */
     struct login_request check;
     struct totp_request totp;
     struct web_login_write write; /* write.account and write.login: the request's login, if it has one */
     struct web_cookie cookie;     /* to be set; account 0: none */
 };
+
+/* Is it a login to webmail, or a logout, which this node handles alone because it serves read-only without a quorum? */
+bool session_is_read_only(struct api_request *r);
+/* The read barrier of a request that checks credentials. False: the cluster is unavailable. */
+bool session_sync(struct api_coroutine *co);
 
 /* It is the coroutine's api_secret_state. */
 struct session_flow *session_flow_new(struct api_coroutine *co, const char *command);

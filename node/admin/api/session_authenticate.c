@@ -49,6 +49,28 @@ static bool works_without_quorum(struct api_request *r)
     return false;
 }
 
+bool session_is_read_only(struct api_request *r)
+{
+    static const char *const names[] = {"session show", "session create", "session end", "session oidc",
+                                        "session oidc callback"};
+    struct slice token;
+    if (services_read_only(r->host->services) == READ_ONLY_OFF || !(r->call->surfaces & HTTP_SURFACE_WEBMAIL) ||
+        bearer_read(r->call, &token))
+        return false;
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+        if (strcmp(api_exchange_of(r)->target.name, names[i]) == 0)
+            return true;
+    return false;
+}
+
+/* Scripts, which have tokens, wait for an election as mailctl does. */
+bool session_sync(struct api_coroutine *co)
+{
+    struct slice token;
+    co->frame.for_client = !bearer_read(co->request->call, &token);
+    return session_is_read_only(co->request) || frame_sync(&co->frame) == 0;
+}
+
 /* ---- refusals ---- */
 
 void session_unauthorized(struct api_request *r, const char *code, const char *hint, const char *text)
@@ -118,23 +140,14 @@ int session_principal(const struct api_request *r, struct store_view *v, uint64_
     return 0;
 }
 
-static void touched(struct task *t)
-{
-    mem_free(container_of(t, struct web_login_write, task));
-}
-
 /* The request does not wait for it. */
-static void login_touch(const struct api_request *r, const struct web_login *login)
+static void login_touch(struct api_request *r, const struct web_login *login)
 {
-    if (now_ms(r) < login->seen_ms + WEB_SEEN_INTERVAL_MS)
-        return;
-    struct web_login_write *write = mem_alloc(sizeof *write);
-    *write = (struct web_login_write){.task.run = touched,
-                                      .home = &r->host->loop->queue,
-                                      .action = WEB_LOGIN_TOUCH,
-                                      .account = r->principal.account,
-                                      .login.id = login->id};
-    web_login_write_start(r->host->services, write);
+    if (now_ms(r) >= login->seen_ms + WEB_SEEN_INTERVAL_MS && !session_is_read_only(r))
+        web_login_write_detach(r->host->services, &(struct web_login_write){.home = &r->host->loop->queue,
+                                                                            .action = WEB_LOGIN_TOUCH,
+                                                                            .account = r->principal.account,
+                                                                            .login.id = login->id});
 }
 
 /* ---- the check ---- */
@@ -218,5 +231,5 @@ bool session_authenticate(struct api_coroutine *co)
         return false;
     if (works_without_quorum(co->request))
         co->frame.barrier_ms = BARRIER_WAIT_HEALTH_MS;
-    return credential_check(co->request, frame_sync(&co->frame) == 0);
+    return credential_check(co->request, session_sync(co));
 }

@@ -18,6 +18,7 @@ struct session_flow *session_flow_new(struct api_coroutine *co, const char *comm
     f->co = co;
     f->request = co->request;
     f->command = command;
+    f->is_read_only = session_is_read_only(co->request);
     return f;
 }
 
@@ -71,6 +72,7 @@ static bool code_verify(struct session_flow *f)
     f->totp.task.run = code_checked;
     f->totp.home = frame_home(&f->co->frame);
     f->totp.action = TOTP_VERIFY;
+    f->totp.is_local = f->is_read_only;
     f->totp.account = f->check.account;
     totp_request_start(f->request->host->services, &f->totp);
     (void)frame_wait(&f->co->frame);
@@ -115,6 +117,9 @@ static bool code_check(struct session_flow *f)
         credentials_refuse(f, "totp-required", "a code of the authenticator app, or a recovery code, is required");
     else if (!totp_input_parse(code, &f->totp.input))
         credentials_refuse(f, "denied", "a code has 6 digits; a recovery code has 4 groups of 4 characters");
+    else if (f->is_read_only && f->totp.input.is_recovery_code) /* it could not be marked as used */
+        api_problem(f->request, 503, "unavailable", "use the authenticator app",
+                    "recovery codes do not work without a quorum");
     else
         return code_verify(f);
     return false;
@@ -167,6 +172,7 @@ bool session_credentials_check(struct session_flow *f, const char *address, cons
                                       .secret = slice_str(password),
                                       .client = slice_str(r->call->client),
                                       .session = LOGIN_WEB_SESSION,
+                                      .is_read_only = f->is_read_only,
                                       .no_wait = true /* waiting requests would fill the API's limits */};
     login_check(&f->check);
     (void)frame_wait(&f->co->frame);
@@ -195,7 +201,7 @@ void session_login_prepare(struct session_flow *f, uint64_t account, bool oidc)
     f->write.replaces = session_login_find(r, &previous) == account ? previous.id : 0;
     f->write.login = web_login_make(&f->cookie, slice_str(r->call->client), http_call_header(r->call, "User-Agent"),
                                     replication_clock_ms(r->host->services->replication));
-    f->write.login.privileged = (r->call->surfaces & HTTP_SURFACE_ADMIN) && has_role(r, account);
+    f->write.login.privileged = !f->is_read_only && (r->call->surfaces & HTTP_SURFACE_ADMIN) && has_role(r, account);
     f->write.login.oidc = oidc;
     f->write.login.second_factor = f->second_factor;
 }
@@ -212,6 +218,8 @@ static void audit(const struct session_flow *f, struct slice address)
     note_text(&n, NOTE_WORD, slice_str(id));
     note_text(&n, NOTE_OPTION, SLICE_LITERAL("--client"));
     note_text(&n, NOTE_WORD, slice_str(r->call->client));
+    if (f->is_read_only)
+        note_text(&n, NOTE_OPTION, SLICE_LITERAL("--read-only"));
     audit_add_limited(r->host, &n);
     log_event(LOG_INFO, "web login", LOG_S("action", f->command), LOG_B("account", address),
               LOG_S("client", r->call->client), LOG_S("id", id));
@@ -252,6 +260,7 @@ int session_write(struct session_flow *f, enum web_login_action action)
     f->write.task.run = written;
     f->write.home = frame_home(&f->co->frame);
     f->write.action = action;
+    f->write.is_local = f->is_read_only;
     web_login_write_start(f->request->host->services, &f->write);
     (void)frame_wait(&f->co->frame);
     if (f->write.status == 0)

@@ -120,6 +120,7 @@ static struct oidc_flow *flow_new(struct api_coroutine *co)
     struct oidc_flow *f = api_secret_state(co, sizeof *f);
     f->session.co = co;
     f->session.request = f->request = co->request;
+    f->session.is_read_only = session_is_read_only(co->request);
     return f;
 }
 
@@ -211,7 +212,7 @@ static const char *attempt_begin(struct oidc_flow *f)
     struct attempt *a = &f->attempt;
     struct web_login login = {0};
     bool again = slice_eq(slice_str(api_string(f->request, "reauthenticate")), SLICE_LITERAL("1"));
-    if (!admin_is_member(f->request->host) || frame_sync(&f->session.co->frame) != 0)
+    if (!admin_is_member(f->request->host) || !session_sync(f->session.co))
         return "unavailable";
     /* Without a valid login, it becomes a new one. */
     a->account = again ? session_login_find(f->request, &login) : 0;
@@ -290,7 +291,7 @@ static const char *attempt_finish(struct oidc_flow *f)
     http_call_add_header(r->call, "Set-Cookie", ATTEMPT_COOKIE "=; Max-Age=0" ATTEMPT_COOKIE_ATTRIBUTES);
     if (slice_str(api_string(r, "code")).n == 0)
         return "denied";
-    if (frame_sync(&f->session.co->frame) != 0)
+    if (!session_sync(f->session.co))
         return "unavailable";
     return authorization_run(f, api_string(r, "code")) != 0 ? authorization_failed(f) : login_write(f);
 }

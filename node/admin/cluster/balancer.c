@@ -102,8 +102,10 @@ static void balancer_status(struct admin_call *c)
     json_t *services = json_array();
     for (const struct config_listener *l = s.model->listeners; l < s.model->listeners + s.model->listener_n; l++)
         if (l->listener.proxy)
-            json_array_append_new(services, json_pack("{s:s, s:i, s:b}", "name", l->name, "port", l->listener.port,
-                                                      "takes_mail", listener_duties(&l->listener) == DUTIES_WRITE));
+            json_array_append_new(services,
+                                  json_pack("{s:s, s:s, s:i, s:b}", "name", l->name, "protocol",
+                                            listener_protocol_name(l->listener.protocol), "port", l->listener.port,
+                                            "takes_mail", listener_duties(&l->listener) == DUTIES_WRITE));
     s.nodes = json_array();
     store_member_each(v, member_add, &s);
     json_t *data = json_pack("{s:o, s:o}", "services", services, "nodes", s.nodes);
@@ -143,7 +145,7 @@ ADMIN_OPERATION(balancer_status, 135, balancer_status,
     .columns = {{"name", "NODE", ADMIN_TEXT}, {"zone", "ZONE", ADMIN_TEXT}, {"address", "ADDRESS", ADMIN_TEXT},
                 {"shared_address", "SHARED ADDRESS", ADMIN_TEXT}, {"holds", "HAS IT", ADMIN_TEXT}},
     .route = {"GET", "/balancers",
-              "{services:[{name, port:int, takes_mail:bool}], nodes:[{name, zone, self:bool, known:bool, shared_address, "
+              "{services:[{name, protocol, port:int, takes_mail:bool}], nodes:[{name, zone, self:bool, known:bool, shared_address, "
               "holds:bool|null, address, health?:" ENDPOINT ", listeners:{*:" ENDPOINT "}}], balancers:[{name, kind, address, "
               "shared_address, state, holds:bool|null, keepalived, uses:[string], unused:[string], cause, fix, ways:[{address, "
               "family, port:int, service, state, witness:string|null, age_ms:int|null, cause, fix, only_shared?:bool, only_node?}]}]}"},

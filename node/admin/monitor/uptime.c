@@ -213,7 +213,7 @@ ADMIN_OPERATION(uptime, 52, uptime,
     .done = "", /* ctl/show_uptime.c has the tables */
     .route = {"GET", "/uptime",
               "{csv?, server?, time_zone?, target?, since?, since_ms?:int, until?, until_ms?:int, from?, from_ms?:int, to?, to_ms?:int, "
-              "internal_ms?:int, protocols?:[{" UPTIME_LINE "}], outbound?:{" UPTIME_LINE ", incidents:" UPTIME_INCIDENTS "}, "
+              "internal_ms?:int, read_only_ms?:int, protocols?:[{" UPTIME_LINE "}], outbound?:{" UPTIME_LINE ", incidents:" UPTIME_INCIDENTS "}, "
               "requests?:[{protocol, attempted:int, served:int, failed:int, availability, met:bool}], "
               "days?:[{start, start_ms:int, " UPTIME_TOTALS "}], incident_count?:int, "
               "incidents?:" UPTIME_INCIDENTS ", "

@@ -1,6 +1,7 @@
 #include "node/core/runtime/attribute_update.h"
 
 #include "base/clock.h"
+#include "node/core/runtime/local_attributes.h"
 #include "store/attribute_value.h"
 
 enum { BARRIER_WAIT_MS = 10 * 1000 };
@@ -13,10 +14,8 @@ static void finish(struct attribute_update *u, enum attribute_update_outcome out
     u->done(u, outcome, status);
 }
 
-static void proposed(struct proposal *p, int status, const Merlion__Result *result)
+static void written(struct attribute_update *u, int status)
 {
-    struct attribute_update *u = container_of(p, struct attribute_update, proposal);
-    (void)result;
     if (status == 0)
         finish(u, ATTRIBUTE_UPDATE_DECIDED, u->decision);
     else if (status != ERR_CONFLICT)
@@ -27,6 +26,18 @@ static void proposed(struct proposal *p, int status, const Merlion__Result *resu
         finish(u, ATTRIBUTE_UPDATE_CONTENDED, ERR_BUSY);
 }
 
+static void proposed(struct proposal *p, int status, const Merlion__Result *result)
+{
+    (void)result;
+    written(container_of(p, struct attribute_update, proposal), status);
+}
+
+static void local_write(struct attribute_update *u)
+{
+    const ProtobufCBinaryData *value = &u->command.attributes_set->changes[0]->value;
+    written(u, local_attribute_replace(u->owner.account, u->name, u->before, slice_make(value->data, value->len)));
+}
+
 static void round_decide(struct attribute_update *u)
 {
     struct store_view *v;
@@ -35,13 +46,16 @@ static void round_decide(struct attribute_update *u)
         finish(u, ATTRIBUTE_UPDATE_UNREADABLE, rc);
         return;
     }
-    u->before = arena_copy(&u->arena, attribute_value(v, u->owner, u->name));
+    u->before = arena_copy(&u->arena, u->is_local ? local_attribute_get(v, &u->arena, u->owner.account, u->name)
+                                                  : attribute_value(v, u->owner, u->name));
     u->command = (Merlion__Command)MERLION__COMMAND__INIT;
     u->decision = u->decide(u, v, u->before);
     store_view_close(&v);
     u->command.term = u->term;
     if (u->command.op_case == MERLION__COMMAND__OP__NOT_SET)
         finish(u, ATTRIBUTE_UPDATE_DECIDED, u->decision);
+    else if (u->is_local)
+        local_write(u);
     else
         proposal_send(&u->proposal, u->services->replication, u->home, &u->command, 0, proposed);
 }
@@ -59,7 +73,7 @@ static void round_start(struct attribute_update *u)
 {
     u->rounds++;
     arena_reset(&u->arena);
-    if (u->synced) {
+    if (u->synced && !u->is_local) {
         u->barrier = (struct read_barrier){
             .task.run = synced, .home = u->home, .deadline_ms = clock_steady_ms() + BARRIER_WAIT_MS};
         replication_read(u->services->replication, &u->barrier);

@@ -27,6 +27,9 @@ struct attribute_update {
     unsigned rounds_max; /* at least 1 */
     /* Every round begins with a read barrier. Without one, a decision that writes nothing may rest on an old value. */
     bool synced;
+    /* For an account's attribute while the node serves read-only: there is no barrier, and only that attribute is written, to
+     * local_attributes.h. */
+    bool is_local;
     uint64_t term; /* if not 0, the write takes effect only during this Raft term */
     /* Once a round. `before` is empty if the attribute is not set, and valid until the round ends. May call attribute_update_write
      * once. Its result is passed to `done` only after that write has been applied. */

@@ -245,7 +245,8 @@ static void synced(struct task *t)
 int frame_sync(struct frame *f)
 {
     int64_t deadline_ms = f->barrier_ms ? clock_steady_ms() + f->barrier_ms : 0;
-    struct barrier b = {{.task.run = synced, .home = frame_home(f), .deadline_ms = deadline_ms}, f};
+    struct barrier b = {
+        {.task.run = synced, .home = frame_home(f), .deadline_ms = deadline_ms, .for_client = f->for_client}, f};
     if (frame_check(f))
         return ERR_CANCELED;
     replication_read(f->services->replication, &b.read);

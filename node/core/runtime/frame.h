@@ -40,6 +40,7 @@ struct frame {
     struct list *sleepers; /* optional: the frame is in this list while it sleeps, for frame_sleepers_wake */
     uint64_t *used_us;     /* optional: gets the CPU time of each turn that ends in a wait */
     unsigned barrier_ms;   /* the time limit of frame_sync; 0: the default */
+    bool for_client;       /* of frame_sync, as in struct read_barrier */
 
     /* For the function. */
     struct arena arena;      /* freed when it returns */

@@ -30,6 +30,7 @@ struct oidc_service;
 struct pairing;
 struct parsers;
 struct queue;
+struct read_only;
 struct relay;
 struct secrets;
 struct sieve_service;
@@ -50,6 +51,9 @@ enum {
     LIMIT_RELAY = 56,
     LIMITS_MS = 24 * 3600 * 1000 /* the longest time that one is for */
 };
+
+/* What users may read without a quorum: the values of the setting quorum_loss.read. */
+enum read_only_level { READ_ONLY_OFF, READ_ONLY_WEBMAIL, READ_ONLY_ALL };
 
 /* What a node is made of. Made by main before the workers, freed after them. */
 struct services {
@@ -103,9 +107,22 @@ struct services {
     unsigned worker_n;
     /* IDs of members on which the load balancers depend, or 0 (node/core/cluster/stop_risks.h). Set by main. */
     _Atomic uint64_t last_balancers[REPLICATION_MEMBERS_MAX], only_backends[REPLICATION_MEMBERS_MAX];
+    struct {
+        struct read_only *control;          /* node/operations/readiness/read_only.h, which sets the others */
+        _Atomic enum read_only_level level; /* read it with services_read_only */
+        _Atomic int64_t as_of_ms;           /* the cluster's time up to which this node has everything */
+    } read_only;
 };
 
 /* Any thread. Is there anything that upkeep has to clear away? */
 bool services_have_chores(const struct services *s);
+
+/* Any thread. What this node serves now from its own state, because it has no quorum. */
+static inline enum read_only_level services_read_only(const struct services *s)
+{
+    const enum read_only_level level = s->read_only.level;
+    return level != READ_ONLY_OFF && s->replication && replication_contact_epoch(s->replication) == 0 ? level
+                                                                                                      : READ_ONLY_OFF;
+}
 
 #endif

@@ -158,7 +158,9 @@ void dav_sync_collection(struct dav_request *r)
     while (rc > 0 && dav_memory_charge(r, s.listed.n * NUMBER_MAP_KEY_BYTES) && dav_listing_run(&s.listing) &&
            dav_collection_refresh(r, &r->target))
         rc = dav_changes(r, &r->target, slice_str(arena_str(r->arena, slice_str(token))), change_take, &s, token);
-    if (rc < 0)
+    if (rc < 0 && r->base.client.is_read_only) /* the client may have newer data */
+        dav_refuse(r, 503, READ_ONLY_REFUSAL);
+    else if (rc < 0)
         dav_refuse_condition(r, 403, "D:valid-sync-token", NULL, "the sync token is too old, or not valid here");
     number_map_close(&s.listed);
     dav_listing_end(&s.listing, token);

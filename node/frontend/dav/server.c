@@ -106,6 +106,13 @@ static bool is_form_post(const struct dav_request *r)
                                               slice_istarts(type, SLICE_LITERAL("application/x-www-form-urlencoded")));
 }
 
+/* A POST to the outbox asks for busy times. */
+static bool only_reads(const struct method *m)
+{
+    return m->serve == dav_propfind || m->serve == dav_report || m->serve == dav_outbox_post ||
+           strcmp(m->name, "GET") == 0;
+}
+
 static void dispatch(struct dav_request *r)
 {
     if (strcmp(r->method, "REPORT") == 0 && !dav_xml_read(r))
@@ -117,6 +124,9 @@ static void dispatch(struct dav_request *r)
     r->omits_root = dav_prefers(r, "depth-noroot");
     if (!m->serve)
         dav_refuse(r, method_find(r->method, DAV_ANY)->serve ? 403 : 405, "this resource does not allow that method");
+    else if (r->base.client.is_read_only &&
+             (!only_reads(m) || !has_parent || !r->target.exists)) /* it may exist elsewhere */
+        dav_refuse(r, 503, READ_ONLY_REFUSAL);
     else if (!has_parent && m->creates)
         dav_refuse(r, 409, "the parent collection does not exist, or the name is not valid");
     else if (!has_parent || (!r->target.exists && !m->creates))

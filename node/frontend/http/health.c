@@ -35,6 +35,18 @@ static void readyz_read(void *arg, struct http_reply *reply)
     readiness_reply(h, h->not_read_ready, reply);
 }
 
+/* A ready node passes too, so that load balancers show no failed check in a healthy cluster. */
+static void readyz_read_only(void *arg, struct http_reply *reply)
+{
+    const struct health *h = arg;
+    const bool is_read_only = services_read_only(h->services) != READ_ONLY_OFF;
+    reply->status = h->draining ? 404 : h->not_read_ready && !is_read_only ? 503 : 200;
+    buf_printf(&reply->body, "%s\n",
+               is_read_only        ? "read-only: no quorum"
+               : h->not_read_ready ? h->not_read_ready
+                                   : "ready");
+}
+
 /* For the HAProxy on this machine (ctl/balancer.c). */
 static void balancer_aside(void *arg, struct http_reply *reply)
 {
@@ -198,6 +210,7 @@ void health_init(struct health *h, struct metrics *m, struct services *s, bool c
     h->routes[2] = (struct http_route){"/metrics", metrics_route, h, NULL};
     h->routes[3] = (struct http_route){"/readyz/read", readyz_read, h, NULL};
     h->routes[4] = (struct http_route){"/balancer/aside", balancer_aside, h, NULL};
+    h->routes[5] = (struct http_route){"/readyz/read-only", readyz_read_only, h, NULL};
     const struct {
         const char *name, *help;
         uint64_t *field;

@@ -1,4 +1,4 @@
-/* /healthz, /readyz, /readyz/read, /balancer/aside and /metrics. Main loop. */
+/* /healthz, /readyz, /readyz/read, /readyz/read-only, /balancer/aside and /metrics. Main loop. */
 #ifndef NODE_HTTP_HEALTH_H
 #define NODE_HTTP_HEALTH_H
 
@@ -7,7 +7,7 @@
 #include "node/core/runtime/services.h"
 #include "replication/health.h"
 
-enum { HEALTH_ROUTES = 5 };
+enum { HEALTH_ROUTES = 6 };
 
 struct health {
     struct http_route routes[HEALTH_ROUTES];

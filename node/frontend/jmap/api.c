@@ -53,12 +53,15 @@ static void dispatch(struct jmap_call *c)
     crash_context.request.fingerprint =
         crash_fingerprint(&crash_context.request, slice_make(&x->request_sum, sizeof x->request_sum));
     c->type = m->type;
+    c->is_read_only = x->request.client.is_read_only;
     x->account = x->request.credential.account;
     if (!m->name || (!c->is_implicit && !(x->capabilities & 1U << m->capability)))
         jmap_fail(c, "unknownMethod", m->name ? "`using` lacks the capability of %s" : "there is no method %s",
                   c->name);
     else if (crash_request_is_blocked())
         jmap_fail(c, "serverUnavailable", CRASH_REFUSAL);
+    else if (c->is_read_only && (m->flags & JMAP_WRITES))
+        jmap_fail(c, "serverUnavailable", READ_ONLY_REFUSAL);
     else if (request_next_record(jmap_request_of(c)) && ((m->flags & JMAP_NO_ACCOUNT) || account_select(x, m)))
         m->run(c);
     jmap_result_confirm(x, m->flags & JMAP_WRITES);

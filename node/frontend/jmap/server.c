@@ -76,6 +76,8 @@ static void route_serve(struct user_request *q)
         crash_context.request.account = x->account = q->credential.account;
         if (crash_request_is_blocked())
             jmap_reply_error(x, 503, CRASH_REFUSAL);
+        else if (q->client.is_read_only && route->serve == jmap_upload_serve)
+            jmap_reply_error(x, 503, READ_ONLY_REFUSAL);
         else
             route->serve(x);
     }

@@ -1,4 +1,5 @@
 /* A connection on its worker: what comes before the session, the timers, the end. */
+#include "node/core/runtime/services.h"
 #include "node/frontend/listener/internal.h"
 
 #include "base/log.h"
@@ -177,23 +178,55 @@ static const char *const no_quorum_texts[LISTENER_PROTOCOLS] = {
     [LISTENER_WEB] = "", /* only while a JMAP user is logged in */
 };
 
+static const uint64_t READ_ONLY_EPOCH = UINT64_MAX;
+/* Without a quorum, a quiet connection is closed after a while, so that the load balancer can choose a node that has one. */
+enum { READ_ONLY_SESSION_MS = 120 * 1000, READ_ONLY_QUIET_MS = 2000 };
+
+static uint64_t epoch_of(const struct conn *c)
+{
+    const uint64_t epoch = c->all->options.contact_epoch(c->all->options.arg);
+    const enum listener_protocol p = c->listener->config.protocol;
+    if (epoch != 0 || !c->all->services || (p != LISTENER_WEB && p != LISTENER_IMAP))
+        return epoch;
+    return services_read_only(c->all->services) >= (p == LISTENER_WEB ? READ_ONLY_WEBMAIL : READ_ONLY_ALL)
+               ? READ_ONLY_EPOCH
+               : 0;
+}
+
+static bool is_quiet(const struct conn *c)
+{
+    return now(c) - c->active_ms >= READ_ONLY_QUIET_MS && buf_len(&c->session->out) == 0;
+}
+
+/* Such a connection has only got pages and refusals. */
+static bool anonymous_quorum_check(struct conn *c)
+{
+    c->contact_epoch = 0;
+    if (!c->listener->config.proxy || !is_quiet(c) || !between_responses(c->session) ||
+        c->all->options.contact_epoch(c->all->options.arg) != 0)
+        return false;
+    conn_close(c, CUT_LINGER_MS, "no contact with the quorum");
+    return true;
+}
+
 bool conn_quorum_check(struct conn *c)
 {
     const struct listeners_options *o = &c->all->options;
     const char *text = no_quorum_texts[c->listener->config.protocol];
     if (c->state != CONN_SESSION || !text || !o->contact_epoch || (c->has_remote_login && c->tunnel))
         return false;
-    if (c->listener->config.protocol == LISTENER_WEB && !c->session->user[0]) {
-        c->contact_epoch = 0;
-        return false;
-    }
-    uint64_t epoch = o->contact_epoch(o->arg);
+    if (c->listener->config.protocol == LISTENER_WEB && !c->session->user[0])
+        return anonymous_quorum_check(c);
+    uint64_t epoch = epoch_of(c);
     if (c->contact_epoch == 0) { /* a new session */
         c->contact_epoch = epoch;
+        c->contact_ms = now(c);
+        c->session->client.is_read_only = epoch == READ_ONLY_EPOCH;
         if (epoch == 0)
             buf_clear(&c->session->out); /* the text replaces its greeting */
     }
-    if (epoch != 0 && epoch == c->contact_epoch)
+    const bool has_lasted = epoch == READ_ONLY_EPOCH && now(c) - c->contact_ms >= READ_ONLY_SESSION_MS && is_quiet(c);
+    if (epoch != 0 && epoch == c->contact_epoch && !has_lasted)
         return false;
     end_with(c, slice_str(text), "no contact with the quorum");
     return true;

@@ -108,6 +108,7 @@ struct conn {
     int64_t ending_ms;                      /* since when it is to end, as the node drains; 0: it is not */
     uint64_t seen_in, seen_out;             /* traffic accounted for */
     uint64_t contact_epoch;                 /* listeners_options.contact_epoch when the session began */
+    int64_t contact_ms;                     /* when contact_epoch was set */
     uint64_t counted_account;               /* whose limit it counts against; 0: nobody's */
     uint64_t unflushed;                     /* bytes of output since conn_download_flush */
     char address[64];

@@ -138,7 +138,7 @@ static bool is_probe(const struct user_request *q, struct slice user, struct sli
 
 static bool probe_accept(struct user_request *q)
 {
-    if (!barrier_pass(q))
+    if (q->client.is_read_only || !barrier_pass(q))
         return refuse_unavailable(q);
     q->credential = (struct credential){.account = PROBE_ACCOUNT};
     memcpy(q->address, PROBE_ADDRESS, sizeof PROBE_ADDRESS);
@@ -160,6 +160,7 @@ static bool secret_check(struct user_request *q, struct slice user, struct slice
                                     .client = slice_str(q->http->client),
                                     .session = q->session_id,
                                     .gone = &q->client.gone,
+                                    .is_read_only = q->client.is_read_only,
                                     .memo = &memo},
                           .frame = &q->frame};
     memo_take(q, &memo);
@@ -234,7 +235,7 @@ static bool cookie_check(struct user_request *q)
     if (!credential_check(q) || !accept_as(q, &proof))
         return false;
     request_view_close(q);
-    if (!is_get && now_ms(q) >= login.seen_ms + WEB_SEEN_INTERVAL_MS)
+    if (!is_get && !q->client.is_read_only && now_ms(q) >= login.seen_ms + WEB_SEEN_INTERVAL_MS)
         login_touch(q, &login);
     return true;
 }
@@ -246,9 +247,18 @@ static bool format_is_active(const struct user_request *q)
     return store_format(q->worker->services->store) >= q->frontend->format;
 }
 
+static void read_only_decide(struct user_request *q, bool has_secret)
+{
+    const struct services *s = q->worker->services;
+    q->client.is_read_only = services_read_only(s) >= (has_secret ? READ_ONLY_ALL : READ_ONLY_WEBMAIL);
+    if (q->client.is_read_only)
+        http_call_add_header(q->http, "Merlion-Read-Only", "%lld", (long long)s->read_only.as_of_ms / 1000);
+}
+
 bool request_authenticate(struct user_request *q)
 {
     struct slice field = http_call_header(q->http, "Authorization"), scheme = slice_word(&field);
+    read_only_decide(q, slice_ieq(scheme, SLICE_LITERAL("Basic")) || slice_ieq(scheme, SLICE_LITERAL("Bearer")));
     if (!format_is_active(q) && !(barrier_pass(q) && format_is_active(q)))
         return refuse(q, 503, q->frontend->unfinalized_text);
     if (slice_ieq(scheme, SLICE_LITERAL("Basic")))

@@ -11,6 +11,8 @@
 #include "node/identity/auth/admission.h"
 #include "protocol/session.h"
 
+#define READ_ONLY_REFUSAL "this server has no contact with its cluster, and is read-only; try again later"
+
 struct user_request;
 
 /* What differs between the protocols. Any thread. */

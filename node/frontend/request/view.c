@@ -86,6 +86,8 @@ int request_propose(struct user_request *q, struct arena *a, const Merlion__Comm
     struct command_write w = {.frame = &q->frame};
     if (!request_yield(q))
         return ERR_CANCELED;
+    if (q->client.is_read_only)
+        return request_write_end(q, ERR_UNAVAILABLE);
     Merlion__Command recorded = *command;
     user_audit_attach(worker->services, &q->client, a, &recorded);
     proposal_send(&w.proposal, worker->services->replication, home_of(worker), &recorded, backend_deadline(worker),

@@ -152,6 +152,7 @@ void backend_auth(struct backend *b, struct backend_auth *op)
                                             .protocol = session ? session->ops->protocol : NULL,
                                             .client = op->client,
                                             .session = session ? session->peer.id : NULL,
-                                            .gone = &op->op.client->gone};
+                                            .gone = &op->op.client->gone,
+                                            .is_read_only = op->op.client->is_read_only};
     login_check(&login->request);
 }

@@ -137,6 +137,7 @@ static void record_update(struct bind *b, const struct attribute_update *update)
     b->update.home = b->check.home;
     b->update.owner = owner_account(b->check.account);
     b->update.name = LOCKOUT_ATTRIBUTE;
+    b->update.is_local = b->first->request->is_read_only;
     attribute_update_start(&b->update);
 }
 
@@ -355,8 +356,8 @@ void directory_password_check(struct login *l)
     b->fingerprint_n = known_fingerprints(l->services->known, &l->proof, now, b->fingerprints);
     b->check = (struct credential_check){
         .task.run = bind_answered, .home = login_home(l), .account = l->request->account, .secret = login_secret(l)};
-    b->history =
-        (struct password_history_write){.check = &b->check, .done = history_written, .generation = l->generation};
+    b->history = (struct password_history_write){
+        .check = &b->check, .is_local = l->request->is_read_only, .done = history_written, .generation = l->generation};
     uv_timer_init(&l->request->loop->uv, &b->timer);
     bind_decide(b);
 }

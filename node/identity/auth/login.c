@@ -20,6 +20,8 @@
 #include "node/core/runtime/client.h"
 #include "node/core/runtime/request_counts.h"
 #include "store/ownership.h"
+#include "node/core/runtime/local_attributes.h"
+#include "node/core/trace/trace.h"
 
 #include <openssl/crypto.h>
 #include <stdio.h>
@@ -210,9 +212,34 @@ static enum login_outcome login_decide(struct login *l)
     return outcome_of(l, verdict);
 }
 
+/* The account may have been locked on the other side. One record for each protocol and address: HTTP logs in with every request. */
+static void read_only_login_audit(const struct login_request *r)
+{
+    char name[128];
+    struct note n;
+    const struct slice address = slice_str(r->address);
+    (void)snprintf(name, sizeof name, "audited %s %.*s", r->protocol, (int)r->client.n, (const char *)r->client.p);
+    if (local_attribute_replace(r->account, name, SLICE_LITERAL(""), SLICE_LITERAL("yes")) == ERR_CONFLICT)
+        return;
+    note_begin(&n, NOTE_ADMIN);
+    n.source = note_key_text(NOTE_BY, address);
+    note_text(&n, NOTE_BY, address);
+    note_text(&n, NOTE_COMMAND, SLICE_LITERAL("login"));
+    note_text(&n, NOTE_DOMAIN, domain_part(address));
+    note_text(&n, NOTE_WORD, address);
+    note_text(&n, NOTE_OPTION, SLICE_LITERAL("--protocol"));
+    note_text(&n, NOTE_WORD, slice_str(r->protocol));
+    note_text(&n, NOTE_OPTION, SLICE_LITERAL("--client"));
+    note_text(&n, NOTE_WORD, r->client);
+    note_text(&n, NOTE_OPTION, SLICE_LITERAL("--read-only"));
+    trace_add(r->services->trace, &n);
+}
+
 static void login_record(const struct login *l)
 {
     const struct login_request *r = l->request;
+    if (r->is_read_only && r->protocol)
+        read_only_login_audit(r);
     for (unsigned i = 0; r->protocol && i < ACTIVITY_PROTOCOLS; i++)
         if (strcmp(login_protocols[i].session, r->protocol) == 0) {
             struct activity_login login = activity_login_make(cluster_now_s(l->services), i, r->client);
@@ -474,5 +501,9 @@ void login_check(struct login_request *r)
     l->barrier.task.run = login_synced;
     l->barrier.home = login_home(l);
     l->barrier.deadline_ms = l->begun_ms + l->services->write_wait_ms;
-    replication_read(l->services->replication, &l->barrier);
+    l->barrier.for_client = true;
+    if (r->is_read_only)
+        task_post(l->barrier.home, &l->barrier.task);
+    else
+        replication_read(l->services->replication, &l->barrier);
 }

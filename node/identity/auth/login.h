@@ -28,6 +28,7 @@ struct login_request {
     const char *session;      /* for the log; may be NULL */
     const _Atomic bool *gone; /* set once the client has hung up; may be NULL */
     bool no_wait;             /* a throttled login fails at once, instead of waiting for its turn */
+    bool is_read_only;        /* the node has no quorum, and its own state decides */
     struct login_memo *memo;  /* read and replaced; may be NULL */
     /* Results. status: 0, ERR_DENIED, ERR_BUSY (throttled), ERR_STALE (the domain has moved) or ERR_UNAVAILABLE. */
     int status;

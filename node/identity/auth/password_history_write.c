@@ -73,6 +73,7 @@ void password_history_write_start(struct services *services, struct password_his
                                           .owner = owner_account(w->check->account),
                                           .name = PASSWORD_HISTORY_ATTRIBUTE,
                                           .rounds_max = ROUNDS_MAX,
+                                          .is_local = w->is_local,
                                           .decide = update_decide,
                                           .done = update_done};
     attribute_update_start(&w->update);

@@ -11,6 +11,7 @@ struct password_history_write {
     const struct credential_check *check;           /* answered with 0 or ERR_DENIED */
     void (*done)(struct password_history_write *w); /* once, possibly inside the call */
     uint32_t generation; /* as it was before the bind. Afterwards: the one to which an accepted password belongs */
+    bool is_local;       /* as in struct attribute_update */
     bool recorded;       /* the history is up to date, so an accepted password may be cached */
     bool outdated;       /* the password must be refused, although the directory has accepted it */
     /* Private. */

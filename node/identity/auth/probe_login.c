@@ -65,7 +65,7 @@ static void login_synced(struct backend_op *sync)
 {
     struct pending_login *l = container_of(sync, struct pending_login, sync.op);
     struct backend_auth *op = l->op;
-    op->op.status = sync->status;
+    op->op.status = op->op.client->is_read_only ? ERR_UNAVAILABLE : sync->status; /* that is no uptime */
     op->protocol_off = false;
     op->account = PROBE_ACCOUNT;
     op->proof = (struct login_proof){0};

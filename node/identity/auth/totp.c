@@ -204,6 +204,7 @@ void totp_request_start(struct services *services, struct totp_request *request)
                                            .name = ATTRIBUTE_TOTP,
                                            .rounds_max = ROUNDS_MAX,
                                            .synced = true,
+                                           .is_local = request->is_local,
                                            .decide = update_decide,
                                            .done = update_done};
     attribute_update_start(&op->update);

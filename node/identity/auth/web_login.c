@@ -7,7 +7,7 @@
 
 #include "base/mem.h"
 #include "node/identity/auth/admission.h"
-#include "store/attribute_value.h"
+#include "node/core/runtime/local_attributes.h"
 
 #include <openssl/crypto.h>
 
@@ -210,7 +210,9 @@ uint64_t web_login_stamp(struct store_view *v, const struct store_account *accou
 void web_logins_get(struct store_view *v, uint64_t account, int64_t now_ms, struct web_logins *list_r)
 {
     unsigned kept = 0;
-    web_logins_decode(attribute_value(v, owner_account(account), WEB_LOGINS_ATTRIBUTE), list_r);
+    struct arena arena = {0};
+    web_logins_decode(local_attribute_get(v, &arena, account, WEB_LOGINS_ATTRIBUTE), list_r);
+    arena_close(&arena);
     for (const struct web_login *l = list_r->all; l < list_r->all + list_r->n; l++) {
         struct credential c = {.kind = CREDENTIAL_WEB_LOGIN,
                                .login = l,

@@ -5,6 +5,7 @@
 #include "node/identity/auth/link_attribute.h"
 #include "node/core/runtime/attribute_update.h"
 #include "store/attribute_value.h"
+#include "node/core/runtime/local_attributes.h"
 
 /* Each round has a winner, so this many writers of one account all succeed. */
 enum { ROUNDS_MAX = 50 };
@@ -146,7 +147,52 @@ void web_login_write_start(struct services *services, struct web_login_write *wr
                                            .owner = owner_account(write->account),
                                            .name = WEB_LOGINS_ATTRIBUTE,
                                            .rounds_max = ROUNDS_MAX,
+                                           .is_local = write->is_local,
                                            .decide = update_decide,
                                            .done = update_done};
     attribute_update_start(&op->update);
+}
+
+static void detached_end(struct task *t)
+{
+    mem_free(container_of(t, struct web_login_write, task));
+}
+
+void web_login_write_detach(struct services *services, const struct web_login_write *write)
+{
+    struct web_login_write *copy = mem_alloc(sizeof *copy);
+    *copy = *write;
+    copy->task = (struct task){.run = detached_end};
+    web_login_write_start(services, copy);
+}
+
+/* ---- after read-only service ---- */
+
+struct replay {
+    struct services *services;
+    struct task_queue *home;
+    int64_t until_ms;
+};
+
+static void logouts_replay(void *arg, uint64_t account, struct slice value)
+{
+    const struct replay *r = arg;
+    struct store_view *v;
+    struct web_logins local;
+    struct web_logins stored;
+    if (store_view_open(r->services->store, &v))
+        return;
+    web_logins_decode(attribute_value(v, owner_account(account), WEB_LOGINS_ATTRIBUTE), &stored);
+    store_view_close(&v);
+    web_logins_decode(value, &local);
+    for (const struct web_login *l = stored.all; l < stored.all + stored.n; l++)
+        if (l->created_ms < r->until_ms && !web_logins_find(&local, l->id))
+            web_login_write_detach(
+                r->services, &(struct web_login_write){
+                                 .home = r->home, .action = WEB_LOGIN_REMOVE, .account = account, .login.id = l->id});
+}
+
+void web_logins_local_end(struct services *services, struct task_queue *home, int64_t until_ms)
+{
+    local_attributes_close(WEB_LOGINS_ATTRIBUTE, logouts_replay, &(struct replay){services, home, until_ms});
 }

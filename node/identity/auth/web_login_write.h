@@ -24,6 +24,7 @@ struct web_login_write {
     uint64_t replaces;      /* the id of the browser's previous login, or 0 */
     /* account_password_version of the password that was checked; 0: none was. */
     uint64_t password_version;
+    bool is_local; /* as in struct attribute_update */
 
     /*   ERR_DENIED    the account may not log in, or has another password by now
      *   ERR_NOTFOUND  no such account or login
@@ -36,6 +37,12 @@ struct web_login_write {
 
 /* On the thread of write->home. */
 void web_login_write_start(struct services *services, struct web_login_write *write);
+
+/* The same, when nobody waits for the result. `write` is copied, and its task is not used. */
+void web_login_write_detach(struct services *services, const struct web_login_write *write);
+/* The quorum has returned: closes local_attributes.h, and with it the logins that were made without one. Stored logins from before
+ * until_ms that were ended on this node alone are now ended everywhere. On the thread of `home`. */
+void web_logins_local_end(struct services *services, struct task_queue *home, int64_t until_ms);
 
 /* The decision alone. list: as stored, to be changed. stamp: web_login_stamp. Returns the status. Pure. */
 int web_login_write_apply(struct web_login_write *write, struct web_logins *list, uint64_t stamp, int64_t now_ms);

@@ -49,7 +49,7 @@ static void computed_store(struct job *j)
     set.account = j->p->account;
     c.op_case = MERLION__COMMAND__OP_EMAIL_SET;
     c.email_set = &set;
-    if (j->computed_n && !j->p->no_store)
+    if (j->computed_n && !j->p->no_store && !j->p->op.client->is_read_only)
         proposal_send(mem_alloc(sizeof(struct proposal)), w->services->replication, home_of(w), &c, backend_deadline(w),
                       stored);
     j->computed_n = 0;

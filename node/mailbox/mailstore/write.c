@@ -170,7 +170,8 @@ static void flow_end(struct write_flow *f, int status)
     /* The session also reads what was done before a step failed, but does not wait for a quorum twice. */
     int64_t deadline_ms = status ? f->proposal.propose.deadline_ms : backend_deadline(f->worker);
     f->status = status;
-    f->shown = (struct read_barrier){.task.run = steps_shown, .home = home_of(f->worker), .deadline_ms = deadline_ms};
+    f->shown = (struct read_barrier){
+        .task.run = steps_shown, .home = home_of(f->worker), .deadline_ms = deadline_ms, .for_client = true};
     replication_read(f->worker->services->replication, &f->shown);
 }
 
@@ -351,8 +352,10 @@ static void part_repeat(struct write_flow *f)
     }
     d->next = part_first(d);
     d->flow = f;
-    d->barrier = (struct read_barrier){
-        .task.run = caught_up, .home = home_of(f->worker), .deadline_ms = backend_deadline(f->worker)};
+    d->barrier = (struct read_barrier){.task.run = caught_up,
+                                       .home = home_of(f->worker),
+                                       .deadline_ms = backend_deadline(f->worker),
+                                       .for_client = true};
     replication_read(f->worker->services->replication, &d->barrier);
 }
 
@@ -536,6 +539,7 @@ static void flow_propose(struct write_flow *f)
         imip_pack(f->imip, &a, &command);
     user_audit_attach(f->worker->services, w->op.client, &a, &command);
     proposal_prepare(&f->proposal, home_of(f->worker), &command, backend_deadline(f->worker), flow_proposed);
+    f->proposal.propose.for_client = true;
     arena_close(&a);
     mem_free(bodies);
     /* No session reads it next, nor the queue. */
@@ -676,6 +680,7 @@ static void body_ended(struct body_ending *e)
     p->put.ahead = e->sending;
     e->sending = NULL;
     promise_shorten(p);
+    p->put.for_client = true;
     p->put.deadline_ms = backend_deadline(f->worker);
     replication_body_put(f->worker->services->replication, &p->put);
 }
@@ -733,6 +738,8 @@ static struct write_flow *flow_new(struct backend *b, struct write *w)
     }
     if (w->kind == WRITE_DELIVER)
         f->delivery = mem_zalloc(sizeof *f->delivery);
+    if (w->op.client && w->op.client->is_read_only)
+        f->status = ERR_UNAVAILABLE;
     return f;
 }
 

@@ -32,7 +32,7 @@ enum uptime_outbound uptime_outbound_judge(const struct uptime_sender *s, int64_
     if (!outage || !*failing_ms)
         *failing_ms = outage ? now_ms : 0;
     if (!s->has_quorum)
-        return OUTBOUND_NO_QUORUM;
+        return s->is_read_only ? OUTBOUND_READ_ONLY : OUTBOUND_NO_QUORUM;
     if (!s->sends)
         return OUTBOUND_UNMEASURED;
     if (s->delivered_ms > *failing_ms && now_ms - s->delivered_ms < DELIVERY_VALID_MS)
@@ -45,5 +45,5 @@ const char *uptime_outbound_cause(unsigned state)
     for (const struct outage *o = outages; o < outages + OUTAGE_N; o++)
         if (o->state == state)
             return o->cause;
-    return state == OUTBOUND_NO_QUORUM ? "no quorum" : NULL;
+    return state == OUTBOUND_NO_QUORUM || state == OUTBOUND_READ_ONLY ? "no quorum" : NULL;
 }

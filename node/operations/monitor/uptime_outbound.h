@@ -13,19 +13,20 @@ enum { STORE_FORMAT_UPTIME_OUTBOUND = 7 };
 enum uptime_outbound {
     OUTBOUND_UNMEASURED = 0, /* also: the node leaves outbound mail to others */
     OUTBOUND_NO_QUORUM = 1,
-    OUTBOUND_READY = 2,
-    OUTBOUND_DEFERRED = 3,
-    OUTBOUND_REJECTED = 4,
-    OUTBOUND_BLOCKED = 5,
-    OUTBOUND_SMARTHOST = 6,
-    OUTBOUND_SMARTHOST_LOGIN = 7,
-    OUTBOUND_RESOLVER = 8,
+    OUTBOUND_READ_ONLY = 2, /* no quorum, but users could read their mail; the report uses this for all protocols */
+    OUTBOUND_READY = 3,
+    OUTBOUND_DEFERRED = 4,
+    OUTBOUND_REJECTED = 5,
+    OUTBOUND_BLOCKED = 6,
+    OUTBOUND_SMARTHOST = 7,
+    OUTBOUND_SMARTHOST_LOGIN = 8,
+    OUTBOUND_RESOLVER = 9,
     OUTBOUND_DELIVERING = 255,
 };
 
 /* Times are on the steady clock; 0: never. */
 struct uptime_sender {
-    bool sends, has_quorum;
+    bool sends, has_quorum, is_read_only;
     const char *codes; /* of the node's problems, as in struct member_problems */
     int64_t delivered_ms;
 };

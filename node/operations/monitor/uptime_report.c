@@ -15,7 +15,7 @@ struct totals {
 
 struct incident {
     int64_t start_s, end_s;
-    bool is_outage;
+    bool is_outage, is_read_only;
     unsigned protocols;
     struct slice cause;
     int64_t cause_s; /* the length of the run that gave it */
@@ -30,7 +30,9 @@ struct report {
     struct totals all, day, protocols[UPTIME_PROTOCOLS];
     unsigned left_out, measured; /* protocols, at any time in the period */
     unsigned probed_later;       /* of LATER_PROTOCOLS, at the last measurement: a gap counts for these */
-    int64_t unproven_s;          /* while no check had ever passed */
+    bool is_read_only;           /* the run that is being counted */
+    int64_t read_only_s;
+    int64_t unproven_s; /* while no check had ever passed */
     struct incident incidents[2 * UPTIME_LIST_MAX];
     size_t incident_n;
     json_int_t incident_count, event_count;
@@ -125,11 +127,13 @@ static void incidents_trim(struct report *r)
 static void incident_extend(struct report *r, int64_t end_s, bool is_outage, unsigned protocols, struct slice cause)
 {
     struct incident *i = r->incident_n ? &r->incidents[r->incident_n - 1] : NULL;
-    if (!i || i->end_s != r->reached_s || i->is_outage != is_outage) {
+    const bool is_read_only = is_outage && r->is_read_only;
+    r->read_only_s += is_read_only ? end_s - r->reached_s : 0;
+    if (!i || i->end_s != r->reached_s || i->is_outage != is_outage || i->is_read_only != is_read_only) {
         if (r->incident_n == sizeof r->incidents / sizeof r->incidents[0])
             incidents_trim(r);
         i = &r->incidents[r->incident_n++];
-        *i = (struct incident){.start_s = r->reached_s, .is_outage = is_outage};
+        *i = (struct incident){.start_s = r->reached_s, .is_outage = is_outage, .is_read_only = is_read_only};
         r->incident_count++;
     }
     i->end_s = end_s;
@@ -155,9 +159,12 @@ static json_t *incident_json(const struct report *r, const struct incident *i)
     for (unsigned p = 0; p < UPTIME_PROTOCOLS && !r->is_outbound; p++)
         if ((i->protocols & (1U << p)) && is_reported(r, p))
             json_array_append_new(protocols, json_string(probe_protocol_name(p)));
-    json_t *row = json_pack("{s:s, s:I, s:b, s:o, s:s%}", "kind", i->is_outage ? "outage" : "unmeasured", "duration_ms",
-                            (json_int_t)(i->end_s - i->start_s) * 1000, "ongoing", i->end_s == r->latest_s, "protocols",
-                            protocols, "cause", cause.p, cause.n);
+    json_t *row = json_pack("{s:s, s:I, s:b, s:o, s:s%}", "kind",
+                            i->is_read_only ? "read-only"
+                            : i->is_outage  ? "outage"
+                                            : "unmeasured",
+                            "duration_ms", (json_int_t)(i->end_s - i->start_s) * 1000, "ongoing",
+                            i->end_s == r->latest_s, "protocols", protocols, "cause", cause.p, cause.n);
     uptime_time_set(r->query, row, "start", i->start_s);
     return row;
 }
@@ -284,8 +291,10 @@ static void series_count(struct report *r, struct slice series)
     day_begin(r);
     for (int64_t hour_s; record_next(r, &series, &hour_s);) {
         advance(r, hour_s, 0, (struct slice){0});
-        for (const struct uptime_run *run = r->record.runs; run < r->record.runs + r->record.run_n; run++)
+        for (const struct uptime_run *run = r->record.runs; run < r->record.runs + r->record.run_n; run++) {
+            r->is_read_only = !r->is_outbound && run->outbound == OUTBOUND_READ_ONLY;
             advance(r, hour_s + run->end, run->states, run->cause);
+        }
         for (const struct uptime_event *e = r->record.events; e < r->record.events + r->record.event_n; e++)
             event_add(r, hour_s + e->second, e);
     }
@@ -352,6 +361,11 @@ static json_t *notes_json(const struct report *r)
                               json_sprintf("For %lld min, the probe had never passed at the address in use. That "
                                            "time is not covered.",
                                            (long long)(r->unproven_s + 59) / 60));
+    if (r->read_only_s)
+        json_array_append_new(
+            notes,
+            json_sprintf("For %lld min, there was no quorum, and users could only read. That time counts as down.",
+                         (long long)(r->read_only_s + 59) / 60));
     if (r->internal_s)
         json_array_append_new(notes, json_sprintf("For %lld min, the service was not measured through its public "
                                                   "address. A failure of that address would have been missed.",
@@ -412,6 +426,7 @@ json_t *uptime_report(struct slice series, const struct uptime_query *q)
                                            (json_int_t)r->internal_s * 1000, "protocols", protocols_json(r), "days",
                                            r->days, "incident_count", r->incident_count, "incidents", incidents_json(r),
                                            "event_count", r->event_count, "events", r->events, "notes", notes_json(r)));
+    json_object_set_new(data, "read_only_ms", json_integer(r->read_only_s * 1000));
     struct uptime_query covered = *q;
     covered.since_s = r->from_s < r->to_s ? r->from_s : q->since_s;
     mem_free(r);

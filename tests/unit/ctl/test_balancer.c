@@ -35,8 +35,11 @@ static json_t *cluster_new(void)
     json_t *cluster = json_pack("{s:[], s:[]}", "nodes", "services");
     for (size_t i = 0; i < sizeof services / sizeof services[0]; i++)
         json_array_append_new(json_object_get(cluster, "services"),
-                              json_pack("{s:s, s:i, s:b}", "name", services[i].name, "port", services[i].port,
-                                        "takes_mail", services[i].takes_mail));
+                              json_pack("{s:s, s:s, s:i, s:b}", "name", services[i].name, "protocol",
+                                        !strncmp(services[i].name, "imap", 4)   ? "imap"
+                                        : !strncmp(services[i].name, "http", 4) ? "web"
+                                                                                : "other",
+                                        "port", services[i].port, "takes_mail", services[i].takes_mail));
     return cluster;
 }
 

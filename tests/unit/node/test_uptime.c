@@ -125,6 +125,22 @@ static void outbound_add(int64_t start_s, int64_t end_s, uint32_t state)
     add(start_s, end_s, state << UPTIME_OUTBOUND_SHIFT, "");
 }
 
+static void test_read_only_is_down_and_a_kind_of_its_own(void **state)
+{
+    (void)state;
+    add(0, 100, uptime_states_make(UPTIME_DOWN_CUT_OFF, 0), "no quorum");
+    add(0, 10, UP, "");
+    add(60, 100, UP, ""); /* the other side works */
+    outbound_add(10, 100, OUTBOUND_NO_QUORUM);
+    outbound_add(20, 100, OUTBOUND_READ_ONLY);
+    report_at(100);
+    assert_seconds("protocols", 0, "down_ms", 50);
+    assert_rows("incidents", 2);
+    assert_text("incidents", 0, "kind", "outage");
+    assert_text("incidents", 1, "kind", "read-only");
+    assert_int_equal(json_integer_value(json_object_get(report, "read_only_ms")), 40000);
+}
+
 static void test_outbound_is_a_line_of_its_own(void **state)
 {
     struct buf csv = {0};
@@ -187,7 +203,7 @@ static void test_state_of_a_sender(void **state)
     int64_t failing_ms = 0;
     (void)state;
     for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++) {
-        const struct uptime_sender s = {!steps[i].rests, !steps[i].is_cut_off, steps[i].codes,
+        const struct uptime_sender s = {!steps[i].rests, !steps[i].is_cut_off, false, steps[i].codes,
                                         1000 * steps[i].delivered_s};
         assert_int_equal(uptime_outbound_judge(&s, 1000 * steps[i].now_s, &failing_ms), steps[i].expected);
     }
@@ -408,6 +424,7 @@ int main(void)
         cmocka_unit_test_teardown(test_golden_bytes, reset),
         cmocka_unit_test_teardown(test_golden_bytes_of_version_2, reset),
         cmocka_unit_test_teardown(test_later_protocols_and_unproven_time, reset),
+        cmocka_unit_test_teardown(test_read_only_is_down_and_a_kind_of_its_own, reset),
         cmocka_unit_test_teardown(test_outbound_is_a_line_of_its_own, reset),
         cmocka_unit_test_teardown(test_golden_bytes_of_outbound, reset),
         cmocka_unit_test(test_state_of_a_sender),

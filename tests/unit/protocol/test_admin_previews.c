@@ -27,7 +27,7 @@ static const char *const harmless[] = {
     "domain move cancel", "domain resume", "domain sign", "domain spoofing",
     "migration check", "migration left-behind", "migration log", "migration report", "migration start", /* as import */
     "import", "user export", "calendar import", "calendar export", "contacts import", "contacts export",
-    "leader transfer", "member add", "member readdress", "member role", "node undrain",
+    "leader transfer", "member add", "member readdress", "member role", "node undrain", "node read-only off", "node read-only on",
     "pair accept", "pair invite",
     "crash clear", "junk list", "junk release", "mail search", "trace",
     "queue flush", "queue hold", "queue release", "queue retry",

@@ -5,7 +5,7 @@ import { h } from "../../lib/dom.js";
 import { t } from "../../lib/i18n.js";
 import { email, markOpened, omittedCount, readCurrent, remember, SUMMARY, thread } from "../cache.js";
 import { on } from "../events.js";
-import { call, getEmails } from "../jmap.js";
+import { call, getEmails, readOnlySince } from "../jmap.js";
 import { coalesced } from "../live.js";
 import { mailbox, mailboxes } from "../mailboxes.js";
 import { sampling, threadMembers } from "../threads.js";
@@ -220,7 +220,7 @@ export class Conversation {
    */
   #markRead(id) {
     const summary = this.#summary(id);
-    if (!summary || summary.keywords.$seen || this.#signal.aborted || this.#mailboxesOf(summary).some(item => item.myRights?.maySetSeen === false))
+    if (!summary || summary.keywords.$seen || this.#signal.aborted || readOnlySince() || this.#mailboxesOf(summary).some(item => item.myRights?.maySetSeen === false))
       return;
     if (this.#toMarkRead.add(id).size > 1)
       return;

@@ -133,6 +133,7 @@ static void put_begin(struct sieve_delivery *d, struct plan_body *b)
     b->put.record = b->blob.record;
     b->put.draft = b->blob.draft;
     b->put.deadline_ms = backend_deadline(d->config.worker);
+    b->put.for_client = true;
     d->puts++;
     replication_body_put(d->services->replication, &b->put);
 }

@@ -1,0 +1,73 @@
+#include "node/core/runtime/local_attributes.h"
+
+#include "base/json.h"
+#include "store/attribute_value.h"
+
+#include <inttypes.h>
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdlib.h>
+
+enum { KEY_SIZE = 160 };
+
+static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+static json_t *_Atomic values; /* strings of bytes, by "ACCOUNT NAME". NULL: not open */
+
+static const char *key_of(uint64_t account, const char *name, char key_r[KEY_SIZE])
+{
+    (void)snprintf(key_r, KEY_SIZE, "%" PRIu64 " %s", account, name);
+    return key_r;
+}
+
+static struct slice bytes_of(const json_t *value)
+{
+    return slice_make(json_string_value(value), json_string_length(value));
+}
+
+void local_attributes_open(void)
+{
+    pthread_mutex_lock(&lock);
+    if (!values)
+        values = json_object();
+    pthread_mutex_unlock(&lock);
+}
+
+void local_attributes_close(const char *name, void (*each)(void *arg, uint64_t account, struct slice value), void *arg)
+{
+    pthread_mutex_lock(&lock);
+    json_t *all = atomic_exchange(&values, NULL);
+    pthread_mutex_unlock(&lock);
+    for (void *at = json_object_iter(all); at && each; at = json_object_iter_next(all, at)) {
+        char *rest;
+        const uint64_t account = strtoull(json_object_iter_key(at), &rest, 10);
+        if (strcmp(rest + 1, name) == 0)
+            each(arg, account, bytes_of(json_object_iter_value(at)));
+    }
+    json_decref(all);
+}
+
+struct slice local_attribute_get(struct store_view *v, struct arena *a, uint64_t account, const char *name)
+{
+    char key[KEY_SIZE];
+    struct slice value = attribute_value(v, owner_account(account), name);
+    if (!values)
+        return value;
+    pthread_mutex_lock(&lock);
+    const json_t *local = json_object_get(values, key_of(account, name, key));
+    if (local)
+        value = arena_copy(a, bytes_of(local));
+    pthread_mutex_unlock(&lock);
+    return value;
+}
+
+int local_attribute_replace(uint64_t account, const char *name, struct slice before, struct slice after)
+{
+    char key[KEY_SIZE];
+    pthread_mutex_lock(&lock);
+    const json_t *local = json_object_get(values, key_of(account, name, key));
+    const int rc = !values ? ERR_UNAVAILABLE : local && !slice_eq(bytes_of(local), before) ? ERR_CONFLICT : 0;
+    if (rc == 0)
+        json_object_set_new_nocheck(values, key, json_stringn_nocheck(after.n ? (const char *)after.p : "", after.n));
+    pthread_mutex_unlock(&lock);
+    return rc;
+}

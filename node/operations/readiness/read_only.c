@@ -1,0 +1,173 @@
+#include "node/operations/readiness/read_only.h"
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "node/core/cluster/tell.h"
+#include "node/core/runtime/local_attributes.h"
+#include "node/core/settings/settings.h"
+#include "node/identity/auth/web_login_write.h"
+
+enum {
+    CONFIRM_MS = 1000, /* between read barriers */
+    BEHIND_MS = 5000,  /* a node whose last barrier began so long before it lost contact was not up to date */
+    RIVAL_MS = 2000,
+};
+
+struct read_only {
+    struct services *services;
+    struct read_barrier barrier;
+    bool is_asking, is_lost, has_served;
+    int64_t asked_ms, asked_cluster_ms, confirmed_cluster_ms;
+    struct read_only_facts facts;
+    _Atomic uint64_t id, applied; /* these three are also for read_only_told */
+    _Atomic int64_t outranked_ms;
+};
+
+const char *read_only_hindrance(const struct read_only_facts *f)
+{
+    if (f->setting == READ_ONLY_OFF)
+        return "the setting quorum_loss.read is off";
+    if (f->is_turned_off)
+        return "an operator has turned it off on this node";
+    if (!f->is_serving)
+        return "this node serves no clients";
+    if (!f->confirmed_ms || f->contact_ms - f->confirmed_ms > BEHIND_MS)
+        return "this node was not up to date when it lost the quorum";
+    if (f->now_ms - f->confirmed_ms > f->limit_ms)
+        return "the time of quorum_loss.read_s has passed";
+    return f->outranked_ms && f->now_ms - f->outranked_ms < RIVAL_MS ? "another surviving node serves" : NULL;
+}
+
+const char *read_only_why_not(const struct read_only *r)
+{
+    return r->is_lost || r->facts.setting == READ_ONLY_OFF || r->facts.is_turned_off ? read_only_hindrance(&r->facts)
+                                                                                     : "the cluster has a quorum";
+}
+
+static void settings_read(struct read_only *r)
+{
+    struct store_view *v;
+    if (store_view_open(r->services->store, &v))
+        return;
+    r->facts.setting = setting_equals(v, SETTING_QUORUM_LOSS_READ, "all")       ? READ_ONLY_ALL
+                       : setting_equals(v, SETTING_QUORUM_LOSS_READ, "webmail") ? READ_ONLY_WEBMAIL
+                                                                                : READ_ONLY_OFF;
+    r->facts.limit_ms = 1000 * (int64_t)setting_number(v, SETTING_QUORUM_LOSS_READ_S, INT32_MAX);
+    store_view_close(&v);
+}
+
+/* ---- with a quorum ---- */
+
+static void confirmed(struct task *t)
+{
+    struct read_only *r = container_of(t, struct read_only, barrier.task);
+    r->is_asking = false;
+    if (r->barrier.status)
+        return;
+    r->facts.confirmed_ms = r->asked_ms;
+    r->confirmed_cluster_ms = r->asked_cluster_ms;
+}
+
+/* A follower's own log does not tell it how far it is behind. A read barrier does. */
+static void confirm(struct read_only *r)
+{
+    if (r->is_asking || r->facts.setting == READ_ONLY_OFF || r->facts.now_ms - r->asked_ms < CONFIRM_MS)
+        return;
+    r->is_asking = true;
+    r->asked_ms = r->facts.now_ms;
+    r->asked_cluster_ms = replication_clock_ms(r->services->replication);
+    r->barrier.deadline_ms = r->asked_ms + BEHIND_MS;
+    replication_read(r->services->replication, &r->barrier);
+}
+
+static void quorum_returned(struct read_only *r)
+{
+    if (r->has_served)
+        web_logins_local_end(r->services, r->barrier.home, r->services->read_only.as_of_ms + BEHIND_MS);
+    r->has_served = r->facts.is_turned_off = false;
+}
+
+/* ---- without one ---- */
+
+/* Only one survivor serves, because each has its own web logins. */
+void read_only_told(struct read_only *r, uint64_t member, struct slice bytes)
+{
+    const uint64_t applied = read_u64(&(struct reader){.in = bytes});
+    if (applied > r->applied || (applied == r->applied && member < r->id))
+        r->outranked_ms = clock_steady_ms();
+}
+
+static void candidacy_tell(const struct read_only *r)
+{
+    uint8_t bytes[1 + sizeof(uint64_t)] = {TELL_READ_ONLY};
+    struct read_only_facts alone = r->facts;
+    alone.outranked_ms = 0;
+    put_le64(bytes + 1, r->applied);
+    if (!read_only_hindrance(&alone))
+        replication_tell(r->services->replication, 0, slice_make(bytes, sizeof bytes));
+}
+
+static void publish(struct read_only *r)
+{
+    const char *why_not = read_only_why_not(r);
+    const enum read_only_level level = why_not ? READ_ONLY_OFF : r->facts.setting;
+    if (level == r->services->read_only.level)
+        return;
+    if (why_not) {
+        log_event(LOG_INFO, "read-only service ended", LOG_S("why", why_not));
+    } else {
+        log_event(LOG_WARN, "serving read-only without a quorum", LOG_U("applied", r->applied));
+        r->services->read_only.as_of_ms = r->confirmed_cluster_ms;
+        r->has_served = true;
+        local_attributes_open();
+    }
+    r->services->read_only.level = level;
+}
+
+void read_only_tick(struct read_only *r, const struct replication_now *now, bool is_serving)
+{
+    const bool has_returned = r->is_lost && !now->quorum_is_lost;
+    settings_read(r);
+    r->id = now->id;
+    r->applied = now->applied;
+    r->is_lost = now->quorum_is_lost;
+    r->facts.now_ms = clock_steady_ms();
+    r->facts.contact_ms = now->contact_ms;
+    r->facts.outranked_ms = r->outranked_ms;
+    r->facts.is_serving = is_serving && !now->stuck && !now->syncing && !now->refused;
+    if (now->writable)
+        confirm(r);
+    else
+        candidacy_tell(r);
+    publish(r);
+    if (has_returned)
+        quorum_returned(r);
+}
+
+void read_only_turn_off(struct read_only *r, bool is_off)
+{
+    r->facts.is_turned_off = is_off;
+    publish(r);
+}
+
+static double is_active(void *services)
+{
+    return services_read_only(services) != READ_ONLY_OFF;
+}
+
+struct read_only *read_only_new(struct services *s, struct task_queue *home, struct metrics *m)
+{
+    struct read_only *r = mem_zalloc(sizeof *r);
+    r->services = s;
+    r->barrier = (struct read_barrier){.task.run = confirmed, .home = home};
+    metrics_gauge(m, "merlion_read_only", "1 while this node lets users read their mail without a quorum", NULL,
+                  is_active, s);
+    return r;
+}
+
+void read_only_free(struct read_only **r)
+{
+    local_attributes_close(NULL, NULL, NULL);
+    mem_free(*r);
+    *r = NULL;
+}
