@@ -16,7 +16,7 @@ from support.network import Network
 from support.thunderbird import Thunderbird
 from support.web import origin
 from support.webmail import ANN, BOB, STRANGER, Webmail, message
-from support.webmail_composer import begin, only
+from support.webmail_composer import begin, enter_body, only
 from support.webmail_list import click_row, search, see_rows
 
 REFRESH = """
@@ -111,12 +111,13 @@ def outage_page(c):
     c.node.ctl("settings", "set", "quorum_loss.read", "off")
     c.network.shape(c.node, cut=True)
     wait_for(lambda: not c.node.read_ready(), 30, "the node stays ready")
-    page.type(" through an outage")
+    enter_body(page)
+    page.type("Still ")
     time.sleep(2)
     page.reload()
     page.see("The mail service is interrupted")
     c.network.shape(c.node)
-    only(c.w, ANN, "drafts", "Written meanwhile", "Kept through an outage")
+    only(c.w, ANN, "drafts", "Written meanwhile", "Still")
 
 
 def shared_address(t):
