@@ -19,6 +19,7 @@
 
 enum {
     EDNS_OCTETS = 1232, /* of an answer by UDP, without fragments */
+    OPT_OCTETS = 11,    /* of the record that ends a query with EDNS */
     TIMEOUT_MS = 3000,
     TRIES = 7, /* last 16 s at least: 250 ms, doubled with each try, less up to half as jitter */
     ABANDONED_MAX = 1024,
@@ -34,6 +35,7 @@ struct query {
     struct dns_direct *direct; /* NULL: c-ares has the query */
     unsigned char *packet;
     int packet_n;
+    bool is_hostname; /* the name has only characters that every version of c-ares accepts */
 };
 
 /* A socket of c-ares. */
@@ -62,11 +64,38 @@ static void query_free(struct query *q)
     mem_free(q);
 }
 
+static void query_answered(void *arg, int status, int timeouts, unsigned char *in, int n);
+
+static void query_send(struct query *q)
+{
+    struct dns_channel *c = q->channel;
+    dns_direct_free(&q->direct);
+    if (q->is_hostname)
+        ares_send(c->ares, q->packet, q->packet_n, query_answered, q);
+    else
+        q->direct = dns_direct_new(c->loop, c->ares, slice_make(q->packet, (size_t)q->packet_n), c->timeout_ms,
+                                   query_answered, q);
+}
+
+/* Removes the OPT record, for a server that does not know EDNS (RFC 6891 7). Older c-ares does that only once for each
+ * channel. False: there is none. */
+static bool edns_remove(struct query *q)
+{
+    unsigned char *additional_count = &q->packet[NS_HFIXEDSZ - 1];
+    if (*additional_count == 0)
+        return false;
+    *additional_count = 0;
+    q->packet_n -= OPT_OCTETS;
+    random_bytes(q->packet, sizeof(uint16_t)); /* a second FORMERR must not match */
+    return true;
+}
+
 static void query_answered(void *arg, int status, int timeouts, unsigned char *in, int n)
 {
     struct query *q = arg;
-    if (q->done && status == ARES_ECANCELLED) { /* only the abandoned ones were meant */
-        ares_send(q->channel->ares, q->packet, q->packet_n, query_answered, q);
+    const bool is_canceled = status == ARES_ECANCELLED; /* only the abandoned ones were meant */
+    if (q->done && (is_canceled || (dns_answer_status(status, in, n) == ARES_EFORMERR && edns_remove(q)))) {
+        query_send(q);
         return;
     }
     list_remove(&q->link);
@@ -95,9 +124,8 @@ static struct query *query_first(struct dns_channel *c)
     return list_empty(&c->queries) ? NULL : container_of(c->queries.next, struct query, link);
 }
 
-/* Builds the packet, with the AD bit set so that a validating resolver reports its result (RFC 6840 5.7).
- * *hostname_r: the name has only characters that every version of c-ares accepts. */
-static int query_build(struct query *q, const char *name, int type, bool *hostname_r)
+/* Builds the packet, with the AD bit set so that a validating resolver reports its result (RFC 6840 5.7). */
+static int query_build(struct query *q, const char *name, int type)
 {
     char plain[DNS_NAME_MAX + 1];
     uint16_t id;
@@ -106,7 +134,7 @@ static int query_build(struct query *q, const char *name, int type, bool *hostna
     for (char *p = plain; *p; p++)
         if (!isalnum((unsigned char)*p) && !strchr("-._/*", *p))
             *p = '_';
-    *hostname_r = strcmp(plain, name) == 0;
+    q->is_hostname = strcmp(plain, name) == 0;
     int r = ares_create_query(plain, ns_c_in, type, id, 1, &q->packet, &q->packet_n, EDNS_OCTETS);
     if (r != ARES_SUCCESS)
         return r;
@@ -122,20 +150,15 @@ static void timer_update(struct dns_channel *c);
 void dns_channel_ask(struct dns_channel *c, const char *name, int type, ares_callback done, void *arg)
 {
     struct query *q = mem_alloc(sizeof *q);
-    bool hostname;
     *q = (struct query){.channel = c, .deadline_ms = clock_steady_ms() + c->deadline_ms, .done = done, .arg = arg};
-    int r = query_build(q, name, type, &hostname);
+    int r = query_build(q, name, type);
     if (r != ARES_SUCCESS) {
         mem_free(q);
         done(arg, r, 0, NULL, 0);
         return;
     }
     list_append(&c->queries, &q->link);
-    if (hostname)
-        ares_send(c->ares, q->packet, q->packet_n, query_answered, q);
-    else
-        q->direct = dns_direct_new(c->loop, c->ares, slice_make(q->packet, (size_t)q->packet_n), c->timeout_ms,
-                                   query_answered, q);
+    query_send(q);
     timer_update(c);
 }
 

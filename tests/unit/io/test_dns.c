@@ -36,7 +36,7 @@ struct server {
     size_t n;
     unsigned asked;
     char address[32], buffer[1500];
-    bool over, is_signed;
+    bool over, is_signed, lacks_edns;
     struct dns *dns;
 };
 
@@ -160,6 +160,7 @@ static void asked(uv_udp_t *udp, ssize_t n, const uv_buf_t *in, const struct soc
     struct buf body = {0}, out = {0};
     s->is_signed = true;
     answer_put(s, &body, name, type, &rcode, &count);
+    rcode = s->lacks_edns && (q[11] || (size_t)n != end + 4) ? 1 : rcode;
     if (rcode != SILENT) {
         buf_append(&out, q, 2);
         be16(&out, 0x8180 | rcode | (s->is_signed ? q[3] & 0x20 : 0)); /* to who asks for it */
@@ -751,6 +752,23 @@ static void test_tlsa_cut(void **state)
     buf_close(&b);
 }
 
+static void test_without_edns(void **state)
+{
+    static const char *const names[] = {"four.example", "six.example", "both.example", "srs0=x+y@a b.example"};
+    struct server s;
+    struct ask k;
+    (void)state;
+    server_open(&s, (const struct record[]){{"bad.example", 0, 1, 0, NULL}}, 1);
+    assert_int_equal(ask(&s, &k, "bad.example", true)->result, DNS_TEMPORARY);
+    assert_in_range(s.asked, 2, 3); /* c-ares may add one */
+    server_close(&s);
+    server_open(&s, zone, sizeof zone / sizeof zone[0]);
+    s.lacks_edns = true;
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+        assert_int_equal(ask(&s, &k, names[i], false)->result, DNS_FOUND);
+    server_close(&s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -763,7 +781,7 @@ int main(void)
         cmocka_unit_test(test_tlsa_cut),        cmocka_unit_test(test_services),
         cmocka_unit_test(test_reverse),         cmocka_unit_test(test_alias_without_records),
         cmocka_unit_test(test_slow_server),     cmocka_unit_test(test_abandoned),
-        cmocka_unit_test(test_not_a_host_name),
+        cmocka_unit_test(test_not_a_host_name), cmocka_unit_test(test_without_edns),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
