@@ -7,6 +7,7 @@
 #include "protocol/mime/quote.h"
 #include "protocol/mime/text.h"
 #include "protocol/sieve/message.h"
+#include "protocol/smtp/srs.h"
 #include "protocol/smtp/trace.h"
 
 #include <inttypes.h>
@@ -121,6 +122,12 @@ static void mail_begin(const struct sieve_compose *c, struct slice wanted, struc
     arena_close(&arena);
 }
 
+static void reply_recipient_write(const struct sieve_compose *c, struct buf *out)
+{
+    char original[SRS_ADDRESS_MAX];
+    mime_mailbox_field_write(SLICE_LITERAL("To"), slice_make(NULL, 0), srs_original(c->from, original), out);
+}
+
 static void mail_end(struct sieve_mail *mail, bool null_sender)
 {
     struct slice text = buf_slice(&mail->text);
@@ -168,7 +175,7 @@ void sieve_vacation_write(const struct sieve_compose *c, const struct sieve_vaca
     struct buf *out = &mail_r->text;
 
     mail_begin(c, v->from, sieve_addressed_as(c, v), mail_r);
-    mime_mailbox_field_write(SLICE_LITERAL("To"), slice_make(NULL, 0), c->from, out);
+    reply_recipient_write(c, out);
     subject_write(c, v->subject, "Auto: ", "Automated reply", out);
     thread_fields_write(c, out);
     buf_printf(out, "Auto-Submitted: auto-replied (vacation)\r\n%sMIME-Version: 1.0\r\n", no_reply_fields);
@@ -281,7 +288,7 @@ void sieve_reject_write(const struct sieve_compose *c, struct slice reason, stru
     random_bytes(&random, sizeof(random));
     snprintf(boundary, sizeof(boundary), "=_%016" PRIx64, random);
     mail_begin(c, c->to, slice_make(NULL, 0), mail_r);
-    mime_mailbox_field_write(SLICE_LITERAL("To"), slice_make(NULL, 0), c->from, out);
+    reply_recipient_write(c, out);
     subject_write(c, slice_make(NULL, 0), "Rejected: ", "Your message was rejected", out);
     thread_fields_write(c, out);
     buf_printf(

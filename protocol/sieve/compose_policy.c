@@ -4,6 +4,7 @@
 #include "protocol/mime/summary.h"
 #include "protocol/mime/compose.h"
 #include "protocol/sieve/message.h"
+#include "protocol/smtp/srs.h"
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 
@@ -153,12 +154,13 @@ static bool is_list_mail(const struct sieve_compose *c)
 static const char *response_refusal(const struct sieve_compose *c)
 {
     static const char *const bulk[] = {"bulk", "list", "junk", "auto_reply"};
+    char original[SRS_ADDRESS_MAX];
 
     if (c->from.n == 0)
         return "the message has no sender";
     if (c->junk)
         return "the message is junk";
-    if (is_system_address(c->from))
+    if (is_system_address(c->from) || is_system_address(srs_original(c->from, original)))
         return "the sender is a system address";
     if (is_list_mail(c))
         return "the message is from a mailing list";
@@ -175,12 +177,14 @@ const char *sieve_vacation_refusal(const struct sieve_compose *c, const struct s
 {
     static const char *const suppressed[] = {"All", "OOF"};
     const char *refusal = response_refusal(c);
+    char original[SRS_ADDRESS_MAX];
+    const struct slice sender = srs_original(c->from, original);
 
     if (refusal)
         return refusal;
     if (has_token(c, "X-Auto-Response-Suppress", suppressed, COUNT(suppressed)))
         return "the sender asked for no automatic replies";
-    if (is_listed(v, c->from) || sieve_is_own_address(c, c->from))
+    if (is_listed(v, sender) || sieve_is_own_address(c, sender))
         return "the message is from the user";
     if (sieve_addressed_as(c, v).n == 0)
         return "the message is not addressed to the user";

@@ -2,6 +2,7 @@
 #include "protocol/sieve/compiler.h"
 #include "protocol/sieve/compose_address.h"
 #include "protocol/sieve/run.h"
+#include "protocol/smtp/srs.h"
 
 enum { SLOT_PERIOD = SLOT_OWN, SLOT_SUBJECT, SLOT_FROM, SLOT_ADDRESSES, SLOT_HANDLE, SLOT_REASON };
 enum { PERIOD_DAYS = 1, PERIOD_SECONDS };
@@ -38,7 +39,8 @@ static struct slice unexpanded(const struct sieve_op *op, unsigned slot)
 /* RFC 5230 4.2. The default handle is made before variables are expanded, or each subject would get its own reply. */
 static void key_make(struct sieve_run *run, const struct sieve_op *op, uint8_t key_r[SIEVE_HASH_SIZE])
 {
-    struct slice sender = mime_lower(&run->scratch, run->env.from);
+    char original[SRS_ADDRESS_MAX];
+    struct slice sender = mime_lower(&run->scratch, srs_original(run->env.from, original));
     const struct slice named[] = {sender, sieve_string(run, SLOT_HANDLE)};
     const struct slice derived[] = {sender, unexpanded(op, SLOT_REASON), unexpanded(op, SLOT_SUBJECT),
                                     unexpanded(op, SLOT_FROM), slice_str(sieve_op_has(op, SLOT_MIME) ? "mime" : "")};

@@ -1,6 +1,7 @@
 #include "protocol/smtp/srs.h"
 
 #include "base/err.h"
+#include "protocol/mime/compose.h"
 
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
@@ -104,4 +105,56 @@ enum srs srs_read(struct slice address, struct slice domain, struct slice secret
         return SRS_WRONG;
     snprintf(out, SRS_ADDRESS_MAX, "%.*s@%.*s", (int)local.n, (const char *)local.p, (int)from.n, (const char *)from.p);
     return SRS_GOOD;
+}
+
+/* ---- addresses of other servers ---- */
+
+static struct slice fields_skip(struct slice s, unsigned n)
+{
+    while (n-- > 0)
+        s = slice_from(s, slice_find(s, '=') + 1);
+    return s;
+}
+
+/* What follows the hash and the time in an SRS address: "domain=local". Empty for other addresses. */
+static struct slice srs_payload(struct slice local)
+{
+    const struct slice detail = slice_from(local, slice_find(local, '+'));
+    const bool has_separator = local.n > 4 && (local.p[4] == '=' || local.p[4] == '+' || local.p[4] == '-');
+    if (has_separator && slice_istarts(local, SLICE_LITERAL("SRS0")))
+        return fields_skip(slice_from(local, 5), 2);
+    if (has_separator && slice_istarts(local, SLICE_LITERAL("SRS1"))) /* SRS1=hash=forwarder==hash=time=… */
+        return fields_skip(slice_from(fields_skip(slice_from(local, 5), 2), 1), 2);
+    return slice_istarts(detail, SLICE_LITERAL("+SRS=")) ? fields_skip(detail, 3)
+                                                         : SLICE_LITERAL(""); /* Microsoft 365 */
+}
+
+/* Removes one layer. False: there is none. */
+static bool unwrap(struct slice *local, struct slice *domain)
+{
+    const struct slice payload = srs_payload(*local);
+    struct slice inner = fields_skip(payload, 1), from = slice_first(payload, slice_find(payload, '='));
+    if (slice_istarts(*local, SLICE_LITERAL("prvs=")) || slice_istarts(*local, SLICE_LITERAL("msprvs1=")) ||
+        slice_istarts(*local, SLICE_LITERAL("btv1=="))) {
+        inner = fields_skip(*local, lower(local->p[0]) == 'b' ? 4 : 2);
+        from = *domain;
+    }
+    if (!mime_is_dot_atom(inner) || !mime_is_dot_atom(from) || slice_find(from, '.') == from.n)
+        return false;
+    *local = inner;
+    *domain = from;
+    return true;
+}
+
+struct slice srs_original(struct slice sender, char out[SRS_ADDRESS_MAX])
+{
+    const size_t at = domain_at(sender);
+    struct slice local = slice_first(sender, at ? at - 1 : 0), domain = slice_from(sender, at);
+    if (sender.n >= SRS_ADDRESS_MAX || !unwrap(&local, &domain))
+        return sender;
+    while (unwrap(&local, &domain))
+        ;
+    snprintf(out, SRS_ADDRESS_MAX, "%.*s@%.*s", (int)local.n, (const char *)local.p, (int)domain.n,
+             (const char *)domain.p);
+    return slice_str(out);
 }

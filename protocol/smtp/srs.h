@@ -12,6 +12,7 @@
 enum {
     /* Bytes before the "@". RFC 5321 4.5.3.1.1 guarantees only 64, which bulk senders' addresses alone nearly fill. */
     SRS_LOCAL_MAX = 128,
+    SRS_LOCAL_PORTABLE = 64,
     SRS_ADDRESS_MAX = SRS_LOCAL_MAX + 256,
     SRS_DAYS = 21, /* it leads back for so long: longer than mail waits, there and on the way back */
 };
@@ -27,5 +28,9 @@ enum srs {
 };
 enum srs srs_read(struct slice address, struct slice domain, struct slice secret, int64_t now_ms,
                   char out[SRS_ADDRESS_MAX]);
+
+/* The address inside another server's SRS or BATV address, or else `sender` itself. Nothing is verified, so never send mail to it.
+ * The result is in `out`, or is `sender`. */
+struct slice srs_original(struct slice sender, char out[SRS_ADDRESS_MAX]);
 
 #endif

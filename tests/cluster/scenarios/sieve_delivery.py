@@ -73,6 +73,10 @@ def vacation(w):
         w.send(f"alias{i}", f"valerie@{DOMAIN}", sender="one@far.example", node=node)
     reply, = w.sent("one@far.example")
     check(reply.sender == "" and b"boss@" not in reply.data and w.signer(reply.data) == DOMAIN, f"the reply:\n{reply.data.decode()}")
+    for tag in "0123aa11bb", "0124cc22dd":
+        w.send(tag, vic, sender=f"prvs={tag}=sue@far.example")
+    replies = w.sent("prvs=0123aa11bb=sue@far.example") + w.sent("prvs=0124cc22dd=sue@far.example")
+    check([b"To: <sue@far.example>" in r.data for r in replies] == [True], f"{len(replies)} replies to a BATV sender, or the wrong To")
     send(Submit(w.node, vic), vic, [val], message("local", vic, val))
     w.has(vic, ["val is away"], "Archive")
     w.has(val, ["team", "bulk", "alias0", "alias1", "alias2", "local"])

@@ -54,6 +54,8 @@ static void test_vacation_refusals(void **state)
         {"a@b", "To: team@example.org, ux@example.org, u@example.org.x\r\n", "not addressed"},
         {"", "To: u@example.org\r\n", "no sender"},
         {"alias@example.org", "To: u@example.org\r\n", "from the user"},
+        {"SRS0=h=t=example.org=u@b", "To: u@example.org\r\n", "from the user"},
+        {"prvs=0123aa11bb=noreply@b.example", "To: u@example.org\r\n", "system"},
         {"dev-bounces+u=x@b", "To: u@example.org\r\n", "system"},
         {"a@b", "To: u@example.org\r\nList-Unsubscribe: <x>\r\n", "mailing list"},
         {"a@b", "To: u@example.org\r\nPrecedence: JUNK\r\n", "bulk"},

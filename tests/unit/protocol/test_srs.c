@@ -84,9 +84,33 @@ static void test_old(void **state)
     }
 }
 
+static void test_original(void **state)
+{
+    static const char *const wrapped[] = {"SRS0=h4Qa=KX=far.test=a=b@x.test",
+                                          "srs0+h+/a=KX=far.test=a=b@x.test",
+                                          "SRS1=abcd=x.test==h=KX=far.test=a=b@y.test",
+                                          "bo+SRS=h=KX=far.test=a=b@x.test",
+                                          "prvs=0123aa11bb=a=b@far.test",
+                                          "btv1==123abc==a=b@far.test",
+                                          "SRS0=h=KX=x.test=SRS0=h=KX=far.test=prvs=0123aa11bb=a=b@y.test"};
+    static const char *const plain[] = {"",
+                                        "a=b=c@far.test",
+                                        "prvs=x@far.test",
+                                        "SRS0=none@x.test",
+                                        "SRS0=h=KX=1=key@x.test",
+                                        "SRS0=h=KX=far.test=@x.test",
+                                        "\"SRS0=h=KX=far.test=a b\"@x.test"};
+    char text[SRS_ADDRESS_MAX];
+    (void)state;
+    for (size_t i = 0; i < sizeof wrapped / sizeof wrapped[0]; i++)
+        assert_true(slice_eq(srs_original(slice_str(wrapped[i]), text), SLICE_LITERAL("a=b@far.test")));
+    for (size_t i = 0; i < sizeof plain / sizeof plain[0]; i++)
+        assert_true(slice_eq(srs_original(slice_str(plain[i]), text), slice_str(plain[i])));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_there_and_back), cmocka_unit_test(test_forged),
-                                       cmocka_unit_test(test_old)};
+                                       cmocka_unit_test(test_old), cmocka_unit_test(test_original)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
