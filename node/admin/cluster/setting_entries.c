@@ -7,6 +7,7 @@
 #include "node/admin/preview/effects.h"
 #include "node/core/cluster/sealed.h"
 #include "node/core/cluster/setting.h"
+#include "node/core/settings/route_password.h"
 
 enum shape {
     WORDS,
@@ -53,9 +54,7 @@ static json_t *entries_split(enum shape shape, struct slice value)
 {
     json_t *entries = json_array();
     while (value.n > 0) {
-        size_t n = 0;
-        while (n < value.n && !strchr(shape >= LINES ? "\n;" : " \t\n", value.p[n]))
-            n++;
+        const size_t n = route_text_span(value, shape >= LINES ? "\n;" : " \t\n");
         entry_append(entries, shape, slice_trim(slice_first(value, n)));
         value = slice_from(value, n + 1);
     }

@@ -31,6 +31,7 @@
 #include "node/identity/directory/directory.h"
 #include "node/core/settings/journal.h"
 #include "node/core/cluster/sealed.h"
+#include "node/core/settings/route_password.h"
 #include "node/core/cluster/zones.h"
 #include "node/core/trace/audit_event.h"
 #include "node/core/trace/files.h"
@@ -339,9 +340,7 @@ void setting_respell(struct store_view *v, const struct setting *known, struct s
 {
     char text[ADDRESS_TEXT_MAX];
     for (bool is_first = true; value.n > 0;) {
-        size_t n = 0;
-        while (n < value.n && !strchr(" \t\n;", value.p[n]))
-            n++;
+        const size_t n = route_text_span(value, " \t\n;");
         struct slice word = slice_first(value, n);
         buf_append_slice(out, word_is_name(known, word, is_first) ? slice_str(address_to_store(v, word, text)) : word);
         buf_append_slice(out, slice_first(slice_from(value, n), 1));

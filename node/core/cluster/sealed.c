@@ -1,6 +1,7 @@
 #include "node/core/cluster/sealed.h"
 
 #include "base/base64.h"
+#include "node/core/settings/route_password.h"
 
 static const char prefix[] = "sealed:";
 enum { SECRET_MAX = 64 * 1024 };
@@ -57,21 +58,36 @@ bool secret_has_current_key(struct replication *r, struct slice sealed)
     return same;
 }
 
+typedef int secret_change(struct replication *r, const char *setting, struct slice value, struct buf *out);
+
+static int route_password_change(struct replication *r, const char *setting, struct slice value, secret_change *change,
+                                 struct buf *out)
+{
+    struct buf before = {0}, after = {0};
+    route_password_read(value, &before);
+    int rc = change(r, setting, buf_slice(&before), &after);
+    route_password_write(buf_slice(&after), out);
+    buf_wipe(&before);
+    buf_wipe(&after);
+    return rc;
+}
+
 /* Each word "KEY=value" with another value, all else as it is. */
 static int words_change(struct replication *r, const char *setting, const char *key, struct slice text,
-                        int (*change)(struct replication *r, const char *setting, struct slice value, struct buf *out),
-                        struct buf *out)
+                        secret_change *change, struct buf *out)
 {
     size_t n = strlen(key);
+    const bool is_routes = n > 0 && strcmp(setting, "queue.routes") == 0;
     int rc = 0;
     while (text.n && rc == 0) {
-        size_t end = 0;
-        while (end < text.n && text.p[end] > ' ')
+        size_t end = is_routes ? route_word_length(text) : 0;
+        while (!is_routes && end < text.n && text.p[end] > ' ')
             end++;
         struct slice word = slice_first(text, end);
         if (slice_eq(slice_first(word, n), slice_str(key))) {
             buf_append_str(out, key);
-            rc = change(r, setting, slice_from(word, n), out);
+            rc = is_routes ? route_password_change(r, setting, slice_from(word, n), change, out)
+                           : change(r, setting, slice_from(word, n), out);
         } else {
             buf_append_slice(out, word);
         }

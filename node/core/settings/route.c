@@ -3,6 +3,7 @@
 #include "base/mem.h"
 #include "base/order.h"
 #include "node/core/settings/route_credentials.h"
+#include "node/core/settings/route_password.h"
 #include "protocol/mime/compose.h"
 #include "protocol/mime/idn.h"
 
@@ -59,9 +60,7 @@ __attribute__((format(printf, 2, 3))) static int fail(struct lines *l, const cha
 static bool line_next(struct lines *l, struct slice *line_r)
 {
     while (l->rest.n) {
-        size_t n = 0;
-        while (n < l->rest.n && l->rest.p[n] != '\n' && l->rest.p[n] != ';')
-            n++;
+        const size_t n = route_text_span(l->rest, "\n;");
         struct slice line = slice_first(l->rest, n);
         l->rest = slice_from(l->rest, n + 1);
         l->line++;
@@ -86,19 +85,19 @@ static char *lower(struct slice s)
 }
 
 /* Length and characters: what goes into logs and over the wire must not end a line early. */
-static bool word_fits(struct slice s, size_t max)
+static bool text_fits(struct slice s, size_t max)
 {
     if (s.n == 0 || s.n > max)
         return false;
     for (size_t i = 0; i < s.n; i++)
-        if (s.p[i] <= ' ' || s.p[i] == 127)
+        if (s.p[i] < ' ' || s.p[i] == 127)
             return false;
     return true;
 }
 
 static bool word_ok(struct slice s)
 {
-    return word_fits(s, ROUTE_TEXT_MAX);
+    return text_fits(s, ROUTE_TEXT_MAX) && slice_find(s, ' ') == s.n;
 }
 
 /* ---- tables ---- */
@@ -313,8 +312,12 @@ static int route_key_set(struct lines *l, struct route *r, struct slice key, str
                     "unknown key %.*s: expected host=, tls=, user=, password=, source=, family=, rate=, hold=, "
                     "auth=, dkim= or rewrite=",
                     (int)key.n, (const char *)key.p);
+    struct buf password = {0};
+    if (to == &r->password)
+        route_password_read(v, &password);
     mem_free(*to);
-    *to = mem_strndup(v);
+    *to = mem_strndup(to == &r->password ? buf_slice(&password) : v);
+    buf_wipe(&password);
     return 0;
 }
 
@@ -336,7 +339,7 @@ static int route_check(struct lines *l, struct route *r)
 
 static int route_parse(struct lines *l, struct route *r, struct slice line)
 {
-    struct slice pattern = slice_word(&line), word;
+    struct slice pattern = slice_word(&line);
     r->pattern = mem_strdup("");
     if (!slice_eq(pattern, SLICE_LITERAL("*"))) {
         const struct slice name = slice_from(pattern, slice_istarts(pattern, SLICE_LITERAL("@")));
@@ -350,12 +353,16 @@ static int route_parse(struct lines *l, struct route *r, struct slice line)
         mem_free(r->pattern);
         r->pattern = lower(pattern);
     }
-    while ((word = slice_word(&line)).n) {
+    while ((line = slice_trim(line)).n) {
+        const struct slice word = slice_first(line, route_text_span(line, " \t"));
+        line = slice_from(line, word.n);
         size_t equal = slice_find(word, '=');
         struct slice v = slice_from(word, equal + 1);
         const bool is_password = slice_istarts(word, SLICE_LITERAL("password="));
-        if (is_password && !word_fits(v, is_sealed(v) ? 2 * ROUTE_PASSWORD_MAX : ROUTE_PASSWORD_MAX))
-            return fail(l, "password=: expected 1 to %d bytes without spaces", ROUTE_PASSWORD_MAX);
+        if (is_password && !text_fits(v, is_sealed(v) ? 2 * ROUTE_PASSWORD_MAX : ROUTE_PASSWORD_MAX))
+            return fail(l, "password=: expected 1 to %d bytes", ROUTE_PASSWORD_MAX);
+        if (equal == word.n && r->password)
+            return fail(l, "expected key=value; write a password with spaces as password=\"two words\"");
         if (!is_password && (equal == word.n || !word_ok(v)))
             return fail(l, "%.*s: expected key=value", (int)slice_first(word, 200).n, (const char *)word.p);
         if (route_key_set(l, r, slice_first(word, equal), v))

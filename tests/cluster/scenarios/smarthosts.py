@@ -94,6 +94,16 @@ def arrival(sink, name):
     return sink.by_name[name][0]
 
 
+def quoted_password(w):
+    sink = w.sink(login=("relay", 'a b; "c" \\'))
+    w.route(r'user=relay password="a b; \"c\" \\"; x.example user=u password=p; y.example user=u password=p;q', sink)
+    w.ctl("settings", "add", "queue.routes", "z.example", "hold=yes")  # decrypts and encrypts the others
+    entries = json.loads(w.ctl("settings", "get", "queue.routes", "--json").stdout)["entries"]
+    check(len(entries) == 6 and all(re.search(r"password=sealed:[\w=-]+$", e) for e in entries[2:5]), f"stored: {entries}")
+    w.submit("quoted", w.ann)
+    arrival(sink, "quoted")
+
+
 def routes_by_sender(w):
     w.route()
     w.submit("own", w.ann)
@@ -261,7 +271,7 @@ def system_cas_verify(w):
 
 def run(t):
     w = World(t)
-    for step in (routes_by_sender, signatures_by_route, forwards_are_rewritten, empty_senders_are_rewritten, oauth, client_is_hidden,
+    for step in (quoted_password, routes_by_sender, signatures_by_route, forwards_are_rewritten, empty_senders_are_rewritten, oauth, client_is_hidden,
                  *([] if t.quick else [rspamd_seals]), route_follows_rename, route_does_not_outlive_its_domain,
                  route_needs_its_domain, system_cas_verify):
         step(w)

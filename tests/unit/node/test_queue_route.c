@@ -62,6 +62,7 @@ static void test_keys(void **state)
                             "e host=192.0.2.1:26\n"
                             "f hold=yes rate=500\n"
                             "g host=x user=u password=p\n"
+                            "j user=u password=\"p\"; k password=\"p; q\" user=u\n"
                             "h tls=verify\n"
                             "i host=x tls=wrapped user=u password=p\n",
                             "", "");
@@ -87,6 +88,8 @@ static void test_keys(void **state)
     t = route_find(r, SLICE_LITERAL("e"));
     assert_true(t->direct);
     assert_int_equal(t->port, 26);
+    assert_string_equal(route_find(r, SLICE_LITERAL("j"))->password, "\"p\""); /* as in earlier releases */
+    assert_string_equal(route_find(r, SLICE_LITERAL("k"))->password, "p; q");
     assert_true(route_find(r, SLICE_LITERAL("f"))->hold);
     assert_int_equal(route_find(r, SLICE_LITERAL("g"))->tls, SMTP_TLS_VERIFY); /* a password goes to who it is for */
     assert_int_equal(route_find(r, SLICE_LITERAL("h"))->tls, SMTP_TLS_VERIFY);
