@@ -166,9 +166,9 @@ void store_queue_due_from(struct store_view *v, int64_t from_ms, struct slice fr
                           bool (*each)(void *arg, const struct store_queue_destination *d), void *arg);
 /* The item of the first leg that waits there. */
 int store_queue_first(struct store_view *v, struct slice destination, struct store_queue_item *i_r);
-/* The items of the legs that wait there, earliest due first. */
+/* The legs that wait there, earliest due first. */
 void store_queue_waiting_each(struct store_view *v, struct slice destination,
-                              bool (*each)(void *arg, const struct store_queue_item *i), void *arg);
+                              bool (*each)(void *arg, const struct store_queue_leg *l), void *arg);
 int store_queue_destination(struct store_view *v, struct slice name, struct store_queue_destination *d_r);
 /* Those whose names start with the prefix, behind `after` (empty: from the first). */
 void store_queue_destination_from(struct store_view *v, struct slice prefix, struct slice after,

@@ -208,34 +208,34 @@ void store_queue_due_from(struct store_view *v, int64_t from_ms, struct slice fr
 }
 
 void store_queue_waiting_each(struct store_view *v, struct slice destination,
-                              bool (*each)(void *arg, const struct store_queue_item *i), void *arg)
+                              bool (*each)(void *arg, const struct store_queue_leg *l), void *arg)
 {
     struct key k;
     struct slice key, value, name;
     struct queue_due due;
-    struct store_queue_item i;
+    struct store_queue_leg l;
     if (destination.n == 0 || destination.n > QUEUE_DESTINATION_MAX)
         return;
     struct slice prefix = key_queue_due_prefix(&k, destination);
     struct table_cursor *c = view_cursor(v, TABLE_QUEUE_DUE);
     for (bool has = cursor_seek(c, prefix, &key, &value); has && key_starts(key, prefix);
          has = cursor_next(c, &key, &value))
-        if (!key_queue_due_read(key, &name, &due) || store_queue_item(v, due.item, &i) || !each(arg, &i))
+        if (!key_queue_due_read(key, &name, &due) || store_queue_leg(v, due.item, due.leg, &l) || !each(arg, &l))
             break;
     view_cursor_close(c);
 }
 
-static bool first_take(void *arg, const struct store_queue_item *i)
+static bool first_take(void *arg, const struct store_queue_leg *l)
 {
-    *(struct store_queue_item *)arg = *i;
+    *(uint64_t *)arg = l->item;
     return false;
 }
 
 int store_queue_first(struct store_view *v, struct slice destination, struct store_queue_item *i_r)
 {
-    i_r->id = 0;
-    store_queue_waiting_each(v, destination, first_take, i_r);
-    return i_r->id ? 0 : ERR_NOTFOUND;
+    uint64_t item = 0;
+    store_queue_waiting_each(v, destination, first_take, &item);
+    return store_queue_item(v, item, i_r);
 }
 
 void store_queue_destination_from(struct store_view *v, struct slice prefix, struct slice after,

@@ -443,6 +443,13 @@ const struct problem_kind problem_kinds[] = {
                "DNS, or a smarthost's quota may be used up.",
      .command = "mailctl queue list",
      .runbook = "guide/monitoring.md#dependencies"},
+    {.code = PROBLEM_PROVIDER_BLOCKS,
+     .says = "is blocked by a mail provider",
+     .advice = "One provider rejects all mail from this node, for many domains. `mailctl status` shows its reply. Ask "
+               "the provider to remove the node's address from its blocklist. Until then, send through a smarthost "
+               "or another source address with `queue.routes`.",
+     .command = "mailctl status",
+     .runbook = "guide/monitoring.md#rejected-outbound-mail"},
     {.code = PROBLEM_OUTBOUND_REJECTED,
      .says = "has its outbound mail rejected",
      .advice = "Several servers reject the mail of several users. `mailctl status` shows the last reply. Look the "

@@ -59,6 +59,7 @@
 #define PROBLEM_OUTBOUND_BLOCKED "outbound-blocked"
 #define PROBLEM_OUTBOUND_DEFERRED "outbound-deferred"
 #define PROBLEM_OUTBOUND_REJECTED "outbound-rejected"
+#define PROBLEM_PROVIDER_BLOCKS "provider-blocks-node"
 #define PROBLEM_DIRECTORY_UNAVAILABLE "directory-unavailable"
 #define PROBLEM_OIDC "oidc-provider-failing"
 #define PROBLEM_CONNECTION_LIMIT "connection-limit"

@@ -26,7 +26,7 @@ static const struct {
     {"filter", "filter-unreachable filter-controller-unreachable milter-unreachable"},
     {"outbound",
      "resolver-unavailable smarthost-unavailable smarthost-login-refused outbound-blocked outbound-deferred "
-     "outbound-rejected"},
+     "outbound-rejected provider-blocks-node"},
     {"directory", "directory-unavailable directory-sync-stale"},
     {"backup", "backup-failing backup-damaged backup-drill-failed backup-directory-damaged backup-stale "
                "backup-schedule-blocked"},

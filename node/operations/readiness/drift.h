@@ -16,7 +16,7 @@ struct node_config {
     json_t *values;   /* config_describe */
     const char *file; /* what the node says about a maild.conf that is not in effect, or "" */
     const char *file_code;
-    json_t *notices;             /* {code: text} about its filters */
+    json_t *notices;             /* {code: text} about its filters and outbound mail */
     json_t *sni_names;           /* sni_test.h */
     struct test_results results; /* all zero unless they are recent */
 };

@@ -15,6 +15,7 @@
 #include "node/core/runtime/request_counts.h"
 #include "node/core/settings/settings.h"
 #include "node/transport/inbound/checks/checks.h"
+#include "node/transport/outbound/queue/queue.h"
 
 #include <stdio.h>
 
@@ -82,6 +83,8 @@ static void filter_notices_poll(struct readiness *r)
     json_t *before = r->filter_notices;
     r->filter_notices_due_ms = clock_steady_ms() + FILTER_NOTICES_MS;
     r->filter_notices = checks_filter_tests_update(r->host.services->checks);
+    if (r->host.services->queue)
+        queue_notices(r->host.services->queue, r->filter_notices);
     if ((before || json_object_size(r->filter_notices)) && !json_equal(before, r->filter_notices))
         config_publish(r);
     json_decref(before);

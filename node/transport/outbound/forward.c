@@ -147,11 +147,12 @@ static bool sender_rewrite(struct replication *r, struct store_view *v, const st
 {
     struct srs_setting s = {0};
     char text[ADDRESS_TEXT_MAX];
-    bool must_change = by->borrows_sender, done = false;
+    bool must_change = by->borrows_sender || f->is_srs_refused, done = false;
     if (setting_open(r, v, &s)) {
         struct slice domain = srs_domain_choose(v, &s, by, text);
         bool lends = lends_name(f, by, domain);
-        done = !lends && domain.n > 0 && srs_write(f->sender, domain, s.secret, replication_trusted_ms(r), out);
+        done = !lends && !f->is_srs_refused && domain.n > 0 &&
+               srs_write(f->sender, domain, s.secret, replication_trusted_ms(r), out);
         must_change |= lends || lends_name(f, by, slice_str(f->host));
     }
     buf_wipe(&s.text);

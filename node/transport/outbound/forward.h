@@ -24,6 +24,7 @@ struct forward {
     bool is_authenticated;       /* the sender has sent this message */
     bool is_redirect;            /* the alias is a user's address */
     bool is_for_old_server;      /* SRS is not needed */
+    bool is_srs_refused;         /* as too long: the forwarder's address takes its place */
 };
 /* False: the sender stays as it is. */
 bool forward_sender(struct replication *r, struct store_view *v, const struct forward *f, char out[SRS_ADDRESS_MAX]);

@@ -188,6 +188,22 @@ def mail_is_rejected(stage, w):
     w.send(FAR[0])
 
 
+def provider_blocks(w):
+    sink, other = w.keep(Sink()), w.keep(Sink())
+    users = [w.user, f"rcpt@{DOMAIN}"]
+    w.set("queue.hosts", "".join(f"{d} 127.0.0.1:{sink.port};" for d in FAR) + f"other.example 127.0.0.1:{other.port}")
+    sink.behaviour.rcpt = "550 5.7.1 your IP address is blocked"
+    for i in range(3 * len(FAR) * 2):
+        w.send(FAR[i // 6], user=users[i % 2])
+        for _ in range(3 * (i % 6 == 5)):  # or else outbound-rejected is reported
+            w.send("other.example")
+        if i == 5:
+            wait_for(lambda: "provider-rejects-mail" in w.ctl("status", "--json").stdout, 60, "no notice")
+    yield "550 5.7.1 your IP"
+    sink.behaviour.rcpt = None
+    w.send(FAR[0])
+
+
 def backup_schedule_is_blocked(name, missing, w):
     said = w.ctl("settings", "set", name, "15").stdout
     check(f"cannot run without a {missing}" in said, f"settings set says: {said}")
@@ -266,7 +282,8 @@ GROUPS = [
     [(functools.partial(several_senders_fail, "outbound-blocked"), "outbound-blocked", True),
      (port_is_blocked, "outbound-blocked", True)],  # one sender of three suffices once a host has answered
     [(functools.partial(several_senders_fail, "outbound-deferred"), "outbound-deferred", False)],
-    [(functools.partial(mail_is_rejected, stage), "outbound-rejected", True) for stage in ("rcpt", "data", "greeting")],
+    [(functools.partial(mail_is_rejected, stage), "outbound-rejected", True) for stage in ("rcpt", "data", "greeting")]
+    + [(provider_blocks, "provider-blocks-node", False)],
     [(provider_has_no_keys, "oidc-provider-failing", False),
      (functools.partial(backup_schedule_is_blocked, "backup.every_minutes", "bucket"), "backup-schedule-blocked", False),
      (functools.partial(backup_schedule_is_blocked, "backup.every_hours", "bucket"), "backup-schedule-blocked", False),

@@ -80,6 +80,32 @@ def loops(w):
     check(state == (1, 1), f"forwarded and kept: {state}")
 
 
+def long_sender(w):
+    for name, w.remote.behaviour.local_max, expected in ("lenient", None, "SRS0="), ("strict", 64, "postmaster@a.example"):
+        w.send(name, "b" * 50 + "@spf.example", "left@a.example")
+        w.settle()
+        check([a.sender[:len(expected)] for a in w.sent(name)] == [expected], f"{name}: from {[a.sender for a in w.sent(name)]}")
+
+
+def greylisting(w):
+    """The node that was deferred retries, unless it is drained."""
+    def retry(left):
+        w.ctl("queue", "flush")
+        wait_for(lambda: len(w.queue()) == left and all(r["state"] == "waiting" and r["attempts"] == 2 for r in w.queue()), 60, "no retry")
+    w.replies.update(grey="451 4.7.1 try again later", dark="450 4.2.0 greylisted")
+    for i, node in enumerate(w.cluster.nodes * 3):
+        transmit(Submit(node, ANN), ANN, "grey@far.example" if i else "dark@far.example", message(f"grey{i}", ANN, "them"))
+    w.settle(9)
+    del w.replies["grey"]
+    retry(1)
+    names = [w.sent(f"grey{i}")[0].helo for i in range(1, 9)]
+    check(names[:5] == names[3:] and len(set(names)) == 3, f"retried by {names}")
+    del w.replies["dark"]
+    w.ctl("node", "drain")
+    retry(0)
+    w.ctl("node", "undrain")
+
+
 def expiry(w):
     w.set("queue.lifetime", "1s")
     w.send("reload", ANN, "x@far.example", user=ANN)  # nodes reload the setting with their next delivery
@@ -103,7 +129,7 @@ def run(t):
     w.ctl("alias", "add", "left@a.example", "left@far.example")
     w.ctl("alias", "add", "left@b.example", "b@far.example")
     w.ctl("alias", "add", "team@a.example", ANN, "pat@far.example")
-    for part in junk_is_quarantined, allowed_for_some, loops, expiry:
+    for part in junk_is_quarantined, allowed_for_some, loops, long_sender, greylisting, expiry:
         part(w)
         t.say(f"{part.__name__}: ok")
     w.cluster.wait_well()

@@ -223,6 +223,23 @@ def connection_limit(r):
     wait_for(lambda: len(sink.arrivals) == 2, 60, lambda: f"the refused message waits for the schedule: {r.listed()}")
 
 
+def shared_connection_limit(r):
+    """Other nodes have all of the smarthost's connections for a moment."""
+    r.destination([r.four[0]])
+    refusals = ["432 4.3.2 Concurrent connections limit exceeded"] * 2
+    r.four[0].behaviour.rcpt = lambda _: refusals.pop() if refusals else None
+    check(not r.send("x") and received(r.four[0]) == ["x"], f"the refusals count as an attempt: {r.listed()}")
+
+
+def session_limit(r):
+    sink = r.four[0]
+    r.destination([sink])
+    sink.behaviour.mails_max = 2
+    for _ in range(9):
+        check(not r.send("x"), f"a spent connection defers a message: {r.listed()}")
+    check(len(sink.arrivals) == 9 and len(sink.asked) == 10, f"the limit is not learned: {r.asked()}")
+
+
 def filters(r):
     """Every spelling of a domain selects the same messages."""
     r.dns.failing.add("xn--mller-kva.example")
@@ -242,7 +259,7 @@ def run(t):
     recovered = refused_briefly(r)
     t.cleanups.append(recovered.end)
     for part in (odd_dns, recipient_limit, closed_after_delivery, spent_connection, next_host, refused_connection, families, throttled,
-                 one_message_deferred, one_sender_paused, connection_limit, filters):
+                 one_message_deferred, one_sender_paused, connection_limit, shared_connection_limit, session_limit, filters):
         part(r)
         t.say(f"{part.__name__}: passed")
     wait_for(lambda: len(recovered.arrivals) == 8, 90, "mail that only met a refused connection waits for the schedule")

@@ -38,6 +38,8 @@ class Behaviour:
         self.broken_tls = broken_tls  # says 220 to STARTTLS, and then nonsense
         self.greeting = greeting      # a refusal instead of the 220
         self.rcpt_max = rcpt_max      # recipients in one transaction
+        self.mails_max = None         # messages in one session
+        self.local_max = None         # bytes before the @ of a sender
 
 
 class Arrival:
@@ -52,7 +54,7 @@ class Arrival:
 class Session:
     def __init__(self, sink, reader, writer):
         self.sink, self.reader, self.writer = sink, reader, writer
-        self.tls, self.user, self.helo = sink.wrapped, None, None
+        self.tls, self.user, self.helo, self.mails = sink.wrapped, None, None, 0
         self.peer = writer.get_extra_info("peername")[0]
 
     async def reply(self, text):
@@ -136,6 +138,8 @@ class Session:
             refusal = refusal(address)
         if len(self.recipients) == self.sink.behaviour.rcpt_max:
             refusal = "452 4.5.3 too many recipients"
+        if self.sender.rfind("@") > (self.sink.behaviour.local_max or len(self.sender)):
+            refusal = "501 5.1.7 invalid sender"
         self.sink.asked.append((time.time(), address))
         while self.sink.behaviour.stalls:
             self.sink.behaviour.stalled = True
@@ -180,12 +184,13 @@ class Session:
         while self.sink.behaviour.stalls_data:
             self.sink.behaviour.stalled = True
             await asyncio.sleep(0.02)
-        refusal = self.sink.behaviour.data
+        refusal = "451 4.4.5 no more" if self.mails == self.sink.behaviour.mails_max else self.sink.behaviour.data
         if refusal:
             await self.reply(refusal)
             self.reset()
             return
         m = MESSAGE_ID.search(data)
+        self.mails += 1
         self.sink.add(Arrival(time.time(), self.sender, self.recipients, m.group(1).decode() if m else None,
                               data if self.sink.keep else None, self.tls, self.parameters, self.peer, self.user, self.helo))
         self.reset()

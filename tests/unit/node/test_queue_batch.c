@@ -208,6 +208,29 @@ static void test_limit_without_progress(void **state)
     attempt_close(&r.a);
 }
 
+static void test_session_limit(void **state)
+{
+    static const struct {
+        const char *line;
+        bool at_rcpt, elsewhere;
+    } table[] = {{"452 4.4.5 no more", true, true},
+                 {"451 Mails per session limit", true, true},
+                 {"554 5.7.0 Too many messages in this connection", true, true},
+                 {"451 4.3.0 later", false, true},
+                 {"451 4.7.1 Greylisted", false, false},
+                 {"452 4.2.2 Mailbox full", false, false},
+                 {"421 4.7.28 later", false, false},
+                 {"432 Concurrent session limit exceeded", false, false},
+                 {"554 5.7.1 spam", false, false}};
+    (void)state;
+    for (size_t i = 0; i < sizeof table / sizeof table[0]; i++) {
+        const struct smtp_outcome o = reply(table[i].line);
+        if (refusal_may_end_session(&o, true) != table[i].at_rcpt ||
+            refusal_may_end_session(&o, false) != table[i].elsewhere)
+            fail_msg("%s", table[i].line);
+    }
+}
+
 /* One recipient is unknown, and the final dot gets a 452: the message is not sent to this host again. */
 static void test_message_deferred(void **state)
 {
@@ -418,6 +441,26 @@ static void test_rejections(void **state)
     assert_false(rejections_are_general(&r));
 }
 
+static void test_providers(void **state)
+{
+    static struct providers p;
+    const struct provider *worst;
+    const struct smtp_outcome o = reply("550 5.7.1 blocked");
+    const char *name = provider_name(SLICE_LITERAL("a.example"), "a-example.mx.big.example", "192.0.2.1:25");
+    (void)state;
+    for (uint64_t i = 0; i < 90; i++) { /* one sender; then several, to one domain; then to many */
+        assert_int_equal(providers_judge(&p, 0, &worst), i <= 31   ? PROVIDER_ACCEPTS
+                                                         : i <= 63 ? PROVIDER_REJECTS
+                                                                   : PROVIDER_BLOCKS);
+        providers_rejected(&p, 1, name, (struct rejection){.domain = i > 30 && i < 62 ? 1 : i, .sender = i > 30}, &o);
+        providers_accepted(&p, 1, "other.example");
+        providers_accepted(&p, 2, name);
+    }
+    assert_string_equal(worst->name, "mx.big.example");
+    providers_accepted(&p, 1, name);
+    assert_int_equal(providers_judge(&p, 0, &worst), PROVIDER_ACCEPTS);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -427,6 +470,7 @@ int main(void)
         cmocka_unit_test(test_not_offered),       cmocka_unit_test(test_unsure),
         cmocka_unit_test(test_source_refused),    cmocka_unit_test(test_backoff),
         cmocka_unit_test(test_refusal_of_sender), cmocka_unit_test(test_rejections),
+        cmocka_unit_test(test_session_limit),     cmocka_unit_test(test_providers),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "base/hash.h"
 #include "base/log.h"
+#include "node/transport/outbound/queue/affinity.h"
 #include "node/transport/outbound/queue/deliver/caps.h"
 #include "store/submission.h"
 
@@ -14,6 +15,7 @@ enum {
     LOOK_AGAIN_MS = 5000,
     LOOK_MORE_MS = 50,    /* a look that did not see all goes on, */
     LOOK_ROUND_MS = 1000, /* and one that did begins anew */
+    AFFINITY_MS = 100,    /* after a look that left a leg to another node, whose lease wakes no one */
     SHARED_MS = 100,      /* after a look that left out who has his share: his are leased many at once */
     SHARED_COST = 4,      /* such a one takes as long as so many others */
 };
@@ -106,16 +108,18 @@ static bool look_at(void *arg, const struct store_queue_destination *d)
     struct look *l = arg;
     struct leases *x = l->leases;
     if (d->first_due_ms > l->now_ms) {
-        l->next_ms = d->first_due_ms;
+        l->next_ms = d->first_due_ms < l->next_ms ? d->first_due_ms : l->next_ms;
         return false;
     }
     const struct route *route = route_find(x->ground->plan.settings.routes, d->name);
     if (route->hold && !destination_is_delayed(d->name))
         return looked(l, d);
     unsigned place = queue_room_place(d->name), want = wanted_of(l, d, route, place);
-    if (want > 0) {
-        want_add(l, d->name, place, want);
-    }
+    const unsigned leasable = affinity_leasable(l->v, d->name, atomic_load(&x->ground->node), l->now_ms, want);
+    if (leasable > 0)
+        want_add(l, d->name, place, leasable);
+    else if (want > 0)
+        l->next_ms = l->now_ms + AFFINITY_MS;
     return l->n < WANTS_MAX && looked(l, d);
 }
 

@@ -20,14 +20,17 @@ static void text_copy(char *out, size_t size, struct slice text)
     snprintf(out, size, "%.*s", (int)text.n, (const char *)text.p);
 }
 
-static bool item_take(void *arg, const struct store_queue_item *i)
+static bool item_take(void *arg, const struct store_queue_leg *l)
 {
     struct look *k = arg;
     struct release *r = k->release;
-    r->items[r->n] = i->id;
+    struct store_queue_item i;
+    if (store_queue_item(k->view, l->item, &i) != 0)
+        return false;
+    r->items[r->n] = i.id;
     r->copies[r->n].account = k->account;
-    text_copy(r->copies[r->n].session, sizeof r->copies[0].session, i->session);
-    text_copy(r->copies[r->n].sender, sizeof r->copies[0].sender, i->sender);
+    text_copy(r->copies[r->n].session, sizeof r->copies[0].session, i.session);
+    text_copy(r->copies[r->n].sender, sizeof r->copies[0].sender, i.sender);
     return ++r->n < RELEASE_ITEMS_MAX;
 }
 

@@ -338,6 +338,7 @@ int attempt_sender_rewrite(struct attempt *a, struct slice message)
                         .host = a->ground->hostname,
                         .is_authenticated = is_sender_authenticated(a),
                         .is_redirect = attempt_is_redirect(a),
+                        .is_srs_refused = a->is_srs_refused,
                         .is_for_old_server = attempt_is_for_old_server(a)};
     author_domain_read(header, &f.author);
     f.author.is_ambiguous |= is_cut;
@@ -346,6 +347,20 @@ int attempt_sender_rewrite(struct attempt *a, struct slice message)
         a->mail.sender = arena_copy(&a->arena, slice_str(sender));
     store_view_close(&v);
     return 0;
+}
+
+bool attempt_sender_shorten(struct attempt *a, struct slice message)
+{
+    const struct slice refused = a->mail.sender;
+    if (a->is_srs_refused || slice_eq(refused, a->i.sender) || !slice_istarts(refused, SLICE_LITERAL("SRS0=")) ||
+        slice_find(refused, '@') <= SRS_LOCAL_PORTABLE)
+        return false;
+    a->is_srs_refused = true;
+    a->mail.sender = a->i.sender;
+    if (attempt_sender_rewrite(a, message) == 0)
+        return true;
+    a->mail.sender = refused;
+    return false;
 }
 
 static void redirect_mark(struct attempt *a)

@@ -47,6 +47,7 @@ struct attempt {
     const char *host, *address; /* the last one tried; "" before */
     char tls[128];              /* its connection's, as queue_conn_tls */
     struct attempt_hop *hops;   /* of its recipients (rcpt_batch.h); read them with attempt_hop */
+    bool is_srs_refused;        /* attempt_sender_shorten */
     bool unfinished;            /* it ends only to commit its deliveries: the other recipients are due at once */
     int64_t pause_ms;           /* not 0: it only waits for a pause, and is due again after this time */
 };
@@ -79,6 +80,8 @@ bool attempt_is_for_old_server(const struct attempt *a);
 /* Sets the envelope sender of mail that is forwarded, or sent on behalf of another author (node/transport/outbound/forward.h). message: its
  * beginning, with the header. 0, or an error of the store. */
 int attempt_sender_rewrite(struct attempt *a, struct slice message);
+/* After a refusal: replaces our SRS address if it is longer than every server must accept. False: the sender stays. */
+bool attempt_sender_shorten(struct attempt *a, struct slice message);
 bool attempt_is_overdue(const struct attempt *a);
 struct attempt_hop attempt_hop(const struct attempt *a, size_t recipient); /* by default the last one tried */
 

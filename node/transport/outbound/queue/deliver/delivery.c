@@ -21,7 +21,7 @@ enum {
     TOUCH_WAIT_MS = 3000, /* a delivery waits that long for touch */
     CAPPED_MS = 60000,    /* and so long at least when no more may go out */
     DELAYED_AGAIN_MS = 1000,
-    CROWDED_MAX = 3, /* times that an attempt waits for another connection after "too many connections" */
+    CROWDED_MS = 30000, /* how long an attempt goes on after its first "too many connections" */
     /* A crash repeats uncommitted deliveries, so no transaction begins later than this after the first one. */
     UNCOMMITTED_MS = 10000,
 };
@@ -44,7 +44,8 @@ struct delivery {
     struct target target;
     struct pool_user user;
     bool reused, had_session, pushed_back;
-    unsigned crowded;
+    int64_t crowded_until_ms; /* steady; 0: no host has had too many connections */
+    unsigned spent_after;     /* messages after which the last connection to this host took no more, or 0 */
     struct rcpt_batch batch;
     uint64_t backoff_key, sender_key;
     int64_t commit_by_ms; /* steady; valid if batch.sent */
@@ -178,8 +179,9 @@ static void backoff_count(struct delivery *d, const struct smtp_outcome *reply)
 static void pause_settle(struct delivery *d, int64_t wait_ms, const struct smtp_outcome *o)
 {
     struct attempt *a = &d->attempt;
+    const bool was_answered = d->crowded_until_ms ? rcpt_batch_has_result(&d->batch) : d->batch.mail.n > 0;
     a->pause_ms = wait_ms;
-    if (wait_ms == 0 || a->number <= 1 || d->direct_ended || d->batch.mail.n > 0 ||
+    if (wait_ms == 0 || a->number <= 1 || d->direct_ended || was_answered ||
         queue_is_expired(ground_time_ms(a->ground), a->i.expires_ms) ||
         queue_notice_delayed(&a->ground->plan.settings.schedule, a->mail.recipients[0].notify, a->warned,
                              a->i.received_ms, a->begun_ms))
@@ -250,6 +252,7 @@ static void target_use(struct target *t)
 {
     struct delivery *d = container_of(t, struct delivery, target);
     d->attempt.tls[0] = 0;
+    d->spent_after = 0;
     d->backoff_key = backoff_key(t->domain, t->route.port, t->source);
     d->sender_key =
         backoff_sender_key(d->backoff_key, domain_part(d->attempt.i.sender), attempt_is_forward(&d->attempt));
@@ -510,7 +513,10 @@ static bool connection_wait(struct delivery *d)
     if (refusal_classify(&d->batch.busy) != REFUSAL_CONNECTIONS)
         return false;
     d->pushed_back = true;
-    if (!pool_limit_lower(&d->user) || ++d->crowded > CROWDED_MAX || d->withheld || must_stop(d))
+    if (!d->crowded_until_ms)
+        d->crowded_until_ms = clock_steady_ms() + CROWDED_MS;
+    if (clock_steady_ms() > d->crowded_until_ms || !pool_limit_lower(&d->user, d->target.route.host != NULL) ||
+        d->withheld || must_stop(d))
         return false;
     d->batch.busy.code = 0;
     rcpt_batch_host(&d->batch);
@@ -519,12 +525,38 @@ static bool connection_wait(struct delivery *d)
     return true;
 }
 
+/* True: the host may have refused the length of our SRS address, and the transaction is repeated with a shorter sender. */
+static bool sender_retry(struct delivery *d, bool again)
+{
+    for (size_t i = 0; i < d->batch.mail.n; i++)
+        if (!refusal_may_be_long_sender(&d->batch.recipients[i].outcome))
+            return false;
+    if (!attempt_sender_shorten(&d->attempt, bytes_slice(d->body.bytes)))
+        return false;
+    if (again)
+        message_ready(d, 0);
+    else
+        connect_host(d, true);
+    return true;
+}
+
+/* A refusal was due to the session's length if a new connection takes the same mail. */
+static void session_limit_learn(struct delivery *d)
+{
+    if (d->spent_after && !d->batch.repeated && d->batch.recipients[0].outcome.kind == SMTP_DELIVERED)
+        pool_mails_limit_set(&d->user, d->spent_after);
+    d->spent_after = d->batch.repeated ? d->user.mails - 1 : 0;
+}
+
 static void done(struct pool_user *u, bool again)
 {
     struct delivery *d = container_of(u, struct delivery, user);
+    list_remove(&d->confirming);
+    if (sender_retry(d, again))
+        return;
     bool was_sent = d->batch.sent;
     enum rcpt_batch_step step = rcpt_batch_answered(&d->batch, again, d->reused);
-    list_remove(&d->confirming);
+    session_limit_learn(d);
     if (d->batch.sent && !was_sent) {
         d->commit_by_ms = clock_steady_ms() + UNCOMMITTED_MS;
         backoff_delivered(&d->all->backoffs, d->backoff_key, clock_steady_ms());
@@ -539,7 +571,7 @@ static void done(struct pool_user *u, bool again)
     }
     if (step == BATCH_NEXT_HOST && connection_wait(d))
         return;
-    if (again && step == BATCH_RECONNECT) /* the host accepts no more recipients on this connection */
+    if (again && step == BATCH_RECONNECT) /* the host accepts no more on this connection */
         pool_abandon(u);
     else if (again)
         pool_release(u);

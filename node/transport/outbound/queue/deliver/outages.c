@@ -21,7 +21,7 @@ enum {
     PAUSE_MAX_MS = 30000,
     PAUSE_LOGIN_MAX_MS = 600000, /* providers lock an account after too many wrong passwords */
     EXITS_MAX = 16,
-    TEXT_MAX = 240,
+    TEXT_MAX = 260,
 };
 
 enum outage {
@@ -31,6 +31,7 @@ enum outage {
     OUTAGE_BLOCKED,
     OUTAGE_DEFERRED,
     OUTAGE_REJECTED,
+    OUTAGE_PROVIDER,
     OUTAGES
 };
 
@@ -81,10 +82,12 @@ struct outages {
     _Atomic int64_t last_delivery_ms;
 
     struct exit exits[EXITS_MAX];
+    struct providers providers;
     uint64_t settings; /* checksum of those that chose the exits */
 
     pthread_mutex_t lock;
     char texts[OUTAGES][TEXT_MAX]; /* under the lock */
+    char notice[TEXT_MAX];         /* the same */
 };
 
 static struct path path_of(const struct attempt *a)
@@ -211,8 +214,10 @@ void outages_callout_failed(struct outages *o, const struct old_server *server, 
 static void exits_refresh(struct outages *o)
 {
     const uint64_t settings = checksum64(buf_slice(&o->deliveries->ground->plan.settings.seen));
-    if (o->settings != settings)
+    if (o->settings != settings) {
         memset(o->exits, 0, sizeof o->exits);
+        memset(&o->providers, 0, sizeof o->providers);
+    }
     o->settings = settings;
     for (unsigned i = 0; i < EXITS_MAX; i++)
         rejections_expire(&o->exits[i].rejections, clock_steady_ms());
@@ -242,10 +247,13 @@ static void rejections_note(struct outages *o, const struct target *t, size_t re
     const struct attempt *a = t->attempt;
     const struct smtp_client_recipient *r = &a->mail.recipients[recipient];
     const uint64_t key = backoff_key(t->route.host ? t->route.host : "", t->route.host ? t->route.port : 0, t->source);
-    const struct rejection what = {checksum64(a->destination), checksum64(slice_str(attempt_hop(a, recipient).address)),
-                                   a->i.account, clock_steady_ms()};
+    const struct attempt_hop hop = attempt_hop(a, recipient);
+    const char *provider = provider_name(a->destination, hop.host, hop.address);
+    const struct rejection what = {checksum64(a->destination), checksum64(slice_str(hop.address)), a->i.account,
+                                   clock_steady_ms()};
     struct exit *e = exit_find(o, key);
     if (r->outcome.kind == SMTP_DELIVERED) {
+        providers_accepted(&o->providers, key, provider);
         if (e->key == key)
             rejections_accepted(&e->rejections, what);
     } else if ((r->outcome.code >= 500 || a->number >= ATTEMPTS_MIN) && refusal_is_of_sender(&r->outcome, r->at_rcpt)) {
@@ -253,6 +261,7 @@ static void rejections_note(struct outages *o, const struct target *t, size_t re
         if (e->key != key)
             *e = (struct exit){.key = key};
         rejections_add(&e->rejections, what, &r->outcome);
+        providers_rejected(&o->providers, key, provider, what, &r->outcome);
     }
 }
 
@@ -359,6 +368,16 @@ static void suspect_tick(struct outages *o, struct suspect *s)
         relay_judge(s);
 }
 
+static void provider_publish(struct outages *o)
+{
+    const struct provider *p;
+    const enum provider_state state = providers_judge(&o->providers, clock_steady_ms(), &p);
+    o->notice[0] = '\0';
+    if (state != PROVIDER_ACCEPTS && !o->texts[OUTAGE_REJECTED][0] && !o->texts[OUTAGE_SMARTHOST][0])
+        (void)snprintf(state == PROVIDER_BLOCKS ? o->texts[OUTAGE_PROVIDER] : o->notice, TEXT_MAX,
+                       "a provider rejects its mail: %s: %s", p->name, p->rejections.reply);
+}
+
 /* One text for each kind of outage. */
 static void publish(struct outages *o)
 {
@@ -374,6 +393,7 @@ static void publish(struct outages *o)
         if (rejections_are_general(&o->exits[i].rejections))
             (void)snprintf(o->texts[OUTAGE_REJECTED], TEXT_MAX, "remote servers reject its mail: %s",
                            o->exits[i].rejections.reply);
+    provider_publish(o);
     pthread_mutex_unlock(&o->lock);
 }
 
@@ -403,12 +423,20 @@ void outages_tick(struct outages *o)
 
 void outages_problems(struct outages *o, struct member_problems *out)
 {
-    static const char *const codes[OUTAGES] = {PROBLEM_SMARTHOST_LOGIN,   PROBLEM_SMARTHOST,
-                                               PROBLEM_OLD_SERVER,        PROBLEM_OUTBOUND_BLOCKED,
-                                               PROBLEM_OUTBOUND_DEFERRED, PROBLEM_OUTBOUND_REJECTED};
+    static const char *const codes[OUTAGES] = {
+        PROBLEM_SMARTHOST_LOGIN,   PROBLEM_SMARTHOST,         PROBLEM_OLD_SERVER,     PROBLEM_OUTBOUND_BLOCKED,
+        PROBLEM_OUTBOUND_DEFERRED, PROBLEM_OUTBOUND_REJECTED, PROBLEM_PROVIDER_BLOCKS};
     pthread_mutex_lock(&o->lock);
     for (unsigned i = 0; i < OUTAGES; i++)
         member_problems_add(out, codes[i], "%s", o->texts[i]);
+    pthread_mutex_unlock(&o->lock);
+}
+
+void outages_notices(struct outages *o, json_t *notices)
+{
+    pthread_mutex_lock(&o->lock);
+    if (o->notice[0])
+        json_object_set_new(notices, "provider-rejects-mail", json_string(o->notice));
     pthread_mutex_unlock(&o->lock);
 }
 

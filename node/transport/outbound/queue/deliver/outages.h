@@ -7,6 +7,8 @@
 
 #include "node/transport/outbound/queue/deliver/target.h"
 
+#include <jansson.h>
+
 struct deliveries;
 struct outages;
 
@@ -26,6 +28,7 @@ void outages_settled(struct outages *o, const struct target *t);
 void outages_tick(struct outages *o);                                  /* about once a second, with no view open */
 void outages_retest(struct outages *o);                                /* at the next tick */
 void outages_problems(struct outages *o, struct member_problems *out); /* any thread */
+void outages_notices(struct outages *o, json_t *notices);              /* adds to {code: text}. Any thread */
 int64_t outages_last_delivery_ms(const struct outages *o);             /* steady clock; 0: none. Any thread */
 
 #endif

@@ -17,6 +17,9 @@ enum {
     MAILS_MAX = 100,  /* over one connection */
     REFUSALS_MAX = 5, /* of connections in a row; then the host rests */
     LIMIT_RAISE_MS = 10000,
+    CROWDED_FIRST_MS = 1000, /* without a new connection, when the limit cannot be lowered; doubles */
+    CROWDED_MAX_MS = 8000,
+    MAILS_LIMIT_MS = 3600000, /* a host's own limit on messages in a session is kept for so long */
 };
 
 struct pool_host {
@@ -30,6 +33,9 @@ struct pool_host {
     unsigned conns, failures, refusals;
     unsigned limit;                         /* connections that it accepted when it refused another; 0: none known */
     int64_t limit_ms;                       /* steady: when that last changed */
+    int64_t crowded_until_ms, crowded_ms;   /* steady; the length of that wait */
+    unsigned mails_limit;                   /* messages that it accepts in a session */
+    int64_t mails_limit_until_ms;           /* steady */
     int64_t rests_until_ms, plain_until_ms; /* steady; plain: TLS is broken there, not offered */
     struct smtp_outcome trouble;            /* what it did, when it rests */
 };
@@ -137,7 +143,8 @@ static void host_rest(struct pool_host *h, const struct smtp_outcome *o)
 
 static bool host_is_full(const struct pool_host *h)
 {
-    return (h->limit && h->conns >= h->limit) || h->conns >= queue_share(0, 1, h->pool->ground->plan.deliveries_max);
+    return (h->limit && h->conns >= h->limit) || h->crowded_until_ms > clock_steady_ms() ||
+           h->conns >= queue_share(0, 1, h->pool->ground->plan.deliveries_max);
 }
 
 /* ---- links ---- */
@@ -197,6 +204,7 @@ static void conn_done(struct queue_conn *c, bool again)
     struct pool_user *u = l->user;
     const struct pool_events *events = l->host->pool->events;
     u->host = l->host;
+    u->mails = queue_conn_mails(c);
     if (!again)
         link_gone(l);
     events->done(u, again);
@@ -329,7 +337,8 @@ void pool_release(struct pool_user *u)
     struct pool_host *h = l->host;
     u->link = NULL;
     l->user = NULL;
-    if (queue_conn_mails(l->conn) >= MAILS_MAX || h->pool->ground->draining) {
+    const unsigned most = h->mails_limit_until_ms > clock_steady_ms() ? h->mails_limit : MAILS_MAX;
+    if (queue_conn_mails(l->conn) >= most || h->pool->ground->draining) {
         link_quit(l);
     } else {
         l->idle_since_ms = clock_steady_ms();
@@ -345,16 +354,31 @@ struct queue_conn *pool_conn(const struct pool_user *u)
     return u->link ? u->link->conn : NULL;
 }
 
-bool pool_limit_lower(struct pool_user *u)
+bool pool_limit_lower(struct pool_user *u, bool is_shared)
 {
     struct pool_host *h = u->host;
     const unsigned others = h->conns - (u->link != NULL);
-    if (others == 0)
+    const int64_t now = clock_steady_ms();
+    if (others == 0 && !is_shared)
         return false;
+    if ((others == 0 || h->limit == 1) && now >= h->crowded_until_ms) {
+        const bool is_repeated = h->crowded_ms > 0 && now - h->crowded_until_ms < CROWDED_MAX_MS;
+        h->crowded_ms = !is_repeated                     ? CROWDED_FIRST_MS
+                        : h->crowded_ms < CROWDED_MAX_MS ? 2 * h->crowded_ms
+                                                         : CROWDED_MAX_MS;
+        h->crowded_until_ms = now + h->crowded_ms;
+    }
     /* If the connection has ended, a waiting user has already replaced it. */
-    h->limit = h->limit > 1 && h->limit <= others ? h->limit - 1 : others;
-    h->limit_ms = clock_steady_ms();
+    const unsigned limit = h->limit && h->limit <= others ? h->limit - 1 : others;
+    h->limit = limit ? limit : 1;
+    h->limit_ms = now;
     return true;
+}
+
+void pool_mails_limit_set(struct pool_user *u, unsigned mails)
+{
+    u->host->mails_limit = mails < MAILS_MAX ? mails : MAILS_MAX;
+    u->host->mails_limit_until_ms = clock_steady_ms() + MAILS_LIMIT_MS;
 }
 
 bool pool_is_parked(const struct pool_user *u)
@@ -397,9 +421,10 @@ void pool_tick(struct pool *p)
                 h->limit = h->conns ? h->limit + 1 : 0;
                 h->limit_ms = now;
             }
+            parked_next(h);
             /* Its record of failures is kept for as long again as it rested. */
             if (h->conns == 0 && list_empty(&h->parked) && now > h->rests_until_ms + REST_MAX_MS &&
-                now > h->plain_until_ms)
+                now > h->plain_until_ms && now > h->mails_limit_until_ms && now > h->crowded_until_ms)
                 host_free(h);
         }
 }
@@ -409,7 +434,7 @@ void pool_flush(struct pool *p)
     for (unsigned i = 0; i < POOL_TABLE; i++)
         LIST_EACH(it, tmp, &p->hosts[i]) {
             struct pool_host *h = container_of(it, struct pool_host, bucket);
-            h->rests_until_ms = h->plain_until_ms = 0;
+            h->rests_until_ms = h->plain_until_ms = h->crowded_until_ms = h->mails_limit_until_ms = 0;
             h->failures = h->refusals = h->limit = 0;
         }
 }

@@ -17,6 +17,7 @@ enum { POOL_TABLE = 1024 };
 struct pool_user {
     struct pool_link *link; /* the pool's */
     struct pool_host *host; /* the pool's: of the last connection */
+    unsigned mails;         /* inside of `done`: transactions on that connection, with this one */
     struct list parked;
     bool fresh;                    /* as given to pool_use; it still applies after a wait */
     const char *fault, *fault_why; /* when `failed` is called: queue_conn_fault */
@@ -65,8 +66,11 @@ void pool_user_init(struct pool_user *u);
 void pool_use(struct pool *p, struct pool_user *u, const struct pool_key *k, bool fresh);
 void pool_release(struct pool_user *u);                  /* its mail is done: the connection is for others */
 struct queue_conn *pool_conn(const struct pool_user *u); /* NULL: it has none */
-/* Inside of `done`: the host said that it has too many connections. True: it has others of ours, so its limit is lowered. */
-bool pool_limit_lower(struct pool_user *u);
+/* Inside of `done`: the host said that it has too many connections. True: its limit is lowered, because it has others of ours, or
+ * is_shared: other nodes may have taken them all. Where the limit is already 1, new connections wait for some seconds. */
+bool pool_limit_lower(struct pool_user *u, bool is_shared);
+/* Inside of `done`: the host accepts only so many messages in a session. */
+void pool_mails_limit_set(struct pool_user *u, unsigned mails);
 bool pool_is_parked(const struct pool_user *u);
 void pool_unpark(struct pool_user *u);  /* wants none any more; harmless when it is not parked */
 void pool_abandon(struct pool_user *u); /* the same, and closes its connection, without an event */

@@ -71,8 +71,9 @@ static bool connection_is_spent(const struct rcpt_batch *b, bool open)
         const struct smtp_outcome *o = &b->recipients[i].outcome;
         enum refusal kind = refusal_classify(o);
         bool closed = !open && o->kind == SMTP_DEFERRED && !o->unsure && (o->code == 0 || o->code == 421);
-        bool full = kind == REFUSAL_TOO_MANY || (kind == REFUSAL_MAYBE_TOO_MANY && o->code == 552);
-        if (refusal_pauses(kind) || kind == REFUSAL_MESSAGE || kind == REFUSAL_CONNECTIONS || !(closed || full))
+        bool full =
+            refusal_may_end_session(o, b->recipients[i].at_rcpt) && (!b->attempt->cluster || kind == REFUSAL_TOO_MANY);
+        if (!full && (!closed || refusal_pauses(kind) || kind == REFUSAL_MESSAGE || kind == REFUSAL_CONNECTIONS))
             return false;
     }
     return true;
@@ -165,6 +166,11 @@ enum rcpt_batch_step rcpt_batch_answered(struct rcpt_batch *b, bool open, bool r
     if (has_state(b, PENDING))
         return open ? BATCH_MORE : BATCH_RECONNECT;
     return has_state(b, NEXT_HOST) ? BATCH_NEXT_HOST : BATCH_DONE;
+}
+
+bool rcpt_batch_has_result(const struct rcpt_batch *b)
+{
+    return has_state(b, FINISHED);
 }
 
 void rcpt_batch_finish(struct rcpt_batch *b, const struct smtp_outcome *why)

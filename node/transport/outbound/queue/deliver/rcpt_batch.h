@@ -37,6 +37,7 @@ struct smtp_client_mail *rcpt_batch_next(struct rcpt_batch *b);
 /* Takes that transaction's outcomes. open: the connection can be used again. reused: it had carried mail before, so that
  * its end, or its recipient limit, says nothing about a new one. */
 enum rcpt_batch_step rcpt_batch_answered(struct rcpt_batch *b, bool open, bool reused);
+bool rcpt_batch_has_result(const struct rcpt_batch *b); /* some recipient is finished */
 /* Ends the attempt early for the reason `why`, which becomes the outcome of unfinished recipients that have no more telling
  * one. */
 void rcpt_batch_finish(struct rcpt_batch *b, const struct smtp_outcome *why);

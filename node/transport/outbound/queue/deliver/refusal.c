@@ -11,8 +11,13 @@ static const char *const source_words[] = {
     "reverse dns", "reverse host", "rdns",        "ptr ",          "ipv6",      "your ip",
     "sending ip",  "ip address",   "client host", "blocked using", "blocklist", "block list",
     "blacklist",   "dnsbl",        "spamhaus",    "spf",           NULL};
-static const char *const connection_words[] = {"too many connections",   "too many concurrent", "too many simultaneous",
-                                               "concurrent connections", "sender thread limit", NULL};
+static const char *const connection_words[] = {"too many connections",  "too many concurrent", "too many simultaneous",
+                                               "concurrent connection", "concurrent session",  "too many sessions",
+                                               "number of connections", "sender thread limit", NULL};
+static const char *const session_words[] = {
+    "per session",    "per connection", "this session",      "this connection", "one session",
+    "one connection", "single session", "single connection", "session limit",   NULL};
+static const char *const greylist_words[] = {"greylist", "graylist", "grey-list", "grey list", "postgrey", NULL};
 static const char *const too_many_codes[] = {"4.5.3", "5.5.3", NULL};
 /* RFC 7372: SPF, reverse DNS, several checks. Gmail uses 5.7.27 for SPF. */
 static const char *const source_codes[] = {"5.7.23", "5.7.25", "5.7.26", "5.7.27", NULL};
@@ -107,6 +112,34 @@ bool refusal_pauses(enum refusal kind)
 bool refusal_is_busy(enum refusal kind)
 {
     return kind == REFUSAL_BUSY || kind == REFUSAL_CONNECTIONS;
+}
+
+bool refusal_names_greylisting(const struct smtp_outcome *o)
+{
+    return o->code / 100 == 4 && says(o, greylist_words);
+}
+
+bool refusal_may_be_greylisting(const struct smtp_outcome *o)
+{
+    return (o->code == 450 || o->code == 451) && refusal_classify(o) == REFUSAL_PLAIN && !gives_any(o, mailbox_codes) &&
+           !says(o, source_words);
+}
+
+bool refusal_may_end_session(const struct smtp_outcome *o, bool at_rcpt)
+{
+    const enum refusal kind = refusal_classify(o);
+    if (o->code < 400 || kind == REFUSAL_CONNECTIONS || gives_any(o, mailbox_codes) || refusal_names_greylisting(o))
+        return false;
+    return says(o, session_words) || kind == REFUSAL_TOO_MANY || kind == REFUSAL_MAYBE_TOO_MANY ||
+           (kind == REFUSAL_PLAIN && o->kind == SMTP_DEFERRED && !at_rcpt);
+}
+
+bool refusal_may_be_long_sender(const struct smtp_outcome *o)
+{
+    static const char *const codes[] = {"5.1.0", "5.1.7", "5.5.2", "5.5.4", NULL};
+    static const char *const words[] = {"too long", "length", "local part", "local-part", "localpart", NULL};
+    return o->kind == SMTP_FAILED && o->code >= 500 && !gives_any(o, mailbox_codes) &&
+           (o->code == 500 || o->code == 501 || o->code == 553 || gives_any(o, codes) || says(o, words));
 }
 
 /* Postfix and Microsoft 365 say "Recipient address rejected" with 5.7.1 and 5.4.1 too. */

@@ -20,6 +20,12 @@ enum refusal {
 enum refusal refusal_classify(const struct smtp_outcome *o);
 bool refusal_pauses(enum refusal kind);  /* one such reply starts a pause (backoff.h) */
 bool refusal_is_busy(enum refusal kind); /* several in a row do */
+bool refusal_names_greylisting(const struct smtp_outcome *o);
+bool refusal_may_be_greylisting(const struct smtp_outcome *o); /* many servers only say "try again later" */
+/* Whether the cause may be a limit on the messages in one session. Servers have no common reply for that. */
+bool refusal_may_end_session(const struct smtp_outcome *o, bool at_rcpt);
+/* Whether the cause may be the length of the envelope sender. */
+bool refusal_may_be_long_sender(const struct smtp_outcome *o);
 /* Whether the server refuses the sender's address, domain or reputation, and not a recipient or the form of the message.
  * at_rcpt: it is the reply to RCPT. */
 bool refusal_is_of_sender(const struct smtp_outcome *o, bool at_rcpt);

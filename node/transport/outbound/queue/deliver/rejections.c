@@ -1,5 +1,8 @@
 #include "node/transport/outbound/queue/deliver/rejections.h"
 
+#include "base/hash.h"
+#include "node/core/settings/route.h"
+
 #include <stdio.h>
 
 enum {
@@ -80,4 +83,73 @@ void rejections_expire(struct rejections *r, int64_t steady_ms)
     for (unsigned i = r->n; i-- > 0;)
         if (steady_ms - r->all[i].steady_ms >= KEEP_MS)
             remove_at(r, i);
+}
+
+/* ---- providers ---- */
+
+enum { REJECTS_MIN = 5, BLOCKS_MIN = 20 }; /* messages */
+
+const char *provider_name(struct slice destination, const char *host, const char *address)
+{
+    const char *dot = strchr(host, '.');
+    if (slice_ieq(destination, slice_str(host)) || route_is_address(slice_str(host)))
+        return address;
+    return dot && strchr(dot + 1, '.') ? dot + 1 : host;
+}
+
+/* Its own entry, or else the one with the least evidence. */
+static struct provider *provider_find(struct providers *p, uint64_t key)
+{
+    struct provider *least = p->all;
+    for (struct provider *e = p->all; e < p->all + PROVIDERS_KEPT; e++) {
+        if (e->key == key)
+            return e;
+        least = e->messages < least->messages ? e : least;
+    }
+    return least;
+}
+
+void providers_rejected(struct providers *p, uint64_t path, const char *name, struct rejection what,
+                        const struct smtp_outcome *reply)
+{
+    const uint64_t key = path ^ checksum64(slice_str(name));
+    struct provider *e = provider_find(p, key);
+    if (e->key != key)
+        *e = (struct provider){.key = key};
+    (void)snprintf(e->name, sizeof e->name, "%.63s", name);
+    e->messages++;
+    rejections_add(&e->rejections, what, reply);
+}
+
+void providers_accepted(struct providers *p, uint64_t path, const char *name)
+{
+    const uint64_t key = path ^ checksum64(slice_str(name));
+    struct provider *e = provider_find(p, key);
+    if (e->key == key)
+        *e = (struct provider){0};
+}
+
+/* One sender's mail may itself be the cause. */
+static enum provider_state state_of(const struct provider *e)
+{
+    if (e->messages >= BLOCKS_MIN && rejections_are_general(&e->rejections))
+        return PROVIDER_BLOCKS;
+    for (unsigned i = 1; e->messages >= REJECTS_MIN && i < e->rejections.n; i++)
+        if (e->rejections.all[i].sender != e->rejections.all[0].sender)
+            return PROVIDER_REJECTS;
+    return PROVIDER_ACCEPTS;
+}
+
+enum provider_state providers_judge(struct providers *p, int64_t steady_ms, const struct provider **worst_r)
+{
+    const struct provider *worst = p->all;
+    for (struct provider *e = p->all; e < p->all + PROVIDERS_KEPT; e++) {
+        rejections_expire(&e->rejections, steady_ms);
+        if (e->rejections.n == 0)
+            e->messages = 0;
+        if (state_of(e) > state_of(worst) || (state_of(e) == state_of(worst) && e->messages > worst->messages))
+            worst = e;
+    }
+    *worst_r = worst;
+    return state_of(worst);
 }

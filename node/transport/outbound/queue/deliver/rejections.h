@@ -29,4 +29,29 @@ void rejections_expire(struct rejections *r, int64_t steady_ms);
 /* Whether five domains have rejected mail. Only three count for each sender, whose mail may be the cause. */
 bool rejections_are_general(const struct rejections *r);
 
+/* ---- one provider that rejects all mail, while others may accept it ---- */
+
+enum { PROVIDERS_KEPT = 16 };
+
+/* All zero is empty. */
+struct providers {
+    struct provider {
+        uint64_t key;
+        char name[64];
+        unsigned messages; /* rejected in a row */
+        struct rejections rejections;
+    } all[PROVIDERS_KEPT];
+};
+
+enum provider_state { PROVIDER_ACCEPTS, PROVIDER_REJECTS, PROVIDER_BLOCKS /* many messages, for many domains */ };
+
+/* The parent domain of the MX host, which a provider's customers share, or the address of a domain that is its own mail host. */
+const char *provider_name(struct slice destination, const char *host, const char *address);
+/* path: identifies the source address and the route. */
+void providers_rejected(struct providers *p, uint64_t path, const char *name, struct rejection what,
+                        const struct smtp_outcome *reply);
+void providers_accepted(struct providers *p, uint64_t path, const char *name);
+/* Forgets rejections that are a day old, and returns the state of the worst provider, which is *worst_r. */
+enum provider_state providers_judge(struct providers *p, int64_t steady_ms, const struct provider **worst_r);
+
 #endif
