@@ -217,3 +217,15 @@ json_t *admin_scan(struct admin_call *c, json_t *(*scan)(const struct admin_call
     (void)frame_work(step_frame(c), c->host->services->behind, 1, scan_work, &s);
     return admin_own(c, s.found);
 }
+
+static void status_got(struct task *t)
+{
+    admin_wake(container_of(t, struct admin_call, status.task));
+}
+
+struct store_view *admin_status_view(struct admin_call *c)
+{
+    enum { WAIT_MS = 3000 };
+    admin_status(c, false, WAIT_MS, status_got);
+    return admin_wait(c) ? admin_view(c) : NULL;
+}

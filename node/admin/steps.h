@@ -26,6 +26,8 @@ json_t *admin_own(struct admin_call *c, json_t *value);
 
 /* A read barrier. */
 bool admin_sync(struct admin_call *c);
+/* Asks all members, for c->status, and returns admin_view. NULL: the call has failed. */
+struct store_view *admin_status_view(struct admin_call *c);
 /* Commits a command that does not complete the operation; the audit log then has it as started. hint: may be NULL. */
 bool admin_commit_step(struct admin_call *c, const admin_command *command, const char *hint);
 /* Commits the operation's main command with its audit record. admin_result then has what admin_propose would answer. */

@@ -4,7 +4,7 @@
 #include "node/operations/balancers/ways.h"
 #include "node/operations/drill/plan.h"
 
-enum { STATUS_WAIT_MS = 3000, LISTED_DEFAULT = 20, SERVE_S = 10, AWAY_S = 25 };
+enum { LISTED_DEFAULT = 20, SERVE_S = 10, AWAY_S = 25 };
 
 static void answer(struct admin_call *c, const json_t *run)
 {
@@ -22,17 +22,11 @@ static void answer(struct admin_call *c, const json_t *run)
 
 /* ---- starting ---- */
 
-static void status_got(struct task *t)
-{
-    admin_wake(container_of(t, struct admin_call, status.task));
-}
-
 /* *run_r is as from admin_own, and e has the refusal, if any. False: the call has failed. */
 static bool plan_make(struct admin_call *c, json_t **run_r, struct slice *stored_r, struct err_detail *e)
 {
     struct services *s = c->host->services;
-    admin_status(c, false, STATUS_WAIT_MS, status_got);
-    struct store_view *v = admin_wait(c) ? admin_view(c) : NULL;
+    struct store_view *v = admin_status_view(c);
     if (!v)
         return false;
     const struct drill_scene scene = {s, c->host->config, v, &c->status, ways_view(s->ways)};

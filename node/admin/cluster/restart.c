@@ -9,7 +9,7 @@
 #include "node/operations/drill/record.h"
 #include "store/conditions.h"
 
-enum { STATUS_WAIT_MS = 3000, SETTLE_S = 5, STEP_TIMEOUT_S = 600, SECONDS_MAX = 86400 };
+enum { SETTLE_S = 5, STEP_TIMEOUT_S = 600, SECONDS_MAX = 86400 };
 enum { RESTART_FORMAT = 6 }; /* the releases that know it take part, whichever format is active */
 
 /* *run_r is as from admin_own. False: the call has failed. */
@@ -135,11 +135,6 @@ static bool other_work_is_over(struct admin_call *c, struct store_view *v)
     return false;
 }
 
-static void status_got(struct task *t)
-{
-    admin_wake(container_of(t, struct admin_call, status.task));
-}
-
 static json_int_t seconds_of(const struct admin_call *c, const char *name, json_int_t by_default)
 {
     return admin_arg_given(&c->request, name) ? (json_int_t)admin_arg_size(&c->request, name) : by_default;
@@ -179,8 +174,7 @@ ADMIN_COROUTINE(restart_start)
         admin_fail(c, ERR_CONFLICT, "see: mailctl cluster restart status", "a rolling restart is already running");
         return;
     }
-    admin_status(c, false, STATUS_WAIT_MS, status_got);
-    struct store_view *v = admin_wait(c) ? admin_view(c) : NULL;
+    struct store_view *v = admin_status_view(c);
     if (!v || !other_work_is_over(c, v) || !replicas_pass(c, member_takes_part) || !replicas_pass(c, member_admit))
         return;
     run = record_new(c, v);

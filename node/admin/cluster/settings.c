@@ -66,7 +66,7 @@ static int domain_check(struct store_view *v, const char *name, struct slice val
     return err_set(e, ERR_INVALID, "%s must be a local domain or a paired cluster's: see mailctl domain list", name);
 }
 
-enum { STORE_FORMAT_PROVIDERS = 5 };
+enum { STORE_FORMAT_PROVIDERS = 5, STORE_FORMAT_QUOTED_PASSWORDS = 7 };
 
 /* A node of an earlier release ignores all routes if one has a key that it does not know, and with them holds and TLS policies. */
 static int old_routes_check(uint32_t format, struct slice value, struct err_detail *e)
@@ -96,6 +96,10 @@ static bool is_local_or_routed(void *view, struct slice domain)
 int setting_routes_check(struct store_view *v, struct slice value, bool (*is_local)(void *arg, struct slice domain),
                          void *arg, struct err_detail *e)
 {
+    if (store_view_format(v) < STORE_FORMAT_QUOTED_PASSWORDS && route_has_quoted_password(value))
+        return err_set(e, ERR_INVALID,
+                       "queue.routes: a password with a space or a semicolon requires a finalized upgrade, because "
+                       "earlier releases would ignore all routes: see mailctl upgrade");
     if (store_view_format(v) < STORE_FORMAT_PROVIDERS)
         return old_routes_check(store_view_format(v), value, e);
     return sender_route_domains_check(value, is_local, arg, e);

@@ -13,14 +13,7 @@
 #include "node/operations/readiness/readiness.h"
 #include "store/conditions.h"
 
-enum {
-    STATUS_WAIT_MS = 3000,
-    POLL_MS = 250,
-    DRAIN_MS = 20000,
-    SETTLE_MS = 10000,
-    EXPECT_MINUTES = 30,
-    MINUTES_MAX = 10080
-};
+enum { POLL_MS = 250, DRAIN_MS = 20000, SETTLE_MS = 10000, EXPECT_MINUTES = 30, MINUTES_MAX = 10080 };
 
 struct look {
     json_t *turn; /* as from admin_own; NULL: it is free */
@@ -58,16 +51,10 @@ static json_t *turn_describe(const json_t *turn, bool is_own)
                      json_object_get(turn, "started_ms"), "deadline_ms", json_object_get(turn, "deadline_ms"));
 }
 
-static void status_got(struct task *t)
-{
-    admin_wake(container_of(t, struct admin_call, status.task));
-}
-
 /* Asks all members. NULL: the call has failed. */
 static const struct member_status *self_get(struct admin_call *c)
 {
-    admin_status(c, false, STATUS_WAIT_MS, status_got);
-    if (!admin_wait(c) || !admin_view(c))
+    if (!admin_status_view(c))
         return NULL;
     const struct member_status *self = stop_member_find(&c->status, NULL);
     if (!self)
