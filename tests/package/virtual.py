@@ -109,12 +109,17 @@ def filters_work(operator, virtual):
         check(confined == ["/usr/sbin/clamd (enforce)"], f"AppArmor does not confine clamd: {confined}")
         check("policy drop" in m.feed("nft list ruleset", ""), "the firewall is off")
     balancer = type("Balancer", (), {"address": SHARED})
-    for _ in range(6):  # each node gets some
-        replies = [offer(balancer, text) for text in (VIRUS, GTUBE, PROSE)]
-        check([code for code, _ in replies] == [550, 550, 250] and b"Merlion-Test" in replies[0][1], f"the filters reply {replies}")
-    for m in operator.machines.values():
-        log = m.feed("journalctl -u maild -o cat -g 'mail checked'", "")
-        check("milters=refused" in log and "milters=silent" not in log, f"the scans on {m.name}:\n{log}")
+    since = int(time.time())
+
+    def all_have_refused():
+        """The load balancer chooses the nodes."""
+        for text, code, words in [(VIRUS, 550, b"Merlion-Test")] * 4 + [(GTUBE, 550, b""), (PROSE, 250, b"")]:
+            reply = offer(balancer, text)
+            check(reply[0] == code and words in reply[1], f"the filters reply {reply} to {text}")
+        logs = each(operator, lambda m: m.feed(f"journalctl -u maild -o cat -S @{since} -g 'mail checked' || true", ""))
+        check(not any("milters=silent" in log for log in logs), f"a scanner does not answer: {logs}")
+        return all("milters=refused" in log for log in logs)
+    eventually(all_have_refused, "not every node gets an infected message", PATIENCE_S)
     say("each node refuses an infected message, under AppArmor too")
 
 

@@ -244,6 +244,9 @@ def releases_live_on(t):
         if upgrade(node)["format"] < 3:
             r = node.ctl("settings", "set", "queue.routes", "held.example hold=yes; * family=ipv4", ok=False)
             check(r.returncode and "requires a finalized upgrade" in r.stderr, f"family= while {version} may return: {r.stdout}{r.stderr}")
+        if upgrade(node)["format"] < 7:
+            r = node.ctl("settings", "set", "queue.routes", '* host=relay.example user=u password="two words"', ok=False)
+            check(r.returncode and "requires a finalized upgrade" in r.stderr, f"a quoted password while {version} may return: {r.stderr}")
         if upgrade(node)["format"] < 4:
             zone_rule_refused(node)
             audit_is_local(node, "audited.example")
