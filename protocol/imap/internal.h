@@ -41,6 +41,7 @@ struct imap_box {
     bool read_only;
     bool dirty;             /* there may be something to tell */
     bool grown;             /* uids has more than was told */
+    bool vanished;          /* VANISHED was told, and the telling has not ended yet */
     struct uid_set uids;    /* the sequence map: n-th UID in it is message n */
     struct uid_set gone;    /* of these, expunged, and the client was not told yet */
     struct uid_set earlier; /* to be told as VANISHED (EARLIER) (RFC 7162 3.2.10.1), from range earlier_at on */

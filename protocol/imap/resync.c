@@ -82,11 +82,16 @@ static uint32_t matched(const struct imap_resync *r, const struct uid_set *map)
 static void gone_collect(struct imap *im, struct backend_view *v, uint64_t since, const struct uid_set *of)
 {
     struct imap_box *box = im->box;
-    struct uid_set expunged = {0};
+    struct uid_set expunged = {0}, present = {0};
     bool all = v->ops->expunged(v, box->id, since, &expunged) == ERR_STALE; /* forgotten: all that are not here */
     imap_set_intersect(of, all ? of : &expunged, &box->earlier);
     uid_set_subtract(&box->earlier, &box->uids);
+    if (all) { /* the session may not have heard of the newest messages yet */
+        v->ops->uids(v, box->id, &present);
+        uid_set_subtract(&box->earlier, &present);
+    }
     uid_set_close(&expunged);
+    uid_set_close(&present);
 }
 
 void imap_vanished_find(struct imap *im, const struct imap_set *of, uint64_t since)
@@ -96,7 +101,7 @@ void imap_vanished_find(struct imap *im, const struct imap_set *of, uint64_t sin
     struct backend_view *v = imap_view(im);
     if (!of->saved && v->ops->mailbox_get(v, im->box->id, &info) == 0 && info.uidnext > 1) {
         uid_set_add(&ever, 1, info.uidnext - 1);
-        (void)imap_set_numbers(of, true, &im->box->uids, &numbers);
+        imap_set_gather(of, UINT32_MAX, &numbers); /* "n:*" includes expunged UIDs above the highest one that is left */
         imap_set_intersect(&numbers, &ever, &uids);
         gone_collect(im, v, since, &uids);
     }

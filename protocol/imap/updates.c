@@ -4,6 +4,7 @@
 #include "protocol/imap/notify.h"
 
 #include "base/hash.h"
+#include "protocol/imap/push.h"
 
 #include <stdlib.h>
 
@@ -152,6 +153,7 @@ static void tell_vanished(struct imap *im)
     buf_append_str(&im->s.out, "* VANISHED ");
     imap_write_set(&im->s.out, &(struct uid_set){.ranges = box->gone.ranges + d->i, .n = n});
     buf_append_str(&im->s.out, "\r\n");
+    box->vanished = true;
     d->i += n;
     if (d->i == box->gone.n)
         expunged_told(box);
@@ -274,6 +276,14 @@ static void members_find(struct imap *im, struct backend_view *v, const struct m
         box->expunges = box->members;
 }
 
+/* VANISHED has no MODSEQ, and a client that waits for events may act only on a higher one, as interimap does. */
+static void vanished_end(struct imap *im)
+{
+    im->box->vanished = false;
+    if (im->qresync && !im->expunged && (im->notify != NULL || imap_is_push(im)))
+        buf_printf(&im->s.out, "* OK [HIGHESTMODSEQ %llu] Highest\r\n", (unsigned long long)im->box->modseq);
+}
+
 bool imap_updates_send(struct imap *im, bool expunge)
 {
     struct imap_box *box = im->box;
@@ -292,5 +302,7 @@ bool imap_updates_send(struct imap *im, bool expunge)
     while (box->dirty && !imap_must_pause(im));
     box->dirty |= info.highest_modseq > box->members;
     v->ops->close(v);
+    if (box->vanished && !box->dirty && box->gone.n == 0)
+        vanished_end(im);
     return !box->dirty;
 }

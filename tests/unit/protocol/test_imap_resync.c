@@ -121,6 +121,20 @@ static void test_fetch(void **state)
     fake_backend_expunge(fb, inbox, 4);
     imap_client_talk(&c, "a UID FETCH 1:5 (FLAGS) (CHANGEDSINCE 10 VANISHED)\r\n",
                      "* VANISHED (EARLIER) 2\r\n* VANISHED 4\r\na OK FETCH completed\r\n");
+    /* "n:*" includes the UIDs above the highest one that is left; Dovecot answers the same */
+    fake_backend_expunge(fb, inbox, 8);
+    imap_client_talk(&c, "n NOOP\r\n", "* VANISHED 8\r\nn OK NOOP completed\r\n");
+    imap_client_talk(&c, "a UID FETCH 1:* (FLAGS) (CHANGEDSINCE 10 VANISHED)\r\n",
+                     "* VANISHED (EARLIER) 2,4,8\r\na OK FETCH completed\r\n");
+    imap_client_talk(&c, "a UID FETCH *:5 (FLAGS) (CHANGEDSINCE 10 VANISHED)\r\n",
+                     "* VANISHED (EARLIER) 8\r\na OK FETCH completed\r\n");
+    imap_client_talk(&c, "a UID FETCH *,20:* (FLAGS) (CHANGEDSINCE 10 VANISHED)\r\n", "a OK FETCH completed\r\n");
+    /* the server has forgotten the expunges, and the session has not heard of the newest message */
+    fake_backend_prune(fb, inbox);
+    fake_backend_message(fb, inbox, slice_str("Subject: x\r\n\r\n"), 0, 0);
+    imap_client_send(&c, slice_str("a UID FETCH 1:* (FLAGS) (CHANGEDSINCE 10 VANISHED)\r\n"));
+    assert_true(imap_client_saw(&c, "* VANISHED (EARLIER) 2,4,8\r\n"));
+    imap_client_forget(&c);
     imap_client_talk(&c, "a UID FETCH 1 (FLAGS) (VANISHED)\r\n", "a BAD VANISHED requires CHANGEDSINCE\r\n");
     imap_client_talk(&c, "a FETCH 1 (FLAGS) (CHANGEDSINCE 1 VANISHED)\r\n",
                      "a BAD VANISHED requires UID FETCH and ENABLE QRESYNC\r\n");
@@ -152,6 +166,23 @@ static void test_vanished(void **state)
     imap_client_send(&c, slice_str("a MOVE 2 T\r\n"));
     assert_true(imap_client_saw(&c, " 7 1] Moved\r\n* VANISHED 7\r\na OK [HIGHESTMODSEQ "));
     imap_client_forget(&c);
+    imap_client_close(&c);
+}
+
+/* As in Dovecot, VANISHED is followed by the new HIGHESTMODSEQ in IDLE and with NOTIFY. */
+static void test_vanished_pushed(void **state)
+{
+    (void)state;
+    struct imap_client c;
+    enabled(&c);
+    imap_client_send(&c, slice_str("s SELECT INBOX\r\ni IDLE\r\n"));
+    imap_client_forget(&c);
+    fake_backend_expunge(fb, inbox, 8);
+    imap_client_talk(&c, "", "* VANISHED 8\r\n* OK [HIGHESTMODSEQ 11] Highest\r\n");
+    imap_client_send(&c, slice_str("DONE\r\nn NOTIFY SET (SELECTED (MessageNew MessageExpunge FlagChange))\r\n"));
+    imap_client_forget(&c);
+    fake_backend_expunge(fb, inbox, 1);
+    imap_client_talk(&c, "", "* VANISHED 1\r\n* OK [HIGHESTMODSEQ 12] Highest\r\n");
     imap_client_close(&c);
 }
 
@@ -314,6 +345,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_select, setup, teardown),
         cmocka_unit_test_setup_teardown(test_fetch, setup, teardown),
         cmocka_unit_test_setup_teardown(test_vanished, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_vanished_pushed, setup, teardown),
         cmocka_unit_test(test_followers),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
