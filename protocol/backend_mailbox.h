@@ -27,9 +27,9 @@ enum {
     NARROW_NAME_OCTETS_MAX = 255, /* while backend_view_ops.narrow_limits is true */
     NARROW_KEYWORDS_MAX = 64,     /* the same, instead of KEYWORDS_MAX */
     NAME_LEVELS_MAX = 20,
-    RENAME_MAILBOXES_MAX = 1000,       /* the one that is named, and those below it */
-    APPEND_SUMMARIES_MAX = 256 * 1024, /* octets. One APPEND is one step, however many messages it has */
-    APPEND_KEYWORDS_MAX = 512,
+    RENAME_MAILBOXES_MAX = 1000,        /* the one that is named, and those below it */
+    APPEND_SUMMARIES_MAX = 1280 * 1024, /* octets. One APPEND is one step, however many messages it has */
+    APPEND_KEYWORDS_MAX = 4096,
     INTAKE_BESIDE = 256 << 20, /* octets that APPEND may bring in an hour, beside twice the quota */
 };
 
@@ -218,6 +218,7 @@ struct backend_listener {
 };
 
 struct fts_term;
+struct tzif;
 struct backend_mailbox_ops {
     /* As that account sees it (the viewer). */
     struct backend_view *(*view_open)(struct backend *b, uint64_t account);
@@ -264,6 +265,8 @@ struct backend_mailbox_ops {
     bool (*setting_yes)(struct backend *b, struct slice name);
     /* Does the setting imap.inbox_prefix apply to this account? Immediate. NULL: to none. */
     bool (*has_inbox_prefix)(struct backend *b, uint64_t account);
+    /* Opens the setting time_zone (protocol/admin/tzif.h) in *zone_r, which is UTC before. Immediate. NULL: it stays UTC. */
+    void (*time_zone)(struct backend *b, struct tzif *zone_r);
 };
 
 #endif

@@ -63,7 +63,8 @@ static bool take_message(struct imap *im, struct imap_args *a, struct append *p)
 
 static bool take_target(struct imap *im, struct imap_args *a, struct append *p)
 {
-    p->messages = arena_alloc(&im->arena, IMAP_BODIES_MAX * sizeof *p->messages);
+    size_t most = a->in.n / strlen(" {1}") + 1;
+    p->messages = arena_alloc(&im->arena, (most < IMAP_BODIES_MAX ? most : IMAP_BODIES_MAX) * sizeof *p->messages);
     p->urls_end = &p->urls;
     return imap_args_space(a) && imap_args_mailbox(im, a, &p->name);
 }
@@ -73,7 +74,13 @@ bool imap_append_parse(struct imap *im, struct imap_args *a)
     struct append *p = im->data = arena_alloc(&im->arena, sizeof *p);
     if (!take_target(im, a, p))
         return false;
+    if (im->in.state == IMAP_IN_DECIDE && im->incoming != NULL && im->incoming->resume.n > 0) {
+        a->at = im->incoming->resume.at;
+        p->n = im->incoming->resume.n;
+    }
     do {
+        if (p->urls == NULL)
+            p->resume = (struct append_position){a->at, p->n};
         if (p->n == IMAP_BODIES_MAX)
             return imap_args_over(a, IMAP_BODIES_MAX, "messages in a command");
         if (!take_message(im, a, p))

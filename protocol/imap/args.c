@@ -6,6 +6,7 @@
 #include "protocol/backend_mailbox.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 bool imap_args_fail(struct imap_args *a, const char *why)
 {
@@ -191,14 +192,22 @@ static struct slice take_literal(struct imap_args *a)
     return s;
 }
 
+static int body_compare(const void *at, const void *body)
+{
+    size_t x = *(const size_t *)at, y = ((const struct imap_body *)body)->at;
+    return (x > y) - (x < y);
+}
+
 struct imap_body *imap_args_body(struct imap_args *a)
 {
     uint64_t n;
     if (!literal_header(a, &n))
         return NULL;
-    for (size_t i = 0; a->input != NULL && i < a->input->body_n; i++)
-        if (a->input->bodies[i].at == a->at)
-            return &a->input->bodies[i];
+    struct imap_body *body = NULL;
+    if (a->input != NULL && a->input->body_n > 0)
+        body = bsearch(&a->at, a->input->bodies, a->input->body_n, sizeof *body, body_compare);
+    if (body != NULL)
+        return body;
     a->message = a->at == a->in.n;
     imap_args_fail(a, "Expected a message literal");
     return NULL;

@@ -132,6 +132,7 @@ static void target_keep(struct imap *im, const struct imap_command *c, const str
 {
     struct incoming *in = incoming_of(im);
     in->next = p->n - 1;
+    in->resume = p->resume;
     in->next_catenated = p->catenated;
     if (im->in.body_n > 0 || im->bad_name)
         return;

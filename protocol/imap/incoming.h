@@ -14,6 +14,12 @@ struct incoming_url {
     struct slice text;
 };
 
+/* The command is parsed at each literal, but only from the last message on, or from the first one with a URL. */
+struct append_position {
+    size_t at;  /* in the command's text */
+    unsigned n; /* messages before it */
+};
+
 /* APPEND and REPLACE, as far as they are there. */
 struct append {
     struct slice name;
@@ -27,6 +33,7 @@ struct append {
     bool shared;               /* the mailbox is another's */
     bool readable;             /* the mailbox is; else its UIDs are not disclosed (RFC 4315 3) */
     struct sent_twin *twin;
+    struct append_position resume;
 };
 
 struct incoming_message {
@@ -44,6 +51,7 @@ struct incoming {
     struct mime_repair repair;           /* of that message */
     bool converts;                       /* its binary parts are stored as base64 */
     bool unconvertible;                  /* mime_binary_plan.incomplete, of any message */
+    struct append_position resume;
     /* Known from the first literal on: */
     struct slice mailbox; /* where they go; empty: the name is malformed */
     bool replaces;

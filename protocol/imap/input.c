@@ -30,16 +30,29 @@ static void append_wiping(struct buf *line, struct slice s)
     buf_append_slice(line, s);
 }
 
+/* Counts the bytes against the limits. Returns how many of them fit. */
+static size_t text_count(struct imap_input *in, struct slice s)
+{
+    for (size_t i = 0; i < s.n; i++) {
+        uint8_t c = s.p[i];
+        in->in_set = c == ',' || (in->in_set && (c == ':' || (c >= '0' && c <= '9')));
+        if (in->in_set && in->sets_n < in->sets_max && in->text_n <= in->text_max)
+            in->sets_n++;
+        else if (++in->text_n > in->text_max)
+            return i;
+    }
+    return s.n;
+}
+
 static void text_add(struct imap_input *in, struct slice s)
 {
     tail_add(in, s);
-    size_t room = in->text_max > in->text_n ? in->text_max - in->text_n : 0;
+    size_t room = text_count(in, s);
     if (in->refused == NULL && memchr(s.p, 0, slice_first(s, room).n) != NULL)
         in->refused = "BAD NUL is not allowed";
     if (s.n > room && in->refused == NULL)
         in->refused = imap_input_too_long;
     append_wiping(&in->line, slice_first(s, room)); /* of a refused one the tag is wanted */
-    in->text_n += s.n;
 }
 
 /* literal = "{" number64 ["+"] "}" CRLF; literal8 = "~{" … at the end of the line. */
@@ -149,9 +162,11 @@ void imap_input_literal_inline(struct imap_input *in)
 
 void imap_input_literal_body(struct imap_input *in)
 {
+    enum { MESSAGE_TEXT = 256 }; /* free for the flags and the date of each further message */
     ENSURE(in->body_n < IMAP_BODIES_MAX);
+    in->text_n -= in->text_n < MESSAGE_TEXT ? in->text_n : MESSAGE_TEXT;
     if (in->bodies == NULL)
-        in->bodies = mem_zalloc(IMAP_BODIES_MAX * sizeof *in->bodies);
+        in->bodies = mem_alloc(IMAP_BODIES_MAX * sizeof *in->bodies);
     in->bodies[in->body_n++] = (struct imap_body){buf_len(&in->line), in->literal_size};
     literal_start(in, IMAP_IN_BODY);
 }
@@ -181,7 +196,8 @@ void imap_input_reset(struct imap_input *in)
         buf_close(&in->line);
     buf_clear(&in->line);
     in->state = IMAP_IN_LINE;
-    in->text_n = in->inline_n = in->inline_count = in->tail_n = 0;
+    in->text_n = in->sets_n = in->inline_n = in->inline_count = in->tail_n = 0;
+    in->in_set = false;
     in->refused = NULL;
 }
 

@@ -32,9 +32,12 @@ struct imap_body {
 
 struct imap_input {
     enum imap_input_state state;
-    bool raw;            /* set by the session: lines of AUTHENTICATE and IDLE have no literals */
-    size_t text_max;     /* limit of text without literals, set by the session */
-    size_t text_n;       /* octets of text so far */
+    bool raw;        /* set by the session: lines of AUTHENTICATE and IDLE have no literals */
+    size_t text_max; /* limit of text without literals, set by the session */
+    size_t text_n;   /* octets of text so far that count against it */
+    size_t sets_max; /* octets of sequence sets, from their first comma on, that do not count; set by the session */
+    size_t sets_n;
+    bool in_set;
     size_t inline_n;     /* octets of literals in the text */
     size_t inline_count; /* how many these are */
     struct buf line;     /* text and inline literals */

@@ -5,8 +5,8 @@
 
 enum {
     IMAP_TAG_MAX = 64,                    /* octets */
-    IMAP_LITERAL_BEFORE_LOGIN_MAX = 2048, /* octets, of all in a command */
-    IMAP_BODIES_MAX = 64,                 /* messages of an APPEND, and pieces of them that are literals */
+    IMAP_LITERAL_BEFORE_LOGIN_MAX = 8192, /* octets, of all in a command */
+    IMAP_BODIES_MAX = 1000,               /* messages of an APPEND, and pieces of them that are literals */
     APPEND_INLINE_MAX = 64,               /* literals beside messages: the command is parsed anew at each */
     FETCH_ITEMS_MAX = 100,
     FETCH_FIELDS_MAX = 1000,       /* header fields of an item */

@@ -373,6 +373,7 @@ static size_t op_input(struct session *s, struct slice in)
     im->unread = in;
     im->received = im->consumed + in.n;
     im->in_input = true;
+    im->in.sets_max = im->account != 0 ? im->limits->ranges_max * strlen(",4294967295:4294967295") : 0;
     while (im->unread.n > 0 && !s->blocked && !s->starttls && !s->compress && !s->closing && !imap_out_full(im) &&
            (im->unread.n == in.n || !session_turn_over(s))) {
         enum imap_event event;

@@ -178,7 +178,7 @@ STEPS_OF = {
     "protocol/fts/": "cold-mail parser-process jmap-query",
     "protocol/http/": "api-streams pair-proxy web-ports",
     "protocol/imap/": "+cost +pipeline-mutants extensions imapflow imapsync many-keywords notify rights roundcube sogo sync "
-                      "thunderbird webmail",
+                      "interimap thunderbird webmail",
     "protocol/jmap/": "jmap-* limits-requests",
     "protocol/jwt/": "oidc",
     "protocol/oauth/": "migrate*",

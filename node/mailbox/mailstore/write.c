@@ -33,8 +33,9 @@
 #include "store/quarantine.h"
 
 enum {
-    EQUAL_WAITS_MAX = 10, /* for equal mails that came before it; then its sender is to come again */
-    SIEVE_ROUNDS_MAX = 4, /* evaluations for one command; the last one is not refused over duplicate keys */
+    EQUAL_WAITS_MAX = 10,      /* for equal mails that came before it; then its sender is to come again */
+    SIEVE_ROUNDS_MAX = 4,      /* evaluations for one command; the last one is not refused over duplicate keys */
+    ON_LOOP_MESSAGES_MAX = 64, /* more messages of one write are parsed on the compute pool, however small */
     /* For promise_shorten. */
     PROMISE_MIN_MS = 60 * 1000,
     PROMISE_BYTES_PER_MS = 256,
@@ -716,8 +717,9 @@ static void flow_prepare(struct write_flow *f)
         flow_refuse(f, ERR_BUSY);
         return;
     }
+    bool on_loop = size <= BODY_IN_SMALL && w->message_n <= ON_LOOP_MESSAGES_MAX;
     for (unsigned i = 0, n = w->message_n; i < n; i++)
-        body_in_end(f->prepared[i].in, &f->prepared[i].ending, size <= BODY_IN_SMALL, i == 0 && w->foreign_n > 0);
+        body_in_end(f->prepared[i].in, &f->prepared[i].ending, on_loop, i == 0 && w->foreign_n > 0);
 }
 
 static struct write_flow *flow_new(struct backend *b, struct write *w)

@@ -4,7 +4,7 @@
 
 struct block *block_new(void)
 {
-    struct block *b = mem_alloc(sizeof *b);
+    struct block *b = mem_alloc(sizeof *b + BLOB_BLOCK);
     b->next = NULL;
     b->from = b->n = 0;
     return b;

@@ -6,8 +6,8 @@
 
 struct block {
     struct block *next;
-    size_t from, n; /* from: octets at the front that are used up */
-    uint8_t octets[BLOB_BLOCK];
+    size_t from, n;   /* from: octets at the front that are used up */
+    uint8_t octets[]; /* BLOB_BLOCK from block_new; body_in.c allocates fewer for a small message */
 };
 
 struct blocks {

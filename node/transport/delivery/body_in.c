@@ -505,15 +505,17 @@ struct body_in *backend_body_begin(struct backend *b, const struct body_in_confi
     return in;
 }
 
-/* A full block waits for more octets: the last one is never empty. */
-static struct block *block_with_room(struct body_in *in)
+/* A full block waits for more octets: the last one is never empty. That of a small message is only as large as needed, because a
+ * MULTIAPPEND holds many, and the budget counts only their octets. */
+static struct block *block_with_room(struct body_in *in, size_t coming)
 {
     if (in->block && in->block->n == BLOB_BLOCK) {
         blocks_add(&in->queue, in->block);
         in->block = NULL;
     }
-    if (!in->block)
-        in->block = block_new();
+    size_t n = in->block ? in->block->n : 0;
+    in->block = mem_realloc(in->block, sizeof *in->block + (in->size < BLOB_BLOCK ? n + coming : BLOB_BLOCK));
+    *in->block = (struct block){.n = n};
     return in->block;
 }
 
@@ -521,7 +523,7 @@ bool backend_body_feed(struct body_in *in, struct slice octets)
 {
     in->size += octets.n;
     while (octets.n > 0 && in->status == 0) {
-        struct block *b = block_with_room(in);
+        struct block *b = block_with_room(in, octets.n);
         struct slice part = slice_first(octets, BLOB_BLOCK - b->n);
         if (in->size > BLOB_BODY_MAX || !budget_take(budget_of(in), &in->claim, part.n)) {
             fail(in, in->size > BLOB_BODY_MAX ? ERR_TOOBIG : ERR_NOSPACE);

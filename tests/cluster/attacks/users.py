@@ -268,8 +268,8 @@ def heavy_step(a):
     c.do("CREATE heavy")
     long = b"Content-Type: multipart/mixed; boundary=b\r\n\r\n" + (b"--b\r\nContent-Description: " + b"a" * 60000 + b"\r\n\r\nx\r\n") * 13
     keywords = f" ({' '.join(f'k{i}' for i in range(64))}) {{}}"
-    check(refusal(c, "APPEND heavy {} {}", long, long).startswith("NO [LIMIT]"), "long summaries go in one step")
-    check(refusal(c, "APPEND heavy" + keywords * 9, *[b"a: b\r\n"] * 9).startswith("NO [LIMIT]"), "576 keywords go in one step")
+    check(refusal(c, "APPEND heavy" + " {}" * 12, *[long] * 12).startswith("NO [LIMIT]"), "long summaries go in one step")
+    check(refusal(c, "APPEND heavy" + keywords * 65, *[b"a: b\r\n"] * 65).startswith("NO [LIMIT]"), "4,160 keywords go in one step")
     check(not refusal(c, "APPEND heavy" + keywords, long), "one such message is refused")
     c.logout()
 

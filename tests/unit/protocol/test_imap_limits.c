@@ -101,9 +101,12 @@ static void test_defaults(void **state)
         {"a ID (\"a\" NIL", " \"f#\" NIL", ")", 29, OVER "30 ID fields"},
         {"a STORE 1 -FLAGS ", "k", "", 100, OVER "100 bytes in a keyword"},
         {"a STORE 1 -FLAGS", " k#", "", 1024, OVER "1024 keywords"},
-        {"a APPEND INBOX", " {1+}\r\nx", "", 64, OVER "64 messages in a command"},
-        {"a APPEND INBOX CATENATE (TEXT {1+}\r\nx", " TEXT {1+}\r\nx", ")", 63,
-         "NO [LIMIT] More than 64 message literals in a command"},
+        {"a APPEND INBOX", " {1+}\r\nx", "", 1000, OVER "1000 messages in a command"},
+        {"a APPEND INBOX", " (\\Seen $Forwarded $NotJunk NonJunk) \"05-Jan-2026 07:00:00 +0800\" {1+}\r\nx", "", 1000,
+         OVER "1000 messages in a command"},
+        {"a UID FETCH 1", ",1000#:2000#", " FLAGS", 19999, OVER "20000 ranges in a sequence set (limits.set_ranges)"},
+        {"a APPEND INBOX CATENATE (TEXT {1+}\r\nx", " TEXT {1+}\r\nx", ")", 999,
+         "NO [LIMIT] More than 1000 message literals in a command"},
         {"a APPEND INBOX CATENATE (TEXT {1+}\r\nx", " URL {13+}\r\n/INBOX/;UID=1", ")", 64,
          OVER "64 non-message literals, send URLs as quoted strings"},
     };
@@ -116,6 +119,8 @@ static void test_lower(void **state)
     static const struct row rows[] = {
         {"a SEARCH", " ALL", "", 100, OVER "100 search keys (limits.search_keys)"},
         {"a SEARCH UID 1", ",1", "", 999, OVER "1000 ranges in a sequence set (limits.set_ranges)"},
+        {"a SEARCH TEXT \"", ",", "\"", 16384 - 18 + 1000 * 22,
+         OVER "16384 bytes in a command line (limits.command_line_kb)"},
         {"a SEARCH TEXT ", "x", "", 16384 - 16, OVER "16384 bytes in a command line (limits.command_line_kb)"},
         {"a SEARCH", " TO {1+}\r\nx", "", 30,
          "BAD [TOOBIG] More than 30 bytes of literals in a command (limits.literal_kb)"},
@@ -166,7 +171,7 @@ static void test_cancelupdate(void **state)
 /* A message behind what is over a limit is not taken for a literal that is too long. */
 static void test_true_reason(void **state)
 {
-    static const struct row r = {"a APPEND INBOX", " {1+}\r\nx", " {100000}", 64, OVER "64 messages in a command"};
+    static const struct row r = {"a APPEND INBOX", " {1+}\r\nx", " {100000}", 1000, OVER "1000 messages in a command"};
     struct imap_client c;
     (void)state;
     open_inbox(&c, &session_limits_default);
@@ -179,8 +184,12 @@ static void test_before_login(void **state)
     struct imap_client c;
     (void)state;
     imap_client_open(&c, fb, true);
-    imap_client_talk(&c, "a LOGIN {2049}\r\n", "a BAD [TOOBIG] More than 2048 bytes of literals before login\r\n");
-    imap_client_talk(&c, "b LOGIN {2048}\r\n", "+ OK\r\n");
+    imap_client_talk(&c, "a LOGIN {8193}\r\n", "a BAD [TOOBIG] More than 8192 bytes of literals before login\r\n");
+    static const struct row set = {"a LOGIN x 1", ",1", "", 40000,
+                                   OVER "65536 bytes in a command line (limits.command_line_kb)"};
+    assert_string_equal(ask(&c, &set, set.most), set.refusal);
+    imap_client_forget(&c);
+    imap_client_talk(&c, "b LOGIN {8192}\r\n", "+ OK\r\n");
     assert_int_equal(c.s->ops->idle_timeout_ms(c.s), 180 * 1000);
     c.s->ops->timed_out(c.s);
     imap_client_expect(&c, "* BYE Disconnected for inactivity: 180 seconds before login\r\n");

@@ -385,9 +385,9 @@ static void test_limits(void **state)
     imap_client_close(&c);
 
     imap_client_open(&c, fb, true);
-    imap_client_talk(&c, "a LOGIN {9999}\r\n", "a BAD [TOOBIG] More than 2048 bytes of literals before login\r\n");
+    imap_client_talk(&c, "a LOGIN {9999}\r\n", "a BAD [TOOBIG] More than 8192 bytes of literals before login\r\n");
     imap_client_talk(&c, "b APPEND INBOX {9}\r\n", "b BAD Not authenticated\r\n");
-    imap_client_talk(&c, "c LOGIN {9999+}\r\n", "* BYE [TOOBIG] More than 2048 bytes of literals before login\r\n");
+    imap_client_talk(&c, "c LOGIN {9999+}\r\n", "* BYE [TOOBIG] More than 8192 bytes of literals before login\r\n");
     assert_true(c.s->closing);
     imap_client_close(&c);
 
