@@ -203,6 +203,7 @@ void store_view_close(struct store_view **vp)
         v->near[t] = NULL;
         v->gets[t] = 0;
     }
+    buf_close(&v->memberships);
     mdb_txn_reset(v->txn);
     if (!idle_give(env, v)) {
         mdb_txn_abort(v->txn);

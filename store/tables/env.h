@@ -76,7 +76,8 @@ struct store_view {
     size_t *rows_left;        /* during store_visible_each; NULL: no limit */
     bool (*yield)(void *arg); /* store_email_yield_set */
     void *yield_arg;
-    unsigned yield_rows; /* since its last call */
+    unsigned yield_rows;    /* since its last call */
+    struct buf memberships; /* answers of store_list_has */
     /* store/views/ownership.c */
     bool ownership_known, has_ownership, shows_copies;
 };

@@ -5,6 +5,7 @@
 #include "store/attributes.h"
 #include "store/domain_place.h"
 #include "store/domains.h"
+#include "store/tables/env.h"
 #include "store/tables/text.h"
 
 #include <stdio.h>
@@ -133,9 +134,23 @@ bool store_list_admits(struct store_view *v, struct list_gate *gate, struct slic
     return admits;
 }
 
+/* A listing asks the same for each share, and each answer costs up to a lookup for each member. */
 bool store_list_has(struct store_view *v, struct slice alias, uint64_t account)
 {
-    enum { LOOKUPS_MAX = 200000 };
+    enum { LOOKUPS_MAX = 200000, MEMBERSHIPS_BYTES_MAX = 128 * 1024 };
     struct list_gate gate = {.sender = LIST_SENDER_USER, .account = account, .lookups = LOOKUPS_MAX};
-    return list_contains_sender(v, alias, &gate);
+    for (struct reader in = {.in = buf_slice(&v->memberships)}; in.in.n > 0;) {
+        uint64_t known_account = read_u64(&in);
+        struct slice known_alias = read_bytes(&in, SIZE_MAX);
+        bool has = read_u8(&in);
+        if (known_account == account && slice_eq(known_alias, alias))
+            return has;
+    }
+    bool has = list_contains_sender(v, alias, &gate);
+    if (buf_len(&v->memberships) > MEMBERSHIPS_BYTES_MAX)
+        buf_clear(&v->memberships);
+    buf_put_u64(&v->memberships, account);
+    buf_put_bytes(&v->memberships, alias);
+    buf_put_u8(&v->memberships, has);
+    return has;
 }

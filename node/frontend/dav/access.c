@@ -129,7 +129,6 @@ struct listing {
     const struct dav_resource *home;
     struct buf *out;
     struct number_map owners; /* whose collections have been listed */
-    struct number_map groups; /* that the user is not in */
 };
 
 /* By way of its name, so that a listing has nothing that a URL could not reach. */
@@ -164,12 +163,8 @@ static bool group_list(void *arg, const struct group_share *s)
 {
     struct listing *l = arg;
     struct dav_request *r = l->request;
-    uint64_t group = checksum64(s->group) | 1;
-    if (s->level && s->owner.id != r->user && !number_map_get(&l->groups, group, NULL)) {
-        if (group_share_level(dav_view(r), s, r->user))
-            return owner_list(l, &(struct dav_grant){.account = s->owner.id});
-        number_map_add(&l->groups, group, 0);
-    }
+    if (s->owner.id != r->user && group_share_level(dav_view(r), s, r->user))
+        return owner_list(l, &(struct dav_grant){.account = s->owner.id});
     return request_yield(&r->base);
 }
 
@@ -186,7 +181,6 @@ void dav_children_list(struct dav_request *r, const struct dav_resource *parent,
         group_share_domain_each(dav_view(r), r->user, group_list, &l);
     }
     number_map_close(&l.owners);
-    number_map_close(&l.groups);
     for (size_t i = 0; i < sizeof fixed / sizeof *fixed; i++)
         if (fixed_child_find(r, parent, slice_str(fixed[i]), &child))
             buf_append(out, &child, sizeof child);

@@ -22,7 +22,7 @@ void group_share_each(struct store_view *v, uint64_t owner, uint64_t collection,
 void group_share_domain_each(struct store_view *v, uint64_t user, group_share_visitor *each, void *arg);
 /* False: the share has no level or no collection. */
 bool group_share_collection(struct store_view *v, const struct group_share *s, struct dav_collection *c_r);
-/* What the share gives a colleague of its owner. For a list, this costs up to one lookup for each member. */
+/* What the share gives a colleague of its owner. For a list, this costs up to one lookup for each member, once for each view. */
 enum dav_level group_share_level(struct store_view *v, const struct group_share *s, uint64_t user);
 /* The highest of these for the shares of group_share_each. */
 enum dav_level group_level(struct store_view *v, uint64_t owner, uint64_t collection, uint64_t user);

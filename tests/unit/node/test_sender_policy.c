@@ -181,6 +181,27 @@ static struct sender_identity relayed(const char *address)
     return (struct sender_identity){.relayed = true, .envelope = address};
 }
 
+/* A view remembers its answers, each for one list and one user, and no longer than it is open. */
+static void memberships_are_remembered_by_a_view(void **state)
+{
+    struct fx f;
+    struct store_view *v;
+    (void)state;
+    world_open(&f);
+    for (int exists = 0; exists < 2; exists++) {
+        assert_int_equal(store_view_open(f.s, &v), 0);
+        for (int again = 0; again < 2; again++) {
+            assert_true(store_list_has(v, SLICE_LITERAL("all@a.org"), ANN));
+            assert_false(store_list_has(v, SLICE_LITERAL("all@a.org"), CY));
+            assert_false(store_list_has(v, SLICE_LITERAL("team@a.org"), ANN));
+            assert_int_equal(store_list_has(v, SLICE_LITERAL("new@a.org"), CY), exists);
+        }
+        store_view_close(&v);
+        assert_true(exists || fx_alias(&f, "new@a.org", "cy@a.org", "bob@a.org") == 0);
+    }
+    fx_close(&f);
+}
+
 static void lists_admit_authenticated_senders(void **state)
 {
     const struct sender_identity pending = {.unverified = true};
@@ -264,6 +285,7 @@ int main(void)
         cmocka_unit_test(patterns_are_canonical),
         cmocka_unit_test(the_most_specific_entry_decides),
         cmocka_unit_test(only_forwarders_pass_on_forged_mail),
+        cmocka_unit_test(memberships_are_remembered_by_a_view),
         cmocka_unit_test(lists_admit_authenticated_senders),
         cmocka_unit_test(refused_postmaster_mail_reaches_nobody_else),
         cmocka_unit_test(sending_as_a_restricted_list_is_explicit),
