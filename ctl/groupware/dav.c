@@ -6,7 +6,7 @@
 #include "base/percent.h"
 #include "protocol/dav/xml.h"
 
-enum { MULTIGET_MAX = 50 };
+enum { MULTIGET_MAX = 50, ALL_GONE_SUSPECT = 5 };
 
 static const struct dialect {
     const char *well_known, *home_set, *type, *multiget, *data;
@@ -22,6 +22,7 @@ struct client {
     const struct dialect *dialect;
     struct arena arena;
     struct interchange_reader reader;
+    json_t *gone; /* entries that are listed, but do not exist */
     const json_t *entry;
     const char *origin; /* of that entry */
     unsigned items;     /* in that entry */
@@ -63,6 +64,11 @@ static struct slice href(const struct xml_node *node)
     return xml_value(xml_child(node, "D:href"));
 }
 
+static bool has_status(struct client *c, const struct xml_node *response, const char *space_and_code)
+{
+    return strstr(arena_str(&c->arena, xml_value(xml_child(response, "D:status"))), space_and_code) != NULL;
+}
+
 /* Servers spell one URL in several ways. */
 static const char *decoded(struct client *c, struct slice path)
 {
@@ -100,10 +106,15 @@ static void item_take(struct interchange_reader *r, const struct interchange_ite
     c->items++;
 }
 
-/* One odd item can spoil the response to a multiget, so each that it lacks is fetched by itself. */
-static int entry_copy(struct client *c, const json_t *entry, struct slice text)
+/* One odd item can spoil the response to a multiget, so each that it lacks is fetched by itself. Google also lists deleted
+ * events. An entry counts as deleted only if the multiget (was_not_found) and that request both say so. */
+static int entry_copy(struct client *c, json_t *entry, struct slice text, bool was_not_found)
 {
     int rc = text.n ? 0 : web_run(c->web, (struct web_request){.link = json_get_string(entry, "path")});
+    if (rc == ERR_NOTFOUND && was_not_found) {
+        json_array_append(c->gone, entry);
+        return 0;
+    }
     if (rc && !web_can_continue(c->web, rc))
         return rc;
     c->reader = (struct interchange_reader){.item = item_take, .uid_seed = json_get_slice(entry, "id")};
@@ -123,6 +134,7 @@ static int batch_copy(struct client *c, const json_t *entries, size_t first)
     struct buf body = {0};
     struct arena a = {0};
     struct slice texts[MULTIGET_MAX] = {0};
+    bool not_found[MULTIGET_MAX] = {0};
     const struct xml_node *root;
     size_t n = 0;
     buf_printf(&body, "<?xml version=\"1.0\"?><%s" DAV_XMLNS "><D:prop><D:getetag/><%s/></D:prop>",
@@ -135,11 +147,13 @@ static int batch_copy(struct client *c, const json_t *entries, size_t first)
     XML_EACH(response, root, "D:response") {
         const char *id = last_segment(c, href(response));
         for (size_t i = 0; i < n; i++)
-            if (strcmp(id, json_get_string(json_array_get(entries, first + i), "id")) == 0)
+            if (strcmp(id, json_get_string(json_array_get(entries, first + i), "id")) == 0) {
                 texts[i] = xml_value(property(response, c->dialect->data));
+                not_found[i] = has_status(c, response, " 404") || has_status(c, response, " 410");
+            }
     }
     for (size_t i = 0; i < n && rc == 0; i++)
-        rc = entry_copy(c, json_array_get(entries, first + i), texts[i]);
+        rc = entry_copy(c, json_array_get(entries, first + i), texts[i], not_found[i]);
     arena_close(&a);
     buf_close(&body);
     return rc;
@@ -149,9 +163,14 @@ static int entries_copy(struct upload_server *s, const json_t *wanted, size_t li
 {
     struct client *c = container_of(s, struct client, server);
     int rc = 0;
-    (void)listed;
+    c->gone = json_array();
     for (size_t i = 0; i < json_array_size(wanted) && rc == 0 && !c->upload->status; i += MULTIGET_MAX)
         rc = batch_copy(c, wanted, i);
+    if (json_array_size(c->gone) == listed && listed >= ALL_GONE_SUSPECT)
+        upload_skip(c->upload, c->to.name, "the server answers that none of the items that it lists exists");
+    else if (json_array_size(c->gone) > 0)
+        upload_gone(c->upload, c->to.name, c->gone);
+    json_decref(c->gone);
     return rc;
 }
 
@@ -164,7 +183,7 @@ static int entries_list(struct upload_server *s, json_t *entries)
         const char *link = web_resolve(c->web, href(response));
         if (!link)
             rc = ERR_DENIED;
-        else if (!href(response).n || strstr(arena_str(&c->arena, xml_value(xml_child(response, "D:status"))), " 507"))
+        else if (!href(response).n || has_status(c, response, " 507"))
             rc = err_set(c->web->e, ERR_TOOBIG, "the server lists only some of the items");
         else if (!xml_child(property(response, "D:resourcetype"), "D:collection") && link[strlen(link) - 1] != '/')
             json_array_append_new(entries, json_pack("{s:o, s:s, s:s}", "id",

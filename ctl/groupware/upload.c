@@ -5,6 +5,8 @@
 #include "protocol/admin/import.h"
 #include "protocol/itip/meeting.h"
 
+#include <stdio.h>
+
 static json_t *ask(struct upload *u, json_t *line, struct slice data)
 {
     json_t *answer = NULL;
@@ -109,6 +111,19 @@ static json_t *unknown_select(struct upload *u, const json_t *entries)
         json_decref(answer);
     }
     return wanted;
+}
+
+void upload_gone(struct upload *u, const char *name, const json_t *entries)
+{
+    char note[128];
+    for (size_t i = 0; i < json_array_size(entries); i++)
+        json_decref(ask(u,
+                        json_pack("{s:[[I, i]], s:b}", "versions", member_digest(json_array_get(entries, i), "id"), 0,
+                                  "gone", true),
+                        SLICE_LITERAL("")));
+    (void)snprintf(note, sizeof note, "items that the server still lists, but has deleted: %zu",
+                   json_array_size(entries));
+    u->report(u, true, name, note);
 }
 
 static json_t *label_of(const char *origin, const struct interchange_item *item)

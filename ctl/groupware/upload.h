@@ -56,6 +56,8 @@ struct upload_server {
 int upload_sync(struct upload *u, struct upload_collection c, struct upload_server *s);
 /* entry: one of those, or NULL for the item of a file. origin: may be NULL. */
 void upload_item(struct upload *u, const json_t *entry, const char *origin, const struct interchange_item *item);
+/* The server has listed these entries, but they do not exist: they count as deleted there. */
+void upload_gone(struct upload *u, const char *name, const json_t *entries);
 /* Leaves an item or a collection behind, which an operator can accept. `what` identifies it in every run. */
 void upload_skip(struct upload *u, const char *what, const char *reason);
 /* The same for a part of an item that is copied. Outside a migration job, it is only a note. */

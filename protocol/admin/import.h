@@ -71,7 +71,7 @@
  * Calendars and contacts. The numbers ID, KEY and VERSION are checksums of the source's strings; VERSION 0 is unknown.
  *   {"collection":ID,"contacts":false,"name":"Work","color":"#ff0000","dry":false,"overwrite":false}   name "": the default one
  *       ► {} or {"refusal":"why"}
- *   {"versions":[[KEY,VERSION]]}     at most IMPORT_FOLLOW_MAX items that the source has
+ *   {"versions":[[KEY,VERSION]]}     at most IMPORT_FOLLOW_MAX items that the source has; with "gone":true, that it lacks after all
  *       ► {"known":[true]}           that version was imported
  *   {"items":[[KEY,VERSION,size]]}   and their texts
  *       ► {"results":[1,"why not"]}  enum import_item_outcome. Since 0.7.0 also "replaces_answers":[true,false]

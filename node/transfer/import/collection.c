@@ -116,7 +116,7 @@ int versions_line(struct importing *i, json_t *line, json_t **answer_r)
         json_unpack(json_array_get(versions, k), "[I, I]", &key, &version);
         struct item_record *r = item_map_find(&to->map, &to->map.by_key, (uint64_t)key);
         if (r)
-            r->is_listed = true;
+            r->is_listed = !json_get_bool(line, "gone");
         json_array_append_new(known, json_boolean(r && version && r->version == (uint64_t)version && !to->overwrites));
     }
     *answer_r = json_pack("{s:o}", "known", known);

@@ -189,6 +189,11 @@ def google_calendars(node, google):
     run(changed=1)
     run(already_present=2)
     same({request.split()[0] for request in google.requests}, {"PROPFIND"}, "a pass over an unchanged account")
+    google.calendars[EVA]["c"] = None
+    run(status=0, skipped=0)
+    same(list(stored(eva, eva.calendars)), [club], "copies of an event that is deleted, but still listed")
+    google.calendars[EVA] = dict.fromkeys("vwxyz")
+    run(status=1, skipped=1)
     words = google.populate_oddly(EVA, random.Random(1), 20)
     accounted_for(eva, words, run(status=1)["skipped"])
 

@@ -80,7 +80,7 @@ class Radicale(Server):
 
 class GoogleCalendars(Server):
     """Each calendar is a principal of its own, /ID/user. Every home lists all `calendars`: {ID: {name: text, or an HTTP status}}.
-    It takes any credentials. The source is f"caldav+{url}/%u/user"."""
+    None is an event that is deleted, but still listed. It takes any credentials. The source is f"caldav+{url}/%u/user"."""
 
     def __init__(self):
         self.calendars, self.errors = {}, {}
@@ -122,9 +122,11 @@ class GoogleCalendars(Server):
         elif request["REQUEST_METHOD"] == "REPORT":
             rows = [row(f"/{name}/events/{key}", f"<C:calendar-data>{escape(text)}</C:calendar-data>")
                     for key, text in items.items() if f"/{key}<" in body and isinstance(text, str)]
+            rows += [f"<response><href>/{name}/events/{key}</href><status>HTTP/1.1 404 Not Found</status></response>"
+                     for key, text in items.items() if f"/{key}<" in body and text is None]
         else:
             text = items[path.removeprefix("events/")]
-            return (200, {}, text.encode()) if isinstance(text, str) else (text, {}, b"")
+            return (200, {}, text.encode()) if isinstance(text, str) else (text or 404, {}, b"")
         return 207, {}, f'<multistatus xmlns="DAV:" xmlns:C="urn:ietf:params:xml:ns:caldav">{"".join(rows)}</multistatus>'.encode()
 
 
