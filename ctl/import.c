@@ -7,7 +7,7 @@
 #include "ctl/prompt.h"
 #include "ctl/show.h"
 #include "ctl/source/protocol_log.h"
-#include "ctl/source/uidlist.h"
+#include "protocol/admin/uidl.h"
 #include "ctl/text_file.h"
 #include "protocol/admin/import.h"
 #include "protocol/admin/size.h"

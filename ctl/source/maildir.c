@@ -5,6 +5,7 @@
 #include "ctl/source/message_date.h"
 #include "ctl/source/tree.h"
 #include "ctl/source/uidlist.h"
+#include "protocol/admin/uidl.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -4,7 +4,7 @@
 #include "ctl/source/file_kind.h"
 #include "ctl/source/files.h"
 #include "ctl/source/special_use.h"
-#include "ctl/source/uidlist.h"
+#include "protocol/admin/uidl.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -51,8 +51,4 @@ struct maildir_name {
 struct slice maildir_base(struct slice file);
 struct maildir_name maildir_name_parse(const char *file);
 
-/* Dovecot's pop3_uidl_format: %u the UID, %v the UIDVALIDITY, %f the file's name; X and a width as in "%08Xu". False: there is
- * something else in it. */
-bool uidl_expand(struct slice format, uint32_t uid, uint32_t uidvalidity, struct slice file, struct buf *out);
-
 #endif

@@ -4,6 +4,7 @@
 #include "ctl/source/emlx.h"
 #include "ctl/source/reply.h"
 #include "ctl/source/uidlist.h"
+#include "protocol/admin/uidl.h"
 #include "tests/fuzz/fuzz.h"
 
 static void uidlist_fuzz(struct slice in)

@@ -92,12 +92,13 @@ export function connect(domain, source, reload) {
       ...WHOLE_DOMAIN,
       { name: "exclude", label: "Folders to leave out", type: "textarea", help: "One on each line. * matches any text." },
       { name: "rename", label: "Folders to rename", type: "textarea", help: "OLD=NEW, one on each line." },
+      { name: "uidl", label: "POP3 UIDL format", help: "The old server’s pop3_uidl_format, if it was set." },
     ],
     submit: "Check",
-    async onSubmit({ from, login, password, groupware, user, group, key, exclude, rename, tenant_id, client_id, client_secret, token_uri }) {
+    async onSubmit({ from, login, password, groupware, user, group, key, exclude, rename, uidl, tenant_id, client_id, client_secret, token_uri }) {
       const oauth = key ? await textOf(key) : tenant_id && JSON.stringify({ tenant_id, client_id, client_secret, token_uri });
       return begin("migration check", { domain, from, oauth, login, password, groupware, user, group,
-        exclude: linesOf(exclude), rename: linesOf(rename), background: true });
+        exclude: linesOf(exclude), rename: linesOf(rename), uidl, background: true });
     },
     done: "The check has started.",
   }, reload);

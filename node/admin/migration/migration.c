@@ -439,9 +439,10 @@ ADMIN_COROUTINE(cancel)
     {"login", ADMIN_STRING, .help = "the login name at the source, with `%u`, `%n` and `%d` (default: the user's address)"}, \
     {"exclude", ADMIN_LIST, .help = "leave out this folder and its subfolders; `*` matches any text"}, \
     {"rename", ADMIN_LIST, .help = "`OLD=NEW`: import a folder and its subfolders under another name"}, \
+    {"uidl", ADMIN_STRING, .help = "the old server's `pop3_uidl_format`, if it was set; it applies to mail that is not copied yet"}, \
     {"groupware", ADMIN_LIST, .help = "the server with the calendars and contacts: a DAV URL, `google`, `microsoft` or `none` (default: as FROM suggests)"}, \
     {"insecure", ADMIN_BOOL, .help = "skip certificate verification, and allow remote connections without TLS"}
-#define MIGRATION_SOURCE_NAMES "from oauth oauth_file password login exclude rename groupware insecure"
+#define MIGRATION_SOURCE_NAMES "from oauth oauth_file password login exclude rename uidl groupware insecure"
 #define MIGRATION_BACKGROUND {"background", ADMIN_BOOL, .help = "do not wait; `mailctl migration status` shows the result"}
 #define MIGRATION_REACH ARGS(ARG("domain", DOMAIN), ARG("user", MEMBER), ARG("group", MEMBER))
 #define MIGRATION_RESULT \

@@ -3,11 +3,12 @@
 #include "base/json.h"
 #include "node/transfer/migration/child.h"
 #include "protocol/admin/groupware.h"
+#include "protocol/admin/uidl.h"
 #include "protocol/oauth/oauth.h"
 
-enum { PASSWORD_BYTES_MAX = 1000, GROUPWARE_SERVERS_MAX = 4 };
+enum { PASSWORD_BYTES_MAX = 1000, GROUPWARE_SERVERS_MAX = 4, STORE_FORMAT_JOB_UIDL = 7, UIDL_FORMAT_MAX = 100 };
 
-static const char *const options[] = {"from", "login", "exclude", "rename", "insecure"};
+static const char *const options[] = {"from", "login", "exclude", "rename", "uidl", "insecure"};
 
 static bool is_imap_url(const char *url)
 {
@@ -61,6 +62,22 @@ static json_t *groupware_choose(const struct admin_request *r)
     return NULL;
 }
 
+/* IMAP does not tell file names, so the UID alone must tell the messages apart. */
+static bool is_uidl_format(const char *format)
+{
+    struct buf one = {0}, other_file = {0}, other_uid = {0};
+    bool is_valid = strlen(format) <= UIDL_FORMAT_MAX && !strpbrk(format, " \t\r\n") &&
+                    uidl_expand(slice_str(format), 1, 1, SLICE_LITERAL("a"), &one) &&
+                    uidl_expand(slice_str(format), 1, 1, SLICE_LITERAL("b"), &other_file) &&
+                    uidl_expand(slice_str(format), 2, 1, SLICE_LITERAL("a"), &other_uid) &&
+                    slice_eq(buf_slice(&one), buf_slice(&other_file)) &&
+                    !slice_eq(buf_slice(&one), buf_slice(&other_uid));
+    buf_close(&one);
+    buf_close(&other_file);
+    buf_close(&other_uid);
+    return is_valid;
+}
+
 static int source_check(const struct admin_request *r, struct err_detail *e)
 {
     const char *login = admin_arg_string(r, "login");
@@ -71,6 +88,10 @@ static int source_check(const struct admin_request *r, struct err_detail *e)
             "give the source as imaps://HOST[:PORT] or imap://HOST[:PORT], with its credentials and options");
     if (login && !strstr(login, "%u") && !strstr(login, "%n"))
         return err_set(e, ERR_INVALID, "--login must contain %%u or %%n, or all users would get the same mail");
+    if (admin_arg_given(r, "uidl") && !is_uidl_format(admin_arg_string(r, "uidl")))
+        return err_set(e, ERR_INVALID,
+                       "--uidl must contain %%u, and may contain %%v, as in %%08Xu%%08Xv; for %%f, use mailctl import "
+                       "with the Maildirs");
     for (size_t i = 0; i < json_array_size(renames); i++) {
         const char *rule = json_string_value(json_array_get(renames, i));
         if (rule[0] == '=' || !strchr(rule, '='))
@@ -95,6 +116,12 @@ bool migration_source_take(struct admin_call *c, json_t *job)
         return true;
     if (source_check(r, &why)) {
         admin_fail(c, ERR_INVALID, "see: mailctl migration start --help", "%s", why.text);
+        return false;
+    }
+    /* A leader of an earlier release would copy the mail with other UIDLs. */
+    if (admin_arg_given(r, "uidl") && store_format(c->host->services->store) < STORE_FORMAT_JOB_UIDL) {
+        admin_fail(c, ERR_VERSION, "run: mailctl upgrade finalize", "--uidl needs data format %d",
+                   STORE_FORMAT_JOB_UIDL);
         return false;
     }
     for (size_t i = 0; i < sizeof options / sizeof options[0]; i++) {

@@ -17,7 +17,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-enum { FIXED_WORDS_MAX = 27, READ_MAX = 4096, RESULT_MAX = 16 << 20, STALL_MS = 3600 * 1000 };
+enum { FIXED_WORDS_MAX = 28, READ_MAX = 4096, RESULT_MAX = 16 << 20, STALL_MS = 3600 * 1000 };
 
 /* The prefix keeps secret_seal from passing on a value that was sealed for another domain. */
 json_t *migration_secret_seal(struct replication *r, const char *secret)
@@ -81,6 +81,8 @@ static void words_build(struct words *w, const char *mailctl, const struct migra
     word_add(w, "--user=", o->source);
     if (json_object_get(o->job, "login"))
         word_add(w, "--login=", slice_str(json_get_text(o->job, "login")));
+    if (json_object_get(o->job, "uidl"))
+        word_add(w, "--uidl=", json_get_slice(o->job, "uidl"));
     for (size_t i = 0; i < json_array_size(exclude); i++)
         word_add(w, "--exclude=", slice_str(json_string_value(json_array_get(exclude, i))));
     for (size_t i = 0; i < json_array_size(renames); i++)

@@ -1,6 +1,7 @@
 """A migration as a job of the cluster: a firm moves in from each provider, with throttling, expiring tokens and a killed leader."""
 import imaplib
 import json
+import poplib
 import threading
 
 from support.api import Api
@@ -110,7 +111,8 @@ def refusals(firm):
     source = {"domain": firm.domain, "from": firm.provider.url, "oauth": json.dumps(firm.provider.credentials())}
     codes = {row["error_code"] for row in api.call("migration check", **source)["users"]}
     check(codes == {"private"} and not firm.provider.tokens, f"a domain administrator reaches a private address: {codes}")
-    for wrong in {"from": "Maildir"}, {"oauth": "{}"}, {"login": "master"}, {"rename": ["Sent"]}, {"interval": 0}:
+    for wrong in {"from": "Maildir"}, {"oauth": "{}"}, {"login": "master"}, {"rename": ["Sent"]}, {"interval": 0}, \
+            {"uidl": "%u%f"}, {"uidl": "%v"}:
         check(api.refused("migration start", **{**source, **wrong}).status == 422, f"{wrong} is accepted")
     check(api.refused("migration start", domain=firm.domain, insecure=True).status == 422, "a source changes without its credentials")
     firm.node.ctl("role", "grant", firm.users[0], "administrator")
@@ -174,7 +176,8 @@ def master_password(source):
     node.ctl("domain", "add", "before.example")
     source.add("u1@before.example")
     node.ctl("migration", "check", "before.example", f"imaps://localhost:{node.port['imaps']}", "--insecure",
-             "--login", f"%n@{source.domain}", "--exclude", "Sent*", "--rename", "Archive=Old", "--password-stdin", text=PASSWORD + "\n")
+             "--login", f"%n@{source.domain}", "--exclude", "Sent*", "--rename", "Archive=Old", "--uidl", "UID%u",
+             "--password-stdin", text=PASSWORD + "\n")
     source.add("u2@before.example")
     api = Api.with_token(node, "--role", "domain-administrator", "--domain", "before.example")
     check(api.refused("migration start", domain="before.example").status == 403, "a domain administrator picks a mailbox at the source")
@@ -183,6 +186,12 @@ def master_password(source):
     wanted = {name.replace("Archive", "Old"): mail for name, mail in source.stored(user).items() if name != "Sent Items"}
     wait_for(lambda: source.stored("u1@after.example") == wanted, source.seconds, "the mail is not copied", every=1)
     check(not source.stored("u2@after.example"), "a user who was not named is copied")
+    pop = poplib.POP3_SSL(node.host, node.port["pop3s"])
+    pop.user("u1@after.example")
+    pop.pass_(PASSWORD)
+    uidls = pop.uidl()[1]
+    pop.quit()
+    check(uidls and all(b" UID" in line for line in uidls), f"the job ignores --uidl: {uidls}")
 
 
 def uploads_to_empty_sources(t, node):

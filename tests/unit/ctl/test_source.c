@@ -9,6 +9,7 @@
 #include "ctl/source/reply.h"
 #include "ctl/source/source.h"
 #include "ctl/source/uidlist.h"
+#include "protocol/admin/uidl.h"
 #include "protocol/backend.h"
 #include "protocol/backend.h"
 #include "tests/unit/support_folder.h"
