@@ -149,6 +149,7 @@ static int trial_prepare(struct trial *t, struct err_detail *e)
                                 .now_ms = (int64_t)time(NULL) * 1000,
                                 .spam_tested = spam != NULL,
                                 .spam_percent = (uint8_t)json_integer_value(spam),
+                                .redirects_max = (unsigned)json_get_int(t->o->args, "max_redirects"),
                                 .arg = t,
                                 .mailbox_exists = mailbox_exists,
                                 /* No token is loaded for --server, so it is not asked. */

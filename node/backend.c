@@ -29,6 +29,7 @@
 #include "node/frontend/tls/certificates.h"
 #include "node/core/runtime/client.h"
 #include "node/core/settings/settings.h"
+#include "protocol/admin/tzif.h"
 #include "store/domains.h"
 
 /* ---- sync, compute: a small carrier that goes away and comes home ---- */
@@ -243,6 +244,15 @@ static bool backend_setting_yes(struct backend *b, struct slice name)
     return yes;
 }
 
+static void backend_time_zone(struct backend *b, struct tzif *zone_r)
+{
+    struct store_view *v;
+    if (store_view_open(worker_of(b)->services->store, &v))
+        return;
+    (void)tzif_open(setting_value(v, SETTING_TIME_ZONE), zone_r);
+    store_view_close(&v);
+}
+
 static bool backend_has_inbox_prefix(struct backend *b, uint64_t account)
 {
     struct store_view *v;
@@ -395,6 +405,7 @@ static const struct backend_mailbox_ops mailbox_ops = {
     .durable_wait = backend_durable_wait,
     .setting_yes = backend_setting_yes,
     .has_inbox_prefix = backend_has_inbox_prefix,
+    .time_zone = backend_time_zone,
 };
 
 static const struct backend_sieve_ops sieve_ops = {
@@ -405,6 +416,7 @@ static const struct backend_sieve_ops sieve_ops = {
     .forward_denied = backend_script_forward_denied,
     .mailbox_accepts = backend_script_mailbox_accepts,
     .write = backend_script_write,
+    .redirects_max = backend_script_redirects_max,
 };
 
 static const struct backend_web_ops web_ops = {

@@ -42,6 +42,7 @@ struct backend_sieve_ops {
     /* Could fileinto store a message there now? Also true if that cannot be found out. */
     bool (*mailbox_accepts)(struct backend *b, uint64_t account, struct slice name);
     void (*write)(struct backend *b, struct script_write *op);
+    unsigned (*redirects_max)(struct backend *b); /* the setting sieve.max_redirects */
 };
 
 #endif

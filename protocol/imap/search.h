@@ -42,9 +42,10 @@ struct search_key {
     uint32_t flag;
     uint64_t number; /* octets, MODSEQ, seconds; the keyword's slot once resolved */
     int32_t day;
-    int field;         /* enum mime_field */
-    struct slice name; /* keyword, header field, EMAILID, THREADID */
-    struct slice text; /* to be found */
+    int64_t day_begin_ms, day_end_ms; /* BEFORE, ON, SINCE: that day in the setting time_zone */
+    int field;                        /* enum mime_field */
+    struct slice name;                /* keyword, header field, EMAILID, THREADID */
+    struct slice text;                /* to be found */
     enum text_rule rule;
     struct search_key *text_next;
     struct search_group *group; /* with those that look for a text in the same place */

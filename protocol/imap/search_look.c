@@ -302,7 +302,6 @@ static enum search_verdict verdict(bool yes)
 static bool match_info(const struct search_key *k, const struct search_look *l)
 {
     const struct message_info *m = &l->info;
-    int32_t day = imap_day_of_ms(m->internal_ms);
     switch (k->kind) {
     case SEARCH_SET:
         return uid_set_has(k->in, k->uid ? m->uid : l->seq);
@@ -311,11 +310,11 @@ static bool match_info(const struct search_key *k, const struct search_look *l)
     case SEARCH_KEYWORD:
         return keyword_set_has(&m->keywords, (unsigned)k->number);
     case SEARCH_BEFORE:
-        return day < k->day;
+        return m->internal_ms < k->day_begin_ms;
     case SEARCH_ON:
-        return day == k->day;
+        return m->internal_ms >= k->day_begin_ms && m->internal_ms < k->day_end_ms;
     case SEARCH_SINCE:
-        return day >= k->day;
+        return m->internal_ms >= k->day_begin_ms;
     case SEARCH_OLDER:
         return m->internal_ms <= l->s->now_ms - (int64_t)k->number * 1000;
     case SEARCH_YOUNGER:

@@ -1,6 +1,7 @@
 #include "protocol/imap/fetch.h"
 #include "protocol/imap/search.h"
 
+#include "protocol/admin/tzif.h"
 #include "protocol/imap/search_charset.h"
 #include "protocol/mime/keys.h"
 #include "protocol/mime/summary.h"
@@ -25,6 +26,9 @@ struct parse {
     unsigned depth;
     unsigned written, written_max; /* keys as the client counts them: one may become two in the tree */
     size_t folded;                 /* octets of all texts, as they are compared: a character may become eighteen */
+    struct backend *backend;
+    struct tzif zone; /* opened for the first date */
+    bool has_zone;
 };
 
 static struct search_key *key_new(struct parse *p, enum search_kind kind)
@@ -114,6 +118,20 @@ static struct search_key *take_simple(struct parse *p)
     return NULL;
 }
 
+/* As in Dovecot, a day of the internal date is one of the server's time zone. */
+static void take_day(struct parse *p, struct search_key *k)
+{
+    const int64_t day_s = 86400;
+    imap_args_space(p->a);
+    if (!imap_args_date(p->a, &k->day) || k->kind >= SEARCH_SENTBEFORE)
+        return;
+    if (!p->has_zone && p->backend->mailbox->time_zone != NULL)
+        p->backend->mailbox->time_zone(p->backend, &p->zone);
+    p->has_zone = true;
+    k->day_begin_ms = tzif_to_utc(&p->zone, k->day * day_s) * 1000;
+    k->day_end_ms = tzif_to_utc(&p->zone, (k->day + 1) * day_s) * 1000;
+}
+
 /* Keys with one date, number or text. */
 static struct search_key *take_with_value(struct parse *p)
 {
@@ -157,8 +175,7 @@ static struct search_key *take_with_value(struct parse *p)
             k->rule = TEXT_TYPED;
             take_text(p, k);
         } else {
-            imap_args_space(p->a);
-            imap_args_date(p->a, &k->day);
+            take_day(p, k);
         }
         return k;
     }
@@ -391,8 +408,10 @@ struct search *search_new(struct imap *im)
 
 static bool take_keys(struct imap *im, struct search *s, struct imap_args *a, struct charset *charset)
 {
-    struct parse p = {.a = a, .s = s, .charset = charset, .written_max = im->limits->search_keys_max};
+    struct parse p = {
+        .a = a, .s = s, .charset = charset, .written_max = im->limits->search_keys_max, .backend = im->s.backend};
     s->root = take_list(&p);
+    tzif_close(&p.zone);
     for (const struct search_key *k = s->sets; k != NULL && im->uidonly; k = k->set_next)
         if (!k->uid && !k->set.saved)
             imap_args_fail(a, "[UIDREQUIRED] Sequence numbers are not allowed with UIDONLY, use UIDs");

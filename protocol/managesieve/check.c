@@ -53,10 +53,11 @@ static void warnings_write(struct managesieve *m, const struct sieve_script *scr
     size_t count = 0;
     const struct sieve_reference *references = sieve_script_references(script, &count);
     struct warnings w = {.session = m};
+    struct backend *b = m->session.backend;
 
     for (size_t i = 0; i < count && i < REFERENCES_CHECKED_MAX && w.count < SIEVE_WARNINGS_MAX; i++)
         warning_write(&w, references[i].line, reference_warning(m, &references[i]));
-    sieve_script_warn(script, &(struct sieve_upload){&w, mailbox_accepts, warning_write});
+    sieve_script_warn(script, &(struct sieve_upload){&w, mailbox_accepts, warning_write, b->sieve->redirects_max(b)});
 }
 
 static bool compile(void *arg)

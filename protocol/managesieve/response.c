@@ -75,7 +75,7 @@ void managesieve_capabilities_write(struct managesieve *m)
     capability_write(&s->out, "IMPLEMENTATION", "Merlion " MERLION_VERSION);
     capability_write(&s->out, "SIEVE", sieve_capabilities());
     capability_write(&s->out, "NOTIFY", SIEVE_NOTIFY_METHODS);
-    buf_printf(&s->out, "\"MAXREDIRECTS\" \"%d\"\r\n", SIEVE_REDIRECTS_DEFAULT);
+    buf_printf(&s->out, "\"MAXREDIRECTS\" \"%u\"\r\n", s->backend->sieve->redirects_max(s->backend));
     capability_write(&s->out, "SASL",
                      managesieve_password_allowed(m) ? sasl_mechanisms(backend_accepts_tokens(s->backend)) : "");
     if (s->peer.tls_available && !s->peer.tls)

@@ -73,7 +73,7 @@ struct mailto_parser {
     struct {
         struct slice address;
         bool cc;
-    } recipients[SIEVE_NOTIFICATIONS_MAX];
+    } recipients[SIEVE_NOTIFY_RECIPIENTS_MAX];
     size_t recipient_n;
     struct slice *fields;
     bool has_reply_to;
@@ -112,8 +112,8 @@ static int recipient_add(struct mailto_parser *p, struct slice text, bool cc)
             return 0;
         }
     }
-    if (p->recipient_n == SIEVE_NOTIFICATIONS_MAX)
-        return err_set(p->error, ERR_TOOBIG, "the mailto URI has more than %d recipients", SIEVE_NOTIFICATIONS_MAX);
+    if (p->recipient_n == SIEVE_NOTIFY_RECIPIENTS_MAX)
+        return err_set(p->error, ERR_TOOBIG, "the mailto URI has more than %d recipients", SIEVE_NOTIFY_RECIPIENTS_MAX);
     p->recipients[p->recipient_n].address = mailbox.address;
     p->recipients[p->recipient_n++].cc = cc;
     return 0;

@@ -22,7 +22,7 @@ bool sieve_mailbox_parse(struct slice text, struct arena *a, struct sieve_mailbo
 /* Parses a whole URI, with its scheme. Sets method, to, cc, subject, body and fields, which live in the arena, and leaves the other
  * members alone. Duplicate recipients, and fields that a notification must not take from the URI (RFC 5436 2.7), are dropped. A URI
  * without recipients is valid, and such a notification has no effect. Returns 0; ERR_NOTFOUND for another scheme; ERR_INVALID; or
- * ERR_TOOBIG for more than SIEVE_NOTIFICATIONS_MAX recipients. The text in e (may be NULL) does not quote the URI. */
+ * ERR_TOOBIG for more than SIEVE_NOTIFY_RECIPIENTS_MAX recipients. The text in e (may be NULL) does not quote the URI. */
 int sieve_mailto_parse(struct slice uri, struct arena *a, struct sieve_notify *notify_r, struct err_detail *e);
 
 #endif

@@ -198,6 +198,7 @@ struct sieve_script {
     size_t reference_count;
     const struct sieve_finding *findings;
     size_t finding_count;
+    uint32_t redirect_lines[SIEVE_ACTIONS_MAX]; /* [n]: the first redirect that always follows n others; 0: none */
 };
 
 /* ---- Tables (extensions.c, and one file for each group of commands) ---- */

@@ -19,9 +19,10 @@ enum {
     SIEVE_NESTING_MAX = 32,              /* of blocks, and of tests */
     SIEVE_ACTIONS_MAX = 32,              /* of one script with its includes */
     SIEVE_REDIRECTS_DEFAULT = 4,         /* likewise; see sieve_env.redirects_max */
-    SIEVE_NOTIFICATIONS_MAX = 4,         /* likewise: notify actions, and the recipients of each */
-    SIEVE_DUPLICATE_KEYS_MAX = 16,       /* likewise */
-    SIEVE_INCLUDES_MAX = 64,             /* likewise; different scripts */
+    SIEVE_NOTIFICATIONS_MAX = 4,         /* likewise: notify actions */
+    SIEVE_NOTIFY_RECIPIENTS_MAX = 8,     /* of each */
+    SIEVE_DUPLICATE_KEYS_MAX = 16,       /* of one script with its includes */
+    SIEVE_INCLUDES_MAX = 255,            /* likewise; different scripts */
     SIEVE_INCLUDE_DEPTH_MAX = 10,
     SIEVE_STEPS_MAX = 20 * 1000 * 1000, /* likewise; a step is roughly 50 ns of work */
     SIEVE_STEPS_PER_BYTE = 32,          /* more for each byte of the message */
@@ -93,6 +94,7 @@ struct sieve_upload {
     void *arg;
     bool (*mailbox_accepts)(void *arg, struct slice name);    /* NULL: mailboxes are not checked */
     void (*warn)(void *arg, uint32_t line, const char *text); /* one line of valid UTF-8 */
+    unsigned redirects_max;                                   /* as in sieve_env */
 };
 void sieve_script_warn(const struct sieve_script *script, const struct sieve_upload *upload);
 

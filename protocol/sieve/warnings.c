@@ -70,11 +70,12 @@ void sieve_action_note(struct sieve_compiler *c, const struct sieve_op *op, enum
     }
     if (c->flow.actions == SIEVE_ACTIONS_MAX)
         sieve_failure_note(c, op, "more than %d actions for one message", SIEVE_ACTIONS_MAX);
-    if ((kind == SIEVE_REDIRECT && same == SIEVE_REDIRECTS_DEFAULT) ||
-        (kind == SIEVE_NOTIFY && same == SIEVE_NOTIFICATIONS_MAX))
+    if (kind == SIEVE_NOTIFY && same == SIEVE_NOTIFICATIONS_MAX)
         sieve_failure_note(c, op, "more than %u uses of %s for one message", same, action.name);
     if (c->flow.ended)
         return;
+    if (kind == SIEVE_REDIRECT && c->script->redirect_lines[same] == 0) /* their limit is a setting */
+        c->script->redirect_lines[same] = op->at.line;
     buf_append(&c->actions, &action, sizeof action);
     c->flow.actions++;
 }
@@ -83,7 +84,12 @@ void sieve_script_warn(const struct sieve_script *script, const struct sieve_upl
 {
     /* A script that asks about mailboxes may have taken care. */
     bool mailboxes = upload->mailbox_accepts && !(script->needs & SIEVE_NEEDS_MAILBOXES);
+    unsigned redirects = upload->redirects_max ? upload->redirects_max : SIEVE_REDIRECTS_DEFAULT;
     char text[400];
+    if (redirects < SIEVE_ACTIONS_MAX && script->redirect_lines[redirects]) {
+        snprintf(text, sizeof text, "the script fails here: more than %u uses of redirect for one message", redirects);
+        upload->warn(upload->arg, script->redirect_lines[redirects], text);
+    }
     for (size_t i = 0; i < script->finding_count; i++) {
         if (!script->findings[i].failure)
             continue;

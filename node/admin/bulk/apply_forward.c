@@ -4,6 +4,8 @@
 #include "node/admin/sieve/forward.h"
 #include "node/admin/sieve/script_owner.h"
 #include "node/admin/sieve/set_by.h"
+#include "node/core/settings/settings.h"
+#include "node/transport/delivery/sieve/operator.h"
 
 #define WHAT "the forward"
 
@@ -47,6 +49,14 @@ static bool new_targets_check(struct apply *a, struct store_view *v, const struc
     return true;
 }
 
+/* The same file may raise the limit, as an export does. */
+static unsigned redirects_max(const struct apply *a, struct store_view *v)
+{
+    uint64_t max;
+    const struct apply_item *i = apply_find(a, APPLY_SETTING, slice_str(setting_name(SETTING_SIEVE_MAX_REDIRECTS)));
+    return i && slice_u64(slice_str(i->value), UINT8_MAX, &max) == 0 ? (unsigned)max : sieve_redirects_max(v);
+}
+
 static void forward_plan(struct apply *a, struct store_view *v, const struct apply_line *line)
 {
     struct store_forward *wanted = arena_alloc(&a->arena, sizeof *wanted), is = {0};
@@ -61,7 +71,8 @@ static void forward_plan(struct apply *a, struct store_view *v, const struct app
         return;
     if (forward_targets_parse(&a->arena, address, json_object_get(line->object, "targets"), &wanted->targets, &e) !=
             0 ||
-        set_by_parse(line->object, &wanted->by_user, &e) != 0 || forward_limit_check(wanted, &e) != 0) {
+        set_by_parse(line->object, &wanted->by_user, &e) != 0 ||
+        forward_limit_check(wanted, redirects_max(a, v), &e) != 0) {
         apply_wrong(a, line->number, "%s: %s", address, e.text);
         return;
     }

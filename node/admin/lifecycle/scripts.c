@@ -3,6 +3,7 @@
 #include "node/admin/lifecycle/secured_items.h"
 #include "node/admin/sieve/forward.h"
 #include "node/admin/sieve/vacation.h"
+#include "node/transport/delivery/sieve/operator.h"
 
 #define JMAP_VACATION_ATTRIBUTE "jmap.vacation"
 
@@ -212,7 +213,7 @@ int secured_forward_restore(struct lifecycle *l, const json_t *item, Merlion__Co
     forward.by_user = forward.by_user || json_get_bool(item, "by_user");
     struct slice added = slice_make(arena_str(&l->arena, target), target.n + 1);
     int rc = forward_targets_parse(&l->arena, arena_str(&l->arena, l->account.address), list, &forward.targets, e);
-    rc = rc ? rc : forward_limit_check(&forward, e);
+    rc = rc ? rc : forward_limit_check(&forward, sieve_redirects_max(l->view), e);
     rc = rc ? rc : forward_targets_check(l->view, &l->call->principal, added, e);
     if (rc)
         return rc;

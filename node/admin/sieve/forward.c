@@ -58,14 +58,14 @@ const char *forward_target_next(struct slice *targets)
     return target;
 }
 
-int forward_limit_check(const struct store_forward *forward, struct err_detail *e)
+int forward_limit_check(const struct store_forward *forward, unsigned max, struct err_detail *e)
 {
     unsigned count = 0;
     for (struct slice rest = forward->targets; forward_target_next(&rest);)
         count++;
-    if (forward->by_user && count > SIEVE_REDIRECTS_DEFAULT)
-        return err_set(e, ERR_INVALID, "a forward that the user sets can have at most %d targets",
-                       SIEVE_REDIRECTS_DEFAULT);
+    if (forward->by_user && count > max)
+        return err_set(e, ERR_INVALID, "a forward that the user sets can have at most %u targets (sieve.max_redirects)",
+                       max);
     return 0;
 }
 
@@ -145,7 +145,7 @@ static int request_parse(const struct admin_call *c, struct store_view *v, struc
     if (!list)
         return err_set(e, ERR_INVALID, "specify the targets, or --off");
     if (forward_targets_parse(a, user->name, list, &forward_r->targets, e) != 0 ||
-        forward_limit_check(forward_r, e) != 0)
+        forward_limit_check(forward_r, sieve_redirects_max(v), e) != 0)
         return ERR_INVALID;
     return forward_targets_check(v, &c->principal, forward_r->targets, e);
 }
@@ -169,7 +169,7 @@ static void targets_edit(struct admin_call *c, struct store_view *v, const struc
     if (valid && rc == 0) {
         forward.keep = forward.keep || present.keep;
         forward.by_user = forward.by_user || present.by_user; /* the user's targets stay subject to the user's limits */
-        rc = forward_limit_check(&forward, &e);
+        rc = forward_limit_check(&forward, sieve_redirects_max(v), &e);
     }
     if (rc != 0) {
         admin_fail(c, rc, "see: mailctl user forward --help", "%s", e.text);
@@ -237,7 +237,7 @@ ADMIN_OPERATION(user_forward, 690, user_forward,
              "With --keep, the user also gets the message, and their own Sieve script runs. Junk, and mail that cannot "
              "be forwarded, is always kept. The setting `sieve.redirect` does not restrict an administrator.\n\n"
              "A forward that the user set in self-service (JSON: `set_by`) is like a redirect in their own script: it has "
-             "up to 4 targets, obeys `sieve.redirect`, and stops while the user may not send.",
+             "up to `sieve.max_redirects` targets, obeys `sieve.redirect`, and stops while the user may not send.",
     .manual = "guide/sieve.md",
     .examples = "mailctl user forward ann@example.org bob@example.org --keep\nmailctl user forward ann@example.org\n"
                 "mailctl user forward ann@example.org --off\n",

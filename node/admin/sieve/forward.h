@@ -15,8 +15,8 @@ int forward_targets_parse(struct arena *a, const char *user, const json_t *list,
                           struct err_detail *e);
 /* May the principal forward mail to these targets, and do the local ones exist? Returns 0, ERR_DENIED or ERR_NOTFOUND. */
 int forward_targets_check(struct store_view *v, const struct principal *p, struct slice targets, struct err_detail *e);
-/* A forward that the user set has the limit of a script's redirects. Returns 0 or ERR_INVALID. */
-int forward_limit_check(const struct store_forward *forward, struct err_detail *e);
+/* A forward that the user set has the limit of a script's redirects, max. Returns 0 or ERR_INVALID. */
+int forward_limit_check(const struct store_forward *forward, unsigned max, struct err_detail *e);
 /* Takes the next address from a copy of store_forward.targets. NULL: there is none. */
 const char *forward_target_next(struct slice *targets);
 /* Appends "bob@example.org, eve@example.com (keeps a copy)". */

@@ -266,7 +266,8 @@ static void compile_work(struct compute_job *job)
         u->warnings = json_array();
         for (size_t i = 0; i < count && json_array_size(u->warnings) < SIEVE_WARNINGS_MAX; i++)
             warning_add(u, references[i].line, reference_problem(u->view, owner, &references[i]));
-        sieve_script_warn(script, &(struct sieve_upload){u, is_user ? mailbox_accepts : NULL, warning_add});
+        sieve_script_warn(script, &(struct sieve_upload){u, is_user ? mailbox_accepts : NULL, warning_add,
+                                                         sieve_redirects_max(u->view)});
         store_view_close(&u->view);
     }
     sieve_script_unref(&script);
@@ -413,6 +414,7 @@ void admin_sieve_summarize(const struct admin_call *c, struct store_view *v, uin
 
 #define SIEVE_OWNER {"owner", ADMIN_STRING, REQUIRED, .idn = true, .help = SIEVE_OWNER_HELP}
 #define SIEVE_NAME {"name", ADMIN_STRING, REQUIRED, .help = "the name of the script"}
+#define SIEVE_REDIRECTS {"max_redirects", ADMIN_COUNT, .help = "the value of the cluster's setting `sieve.max_redirects` (default 4)"}
 #define SIEVE_FILE_HELP "the script file, or - for standard input"
 
 ADMIN_OPERATION(sieve_list, 700, list,
@@ -529,7 +531,7 @@ ADMIN_OPERATION(sieve_check, 760, offline_only,
              "checked. The command needs no running node.",
     .manual = "guide/sieve.md",
     .examples = "mailctl sieve check rules.sieve\n",
-    .args = {{"file", ADMIN_STRING, REQUIRED, .help = SIEVE_FILE_HELP}},
+    .args = {{"file", ADMIN_STRING, REQUIRED, .help = SIEVE_FILE_HELP}, SIEVE_REDIRECTS},
     .done = "",
     .access = {.flags = RULE_LOCAL})
 
@@ -553,6 +555,7 @@ ADMIN_OPERATION(sieve_test, 770, offline_only,
              {"spam", ADMIN_COUNT, .help = "the result of `spamtest :percent`, from 0 to 100 (default: not tested)"},
              {"personal", ADMIN_STRING,
               .help = "the directory with NAME.sieve files for `include` (default: that of the script)"},
-             {"global", ADMIN_STRING, .help = "the same for `include :global`"}},
+             {"global", ADMIN_STRING, .help = "the same for `include :global`"},
+             SIEVE_REDIRECTS},
     .done = "",
     .access = {.flags = RULE_LOCAL})

@@ -6,6 +6,7 @@
 #include "node/core/runtime/proposal.h"
 #include "node/core/runtime/worker_backend.h"
 #include "node/mailbox/mailstore/user_audit.h"
+#include "protocol/sieve/sieve.h"
 #include "store/sieve.h"
 
 #include <stdio.h>
@@ -87,6 +88,16 @@ const char *backend_script_forward_denied(struct backend *b, struct slice addres
     const char *reason = sieve_forward_denied(v, address);
     store_view_close(&v);
     return reason;
+}
+
+unsigned backend_script_redirects_max(struct backend *b)
+{
+    struct store_view *v;
+    if (store_view_open(worker_of(b)->services->store, &v))
+        return SIEVE_REDIRECTS_DEFAULT;
+    unsigned max = sieve_redirects_max(v);
+    store_view_close(&v);
+    return max;
 }
 
 bool backend_script_mailbox_accepts(struct backend *b, uint64_t account, struct slice name)

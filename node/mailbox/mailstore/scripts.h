@@ -12,6 +12,7 @@ int backend_script_get(struct backend *b, uint64_t account, struct slice name,
 int backend_script_room(struct backend *b, uint64_t account, struct slice name, uint64_t size, const char **reason_r);
 const char *backend_script_forward_denied(struct backend *b, struct slice address);
 bool backend_script_mailbox_accepts(struct backend *b, uint64_t account, struct slice name);
+unsigned backend_script_redirects_max(struct backend *b);
 void backend_script_write(struct backend *b, struct script_write *op);
 
 #endif

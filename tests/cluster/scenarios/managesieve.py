@@ -111,6 +111,9 @@ def limits_and_warnings(cluster, user):
             "".join(f'redirect "user{i}@{user.split("@")[1]}";\n' for i in range(5))).encode()
     reply = reader.ok(b'PUTSCRIPT "more" ' + literal(text))
     check(reply.code == "WARNINGS" and re.findall(r"line (\d): warning", reply.text) == ["8", "3"], f"warnings: {reply}")
+    cluster.nodes[0].ctl("settings", "set", "sieve.max_redirects", "5")
+    reply = reader.ok(b'PUTSCRIPT "more" ' + literal(text))
+    check(re.findall(r"line (\d): warning", reply.text) == ["3"], f"warnings with a higher limit: {reply}")
     writer.close()
     reader.close()
 

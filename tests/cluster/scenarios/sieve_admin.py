@@ -206,6 +206,10 @@ def set_by_user(w):
     equal(set_by(), [None, None])
     five = ["own@far.example"] + [f"own{i}@far.example" for i in range(4)]
     check("at most 4 targets" in api.refused("user forward", address=una, targets=five).detail, "the limit on targets")
+    w.set("sieve.max_redirects", "5")
+    api.call("user forward", address=una, targets=five)
+    equal((sends("five"), len(w.sent(five[4]))), ((1, 0), 1))
+    w.set("sieve.max_redirects", "4")
     equal(api.call("user forward", address=una, targets=five[:4])["set_by"], "user")
     equal(api.call("user vacation", address=una, text="Away")["set_by"], "user")
     equal(sends("free"), (1, 1))

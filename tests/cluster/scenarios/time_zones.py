@@ -4,7 +4,7 @@ import re
 import zoneinfo
 
 from support.cluster import check, wait_for
-from support.mail import Smtp
+from support.mail import Imap, Smtp
 from support.mailctl import ask
 from support.smtp import send
 
@@ -57,8 +57,28 @@ def vacation(node, ann):
     check("2036-03-30 UTC" in shown, shown)
 
 
+def imap_days(node, ann):
+    """Messages at the first and last second of days of 23, 24 and 25 hours. In Santiago, one of them has no midnight."""
+    client = Imap(node, ann)
+    cases = {"Asia/Singapore": "2026-01-05", "Europe/Berlin": "2026-10-25", "America/Santiago": "2026-09-06", "UTC": "2026-01-05"}
+    for zone, day in cases.items():
+        node.ctl("settings", "set", "time_zone", zone)
+        midnight = datetime.datetime.fromisoformat(day).replace(tzinfo=zoneinfo.ZoneInfo(zone))
+        edges = [(midnight + datetime.timedelta(days)).astimezone(datetime.timezone.utc) for days in (0, 1)]
+        dates = [f'"{edge - datetime.timedelta(seconds=back):%d-%b-%Y %H:%M:%S} +0000"' for edge in edges for back in (1, 0)]
+        client.do(f"CREATE {zone}")
+        client.do(f"APPEND {zone}" + "".join(f" {date} {{}}" for date in dates), *[b"Date: 5 Jan 2026 23:00 -0800\r\n\r\n"] * 4)
+        client.select(zone)
+        found = [client.do(f"SEARCH {key} {midnight:%d-%b-%Y}")[0][0][9:] for key in ("BEFORE", "ON", "SINCE")]
+        check(found == [b"1", b"2 3", b"2 3 4"], f"{zone}: {found}")
+        check(client.do("SEARCH SENTON 5-Jan-2026")[0][0].endswith(b"1 2 3 4"), f"{zone} changes the day of the Date field")
+        check(dates[0].lstrip('"0').encode() in client.do("FETCH 1 INTERNALDATE")[0][0], f"{zone} changes INTERNALDATE")
+    client.logout()
+
+
 def run(t):
     cluster = t.cluster(nodes=1)
     ann = cluster.add_users(1)[0]
     tables(cluster.nodes[0], ann)
     vacation(cluster.nodes[0], ann)
+    imap_days(cluster.nodes[0], ann)

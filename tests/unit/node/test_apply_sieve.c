@@ -177,6 +177,9 @@ static void test_errors(void **state)
          "\"c@x.com\", "
          "\"d@x.com\", \"e@x.com\"]}",
          "at most 4 targets"},
+        {"{\"setting\": \"sieve.max_redirects\", \"value\": \"1\"}\n{\"forward\": \"bob@example.org\", \"set_by\": "
+         "\"user\", \"targets\": [\"a@x.com\", \"b@x.com\"]}",
+         "at most 1 targets"},
     };
     struct fx f;
     (void)state;

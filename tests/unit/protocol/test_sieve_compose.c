@@ -159,7 +159,8 @@ static void test_addresses(void **state)
     for (size_t i = 0; i < COUNT(bad_uris); i++)
         assert_int_equal(sieve_mailto_parse(S(bad_uris[i]), &arena, &n, NULL), ERR_INVALID);
     assert_int_equal(sieve_mailto_parse(S("tel:1"), &arena, &n, NULL), ERR_NOTFOUND);
-    assert_int_equal(sieve_mailto_parse(S("mailto:1@b,2@b,3@b,4@b,5@b"), &arena, &n, NULL), ERR_TOOBIG);
+    assert_int_equal(sieve_mailto_parse(S("mailto:1@b,2@b,3@b,4@b,5@b,6@b,7@b,8@b"), &arena, &n, NULL), 0);
+    assert_int_equal(sieve_mailto_parse(S("mailto:1@b,2@b,3@b,4@b,5@b,6@b,7@b,8@b,9@b"), &arena, &n, NULL), ERR_TOOBIG);
     assert_int_equal(
         sieve_mailto_parse(S("MAILTO:a@b?cc=a@b,c@d&From=x@y&Content-Type=x&body=1%0A2&X=y"), &arena, &n, NULL), 0);
     assert_true(n.to.count == 1 && n.cc.count == 1 && n.fields.count == 2 && slice_eq(n.body, S("1\n2")));

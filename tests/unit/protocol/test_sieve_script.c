@@ -422,7 +422,7 @@ static void warnings(void **state)
         struct sieve_stage stage = {.script = compile(cases[i][0])};
         struct buf out = {0};
         struct rig rig;
-        sieve_script_warn(stage.script, &(struct sieve_upload){&out, mailbox_accepts, warning_write});
+        sieve_script_warn(stage.script, &(struct sieve_upload){&out, mailbox_accepts, warning_write, 0});
         buf_append_byte(&out, 0);
         assert_string_equal(buf_slice(&out).p, cases[i][1]);
         rig_run(&rig, &stage, 1, &(struct sieve_env){0}, slice_str(mail), 1, 1);

@@ -1,6 +1,7 @@
 #include "node/transport/delivery/sieve/operator.h"
 
 #include "node/core/runtime/address.h"
+#include "node/core/settings/settings.h"
 #include "protocol/sieve/sieve.h"
 #include "store/domain_place.h"
 
@@ -23,6 +24,11 @@ const char *sieve_forward_denied(struct store_view *v, struct slice address)
     if (slice_ieq(policy, SLICE_LITERAL("local")) && is_outside(v, address))
         return "the administrator does not allow forwarding to outside domains (" SIEVE_REDIRECT_SETTING ")";
     return NULL;
+}
+
+unsigned sieve_redirects_max(struct store_view *v)
+{
+    return (unsigned)setting_number(v, SETTING_SIEVE_MAX_REDIRECTS, SIEVE_ACTIONS_MAX);
 }
 
 bool sieve_operator_vacation_active(const struct store_vacation *vacation, int64_t now_ms)

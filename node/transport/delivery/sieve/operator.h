@@ -11,6 +11,8 @@
 
 /* NULL if a user's script may redirect or notify to this address, otherwise the reason as a static phrase. */
 const char *sieve_forward_denied(struct store_view *v, struct slice address);
+/* The setting sieve.max_redirects. */
+unsigned sieve_redirects_max(struct store_view *v);
 /* Whether a script of the account could file into the mailbox. The view becomes that account's (store_view_as). */
 bool sieve_mailbox_accepts(struct store_view *v, uint64_t account, struct slice name);
 

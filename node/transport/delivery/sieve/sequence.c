@@ -114,7 +114,7 @@ static void stage_add(struct sieve_sequence *s, enum sieve_position position, st
     size_t targets = 0;
     if (position == SIEVE_OPERATOR_FORWARD && stage.by_operator && stage.script)
         (void)sieve_script_references(stage.script, &targets);
-    if (targets > SIEVE_REDIRECTS_DEFAULT)
+    if (targets > s->redirects_max)
         s->redirects_max = (unsigned)targets;
     s->positions[s->count] = position;
     s->stages[s->count++] = stage;
@@ -125,6 +125,8 @@ bool sieve_sequence_load(struct sieve_sequence *s, struct lru *cache, struct sto
 {
     struct owners owners;
     owners_get(v, account, &owners);
+    if (s->redirects_max == 0)
+        s->redirects_max = sieve_redirects_max(v);
     for (; s->next < SIEVE_POSITIONS; s->next++) {
         struct source source = source_at(v, &owners, s->next, now_ms);
         if (source.version == 0 || (s->next == SIEVE_OPERATOR_FORWARD && s->without_forward))
