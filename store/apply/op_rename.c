@@ -1,6 +1,10 @@
 #include "store/apply/email_state.h"
+#include "store/apply/sieve_state.h"
 
 /* RENAME (RFC 9051 6.3.6). */
+
+enum { USE_TRASH = 6 };                   /* protocol/backend.h */
+enum { STORE_FORMAT_RENAME_FOLLOWS = 7 }; /* filters follow, and a move into Trash ends a special use */
 
 static struct slice renamed(struct store *s, struct slice name, size_t from_n, struct slice to)
 {
@@ -65,8 +69,21 @@ static int renames_check(struct store *s, const struct renames *list, size_t fro
     return 0;
 }
 
+/* Many mail clients delete a mailbox by moving it there. */
+static bool is_in_trash(struct store *s, uint64_t account, struct slice name)
+{
+    struct name_record r;
+    for (size_t i = 1; i < name.n; i++) {
+        bool exists = name.p[i] == '/' && batch_name_get(s, account, slice_first(name, i), &r) && r.mailbox;
+        const struct mailbox *m = exists ? batch_mailbox(s, r.mailbox) : NULL;
+        if (m && m->r.use == USE_TRASH)
+            return true;
+    }
+    return false;
+}
+
 /* The subscription moves with the name; one that the new name has already stays. */
-static void rename_one(struct store *s, struct account *a, struct slice from, struct slice to)
+static void rename_one(struct store *s, struct account *a, struct slice from, struct slice to, bool loses_use)
 {
     struct name_record old, new;
     batch_name_get(s, a->id, from, &old);
@@ -74,6 +91,10 @@ static void rename_one(struct store *s, struct account *a, struct slice from, st
     struct mailbox *m = old.mailbox ? batch_mailbox(s, old.mailbox) : NULL;
     new.subscribed |= old.subscribed;
     new.mailbox = old.mailbox;
+    if (m && m->r.use && loses_use) {
+        m->r.use = 0;
+        news_notes(s, m, ANNOTATION_PRIVATE, SLICE_LITERAL("/private/specialuse"));
+    }
     batch_name_set(s, a, from, (struct name_record){0});
     batch_name_set(s, a, to, new);
     if (m)
@@ -90,10 +111,14 @@ static void rename_tree(struct store *s, struct account *a, struct slice from, s
         op_refuse(r, rc, why);
         return;
     }
+    bool is_active = s->st.format >= STORE_FORMAT_RENAME_FOLLOWS;
+    bool is_deleted = is_active && is_in_trash(s, a->id, to);
     parents_make(s, a, to);
     for (size_t i = 0; i < list.n && !s->failed; i++)
-        rename_one(s, a, list.from[i], renamed(s, list.from[i], from.n, to));
+        rename_one(s, a, list.from[i], renamed(s, list.from[i], from.n, to), is_deleted);
     parents_drop(s, a, from);
+    if (is_active && !is_deleted) /* new mail must not be deleted with the mailbox */
+        filters_follow_rename(s, a->id, from, to);
 }
 
 /* All messages of INBOX go to a new mailbox, which takes over its parts: at any size one step. INBOX stays, empty, and so

@@ -179,6 +179,39 @@ void script_mirror(struct store *s, struct script_owner owner, enum script_kind 
     directory_save(s, &d);
 }
 
+/* A script that would outgrow its limits stays as it is. */
+void filters_follow_rename(struct store *s, uint64_t account, struct slice from, struct slice to)
+{
+    const struct script_owner owner = {.kind = SCRIPT_OWNER_ACCOUNT, .account = account};
+    struct directory d;
+    bool changed = false;
+    directory_load(s, owner, &d);
+    for (struct store_script *script = d.scripts; script < d.scripts + d.n; script++) {
+        struct key k;
+        struct slice v;
+        struct slice text;
+        struct buf renamed = {0};
+        const char *why;
+        if (key_starts(script->name, SLICE_LITERAL("account-filters")) &&
+            batch_get(s, TABLE_SCRIPT, key_u64(&k, script->version), &v) && record_script_read(v, &text) &&
+            filter_script_rename(text, from, to, &renamed) &&
+            store_script_room(&d.sieve, script->name, buf_len(&renamed), &why) == 0) {
+            struct buf *b = batch_value(s);
+            record_script_write(b, buf_slice(&renamed));
+            version_replace(s, &script->version, NULL);
+            script->version = changed ? SCRIPT_VERSION_MIRRORED + s->st.next_mailbox++ : s->modseq;
+            batch_insert(s, TABLE_SCRIPT, key_u64(&k, script->version), buf_slice(b));
+            d.sieve.bytes = d.sieve.bytes - script->size + buf_len(&renamed);
+            script->size = (uint32_t)buf_len(&renamed);
+            script->modified_ms = s->st.time_ms;
+            changed = true;
+        }
+        buf_close(&renamed);
+    }
+    if (changed)
+        directory_save(s, &d);
+}
+
 /* ---- owners ---- */
 
 static int owner_check(struct store *s, const Merlion__ScriptOwner *in, struct script_owner *owner_r,

@@ -13,6 +13,13 @@ void scripts_drop(struct store *s, struct script_owner owner);
 void script_mirror(struct store *s, struct script_owner owner, enum script_kind kind, struct store_script script,
                    struct slice record);
 
+/* Makes the account's filters follow the rename of a mailbox and its inferiors. */
+void filters_follow_rename(struct store *s, uint64_t account, struct slice from, struct slice to);
+
+/* ---- filter_script.c ---- */
+/* Appends the script with the new names. False: it is not from the Filters page, or names none of these mailboxes. */
+bool filter_script_rename(struct slice text, struct slice from, struct slice to, struct buf *out);
+
 /* ---- sieve_keys.c: key.len is SIEVE_KEY_SIZE ---- */
 bool sieve_key_present(struct store *s, uint64_t account, enum sieve_key_kind kind, const Merlion__SieveKey *key);
 void sieve_key_put(struct store *s, uint64_t account, enum sieve_key_kind kind, const Merlion__SieveKey *key);

@@ -115,6 +115,10 @@ void model_mailbox_rename(const struct run *run)
     } else {
         snprintf(m->name, sizeof m->name, "%s", r->to);
         m->touched = true;
+        enum { TRASH = 6, FORMAT_TRASH_ENDS_USE = 7 };
+        const struct model_mailbox *trash = strchr(r->to, '/') ? model_mailbox_named(r->account, "Trash") : NULL;
+        if (trash && (!trash->use_known || trash->use == TRASH) && check_format() >= FORMAT_TRASH_ENDS_USE)
+            m->use = 0;
     }
 }
 

@@ -535,6 +535,11 @@ static void mailbox_rename(struct client *c)
     op.account = account_any().id;
     op.from = sim_chance(150000) ? "INBOX" : name_any();
     op.to = name_any();
+    char in_trash[32];
+    if (plan.rights && !plan.wide && strcmp(op.from, op.to) == 0) {
+        snprintf(in_trash, sizeof in_trash, "Trash/%s", op.from);
+        op.to = in_trash;
+    }
     client_propose(c, &command, NULL);
 }
 

@@ -21,6 +21,7 @@ CLOCK = "extern int64_t clock_wall_ms(void);"
 MUTANTS = {
     "candidacy-deferred-in-every-term": [("replication/core/raft.c", "    if (leader || r->leader_since_ms == 0)\n", "")],
     "candidacy-deferred-among-full-disks": [("replication/core/raft.c", "!atomic_load(&r->others_full) ||", "true ||")],
+    "special-use-kept-in-trash": [("store/apply/op_rename.c", "m->r.use && loses_use", "m->r.use && loses_use && false")],
     "room-booked-twice": [("store/apply/dav_check.c", "collection.version != c->if_collection", "collection.version < c->if_collection")],
     "scheduling-step-repeated": [("store/apply/schedule.c", "progress == expected", "progress >= expected")],
     "old-sync-token-answered": [("store/views/dav_changes.c", "p_r->deletions >= c->floor", "true")],

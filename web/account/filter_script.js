@@ -1,5 +1,6 @@
 // Filters as a Sieve script (RFC 5228). The script carries its rules in a comment, and counts as ours only if they generate exactly
 // the same text. So the output for existing rules must never change: a different output needs a new MARKER beside this one.
+// The server renames folders in this text (store/apply/filter_script.c).
 
 /**
  * @typedef {object} Condition

@@ -449,11 +449,72 @@ static void malformed_or_heavy_effects_are_refused(void **state)
     fx_close(&f);
 }
 
+#define FILTERS(rule, command)                                                                                         \
+    "# Made on the Filters page of your mail account. If you edit this script, that page can no longer change it.\r\n" \
+    "# merlion-filters-1: [{\"name\":\"A\",\"folder\":\"\"},{\"name\":\"\",\"folder\":\"" rule "\"}]\r\n"              \
+    "if header :is \"subject\" \"A\" {\r\n    fileinto :create \"" command "\";\r\n}\r\n"
+
+static void filters_follow_renames(void **state)
+{
+    (void)state;
+    static const struct {
+        uint32_t format;
+        const char *from, *to, *before, *after; /* after NULL: unchanged */
+    } cases[] = {
+        {7, "A", "B/\"\\", FILTERS("A", "A"), FILTERS("B/\\\"\\\\", "B/\\\"\\\\")},
+        {7, "A\"", "B", FILTERS("A\\\"/x", "A\\\"/x"), FILTERS("B/x", "B/x")},
+        {7, "A", "B", FILTERS("AB", "AB"), NULL},
+        {7, "A", "B", FILTERS("A", "A/edited"), NULL},
+        {7, "A", "B", "require \"fileinto\";\r\n    fileinto :create \"A\";", NULL},
+        {7, "A", "Trash/A", FILTERS("A", "A"), NULL},
+        {7, "INBOX", "B", FILTERS("INBOX", "INBOX"), NULL},
+        {6, "A", "B", FILTERS("A", "A"), NULL},
+    };
+    static const char *const names[] = {"account-filters", "account-filters-2"};
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct fx f;
+        struct store_sieve s;
+        struct store_script script;
+        struct slice text;
+        open_format(&f, cases[i].format);
+        (void)fx_create(&f, ANN, cases[i].from);
+        for (size_t k = 0; k < 2; k++)
+            assert_int_equal(fx_script_put(&f, "1", names[k], slice_str(cases[i].before), SCRIPT_ACTIVE), 0);
+        assert_int_equal(fx_rename(&f, ANN, cases[i].from, cases[i].to), 0);
+        struct store_view *v = view(&f);
+        assert_int_equal(store_sieve_get(v, &(struct script_owner){.kind = SCRIPT_OWNER_ACCOUNT, .account = ANN}, &s),
+                         0);
+        while (store_script_next(&s.scripts, &script)) {
+            assert_true(store_script_text(v, script.version, &text) == 0 && text.n == script.size);
+            assert_true(slice_eq(text, slice_str(cases[i].after ? cases[i].after : cases[i].before)));
+        }
+        store_view_close(&v);
+        fx_close(&f);
+    }
+}
+
+static void special_use_ends_in_trash(void **state)
+{
+    (void)state;
+    for (uint32_t format = 6; format <= 7; format++) {
+        struct fx f;
+        open_format(&f, format);
+        assert_int_equal(fx_rename(&f, ANN, "Trash", "Bin"), 0);
+        assert_int_equal(fx_rename(&f, ANN, "Sent", "Trash/Sent"), 0);
+        assert_int_not_equal(fx_info(&f, fx_mailbox(&f, ANN, "Trash/Sent")).use, 0);
+        assert_int_equal(fx_rename(&f, ANN, "Trash", "Bin/a/b"), 0);
+        assert_int_equal(fx_info(&f, fx_mailbox(&f, ANN, "Bin/a/b/Sent")).use == 0, format == 7);
+        fx_close(&f);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(scripts_follow_rfc_5804),
         cmocka_unit_test(scripts_are_limited),
+        cmocka_unit_test(filters_follow_renames),
+        cmocka_unit_test(special_use_ends_in_trash),
         cmocka_unit_test(owners_are_listed_and_removed),
         cmocka_unit_test(older_formats_ignore_sieve),
         cmocka_unit_test(stores_fall_back_to_keep),
