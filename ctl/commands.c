@@ -22,13 +22,13 @@
 #include "protocol/admin/codec.h"
 #include "ctl/harmless.h"
 
-/* "-": passwords of smarthosts are not for the command line. */
+/* "-": passwords of smarthosts are not for the command line. As a recipient_delimiter it means itself. */
 static int setting_value_read(struct options *o, struct err_detail *detail)
 {
     const char *value = json_get_string(o->args, "value");
     struct buf text = {0};
 
-    if (!value || strcmp(value, "-") != 0)
+    if (!value || strcmp(value, "-") != 0 || strcmp(json_get_text(o->args, "name"), "recipient_delimiter") == 0)
         return 0;
     int rv = text_file_read("-", (size_t)2 * ADMIN_LINE_MAX /* UTF-16 */, &text, detail);
     if (rv == 0)

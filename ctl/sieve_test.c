@@ -1,5 +1,6 @@
 /* mailctl sieve test: runs a script on a message file and prints the actions, without a node. Main thread. */
 #include "base/json.h"
+#include "base/subaddress.h"
 #include "ctl/run.h"
 #include "ctl/sieve.h"
 #include "ctl/source/line_ends.h"
@@ -83,16 +84,6 @@ static int address_take(struct trial *t, const char *name, struct slice *address
     return 0;
 }
 
-static struct slice without_detail(struct arena *a, struct slice address)
-{
-    size_t plus = slice_find(address, '+'), at = slice_find(address, '@');
-    if (plus >= at)
-        return address;
-    char *plain = arena_str(a, address);
-    memmove(plain + plus, plain + at, address.n - at + 1);
-    return slice_str(plain);
-}
-
 /* ---- the environment ---- */
 
 static int mailbox_exists(void *arg_, struct slice name, struct slice use)
@@ -156,7 +147,11 @@ static int trial_prepare(struct trial *t, struct err_detail *e)
                                 .include = include};
     if (address_take(t, "from", &t->env.from, e) != 0 || address_take(t, "to", &t->env.to, e) != 0)
         return ERR_INVALID;
-    t->env.user = without_detail(&t->arena, t->env.to);
+    const char *delimiters = arg(t->o, "delimiter") ? arg(t->o, "delimiter") : "+";
+    t->env.delimiters = slice_str(strcmp(delimiters, "none") == 0 ? "" : delimiters);
+    uint8_t *base = arena_alloc(&t->arena, SUBADDRESS_MAX);
+    for (struct slice user = t->env.to; user.n > 0; user = subaddress_strip(t->env.delimiters, user, base))
+        t->env.user = user;
     return 0;
 }
 

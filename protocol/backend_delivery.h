@@ -30,6 +30,7 @@ struct recipient {
     char list[SENDER_LIST_MAX]; /* not "": it leads to a restricted list, and `screen` expands this address again */
     char note[SENDER_NOTE_MAX]; /* BLOCKED, RESTRICTED: why, for the trace */
     bool journaled;             /* mail for some of them is copied */
+    bool is_alias;              /* it has accounts, by way of an alias or a catch-all */
     unsigned n;
     uint64_t *accounts; /* after aliases, catch-all, subaddress; no account twice. The session's to free */
     /* LOCAL: aliases may lead elsewhere too (then n may be 0): addresses, a NUL after each. */
@@ -77,6 +78,7 @@ struct backend_verify {
 
 /* ---- Sieve ---- */
 
+#define ORIGINAL_TO_FORMAT "X-Original-To: %s\r\n"
 enum { DELIVERY_ADDRESSES_MAX = 8 };
 /* One of several RCPT addresses that lead to the same account. */
 struct delivery_address {
@@ -89,6 +91,7 @@ struct delivery_target {
     const char *address; /* the RCPT address that led to it. NULL: the copy is not incoming mail, and no script runs */
     uint32_t notify;     /* of that RCPT, as in struct foreign_recipient */
     bool refusable;      /* the session can refuse the message for this account alone */
+    bool needs_original; /* its copy gets an X-Original-To field for each of its addresses */
     bool junk;           /* for this account, though not for all */
     char *rejection;     /* result, if refusable: a script rejected it with this reply text. The session frees it */
 

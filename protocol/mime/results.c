@@ -83,13 +83,13 @@ static void result_take(struct slice result, struct sender_verdict *v)
         v->result = VERDICT_PASS;
 }
 
-/* The server's field is the second one, between Return-Path and Received, and has one result on each line. */
+/* The server's field follows Return-Path and any X-Original-To, precedes Received, and has one result on each line. */
 struct sender_verdict results_verdict_infer(struct slice message)
 {
     struct sender_verdict v = {0};
     struct header_field field;
     size_t at = 0;
-    for (unsigned i = 0; i < 2; i++)
+    for (unsigned i = 0; i < 2 || slice_ieq(field.name, SLICE_LITERAL("X-Original-To")); i++)
         if (!header_next(message, &at, &field))
             return v;
     if (!slice_ieq(field.name, SLICE_LITERAL("Authentication-Results")))

@@ -1,13 +1,13 @@
 /* The tests header, address, envelope, exists and size (RFC 5228 5), with subaddresses (RFC 5233) and the MIME options
  * (RFC 5703 4). */
 #include "protocol/sieve/compiler.h"
+#include "base/subaddress.h"
 #include "protocol/sieve/run.h"
 
 enum { SLOT_OPTION = SLOT_OWN, SLOT_LIMIT };
 enum address_part { PART_ALL, PART_LOCAL, PART_DOMAIN, PART_USER, PART_DETAIL };
 enum mime_option { OPTION_NONE, OPTION_TYPE, OPTION_SUBTYPE, OPTION_CONTENT_TYPE, OPTION_PARAM };
 enum { SIZE_OVER = 1, SIZE_UNDER };
-enum { SUBADDRESS_SEPARATOR = '+' };
 
 static bool name_listed(struct slice name, const char *const *list, size_t count)
 {
@@ -113,8 +113,9 @@ static enum sieve_outcome part_select(struct sieve_run *run, const struct sieve_
         *value_r = part == PART_DOMAIN ? address.domain : address.local;
         return SIEVE_TRUE;
     }
-    size_t separator = slice_find(address.local, SUBADDRESS_SEPARATOR);
-    sieve_charge(run, separator / SIEVE_BYTES_PER_STEP);
+    const struct slice delimiters = run->env.delimiters.p ? run->env.delimiters : SUBADDRESS_DEFAULT;
+    size_t separator = subaddress_split(delimiters, address.local, run->env.user);
+    sieve_charge(run, (delimiters.n > 1 ? delimiters.n * address.local.n : separator) / SIEVE_BYTES_PER_STEP);
     *value_r = part == PART_USER ? slice_first(address.local, separator) : slice_from(address.local, separator + 1);
     return part == PART_USER || separator < address.local.n ? SIEVE_TRUE : SIEVE_AGAIN;
 }

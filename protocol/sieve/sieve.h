@@ -110,6 +110,7 @@ struct sieve_env {
     struct slice from;        /* envelope sender without angle brackets; empty for the null sender */
     struct slice to;          /* envelope recipient as the sender gave it, with its +detail */
     struct slice user;        /* the account's primary address */
+    struct slice delimiters;  /* for :user and :detail (base/subaddress.h); NULL: "+" */
     struct slice auth;        /* the authenticated submitter, for envelope "auth" */
     struct slice host;        /* environment "host"; "domain" is the domain of `user` */
     struct slice remote_host; /* environment "remote-host" and "remote-ip" */

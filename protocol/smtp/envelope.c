@@ -232,6 +232,7 @@ static void recipient_add(struct smtp_transaction *t, const struct candidate *c,
                                      .first = t->account_n,
                                      .n = r->n,
                                      .foreign = r->kind == RECIPIENT_FOREIGN || r->foreign_n > 0,
+                                     .is_alias = r->n > 0 && r->is_alias,
                                      .remote = r->kind == RECIPIENT_FOREIGN,
                                      .at_old_server = c->at_old_server,
                                      .notify = c->params.notify,
@@ -436,7 +437,7 @@ void smtp_recipient_resolve(struct smtp *m, struct slice address, struct recipie
     r->kind = RECIPIENT_UNSURE;
     r->sender = smtp_sender_identity(m);
     r->list[0] = r->note[0] = '\0';
-    r->journaled = false;
+    r->journaled = r->is_alias = false;
     r->accounts = NULL;
     r->n = r->foreign_n = 0;
     r->foreign_bytes = 0;

@@ -55,6 +55,8 @@ struct smtp_recipient {
     char *address;                   /* in the transaction's arena */
     size_t first, n;                 /* its accounts in smtp_transaction.accounts */
     bool foreign;                    /* it leads elsewhere, too */
+    bool is_alias;                   /* as in struct recipient */
+    bool is_shown;                   /* To or Cc has the address */
     bool remote;                     /* the address itself is not in a local domain */
     const char *at_old_server;       /* the address itself, in canonical form, if it goes to an old server; else NULL */
     size_t foreign_first, foreign_n; /* in smtp_transaction.foreign: whom nobody before it led to */
@@ -190,7 +192,7 @@ struct smtp {
     enum smtp_author author; /* of the last message */
     bool complete_from;      /* no From names an address */
     bool owns_from;          /* every address in From is the logged-in user's */
-    unsigned skip;           /* octets of our Return-Path */
+    unsigned skip;           /* octets of our Return-Path and X-Original-To */
     unsigned ours;           /* and of all that we put before the message */
     bool eight;              /* octets above 127 are among ours */
 };
@@ -350,6 +352,11 @@ bool smtp_screen_is_junk(const struct smtp *m, uint64_t account);
 const char *smtp_screen_refusal_text(enum sender_outcome outcome);
 /* smtp_refusal_tell for one recipient, with the list or entry that refused it. */
 void smtp_screen_trace(struct smtp *m, size_t said, const char *address, const char *note);
+
+/* ---- original_to.c ---- */
+void smtp_original_to_write(const struct smtp *m, struct buf *out); /* the field that all copies may have, if any */
+void smtp_original_to_header_read(struct smtp *m, struct slice header);
+void smtp_original_to_targets_mark(struct smtp *m); /* sets needs_original in m->envelope */
 
 /* ---- sieve.c ---- */
 void smtp_sieve_begin(struct smtp *m, bool junk); /* fills smtp.envelope, after smtp.targets */

@@ -61,6 +61,7 @@ void smtp_passage_received(struct smtp *m, struct buf *out)
 static void trace_add(struct smtp *m, struct slice results, struct buf *out)
 {
     smtp_return_path_write(m->tx.sender, out);
+    smtp_original_to_write(m, out);
     m->skip = (unsigned)buf_len(out);
     buf_append_slice(out, results);
     smtp_passage_received(m, out);
@@ -216,6 +217,7 @@ static void header_look(struct smtp *m, struct slice content)
     smtp_old_server_loop_check(m, header);
     smtp_forwards_loop_check(m, header);
     smtp_screen_authors_read(m, header);
+    smtp_original_to_header_read(m, header);
     /* The rest of a longer header is not known. */
     m->passage.checked |=
         smtp_link_needs_check(m, header) || (m->link.origin == LINK_SUBMITTED && header.n >= HEADER_MAX);

@@ -76,6 +76,7 @@ void smtp_sieve_begin(struct smtp *m, bool junk)
         m->envelope.targets[i].junk = smtp_screen_is_junk(m, m->targets[i]);
     targets_fill(m, true);
     targets_fill(m, false);
+    smtp_original_to_targets_mark(m);
 }
 
 void smtp_sieve_end(struct smtp *m)

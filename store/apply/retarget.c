@@ -31,21 +31,19 @@ static struct slice concat(struct store *s, struct slice a, struct slice b)
 /* "old+detail" becomes "new+detail", unless one of the two means someone else. */
 static bool detail_retarget(struct store *s, const struct retarget *t, struct slice address, struct slice *result_r)
 {
-    struct slice value;
     struct slice canonical;
     struct slice local = local_part(t->to);
     struct slice detail = slice_from(local_part(address), local_part(t->from).n);
     *result_r = concat(s, concat(s, local, detail), slice_from(t->to, local.n));
-    return slice_find(local, '+') == local.n && address_check(&s->command_arena, *result_r, &canonical) &&
-           !address_lookup(batch_reader(s), canonical, &value) &&
-           !address_lookup(batch_reader(s), ascii_lower(&s->command_arena, address), &value);
+    return address_check(&s->command_arena, *result_r, &canonical) &&
+           address_extends(batch_reader(s), canonical, t->to);
 }
 
 static bool user_retarget(struct store *s, const struct retarget *t, struct slice address, struct slice *result_r)
 {
     struct slice local = local_part(address);
     bool exact = slice_ieq(local, local_part(t->from));
-    if (!exact && !slice_ieq(slice_first(local, slice_find(local, '+')), local_part(t->from)))
+    if (!exact && !address_extends(batch_reader(s), address, t->from))
         return false;
     struct slice domain = ascii_lower(&s->command_arena, address_domain(address));
     if (!slice_eq(domain_primary(batch_reader(s), domain), address_domain(t->from)))

@@ -10,22 +10,19 @@ enum { ENTRY_WORK = 2, WRITE_WORK = 16 };
 /* The recorded address or domain that the text names; empty: none. */
 static struct slice removed_name(struct store *s, struct slice text)
 {
-    struct key k;
+    uint8_t base[SUBADDRESS_MAX];
     struct slice value;
-    size_t at = slice_find(text, '@');
-    size_t plus = slice_find(text, '+');
-    bool is_keyword = at == text.n && slice_find(text, '.') == text.n;
+    bool is_keyword = slice_find(text, '@') == text.n && slice_find(text, '.') == text.n;
     if (is_keyword || text.n >= KEY_MAX)
         return SLICE_LITERAL("");
-    struct slice lower = ascii_lower(&s->command_arena, text);
-    if (address_is_removed(batch_reader(s), lower))
-        return lower;
-    if (at == text.n || plus == 0 || plus > at || address_lookup(batch_reader(s), lower, &value))
-        return SLICE_LITERAL("");
-    memcpy(k.b, lower.p, plus);
-    memcpy(k.b + plus, lower.p + at, lower.n - at);
-    struct slice base = slice_make(k.b, plus + lower.n - at);
-    return address_is_removed(batch_reader(s), base) ? arena_copy(&s->command_arena, base) : SLICE_LITERAL("");
+    struct slice name = ascii_lower(&s->command_arena, text);
+    for (; name.n > 0; name = address_strip(batch_reader(s), name, base)) {
+        if (address_is_removed(batch_reader(s), name))
+            return arena_copy(&s->command_arena, name);
+        if (address_lookup(batch_reader(s), name, &value))
+            break;
+    }
+    return SLICE_LITERAL("");
 }
 
 bool names_removed(struct store *s, struct slice text)

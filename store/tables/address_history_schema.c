@@ -86,20 +86,14 @@ struct address_path address_path_find(struct table_reader t, struct arena *a, st
     while (p.n < ADDRESS_HOPS_MAX && address_check(a, address, &address)) {
         struct slice value;
         struct address_record r = {0};
-        size_t plus = slice_find(address, '+');
-        size_t at = slice_find(address, '@');
         p.hops[p.n++] = address;
         if (address_lookup(t, address, &value) && record_address_read(value, &r)) {
             p.account = r.kind == ADDRESS_USER ? r.account : 0;
             if (p.account || slice_find(r.targets, 0) < r.targets.n)
                 break;
             address = r.targets;
-        } else if (plus < at) {
-            char *plain = arena_str(a, address);
-            memmove(plain + plus, plain + at, address.n - at + 1);
-            address = slice_str(plain);
         } else {
-            break;
+            address = address_strip(t, address, arena_alloc(a, SUBADDRESS_MAX));
         }
     }
     return p;

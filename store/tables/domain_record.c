@@ -100,3 +100,42 @@ bool address_lookup(struct table_reader t, struct slice address, struct slice *v
     struct slice stored = address_stored(t, &k, address);
     return !slice_eq(stored, address) && exact_get(t, stored, value_r);
 }
+
+struct slice address_delimiters(struct table_reader t)
+{
+    struct slice text;
+    if (!table_string(t, TABLE_SETTING, SLICE_LITERAL("recipient_delimiter"), &text))
+        return SUBADDRESS_DEFAULT;
+    return slice_eq(text, SLICE_LITERAL("none")) ? SLICE_LITERAL("") : text;
+}
+
+struct slice address_lower(struct slice address, uint8_t out[SUBADDRESS_MAX])
+{
+    size_t n = address.n <= SUBADDRESS_MAX ? address.n : 0;
+    for (size_t i = 0; i < n; i++)
+        out[i] = address.p[i] >= 'A' && address.p[i] <= 'Z' ? address.p[i] | 0x20 : address.p[i];
+    return slice_make(out, n);
+}
+
+struct slice address_strip(struct table_reader t, struct slice address, uint8_t out[SUBADDRESS_MAX])
+{
+    struct slice record;
+    address = address_lower(address, out);
+    bool is_local = table_string(t, TABLE_DOMAIN, address_domain(address), &record);
+    return subaddress_strip(is_local ? address_delimiters(t) : SUBADDRESS_DEFAULT, address, out);
+}
+
+bool address_extends(struct table_reader t, struct slice address, struct slice base)
+{
+    uint8_t text[SUBADDRESS_MAX];
+    struct slice value;
+    base = slice_first(base, slice_find(base, '@'));
+    for (address = address_lower(address, text); address.n > 0 && slice_istarts(address, base);
+         address = address_strip(t, address, text)) {
+        if (slice_find(address, '@') == base.n)
+            return true;
+        if (address_lookup(t, address, &value))
+            break;
+    }
+    return false;
+}

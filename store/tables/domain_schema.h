@@ -10,6 +10,7 @@
 #define STORE_TABLES_DOMAIN_SCHEMA_H
 
 #include "store/domains.h"
+#include "store/subaddress.h"
 #include "store/tables/schema.h"
 
 #define RENAME_SETTING SLICE_LITERAL("domain.rename")
@@ -44,5 +45,12 @@ struct slice address_at(struct key *k, struct slice address, struct slice domain
 struct slice address_stored(struct table_reader t, struct key *k, struct slice address);
 /* The record of a lower-case address in any of its spellings. One lookup for the stored spelling. */
 bool address_lookup(struct table_reader t, struct slice address, struct slice *value_r);
+
+/* As store_delimiters, store_address_strip and store_address_extends. */
+struct slice address_delimiters(struct table_reader t);
+struct slice address_strip(struct table_reader t, struct slice address, uint8_t out[SUBADDRESS_MAX]);
+bool address_extends(struct table_reader t, struct slice address, struct slice base);
+/* Empty if it is too long. */
+struct slice address_lower(struct slice address, uint8_t out[SUBADDRESS_MAX]);
 
 #endif

@@ -7,13 +7,10 @@ enum { LOOKUPS_MAX = 100 };
 
 bool store_text_names_account(struct store_view *v, struct slice text, const struct store_account *account)
 {
-    struct arena a = {0};
     struct address_record r;
     struct slice local = slice_first(account->address, slice_find(account->address, '@'));
-    bool names = slice_istarts(text, local) && slice_find(text, '@') < text.n && address_find(v, &a, text, &r) &&
-                 r.kind == ADDRESS_USER && r.account == account->id;
-    arena_close(&a);
-    return names;
+    return slice_istarts(text, local) && slice_find(text, '@') < text.n && address_find(v, text, &r) &&
+           r.kind == ADDRESS_USER && r.account == account->id;
 }
 
 /* An alias can stand in for the account. In one view, all spellings of an address give the same stored bytes. */
@@ -25,7 +22,6 @@ static bool is_record_of(struct store_view *v, const struct address_record *alia
 
 bool store_text_leads_only_to(struct store_view *v, struct slice text, const struct store_account *account)
 {
-    struct arena a = {0};
     struct slice pending[LOOKUPS_MAX + 1]; /* lists of targets */
     size_t n = 0;
     bool leads = text.n > 0;
@@ -35,13 +31,12 @@ bool store_text_leads_only_to(struct store_view *v, struct slice text, const str
         struct slice target = slice_first(pending[n - 1], slice_find(pending[n - 1], 0));
         pending[n - 1] = slice_from(pending[n - 1], target.n + 1);
         n -= pending[n - 1].n == 0;
-        leads = lookups < LOOKUPS_MAX && slice_find(target, '@') < target.n && address_find(v, &a, target, &r);
+        leads = lookups < LOOKUPS_MAX && slice_find(target, '@') < target.n && address_find(v, target, &r);
         if (leads && r.kind == ADDRESS_ALIAS && is_record_of(v, &r, account->address))
             continue;
         leads = leads && (r.kind == ADDRESS_USER ? r.account == account->id : r.targets.n > 0);
         if (leads && r.kind == ADDRESS_ALIAS)
             pending[n++] = r.targets;
     }
-    arena_close(&a);
     return leads;
 }

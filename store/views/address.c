@@ -11,22 +11,39 @@ int address_get(struct store_view *v, struct slice address, struct address_recor
     return view_whole(v, TABLE_ADDRESS, record_address_read(value, r_r)) ? 0 : ERR_CORRUPT;
 }
 
-struct slice address_without_detail(struct arena *a, struct slice address)
+struct slice store_delimiters(struct store_view *v)
 {
-    size_t at = slice_find(address, '@'), plus = slice_find(address, '+');
-    if (plus == 0 || plus > at)
-        return slice_make(NULL, 0);
-    uint8_t *p = arena_alloc(a, address.n);
-    memcpy(p, address.p, plus);
-    memcpy(p + plus, address.p + at, address.n - at);
-    return slice_make(p, plus + address.n - at);
+    return address_delimiters(view_reader(v));
 }
 
-bool address_find(struct store_view *v, struct arena *a, struct slice address, struct address_record *r_r)
+struct slice store_address_strip(struct store_view *v, struct slice address, uint8_t out[SUBADDRESS_MAX])
 {
-    struct slice lower = ascii_lower(a, address);
-    int rc = address_get(v, lower, r_r);
-    if (rc == ERR_NOTFOUND)
-        rc = address_get(v, address_without_detail(a, lower), r_r);
-    return rc == 0;
+    return address_strip(view_reader(v), address, out);
+}
+
+bool store_address_extends(struct store_view *v, struct slice address, struct slice base)
+{
+    return address_extends(view_reader(v), address, base);
+}
+
+static struct slice owner_find(struct store_view *v, struct slice address, uint8_t out[SUBADDRESS_MAX],
+                               struct address_record *r_r)
+{
+    int rc = ERR_NOTFOUND;
+    address = address_lower(address, out);
+    while (address.n > 0 && (rc = address_get(v, address, r_r)) == ERR_NOTFOUND)
+        address = store_address_strip(v, address, out);
+    return rc == 0 ? address : SLICE_LITERAL("");
+}
+
+struct slice store_address_owner(struct store_view *v, struct slice address, uint8_t out[SUBADDRESS_MAX])
+{
+    struct address_record record;
+    return owner_find(v, address, out, &record);
+}
+
+bool address_find(struct store_view *v, struct slice address, struct address_record *r_r)
+{
+    uint8_t owner[SUBADDRESS_MAX];
+    return owner_find(v, address, owner, r_r).n > 0;
 }

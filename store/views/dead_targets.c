@@ -11,7 +11,7 @@
 static bool is_known(struct store_view *v, struct arena *a, struct slice address)
 {
     struct address_record r;
-    return address_find(v, a, address, &r) || store_domain_place(v, address_domain(address)) != DOMAIN_HERE ||
+    return address_find(v, address, &r) || store_domain_place(v, address_domain(address)) != DOMAIN_HERE ||
            address_is_postmaster(address) || store_old_server_takes(v, store_address_primary(v, a, address));
 }
 

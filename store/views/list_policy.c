@@ -36,9 +36,8 @@ struct slice store_list_send_as(struct store_view *v, struct slice alias)
 
 static struct slice alias_name(struct store_view *v, struct arena *a, struct slice address)
 {
-    struct address_record record;
-    struct slice lower = ascii_lower(a, address);
-    return address_get(v, lower, &record) == 0 ? lower : address_without_detail(a, lower);
+    uint8_t owner[SUBADDRESS_MAX];
+    return arena_copy(a, store_address_owner(v, address, owner));
 }
 
 bool store_list_is_restricted(struct store_view *v, struct slice address)
@@ -82,7 +81,7 @@ static bool relayed_matches(const struct list_gate *gate, struct store_view *v, 
 {
     struct address_record record;
     return slice_eq(store_address_primary(v, a, word), store_address_primary(v, a, gate->address)) &&
-           !(address_find(v, a, word, &record) && record.kind == ADDRESS_USER);
+           !(address_find(v, word, &record) && record.kind == ADDRESS_USER);
 }
 
 bool store_list_gate_matches(const struct list_gate *gate, struct slice address)

@@ -19,15 +19,14 @@ struct slice store_staged_address(struct store_view *v, const struct store_accou
 
 uint64_t store_staged_account(struct store_view *v, struct slice address)
 {
-    struct arena arena = {0};
     struct address_record r;
     struct store_account a;
-    bool found = address_find(v, &arena, address, &r);
+    bool found = address_find(v, address, &r);
     if (found && r.kind == ADDRESS_ALIAS)
-        found = address_find(v, &arena, slice_first(r.targets, slice_find(r.targets, 0)), &r);
+        found = address_find(v, slice_first(r.targets, slice_find(r.targets, 0)), &r);
     found = found && r.kind == ADDRESS_USER && store_account_get(v, r.account, &a) == 0;
     const struct slice source = found ? store_staged_address(v, &a) : SLICE_LITERAL("");
-    found = source.n > 0 && (slice_eq(source, address) || slice_eq(source, address_without_detail(&arena, address)));
-    arena_close(&arena);
+    found = source.n > 0 && slice_eq(address_domain(source), address_domain(address)) &&
+            store_address_extends(v, address, source);
     return found ? r.account : 0;
 }

@@ -120,7 +120,8 @@ static bool staged_add(struct store_list *l, struct store_view *v, const struct 
     struct slice source = l->foreign && l->watched.n == 0 ? store_staged_address(v, a) : SLICE_LITERAL("");
     if (source.n == 0)
         return false;
-    bool keeps_detail = slice_eq(address_without_detail(&l->arena, named), source) && store_old_server_takes(v, named);
+    bool keeps_detail = slice_eq(address_domain(named), address_domain(source)) &&
+                        store_address_extends(v, named, source) && store_old_server_takes(v, named);
     l->journaled = l->journaled || journal_scope_has(&l->journal, a->address);
     foreign_add(l, keeps_detail ? named : source);
     return true;
@@ -314,7 +315,7 @@ static struct slice everyone_take(struct store_list *l, struct store_view *v, st
 static bool name_look_up(struct store_list *l, struct store_view *v, struct slice address)
 {
     struct address_record record;
-    if (!address_find(v, &l->arena, address, &record))
+    if (!address_find(v, address, &record))
         return false;
     if (record.kind == ADDRESS_USER && l->wanted)
         l->met = l->wanted->sender == LIST_SENDER_USER && record.account == l->wanted->account;

@@ -37,7 +37,7 @@ static void targets_add(struct claim *c, struct slice targets)
 static void address_look(struct claim *c, struct slice address)
 {
     struct address_record r;
-    if (!address_find(c->v, &c->arena, address, &r))
+    if (!address_find(c->v, address, &r))
         return;
     if (r.kind != ADDRESS_USER)
         targets_add(c, c->nested ? r.targets : list_send_as_targets(c->v, &c->arena, address, r.targets));
@@ -86,8 +86,7 @@ static bool reaches_others(struct claim *c, const struct address_record *r)
         return r->account != c->account;
     for (struct slice rest = r->targets; rest.n > 0;) {
         struct slice target = slice_first(rest, slice_find(rest, 0));
-        if (c->target_n++ == ALIAS_DEPTH_MAX || !address_find(c->v, &c->arena, target, &next) ||
-            reaches_others(c, &next))
+        if (c->target_n++ == ALIAS_DEPTH_MAX || !address_find(c->v, target, &next) || reaches_others(c, &next))
             return true;
         rest = slice_from(rest, target.n + 1);
     }
@@ -99,8 +98,8 @@ bool store_address_is_shared(struct store_view *v, uint64_t account, struct slic
     struct claim c = {.v = v, .account = account};
     struct address_record r;
     struct slice canonical;
-    bool is_shared = address_check(&c.arena, address, &canonical) && address_find(v, &c.arena, canonical, &r) &&
-                     reaches_others(&c, &r);
+    bool is_shared =
+        address_check(&c.arena, address, &canonical) && address_find(v, canonical, &r) && reaches_others(&c, &r);
     arena_close(&c.arena);
     return is_shared;
 }

@@ -8,6 +8,7 @@
 #include "node/core/runtime/address.h"
 #include "store/domain_place.h"
 #include "store/removal.h"
+#include "store/subaddress.h"
 
 #include <stdio.h>
 
@@ -204,27 +205,17 @@ void admin_list_options_edit(struct admin_call *c, bool add, admin_handler *agai
         admin_propose_or_retry(c, &command, "address", again);
 }
 
-static bool is_user_or_alias(struct store_view *v, struct slice address)
-{
-    struct store_account account;
-    struct slice targets;
-    return store_account_find(v, address, &account) == 0 || store_alias_find(v, address, &targets) == 0;
-}
-
 /* Why a word is unlikely to do what the operator wants, or NULL. */
 static const char *word_doubt(struct store_view *v, const struct principal *p, const struct list_option *option,
                               struct slice word)
 {
-    char plain[LIST_ADDRESS_MAX];
+    uint8_t owner[SUBADDRESS_MAX];
     size_t at = slice_find(word, '@');
-    size_t plus = slice_find(slice_first(word, at), '+');
     if (at == word.n || !access_reaches(v, p, word))
         return NULL;
     if (store_domain_place(v, slice_from(word, at + 1)) != DOMAIN_HERE)
         return option == options ? NULL : "is remote, and only users here can send as a list";
-    (void)snprintf(plain, sizeof plain, "%.*s%.*s", (int)plus, (const char *)word.p, (int)(word.n - at),
-                   (const char *)word.p + at);
-    if (is_user_or_alias(v, word) || is_user_or_alias(v, slice_str(plain)))
+    if (store_address_owner(v, word, owner).n > 0)
         return NULL;
     return option == options ? "is no user or alias, so it admits only relay clients" : "is no user or alias";
 }

@@ -23,6 +23,7 @@
 #include "store/domains.h"
 #include "store/everyone.h"
 #include "store/removal.h"
+#include "store/subaddress.h"
 
 #include <stdio.h>
 
@@ -98,19 +99,11 @@ static bool has_catch_all(struct planning *p, struct slice domain)
 /* Somebody has that address, with a detail or without. */
 static bool is_known(struct planning *p, struct slice full)
 {
-    struct slice local = slice_first(full, slice_find(full, '@'));
-    size_t plain = slice_find(local, '+');
-    if (is_there(p, full) || slice_eq(local, SLICE_LITERAL("postmaster")))
-        return true;
-    if (plain == local.n)
-        return false;
-    struct buf b = {0}; /* user+detail */
-    buf_append_slice(&b, slice_first(local, plain));
-    buf_append_byte(&b, '@');
-    buf_append_slice(&b, address_domain(full));
-    bool there = is_there(p, buf_slice(&b));
-    buf_close(&b);
-    return there;
+    uint8_t base[SUBADDRESS_MAX];
+    struct slice name = full;
+    while (name.n > 0 && !is_there(p, name))
+        name = subaddress_strip(store_delimiters(p->v), name, base);
+    return name.n > 0 || slice_eq(slice_first(full, slice_find(full, '@')), SLICE_LITERAL("postmaster"));
 }
 
 /* To somebody here. by_catch_all: or to whoever gets the mail of unknown users. */

@@ -42,6 +42,7 @@
 #include "store/domain_place.h"
 #include "store/domains.h"
 #include "store/removal.h"
+#include "store/subaddress.h"
 
 #include <ctype.h>
 
@@ -118,6 +119,18 @@ static int inbox_prefix_check(struct store_view *v, const char *name, struct sli
             return err_set(e, ERR_INVALID, "%s: expected yes, no, or local domains separated by spaces, but got %.*s",
                            name, (int)slice_first(word, 100).n, (const char *)word.p);
     return 0;
+}
+
+static int delimiter_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
+{
+    const struct slice allowed = SLICE_LITERAL("+-_.=~#$&^");
+    bool is_valid = value.n <= allowed.n;
+    for (size_t i = 0; i < value.n; i++)
+        is_valid &= slice_find(allowed, value.p[i]) < allowed.n;
+    if (!is_valid && !slice_eq(value, SLICE_LITERAL("none")))
+        return err_set(e, ERR_INVALID, "%s: expected none, or some of %s without spaces", name,
+                       (const char *)allowed.p);
+    return setting_format_check(v, name, STORE_FORMAT_DELIMITER, e);
 }
 
 static int word_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)

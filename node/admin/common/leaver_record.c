@@ -16,6 +16,7 @@
 #include "store/domains.h"
 #include "store/global_id.h"
 #include "store/removal.h"
+#include "store/subaddress.h"
 
 enum { RESTORE_MS = 60 * 1000 }; /* within which a restored account has its forward back */
 
@@ -76,23 +77,25 @@ char *leaver_record_text(struct store_view *v, uint64_t account, const json_t *r
 
 /* ---- other users ---- */
 
-/* The later of the times with and without a +detail. -1: the address is remote, or removals leave their references. */
+/* The latest of the times with and without a detail. -1: the address is remote, or removals leave their references. */
 static int64_t released_s(struct store_view *v, const json_t *user)
 {
     char lower[ADMIN_ADDRESS_MAX];
     struct arena arena = {0};
     struct slice address = admin_lower(json_get_text(user, "address"), lower);
     size_t at = slice_find(address, '@');
-    size_t plus = slice_find(slice_first(address, at), '+');
     if (store_view_format(v) < STORE_FORMAT_ALIAS_REMOVAL ||
         store_domain_place(v, slice_from(address, at + 1)) != DOMAIN_HERE)
         return -1;
-    int64_t exact = store_address_released(v, store_address_primary(v, &arena, address));
-    memmove(lower + plus, lower + at, address.n - at);
-    int64_t plain =
-        store_address_released(v, store_address_primary(v, &arena, slice_make(lower, plus + address.n - at)));
+    uint8_t base[SUBADDRESS_MAX];
+    const size_t owner_n = store_address_owner(v, address, base).n;
+    int64_t latest = 0;
+    for (; address.n > 0 && address.n >= owner_n; address = store_address_strip(v, address, base)) {
+        int64_t released = store_address_released(v, store_address_primary(v, &arena, address));
+        latest = released > latest ? released : latest;
+    }
     arena_close(&arena);
-    return exact > plain ? exact : plain;
+    return latest;
 }
 
 bool leaver_user_is_released(struct store_view *v, const json_t *user)

@@ -22,6 +22,7 @@
 #include "store/domain_place.h"
 #include "store/domains.h"
 #include "store/removal.h"
+#include "store/subaddress.h"
 
 enum { CONFLICTS_MAX = 5 };
 
@@ -118,16 +119,11 @@ static void sender_retarget(struct admin_call *c, struct store_view *v, struct s
     struct slice address =
         store_address_primary(v, admin_arena(c), admin_lower(arena_str(admin_arena(c), word), lower));
     struct slice old = slice_str(arg(c, "old"));
-    struct store_account account;
-    struct slice targets;
-    size_t plus = slice_find(address, '+');
     size_t at = slice_find(address, '@');
-    bool has_detail = plus < at && slice_eq(slice_first(address, plus), slice_first(old, slice_find(old, '@'))) &&
-                      slice_eq(address_domain(address), address_domain(old)) &&
-                      store_account_find(v, address, &account) != 0 && store_alias_find(v, address, &targets) != 0;
-    if (has_detail) {
+    if (address.n > old.n && slice_eq(address_domain(address), address_domain(old)) &&
+        store_address_extends(v, address, old)) {
         buf_append_slice(out, slice_first(to, slice_find(to, '@')));
-        buf_append_slice(out, slice_from(slice_first(word, at), plus));
+        buf_append_slice(out, slice_from(slice_first(word, at), slice_find(old, '@')));
         buf_append_slice(out, slice_from(to, slice_find(to, '@')));
     } else {
         buf_append_slice(out, slice_eq(address, old) ? to : word);

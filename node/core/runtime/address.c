@@ -4,6 +4,7 @@
 #include "protocol/mime/idn.h"
 #include "store/domain_place.h"
 #include "store/domains.h"
+#include "store/subaddress.h"
 
 #include <stdio.h>
 
@@ -39,10 +40,8 @@ static bool name_exists(struct store_view *v, const char *address)
 /* RFC 5233: user+detail. */
 static bool base_exists(struct store_view *v, const char *address)
 {
-    char base[ADDRESS_TEXT_MAX];
-    const char *plus = strchr(address, '+');
-    const char *at = plus ? strchr(plus, '@') : NULL;
-    return at && snprintf(base, sizeof base, "%.*s%s", (int)(plus - address), address, at) > 0 && name_exists(v, base);
+    uint8_t owner[SUBADDRESS_MAX];
+    return store_address_owner(v, slice_str(address), owner).n > 0;
 }
 
 static bool form_find(struct store_view *v, struct slice in, bool (*exists)(struct store_view *v, const char *address),

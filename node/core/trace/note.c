@@ -3,6 +3,7 @@
 #include "base/buf.h"
 #include "base/domain_part.h"
 #include "base/hash.h"
+#include "base/subaddress.h"
 #include "base/varint.h"
 #include "protocol/mime/idn.h"
 
@@ -208,25 +209,14 @@ uint64_t note_key_by_command(void)
     return key_of(KEY_COMMAND, (struct slice){0});
 }
 
-/* The same address without what is between "+" and "@"; empty when nothing is. */
-static struct slice detail_cut(struct slice address, uint8_t out[NOTE_TEXT_MAX])
-{
-    size_t plus = slice_find(address, '+'), at = slice_find(address, '@');
-    if (plus == 0 || plus >= at || at == address.n || address.n > NOTE_TEXT_MAX)
-        return (struct slice){0};
-    memcpy(out, address.p, plus);
-    memcpy(out + plus, address.p + at, address.n - at);
-    return slice_make(out, plus + address.n - at);
-}
-
 unsigned note_field_keys(const struct note_field *f, uint64_t keys_r[NOTE_KEYS_MAX])
 {
-    uint8_t plain[NOTE_TEXT_MAX];
+    uint8_t plain[SUBADDRESS_MAX];
     enum key_class c = f->tag < NOTE_TAGS ? (enum key_class)classes[f->tag] : KEY_NONE;
     if (c == KEY_NONE)
         return 0;
     keys_r[0] = f->text.p ? key_of(c, f->text) : note_key_number(f->tag, f->number);
-    struct slice cut = c == KEY_ADDRESS ? detail_cut(f->text, plain) : (struct slice){0};
+    struct slice cut = c == KEY_ADDRESS ? subaddress_strip(SUBADDRESS_DEFAULT, f->text, plain) : (struct slice){0};
     struct slice domain = f->tag == NOTE_FROM || f->tag == NOTE_TO ? domain_part(f->text) : (struct slice){0};
     unsigned n = 1;
     if (cut.n)

@@ -9,6 +9,7 @@
 #include "store/domain_limits.h"
 #include "store/domains.h"
 #include "store/store.h"
+#include "store/subaddress.h"
 
 #include <ctype.h>
 #include <inttypes.h>
@@ -156,31 +157,29 @@ static int out_of_reach(const struct check *k, const char *name)
     return err_set(k->why, ERR_DENIED, "%s must be within your domains", name);
 }
 
-static struct slice without_detail(struct slice address, char plain[ADDRESS_TEXT_MAX])
+/* sales-team@ is not a subaddress of sales@ once it exists. ann+x@ always counts as ann's. */
+static bool is_named_alias(struct check *k, struct slice address)
 {
-    size_t at = slice_find(address, '@'), plus = slice_find(slice_first(address, at), '+');
-    snprintf(plain, ADDRESS_TEXT_MAX, "%.*s%.*s", (int)plus, (const char *)address.p, (int)(address.n - at),
-             (const char *)address.p + at);
-    return slice_str(plain);
+    struct slice targets;
+    return slice_find(address, '+') == address.n && store_alias_find(k->view, address, &targets) == 0;
 }
 
 /* An alias or a new user named ann+x@ would receive mail that is meant for ann@. */
 static bool account_behind(struct check *k, struct slice address, struct store_account *account_r)
 {
-    char plain[ADDRESS_TEXT_MAX];
-    return store_account_find(k->view, address, account_r) == 0 ||
-           store_account_find(k->view, without_detail(address, plain), account_r) == 0;
+    uint8_t base[SUBADDRESS_MAX];
+    while (address.n > 0 && store_account_find(k->view, address, account_r) != 0)
+        address = is_named_alias(k, address) ? SLICE_LITERAL("") : store_address_strip(k->view, address, base);
+    return address.n > 0;
 }
 
 /* False: the address is a user's, is unknown, or is an alias with several targets. */
 static bool sole_target(struct check *k, struct slice address, struct slice *target_r)
 {
-    char plain[ADDRESS_TEXT_MAX];
+    uint8_t owner[SUBADDRESS_MAX];
     struct slice targets;
-    struct store_account account;
-    if (store_account_find(k->view, address, &account) == 0 ||
-        (store_alias_find(k->view, address, &targets) != 0 &&
-         store_alias_find(k->view, without_detail(address, plain), &targets) != 0))
+    address = store_address_owner(k->view, address, owner);
+    if (address.n == 0 || store_alias_find(k->view, address, &targets) != 0)
         return false;
     struct slice first = slice_first(targets, slice_find(targets, 0));
     return first.n + 1 >= targets.n && store_address_form(&k->arena, first, target_r);

@@ -6,6 +6,7 @@
 #include "node/identity/references/places.h"
 #include "node/identity/directory/dormant_notes.h"
 #include "store/domains.h"
+#include "store/subaddress.h"
 
 #include <ctype.h>
 
@@ -43,15 +44,16 @@ static bool leads_there(const struct search *s, struct slice target)
         return false;
     for (size_t i = 0; i < target.n; i++)
         lower[i] = (char)tolower(target.p[i]);
-    if (is_found(s, slice_make(lower, target.n)))
-        return true;
-    size_t plus = slice_find(target, '+'), at = slice_find(target, '@');
+    size_t at = slice_find(target, '@');
     if (json_object_getn(s->addresses, lower + at, target.n - at)) /* "@domain" */
         return true;
-    if (plus >= at)
-        return false;
-    memmove(lower + plus, lower + at, target.n - at);
-    return is_found(s, slice_make(lower, target.n - (at - plus)));
+    uint8_t base[SUBADDRESS_MAX];
+    const size_t owner_n = store_address_owner(s->view, target, base).n;
+    target = slice_make(lower, target.n);
+    for (; target.n > 0 && target.n >= owner_n; target = store_address_strip(s->view, target, base))
+        if (is_found(s, target))
+            return true;
+    return false;
 }
 
 static bool any_leads_there(const struct search *s, const struct place_value *value)

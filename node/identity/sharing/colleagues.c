@@ -11,6 +11,7 @@
 #include "store/domains.h"
 #include "store/everyone.h"
 #include "store/send_as.h"
+#include "store/subaddress.h"
 #include "store/user_addresses.h"
 
 enum { ALIAS_SEARCH_STEPS = 20000 };
@@ -47,13 +48,9 @@ static bool first_account_find(struct store_view *v, struct arena *a, struct sli
             address = slice_first(targets, slice_find(targets, 0));
             continue;
         }
-        size_t plus = slice_find(address, '+');
-        size_t at = slice_find(address, '@');
-        if (plus >= at)
+        address = store_address_owner(v, address, arena_alloc(a, SUBADDRESS_MAX));
+        if (address.n == 0)
             return false;
-        char *plain = arena_str(a, address);
-        memmove(plain + plus, plain + at, address.n - at + 1);
-        address = slice_str(plain);
     }
     return false;
 }

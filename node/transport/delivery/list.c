@@ -7,6 +7,7 @@
 #include "node/transport/senders/policy.h"
 #include "store/domain_limits.h"
 #include "store/ownership.h"
+#include "store/subaddress.h"
 
 #include <stdio.h>
 
@@ -38,6 +39,7 @@ static void found(struct store_list **l, const struct resolve_foreign *elsewhere
     r->foreign_bytes = elsewhere->n;
     r->foreign_n = elsewhere->count;
     r->crossed = elsewhere->crossed;
+    r->is_alias = r->n > 0;
 }
 
 /* What comes back for a sender whose mail was sent on: he is elsewhere, and gets it. */
@@ -94,6 +96,15 @@ bool backend_sender_suspended(struct backend *b, struct slice address)
     return suspended;
 }
 
+static bool is_users_own(struct store_view *v, struct slice address)
+{
+    char text[ADDRESS_TEXT_MAX];
+    uint8_t owner[SUBADDRESS_MAX];
+    struct slice targets;
+    address = store_address_owner(v, slice_str(address_to_find(v, address, text)), owner);
+    return address.n > 0 && store_alias_find(v, address, &targets) != 0;
+}
+
 void backend_recipient(struct backend *b, struct slice address, struct recipient *r)
 {
     struct store_view *v;
@@ -126,6 +137,7 @@ void backend_recipient(struct backend *b, struct slice address, struct recipient
     store_list_gate_set(l, &gate);
     bool more = store_list_go_on(l, v) || gate.exhausted;
     found(&l, &elsewhere, r);
+    r->is_alias = r->is_alias && !is_users_own(v, address);
     if (!more)
         sender_recipient_check(v, &gate, own_literal_strip(address), r);
     if (r->kind == RECIPIENT_UNKNOWN && directory_is_outdated(v, address))

@@ -6,6 +6,7 @@
 #include "store/domains.h"
 #include "store/pair_route.h"
 #include "node/transport/senders/spelling.h"
+#include "store/subaddress.h"
 
 #include <ctype.h>
 #include <stdio.h>
@@ -66,16 +67,13 @@ static void address_add(struct sender_matcher *m, const char *given, enum origin
     struct slice domain = domain_part(address);
     if (domain.n == 0)
         return;
-    size_t at = address.n - domain.n - 1;
-    size_t plus = slice_find(slice_first(address, at), '+');
-    candidate_add(m, address, plus < at ? RANK_SUBADDRESS : RANK_ADDRESS, origin);
-    if (plus < at) {
-        struct buf base = {0};
-        buf_append_slice(&base, slice_first(address, plus));
-        buf_append_slice(&base, slice_from(address, at));
-        candidate_add(m, buf_slice(&base), RANK_ADDRESS, origin);
-        buf_close(&base);
-    }
+    uint8_t text[SUBADDRESS_MAX];
+    struct slice base = m->view ? store_address_owner(m->view, address, text) : address;
+    if (base.n == 0 || base.n == address.n)
+        base = subaddress_strip(SUBADDRESS_DEFAULT, address, text);
+    candidate_add(m, address, base.n > 0 ? RANK_SUBADDRESS : RANK_ADDRESS, origin);
+    if (base.n > 0)
+        candidate_add(m, base, RANK_ADDRESS, origin);
     domains_add(m, domain, origin);
 }
 

@@ -331,9 +331,60 @@ def failover(w):
     w.cluster.verify()
 
 
+def original_recipient(w):
+    ulla, uwe = w.user("ulla"), w.user("uwe")
+    uli = w.user("uli", 'fileinto "Archive"; addheader "X" "y"; redirect "uli@far.example";')
+    orders = f"orders@{DOMAIN}"
+    w.ctl("alias", "add", orders, ulla, uli)
+    w.send("alone", orders)
+    w.send("hidden", uwe, orders)
+    w.send("in To", orders, uwe)
+    w.send("over the budget", uwe, orders, size=1100000)
+    w.send("own address", f"uwe+x@{DOMAIN}")
+    field = [orders.encode()]
+    for user, mailbox, wanted in ((ulla, "INBOX", [field, field, [], []]), (uli, "Archive", [field, field, [], []]),
+                                  (uwe, "INBOX", [[]] * 4)):
+        found = [re.findall(rb"^X-Original-To: (.*)\r$", m, re.M) for m in w.messages(user, mailbox)]
+        check(found == wanted, f"{user}: {found}")
+    sent = [re.findall(rb"(?m)^(X-Original-To|Return-Path|X):", a.data) for a in w.sent("uli@far.example")]
+    check(sent == [[b"X"]] * 4, f"redirects have {sent}")
+
+
+def is_unknown(w, local):
+    try:
+        w.send(local, f"{local}@{DOMAIN}")
+    except Refused as e:
+        return "550 5.1.1" in str(e)
+    return False
+
+
+def delimiters(w):
+    mary, jane = w.user("mary"), w.user("mary-jane", 'if envelope :detail "to" "shop" { fileinto "Archive"; }')
+    check(is_unknown(w, "mary-shop"), "- is a delimiter by default")
+    check(w.ctl("settings", "set", "recipient_delimiter", "a", ok=False).returncode == 2, "a letter is accepted")
+    w.set("recipient_delimiter", "+-")
+    for local in ("Mary-a-b", "mary+jane", "mary-jane", "mary-jane-shop", "mary-jane+shop"):
+        w.send(local, f"{local}@{DOMAIN}")
+    check(is_unknown(w, "mary-request"), "-request is a detail")
+    w.has(mary, ["Mary-a-b", "mary+jane"])
+    w.has(jane, ["mary-jane"])
+    w.has(jane, ["mary-jane-shop", "mary-jane+shop"], "Archive")
+    w.apply([{"alias": f"both@{DOMAIN}", "targets": [f"mary-x@{DOMAIN}", jane, f"mary-jane-x@{DOMAIN}"]}])
+
+    def targets():
+        return sorted(re.findall(r'"([\w-]+)@', w.ctl("alias", "show", f"both@{DOMAIN}", "--json").stdout))
+    w.ctl("user", "rename", mary, f"may@{DOMAIN}", "--yes")
+    check(set(targets()) == {"both", "may-x", "mary-jane", "mary-jane-x"}, f"after the rename: {targets()}")
+    w.ctl("user", "remove", jane, "--yes")
+    wait_for(lambda: set(targets()) == {"both", "may-x"}, 20, lambda: f"after the removal: {targets()}")
+    w.set("recipient_delimiter", "-")
+    check(is_unknown(w, "may+x"), "+ is still a delimiter")
+    w.set("recipient_delimiter", "+")
+
+
 def run(t):
     w = World(t)
     for part in (filing, rejecting, vacation, redirecting, several_addresses, overlapping_forwards, failed_actions, shared_mailbox, junk,
-                 annotations, lagging_node, failover, limits, large_list):
+                 annotations, original_recipient, delimiters, lagging_node, failover, limits, large_list):
         part(w)
         t.say(part.__name__)

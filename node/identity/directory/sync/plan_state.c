@@ -2,6 +2,7 @@
 #include "node/identity/directory/sync/internal.h"
 #include "store/domains.h"
 #include "store/sieve.h"
+#include "store/subaddress.h"
 
 struct place *planner_place(struct planner *p, struct slice address)
 {
@@ -121,15 +122,10 @@ void planner_state_load(struct planner *p)
 
 static struct place *target_without_detail(struct planner *p, struct slice target)
 {
-    struct buf plain = {0};
-    size_t plus = slice_find(target, '+');
-    size_t at = slice_find(target, '@');
-    if (plus >= at)
-        return NULL;
-    buf_append_slice(&plain, slice_first(target, plus));
-    buf_append_slice(&plain, slice_from(target, at));
-    struct place *place = planner_target(p, buf_slice(&plain));
-    buf_close(&plain);
+    uint8_t base[SUBADDRESS_MAX];
+    struct place *place = NULL;
+    while (!place && (target = store_address_strip(p->view, target, base)).n > 0)
+        place = planner_target(p, target);
     return place;
 }
 

@@ -89,22 +89,33 @@ void sieve_blob_init_generated(struct sieve_blob *b, struct buf *text, unsigned 
     build_begin(b);
 }
 
-/* addheader inserts above Return-Path, which must stay first to be left out of outbound mail. */
-static void return_path_raise(struct sieve_blob *b, struct slice header)
+static void field_move(struct slice line, struct buf *from, struct buf *to)
+{
+    const struct slice header = buf_slice(from);
+    struct header_field f;
+    for (size_t at = 0; header_next(header, &at, &f);) {
+        if (!slice_eq(f.line, line))
+            continue;
+        struct buf rest = {0};
+        size_t start = (size_t)(f.line.p - header.p);
+        buf_append_slice(to, line);
+        buf_append_slice(&rest, slice_first(header, start));
+        buf_append_slice(&rest, slice_from(header, start + line.n));
+        buf_close(from);
+        *from = rest;
+        return;
+    }
+}
+
+/* addheader inserts above our fields, which must stay first to be left out of outbound mail. */
+static void own_fields_raise(struct sieve_blob *b, struct buf *header)
 {
     struct slice ours = slice_first(buf_slice(&b->source->header), b->source->skip);
     struct header_field f;
-    for (size_t at = 0; header_next(header, &at, &f);) {
-        if (!slice_eq(f.line, ours))
-            continue;
-        size_t start = (size_t)(f.line.p - header.p);
-        buf_append_slice(&b->front, ours);
-        buf_append_slice(&b->front, slice_first(header, start));
-        buf_append_slice(&b->front, slice_from(header, start + ours.n));
-        b->skip = b->source->skip;
-        return;
-    }
-    buf_append_slice(&b->front, header);
+    for (size_t at = 0; header_next(ours, &at, &f);)
+        field_move(f.line, header, &b->front);
+    b->skip = (unsigned)buf_len(&b->front);
+    buf_append_slice(&b->front, buf_slice(header));
 }
 
 void sieve_blob_init_edited(struct sieve_blob *b, struct sieve_blob *source, struct buf *header)
@@ -114,7 +125,7 @@ void sieve_blob_init_edited(struct sieve_blob *b, struct sieve_blob *source, str
                              .utf8 = source->utf8,
                              .eight = source->eight,
                              .binary = source->binary};
-    return_path_raise(b, buf_slice(header));
+    own_fields_raise(b, header);
     buf_close(header);
     b->verdict = verdict_of_summary(source->summary);
     verdict_header_edited(&b->verdict, sieve_message_header(source->message), buf_slice(&b->front));

@@ -16,7 +16,7 @@ struct sieve_blob {
     struct blob_draft *draft; /* or a reference to its spool file, which the close drops */
     struct slice summary;
     uint64_t size;
-    unsigned skip; /* bytes of the Return-Path field at its start, which are not sent out */
+    unsigned skip; /* bytes of Return-Path and X-Original-To at its start, which are not sent out */
     bool utf8, eight, binary;
 
     struct bytes *piece; /* read last */

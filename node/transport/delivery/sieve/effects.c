@@ -97,6 +97,24 @@ void effects_keep(struct sieve_delivery *d, struct visit *v, const char *text)
         quarantine_target(d, v, s);
 }
 
+void effects_body_set(struct sieve_delivery *d, struct visit *v, const struct plan_body *body)
+{
+    if (!v->effects) {
+        effects_reserve(d, v, 0);
+        effects_keep(d, v, "keep, with X-Original-To");
+    }
+    Merlion__SieveEffects *e = v->effects;
+    if (!e->fallback) {
+        e->fallback = arena_alloc(&d->arena, sizeof *e->fallback);
+        merlion__sieve_store__init(e->fallback);
+    }
+    for (size_t i = 0; i <= e->n_stores; i++) {
+        Merlion__SieveStore *s = i < e->n_stores ? e->stores[i] : e->fallback;
+        s->body = s->body ? s->body : body->number;
+    }
+    v->plain = false;
+}
+
 void effects_fail(struct sieve_delivery *d, struct visit *v, const char *error)
 {
     v->effects = NULL;

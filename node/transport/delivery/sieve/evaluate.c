@@ -7,6 +7,7 @@
 #include "node/identity/directory/directory.h"
 #include "protocol/backend_delivery.h"
 #include "store/everyone.h"
+#include "store/subaddress.h"
 
 enum {
     STEPS_AT_ONCE = SIEVE_STEPS_PER_MS / 10,
@@ -113,9 +114,11 @@ static void run_begin(struct sieve_delivery *d, struct visit *v)
 {
     const struct write *w = d->config.write;
     struct evaluation *e = &d->evaluation;
+    const struct slice delimiters = store_delimiters(d->store);
     struct sieve_env env = {.from = v->from,
                             .to = v->to,
                             .user = v->user,
+                            .delimiters = slice_str(arena_str(&d->arena, delimiters)),
                             .host = slice_str(w->envelope->host),
                             .now_ms = d->now_ms,
                             .redirects_max = e->sequence.redirects_max,

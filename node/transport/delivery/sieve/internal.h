@@ -127,6 +127,7 @@ struct sieve_delivery {
     bool in_root; /* write->accounts[next] is being evaluated; its visits and bodies begin at: */
     size_t root_visit, root_body;
     unsigned edited_n;
+    bool needs_original; /* delivery_target.needs_original, until it is done */
     struct evaluation evaluation;
     unsigned puts; /* in progress */
 };
@@ -169,6 +170,8 @@ void effects_end(struct sieve_delivery *d, struct visit *v, bool read_recipient)
 void effects_fail(struct sieve_delivery *d, struct visit *v, const char *error);
 /* Adds a keep with the operator's flags and header edits, unless there is a keep already. text: static, for the trace. */
 void effects_keep(struct sieve_delivery *d, struct visit *v, const char *text);
+/* Stores this version wherever the message would be stored as it arrived. */
+void effects_body_set(struct sieve_delivery *d, struct visit *v, const struct plan_body *body);
 Merlion__SieveKey *effects_key(struct arena *a, const uint8_t key[SIEVE_HASH_SIZE], uint32_t seconds);
 
 #define SIEVE_ALREADY_ANSWERED "this sender has had a reply already"

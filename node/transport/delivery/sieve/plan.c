@@ -50,22 +50,30 @@ struct plan_body *plan_body_add(struct sieve_delivery *d)
     return b;
 }
 
-struct plan_body *plan_body_edited(struct sieve_delivery *d, const struct visit *v, uint32_t edits)
+/* Takes over the header. */
+static struct plan_body *body_with_header(struct sieve_delivery *d, struct sieve_blob *source, struct buf *header)
 {
-    struct buf header = {0};
-    if (d->edited_n > EDITED_COPIES_MAX) /* the recipient's effects are going to be dropped */
-        return v->body;
-    sieve_view_header_write(d->evaluation.view, edits, &header);
-    struct body_hash hash = body_hash_of(buf_slice(&header));
+    struct body_hash hash = body_hash_of(buf_slice(header));
     for (size_t i = 0; i < d->body_n; i++)
-        if (d->bodies[i]->blob.source == &v->body->blob && body_hash_eq(&d->bodies[i]->header, &hash)) {
-            buf_close(&header);
+        if (d->bodies[i]->blob.source == source && body_hash_eq(&d->bodies[i]->header, &hash)) {
+            buf_close(header);
             return d->bodies[i];
         }
     struct plan_body *b = plan_body_add(d);
     b->header = hash;
-    sieve_blob_init_edited(&b->blob, &v->body->blob, &header);
-    d->edited_n++;
+    sieve_blob_init_edited(&b->blob, source, header);
+    return b;
+}
+
+struct plan_body *plan_body_edited(struct sieve_delivery *d, const struct visit *v, uint32_t edits)
+{
+    struct buf header = {0};
+    size_t before = d->body_n;
+    if (d->edited_n > EDITED_COPIES_MAX) /* the recipient's effects are going to be dropped */
+        return v->body;
+    sieve_view_header_write(d->evaluation.view, edits, &header);
+    struct plan_body *b = body_with_header(d, &v->body->blob, &header);
+    d->edited_n += d->body_n > before;
     return b;
 }
 
@@ -107,13 +115,16 @@ static void visit_end(struct sieve_delivery *d, struct visit *v)
 
 bool sieve_target_applies(struct store_view *v, const struct write *w, unsigned target)
 {
-    return w->envelope->targets[target].address && store_sieve_applies(v, w->accounts[target]);
+    const struct delivery_target *t = &w->envelope->targets[target];
+    return t->address && (store_sieve_applies(v, w->accounts[target]) ||
+                          (t->needs_original && store_view_format(v) >= STORE_FORMAT_SIEVE));
 }
 
 static void root_begin(struct sieve_delivery *d)
 {
     const struct write *w = d->config.write;
     d->in_root = true;
+    d->needs_original = w->envelope->targets[d->next].needs_original;
     d->root_visit = d->visit_n;
     d->root_body = d->body_n;
     d->edited_n = 0;
@@ -185,6 +196,26 @@ static void root_end(struct sieve_delivery *d)
     d->end = d->next;
 }
 
+/* Gives the recipient's copies a version of the message that names its addresses. Members of one list share it. */
+static void root_original_add(struct sieve_delivery *d)
+{
+    const struct delivery_target *t = &d->config.write->envelope->targets[d->next];
+    struct visit *v = d->visits[d->root_visit];
+    struct buf header = {0};
+    d->needs_original = false;
+    if (v->effects && v->effects->n_stores == 0)
+        return;
+    d->status = sieve_blob_parse(&v->body->blob);
+    if (d->status)
+        return;
+    buf_printf(&header, ORIGINAL_TO_FORMAT, t->address);
+    for (unsigned i = 1; i < t->address_n; i++)
+        buf_printf(&header, ORIGINAL_TO_FORMAT, t->addresses[i].text);
+    buf_append_slice(&header, sieve_message_header(v->body->blob.message));
+    effects_body_set(d, v, body_with_header(d, &v->body->blob, &header));
+    d->needs_pool = d->on_loop && d->built < d->body_n;
+}
+
 static void root_step(struct sieve_delivery *d)
 {
     if (d->edited_n > EDITED_COPIES_MAX) {
@@ -197,6 +228,8 @@ static void root_step(struct sieve_delivery *d)
         struct visit *v = d->visits[d->visited];
         if (evaluate_step(d, v))
             visit_end(d, v);
+    } else if (d->needs_original) {
+        root_original_add(d);
     } else {
         root_end(d);
     }

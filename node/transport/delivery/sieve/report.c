@@ -216,7 +216,8 @@ struct notes_sieve sieve_delivery_committed(struct sieve_delivery *d, struct sli
         rejections_set(v, &d->config.write->envelope->targets[v->target]);
         if (!v->result && !v->plain)
             continue;
-        visit_count(d, v);
+        if (v->user.n > 0) /* otherwise no script has run */
+            visit_count(d, v);
         if (d->tracing)
             visit_trace(&r, v);
     }
