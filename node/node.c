@@ -447,7 +447,7 @@ static void load_check(struct node *n)
 /* A node that drains, is slow, is in reserve or has no resolver leaves outbound mail to the others. */
 static void queue_duty_check(struct node *n)
 {
-    n->could_send = !n->draining && !n->health.replication.unfit && !replication_in_reserve(n->services.replication);
+    n->could_send = !n->draining && !replication_in_reserve(n->services.replication);
     bool rests = !n->could_send || readiness_why_not(n->readiness, DUTY_OUTBOUND);
     if (!n->services.queue || rests == n->queue_rests)
         return;

@@ -109,8 +109,9 @@ static int probe_run(struct background_job *job)
 static int readiness_run(struct background_job *job)
 {
     struct node *n = job->state;
+    const bool could_send = n->could_send && !job->now.syncing && !job->now.stuck;
     const int serves =
-        n->health.could_read << DUTY_READ | n->health.could_write << DUTY_WRITE | n->could_send << DUTY_OUTBOUND;
+        n->health.could_read << DUTY_READ | n->health.could_write << DUTY_WRITE | could_send << DUTY_OUTBOUND;
     readiness_tick(n->readiness, (unsigned)serves, &job->problems);
     return 0;
 }

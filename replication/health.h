@@ -3,7 +3,7 @@
 #define REPLICATION_HEALTH_H
 
 #include "base/io_timer.h"
-#include "replication/replication.h"
+#include "replication/serving.h"
 
 /* The cluster settings that replication reads, and those in which the leader records what it knows. */
 #define ZONES_SETTING "acknowledge.zones"
@@ -36,7 +36,7 @@ struct peer_health {
 
 struct replication_health {
     enum slow_cause cause; /* this node is much slower than a majority of the voters */
-    bool unfit;            /* and they can do without it: it gives up leadership, the queue and its clients */
+    bool unfit;            /* and it leaves some or all of its duties to them */
     bool unresponsive;     /* the replication thread is blocked */
     bool disk_stalled;
     bool expects_leader;      /* it hears a majority and had a leader a moment ago, so an election should soon end */
@@ -51,15 +51,19 @@ struct replication_health {
 
     unsigned peer_n;
     struct peer_health peers[REPLICATION_MEMBERS_MAX];
+    struct cluster_conditions conditions; /* this node is the first; n is 0 for a moment after the start */
 };
 /* At most 0.6 s old, apart from `unresponsive`, `expects_leader` and `disk_stalled`. r may be NULL. */
 void replication_health(struct replication *r, struct replication_health *h_r);
+
+/* The offers that the node has made and received, its own first. Copied. */
+void replication_offers_set(struct replication *r, const struct offers *offers);
 
 /* Writes are refused because acknowledge.zones cannot be met. r may be NULL. */
 bool replication_zone_refuses(struct replication *r);
 
 /* A node in reserve votes and replicates, but leaves leadership to the others, and its owner leaves clients and the queue to them.
- * The reserve ends by itself, for good, when the others are no majority or none of them serves clients. r may be NULL. */
+ * The reserve ends by itself, for good, when the others are no majority or cannot take all clients. r may be NULL. */
 void replication_reserve_set(struct replication *r, bool in_reserve);
 bool replication_in_reserve(struct replication *r);
 

@@ -40,6 +40,7 @@
  *   space.c               full disks
  *   reports.c             health reports and link probes between all members
  *   slow.c                whether this node is much slower than the others
+ *   conditions.c          all members' conditions, from which follows who serves and who leads
  *   elections.c           elections among slow disks
  *   zone_rule.c           acknowledgement in two zones
  *   lag.c                 how far replicas and zones are behind
@@ -105,7 +106,7 @@ struct peer_status {
     int64_t at_ms;                         /* steady, of the answer */
     uint64_t applied, last, missing, lost; /* lost: of those missing, nobody has them */
     int64_t uptime_ms;
-    bool syncing, disk_full, disk_near, draining;
+    bool syncing, disk_full, disk_near, disk_short, draining;
     char zone[64]; /* stays when it is gone */
     bool clock_known;
     int64_t clock_ms; /* its wall clock before our steady one, which does not jump */
@@ -302,6 +303,8 @@ struct slow {
     unsigned needed_beats; /* in a row, at which the cluster needed this node while it was in reserve */
     struct hysteresis hold;
     enum slow_cause cause;
+    bool is_outpaced; /* struct serving_decision */
+    unsigned kept;    /* the duties for clients that it offers */
     bool unfit, stall_logged;
     /* Any thread. */
     struct io_timer probe;
@@ -443,6 +446,7 @@ struct replication {
     uint64_t agreed;              /* the follower whose answer, no refusal, libraft is working on; 0: none */
     struct membership membership; /* membership.c and membership_request.c */
     struct gone gone;             /* gone.c */
+    struct offers offers;         /* conditions.c */
     struct slow slow;             /* slow.c */
     struct elections elections;   /* elections.c */
     struct zone_rule zone_rule;   /* zone_rule.c */
@@ -463,7 +467,8 @@ struct replication {
 
     /* ---- space.c ---- */
     bool disk_full, state_full;
-    bool disk_near;                                          /* or will be soon */
+    bool disk_near; /* or will be soon */
+    enum disk_level disk_level;
     int64_t spaceless_ms;                                    /* the disk was last seen without any; 0: never */
     struct member_problems problems;                         /* now_lock: replication_problems */
     struct member_load load;                                 /* now_lock */
@@ -528,9 +533,8 @@ static inline bool core_is_leader(struct replication *r)
 {
     return r->started && raft_state(&r->raft) == RAFT_LEADER;
 }
-uint64_t core_leader(struct replication *r); /* 0: none known */
-/* Has something against being leader: full disk, state incomplete, draining, slow, or configured so. */
-bool core_unfit(const struct replication *r);
+uint64_t core_leader(struct replication *r);              /* 0: none known */
+bool core_is_out_of_service(const struct replication *r); /* it syncs, drains or stops */
 /* It requests no votes in the first seconds without a leader, so that a fitter node can win. */
 bool core_defers_candidacy(const struct replication *r);
 
@@ -776,6 +780,10 @@ void report_heard(struct replication *r, struct peer *p, struct slice payload);
 bool report_is_fresh(const struct peer *p, int64_t now);
 /* Its round trips take so long that operators' commands do not wait for it. */
 bool peer_is_distant_standby(const struct peer *p, int64_t now);
+
+/* ---- conditions.c ---- */
+struct member_conditions conditions_of_peer(const struct peer *p, int64_t now);
+void conditions_collect(struct replication *r, int64_t now, struct cluster_conditions *c);
 
 /* ---- slow.c ---- */
 void slow_beat(struct replication *r, int64_t now, int64_t late_ms); /* late_ms: how late the thread woke for it */

@@ -79,9 +79,8 @@ bool membership_status_is_fresh(const struct peer *p, int64_t now)
 
 bool membership_heir_fit(const struct peer *p, int64_t now)
 {
-    const struct report *report = &p->health.report;
-    return p->role == RAFT_VOTER && membership_status_is_fresh(p, now) && !p->status.syncing && !p->status.disk_full &&
-           !p->status.draining && !report->no_lead && report->cause == SLOW_NONE && report->stalled_ms == 0;
+    const struct member_conditions m = conditions_of_peer(p, now);
+    return serving_can_lead(&m);
 }
 
 /* Of those that can take over at once, the one that the operator prefers. */
@@ -93,13 +92,14 @@ static bool is_better_heir(struct replication *r, const struct peer *p, const st
     return close && rank != best_rank ? rank < best_rank : a > b;
 }
 
-static uint64_t heir(struct replication *r, bool fit)
+/* among: serving_decision.heirs, or all bits. */
+static uint64_t heir(struct replication *r, bool fit, uint32_t among)
 {
     const struct peer *best = NULL;
     int64_t now = clock_steady_ms();
     for (unsigned i = 0; i < r->n_peers; i++) {
         const struct peer *p = r->peers[i];
-        if (p->role != RAFT_VOTER || !p->up || (fit && !membership_heir_fit(p, now)))
+        if (p->role != RAFT_VOTER || !p->up || !(among >> (i + 1) & 1) || (fit && !membership_heir_fit(p, now)))
             continue;
         if (!best || is_better_heir(r, p, best))
             best = p;
@@ -109,8 +109,8 @@ static uint64_t heir(struct replication *r, bool fit)
 
 uint64_t membership_best_heir(struct replication *r)
 {
-    uint64_t id = heir(r, true);
-    return id ? id : heir(r, false);
+    uint64_t id = heir(r, true, UINT32_MAX);
+    return id ? id : heir(r, false, UINT32_MAX);
 }
 
 static void transfer_done(struct raft_transfer *t)
@@ -506,7 +506,7 @@ static void decide(struct replication *r, int64_t now)
     /* Removed or demoted ourselves: the next leader does it. */
     if (!done && leave && now >= m->unfit_ms) {
         m->unfit_ms = now + UNFIT_RETRY_MS;
-        membership_transfer(r, heir(r, true), NULL);
+        membership_transfer(r, heir(r, true, UINT32_MAX), NULL);
     }
 }
 
@@ -523,7 +523,10 @@ void membership_tick(struct replication *r, int64_t now)
             m->status_ms = now + POLL_MS;
         status_poll(r);
     }
-    uint64_t to = core_unfit(r) ? heir(r, true) : slow_better_leader(r, now);
+    struct cluster_conditions conditions;
+    conditions_collect(r, now, &conditions);
+    const struct serving_decision own = serving_decide(&conditions, 0);
+    uint64_t to = own.is_poor_leader ? heir(r, true, own.heirs) : slow_better_leader(r, now);
     if (to != 0 && now >= m->unfit_ms) {
         m->unfit_ms = now + UNFIT_RETRY_MS;
         membership_transfer(r, to, NULL);

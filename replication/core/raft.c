@@ -43,14 +43,9 @@ uint64_t core_leader(struct replication *r)
     return id;
 }
 
-static bool is_out_of_service(const struct replication *r)
+bool core_is_out_of_service(const struct replication *r)
 {
     return r->syncing || atomic_load(&r->draining) || r->life != CORE_RUNNING;
-}
-
-bool core_unfit(const struct replication *r)
-{
-    return r->disk_full || r->slow.unfit || r->c.no_lead || is_out_of_service(r);
 }
 
 /* If most disks are below their reserve there is no better candidate to wait for, and only a leader can free space. A node
@@ -58,7 +53,7 @@ bool core_unfit(const struct replication *r)
 bool core_defers_candidacy(const struct replication *r)
 {
     bool disk_is_worse = r->disk_full && (!atomic_load(&r->others_full) || applier_waits(r->applier));
-    return disk_is_worse || r->slow.unfit || is_out_of_service(r);
+    return disk_is_worse || r->slow.is_outpaced || core_is_out_of_service(r);
 }
 
 /* ---- state machine ---- */

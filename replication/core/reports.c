@@ -139,6 +139,7 @@ static void publish(struct replication *r, int64_t now)
     for (unsigned i = 0; i < r->n_peers; i++)
         if (peer_is_replica(r->peers[i]))
             peer_publish(r, r->peers[i], now, &h.peers[h.peer_n++]);
+    conditions_collect(r, now, &h.conditions);
     pthread_mutex_lock(&r->now_lock);
     h.expects_leader = r->health.expects_leader; /* status_now_update */
     r->health = h;

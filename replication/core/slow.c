@@ -1,10 +1,7 @@
 /* Detection of a slow node: it compares its own disk, CPU and links with what the others report. Core thread.
  *
- *   cause   a majority of the voters, not counting this node, is much faster
- *   unfit   a majority of the voters, not counting this node, has no cause
- *
- * An unfit node hands over leadership and the queue and turns unready. By the second rule a majority is always fit.
- * Being in reserve (replication/health.h) counts as a cause. */
+ * It has a cause if a majority of the voters, not counting this node, is much faster. Being in reserve (replication/health.h) counts
+ * as one. serving_decide says what follows from it. */
 #include "replication/core/membership.h"
 
 #include "base/clock.h"
@@ -178,18 +175,18 @@ static enum slow_cause cause_find(struct replication *r, int64_t now)
     return links ? SLOW_LINK : SLOW_NONE;
 }
 
-static bool others_can_serve(struct replication *r, int64_t now)
+/* A node in reserve has not opened its listeners, so it is asked for what it could offer. */
+static struct serving_decision serving_now(struct replication *r, int64_t now, unsigned *could_r)
 {
-    unsigned fit = 0, serving = 0;
-    for (unsigned i = 0; i < r->n_peers; i++) {
-        const struct peer *p = r->peers[i];
-        const struct report *report = &p->health.report;
-        if (!report_is_fresh(p, now) || report->cause != SLOW_NONE || report->syncing || report->stalled_ms != 0)
-            continue;
-        fit += p->role == RAFT_VOTER;
-        serving += report->serves;
+    struct cluster_conditions c;
+    conditions_collect(r, now, &c);
+    const bool is_full = r->disk_full || r->state_full || atomic_load(&r->others_full) || r->zone_rule.away;
+    if (replication_in_reserve(r)) {
+        c.members[0].offer.duties = r->c.no_clients ? 0 : is_full ? 1U << DUTY_READ : DUTIES_CLIENTS;
+        c.members[0].speed |= GRADE_RESERVE;
     }
-    return fit >= majority(r) && serving > 0;
+    *could_r = c.members[0].offer.duties;
+    return serving_decide(&c, 0);
 }
 
 void replication_reserve_set(struct replication *r, bool in_reserve)
@@ -203,17 +200,30 @@ bool replication_in_reserve(struct replication *r)
     return r && atomic_load(&r->slow.in_reserve);
 }
 
-static void reserve_update(struct replication *r, int64_t now)
+static void verdict_update(struct replication *r, int64_t now)
 {
     struct slow *s = &r->slow;
-    bool needed = replication_in_reserve(r) && core_leader(r) != 0 && !others_can_serve(r, now);
+    unsigned could;
+    if (s->cause == SLOW_NONE || s->cause == SLOW_RESERVE)
+        s->cause = replication_in_reserve(r) ? SLOW_RESERVE : SLOW_NONE;
+    const struct serving_decision own = serving_now(r, now, &could);
+    const bool unfit = own.is_outpaced && (!could || own.duties != could);
+    s->is_outpaced = own.is_outpaced;
+    s->kept = own.duties & DUTIES_CLIENTS;
+    if (unfit && !s->unfit && s->cause != SLOW_RESERVE)
+        log_event(LOG_WARN, "node is slow: leaving service", LOG_S("cause", cause_names[s->cause]),
+                  LOG_U("disk_ms", latency_worst(&s->disk)), LOG_U("cpu_ms", latency_worst(&s->cpu)),
+                  LOG_U("good_links", s->good_links));
+    else if (!unfit && s->unfit)
+        log_event(LOG_INFO, "node returns to service");
+    s->unfit = unfit;
+    const bool needed = replication_in_reserve(r) && core_leader(r) != 0 && (!own.is_outpaced || s->kept);
     s->needed_beats = needed ? s->needed_beats + 1 : 0;
     if (s->needed_beats == NEEDED_BEATS) {
         log_event(LOG_WARN, "the cluster needs this node: serving before the integrity check has ended");
         replication_reserve_set(r, false);
+        s->cause = s->cause == SLOW_RESERVE ? SLOW_NONE : s->cause;
     }
-    if (s->cause == SLOW_NONE || s->cause == SLOW_RESERVE)
-        s->cause = replication_in_reserve(r) ? SLOW_RESERVE : SLOW_NONE;
 }
 
 static void doubts_update(struct replication *r, int64_t now)
@@ -242,21 +252,15 @@ void slow_beat(struct replication *r, int64_t now, int64_t late_ms)
     enum slow_cause found = cause_find(r, now);
     if (!hysteresis_update(&s->hold, found != SLOW_NONE, now) || found != SLOW_NONE)
         s->cause = found;
-    reserve_update(r, now);
-    bool unfit = s->cause != SLOW_NONE && others_can_serve(r, now);
-    if (unfit && !s->unfit && s->cause != SLOW_RESERVE)
-        log_event(LOG_WARN, "node is slow: leaving service", LOG_S("cause", cause_names[s->cause]),
-                  LOG_U("disk_ms", latency_worst(&s->disk)), LOG_U("cpu_ms", latency_worst(&s->cpu)),
-                  LOG_U("good_links", s->good_links));
-    else if (!unfit && s->unfit)
-        log_event(LOG_INFO, "node returns to service");
-    s->unfit = unfit;
+    verdict_update(r, now);
 }
 
 void slow_report(struct replication *r, struct report *out)
 {
     const struct slow *s = &r->slow;
-    out->serves = status_is_listening(r) && !atomic_load(&r->draining);
+    /* A slow node of 0.7.0 leaves all its clients to any node that says this. */
+    const bool has_space = r->offers.n == 0 || (r->offers.list[0].duties & DUTIES_WRITE);
+    out->serves = status_is_listening(r) && !atomic_load(&r->draining) && has_space;
     out->doubts_disk = doubts_disk(r);
     out->cause = (uint8_t)s->cause;
     out->good_links = (uint8_t)s->good_links;
@@ -298,7 +302,10 @@ void slow_reported_problems(const struct peer *p, int64_t now, struct member_pro
 void slow_problems(struct replication *r, struct member_problems *out)
 {
     const struct slow *s = &r->slow;
-    const char *service = s->unfit ? ", so it has left service" : "";
+    const char *service = !s->is_outpaced ? ""
+                          : s->kept       ? ", but it keeps the clients that no better node can take"
+                          : s->unfit      ? ", so it has left service"
+                                          : "";
     int64_t now = clock_steady_ms();
     uint32_t disk_ms = latency_sustained(&s->disk);
     if (s->stalled_ms >= DISK_STALLED_MS)

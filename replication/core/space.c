@@ -1,7 +1,7 @@
 /* Space that runs out: mail is refused before it is in the log, as what is committed must be applied everywhere.
  *
  *   a node whose disk is at its reserve, or whose state is at its limit    takes no mail of its own clients
- *   a leader without disk space                                            gives leadership away (core_unfit)
+ *   a leader without disk space                                            gives leadership to a node with more (serving_decide)
  *   a majority of voters without disk space                                the leader takes no mail from anybody
  *   the disks of a majority are physically almost full                     deleted mail goes before its time
  *
@@ -26,9 +26,14 @@ static void disk_look(struct replication *r)
     uint64_t reserve = r->c.disk_reserve_bytes, free_bytes = applier_disk_free(r->applier);
     uint64_t inodes = applier_inodes_free(r->applier);
     /* Space that statvfs does not know of may lack: a quota. */
-    bool lacks_bytes = (reserve != 0 && free_bytes < reserve + eighth(reserve, r->disk_full)) ||
-                       applier_refused(r->applier) > 0 || applier_waits(r->applier);
-    bool full = lacks_bytes || (reserve != 0 && inodes < INODES_RESERVE + eighth(INODES_RESERVE, r->disk_full));
+    bool writes_fail = applier_refused(r->applier) > 0 || applier_waits(r->applier);
+    bool lacks_bytes = (reserve != 0 && free_bytes < reserve + eighth(reserve, r->disk_full)) || writes_fail;
+    bool lacks_inodes = reserve != 0 && inodes < INODES_RESERVE + eighth(INODES_RESERVE, r->disk_full);
+    bool full = lacks_bytes || lacks_inodes;
+    if (full)
+        r->disk_level = writes_fail || lacks_inodes || free_bytes < reserve / 2 ? DISK_EXHAUSTED : DISK_FULL;
+    else
+        r->disk_level = free_bytes < reserve + reserve / 2 ? DISK_SHORT : DISK_AMPLE;
     if (full != r->disk_full)
         log_event(full ? LOG_ERROR : LOG_INFO, full ? "disk full: mail is refused" : "disk has space again",
                   LOG_U("free", free_bytes), LOG_U("reserve", reserve));

@@ -22,6 +22,7 @@ enum { STATUS_VERSION = 4, STATUS_MS = 2000, DIGEST_MS = 10000, ASK_SLACK_MS = 5
 enum { STANDBY_POLL_MS = 2000, STANDBY_STATUS_MS = 60000 };
 enum { NO_CLIENTS = 1, NO_DELIVERIES = 2, NO_LEAD = 4, NO_FILTER = 8 };
 enum { FLAG_LEADER = 1, FLAG_SERVING = 2, FLAG_SYNCING = 4, FLAG_FULL = 8, FLAG_DRAINING = 16, FLAG_NEAR = 32 };
+enum { FLAG_SHORT = 64 }; /* since release 0.8.0 */
 
 struct status_wait {
     struct task task;
@@ -108,7 +109,8 @@ static void own_encode(struct replication *r, struct buf *b)
 {
     unsigned flags = (core_is_leader(r) ? FLAG_LEADER : 0u) | (serving(r) ? FLAG_SERVING : 0u) |
                      (r->syncing ? FLAG_SYNCING : 0u) | (r->disk_full ? FLAG_FULL : 0u) |
-                     (atomic_load(&r->draining) ? FLAG_DRAINING : 0u) | (r->disk_near ? FLAG_NEAR : 0u);
+                     (atomic_load(&r->draining) ? FLAG_DRAINING : 0u) | (r->disk_near ? FLAG_NEAR : 0u) |
+                     (r->disk_level == DISK_SHORT ? FLAG_SHORT : 0u);
     buf_put_u8(b, STATUS_VERSION);
     buf_put_u8(b, (uint8_t)flags);
     buf_put_u64(b, r->identity.node_id);
@@ -360,6 +362,7 @@ static void peer_answered(void *arg, int status, struct slice payload)
                                          .syncing = flags & FLAG_SYNCING,
                                          .disk_full = flags & FLAG_FULL,
                                          .disk_near = flags & FLAG_NEAR,
+                                         .disk_short = flags & FLAG_SHORT,
                                          .draining = flags & FLAG_DRAINING};
         memcpy(p->status.zone, got.zone, sizeof p->status.zone);
         struct member_status *m = w ? member_of(w->s, got.id) : NULL;
@@ -743,7 +746,7 @@ void status_now_update(struct replication *r)
     int64_t now = clock_steady_ms();
     unsigned voters = core_voters(r), reachable = voters_reachable(r);
     bool writable = problems_writable(r, now);
-    bool stuck = applier_waits(r->applier) || (r->slow.unfit && r->slow.stalled_ms != 0);
+    bool stuck = applier_waits(r->applier) || (r->slow.unfit && !r->slow.kept && r->slow.stalled_ms != 0);
     pthread_mutex_lock(&r->now_lock);
     struct replication_now *n = &r->now;
     if (writable && !stuck) {

@@ -8,9 +8,6 @@ enum {
     LATE_HEALTHY = 1,
     NEW_LINK_PROBES = 32,
     LOST_MS = 10000, /* stands for the round trip of a lost probe */
-    HOLD_MIN_MS = 10000,
-    HOLD_MAX_MS = 40000,
-    RELAPSE_MS = 120000,
 };
 static const double usual_loss_max = 0.1;
 
@@ -78,20 +75,4 @@ void link_meter_add(struct link_meter *m, int64_t round_trip_ms)
         m->usual_loss = usual_loss_max;
     int unusual = __builtin_popcount(m->late) - (int)(32 * m->usual_loss);
     m->slow = m->slow ? unusual > LATE_HEALTHY : unusual >= LATE_SLOW;
-}
-
-bool hysteresis_update(struct hysteresis *h, bool condition, int64_t now_ms)
-{
-    if (condition && !h->active) {
-        bool relapse = h->hold_ms != 0 && now_ms - h->ended_ms < RELAPSE_MS;
-        h->hold_ms = !relapse ? HOLD_MIN_MS : 2 * h->hold_ms < HOLD_MAX_MS ? 2 * h->hold_ms : HOLD_MAX_MS;
-        h->active = true;
-    }
-    if (condition) {
-        h->seen_ms = now_ms;
-    } else if (h->active && now_ms - h->seen_ms >= h->hold_ms) {
-        h->active = false;
-        h->ended_ms = now_ms;
-    }
-    return h->active;
 }

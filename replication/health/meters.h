@@ -35,14 +35,4 @@ struct link_meter {
 /* TCP turns packet loss into delay, so a probe that took much longer than usual counts like a lost one. */
 void link_meter_add(struct link_meter *m, int64_t round_trip_ms);
 
-/* ---- a condition that must not flap ---- */
-
-struct hysteresis {
-    bool active;
-    int64_t seen_ms, ended_ms, hold_ms;
-};
-
-/* Becomes active at once, and inactive when the condition has been false for 10 s; after relapses, for up to 40 s. */
-bool hysteresis_update(struct hysteresis *h, bool condition, int64_t now_ms);
-
 #endif

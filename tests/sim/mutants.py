@@ -366,7 +366,7 @@ MUTANTS = {
     "degraded-for-ever": [("replication/core/zone_rule.c", "? !has_caught_up(r, now)", "? true")],
     "degraded-ends-early": [("replication/core/zone_rule.c", "? !has_caught_up(r, now)", "? z->away")],
     # Slow nodes (plan.slow).
-    "slow-leader-stays": [("replication/core/raft.c", "r->disk_full || r->slow.unfit ||", "r->disk_full ||")],
+    "slow-leader-stays": [("replication/serving.c", "own->declines_lead || s.is_outpaced ||", "own->declines_lead ||")],
     "slow-disks-not-compared": [("replication/core/slow.c", "theirs * TIMES_SLOWER <= own", "theirs >= 0")],
     "slow-links-ignored": [("replication/core/slow.c", "return links ? SLOW_LINK : SLOW_NONE;", "return SLOW_NONE;")],
     "elections-outrun-slow-disks": [("replication/core/core.c", "    elections_turn(r);\n", "")],

@@ -201,6 +201,7 @@ STEPS_OF = {
     "replication/core/": "+sim-mutants +jepsen-like apart catch-up disk-full heal-body outage transfer sole-voter "
                          "slow-nodes two-zones tiebreaker-* "
                          "zone-outage member-removal",
+    "replication/serving": "+sim-mutants slow-nodes disk-full one-bad-node",
     "replication/health": "+sim-mutants slow-nodes two-zones tiebreaker-standby",
     "replication/identity/addresses": "peer-names",
     "store/": "+sim-mutants +fault flip-state full-store upgrade",

@@ -8,6 +8,7 @@
 #include "node/admin/storage/storage.h"
 #include "node/transfer/backup/records.h"
 #include "node/core/cluster/notices.h"
+#include "node/core/cluster/forecast.h"
 #include "node/core/cluster/problems.h"
 #include "node/operations/balancers/ways.h"
 #include "node/operations/monitor/alerts.h"
@@ -18,6 +19,7 @@
 #include "node/core/cluster/upgrade.h"
 #include "node/core/cluster/zones.h"
 #include "node/pairing/routes.h"
+#include "replication/health.h"
 #include "replication/keys.h"
 #include "store/command.pb-c.h"
 
@@ -248,7 +250,15 @@ static json_t *duties_json(const struct member_limits *l)
                      !l->no_lead);
 }
 
-static json_t *member_json(const struct replication_status *s, const struct member_status *m)
+static json_t *serves_json(const struct cluster_conditions *conditions, unsigned index)
+{
+    const unsigned duties = serving_decide(conditions, index).duties;
+    return json_pack("{s:b, s:b, s:b}", "read", duties >> DUTY_READ & 1, "write", duties >> DUTY_WRITE & 1, "outbound",
+                     duties >> DUTY_OUTBOUND & 1);
+}
+
+static json_t *member_json(const struct replication_status *s, const struct member_status *m,
+                           const struct cluster_conditions *conditions)
 {
     char id[21];
     snprintf(id, sizeof id, "%llu", (unsigned long long)m->id);
@@ -266,6 +276,7 @@ static json_t *member_json(const struct replication_status *s, const struct memb
     json_object_set_new(row, "lag_ms", json_integer(m->lag_ms));
     json_object_set_new(row, "lag_bytes", json_integer((json_int_t)m->lag_bytes));
     json_object_set_new(row, "duties", duties_json(&m->limits));
+    json_object_set_new(row, "serves", known ? serves_json(conditions, (unsigned)(m - s->members)) : json_null());
     return row;
 }
 
@@ -292,10 +303,14 @@ static void status_got(struct task *t)
     json_t *members = json_array(),
            *wrong = json_pack("{s:[], s:[], s:[], s:[], s:[]}", "problems", "advice", "codes", "fixes", "runbooks");
     const char *leader = NULL;
+    struct replication_health health;
+    struct cluster_conditions conditions;
+    replication_health(c->host->services->replication, &health);
+    forecast_conditions(s, &health.conditions, &conditions);
     for (unsigned i = 0; i < s->n; i++) {
         if (!member_row(&s->members[i]))
             continue;
-        json_array_append_new(members, member_json(s, &s->members[i]));
+        json_array_append_new(members, member_json(s, &s->members[i], &conditions));
         if (s->members[i].id == s->leader)
             leader = s->members[i].name;
     }
@@ -602,7 +617,8 @@ static void member_role(struct admin_call *c)
     "cluster, term:int, commit:int, format:int, leader:string|null, members:[{name, id, role, state, " \
     "leader:bool, self:bool, term:int, version, address, zone, applied:int|null, lag:int|null, " \
     "missing:int|null, lost:int|null, uptime_ms:int|null, scrub:{checked:int, total:int, " \
-    "age_ms:int|null}|null, lag_ms:int, lag_bytes:int, duties:{clients:bool, deliveries:bool, lead:bool}|null}], " \
+    "age_ms:int|null}|null, lag_ms:int, lag_bytes:int, duties:{clients:bool, deliveries:bool, lead:bool}|null, " \
+    "serves:{read:bool, write:bool, outbound:bool}|null}], " \
     "problems:[string], advice:[string], codes:[string], fixes:[string], runbooks:[string], " \
     "upgrade, zones:{count:int, required:int, away:bool, " \
     "degraded:bool, one_zone:{messages:int, bytes:int, age_ms:int, since_ms:int|null, at_least:bool}}, " \

@@ -24,7 +24,7 @@ static void status_got(struct task *t)
         return;
     }
     bool *is_last = mem_alloc(sizeof *is_last);
-    *is_last = is_known && risks.texts[STOP_CLIENTS][0];
+    *is_last = is_known && risks.is_last_server;
     preview_start(c, outage_count, is_last);
 }
 

@@ -1,5 +1,6 @@
 #include "node/core/cluster/stop_risks.h"
 
+#include "node/core/cluster/forecast.h"
 #include "replication/health.h"
 
 #include <stdio.h>
@@ -10,7 +11,7 @@ enum { VOTER = 1 };
 struct rest {
     unsigned voters;
     const char *zone;
-    bool has_second_zone, serves_clients, has_all_bodies;
+    bool has_second_zone, has_all_bodies;
     char absent[160]; /* "; node3 is unreachable", for each one that does not count */
 };
 
@@ -35,7 +36,6 @@ static bool has_all_bodies(const struct member_status *m, const struct member_st
 static void rest_add(struct rest *r, const struct member_status *m, const struct member_status *stopped)
 {
     size_t at = strlen(r->absent);
-    r->serves_clients |= strcmp(m->state, "ok") == 0 && !m->limits.no_clients;
     if (!is_available(m)) {
         (void)snprintf(r->absent + at, sizeof r->absent - at, "; %s is not available (%s)", m->name, m->state);
         return;
@@ -48,8 +48,34 @@ static void rest_add(struct rest *r, const struct member_status *m, const struct
     }
 }
 
-struct stop_risks stop_risks_find(const struct replication_status *s, const struct member_status *stopped,
-                                  bool needs_two_zones)
+/* A slow node takes over. One that has left its clients because it fails a test would get them back, and fail them. */
+static void clients_risk_add(const struct replication_status *s, const struct cluster_conditions *known,
+                             unsigned stopped, struct stop_risks *risks)
+{
+    struct cluster_conditions before;
+    unsigned served = 0, served_well = 0;
+    forecast_conditions(s, known, &before);
+    struct cluster_conditions after = before;
+    after.members[stopped] = (struct member_conditions){0};
+    before.members[stopped].offer.duties = s->members[stopped].limits.no_clients ? 0 : DUTIES_CLIENTS; /* undrained */
+    for (unsigned i = 0; i < s->n; i++) {
+        const struct serving_decision now = serving_decide(&before, i);
+        const unsigned duties = serving_decide(&after, i).duties & DUTIES_CLIENTS;
+        served |= duties;
+        for (unsigned d = 0; d < DUTIES; d++)
+            served_well |= now.reasons[d] & GRADE_TESTS ? 0 : duties & 1U << d;
+    }
+    risks->is_last_server = served != DUTIES_CLIENTS;
+    if (served_well != DUTIES_CLIENTS)
+        (void)snprintf(risks->texts[STOP_CLIENTS], sizeof risks->texts[0], "%s",
+                       !served ? "No other node serves clients"
+                       : risks->is_last_server
+                           ? "No other node accepts new mail"
+                           : "Its clients would go to a node that fails its self-test; see mailctl status");
+}
+
+struct stop_risks stop_risks_find(const struct replication_status *s, const struct cluster_conditions *known,
+                                  const struct member_status *stopped, bool needs_two_zones)
 {
     struct rest rest = {0};
     unsigned voters = 0;
@@ -69,8 +95,7 @@ struct stop_risks stop_risks_find(const struct replication_status *s, const stru
         (void)snprintf(risks.texts[STOP_ZONES], size,
                        "New mail would be deferred, because acknowledge.zones is 2 and no second zone would be left%s",
                        rest.absent);
-    if (!rest.serves_clients)
-        (void)snprintf(risks.texts[STOP_CLIENTS], size, "No other node serves clients");
+    clients_risk_add(s, known, (unsigned)(stopped - s->members), &risks);
     if (!rest.has_all_bodies)
         (void)snprintf(risks.texts[STOP_BODIES], size,
                        "Some mail could be unreadable, because no other available node has all message bodies");
@@ -95,7 +120,7 @@ struct stop_risks restart_risks_now(const struct services *services, const struc
 {
     struct replication_health h;
     replication_health(services->replication, &h);
-    struct stop_risks risks = stop_risks_find(s, stopped, h.zones_wanted && !h.zone_degraded);
+    struct stop_risks risks = stop_risks_find(s, &h.conditions, stopped, h.zones_wanted && !h.zone_degraded);
     if (is_among(services->only_backends, stopped->id))
         (void)snprintf(
             risks.texts[STOP_BALANCER], sizeof risks.texts[0],

@@ -3,19 +3,21 @@
 #define NODE_CLUSTER_STOP_RISKS_H
 
 #include "node/core/runtime/services.h"
+#include "replication/serving.h"
 
 enum stop_risk { STOP_QUORUM, STOP_ZONES, STOP_CLIENTS, STOP_BODIES, STOP_BALANCER, STOP_DRILL, STOP_RISKS };
 
 struct stop_risks {
     char texts[STOP_RISKS][320]; /* a sentence without its full stop; "": no such risk */
     bool others_available;       /* the risks come from the cluster's layout, so waiting will not end them */
+    bool is_last_server;         /* no other node would take all clients, not even one that fails a test */
 };
 
 /* name NULL: the node that has asked. NULL if there is no such member. */
 const struct member_status *stop_member_find(const struct replication_status *s, const char *name);
-/* stopped: one of s->members. needs_two_zones: acknowledge.zones is being enforced. */
-struct stop_risks stop_risks_find(const struct replication_status *s, const struct member_status *stopped,
-                                  bool needs_two_zones);
+/* known: replication_health. stopped: one of s->members. needs_two_zones: acknowledge.zones is being enforced. */
+struct stop_risks stop_risks_find(const struct replication_status *s, const struct cluster_conditions *known,
+                                  const struct member_status *stopped, bool needs_two_zones);
 /* The same with the rule that is in force, and with the load balancers. Any thread. */
 struct stop_risks stop_risks_now(const struct services *services, const struct replication_status *s,
                                  const struct member_status *stopped);

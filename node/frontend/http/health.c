@@ -83,15 +83,12 @@ static const char *full_reason(const struct health *h)
     return atomic_load(&h->services->memory_full) ? "memory limit reached (memory_mb): new mail is refused" : NULL;
 }
 
-/* NULL: it is not slow, or the others are no better. */
+/* Mere slowness is among left_reads and left_writes. */
 static const char *slow_reason(const struct replication_health *h)
 {
-    static const char *const reasons[SLOW_CAUSES] = {
-        [SLOW_DISK] = "slow: its disk is much slower than the other nodes'",
-        [SLOW_CPU] = "slow: it gets much less CPU time than the other nodes",
-        [SLOW_RESERVE] = "checking its data after a crash: other nodes serve clients",
-        [SLOW_LINK] = "slow: its links to the other nodes are slow or lose packets"};
-    return h->unresponsive ? "slow: replication is blocked, probably by the disk" : h->unfit ? reasons[h->cause] : NULL;
+    if (h->unresponsive)
+        return "slow: replication is blocked, probably by the disk";
+    return h->unfit && h->cause == SLOW_RESERVE ? "checking its data after a crash: other nodes serve clients" : NULL;
 }
 
 /* A node that has just started or joined has not heard from the leader yet. That says nothing about the quorum. */

@@ -226,6 +226,15 @@ unsigned readiness_peers_results(const struct readiness_peers *p,
     return n;
 }
 
+void readiness_peers_offers(const struct readiness_peers *p, struct offers *offers)
+{
+    for (const struct peer *peer = p->others; peer < p->others + REPLICATION_MEMBERS_MAX; peer++)
+        if (peer->id)
+            offers->list[offers->n++] = clock_steady_ms() < peer->results_until_ms
+                                            ? test_results_offer(&peer->results, peer->id)
+                                            : (struct offer){.member = peer->id};
+}
+
 struct readiness_peers *readiness_peers_new(struct services *s, struct task_queue *home)
 {
     struct readiness_peers *p = mem_zalloc(sizeof *p);

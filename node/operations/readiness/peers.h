@@ -26,5 +26,7 @@ uint64_t readiness_peers_configs(const struct readiness_peers *p, struct node_co
 /* The recent results of the other members. Returns their number. */
 unsigned readiness_peers_results(const struct readiness_peers *p,
                                  struct test_results results_r[REPLICATION_MEMBERS_MAX]);
+/* Appends an offer for each other member that has ever sent something. */
+void readiness_peers_offers(const struct readiness_peers *p, struct offers *offers);
 
 #endif

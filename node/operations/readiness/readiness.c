@@ -15,6 +15,7 @@
 #include "node/core/runtime/request_counts.h"
 #include "node/core/settings/settings.h"
 #include "node/transport/inbound/checks/checks.h"
+#include "replication/health.h"
 
 #include <stdio.h>
 
@@ -27,6 +28,7 @@ enum {
     RETURN_MS = 2000,          /* a fault must have been gone for so long */
     /* Messages that choke a filter make it count as silent until the next ping, a second later. */
     FILTER_CONFIRM_MS = 3000,
+    SPACE_CONFIRM_MS = 2000,  /* replicas that fill up together notice it within this time */
     WRITE_WAIT_MIN_MS = 1000, /* with less, writes time out on a node that is merely busy */
 };
 
@@ -57,8 +59,11 @@ struct readiness {
     int64_t shared_failing_ms; /* since when shared_address_fault finds something; 0: it does not */
 
     struct test_state tests[TESTS];
-    enum test ejected_by[DUTIES]; /* 0: it has not left the duty */
-    char why_not[DUTIES][FAULT_TEXT_MAX + 20];
+    struct test_backoff backoff;
+    struct offers offers;                       /* as replication has them */
+    const struct fault *ejected_by[DUTIES];     /* NULL: it has not left the duty, or only because it is slow */
+    bool has_logged[DUTIES];                    /* "leaving service" */
+    char why_not[DUTIES][FAULT_TEXT_MAX + 100]; /* "": it has not left the duty */
 };
 
 /* ---- the configuration ---- */
@@ -258,7 +263,8 @@ static void test_run(struct readiness *r, const struct node_configs *all, enum t
     struct node_configs configs = *all;
     configs.awaits_change &= !s->fault.duties; /* a change elsewhere does not excuse an older fault */
     int64_t passed_ms = result_read(r, &configs, test, &seen);
-    fault_follow(s, &seen, test == TEST_FILTER || test == TEST_MILTER ? FILTER_CONFIRM_MS : 0, now);
+    const bool needs_confirmation = (test == TEST_FILTER || test == TEST_MILTER) && !r->backoff.holds[test].active;
+    fault_follow(s, &seen, needs_confirmation ? FILTER_CONFIRM_MS : 0, now);
     bool fails = seen.duties || s->fault.duties;
     bool passes = !fails && passed_ms >= (is_doubted ? s->doubted_ms : now);
     if ((is_doubted && !passes && !fails) || (all->n > 1 && dependency_needs_test(test)))
@@ -278,31 +284,89 @@ static uint64_t balancers_hash(const struct balancer_list *balancers)
 
 /* ---- the decision ---- */
 
-static void duty_decide(struct readiness *r, enum duty d, enum test ejected_by)
+#define OUT_OF_SERVICE "out of service: "
+
+static unsigned duties_configured(const struct config *c)
+{
+    return (c->clients ? DUTIES_CLIENTS : 0) | (c->queue_deliveries ? DUTIES_OUTBOUND : 0);
+}
+
+/* Returns a bit for each test that fails. */
+static uint32_t failing_tests(struct readiness *r, const struct test_results *own, unsigned peers_serve)
+{
+    struct fault seen = {0};
+    uint32_t failing = 0;
+    if ((own->serves & DUTIES_CLIENTS) == 1U << DUTY_READ && (peers_serve & DUTIES_WRITE))
+        fault_add(&seen, DUTIES_WRITE, "it could not store new mail. Check its disk and its memory");
+    fault_follow(&r->tests[TEST_SPACE], &seen, SPACE_CONFIRM_MS, clock_steady_ms());
+    for (unsigned test = 0; test < TESTS; test++)
+        failing |= (uint32_t)(r->tests[test].fault.duties != 0) << test;
+    return failing;
+}
+
+static void duty_follow(struct readiness *r, enum duty d, uint32_t reasons, uint32_t relapsed, enum slow_cause cause)
 {
     static const char *const names[DUTIES] = {"read", "write", "outbound"};
-    if (ejected_by && !r->ejected_by[d])
-        log_event(LOG_WARN, "leaving service", LOG_S("duty", names[d]), LOG_S("why", r->tests[ejected_by].fault.text));
-    else if (!ejected_by && r->ejected_by[d])
+    static const char *const slow[SLOW_CAUSES] = {
+        [SLOW_NONE] = "",
+        [SLOW_DISK] = "slow: its disk is much slower than the other nodes'",
+        [SLOW_CPU] = "slow: it gets much less CPU time than the other nodes",
+        [SLOW_RESERVE] = "checking its data after a crash: other nodes serve clients",
+        [SLOW_LINK] = "slow: its links to the other nodes are slow or lose packets"};
+    const uint32_t failed = reasons & GRADE_TESTS, tests = failed || !(reasons & GRADE_RECOVERING) ? failed : relapsed;
+    const struct fault *fault = tests ? &r->tests[TESTS - 1 - __builtin_clz(tests)].fault : NULL;
+    if (fault)
+        (void)snprintf(r->why_not[d], sizeof r->why_not[d], OUT_OF_SERVICE "%s%s",
+                       failed ? "" : "it waits up to 40 s, because this fault has recurred: ", fault->text);
+    else
+        (void)snprintf(r->why_not[d], sizeof r->why_not[d], "%s", reasons ? slow[cause] : "");
+    if (fault && !r->has_logged[d])
+        log_event(LOG_WARN, "leaving service", LOG_S("duty", names[d]), LOG_S("why", fault->text));
+    else if (!reasons && r->has_logged[d])
         log_event(LOG_INFO, "returning to service", LOG_S("duty", names[d]));
-    r->ejected_by[d] = ejected_by;
-    if (ejected_by)
-        (void)snprintf(r->why_not[d], sizeof r->why_not[d], "out of service: %s", r->tests[ejected_by].fault.text);
+    r->has_logged[d] = fault || (reasons && r->has_logged[d]);
+    r->ejected_by[d] = fault;
+}
+
+/* Completes this node's results, tells them, and follows the decision for the duties that it is configured for. */
+static void decide(struct readiness *r, struct test_results *own, uint32_t failing, uint32_t peers_fail,
+                   bool is_balanced)
+{
+    const unsigned offered = duties_configured(r->host.config);
+    struct replication *replication = r->host.services->replication;
+    struct replication_health h;
+    replication_health(replication, &h);
+    const uint32_t relapsed = test_backoff_apply(&r->backoff, failing, peers_fail, clock_steady_ms(), own);
+    for (unsigned d = 0; d < DUTIES; d++) /* 0.7.0 compares only these, and must not leave for a stalled node */
+        own->failed[d] |= h.conditions.members[0].speed & GRADE_STALLED;
+    readiness_peers_tell(r->peers, own);
+    struct offers offers = {.n = 1, .list = {test_results_offer(own, 0)}};
+    readiness_peers_offers(r->peers, &offers);
+    tests_mark_inconclusive(&offers, is_balanced);
+    if (memcmp(offers.list, r->offers.list, sizeof offers.list) != 0)
+        replication_offers_set(replication, &offers);
+    r->offers = offers;
+    serving_offers_apply(&h.conditions, &offers);
+    const struct serving_decision decision = serving_decide(&h.conditions, 0);
+    test_backoff_note(&r->backoff, failing, &decision);
+    for (unsigned d = 0; d < DUTIES; d++)
+        duty_follow(r, d, offered >> d & 1 ? decision.reasons[d] : 0, relapsed, h.cause);
 }
 
 /* The other tests have problem codes of their own, or mean something only in comparison. */
 static void problems_add(struct readiness *r, struct member_problems *out)
 {
-    static const char *const duties[DUTIES] = {"all clients", "new mail", "outbound mail"};
+    const char *const duties[DUTIES] = {r->why_not[DUTY_WRITE][0] ? "all clients" : "logins", "new mail",
+                                        "outbound mail"};
     static const enum test unreported[] = {TEST_LISTENERS, TEST_SESSION, TEST_INODES};
     unsigned d = 0;
     while (d < DUTIES && !r->ejected_by[d])
         d++;
     if (d < DUTIES)
         member_problems_add(out, PROBLEM_OUT_OF_SERVICE, "it leaves %s to the other nodes: %s", duties[d],
-                            r->tests[r->ejected_by[d]].fault.text);
+                            r->why_not[d] + strlen(OUT_OF_SERVICE));
     for (size_t i = 0; i < sizeof unreported / sizeof unreported[0]; i++)
-        if (r->tests[unreported[i]].fault.duties && (d == DUTIES || r->ejected_by[d] != unreported[i]))
+        if (r->tests[unreported[i]].fault.duties && (d == DUTIES || r->ejected_by[d] != &r->tests[unreported[i]].fault))
             member_problems_add(out, PROBLEM_SELF_TEST, "it fails a test of its own service: %s",
                                 r->tests[unreported[i]].fault.text);
     if (drift_has_lasted(buf_len(&r->differences) > 0, clock_steady_ms(), &r->differs_ms))
@@ -325,12 +389,11 @@ static void shared_address_watch(struct readiness *r, const struct node_configs 
 void readiness_tick(struct readiness *r, unsigned serves, struct member_problems *problems)
 {
     const struct config *c = r->host.config;
-    const unsigned offered = (c->clients ? DUTIES_CLIENTS : 0) | (c->queue_deliveries ? DUTIES_OUTBOUND : 0);
     struct node_configs all;
     struct test_results peers[REPLICATION_MEMBERS_MAX];
     struct balancer_list checkers;
     proxy_watch_balancers(listeners_proxy_watch(r->host.listeners), &checkers);
-    struct test_results own = {.serves = serves & offered,
+    struct test_results own = {.serves = serves & duties_configured(c),
                                .balancers = balancers_hash(&checkers),
                                .account = ldap_service_failing_account(r->host.services->ldap),
                                .holds_address = shared_address_is_held(c)};
@@ -346,19 +409,16 @@ void readiness_tick(struct readiness *r, unsigned serves, struct member_problems
     all.is_balanced = drift_is_balanced(&all, &checkers);
 
     unsigned n = readiness_peers_results(r->peers, peers);
-    uint32_t doubted = 0;
+    uint32_t doubted = 0, peers_serve = 0;
     for (unsigned i = 0; i < n; i++) {
         doubted |= peers[i].failed[DUTY_READ] | peers[i].failed[DUTY_WRITE] | peers[i].failed[DUTY_OUTBOUND];
+        peers_serve |= peers[i].serves;
         r->dependencies.account = peers[i].account ? peers[i].account : r->dependencies.account;
     }
     self_test_tick(r->self_test, &all, all.n > 1 && !listeners_are_full(r->host.listeners) ? own.serves : 0);
-    for (unsigned test = 1; test < TESTS; test++)
+    for (unsigned test = TEST_PARSER; GRADE_TESTS >> test; test++)
         test_run(r, &all, (enum test)test, doubted >> test & 1, &own);
-    readiness_peers_tell(r->peers, &own);
-    for (unsigned d = 0; d < DUTIES; d++) {
-        own.failed[d] &= all.is_balanced ? UINT32_MAX : ~(uint32_t)TESTS_OF_NAMES;
-        duty_decide(r, d, offered >> d & 1 ? test_that_ejects(&own, peers, n, d) : 0);
-    }
+    decide(r, &own, failing_tests(r, &own, peers_serve), doubted, all.is_balanced);
     problems_add(r, problems);
     shared_address_watch(r, &all, &checkers, problems);
 }
@@ -376,7 +436,7 @@ bool readiness_has_compared(struct readiness *r, unsigned voters_reachable)
 
 const char *readiness_why_not(const struct readiness *r, enum duty d)
 {
-    return r->ejected_by[d] ? r->why_not[d] : NULL;
+    return r->why_not[d][0] ? r->why_not[d] : NULL;
 }
 
 /* ---- life ---- */

@@ -1,5 +1,5 @@
 /* Readiness: a node tests itself, compares the results and its configuration with the other members', and leaves a duty that it
- * cannot do while another node can (docs/guide/failover.md). It keeps voting and replicating. Main thread, unless noted.
+ * does worse than another node (replication/serving.h). It keeps voting and replicating. Main thread, unless noted.
  *
  *   self_test ───────┐                       ┌──► /readyz, /readyz/read, the queue
  *   dependencies ────┼──► faults ──► tests.h ┤
@@ -33,7 +33,7 @@ struct readiness *readiness_new(const struct readiness_host *host);
 void readiness_stop(struct readiness *r);  /* while the loop still runs; no tick may follow */
 void readiness_free(struct readiness **r); /* after it has ended */
 
-/* A few times a second, on a member. serves: a bit for each duty that nothing else keeps the node from. */
+/* A few times a second, on a member. serves: a bit for each duty that only tests or slowness could keep the node from. */
 void readiness_tick(struct readiness *r, unsigned serves, struct member_problems *problems);
 /* Whether the node may open its listeners: it has compared itself with the voters that it reaches, itself included, or has waited
  * long enough for those of an earlier release. */

@@ -13,42 +13,57 @@ void fault_add(struct fault *f, unsigned duties, const char *format, ...)
     f->duties |= duties;
 }
 
-static enum test worst(uint32_t tests)
+struct offer test_results_offer(const struct test_results *results, uint64_t member)
 {
-    return (enum test)(TESTS - 1 - __builtin_clz(tests));
+    struct offer offer = {member, results->balancers, results->serves, .passed = results->passed};
+    memcpy(offer.failed, results->failed, sizeof offer.failed);
+    return offer;
 }
 
 /* For these, one better node is no reason to leave unless most are like it. It may only know more CAs, or be the first of a new
  * cluster to have replaced its self-signed certificate. */
-static uint32_t inconclusive_tests(uint32_t failed, const struct test_results *peers, unsigned n)
+void tests_mark_inconclusive(struct offers *offers, bool is_balanced)
 {
-    uint32_t tests = 1U << TEST_CERTIFICATE_TRUST;
-    if (failed & 1U << TEST_CERTIFICATE_ISSUER)
-        tests |= 1U << TEST_CERTIFICATE_ISSUER | 1U << TEST_CERTIFICATE_NAME;
+    struct offer *const end = offers->list + offers->n;
+    uint32_t usually_passed = 0;
     for (unsigned test = 0; test < TESTS; test++) {
-        unsigned passing = 0;
-        for (unsigned i = 0; i < n; i++)
-            passing += peers[i].passed >> test & 1;
-        tests &= 2 * passing > n + 1 ? ~(1U << test) : UINT32_MAX;
+        unsigned reporting = 0, passing = 0;
+        for (const struct offer *o = offers->list; o < end; o++) {
+            reporting += o->passed || o->failed[DUTY_READ];
+            passing += o->passed >> test & 1;
+        }
+        usually_passed |= (uint32_t)(2 * passing > reporting) << test;
     }
-    return tests;
+    for (struct offer *o = offers->list; o < end; o++) {
+        uint32_t tests = 1U << TEST_CERTIFICATE_TRUST;
+        if ((o->failed[DUTY_READ] | o->failed[DUTY_WRITE]) & 1U << TEST_CERTIFICATE_ISSUER)
+            tests |= 1U << TEST_CERTIFICATE_ISSUER | 1U << TEST_CERTIFICATE_NAME;
+        o->inconclusive = (tests & ~usually_passed) | (is_balanced ? 0 : TESTS_OF_NAMES);
+    }
 }
 
-/* A healthy node that the load balancer does not know, such as a standby, cannot take over its clients. */
-enum test test_that_ejects(const struct test_results *own, const struct test_results *peers, unsigned n, enum duty d)
+uint32_t test_backoff_apply(struct test_backoff *b, uint32_t failing, uint32_t peers_fail, int64_t now_ms,
+                            struct test_results *own)
 {
-    uint64_t shared_balancers = 0;
-    const uint32_t inconclusive = inconclusive_tests(own->failed[d], peers, n);
-    enum test found = 0;
-    for (unsigned i = 0; d != DUTY_OUTBOUND && i < n; i++)
-        shared_balancers |= peers[i].balancers & own->balancers;
-    for (unsigned i = 0; i < n; i++) {
-        const struct test_results *peer = &peers[i];
-        bool is_candidate = (peer->serves & 1U << d) && (!shared_balancers || (peer->balancers & shared_balancers));
-        uint32_t better = own->failed[d] & ~peer->failed[d] & peer->passed & ~inconclusive;
-        uint32_t worse = peer->failed[d] & ~own->failed[d];
-        if (is_candidate && better > worse && worst(better) > found)
-            found = worst(better);
+    const uint32_t out = failing & (b->out_for[DUTY_READ] | b->out_for[DUTY_WRITE] | b->out_for[DUTY_OUTBOUND]);
+    uint32_t held = 0, causes = 0;
+    for (unsigned test = 0; test < TESTS; test++) {
+        struct hysteresis *h = &b->holds[test];
+        h->only_relapses = true;
+        held |= (uint32_t)(hysteresis_update(h, out >> test & 1, now_ms) && h->hold_ms > 0) << test;
     }
-    return found;
+    for (unsigned d = 0; d < DUTIES; d++) {
+        b->out_for[d] &= held | failing;
+        const uint32_t relapsed = own->serves >> d & 1 ? b->out_for[d] & held & ~(own->failed[d] & peers_fail) : 0;
+        own->failed[d] |= relapsed ? GRADE_RECOVERING : 0;
+        causes |= relapsed;
+    }
+    return causes;
+}
+
+void test_backoff_note(struct test_backoff *b, uint32_t failing, const struct serving_decision *decision)
+{
+    b->out_for[DUTY_WRITE] |= failing & 1U << TEST_SPACE;
+    for (unsigned d = 0; d < DUTIES; d++)
+        b->out_for[d] = decision->duties >> d & 1 ? 0 : b->out_for[d] | (decision->reasons[d] & GRADE_TESTS);
 }

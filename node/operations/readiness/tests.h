@@ -1,20 +1,12 @@
-/* What a node tests about itself, and the rule by which it leaves service (docs/guide/failover.md). Pure. */
+/* What a node tests about itself, as input for serving_decide (docs/guide/failover.md). Pure. */
 #ifndef NODE_READINESS_TESTS_H
 #define NODE_READINESS_TESTS_H
 
-#include <stdbool.h>
-#include <stdint.h>
-
-/* /readyz/read, /readyz, and deliveries from the queue. */
-enum duty { DUTY_READ, DUTY_WRITE, DUTY_OUTBOUND, DUTIES };
-enum {
-    DUTIES_WRITE = 1 << DUTY_WRITE,
-    DUTIES_CLIENTS = 1 << DUTY_READ | DUTIES_WRITE,
-    DUTIES_OUTBOUND = 1 << DUTY_OUTBOUND,
-};
+#include "replication/serving.h"
 
 /* A higher number harms clients more. The numbers are sent to other nodes, so they never change. */
 enum test {
+    TEST_SPACE = 0, /* not a grade, as it takes away the duty itself: it refuses new mail that a peer accepts */
     TEST_PARSER = 2,
     TEST_RESOLVER = 4,
     TEST_MILTER = 6,
@@ -48,15 +40,26 @@ __attribute__((format(printf, 3, 4))) void fault_add(struct fault *f, unsigned d
 /* What a node tells the others every second. */
 struct test_results {
     uint32_t serves;         /* duties that it could take, apart from these tests */
-    uint32_t failed[DUTIES]; /* a bit for each test */
+    uint32_t failed[DUTIES]; /* GRADE_… */
     uint32_t passed;         /* the tests that it has passed since it learned that another node fails them */
     bool holds_address;      /* the first one of [balancer] address */
     uint64_t balancers;      /* a bit for the hash of each address that checks its health */
     uint64_t account;        /* whose directory TEST_DIRECTORY failed for */
 };
 
-/* The test for which a node leaves this duty to one of the peers, or 0 if it stays. Nodes are ordered by their worst failure,
- * then by the next worst, and a node leaves only for an earlier one. So the best nodes always stay. */
-enum test test_that_ejects(const struct test_results *own, const struct test_results *peers, unsigned n, enum duty d);
+struct offer test_results_offer(const struct test_results *results, uint64_t member);
+/* Sets `inconclusive` in each. is_balanced: drift_is_balanced. */
+void tests_mark_inconclusive(struct offers *offers, bool is_balanced);
+
+/* Keeps a node out of a duty for a while after the repair, if it has left for the same test shortly before. It never takes one out. */
+struct test_backoff {
+    struct hysteresis holds[TESTS];
+    uint32_t out_for[DUTIES]; /* the tests that have failed since it left */
+};
+/* Adds GRADE_RECOVERING to `own`, and returns the tests that cause it. failing: a bit for each test, TEST_SPACE included.
+ * peers_fail: a fault that they share does not keep it out. */
+uint32_t test_backoff_apply(struct test_backoff *b, uint32_t failing, uint32_t peers_fail, int64_t now_ms,
+                            struct test_results *own);
+void test_backoff_note(struct test_backoff *b, uint32_t failing, const struct serving_decision *decision);
 
 #endif

@@ -1,7 +1,8 @@
 """One node with a wrong key in maild.conf or a broken dependency costs clients no more than a dead node, and status names it.
 
 support/node_faults.py generates the cases. With all nodes broken alike, none leaves service. Clients that misbehave and the
-manual's "Add a load balancer later" take no node out. MERLION_CASES selects cases by patterns, such as "limits.* all-* guards"."""
+manual's "Add a load balancer later" take no node out. With two bad nodes and a drained one, the better one serves.
+MERLION_CASES selects cases by patterns, such as "limits.* all-* pair-* guards"."""
 import collections
 import contextlib
 import fnmatch
@@ -16,11 +17,11 @@ from support.cluster import Failure, Unavailable, check, wait_for
 from support.haproxy import PORTS, proxy_settings
 from support.health import get, holds_for, readiness, wait_alert
 from support.mail_site import Site, namespaces_enter
-from support.node_faults import DEPENDENCIES, config_faults
+from support.node_faults import DEPENDENCIES, config_faults, slow_disk
 from support.outside_client import SENDER, TEAM, Client, Operations, attempt, summary
 from support.uptime import report
 
-QUICK = ["proxy=dropped", "proxy_trusted=wrong", "limits.message_size_mb=min", "filter", "certificate-wrong-name", "guards"]
+QUICK = ["proxy=dropped", "proxy_trusted=wrong", "limits.message_size_mb=min", "filter", "certificate-wrong-name", "pair-*=max", "guards"]
 GRACE_S, BUSY_GRACE_S = 15, 60  # --quick shares the machine with other tests
 SAMPLE, SHARE = 12, 0.99  # of each operation; of all, which must succeed
 PATIENCE_S = 90
@@ -40,6 +41,9 @@ INTENDED = ["node.clients=no"]
 LEAVE_SERVICE = ["certificate-wrong-name", "filter"]
 # With these, the nodes answer each request that fails, so the report must have the client's own count for the protocol.
 COUNTED = {"all-filter": "smtp", "all-directory": "imap"}
+# What a slow node must serve beside one with this fault, which serves the rest.
+PAIRS = {"store.disk_reserve_mb=max": {"write"}, "filter": {"write"}, "resolver": {"write"}, "certificate-wrong-name": BOTH,
+         "proxy=dropped": BOTH}
 # These say nothing about a fault: a busy machine causes the first, and the second names the node that probes.
 INCIDENTAL = ["slow-*", "probe-*"]
 PROXY_HEADERS = [b"PROXY TCP4 127.0.9.1 127.0.0.1 40000 25\r\n",
@@ -125,6 +129,24 @@ def on_one_node(name, fault, site, client):
             wait_alert(site.cluster.nodes[0], "out-of-service", "ticket")
     site.t.say(f"{name}: {state}; status: {codes(watch.named) or 'nothing'}; {errors}")
     return complaints
+
+
+def on_two_nodes(name, fault, site, client):
+    """The first node is drained, so it only votes."""
+    nodes, expected = site.cluster.nodes, [set(), PAIRS[name], BOTH - PAIRS[name]]
+
+    def served():
+        members = site.cluster.members(nodes[0])
+        return [site.balancer.uses(n) for n in nodes], [{d for d in BOTH if (members[n.name]["serves"] or {}).get(d)} for n in nodes]
+    with fault(site.machines[2]), slow_disk(site.machines[1]):
+        nodes[0].ctl("node", "drain", "--yes")
+        wait_for(lambda: served() == (expected, expected), PATIENCE_S, lambda: f"HAProxy and status have {served()}", every=0.5)
+        began = time.monotonic()
+        wait_for(lambda: client.has_clean_run(began), PATIENCE_S, lambda: f"operations fail: {summary(client.since(began))}", every=0.2)
+        verdict = nodes[0].ctl("node", "ok-to-stop", nodes[1].name, "--json", ok=False).stdout
+        nodes[0].ctl("node", "undrain")
+    site.t.say(f"pair-slow+{name}: the slow node serves {sorted(PAIRS[name])}")
+    return [] if '"clients"' in verdict else [f"ok-to-stop sees no risk for the clients of the better node: {verdict}"]
 
 
 def losses(site):
@@ -265,6 +287,7 @@ def faults_try(t, patterns):
         faults = {**DEPENDENCIES, **config_faults(site.machines[-1])}
         cases = [(name, functools.partial(on_one_node, name, fault)) for name, fault in faults.items()]
         cases += [(f"all-{name}", functools.partial(on_all_nodes, f"all-{name}", fault)) for name, fault in DEPENDENCIES.items()]
+        cases += [(f"pair-slow+{name}", functools.partial(on_two_nodes, name, faults[name])) for name in PAIRS]
         for pattern in patterns + HARMLESS + INTENDED:
             check(fnmatch.filter(["guards", *dict(cases)], pattern), f"no case matches {pattern}")
         cases = [case for case in cases if matches(case[0], patterns)]

@@ -33,7 +33,7 @@ INODES = 100000
 UNUSED_LISTENERS = ("pop3", "lmtp", "web", "webplain", "webmail")
 # $3 is the path of maild.conf. /run hides the default admin socket of the machine.
 LAUNCHER = ["unshare", "--mount", "sh", "-c", 'mount -t tmpfs run /run && mkdir /run/merlion && mount --bind "${3%/*}/hosts" /etc/hosts'
-            ' && LD_PRELOAD="${3%/*}/parser_faults.so" exec "$@"', "sh"]
+            ' && SLOW_DISK="$3.delay" LD_PRELOAD="${3%/*}/parser_faults.so ${3%/*}/slow_disk.so" exec "$@"', "sh"]
 
 
 def run(*words, **how):
@@ -143,9 +143,10 @@ class Machine:
         run("mount", "-t", "tmpfs", "-o", f"size=4g,nr_inodes={INODES},mode=700", "merlion-test", self.data)
         site.cleanups.callback(run, "umount", "-l", self.data)
         (self.dir / "hosts").write_text(f"127.0.0.1 localhost\n{address} {DIRECTORY_HOST}\n")
-        library = Path(site.t.build, "tests/cluster/parser_faults.so")
-        check(library.exists(), f"{library} is not built: ninja -C build/{site.t.preset} parser_faults")
-        shutil.copy(library, self.dir)
+        for name in "parser_faults", "slow_disk":
+            library = Path(site.t.build, f"tests/cluster/{name}.so")
+            check(library.exists(), f"{library} is not built: ninja -C build/{site.t.preset} {name}")
+            shutil.copy(library, self.dir)
         self.address = address
 
     def adopt(self, node, shared):

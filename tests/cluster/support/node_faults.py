@@ -13,6 +13,7 @@ import subprocess
 import types
 from pathlib import Path
 
+from support import disks
 from support.cluster import TOP, check
 from support.haproxy import PORTS
 from support.mail_site import INODES, config_write, run
@@ -174,6 +175,13 @@ def no_inodes(machine):
     shutil.rmtree(filler)
     if not machine.node.pid():  # as systemd would
         machine.restart(machine.config())
+
+
+@contextlib.contextmanager
+def slow_disk(machine):
+    disks.delay([machine.node], 0.4)
+    yield
+    disks.delay([machine.node], 0)
 
 
 DEPENDENCIES = {

@@ -29,6 +29,23 @@ static struct test_results results(uint32_t failed, uint32_t passed, uint64_t ba
     return (struct test_results){DUTIES_CLIENTS, {failed, failed, 0}, passed, false, balancers, 0};
 }
 
+static struct serving_decision decision(const struct test_results *own, const struct test_results *peers, unsigned n)
+{
+    struct offers offers = {0};
+    struct cluster_conditions c = {0};
+    for (; offers.n <= n; offers.n++)
+        offers.list[offers.n] = test_results_offer(offers.n ? &peers[offers.n - 1] : own, offers.n);
+    tests_mark_inconclusive(&offers, true);
+    serving_offers_apply(&c, &offers);
+    return serving_decide(&c, 0);
+}
+
+static int test_that_ejects(const struct test_results *own, const struct test_results *peers, unsigned n, enum duty d)
+{
+    const uint32_t reasons = decision(own, peers, n).reasons[d];
+    return reasons ? TESTS - 1 - __builtin_clz(reasons) : 0;
+}
+
 static void a_node_leaves_only_for_a_peer_that_has_passed(void **state)
 {
     const struct test_results own = results(BIT(FILTER), 0, 1);
@@ -66,26 +83,36 @@ static void a_node_leaves_only_for_a_peer_that_has_passed(void **state)
     assert_int_equal(test_that_ejects(&failing_more, peers, 2, DUTY_WRITE), TEST_FILTER);
 }
 
-static void some_node_always_stays(void **state)
+static void a_relapse_keeps_a_node_out_while_a_peer_is_better(void **state)
 {
-    static const uint32_t tests[] = {BIT(PARSER), BIT(FILTER), BIT(LISTENERS)};
+    static const struct {
+        uint32_t own, peer; /* the tests that fail; TEST_SPACE takes the duty away */
+        int seconds;
+        bool serves;
+    } steps[] = {
+        // clang-format off
+        {BIT(FILTER), 0, 5, false}, {0, 0, 5, true}, /* the first time */
+        {BIT(FILTER), 0, 5, false}, {0, 0, 9, false}, {BIT(FILTER), 0, 5, false}, {0, 0, 19, false}, {0, 0, 5, true},
+        {BIT(FILTER), 0, 5, false}, {0, 0, 30, false}, {0, BIT(PARSER), 1, true}, {0, 0, 5, true}, /* it is needed */
+        {BIT(FILTER), 0, 5, false}, {BIT(FILTER), BIT(FILTER), 5, true}, {0, 0, 5, true}, /* a shared fault */
+        {BIT(SPACE), 0, 5, false}, {0, 0, 5, true}, {BIT(SPACE), 0, 5, false}, {0, 0, 19, false}, {0, 0, 5, true},
+        // clang-format on
+    };
+    struct test_backoff backoff = {0};
+    int64_t now_ms = 0;
     (void)state;
-    for (unsigned all = 0; all < 1U << 3 * NODES; all++) {
-        struct test_results nodes[2 * NODES];
-        unsigned staying = 0;
-        for (unsigned i = 0; i < NODES; i++) {
-            uint32_t failed = 0;
-            for (unsigned k = 0; k < 3; k++)
-                failed |= all >> (3 * i + k) & 1 ? tests[k] : 0;
-            nodes[i] = nodes[NODES + i] = results(failed, ~failed, 1);
+    for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++)
+        for (int k = 0; k < steps[i].seconds; k++) {
+            const bool is_held = backoff.out_for[DUTY_WRITE] && k == 0; /* the peer has yet to repeat the test */
+            const struct test_results peer = results(steps[i].peer, is_held ? 0 : ~steps[i].peer, 1);
+            struct test_results own = results(steps[i].own & GRADE_TESTS, 0, 1);
+            own.serves = steps[i].own & BIT(SPACE) ? 1U << DUTY_READ : DUTIES_CLIENTS;
+            test_backoff_apply(&backoff, steps[i].own, steps[i].peer, now_ms += 1000, &own);
+            const struct serving_decision s = decision(&own, &peer, 1);
+            test_backoff_note(&backoff, steps[i].own, &s);
+            if ((s.duties == DUTIES_CLIENTS) != steps[i].serves)
+                fail_msg("step %zu, second %d", i, k);
         }
-        for (unsigned i = 0; i < NODES; i++) {
-            bool stays = test_that_ejects(&nodes[i], &nodes[i + 1], NODES - 1, DUTY_READ) == 0;
-            assert_true(stays || nodes[i].failed[DUTY_READ]);
-            staying += stays;
-        }
-        assert_true(staying > 0);
-    }
 }
 
 /* ---- configurations ---- */
@@ -403,7 +430,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_node_leaves_only_for_a_peer_that_has_passed),
-        cmocka_unit_test(some_node_always_stays),
+        cmocka_unit_test(a_relapse_keeps_a_node_out_while_a_peer_is_better),
         cmocka_unit_test(listeners_are_compared),
         cmocka_unit_test(differences_follow_the_declarations),
         cmocka_unit_test(a_change_under_way_is_a_notice),

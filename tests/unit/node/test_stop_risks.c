@@ -15,6 +15,7 @@ enum { NODES_MAX = 5 };
 struct node {
     const char *zone, *state, *problem;
     bool standby, no_clients;
+    uint32_t failed; /* self-tests */
     uint64_t missing, lost;
     int64_t lag_ms;
 };
@@ -24,16 +25,19 @@ struct node {
         .zone = ""                                                                                                     \
     }
 
-static void status_fill(struct replication_status *s, const struct node *nodes)
+static void status_fill(struct replication_status *s, struct cluster_conditions *known, const struct node *nodes)
 {
+    *known = (struct cluster_conditions){.n = NODES_MAX};
     for (s->n = 0; s->n < NODES_MAX && nodes[s->n].zone; s->n++) {
         const struct node *n = &nodes[s->n];
         struct member_status *m = &s->members[s->n];
-        *m = (struct member_status){.role = !n->standby,
+        *m = (struct member_status){.id = s->n + 1,
+                                    .role = !n->standby,
                                     .missing = n->missing,
                                     .lost = n->lost,
                                     .lag_ms = n->lag_ms,
                                     .limits.no_clients = n->no_clients};
+        known->members[s->n].offer = (struct offer){m->id, .failed = {0, n->failed}, .passed = ~n->failed};
         (void)snprintf(m->name, sizeof m->name, "n%u", s->n + 1);
         (void)snprintf(m->zone, sizeof m->zone, "%s", n->zone);
         (void)snprintf(m->state, sizeof m->state, "%s", n->state ? n->state : "ok");
@@ -70,6 +74,11 @@ static void risks_of_stopping_the_first(void **state)
         {"", .nodes = {{.zone = "a"}, {.zone = "b"}, {.zone = "b"}, {"a", .standby = true}}, .two_zones = true},
         {"", .nodes = {{.zone = "b"}, {.zone = "b"}, {.zone = "a"}}, .two_zones = true},
         {"c", .nodes = {OK, {"", .state = "starting"}, {"", .no_clients = true}}},
+        {"", .nodes = {OK, {"", .state = "slow"}, {"", .no_clients = true}}},
+        {"c", .nodes = {OK, {"", .state = "memory-full"}, {"", .no_clients = true}}},
+        {"c", .nodes = {OK, {"", .failed = 4}, {"", .failed = 8}}},
+        {"", .nodes = {OK, {"", .failed = 4}, OK}},
+        {"", .nodes = {{"", .failed = 4}, {"", .failed = 4}, {"", .failed = 4}}},
         {"", .nodes = {OK, {"", .missing = 9}, OK}},
         {"b", .nodes = {OK, {"", .missing = 9}, {"", .missing = 1}}},
         {"b", .nodes = {OK, {"", .missing = 9}, {"", .lag_ms = 5000}}},
@@ -80,8 +89,9 @@ static void risks_of_stopping_the_first(void **state)
     (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         char found[STOP_RISKS + 1] = "";
-        status_fill(&s, cases[i].nodes);
-        const struct stop_risks risks = stop_risks_find(&s, stop_member_find(&s, "n1"), cases[i].two_zones);
+        struct cluster_conditions known;
+        status_fill(&s, &known, cases[i].nodes);
+        const struct stop_risks risks = stop_risks_find(&s, &known, stop_member_find(&s, "n1"), cases[i].two_zones);
         for (unsigned k = 0; k < STOP_RISKS; k++)
             if (risks.texts[k][0])
                 found[strlen(found)] = "qzcb"[k];

@@ -1,5 +1,6 @@
 /* The statistics that decide whether a disk, a CPU or a link is slow, and for how long the verdict holds. */
 #include "replication/health/meters.h"
+#include "replication/serving.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
