@@ -94,6 +94,6 @@ ADMIN_OPERATION(node_firewall, 1640, node_firewall,
              "Nothing is applied. Print them again on each node after `mailctl node add`; a new machine can begin with a member's.\n\n"
              "Host names are resolved now. A node that connects from another address than that of its name needs a rule of your own.",
     .manual = "guide/installation.md",
-    .examples = "mailctl node firewall >/etc/merlion/firewall.nft\n",
+    .examples = "mailctl node firewall >firewall.new && mv firewall.new /etc/merlion/firewall.nft\n",
     .columns = {{"rules", "RULES", ADMIN_TEXT}},
     .access = {.flags = RULE_LOCAL})

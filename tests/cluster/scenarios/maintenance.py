@@ -1,4 +1,7 @@
 """merlion-maintain takes one machine away at a time, also across a reboot, behind the firewall that mailctl node firewall prints."""
+import threading
+import time
+
 from support.cluster import TOP, check, wait_for
 from support.hosts import PATIENCE_S, Lan, each
 
@@ -39,6 +42,27 @@ def needrestart(t, machine):
     t.say("needrestart's restart waits for the turn")
 
 
+def no_reboot(t, machine, other):
+    """After work that has broken the configuration, or during which another node was taken away."""
+    conf = "/etc/merlion/maild.conf"
+    r = machine.run(f"cp {conf} /run/good; merlion-maintain --reboot sh -c 'echo garbage >>{conf}'; s=$?; cp /run/good {conf}; exit $s")
+    check(r.returncode == 1 and "not rebooting" in r.stderr, r)
+    wait_for(lambda: machine.works("mailctl node turn take"), PATIENCE_S, "no turn", 0.5)
+
+    def drain():
+        wait_for(lambda: machine.works("test -e /run/working"), PATIENCE_S, "the work does not begin", 0.2)
+        other.ctl("node", "drain")
+        time.sleep(1)
+        machine.must("rm /run/working")
+    thread = threading.Thread(target=drain)
+    thread.start()
+    r = machine.run("merlion-maintain --timeout 3 --reboot sh -c 'touch /run/working; while [ -e /run/working ]; do sleep 0.1; done'")
+    thread.join()
+    other.ctl("node", "undrain")
+    check(r.returncode == TIMED_OUT and "not rebooted" in r.stderr, r)
+    t.say("a reboot that has become unsafe is left out")
+
+
 def no_return(t, lan, machines):
     first, second, away = machines
     away.ctl("node", "turn", "take", "--expect", "0")
@@ -70,6 +94,7 @@ def run(t):
             needrestart(t, lan.holder())
             r = machines[0].run("merlion-maintain --timeout 40 sh -c 'exit 7'")
             check(r.returncode == 7, f"the command's status is lost: {r}")
+            no_reboot(t, *machines[:2])
         all_at_once(t, lan, machines)
         wait_for(lambda: all(b["state"] == "works" for b in machines[0].ask("balancer status")["balancers"]), PATIENCE_S,
                  lambda: machines[0].ctl("balancer", "status"), 0.5)

@@ -33,6 +33,9 @@ def run(t):
         check(r.returncode == 1 and f"another machine has {SHARED}" in r.stderr, f"a rehearsal takes the old cluster's address: {r}")
         r = new.run(restore + " --shared-address 198.51.100.1")
         check(r.returncode == 1 and "no other address in the network" in r.stderr and "single-node" not in r.stdout, r)
+        for more, said in ("--shared-address none --point 2020-01-01", "an earlier run"), ("--shared-address 192.0.2.255", "broadcast"):
+            r = new.run(f"{restore} {more}")
+            check(r.returncode == 1 and said in r.stderr, f"{more}: {r}")
         new.must(f"{restore} --shared-address {OTHER_SHARED}")
         old.power_off()
         lan.wait_login(OTHER_SHARED)  # the client verifies the certificate
