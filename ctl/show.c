@@ -190,6 +190,8 @@ static void status_head(const json_t *data, struct buf *out)
         buf_printf(out, "leader %s\n\n", leader);
     else
         buf_append_str(out, "no leader: writes wait until a quorum (a majority of the voters) is reachable\n\n");
+    if (json_get_bool(data, "read_only"))
+        buf_append_str(out, "This node lets users read without a quorum; see: mailctl node read-only\n\n");
 }
 
 /* `age` is NULL if maild is of a release that does not report it. */

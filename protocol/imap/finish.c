@@ -94,7 +94,7 @@ static void input_resume(struct imap *im)
         return;
     im->s.blocked = false;
     if (im->draining)
-        imap_bye(im, "Server is shutting down");
+        imap_bye(im, im->s.client.is_read_only ? "Server is read-only, try again later" : "Server is shutting down");
     imap_wake(im);
     imap_push_later(im);
 }

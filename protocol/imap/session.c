@@ -330,6 +330,8 @@ static bool on_literal(struct imap *im)
     const struct imap_command *appending = command_appending(im, &a);
     bool message = appending != NULL && incoming_expects(im, appending, &a, &urls);
     const char *refusal = message ? message_refusal(im) : inline_refusal(im, appending != NULL ? &a : NULL);
+    im->draining |=
+        message && im->s.client.is_read_only; /* mbsync retries a refused message only after a lost connection */
     if (refusal != NULL || urls == NULL)
         return literal_weigh(im, message, refusal);
     im->s.blocked = true;

@@ -56,7 +56,7 @@ static void session_end(struct api_coroutine *co)
         return;
     }
     http_call_add_header(r->call, "Set-Cookie", SESSION_COOKIE "=; Max-Age=0" SESSION_COOKIE_ATTRIBUTES);
-    api_respond(r, 200, json_object());
+    api_respond(r, f->is_read_only ? 202 : 200, json_object()); /* other nodes learn of it when the quorum returns */
 }
 
 #define STRING "{'type':'string'}"

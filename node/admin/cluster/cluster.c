@@ -326,6 +326,7 @@ static void status_got(struct task *t)
     json_object_del(wrong, "led");
     json_object_update(data, wrong);
     json_object_set_new(data, "reconfiguring", json_boolean(s->reconfiguring));
+    json_object_set_new(data, "read_only", json_boolean(services_read_only(c->host->services) != READ_ONLY_OFF));
     backup_summary_add(c->host->services, data);
     json_object_set_new(data, "storage", admin_storage_summary(c->host->services));
     json_object_set_new(data, "zones", zones_json(c->host->services->replication));
@@ -623,7 +624,7 @@ static void member_role(struct admin_call *c)
     "upgrade, zones:{count:int, required:int, away:bool, " \
     "degraded:bool, one_zone:{messages:int, bytes:int, age_ms:int, since_ms:int|null, at_least:bool}}, " \
     "reconfiguring:bool, backup_age_ms:int|null, drill_age_ms:int|null, drill_error:string|null, backup_damage:string|null, " \
-    "storage:{enabled:bool, endpoint, region, bucket}|null"
+    "read_only:bool, storage:{enabled:bool, endpoint, region, bucket}|null"
 
 /* Result: {cluster, name}. */
 ADMIN_OPERATION(cluster_init, 10, cluster_init,

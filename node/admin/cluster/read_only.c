@@ -34,9 +34,9 @@ ADMIN_OPERATION(node_read_only, 1625, node_read_only,
 ADMIN_OPERATION(node_read_only_off, 1626, node_read_only,
     .name = "node read-only off",
     .zones = ZONE_NEED_NONE,
-    .summary = "Stop this node's read-only service, and end its sessions",
-    .about = "That holds until a lost quorum has returned, or until `mailctl node read-only on`. Another survivor takes over, so "
-             "run it on each.",
+    .summary = "Stop this node's read-only service, and close its connections",
+    .about = "That holds until a lost quorum has returned, or until `mailctl node read-only on`. With a quorum, it applies to "
+             "the next loss. Another survivor takes over, so run it on each.",
     .manual = "runbooks/quorum-loss.md",
     .examples = "mailctl node read-only off\n",
     .columns = READ_ONLY_COLUMNS,

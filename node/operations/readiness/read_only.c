@@ -29,10 +29,10 @@ const char *read_only_hindrance(const struct read_only_facts *f)
         return "the setting quorum_loss.read is off";
     if (f->is_turned_off)
         return "an operator has turned it off on this node";
+    if (!f->confirmed_ms || f->contact_ms - f->confirmed_ms > BEHIND_MS)
+        return "this node was not up to date when it lost the quorum, or has started since";
     if (!f->is_serving)
         return "this node serves no clients";
-    if (!f->confirmed_ms || f->contact_ms - f->confirmed_ms > BEHIND_MS)
-        return "this node was not up to date when it lost the quorum";
     if (f->now_ms - f->confirmed_ms > f->limit_ms)
         return "the time of quorum_loss.read_s has passed";
     return f->outranked_ms && f->now_ms - f->outranked_ms < RIVAL_MS ? "another surviving node serves" : NULL;

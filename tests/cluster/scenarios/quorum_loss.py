@@ -83,7 +83,7 @@ def imap_reads(node, user, later):
     for command in "UID FETCH 2:* FLAGS", "UID FETCH 1:4294967295 FLAGS", "UID SEARCH TEXT first", "FETCH 1 BODY[]":
         client.do(command)
     check(b"Seen" not in client.do("FETCH 1 FLAGS")[0][0], "reading sets a flag")
-    for command in r"STORE 1 +FLAGS \Deleted", "MOVE 1 Trash", "CREATE New", "APPEND INBOX {}", "SELECT Later":
+    for command in r"STORE 1 +FLAGS \Deleted", "MOVE 1 Trash", "CREATE New", "SELECT Later", "APPEND INBOX {}":
         said = refusal(lambda: client.do(command, *[b"Subject: x\r\n\r\n"] * ("{}" in command)))
         check(said.startswith("NO [UNAVAILABLE]"), f"{command}: {said}")
     for command in ("UID FETCH 2 FLAGS", "UID FETCH 3:* FLAGS", "UID SEARCH UID 1:3",
@@ -152,7 +152,8 @@ def cut_off_node(t):
     http_reads(node, ann, Jmap(other, ann).call("Email/get", ids=[])["state"], dav.sync(dav.calendar)[1])
     check(refusal(lambda: deliver(node, ann, "refused")).startswith("451"), "mail is not refused")
     local = second_factor(node, bob, app)
-    same([ended.http("DELETE", "/api/v1/session").status, ended.http("GET", SESSION).status, subjects(kept)], [200, 401, ["first"]], "logout")
+    same([ended.http("DELETE", "/api/v1/session").status, ended.http("GET", SESSION).status, subjects(kept)], [202, 401, ["first"]], "logout")
+    check("lets users read" in node.ctl("status", ok=False).stdout, "status does not tell")
     reader = Imap(node, ann)
     check("operator" in state(node, "off")["why_not"] and not is_greeted(node), "it cannot be turned off")
     check(failure_of(lambda: reader.do("NOOP")), "its sessions go on")

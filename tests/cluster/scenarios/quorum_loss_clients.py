@@ -49,8 +49,11 @@ class Clients:
         self.subjects.append(subject := f"Mail {len(self.subjects)}")
         until(lambda: Smtp(node).send(STRANGER, [ANN], bytes(message(subject, f"Text of {subject}"))), 30)
 
-    def have(self, subjects):
+    def sync(self):
         subprocess.run(["mbsync", "-c", self.rc, "-q", "all"], timeout=100, stderr=subprocess.DEVNULL)
+
+    def have(self, subjects):
+        self.sync()
         synced = maildir(f"{self.folder}/mail/INBOX").values()
         same(sorted(re.search(rb"Subject: (.*)\r", m)[1].decode() for m in synced), subjects, "the mail of mbsync")
         same(self.thunderbird.run(TOOLS + REFRESH, subjects), subjects, "the mail of Thunderbird")
@@ -61,6 +64,13 @@ class Clients:
         name, text = next((n, m) for n, m in maildir(f"{self.folder}/mail/INBOX").items() if not n.endswith("F"))
         os.rename(f"{self.folder}/mail/INBOX/{name}", f"{self.folder}/mail/INBOX/cur/{os.path.basename(name).split(':')[0]}:2,F")
         return re.search(rb"Subject: (.*)\r", text)[1].decode()
+
+    def save_offline(self):
+        """Returns a line of the message."""
+        line = f"Subject: Saved after {len(self.subjects)}"
+        write(f"{self.folder}/mail/Drafts/new/{len(self.subjects)}.saved", line + "\n\ntext\n")
+        self.sync()
+        return line.encode()
 
 
 def outage(c, is_cut_off):
@@ -73,6 +83,7 @@ def outage(c, is_cut_off):
     page.see("Read-only")
     flagged = c.flag_offline()
     c.have(before)
+    saved = c.save_offline()
     click_row(page, before[-1])
     page.see(f"Text of {before[-1]}")
     check(not page.controls("alert"), f"reading shows an error: {page.text()}")
@@ -86,6 +97,7 @@ def outage(c, is_cut_off):
     same(len(server.fetch_all("INBOX")[1]), len(c.subjects), "the mail on the server")
     found = [server.do(f"SEARCH {keys}")[0][0].split()[2:] for keys in ("DELETED", f'FLAGGED SUBJECT "{flagged}"')]
     same(list(map(len, found)), [0, 1], "deleted messages, and the flag that was refused")
+    check(any(saved in text for _, text in server.fetch_all("Drafts")[1]), "mbsync does not retry a refused message")
 
 
 def new_login(c):
