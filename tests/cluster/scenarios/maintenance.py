@@ -45,7 +45,8 @@ def needrestart(t, machine):
 def no_reboot(t, machine, other):
     """After work that has broken the configuration, or during which another node was taken away."""
     conf = "/etc/merlion/maild.conf"
-    r = machine.run(f"cp {conf} /run/good; merlion-maintain --reboot sh -c 'echo garbage >>{conf}'; s=$?; cp /run/good {conf}; exit $s")
+    r = machine.run(f"cp {conf} /run/good; merlion-maintain --reboot sh -c 'echo garbage >>{conf}'")
+    machine.must(f"cp /run/good {conf}")
     check(r.returncode == 1 and "not rebooting" in r.stderr, r)
     wait_for(lambda: machine.works("mailctl node turn take"), PATIENCE_S, "no turn", 0.5)
 

@@ -16,7 +16,7 @@ from support.network import Network
 from support.thunderbird import Thunderbird
 from support.web import origin
 from support.webmail import ANN, BOB, STRANGER, Webmail, message
-from support.webmail_composer import begin, enter_body, only
+from support.webmail_composer import begin, enter_body, only, reload
 from support.webmail_list import click_row, search, see_rows
 
 REFRESH = """
@@ -126,7 +126,7 @@ def outage_page(c):
     enter_body(page)
     page.type("Still ")
     time.sleep(2)
-    page.reload()
+    reload(page)
     page.see("The mail service is interrupted")
     c.network.shape(c.node)
     only(c.w, ANN, "drafts", "Written meanwhile", "Still")
