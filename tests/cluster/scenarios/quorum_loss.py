@@ -152,7 +152,8 @@ def cut_off_node(t):
     http_reads(node, ann, Jmap(other, ann).call("Email/get", ids=[])["state"], dav.sync(dav.calendar)[1])
     check(refusal(lambda: deliver(node, ann, "refused")).startswith("451"), "mail is not refused")
     local = second_factor(node, bob, app)
-    same([ended.http("DELETE", "/api/v1/session").status, ended.http("GET", SESSION).status, subjects(kept)], [202, 401, ["first"]], "logout")
+    same([ended.http("DELETE", "/api/v1/session").status, ended.http("GET", SESSION).status, subjects(kept)],
+         [202, 401, ["first"]], "logout")
     check("lets users read" in node.ctl("status", ok=False).stdout, "status does not tell")
     reader = Imap(node, ann)
     check("operator" in state(node, "off")["why_not"] and not is_greeted(node), "it cannot be turned off")

@@ -271,7 +271,8 @@ def system_cas_verify(w):
 
 def run(t):
     w = World(t)
-    for step in (quoted_password, routes_by_sender, signatures_by_route, forwards_are_rewritten, empty_senders_are_rewritten, oauth, client_is_hidden,
+    for step in (quoted_password, routes_by_sender, signatures_by_route, forwards_are_rewritten, empty_senders_are_rewritten, oauth,
+                 client_is_hidden,
                  *([] if t.quick else [rspamd_seals]), route_follows_rename, route_does_not_outlive_its_domain,
                  route_needs_its_domain, system_cas_verify):
         step(w)

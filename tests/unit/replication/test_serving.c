@@ -16,18 +16,18 @@ static const struct kind {
     enum disk_level disk;
     bool declines_lead;
 } kinds[KINDS] = {
-    [GOOD] = {DUTIES_ALL},
-    [SHORT] = {DUTIES_ALL, .disk = DISK_SHORT},
-    [SLOW] = {DUTIES_ALL, GRADE_SLOW},
-    [RECOVERING] = {DUTIES_ALL, .write = GRADE_RECOVERING},
-    [BAD_FILTER] = {DUTIES_ALL, .write = FILTER},
-    [SLOW_BAD_FILTER] = {DUTIES_ALL, GRADE_SLOW, .write = FILTER},
-    [BAD_SESSION] = {DUTIES_ALL, .read = SESSION, .write = SESSION},
-    [STALLED] = {NO_SPACE, GRADE_STALLED},
-    [FULL] = {NO_SPACE, .disk = DISK_FULL},
-    [EXHAUSTED] = {NO_SPACE, .disk = DISK_EXHAUSTED},
+    [GOOD] = {.duties = DUTIES_ALL},
+    [SHORT] = {.duties = DUTIES_ALL, .disk = DISK_SHORT},
+    [SLOW] = {.duties = DUTIES_ALL, .speed = GRADE_SLOW},
+    [RECOVERING] = {.duties = DUTIES_ALL, .write = GRADE_RECOVERING},
+    [BAD_FILTER] = {.duties = DUTIES_ALL, .write = FILTER},
+    [SLOW_BAD_FILTER] = {.duties = DUTIES_ALL, .speed = GRADE_SLOW, .write = FILTER},
+    [BAD_SESSION] = {.duties = DUTIES_ALL, .read = SESSION, .write = SESSION},
+    [STALLED] = {.duties = NO_SPACE, .speed = GRADE_STALLED},
+    [FULL] = {.duties = NO_SPACE, .disk = DISK_FULL},
+    [EXHAUSTED] = {.duties = NO_SPACE, .disk = DISK_EXHAUSTED},
     [DRAINED] = {.declines_lead = true},
-    [TIEBREAKER] = {DUTIES_OUTBOUND, .declines_lead = true},
+    [TIEBREAKER] = {.duties = DUTIES_OUTBOUND, .declines_lead = true},
     [SILENT] = {.declines_lead = true},
 };
 
