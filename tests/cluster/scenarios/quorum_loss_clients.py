@@ -5,15 +5,14 @@ import re
 import subprocess
 import time
 
-from scenarios.quorum_loss import SETTINGS, turn_on, wait_serving
-from scenarios.thunderbird import ACCOUNT, TOOLS
 from support.checks import same
 from support.cluster import PASSWORD, check, needs, wait_for
 from support.hosts import PATIENCE_S, Lan
 from support.mail import Imap, Smtp, until
 from support.mail_programs import maildir, mbsync_config, write
 from support.network import Network
-from support.thunderbird import Thunderbird
+from support.read_only import SETTINGS, turn_on, wait_serving
+from support.thunderbird import ACCOUNT, TOOLS, Thunderbird
 from support.web import origin
 from support.webmail import ANN, BOB, STRANGER, Webmail, message
 from support.webmail_composer import begin, enter_body, only, reload

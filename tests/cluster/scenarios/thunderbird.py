@@ -7,31 +7,9 @@ import time
 from support.cluster import PASSWORD, Skipped, check, free_base, needs
 from support.forward import Forward
 from support.mail import Imap
-from support.thunderbird import Thunderbird
+from support.thunderbird import ACCOUNT, TOOLS, Thunderbird
 
-ACCOUNT = """
-    Cc["@mozilla.org/security/x509certdb;1"].getService(Ci.nsIX509CertDB).addCertFromBase64(d, "CT,CT,CT");
-    const server = MailServices.accounts.createIncomingServer(a, "localhost", "imap");
-    Object.assign(server, {port: b, socketType: Ci.nsMsgSocketType.SSL, authMethod: Ci.nsMsgAuthMethod.passwordCleartext, password: c, valid: true});
-    const identity = MailServices.accounts.createIdentity(), account = MailServices.accounts.createAccount();
-    Object.assign(identity, {email: a, valid: true});
-    account.addIdentity(identity);
-    account.incomingServer = server;
-    server.performExpand(null);
-"""
 NAMES = "return MailServices.accounts.allServers.find(s => s.type == 'imap').rootFolder.descendants.map(f => f.URI.split('@localhost/').pop())"
-TOOLS = """
-    const { MailServices } = ChromeUtils.importESModule("resource:///modules/MailServices.sys.mjs");
-    const tabs = document.getElementById("tabmail"), pane = tabs.currentAbout3Pane;
-    const folder = name => MailServices.accounts.allServers.find(s => s.type == "imap").rootFolder.descendants.find(f => f.URI.endsWith("@localhost/" + name));
-    const until = async (seen, what) => {
-        for (let i = 0; i < 1200; i++, await new Promise(r => setTimeout(r, 50)))
-            if (seen())
-                return;
-        throw new Error("never seen: " + what);
-    };
-    const letter = subject => [...folder("INBOX").messages].find(m => m.mime2DecodedSubject == subject);
-"""
 OPEN = """
     await until(() => folder("INBOX"), "INBOX");
     pane.displayFolder(folder("INBOX").URI);

@@ -11,6 +11,28 @@ PREFS = {"mail.provider.suppress_dialog_on_startup": True, "mail.spotlight.first
          "mail.shell.checkDefaultClient": False, "datareporting.policy.dataSubmissionEnabled": False, "app.update.enabled": False,
          "mail.rights.version": 1, "network.captive-portal-service.enabled": False, "network.connectivity-service.enabled": False,
          "extensions.getAddons.cache.enabled": False, "browser.region.network.url": "", "services.settings.server": "data:,"}
+ACCOUNT = """
+    Cc["@mozilla.org/security/x509certdb;1"].getService(Ci.nsIX509CertDB).addCertFromBase64(d, "CT,CT,CT");
+    const server = MailServices.accounts.createIncomingServer(a, "localhost", "imap");
+    Object.assign(server, {port: b, socketType: Ci.nsMsgSocketType.SSL, authMethod: Ci.nsMsgAuthMethod.passwordCleartext, password: c, valid: true});
+    const identity = MailServices.accounts.createIdentity(), account = MailServices.accounts.createAccount();
+    Object.assign(identity, {email: a, valid: true});
+    account.addIdentity(identity);
+    account.incomingServer = server;
+    server.performExpand(null);
+"""
+TOOLS = """
+    const { MailServices } = ChromeUtils.importESModule("resource:///modules/MailServices.sys.mjs");
+    const tabs = document.getElementById("tabmail"), pane = tabs.currentAbout3Pane;
+    const folder = name => MailServices.accounts.allServers.find(s => s.type == "imap").rootFolder.descendants.find(f => f.URI.endsWith("@localhost/" + name));
+    const until = async (seen, what) => {
+        for (let i = 0; i < 1200; i++, await new Promise(r => setTimeout(r, 50)))
+            if (seen())
+                return;
+        throw new Error("never seen: " + what);
+    };
+    const letter = subject => [...folder("INBOX").messages].find(m => m.mime2DecodedSubject == subject);
+"""
 
 
 class Thunderbird:

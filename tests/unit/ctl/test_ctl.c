@@ -377,7 +377,7 @@ static void completes(void **state)
         {"us", "user\n"},
         {"mem", "member\n"},
         {"member ^", "list\nadd\nremove\nreplace\nreaddress\nrole\n"},
-        {"node re", "remove\nreplace\nreaddress\n"},
+        {"node re", "remove\nreplace\nreaddress\nread-only\n"},
         {"node role n1 s", "standby\nspare\n"},
         {"apply f --pre", "--preview\n"},
         {"member re", "remove\nreplace\nreaddress\n"},

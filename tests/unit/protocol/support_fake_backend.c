@@ -2,6 +2,7 @@
 
 #include "base/task.h"
 #include "protocol/backend_auth.h"
+#include "protocol/backend_sieve.h"
 #include "protocol/mime/binary.h"
 #include "protocol/session.h"
 #include "tests/unit/protocol/support_fake_state.h"
@@ -627,8 +628,15 @@ static const struct backend_web_ops web_ops = {
 
 /* ---- life, and what tests set up ---- */
 
+static unsigned redirects_max(struct backend *b)
+{
+    (void)b;
+    return 4;
+}
+
 struct fake_backend *fake_backend_new(void)
 {
+    static const struct backend_sieve_ops sieve_ops = {.redirects_max = redirects_max}; /* for the greeting */
     struct fake_backend *fb = mem_zalloc(sizeof *fb);
     fb->access = (struct mail_access){.host = "mail.x.test",
                                       .port = {[MAIL_IMAPS] = 993, [MAIL_SUBMISSION] = 587, [MAIL_HTTPS] = 443}};
@@ -636,6 +644,7 @@ struct fake_backend *fake_backend_new(void)
     fb->mailbox_ops = mailbox_ops;
     fb->backend = (struct backend){
         .ops = &ops, .auth = &auth_ops, .delivery = &fb->delivery_ops, .mailbox = &fb->mailbox_ops, .web = &web_ops};
+    fb->backend.sieve = &sieve_ops;
     fb->now_ms = 1700000000000; /* 2023-11-14T22:13:20Z */
     fb->modseq = 1;
     fb->next_id = 1;

@@ -112,16 +112,10 @@ static void write_queue(struct backend *b, struct script_write *w)
     b->mailbox->compute(b, &f->carrier);
 }
 
-static unsigned redirects_max(struct backend *b)
-{
-    (void)b;
-    return 4;
-}
-
 void fake_scripts_attach(struct fake_scripts *f, struct backend *b)
 {
-    f->ops = (struct backend_sieve_ops){available,       list,        get,          room, forward_denied,
-                                        mailbox_accepts, write_queue, redirects_max};
+    f->ops = (struct backend_sieve_ops){
+        available, list, get, room, forward_denied, mailbox_accepts, write_queue, b->sieve->redirects_max};
     b->sieve = &f->ops;
 }
 
