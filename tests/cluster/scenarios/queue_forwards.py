@@ -94,16 +94,16 @@ def greylisting(w):
         wait_for(lambda: len(w.queue()) == left and all(r["state"] == "waiting" and r["attempts"] == 2 for r in w.queue()), 60, "no retry")
     w.replies.update(grey="451 4.7.1 try again later", dark="450 4.2.0 greylisted")
     for i, node in enumerate(w.cluster.nodes * 3):
-        transmit(Submit(node, ANN), ANN, "grey@far.example" if i else "dark@far.example", message(f"grey{i}", ANN, "them"))
+        transmit(Submit(node, ANN), ANN, "grey@far.example" if i < 8 else "dark@far.example", message(f"grey{i}", ANN, "them"))
     w.settle(9)
     del w.replies["grey"]
     retry(1)
-    names = [w.sent(f"grey{i}")[0].helo for i in range(1, 9)]
+    names = [w.sent(f"grey{i}")[0].helo for i in range(8)]
     check(names[:5] == names[3:] and len(set(names)) == 3, f"retried by {names}")
     del w.replies["dark"]
-    w.ctl("node", "drain")
+    w.cluster.nodes[2].ctl("node", "drain")
     retry(0)
-    w.ctl("node", "undrain")
+    w.cluster.nodes[2].ctl("node", "undrain")
 
 
 def expiry(w):
