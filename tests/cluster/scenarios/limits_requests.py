@@ -117,10 +117,11 @@ def sieve(node, users):
     boundary("nested tests", 32, lambda n: put("if " + "not " * (n - 1) + "true {}"), "'NO'")
     boundary("nested foreverypart", 4, lambda n: put("foreverypart {" * n + "}" * n), "'NO'")
     boundary("variables", 255, lambda n: put("".join(f'set "v{i}" "";' for i in range(n))), "'NO'")
-    for i in range(65):
+    for i in range(99):
         put("", f"part{i}")
+    same(runs('include "part#";', 99), None, "including all other scripts")
     for limit, command in ((31, 'fileinto :create "F#";'), (4, 'redirect "u1#@example.sg";'), (64, 'addheader "X-#" "a";'),
-                           (16, 'if duplicate :uniqueid "#" {}'), (64, 'include "part#";')):
+                           (16, 'if duplicate :uniqueid "#" {}')):
         boundary(command, limit, lambda n: runs(command, n), "runtime error")
 
 

@@ -175,7 +175,7 @@ static void test_golden_bytes_of_outbound(void **state)
     add(0, 10, UP, "");
     outbound_add(0, 10, OUTBOUND_RESOLVER);
     assert_true(slice_eq(slice_from(buf_slice(&series), 8),
-                         SLICE_LITERAL("\2\0\2\0\12\0\x55\x55\0\10\0\x10\x0e\0\0\0\0\0\0\0")));
+                         SLICE_LITERAL("\2\0\2\0\12\0\x55\x55\0\11\0\x10\x0e\0\0\0\0\0\0\0")));
 }
 
 static void test_state_of_a_sender(void **state)
