@@ -23,6 +23,7 @@ struct plan {
     const json_t *own; /* --balancers: HAProxy listens there too, so that the nodes can test a standby */
     const char *zone;  /* NULL: none */
     bool on_node, has_remote;
+    bool has_read_only; /* a file that is not rewritten when quorum_loss.read changes always has that health check */
     struct server servers[SERVERS_MAX];
     unsigned n;
     const json_t *self; /* the health port of the node that runs this load balancer, or NULL */
@@ -154,9 +155,10 @@ static void monitor_write(const struct plan *p)
                                "frontend alive\n    mode http\n    bind 127.0.0.1:9181\n    timeout client 5s\n"
                                "    monitor-uri /alive\n");
     /* A node that is cut off reaches none that is ready, so it gives the address up. A single node keeps it while it drains. */
-    if (p->on_node && p->n > 1) /* deploy/balancer asks for /read-only */
-        buf_append_str(p->out, "    monitor fail if { nbsrv(read) eq 0 }\n"
-                               "    http-request return status 200 if { path /read-only } { nbsrv(read) eq 0 } { "
+    if (p->on_node && p->n > 1)
+        buf_append_str(p->out, "    monitor fail if { nbsrv(read) eq 0 }\n");
+    if (p->on_node && p->n > 1 && p->has_read_only) /* for deploy/balancer */
+        buf_append_str(p->out, "    http-request return status 200 if { path /read-only } { nbsrv(read) eq 0 } { "
                                "nbsrv(read-only) gt 0 }\n");
     if (p->self)
         buf_append_str(p->out, "    monitor fail if { nbsrv(stand-aside) gt 1 }\n");
@@ -251,7 +253,7 @@ static void fallbacks_write(const struct plan *p, const json_t *service)
 {
     const char *name = WORD(service, "name"), *protocol = json_get_text(service, "protocol");
     const bool is_web = strcmp(protocol, "web") == 0;
-    if (!is_web && strcmp(protocol, "imap") != 0)
+    if (!p->has_read_only || (!is_web && strcmp(protocol, "imap") != 0))
         return;
     buf_printf(p->out, "    use_backend %s-read-only if { nbsrv(read) eq 0 } { nbsrv(read-only) gt 0 }\n", name);
     if (is_web)
@@ -312,7 +314,8 @@ static int haproxy_write(struct plan *p, const json_t *nodes, struct err_detail 
     buf_append_str(p->out, defaults);
     checks_write(p, "write", "/readyz");
     checks_write(p, "read", "/readyz/read");
-    checks_write(p, "read-only", "/readyz/read-only");
+    if (p->has_read_only)
+        checks_write(p, "read-only", "/readyz/read-only");
     if (p->self)
         aside_write(p);
     buf_append_str(p->out, "# Each service has a filter that works around a bug in HAProxy 3.0.11 (Debian 13): without "
@@ -429,6 +432,7 @@ int balancer_config_write(const json_t *args, const json_t *cluster, struct buf 
                      .zone = json_get_string(args, "zone"),
                      .on_node = json_get_bool(args, "on_node"),
                      .out = out};
+    p.has_read_only = !p.on_node || json_get_bool(cluster, "read_only");
     int rc = addresses_check(args, e);
     if (rc)
         return rc;

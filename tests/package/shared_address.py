@@ -96,7 +96,7 @@ def power_off(operator, prepare=None):
     operator.say(load.finish())
     for m in operator.machines.values():
         servers = m.output("grep -c 'server .*:9180' /run/merlion-balancer/haproxy.cfg; ps -o user= -C haproxy | sort -u")
-        check(servers == ["9", "haproxy", "root"], f"the health checks and the users of HAProxy on {m.name}: {servers}")
+        check(servers == ["6", "haproxy", "root"], f"the health checks and the users of HAProxy on {m.name}: {servers}")
     check(any(" submissions/mail" in line for line in before[0].output("journalctl -u haproxy -o cat")), "HAProxy logs no connection")
     for thread in attempts:
         thread.join()

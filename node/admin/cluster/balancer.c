@@ -3,6 +3,7 @@
 
 #include "base/json.h"
 #include "io/resolver.h"
+#include "node/core/settings/settings.h"
 #include "node/operations/balancers/ways.h"
 #include "node/operations/readiness/listener_match.h"
 #include "node/operations/readiness/readiness.h"
@@ -111,6 +112,8 @@ static void balancer_status(struct admin_call *c)
     json_t *data = json_pack("{s:o, s:o}", "services", services, "nodes", s.nodes);
     if (strcmp(c->request.verb->name, "balancer status") == 0) /* merlion-balancer.service keeps asking for the rest */
         json_object_set_new(data, "balancers", json_deep_copy(ways_view(c->host->services->ways)));
+    else
+        json_object_set_new(data, "read_only", json_boolean(!setting_equals(v, SETTING_QUORUM_LOSS_READ, "off")));
     admin_ok(c, data);
 }
 

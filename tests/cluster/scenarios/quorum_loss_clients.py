@@ -135,6 +135,8 @@ def shared_address(t):
     with Lan(t) as lan:
         first, *others = lan.three_nodes()
         first.ctl("settings", "set", "quorum_loss.read", "all")
+        wait_for(lambda: all(m.works("grep -q ^backend.read-only /run/merlion-balancer/haproxy.cfg") for m in (first, *others)),
+                 PATIENCE_S, "the load balancers do not follow the setting", 0.5)
         time.sleep(3)
         peers = "{ " + ", ".join(m.address for m in others) + " }"
         first.firewall(f"ip saddr {peers} drop")
