@@ -130,7 +130,8 @@ def bad_certificate(machine, host=HOST, **how):
     shutil.copy(machine.site.certificate(host, **how), machine.certificate)
     if how.get("days") == 0:  # a reload would keep the valid one
         machine.restart(machine.config())
-    machine.node.reload()
+    else:
+        machine.node.reload()
     yield
     shutil.copy(machine.site.tls / "cert.pem", machine.certificate)
     machine.node.reload()
