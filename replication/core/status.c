@@ -745,6 +745,7 @@ static bool contact_lapsed(const struct replication *r, int64_t now)
 static void quorum_loss_update(struct replication *r, int64_t now)
 {
     enum { DELAY_MS = 500 };
+    enum { REFUSAL_MS = 1500 }; /* sessions check once a second, and must close before their pending requests fail */
     if (r->now.writable || !contact_lapsed(r, now))
         r->lapsed_ms = 0;
     else if (!r->lapsed_ms)
@@ -753,7 +754,7 @@ static void quorum_loss_update(struct replication *r, int64_t now)
     if (!hears_majority(r, now))
         r->unheard_ms = now;
     const bool has_just_returned = r->unheard_ms != now && now - r->unheard_ms <= 6 * (int64_t)r->c.election_ms;
-    r->refuses_clients = r->now.quorum_is_lost && !has_just_returned;
+    r->refuses_clients = r->now.quorum_is_lost && now - r->lapsed_ms >= REFUSAL_MS && !has_just_returned;
     if (r->bulk)
         bulk_refuse_clients(r->bulk, r->refuses_clients);
 }
