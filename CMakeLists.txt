@@ -59,7 +59,11 @@ target_compile_options(options INTERFACE -Wall -Wextra -Wshadow -Wconversion -Ws
                        -fno-strict-aliasing)
 target_link_libraries(options INTERFACE Threads::Threads)
 if(CMAKE_BUILD_TYPE MATCHES "Rel")
-  target_compile_options(options INTERFACE -O2 -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2)
+  target_compile_options(options INTERFACE -O2 -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=3)
+  # Not in the sanitizer builds, where zeros would hide a read before the first write. clang has the option from version 16.
+  if(CMAKE_C_COMPILER_ID STREQUAL "GNU" OR CMAKE_C_COMPILER_VERSION VERSION_GREATER_EQUAL 16)
+    target_compile_options(options INTERFACE -ftrivial-auto-var-init=zero)
+  endif()
 endif()
 if(MERLION_ASAN)
   if(NOT CMAKE_C_COMPILER_ID STREQUAL "Clang")
