@@ -3,6 +3,7 @@
 
 #include "base/log.h"
 #include "base/probe_account.h"
+#include "base/unzeroed.h"
 #include "protocol/mime/idn.h"
 #include "protocol/smtp/link.h"
 #include "protocol/smtp/old_server.h"
@@ -480,7 +481,7 @@ void smtp_list_begin(struct recheck *c, struct slice address)
 static void recheck_done(struct backend_op *op)
 {
     struct recheck *c = op->owner;
-    struct recipient r;
+    struct recipient r UNZEROED;
 
     if (!session_op_end(&c->session->session)) {
         mem_free(c);
@@ -519,7 +520,7 @@ static bool host_postmaster_shorten(const struct smtp *m, struct smtp_path *path
  * that a user made through another node has mail at once. Only refusals and mail for an old server pay for the read barrier. */
 static void recipient_decide(struct smtp *m, struct candidate *candidate)
 {
-    struct recipient r;
+    struct recipient r UNZEROED;
 
     smtp_recipient_resolve(m, slice_str(candidate->path.address), &r);
     if (r.kind == RECIPIENT_FOREIGN && host_postmaster_shorten(m, &candidate->path)) {

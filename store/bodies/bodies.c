@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/wait.h"
+#include "base/unzeroed.h"
 #include "store/large.h"
 #include "store/tables/paging.h"
 
@@ -383,7 +384,7 @@ int blob_range_read(struct blob_log *b, const struct body_hash *hash, uint64_t f
 bool blob_range_at_hand(struct blob_log *b, const struct body_hash *hash, uint64_t from, uint64_t count,
                         struct blob_range *r)
 {
-    uint8_t record[AT_HAND_MAX];
+    uint8_t record[AT_HAND_MAX] UNZEROED;
     struct blob_row row;
     struct segment *s;
     struct record_header h;

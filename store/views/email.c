@@ -5,6 +5,7 @@
 #include "store/tables/email_keywords.h"
 #include "store/views/address.h"
 #include "store/views/ownership.h"
+#include "base/unzeroed.h"
 
 #include <stdlib.h>
 
@@ -110,7 +111,7 @@ static void keywords_merge(struct store_view *v, struct email_keywords *keywords
 int store_email_get(struct store_view *v, struct arena *a, uint64_t account, uint64_t handle, struct store_email *e)
 {
     struct email_record r;
-    struct email_copies copies;
+    struct email_copies copies UNZEROED;
     struct email_keywords keywords = {.arena = a};
     struct store_message m;
     if (!email_read(v, account, handle, &r))
