@@ -124,6 +124,7 @@ def build_measure(a: argparse.Namespace, label: str, build: str) -> list[float]:
         settings = ["store.search_index=no", "limits.password_cost=1"]
         with contextlib.closing(servers.Merlion(directory, a.base_port, settings, nodes=1, build=os.path.abspath(build))) as cluster:
             cluster.users("u", len(a.workloads))
+            cluster.apply([{"user": f"u1@{servers.DOMAIN}", "name": "David Tan Wei Ming"}])  # so that senders' names are compared
             servers.run(["vgdb", f"--pid={cluster.pids()[0]}", "instrumentation", "on"])
             return [workload_measure(cluster, name, f"u{i}@{servers.DOMAIN}", a.operations,
                                      os.path.join(a.profiles or directory, f"{name}.{label}"))

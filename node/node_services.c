@@ -6,6 +6,7 @@
 #include "node/core/cluster/names.h"
 #include "node/transport/delivery/answers.h"
 #include "node/transport/delivery/sieve/delivery.h"
+#include "node/transport/senders/colleague_names.h"
 #include "node/identity/directory/ldap/service.h"
 #include "node/identity/directory/oidc/service.h"
 #include "node/transport/domain/access.h"
@@ -132,6 +133,7 @@ int node_services_open(struct node *n, struct err_detail *e)
     n->services.fronts = recent_new(node_cache_size(n, FRONTS));
     n->services.orders = recent_new(node_cache_size(n, ORDERS));
     n->services.answers = answers_new();
+    n->services.colleague_names = colleague_names_new();
     n->services.sieve = sieve_service_new(node_cache_size(n, SCRIPTS), n->metrics);
     n->services.password_cost = c->password_cost;
     logins_open(&n->services, cores, n->metrics);
@@ -173,6 +175,7 @@ void node_services_close(struct node *n)
         n->later_limits = l->next;
     answers_free(&n->services.answers);
     sieve_service_free(&n->services.sieve);
+    colleague_names_free(&n->services.colleague_names);
     lanes_free(&n->services.steps);
     lanes_free(&n->services.copies);
     recent_free(&n->services.recent);

@@ -93,7 +93,8 @@ struct delivery_target {
     bool refusable;      /* the session can refuse the message for this account alone */
     bool needs_original; /* its copy gets an X-Original-To field for each of its addresses */
     bool junk;           /* for this account, though not for all */
-    char *rejection;     /* result, if refusable: a script rejected it with this reply text. The session frees it */
+    struct impostor_mark impostor;
+    char *rejection; /* result, if refusable: a script rejected it with this reply text. The session frees it */
 
     struct delivery_address *addresses; /* NULL unless there are several. The first is `address` */
     unsigned address_n;                 /* at most DELIVERY_ADDRESSES_MAX */

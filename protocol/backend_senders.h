@@ -1,8 +1,8 @@
-/* Sender policy in the delivery backend: the senders of distribution lists, and block and allow entries. */
+/* Sender policy in the delivery backend: the senders of distribution lists, block and allow entries, and impostors. */
 #ifndef PROTOCOL_BACKEND_SENDERS_H
 #define PROTOCOL_BACKEND_SENDERS_H
 
-#include "base/slice.h"
+#include "protocol/mime/verdict.h"
 
 #include <stdint.h>
 
@@ -21,6 +21,8 @@ struct sender_identity {
     const char *submitter; /* of mail that was submitted to a paired cluster (protocol/smtp/origin.h); else NULL */
     const char *authors[SENDER_AUTHORS_MAX];
     unsigned author_n;
+    struct slice impostor_fields; /* From, Reply-To, To, List-Id and IMPOSTOR_FIELD of the header */
+    enum verdict_result verdict;
     bool envelope_authenticated;
     bool author_authenticated; /* there is exactly one, and SPF or DKIM passed in alignment with it */
     bool author_logged_in;     /* or a paired cluster's user owns it */
@@ -30,10 +32,23 @@ struct sender_identity {
 
 enum sender_outcome { SENDER_NEUTRAL, SENDER_ALLOWED, SENDER_BLOCKED, SENDER_RESTRICTED };
 
+/* Impersonation of a colleague (node/transport/senders/impostor.h), and what follows for one account's copy. */
+#define IMPOSTOR_FIELD "X-Merlion-Impostor"
+enum impostor_reason { IMPOSTOR_NONE, IMPOSTOR_NAME, IMPOSTOR_DOMAIN, IMPOSTOR_REPLY_TO };
+struct impostor_mark {
+    uint8_t reason;    /* enum impostor_reason */
+    bool edits_header; /* there is a reason, or the sender has written the field */
+    bool tags_subject, is_junk;
+};
+struct marked_account {
+    uint64_t account;
+    struct impostor_mark mark;
+};
+
 /* An accepted recipient, and the targets that it was expanded to. */
 struct screened_recipient {
     const char *address;
-    const char *list; /* recipient.list, or NULL */
+    const char *list; /* recipient.list, or NULL. The backend clears it */
     const uint64_t *accounts;
     size_t account_n;
     const struct slice *remote;
@@ -49,6 +64,7 @@ struct sender_screening {
     size_t recipient_n;
     size_t recipient_at, account_at; /* the backend's position, initially zero */
     int status;                      /* result */
+    struct buf *marked;              /* result: a struct marked_account for each copy with edits_header */
 };
 
 #endif

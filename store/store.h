@@ -246,6 +246,9 @@ int store_view_open(struct store *s, struct store_view **v_r);
 void store_view_close(struct store_view **v);
 uint64_t store_view_index(const struct store_view *v); /* applied index it shows */
 uint32_t store_view_format(struct store_view *v);      /* the active format at that index */
+/* For caches: the index of the last command that changed a user's address, name or state, which can be later than the view's. It is
+ * not stored, so it is 0 after a start or a snapshot. */
+uint64_t store_users_changed_index(const struct store_view *v);
 
 enum account_state {
     ACCOUNT_ACTIVE,

@@ -419,14 +419,14 @@ static void deliver_start(struct smtp *m, enum special_use use)
     uint64_t lent = sender_lent(m);
 
     targets_make(m, lent);
-    if (use != USE_NONE || t->allowed)
+    smtp_sieve_begin(m, use == USE_JUNK);
+    if (smtp_screen_marks_apply(m) || use != USE_NONE || t->allowed)
         targets_place(m, use);
-    for (size_t i = 0; t->allowed && i < m->target_n; i++)
-        if (smtp_screen_is_junk(m, m->targets[i]))
+    for (size_t i = 0; m->target_places && i < m->target_n; i++)
+        if (m->envelope.targets[i].junk)
             m->target_places[i] = USE_JUNK;
     if (lent != 0)
         sent_place(m, lent);
-    smtp_sieve_begin(m, use == USE_JUNK);
     m->messages[0] = (struct write_message){.in = smtp_passage_take(m), .internal_ms = smtp_now_ms(m)};
     m->messages[1] = (struct write_message){.in = smtp_journal_take(m), .internal_ms = m->messages[0].internal_ms};
     m->write = (struct write){.op = {.done = deliver_done, .owner = m},

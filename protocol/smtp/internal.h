@@ -109,7 +109,8 @@ struct smtp_transaction {
     const char *refusal; /* screening has refused the message */
     uint64_t *allowed;   /* sorted. If not NULL, the message is junk for all other accounts */
     size_t allowed_n;
-    bool trusted; /* as in struct delivery_envelope */
+    bool trusted;      /* as in struct delivery_envelope */
+    struct buf marked; /* sender_screening.marked */
 };
 
 /* A submission whose From is not the user's (sender.c). */
@@ -348,6 +349,8 @@ void smtp_screen_authors_read(struct smtp *m, struct slice header);
 /* After the checks, if there are any. Ends with smtp_screened (deliver.c), at once or later. */
 void smtp_screen(struct smtp *m);
 void smtp_screened(struct smtp *m, int status);
+/* After smtp_sieve_begin: passes the marks of impostors on to m->envelope. Returns whether one makes a copy junk. */
+bool smtp_screen_marks_apply(struct smtp *m);
 bool smtp_screen_is_junk(const struct smtp *m, uint64_t account);
 const char *smtp_screen_refusal_text(enum sender_outcome outcome);
 /* smtp_refusal_tell for one recipient, with the list or entry that refused it. */

@@ -4,6 +4,7 @@
 #include "base/order.h"
 #include "protocol/smtp/recipient.h"
 
+#include "base/arena_take.h"
 #include "base/domain_part.h"
 #include "base/probe_account.h"
 #include "protocol/backend_mailbox.h"
@@ -13,7 +14,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { LOOP_TARGETS_MAX = 32 }; /* more are screened on the compute pool */
+enum { LOOP_TARGETS_MAX = 32, LOOP_FIELDS_MAX = 4096 /* bytes */ }; /* more are screened on the compute pool */
 
 /* In the transaction's arena. */
 struct screen {
@@ -61,18 +62,30 @@ static bool author_add(void *arg, const struct mime_address *a)
     return t->identity.author_n < SENDER_AUTHORS_MAX;
 }
 
+static bool is_impostor_field(struct slice name)
+{
+    return slice_ieq(name, SLICE_LITERAL("From")) || slice_ieq(name, SLICE_LITERAL("Reply-To")) ||
+           slice_ieq(name, SLICE_LITERAL("To")) || slice_ieq(name, SLICE_LITERAL("List-Id")) ||
+           slice_ieq(name, SLICE_LITERAL(IMPOSTOR_FIELD));
+}
+
 void smtp_screen_authors_read(struct smtp *m, struct slice header)
 {
     struct header_field field;
-    struct buf line = {0};
-    if (!m->session.backend->delivery->screen || smtp_submits(m))
+    struct buf line = {0}, fields = {0};
+    if (!m->session.backend->delivery->screen)
         return;
-    for (size_t at = 0; m->tx.identity.author_n < SENDER_AUTHORS_MAX && header_next(header, &at, &field);)
-        if (slice_ieq(field.name, SLICE_LITERAL("From"))) {
+    for (size_t at = 0; header_next(header, &at, &field);) {
+        if (is_impostor_field(field.name))
+            buf_append_slice(&fields, field.line);
+        if (!smtp_submits(m) && m->tx.identity.author_n < SENDER_AUTHORS_MAX &&
+            slice_ieq(field.name, SLICE_LITERAL("From"))) {
             buf_clear(&line);
             header_unfold(field.value, &line);
             mime_address_each_repaired(buf_slice(&line), author_add, &m->tx);
         }
+    }
+    m->tx.identity.impostor_fields = arena_take(&m->tx.arena, &fields);
     buf_close(&line);
 }
 
@@ -248,6 +261,23 @@ bool smtp_screen_is_junk(const struct smtp *m, uint64_t account)
     return m->tx.allowed && !bsearch(&account, m->tx.allowed, m->tx.allowed_n, sizeof account, order_u64);
 }
 
+bool smtp_screen_marks_apply(struct smtp *m)
+{
+    const struct slice marked = buf_slice(&m->tx.marked);
+    bool has_junk = false;
+    for (size_t at = 0; at < marked.n; at += sizeof(struct marked_account)) {
+        struct marked_account a;
+        memcpy(&a, marked.p + at, sizeof a);
+        const uint64_t *target = bsearch(&a.account, m->targets, m->target_n, sizeof a.account, order_u64);
+        if (!target) /* a block entry has removed it */
+            continue;
+        m->envelope.targets[target - m->targets].impostor = a.mark;
+        m->envelope.targets[target - m->targets].junk |= a.mark.is_junk;
+        has_junk |= a.mark.is_junk;
+    }
+    return has_junk;
+}
+
 /* ---- asking the backend ---- */
 
 static void screen_end(struct smtp *m, const struct sender_screening *s, int status)
@@ -320,9 +350,10 @@ static struct screen *screen_new(struct smtp *m)
     bool checked = m->passage.checked && !smtp_submits(m);
     *s = (struct screen){.compute = {.op = {.done = screen_done, .owner = m}, .work = screen_work, .arg = s},
                          .backend = m->session.backend,
-                         .screening = {.sender = t->identity, .recipient_n = t->recipient_n}};
+                         .screening = {.sender = t->identity, .recipient_n = t->recipient_n, .marked = &t->marked}};
     struct sender_identity *sender = &s->screening.sender;
     sender->unverified = false;
+    sender->verdict = smtp_sender_verdict(m).result;
     sender->envelope_authenticated = checked && m->check.sender_authenticated;
     sender->author_authenticated = checked && m->check.author_authenticated && sender->author_n == 1;
     sender->forged = checked && m->check.forged;
@@ -343,12 +374,13 @@ void smtp_screen(struct smtp *m)
         targets += m->tx.recipients[i].foreign_all_n;
         has_list = has_list || m->tx.recipients[i].list;
     }
-    if (!m->session.backend->delivery->screen || (smtp_submits(m) && !has_list)) {
+    if (!m->session.backend->delivery->screen || (smtp_submits(m) && !has_list && m->tx.account_n == 0)) {
         smtp_screened(m, 0);
         return;
     }
     struct screen *s = screen_new(m);
-    if (!has_list && targets <= LOOP_TARGETS_MAX && !screen_work(s)) {
+    if (!has_list && targets <= LOOP_TARGETS_MAX && m->tx.identity.impostor_fields.n <= LOOP_FIELDS_MAX &&
+        !screen_work(s)) {
         screen_end(m, &s->screening, s->screening.status);
         return;
     }

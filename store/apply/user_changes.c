@@ -8,6 +8,7 @@ void user_change_log(struct store *s, const struct account *a)
 {
     struct slice log;
     struct buf longer = {0};
+    s->env->users_changed_index = s->index;
     if (s->st.format < STORE_FORMAT_USER_CHANGES)
         return;
     struct attribute_owner domain = owner_domain(address_domain(address_renamed(s, a->r.address)));

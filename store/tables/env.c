@@ -212,6 +212,11 @@ void store_view_close(struct store_view **vp)
     store_env_unref(&env);
 }
 
+uint64_t store_users_changed_index(const struct store_view *v)
+{
+    return v->env->users_changed_index;
+}
+
 uint64_t store_view_index(const struct store_view *v)
 {
     return v->index;

@@ -18,6 +18,7 @@ struct store_env {
     void (*damaged)(void *arg, const char *what); /* store_options */
     void *damaged_arg;
     _Atomic bool is_damaged;
+    _Atomic uint64_t users_changed_index; /* store_users_changed_index */
 };
 
 /* path is the folder itself; made when missing. One reference. */

@@ -242,7 +242,8 @@ def accounts(s):
     s.ctl("domain reports example.net", 3)
     for line in (f"alias set info@example.org --senders anyone --send-as members {ANN}", "sender block spam.example --comment ticket",
                  f"sender allow 192.0.2.0/24 --for {ANN}", "sender list", "sender remove spam.example",
-                 f"sender trust lists.example --for {ANN}", "domain spoofing example.org off --except mailer.example"):
+                 f"sender trust lists.example --for {ANN}", "domain spoofing example.org off --except mailer.example",
+                 "domain impostors example.org warn --except tickets.example"):
         s.ctl(line)
     s.ctl("domain old-server example.org old.example.org --tls verify")
     s.ctl("domain old-server example.org none")

@@ -159,7 +159,7 @@ STEPS_OF = {
     "node/core/sandbox/": "cold-mail confined dmarc-reports migrate-job parser-process",
     "node/core/runtime/systemd_notify": "+package stalls",
     "node/mailbox/search/": "search-index search-* cold-mail parser-process webmail",
-    "node/transport/senders/": "forged-mail pair-equal pair-mail sender-policy",
+    "node/transport/senders/": "forged-mail impostors pair-equal pair-mail sender-policy",
     "node/core/settings/": "accounts",
     "node/groupware/scheduling/": "dav-* meeting-model thunderbird-calendar",
     "node/identity/sharing/": "dav-*",

@@ -112,43 +112,54 @@ function domainAliasesCard(domain, reload) {
       can("domain alias remove") && button("Remove", () => remove(name), { small: true, label: `Remove ${name}` }))));
 }
 
-/** @type {Record<string, string>} */
-const SPOOFING = { default: "The default of the cluster", junk: "Deliver to Junk", reject: "Reject", off: "Only apply the DMARC policy" };
+const SENDER_POLICIES = {
+  "domain spoofing": {
+    title: "Forged mail", noun: "forged mail", description: "Outside mail in this domain's name that passes neither SPF nor DKIM for it.",
+    actions: { default: "The default of the cluster", junk: "Deliver to Junk", reject: "Reject", off: "Only apply the DMARC policy" },
+    help: "Services that send in this domain's name: their own domains or envelope senders, which must pass SPF or DKIM, or their networks.",
+  },
+  "domain impostors": {
+    title: "Impostors", noun: "impostors", description: "Outside mail under a colleague's name, or from a look-alike domain.",
+    actions: { default: "The default of the cluster", warn: "Warn in webmail", subject: "Tag the subject", junk: "Deliver to Junk", off: "Do nothing" },
+    help: "Colleagues' outside addresses, and the domains of services that write under their names.",
+  },
+};
 
 /**
+ * @param {keyof typeof SENDER_POLICIES} operation
  * @param {string} scope
  * @returns {HTMLElement | false}
  */
-function spoofingCard(scope) {
-  if (!can("domain spoofing show"))
+function senderPolicyCard(operation, scope) {
+  const { title, noun, description, actions: labels, help } = SENDER_POLICIES[operation];
+  const show = /** @type {const} */ (`${operation} show`);
+  if (!can(show))
     return false;
   const area = loaded(async () => {
-    const { action, effective, except } = await call("domain spoofing show", { scope });
+    const { action, effective, except } = await call(show, { scope });
     return facts([
-      ["Action", [SPOOFING[effective], action === "default" && muted(" (default)")]],
+      ["Action", [new Map(Object.entries(labels)).get(effective), action === "default" && muted(" (default)")]],
       ["Exceptions", except.join(", ") || muted("None")],
     ]);
   });
   async function change() {
-    const { action, except } = await call("domain spoofing show", { scope });
+    const { action, except } = await call(show, { scope });
     await edit({
-      title: `Forged mail from ${scope}`,
+      title: `${title} ${operation === "domain spoofing" ? "from" : "of"} ${scope}`,
       fields: [
-        { name: "action", label: "Action", type: "select", value: action, options: Object.entries(SPOOFING) },
-        { name: "except", label: "Exceptions", type: "list", value: except,
-          help: "Services that send in this domain's name: their own domains or envelope senders, which must pass SPF or DKIM, or their networks." },
+        { name: "action", label: "Action", type: "select", value: action, options: Object.entries(labels) },
+        { name: "except", label: "Exceptions", type: "list", value: except, help },
       ],
       submit: "Save",
       onSubmit(values) {
         const [added, removed] = difference(except, values.except ?? []);
-        return call("domain spoofing", { scope, action: values.action, add_except: added, remove_except: removed });
+        return call(operation, { scope, action: values.action, add_except: added, remove_except: removed });
       },
-      done: "Saved the action for forged mail.",
+      done: `Saved the action for ${noun}.`,
     }, area.reload);
   }
-  const actions = canAs("domain spoofing", "domain-administrator") &&
-    button("Change", change, { small: true, label: "Change the action for forged mail" });
-  return card({ title: "Forged mail", description: "Outside mail in this domain's name that passes neither SPF nor DKIM for it.", actions }, area);
+  const actions = canAs(operation, "domain-administrator") && button("Change", change, { small: true, label: `Change the action for ${noun}` });
+  return card({ title, description, actions }, area);
 }
 
 /**
@@ -202,7 +213,8 @@ export function overviewTab(name) {
         ["Storage", [bytes(domain.used), domain.quota > 0 && h("small", {}, ` of ${bytes(domain.quota)}`)]],
       ]),
       columns(
-        stack(limitsCard(domain, reload), protocolsCard("domain protocols", { name: domain.name }, canAs("domain protocols", "administrator")), spoofingCard(domain.name)),
+        stack(limitsCard(domain, reload), protocolsCard("domain protocols", { name: domain.name }, canAs("domain protocols", "administrator")),
+          senderPolicyCard("domain spoofing", domain.name), senderPolicyCard("domain impostors", domain.name)),
         stack(addressesCard(domain, reload), domainAliasesCard(domain, reload), secondFactorCard(domain.name), suspendOrRemoveCard(domain, reload))),
     ];
   });

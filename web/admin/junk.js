@@ -12,7 +12,7 @@ import { canAs, muted, twoLines } from "./shared.js";
 /** @type {Record<string, string>} */
 const REASONS = {
   dmarc: "Failed DMARC", spoofing: "Forged own domain", blocklist: "DNS blocklist", filter: "Spam filter", milter: "Milter",
-  sieve: "Filter rule", moved: "Moved after delivery",
+  impostor: "Possible impostor", sieve: "Filter rule", moved: "Moved after delivery",
 };
 
 /**

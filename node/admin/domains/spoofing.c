@@ -1,4 +1,4 @@
-/* mailctl domain spoofing: what happens to unauthenticated inbound mail in a local domain's name. Main loop. */
+/* mailctl domain spoofing and domain impostors: what happens to inbound mail in the name of a local domain or user. Main loop. */
 #include "node/admin/domains/spoofing.h"
 
 #include "node/admin/common/attributes.h"
@@ -18,10 +18,10 @@ const char *spoofing_field_read(const json_t *given, struct buf *out)
     return NULL;
 }
 
-const char *spoofing_except_field_read(const json_t *given, struct buf *out)
+static const char *exceptions_read(const json_t *given, size_t max, struct buf *out)
 {
     size_t n = json_array_size(given);
-    if (!json_is_array(given) || n > SPOOFING_EXCEPTIONS_MAX)
+    if (!json_is_array(given) || n > max)
         return "a list of at most 100 addresses, domains and networks";
     for (size_t i = 0; i < n; i++) {
         const char *pattern = json_string_value(json_array_get(given, i));
@@ -38,13 +38,68 @@ const char *spoofing_except_field_read(const json_t *given, struct buf *out)
     return NULL;
 }
 
+const char *spoofing_except_field_read(const json_t *given, struct buf *out)
+{
+    return exceptions_read(given, SPOOFING_EXCEPTIONS_MAX, out);
+}
+
 uint32_t spoofing_field_format(struct slice stored)
 {
     (void)stored;
     return STORE_FORMAT_SPOOFING;
 }
 
-/* ---- the command ---- */
+const char *impostors_field_read(const json_t *given, struct buf *out)
+{
+    const char *name = json_is_string(given) ? json_string_value(given) : "";
+    if (!strcmp(name, "warn") || !strcmp(name, "subject") || !strcmp(name, "junk") || !strcmp(name, "off"))
+        buf_append_str(out, name);
+    else if (strcmp(name, "default") != 0)
+        return "\"warn\", \"subject\", \"junk\", \"off\" or \"default\"";
+    return NULL;
+}
+
+const char *impostors_except_field_read(const json_t *given, struct buf *out)
+{
+    const size_t before = buf_len(out);
+    if (exceptions_read(given, IMPOSTOR_EXCEPTIONS_MAX, out) || buf_len(out) - before > ATTRIBUTE_VALUE_MAX ||
+        slice_find(slice_from(buf_slice(out), before), '/') < buf_len(out) - before)
+        return "a list of at most 1000 addresses and domains, such as ann@mail.example or tickets.example";
+    return NULL;
+}
+
+uint32_t impostors_field_format(struct slice stored)
+{
+    (void)stored;
+    return STORE_FORMAT_IMPOSTORS;
+}
+
+/* ---- the commands ---- */
+
+struct policy {
+    const char *action_attribute, *except_attribute;
+    const char *(*action_read)(const json_t *given, struct buf *out);
+    const char *(*except_read)(const json_t *given, struct buf *out);
+    const char *(*effective)(struct store_view *v, struct slice domain);
+    uint32_t format;
+    const char *subject, *hint;
+};
+
+static const char *spoofing_action_name(struct store_view *v, struct slice domain)
+{
+    return spoofing_action_names[spoofing_action_find(v, domain)];
+}
+
+static const struct policy *policy_of(const struct admin_call *c)
+{
+    static const struct policy spoofing = {
+        SPOOFING_ATTRIBUTE,   SPOOFING_EXCEPT_ATTRIBUTE, spoofing_field_read, spoofing_except_field_read,
+        spoofing_action_name, STORE_FORMAT_SPOOFING,     "spoofing",          "see: mailctl domain spoofing --help"};
+    static const struct policy impostors = {
+        IMPOSTORS_ATTRIBUTE,  IMPOSTORS_EXCEPT_ATTRIBUTE, impostors_field_read, impostors_except_field_read,
+        impostor_action_name, STORE_FORMAT_IMPOSTORS,     "impostor",           "see: mailctl domain impostors --help"};
+    return strstr(c->request.verb->name, "impostors") ? &impostors : &spoofing;
+}
 
 static void state_show(struct admin_call *c, json_t *data)
 {
@@ -56,13 +111,12 @@ static void state_show(struct admin_call *c, json_t *data)
     if (!v)
         return;
     if (admin_scope_parse(v, arg(c, "scope"), SCOPE_CLUSTER | SCOPE_DOMAIN, &scope, &ignored) == 0) {
-        (void)store_attribute_get(v, scope.owner, SLICE_LITERAL(SPOOFING_ATTRIBUTE), &action);
-        (void)store_attribute_get(v, scope.owner, SLICE_LITERAL(SPOOFING_EXCEPT_ATTRIBUTE), &exceptions);
-        json_object_update_new(data,
-                               json_pack("{s:s, s:o, s:s, s:o}", "scope", scope.name, "action",
-                                         admin_text(action.n > 0 ? action : SLICE_LITERAL("default")), "effective",
-                                         spoofing_action_names[spoofing_action_find(v, scope.owner.name)], "except",
-                                         admin_words(exceptions)));
+        (void)store_attribute_get(v, scope.owner, slice_str(policy_of(c)->action_attribute), &action);
+        (void)store_attribute_get(v, scope.owner, slice_str(policy_of(c)->except_attribute), &exceptions);
+        json_object_update_new(data, json_pack("{s:s, s:o, s:s, s:o}", "scope", scope.name, "action",
+                                               admin_text(action.n > 0 ? action : SLICE_LITERAL("default")),
+                                               "effective", policy_of(c)->effective(v, scope.owner.name), "except",
+                                               admin_words(exceptions)));
     }
 }
 
@@ -75,11 +129,13 @@ static bool change_add(struct admin_call *c, struct arena *a, Merlion__Attribute
     struct buf value = {0};
     if (!given)
         return true;
-    const char *expected = is_action ? spoofing_field_read(given, &value) : spoofing_except_field_read(given, &value);
+    const char *expected =
+        is_action ? policy_of(c)->action_read(given, &value) : policy_of(c)->except_read(given, &value);
     if (expected)
-        admin_fail(c, ERR_INVALID, "see: mailctl domain spoofing --help", "%s: expected %s", argument, expected);
+        admin_fail(c, ERR_INVALID, policy_of(c)->hint, "%s: expected %s", argument, expected);
     else
-        attributes_command_add(a, set, owner, slice_str(is_action ? SPOOFING_ATTRIBUTE : SPOOFING_EXCEPT_ATTRIBUTE),
+        attributes_command_add(a, set, owner,
+                               slice_str(is_action ? policy_of(c)->action_attribute : policy_of(c)->except_attribute),
                                buf_slice(&value));
     buf_close(&value);
     return !expected;
@@ -89,11 +145,11 @@ static bool change_add(struct admin_call *c, struct arena *a, Merlion__Attribute
 static json_t *patterns_read(struct admin_call *c, const json_t *given)
 {
     struct buf value = {0};
-    const char *expected = given ? spoofing_except_field_read(given, &value) : NULL;
+    const char *expected = given ? policy_of(c)->except_read(given, &value) : NULL;
     json_t *patterns = expected ? NULL : admin_words(buf_slice(&value));
     buf_close(&value);
     if (expected)
-        admin_fail(c, ERR_INVALID, "see: mailctl domain spoofing --help", "exceptions: expected %s", expected);
+        admin_fail(c, ERR_INVALID, policy_of(c)->hint, "exceptions: expected %s", expected);
     return patterns;
 }
 
@@ -113,7 +169,7 @@ static bool edits_exceptions(const struct admin_call *c)
 /* Adds --add-except and --remove-except to the command. False: the call has failed. */
 static bool edit_add(struct admin_call *c, struct arena *a, Merlion__AttributesSet *set, struct attribute_owner owner)
 {
-    const struct slice name = SLICE_LITERAL(SPOOFING_EXCEPT_ATTRIBUTE);
+    const struct slice name = slice_str(policy_of(c)->except_attribute);
     struct slice before;
     struct buf after = {0};
     struct store_view *v = admin_view(c);
@@ -123,9 +179,9 @@ static bool edit_add(struct admin_call *c, struct arena *a, Merlion__AttributesS
     before = arena_copy(a, before);
     json_t *patterns = admin_words(before);
     bool valid = patterns_edit(c, patterns, "remove_except", false) && patterns_edit(c, patterns, "add_except", true);
-    const char *expected = valid ? spoofing_except_field_read(patterns, &after) : NULL;
+    const char *expected = valid ? policy_of(c)->except_read(patterns, &after) : NULL;
     if (expected)
-        admin_fail(c, ERR_INVALID, "see: mailctl domain spoofing --help", "exceptions: expected %s", expected);
+        admin_fail(c, ERR_INVALID, policy_of(c)->hint, "exceptions: expected %s", expected);
     else if (valid)
         attribute_change_expect(a, attributes_command_add(a, set, owner, name, buf_slice(&after)), before);
     json_decref(patterns);
@@ -133,7 +189,7 @@ static bool edit_add(struct admin_call *c, struct arena *a, Merlion__AttributesS
     return valid && !expected;
 }
 
-static void domain_spoofing(struct admin_call *c);
+static void policy_change(struct admin_call *c);
 
 static void changes_propose(struct admin_call *c, struct attribute_owner owner)
 {
@@ -143,11 +199,11 @@ static void changes_propose(struct admin_call *c, struct attribute_owner owner)
     if (change_add(c, arena, set, owner, "action") && change_add(c, arena, set, owner, "except") &&
         (!edits_exceptions(c) || edit_add(c, arena, set, owner))) {
         c->after = state_show;
-        admin_propose_or_retry(c, &command, "scope", domain_spoofing);
+        admin_propose_or_retry(c, &command, "scope", policy_change);
     }
 }
 
-static void domain_spoofing(struct admin_call *c)
+static void policy_change(struct admin_call *c)
 {
     struct admin_scope scope;
     if (!admin_scope_find(c, "scope", SCOPE_CLUSTER | SCOPE_DOMAIN, &scope))
@@ -159,9 +215,10 @@ static void domain_spoofing(struct admin_call *c)
     } else if (admin_arg_given(&c->request, "except") && edits_exceptions(c)) {
         admin_fail(c, ERR_INVALID, NULL,
                    "--except replaces the exceptions: do not combine it with --add-except or --remove-except");
-    } else if (admin_format(c) < STORE_FORMAT_SPOOFING) {
+    } else if (admin_format(c) < policy_of(c)->format) {
         admin_fail(c, ERR_VERSION, "upgrade all nodes, then run: mailctl upgrade finalize",
-                   "spoofing protection needs a finalized upgrade to data format %d", STORE_FORMAT_SPOOFING);
+                   "%s protection needs a finalized upgrade to data format %u", policy_of(c)->subject,
+                   policy_of(c)->format);
     } else {
         changes_propose(c, scope.owner);
     }
@@ -170,7 +227,7 @@ static void domain_spoofing(struct admin_call *c)
 /* ---- declarations (node/admin/operation.h) ---- */
 // clang-format off
 
-ADMIN_OPERATION(domain_spoofing, 185, domain_spoofing,
+ADMIN_OPERATION(domain_spoofing, 185, policy_change,
     .name = "domain spoofing",
     .barrier = BARRIER_REQUIRED,
     .looks_without_options = true,
@@ -197,4 +254,32 @@ ADMIN_OPERATION(domain_spoofing, 185, domain_spoofing,
                 {"except", "EXCEPT", ADMIN_JOINED}},
     .route = {"PATCH", "/spoofing-policies/{scope}", "{scope, action, effective, except:[string]}"},
     .access = {.roles = DOMAIN_ADMIN, .lookers = AUDITOR, ARGS(ARG("scope", SCOPE)), 
+               .free = "action except add_except remove_except"})
+
+ADMIN_OPERATION(domain_impostors, 186, policy_change,
+    .name = "domain impostors",
+    .barrier = BARRIER_REQUIRED,
+    .looks_without_options = true,
+    .summary = "Mark or junk outside mail that poses as a colleague",
+    .about = "Applies to mail from outside the domain that has a user's name in From or Reply-To, also in a short form, or an "
+             "address in a look-alike domain. With `warn`, the default, webmail shows a warning and the message gets the header "
+             "field X-Merlion-Impostor. `subject` also tags its subject, which every mail program shows, and `junk` delivers it "
+             "to Junk.\n\n"
+             "The action of `cluster` is the default of all domains, and its exceptions apply to all. Without an action or "
+             "option, the command shows the current state.",
+    .manual = "guide/inbound-checks.md",
+    .examples = "mailctl domain impostors example.org subject\n"
+                "mailctl domain impostors example.org --add-except david.tan@mail.example tickets.example\n"
+                "mailctl domain impostors example.org\n",
+    .args = {{"scope", ADMIN_STRING, REQUIRED, .idn = true, .help = "a domain or `cluster`"},
+             {"action", ADMIN_STRING, .positional = true, .choices = "warn subject junk off default",
+              .help = "what happens to such mail; `default` follows the cluster"},
+             {"except", ADMIN_LIST, .variadic = true,
+              .help = "replaces the exceptions: colleagues' outside addresses, domains that may use their names, or `none`"},
+             {"add_except", ADMIN_LIST, .variadic = true, .help = "adds exceptions, and keeps the others"},
+             {"remove_except", ADMIN_LIST, .variadic = true, .help = "removes exceptions, and keeps the others"}},
+    .columns = {{"scope", "FOR", ADMIN_TEXT}, {"action", "SET HERE", ADMIN_TEXT}, {"effective", "IN EFFECT", ADMIN_TEXT},
+                {"except", "EXCEPT", ADMIN_JOINED}},
+    .route = {"PATCH", "/impostor-policies/{scope}", "{scope, action, effective, except:[string]}"},
+    .access = {.roles = DOMAIN_ADMIN, .lookers = AUDITOR, ARGS(ARG("scope", SCOPE)),
                .free = "action except add_except remove_except"})

@@ -112,18 +112,25 @@ static bool subscription_destroy(void *arg, const struct store_object *o)
     return false;
 }
 
+static Merlion__Command *preference_clear(struct lifecycle *l, const char *attribute, const char *kind)
+{
+    const struct slice value = attribute_value(l->view, owner_account(l->account.id), attribute);
+    if (value.n == 0)
+        return NULL;
+    secured_item_keep(l, kind, SLICE_LITERAL(""), value, NULL);
+    return lifecycle_unset(l, lifecycle_attributes(l), attribute);
+}
+
 Merlion__Command *lifecycle_jmap_secure(struct lifecycle *l)
 {
     struct search s = {.l = l};
-    struct slice senders;
     store_object_each(l->view, l->account.id, EMAIL_TYPE_PUSH, 0, subscription_destroy, &s);
     if (!s.command)
         store_object_each(l->view, l->account.id, EMAIL_TYPE_IDENTITY, l->parts[l->part].done, identity_clear, &s);
-    if (!s.command && store_attribute_get(l->view, owner_account(l->account.id), SLICE_LITERAL(IMAGE_SENDERS_ATTRIBUTE),
-                                          &senders) == 0) {
-        secured_item_keep(l, "image-senders", SLICE_LITERAL(""), senders, NULL);
-        return lifecycle_unset(l, lifecycle_attributes(l), IMAGE_SENDERS_ATTRIBUTE);
-    }
+    if (!s.command)
+        s.command = preference_clear(l, IMAGE_SENDERS_ATTRIBUTE, "image-senders");
+    if (!s.command)
+        s.command = preference_clear(l, KNOWN_SENDERS_ATTRIBUTE, "known-senders");
     return s.command;
 }
 

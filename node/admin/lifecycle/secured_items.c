@@ -178,22 +178,22 @@ static int sender_rule_restore(struct lifecycle *l, const json_t *item, Merlion_
     return attribute_restore(l, name, item, command_r, e);
 }
 
-static int image_senders_restore(struct lifecycle *l, const json_t *item, Merlion__Command **command_r,
-                                 struct err_detail *e)
+static int senders_restore(struct lifecycle *l, const json_t *item, Merlion__Command **command_r, struct err_detail *e)
 {
-    return attribute_restore(l, IMAGE_SENDERS_ATTRIBUTE, item, command_r, e);
+    const bool is_known = strcmp(json_get_text(item, "kind"), "known-senders") == 0;
+    return attribute_restore(l, is_known ? KNOWN_SENDERS_ATTRIBUTE : IMAGE_SENDERS_ATTRIBUTE, item, command_r, e);
 }
 
 static const struct {
     const char *kind;
     secured_item_restore *restore;
 } kinds[] = {
-    {"active-script", secured_script_restore},  {"address-book-share", secured_grant_restore},
-    {"bcc", secured_identity_restore},          {"calendar-share", secured_grant_restore},
-    {"forward", secured_forward_restore},       {"image-senders", image_senders_restore},
-    {"mailbox-rights", secured_rights_restore}, {"reply-to", secured_identity_restore},
-    {"sender-rule", sender_rule_restore},       {"signature", secured_identity_restore},
-    {"vacation", secured_vacation_restore},
+    {"active-script", secured_script_restore}, {"address-book-share", secured_grant_restore},
+    {"bcc", secured_identity_restore},         {"calendar-share", secured_grant_restore},
+    {"forward", secured_forward_restore},      {"image-senders", senders_restore},
+    {"known-senders", senders_restore},        {"mailbox-rights", secured_rights_restore},
+    {"reply-to", secured_identity_restore},    {"sender-rule", sender_rule_restore},
+    {"signature", secured_identity_restore},   {"vacation", secured_vacation_restore},
 };
 
 static int item_plan(struct lifecycle *l, const json_t *item, Merlion__Command **command_r, struct err_detail *e)
@@ -282,7 +282,7 @@ ADMIN_OPERATION(user_secured_list, 476, secured_list,
     .looks = true,
     .summary = "List the settings that `user secure` has removed and that can be put back",
     .about = "The kinds are `forward`, `active-script`, `vacation`, `sender-rule`, `bcc`, `reply-to`, `signature`, "
-             "`image-senders`, `mailbox-rights`, `calendar-share` and `address-book-share`. Credentials and push "
+             "`image-senders`, `known-senders`, `mailbox-rights`, `calendar-share` and `address-book-share`. Credentials and push "
              "subscriptions are not kept.",
     .manual = "guide/security.md",
     .examples = "mailctl user secured list ann@example.org\n",

@@ -7,6 +7,7 @@
 #include "node/identity/access/access.h"
 #include "node/core/trace/note.h"
 #include "node/core/trace/search.h"
+#include "node/transport/senders/impostor.h"
 
 enum { WAIT_MS = 10000, MARGIN_MS = 3600 * 1000 /* between a message's date of arrival and its record */ };
 
@@ -15,7 +16,7 @@ struct junk_row {
     struct mail_position at;
     uint64_t message_id;  /* its key; 0: it has none */
     uint64_t transaction; /* the key of the one that delivered it to Junk; 0: none is known */
-    bool by_sieve;        /* a script acted in that one */
+    const char *cause;    /* "sieve" if a script acted in that one, "impostor", or NULL */
     bool was_elsewhere;   /* its Message-ID was delivered to another mailbox of the user */
 };
 
@@ -36,14 +37,14 @@ static uint64_t key_of(const struct note_view *v, enum note_tag tag)
     return note_key_text(tag, note_field_find(v, tag).text);
 }
 
-static void copy_match(struct inquiry *q, const struct note_view *v, struct mail_position at, bool by_sieve)
+static void copy_match(struct inquiry *q, const struct note_view *v, struct mail_position at, const char *cause)
 {
     for (struct junk_row *row = q->rows; row < q->rows + q->row_n; row++) {
         if (row->at.account != at.account)
             continue;
         if (row->at.mailbox == at.mailbox && row->at.uid == at.uid) {
             row->transaction = key_of(v, NOTE_ID);
-            row->by_sieve = by_sieve;
+            row->cause = cause;
         } else if (row->at.mailbox != at.mailbox && row->message_id == key_of(v, NOTE_MESSAGE_ID)) {
             row->was_elsewhere = true;
         }
@@ -55,18 +56,21 @@ static void copies_match(struct inquiry *q, const struct note_view *v)
 {
     struct mail_position at = {0};
     uint64_t scripted = 0;
+    const char *cause = NULL;
     struct note_field f;
     for (struct slice fields = v->fields; note_field_next(&fields, &f);) {
-        if (f.tag == NOTE_ACCOUNT)
+        if (f.tag == NOTE_ACCOUNT) {
             at = (struct mail_position){.account = f.number};
-        else if (f.tag == NOTE_SIEVE)
+        } else if (f.tag == NOTE_SIEVE && (scripted != at.account || f.text.n > 0)) {
             scripted = at.account;
-        else if (f.tag == NOTE_MAILBOX)
+            cause = slice_eq(f.text, SLICE_LITERAL(IMPOSTOR_KEPT)) ? "impostor" : "sieve";
+        } else if (f.tag == NOTE_MAILBOX) {
             at.mailbox = f.number;
+        }
         if (f.tag != NOTE_UID || f.number == 0)
             continue;
         at.uid = (uint32_t)f.number;
-        copy_match(q, v, at, scripted == at.account);
+        copy_match(q, v, at, scripted == at.account ? cause : NULL);
     }
 }
 
@@ -132,8 +136,8 @@ static void answers_read(struct compute_job *job)
     store_view_close(&q->view);
     for (const struct junk_row *row = q->rows; row < q->rows + q->row_n; row++) {
         json_t *reasons = json_object_get(row->json, "reasons");
-        if (json_array_size(reasons) == 0 && (row->transaction ? row->by_sieve : row->was_elsewhere))
-            json_array_append_new(reasons, json_string(row->transaction ? "sieve" : "moved"));
+        if (json_array_size(reasons) == 0 && (row->transaction ? row->cause != NULL : row->was_elsewhere))
+            json_array_append_new(reasons, json_string(row->transaction ? row->cause : "moved"));
     }
 }
 

@@ -213,6 +213,7 @@ ADMIN_OPERATION(junk_list, 1524, search_begin,
              "the delivery, and is empty if there are none:\n\n"
              "  dmarc      the author's domain asks for it, or the From field is ambiguous\n"
              "  spoofing   the message claims to be from one of your domains\n"
+             "  impostor   an outside sender poses as a colleague\n"
              "  blocklist  the client is on a DNS blocklist\n"
              "  filter     the spam filter\n"
              "  milter     a milter\n"

@@ -18,6 +18,7 @@ struct calendar_service;
 struct checks;
 struct cold_index;
 struct cold_source;
+struct colleague_names;
 struct debts;
 struct guesses;
 struct hashing;
@@ -71,6 +72,7 @@ struct services {
     _Atomic unsigned left_for_upkeep;
     struct answers *answers;
     struct sieve_service *sieve;
+    struct colleague_names *colleague_names;
     struct hashing *hashing; /* of passwords; all else is compute's */
     unsigned password_cost;
     struct secrets *secrets;

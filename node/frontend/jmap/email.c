@@ -39,6 +39,7 @@ const struct jmap_field jmap_email_properties[] = {
     {"preview", JMAP_STRING, JMAP_SERVER_SET, NULL},
 
     {"senderVerdict", JMAP_OBJECT, JMAP_SERVER_SET | JMAP_NULLABLE | JMAP_ON_REQUEST, NULL},
+    {"senderWarning", JMAP_OBJECT, JMAP_SERVER_SET | JMAP_NULLABLE | JMAP_ON_REQUEST, NULL},
     {"snooze", JMAP_OBJECT, JMAP_NULLABLE | JMAP_ON_REQUEST, NULL},
     {0},
 };

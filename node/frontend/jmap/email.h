@@ -12,6 +12,8 @@ extern const struct jmap_field jmap_email_properties[];
 bool jmap_email_find(struct jmap_call *c, struct arena *a, uint64_t account, const char *id, struct store_email *e_r);
 /* Unknown if the call fails. */
 struct sender_verdict jmap_email_verdict(struct jmap_call *c, const struct store_email *e);
+/* The property senderWarning. NULL: the body is gone, or the call has failed. */
+json_t *jmap_email_warning(struct jmap_call *c, const struct store_email *e);
 
 /* ---- email_get.c ---- */
 

@@ -20,6 +20,8 @@ bool jmap_email_get_check(struct jmap_call *c, const json_t *wanted)
     struct getting *g = c->data = arena_alloc(&c->arena, sizeof *g);
     if (jmap_wants(wanted, "senderVerdict") && !jmap_is_using(c, JMAP_VERDICT))
         return jmap_fail(c, "invalidArguments", "`using` lacks the capability of senderVerdict");
+    if (jmap_wants(wanted, "senderWarning") && !jmap_is_using(c, JMAP_VERDICT))
+        return jmap_fail(c, "invalidArguments", "`using` lacks the capability of senderWarning");
     if (jmap_wants(wanted, "snooze") && !jmap_is_using(c, JMAP_SNOOZE))
         return jmap_fail(c, "invalidArguments", "`using` lacks the capability of snooze");
     return jmap_message_options_parse(c, wanted, &g->options);
@@ -157,7 +159,9 @@ static json_t *email_json(struct jmap_call *c, struct getting *g, const struct s
         json_object_set_new_nocheck(email, "snooze", jmap_snooze_json(c, e->handle));
     if (jmap_wants(wanted, "preview"))
         json_object_set_new_nocheck(email, "preview", preview_json(c, g, e->handle));
-    if (!jmap_message_is_wanted(wanted) || message_fill(c, g, e, wanted, email))
+    const bool is_read = !jmap_wants(wanted, "senderWarning") ||
+                         json_object_set_new_nocheck(email, "senderWarning", jmap_email_warning(c, e)) == 0;
+    if (is_read && (!jmap_message_is_wanted(wanted) || message_fill(c, g, e, wanted, email)))
         return email;
     json_decref(email); /* its body was deleted meanwhile, or the call has failed */
     return NULL;

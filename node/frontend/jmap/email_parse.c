@@ -13,8 +13,8 @@ static const struct jmap_field args[] = {
 };
 
 /* Section 4.1.1. They are not among the default properties, and only blobId and size have a value. */
-static const char *const metadata[] = {"id",   "blobId",     "threadId",      "mailboxIds", "keywords",
-                                       "size", "receivedAt", "senderVerdict", "snooze"};
+static const char *const metadata[] = {"id",   "blobId",     "threadId",      "mailboxIds",    "keywords",
+                                       "size", "receivedAt", "senderVerdict", "senderWarning", "snooze"};
 enum { METADATA_N = sizeof metadata / sizeof *metadata };
 
 struct parsing {

@@ -1,5 +1,6 @@
 /* Who is on a list that is too long to be looked through on the loop. */
 #include "base/inside.h"
+#include "base/unzeroed.h"
 #include "node/transport/delivery/delivery.h"
 #include "node/identity/directory/directory.h"
 #include "node/transport/outbound/forward.h"
@@ -109,7 +110,7 @@ void backend_recipient(struct backend *b, struct slice address, struct recipient
 {
     struct store_view *v;
     char sender[SRS_ADDRESS_MAX];
-    struct resolve_foreign elsewhere;
+    struct resolve_foreign elsewhere UNZEROED;
     r->kind = RECIPIENT_UNSURE; /* no view is no reason to send mail back */
     if (store_view_open(worker_of(b)->services->store, &v))
         return;
@@ -196,7 +197,7 @@ bool backend_screen(struct backend *b, struct sender_screening *s)
         s->status = ERR_UNAVAILABLE;
         return false;
     }
-    bool more = sender_screen_step(v, s);
+    bool more = sender_screen_step(v, worker_of(b)->services->colleague_names, s);
     store_view_close(&v);
     return more;
 }

@@ -3,6 +3,7 @@
 #include "base/domain_part.h"
 #include "base/order.h"
 #include "node/identity/directory/directory.h"
+#include "node/transport/senders/impostor.h"
 #include "node/transport/senders/match.h"
 #include "store/domain_place.h"
 
@@ -158,23 +159,42 @@ static void target_screen(struct sender_matcher *matcher, struct screened_recipi
         sender_match_describe(matcher, match, r->note, sizeof r->note);
 }
 
-bool sender_screen_step(struct store_view *v, struct sender_screening *s)
+/* An allow entry keeps mail out of Junk, but does not say who wrote it. ERR_BUSY: it must be repeated. */
+static int impostor_screen(struct impostor_check *check, struct screened_recipient *r, size_t i, struct buf *marked)
+{
+    const struct impostor *found;
+    struct marked_account a = {.account = r->accounts[i]};
+    int rc = impostor_find(check, a.account, &found, &a.mark);
+    a.mark.is_junk &= r->outcomes[i] != SENDER_ALLOWED;
+    if (a.mark.edits_header)
+        buf_append(marked, &a, sizeof a);
+    return rc;
+}
+
+bool sender_screen_step(struct store_view *v, struct colleague_names *names, struct sender_screening *s)
 {
     struct sender_matcher matcher = {.view = v, .sender = &s->sender};
+    struct impostor_check impostors = {
+        .names = names, .view = v, .header = s->sender.impostor_fields, .verdict = s->sender.verdict};
     for (unsigned work = 0; work < STEP_ACCOUNTS && s->status == 0 && s->recipient_at < s->recipient_n; work++) {
         struct screened_recipient *r = &s->recipients[s->recipient_at];
-        size_t n = is_inbound(&s->sender) ? r->account_n + r->remote_n : 0;
-        if (s->account_at == 0 && r->list) {
+        const size_t n = r->account_n + (is_inbound(&s->sender) ? r->remote_n : 0);
+        if (r->list) {
             s->status = list_screen(v, &s->sender, r);
+            r->list = NULL;
             work = STEP_ACCOUNTS;
         }
-        if (s->account_at < n)
-            target_screen(&matcher, r, s->account_at++);
+        if (s->account_at < n && is_inbound(&s->sender))
+            target_screen(&matcher, r, s->account_at);
+        if (s->account_at < r->account_n && impostor_screen(&impostors, r, s->account_at, s->marked) != 0)
+            break;
+        s->account_at += s->account_at < n;
         if (s->account_at == n) {
             s->recipient_at++;
             s->account_at = 0;
         }
     }
+    impostor_check_close(&impostors);
     sender_matcher_close(&matcher);
     return s->status == 0 && s->recipient_at < s->recipient_n;
 }

@@ -1,8 +1,9 @@
 /* Applies the senders of distribution lists (store/lists.h) and block and allow entries (match.h) to SMTP transactions: at RCPT as far
- * as the envelope decides, and again when the message is complete. Any thread. */
+ * as the envelope decides, and again when the message is complete, then also looking for impostors (impostor.h). Any thread. */
 #ifndef NODE_SENDERS_POLICY_H
 #define NODE_SENDERS_POLICY_H
 
+#include "node/transport/senders/colleague_names.h"
 #include "protocol/backend_delivery.h"
 #include "store/lists.h"
 
@@ -18,6 +19,6 @@ void sender_recipient_check(struct store_view *v, const struct list_gate *gate, 
 bool sender_is_allowed_by_any(struct store_view *v, const struct sender_identity *sender,
                               const struct slice *recipients, unsigned recipient_n);
 /* Screens some hundreds of accounts, or expands one list. True: there is more. */
-bool sender_screen_step(struct store_view *v, struct sender_screening *s);
+bool sender_screen_step(struct store_view *v, struct colleague_names *names, struct sender_screening *s);
 
 #endif

@@ -110,6 +110,7 @@ EXPECTED = {
     "sieve deactivate": ("DU", OWNER), "sieve delete": ("DU", {**OWNER, "name": "none"}),
     "sender list": ("DAU=", {"for": "$user"}), "sender block": ("DU", {"for": "$user", "senders": ["a.example"]}),
     "sender trust": ("DU", {"for": "$user", "senders": ["d.example"]}),
+    "domain impostors": ("D", {"scope": "$domain", "action": "warn"}), "domain impostors show": ("DA", {"scope": "$domain"}),
     "domain spoofing": ("D", {"scope": "$domain", "action": "off"}), "domain spoofing show": ("DA", {"scope": "$domain"}),
     "sender allow": ("DU", {"for": "$user", "senders": ["b.example"]}), "sender remove": ("DU", {"for": "$user", "senders": ["c.example"]}),
 

@@ -215,8 +215,9 @@ def before_finalize(t):
     cluster = t.woken(folder)
     cluster.wait_well()
     node = cluster.nodes[0]
-    lines = [{"spoofing": "junk"}, {"spoofing_except": ["a.example"]}, {"sender_rules": {"a.example": "allow", "b.example": "trust"}}]
-    changes = [("domain spoofing cluster junk", None), ("sender trust a.example", None)]
+    lines = [{"impostors": "junk"}, {"impostors_except": ["a.example"]}]
+    lines += [{"spoofing": "junk"}, {"spoofing_except": ["a.example"]}, {"sender_rules": {"a.example": "allow", "b.example": "trust"}}]
+    changes = [("domain spoofing cluster junk", None), ("sender trust a.example", None), ("domain impostors cluster junk", None)]
     changes += [("apply - --yes", json.dumps({"cluster": True, **line})) for line in lines]
     for words, text in changes:
         r = node.ctl(*words.split(), text=text, ok=False)

@@ -153,6 +153,8 @@ def addressing(api):
     api.call("sender trust", senders=["lists.example"], **{"for": ANN})
     api.call("domain spoofing", scope=DOMAIN, action="off", **{"except": ["mailer.example"]})
     api.call("domain spoofing show", scope="cluster")
+    api.call("domain impostors", scope=DOMAIN, action="warn", **{"except": ["tickets.example"]})
+    api.call("domain impostors show", scope="cluster")
     api.call("expire set", scope=ANN, mailbox="Archive/2026", days=30)
     api.node.ctl("sieve", "put", ANN, "my rules", "-", text="keep;")
     api.call("sieve activate", owner=ANN, name="my rules")

@@ -24,7 +24,7 @@ static const char *const harmless[] = {
     "console link", "role grant", "token add",
     "directory test", "oidc test",
     "domain add", "domain alias add", "domain branding", "domain old-server", "domain postmaster", "domain reports",
-    "domain move cancel", "domain resume", "domain sign", "domain spoofing",
+    "domain impostors", "domain move cancel", "domain resume", "domain sign", "domain spoofing",
     "migration check", "migration left-behind", "migration log", "migration report", "migration start", /* as import */
     "import", "user export", "calendar import", "calendar export", "contacts import", "contacts export",
     "leader transfer", "member add", "member readdress", "member role", "node undrain", "node read-only off", "node read-only on",

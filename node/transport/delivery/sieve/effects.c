@@ -2,6 +2,7 @@
 #include "base/arena_take.h"
 #include "node/transport/delivery/sieve/internal.h"
 
+#include "node/transport/senders/impostor.h"
 #include "protocol/backend_delivery.h"
 #include "protocol/sieve/compose.h"
 
@@ -97,11 +98,18 @@ void effects_keep(struct sieve_delivery *d, struct visit *v, const char *text)
         quarantine_target(d, v, s);
 }
 
+static const char *keep_text(const struct sieve_delivery *d, const struct visit *v, const struct plan_body *body)
+{
+    if (d->config.write->envelope->targets[v->target].impostor.reason != IMPOSTOR_NONE)
+        return IMPOSTOR_KEPT;
+    return body == v->body ? "keep, without the sender's " IMPOSTOR_FIELD : "keep, with X-Original-To";
+}
+
 void effects_body_set(struct sieve_delivery *d, struct visit *v, const struct plan_body *body)
 {
     if (!v->effects) {
         effects_reserve(d, v, 0);
-        effects_keep(d, v, "keep, with X-Original-To");
+        effects_keep(d, v, keep_text(d, v, body));
     }
     Merlion__SieveEffects *e = v->effects;
     if (!e->fallback) {

@@ -128,6 +128,7 @@ struct sieve_delivery {
     size_t root_visit, root_body;
     unsigned edited_n;
     bool needs_original; /* delivery_target.needs_original, until it is done */
+    bool needs_mark;     /* the same for delivery_target.impostor */
     struct evaluation evaluation;
     unsigned puts; /* in progress */
 };

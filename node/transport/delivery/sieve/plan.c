@@ -2,6 +2,7 @@
  * command is full. On the compute pool or the session's worker. */
 #include "node/transport/delivery/sieve/internal.h"
 
+#include "node/transport/senders/impostor.h"
 #include "protocol/backend_delivery.h"
 
 enum {
@@ -116,8 +117,9 @@ static void visit_end(struct sieve_delivery *d, struct visit *v)
 bool sieve_target_applies(struct store_view *v, const struct write *w, unsigned target)
 {
     const struct delivery_target *t = &w->envelope->targets[target];
-    return t->address && (store_sieve_applies(v, w->accounts[target]) ||
-                          (t->needs_original && store_view_format(v) >= STORE_FORMAT_SIEVE));
+    return t->address &&
+           (store_sieve_applies(v, w->accounts[target]) ||
+            ((t->needs_original || t->impostor.edits_header) && store_view_format(v) >= STORE_FORMAT_SIEVE));
 }
 
 static void root_begin(struct sieve_delivery *d)
@@ -125,6 +127,7 @@ static void root_begin(struct sieve_delivery *d)
     const struct write *w = d->config.write;
     d->in_root = true;
     d->needs_original = w->envelope->targets[d->next].needs_original;
+    d->needs_mark = w->envelope->targets[d->next].impostor.edits_header;
     d->root_visit = d->visit_n;
     d->root_body = d->body_n;
     d->edited_n = 0;
@@ -141,10 +144,19 @@ static void root_begin(struct sieve_delivery *d)
 static void root_fail(struct sieve_delivery *d, const char *error)
 {
     overlap_root_drop(d);
-    bodies_truncate(d, d->root_body);
+    struct visit *v = d->visits[d->root_visit];
+    bodies_truncate(d, v->body->number > d->root_body ? v->body->number : d->root_body);
     d->visit_n = d->visited = d->root_visit + 1;
     d->edited_n = 0;
-    effects_fail(d, d->visits[d->root_visit], error);
+    effects_fail(d, v, error);
+}
+
+/* Where the effects name no version of the message, they mean the one that arrived, not the marked one. */
+static void root_mark_keep(struct sieve_delivery *d)
+{
+    struct visit *v = d->visits[d->root_visit];
+    if (v->body != &d->original)
+        effects_body_set(d, v, v->body);
 }
 
 static struct plan_size root_size(const struct sieve_delivery *d)
@@ -175,9 +187,11 @@ static bool fits_command(const struct plan_size *size)
 /* A recipient that does not fit ends the plan, and is evaluated again for the next one. */
 static void root_end(struct sieve_delivery *d)
 {
+    root_mark_keep(d);
     struct plan_size own = root_size(d);
     if (!fits_command(&own)) {
         root_fail(d, "the actions are too many or too large for one delivery");
+        root_mark_keep(d);
         own = root_size(d);
     }
     const struct plan_size sum = {d->size.weight + own.weight, d->size.command_bytes + own.command_bytes,
@@ -216,9 +230,26 @@ static void root_original_add(struct sieve_delivery *d)
     d->needs_pool = d->on_loop && d->built < d->body_n;
 }
 
+/* Replaces the message for this recipient before any script sees it. Recipients with the same mark share the version. */
+static void root_mark_add(struct sieve_delivery *d)
+{
+    struct visit *v = d->visits[d->root_visit];
+    struct buf header = {0};
+    d->needs_mark = false;
+    d->status = sieve_blob_parse(&v->body->blob);
+    if (d->status)
+        return;
+    impostor_header_write(d->store, v->account, d->config.write->envelope->targets[d->next].impostor,
+                          sieve_message_header(v->body->blob.message), &header);
+    v->body = body_with_header(d, &v->body->blob, &header);
+    d->needs_pool = d->on_loop && d->built < d->body_n;
+}
+
 static void root_step(struct sieve_delivery *d)
 {
-    if (d->edited_n > EDITED_COPIES_MAX) {
+    if (d->needs_mark) {
+        root_mark_add(d);
+    } else if (d->edited_n > EDITED_COPIES_MAX) {
         root_fail(d, "header edits create more than 4 versions of the message");
     } else if (d->built < d->body_n) {
         struct sieve_blob *blob = &d->bodies[d->built]->blob;

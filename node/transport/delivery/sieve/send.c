@@ -195,7 +195,7 @@ static Merlion__SieveSend *send_add(struct sieve_delivery *d, struct visit *v, c
     if (r->account_n && store_view_format(d->store) >= STORE_FORMAT_WAITING)
         deliver->waiting = waiting_make(d, o);
     send->deliver = deliver;
-    send->body = o->body == v->body ? 0 : o->body->number;
+    send->body = o->body == v->body && v->parent ? 0 : o->body->number;
     send->by_operator = o->by_operator;
     v->effects->sends[v->effects->n_sends] = send;
     if (!o->unfiltered)
