@@ -156,6 +156,7 @@ declare global {
       attachments: BodyPart[];
       bodyValues: ById<{ value: string; isEncodingProblem?: boolean; isTruncated: boolean }>;
       senderVerdict: { result: "local" | "pass" | "fail" | "unverified"; signers: string[] } | null;
+      senderWarning: { reason: "name" | "domain" | "reply-to"; address: string; imitates: string } | null;
       snooze?: Snooze | null;
       "header:Content-Type": string | null;
       "header:Disposition-Notification-Options": string | null;

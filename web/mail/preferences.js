@@ -92,6 +92,17 @@ export function setPreference(name, value) {
 }
 
 /**
+ * For a preference that the server acts on.
+ * @param {string} name
+ * @param {unknown} value
+ * @returns {Promise<void>} when the server has it
+ */
+export async function savePreference(name, value) {
+  await call("Preferences/set", { values: { [name]: value } }, { idempotent: true });
+  stored[name] = value;
+}
+
+/**
  * Tells the server in which language to write the user's invitations.
  * @param {boolean} isChosen otherwise it is only this browser's, and does not replace another's
  */

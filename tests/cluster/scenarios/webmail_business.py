@@ -1,4 +1,4 @@
-"""Business mail in webmail: winmail.dat, opaque S/MIME, borrowed names, Outlook's history, wide tables and read receipts."""
+"""Business mail in webmail: winmail.dat, opaque S/MIME, impostors, Outlook's history, wide tables and read receipts."""
 import email
 import email.policy
 import email.utils
@@ -17,6 +17,10 @@ from support.wrapped import COMPRESSED_RTF, RTF, RTF_TEXTS, attachment, signed, 
 
 OTHER_CUSTOMER = "zoe@other.example"
 READER_TEXT = "document.querySelector('.reader').innerText"
+LINKS = [("https://bank.example/a", "https://bank.example.pay.invalid/", True), ("dbs.com.sg", "https://dbs.com.sg@pay.invalid/", True),
+         ("ann@shop.com", "mailto:ann@free.example", True), ("www.shop.example", "https://click.shop.example/1", False),
+         ("ann@shop.com", "mailto:ann@shop.com?subject=a@b", False), ("report.pdf", "https://files.example/", False),
+         ("Read more", "https://files.example/", False)]
 DATA = bytes(range(256)) * 3000
 MINUTES = tnef({0x0037001f: "Minutes", 0x1000001f: "Nothing was decided.", 0x10090102: COMPRESSED_RTF})
 FILES = [attachment("订单.txt", b"12 pumps"), attachment("订单.txt", b""), attachment("PLAN~1.BIN", DATA, {0x3707001f: "../Floor plan.bin"}),
@@ -127,6 +131,40 @@ def names(w, reader):
     reader.open("Urgent")
     page.see(f"This message is from {OTHER_CUSTOMER}, not from {BOB}.")
     page.audit("read-borrowed-name")
+    page.click("button", "I know this address")
+    page.click("button", "Trust this address")
+    page.see_no("uses a colleague’s name")
+    page.find("image", "Verified sender")
+    reader.menu(f"Stop trusting {OTHER_CUSTOMER}")
+    page.see("uses a colleague’s name")
+
+
+def traps(w, reader):
+    page, judge = reader.page, "import('/assets/mail/read/links.js').then(({isMisleading}) => isMisleading(%r, %r))"
+    for shown, url, misleads in LINKS:
+        same(page.run(judge % (shown, url)), misleads, f"{shown} for {url}")
+    mail = message("Invoice", html='<p>Pay at <a href="https://pay.invalid/">www.bank.example</a>')
+    mail.add_attachment(b"MZ", "application", "pdf", filename="invoice.pdf.exe")
+    w.append([bytes(mail)])
+    reader.open("Invoice")
+    reader.wait_in_frame("!!document.querySelector('a')")
+    reader.click_in_frame("a")
+    page.see("It shows www.bank.example, but leads to pay.invalid.")
+    page.click("button", "Cancel")
+    page.run("document.querySelector('.attachments a').click()")
+    page.see("invoice.pdf.exe can take over your computer")
+    page.click("button", "Download anyway")
+    wait_for(lambda: os.path.exists(os.path.join(w.cluster.dir, "downloads", "invoice.pdf.exe")), 60, "the program is not saved")
+
+
+def completion(w, reader):
+    """The inbox has mail from outsiders under Bob's name."""
+    page = reader.page
+    page.click("button", "Compose")
+    page.fill("To", "Lim Bob")
+    page.until(f"document.querySelector('.suggestions').innerText.includes('{OTHER_CUSTOMER}')", "the outsider is not offered")
+    check(BOB in page.run("document.querySelector('.suggestions [aria-selected=true]').innerText"), "Enter would choose the outsider")
+    page.click("button", "Discard draft")
 
 
 def history(w, reader):
@@ -197,7 +235,7 @@ def run(t):
     reader = Reader(w)
     unwrapping(w, reader.jmap)
     w.sign_in()
-    for part in rich_text, wrapped, names, history, wide_table, receipts:
+    for part in rich_text, wrapped, names, traps, completion, history, wide_table, receipts:
         part(w, reader)
     forwarded(w)
     reader.page.check_clean()

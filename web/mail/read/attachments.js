@@ -1,6 +1,7 @@
 // The list of a message's attachments. The server sends each as a download that cannot run in the application's origin.
 
 import { button, showError, whileBusy } from "../../lib/components.js";
+import { confirmAction } from "../../lib/dialogs.js";
 import { h, literal } from "../../lib/dom.js";
 import { bytes } from "../../lib/format.js";
 import { t } from "../../lib/i18n.js";
@@ -23,6 +24,8 @@ const KINDS = [
   ["message", /^message\/(rfc822|global|news)$/, /\.eml$/i],
   ["text", /^(text|message)\/|^application\/(json|xml|ics|pgp-(keys|signature)|x-(patch|diff|sh))$/, /\.(txt|log|csv|md|json|patch|diff)$/i],
 ];
+/** What runs code when it is opened, and the disk images that carry such files past the checks of Windows. It ignores dots at the end. */
+const PROGRAM = /\.(exe|com|scr|pif|cpl|bat|cmd|ps1|vb[es]?|jse?|ws[fh]|hta|ms[cipt]|msix|appx|lnk|url|scf|reg|chm|jar|xll|iso|img|vhdx?|dmg|pkg|command|apk|desktop|appimage)[.\s]*$/i;
 /** @type {Record<string, string>} */
 const EXTENSIONS = { "rfc822": "eml", "calendar": "ics", "pgp-signature": "asc", "pkcs7-signature": "p7s", "pkcs7-mime": "p7m", "svg+xml": "svg" };
 
@@ -60,6 +63,19 @@ export function messageFile({ content }) {
 }
 
 /**
+ * @param {string} name
+ * @param {() => unknown} action
+ */
+function confirmProgram(name, action) {
+  return confirmAction({
+    title: t("This file is a program"),
+    description: h("p", {}, literal(t("{name} can take over your computer. Download it only if you asked the sender for it.", { name }))),
+    submit: t("Download anyway"),
+    action,
+  });
+}
+
+/**
  * @param {string} accountId
  * @param {Jmap.File} part
  * @param {import("../../lib/dom.js").Content} content
@@ -67,7 +83,15 @@ export function messageFile({ content }) {
  * @returns {HTMLAnchorElement}
  */
 export function downloadLink(accountId, part, content, attributes = {}) {
-  return h("a", { href: downloadUrl(accountId, { blobId: part.blobId, name: fileName(part) }), download: true, ...attributes }, content);
+  const target = { href: downloadUrl(accountId, { blobId: part.blobId, name: fileName(part) }), download: true };
+  const link = h("a", { ...target, ...attributes }, content);
+  for (const type of PROGRAM.test(fileName(part)) ? ["click", "auxclick"] : []) {
+    link.addEventListener(type, event => {
+      event.preventDefault();
+      confirmProgram(fileName(part), () => h("a", target).click());
+    });
+  }
+  return link;
 }
 
 /**
@@ -108,11 +132,13 @@ export function attachmentList(accountId, parts) {
  * @returns {HTMLElement} a button that saves them as one ZIP archive, or nothing if one cannot be downloaded
  */
 export function downloadAll(message, parts) {
-  return h("div", {}, button(t("Download all"), async () => {
+  const program = parts.map(fileName).find(name => PROGRAM.test(name));
+  async function saveAll() {
     const [{ zip }, { save }] = await Promise.all([import("./zip.js"), import("../../lib/save.js")]);
     const files = [];
     for (const part of parts)
       files.push({ name: fileName(part), blob: await download(message.accountId, { blobId: part.blobId }) });
     save(await zip(files), fileName(messageFile(message)).replace(/eml$/, "zip"));
-  }, { small: true }));
+  }
+  return h("div", {}, button(t("Download all"), () => program ? confirmProgram(program, saveAll) : saveAll(), { small: true }));
 }

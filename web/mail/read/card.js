@@ -3,6 +3,7 @@
 import { badge, button, errorNotice, showError, spinner } from "../../lib/components.js";
 import { fill, h } from "../../lib/dom.js";
 import { t } from "../../lib/i18n.js";
+import { comparable } from "../../lib/idn.js";
 import { markFlagged } from "../actions.js";
 import { email } from "../cache.js";
 import { displayName, fullDate, shortDate } from "../format.js";
@@ -15,6 +16,7 @@ import { downloadLink, messageFile } from "./attachments.js";
 import { messageBody } from "./body.js";
 import { loadMessage } from "./content.js";
 import { addressList, avatar, isolated, recipients, showSenderChecks } from "./header.js";
+import { knownSenders, setKnown } from "./impersonation.js";
 import { isSenderAllowed, setSenderAllowed } from "./remote.js";
 import { isPersonal, verdictOf } from "./sender.js";
 
@@ -34,11 +36,13 @@ import { isPersonal, verdictOf } from "./sender.js";
 /**
  * @param {Message} message
  * @param {ReturnType<typeof messageBody>} body
+ * @param {() => unknown} recheck shows the sender's checks again
  * @returns {Parameters<typeof openMenu>[1]}
  */
-function menuItems(message, body) {
-  const { accountId, content: { id = "", from, to } } = message;
+function menuItems(message, body, recheck) {
+  const { accountId, content: { id = "", from, to, replyTo } } = message;
   const person = [...from ?? [], ...to ?? []].find(address => address.email && !isPersonal(address.email));
+  const known = knownSenders().find(address => [...from ?? [], ...replyTo ?? []].some(other => comparable(other.email ?? "") === comparable(address)));
   const isFlagged = Boolean(email(accountId, id)?.keywords.$flagged);
   return [
     { label: t("Reply all"), icon: "replyAll", action: () => compose({ mode: "replyAll", accountId, emailId: id }) },
@@ -50,6 +54,7 @@ function menuItems(message, body) {
     { label: t("Print"), icon: "print", action: async () => (await import("./print.js")).printMessage(message) },
     { label: t("Show source"), icon: "drafts", action: async () => (await import("./preview.js")).showSource(message) },
     { label: t("Download"), icon: "download", action: () => downloadLink(accountId, messageFile(message), "").click() },
+    known && { label: t("Stop trusting {sender}", { sender: known }), icon: "warning", action: () => setKnown(known, false).then(recheck) },
     isSenderAllowed(message) && { label: t("Block remote images from this sender"), icon: "image", action() {
       setSenderAllowed(message, false);
       return body.redraw();
@@ -137,12 +142,13 @@ export function messageCard(accountId, summary, { onShown }) {
       const scheduled = await scheduledBar(message);
       const receipt = await receiptRequest(message);
       const body = messageBody(message);
+      const check = () => showSenderChecks(message, slots.marks, area);
       isReply.then(body.foldQuotes);
       fill(slots.below, recipients(message), unsubscribeButton(message));
       fill(slots.actions, iconButton("reply", t("Reply to this message"), () => compose({ mode: "reply", ...target })),
-        iconButton("more", t("More for this message"), anchor => openMenu(anchor, menuItems(message, body))));
+        iconButton("more", t("More for this message"), anchor => openMenu(anchor, menuItems(message, body, check))));
       fill(area, scheduled, receipt, body);
-      showSenderChecks(message, slots.marks, area);
+      check();
       onShown();
     } catch (error) {
       fill(area, errorNotice(error, button(t("Try again"), load, { small: true })));

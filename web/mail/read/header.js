@@ -3,9 +3,10 @@
 import { badge, facts, notice } from "../../lib/components.js";
 import { fill, h } from "../../lib/dom.js";
 import { t } from "../../lib/i18n.js";
+import { readable } from "../../lib/idn.js";
 import { displayName, fullDate } from "../format.js";
 import { icon } from "../icons.js";
-import { impersonationOf } from "./impersonation.js";
+import { warningNotice, warningOf } from "./impersonation.js";
 import { openMailto } from "./links.js";
 import { domainOf, isOutside, isPersonal, signersOf, verdictOf } from "./sender.js";
 
@@ -73,7 +74,7 @@ export function headerFacts({ content }, more = []) {
 function verdictText(message) {
   const domain = domainOf(message.content.from?.[0]?.email);
   return {
-    verified: t("The message comes from {domain}.", { domain }),
+    verified: `${t("The message comes from {domain}.", { domain })} ${t("That says nothing about the sender’s name.")}`,
     forged: t("It claims to come from {domain}, but that domain does not confirm it (DMARC).", { domain }),
     unverified: t("The sender’s domain offers no way to verify it (DMARC)."),
     unknown: t("The sender was not checked."),
@@ -82,13 +83,14 @@ function verdictText(message) {
 
 /**
  * @param {Message} message
- * @param {boolean} isNameClear the display name is known not to be a colleague's
+ * @param {boolean} isNameClear it is known that there is no warning of an impostor
  * @returns {Content} the marks beside the sender
  */
 function senderMarks(message, isNameClear) {
   const verdict = verdictOf(message);
   return [
-    verdict === "verified" && isNameClear && h("span", { class: "verified", role: "img", "aria-label": t("Verified sender"), title: verdictText(message) }, icon("shield")),
+    verdict === "verified" && isNameClear && h("span", { class: "verified", role: "img", "aria-label": t("Verified sender"), title: verdictText(message) },
+      icon("shield"), isOutside(message) && isolated(readable(domainOf(message.content.from?.[0]?.email)))),
     isOutside(message) && badge(t("External")),
     verdict === "unverified" && Object.assign(badge(t("Unverified"), "warning"), { title: verdictText(message) }),
   ];
@@ -111,13 +113,15 @@ function forgeryWarning(message) {
  */
 export async function showSenderChecks(message, marks, area) {
   fill(marks, senderMarks(message, false)).ariaBusy = "true";
-  area.prepend(forgeryWarning(message) || "");
-  const found = await impersonationOf(message.content.from).catch(() => null);
-  fill(marks, senderMarks(message, found === undefined)).ariaBusy = null;
-  if (found) {
-    area.prepend(notice("warning", h("p", { class: "strong" }, t("An outside sender uses a colleague’s name")),
-      h("p", {}, isolated(t("This message is from {sender}, not from {colleague}.", found)), " ", t("Be careful with its links, attachments and requests."))));
-  }
+  area.querySelectorAll(":scope > .notice.sender-check").forEach(old => old.remove());
+  const show = (/** @type {HTMLElement} */ element) => area.prepend(Object.assign(element, { className: `${element.className} sender-check` }));
+  const forgery = forgeryWarning(message);
+  if (forgery)
+    show(forgery);
+  const warning = await warningOf(message).catch(() => undefined);
+  fill(marks, senderMarks(message, warning === null)).ariaBusy = null;
+  if (warning)
+    show(warningNotice(message, warning, () => showSenderChecks(message, marks, area)));
 }
 
 /**

@@ -89,8 +89,8 @@ export class Recipients {
       return this.commit();
     this.closeList();
     const { signal } = this.searching;
-    const update = () => signal.aborted || this.offer(suggest(text, this.addresses));
-    update();
+    const update = (/** @type {boolean} */ withStrangers) => signal.aborted || this.offer(suggest(text, this.addresses, withStrangers));
+    update(false);
     if (text.trim())
       setTimeout(() => signal.aborted || search(text.trim(), signal, update), SEARCH_DELAY_MS);
   }

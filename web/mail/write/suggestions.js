@@ -9,11 +9,12 @@ import { mailboxByRole } from "../mailboxes.js";
 import { distinct, isValid } from "./addresses.js";
 
 /** @typedef {Jmap.Address & {members?: Jmap.Address[]}} Suggestion A group has members, and an identifier as its `email` */
-/** @typedef {{address: Suggestion, text: string, score: number}} Entry */
+/** @typedef {{address: Suggestion, text: string, score: number, isStranger?: boolean}} Entry */
 
 const CONTACTS_FRESH_MS = 30000;
 const RECENT_EMAILS = 300;
 const SUGGESTIONS_MAX = 8;
+const WORDS_MAX = 6;
 // Anyone can put a name into the inbox, so its senders come last. Any colleague can share an address book.
 const WEIGHTS = { sent: 1000, contact: 750, directory: 500, shared: 250, inbox: 1 };
 
@@ -61,7 +62,7 @@ export function learn(addresses, origin, counts = true) {
     const weight = WEIGHTS[origin];
     const address = old && (origin === "inbox" || (old.address.name && origin !== "directory")) ? old.address : { name: name || null, email };
     const score = Math.max((old?.score ?? 0) + (counts ? weight : 0), weight);
-    known.set(comparable(email), { address, score, text: folded(`${address.name ?? ""} ${email}`) });
+    known.set(comparable(email), { address, score, isStranger: origin === "inbox" && (old?.isStranger ?? true), text: folded(`${address.name ?? ""} ${email}`) });
   }
 }
 
@@ -95,7 +96,7 @@ async function colleagues(text, signal) {
   if (!accountId)
     return [];
   const [, { list }] = await request([
-    ["Principal/query", { accountId, filter: { text }, limit: SUGGESTIONS_MAX }],
+    ["Principal/query", { accountId, filter: { operator: "AND", conditions: text.split(/\s+/, WORDS_MAX).map(word => ({ text: word })) }, limit: SUGGESTIONS_MAX }],
     ["Principal/get", { accountId, "#ids": resultOf(0, "Principal/query", "/ids"), properties: ["name", "email"] }],
   ], { signal });
   return list.map(({ name, email }) => ({ name: name === email ? null : name, email }));
@@ -112,17 +113,18 @@ export function loadRecent() {
 /**
  * @param {string} typed
  * @param {Jmap.Address[]} excluded
+ * @param {boolean} withStrangers also those who have only written to the user. Enter must not choose one before the colleagues are known
  * @returns {Suggestion[]} the best of what is known. Those in which a word begins with the text come first
  */
-export function suggest(typed, excluded) {
+export function suggest(typed, excluded, withStrangers) {
   const words = folded(typed).split(/\s+/).filter(Boolean);
   const begins = (/** @type {string} */ text) => Number(` ${text}`.includes(` ${words[0]}`));
   const saved = contacts ??= contactEntries();
   const found = (words.length ? [...saved, ...known] : []).filter(([, { text }]) => words.every(word => text.includes(word))).map(([key, entry]) => {
     const own = saved.get(key)?.score === WEIGHTS.contact && saved.get(key);
-    return own ? { ...entry, address: own.address, score: own.score + (known.get(key)?.score ?? 0) } : entry;
-  });
-  found.sort((a, b) => begins(b.text) - begins(a.text) || b.score - a.score);
+    return own ? { ...entry, address: own.address, score: own.score + (known.get(key)?.score ?? 0), isStranger: false } : entry;
+  }).filter(({ isStranger }) => withStrangers || !isStranger);
+  found.sort((a, b) => Number(a.isStranger ?? false) - Number(b.isStranger ?? false) || begins(b.text) - begins(a.text) || b.score - a.score);
   return distinct(found.map(({ address }) => address), excluded).slice(0, SUGGESTIONS_MAX);
 }
 
@@ -130,13 +132,16 @@ export function suggest(typed, excluded) {
  * Asks the server for further matches. Older mail is searched only if nothing else matches, because that reads all of Sent.
  * @param {string} typed
  * @param {AbortSignal} signal
- * @param {() => void} onMore `suggest` may now know more
+ * @param {(withStrangers: boolean) => void} onMore `suggest` may now know more
  */
 export async function search(typed, signal, onMore) {
-  loadContacts().then(onMore);
-  await Promise.allSettled([loadRecent().then(onMore), colleagues(typed, signal).then(found => learn(found, "directory", false)).then(onMore)]);
-  if (suggest(typed, []).length > 0 || typed.length < 2 || typed.includes("@"))
+  let hasColleagues = false;
+  const update = () => onMore(hasColleagues);
+  loadContacts().then(update);
+  const directory = colleagues(typed, signal).then(found => learn(found, "directory", false)).finally(() => { hasColleagues = true; });
+  await Promise.allSettled([loadRecent().then(update), directory.finally(update)]);
+  if (suggest(typed, [], true).length > 0 || typed.length < 2 || typed.includes("@"))
     return;
   learn(await correspondents("sent", SUGGESTIONS_MAX, { to: typed }, signal).catch(() => []), "sent", false);
-  onMore();
+  update();
 }
