@@ -59,5 +59,7 @@ void mime_record_skip_children(struct reader *r, const struct mime_record *recor
 struct slice mime_summary_open(struct slice summary, struct reader *root_r);
 struct slice mime_summary_threads(struct slice summary);
 struct slice mime_summary_message_id(struct slice summary); /* not decoded */
+/* Appends the first address of From, without its name. */
+void mime_summary_author(struct slice summary, struct buf *out);
 
 #endif

@@ -157,6 +157,28 @@ struct slice mime_summary_message_id(struct slice summary)
     return mime_read_optional(&r);
 }
 
+void mime_summary_author(struct slice summary, struct buf *out)
+{
+    struct reader root;
+    struct reader r = {.in = mime_summary_open(summary, &root)};
+    mime_read_optional(&r); /* Date */
+    mime_read_optional(&r); /* Subject */
+    for (uint64_t n = mime_read_number(&r); n > 0 && !r.failed; n--) {
+        uint8_t bits = read_u8(&r);
+        if (bits & MIME_ADDRESS_NAME)
+            mime_read_string(&r);
+        if (bits & MIME_ADDRESS_ROUTE)
+            mime_read_string(&r);
+        if (bits & MIME_ADDRESS_KIND)
+            continue;
+        buf_append_slice(out, mime_read_string(&r));
+        struct slice host = mime_read_string(&r);
+        buf_append_str(out, host.n > 0 ? "@" : "");
+        buf_append_slice(out, host);
+        return;
+    }
+}
+
 static struct slice bare(struct slice id)
 {
     id = slice_trim(id);

@@ -66,7 +66,8 @@ export const traceScreen = {
         async onSubmit({ what, since }) {
           const result = await call("trace", { what: what.split(/[\s,]+/).filter(Boolean), since });
           fill(results, notesOf(result), result.steps.length ? timelines(result.steps) :
-            empty("No message found", "It never reached the cluster, used another address, or arrived at another time."));
+            empty("No message found", "It never reached the cluster, used another address, or arrived at another time.",
+              "Mail that was refused before its header arrived has no From address on record: trace the recipient alone."));
         },
       })),
       results);

@@ -179,6 +179,7 @@ static bool shows_arrival_field(const struct access_trace *t, struct arrival *a,
     switch (f->tag) {
     case NOTE_ID:
     case NOTE_FROM:
+    case NOTE_AUTHOR:
     case NOTE_MESSAGE_ID:
     case NOTE_SIZE:
     case NOTE_REPLY:

@@ -133,6 +133,13 @@ static void recipients_say(const struct note_view *v, struct buf *out)
         buf_printf(out, " and %u more", n - NAMED_MAX);
 }
 
+static void author_say(const struct note_view *v, struct buf *out)
+{
+    struct slice author = note_field_find(v, NOTE_AUTHOR).text;
+    buf_append_str(out, author.n ? ", with From: " : "");
+    admin_text_append(out, author);
+}
+
 static void status_say(uint64_t status, struct buf *out)
 {
     buf_append_str(out, err_text(-(int)status));
@@ -152,6 +159,7 @@ static void origin_rows(struct rows *r, const struct trail_step *s)
         admin_text_append(&what, user);
     }
     client_say(v, &what);
+    author_say(v, &what);
     buf_printf(&what, ", %llu bytes", (unsigned long long)size);
     if (id.n) {
         buf_append_str(&what, ", ");
@@ -263,6 +271,7 @@ static void refused_row(struct rows *r, const struct trail_step *s)
     who_say(v, NOTE_FROM, &who);
     recipients_say(v, &what);
     client_say(v, &what);
+    author_say(v, &what);
     buf_append_str(&what, ": ");
     admin_text_append(&what, note_field_find(v, NOTE_REPLY).text);
     if (checked.n) {

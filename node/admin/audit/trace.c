@@ -173,6 +173,7 @@ ADMIN_OPERATION(trace, 1500, trace,
              "delivered to which mailbox; relayed with which reply, or failed, and who was notified; read (or fetched "
              "by POP3), moved or deleted by which session; restored by whom; and where the message is now.\n\n"
              "Search by address, domain, Message-ID, or the ID that the sending server was given (`queued as ...`). "
+             "A sender is found by the envelope address and by the address in the From header. "
              "With several terms, such as sender and recipient, all must match. This separates forged mail from mail "
              "with the same Message-ID.\n\n"
              "Each node records its own steps and keeps them for `trace.days` days. All nodes are queried. Those that "

@@ -144,7 +144,7 @@ static const uint8_t classes[NOTE_TAGS] = {
     [NOTE_ID] = KEY_ID,           [NOTE_NOTICED] = KEY_ID,      [NOTE_FROM] = KEY_ADDRESS,
     [NOTE_TO] = KEY_ADDRESS,      [NOTE_WORD] = KEY_ADDRESS,    [NOTE_MESSAGE_ID] = KEY_MESSAGE_ID,
     [NOTE_ACCOUNT] = KEY_ACCOUNT, [NOTE_MAILBOX] = KEY_MAILBOX, [NOTE_COMMAND] = KEY_COMMAND,
-    [NOTE_DOMAIN] = KEY_DOMAIN,
+    [NOTE_DOMAIN] = KEY_DOMAIN,   [NOTE_AUTHOR] = KEY_ADDRESS,
 };
 
 /* Without the angle brackets, which people leave out. */
@@ -217,7 +217,8 @@ unsigned note_field_keys(const struct note_field *f, uint64_t keys_r[NOTE_KEYS_M
         return 0;
     keys_r[0] = f->text.p ? key_of(c, f->text) : note_key_number(f->tag, f->number);
     struct slice cut = c == KEY_ADDRESS ? subaddress_strip(SUBADDRESS_DEFAULT, f->text, plain) : (struct slice){0};
-    struct slice domain = f->tag == NOTE_FROM || f->tag == NOTE_TO ? domain_part(f->text) : (struct slice){0};
+    bool has_domain = f->tag == NOTE_FROM || f->tag == NOTE_AUTHOR || f->tag == NOTE_TO;
+    struct slice domain = has_domain ? domain_part(f->text) : (struct slice){0};
     unsigned n = 1;
     if (cut.n)
         keys_r[n++] = key_of(c, cut);

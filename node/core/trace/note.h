@@ -71,6 +71,7 @@ enum note_tag {
     NOTE_EVENT,   /* in ADMIN: its id in the replicated audit log (audit_event.h) */
     NOTE_MINOR,   /* in ADMIN: a record that may be dropped (audit_event.h) */
     NOTE_IF_DONE, /* in ADMIN, before DOMAIN: the command concerns these domains only if its outcome is "done" */
+    NOTE_AUTHOR,  /* the address in the From header, if it differs from FROM, which is the envelope sender */
     NOTE_TAGS,
 };
 /* The STATUS of an account whose copy waits in the queue until it has room. No delivery fails with this code. */
@@ -130,7 +131,7 @@ enum { NOTE_KEYS_MAX = 3 /* of one field */ };
 /* An address has two if it has a detail (ann+news@example.org): without that it is ann's, too. A sender or recipient
  * also has the key of its domain. */
 unsigned note_field_keys(const struct note_field *f, uint64_t keys_r[NOTE_KEYS_MAX]);
-uint64_t note_key_text(enum note_tag tag, struct slice text); /* FROM, TO and WORD are alike */
+uint64_t note_key_text(enum note_tag tag, struct slice text); /* FROM, AUTHOR, TO and WORD are alike */
 uint64_t note_key_number(enum note_tag tag, uint64_t number);
 uint64_t note_key_domain(struct slice domain);
 /* A key that no note has. It marks a search term with domain keys, which older filters lack (filter.h). */

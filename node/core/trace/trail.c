@@ -176,7 +176,7 @@ bool trail_tells(const struct trail *t, const struct trail_step *s, uint64_t acc
         return true;
     bool others = false;
     while (note_field_next(&fields, &f)) {
-        if (f.tag == NOTE_FROM && keys_has(&t->accounts, note_key_text(NOTE_FROM, f.text)))
+        if ((f.tag == NOTE_FROM || f.tag == NOTE_AUTHOR) && keys_has(&t->accounts, note_key_text(NOTE_FROM, f.text)))
             return true;
         others |= f.tag == NOTE_ACCOUNT && keys_has(&t->accounts, note_key_number(NOTE_ACCOUNT, f.number));
     }

@@ -30,27 +30,54 @@ static void message_id_note(struct note *n, struct slice summary)
         note_text(n, NOTE_MESSAGE_ID, id);
 }
 
+static void author_note(struct note *n, struct slice author, struct slice sender)
+{
+    if (!slice_ieq(author, sender))
+        note_text(n, NOTE_AUTHOR, author);
+}
+
 /* ---- refusals ---- */
 
-static struct slice header_message_id(struct slice header)
+static struct slice header_value(struct slice header, const char *name)
 {
     struct header_field f;
     for (size_t at = 0; header_next(header, &at, &f);)
-        if (slice_ieq(f.name, SLICE_LITERAL("Message-ID")))
+        if (slice_ieq(f.name, slice_str(name)))
             return slice_first(slice_trim(f.value), NOTE_TEXT_MAX);
     return SLICE_LITERAL("");
+}
+
+static bool ends_address(uint8_t c)
+{
+    return c <= ' ' || strchr("<>(),:;\"", c) != NULL;
+}
+
+/* The word around the last @ of From. The header is not parsed, since the message may be refused for crashing a parser. */
+static struct slice header_author(struct slice header)
+{
+    struct slice from = header_value(header, "From");
+    size_t end = from.n;
+    while (end > 0 && from.p[end - 1] != '@')
+        end--;
+    size_t start = end;
+    while (start > 0 && !ends_address(from.p[start - 1]))
+        start--;
+    while (start < end && end < from.n && !ends_address(from.p[end]))
+        end++;
+    return slice_from(slice_first(from, end), start);
 }
 
 void notes_refusal(struct trace *t, const struct backend_refusal *r)
 {
     struct note n;
-    struct slice message_id = header_message_id(r->header);
+    struct slice message_id = header_value(r->header, "Message-ID");
     reject_log(r, message_id);
     if (!trace_wants(t))
         return;
     note_begin(&n, NOTE_REFUSED);
     note_text(&n, NOTE_ID, slice_str(r->id));
     note_text(&n, NOTE_FROM, slice_str(r->sender));
+    author_note(&n, header_author(r->header), slice_str(r->sender));
     client_note(&n, r->client);
     note_text(&n, NOTE_HELO, slice_str(r->helo));
     note_text(&n, NOTE_CHECKED, slice_str(r->checked));
@@ -73,11 +100,12 @@ void notes_proxied(struct trace *t, const char *cluster, const struct backend_re
         notes_refusal(t, &refusal);
         return;
     }
-    const struct slice message_id = header_message_id(r->header);
+    const struct slice message_id = header_value(r->header, "Message-ID");
     for (unsigned i = 0; i < r->recipient_n && trace_wants(t); i++) {
         note_begin(&n, NOTE_SENT);
         note_text(&n, NOTE_ID, slice_str(r->id));
         note_text(&n, NOTE_FROM, slice_str(r->sender));
+        author_note(&n, header_author(r->header), slice_str(r->sender));
         note_text(&n, NOTE_TO, r->recipients[i]);
         note_text(&n, NOTE_MESSAGE_ID, message_id);
         note_text(&n, NOTE_HOST, slice_str(host));
@@ -91,10 +119,15 @@ void notes_proxied(struct trace *t, const char *cluster, const struct backend_re
 
 static void mail_begin(struct note *n, const struct notes_delivery *d, enum note_kind kind)
 {
+    struct buf author = {0};
+    if (d->summary.n)
+        mime_summary_author(d->summary, &author);
     note_begin(n, kind);
     note_text(n, NOTE_ID, d->w->session);
     note_text(n, NOTE_FROM, d->w->sender);
+    author_note(n, buf_slice(&author), d->w->sender);
     message_id_note(n, d->summary);
+    buf_close(&author);
 }
 
 /* One that goes to many takes several notes. */
@@ -197,15 +230,6 @@ void notes_saved(struct trace *t, const struct write *w, unsigned i, struct slic
     trace_add(t, &n);
 }
 
-/* Of "Ann <ann@example.org>, bob@example.org" the first address. */
-static struct slice first_address(struct slice text)
-{
-    size_t open = slice_find(text, '<');
-    struct slice address = open < text.n ? slice_from(text, open + 1) : text;
-    size_t end = slice_find(address, open < text.n ? '>' : ',');
-    return slice_trim(slice_first(address, end));
-}
-
 void notes_imported(struct trace *t, const struct notes_import *i)
 {
     struct buf from = {0};
@@ -213,8 +237,8 @@ void notes_imported(struct trace *t, const struct notes_import *i)
     if (!trace_wants(t))
         return;
     note_begin(&n, NOTE_IMPORTED);
-    if (mime_summary_field(i->summary, MIME_FROM, &from))
-        note_text(&n, NOTE_FROM, first_address(buf_slice(&from)));
+    mime_summary_author(i->summary, &from);
+    note_text(&n, NOTE_FROM, buf_slice(&from));
     message_id_note(&n, i->summary);
     note_number(&n, NOTE_ACCOUNT, i->account);
     note_number(&n, NOTE_MAILBOX, i->mailbox);

@@ -154,6 +154,7 @@ def blocks(w):
     expect(w.send("spam", "127.0.9.9", "", BOB, author=PAT), "RCPT 550 5.7.1", "blocked")
     expect(w.send("spam", STRANGER, PAT, BOB, CY, author="x@spam.example", size=300000), "DATA 550 5.7.1", "blocked")
     w.traced("x@sub.spam.example", "sender block spam.example for cluster")
+    w.traced("x@spam.example", "with From: x@spam.example: 550")
     expect(w.send("eve", PARTNER, EVE, ANN), "RCPT 550")
     expect(w.send("from-eve", PARTNER, PAT, ANN, BOB, author=EVE), "DATA 250")
     w.holders("from-eve", [BOB])

@@ -89,6 +89,17 @@ def refused(t, a, b, user):
     t.say("refused recipients, and why")
 
 
+def by_author(a, b, user):
+    """A mailing service has its own envelope sender. The name in From may look like another address."""
+    text = message("order", "lily@buyer.example", user).replace(b"From: ", b'From: "Lily <boss@buyer.example>" ')
+    send(Smtp(b), "bounces+1@mailer.example", [user], text)
+    for words in (["Lily@buyer.example"], ["buyer.example", user], ["bounces@mailer.example", "lily@buyer.example"]):
+        expect(trace(a, *words)[1], ("received", b, "bounces+1@mailer.example", "with From: lily@buyer.example"), ("checked", b),
+               ("delivered", b, user), ("is now in", None, "INBOX"))
+    check(not trace(a, "boss@buyer.example")[1], "a display name matches")
+    check("From:" not in trace(a, "life@submit")[1][0]["what"], "the envelope sender is repeated")
+
+
 def relayed(t, a, c, user):
     """To the world, and back to the sender."""
     s = Submit(c, user)
@@ -150,6 +161,7 @@ def run(t):
     came, gone = life(t, a, b, c, user)
     by_pop3(t, a, b, other)
     refused(t, a, b, user)
+    by_author(a, b, user)
     relayed(t, a, c, other)
     audited(a, b, user)
 
