@@ -1,7 +1,7 @@
 // A user's deleted mail, and restoring it.
 
 import { call } from "../lib/api.js";
-import { button, card, empty, loaded, notesOf, page, stack, table, toast } from "../lib/components.js";
+import { button, card, empty, isForCommandLine, loaded, notesOf, notice, page, stack, table, toast } from "../lib/components.js";
 import { formDialog } from "../lib/dialogs.js";
 import { fill, h } from "../lib/dom.js";
 import { bytes, count, number, time } from "../lib/format.js";
@@ -29,7 +29,7 @@ function deletedMail(criteria) {
     const restore = async (/** @type {Api.Args<"undelete">} */ more) => {
       const result = await call("undelete", { ...criteria, ...more, only: "mail" }, { onProgress() {} });
       toast(`Restored ${count(messagesOf(result), "message")}.`);
-      fill(notes, notesOf(result));
+      fill(notes, notesOf({ notes: result.notes?.filter(note => !isForCommandLine(note)) }));
       await reload();
     };
     // A role that may restore mail without seeing its subjects gets the totals.
@@ -44,9 +44,11 @@ function deletedMail(criteria) {
       submit: "Restore",
       onSubmit: restore,
     });
+    const leftOut = result.subfolders_left_out > 0 &&
+      notice("warning", `${count(result.subfolders_left_out, "subfolder has", "subfolders have")} deleted mail too. To see it, choose “Include subfolders”.`);
     if (total === 0)
-      return empty("No deleted mail matches", "Deleted mail is retained for a limited time. A backup may have older mail.");
-    return card({ title: `${count(total, "deleted message")} of ${criteria.user}`, actions: button("Restore all", restoreAll, { kind: "primary" }) },
+      return leftOut || empty("No deleted mail matches", "Deleted mail is retained for a limited time. A backup may have older mail.");
+    return card({ title: `${count(total, "deleted message")} of ${criteria.user}`, actions: button("Restore all", restoreAll, { kind: "primary" }) }, leftOut,
       "matched" in result ? table("Deleted mail", [
         { title: "Deleted", cell: item => time(item.deleted_ms) },
         { title: "Folder", cell: item => item.mailbox },
@@ -54,7 +56,7 @@ function deletedMail(criteria) {
         { title: "Subject", cell: item => item.subject },
         { title: "Size", kind: "number", cell: item => bytes(item.size) },
         { title: "Actions", kind: "actions", cell: item => item.message_id &&
-          button("Restore", () => restore({ message: item.message_id, mailbox: item.mailbox }), { small: true, label: `Restore ${item.subject ?? ""}` }) },
+          button("Restore", () => restore({ message: item.message_id, mailbox: item.mailbox, subfolders: false }), { small: true, label: `Restore ${item.subject ?? ""}` }) },
       ], result.mail) : table("Deleted mail", [
         { title: "Folder", cell: item => item.mailbox },
         { title: "Messages", kind: "number", cell: item => number(item.messages) },
@@ -76,9 +78,9 @@ export const deletedScreen = {
       card({}, form({
         inline: true,
         fields: [{ name: "user", label: "User", type: "email", required: true, value: user }, { name: "mailbox", label: "Folder", placeholder: "All folders" },
-          periodField("Deleted", "")],
+          periodField("Deleted", ""), { name: "subfolders", label: "Include subfolders", type: "checkbox", value: true }],
         submit: "Show",
-        onSubmit: criteria => fill(results, deletedMail(criteria)),
+        onSubmit: criteria => fill(results, deletedMail({ ...criteria, subfolders: criteria.mailbox && criteria.subfolders })),
       })),
       results);
   },

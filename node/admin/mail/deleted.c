@@ -34,7 +34,7 @@ struct deleted {
     struct compute_job job;
     struct proposal proposal;
     uint64_t account;
-    bool is_list, dry_run;
+    bool is_list, dry_run, subfolders;
     char address[ADMIN_ADDRESS_MAX];
     const char *mailbox, *message, *to; /* NULL: any, where it was */
     bool mailbox_known;                 /* there is one of that name, or mail that was in one */
@@ -49,6 +49,7 @@ struct deleted {
     unsigned looks, n;
     struct found found[STORE_STEP];
     json_t *rows, *by_name;
+    json_t *left_out; /* keys: the subfolders of `mailbox` that have matching mail and are not selected */
     uint64_t matched, came, came_bytes, full, present;
     int64_t told_ms;
 };
@@ -80,16 +81,29 @@ static void target_index(struct compute_job *job)
 
 /* ---- the look: a thread of the pool ---- */
 
-static bool is_wanted(struct deleted *d, struct store_view *v, const struct store_kept *k)
+static bool is_below(struct slice mailbox, struct slice parent)
+{
+    return mailbox.n > parent.n && mailbox.p[parent.n] == '/' && slice_eq(slice_first(mailbox, parent.n), parent);
+}
+
+static bool matches(const struct deleted *d, struct store_view *v, const struct store_kept *k)
 {
     struct slice summary;
-    bool there = !d->mailbox || slice_eq(k->mailbox, slice_str(d->mailbox));
-    d->mailbox_known |= there;
-    if (!there || k->deleted_ms < d->since_ms || k->deleted_ms >= d->until_ms)
+    if (k->deleted_ms < d->since_ms || k->deleted_ms >= d->until_ms)
         return false;
     CRASH_MESSAGE(.content = k->email_id);
     return !d->message ||
            (store_summary(v, k->email_id, &summary) == 0 && mime_guarded_message_id_is(summary, slice_str(d->message)));
+}
+
+static bool is_wanted(struct deleted *d, struct store_view *v, const struct store_kept *k)
+{
+    bool below = d->mailbox && is_below(k->mailbox, slice_str(d->mailbox));
+    bool there = !d->mailbox || slice_eq(k->mailbox, slice_str(d->mailbox)) || (below && d->subfolders);
+    d->mailbox_known |= there;
+    if (below && !there && matches(d, v, k))
+        json_object_setn_new_nocheck(d->left_out, (const char *)k->mailbox.p, k->mailbox.n, json_true());
+    return there && matches(d, v, k);
 }
 
 static json_t *field_text(struct slice summary, enum mime_field field)
@@ -197,12 +211,13 @@ static void finish(struct deleted *d)
 {
     const char *name;
     json_t *row;
+    const size_t left_out = json_object_size(d->left_out);
     json_object_foreach(d->by_name, name, row)
     {
         if (json_integer_value(json_object_get(row, "messages")))
             json_array_append(d->rows, row);
     }
-    json_t *data = json_pack("{s:O}", "mail", d->rows);
+    json_t *data = json_pack("{s:O, s:I}", "mail", d->rows, "subfolders_left_out", (json_int_t)left_out);
     if (d->is_list) {
         json_object_set_new(data, "shown", json_integer((json_int_t)json_array_size(d->rows)));
         json_object_set_new(data, "matched", json_integer((json_int_t)d->matched));
@@ -215,6 +230,11 @@ static void finish(struct deleted *d)
         json_array_append_new(notes, json_string("No matching deleted mail is retained."));
     else if (d->full)
         json_array_append_new(notes, json_string("Some messages were not restored because their mailbox is full."));
+    if (left_out)
+        json_array_append_new(
+            notes,
+            json_sprintf("Subfolders with deleted mail that were left out: %zu. To include them, add --subfolders.",
+                         left_out));
     if (json_array_size(notes))
         json_object_set(data, "notes", notes);
     json_decref(notes);
@@ -229,6 +249,8 @@ static void finish(struct deleted *d)
 
 static const char *hint_of(const struct deleted *d, int status)
 {
+    if (status == ERR_NOTFOUND && json_object_size(d->left_out))
+        return "its subfolders have deleted mail: add --subfolders";
     return status == ERR_NOTFOUND
                ? d->account ? "see: mailctl mailbox list, mailctl undelete list" : "see: mailctl user list"
            : status == ERR_QUOTA || status == ERR_MESSAGES
@@ -247,6 +269,7 @@ static void end(struct deleted *d, int status, const char *why)
         admin_fail(d->call, status, hint_of(d, status), "%s", why);
     json_decref(d->rows);
     json_decref(d->by_name);
+    json_decref(d->left_out);
     message_index_close(&d->target);
     mem_free(d);
 }
@@ -411,6 +434,10 @@ static void begin(struct admin_call *c, bool is_list)
                    "options that select mail cannot be combined with those for calendars and contacts");
         return;
     }
+    if (admin_arg_bool(&c->request, "subfolders") && !admin_arg_string(&c->request, "mailbox")) {
+        admin_fail(c, ERR_INVALID, "add --mailbox NAME", "--subfolders requires --mailbox");
+        return;
+    }
     struct deleted *d = mem_zalloc(sizeof *d);
     d->call = c;
     if (!times_take(d)) {
@@ -420,11 +447,13 @@ static void begin(struct admin_call *c, bool is_list)
     d->is_list = is_list;
     d->dry_run = admin_arg_bool(&c->request, "dry_run");
     d->mailbox = admin_mailbox(admin_arg_string(&c->request, "mailbox"));
+    d->subfolders = admin_arg_bool(&c->request, "subfolders");
     d->message = admin_arg_string(&c->request, "message");
     d->to = admin_mailbox(admin_arg_string(&c->request, "to"));
     d->limit = limit;
     d->rows = json_array();
     d->by_name = json_object();
+    d->left_out = json_object();
     d->told_ms = clock_steady_ms();
     admin_lower(admin_arg_string(&c->request, "user"), d->address);
     d->job = (struct compute_job){.task.run = look_begin, .home = &c->host->loop->queue, .work = target_index};
@@ -535,6 +564,9 @@ ADMIN_OPERATION(user_retention, 460, user_retention,
     .route = {"PUT", "/users/{address}/retention", "{" USER_FIELDS ", days}"},
     .access = {.flags = RULE_SENSITIVE})
 
+#define MAILBOX_SELECTION \
+    {"mailbox", ADMIN_STRING, .help = "only mail that was in this mailbox"}, \
+    {"subfolders", ADMIN_BOOL, .help = "with --mailbox: also the mailboxes below it"}
 #define ITEM_SELECTION \
     {"only", ADMIN_STRING, .choices = "mail calendars contacts", .help = "only `mail`, `calendars` or `contacts`"}, \
     {"uid", ADMIN_STRING, .help = "only the event, task or contact with this UID"}
@@ -546,7 +578,7 @@ ADMIN_OPERATION(undelete, 1580, undelete_now,
     .audit = AUDIT_FIRST,
     .summary = "Restore deleted mail, events, tasks and contacts",
     .about = "Each message returns to its original mailbox with its flags and date, and clients see it as new mail. A "
-             "deleted mailbox is recreated.\n\n"
+             "deleted mailbox is recreated. --mailbox leaves out subfolders, and says so, unless --subfolders is given.\n\n"
              "Calendars and contacts return too, unless --mailbox, --message or --to is given. Nobody is invited again. "
              "A room's bookings whose time is taken are named instead, and the exit status is 1.\n\n"
              "Deleted mail is retained for 14 days by default (see the setting `deleted.days`, and `mailctl user "
@@ -555,10 +587,11 @@ ADMIN_OPERATION(undelete, 1580, undelete_now,
              "restored is not added again, and --to skips messages that the target mailbox already has.",
     .manual = "runbooks/undelete-and-legal-hold.md",
     .examples = "mailctl undelete ann@example.org --since 2h\n"
+                "mailctl undelete ann@example.org --mailbox Projects --subfolders\n"
                 "mailctl undelete ann@example.org --mailbox Projects --to Found\n"
                 "mailctl undelete ann@example.org --message '<20261218.4711@example.com>'\n",
     .args = {{"user", ADMIN_STRING, REQUIRED, .idn = true, .help = "the user's email address"},
-             {"mailbox", ADMIN_STRING, .help = "only mail that was in this mailbox"},
+             MAILBOX_SELECTION,
              SINCE_UNTIL("messages deleted"),
              {"message", ADMIN_STRING, .help = "only the message with this Message-ID"},
              {"to", ADMIN_STRING, .help = "restore into this mailbox (default: the original mailbox)"},
@@ -568,8 +601,9 @@ ADMIN_OPERATION(undelete, 1580, undelete_now,
     .columns = {{"mailbox", "MAILBOX", ADMIN_TEXT},
                 {"messages", "MESSAGES", ADMIN_NUMBER},
                 {"size", "SIZE", ADMIN_BYTES}},
-    .route = {"POST", "/users/{user}/deleted-mail/restore", "{mail:[{mailbox, messages:int, size:int}], item_count:int, booking_conflicts:int}"},
-    .access = {.roles = DOMAIN_ADMIN | HELPDESK | USER, BY_USER, .free = "mailbox since until message to dry_run only uid"})
+    .route = {"POST", "/users/{user}/deleted-mail/restore",
+              "{mail:[{mailbox, messages:int, size:int}], subfolders_left_out:int, item_count:int, booking_conflicts:int}"},
+    .access = {.roles = DOMAIN_ADMIN | HELPDESK | USER, BY_USER, .free = "mailbox subfolders since until message to dry_run only uid"})
 
 ADMIN_OPERATION(undelete_list, 1590, undelete_list,
     .name = "undelete list",
@@ -582,7 +616,7 @@ ADMIN_OPERATION(undelete_list, 1590, undelete_list,
     .examples =
         "mailctl undelete list ann@example.org\nmailctl undelete list ann@example.org --mailbox INBOX --since 1d\n",
     .args = {{"user", ADMIN_STRING, REQUIRED, .idn = true, .help = "the user's email address"},
-             {"mailbox", ADMIN_STRING, .help = "only mail that was in this mailbox"},
+             MAILBOX_SELECTION,
              SINCE_UNTIL("messages deleted"),
              {"message", ADMIN_STRING, .help = "only the message with this Message-ID"},
              {"limit", ADMIN_COUNT, .help = "maximum number of rows (default 100, at most 2000)"},
@@ -595,6 +629,6 @@ ADMIN_OPERATION(undelete_list, 1590, undelete_list,
                 {"from", "FROM", ADMIN_TEXT},
                 {"subject", "SUBJECT", ADMIN_TEXT}},
     .route = {"GET", "/users/{user}/deleted-mail",
-              "{mail:[{deleted_ms:int, " MESSAGE_FIELDS "}], shown:int, matched:int, "
+              "{mail:[{deleted_ms:int, " MESSAGE_FIELDS "}], shown:int, matched:int, subfolders_left_out:int, "
               "items:[{deleted_ms:int, kind, collection, uid, title}], item_count:int}"},
-    .access = {.roles = DOMAIN_ADMIN | USER, BY_USER, .free = "mailbox since until message limit only uid"})
+    .access = {.roles = DOMAIN_ADMIN | USER, BY_USER, .free = "mailbox subfolders since until message limit only uid"})

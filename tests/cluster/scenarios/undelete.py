@@ -5,6 +5,7 @@ import threading
 from support.cluster import check, wait_for
 from support.contents import mailboxes
 from support.mail import Imap, Pop3
+from support.mailctl import ask, fails
 
 COPIES = 8  # of 500 messages, doubled so often
 
@@ -70,6 +71,25 @@ def letters(t, cluster, user):
     t.say("letters are back, with flags, dates and their very octets")
 
 
+def subfolders(node, user):
+    c = Imap(node, user)
+    folders = ["Work", "Work/Marina", "Work/Marina/2026", "Workshop", "Plans/Jurong"]
+    for name in folders:
+        c.do(f"CREATE {name}")
+        c.append(name, f"Subject: {name}\r\n\r\nText\r\n".encode())
+    for name in *reversed(folders), "Plans":
+        c.do(f"DELETE {name}")
+    c.logout()
+    alone = ask(node, "undelete", user, "--mailbox", "Work")
+    check((count(alone["mail"]), alone["subfolders_left_out"]) == ({"Work": 1}, 2) and "--subfolders" in alone["notes"][0], alone)
+    check(len(undelete(node, "list", user, "--mailbox", "Work", "--subfolders")) == 2, "the list of the subfolders")
+    check(count(undelete(node, user, "--mailbox", "Work", "--subfolders")) == {"Work/Marina": 1, "Work/Marina/2026": 1}, "the subfolders")
+    fails(node, "requires --mailbox", "undelete", user, "--subfolders")
+    fails(node, "add --subfolders", "undelete", user, "--mailbox", "Plans")
+    check(count(undelete(node, user, "--mailbox", "Plans", "--subfolders")) == {"Plans/Jurong": 1}, "a folder without mail of its own")
+    check(count(undelete(node, user)) == {"Workshop": 1}, "a folder whose name begins alike")
+
+
 def many(t, cluster, user):
     """The node that brings a large mailbox back dies; another one goes on."""
     c = Imap(cluster.nodes[0], user)
@@ -102,6 +122,7 @@ def run(t):
     cluster = t.cluster()
     first, second = cluster.add_users(2)
     letters(t, cluster, first)
+    subfolders(cluster.nodes[0], first)
     many(t, cluster, second)
     shown = json.loads(cluster.nodes[0].ctl("user", "show", first, "--json").stdout)
     check(shown["deleted_messages"] == 0 and shown["retention"] == "14", f"user show: {shown}")
