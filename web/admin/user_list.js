@@ -24,8 +24,8 @@ const FILTERS = [
   ["Leavers", { kind: "leaver" }],
   ["Quota 80% full", { full: 80 }],
   ["Quota full", { full: 100 }],
-  ["No mail login for 30 days", { idle: 30, kind: "user" }],
-  ["No mail login for 180 days", { idle: 180, kind: "user" }],
+  ["No login for 30 days", { idle: 30, kind: "user" }],
+  ["No login for 180 days", { idle: 180, kind: "user" }],
   ["Required second factor missing", { totp: "missing" }],
 ];
 

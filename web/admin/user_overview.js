@@ -79,7 +79,7 @@ function accountCard(user, reload) {
     ["State", [userBadge(user), user.directory?.locked_by_sync && muted(" by the directory sync")]],
     user.source === "directory" && ["Managed by", "The LDAP directory"],
     ["Created", time(user.created_ms)],
-    user.kind !== "shared" && ["Last mail login", time(user.last_login_ms) || muted("Never")],
+    user.kind !== "shared" && ["Last login", time(user.last_login_ms) || muted("Never")],
     ["Forwards to", user.forward?.join(", ")],
     ["Filter script", user.script],
   ]));

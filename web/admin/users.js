@@ -28,7 +28,7 @@ const COLUMNS = [
   { title: "User", cell: user => twoLines(h("a", { href: href("users", user.address) }, user.address), user.name) },
   { title: "State", cell: user => userBadge(user) },
   { title: "Storage", cell: user => storage(user.address, user), kind: "nowrap" },
-  { title: "Last mail login", cell: user => time(user.last_login_ms) || muted("Never"), kind: "nowrap" },
+  { title: "Last login", cell: user => time(user.last_login_ms) || muted("Never"), kind: "nowrap" },
 ];
 
 /**

@@ -1,9 +1,11 @@
 /* The filters of `user list`. Any thread. */
 #include "node/admin/accounts/user_filter.h"
 
+#include "node/admin/accounts/user_row.h"
 #include "node/admin/common/account_fields.h"
 #include "node/identity/auth/account_kind.h"
-#include "node/identity/auth/activity.h"
+#include "node/identity/auth/web_login.h"
+#include "store/attribute_value.h"
 
 enum { IDLE_DAYS_MAX = 3650 };
 
@@ -30,11 +32,25 @@ bool user_filter_is_empty(const struct user_filter *f)
     return !f->state && !f->kind && !f->full_percent && !f->idle_since_ms;
 }
 
-uint64_t user_cursor_last_login(struct store_user_cursor *c, uint64_t account)
+static uint64_t last_login_of(struct slice activity_record, struct slice web_history)
 {
     struct activity activity;
-    (void)activity_decode(store_user_cursor_attribute(c, account, SLICE_LITERAL(ACTIVITY_ATTRIBUTE)), &activity);
-    return activity_last_login(&activity);
+    struct activity_login web[WEB_HISTORY_MAX];
+    (void)activity_decode(activity_record, &activity);
+    uint32_t last = activity_last_login(&activity);
+    return web_history_decode(web_history, web) > 0 && web[0].time > last ? web[0].time : last;
+}
+
+uint64_t user_last_login(struct store_view *v, uint64_t account)
+{
+    return last_login_of(attribute_value(v, owner_account(account), ACTIVITY_ATTRIBUTE),
+                         attribute_value(v, owner_account(account), WEB_HISTORY_ATTRIBUTE));
+}
+
+uint64_t user_cursor_last_login(struct store_user_cursor *c, uint64_t account)
+{
+    struct slice activity = store_user_cursor_attribute(c, account, SLICE_LITERAL(ACTIVITY_ATTRIBUTE));
+    return last_login_of(activity, store_user_cursor_attribute(c, account, SLICE_LITERAL(WEB_HISTORY_ATTRIBUTE)));
 }
 
 /* As account_kind_get. */

@@ -9,20 +9,14 @@
 #include "node/admin/common/mail.h"
 #include "node/admin/directory/directory_sync.h"
 #include "node/admin/sieve/sieve.h"
-#include "node/identity/auth/activity.h"
 #include "node/identity/auth/protocols.h"
+#include "node/identity/auth/web_login.h"
 #include "protocol/admin/display_name.h"
+#include "store/attribute_value.h"
 #include "store/domain_limits.h"
 
 #include <stdio.h>
 #include <time.h>
-
-uint64_t user_last_login(struct store_view *v, uint64_t account)
-{
-    struct activity activity;
-    activity_get(v, account, &activity);
-    return activity_last_login(&activity);
-}
 
 json_t *user_row(struct store_view *v, const struct store_account *a)
 {
@@ -61,31 +55,31 @@ static void deleted_show(struct store_view *v, const struct store_account *a, js
                                      "retention_own", a->keep_days != STORE_KEEP_AS_ALL, "held", a->held));
 }
 
-static void login_note(json_t *data, const struct activity_login *login, const char *client)
+static void login_show(json_t *data, const struct activity_login *login, const char *protocol)
 {
     char when[32];
+    char client[ACTIVITY_ADDRESS_TEXT];
     struct tm tm = {0};
     gmtime_r(&(time_t){login->time}, &tm);
     strftime(when, sizeof when, "%Y-%m-%d %H:%M UTC", &tm);
-    admin_note(data, json_sprintf("Last %s login: %s%s%s", login_protocols[login->protocol].name, when,
-                                  client[0] ? " from " : "", client));
+    activity_login_address(login, client);
+    json_array_append_new(json_object_get(data, "last_logins"),
+                          json_pack("{s:s, s:o, s:s}", "protocol", protocol, "time_ms",
+                                    number((uint64_t)login->time * 1000), "client", client));
+    admin_note(data, json_sprintf("Last %s login: %s%s%s", protocol, when, client[0] ? " from " : "", client));
 }
 
 static void logins_show(struct store_view *v, const struct store_account *a, json_t *data)
 {
     struct activity activity;
-    json_t *logins = json_array();
+    struct activity_login web[WEB_HISTORY_MAX];
     activity_get(v, a->id, &activity);
-    for (const struct activity_login *l = activity.logins; l < activity.logins + ACTIVITY_PROTOCOLS; l++) {
-        char client[ACTIVITY_ADDRESS_TEXT];
-        if (l->time == 0)
-            continue;
-        activity_login_address(l, client);
-        json_array_append_new(logins, json_pack("{s:s, s:o, s:s}", "protocol", login_protocols[l->protocol].name,
-                                                "time_ms", number((uint64_t)l->time * 1000), "client", client));
-        login_note(data, l, client);
-    }
-    json_object_set_new(data, "last_logins", logins);
+    json_object_set_new(data, "last_logins", json_array());
+    for (unsigned i = 0; i < ACTIVITY_PROTOCOLS; i++)
+        if (activity.logins[i].time)
+            login_show(data, &activity.logins[i], login_protocols[i].name);
+    if (web_history_decode(attribute_value(v, owner_account(a->id), WEB_HISTORY_ATTRIBUTE), web) > 0)
+        login_show(data, web, "web");
 }
 
 /* Whether the principal's role allows changes to the account, besides those that users make to their own. */

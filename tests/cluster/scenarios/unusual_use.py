@@ -86,6 +86,13 @@ def on_the_web(cluster, bob):
     events_wait(cluster, [2, 1, 2])
 
 
+def web_only(node, user):
+    Api(node).login(user, PASSWORD)
+    login = last_logins(node, user)
+    listed = {u["address"]: u["last_login_ms"] for u in ask(node, "user", "list", "--sort", "last-login")["users"]}
+    check(list(login) == ["web"] and listed[user] == login["web"]["time_ms"] == next(iter(listed.values())), f"{login}, {listed}")
+
+
 def run(t):
     cluster = t.cluster()
     a, b, c = cluster.nodes
@@ -130,4 +137,5 @@ def run(t):
     check(sum(len(re.findall("unusual use.*account=" + ann, n.log_text())) for n in cluster.nodes) == 3, "not one log line for each event")
     check(events(cluster) == [1, 1, 1], "an event was repeated")
     on_the_web(cluster, bob)
+    web_only(a, idle)
     cluster.verify()
