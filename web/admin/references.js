@@ -3,7 +3,7 @@
 import { call, can } from "../lib/api.js";
 import { badge, card, empty, facts, loaded, notice, table } from "../lib/components.js";
 import { h } from "../lib/dom.js";
-import { number } from "../lib/format.js";
+import { count, number, time } from "../lib/format.js";
 import { href } from "../lib/shell.js";
 import { ROLES, muted } from "./shared.js";
 
@@ -65,15 +65,16 @@ function detailOf({ kind, detail }) {
 
 /**
  * @param {string} address
- * @param {(references: Api.Row<"user references", "references">[]) => Content} show
+ * @param {(references: Api.Row<"user references", "references">[], result: Api.Result<"user references">) => Content} show
  * @returns {HTMLElement}
  */
 function referencesArea(address, show) {
   return loaded(async () => {
-    const { references, truncated } = await call("user references", { address });
+    const result = await call("user references", { address });
+    const { references, truncated } = result;
     const order = Object.keys(KINDS);
     references.sort((a, b) => order.indexOf(a.kind) - order.indexOf(b.kind));
-    return [[show(references)].flat(2), truncated && notice("warning", `Only the first ${number(references.length)} are shown.`)];
+    return [[show(references, result)].flat(2), truncated && notice("warning", `Only the first ${number(references.length)} are shown.`)];
   });
 }
 
@@ -108,14 +109,29 @@ function namesOf(group) {
 }
 
 /**
+ * @param {Api.Result<"user references">} result
+ * @returns {HTMLElement | false}
+ */
+function meetingsNotice({ meetings, meeting_count: total }) {
+  if (total === null)
+    return notice("warning", "The user's meetings cannot be read now.");
+  const next = [...meetings].sort((a, b) => a.next_ms - b.next_ms).slice(0, NAMES_SHOWN);
+  return total > 0 && notice("warning", h("p", { class: "strong" }, `The user organizes ${count(total, "future meeting")}.`),
+    next.map(({ next_ms: ms, recurring, attendees }) => h("div", {}, `${time(ms)}${recurring ? ", recurring" : ""}, ${count(attendees, "attendee")}`)),
+    h("p", {}, "After the removal, guests keep them, and nobody can change or cancel them. Offboarding can hand them over or cancel them."));
+}
+
+/**
  * For the dialogs that remove a user, now or later.
  * @param {string} address
  * @returns {HTMLElement | false}
  */
 export function referencesSummary(address) {
-  return can("user references") && referencesArea(address, references => {
+  return can("user references") && referencesArea(address, (references, result) => {
+    const meetings = meetingsNotice(result);
     const kinds = [...new Set(references.map(({ kind }) => kind))];
-    return kinds.length === 0 ? muted("Nothing else refers to this user.") : [
+    return kinds.length === 0 ? meetings || muted("Nothing else refers to this user.") : [
+      meetings,
       h("p", { class: "strong" }, "These end when the user is removed:"),
       facts(kinds.map(kind => [KINDS[kind]?.[0] ?? kind, namesOf(references.filter(reference => reference.kind === kind))])),
     ];

@@ -2,6 +2,7 @@
 #include "base/json.h"
 #include "node/admin/common/preview.h"
 #include "node/admin/accounts/references.h"
+#include "node/admin/preview/effects.h"
 #include "store/dav.h"
 #include "store/hidden.h"
 #include "store/removal.h"
@@ -10,6 +11,9 @@
 static const struct effect deleted = {"user-removed", "All mail is deleted", "user", "users"};
 static const struct effect items_deleted = {
     "calendars-removed", "Calendars and contacts are deleted, and only a room tells its organizers", "user", "users"};
+static const struct effect meetings = {"meetings-orphaned",
+                                       "Guests keep the user's future meetings, which nobody can then change or cancel",
+                                       "meeting", "meetings"};
 static const struct effect scheduled = {"scheduled-mail-canceled", "Scheduled mail is not sent", "user", "users"};
 static const struct effect postmaster = {
     "postmaster-emptied", "Postmaster's mail goes to the setting postmaster, or else to an ordinary user", "alias",
@@ -82,8 +86,10 @@ static void removal_count(struct preview *p)
     preview_add(p, &deleted, a.address, a.messages, a.used_bytes);
     uint64_t item_bytes = 0;
     store_dav_collection_each(p->view, a.id, collection_count, &item_bytes);
-    if (item_bytes)
+    if (item_bytes) {
         preview_add(p, &items_deleted, a.address, 0, item_bytes);
+        preview_meetings(p, &a, &meetings, &meetings);
+    }
     char name[DELAYED_DESTINATION_SIZE];
     struct store_queue_destination d;
     if (store_queue_destination(p->view, delayed_destination(a.id, name), &d) == 0)

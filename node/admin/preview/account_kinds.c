@@ -20,18 +20,16 @@ void preview_overdue_leaver(struct preview *p, const struct store_account *a, bo
     json_decref(record);
 }
 
-static void meetings_count(struct preview *p, const struct store_account *a, bool hands)
+void preview_meetings(struct preview *p, const struct store_account *a, const struct effect *ordinary,
+                      const struct effect *private)
 {
-    static const struct effect handed = {"meetings-handed-over", "Guests are invited anew by the colleague", "meeting",
-                                         "meetings"};
-    static const struct effect canceled = {"meetings-canceled", "Future meetings are canceled", "meeting", "meetings"};
     char when[UTC_TEXT_SIZE];
     json_t *found = leaver_meetings_list(p->services, a->id);
     if (!found)
         p->rows = PREVIEW_ROWS_MAX + 1; /* the preview is incomplete */
     for (size_t i = 0; i < json_array_size(found); i++) {
         const json_t *m = json_array_get(found, i);
-        preview_add(p, hands && !json_get_bool(m, "private") ? &handed : &canceled,
+        preview_add(p, json_get_bool(m, "private") ? private : ordinary,
                     slice_str(utc_text(json_get_int(m, "next_ms"), UTC_MINUTE, when)), 0, 0);
     }
     json_decref(found);
@@ -39,6 +37,9 @@ static void meetings_count(struct preview *p, const struct store_account *a, boo
 
 static void leave_count(struct preview *p)
 {
+    static const struct effect handed = {"meetings-handed-over", "Guests are invited anew by the colleague", "meeting",
+                                         "meetings"};
+    static const struct effect canceled = {"meetings-canceled", "Future meetings are canceled", "meeting", "meetings"};
     struct store_account a;
     struct slice when = preview_argument(p, "delete_after");
     if (!preview_account(p, "address", &a))
@@ -50,7 +51,7 @@ static void leave_count(struct preview *p)
         preview_overdue_leaver(p, &a, true);
     bool hands = preview_argument(p, "hand_meetings_to").n > 0;
     if (hands || admin_arg_bool(p->request, "cancel_meetings"))
-        meetings_count(p, &a, hands);
+        preview_meetings(p, &a, hands ? &handed : &canceled, &canceled);
 }
 ADMIN_PREVIEW(leave, leave_count)
 

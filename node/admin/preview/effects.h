@@ -15,6 +15,9 @@ struct attribute_edit {
 
 /* If the account is a leaver whose deletion is due, and nothing delays it. */
 void preview_overdue_leaver(struct preview *p, const struct store_account *a, bool export_is_settled);
+/* Adds each future meeting that the account organizes to one of the effects, named by its next time. */
+void preview_meetings(struct preview *p, const struct store_account *a, const struct effect *ordinary,
+                      const struct effect *private);
 
 /* ---- mail_loss.c ---- */
 

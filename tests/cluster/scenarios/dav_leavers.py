@@ -69,6 +69,7 @@ def handover(o):
     same((listed["references"], listed["meeting_count"], rows),
          ([], 3, [(1, False, False), (2, False, True), (5, True, False)]), "user references")
     same(effects(o.node, f"user leave {lee}").keys() & {"meetings-canceled", "meetings-handed-over"}, set(), "a plain preview")
+    same(effects(o.node, f"user remove {lee}")["meetings-orphaned"], (3, 0), "the preview of a removal")
     check("still organizes: 3" in o.ctl("user", "leave", lee, "--yes").stdout, "the hint")
     for successor in lee, EVE, ROOM, "nobody@example.org":
         fails(o.node, "another user of the same domain", "user", "leave", lee, "--hand-meetings-to", successor, "--yes")
