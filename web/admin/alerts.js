@@ -74,7 +74,7 @@ function overview({ alerts, channels, silenced_until_ms: until, silenced_all: al
       { title: "State", cell: stateBadge },
       { title: "Since", cell: item => twoLines(time(item.since_ms), item.ended_ms && `Ended ${time(item.ended_ms)}`) },
     ], alerts, empty("No alerts"))),
-    card({ title: "Channels", actions: h("a", { href: href("settings") }, "Change in Settings") },
+    card({ title: "Channels", actions: h("a", { href: href("settings", "alert.to") }, "Change in Settings") },
       channels.every(channel => channel.kind === "mailbox") &&
         notice("warning", "No channel works during an outage. Add an outside address or a webhook."),
       channelTable(channels)),

@@ -3,9 +3,11 @@
 import { call, can, follow } from "../lib/api.js";
 import { button, errorNotice, loaded, notice, toast } from "../lib/components.js";
 import { confirmAction } from "../lib/dialogs.js";
-import { h } from "../lib/dom.js";
+import { h, withCode } from "../lib/dom.js";
 import { healthView } from "../lib/health.js";
 import { checklistView } from "./checklist.js";
+
+/** @typedef {{name: string, isDrained: boolean}} OwnNode the node that serves this console */
 
 const NOTICES_MS = 10000;
 const BALANCER_NOTICES = ["way-in-fails", "balancer-omits-node", "balancer-lines-rejected"];
@@ -22,19 +24,31 @@ async function stopNotice(name) {
     h("p", {}, `${text}.`, code === "clients" && " Mail and this console stop until you run mailctl node undrain on a node.")));
 }
 
+/** @type {(name: string) => HTMLElement} */
+function wayBack(name) {
+  return h("p", {}, withCode(`To return ${name} to service, use the console of another node, or run \`mailctl node undrain ${name}\` on any node.`));
+}
+
 /**
  * @param {string} name
+ * @param {OwnNode} own
  * @returns {Promise<unknown>}
  */
-function drain(name) {
+function drain(name, own) {
   return confirmAction({
     title: `Drain ${name}?`,
     description: [
       h("p", {}, "The node hands over leadership, stops accepting clients and closes idle sessions. It keeps replicating mail."),
+      name === own.name && notice("warning", h("p", {}, h("strong", {}, `${name} serves this console, which stops too,`),
+        " unless you reach it through a load balancer or on the operator port."), wayBack(name)),
       loaded(() => stopNotice(name)),
     ],
     submit: "Drain",
-    action: () => call("node drain", { name }).then(() => toast(`${name} is draining.`)),
+    async action() {
+      await call("node drain", { name });
+      own.isDrained ||= name === own.name;
+      toast(`${name} is draining.`);
+    },
   });
 }
 
@@ -51,10 +65,10 @@ function makeLeader(name) {
   });
 }
 
-/** @type {import("../lib/health.js").NodeActions} */
-function nodeActions({ name, state, leads, role }) {
+/** @type {(node: import("../lib/health.js").NodeState, own: OwnNode) => import("../lib/dom.js").Content} */
+function nodeActions({ name, state, leads, role }, own) {
   return [
-    state === "ok" && can("node drain") && button("Drain", () => drain(name), { small: true, label: `Drain ${name}` }),
+    state === "ok" && can("node drain") && button("Drain", () => drain(name, own), { small: true, label: `Drain ${name}` }),
     state === "draining" && can("node undrain") &&
       button("Return to service", () => call("node undrain", { name }), { small: true, label: `Return to service: ${name}` }),
     state === "ok" && role === "voter" && !leads && can("leader transfer") &&
@@ -74,9 +88,12 @@ export const healthScreen = {
   needs: "cluster health",
   render(_, signal) {
     const checklist = checklistView();
-    const view = healthView(nodeActions, checklist.element, noticeLink);
+    const own = { name: "", isDrained: false };
+    const view = healthView(node => nodeActions(node, own), checklist.elements, noticeLink);
     let askedAt = -Infinity;
     const show = (/** @type {Api.Health} */ health) => {
+      own.name = health.node;
+      own.isDrained = health.members?.find(({ name }) => name === own.name)?.state === "draining";
       view.show(health);
       if (!health.leader || !can("status") || performance.now() - askedAt < NOTICES_MS)
         return;
@@ -87,7 +104,8 @@ export const healthScreen = {
       }, () => {}); // the stream reports an interruption
     };
     follow("health events", signal, show, error =>
-      view.interrupt(isStale => errorNotice(error, h("p", {}, isStale ? "What you see is out of date. Trying again…" : "Trying again…"))));
+      view.interrupt(isStale => own.isDrained ? notice("warning", h("h3", {}, `This console has stopped, because ${own.name} is drained`), wayBack(own.name)) :
+        errorNotice(error, h("p", {}, isStale ? "What you see is out of date. Trying again…" : "Trying again…"))));
     return view.element;
   },
 };

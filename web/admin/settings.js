@@ -138,9 +138,10 @@ function sectionForm(title, rows) {
 
 /**
  * @param {Api.Setting[]} settings
+ * @param {string} [wanted] the name of a setting that gets the focus
  * @returns {import("../lib/dom.js").Content}
  */
-function settingsForms(settings) {
+function settingsForms(settings, wanted) {
   const sections = [...new Set(settings.map(setting => setting.section))].sort().map(title => {
     const rows = settings.filter(setting => setting.section === title).map(setting => new SettingRow(setting));
     return { title, rows, element: sectionForm(title, rows) };
@@ -166,13 +167,18 @@ function settingsForms(settings) {
   for (const control of [group, onlySet.control])
     control.addEventListener("change", filter);
   filter();
+  const target = sections.flatMap(({ rows }) => rows).find(({ name }) => name === wanted);
+  setTimeout(() => { // once the forms are in the document
+    target?.element.scrollIntoView({ block: "center" });
+    target?.control.focus();
+  });
   return [row(box, group, onlySet.element), ...sections.map(({ element }) => element), nothing];
 }
 
-/** @returns {HTMLElement} */
-function settingsPage() {
+/** @type {(path: string[]) => HTMLElement} */
+function settingsPage([name]) {
   return page({ title: "Settings", description: "These settings apply to the whole cluster. An empty field means the default." },
-    loaded(async () => settingsForms((await call("settings list")).settings)));
+    loaded(async () => settingsForms((await call("settings list")).settings, name)));
 }
 
 /** @type {import("../lib/shell.js").Screen} */

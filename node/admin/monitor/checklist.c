@@ -343,6 +343,19 @@ static void drill_suggest(struct admin_call *c, const json_t *status, json_t *re
                                 latest ? " again, as the last drill has not passed," : " before users depend on it,"));
 }
 
+/* UTC works, so the time zone is no item either. */
+static void time_zone_suggest(struct admin_call *c, json_t *result)
+{
+    struct store_view *v = admin_view_if_possible(c);
+    struct slice zone = {0};
+    const bool is_unset = v && (store_setting_get(v, SLICE_LITERAL("time_zone"), &zone) != 0 || zone.n == 0);
+    json_object_set_new(result, "time_zone_unset", json_boolean(is_unset));
+    if (is_unset)
+        admin_note(
+            result,
+            json_string("Calendars, rooms and reports use UTC until you run: mailctl settings set time_zone ZONE"));
+}
+
 ADMIN_COROUTINE(checklist)
 {
     json_t *status, *rows = admin_own(c, json_array()), *result = admin_result(c);
@@ -372,6 +385,7 @@ ADMIN_COROUTINE(checklist)
     admin_note(result,
                json_string(left ? "If an item does not apply to this cluster: mailctl settings add checklist.skip ITEM"
                                 : "Nothing is left to do before going live."));
+    time_zone_suggest(c, result);
     drill_suggest(c, status, result);
     json_object_update_new(
         result, json_pack("{s:s, s:i, s:O}", "cluster", json_get_text(status, "cluster"), "left", left, "items", rows));
@@ -395,5 +409,5 @@ ADMIN_OPERATION(checklist, 50, checklist,
     .rows = "items",
     .columns = {{"item", "ITEM", ADMIN_TEXT}, {"state", "STATE", ADMIN_TEXT}, {"detail", "DETAIL", ADMIN_TEXT}},
     .fails_if = "left",
-    .route = {"GET", "/checklist", "{cluster, left:int, items:[{item, state, detail, next}]}"},
+    .route = {"GET", "/checklist", "{cluster, left:int, items:[{item, state, detail, next}], time_zone_unset:bool}"},
     .access = {.roles = AUDITOR, .free = "domains"})

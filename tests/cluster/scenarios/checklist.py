@@ -65,6 +65,12 @@ def console_open(t, cluster, dns):
     page.see("Skipped")
     expect(node, "backup", "skipped")
     node.ctl("settings", "remove", "checklist.skip", "backup")
+    page.see_no("Skipped")  # without a reload, and the result of the DNS lookups stays
+    page.find("link", f"Open DNS and DKIM of {DOMAIN}")
+    page.click("link", "set the time zone")
+    page.wait(lambda: page.focused()[1].startswith("Time zone"), "the setting does not get the focus")
+    node.ctl("settings", "set", "time_zone", "UTC")
+    check("time_zone" not in node.ctl("checklist", "--domains", "0", ok=False).stdout, "a chosen time zone is questioned")
     return page
 
 

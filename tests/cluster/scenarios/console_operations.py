@@ -38,8 +38,13 @@ def health(page, cluster):
     serving, other = cluster.nodes[0], cluster.nodes[2]
     page.see("1 node can fail without stopping service")
     page.see("Nobody gets alerts. Name an outside address")
+    page.click("button", f"Drain {serving.name}")
+    page.see(f"mailctl node undrain {serving.name}")
+    page.audit("drain-own-node")
+    page.press("Escape")
     page.click("button", f"Drain {other.name}")
     page.see(f"It is safe to stop {other.name}.")
+    page.see_no("serves this console")
     page.click("button", "Drain", within=f"Drain {other.name}?")
     wait_for(lambda: not other.ready(), 30, "the node is not drained")
     check(serving.ready(), "the serving node was drained instead")
