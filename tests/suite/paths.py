@@ -100,6 +100,7 @@ STEPS_OF = {
     "web/": "console* page self-service webmail-settings",
     "node/frontend/http/assets.c": "+package web-ports webmail-access webmail-hostile webmail-webkit",
     "web/mail/": "webmail-*",
+    "web/manual/": "page",
     "node/admin/migration/": "api-roles console-migration migrate-job migrate-oddities migrate-walkthroughs",
     "node/transfer/migration/": "dav-migrate migrate-job migrate-oddities",
     "node/transfer/import/": "dav-import dav-migrate import-files migrate*",

@@ -12,7 +12,7 @@ import { stateBadge } from "./shared.js";
 
 const POLL_MS = 2000;
 const NOTICES_MS = 10000;
-const GUIDE = "/usr/share/doc/merlion/guide/failover.md";
+const GUIDE = "/manual/guide/failover.md#add-a-load-balancer-later";
 
 /** @type {Record<string, [string, import("../lib/components.js").Tone]>} */
 const STATES = { "works": ["✓ Works", "good"], "fails": ["✕ Fails", "danger"], "not-tested": ["? Not tested", "warning"] };
@@ -92,7 +92,7 @@ function summary(balancers) {
 function overview(balancers) {
   if (!balancers)
     return card({}, empty("The nodes expect no load balancer", "No listener has proxy_protocol, so clients connect to the nodes directly.",
-      `To add one, see ${GUIDE}.`));
+      h("a", { href: GUIDE, target: "_blank" }, "How to add one")));
   if (balancers.length === 0)
     return card({}, empty("No load balancer has been found", "The nodes expect one, but none on another machine has been checking their health.",
       ["To have yours tested, list their addresses in balancer.addresses under ", h("a", { href: "#/settings" }, "Settings"), "."]));

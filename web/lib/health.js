@@ -71,7 +71,7 @@ function problemNotice({ grave, title, advice, command: look, fix, runbook, anyw
   const placeholders = command?.match(/\b[A-Z]{4,}\b/g);
   return notice(grave ? "danger" : "warning", h("h3", {}, title), advice && h("p", {}, withCode(advice)),
     command && [h("p", { class: "help" }, placeholders ? `${where.slice(0, -1)}, after replacing ${placeholders.join(" and ")}:` : where), copyable(command, "command")],
-    runbook && h("p", { class: "help" }, `Runbook: /usr/share/doc/merlion/${runbook}`));
+    runbook && h("p", { class: "help" }, h("a", { href: `/manual/${runbook}`, target: "_blank" }, "Open the runbook"), ` (/usr/share/doc/merlion/${runbook})`));
 }
 
 /**

@@ -25,6 +25,7 @@ static const struct file {
     {0},
 };
 
+enum { MANUAL_SURFACES = HTTP_SURFACE_ADMIN | HTTP_SURFACE_OPERATOR };
 enum { FILE_N = sizeof files / sizeof files[0] - 1 };
 
 #define POLICY(directives) "Content-Security-Policy: default-src 'none'; base-uri 'none'; " directives "\r\n"
@@ -85,6 +86,7 @@ static const char *type_of(const struct file *f)
     static const char *const types[][2] = {
         {".html", "text/html; charset=utf-8"},
         {".css", "text/css; charset=utf-8"},
+        {".md", "text/markdown; charset=utf-8"},
         {".svg", "image/svg+xml"},
         {".png", "image/png"},
         {".json", "application/json"},
@@ -137,8 +139,25 @@ static const struct file *asset_find(const struct assets_handler *a, struct slic
     if (!slice_eq(slice_first(path, prefix.n), prefix))
         return NULL;
     struct slice name = slice_from(path, prefix.n);
+    if (slice_istarts(name, SLICE_LITERAL("docs/")) || slice_istarts(name, SLICE_LITERAL("manual/")) ||
+        slice_istarts(name, SLICE_LITERAL("npm/manual/")))
+        return a->surfaces & MANUAL_SURFACES ? file_find(name) : NULL;
     bool is_webmail = slice_istarts(name, SLICE_LITERAL("mail/")) || slice_istarts(name, SLICE_LITERAL("npm/"));
     return is_webmail && !(a->surfaces & HTTP_SURFACE_WEBMAIL) ? NULL : file_find(name);
+}
+
+/* The viewer, if the path is that of a page of the manual and this port serves it. */
+static const struct file *manual_find(const struct assets_handler *a, struct slice path)
+{
+    const struct slice prefix = SLICE_LITERAL("/manual/");
+    if (!(a->surfaces & MANUAL_SURFACES) || !slice_eq(slice_first(path, prefix.n), prefix))
+        return NULL;
+    struct buf name = {0};
+    buf_append_str(&name, "docs/");
+    buf_append_slice(&name, slice_from(path, prefix.n));
+    bool exists = file_find(buf_slice(&name)) != NULL;
+    buf_close(&name);
+    return exists ? file_find(SLICE_LITERAL("manual/index.html")) : NULL;
 }
 
 static bool on_begin(struct http_handler *h, const struct http_request *r)
@@ -164,6 +183,7 @@ static bool on_begin(struct http_handler *h, const struct http_request *r)
             break;
         }
     }
+    f = f ? f : manual_find(a, r->path);
     if (f && http_request_is(r, "GET"))
         file_send(a, r, f, policy);
     else if (f)

@@ -1,4 +1,4 @@
-# The web interface is built into maild: assets.def lists its files for assets.c. They are those in web/, and webmail's libraries.
+# The web interface is built into maild: assets.def lists its files for assets.c. They are those in web/, its libraries, and the manual.
 
 set(MERLION_NPM_ARCHIVES ${CMAKE_BINARY_DIR}/npm CACHE PATH "Directory with the npm archives (NAME-VERSION.tgz); missing ones are fetched")
 set(npm_folder ${CMAKE_BINARY_DIR}/generated/npm)
@@ -35,6 +35,7 @@ npm_package(squire-rte 2.4.11 c00cb528654ba13225137f2bc211fc75531cfecd77c5da5b80
 npm_package(fullcalendar 7.1.5 c8e8540d275b9740b7a283966463ceedf35a2d74db32a0e3fb7bc601ba967837)
 npm_package(@fullcalendar/core 7.1.5 b9b9d29a6fd3f59d783d2a83718b60977ed0426420a49fcfa48a31bddab6abf0) # only its types
 npm_package(ical.js 2.2.1 36482280d62cc50f0adddb0587612cff32b96df18eb9e2071ec9929c2e7b3107)
+npm_package(marked 18.4.5 7db5d969e99905b55ca9e87144889738676cfc248e83b59423978bcb0713c0ee)
 
 # Only the UMD build is minified. It exports to `module` if that exists.
 file(READ ${npm_folder}/dompurify/package/dist/purify.min.js source)
@@ -67,17 +68,26 @@ file(READ ${npm_folder}/ical-js/package/dist/ical.min.js source)
 npm_asset(ical.js "${source}")
 npm_asset(ical.d.ts "export { default } from './ical-js/package/dist/types/module';\n")
 
+# The manual has its own copy of DOMPurify, since ports with the console do not serve webmail's files.
+file(COPY ${npm_folder}/purify.js DESTINATION ${npm_folder}/manual)
+npm_asset(manual/purify.d.ts "export { default } from '../purify';\n")
+file(READ ${npm_folder}/marked/package/lib/marked.esm.js source)
+string(REGEX REPLACE "//# sourceMappingURL=[^\n]*" "" source "${source}")
+npm_asset(manual/marked.js "${source}")
+npm_asset(manual/marked.d.ts "export * from '../marked/package/lib/marked';\n")
+
 set(assets_folder ${CMAKE_SOURCE_DIR}/web)
 set(patterns *.html *.js *.css *.svg *.png *.json)
 list(TRANSFORM patterns PREPEND ${assets_folder}/)
-file(GLOB_RECURSE assets CONFIGURE_DEPENDS ${patterns})
-foreach(library purify.js squire.js fullcalendar.js fullcalendar.css ical.js)
+file(GLOB_RECURSE assets CONFIGURE_DEPENDS ${patterns} ${CMAKE_SOURCE_DIR}/docs/*.md)
+foreach(library purify.js squire.js fullcalendar.js fullcalendar.css ical.js manual/marked.js manual/purify.js)
   list(APPEND assets ${npm_folder}/${library})
 endforeach()
 set(assets_def "")
 foreach(asset ${assets})
   string(REPLACE ${assets_folder}/ "" name ${asset})
   string(REPLACE ${npm_folder}/ npm/ name ${name})
+  string(REPLACE ${CMAKE_SOURCE_DIR}/docs/ docs/ name ${name})
   string(MD5 symbol ${name})
   string(APPEND assets_def "ASSET(asset_${symbol}, \"${name}\", \"${asset}\")\n")
 endforeach()

@@ -4,6 +4,7 @@
  *   /account/            account/index.html, on ports with the account surface
  *   /mail/, /mail/FILE   mail/index.html, its service worker and its message frames, on ports with the webmail surface
  *   /, /page.*           status/index.html and status/page.*, on the operator port
+ *   /manual/PAGE         manual/index.html, which shows /assets/docs/PAGE, on the operator port and ports with the admin surface
  *   /assets/DIR/FILE     everything else */
 #ifndef NODE_HTTP_ASSETS_H
 #define NODE_HTTP_ASSETS_H

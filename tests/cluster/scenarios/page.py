@@ -61,6 +61,15 @@ def sizes(browser, node):
     browser.see(f" free of {written(status(node)['members'][0]['disk_size'])}")
 
 
+def runbook(browser):
+    browser.open(browser.run("[...document.links].find((link) => link.text === 'Open the runbook').href"))
+    browser.until("scrollY > 0 && document.getElementById(location.hash.slice(1)).textContent === 'Replace a failed node'",
+                  "the runbook does not open at its section")
+    browser.audit("runbook")
+    browser.click("link", "Merlion manual")
+    browser.find("heading", "Handle an incident")
+
+
 def page(t, cluster):
     dead = cluster.follower()
     node = next(n for n in cluster.nodes if n is not dead)
@@ -89,6 +98,8 @@ def page(t, cluster):
     browser.click("button", "Copy command")
     browser.see("Copied")
     wait_for(lambda: node.metric("merlion_voters_reachable") == 2, 30, "a dead voter is in reach")
+
+    runbook(browser)
 
     os.rename(dead.data, dead.data + ".member")
     dead.start()
