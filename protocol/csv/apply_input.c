@@ -142,6 +142,11 @@ static void user_write(const struct csv_row *row, struct buf *out)
         aliases_write("proxy_addresses", row->proxy_addresses, out);
     if (row->is_blocked)
         buf_append_str(out, ",\"blocked\":true");
+    if (row->networks) {
+        buf_append_str(out, ",\"networks\":{\"all\":");
+        string_write(row->networks, out);
+        buf_append_byte(out, '}');
+    }
     if (row->name) {
         buf_append_str(out, ",\"name\":");
         string_write(row->name, out);

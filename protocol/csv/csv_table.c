@@ -40,6 +40,7 @@ enum remark {
     REMARK_ODD_BLOCK,
     REMARK_ODD_QUOTA,
     REMARK_EXTRA_FIELDS,
+    REMARK_NETWORKS,
     REMARKS
 };
 static const char *const remark_texts[REMARKS] = {
@@ -64,7 +65,8 @@ static const char *const remark_texts[REMARKS] = {
     [REMARK_ODD_BLOCK] =
         "the value that says whether the user is blocked is not TRUE or FALSE, so a new user is active",
     [REMARK_ODD_QUOTA] = "the storage limit is not a size, and was ignored",
-    [REMARK_EXTRA_FIELDS] = "extra fields other than nologin and a fixed storage quota were ignored",
+    [REMARK_EXTRA_FIELDS] = "extra fields other than nologin, allow_nets and a fixed storage quota were ignored",
+    [REMARK_NETWORKS] = "allow_nets was ignored. To keep it, also give the file to mailctl user import",
 };
 
 struct reading {
@@ -581,6 +583,8 @@ static int entries_take(struct reading *r, struct slice text)
         const char *problem = shadow_entry_read(csv_line_take(&at), r->table, &row, &ignored);
         if (ignored)
             remark(r, REMARK_EXTRA_FIELDS, row.line);
+        if (row.networks && r->use == CSV_IMPORT)
+            remark(r, REMARK_NETWORKS, row.line);
         if (problem || (row.is_blocked && r->use == CSV_IMPORT)) { /* import would add a login that works */
             row_wipe(&row);
             row.value[CSV_HASH] = NULL;

@@ -13,6 +13,7 @@ struct csv_row {
     const char *value[CSV_KEYS];
     const char *name;            /* the display name; NULL: none */
     const char *proxy_addresses; /* separated by spaces; NULL: the table has no such column */
+    const char *networks;        /* Dovecot's allow_nets; NULL: none */
     bool is_blocked;
     bool has_odd_block; /* a column that blocks or enables the user has an unknown value */
     bool has_odd_proxy; /* an SMTP entry among the proxy addresses is not an address */

@@ -85,6 +85,10 @@ static bool extra_field_take(struct slice value, struct arena *a, struct csv_row
         row->is_blocked = true;
         return true;
     }
+    if (slice_eq(key, SLICE_LITERAL("allow_nets"))) { /* an empty list allows no client */
+        row->networks = value.n > 0 ? arena_str(a, value) : "none";
+        return true;
+    }
     if (slice_eq(key, SLICE_LITERAL("userdb_quota_storage_size")))
         return quota_take(value, "", a, row);
     const bool is_rule =
@@ -130,5 +134,5 @@ const char *shadow_entry_read(struct slice line, struct csv_table *t, struct csv
         /* A shadow file ends with numbers. */
         if (!strchr(":-0123456789", word.p[0]) && !extra_field_take(word, &t->arena, row, ignored_r))
             return "the storage quota is not a size such as 10G, or is too large";
-    return NULL;
+    return utf8_valid(slice_str(row->networks)) ? NULL : "allow_nets is not a list of networks";
 }

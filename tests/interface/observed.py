@@ -228,6 +228,7 @@ def accounts(s):
                  f"user name {BOB} Bob", "user list --sort size --limit 1", "user list --sort last-login",
                  f"user protocols {BOB} --pop3 on",
                  "domain protocols example.org --pop3 default",
+                 f"user networks {BOB} --pop3 192.0.2.0/24", "domain networks example.org --pop3 default",
                  f"user app-password add {BOB} Phone --protocols imap --expires 90d", f"user app-password list {BOB}",
                  f"user app-password remove {BOB} Phone", f"user app-password policy {BOB} optional",
                  f"alias add info@example.org {ANN} {BOB}", f"alias set info@example.org {ANN} {BOB}", "alias list",

@@ -25,10 +25,11 @@ async function create(reload) {
       { name: "name", label: t("Device or app"), required: true, placeholder: t("Such as: Work phone") },
       { name: "protocol", label: t("Allow"), type: "select",
         options: [["", t("Reading and sending mail")], ["submission", t("Only sending, as for a scanner")], ["imap", t("Only reading (IMAP)")]] },
+      { name: "networks", label: t("Only from these networks"), help: t("IP addresses or networks, separated by commas. Leave it empty for a device that travels.") },
       { name: "expires", label: t("Expires"), type: "select", options: [["", t("Never")], ["7d", t("In a week")], ["90d", t("In 90 days")], ["365d", t("In a year")]] },
     ],
     submit: t("Create"),
-    onSubmit: ({ name, protocol, expires }) => call("user app-password add", { address: me(), name, protocols: protocol && [protocol], expires })
+    onSubmit: ({ name, protocol, networks, expires }) => call("user app-password add", { address: me(), name, protocols: protocol && [protocol], networks: networks && [networks], expires })
       .catch(reword({ exists: t("You already have an app password with this name. Choose another name.") })),
   });
   if (!created)
@@ -61,7 +62,7 @@ export const appPasswordsScreen = {
   render() {
     const list = loaded(async reload => table(t("App passwords"), [
       { title: t("Name"), cell: item => item.name },
-      { title: t("Allows"), cell: item => accessText(item.protocols) },
+      { title: t("Allows"), cell: item => accessText(item.protocols) + (item.networks[0] === "any" ? "" : t(" (only from {networks})", { networks: item.networks.join(", ") })) },
       { title: t("Last used"), cell: item => time(item.last_used_ms) || t("Never") },
       { title: t("Expires"), cell: item => item.state === "expired" ? badge(t("Expired"), "warning") : time(item.expires_ms) || t("Never") },
       { title: t("Actions"), kind: "actions", cell: item => button(t("Remove"), () => remove(item.name, reload), { small: true, label: t("Remove {name}", { name: item.name }) }) },

@@ -7,7 +7,7 @@ import { bytes, number } from "../lib/format.js";
 import { href, navigate } from "../lib/shell.js";
 import { secondFactorCard } from "./second_factor.js";
 import { difference } from "./entries.js";
-import { actionsCard, canAs, destroy, edit, muted, protocolsCard, report, twoLines } from "./shared.js";
+import { actionsCard, canAs, destroy, edit, muted, networksCard, protocolsCard, report, twoLines } from "./shared.js";
 
 /** @typedef {import("./shared.js").Reload} Reload */
 
@@ -215,7 +215,8 @@ export function overviewTab(name) {
       columns(
         stack(limitsCard(domain, reload), protocolsCard("domain protocols", { name: domain.name }, canAs("domain protocols", "administrator")),
           senderPolicyCard("domain spoofing", domain.name), senderPolicyCard("domain impostors", domain.name)),
-        stack(addressesCard(domain, reload), domainAliasesCard(domain, reload), secondFactorCard(domain.name), suspendOrRemoveCard(domain, reload))),
+        stack(addressesCard(domain, reload), domainAliasesCard(domain, reload), secondFactorCard(domain.name),
+          networksCard("domain networks", { name: domain.name }, canAs("domain networks", "administrator")), suspendOrRemoveCard(domain, reload))),
     ];
   });
 }

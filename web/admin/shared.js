@@ -205,6 +205,38 @@ export function protocolsCard(operation, owner, editable) {
 }
 
 /**
+ * The networks from which a user, or the users of a domain, may log in.
+ * @param {"user networks" | "domain networks"} operation
+ * @param {{address: string} | {name: string}} owner the argument that names the user or domain
+ * @param {boolean} editable
+ * @returns {HTMLElement}
+ */
+export function networksCard(operation, owner, editable) {
+  /** @type {Record<string, string>} */
+  const labels = { ...PROTOCOLS, all: "All logins", web: "Webmail, self-service and console" };
+  const area = loaded(async () => {
+    const [all, ...others] = (await call(operation, owner)).protocols;
+    return facts([all, ...others.filter(row => row.networks.join() !== all.networks.join())].map(({ protocol, networks, set_by }, i, rows) => [
+      i === 0 && rows.length > 1 ? "By default" : labels[protocol],
+      [{ any: "From anywhere", none: "From nowhere" }[networks[0]] ?? networks.join(", "), "address" in owner && set_by === "domain" && muted(" for the whole domain")],
+    ]));
+  });
+  async function change() {
+    const rows = (await call(operation, owner)).protocols;
+    await edit({
+      title: "Allowed networks",
+      description: "Enter addresses and networks such as 192.0.2.0/24, or \"any\" or \"none\". A protocol's list overrides the first one, and a user's lists " +
+        "override the domain's. A login from elsewhere is refused like a wrong password.",
+      fields: rows.map(({ protocol, own }) => ({ name: protocol, label: labels[protocol], value: own.join(", ") })),
+      submit: "Save",
+      onSubmit: values => call(operation, { ...owner, ...Object.fromEntries(rows.map(({ protocol }) => [protocol, [values[protocol] || "default"]])) }),
+      done: "Saved the networks.",
+    }, area.reload);
+  }
+  return card({ title: "Allowed networks", actions: editable && button("Change", change, { small: true, label: "Change allowed networks" }) }, area);
+}
+
+/**
  * A card of actions with consequences, each with an explanation. There is none if the session may take no action.
  * @param {string} title
  * @param {([string, HTMLElement] | false)[]} actions

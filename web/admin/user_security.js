@@ -6,7 +6,7 @@ import { bullets, credentialNames } from "../lib/credentials.js";
 import { confirmAction, formDialog, inform } from "../lib/dialogs.js";
 import { h } from "../lib/dom.js";
 import { count, number, time } from "../lib/format.js";
-import { PROTOCOLS, actionsCard, canAs, destroy, muted, protocolsCard, report } from "./shared.js";
+import { PROTOCOLS, actionsCard, canAs, destroy, muted, networksCard, protocolsCard, report } from "./shared.js";
 
 /** @typedef {import("./shared.js").Reload} Reload */
 
@@ -143,10 +143,12 @@ async function addAppPassword(address, reload) {
     fields: [
       { name: "name", label: "Device or program", required: true },
       { name: "protocol", label: "Valid for", type: "select", options: [["", "All protocols"], ...Object.entries(PROTOCOLS)] },
+      { name: "networks", label: "Only from these networks", placeholder: "192.0.2.0/24, 2001:db8::/48" },
       { name: "expires", label: "Expires", type: "select", options: [["", "Never"], ["30d", "In 30 days"], ["90d", "In 90 days"], ["365d", "In a year"]] },
     ],
     submit: "Add",
-    onSubmit: ({ name, protocol, expires }) => call("user app-password add", { address, name, protocols: protocol && [protocol], expires }),
+    onSubmit: ({ name, protocol, networks, expires }) =>
+      call("user app-password add", { address, name, protocols: protocol && [protocol], networks: networks && [networks], expires }),
   });
   if (!result)
     return;
@@ -169,7 +171,7 @@ function appPasswordsCard(address) {
     }, reload);
     return table("App passwords", [
       { title: "Name", cell: item => [item.name, " ", item.state === "expired" && badge("Expired", "warning")] },
-      { title: "Protocols", cell: item => item.protocols.map(name => PROTOCOLS[name]).join(", ") },
+      { title: "Protocols", cell: item => item.protocols.map(name => PROTOCOLS[name]).join(", ") + (item.networks[0] === "any" ? "" : ` (only from ${item.networks.join(", ")})`) },
       { title: "Last used", cell: item => time(item.last_used_ms) || muted("Never"), kind: "nowrap" },
       { title: "Expires", cell: item => time(item.expires_ms) || muted("Never"), kind: "nowrap" },
       { title: "Actions", kind: "actions", cell: ({ name }) =>
@@ -190,7 +192,8 @@ export function securityTab(user, reload) {
   if (user.kind === "shared")
     return card({}, empty("No credentials", "Nobody can log in to a shared mailbox. Its members use their own."));
   return [
-    columns(stack(passwordCard(user, reload), secondFactorCard(address)), protocolsCard("user protocols", { address }, canAs("user protocols", "domain-administrator"))),
+    columns(stack(passwordCard(user, reload), secondFactorCard(address), networksCard("user networks", { address }, canAs("user networks", "domain-administrator"))),
+      protocolsCard("user protocols", { address }, canAs("user protocols", "domain-administrator"))),
     appPasswordsCard(address),
     actionsCard("Stolen account", [
       can("user secure") && ["Lock the user, and end all access.", button("Secure account", () => secure(address, reload), { kind: "danger", small: true })],

@@ -7,9 +7,13 @@
 #include "node/identity/auth/account_kind.h"
 #include "node/identity/auth/app_password.h"
 #include "node/identity/auth/lockout.h"
+#include "node/identity/auth/network_refusal.h"
+#include "node/identity/auth/networks.h"
 #include "node/identity/auth/protocols.h"
 #include "node/identity/auth/session_credential.h"
 #include "node/identity/auth/totp_state.h"
+
+#include <time.h>
 
 struct subject {
     struct store_view *v;
@@ -92,10 +96,37 @@ static void second_factor_check(const struct subject *s)
                     "user totp show");
 }
 
+/* The last refusal, for a week and while it would happen again. */
+static void network_check(const struct subject *s)
+{
+    enum { SHOWN_MS = 7 * 24 * 3600 * 1000 };
+    struct network_refusal r;
+    struct app_passwords list;
+    char text[512];
+    if (!network_refusal_get(s->v, s->a->id, &r) || s->now_ms - (int64_t)r.time_ms > SHOWN_MS)
+        return;
+    app_passwords_get(s->v, s->a->id, &list);
+    const struct app_password *p = app_passwords_find_id(&list, r.app_password);
+    const bool by_account = !account_allows_client(s->v, s->a, r.scope, slice_str(r.client));
+    if (!by_account && (!p || app_password_allows_client(p, slice_str(r.client))))
+        return;
+    const time_t seconds = (time_t)(r.time_ms / 1000);
+    struct tm tm;
+    char when[32] = "";
+    (void)strftime(when, sizeof when, "%Y-%m-%d %H:%M UTC", gmtime_r(&seconds, &tm));
+    (void)snprintf(text, sizeof text,
+                   "A login (%s) from %s was refused at %s: that network is not allowed for the %s%s. %s", r.scope,
+                   r.client, when, by_account ? "user" : "app password ", by_account ? "" : p->name,
+                   r.verified ? "The password or token was right: if this was not the user, it is stolen."
+                              : "The password was not checked.");
+    problem_add(s, "network-refused", text, by_account ? "user networks" : "user app-password list");
+}
+
 static void user_check(const struct subject *s)
 {
     account_check(s);
     mail_check(s);
+    network_check(s);
     second_factor_check(s);
     if (account_password_kind(s->v, s->a) == CREDENTIAL_DIRECTORY_PASSWORD)
         directory_check(s);

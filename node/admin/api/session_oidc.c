@@ -7,6 +7,8 @@
 #include "node/identity/directory/directory.h"
 #include "node/identity/directory/oidc/authorization.h"
 #include "node/admin/api/session.h"
+#include "node/identity/auth/network_refusal.h"
+#include "node/identity/auth/networks.h"
 #include "store/domains.h"
 
 #include <openssl/crypto.h>
@@ -258,8 +260,35 @@ void session_oidc(struct api_coroutine *co)
 
 /* ---- back from the provider ---- */
 
+/* Returns a failure, or NULL. */
+static const char *network_check(const struct oidc_flow *f)
+{
+    const struct api_request *r = f->request;
+    struct network_refusal refusal = {.verified = true, .scope = NETWORKS_WEB};
+    char address[ADDRESS_TEXT_MAX];
+    struct store_account a;
+    struct store_view *v = NULL;
+    if (store_view_open(r->host->services->store, &v) != 0)
+        return "unavailable";
+    const bool refused = store_account_get(v, f->authorization.check.account, &a) == 0 &&
+                         !account_allows_client(v, &a, NETWORKS_WEB, slice_str(r->call->client));
+    if (refused)
+        (void)snprintf(address, sizeof address, "%.*s", (int)a.address.n, (const char *)a.address.p);
+    store_view_close(&v);
+    if (!refused)
+        return NULL;
+    login_refusal_report(r->host->services, address, r->call->client, REFUSED_NETWORK, "the credential is right");
+    (void)snprintf(refusal.client, sizeof refusal.client, "%s", r->call->client);
+    if (!f->session.is_read_only)
+        network_refusal_record(r->host->services, &r->host->loop->queue, a.id, refusal);
+    return "denied";
+}
+
 static const char *login_write(struct oidc_flow *f)
 {
+    const char *failure = network_check(f);
+    if (failure)
+        return failure;
     struct session_flow *s = &f->session;
     uint64_t login = f->attempt.login;
     s->command = login ? "session reauthenticate" : "session oidc";

@@ -124,6 +124,8 @@ static void plan_work(struct compute_job *job)
         return;
     f->a->view = v;
     f->a->preview.now_ms = replication_clock_ms(f->call->host->services->replication);
+    f->a->preview.author = f->call->principal.account;
+    f->a->preview.client = f->call->address;
     apply_read(f->a);
     if (f->a->error_n == 0 && f->a->importer)
         apply_import_reach_check(f->a, v);

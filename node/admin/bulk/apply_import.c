@@ -12,8 +12,8 @@ static size_t members_count(const json_t *object, const char *const *names)
 
 bool apply_import_line_check(struct apply *a, unsigned line, json_t *object)
 {
-    static const char *const user[] = {"user",    "name", "password", "hash", "quota", "aliases", "proxy_addresses",
-                                       "blocked", NULL};
+    static const char *const user[] = {"user",    "name",     "password", "hash", "quota", "aliases", "proxy_addresses",
+                                       "blocked", "networks", NULL};
     static const char *const alias[] = {"alias", "targets", NULL};
     const char *const *names = json_object_get(object, "user") ? user : alias;
 
@@ -31,6 +31,8 @@ void apply_import_reach_check(struct apply *a, struct store_view *v)
             apply_wrong(a, i->line, "%s: the address must be within your domains", i->name);
         else if (i->hash && a->importer->role != ROLE_ADMINISTRATOR) /* as with `user add` */
             apply_wrong(a, i->line, "%s: only an administrator can import password hashes", i->name);
+        else if (json_object_get(i->attributes, "networks") && a->importer->role != ROLE_ADMINISTRATOR)
+            apply_wrong(a, i->line, "%s: only an administrator can import limits to networks", i->name);
     }
 }
 
@@ -43,7 +45,7 @@ static const char *verb_of(enum apply_step step)
         return "user quota";
     case APPLY_ALIAS_SET:
         return "alias set";
-    default: /* the name is the only attribute that a line may have */
+    default: /* the only attribute that other roles than the administrator may import */
         return "user name";
     }
 }

@@ -10,6 +10,7 @@
 #include "node/admin/domains/old_server.h"
 #include "node/admin/domains/spoofing.h"
 #include "node/admin/logins/app_passwords.h"
+#include "node/admin/logins/networks.h"
 #include "node/admin/logins/totp_policy.h"
 #include "node/admin/mail/expiry_rules.h"
 #include "node/identity/auth/protocols.h"
@@ -48,7 +49,7 @@ static uint32_t app_passwords_format(struct slice stored)
     (void)app_passwords_decode(stored, &list);
     for (unsigned i = 0; i < list.n; i++)
         protocols |= list.all[i].protocols;
-    return login_protocols_format(protocols);
+    return app_passwords_have_networks(&list) ? STORE_FORMAT_NETWORKS : login_protocols_format(protocols);
 }
 
 static const char *on_off_read(const json_t *given, struct buf *out)
@@ -69,6 +70,8 @@ const struct attribute_field attribute_fields[] = {
      .format = room_field_format},
     {"protocols", SCOPE_USER | SCOPE_DOMAIN, PROTOCOL_ATTRIBUTE_PREFIX, .entry_read = protocol_read,
      .value_read = on_off_read, .entry_format = protocol_format, .notify = true},
+    {"networks", SCOPE_USER | SCOPE_DOMAIN, NETWORKS_ATTRIBUTE, .value_read = networks_field_read,
+     .value_write = networks_field_write, .format = networks_field_format, .notify = true},
     {"app_passwords", SCOPE_USER, APP_PASSWORDS_ATTRIBUTE, .value_read = app_passwords_field_read,
      .value_write = app_passwords_field_write, .objection = app_passwords_field_objection,
      .format = app_passwords_format, .notify = true, .secret = true},

@@ -151,7 +151,11 @@ void preview_start(struct admin_call *c, preview_counter *counter, void *arg)
     struct counting *k = mem_zalloc(sizeof *k);
     *k = (struct counting){.call = c, .counter = counter, .arg = arg};
     k->job = (struct compute_job){.task.run = counting_done, .home = &c->host->loop->queue, .work = counting_work};
-    k->preview =
-        (struct preview){.request = &c->request, .principal = &c->principal, .now_ms = admin_now_ms(c), .arg = arg};
+    k->preview = (struct preview){.request = &c->request,
+                                  .principal = &c->principal,
+                                  .author = c->principal.account,
+                                  .client = c->address,
+                                  .now_ms = admin_now_ms(c),
+                                  .arg = arg};
     compute_submit(c->host->services->compute, &k->job);
 }

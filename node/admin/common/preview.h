@@ -38,6 +38,8 @@ struct preview {
     const struct admin_request *request; /* NULL in the plan of `apply` */
     const struct principal *principal;   /* the same */
     struct services *services;           /* the same */
+    uint64_t author;                     /* the account whose web login makes the request, or 0 */
+    const char *client;                  /* the author's address */
     int64_t now_ms;
     const void *arg; /* preview_start */
     json_t *effects;

@@ -1,6 +1,8 @@
 /* The JSON forms of app passwords. */
 #include "base/split.h"
 #include "node/admin/logins/app_passwords.h"
+#include "node/admin/logins/networks.h"
+#include "node/admin/common/attributes.h"
 #include "node/identity/auth/protocols.h"
 #include "node/identity/auth/session_credential.h"
 #include "node/identity/directory/address_tenure.h"
@@ -42,6 +44,18 @@ json_t *app_password_protocols_write(uint8_t protocols)
     return names;
 }
 
+bool app_password_networks_read(const json_t *given, struct app_password *p)
+{
+    struct buf text = {0};
+    const bool valid = !given || json_is_null(given) ||
+                       (networks_json_read(given, &text) && buf_len(&text) <= APP_PASSWORD_NETWORKS_MAX);
+    const struct slice list = buf_slice(&text);
+    if (valid && list.n > 0 && !slice_eq(list, SLICE_LITERAL("any")))
+        (void)snprintf(p->networks, sizeof p->networks, "%.*s", (int)list.n, (const char *)list.p);
+    buf_close(&text);
+    return valid;
+}
+
 json_t *app_password_time_write(uint32_t time)
 {
     return time ? json_integer((json_int_t)time * 1000) : json_null();
@@ -66,9 +80,10 @@ static const char *password_add(struct app_passwords *list, json_t *given)
     struct app_password p = {0};
     const char *name = NULL, *hash = NULL;
     json_t *protocols = NULL, *created = NULL, *expires = NULL;
-    if (json_unpack(given, "{s:s, s:s, s?o, s?o, s?o !}", "name", &name, "hash", &hash, "protocols", &protocols,
-                    "created_ms", &created, "expires_ms", &expires))
-        return "objects with name and hash, and optionally protocols, created_ms and expires_ms";
+    json_t *networks = NULL;
+    if (json_unpack(given, "{s:s, s:s, s?o, s?o, s?o, s?o !}", "name", &name, "hash", &hash, "protocols", &protocols,
+                    "created_ms", &created, "expires_ms", &expires, "networks", &networks))
+        return "objects with name and hash, and optionally protocols, networks, created_ms and expires_ms";
     if (!app_password_name_valid(slice_str(name)) || app_passwords_find_name(list, slice_str(name)))
         return "different names, each one line of up to 64 bytes";
     if (!hash_read(slice_str(hash), &p.hash) || app_passwords_find_id(list, app_password_id(&p)))
@@ -76,6 +91,8 @@ static const char *password_add(struct app_passwords *list, json_t *given)
     p.protocols = app_password_protocols_read(protocols);
     if (!p.protocols)
         return "protocols as a list of imap, pop3, jmap, dav, submission or managesieve";
+    if (!app_password_networks_read(networks, &p))
+        return "networks as " APP_PASSWORD_NETWORKS_EXPECTED;
     if (!time_read(created, &p.created) || !time_read(expires, &p.expires))
         return "times in milliseconds since 1970, or null";
     memcpy(p.name, name, strlen(name) + 1);
@@ -109,6 +126,9 @@ json_t *app_passwords_field_write(struct slice stored)
             entries, json_pack("{s:o, s:s+, s:o, s:o, s:o}", "name", admin_text(slice_str(p->name)), "hash",
                                HASH_PREFIX, hex, "protocols", app_password_protocols_write(p->protocols), "created_ms",
                                app_password_time_write(p->created), "expires_ms", app_password_time_write(p->expires)));
+        if (p->networks[0])
+            json_object_set_new(json_array_get(entries, json_array_size(entries) - 1), "networks",
+                                admin_words(slice_str(p->networks)));
     }
     return entries;
 }

@@ -3,6 +3,7 @@
 
 #include "node/admin/common/attributes.h"
 #include "node/admin/common/mail.h"
+#include "node/admin/logins/networks.h"
 #include "node/admin/logins/session.h"
 #include "node/identity/auth/protocols.h"
 #include "node/identity/auth/activity.h"
@@ -70,11 +71,12 @@ static void list_propose(struct admin_call *c, const struct user *u, const struc
 
 static json_t *row_make(const struct app_password *p, uint32_t last_used, uint32_t now)
 {
-    return json_pack("{s:o, s:s, s:o, s:o, s:o, s:o}", "name", admin_text(slice_str(p->name)), "state",
+    return json_pack("{s:o, s:s, s:o, s:o, s:o, s:o, s:o}", "name", admin_text(slice_str(p->name)), "state",
                      app_password_expired(p, now) ? "expired" : "active", "protocols",
                      app_password_protocols_write(p->protocols), "created_ms", app_password_time_write(p->created),
                      "expires_ms", app_password_time_write(p->expires), "last_used_ms",
-                     app_password_time_write(last_used));
+                     app_password_time_write(last_used), "networks",
+                     admin_words(slice_str(p->networks[0] ? p->networks : "any")));
 }
 
 /* ---- add ---- */
@@ -117,6 +119,14 @@ static bool protocols_arg(struct admin_call *c, struct app_password *p)
     return false;
 }
 
+static bool networks_arg(struct admin_call *c, struct app_password *p)
+{
+    if (app_password_networks_read(json_object_get(c->request.args, "networks"), p))
+        return !p->networks[0] || admin_format_available(c, STORE_FORMAT_NETWORKS);
+    admin_fail(c, ERR_INVALID, ADD_HINT, "--networks: expected " APP_PASSWORD_NETWORKS_EXPECTED);
+    return false;
+}
+
 static bool expires_arg(struct admin_call *c, struct app_password *p)
 {
     const char *text = arg(c, "expires");
@@ -137,7 +147,8 @@ static void user_app_password_add(struct admin_call *c)
 {
     struct user u;
     struct app_password p = {.created = now_s(c)};
-    if (!user_read(c, &u) || !name_arg(c, &u, &p) || !protocols_arg(c, &p) || !expires_arg(c, &p))
+    if (!user_read(c, &u) || !name_arg(c, &u, &p) || !protocols_arg(c, &p) || !networks_arg(c, &p) ||
+        !expires_arg(c, &p))
         return;
     if (u.list.n == APP_PASSWORDS_MAX) {
         admin_fail(c, ERR_QUOTA, "remove one that has expired or is unused; " LIST_HINT,
@@ -240,7 +251,7 @@ static void user_app_password_policy(struct admin_call *c)
 // clang-format off
 
 #define APP_PASSWORD_MANUAL .manual = "guide/app-passwords.md"
-#define APP_PASSWORD_FIELDS "name, state, protocols:[string], created_ms:int|null, expires_ms:int|null, last_used_ms:int|null"
+#define APP_PASSWORD_FIELDS "name, state, protocols:[string], networks:[string], created_ms:int|null, expires_ms:int|null, last_used_ms:int|null"
 
 ADMIN_OPERATION(user_app_password_add, 500, user_app_password_add,
     .name = "user app-password add",
@@ -256,6 +267,7 @@ ADMIN_OPERATION(user_app_password_add, 500, user_app_password_add,
              {"name", ADMIN_STRING, .positional = true, .help = "the device or program (default: app-1, app-2, …)"},
              {"protocols", ADMIN_LIST,
               .help = "only these, separated by commas: imap (includes jmap and dav), pop3, jmap, dav, submission, managesieve (default: all)"},
+             {"networks", ADMIN_LIST, .help = "only from these addresses and networks, separated by commas; the user's own limit applies too"},
              {"expires", ADMIN_STRING, .time = true,
               .help = "a duration (12h, 90d) or a time such as \"2030-06-30 18:00\" (UTC) (default: never)"}},
     .columns = {{"name", "NAME", ADMIN_TEXT}, {"password", "PASSWORD", ADMIN_TEXT},
@@ -263,7 +275,7 @@ ADMIN_OPERATION(user_app_password_add, 500, user_app_password_add,
     .done = "Copy the password now: it cannot be shown again.\n",
     .route = {"POST", "/users/{address}/app-passwords", "{address, " APP_PASSWORD_FIELDS ", password}"},
     .access = {.roles = DOMAIN_ADMIN | USER, .flags = RULE_SENSITIVE, BY_ADDRESS,
-               .free = "name protocols expires"})
+               .free = "name protocols networks expires"})
 
 ADMIN_OPERATION(user_app_password_list, 510, user_app_password_list,
     .name = "user app-password list",
@@ -277,7 +289,7 @@ ADMIN_OPERATION(user_app_password_list, 510, user_app_password_list,
     .rows = "app_passwords",
     .columns = {{"name", "NAME", ADMIN_TEXT}, {"state", "STATE", ADMIN_TEXT}, {"protocols", "PROTOCOLS", ADMIN_JOINED},
                 {"created_ms", "CREATED", ADMIN_TIME}, {"expires_ms", "EXPIRES", ADMIN_TIME},
-                {"last_used_ms", "LAST USED", ADMIN_TIME}},
+                {"last_used_ms", "LAST USED", ADMIN_TIME}, {"networks", "NETWORKS", ADMIN_JOINED}},
     .route = {"GET", "/users/{address}/app-passwords", "{address, app_passwords:[{" APP_PASSWORD_FIELDS "}]}"},
     .access = {.roles = STAFF | USER, BY_ADDRESS, .free = "name"})
 

@@ -11,6 +11,9 @@
  * NULL: all protocols. Returns 0 if it is not such an array, or is empty. */
 uint8_t app_password_protocols_read(const json_t *names);
 json_t *app_password_protocols_write(uint8_t protocols);
+/* given: as for networks_json_read; may be NULL or null. False: it is not APP_PASSWORD_NETWORKS_EXPECTED. */
+bool app_password_networks_read(const json_t *given, struct app_password *p);
+#define APP_PASSWORD_NETWORKS_EXPECTED "IP addresses or networks such as 192.0.2.0/24, up to 255 characters in all"
 /* Seconds as the milliseconds of JSON answers; null for 0. */
 json_t *app_password_time_write(uint32_t time);
 

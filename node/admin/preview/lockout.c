@@ -1,12 +1,15 @@
 /* Previews of locks, suspensions and login policies. Compute threads. */
 #include "node/admin/common/attributes.h"
+#include "node/admin/logins/networks.h"
 #include "node/admin/mail/expiry_rules.h"
 #include "node/admin/preview/effects.h"
 #include "node/identity/auth/account_role.h"
+#include "node/identity/auth/activity.h"
 #include "node/identity/auth/app_password.h"
 #include "node/identity/auth/protocols.h"
 #include "node/identity/auth/second_factor.h"
 #include "store/address.h"
+#include "store/attribute_value.h"
 #include "store/domain_limits.h"
 
 #define USERS "user", "users"
@@ -19,6 +22,10 @@ static const struct effect unenrolled = {"second-factor-missing",
 static const struct effect password_refused = {
     "password-refused", "Mail clients that use the account's password stop working until they get an app password",
     USERS};
+static const struct effect networks_limited = {
+    "networks-limited", "Logins from other networks are refused, and their open sessions are closed", USERS};
+static const struct effect client_excluded = {
+    "client-excluded", "A mail client last logged in from an address that is no longer allowed", USERS};
 
 /* ---- states ---- */
 
@@ -83,6 +90,69 @@ static void protocol_visit(struct preview *p, const struct store_account *a, con
     preview_add(p, &(struct effect){code, title, USERS}, a->address, 0, 0);
 }
 
+static struct network_limits limits_after(struct store_view *v, const struct store_account *a,
+                                          const struct attribute_edit *edit)
+{
+    struct network_limits limits = network_limits_of_user(v, a);
+    if (edit->owner.kind == OWNER_ACCOUNT && edit->owner.account == a->id)
+        limits.user = edit->value;
+    else if (edit->owner.kind == OWNER_DOMAIN && slice_eq(edit->owner.name, address_domain(a->address)))
+        limits.domain = edit->value;
+    return limits;
+}
+
+/* Comparing two long lists is too slow to repeat for each user of a domain. */
+struct networks_walk {
+    const struct attribute_edit *edit;
+    bool narrows[NETWORK_SCOPES];
+};
+
+static void networks_visit(struct preview *p, const struct store_account *a, const void *arg)
+{
+    const struct networks_walk *w = arg;
+    const struct network_limits after = limits_after(p->view, a, w->edit);
+    struct activity activity;
+    bool narrows = false;
+    bool excludes = false;
+    activity_get(p->view, a->id, &activity);
+    for (unsigned i = 1; i < NETWORK_SCOPES; i++) {
+        char client[ACTIVITY_ADDRESS_TEXT];
+        const char *set_by = NULL;
+        const struct slice list = network_limits_find(after, network_scopes[i], &set_by);
+        if (!w->narrows[i] || (w->edit->owner.kind == OWNER_DOMAIN && strcmp(set_by, "user") == 0))
+            continue;
+        narrows = true;
+        excludes =
+            excludes || (login_protocols[i - 1].name && activity_login_address(&activity.logins[i - 1], client)[0] &&
+                         !networks_cover(list, slice_str(client)));
+    }
+    if (narrows)
+        preview_add(p, &networks_limited, a->address, 0, 0);
+    if (excludes)
+        preview_add(p, &client_excluded, a->address, 0, 0);
+}
+
+static void networks_preview_add(struct preview *p, const struct attribute_edit *edit)
+{
+    struct store_account a;
+    struct networks_walk w = {.edit = edit};
+    char title[160];
+    if (p->author && store_account_get(p->view, p->author, &a) == 0 &&
+        !networks_cover(network_limits_find(limits_after(p->view, &a, edit), NETWORKS_WEB, NULL),
+                        slice_str(p->client))) {
+        (void)snprintf(title, sizeof title, "You lock yourself out: your web logins from %s are refused at once",
+                       p->client);
+        preview_add(p, &(struct effect){"author-locked-out", title, USERS}, a.address, 0, 0);
+    }
+    const struct network_limits before = network_limits_of_owner(p->view, edit->owner);
+    struct network_limits after = before;
+    *(edit->owner.kind == OWNER_ACCOUNT ? &after.user : &after.domain) = edit->value;
+    for (unsigned i = 1; i < NETWORK_SCOPES; i++)
+        w.narrows[i] = !networks_cover(network_limits_find(after, network_scopes[i], NULL),
+                                       network_limits_find(before, network_scopes[i], NULL));
+    preview_users(p, edit->owner, networks_visit, &w);
+}
+
 static void app_password_policy_visit(struct preview *p, const struct store_account *a, const void *edit)
 {
     if (slice_eq(value_after(p->view, a, edit), SLICE_LITERAL("required")) &&
@@ -112,6 +182,8 @@ void preview_attribute(struct preview *p, const struct attribute_edit *edit)
         preview_users(p, edit->owner, suspension_visit, edit);
     else if (slice_istarts(edit->name, SLICE_LITERAL(PROTOCOL_ATTRIBUTE_PREFIX)))
         preview_users(p, edit->owner, protocol_visit, edit);
+    else if (slice_eq(edit->name, SLICE_LITERAL(NETWORKS_ATTRIBUTE)))
+        networks_preview_add(p, edit);
     else if (slice_eq(edit->name, SLICE_LITERAL(APP_PASSWORD_POLICY_ATTRIBUTE)))
         preview_users(p, edit->owner, app_password_policy_visit, edit);
     else if (slice_eq(edit->name, SLICE_LITERAL(SECOND_FACTOR_ATTRIBUTE)) && edit->value.n)
@@ -147,6 +219,18 @@ static void protocols_count(struct preview *p)
     }
 }
 ADMIN_PREVIEW(protocols, protocols_count)
+
+static void networks_count(struct preview *p)
+{
+    struct admin_scope scope;
+    struct buf after = {0};
+    if (preview_scope(p, admin_arg_given(p->request, "name") ? "name" : "address", &scope) &&
+        scope.owner.kind != OWNER_CLUSTER &&
+        !network_limits_change(attribute_value(p->view, scope.owner, NETWORKS_ATTRIBUTE), p->request->args, &after))
+        networks_preview_add(p, &(struct attribute_edit){.owner = scope.owner, .value = buf_slice(&after)});
+    buf_close(&after);
+}
+ADMIN_PREVIEW(networks, networks_count)
 
 static void app_password_policy_count(struct preview *p)
 {

@@ -1,5 +1,6 @@
 #include "node/frontend/http/cookie.h"
 
+#include "node/identity/auth/networks.h"
 #include "node/identity/auth/routed_secret.h"
 #include "protocol/http/request.h"
 
@@ -26,11 +27,13 @@ uint64_t cookie_login_find(const struct http_call *call, struct store_view *v, i
 {
     struct web_cookie cookie;
     struct web_logins list;
+    struct store_account account;
     if (!cookie_read(call, &cookie))
         return 0;
     web_logins_get(v, cookie.account, cluster_ms, &list);
     const struct web_login *found = web_logins_find_cookie(&list, &cookie);
-    if (!found)
+    if (!found || store_account_get(v, cookie.account, &account) != 0 ||
+        !account_allows_client(v, &account, NETWORKS_WEB, slice_str(call->client)))
         return 0;
     *login_r = *found;
     return cookie.account;

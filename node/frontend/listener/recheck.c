@@ -31,6 +31,8 @@ static const char *verdict_text(enum admission verdict, enum credential_kind kin
         return "the user must log in with an app password or a token";
     case DENIED_SECOND_FACTOR:
         return "the web login lacks a second factor";
+    case DENIED_NETWORK:
+        return "the client's network is no longer allowed";
     case DENIED_SUSPENDED:
         return "the user's domain was suspended";
     case DENIED_PROTOCOL_OFF:
@@ -49,6 +51,7 @@ static void first_recheck(struct worker *w, const struct services *services, str
     if (!s || !s->user[0] || s->client.account == PROBE_ACCOUNT)
         return;
     struct credential credential = session_credential_unpack(&s->proof, s->client.account);
+    credential.client = slice_str(s->peer.address);
     enum admission verdict = session_credential_admit(v, &credential, s->ops->protocol, now_ms);
     if (verdict == ADMITTED)
         logins_expiry_watch(services, (uint32_t)(credential.expires_ms / 1000));

@@ -4,6 +4,7 @@
 #include "base/domain_part.h"
 #include "base/probe_account.h"
 #include "node/identity/auth/login.h"
+#include "node/identity/auth/networks.h"
 #include "node/identity/auth/probe_login.h"
 #include "node/identity/auth/second_factor.h"
 #include "node/identity/auth/session_credential.h"
@@ -62,7 +63,9 @@ static bool refuse_protocol(struct user_request *q)
 
 static bool credential_check(struct user_request *q)
 {
-    enum admission verdict = session_credential_admit(q->view, &q->credential, q->frontend->protocol, now_ms(q));
+    struct credential credential = q->credential;
+    credential.client = slice_str(q->http->client);
+    enum admission verdict = session_credential_admit(q->view, &credential, q->frontend->protocol, now_ms(q));
     if (verdict == DENIED_PROTOCOL_OFF || verdict == DENIED_SUSPENDED || verdict == DENIED_OTHER_PROTOCOL)
         return refuse_protocol(q);
     if (verdict != ADMITTED && store_domain_is_elsewhere(q->view, domain_part(slice_str(q->address))))
@@ -276,13 +279,17 @@ bool request_authenticate_again(struct user_request *q)
     return credential_check(q);
 }
 
-/* Only an app password has a scope. The other kinds were admitted a moment ago, and need only the switch. */
+/* Only an app password has a scope. The other kinds were admitted a moment ago, and need only the switch and the networks.
+ * Webmail sends from wherever it may log in. */
 bool request_may_send(const struct user_request *q)
 {
     struct credential credential = q->credential;
     struct store_account account;
+    credential.client = slice_str(q->http ? q->http->client : "");
     if (credential.kind == CREDENTIAL_APP_PASSWORD)
         return credential_admit(q->view, &credential, "submission", now_ms(q)) == ADMITTED;
     return store_account_get(q->view, credential.account, &account) == 0 &&
-           account_admit(q->view, &account, "submission") == ADMITTED;
+           account_admit(q->view, &account, "submission") == ADMITTED &&
+           (credential.kind == CREDENTIAL_WEB_LOGIN ||
+            account_allows_client(q->view, &account, "submission", credential.client));
 }

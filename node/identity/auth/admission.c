@@ -4,6 +4,7 @@
 #include "base/hash.h"
 #include "node/identity/auth/account_kind.h"
 #include "node/identity/auth/app_password.h"
+#include "node/identity/auth/networks.h"
 #include "node/identity/auth/password_history.h"
 #include "node/identity/auth/protocols.h"
 #include "node/identity/auth/second_factor.h"
@@ -116,6 +117,8 @@ static enum admission app_password_admit(struct store_view *v, struct credential
     const struct app_password *p = app_passwords_find_id(&all, c->version);
     if (!p)
         return DENIED_REVOKED;
+    if (c->client.p && !app_password_allows_client(p, c->client))
+        return DENIED_NETWORK;
     c->issued_ms = (int64_t)p->created * 1000;
     c->expires_ms = (int64_t)p->expires * 1000;
     if (has_expired(v, c, now_ms))
@@ -189,6 +192,8 @@ enum admission credential_admit(struct store_view *v, struct credential *c, cons
     enum admission of_account = c->account ? account_admit(v, &a, protocol) : ADMITTED;
     if (of_account == DENIED_LOCKED)
         return of_account;
+    if (c->account && c->client.p && !account_allows_client(v, &a, network_scope_of(protocol), c->client))
+        return DENIED_NETWORK;
     enum admission of_kind = kind_admit(v, c->account ? &a : NULL, c, protocol, now_ms);
     return of_kind != ADMITTED ? of_kind : of_account;
 }

@@ -42,7 +42,8 @@ struct credential {
     /* Of an API token that is confined: its primary domains. */
     const struct slice *domains;
     unsigned domain_n;
-    bool read_only; /* an API token with the auditor role */
+    bool read_only;      /* an API token with the auditor role */
+    struct slice client; /* the address from which it is used; all zero if the server acts on its own */
 };
 
 /* In the order in which they are checked. */
@@ -50,6 +51,7 @@ enum admission {
     ADMITTED,
     DENIED_NO_USER,
     DENIED_LOCKED,     /* also a shared mailbox or a leaver */
+    DENIED_NETWORK,    /* by the limits of networks.h, or those of the app password */
     DENIED_SUPERSEDED, /* the password or the provider that it rests on has changed */
     DENIED_REVOKED,
     DENIED_EXPIRED,

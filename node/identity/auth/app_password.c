@@ -1,10 +1,13 @@
 /* The stored list, little-endian:
  *
- *   u8 version, and for each password: 32 bytes of hash, u8 protocols, u32 created, u32 expires, u8 length, name */
+ *   u8 version, and for each password: 32 bytes of hash, u8 protocols, u32 created, u32 expires, u8 length, name
+ *
+ * Version 2 adds u8 length, networks. It is written only if a password has some. */
 #include "node/identity/auth/app_password.h"
 
 #include "base/mem.h"
 #include "base/utf8.h"
+#include "node/identity/auth/networks.h"
 #include "node/identity/auth/second_factor.h"
 #include "store/attribute_value.h"
 
@@ -14,7 +17,7 @@
 #define PREFIX "mlnap"
 static const char alphabet[] = "0123456789abcdefghjkmnpqrstvwxyz"; /* Crockford's base 32 */
 
-enum { VERSION = 1 };
+enum { VERSION = 1, VERSION_NETWORKS = 2 };
 enum { PREFIX_N = sizeof PREFIX - 1, GROUP_N = 6, RANDOM_N = 4 * GROUP_N, NORMAL_MAX = 128 };
 
 /* ---- the text ---- */
@@ -122,10 +125,24 @@ bool app_password_name_valid(struct slice name)
     return utf8_valid(name);
 }
 
+bool app_password_allows_client(const struct app_password *p, struct slice client)
+{
+    return !p->networks[0] || networks_cover(slice_str(p->networks), client);
+}
+
+bool app_passwords_have_networks(const struct app_passwords *list)
+{
+    for (const struct app_password *p = list->all; p < list->all + list->n; p++)
+        if (p->networks[0])
+            return true;
+    return false;
+}
+
 void app_passwords_encode(const struct app_passwords *list, struct buf *out)
 {
+    const bool with_networks = app_passwords_have_networks(list);
     if (list->n)
-        buf_put_u8(out, VERSION);
+        buf_put_u8(out, with_networks ? VERSION_NETWORKS : VERSION);
     for (const struct app_password *p = list->all; p < list->all + list->n; p++) {
         buf_append(out, p->hash.b, sizeof p->hash.b);
         buf_put_u8(out, p->protocols);
@@ -133,31 +150,38 @@ void app_passwords_encode(const struct app_passwords *list, struct buf *out)
         buf_put_u32(out, p->expires);
         buf_put_u8(out, (uint8_t)strlen(p->name));
         buf_append_str(out, p->name);
+        if (with_networks)
+            buf_put_u8(out, (uint8_t)strlen(p->networks));
+        buf_append_str(out, p->networks);
     }
 }
 
-static bool entry_read(struct reader *r, struct app_password *p)
+static bool entry_read(struct reader *r, uint8_t version, struct app_password *p)
 {
     struct slice hash = read_exact(r, sizeof p->hash.b);
     p->protocols = read_u8(r);
     p->created = read_u32(r);
     p->expires = read_u32(r);
     struct slice name = read_exact(r, read_u8(r));
+    struct slice networks = version == VERSION ? SLICE_LITERAL("") : read_exact(r, read_u8(r));
     if (r->failed || name.n == 0 || name.n > APP_PASSWORD_NAME_MAX)
         return false;
     memcpy(p->hash.b, hash.p, hash.n);
     memcpy(p->name, name.p, name.n);
     p->name[name.n] = 0;
+    memcpy(p->networks, networks.p, networks.n);
+    p->networks[networks.n] = 0;
     return true;
 }
 
 bool app_passwords_decode(struct slice value, struct app_passwords *list_r)
 {
     struct reader r = {.in = value};
-    bool valid = value.n == 0 || read_u8(&r) == VERSION;
+    const uint8_t version = value.n ? read_u8(&r) : VERSION;
+    bool valid = version == VERSION || version == VERSION_NETWORKS;
     list_r->n = 0;
     while (valid && r.in.n)
-        valid = list_r->n < APP_PASSWORDS_MAX && entry_read(&r, &list_r->all[list_r->n++]);
+        valid = list_r->n < APP_PASSWORDS_MAX && entry_read(&r, version, &list_r->all[list_r->n++]);
     if (!valid)
         list_r->n = 0;
     return valid;

@@ -13,8 +13,9 @@
 #define APP_PASSWORD_POLICY_ATTRIBUTE "app-password-policy"
 
 enum {
-    APP_PASSWORDS_MAX = 20,     /* of one account */
-    APP_PASSWORD_NAME_MAX = 64, /* bytes */
+    APP_PASSWORDS_MAX = 20,          /* of one account */
+    APP_PASSWORD_NAME_MAX = 64,      /* bytes */
+    APP_PASSWORD_NETWORKS_MAX = 255, /* bytes */
     APP_PASSWORD_TEXT = sizeof "mlnap-xxxxxx-xxxxxx-xxxxxx-xxxxxx",
 };
 
@@ -23,6 +24,8 @@ struct app_password {
     struct body_hash hash;
     uint8_t protocols;         /* login_protocol_bit */
     uint32_t created, expires; /* 0: unknown, never */
+    char networks[APP_PASSWORD_NETWORKS_MAX +
+                  1]; /* a list of networks.h, which narrows the account's limits; may be empty */
 };
 
 struct app_passwords {
@@ -53,6 +56,9 @@ void app_passwords_get(struct store_view *v, uint64_t account, struct app_passwo
 const struct app_password *app_passwords_match(const struct app_passwords *list, struct slice text);
 const struct app_password *app_passwords_find_name(const struct app_passwords *list, struct slice name);
 const struct app_password *app_passwords_find_id(const struct app_passwords *list, uint64_t id);
+
+bool app_password_allows_client(const struct app_password *p, struct slice client);
+bool app_passwords_have_networks(const struct app_passwords *list);
 
 static inline uint64_t app_password_id(const struct app_password *p)
 {

@@ -28,6 +28,7 @@ const char *login_outcome_name(enum login_outcome outcome)
         [LOGIN_APP_PASSWORD_EXPIRED] = "app password expired",
         [LOGIN_APP_PASSWORD_REQUIRED] = "app password required",
         [LOGIN_WRONG_CODE] = "wrong code",
+        [LOGIN_WRONG_NETWORK] = "network not allowed",
         [LOGIN_PROTOCOL_OFF] = "protocol turned off",
         [LOGIN_SUSPENDED] = "domain suspended",
         [LOGIN_UNCHECKED] = "could not be checked",

@@ -22,6 +22,7 @@ enum login_outcome {
     LOGIN_APP_PASSWORD_EXPIRED,
     LOGIN_APP_PASSWORD_REQUIRED,
     LOGIN_WRONG_CODE,
+    LOGIN_WRONG_NETWORK,
     /* "login refused": the credential is right */
     LOGIN_PROTOCOL_OFF,
     LOGIN_SUSPENDED,

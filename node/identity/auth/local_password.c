@@ -83,7 +83,8 @@ static void verified(struct task *t)
         login_defer(l, l->hashing.status);
     } else if (l->hash_matches) {
         /* A web login is bound to the hash. It waits for the new one, with which login_accept then starts again. */
-        bool weak = !l->request->is_read_only && password_is_weak(buf_slice(&l->verifier), l->services->password_cost);
+        bool weak = !l->request->is_read_only && l->unusable != LOGIN_WRONG_NETWORK &&
+                    password_is_weak(buf_slice(&l->verifier), l->services->password_cost);
         bool wait = weak && !l->request->protocol && !l->restarted;
         if (weak)
             rehash(l, wait);

@@ -13,6 +13,8 @@
 #include "node/identity/auth/auth.h"
 #include "node/identity/auth/internal.h"
 #include "node/identity/auth/known.h"
+#include "node/identity/auth/network_refusal.h"
+#include "node/identity/auth/networks.h"
 #include "node/identity/auth/password.h"
 #include "node/identity/auth/password_history.h"
 #include "node/identity/auth/protocols.h"
@@ -61,7 +63,8 @@ void login_refusal_report(const struct services *s, const char *account, const c
 {
     static const enum login_outcome outcomes[] = {[REFUSED_CODE] = LOGIN_WRONG_CODE,
                                                   [REFUSED_CODE_THROTTLED] = LOGIN_THROTTLED,
-                                                  [REFUSED_ID_TOKEN] = LOGIN_BAD_TOKEN};
+                                                  [REFUSED_ID_TOKEN] = LOGIN_BAD_TOKEN,
+                                                  [REFUSED_NETWORK] = LOGIN_WRONG_NETWORK};
     counter_add(s->login_counts->outcomes[outcomes[why]], 1);
     log_event(LOG_INFO, "login failed", LOG_S("account", account), LOG_S("client", client),
               LOG_S("reason", login_outcome_name(outcomes[why])), LOG_S("session", LOGIN_WEB_SESSION),
@@ -163,6 +166,29 @@ void login_defer(struct login *l, int status)
         login_refuse(l, status, LOGIN_UNCHECKED);
 }
 
+/* ---- a client outside the allowed networks ---- */
+
+/* Gives the secret another name in the caches. Right and wrong passwords from outside then take the same steps, and the right one
+ * is not remembered as wrong for other clients. */
+static void proof_isolate(struct login *l)
+{
+    put_le64(l->proof.bytes, get_le64(l->proof.bytes) ^ (checksum64(l->request->client) | 2));
+}
+
+static void network_reject(struct login *l, bool verified)
+{
+    const struct login_request *r = l->request;
+    struct network_refusal refusal = {.app_password =
+                                          l->credential.kind == CREDENTIAL_APP_PASSWORD ? l->credential.version : 0,
+                                      .verified = verified};
+    (void)snprintf(refusal.scope, sizeof refusal.scope, "%s", network_scope_of(r->protocol));
+    (void)snprintf(refusal.client, sizeof refusal.client, "%.*s", (int)r->client.n, (const char *)r->client.p);
+    if (!r->is_read_only && !login_was_rejected(l))
+        network_refusal_record(l->services, login_home(l), r->account, refusal);
+    l->detail = verified ? "the credential is right" : NULL;
+    login_reject(l, LOGIN_WRONG_NETWORK);
+}
+
 /* ---- the credential is right ---- */
 
 static enum login_outcome outcome_of(struct login *l, enum admission verdict)
@@ -170,6 +196,9 @@ static enum login_outcome outcome_of(struct login *l, enum admission verdict)
     switch (verdict) {
     case ADMITTED:
         return LOGIN_ACCEPTED;
+    case DENIED_NETWORK:
+        proof_isolate(l);
+        return LOGIN_WRONG_NETWORK;
     case DENIED_SUSPENDED:
         return LOGIN_SUSPENDED;
     case DENIED_OTHER_PROTOCOL:
@@ -207,6 +236,7 @@ static enum login_outcome login_decide(struct login *l)
         }
     }
     c->account = r->account;
+    c->client = r->client;
     enum admission verdict = credential_admit(v, c, r->protocol, replication_clock_ms(l->services->replication));
     store_view_close(&v);
     return outcome_of(l, verdict);
@@ -256,6 +286,10 @@ void login_accept(struct login *l)
     struct services *s = l->services;
     bool local = l->credential.kind == CREDENTIAL_LOCAL_PASSWORD;
     enum login_outcome outcome = l->unusable ? l->unusable : login_decide(l);
+    if (outcome == LOGIN_WRONG_NETWORK) {
+        network_reject(l, true);
+        return;
+    }
     if (outcome == LOGIN_BAD_TOKEN || outcome == LOGIN_APP_PASSWORD_EXPIRED) {
         login_reject(l, outcome);
         return;
@@ -372,8 +406,10 @@ static bool app_password_check(struct login *l)
         return false;
     /* For login_reject. A slow hash would protect nothing here. */
     memcpy(l->proof.bytes, p->hash.b, sizeof l->proof.bytes);
+    if (l->unusable == LOGIN_WRONG_NETWORK)
+        proof_isolate(l);
     l->credential = (struct credential){.kind = CREDENTIAL_APP_PASSWORD, .version = app_password_id(p)};
-    if (l->unusable)
+    if (l->unusable && l->unusable != LOGIN_WRONG_NETWORK)
         login_reject(l, l->unusable);
     else
         login_accept(l);
@@ -388,6 +424,8 @@ static void password_check(struct login *l)
     if (resembles && l->request->protocol && app_password_check(l))
         return;
     password_proof_make(l);
+    if (l->unusable == LOGIN_WRONG_NETWORK)
+        proof_isolate(l);
     if (l->app_password_required && !resembles) {
         /* Another proof, so that the password is not remembered as wrong once the policy is lifted. */
         l->proof.bytes[0] ^= 1;
@@ -397,6 +435,8 @@ static void password_check(struct login *l)
         login_reject(l, LOGIN_WRONG_PASSWORD);
     } else if (l->credential.kind == CREDENTIAL_LOCAL_PASSWORD) {
         local_password_check(l);
+    } else if (l->unusable == LOGIN_WRONG_NETWORK) { /* a bind could lock the directory account */
+        network_reject(l, false);
     } else if (resembles || l->unusable || l->secret_n > PASSWORD_MAX) {
         l->detail = resembles ? "unknown app password" : NULL;
         login_reject(l, LOGIN_WRONG_PASSWORD);
@@ -458,6 +498,8 @@ static void account_read(struct login *l, struct store_view *v)
     l->unusable = found || nameless ? LOGIN_ACCEPTED : LOGIN_NO_USER;
     if (found && account_admit(v, &a, NULL) == DENIED_LOCKED)
         l->unusable = LOGIN_LOCKED;
+    else if (found && !r->bearer && !account_allows_client(v, &a, network_scope_of(r->protocol), r->client))
+        l->unusable = LOGIN_WRONG_NETWORK;
     l->app_password_required = found && r->protocol && app_password_policy_of_user(v, &a).required;
     r->account = found ? a.id : 0;
     if (found) {

@@ -46,7 +46,7 @@ void login_check(struct login_request *r);
 
 /* The value of the log's field "session" for web logins. */
 #define LOGIN_WEB_SESSION "web"
-enum login_refusal { REFUSED_CODE, REFUSED_CODE_THROTTLED, REFUSED_ID_TOKEN };
+enum login_refusal { REFUSED_CODE, REFUSED_CODE_THROTTLED, REFUSED_ID_TOKEN, REFUSED_NETWORK };
 /* Logs and counts a web login that a check other than login_check has refused. Any thread. */
 void login_refusal_report(const struct services *s, const char *account, const char *client, enum login_refusal why,
                           const char *detail);

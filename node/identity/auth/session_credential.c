@@ -34,7 +34,8 @@ enum admission session_credential_admit(struct store_view *v, struct credential 
     if (c->kind != CREDENTIAL_WEB_LOGIN)
         return credential_admit(v, c, protocol, now_ms);
     web_logins_get(v, c->account, now_ms, &list);
-    struct credential login = {.kind = c->kind, .account = c->account, .login = web_logins_find(&list, c->version)};
+    struct credential login = {
+        .kind = c->kind, .account = c->account, .client = c->client, .login = web_logins_find(&list, c->version)};
     if (!login.login)
         return DENIED_REVOKED;
     if (second_factor_of_login(v, c->account, login.login) == SECOND_FACTOR_ENROLL)

@@ -378,6 +378,23 @@ def advice(c):
     check(found == list(texts.values()), f"{found} for {list(texts)}")
 
 
+def networks(c):
+    c.go("Domains", DOMAIN)
+    c.button("Change allowed networks")
+    c.fill("All logins", "192.0.2.0/24, 2001:db8::/48")
+    c.submit("Save", "You lock yourself out")
+    c.look("networks-lockout")
+    c.button("Cancel")
+    c.fill("Webmail, self-service and console", "any")
+    c.submit("Save", "Logins from other networks are refused")
+    c.submit("Continue", "Saved the networks.")
+    c.see("192.0.2.0/24, 2001:db8::/48")
+    c.button("Change allowed networks")
+    c.fill_all({"All logins": "", "Webmail, self-service and console": ""})
+    c.submit("Save", "Saved the networks.")
+    c.see_no("192.0.2.0/24")
+
+
 def internationalized(c):
     """The console follows the rules that the scenario idn checks in mailctl."""
     found = c.run(f"import('/assets/lib/idn.js').then(m => {json.dumps(list(READABLE))}.map(m.readable))")
@@ -603,8 +620,9 @@ def run(t):
     c = Console(t, t.cluster(settings=[f"queue.resolvers={dns.address}"]))
     with Slapd(t.folder("ldap")) as slapd:
         for step, *arguments in [(first_administrator,), (add_domain, dns), (add_users,), (joiner_and_leaver,), (survive_node_failure,),
-                                 (grant_access,), (change_settings,), (act_on_selection,), (advice,), (rooms,), (internationalized,),
-                                 (connect_directory, slapd), (domain_administrator,), (helpdesk,), (auditor,), (without_role,)]:
+                                 (grant_access,), (change_settings,), (act_on_selection,), (advice,), (networks,), (rooms,),
+                                 (internationalized,), (connect_directory, slapd), (domain_administrator,), (helpdesk,), (auditor,),
+                                 (without_role,)]:
             step(c, *arguments)
             t.say(step.__name__.replace("_", " "))
     c.check_clean()

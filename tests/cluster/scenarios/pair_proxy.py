@@ -182,6 +182,19 @@ def web(front: Any, owner: Any) -> None:
     api.call("password change", address=BOB, current="a second long password", password="a third long password")
 
 
+def networks(front: Any, owner: Any) -> None:
+    """The owner judges the client's address, not that of the cluster in front."""
+    for allowed, status in ("127.0.0.0/22", 401), (SOURCE, 200):
+        owner.ctl("user", "networks", ANN, "--all", allowed, "--yes")
+        check(Jmap(front, ANN, source=SOURCE).http("GET", SESSION).status == status, f"JMAP with a limit to {allowed}")
+        api = Api(front, source=SOURCE)
+        check(api.request(*api.encode("session create", {"address": ANN, "password": PASSWORD})).status == status, "a web login")
+        with submission(front) as smtp:
+            reply = smtp.docmd("AUTH PLAIN", base64.b64encode(f"\0{ANN}\0{PASSWORD}".encode()).decode())
+            check(reply[0] == (235 if status == 200 else 535), f"submission with a limit to {allowed}: {reply}")
+    owner.ctl("user", "networks", ANN, "--all", "default", "--yes")
+
+
 def short_logins(front: Any, owner: Any) -> None:
     """Both clusters have a user1, and a login without a domain is that of logins.domain at either."""
     check(front.ctl("settings", "set", "logins.domain", "outside.example", ok=False).returncode, "a domain of neither cluster")
@@ -362,7 +375,7 @@ def run(t: Any) -> None:
     b.add_users(2, DOMAIN)
     wait_route(a, DOMAIN, "b")
     wait_route(b, "near.example", "a")
-    for part in logins, streams, reuse, jmap_and_dav, web, short_logins:
+    for part in logins, streams, reuse, jmap_and_dav, web, networks, short_logins:
         part(front, owner)
         t.say(part.__name__)
     relay_clients(t, dns, front, owner)

@@ -121,11 +121,13 @@ def cut_off_node(t):
 
     network.shape(node)
     cluster.wait_well(90, other)
+    node.ctl("user", "networks", ann, "--all", "127.0.0.0/24", "--yes")
     turn_on(cluster, "all")
     same([state(node)["serving"], get(node, "/readyz/read-only")], [False, (200, "ready\n")], "with a quorum")
     network.shape(node, cut=True)
     wait_serving(node)
     same([get(node, path)[0] for path in ("/readyz", "/readyz/read", "/readyz/read-only")], [503, 503, 200], "health checks")
+    same(Jmap(node, ann, source="127.0.9.5").http("GET", SESSION).status, 401, "a login from a network that is not allowed")
     until(lambda: deliver(other, ann, "second"), 30)
     dav.put(dav.calendar + "b.ics", event("b")).ok()
     imap_reads(node, ann, Imap(other, ann).select("INBOX"))

@@ -380,11 +380,13 @@ def overview(w, page):
 def app_passwords_and_devices(w, page):
     page.click("button", "New app password")
     page.fill("Device or app", "Ann's <phone>")
+    page.fill("Only from these networks", "127.0.0.0/8, ::1")
     page.click("button", "Create")
     page.find("dialog", "App password for Ann's <phone>")
     password = page.run("document.querySelector('dialog code').textContent")
     w.audit("app-password-created")
     w.confirm("Close")
+    page.see("only from 127.0.0.0/8, ::1")
     w.audit("app-passwords")
     phone = w.imap(ANN, password)
     request = urllib.request.Request(f"{w.origin}/api/v1/session", json.dumps({"address": ANN, "password": w.password}).encode(),

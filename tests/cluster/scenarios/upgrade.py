@@ -144,6 +144,7 @@ def jmap_refused(node, user):
     response = Jmap(node, user).http("GET", SESSION)
     check(response.status == 503 and b"finalized" in response.body, f"JMAP before format 4: {response.status} {response.body}")
     for words in (("protocols", user, "--jmap", "off"), ("protocols", user, "--webmail", "off"),
+                  ("networks", user, "--all", "::1"), ("app-password", "add", user, "phone", "--networks", "::1"),
                   ("app-password", "add", user, "phone", "--protocols", "jmap")):
         r = node.ctl("user", *words, ok=False)
         check(r.returncode and "upgrade finalize" in r.stderr, f"{words} before format 4: {r.stdout}{r.stderr}")

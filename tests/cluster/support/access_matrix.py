@@ -82,6 +82,8 @@ LOSSES = {
     "token removed": ([lambda d: d.ctl("token", "remove", f"made-{d.number}")], {"api token", "token stream"}),
     "role revoked": ([each("role", "revoke", "@", users=["ann"])], LINKS | {"web stream"}),
     "protocols off": ([each("user", "protocols", "@", *PROTOCOLS_OFF)], MAIL),
+    "other networks": ([each("user", "networks", "@", "--all", "192.0.2.0/24")], MAIL | WEB),
+    "own network": ([each("user", "networks", "@", "--all", "127.1.0.0/16")], set()),
     "app passwords required": ([each("user", "app-password", "policy", "@", "required")], LOCAL | DIRECTORY),
     "credentials revoked": ([each("user", "credentials", "revoke", "@")], APP | OAUTH | TOKENS | {"link for another user"}),
     "secured": ([each("user", "secure", "@")], OWN | TOKENS),
@@ -96,6 +98,7 @@ LOSSES = {
     "domain suspended, resumed": ([domain("domain", "suspend", "@"), lambda d: connections_end(d), domain("domain", "resume", "@")],
                                   CONNECTIONS | WEB | LINKS),
     "domain's protocols off": ([domain("domain", "protocols", "@", *PROTOCOLS_OFF)], MAIL | {"bystander"}),
+    "domain's mail networks": ([domain("domain", "networks", "@", "--all", "::/0", "--web", "any")], MAIL | {"bystander"}),
     "domain requires app passwords": ([domain("user", "app-password", "policy", "@", "required")], LOCAL | DIRECTORY | {"bystander"}),
     # A login without a second factor stays, but only to enroll one.
     "domain requires a second factor": ([domain("user", "totp", "policy", "@", "all")], LOCAL | DIRECTORY | {"bystander", "web stream"}),

@@ -64,6 +64,8 @@ def domains(api):
     api.call("domain limit", quota="1G", user_quota=1 << 20, max_users=5, rate=10, **hosted)
     check(api.call("domain limit show", **hosted)["quota"] == 1 << 30, "the limit is not shown")
     api.call("domain protocols", pop3="off", **hosted)
+    api.call("domain networks", pop3=["192.0.2.0/24"], **hosted)
+    api.call("domain networks show", **hosted)
     api.call("domain postmaster", address="cy@hosted.example", **hosted)
     api.call("domain old-server", server="none", **hosted)
     check(api.call("domain branding", company="Hosted", logo=PNG, **hosted)["has_logo"], "the logo is not set")
@@ -89,6 +91,8 @@ def users(api):
     api.call("user quota", quota="2G", messages="default", **ann)
     api.call("user retention", days=30, **ann)
     api.call("user protocols", pop3="off", **ann)
+    api.call("user networks", pop3=["192.0.2.0/24"], **ann)
+    api.call("user networks show", **ann)
     api.call("user vacation", text="Away", subject="Away", until="2099-01-08", **ann)
     api.call("user forward", targets=[BOB], keep=True, **ann)
     for verb in ("hold", "release", "lock", "unlock", "show", "client-setup", "reset-link", "protocols show", "vacation show",

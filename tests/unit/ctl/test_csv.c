@@ -271,8 +271,11 @@ static void test_apply_input(void **state)
          NULL},
         {"a@x:$H::::::userdb_quota_rule2=Trash:storage=+1G\nb@x:$H::::::userdb_quota_rule=*:messages=9:storage=1M "
          "allow_nets=::1\n",
-         "{\"user\":\"a@x\",\"hash\":\"$H\"}\n{\"user\":\"b@x\",\"hash\":\"$H\",\"quota\":\"1M\"}\n",
+         "{\"user\":\"a@x\",\"hash\":\"$H\"}\n{\"user\":\"b@x\",\"hash\":\"$H\",\"quota\":\"1M\",\"networks\":{\"all\":"
+         "\"::1\"}}\n",
          "Line 1 and 1 more: extra fields"},
+        {"a@x:$H::::::allow_nets=\n", "{\"user\":\"a@x\",\"hash\":\"$H\",\"networks\":{\"all\":\"none\"}}\n", NULL},
+        {"a@x:$H::::::allow_nets=\xff\n", "!line 1: allow_nets is not a list", NULL},
         {"a@x:$H::::::userdb_quota_rule=*:storage=lots\n", "!line 1: the storage quota is not a size", NULL},
         {"a@x:$H::::::userdb_quota_rule=*:bytes=99999999999T\n", "!line 1: the storage quota is not a size", NULL},
         {"a@x:$H::::::userdb_quota_storage_size=\n", "!line 1: the storage quota is not a size", NULL},

@@ -70,7 +70,7 @@ static void test_stored_list(void **state)
 {
     (void)state;
     static const uint8_t golden[] = {1, 0xaa, [33] = 5, 1, 2, 0, 0, 3, 4, 0, 0, 2, 'T', 'V'};
-    struct app_passwords list = {1, {{"TV", {{0xaa}}, 5, 0x201, 0x403}}};
+    struct app_passwords list = {1, {{"TV", {{0xaa}}, 5, 0x201, 0x403, ""}}};
     struct buf stored = {0};
     app_passwords_encode(&list, &stored);
     assert_true(slice_eq(buf_slice(&stored), slice_make(golden, sizeof golden)));
@@ -86,6 +86,25 @@ static void test_stored_list(void **state)
     for (unsigned i = 0; i < APP_PASSWORDS_MAX; i++)
         buf_append(&stored, golden + 1, sizeof golden - 1);
     assert_false(app_passwords_decode(buf_slice(&stored), &list));
+    buf_close(&stored);
+}
+
+static void test_stored_networks(void **state)
+{
+    (void)state;
+    static const uint8_t golden[] = {2,   0xaa, [33] = 5, [42] = 1, 'A',      3,   ':',
+                                     ':', '1',  0xbb,     [80] = 1, [89] = 1, 'B', 0};
+    struct app_passwords list = {.n = 2,
+                                 .all = {{.name = "A", .hash = {{0xaa}}, .protocols = 5, .networks = "::1"},
+                                         {.name = "B", .hash = {{0xbb}}, .protocols = 1}}};
+    struct buf stored = {0};
+    app_passwords_encode(&list, &stored);
+    assert_true(slice_eq(buf_slice(&stored), slice_make(golden, sizeof golden)));
+    assert_false(app_passwords_decode(slice_make(golden, sizeof golden - 1), &list));
+    assert_true(app_passwords_decode(buf_slice(&stored), &list));
+    assert_true(app_password_allows_client(&list.all[0], SLICE_LITERAL("::1")));
+    assert_false(app_password_allows_client(&list.all[0], SLICE_LITERAL("::2")));
+    assert_true(app_password_allows_client(&list.all[1], SLICE_LITERAL("::2")));
     buf_close(&stored);
 }
 
@@ -147,6 +166,7 @@ int main(void)
         cmocka_unit_test(test_resemblance),
         cmocka_unit_test(test_names),
         cmocka_unit_test(test_stored_list),
+        cmocka_unit_test(test_stored_networks),
         cmocka_unit_test(test_last_use_is_written_hourly),
         cmocka_unit_test(test_session_credential),
     };

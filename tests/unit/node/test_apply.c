@@ -179,7 +179,7 @@ static void test_wrong(void **state)
         {"{\"user\": \"a@x.org\", \"qouta\": 7}",
          "file:1: a@x.org: unknown user field \"qouta\"; valid fields: quota, messages, "
          "state, retention, held, password, hash, aliases, proxy_addresses, blocked, name, shared_mailbox, room, "
-         "protocols, "
+         "protocols, networks, "
          "app_passwords, app_password_policy, expire, sender_rules\n"},
         {"{\"user\": \"a@x.org\", \"quota\": -7}",
          "file:1: a@x.org: quota: expected a size such as \"10G\" or \"500M\", or 0 for no limit\n"},
