@@ -379,16 +379,18 @@ def advice(c):
 
 
 def networks(c):
-    c.go("Domains", DOMAIN)
+    c.go("Domains", OTHER)
     c.button("Change allowed networks")
     c.fill("All logins", "192.0.2.0/24, 2001:db8::/48")
-    c.submit("Save", "You lock yourself out")
-    c.look("networks-lockout")
+    c.button("Save")
+    c.see("You lock yourself out")
     c.button("Cancel")
     c.fill("Webmail, self-service and console", "any")
-    c.submit("Save", "Logins from other networks are refused")
-    c.submit("Continue", "Saved the networks.")
+    c.button("Save")
+    c.see("Logins from other networks are refused")
+    c.submit("Make the change", "Saved the networks.")
     c.see("192.0.2.0/24, 2001:db8::/48")
+    c.look("networks")
     c.button("Change allowed networks")
     c.fill_all({"All logins": "", "Webmail, self-service and console": ""})
     c.submit("Save", "Saved the networks.")

@@ -159,10 +159,10 @@ def import_and_rename(t, node):
 def throttling(node):
     """The right password from outside counts as a guess, and does not keep its owner out."""
     def attempt(i):
-        return Api(node, source=f"127.0.11.{i}").refused("session create", address="ann@example.net", password=PASSWORD).status
+        return Api(node, source=f"127.0.11.{i}").refused("session create", address="di@example.net", password=PASSWORD).status
     with ThreadPoolExecutor(30) as pool:
         check(set(pool.map(attempt, range(1, 31))) == {401, 429}, "logins from outside are not throttled")
-    check(accepted(node, OFFICE, "ann@example.net"), "the owner is refused")
+    check(accepted(node, HOTEL, "di@example.net"), "the owner is refused")
 
 
 def bad_input(node):
