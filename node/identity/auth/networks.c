@@ -98,8 +98,8 @@ struct slice network_limits_line(struct slice limits, const char *scope)
 {
     while (limits.n > 0) {
         struct slice line = split_next(&limits, '\n');
-        if (slice_eq(split_next(&line, ' '), slice_str(scope)))
-            return line;
+        if (slice_eq(slice_word(&line), slice_str(scope)))
+            return slice_trim(line);
     }
     return limits;
 }
