@@ -248,27 +248,36 @@ static bool is_offered(const struct plan *p, size_t index)
     return is_reachable;
 }
 
+static void fallback_write(const struct plan *p, const json_t *service, bool is_read_only)
+{
+    /* `first`: only one node knows a login that was made without a quorum */
+    buf_printf(p->out, "\nbackend %s-%s\n    balance %s\n", WORD(service, "name"), is_read_only ? "read-only" : "any",
+               is_read_only ? "first" : "roundrobin");
+    for (const struct server *s = p->servers; s < p->servers + p->n; s++) {
+        if (!endpoint_of(s, service))
+            continue;
+        server_write(p, s, endpoint_of(s, service));
+        if (is_read_only)
+            buf_printf(p->out, "track read-only/%s\n", WORD(s->node, "name"));
+        else
+            buf_append_str(p->out, "no-check\n");
+    }
+}
+
 /* For when no node is ready. A browser that finds no read-only node either goes to any node, which shows what is happening. */
 static void fallbacks_write(const struct plan *p, const json_t *service)
 {
     const char *name = WORD(service, "name"), *protocol = json_get_text(service, "protocol");
     const bool is_web = strcmp(protocol, "web") == 0;
-    if (!p->has_read_only || (!is_web && strcmp(protocol, "imap") != 0))
-        return;
-    buf_printf(p->out, "    use_backend %s-read-only if { nbsrv(read) eq 0 } { nbsrv(read-only) gt 0 }\n", name);
+    const bool has_read_only = p->has_read_only && (is_web || strcmp(protocol, "imap") == 0);
+    if (has_read_only)
+        buf_printf(p->out, "    use_backend %s-read-only if { nbsrv(read) eq 0 } { nbsrv(read-only) gt 0 }\n", name);
     if (is_web)
         buf_printf(p->out, "    use_backend %s-any if { nbsrv(read) eq 0 }\n", name);
-    for (int is_any = 0; is_any <= is_web;
-         is_any++) { /* `first`: only one node knows a login that was made without a quorum */
-        buf_printf(p->out, "\nbackend %s-%s\n", name,
-                   is_any ? "any\n    balance roundrobin" : "read-only\n    balance first");
-        for (const struct server *s = p->servers; s < p->servers + p->n; s++) {
-            if (!endpoint_of(s, service))
-                continue;
-            server_write(p, s, endpoint_of(s, service));
-            buf_printf(p->out, "%s%s\n", is_any ? "no-check" : "track read-only/", is_any ? "" : WORD(s->node, "name"));
-        }
-    }
+    if (has_read_only)
+        fallback_write(p, service, true);
+    if (is_web)
+        fallback_write(p, service, false);
 }
 
 static void service_write(const struct plan *p, const json_t *service)
