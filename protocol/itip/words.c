@@ -224,6 +224,21 @@ void itip_text_write(struct itip *t, const struct itip_mail *mail, struct buf *o
     }
 }
 
+void itip_request_write(enum itip_language language, struct slice owner, const struct ical_node *entry, struct buf *out)
+{
+    const struct text *x = &(struct text){language, out};
+    say(x, "Request for ", "待答复（");
+    mime_line_write(owner, TITLE_MAX, out);
+    say(x, ": ", "）：");
+    title_write(x, entry);
+    buf_append_str(out, "\n\n");
+    time_write(x, "Start: ", "开始：", ical_property(entry, "DTSTART"), NULL);
+    time_write(x, "End: ", "结束：", ical_property(entry, "DTEND"), NULL);
+    line_write(x, "Organizer: ", "组织者：", itip_address(ical_property(entry, "ORGANIZER")));
+    say(x, "\nIt waits for an answer in a calendar that you manage. Open it there to accept or decline.\n",
+        "\n此请求正在你管理的日历中等待答复。请在该日历中打开并接受或拒绝。\n");
+}
+
 /* ---- failures ---- */
 
 void itip_heading_write(enum itip_language language, const struct itip_meeting *m, struct buf *out)

@@ -26,6 +26,9 @@ void itip_time_write(const struct ical_node *property, int64_t local_s, struct b
 /* Appends the subject and the text of a mail. */
 void itip_subject_write(const struct itip_mail *mail, const struct ical_node *entry, struct buf *out);
 void itip_text_write(struct itip *t, const struct itip_mail *mail, struct buf *out);
+/* Appends a notice to somebody who answers for `owner`. Its first line is a subject. */
+void itip_request_write(enum itip_language language, struct slice owner, const struct ical_node *entry,
+                        struct buf *out);
 /* Appends the line that introduces a meeting's failures. */
 void itip_heading_write(enum itip_language language, const struct itip_meeting *m, struct buf *out);
 

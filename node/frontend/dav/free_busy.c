@@ -6,6 +6,7 @@
 #include "node/identity/sharing/room.h"
 #include "protocol/dav/query.h"
 #include "store/lists.h"
+#include "store/sieve.h"
 
 enum { BATCH_ITEMS = 32, ATTENDEES_MAX = 100, REQUEST_BYTES_MAX = 64 * 1024 };
 enum { MEMBERS_MAX = 100, LIST_LOOKUPS_MAX = 200000 }; /* for all the lists of one request */
@@ -160,6 +161,22 @@ static void period_add(struct ical_node *reply, const struct ical_instance *peri
     ical_param_set(ical_add(reply, "FREEBUSY", slice_str(text)), "FBTYPE", slice_str(types[period->busy]));
 }
 
+/* The dates of the out-of-office reply, without its past. A reply that has no end may be a permanent one, so it counts for a day. */
+static void absence_add(struct busy *b)
+{
+    struct store_view *v = dav_view(b->request);
+    struct store_sieve sieve;
+    struct store_vacation reply;
+    if (store_sieve_get(v, &(struct script_owner){.kind = SCRIPT_OWNER_ACCOUNT, .account = b->owner.id}, &sieve) != 0 ||
+        !sieve.vacation || store_vacation_get(v, sieve.vacation, &reply) != 0 || room_get(v, b->owner.id, NULL))
+        return;
+    int64_t start = ical_max(reply.from_ms, replication_clock_ms(b->request->base.frame.services->replication)) / 1000;
+    struct ical_instance away = {.start = start,
+                                 .end = reply.until_ms ? reply.until_ms / 1000 : start + ICAL_DAY_S,
+                                 .busy = ICAL_BUSY_UNAVAILABLE};
+    buf_append(&b->periods, &away, sizeof away);
+}
+
 /* False: the user may not know them. */
 static bool periods_add(struct busy *b, uint64_t account)
 {
@@ -167,6 +184,8 @@ static bool periods_add(struct busy *b, uint64_t account)
     if (store_account_get(dav_view(r), account, &b->owner) != 0 || !dav_account_level(r, DAV_CALENDAR_HOME, &b->owner))
         return false;
     store_dav_collection_each(dav_view(r), account, calendar_add, b);
+    if (r->asks_busy_times)
+        absence_add(b);
     return true;
 }
 

@@ -62,6 +62,7 @@ static void book(struct delivery *d, const struct itip_meeting *view)
     struct scheduler *s = d->scheduler;
     struct itip_meeting *m = itip_copy_update(&s->itip, d->copy.meeting, view, d->party);
     room_answers_record(d, m, room_book(s, &d->copy, m, d->party));
+    notice_delegates(s, &d->copy, m, d->party, d->job->actor);
     inbox_add(s, &d->organizer, itip_reply(&s->itip, view, m, d->party), ITIP_REPLY);
 }
 
@@ -79,6 +80,7 @@ static void invite(struct delivery *d, const struct itip_meeting *view, bool is_
         if (!s->is_withdrawn)
             failure_report(d, ITIP_NOT_STORED, (struct slice){0});
     } else if (is_news) {
+        notice_delegates(s, &d->copy, m, d->party, d->job->actor);
         inbox_add(s, &d->copy, view, itip_is_canceled(view->master) ? ITIP_CANCEL : ITIP_REQUEST);
     }
 }

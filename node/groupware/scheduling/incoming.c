@@ -40,6 +40,7 @@ static void room_request(struct incoming *in, struct itip_meeting *m, const stru
     uint64_t account = principal_of(in, in->organizer);
     struct copy organizer;
     struct refusal refusal = room_book(s, &in->copy, m, party);
+    notice_delegates(s, &in->copy, m, party, in->job->actor);
     struct buf reason = {0};
     const struct itip_meeting *reply =
         in->method == ITIP_REQUEST ? itip_reply(&s->itip, in->copy.meeting, m, party) : NULL;
@@ -57,11 +58,10 @@ static void room_request(struct incoming *in, struct itip_meeting *m, const stru
 }
 
 /* iCloud gives its organizers relay addresses, and sends their mail from an address of its own. */
-static bool is_from_organizer(const struct incoming *in)
+bool mail_is_from_organizer(struct slice from, struct slice organizer)
 {
-    return slice_ieq(in->job->from, in->organizer) ||
-           (slice_ieq(in->job->from, SLICE_LITERAL("noreply@email.apple.com")) &&
-            slice_ieq(domain_part(in->organizer), SLICE_LITERAL("imip.me.com")));
+    return slice_ieq(from, organizer) || (slice_ieq(from, SLICE_LITERAL("noreply@email.apple.com")) &&
+                                          slice_ieq(domain_part(organizer), SLICE_LITERAL("imip.me.com")));
 }
 
 /* The message keeps its sender's DTSTAMP, with which history.c compares later ones. */
@@ -82,7 +82,8 @@ static void request_apply(struct incoming *in)
     struct copy *c = &in->copy;
     uint64_t organizer = principal_of(in, in->organizer);
     bool is_room = room_get(s->view, c->account.id, NULL);
-    if (is_room ? !colleague_is(s->view, organizer, c->account.id) : !organizer && !is_from_organizer(in))
+    if (is_room ? !colleague_is(s->view, organizer, c->account.id)
+                : !organizer && !mail_is_from_organizer(in->job->from, in->organizer))
         return;
     if (calendar_address_is(s->view, &c->account, in->organizer) || (c->item.version && !has_same_organizer(in)))
         return;
@@ -94,11 +95,13 @@ static void request_apply(struct incoming *in)
     struct itip_meeting *m = itip_mail_apply(&s->itip, c->meeting, in->message, party);
     if (m && is_room && in->method == ITIP_CANCEL && copy_is_writable(s, c))
         message_file(in);
-    if (m && is_room)
+    if (m && is_room) {
         room_request(in, m, party);
-    else if (m && !itip_is_exhausted(&s->itip) && !slice_eq(ical_written(m->top), c->text) && copy_is_writable(s, c) &&
-             copy_put(s, c, m, false))
+    } else if (m && !itip_is_exhausted(&s->itip) && !slice_eq(ical_written(m->top), c->text) &&
+               copy_is_writable(s, c) && copy_put(s, c, m, false)) {
+        notice_delegates(s, c, m, party, in->job->actor);
         message_file(in);
+    }
 }
 
 /* The submitter of a reply is among the job's accounts, so that their own copy shows the answer. */

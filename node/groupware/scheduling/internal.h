@@ -68,6 +68,8 @@ struct scheduler {
     Merlion__Command *command;
     Merlion__ScheduleStep step;
     struct notice notice;
+    struct buf requests;              /* struct schedule_mail, written: notices to delegates */
+    struct schedule_job requests_job; /* for them, unless the plan has another */
     bool is_withdrawn; /* the job predates a restore or `user secure`: it sends no mail, and makes no new copies */
     size_t bytes;      /* of items, uncompressed */
     int error;         /* it must not be committed */
@@ -186,7 +188,10 @@ enum itip_language language_of(struct scheduler *s, uint64_t account);
 /* Tells the owner, and the actor unless that is 0, when the plan commits. */
 void notice_add(struct scheduler *s, uint64_t owner, uint64_t actor, const struct itip_meeting *m, struct slice address,
                 enum itip_failure failure, struct slice detail);
-/* Moves the plan's notice into a job of the same owner. */
+/* Tells those who answer for c's owner, except the actor, if `m` is about to replace `c` with something new to answer. */
+void notice_delegates(struct scheduler *s, const struct copy *c, const struct itip_meeting *m,
+                      const struct itip_party *party, uint64_t actor);
+/* Moves the plan's notice into a job of the same owner, and those for delegates into any job. */
 void notice_attach(struct scheduler *s, struct schedule_job *job);
 void notice_clear(struct notice *n);
 
@@ -233,6 +238,7 @@ bool reply_record(struct scheduler *s, struct copy *c, const struct itip_meeting
 bool deliver_reply(struct scheduler *s, struct copy *organizer, const struct itip_meeting *reply, uint64_t attendee,
                    struct slice mailed_by, struct schedule_job *job);
 /* incoming.c */
+bool mail_is_from_organizer(struct slice from, struct slice organizer);
 void incoming_step(struct scheduler *s, const struct schedule_job *job);
 /* mailed.c: applies the organizer's own REQUEST or CANCEL to their copy. */
 void mailed_apply(struct scheduler *s, const struct schedule_job *job, struct copy *c,

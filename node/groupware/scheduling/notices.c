@@ -1,14 +1,15 @@
 /* Tells a user by plain mail, which every client shows, whom a change has not reached and why. The failures of one command make one
- * notice, which commits with it as a job. On a scheduler. */
+ * notice, which commits with it as a job. Delegates hear of requests in the same way. On a scheduler. */
 #include "base/arena_take.h"
 #include "base/domain_part.h"
 #include "node/groupware/scheduling/internal.h"
+#include "node/identity/sharing/grants.h"
 #include "protocol/mime/compose.h"
 #include "protocol/mime/date.h"
 #include "store/attributes.h"
 #include "store/preferences.h"
 
-enum { TEXT_MAX = 128 * 1024, UID_LINE_MAX = 500 };
+enum { TEXT_MAX = 128 * 1024, UID_LINE_MAX = 500, DELEGATES_MAX = 20, STORE_FORMAT_DELEGATE_NOTICES = 7 };
 
 enum itip_language language_of(struct scheduler *s, uint64_t account)
 {
@@ -28,13 +29,17 @@ void notice_clear(struct notice *n)
     *n = (struct notice){0};
 }
 
+static void subject_write(struct slice text, struct buf *out)
+{
+    mime_text_field_write(SLICE_LITERAL("Subject"), slice_first(text, slice_find(text, '\n')), out);
+}
+
 static void meeting_begin(struct notice *n, const struct itip_meeting *m, struct slice uid)
 {
     struct buf line = {0};
     if (n->job.uid.n == 0) {
         itip_heading_write(n->language, m, &line);
-        mime_text_field_write(SLICE_LITERAL("Subject"),
-                              slice_first(buf_slice(&line), slice_find(buf_slice(&line), '\n')), &n->header);
+        subject_write(buf_slice(&line), &n->header);
         buf_clear(&line);
     } else {
         buf_append_byte(&n->text, '\n');
@@ -65,7 +70,7 @@ void notice_add(struct scheduler *s, uint64_t owner, uint64_t actor, const struc
     buf_append_str(&n->text, buf_len(&n->text) > TEXT_MAX ? "\n...\n" : "\n");
 }
 
-static struct slice message_make(struct scheduler *s, const struct store_account *owner)
+static struct slice message_make(struct scheduler *s, const struct store_account *owner, const struct notice *n)
 {
     struct slice domain = domain_part(owner->address);
     struct buf out = {0};
@@ -73,26 +78,83 @@ static struct slice message_make(struct scheduler *s, const struct store_account
     random_bytes(random, sizeof random);
     buf_printf(&out, "From: Calendar <MAILER-DAEMON@%.*s>\r\n", (int)domain.n, (const char *)domain.p);
     mime_mailbox_field_write(SLICE_LITERAL("To"), SLICE_LITERAL(""), owner->address, &out);
-    buf_append_slice(&out, buf_slice(&s->notice.header));
+    buf_append_slice(&out, buf_slice(&n->header));
     buf_append_str(&out, "Date: ");
     mime_date_write(replication_clock_ms(s->worker->services->replication), 0, &out);
     buf_printf(&out, "\r\nMessage-ID: <calendar.%llx.%llx@%.*s>\r\n", random[0], random[1], (int)domain.n,
                (const char *)domain.p);
     buf_append_str(&out, "Auto-Submitted: auto-generated\r\nMIME-Version: 1.0\r\n");
-    mime_text_part_write(buf_slice(&s->notice.text), &out);
+    mime_text_part_write(buf_slice(&n->text), &out);
     return arena_take(&s->arena, &out);
 }
 
-/* It comes first, so that no deferred mail holds it up. */
+/* The first entry that waits for an answer, and did not before, or not at this time. The owner alone can answer a private one. */
+static const struct ical_node *request_find(struct itip *t, const struct itip_meeting *before,
+                                            const struct itip_meeting *m, const struct itip_party *party)
+{
+    const struct ical_node *found = NULL;
+    ICAL_EACH_ENTRY(entry, m->top) {
+        const struct ical_node *old = itip_occurrence(t, before, itip_id(entry));
+        const struct ical_node *attendee = itip_attendee(entry, party, false);
+        if (ical_property(entry, "CLASS") && !ical_value_is(entry, "CLASS", "PUBLIC"))
+            return NULL;
+        if (!found && attendee && itip_answer_is(attendee, "NEEDS-ACTION") && !itip_is_canceled(entry) &&
+            (!itip_same(t, old, entry, ITIP_TIMES) || itip_is_canceled(old) ||
+             !itip_answer_is(itip_attendee(old, party, false), "NEEDS-ACTION")))
+            found = entry;
+    }
+    return found;
+}
+
+static void request_add(struct scheduler *s, const struct copy *c, const struct ical_node *entry,
+                        const struct store_account *delegate)
+{
+    struct notice n = {0};
+    struct buf to = {0};
+    itip_request_write(language_of(s, delegate->id), colleague_name(s->view, &c->account), entry, &n.text);
+    subject_write(buf_slice(&n.text), &n.header);
+    mime_text_field_write(SLICE_LITERAL("X-Merlion-Request-For"), c->account.address, &n.header);
+    buf_put_bytes(&to, delegate->address);
+    buf_append_slice(&to, message_make(s, delegate, &n));
+    schedule_mail_write(&(struct schedule_mail){.is_notice = true, .is_forced = true, .to = buf_slice(&to)},
+                        &s->requests);
+    s->requests_job = (struct schedule_job){.owner = c->account.id, .uid = arena_copy(&s->arena, c->item.uid)};
+    s->bytes += buf_len(&to);
+    buf_close(&to);
+    notice_clear(&n);
+}
+
+void notice_delegates(struct scheduler *s, const struct copy *c, const struct itip_meeting *m,
+                      const struct itip_party *party, uint64_t actor)
+{
+    if (s->is_withdrawn || store_view_format(s->view) < STORE_FORMAT_DELEGATE_NOTICES)
+        return;
+    bool is_room = room_get(s->view, c->account.id, NULL);
+    struct grant_list grants = grants_given(s->view, &s->arena, c->account.id, is_room ? DAV_ID_ANY : DAV_ID_HOME);
+    const struct ical_node *entry = grants.n ? request_find(&s->itip, c->meeting, m, party) : NULL;
+    struct number_map told = {0};
+    struct store_account a;
+    for (const struct dav_grant *g = grants.all; entry && g < grants.all + grants.n && told.n < DELEGATES_MAX; g++)
+        if (g->level >= DAV_LEVEL_WRITE && g->collection <= DAV_ID_CALENDAR && g->grantee != actor &&
+            store_account_get(s->view, g->grantee, &a) == 0 && account_logs_in(a.state) &&
+            number_map_add(&told, a.id, 0))
+            request_add(s, c, entry, &a);
+    number_map_close(&told);
+}
+
+/* Notices come first, so that no deferred mail holds them up. */
 void notice_attach(struct scheduler *s, struct schedule_job *job)
 {
     struct store_account owner;
-    struct buf mails = {0};
-    if (!job->owner || job->owner != s->notice.job.owner)
+    if (job->owner && job->owner == s->notice.job.owner) {
+        if (store_account_get(s->view, job->owner, &owner) == 0)
+            schedule_mail_write(&(struct schedule_mail){.is_notice = true, .to = message_make(s, &owner, &s->notice)},
+                                &s->requests);
+        notice_clear(&s->notice);
+    }
+    if (buf_len(&s->requests) == 0)
         return;
-    if (store_account_get(s->view, job->owner, &owner) == 0)
-        schedule_mail_write(&(struct schedule_mail){.is_notice = true, .to = message_make(s, &owner)}, &mails);
-    buf_append_slice(&mails, job->mails);
-    job->mails = arena_take(&s->arena, &mails);
-    notice_clear(&s->notice);
+    buf_append_slice(&s->requests, job->mails);
+    job->mails = arena_take(&s->arena, &s->requests);
+    s->requests = (struct buf){0};
 }

@@ -338,15 +338,18 @@ static int notice_send(struct sending *g)
     uint64_t accounts[] = {g->job->owner, g->job->actor};
     struct slice addresses[2];
     struct store_account a;
+    struct reader text = {.in = g->first.to};
     unsigned n = 0;
+    if (g->first.is_forced) /* by address, because the job may have moved to another cluster */
+        accounts[0] = accounts[1] = store_account_find(s->view, read_bytes(&text, text.in.n), &a) == 0 ? a.id : 0;
     for (size_t i = 0; i < 2; i++) {
-        if ((i == 0 || g->job->actor != g->job->owner) && store_account_get(s->view, accounts[i], &a) == 0) {
+        if ((i == 0 || accounts[1] != accounts[0]) && store_account_get(s->view, accounts[i], &a) == 0) {
             accounts[n] = a.id;
             addresses[n++] = arena_copy(&s->arena, a.address);
         }
     }
     store_view_close(&s->view);
-    int rc = n ? local_deliver(g, g->first.to, accounts, addresses, n) : ERR_NOTFOUND;
+    int rc = n ? local_deliver(g, text.in, accounts, addresses, n) : ERR_NOTFOUND;
     if (rc == 0 || rc == ERR_CONFLICT || rc == ERR_UNAVAILABLE || rc == ERR_TIMEOUT)
         return rc;
     s->step = step_after(g);

@@ -30,6 +30,8 @@ static void plan_close(struct scheduler *s)
     number_map_close(&s->times);
     s->times = (struct number_map){0};
     notice_clear(&s->notice);
+    buf_close(&s->requests);
+    s->requests = (struct buf){0};
     arena_reset(&s->arena);
 }
 
@@ -157,6 +159,8 @@ int plan_commit(struct scheduler *s)
     struct schedule_job notice = s->notice.job;
     if (notice.owner && s->step.add.len == 0)
         plan_job_add(s, &notice);
+    if (buf_len(&s->requests) > 0 && s->step.add.len == 0)
+        plan_job_add(s, &s->requests_job);
     store_view_close(&s->view);
     if (s->error)
         return s->error;

@@ -6,11 +6,11 @@ import re
 
 from support.checks import same
 from support.cluster import PASSWORD, check
-from support.dav import event, refusal
+from support.dav import calendar, event, refusal
 from support.groupware_import import load
 from support.jmap import Jmap
 from support.mail import Imap
-from support.meetings import ANN, BOB, CAT, FAR, ROOM, TEAM, Office, Person, answered, meeting, methods, params, send_imip, unfolded
+from support.meetings import ANN, BOB, CAT, EVE, FAR, ROOM, TEAM, Office, Person, answered, meeting, methods, params, send_imip, unfolded
 
 NEW = {"If-None-Match": "*"}
 WEEKLY = "RRULE:FREQ=WEEKLY"
@@ -276,11 +276,59 @@ def reasons(o):
     same(len(told(o, "fine")), 2, "mail behind a notice that the organizer's full mailbox refuses")
 
 
+def waiting_requests(o):
+    def requests(user):
+        o.settle()
+        imap = Imap(o.node, user)
+        found = [plain(row[-1]).splitlines()[0] for row in imap.fetch_all("INBOX")[1] if b"X-Merlion-Request-For:" in row[-1]]
+        imap.logout()
+        return sorted(found)
+    boss, aide, reader, hall = (f"{name}@example.org" for name in ("boss", "aide", "reader", "hall"))
+    for user in boss, aide, reader:
+        o.ctl("user", "add", user, "--password-stdin", text=PASSWORD + "\n")
+    o.ctl("room", "add", hall, "--booking", "manual")
+    o.ctl("calendar", "share", boss, aide, "--access", "write", "--delegate")
+    o.ctl("calendar", "share", boss, reader, "--access", "read", "--delegate")
+    o.ctl("calendar", "share", hall, aide, "--access", "write")
+    o.cat.store(meeting("wait", CAT, [boss, hall], summary="Demo")).ok()
+    expected = [f"Request for {boss}: Demo", f"Request for {hall}: Demo"]
+    same(requests(aide), expected, "a request for a person and a room")
+    o.cat.store(o.cat.copy("wait").replace("SUMMARY:Demo", "SUMMARY:Renamed")).ok()
+    o.cat.store(meeting("secret", CAT, [boss], "CLASS:PRIVATE")).ok()
+    o.cat.store(meeting("taken", CAT, [hall])).ok()
+    Person(o.node, aide).store(meeting("own", aide, [boss])).ok()
+    same((requests(aide), requests(reader), requests(boss)), (expected, [], []), "nothing that they could newly answer")
+    o.cat.store(o.cat.copy("wait").replace("DTSTART:2030", "DTSTART:2031")).ok()
+    mailed(o, FAR, [boss], "REQUEST", meeting("far", FAR, [boss], summary="Visit"))
+    mailed(o, CAT, [hall], "REQUEST", meeting("by-mail", CAT, [hall], summary="Outlook", start="20320101T090000Z"))
+    expected += [f"Request for {boss}: Renamed", f"Request for {hall}: Renamed"]
+    expected += [f"Request for {boss}: Visit", f"Request for {hall}: Outlook"]
+    same(requests(aide), sorted(expected), "a new time, and requests by mail")
+
+
+def absence(o):
+    def away(asker, start="20000101"):
+        body = calendar("METHOD:REQUEST", "BEGIN:VFREEBUSY", "UID:x", f"DTSTART:{start}T000000Z", "DTEND:20990101T000000Z",
+                        f"ORGANIZER:mailto:{asker}", f"ATTENDEE:mailto:{CAT}", "END:VFREEBUSY")
+        client = Person(o.node, asker)
+        answer = client.http("POST", client.calendars + "outbox/", body.encode(), {"Content-Type": "text/calendar"}).ok().body.decode()
+        check("Surgery" not in answer, "the reply's text is revealed")
+        return re.findall(r"BUSY-UNAVAILABLE:(\d{8})T\d+Z/(\d{8})", answer)
+    o.ctl("user", "vacation", CAT, "--text", "Surgery", "--from", "2040-03-01", "--until", "2040-03-05")
+    same((away(BOB), away(EVE)), ([("20400301", "20400306")], []), "for a colleague and for another customer")
+    o.ctl("user", "vacation", CAT, "--off")
+    o.ctl("user", "vacation", CAT, "--text", "Surgery", "--from", "2001-01-01")
+    (start, end), = away(BOB)
+    check("2020" < start < end and away(BOB, "20900101") == [], f"a reply without an end: {start} to {end}")
+    o.ctl("user", "vacation", CAT, "--off")
+    same(away(BOB), [], "a reply that is off")
+
+
 def run(t):
     office = Office(t, 1, {"sink.example": [("TXT", "v=spf1 ip4:127.0.0.0/8 -all")]})
     office.ctl("settings", "set", "check.trusted", "none")
     for part in (accept_before_sync, move_and_undo, reused_uid, secretary, former_guests, brought_back, outlook, own_series,
-                 returned_occurrence, outside_series, reasons):
+                 returned_occurrence, outside_series, waiting_requests, absence, reasons):
         part(office)
         t.say(part.__name__)
     office.cluster.verify()

@@ -9,6 +9,7 @@ import { DAY, HOUR, WEEK, midnight, overlaps, partsOf, rangeOf, startingAt, time
 import { viewerZone } from "./options.js";
 import { CLOCK, formatter } from "./words.js";
 
+/** @import {Busy} from "./free_busy.js" */
 /** @import {Person} from "./model/event.js" */
 /** @import {Range} from "./model/time.js" */
 
@@ -24,9 +25,9 @@ export class Availability {
   chart = h("div", { class: "busy-chart", "aria-hidden": "true" });
   verdict = h("p", { role: "status", tabindex: -1 });
   offers = row();
-  /** @type {Map<string, Promise<Map<string, Range[]>>>} */
+  /** @type {Map<string, Promise<Map<string, Busy[]>>>} */
   answers = new Map();
-  /** @type {Map<string, Range[]>} */
+  /** @type {Map<string, Busy[]>} */
   busy = new Map();
   asked = 0;
 
@@ -49,11 +50,11 @@ export class Availability {
 
   /**
    * @param {Person} person
-   * @returns {Range[] | undefined} apart from this event; nothing if that is unknown
+   * @returns {Busy[] | undefined} apart from this event; nothing if that is unknown
    */
   timesOf({ address }) {
     const { booked, from, to } = this.own;
-    return this.busy.get(address)?.flatMap(time => booked.includes(address) && time.from <= from && time.to >= to ? [{ ...time, to: from }, { ...time, from: to }] : time)
+    return this.busy.get(address)?.flatMap(time => !time.isAway && booked.includes(address) && time.from <= from && time.to >= to ? [{ ...time, to: from }, { ...time, from: to }] : time)
       .filter(time => time.from < time.to);
   }
 
@@ -108,7 +109,8 @@ export class Availability {
   drawVerdict(people, isRestFree) {
     const [busy, unknown] = [true, undefined].map(state => people.filter(person => this.isBusy(person) === state));
     const times = busy.length > 0 ? this.freeTimes(people.filter(({ isOptional }) => !isOptional)) : [];
-    fill(this.verdict, [busy.length > 0 && t("Busy at this time: {names}.", { names: namesOf(busy) }),
+    const { away, here } = Object.groupBy(busy, person => this.timesOf(person)?.some(time => time.isAway && overlaps(this.range(), time)) ? "away" : "here");
+    fill(this.verdict, [away && t("Out of office: {names}.", { names: namesOf(away) }), here && t("Busy at this time: {names}.", { names: namesOf(here) }),
       unknown.length > 0 && t("No information about {names}.", { names: namesOf(unknown) })].filter(Boolean).join(" ") || isRestFree && t("Everyone is free at this time."));
     this.verdict.className = busy.length > 0 ? "clash" : "muted";
     fill(this.offers, times.length > 0 && t("Next free:"), times.map(wall => button(formatter({ weekday: "short", ...CLOCK }).format(wall), () => {

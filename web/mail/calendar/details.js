@@ -10,7 +10,7 @@ import { linkify } from "../read/text.js";
 import { notify } from "../toasts.js";
 import { answer, remove } from "./actions.js";
 import { duplicateEvent, editEvent } from "./editor.js";
-import { isWritable, ownAnswer, titleOf } from "./entries.js";
+import { isAnswerable, isWritable, ownAnswer, titleOf } from "./entries.js";
 import { guestLabel, guestStatus } from "./guests_field.js";
 import { attachmentLinks, joinButton } from "./links.js";
 import { isInvitation } from "./model/edit.js";
@@ -82,7 +82,8 @@ function facts(entry) {
 function answerButtons(entry, close) {
   const [errors, note] = [h("div", { class: "form-error" }), noteField()];
   const choices = /** @type {const} */ ([["ACCEPTED", t("Accept")], ["TENTATIVE", t("Maybe")], ["DECLINED", t("Decline")]]);
-  return h("div", { class: "event-answer stack" }, errors, note.element, row(choices.map(([status, label]) => Object.assign(button(label, async () => {
+  const whose = !entry.collection.isOwn && h("p", { class: "strong" }, t("You are answering for {name}.", { name: entry.owner.name || entry.owner.address }));
+  return h("div", { class: "event-answer stack" }, errors, whose, note.element, row(choices.map(([status, label]) => Object.assign(button(label, async () => {
     const scope = await askScope(entry, { title: t("Answer the invitation"), submit: label });
     await (scope && answer(entry, scope, status, note.read()).then(() => {
       close();
@@ -130,7 +131,7 @@ export function showDetails(entry, collections, anchor) {
         canWrite && tool("trash", t("Delete"), () => askToDelete(entry)),
         tool("close", t("Close"))),
       facts(entry),
-      canWrite && ownAnswer(entry) && isInvitation(entry.event, entry.owner) && !isCanceled(entry.event) && answerButtons(entry, close),
+      isAnswerable(entry) && answerButtons(entry, close),
     ];
   });
   const element = /** @type {HTMLDialogElement} */ (document.body.lastElementChild);

@@ -6,8 +6,8 @@ import { queryEvents } from "../dav/items.js";
 import { discover, getPrincipal } from "../dav/principals.js";
 import { textOf as xmlText, x } from "../dav/xml.js";
 import { isTransient } from "../jmap.js";
-import { parse } from "./model/edit.js";
-import { findOccurrence, idOf, isPrivate, isSeries, masterOf, occurrencesIn, overridesById, periodOf, personOf, seriesStart, timeOf } from "./model/event.js";
+import { isInvitation, parse } from "./model/edit.js";
+import { findOccurrence, idOf, isCanceled, isPrivate, isSeries, masterOf, occurrencesIn, overridesById, periodOf, personOf, seriesStart, timeOf } from "./model/event.js";
 import { children, properties, property, textOf } from "./model/icalendar.js";
 import { Unsupported } from "./model/rule.js";
 import { DAY, formatUtc, overlaps, rangeOf } from "./model/time.js";
@@ -38,6 +38,8 @@ export const titleOf = event => textOf(event, "SUMMARY") === "Busy" ? t("Busy") 
 export const isWritable = ({ collection, event }) => collection.canWrite && (collection.isOwn || !isPrivate(event));
 /** @param {Pick<Entry, "event" | "owner">} entry */
 export const ownAnswer = ({ event, owner }) => properties(event, "ATTENDEE").map(personOf).find(({ address }) => owner.addresses.includes(address))?.status;
+/** @param {Entry} entry */
+export const isAnswerable = entry => Boolean(isWritable(entry) && ownAnswer(entry) && isInvitation(entry.event, entry.owner) && !isCanceled(entry.event));
 /** @param {Range} range is widened, because the server may place dates in another zone */
 const limitsOf = ({ from, to }) => ({ start: formatUtc(from - DAY), end: formatUtc(to + DAY) });
 

@@ -9,26 +9,27 @@ import { children, component, makeProperty, properties, serialize } from "./mode
 import { formatUtc, parseWall } from "./model/time.js";
 
 /** @import {Range} from "./model/time.js" */
+/** @typedef {Range & {isAway?: boolean}} Busy */
 
 const ADDRESSES_AT_ONCE = 100;
 
 /**
  * @param {string} text
- * @returns {Range[]}
+ * @returns {Busy[]}
  */
 function busyIn(text) {
   return children(parse(text), "VFREEBUSY").flatMap(reply => properties(reply, "FREEBUSY")).filter(({ parameters }) => parameters.FBTYPE !== "FREE")
-    .flatMap(({ value }) => value.split(",")).map(period => {
+    .flatMap(({ value, parameters }) => value.split(",").map(period => {
       const [start, end = ""] = period.split("/");
       const { days, exact } = parseDuration(end);
-      return { from: parseWall(start), to: parseWall(end) || parseWall(start) + days + exact };
-    });
+      return { from: parseWall(start), to: parseWall(end) || parseWall(start) + days + exact, isAway: parameters.FBTYPE === "BUSY-UNAVAILABLE" };
+    }));
 }
 
 /**
  * @param {string[]} addresses
  * @param {Range} range
- * @returns {Promise<Map<string, Range[]>>} by address, without those of whom the server tells nothing
+ * @returns {Promise<Map<string, Busy[]>>} by address, without those of whom the server tells nothing
  */
 export async function busyTimes(addresses, { from, to }) {
   const { address, outbox } = await discover();

@@ -3,7 +3,7 @@
 import { Problem } from "../../lib/api.js";
 import { t } from "../../lib/i18n.js";
 import { preference } from "../preferences.js";
-import { loadEntries, ownAnswer, searchEntries, titleOf } from "./entries.js";
+import { isAnswerable, loadEntries, ownAnswer, searchEntries, titleOf } from "./entries.js";
 import { busyTimes } from "./free_busy.js";
 import { guestsOf, isCanceled, organizerOf } from "./model/event.js";
 import { textOf } from "./model/icalendar.js";
@@ -71,7 +71,8 @@ async function fetchBlocks(source, wanted) {
   const busy = range ? (await busyTimes([key], range)).get(key) : [];
   if (!busy)
     throw new Problem(404, "notfound", t("No information about {names}.", { names: source.name }));
-  return { odd: [], blocks: busy.map(({ from, to }) => ({ key: `${key} ${from}`, source, title: t("Busy"), place: source.name, look: "busy", from: toWall(from, zone), to: toWall(to, zone) })) };
+  return { odd: [], blocks: busy.map(({ from, to, isAway }) => ({ key: `${key} ${from} ${isAway}`, source, title: isAway ? t("Away") : t("Busy"), place: source.name, look: "busy",
+    from: toWall(from, zone), to: toWall(to, zone) })) };
 }
 
 /**
@@ -90,13 +91,18 @@ export function loadBlocks(source, wanted) {
 }
 
 /**
- * Shows a meeting once, although it is in several calendars and among the busy times of its guests.
+ * Shows a meeting once, although it is in several calendars and among the busy times of its guests. Each copy that the user can answer
+ * has a block of its own, so that an answer is never given for the wrong person or room.
  * @param {Block[]} blocks of which the first stands for the others
  * @returns {Block[]}
  */
 export function mergeMeetings(blocks) {
   const identity = (/** @type {Block} */ { entry, key, from, to, title, look }) => entry && organizerOf(entry.event) ? [textOf(entry.event, "UID"), from, to, title, look === "struck"].join() : key;
-  const events = [...Map.groupBy(blocks.filter(({ entry }) => entry), identity).values()].map(([first, ...rest]) => ({ ...first, others: rest.map(({ source }) => source) }));
+  const events = [...Map.groupBy(blocks.filter(({ entry }) => entry), identity).values()].flatMap(([first, ...rest]) => {
+    const { apart = [], merged = [] } = Object.groupBy(rest, ({ entry }) => entry && isAnswerable(entry) ? "apart" : "merged");
+    return [first, ...apart].map((block, i) => ({ ...block, others: i > 0 ? [] : merged.map(({ source }) => source),
+      place: apart.length > 0 && !block.entry?.collection.isOwn ? block.entry?.owner.name : block.place }));
+  });
   const busy = blocks.filter(({ entry }) => !entry).flatMap(block => {
     const meetings = events.filter(other => overlaps(other, block) && !other.isDate && attends(other, block.source.key));
     meetings.filter(({ others }) => !others.includes(block.source)).forEach(({ others }) => others.push(block.source));
