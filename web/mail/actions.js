@@ -1,12 +1,13 @@
 // Moving, deleting and marking mail. Whatever can be undone is done at once and offers its undo; the rest asks first.
 
-import { Problem } from "../lib/api.js";
+import { Problem, call as operation, session } from "../lib/api.js";
+import { showError } from "../lib/components.js";
 import { confirmAction } from "../lib/dialogs.js";
 import { h } from "../lib/dom.js";
 import { t } from "../lib/i18n.js";
 import { email, movePatch, remember, settled, updateEmails } from "./cache.js";
 import { fullDate } from "./format.js";
-import { batches, call, checkSet, getEmails, ownAccount, problemOf, retrying } from "./jmap.js";
+import { batches, call, checkSet, getEmails, jmapSession, ownAccount, problemOf, retrying } from "./jmap.js";
 import { ensureMailbox, ensureSnoozedMailbox, mailbox, mailboxByRole, mailboxName, snoozedMailboxId } from "./mailboxes.js";
 import { searchSources } from "./sources.js";
 import { selectedIds } from "./threads.js";
@@ -44,6 +45,7 @@ async function emailsOf({ accountId, ids }) {
  * @param {(item: Item, index: number, all: Item[]) => Jmap.EmailPatch} patchOf
  * @param {(count: number) => string} describe
  * @param {string} [whyLeft] is said if some of the Emails get no patch
+ * @returns {Promise<() => unknown>} its undo
  */
 async function change(selection, patchOf, describe, whyLeft) {
   const { accountId } = selection;
@@ -83,6 +85,7 @@ async function change(selection, patchOf, describe, whyLeft) {
     dismiss();
     confirm();
   }
+  return () => updateEmails(accountId, inverse);
 }
 
 /**
@@ -135,7 +138,20 @@ export async function snooze(selection, date) {
 export async function moveToRole(selection, role) {
   if (selection.accountId !== ownAccount() && !mailboxByRole(selection.accountId, role))
     throw new Problem(403, "forbidden", t("The folder for this action is not shared with you."));
-  await move(selection, await ensureMailbox(selection.accountId, role));
+  return move(selection, await ensureMailbox(selection.accountId, role));
+}
+
+/**
+ * @param {string} accountId
+ * @param {string} id of an Email, which also moves to Junk
+ */
+export async function reportPhishing(accountId, id) {
+  const report = { user: session().address, id, shared: accountId === ownAccount() ? undefined : jmapSession().accounts[accountId].name };
+  const { listed, events } = await operation("phishing report", report);
+  const moveBack = await moveToRole({ accountId, ids: [id] }, "junk").catch(showError);
+  const outcome = listed ? t("Reported to your administrators.") : t("You have made too many reports today. Tell your administrators yourself.");
+  notify(events > 0 ? `${outcome} ${t("Its event was removed from your calendar.")}` : outcome,
+    { undo: () => Promise.all([moveBack?.(), events > 0 && operation("phishing report", { ...report, undo: true })]) });
 }
 
 /**

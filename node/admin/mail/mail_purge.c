@@ -4,16 +4,19 @@
  *        ▲                                  │
  *        └── while few messages wait ◄──────┘
  *
+ * With --events, the calendars change before the mail does, so a repeated command still finds what is left to do.
  * Nothing is stored about a purge. What is done no longer matches, so running the command again resumes it. Its undo command
  * names the range of log indexes in which it ran: the MODSEQ of each retained message tells the index that deleted it. */
 #include "base/clock.h"
 #include "node/admin/common/commands.h"
 #include "node/identity/access/access.h"
 #include "node/admin/common/moment.h"
+#include "node/admin/mail/invitations.h"
 #include "node/admin/mail/mail_tools.h"
 #include "node/admin/refusal.h"
 #include "node/core/runtime/proposal.h"
 #include "node/core/trace/trace.h"
+#include "node/groupware/scheduling/withdrawal.h"
 #include "store/modseq.h"
 
 enum {
@@ -21,6 +24,7 @@ enum {
     COMMIT_WAIT_MS = 60 * 1000, /* outlasts an election */
     COMMAND_MESSAGES_MAX = 100, /* as many UIDs as fit into a trace record */
     RETAINED_OVERHEAD = 1024,   /* bytes that a retained message counts besides its size (store/apply/kept.c) */
+    EVENTS_STEP_MS = 100,
     USERS_NAMED_MAX = 100,
     USERS_IN_NOTE_MAX = 5,
 };
@@ -40,7 +44,9 @@ struct purge {
     struct compute_job job;
     enum purge_kind kind;
     struct mail_scan scan;
-    bool dry_run, is_scanning;
+    bool dry_run, is_scanning, with_events;
+    struct invitations invitations;
+    unsigned hits_left; /* of the scan's step, whose events are still to be changed */
     int scan_status, status;
     struct err_detail error;
     unsigned in_flight;
@@ -51,7 +57,7 @@ struct purge {
     bool is_uncertain;                /* a command timed out, and may still be applied */
     struct mail_position previous;    /* hit */
     uint64_t retained_weight;         /* of that hit's account, with its hits so far */
-    uint64_t matched, bytes, mailboxes, users, changed;
+    uint64_t matched, bytes, mailboxes, users, changed, invitation_n;
     struct user_group held, unretained, over_bound, full;
 };
 
@@ -215,7 +221,19 @@ static void change_done(struct proposal *proposal, int status, const Merlion__Re
 static void step_run(struct compute_job *job)
 {
     struct purge *p = container_of(job, struct purge, job);
-    p->scan_status = mail_scan_step(&p->scan);
+    int64_t deadline_ms = clock_steady_ms() + EVENTS_STEP_MS;
+    if (p->hits_left == 0) {
+        p->scan_status = mail_scan_step(&p->scan);
+        p->hits_left = p->with_events && !p->dry_run ? p->scan.hit_n : 0;
+        for (unsigned i = 0; i < p->scan.hit_n && p->kind == PURGE_MATCHING; i++)
+            p->invitation_n += invitation_is(p->scan.hit[i].summary);
+    }
+    while (p->hits_left > 0 && p->scan_status == 0 && clock_steady_ms() < deadline_ms) {
+        p->scan_status = invitations_apply(&p->invitations, &p->scan.hit[p->scan.hit_n - p->hits_left]);
+        if (invitations_are_waiting(&p->invitations))
+            return;
+        p->hits_left--;
+    }
 }
 
 static void hit_count(struct purge *p, const struct mail_hit *h)
@@ -255,9 +273,9 @@ static void step_done(struct task *t)
     p->is_scanning = false;
     if (p->scan_status)
         purge_stop(p, p->scan_status, NULL);
-    for (unsigned i = 0; i < p->scan.hit_n; i++)
+    for (unsigned i = 0; i < p->scan.hit_n && p->hits_left == 0; i++)
         hit_count(p, &p->scan.hit[i]);
-    if (!p->dry_run && p->status == 0 && p->call->client)
+    if (!p->dry_run && p->status == 0 && p->call->client && p->hits_left == 0)
         hits_change(p);
     purge_continue(p);
 }
@@ -281,6 +299,7 @@ static void undo_write(const struct purge *p, struct buf *out)
         shell_option_write("--user", json_string_value(json_array_get(users, i)), out);
     shell_option_write("--domain", p->scan.domain, out);
     mail_query_write(&p->scan.query, out);
+    buf_append_str(out, p->with_events ? " --events" : "");
 }
 
 static void group_write(const struct user_group *g, struct buf *out)
@@ -324,6 +343,25 @@ static void purge_report(const struct purge *p, json_t *data)
     buf_close(&undo);
 }
 
+static void events_report(const struct purge *p, json_t *data)
+{
+    const char *fate = p->with_events ? "Their events are removed from the calendars, without an answer to the sender."
+                       : admin_arg_bool(&p->call->request, "events")
+                           ? "Their events stay in the calendars, because the upgrade is not finalized."
+                           : "Their events stay in the calendars unless the purge has --events.";
+    json_object_set_new(data, "events", json_integer((json_int_t)p->invitations.events));
+    if (p->invitation_n)
+        admin_note(data, json_sprintf("Invitations and other calendar mail: %llu. %s",
+                                      (unsigned long long)p->invitation_n, fate));
+    if (p->invitations.events)
+        admin_note(data, json_sprintf("Calendar events %s: %llu.", outcomes[p->kind],
+                                      (unsigned long long)p->invitations.events));
+    if (p->invitations.unreadable)
+        admin_note(data, json_sprintf("Warning: invitations whose events were left as they are, because no reachable "
+                                      "node has their body: %llu.",
+                                      (unsigned long long)p->invitations.unreadable));
+}
+
 static void succeed(const struct purge *p)
 {
     json_t *notes = json_array();
@@ -343,6 +381,8 @@ static void succeed(const struct purge *p)
     if (!p->dry_run && p->kind == PURGE_MATCHING && p->changed < p->matched)
         json_array_append_new(notes, json_string("Some messages were moved or deleted during the purge. Run it again "
                                                  "to find those that were moved."));
+    if (p->kind != PURGE_EXPIRED)
+        events_report(p, data);
     if (p->kind == PURGE_MATCHING)
         purge_report(p, data);
     admin_ok(p->call, data);
@@ -365,6 +405,7 @@ static void fail(const struct purge *p)
 static void purge_free(struct purge *p)
 {
     mail_scan_close(&p->scan);
+    invitations_close(&p->invitations);
     json_decref(p->held.named);
     json_decref(p->unretained.named);
     json_decref(p->over_bound.named);
@@ -401,7 +442,10 @@ static void purge_continue(struct purge *p)
     if (p->is_scanning)
         return;
     mail_scan_progress(p->call, &p->scan, "messages examined", &p->reported_ms);
-    if (p->status == 0 && !p->scan.done && p->in_flight < IN_FLIGHT_MAX) {
+    if (p->status == 0 && p->hits_left > 0) {
+        p->is_scanning = true;
+        body_range_submit(&p->invitations.range, p->scan.services, &p->job);
+    } else if (p->status == 0 && !p->scan.done && p->in_flight < IN_FLIGHT_MAX) {
         p->is_scanning = true;
         mail_scan_submit(&p->scan, &p->job);
     } else if (p->in_flight == 0) {
@@ -465,6 +509,9 @@ static void begin(struct admin_call *c, enum purge_kind kind)
     p->scan.retained = kind == PURGE_UNDO;
     p->scan.expiry_ms = kind == PURGE_EXPIRED ? replication_trusted_ms(c->host->services->replication) : 0;
     p->dry_run = admin_arg_bool(&c->request, "dry_run");
+    p->with_events =
+        kind != PURGE_EXPIRED && admin_arg_bool(&c->request, "events") && admin_format(c) >= STORE_FORMAT_WITHDRAWAL;
+    p->invitations = (struct invitations){.services = c->host->services, .is_undo = kind == PURGE_UNDO};
     p->reported_ms = clock_steady_ms();
     p->held.named = json_array();
     p->unretained.named = json_array();
@@ -517,17 +564,19 @@ ADMIN_OPERATION(mail_purge, 1530, mail_purge,
              "If the command is interrupted, run it again on any node.",
     .manual = "guide/find-and-export-mail.md",
     .examples = "mailctl mail purge --from billing@example.net --subject 'Your invoice' --preview\n"
-                "mailctl mail purge --text payroll-update.example --broad --since 2d\n"
+                "mailctl mail purge --text payroll-update.example --broad --events --since 2d\n"
                 "mailctl mail purge --message-id '<20261218.4711@example.net>' --yes\n",
-    .args = {MAIL_CRITERIA, BROAD, ALL_LINKS, {"dry_run", ADMIN_BOOL, .help = "show the count and the warnings, and change nothing"}},
+    .args = {MAIL_CRITERIA, BROAD, ALL_LINKS,
+             {"events", ADMIN_BOOL, .help = "also remove the events of matching invitations from the calendars, without answering the sender"},
+             {"dry_run", ADMIN_BOOL, .help = "show the count and the warnings, and change nothing"}},
     .columns = {MAIL_TOTALS, {"mailboxes", "MAILBOXES", ADMIN_NUMBER}, {"purged", "PURGED", ADMIN_NUMBER}},
     .confirm = "Purge the matching messages?",
     .unasked = "dry_run",
     .route = {"POST", "/mail/purge",
-              "{" MATCHED_FIELDS ", purged:int, held:" USER_GROUP_RESULT ", unretained:" USER_GROUP_RESULT ", over_retention_limit:" USER_GROUP_RESULT ", "
+              "{" MATCHED_FIELDS ", purged:int, events:int, held:" USER_GROUP_RESULT ", unretained:" USER_GROUP_RESULT ", over_retention_limit:" USER_GROUP_RESULT ", "
               "waiting_copies:int, purge:string|null, undo:string|null}"},
     .access = {.roles = DOMAIN_ADMIN, .flags = RULE_FILTERED | RULE_SENSITIVE, BY_USER_OR_DOMAIN,
-               .free = MAIL_CRITERIA_NAMES " broad all_links dry_run"})
+               .free = MAIL_CRITERIA_NAMES " broad all_links events dry_run"})
 
 ADMIN_OPERATION(expire_run, 1570, expire_run,
     .name = "expire run",
@@ -564,8 +613,9 @@ ADMIN_OPERATION(undelete_matching, 1600, undelete_matching,
              MAIL_CRITERIA,
              BROAD,
              ALL_LINKS,
+             {"events", ADMIN_BOOL, .help = "also restore the events that the purge removed with these messages"},
              {"dry_run", ADMIN_BOOL, .help = "show how much would be restored, and change nothing"}},
     .columns = {MAIL_TOTALS, {"restored", "RESTORED", ADMIN_NUMBER}},
-    .route = {"POST", "/mail/undelete", "{" MATCHED_FIELDS ", restored:int}"},
+    .route = {"POST", "/mail/undelete", "{" MATCHED_FIELDS ", restored:int, events:int}"},
     .access = {.roles = DOMAIN_ADMIN, .flags = RULE_FILTERED, BY_USER_OR_DOMAIN,
-               .free = MAIL_CRITERIA_NAMES " broad all_links purge deleted_since dry_run"})
+               .free = MAIL_CRITERIA_NAMES " broad all_links events purge deleted_since dry_run"})

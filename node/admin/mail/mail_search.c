@@ -41,24 +41,6 @@ static json_t *field_text(struct slice summary, enum mime_field field)
     return text;
 }
 
-/* The last address of "Name <a@b>, c@d": unlike the first one, it cannot be part of a display name. "" if there is none. */
-static json_t *from_address(struct slice summary)
-{
-    struct buf b = {0};
-    if (mime_summary_check(summary) == 0)
-        mime_summary_field(summary, MIME_FROM, &b);
-    struct slice list = buf_slice(&b);
-    list.n -= list.n && list.p[list.n - 1] == '>';
-    size_t start = list.n;
-    while (start > 0 && !strchr("< ", list.p[start - 1]))
-        start--;
-    struct slice address = slice_from(list, start);
-    json_t *text =
-        admin_text(slice_find(address, '@') < address.n && address.n <= FIELD_MAX ? address : SLICE_LITERAL(""));
-    buf_close(&b);
-    return text;
-}
-
 static void row_add(struct search *s, const struct mail_hit *h)
 {
     CRASH_MESSAGE(.hash = h->hash);
@@ -67,7 +49,7 @@ static void row_add(struct search *s, const struct mail_hit *h)
                   admin_text(h->mailbox), "uid", (json_int_t)h->at.uid, "received_ms", (json_int_t)h->received_ms,
                   "size", (json_int_t)h->size, "from", field_text(h->summary, MIME_FROM), "subject",
                   field_text(h->summary, MIME_SUBJECT), "message_id", field_text(h->summary, MIME_MESSAGE_ID));
-    json_object_set_new(row, "from_address", from_address(h->summary));
+    json_object_set_new(row, "from_address", mail_from_address(h->summary));
     json_object_set_new(row, "in_junk", json_boolean(h->in_junk));
     if (s->scan.junk_only)
         s->junk_at[json_array_size(s->rows)] = h->at;

@@ -3,6 +3,7 @@
 #include "node/admin/common/moment.h"
 
 #include "base/clock.h"
+#include "protocol/mime/summary.h"
 
 #include <stdlib.h>
 
@@ -93,6 +94,23 @@ bool mail_scan_from_call(struct admin_call *c, struct mail_scan *s)
     else if (rc)
         admin_fail(c, rc, rc == ERR_INVALID ? "see: mailctl mail search --help" : NULL, "%s", e.text);
     return rc == 0;
+}
+
+json_t *mail_from_address(struct slice summary)
+{
+    struct buf b = {0};
+    if (mime_summary_check(summary) == 0)
+        mime_summary_field(summary, MIME_FROM, &b);
+    struct slice list = buf_slice(&b);
+    list.n -= list.n && list.p[list.n - 1] == '>';
+    size_t start = list.n;
+    while (start > 0 && !strchr("< ", list.p[start - 1]))
+        start--;
+    struct slice address = slice_from(list, start);
+    json_t *text =
+        admin_text(slice_find(address, '@') < address.n && address.n <= CRITERION_MAX ? address : SLICE_LITERAL(""));
+    buf_close(&b);
+    return text;
 }
 
 void mail_scan_progress(struct admin_call *c, const struct mail_scan *s, const char *what, int64_t *reported_ms)

@@ -10,6 +10,8 @@
 bool mail_tools_available(struct admin_call *c);
 /* Fills a zeroed scan from the call's arguments. The caller closes it either way. */
 bool mail_scan_from_call(struct admin_call *c, struct mail_scan *s);
+/* The last address in From: unlike the first one, it cannot be part of a display name. "" if there is none. Any thread. */
+json_t *mail_from_address(struct slice summary);
 /* Reports progress if *reported_ms is a second old. Does not end the call. */
 void mail_scan_progress(struct admin_call *c, const struct mail_scan *s, const char *what, int64_t *reported_ms);
 /* Adds a warning if the scan could not search some messages. */

@@ -1,12 +1,14 @@
 """The console's screens for operating a cluster, in Chromium: health with drain and leader transfer, the queue, message trace, search
 and purge, Junk and sender lists, deleted mail, backups, restore and download, and the audit log. Subjects and remote replies contain
 markup, which must stay text."""
+import email
 import json
 import os
 import re
 import zipfile
 
 from support.cluster import PASSWORD, check, wait_for
+from support.jmap import Jmap
 from support.mail import Imap, Smtp
 from support.mailctl import ask
 from support.sink import Behaviour, Sink
@@ -279,6 +281,23 @@ def records(t, page, node, admin):
     page.audit("audit")
 
 
+def phishing_report(page, node, administrator, user):
+    node.ctl("phishing", "report", user, Jmap(node, user).call("Email/query", filter={"from": PHISHER})["ids"][0])
+    imap = Imap(node, administrator)
+    notice = email.message_from_bytes(imap.fetch_all("INBOX")[1][-1][-1]).get_payload(decode=True).decode()
+    imap.logout()
+    page.open(re.search(r"https://\S+/admin/#/search/\d+", notice)[0])
+    page.fill("Email address", administrator)  # the link names the node by its address, for which the browser has no login
+    page.fill("Password", PASSWORD)
+    page.click("button", "Sign in")
+    page.find("button", "Purge all matches")
+    see_as_text(page, MARKUP)
+    page.audit("phishing-reports")
+    open_screen(page, "Search and purge")
+    page.click("button", f"Find copies of {MARKUP}")
+    page.find("button", "Purge all matches")
+
+
 def run(t):
     cluster = t.cluster()
     node = cluster.nodes[0]
@@ -296,6 +315,7 @@ def run(t):
     false_positives(page, node, users[1])
     restore_and_download(t, page, node, users[1])
     alerts(page, node, users[0])
+    phishing_report(page, node, *users)
 
     open_screen(page, "Health")
     page.see("Clients connected")

@@ -4,9 +4,11 @@ import re
 from support.checks import same
 from support.cluster import PASSWORD, check, wait_for
 from support.dav import Dav, event
+from support.mailctl import ask
 from support.meetings import becomes, meeting, params, unfolded
 from support.reader import Reader
 from support.webmail import ANN, BOB, CAROL, DOMAIN, Webmail, message
+from support.webmail_calendar import named, show
 from support.webmail_faults import LOSE_RESPONSE
 from support.webmail_meeting import calendar_mail, stored
 
@@ -159,6 +161,38 @@ def attachment(w, page):
     check("SQ 322" in copy(w, "Flight"), "the attachment is not in the calendar")
 
 
+def phishing(w, page):
+    """The sender is not verified, so the event is in the calendar only because Ann has accepted it."""
+    unverified(w, "Payroll", meeting("Payroll", ERIN, [ANN]), sender=ASSISTANT)
+    answer(page, "Accept")
+    page.click("button", "More for this message")
+    page.click("menuitem", "Report phishing")
+    page.see("Reported to your administrators. Its event was removed")
+    same((copy(w, "Payroll"), ask(w.node, "junk", "list")["mail"][0]["subject"]), ("", "Payroll"), "after the report")
+    page.click("button", "Undo")
+    becomes(lambda: (params(copy(w, "Payroll"), ANN), ask(w.node, "junk", "list")["mail"]), (["ACCEPTED"], []), "after the undo")
+    becomes(lambda: params(replies(w, "Payroll"), ANN), ["ACCEPTED"], "the replies")
+
+
+def secretary(w, page):
+    room = f"board@{DOMAIN}"
+    w.ctl("room", "add", room, "--name", "Boardroom", "--booking", "manual")
+    for owner in room, CAROL:
+        w.ctl("calendar", "share", owner, ANN, "--access", "write", "--delegate")
+    w.ctl("user", "vacation", BOB, "--text", "Away", "--from", "2032-03-01", "--until", "2032-03-05")
+    bob = Dav(w.node, BOB)
+    bob.put(f"{bob.calendar}demo.ics", meeting("Demo", BOB, [CAROL, room], summary="Demo", start="20320302T020000Z")).ok()
+    show(page, "week", "2032-03-02")
+    page.find("button", named("Demo", "Boardroom"))
+    page.click("button", named("Demo", "[Cc]arol"))
+    page.see(re.compile("You are answering for Carol", re.I))
+    page.click("button", "Decline")
+    becomes(lambda: params(copy(w, "Demo", BOB), f"(?:{CAROL}|{room})"), ["DECLINED", "NEEDS-ACTION"], "the answers")
+    page.click("button", "New event")
+    page.fill("Guests", BOB + ",")
+    page.see(re.compile("Out of office: Bob", re.I))
+
+
 def failover(w, page):
     """The server has not stored this invitation. Jobs of one meeting run in order, so the last reply shows that no other is due."""
     unverified(w, "Kickoff", meeting("Visit", ERIN, [CREW]), sender=ASSISTANT)
@@ -188,6 +222,6 @@ def run(t):
     w.ctl("alias", "add", ALIAS, ANN)
     w.ctl("alias", "add", CREW, ANN, CAROL)
     page = w.sign_in()
-    for part in updates, forgeries, colleague, responses, unapplied_replies, event_from_mail, attachment, failover:
+    for part in updates, forgeries, colleague, responses, unapplied_replies, event_from_mail, attachment, phishing, failover, secretary:
         part(w, page)
         t.say(part.__name__)

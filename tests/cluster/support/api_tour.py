@@ -10,6 +10,7 @@ from support.cluster import PASSWORD, check, wait_for
 from support.faulty_imap import FaultyImap
 from support.haproxy import offered_settings
 from support.ldap import BASE, SERVICE, SERVICE_PASSWORD, Slapd
+from support.jmap import Jmap
 from support.mail import Imap, Smtp
 from support.pairing import invite
 from support.probe import server_setting, trusting_cluster
@@ -205,6 +206,8 @@ def mail(api):
     imap.append("Junk", message("offer", "pat@far.example", ANN))
     uid = rows(api, "junk list", "mail", domain=DOMAIN)[0]["uid"]
     api.call("junk release", user=ANN, uid=uid)
+    api.call("phishing report", user=ANN, id=Jmap(api.node, ANN).call("Email/query")["ids"][0])
+    rows(api, "phishing list", "reports")
     api.call("user download", address=ANN)
     rows(api, "session list", "sessions")
     api.call("session kick", who=ANN)

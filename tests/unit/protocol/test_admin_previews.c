@@ -29,7 +29,7 @@ static const char *const harmless[] = {
     "import", "user export", "calendar import", "calendar export", "contacts import", "contacts export",
     "leader transfer", "member add", "member readdress", "member role", "node undrain", "node read-only off", "node read-only on",
     "pair accept", "pair invite",
-    "crash clear", "junk list", "junk release", "mail search", "trace",
+    "crash clear", "junk list", "junk release", "mail search", "phishing report", "trace",
     "queue flush", "queue hold", "queue release", "queue retry",
     "sender allow", "sender block", "sender remove", "sender trust",
     "session kick", "user web-login remove", /* the user can log in again */

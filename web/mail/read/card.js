@@ -4,7 +4,7 @@ import { badge, button, errorNotice, showError, spinner } from "../../lib/compon
 import { fill, h } from "../../lib/dom.js";
 import { t } from "../../lib/i18n.js";
 import { comparable } from "../../lib/idn.js";
-import { markFlagged } from "../actions.js";
+import { markFlagged, reportPhishing } from "../actions.js";
 import { email } from "../cache.js";
 import { displayName, fullDate, shortDate } from "../format.js";
 import { icon, iconButton } from "../icons.js";
@@ -51,6 +51,7 @@ function menuItems(message, body, recheck) {
     { label: isFlagged ? t("Unflag this message") : t("Flag this message"), icon: "flagged", action: () => markFlagged({ accountId, ids: [id] }, !isFlagged) },
     person && { label: t("Add to contacts"), icon: "person", action: async () => (await import("../contacts/editor.js")).addAddress(person) },
     { label: t("Create event"), icon: "calendar", action: async () => (await import("../calendar/from_mail.js")).eventFromMail(message) },
+    { label: t("Report phishing"), icon: "junk", action: () => reportPhishing(accountId, id) },
     { label: t("Print"), icon: "print", action: async () => (await import("./print.js")).printMessage(message) },
     { label: t("Show source"), icon: "drafts", action: async () => (await import("./preview.js")).showSource(message) },
     { label: t("Download"), icon: "download", action: () => downloadLink(accountId, messageFile(message), "").click() },

@@ -11,7 +11,6 @@
 #include "protocol/ical/validate.h"
 #include "protocol/itip/itip.h"
 #include "protocol/mime/charset.h"
-#include "protocol/mime/record.h"
 #include "protocol/mime/results.h"
 #include "protocol/mime/transfer.h"
 #include "protocol/smtp/submit.h"
@@ -61,6 +60,15 @@ static bool part_find(struct reader *r, const struct mime_record *part, struct m
     return false;
 }
 
+bool imip_part_find(struct slice summary, struct mime_record *part_r)
+{
+    struct mime_record root;
+    struct reader r;
+    (void)mime_summary_open(summary, &r);
+    mime_record_read(&r, 0, &root);
+    return part_find(&r, &root, part_r) && part_r->body_n <= ENCODED_MAX;
+}
+
 /* Empty after an error of the disk. */
 static void range_read(const struct imip *m, uint64_t at, uint64_t n, struct buf *out)
 {
@@ -73,23 +81,21 @@ static void range_read(const struct imip *m, uint64_t at, uint64_t n, struct buf
         buf_clear(out);
 }
 
-static struct slice part_decode(struct imip *m)
+struct slice imip_part_decode(struct arena *a, const struct mime_record *part, struct slice encoded)
 {
     struct buf text = {0}, decoded = {0};
     struct transfer transfer = {0};
     struct charset charset;
-    range_read(m, m->part.body_at, m->part.body_n, &text);
-    transfer_open(&transfer, m->part.encoding);
-    transfer_feed(&transfer, buf_slice(&text), &decoded);
+    transfer_open(&transfer, part->encoding);
+    transfer_feed(&transfer, encoded, &decoded);
     transfer_end(&transfer, &decoded);
     transfer_close(&transfer);
-    buf_clear(&text);
-    if (charset_open(&charset, m->part.charset) == 0) {
+    if (charset_open(&charset, part->charset) == 0) {
         charset_feed(&charset, buf_slice(&decoded), &text);
         charset_end(&charset, &text);
         charset_close(&charset);
     }
-    struct slice result = arena_take(&m->arena, &text);
+    struct slice result = arena_take(a, &text);
     buf_close(&decoded);
     return result;
 }
@@ -116,7 +122,7 @@ static bool is_author_verified(const struct imip *m, struct slice header)
 static void message_read(struct compute_job *work)
 {
     struct imip *m = container_of(work, struct imip, work);
-    struct buf header = {0};
+    struct buf header = {0}, encoded = {0};
     struct arena tree = {0};
     struct ical_object object;
     range_read(m, 0, m->header_n, &header);
@@ -125,7 +131,9 @@ static void message_read(struct compute_job *work)
     buf_close(&header);
     if (!is_verified)
         return;
-    struct slice text = part_decode(m);
+    range_read(m, m->part.body_at, m->part.body_n, &encoded);
+    struct slice text = imip_part_decode(&m->arena, &m->part, buf_slice(&encoded));
+    buf_close(&encoded);
     if (ical_validate(&tree, text, ICAL_ALLOW_METHOD, &object) == ICAL_VALID &&
         (object.type & (ICAL_EVENT | ICAL_TODO)) && itip_method_of(object.top) < ITIP_METHODS) {
         m->job.after = text;

@@ -5,6 +5,7 @@
 
 #include "node/transport/delivery/body_in.h"
 #include "node/core/runtime/worker_backend.h"
+#include "protocol/mime/record.h"
 #include "store/command.pb-c.h"
 
 /* services->scheduling. */
@@ -13,6 +14,10 @@ struct imip_handler {
     void (*delivered)(struct worker_backend *worker, uint64_t *key, struct task *done);
 };
 uint64_t imip_key(struct slice uid);
+
+/* The calendar part that counts, in a valid summary; and its text in UTF-8. Any thread. */
+bool imip_part_find(struct slice summary, struct mime_record *part_r);
+struct slice imip_part_decode(struct arena *a, const struct mime_record *part, struct slice encoded);
 
 struct imip;
 /* NULL for ordinary mail. Otherwise it reads the calendar part, and then calls `done`. The arguments must outlive the result. */

@@ -1,0 +1,61 @@
+#include "node/admin/mail/invitations.h"
+
+#include "base/crash.h"
+#include "node/admin/mail/mail_tools.h"
+#include "node/groupware/scheduling/withdrawal.h"
+#include "node/transport/delivery/imip/imip.h"
+
+bool invitation_is(struct slice summary)
+{
+    struct mime_record part;
+    return mime_summary_check(summary) == 0 && imip_part_find(summary, &part);
+}
+
+static int part_read(struct invitations *v, const struct body_hash *hash, const struct mime_record *part)
+{
+    int rc = 0;
+    if (!body_hash_eq(&v->hash, hash))
+        buf_clear(&v->part);
+    v->hash = *hash;
+    while (rc == 0 && buf_len(&v->part) < part->body_n) {
+        struct bytes *owner = NULL;
+        struct slice bytes;
+        size_t n = buf_len(&v->part);
+        rc = body_range_read(&v->range, v->services, hash, part->body_at + n, part->body_n - n, &owner, &bytes);
+        if (rc == 0)
+            buf_append_slice(&v->part, bytes);
+        bytes_unref(&owner);
+    }
+    return rc;
+}
+
+int invitations_apply(struct invitations *v, const struct mail_hit *h)
+{
+    struct mime_record part;
+    struct arena arena = {0};
+    CRASH_MESSAGE(.hash = h->hash);
+    if (crash_message_is_blocked() || mime_summary_check(h->summary) != 0 || !imip_part_find(h->summary, &part))
+        return 0;
+    int rc = part_read(v, &h->hash, &part);
+    v->unreadable += rc == ERR_NOTFOUND;
+    if (rc)
+        return rc == ERR_NOTFOUND || invitations_are_waiting(v) ? 0 : rc;
+    json_t *from = mail_from_address(h->summary);
+    struct withdrawal w = {.account = h->account.id,
+                           .is_undo = v->is_undo,
+                           .calendar = imip_part_decode(&arena, &part, buf_slice(&v->part)),
+                           .from = slice_str(json_string_value(from)),
+                           .verdict = verdict_of_summary(h->summary),
+                           .received_ms = h->received_ms};
+    rc = withdrawal_run(v->services, &w);
+    v->events += w.has_changed;
+    json_decref(from);
+    arena_close(&arena);
+    return rc;
+}
+
+void invitations_close(struct invitations *v)
+{
+    body_range_close(&v->range);
+    buf_close(&v->part);
+}
