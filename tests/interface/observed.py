@@ -378,7 +378,7 @@ def mail(s, node):
                  "undelete matching --deleted-since 1h --since 2019-01-01", "expire set cluster Trash 30", "expire list", "expire run",
                  "expire remove cluster Trash"):
         s.ctl(line)
-    s.ctl("phishing report nobody@example.org M0", 1, "no such user")
+    s.ctl("phishing report nobody@example.org M0", 3, "no such user")
     s.ctl("phishing list")
     s.ctl("mail purge --yes", 2, "no criterion")
     s.ctl(f"trace {ANN}", until=lambda data: data["steps"])

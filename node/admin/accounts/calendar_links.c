@@ -1,5 +1,5 @@
 /* mailctl calendar link add, list and remove, which webmail uses too. Main loop. */
-#include "node/admin/accounts/link_url.h"
+#include "node/admin/common/link_url.h"
 #include "node/admin/common/mail.h"
 #include "node/admin/steps.h"
 #include "node/core/settings/settings.h"

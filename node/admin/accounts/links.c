@@ -2,7 +2,7 @@
 #include "node/admin/common/commands.h"
 #include "node/identity/access/credentials.h"
 #include "node/identity/access/link_record.h"
-#include "node/admin/accounts/link_url.h"
+#include "node/admin/common/link_url.h"
 #include "node/admin/accounts/user_credentials.h"
 #include "node/admin/common/attributes.h"
 #include "node/admin/common/mail.h"

@@ -2,7 +2,7 @@
  * before the administrators are mailed, so concurrent reports cause one mail, and a node that dies loses only that mail. Main loop. */
 #include "base/domain_part.h"
 #include "base/json.h"
-#include "node/admin/accounts/link_url.h"
+#include "node/admin/common/link_url.h"
 #include "node/admin/common/attributes.h"
 #include "node/admin/common/mail.h"
 #include "node/admin/mail/invitations.h"

@@ -1,4 +1,4 @@
-#include "node/admin/accounts/link_url.h"
+#include "node/admin/common/link_url.h"
 
 #include "node/transport/domain/access.h"
 
