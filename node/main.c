@@ -5,6 +5,7 @@
 #include "node/check_config.h"
 #include "node/node.h"
 #include "node/core/config/machine.h"
+#include "node/core/sandbox/charsets.h"
 #include "node/core/sandbox/child.h"
 #include "node/core/sandbox/sandbox.h"
 #include "node/operations/maintenance/check.h"
@@ -228,8 +229,11 @@ int main(int argc, char **argv)
         return sandbox_client_run(argv + 2);
     if (argc == 2 && strcmp(argv[1], PARSER_WORD) == 0)
         parser_child_main();
+    if (argc == 2 && strcmp(argv[1], PARSER_SESSION_WORD) == 0)
+        parser_child_sessions();
     if (argc == 2 && strcmp(argv[1], CALENDAR_WORD) == 0)
         calendar_child_main();
+    charset_delegate = &parser_charsets;
     struct arguments a = {.config = "/etc/merlion/maild.conf"};
     int code = arguments_parse(argc, argv, &a);
     if (code >= 0)

@@ -65,7 +65,7 @@
 #include "node/core/runtime/memory.h"
 #include "node/core/runtime/process.h"
 #include "node/core/runtime/systemd_notify.h"
-#include "node/core/sandbox/parsers.h"
+#include "node/core/sandbox/session.h"
 #include "node/groupware/scheduling/scheduling.h"
 #include "node/mailbox/search/cold/cold_index.h"
 #include "node/mailbox/search/cold/cold_index_sync.h"
@@ -824,6 +824,7 @@ int node_start(struct config *c, struct node **n_r, struct err_detail *e)
     acme_shared_register(&n->services);
     n->moves = move_service_new(&n->services, n->config);
     n->services.parsers = parsers_new(n->metrics);
+    parser_sessions_start(n->services.parsers);
     n->services.calendar = calendar_service_new(n->services.parsers);
     scheduling_init(&n->services, n->metrics, &n->limits, n->config->hostname);
     http_server_open(n);
@@ -902,6 +903,7 @@ void node_free(struct node **np)
     cold_index_close(&n->services.cold_index);
     scheduling_close(&n->services);
     calendar_service_free(&n->services.calendar);
+    parser_sessions_stop();
     parsers_free(&n->services.parsers);
     jobs_free(&n->jobs);
     imports_free(&n->imports);

@@ -10,7 +10,9 @@
 /* Bytes for one call. AddressSanitizer checks them all again after each invalid one. */
 enum { ICONV_PIECE_MAX = 1024 };
 
-int charset_open(struct charset *c, struct slice name)
+const struct charset_delegate *charset_delegate;
+
+static int charset_open_with(struct charset *c, struct slice name, const struct charset_delegate *d)
 {
     char known[CHARSET_NAME_MAX];
     enum charset_kind kind = charset_label_find(name, known);
@@ -19,15 +21,33 @@ int charset_open(struct charset *c, struct slice name)
                           .is_jis = kind == CHARSET_JIS};
     if (kind == CHARSET_UNKNOWN)
         return ERR_NOTFOUND;
-    if (c->is_utf8)
+    c->is_cp1252 = !c->is_utf8 && strcmp(known, "CP1252") == 0;
+    if (c->is_utf8 || c->is_cp1252)
         return 0;
     c->is_cp949 = strcasecmp(known, "CP949") == 0 || strcasecmp(known, "UHC") == 0;
+    bool is_listed = charset_name_is_listed(known);
+    c->may_combine = !is_listed || strcmp(known, "CP1255") == 0 || strcmp(known, "CP1258") == 0;
+    c->is_delegated = d != NULL;
+    if (d) {
+        c->stream = d->open(slice_trim(name), is_listed);
+        return c->stream ? 0 : ERR_NOTFOUND;
+    }
     c->iconv = iconv_open("UTF-8", known);
     return c->iconv == (iconv_t)-1 ? ERR_NOTFOUND : 0; /* NOLINT(performance-no-int-to-ptr) iconv's own error value */
 }
 
-/* byte is above 0x7f. From 0xa0 on, windows-1252 equals Unicode. */
-static void windows_1252_append(uint8_t byte, struct buf *out)
+int charset_open(struct charset *c, struct slice name)
+{
+    return charset_open_with(c, name, charset_delegate);
+}
+
+int charset_open_local(struct charset *c, struct slice name)
+{
+    return charset_open_with(c, name, NULL);
+}
+
+/* byte is above 0x7f. From 0xa0 on, windows-1252 equals Unicode. False: it is undefined. */
+static bool windows_1252_append(uint8_t byte, struct buf *out)
 {
     static const char *const low[32] = {"€", NULL, "‚",  "ƒ", "„",  "…",  "†", "‡",  "ˆ", "‰", "Š",
                                         "‹", "Œ",  NULL, "Ž", NULL, NULL, "‘", "’",  "“", "”", "•",
@@ -39,7 +59,24 @@ static void windows_1252_append(uint8_t byte, struct buf *out)
         buf_append_str(out, low[byte & 0x1f]);
     } else {
         utf8_append_replacement(out);
+        return false;
     }
+    return true;
+}
+
+/* ISO-8859-1 is too common to be left to the delegate. */
+static size_t windows_1252_clean(struct charset *c, struct slice in, struct buf *out)
+{
+    size_t run = 0;
+    for (size_t at = 0; at < in.n; at++) {
+        if (in.p[at] < 0x80)
+            continue;
+        buf_append(out, in.p + run, at - run);
+        c->had_errors |= !windows_1252_append(in.p[at], out);
+        run = at + 1;
+    }
+    buf_append(out, in.p + run, in.n - run);
+    return in.n;
 }
 
 /* Copies valid runs, replaces the rest; returns how much of in was used (all but an incomplete end). */
@@ -74,7 +111,7 @@ static size_t utf8_clean(struct charset *c, struct slice in, struct buf *out)
 /* iconv should stop before an invalid sequence, but glibc's CP949 converter stops after A2 E8. */
 static bool has_skipped_error(const struct charset *c, struct slice used)
 {
-    return c->is_cp949 && used.n >= 2 && slice_eq(slice_from(used, used.n - 2), SLICE_LITERAL("\xa2\xe8"));
+    return c->is_cp949 && used.p && used.n >= 2 && used.p[used.n - 2] == 0xa2 && used.p[used.n - 1] == 0xe8;
 }
 
 static size_t iconv_clean(struct charset *c, struct slice in, struct buf *out)
@@ -103,13 +140,19 @@ static size_t iconv_clean(struct charset *c, struct slice in, struct buf *out)
 
 static size_t clean(struct charset *c, struct slice in, struct buf *out)
 {
-    return c->is_utf8 ? utf8_clean(c, in, out) : iconv_clean(c, in, out);
+    return c->is_utf8     ? utf8_clean(c, in, out)
+           : c->is_cp1252 ? windows_1252_clean(c, in, out)
+                          : iconv_clean(c, in, out);
 }
 
 void charset_feed(struct charset *c, struct slice in, struct buf *out)
 {
     if (in.n == 0)
         return;
+    if (c->stream) {
+        c->had_errors |= !charset_delegate->feed(c->stream, in, out);
+        return;
+    }
     if (buf_len(&c->in) == 0 && !c->is_jis) {
         buf_append_slice(&c->in, slice_from(in, clean(c, in, out)));
         return;
@@ -131,7 +174,9 @@ void charset_end(struct charset *c, struct buf *out)
     c->had_errors |= rest.n > 0 || c->jis.first;
     c->jis = (struct jis){0};
     buf_clear(&c->in);
-    if (c->is_utf8)
+    if (c->stream)
+        c->had_errors |= !charset_delegate->end(c->stream, out);
+    if (!c->iconv)
         return;
     size_t room = 64, n = room;
     char *to = (char *)buf_reserve(out, room);
@@ -140,10 +185,18 @@ void charset_end(struct charset *c, struct buf *out)
     iconv(c->iconv, NULL, NULL, NULL, NULL);
 }
 
+bool charset_is_pending(const struct charset *c)
+{
+    return buf_len(&c->in) > 0 || c->jis.first || c->may_combine;
+}
+
 void charset_close(struct charset *c)
 {
-    if (!c->is_utf8 && c->iconv)
+    if (c->stream)
+        charset_delegate->close(c->stream);
+    if (c->iconv)
         iconv_close(c->iconv);
+    c->stream = NULL;
     c->iconv = NULL;
     buf_close(&c->in);
 }

@@ -113,6 +113,14 @@ enum charset_kind charset_label_find(struct slice label, char name_r[CHARSET_NAM
     return CHARSET_UNKNOWN;
 }
 
+bool charset_name_is_listed(const char *name)
+{
+    for (size_t i = 0; i < sizeof(charsets) / sizeof(charsets[0]); i++)
+        if (strcmp(charsets[i].name, name) == 0)
+            return true;
+    return false;
+}
+
 bool charset_label_is_wide(struct slice label)
 {
     char name[CHARSET_NAME_MAX];

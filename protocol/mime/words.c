@@ -24,7 +24,8 @@ struct decoder {
     struct charset *open; /* of the word before, when nothing but blanks came since */
     struct buf raw;
     struct buf *out;
-    bool is_strict;
+    bool is_strict, is_local;
+    bool is_delegated; /* a charset needs the delegate, which then gets the whole text */
 };
 
 /* encoded-word = "=?" charset ["*" language] "?" encoding "?" encoded-text "?=". Stops at the third '?', so that all
@@ -70,6 +71,8 @@ static void q_decode(struct slice in, struct buf *out)
 /* The converter of this name, opened once a header; NULL: unknown, or too many. */
 static struct charset *charset_of(struct decoder *d, struct slice name)
 {
+    if (d->is_delegated)
+        return NULL;
     for (size_t i = 0; i < d->n; i++)
         if (slice_ieq(d->names[i], name))
             return d->known[i] ? &d->charsets[i] : NULL;
@@ -77,8 +80,9 @@ static struct charset *charset_of(struct decoder *d, struct slice name)
         return NULL;
     size_t i = d->n++;
     d->names[i] = name;
-    d->known[i] = charset_open(&d->charsets[i], name) == 0;
-    return d->known[i] ? &d->charsets[i] : NULL;
+    d->known[i] = (d->is_local ? charset_open_local : charset_open)(&d->charsets[i], name) == 0;
+    d->is_delegated |= d->charsets[i].is_delegated;
+    return d->known[i] && !d->is_delegated ? &d->charsets[i] : NULL;
 }
 
 static void run_end(struct decoder *d)
@@ -172,9 +176,10 @@ static bool is_set_off(struct slice in, size_t at, size_t n)
            (is_gap(after) || after.p[0] == ')') && slice_find(word, ' ') == n && slice_find(word, '\t') == n;
 }
 
-static void words_decode(struct slice in, bool is_strict, struct buf *out)
+static void words_decode(struct slice in, bool is_strict, bool is_local, struct buf *out)
 {
-    struct decoder d = {.out = out, .is_strict = is_strict};
+    struct decoder d = {.out = out, .is_strict = is_strict, .is_local = is_local};
+    const size_t start = buf_len(out);
     size_t done = 0; /* written up to here */
     for (size_t at = word_find(in, 0); at < in.n;) {
         struct word w;
@@ -198,14 +203,23 @@ static void words_decode(struct slice in, bool is_strict, struct buf *out)
         if (d.known[i])
             charset_close(&d.charsets[i]);
     buf_close(&d.raw);
+    if (d.is_delegated) {
+        buf_truncate(out, start);
+        charset_delegate->words(in, is_strict, out);
+    }
 }
 
 void text_decode_words(struct slice in, struct buf *out)
 {
-    words_decode(in, false, out);
+    words_decode(in, false, false, out);
 }
 
 void words_decode_strict(struct slice in, struct buf *out)
 {
-    words_decode(in, true, out);
+    words_decode(in, true, false, out);
+}
+
+void words_decode_local(struct slice in, bool is_strict, struct buf *out)
+{
+    words_decode(in, is_strict, true, out);
 }

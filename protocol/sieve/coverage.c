@@ -9,10 +9,17 @@ static bool reads_structure(const struct sieve_op *op)
     return (op->command->needs & SIEVE_NEEDS_PARTS) || sieve_op_has(op, SLOT_MIME);
 }
 
+bool sieve_reads_content(const struct sieve_op *op)
+{
+    return reads_structure(op) || (op->command->needs & SIEVE_NEEDS_BODY);
+}
+
 enum sieve_outcome sieve_coverage_prepare(struct sieve_run *run, const struct sieve_op *op)
 {
-    if (run->parts_checked || !(reads_structure(op) || (op->command->needs & SIEVE_NEEDS_BODY)))
+    if (run->parts_checked || !sieve_reads_content(op))
         return SIEVE_TRUE;
+    if (run->env.helper) /* other tasks include the check */
+        return op->command == &sieve_loop_begin ? sieve_helper_ask(run, op, TASK_CHECK) : SIEVE_TRUE;
     int err = sieve_view_parts_check(run->view, &run->parts_checked, &run->parts_hidden);
     if (err)
         return sieve_read_error(run, err);
@@ -40,7 +47,8 @@ static const char *limit_reached(struct sieve_run *run, const struct sieve_op *o
         return NULL;
     if (header_missed)
         return SIEVE_HEADER_CUT;
-    return reads_structure(op) || (run->body && !sieve_body_is_raw(run->body)) ? run->parts_hidden : NULL;
+    bool decoded = run->progress.helper.decoded_body || (run->body && !sieve_body_is_raw(run->body));
+    return reads_structure(op) || decoded ? run->parts_hidden : NULL;
 }
 
 enum sieve_outcome sieve_coverage_check(struct sieve_run *run, const struct sieve_op *op, enum sieve_outcome outcome)

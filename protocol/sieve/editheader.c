@@ -91,7 +91,7 @@ static enum sieve_outcome deleteheader_run(struct sieve_run *run, const struct s
         sieve_charge(run, EDIT_STEPS);
         sieve_view_field_delete(run->view, p->field); /* a protected field silently stays (RFC 5293 6) */
     }
-    return outcome == SIEVE_FAILED ? SIEVE_FAILED : SIEVE_AGAIN;
+    return outcome == SIEVE_TRUE || outcome == SIEVE_FALSE ? SIEVE_AGAIN : outcome;
 }
 
 static const struct sieve_tag last_tags[] = {{"last", EXT_BASE, SLOT_LAST, ARG_NONE, 0}, {0}};

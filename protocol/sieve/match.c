@@ -100,7 +100,13 @@ enum sieve_outcome sieve_match_value(struct sieve_run *run, const struct sieve_o
         m->value = value;
         m->folded = m->key = 0;
         m->search = (struct sieve_search){0};
+        run->progress.helper.has_value = false;
         buf_clear(&run->window);
+    }
+    if (run->env.helper && op->matching->type == MATCH_REGEX) {
+        enum sieve_outcome outcome = sieve_helper_ask(run, op, TASK_MATCH);
+        m->busy = outcome != SIEVE_TRUE && outcome != SIEVE_FALSE;
+        return outcome;
     }
     struct key_list keys;
     enum sieve_outcome outcome = keys_get(run, op, &keys);

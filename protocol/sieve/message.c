@@ -116,7 +116,7 @@ static void parts_load(struct sieve_message *m, struct slice summary, uint64_t h
         buf_clear(&parts);
         buf_append(&parts, &whole, sizeof(whole));
         m->part_n = 1;
-        m->cache->parts_hidden = "the MIME structure cannot be read";
+        m->cache->parts_hidden = sieve_part_limits[PART_LIMIT_SUMMARY];
     }
     m->parts = arena_alloc(&m->cache->arena, buf_len(&parts));
     ENSURE(parts.base != NULL);
@@ -168,15 +168,33 @@ static bool ends_with_empty_line(struct slice header)
     return header.n == 0 || header.p[header.n - 1] == '\n';
 }
 
+static struct sieve_cache *cache_new(void)
+{
+    struct sieve_cache *cache = mem_zalloc(sizeof(*cache));
+    pthread_mutex_init(&cache->lock, NULL);
+    return cache;
+}
+
+static void cache_free(struct sieve_cache *cache)
+{
+    if (!cache)
+        return;
+    sieve_memos_close(cache);
+    arena_close(&cache->arena);
+    pthread_mutex_destroy(&cache->lock);
+    mem_free(cache);
+}
+
 struct sieve_message *sieve_message_new(struct slice header, uint64_t size, struct slice summary)
 {
     struct sieve_message *m = mem_zalloc(sizeof(*m));
 
-    m->cache = mem_zalloc(sizeof(*m->cache));
-    pthread_mutex_init(&m->cache->lock, NULL);
+    m->cache = cache_new();
     m->size = size;
     header = slice_first(header, size < SIEVE_HEADER_MAX ? (size_t)size : SIEVE_HEADER_MAX);
     header.n = header_length(header);
+    m->start = header;
+    m->summary = summary;
     bool ended = ends_with_empty_line(header);
     header_index(&m->header, m->cache, header, !ended && header.n < size);
     parts_load(m, summary, header.n);
@@ -191,11 +209,19 @@ void sieve_message_free(struct sieve_message **mp)
     *mp = NULL;
     if (!m)
         return;
-    sieve_memos_close(m->cache);
-    arena_close(&m->cache->arena);
-    pthread_mutex_destroy(&m->cache->lock);
-    mem_free(m->cache);
+    cache_free(m->cache);
+    cache_free(m->replaced);
     mem_free(m);
+}
+
+void sieve_message_header_replace(struct sieve_message *m, struct slice header)
+{
+    if (!m->replaced)
+        m->parts[0].header = memcpy(arena_alloc(&m->cache->arena, sizeof(m->header)), &m->header, sizeof(m->header));
+    cache_free(m->replaced);
+    m->replaced = cache_new();
+    header_index(&m->header, m->replaced, header, false);
+    m->header.cut = m->parts[0].header->cut;
 }
 
 struct slice sieve_message_header(const struct sieve_message *m)

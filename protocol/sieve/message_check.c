@@ -5,7 +5,15 @@
 #include "base/err.h"
 #include "protocol/mime/build.h"
 
-static const char too_complex[] = "the message has too many MIME parts, or they are nested too deeply";
+const char *const sieve_part_limits[PART_LIMITS] = {
+    [PART_LIMIT_SUMMARY] = "the MIME structure cannot be read",
+    [PART_LIMIT_COMPLEX] = "the message has too many MIME parts, or they are nested too deeply",
+    [PART_LIMIT_MULTIPART] = "a multipart is encoded or has an invalid boundary",
+    [PART_LIMIT_UUENCODED] = "a text part is uuencoded",
+    [PART_LIMIT_HEADER] = SIEVE_HEADER_CUT,
+    [PART_LIMIT_PART_HEADERS] = "the headers of the MIME parts are larger than 1 MiB",
+    [PART_LIMIT_PARAMETERS] = "a MIME field has too many parameters",
+};
 
 static struct slice type_of(const struct mime_value *v)
 {
@@ -52,13 +60,13 @@ static const char *leaf_check(const struct mime_record *r, const struct mime_val
     bool composite = multipart || type->token.n == 0 || slice_eq(type->token, SLICE_LITERAL("message/rfc822")) ||
                      slice_eq(type->token, SLICE_LITERAL("message/global"));
     if (composite && slice_eq(r->type, SLICE_LITERAL("application")))
-        return too_complex;
+        return sieve_part_limits[PART_LIMIT_COMPLEX];
     if (multipart && (boundary_of(type).n > MIME_BOUNDARY_MAX || mime_value_param(type, "boundary*").n > 0 ||
                       slice_eq(r->encoding, SLICE_LITERAL("base64"))))
-        return "a multipart is encoded or has an invalid boundary";
+        return sieve_part_limits[PART_LIMIT_MULTIPART];
     struct slice encoding = slice_from(r->encoding, slice_istarts(r->encoding, SLICE_LITERAL("x-")) ? 2 : 0);
     if (slice_eq(r->type, SLICE_LITERAL("text")) && slice_istarts(encoding, SLICE_LITERAL("uue")))
-        return "a text part is uuencoded";
+        return sieve_part_limits[PART_LIMIT_UUENCODED];
     return NULL;
 }
 
@@ -81,7 +89,7 @@ static int multipart_check(struct sieve_view *v, uint32_t part, struct slice bou
     struct slice line = buf_slice(&v->gathered);
     line = slice_from(line, slice_find(line, '-'));
     if (line.n > 0 && !slice_istarts(slice_from(line, 2 + boundary.n), SLICE_LITERAL("--")))
-        *hidden_r = too_complex;
+        *hidden_r = sieve_part_limits[PART_LIMIT_COMPLEX];
     return 0;
 }
 
@@ -95,9 +103,9 @@ static int part_check(struct sieve_view *v, uint32_t part, const char **hidden_r
     struct arena scratch = {0};
     struct mime_value type = content_type_parse(h, &scratch);
     if (h->cut)
-        *hidden_r = part == 0 ? SIEVE_HEADER_CUT : "the headers of the MIME parts are larger than 1 MiB";
+        *hidden_r = sieve_part_limits[part == 0 ? PART_LIMIT_HEADER : PART_LIMIT_PART_HEADERS];
     else if (params_truncated(h, "content-type") || params_truncated(h, "content-disposition"))
-        *hidden_r = "a MIME field has too many parameters";
+        *hidden_r = sieve_part_limits[PART_LIMIT_PARAMETERS];
     else if (r->kind == MIME_LEAF)
         *hidden_r = leaf_check(r, &type);
     else if (r->kind == MIME_MULTIPART)

@@ -8,6 +8,20 @@
 
 #include <pthread.h>
 
+/* What can hide MIME parts or their content from a script. The texts are static; that of the first is NULL. */
+enum {
+    PART_LIMIT_NONE,
+    PART_LIMIT_SUMMARY,
+    PART_LIMIT_COMPLEX,
+    PART_LIMIT_MULTIPART,
+    PART_LIMIT_UUENCODED,
+    PART_LIMIT_HEADER,
+    PART_LIMIT_PART_HEADERS,
+    PART_LIMIT_PARAMETERS,
+    PART_LIMITS
+};
+extern const char *const sieve_part_limits[PART_LIMITS];
+
 /* Holds what is computed on first use. The lock guards the arena and every pointer that is set late. */
 struct sieve_cache {
     pthread_mutex_t lock;
@@ -42,8 +56,10 @@ struct sieve_part {
 struct sieve_message {
     struct sieve_cache *cache;
     uint64_t size;
-    bool has_body; /* an empty line ends the header */
+    struct slice start, summary; /* enough for sieve_message_new to make the same again */
+    bool has_body;               /* an empty line ends the header */
     struct sieve_header header;
+    struct sieve_cache *replaced; /* of the header, after sieve_message_header_replace */
     struct sieve_part *parts;
     uint32_t part_n;
 };
@@ -70,6 +86,8 @@ struct sieve_view {
 };
 
 struct sieve_fields sieve_header_fields(const struct sieve_header *h, struct slice name);
+/* For a helper: scripts see this header from now on, which is borrowed. The MIME structure stays that of the original. */
+void sieve_message_header_replace(struct sieve_message *m, struct slice header);
 /* The header of a part, which is read through the view if no run has done so yet. */
 int sieve_part_header(struct sieve_view *v, uint32_t part, const struct sieve_header **header_r);
 /* At least one and at most n bytes from `at` on; n > 0. */

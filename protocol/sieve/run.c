@@ -270,6 +270,13 @@ static bool is_memoized(const struct sieve_run *run, const struct sieve_op *op)
     return op->command->test && (op->command->needs & SIEVE_NEEDS_BODY) && !op->dynamic && sieve_by_operator(run);
 }
 
+static enum sieve_outcome op_run(struct sieve_run *run, const struct sieve_op *op)
+{
+    if (run->env.helper && op->command->test && sieve_reads_content(op))
+        return sieve_helper_ask(run, op, TASK_TEST);
+    return op->command->run(run, op);
+}
+
 static enum sieve_outcome op_call(struct sieve_run *run, const struct sieve_op *op)
 {
     if (run->searcher.steps >= run->stage.steps_max)
@@ -277,7 +284,7 @@ static enum sieve_outcome op_call(struct sieve_run *run, const struct sieve_op *
     if (run->arena.total > run->stage.memory_max)
         return sieve_fail_limit(run, "the script exceeds its limit on memory");
     if (run->op_started)
-        return op->command->run(run, op);
+        return op_run(run, op);
     bool matched;
     if (is_memoized(run, op) && sieve_view_memo_get(run->view, op, &matched)) {
         sieve_charge(run, MEMO_STEPS);
@@ -289,7 +296,7 @@ static enum sieve_outcome op_call(struct sieve_run *run, const struct sieve_op *
     if (outcome != SIEVE_TRUE)
         return outcome;
     run->op_started = true;
-    return op->command->run(run, op);
+    return op_run(run, op);
 }
 
 static void op_finish(struct sieve_run *run, const struct sieve_op *op, enum sieve_outcome outcome)
@@ -368,8 +375,8 @@ void sieve_run_free(struct sieve_run **run_p)
     struct sieve_included *included = (struct sieve_included *)buf_slice(&run->included).p;
     for (size_t i = 0; i < buf_len(&run->included) / sizeof *included; i++)
         sieve_script_unref(&included[i].script);
-    struct buf *buffers[] = {&run->actions, &run->faults, &run->flags,   &run->included,
-                             &run->keys,    &run->window, &run->unfolded};
+    struct buf *buffers[] = {&run->actions, &run->faults,   &run->flags,          &run->included,    &run->keys,
+                             &run->window,  &run->unfolded, &run->helper.request, &run->helper.reply};
     for (size_t i = 0; i < COUNT_OF(buffers); i++)
         buf_close(buffers[i]);
     sieve_searcher_close(&run->searcher);

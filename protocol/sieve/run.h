@@ -60,8 +60,15 @@ struct sieve_match {
     uint64_t base;
 };
 
+/* What the helper has of the current operation, and what it has reported (helper_client.c). */
+struct sieve_helper_progress {
+    bool has_task, has_value, needs_input, decoded_body;
+    uint64_t input_at;
+};
+
 /* All zero at the first call of an operation. */
 struct sieve_progress {
+    struct sieve_helper_progress helper;
     struct sieve_field_cursor cursor;
     struct sieve_match match;
     const struct sieve_field *field;
@@ -113,6 +120,12 @@ struct sieve_run {
     struct sieve_body *body;
     struct buf keys, window, unfolded;
     struct sieve_captures *captures;
+
+    struct {
+        bool has_message;
+        uint64_t header_version;
+        struct buf request, reply;
+    } helper;
 
     size_t stage_count;
     struct sieve_stage stages[];
@@ -172,10 +185,23 @@ enum sieve_outcome sieve_frame_push(struct sieve_run *run, const struct sieve_sc
 
 /* ---- coverage.c ---- */
 
+/* Whether the operation reads the body or MIME parts. */
+bool sieve_reads_content(const struct sieve_op *op);
 /* Before an operation starts. Returns SIEVE_TRUE when it may; any other outcome is the operation's. */
 enum sieve_outcome sieve_coverage_prepare(struct sieve_run *run, const struct sieve_op *op);
 /* After it has ended. Returns its outcome, or SIEVE_FAILED. */
 enum sieve_outcome sieve_coverage_check(struct sieve_run *run, const struct sieve_op *op, enum sieve_outcome outcome);
+
+/* ---- helper_client.c ---- */
+
+enum sieve_task {
+    TASK_CHECK,   /* sieve_coverage_prepare */
+    TASK_TEST,    /* a whole test that reads content */
+    TASK_EXTRACT, /* sieve_part_text */
+    TASK_MATCH,   /* sieve_match_value, of progress.match.value */
+};
+/* One round of the task in sieve_env.helper. It has the outcome and the effects of doing the task here. */
+enum sieve_outcome sieve_helper_ask(struct sieve_run *run, const struct sieve_op *op, enum sieve_task task);
 
 /* ---- actions.c ---- */
 
@@ -217,6 +243,8 @@ void sieve_globals_close(struct sieve_run *run);
 /* Valid until the next include. */
 struct buf *sieve_variable(struct sieve_run *run, uint32_t index);
 void sieve_match_values_set(struct sieve_run *run, struct slice text, const struct sieve_captures *captures);
+/* For extracttext. After SIEVE_TRUE, run->window has enough of the text of the innermost loop's part. */
+enum sieve_outcome sieve_part_text(struct sieve_run *run);
 
 /* ---- match.c ---- */
 

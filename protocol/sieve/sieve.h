@@ -142,6 +142,12 @@ struct sieve_env {
     /* Asked at the end of each stage but the last, for its fileinto actions and its redirects without :copy. Returns 0 or
      * ERR_BUSY. If it sets *reason_r, to a static text, the action has failed and the next stage gets the message. */
     int (*action_check)(void *arg, const struct sieve_action *action, const char **reason_r);
+
+    /* Passes the request to sieve_helper_step (helper.h), with one state for the whole run, and replaces the content of
+     * `reply`. After an error other than ERR_BUSY the state must be a new one; with ERR_STALE the test then begins again.
+     * NULL: the run does that work itself. */
+    int (*helper)(void *arg, struct slice request, struct buf *reply);
+    void *helper_arg;
 };
 
 /* One script of a sequence. The next one runs only if this one keeps the message, explicitly or implicitly; that keep

@@ -268,7 +268,7 @@ static struct slice characters_first(struct slice text, uint64_t count)
     return text;
 }
 
-static enum sieve_outcome extracttext_run(struct sieve_run *run, const struct sieve_op *op)
+enum sieve_outcome sieve_part_text(struct sieve_run *run)
 {
     if (!run->body) {
         run->body = sieve_body_new_part(run->view, run->loops[run->loop_count - 1].part);
@@ -280,9 +280,15 @@ static enum sieve_outcome extracttext_run(struct sieve_run *run, const struct si
         return sieve_read_error(run, err);
     sieve_piece_charge(run, &piece);
     buf_append_slice(&run->window, piece.text);
+    return piece.done || piece.last || buf_len(&run->window) > value_max(run) ? SIEVE_TRUE : SIEVE_AGAIN;
+}
+
+static enum sieve_outcome extracttext_run(struct sieve_run *run, const struct sieve_op *op)
+{
+    enum sieve_outcome outcome = run->env.helper ? sieve_helper_ask(run, op, TASK_EXTRACT) : sieve_part_text(run);
+    if (outcome != SIEVE_TRUE)
+        return outcome;
     struct slice text = buf_slice(&run->window);
-    if (!piece.done && !piece.last && text.n <= value_max(run))
-        return SIEVE_AGAIN;
     run->stage.tainted = true;
     const struct sieve_arg *first = sieve_op_arg(op, SLOT_FIRST);
     return assign(run, op, first ? characters_first(text, first->number) : text);

@@ -1,12 +1,13 @@
 /* A library for LD_PRELOAD that stands in for parser bugs in maild. While the file $CHARSET_CRASH exists, opening the charset
  * KOI8-U raises SIGSEGV, opening KOI8-T overflows the stack, and opening KOI8-RU never ends. Opening MAC-CYRILLIC always raises
- * SIGSEGV, also in the parser process, which does not get that variable. */
+ * SIGSEGV in the parser process, which does not get that variable. */
 #include <alloca.h>
 #include <dlfcn.h>
 #include <iconv.h>
 #include <signal.h>
 #include <stdbool.h>
 #include <stdlib.h>
+#include <string.h>
 #include <strings.h>
 #include <time.h>
 #include <unistd.h>
@@ -33,19 +34,25 @@ static void spin(void)
         (void)time(NULL);
 }
 
+/* maild does not call iconv, but charset_open compares each name with "CP949". */
+int strcasecmp(const char *name, const char *other)
+{
+    const char *path = strcmp(other, "CP949") == 0 ? getenv("CHARSET_CRASH") : NULL;
+    bool is_buggy = path && access(path, F_OK) == 0;
+    if (is_buggy && strncasecmp(name, "koi8-u", sizeof "koi8-u") == 0)
+        raise(SIGSEGV);
+    while (is_buggy && strncasecmp(name, "koi8-t", sizeof "koi8-t") == 0)
+        *(volatile char *)alloca(1024) = 0;
+    if (is_buggy && strncasecmp(name, "koi8-ru", sizeof "koi8-ru") == 0)
+        spin();
+    return strncasecmp(name, other, strlen(other) + 1);
+}
+
 iconv_t iconv_open(const char *tocode, const char *fromcode)
 {
-    const char *path = getenv("CHARSET_CRASH");
-    bool is_buggy = path && access(path, F_OK) == 0;
     iconv_t (*real)(const char *, const char *);
     *(void **)&real = dlsym(RTLD_NEXT, "iconv_open");
-    if (is_buggy && strcasecmp(fromcode, "koi8-u") == 0)
-        raise(SIGSEGV);
     if (strcasecmp(fromcode, "mac-cyrillic") == 0)
         raise(SIGSEGV);
-    while (is_buggy && strcasecmp(fromcode, "koi8-t") == 0)
-        *(volatile char *)alloca(1024) = 0;
-    if (is_buggy && strcasecmp(fromcode, "koi8-ru") == 0)
-        spin();
     return real(tocode, fromcode);
 }

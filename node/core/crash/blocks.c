@@ -89,6 +89,18 @@ void crash_report_message(const struct body_hash *hash, uint64_t account, const 
         crashes_add(crash_record_new(&c, CRASH_CAUSE_PARSER));
 }
 
+bool crash_context_is_blocked(void)
+{
+    bool has_message = crash_key(&crash_context, CRASH_CONTENT) || crash_key(&crash_context, CRASH_HASH);
+    return has_message ? crash_message_is_blocked() : crash_is_blocked(CRASH_REQUEST);
+}
+
+void crash_report_context(void)
+{
+    if (!crash_context_is_blocked())
+        crashes_add(crash_record_new(&crash_context, CRASH_CAUSE_PARSER));
+}
+
 static bool content_take(void *out, const struct store_content *content)
 {
     *(struct store_content *)out = *content;

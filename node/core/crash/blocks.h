@@ -17,6 +17,10 @@ struct store;
 bool crash_blocks_message(const struct body_hash *hash);
 /* The message has crashed the parser process: blocks it on all nodes. account: one that has it, or 0. */
 void crash_report_message(const struct body_hash *hash, uint64_t account, const char *job);
+/* The same for the thread's crash context: blocks its message or else its request, as if maild had crashed. */
+void crash_report_context(void);
+/* Whether what crash_report_context would block is blocked. */
+bool crash_context_is_blocked(void);
 /* A copy of the set. */
 json_t *crashes_copy(void);
 

@@ -114,10 +114,8 @@ static const struct {
 
 static unsigned weight_of(const json_t *record, const struct crash_context *c)
 {
-    if (strcmp(json_get_text(record, "cause"), CRASH_CAUSE_PARSER) == 0)
-        return 0;
     if (crash_key(c, CRASH_CONTENT) || crash_key(c, CRASH_HASH))
-        return WEIGHT_MESSAGE;
+        return strcmp(json_get_text(record, "cause"), CRASH_CAUSE_PARSER) == 0 ? 0 : WEIGHT_MESSAGE;
     return c->request.fingerprint ? WEIGHT_REQUEST : WEIGHT_VAGUE;
 }
 

@@ -5,6 +5,7 @@
 #include "node/core/sandbox/channel.h"
 #include "node/core/sandbox/kinds.h"
 #include "node/core/sandbox/sandbox.h"
+#include "node/core/sandbox/session.h"
 #include "protocol/fts/document.h"
 #include "protocol/mime/summary.h"
 
@@ -149,6 +150,16 @@ static _Noreturn void jobs_serve(struct child *c, struct slice mark)
     }
 }
 
+static void decoders_start(struct child *c)
+{
+    if (!charsets_load())
+        _exit(PARSER_EXIT_CHARSETS);
+    if (sandbox_enter())
+        _exit(SANDBOX_NONE);
+    if (!self_test(c))
+        _exit(PARSER_EXIT_CHARSETS);
+}
+
 _Noreturn void parser_child_main(void)
 {
     struct child c = {.channel.fd = STDIN_FILENO};
@@ -156,14 +167,17 @@ _Noreturn void parser_child_main(void)
     process_prepare();
     behind_others();
     json_object_seed(0); /* reads /dev/urandom */
-    if (!charsets_load())
-        _exit(PARSER_EXIT_CHARSETS);
-    if (sandbox_enter())
-        _exit(SANDBOX_NONE);
-    if (!self_test(&c))
-        _exit(PARSER_EXIT_CHARSETS);
+    decoders_start(&c);
     put_le64(mark, fts_mark());
     jobs_serve(&c, slice_make(mark, sizeof mark));
+}
+
+_Noreturn void parser_child_sessions(void)
+{
+    struct child c = {.channel.fd = STDIN_FILENO, .run = parser_session_serve};
+    process_prepare();
+    decoders_start(&c);
+    jobs_serve(&c, slice_make(NULL, 0));
 }
 
 _Noreturn void parser_child_serve(void (*run)(struct slice arguments, struct buf *result))

@@ -16,6 +16,8 @@ enum parser_kind {
     PARSE_UNWRAP,         /* none; wrapper; its content, or nothing (protocol/unwrap/unwrap.h) */
     PARSE_NOTIFY,         /* see protocol/imap/parse_job.h; message; the same */
     PARSE_CALENDAR,       /* node/groupware/calendar/request.h; only in a process of parser_child_serve */
+    PARSE_CHARSET,        /* charsets.h; only in a session (session.h) */
+    PARSE_SIEVE,          /* protocol/sieve/helper.h; likewise */
     PARSER_KINDS
 };
 enum { PARSER_ATTACHMENT_MAX = 64 * 1024 * 1024 }; /* bytes */

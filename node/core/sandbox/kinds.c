@@ -1,11 +1,13 @@
 #include "node/core/sandbox/kinds.h"
 
 #include "base/utf8.h"
+#include "node/core/sandbox/charsets.h"
 #include "node/core/sandbox/report_job.h"
 #include "protocol/fts/document.h"
 #include "protocol/imap/parse_job.h"
 #include "protocol/mime/preview.h"
 #include "protocol/mime/transfer.h"
+#include "protocol/sieve/helper.h"
 #include "protocol/unwrap/unwrap.h"
 
 enum { PREVIEW_MAX = 4 * PREVIEW_CHARACTERS, NOTIFY_RESULT_MAX = 1024 * 1024, CALENDAR_RESULT_MAX = 32 * 1024 * 1024 };
@@ -100,14 +102,23 @@ static void notify_run(struct parser_input *in, struct buf *result)
     imap_parse_job(in->arguments, in->size, input_read, in, result);
 }
 
+static bool sieve_is_valid(const struct parser_job *job, struct slice result)
+{
+    (void)job;
+    return sieve_helper_reply_is_valid(result);
+}
+
 const struct parser_kind_row parser_kinds[PARSER_KINDS] = {
-    [PARSE_INDEX] = {"index", index_run, document_is_valid, FTS_DOCUMENT_MAX, 2},
-    [PARSE_PREVIEW] = {"preview", preview_run, preview_is_valid, PREVIEW_MAX, 2},
-    [PARSE_ATTACHMENT] = {"attachment", attachment_run, NULL, PARSER_ATTACHMENT_MAX, 2},
-    [PARSE_TEXT] = {"attachment-index", text_run, document_is_valid, FTS_DOCUMENT_MAX, 2},
-    [PARSE_REPORT_SUBJECT] = {"report-subject", subject_run, subject_is_valid, 1, 2},
-    [PARSE_REPORT] = {"report", report_job_run, report_job_is_valid, REPORT_JOB_RESULT_MAX, 10},
-    [PARSE_UNWRAP] = {"unwrap", unwrap_run, NULL, UNWRAP_OUTPUT_MAX, 2},
-    [PARSE_NOTIFY] = {"notify", notify_run, NULL, NOTIFY_RESULT_MAX, 2},
-    [PARSE_CALENDAR] = {"calendar", NULL, NULL, CALENDAR_RESULT_MAX, 2},
+    [PARSE_INDEX] = {"index", index_run, document_is_valid, FTS_DOCUMENT_MAX, 2, NULL, NULL},
+    [PARSE_PREVIEW] = {"preview", preview_run, preview_is_valid, PREVIEW_MAX, 2, NULL, NULL},
+    [PARSE_ATTACHMENT] = {"attachment", attachment_run, NULL, PARSER_ATTACHMENT_MAX, 2, NULL, NULL},
+    [PARSE_TEXT] = {"attachment-index", text_run, document_is_valid, FTS_DOCUMENT_MAX, 2, NULL, NULL},
+    [PARSE_REPORT_SUBJECT] = {"report-subject", subject_run, subject_is_valid, 1, 2, NULL, NULL},
+    [PARSE_REPORT] = {"report", report_job_run, report_job_is_valid, REPORT_JOB_RESULT_MAX, 10, NULL, NULL},
+    [PARSE_UNWRAP] = {"unwrap", unwrap_run, NULL, UNWRAP_OUTPUT_MAX, 2, NULL, NULL},
+    [PARSE_NOTIFY] = {"notify", notify_run, NULL, NOTIFY_RESULT_MAX, 2, NULL, NULL},
+    [PARSE_CALENDAR] = {"calendar", NULL, NULL, CALENDAR_RESULT_MAX, 2, NULL, NULL},
+    [PARSE_CHARSET] = {"charset", NULL, charset_job_is_valid, CHARSET_JOB_RESULT_MAX, 1, charset_job_step,
+                       charset_job_end},
+    [PARSE_SIEVE] = {"sieve", NULL, sieve_is_valid, SIEVE_HELPER_REPLY_MAX, 2, sieve_helper_step, sieve_helper_end},
 };

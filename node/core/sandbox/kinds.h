@@ -21,6 +21,9 @@ struct parser_kind_row {
     bool (*is_valid)(const struct parser_job *job, struct slice result);
     size_t result_max;
     unsigned cpu_s; /* and one more for each MiB of input */
+    /* Instead of `run`, for a session. Its state is NULL at first. */
+    void (*step)(void **state, struct slice request, struct buf *reply);
+    void (*end)(void *state);
 };
 extern const struct parser_kind_row parser_kinds[PARSER_KINDS];
 

@@ -485,11 +485,19 @@ static struct slice member_find(struct write_flow *f, char out[ADDRESS_TEXT_MAX]
     return slice_str(out);
 }
 
+/* A header that the parser process could not decode may have misled a check or a script (node/core/sandbox/charsets.h). */
+static bool is_blocked_meanwhile(const struct write_flow *f)
+{
+    CRASH_SCOPE;
+    crash_context.request = f->request;
+    return f->delivery && crash_is_blocked(CRASH_REQUEST);
+}
+
 static void flow_propose(struct write_flow *f)
 {
     struct write *w = f->w;
     struct arena a = {0};
-    int status = quarantine_check(f);
+    int status = is_blocked_meanwhile(f) ? ERR_UNAVAILABLE : quarantine_check(f);
     if (status == 0 && f->jmap && f->delivery)
         status = email_write_check(f->jmap, f->delivery->next == w->account_n);
     struct command_body *bodies = mem_zalloc((w->message_n + 1) * sizeof *bodies);

@@ -27,6 +27,11 @@ def message(name, charset="koi8-u", subject="confidential", author=SENDER, lines
             f"Content-Type: text/plain; charset={charset}\r\n\r\nпривет confidential\r\n" + "more text\r\n" * lines).encode("koi8-r")
 
 
+def for_script(name, lines=0):
+    """Sieve decodes the subject in maild, and the body in the parser process."""
+    return message(name, subject="=?koi8-u?q?confidential?=", lines=lines)
+
+
 def deliver(node, user, mail, sender=SENDER):
     """The reply code."""
     with contextlib.closing(smtplib.SMTP("127.0.0.1", node.port["smtp"], "client.example", timeout=60)) as smtp:
@@ -211,10 +216,10 @@ def request(w):
 
 def arriving(w):
     """A small message and one that is streamed crash in a Sieve script, which must not be skipped."""
-    script = 'require ["body", "fileinto"]; if body :contains "confidential" { fileinto "Junk"; }'
+    script = 'require ["body", "fileinto"]; if allof (body :contains "conf", header :contains "subject" "conf") { fileinto "Junk"; }'
     for user, lines in (w.users[4], 0), (w.users[5], 100_000):
         w.other.ctl("sieve", "put", user, "rules", "-", "--activate", text=script)
-        mail, sender = message(f"arriving{lines}", lines=lines), f"{lines}{SENDER}"
+        mail, sender = for_script(f"arriving{lines}", lines), f"{lines}{SENDER}"
         row = w.crash(lambda n: deliver(n, user, mail, sender))
         check((row["sender"], row["scripts_of"], row["blocks"]) == (sender, user, ["request"]), row)
         check(deliver(w.other, user, b"Received: by another.example; 1 Jan 2026 00:00 +0000\r\n" + mail, sender) == 451, "the retry")
@@ -253,9 +258,9 @@ def campaign(w):
     """Different messages stop a recipient's scripts after three crashes, and the client after four."""
     user = w.users[4]
     for i in range(3):
-        w.crash(lambda n: deliver(n, user, message(f"campaign{i}"), f"{i}{SENDER}"))
+        w.crash(lambda n: deliver(n, user, for_script(f"campaign{i}"), f"{i}{SENDER}"))
     check([deliver(w.other, to, message("campaign")) for to in (user, w.users[6])] == [451, 250], "only that recipient must wait")
-    check("client" in w.crash(lambda n: deliver(n, w.users[5], message("last")))["blocks"], "the client is not blocked")
+    check("client" in w.crash(lambda n: deliver(n, w.users[5], for_script("last")))["blocks"], "the client is not blocked")
     greetings = [w.other.connect("smtp", source=source).recv(3) for source in ("127.0.0.1", "127.0.0.2")]
     check(greetings == [b"421", b"220"], greetings)
     w.revive()

@@ -6,6 +6,7 @@ import re
 import shlex
 import shutil
 import signal
+import smtplib
 from pathlib import Path
 
 from support.cluster import check, wait_for
@@ -122,6 +123,42 @@ def block_is_lifted(w):
     wait_for(lambda: w.search("text-crash") == w.search("file-crash") == [CRASHES], 60, "the unblocked message is not found")
 
 
+def deliveries(w):
+    """The charsets and the script's tests run in parser processes, whose failure is never silent."""
+    def deliver(text, subject="plain"):
+        with contextlib.closing(smtplib.SMTP("127.0.0.1", w.node.port["smtp"], "client.example", timeout=60)) as smtp:
+            try:
+                smtp.sendmail("bob@remote.example", [w.user], text.replace(b"DMARC", subject.encode()))
+            except smtplib.SMTPDataError as e:
+                return e.smtp_code
+        return 250
+
+    def count(mailbox):
+        with contextlib.closing(Imap(w.node, w.user)) as imap:
+            return imap.select(mailbox)["exists"]
+
+    w.buggy.touch()
+    w.restart()
+    w.node.ctl("sieve", "put", w.user, "rules", "-", "--activate", text='''require ["body", "fileinto", "regex"];
+        if anyof (header :regex "subject" "^да$", body :contains "привет") { fileinto "Junk"; }''')
+    inbox = count("INBOX")
+    check([deliver(message("body")), deliver(message("subject", "utf-8"), "=?koi8-r?q?=C4=C1?=")] == [250, 250], "not accepted")
+    for pid in w.children():
+        os.kill(pid, signal.SIGKILL)
+    check(deliver(message("after-kill"), "=?koi8-r?q?=C4?=") == 250 and count("Junk") == 3, "the script has missed a message")
+    check(deliver(message("body-crash", "koi8-u")) == 250 and count("INBOX") == inbox + 2, "it is not kept, with a notice")
+    check("the parser process fails on this message" in w.node.log_text(), "the log does not give the reason")
+    check(deliver(message("header-crash"), "=?koi8-u?q?=C4=C1?=") == 451, "a header that could not be decoded was trusted")
+    wait_for(lambda: "request-blocked" in w.cluster.status()["codes"], 30, "status does not report the deferred message")
+    check("/gconv/" not in Path(f"/proc/{w.node.pid()}/maps").read_text().replace("/gconv/gconv-modules", ""), "maild has used iconv")
+
+    w.buggy.unlink()
+    w.broken.touch()
+    w.restart()
+    w.node.ctl("crash", "clear", "all")
+    check(deliver(message("header-crash"), "=?koi8-u?q?=C4=C1?=") == 250 and count("Junk") == 4, "mail stops without a process")
+
+
 def calendar_finds_the_fault(w):
     """The node has started a process before, and has no other job that would need one."""
     wait_for(w.is_reported, 60, "status does not report that the process cannot start")
@@ -138,6 +175,6 @@ def calendar_finds_the_fault(w):
 
 def run(t):
     w = World(t)
-    for step in (calendar_finds_the_fault, cannot_start, crashes_and_hangs, is_killed, block_is_lifted):
+    for step in (calendar_finds_the_fault, cannot_start, crashes_and_hangs, is_killed, block_is_lifted, deliveries):
         step(w)
         t.say(step.__name__.replace("_", " "))

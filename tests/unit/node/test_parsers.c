@@ -2,15 +2,20 @@
 #include "node/core/sandbox/parsers.h"
 
 #include "base/clock.h"
+#include "base/crash.h"
 #include "base/log.h"
 #include "node/core/crash/blocks.h"
 #include "node/core/sandbox/channel.h"
+#include "node/core/sandbox/charsets.h"
 #include "node/core/sandbox/child.h"
 #include "node/core/sandbox/process.h"
 #include "node/core/sandbox/report_job.h"
 #include "node/core/sandbox/sandbox.h"
+#include "node/core/sandbox/session.h"
 #include "protocol/fts/document.h"
 #include "protocol/mime/summary.h"
+#include "protocol/mime/text.h"
+#include "protocol/mime/words.h"
 #include "protocol/report/summary.h"
 #include "tests/unit/node/support_sandbox.h"
 
@@ -19,6 +24,7 @@
 #include <fcntl.h>
 #include <iconv.h>
 #include <poll.h>
+#include <pthread.h>
 #include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
@@ -78,6 +84,8 @@ static void misbehave(const char *how)
         forge(FRAME_RESULT, slice_make(zeros, sizeof zeros));
     if (strcmp(how, "other") == 0)
         forge(FRAME_RESULT, slice_make(zeros, 17));
+    if (strcmp(how, "binary") == 0)
+        forge(FRAME_RESULT, SLICE_LITERAL("\0\0\xff"));
     if (strcmp(how, "beyond") == 0)
         forge(FRAME_READ, slice_make(beyond, sizeof beyond));
 }
@@ -255,6 +263,172 @@ static void test_the_message_is_not_always_blamed(void **state)
     assert_int_equal(parsers_run(parsers, &job, &result), ERR_CANCELED);
 }
 
+/* ---- charsets in sessions ---- */
+
+static int sessions_setup(void **state)
+{
+    setup(state);
+    parser_sessions_start(parsers);
+    charset_delegate = &parser_charsets;
+    return 0;
+}
+
+static int sessions_teardown(void **state)
+{
+    charset_delegate = NULL;
+    parser_sessions_stop();
+    return teardown(state);
+}
+
+/* Converts the text twice, cut at different places, and appends whether there were errors. */
+static void text_convert(struct charset *c, struct slice text, struct buf *out)
+{
+    for (size_t cut = 1; cut < 5; cut += 3) {
+        charset_feed(c, slice_first(text, cut), out);
+        charset_feed(c, slice_from(text, cut), out);
+        charset_end(c, out);
+        buf_put_u8(out, c->had_errors);
+    }
+}
+
+static void expect_converted_as_here(const char *label, struct slice text)
+{
+    struct charset local, remote;
+    struct buf here = {0}, there = {0};
+    int rc = charset_open_local(&local, slice_str(label));
+    assert_int_equal(charset_open(&remote, slice_str(label)), rc);
+    if (rc)
+        return;
+    assert_null(remote.iconv);
+    text_convert(&local, text, &here);
+    text_convert(&remote, text, &there);
+    if (!slice_eq(buf_slice(&here), buf_slice(&there)))
+        fail_msg("%s is converted differently in a session", label);
+    charset_close(&local);
+    charset_close(&remote);
+    buf_close(&here);
+    buf_close(&there);
+}
+
+static void test_every_charset_in_a_session(void **state)
+{
+    static const char *const texts[] = {"plain",     "a\xe4",     "\xb0\xa1\x88\x62",        "\x1b$)C\x0e\x30\x21",
+                                        "\x1b$B0!0", "+AOQ-+2D3", "\xfe\xff\x30\x42\xd8\x3d"};
+    static uint8_t noise[2 * CHARSET_JOB_PIECE + 1];
+    char name[100];
+    unsigned n = 0;
+    FILE *list = popen("iconv -l", "r"); /* NOLINT(cert-env33-c) a fixed command */
+    (void)state;
+    for (uint32_t i = 0, x = 1; i < sizeof noise; i++, x = x * 1664525 + 1013904223)
+        noise[i] = (uint8_t)(x >> 24);
+    for (; list && fgets(name, sizeof name, list); n++) {
+        name[strcspn(name, "/\n")] = 0;
+        for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++)
+            expect_converted_as_here(name, slice_str(texts[i]));
+        expect_converted_as_here(name, slice_make(noise, 2000));
+    }
+    assert_true(list && pclose(list) == 0 && n > 500);
+    expect_converted_as_here("gb18030", slice_make(noise, sizeof noise));
+    expect_converted_as_here("koi8-unknown", SLICE_LITERAL("text"));
+    assert_int_equal(restarts(), 0);
+}
+
+static void test_windows_1252_is_as_in_iconv(void **state)
+{
+    iconv_t converter = iconv_open("UTF-8", "CP1252");
+    (void)state;
+    for (unsigned i = 0; i < 256; i++) {
+        char byte = (char)i, text[4], *from = &byte, *to = text;
+        size_t left = 1, space = sizeof text;
+        bool is_undefined = iconv(converter, &from, &left, &to, &space) == (size_t)-1;
+        struct charset c;
+        buf_clear(&result);
+        assert_int_equal(charset_open(&c, SLICE_LITERAL("iso-8859-1")), 0);
+        charset_feed(&c, slice_make(&byte, 1), &result);
+        assert_int_equal(c.had_errors, is_undefined);
+        assert_true(slice_eq(buf_slice(&result),
+                             is_undefined ? SLICE_LITERAL("\xef\xbf\xbd") : slice_make(text, (size_t)(to - text))));
+        charset_close(&c);
+    }
+    iconv_close(converter);
+    assert_int_equal(metrics_sum(metrics, "merlion_parser_jobs_total", ""), 0);
+}
+
+static void test_a_header_field_costs_one_request(void **state)
+{
+    struct buf here = {0};
+    (void)state;
+    buf_clear(&message);
+    for (unsigned i = 0; i < 10000; i++)
+        buf_append_str(&message, "=?utf-8?q?a?= =?koi8-r?q?=C4=01?= b=?cp1255?q?=E4?= \x1b$B$\"\x1b(B ");
+    for (unsigned is_strict = 0; is_strict < 2; is_strict++) {
+        buf_clear(&result);
+        buf_put_u8(&result, 0);
+        buf_put_u8(&here, 0);
+        (is_strict ? words_decode_strict : text_decode_words)(buf_slice(&message), &result);
+        words_decode_local(buf_slice(&message), is_strict, &here);
+        assert_true(slice_eq(buf_slice(&here), buf_slice(&result)));
+        assert_int_equal(metrics_sum(metrics, "merlion_parser_jobs_total", ""), 1 + is_strict);
+        buf_close(&here);
+    }
+}
+
+static void *words_decode_often(void *failed)
+{
+    struct buf text = {0};
+    for (unsigned i = 0; i < 200; i++, buf_clear(&text)) {
+        text_decode_words(SLICE_LITERAL("=?koi8-r?q?=C4=C1?="), &text);
+        *(bool *)failed |= !slice_eq(buf_slice(&text), SLICE_LITERAL("да"));
+    }
+    buf_close(&text);
+    return NULL;
+}
+
+static void test_processes_outlast_the_threads_that_share_them(void **state)
+{
+    pthread_t threads[8];
+    bool failed[9] = {false};
+    (void)state;
+    for (size_t i = 0; i < 8; i++)
+        assert_int_equal(pthread_create(&threads[i], NULL, words_decode_often, &failed[i]), 0);
+    for (size_t i = 0; i < 8; i++)
+        pthread_join(threads[i], NULL);
+    words_decode_often(&failed[8]);
+    assert_null(memchr(failed, true, sizeof failed));
+    assert_int_equal(restarts(), 0);
+}
+
+/* Another text is in a shift state and within a character when the process fails. */
+static void test_a_failure_costs_one_text(void **state)
+{
+    sandbox_require();
+    static const char *const labels[] = {"koi8-crash", "koi8-binary", "koi8-kill"};
+    (void)state;
+    for (size_t i = 0; i < sizeof labels / sizeof labels[0]; i++) {
+        struct charset good, bad;
+        CRASH_SCOPE;
+        buf_clear(&result);
+        assert_int_equal(charset_open(&good, SLICE_LITERAL("iso-2022-jp")), 0);
+        charset_feed(&good, SLICE_LITERAL("\x1b$B$"), &result);
+        crash_context.request.fingerprint = 1 + i;
+        for (unsigned again = 0; again < 2; again++) {
+            uint64_t before = restarts();
+            assert_int_equal(charset_open(&bad, slice_str(labels[i])), 0);
+            charset_feed(&bad, SLICE_LITERAL("text"), &result);
+            assert_true(bad.had_errors && crash_request_is_blocked());
+            assert_int_equal(restarts() == before, again);
+            charset_close(&bad);
+        }
+        crash_context.request.fingerprint = 0;
+        charset_feed(&good, SLICE_LITERAL("\""), &result);
+        charset_end(&good, &result);
+        assert_true(slice_eq(buf_slice(&result), SLICE_LITERAL("\xef\xbf\xbd\xef\xbf\xbdあ")) && !good.had_errors);
+        charset_close(&good);
+    }
+}
+
+/* ---- reports ---- */
+
 /* Returns whether it was accepted. What is accepted must make a complete summary. */
 static bool report_take(struct slice bytes)
 {
@@ -311,9 +485,14 @@ int main(int argc, char **argv)
         parent = getppid();
         parser_child_main();
     }
+    if (argc == 2 && strcmp(argv[1], PARSER_SESSION_WORD) == 0) {
+        parent = getppid();
+        parser_child_sessions();
+    }
     log_set_level(LOG_ERROR);
     setenv("TEST_SECRET", "1", 1);
 #define TEST(test) cmocka_unit_test_setup_teardown(test, setup, teardown)
+#define SESSION_TEST(test) cmocka_unit_test_setup_teardown(test, sessions_setup, sessions_teardown)
     const struct CMUnitTest tests[] = {
         TEST(test_every_charset),
         TEST(test_confined),
@@ -322,6 +501,11 @@ int main(int argc, char **argv)
         TEST(test_a_starved_process_is_not_hung),
         TEST(test_the_message_is_not_always_blamed),
         TEST(test_corrupt_report_results),
+        SESSION_TEST(test_every_charset_in_a_session),
+        SESSION_TEST(test_windows_1252_is_as_in_iconv),
+        SESSION_TEST(test_a_header_field_costs_one_request),
+        SESSION_TEST(test_processes_outlast_the_threads_that_share_them),
+        SESSION_TEST(test_a_failure_costs_one_text),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,6 +2,7 @@
  * in DIRECTORY/personal and DIRECTORY/global. The run is paused often, and the reader is busy at every other call. */
 #include "protocol/mime/summary.h"
 #include "protocol/sieve/compose.h"
+#include "protocol/sieve/helper.h"
 #include "protocol/sieve/message.h"
 
 #include <jansson.h>
@@ -46,6 +47,13 @@ static int slow_read(void *message, uint64_t at, struct slice *bytes_r)
     static unsigned calls;
     *bytes_r = slice_first(slice_from(buf_slice(message), (size_t)at), 7);
     return calls++ % 2 ? 0 : ERR_BUSY;
+}
+
+static int helper(void *state, struct slice request, struct buf *reply)
+{
+    buf_clear(reply);
+    sieve_helper_step(state, request, reply);
+    return 0;
 }
 
 /* Bytes, as the code points U+0000 to U+00FF. */
@@ -154,18 +162,22 @@ int main(int argc, char **argv)
     struct buf text = {0};
 
     ENSURE(argc == 6 && file_read(argv[2], &text));
+    void *state = NULL;
     struct sieve_env env = {.from = slice_str(argv[3]),
                             .to = slice_str(argv[4]),
                             .user = SLICE_LITERAL("user@example.org"),
                             .now_ms = (int64_t)time(NULL) * 1000,
                             .arg = argv[5],
                             .mailbox_exists = mailbox_exists,
-                            .include = include};
+                            .include = include,
+                            .helper = helper,
+                            .helper_arg = (void *)&state};
     json_t *result = script_load(argv[1], &script, &error)
                          ? json_pack("{ss ss s[]}", "verdict", "compile error", "error", error.text, "actions")
                          : run_json(script, &text, &env);
     int status = json_dumpf(result, stdout, 0);
     json_decref(result);
+    sieve_helper_end(state);
     sieve_script_unref(&script);
     buf_close(&text);
     return status != 0;

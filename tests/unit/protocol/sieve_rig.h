@@ -4,6 +4,7 @@
 
 #include "base/err.h"
 #include "protocol/mime/summary.h"
+#include "protocol/sieve/helper.h"
 #include "protocol/sieve/message.h"
 #include "protocol/sieve/sieve.h"
 
@@ -48,7 +49,18 @@ static inline struct sieve_script *rig_compile(const char *text, struct sieve_er
     return script;
 }
 
+/* A sieve_env.helper in the same process. Its argument points to the state. */
+static inline int rig_helper(void *state, struct slice request, struct buf *reply)
+{
+    buf_clear(reply);
+    sieve_helper_step(state, request, reply);
+    return 0;
+}
+
+static bool rig_uses_helper; /* as deliveries do; `mailctl sieve test` does not */
+
 struct rig {
+    void *helper;
     struct buf summary;
     struct slow_reader reader;
     struct sieve_message *message;
@@ -64,7 +76,12 @@ static inline void rig_run(struct rig *rig, const struct sieve_stage *stages, si
     mime_summary_build(text, &rig->summary);
     rig->message = sieve_message_new(text, text.n, buf_slice(&rig->summary));
     rig->view = sieve_view_new(rig->message, (struct sieve_reader){slow_read, &rig->reader});
-    rig->run = sieve_run_new(stages, count, rig->view, env);
+    struct sieve_env own = *env;
+    if (rig_uses_helper) {
+        own.helper = rig_helper;
+        own.helper_arg = (void *)&rig->helper;
+    }
+    rig->run = sieve_run_new(stages, count, rig->view, &own);
     while (sieve_run_continue(rig->run, turn) != SIEVE_RUN_DONE)
         continue;
     rig->result = sieve_run_result(rig->run);
@@ -73,6 +90,7 @@ static inline void rig_run(struct rig *rig, const struct sieve_stage *stages, si
 static inline void rig_close(struct rig *rig)
 {
     sieve_run_free(&rig->run);
+    sieve_helper_end(rig->helper);
     sieve_view_free(&rig->view);
     sieve_message_free(&rig->message);
     buf_close(&rig->summary);

@@ -241,5 +241,7 @@ int main(void)
         cmocka_unit_test(a_script_that_does_not_compile_fails_alone),
         cmocka_unit_test(large_bodies_are_searched_once),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    int failed = cmocka_run_group_tests(tests, NULL, NULL);
+    rig_uses_helper = true;
+    return failed + cmocka_run_group_tests(tests, NULL, NULL);
 }

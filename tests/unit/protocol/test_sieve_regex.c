@@ -271,5 +271,7 @@ int main(void)
         cmocka_unit_test(random_patterns), cmocka_unit_test(large_bodies), cmocka_unit_test(long_word_list),
         cmocka_unit_test(handover),        cmocka_unit_test(full_cache),   cmocka_unit_test(large_headers),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    int failed = cmocka_run_group_tests(tests, NULL, NULL);
+    rig_uses_helper = true;
+    return failed + cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -466,5 +466,7 @@ int main(void)
         cmocka_unit_test(long_bodies),    cmocka_unit_test(patterns_agree_with_libc),
         cmocka_unit_test(warnings),       cmocka_unit_test(origins_and_references),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    int failed = cmocka_run_group_tests(tests, NULL, NULL);
+    rig_uses_helper = true;
+    return failed + cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -93,6 +93,19 @@ static int action_check(void *arg, const struct sieve_action *a, const char **re
     return 0;
 }
 
+/* A failure that may not be this message's fault defers it. One that repeats is a runtime error, which is reported. */
+static int helper(void *arg, struct slice request, struct buf *reply)
+{
+    struct sieve_delivery *d = arg;
+    d->needs_pool = d->on_loop;
+    if (d->needs_pool)
+        return ERR_BUSY;
+    int rc = parser_session_call(&d->evaluation.helper, request, reply);
+    if (rc == PARSER_KILLED)
+        d->status = ERR_UNAVAILABLE;
+    return d->status ? ERR_BUSY : rc;
+}
+
 /* rspamd's default threshold for spam, 6, becomes 50 percent. Exactly junk mail gets 50 or more. */
 static uint8_t spam_percent(const struct delivery_envelope *e)
 {
@@ -128,7 +141,9 @@ static void run_begin(struct sieve_delivery *d, struct visit *v)
                             .duplicate_seen = duplicate_seen,
                             .local_zone = local_zone,
                             .include = include,
-                            .action_check = action_check};
+                            .action_check = action_check,
+                            .helper = helper,
+                            .helper_arg = d};
     const struct visit *first = v;
     while (first->redirected)
         first = first->parent;
@@ -140,6 +155,8 @@ static void run_begin(struct sieve_delivery *d, struct visit *v)
     env.steps_max = total / runs;
     /* The operator's body tests are memoized, so the first recipient needs more than an equal share. */
     env.operator_steps_max = d->steps < total ? total - d->steps + env.steps_max : env.steps_max;
+    parser_session_end(&e->helper);
+    e->helper = (struct parser_session){.kind = PARSE_SIEVE, .account = v->account};
     e->view = sieve_view_new(v->body->blob.message, sieve_blob_reader(&v->body->blob));
     e->run = sieve_run_new(e->sequence.stages, e->sequence.count, e->view, &env);
 }
@@ -196,6 +213,7 @@ void evaluation_close(struct evaluation *e)
 {
     sieve_run_free(&e->run);
     sieve_view_free(&e->view);
+    parser_session_end(&e->helper);
     sieve_sequence_close(&e->sequence);
     e->included_personal = false;
 }

@@ -11,6 +11,7 @@
 #define NODE_DELIVERY_SIEVE_INTERNAL_H
 
 #include "base/lru.h"
+#include "node/core/sandbox/session.h"
 #include "node/transport/delivery/sieve/blob.h"
 #include "node/transport/delivery/sieve/delivery.h"
 #include "node/transport/delivery/sieve/overlap.h"
@@ -92,6 +93,7 @@ struct evaluation {
     struct sieve_sequence sequence;
     struct sieve_view *view;
     struct sieve_run *run;
+    struct parser_session helper;
     bool included_personal;
 };
 
