@@ -13,13 +13,7 @@ enum { TEXT_MAX = 128 * 1024, UID_LINE_MAX = 500, DELEGATES_MAX = 20, STORE_FORM
 
 enum itip_language language_of(struct scheduler *s, uint64_t account)
 {
-    struct slice value;
-    if (store_attribute_get(s->view, owner_account(account),
-                            SLICE_LITERAL(PREFERENCE_ATTRIBUTE_PREFIX "interfaceLanguage"), &value) != 0 ||
-        value.n == 0)
-        (void)store_attribute_get(s->view, owner_account(account),
-                                  SLICE_LITERAL(PREFERENCE_ATTRIBUTE_PREFIX "language"), &value);
-    return slice_istarts(value, SLICE_LITERAL("\"zh")) ? ITIP_CHINESE : ITIP_ENGLISH;
+    return preference_is_chinese(s->view, account) ? ITIP_CHINESE : ITIP_ENGLISH;
 }
 
 void notice_clear(struct notice *n)
