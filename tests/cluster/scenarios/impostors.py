@@ -139,7 +139,7 @@ def actions(w):
     w.run("domain impostors cluster junk")
     w.deliver(FRAUD, to=(ANN, BOB, ZOE))
     same([w.copy(user)[0] for user in (ANN, BOB, ZOE)], ["Junk", "Junk", "INBOX"], "the mailboxes")
-    wait_for(lambda: ask(w.node, "junk", "list", BOB)["messages"][0]["reasons"] == ["impostor"], 30, "junk list does not say why")
+    wait_for(lambda: ask(w.node, "junk", "list", "--user", BOB)["mail"][0]["reasons"] == ["impostor"], 30, "junk list does not say why")
     w.run(f"domain impostors {FIRM} off")
     w.expect("", FRAUD)
     w.run(f"domain impostors {FIRM} warn")
@@ -158,7 +158,8 @@ def exceptions(w):
     Jmap(w.node, ANN).call("Preferences/set", values={"knownSenders": [1, "md@free.example"]})
     w.deliver(FRAUD, to=(ANN, BOB))
     same((w.copy()[1], w.copy(BOB)[1]), ("", "name"), "only Ann knows the address")
-    check("known-senders" in w.run(f"user secure {ANN} --yes --json").stdout, "user secure keeps a thief's exception")
+    w.run(f"user secure {ANN} --yes")
+    check("known-senders" in w.run(f"user secured {ANN}").stdout, "user secure keeps a thief's exception")
 
 
 def run(t):

@@ -158,8 +158,9 @@ def traps(w, reader):
 
 
 def completion(w, reader):
-    """The inbox has mail from outsiders under Bob's name."""
+    """The inbox has mail from outsiders under Bob's name, which came after the page had read the recent senders."""
     page = reader.page
+    page.reload()
     page.click("button", "Compose")
     page.fill("To", "Lim Bob")
     page.until(f"document.querySelector('.suggestions').innerText.includes('{OTHER_CUSTOMER}')", "the outsider is not offered")
