@@ -75,8 +75,9 @@ static bool message_find(struct report *r)
     rc = rc ? rc : store_summary(v, email.content, &summary);
     store_view_as(v, 0);
     if (rc) {
-        admin_fail(c, rc, NULL, "%s",
-                   rc == ERR_BUSY ? "the JMAP index is not ready; reload webmail, and try again" : "no such message");
+        admin_fail(c, rc, "to remove a message without a report, see: mailctl mail purge --help", "%s",
+                   rc == ERR_BUSY ? "the account has no JMAP index yet: open it in webmail, and try again"
+                                  : "no such message");
         return false;
     }
     CRASH_MESSAGE(.hash = email.hash);
@@ -309,10 +310,10 @@ ADMIN_OPERATION(phishing_report, 1534, phishing_report,
     .format = 7,
     .audit = AUDIT_FIRST,
     .summary = "Report a user's message as phishing, as webmail does",
-    .about = "The administrators get mail. If the message is an invitation, its event leaves the user's calendar without an answer. "
+    .about = "The account must have been opened in webmail or by JMAP. The administrators get mail. If the message is an invitation, its event leaves the user's calendar without an answer. "
              "The message itself is not moved. A user's reports beyond five in a day are not listed or mailed.",
     .manual = "guide/find-and-export-mail.md",
-    .examples = "mailctl phishing report ann@example.org M5d41402abc4b2a76b9719d911017c592\n",
+    .examples = "mailctl phishing report ann@example.org E5d41402abc4b2a76b9719d911017c592\n",
     .args = {{"user", ADMIN_STRING, REQUIRED, .idn = true, .help = "the user's email address"},
              {"id", ADMIN_STRING, REQUIRED, .help = "the message's ID in JMAP, which is its EMAILID in IMAP"},
              {"shared", ADMIN_STRING, .idn = true, .help = "the address of the shared mailbox that has the message"},

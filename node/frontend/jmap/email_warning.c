@@ -20,14 +20,15 @@ static json_t *warning_json(struct jmap_call *c, struct impostor_check *check)
     while (impostor_find(check, jmap_user(c), &found, &mark) == ERR_BUSY && jmap_yield(c));
     if (!found)
         return jmap_failed(c) ? NULL : json_null();
-    return json_pack("{s:s, s:o, s:o}", "reason", impostor_reason_names[found->reason], "address", jmap_text(found->address),
-                     "imitates", jmap_text(found->imitated));
+    return json_pack("{s:s, s:o, s:o}", "reason", impostor_reason_names[found->reason], "address",
+                     jmap_text(found->address), "imitates", jmap_text(found->imitated));
 }
 
 json_t *jmap_email_warning(struct jmap_call *c, const struct store_email *e)
 {
     const struct jmap_message m = jmap_blob_message(c, &(struct jmap_blob_id){.hash = e->hash}, NULL);
-    struct impostor_check check = {.names = jmap_services(c)->colleague_names, .verdict = jmap_email_verdict(c, e).result};
+    struct impostor_check check = {.names = jmap_services(c)->colleague_names,
+                                   .verdict = jmap_email_verdict(c, e).result};
     struct buf header = {0};
     json_t *warning = NULL;
     CRASH_MESSAGE(.content = e->content);

@@ -147,7 +147,8 @@ static bool is_outdated(const struct table *t, struct store_view *v)
     if (!t->is_complete)
         return false;
     const int64_t age_us = clock_steady_us() - t->completed_us;
-    return age_us > AGE_MAX_US || (store_users_changed_index(v) > t->index && age_us > REBUILD_PAUSE_FACTOR * t->build_us);
+    return age_us > AGE_MAX_US ||
+           (store_users_changed_index(v) > t->index && age_us > REBUILD_PAUSE_FACTOR * t->build_us);
 }
 
 /* Returns a reference. */
@@ -182,8 +183,8 @@ static bool run_find(void *arg, uint64_t key, bool is_partial)
     struct store_account user;
     for (size_t at = slot_of(t, key); t->entries[at].account && !v->account; at = (at + 1) & (t->capacity - 1)) {
         const struct entry e = t->entries[at];
-        if ((e.key | 1) == (key | 1) && !(is_partial && (e.key & 1)) && store_account_get(v->view, e.account, &user) == 0 &&
-            account_kind_get(v->view, e.account) == KIND_USER)
+        if ((e.key | 1) == (key | 1) && !(is_partial && (e.key & 1)) &&
+            store_account_get(v->view, e.account, &user) == 0 && account_kind_get(v->view, e.account) == KIND_USER)
             v->account = e.account;
     }
     return !v->account;

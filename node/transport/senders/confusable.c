@@ -71,7 +71,8 @@ uint64_t confusable_hash(uint64_t hash, struct slice text)
     const uint64_t prime = 0x100000001b3; /* FNV-1a */
     pthread_once(&once, tables_load);
     for (size_t i = 0; i < text.n; i++) {
-        bool is_accent = (text.p[i] == 0xcc || text.p[i] == 0xcd) && i + 1 < text.n; /* ICU has "o" and U+0338 for "ø" */
+        bool is_accent =
+            (text.p[i] == 0xcc || text.p[i] == 0xcd) && i + 1 < text.n; /* ICU has "o" and U+0338 for "ø" */
         if (is_accent)
             i++;
         else if (text.p[i] >= 0x80)
@@ -117,7 +118,9 @@ static bool is_typo(struct slice own, struct slice other)
         label = own.p[at] == '.' ? at + 1 : label;
     const struct slice rest = slice_from(own, label), a = slice_from(own, at), b = slice_from(other, at);
     const bool differs_in_length = slice_eq(slice_from(a, 1), b) || slice_eq(a, slice_from(b, 1));
-    if (slice_find(rest, '.') == rest.n) /* ".co" for ".com"; but ".de" for ".dk" is usually the same firm */
+    if (label > 0 &&
+        (slice_find(rest, '.') < TYPO_LABEL_MIN ||
+         slice_find(rest, '.') == rest.n)) /* ".co" for ".com"; but ".de" for ".dk" is usually the same firm */
         return differs_in_length;
     const bool is_swap = a.n > 1 && b.n > 1 && a.p[0] == b.p[1] && a.p[1] == b.p[0];
     const size_t changed = is_swap ? 2 : 1;

@@ -133,7 +133,8 @@ static struct slice own_address_find(struct impostor_check *c, struct slice name
     int32_t character;
     if (slice_find(name, '@') == name.n && idn_is_ascii(name))
         return SLICE_LITERAL("");
-    for (utf8proc_ssize_t n; length < SHOWN_MAX && (n = utf8proc_iterate(name.p, (utf8proc_ssize_t)name.n, &character)) > 0;
+    for (utf8proc_ssize_t n;
+         length < SHOWN_MAX && (n = utf8proc_iterate(name.p, (utf8proc_ssize_t)name.n, &character)) > 0;
          name = slice_from(name, (size_t)n))
         length += confusable_character(character, text + length);
     if (memmem(text, length, " via ", 5))
@@ -166,8 +167,7 @@ static int name_judge(struct impostor_check *c, struct slice name, struct impost
     a->imitated = own_address_find(c, name);
     int rc = a->imitated.n > 0 ? 0 : colleague_names_find(c->names, c->view, c->domain, name, &account);
     if (account && setting_equals(c->view, SETTING_JMAP_PRINCIPALS, "yes") &&
-        store_account_get(c->view, account, &colleague) == 0 &&
-        !is_second_address(c, account, a->address))
+        store_account_get(c->view, account, &colleague) == 0 && !is_second_address(c, account, a->address))
         a->imitated = arena_copy(&c->arena, colleague.address);
     return rc;
 }
@@ -265,12 +265,14 @@ static const struct impostor *warning_choose(struct impostor_check *c, uint64_t 
 {
     const struct impostor *found = NULL;
     for (const struct impostor *a = c->addresses; a < c->addresses + c->address_n; a++)
-        if (a->reason != IMPOSTOR_NONE && (!found || found->is_reply_to > a->is_reply_to) && !is_known_to(c, account, a))
+        if (a->reason != IMPOSTOR_NONE && (!found || found->is_reply_to > a->is_reply_to) &&
+            !is_known_to(c, account, a))
             found = a;
     return found;
 }
 
-int impostor_find(struct impostor_check *c, uint64_t account, const struct impostor **found_r, struct impostor_mark *mark_r)
+int impostor_find(struct impostor_check *c, uint64_t account, const struct impostor **found_r,
+                  struct impostor_mark *mark_r)
 {
     struct store_account reader;
     *found_r = NULL;

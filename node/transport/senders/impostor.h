@@ -45,7 +45,8 @@ struct impostor_check {
 };
 
 /* Judges the message for one reader. *found_r is NULL if there is no warning. ERR_BUSY: as colleague_names_find. */
-int impostor_find(struct impostor_check *c, uint64_t account, const struct impostor **found_r, struct impostor_mark *mark_r);
+int impostor_find(struct impostor_check *c, uint64_t account, const struct impostor **found_r,
+                  struct impostor_mark *mark_r);
 void impostor_check_close(struct impostor_check *c);
 
 /* Appends the header with that mark, and without any that it came with. */

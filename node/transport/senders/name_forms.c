@@ -11,12 +11,15 @@ enum { WORDS_MAX = 24, WORD_BYTES = 64, SHORTENED_WORDS_MAX = 7 };
 static const char titles_and_roles[] =
     " mr mrs ms mdm madam miss dr prof sir dato datuk encik puan haji ceo cfo coo cto chairman chief executive officer "
     "president founder owner partner managing director general manager finance financial accounts accounting payable "
-    "receivable billing payroll human resources sales marketing support customer service services care help desk helpdesk "
-    "team office admin administrator info mail email webmaster postmaster noreply reply notifications news security ";
+    "receivable billing payroll human resources sales marketing support customer service services care help desk "
+    "helpdesk "
+    "team office admin administrator info mail email webmaster postmaster noreply reply notifications news security "
+    "personal private mobile phone iphone ipad gmail ";
+static const char company_forms[] = " pte ltd llp llc inc sdn bhd ";
 static const char patronymics[] = " bin binte binti bte bt ibn s/o d/o a/l a/p ";
 /* The first word after a comma stands for the others. */
 static const char nicknames[] =
-    ", muhammad mohammad mohammed mohamed mohamad muhamad mohd muhd , abdul abd , ahmad ahmed , nur noor nor , "
+    ", muhammad mohammad mohammed mohamed mohamad muhamad mohd muhd md , abdul abd , ahmad ahmed , nur noor nor , "
     "alexander alexandra alex , andrew andy , anthony tony , benjamin ben , charles charlie , christopher christine "
     "christina chris , daniel dan danny , david dave , deborah debbie , edward eddie ed , elizabeth liz beth , "
     "frederick fred freddie , gregory greg , james jim jimmy , jeffrey geoffrey jeff geoff , jennifer jenny jen , "
@@ -107,8 +110,8 @@ static void character_add(struct splitter *s, int32_t c)
     if (n == 0 || look[0] == '\'')
         return;
     const bool in_patronymic = c == '/' && s->in_word && s->words->items[s->words->n - 1].text.n == 1;
-    const bool is_letter = (category >= UTF8PROC_CATEGORY_LU && category <= UTF8PROC_CATEGORY_NO) ||
-                           (look[0] >= 'a' && look[0] <= 'z');
+    const bool is_letter =
+        (category >= UTF8PROC_CATEGORY_LU && category <= UTF8PROC_CATEGORY_NO) || (look[0] >= 'a' && look[0] <= 'z');
     if (is_letter || in_patronymic || is_ideograph(c))
         letter_add(s, slice_make(look, n), is_ideograph(c));
     else
@@ -148,7 +151,8 @@ static bool is_syllable(const struct word *w)
     const struct slice final = slice_from(w->text, initial + vowels);
     if (vowels == 0)
         return list_has(" ng sng tng ", w->text);
-    return (initial < 2 || list_has(" ch sh zh ts hs kh ph th ng kw hw sw gw chy hy ky ly my ", slice_first(w->text, initial))) &&
+    return (initial < 2 ||
+            list_has(" ch sh zh ts hs kh ph th ng kw hw sw gw chy hy ky ly my ", slice_first(w->text, initial))) &&
            (final.n == 0 || list_has(" n ng m k ck t p h w y r ", final));
 }
 
@@ -178,7 +182,7 @@ static bool words_clean(struct words *w)
         has_title |= is_title;
         after_break |= is_title || word.after_break;
         after_marker |= is_marker;
-        if (is_title || is_marker || is_initials(&word))
+        if (is_title || is_marker || (is_initials(&word) && !(i == 0 && slice_eq(word.text, SLICE_LITERAL("md")))))
             continue;
         word.after_break = after_break;
         word.is_patronymic = after_marker;
@@ -234,12 +238,15 @@ void name_runs_each(struct slice shown, name_key_take *take, void *arg)
     for (unsigned i = 1; i + 1 < w.n; i++)
         if (slice_eq(w.items[i].text, SLICE_LITERAL("via")))
             return;
+    const bool ends_in_company = w.n > 0 && list_has(company_forms, w.items[w.n - 1].text);
     if (!runs_each(&w, take, arg))
         return;
     if (!idn_is_ascii(shown))
         words_split(shown, false, texts, &w);
     (void)words_clean(&w);
     (void)nicknames_replace(&w);
+    for (unsigned i = 0; ends_in_company && i < w.n; i++) /* its name can begin at any word */
+        w.items[i].after_break = true;
     (void)runs_each(&w, take, arg);
 }
 

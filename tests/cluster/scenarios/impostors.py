@@ -159,7 +159,7 @@ def exceptions(w):
     w.deliver(FRAUD, to=(ANN, BOB))
     same((w.copy()[1], w.copy(BOB)[1]), ("", "name"), "only Ann knows the address")
     w.run(f"user secure {ANN} --yes")
-    check("known-senders" in w.run(f"user secured {ANN}").stdout, "user secure keeps a thief's exception")
+    check("known-senders" in w.run(f"user secured list {ANN}").stdout, "user secure keeps a thief's exception")
 
 
 def run(t):

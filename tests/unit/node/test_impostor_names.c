@@ -68,7 +68,7 @@ static void names(void **state)
           "Dаvid Tаn", "Ｄａｖｉｄ Ｔａｎ", "𝐃𝐚𝐯𝐢𝐝 𝐓𝐚𝐧", "Da\u200bvid\u00a0Tan", "David Tan 陈伟明", "From the desk of David Tan Wei Ming"},
          {"Tan", "David", "Mr Tan", "D. Tan", "Grace Tan", "David Lim", "David Tang", "David Tan Wei Ling", "Tan Wei", "Wei Ming",
           "Lim Wei Ming", "David Tan via Dev", "David Tan Wei Ming (via Docs)", ""}},
-        {"Tan Wei Ming, David", {"David Tan", "Tan Wei Ming"}, {"Tan Wei", "Wei Ming"}},
+        {"Tan Wei Ming, David", {"David Tan", "Tan Wei Ming", "David Tan Mobile", "David Tan Example Pte Ltd"}, {"Tan Wei", "Wei Ming", "Tan Pte Ltd"}},
         {"Tan Wei Ming (David)", {"David Tan", "Tan Wei Ming"}, {"David"}},
         {"Ben Tan Wei Ming", {"Ben Tan", "Benjamin Tan"}, {"Ben Lim"}},
         {"Lim Kok Chye", {"Kok Chye Lim", "Lim Kokchye"}, {"Lim Kok Seng", "Kok Chye"}},
@@ -78,7 +78,7 @@ static void names(void **state)
         {"王伟", {"王 伟", "王伟 总经理"}, {"王伟明", "王"}},
         {"David Tan (陈伟明)", {"陈伟明", "陈伟明总", "David Tan"}, {"陈伟", "陈伟强"}},
         {"Muhammad Faizal bin Abdullah",
-         {"Mohd Faizal", "Faizal Abdullah", "Faizal bin Abdullah", "Mohamed Faizal B. Abdullah"},
+         {"Mohd Faizal", "Md Faizal", "Faizal Abdullah", "Faizal bin Abdullah", "Mohamed Faizal B. Abdullah"},
          {"Muhammad Abdullah", "Muhammad Faizal bin Hassan", "Abdullah", "Ahmad bin Abdullah"}},
         {"Siti Aminah binte Abdul Rahman", {"Siti Aminah", "Aminah Rahman", "Siti Aminah Bte Abd Rahman"}, {"Abdul Rahman"}},
         {"Rajesh Kumar s/o Subramaniam", {"Rajesh Kumar", "Rajesh Subramaniam", "S. Rajesh", "Rajesh S"}, {"Priya d/o Subramaniam", "Rajesh"}},
@@ -105,7 +105,7 @@ static void domains(void **state)
          {"tanlogistlcs.com", "tanlogistiks.com", "tanlogsitics.com", "tan-logistics.com", "tanlogistic.com", "tanlogisticss.com",
           "tanlogistics.co", "tanlogistics.corn", "tan1og1st1cs.com", "mail.tanlogistic.com", "xn--tnlogistics-yij.com"},
          {"limlogistics.com", "tanlogistics.net", "tanlogistics.com.my", "logistics.com", "com", ""}},
-        {"tanlogistics.com.sg", {"tanlogistics-com.sg", "tanlogistcs.com.sg"}, {"tanlogistics.com.sa", "tanlogistics.org.sg"}},
+        {"tanlogistics.com.sg", {"tanlogistics-com.sg", "tanlogistcs.com.sg", "tanlogistics.co.sg"}, {"tanlogistics.com.sa", "tanlogistics.org.sg"}},
         {"dbs.com", {"d-bs.com"}, {"ubs.com", "dbsa.com"}},
     };
     // clang-format on
