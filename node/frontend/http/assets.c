@@ -59,6 +59,7 @@ static const struct page {
     {"/mail/frame-events", "mail/read/frame.html", HTTP_SURFACE_WEBMAIL, FRAME(" allow-scripts", "")},
     {"/mail/frame-remote-events", "mail/read/frame.html", HTTP_SURFACE_WEBMAIL,
      FRAME(" allow-scripts", " https: http:")},
+    {"/manual/", "manual/index.html", MANUAL_SURFACES, default_fields},
     {"/", "status/index.html", HTTP_SURFACE_OPERATOR, default_fields},
     {"/page.css", "status/page.css", HTTP_SURFACE_OPERATOR, default_fields},
     {"/page.js", "status/page.js", HTTP_SURFACE_OPERATOR, default_fields},

@@ -38,7 +38,7 @@ def surfaces(node, bearer):
     expected = {"/account/": (200, 200, 404), "/admin/": (404, 200, 200), "/metrics": (404, 404, 200), "/status.json": (404, 404, 200),
                 "/api/v1/openapi.json": (200, 200, 200), "/assets/admin/index.html": (404, 404, 404),
                 "/manual/runbooks/disk-full.md": (404, 200, 200), "/assets/docs/runbooks/disk-full.md": (404, 200, 200),
-                "/manual/none.md": (404, 404, 404)}
+                "/manual/": (404, 200, 200), "/manual/none.md": (404, 404, 404)}
     for path, statuses in expected.items():
         for port, status in zip(("web", "https", "http"), statuses):
             Curl(node, port, path).expect(status)
