@@ -130,9 +130,10 @@ const char *shadow_entry_read(struct slice line, struct csv_table *t, struct csv
     row->is_blocked = hash.n == 0 || hash.n < invisible_trim(field).n;
     for (int i = 0; i < UNUSED_FIELDS; i++)
         split_next(&rest, ':');
+    if (rest.n > 0 && strchr(":-0123456789", rest.p[0])) /* a shadow file ends with numbers */
+        (void)slice_word(&rest);
     for (struct slice word; (word = slice_word(&rest)).n > 0;)
-        /* A shadow file ends with numbers. */
-        if (!strchr(":-0123456789", word.p[0]) && !extra_field_take(word, &t->arena, row, ignored_r))
+        if (!extra_field_take(word, &t->arena, row, ignored_r))
             return "the storage quota is not a size such as 10G, or is too large";
     return utf8_valid(slice_str(row->networks)) ? NULL : "allow_nets is not a list of networks";
 }

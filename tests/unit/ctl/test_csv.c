@@ -275,6 +275,10 @@ static void test_apply_input(void **state)
          "\"::1\"}}\n",
          "Line 1 and 1 more: extra fields"},
         {"a@x:$H::::::allow_nets=\n", "{\"user\":\"a@x\",\"hash\":\"$H\",\"networks\":{\"all\":\"none\"}}\n", NULL},
+        {"a@x:$H::::::allow_nets=10.0.0.1, 10.0.0.2\nb@x:$H::::::allow_nets=::2, ::1\n",
+         "{\"user\":\"a@x\",\"hash\":\"$H\",\"networks\":{\"all\":\"10.0.0.1,\"}}\n"
+         "{\"user\":\"b@x\",\"hash\":\"$H\",\"networks\":{\"all\":\"::2,\"}}\n",
+         "Line 1 and 1 more: extra fields"},
         {"a@x:$H::::::allow_nets=\xff\n", "!line 1: allow_nets is not a list", NULL},
         {"a@x:$H::::::userdb_quota_rule=*:storage=lots\n", "!line 1: the storage quota is not a size", NULL},
         {"a@x:$H::::::userdb_quota_rule=*:bytes=99999999999T\n", "!line 1: the storage quota is not a size", NULL},
