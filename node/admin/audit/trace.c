@@ -37,6 +37,16 @@ static void domain_add(struct keys *keys, struct slice word)
     keys_add(keys, note_key_domain(slice_str(address_ascii(domain, ascii))));
 }
 
+/* The address of "Name <address>"; any other text as it is. */
+static const char *without_name(const char *text, char out[ADDRESS_TEXT_MAX])
+{
+    const char *open = strrchr(text, '<');
+    const struct slice rest = slice_trim(slice_str(open));
+    if (!open || text[0] == '<' || rest.p[rest.n - 1] != '>' || rest.n >= ADDRESS_TEXT_MAX)
+        return text;
+    return address_ascii(slice_make(rest.p + 1, rest.n - 2), out);
+}
+
 /* An address, a domain, a Message-ID or the id of a transaction: whichever it is. */
 static void word_add(struct trace_flow *f, struct store_view *v, const char *text, struct keys *keys)
 {
@@ -144,8 +154,10 @@ static void trace(struct admin_call *c)
                                         .now_ms = replication_trusted_ms(c->host->services->replication),
                                         .principal = &c->principal};
     for (size_t i = 0; i < n; i++) {
-        word_add(f, v, words[i], trail_word(f->trail));
-        word_add(f, v, words[i], &f->context.terms[f->context.term_n++]);
+        char address[ADDRESS_TEXT_MAX];
+        const char *word = without_name(words[i], address);
+        word_add(f, v, word, trail_word(f->trail));
+        word_add(f, v, word, &f->context.terms[f->context.term_n++]);
     }
     if (confined)
         access_trace_term(v, &c->principal, trail_word(f->trail));
@@ -172,7 +184,7 @@ ADMIN_OPERATION(trace, 1500, trace,
     .about = "Message tracking shows one line per step: received or rejected, and why; SPF, DKIM and DMARC results; "
              "delivered to which mailbox; relayed with which reply, or failed, and who was notified; read (or fetched "
              "by POP3), moved or deleted by which session; restored by whom; and where the message is now.\n\n"
-             "Search by address, domain, Message-ID, or the ID that the sending server was given (`queued as ...`). "
+             "Search by address (also as `Name <address>`), domain, Message-ID, or the ID that the sending server was given (`queued as ...`). "
              "A sender is found by the envelope address and by the address in the From header. "
              "With several terms, such as sender and recipient, all must match. This separates forged mail from mail "
              "with the same Message-ID.\n\n"
