@@ -11,4 +11,7 @@ const char *jmap_identity_address(struct jmap_call *c, const char *id);
  * (struct submission) are JSON: identityId, emailId, threadId, sendAt, mailFrom, and `parameters` as in struct jmap_envelope. */
 uint64_t jmap_submission_create(struct jmap_call *c, struct jmap_change *change);
 
+/* Why request_may_send is false. */
+const char *jmap_send_refusal(struct jmap_call *c);
+
 #endif

@@ -4,6 +4,7 @@
 #include "node/frontend/jmap/envelope.h"
 #include "node/frontend/jmap/send.h"
 #include "node/frontend/jmap/submission.h"
+#include "node/identity/auth/networks.h"
 #include "node/transport/outbound/queue/queue.h"
 #include "protocol/mime/text.h"
 #include "store/submission.h"
@@ -102,6 +103,17 @@ static bool header_load(struct creation *k)
     return size_refuse(k);
 }
 
+const char *jmap_send_refusal(struct jmap_call *c)
+{
+    const struct user_request *q = jmap_request_of(c);
+    struct store_account a;
+    if (q->http && q->credential.kind != CREDENTIAL_WEB_LOGIN &&
+        store_account_get(q->view, q->credential.account, &a) == 0 &&
+        !account_allows_client(q->view, &a, "submission", slice_str(q->http->client)))
+        return "this user may not send mail from this network";
+    return "submission is turned off for this user or this app password";
+}
+
 static bool prepare(struct creation *k)
 {
     struct jmap_call *c = k->call;
@@ -116,7 +128,7 @@ static bool prepare(struct creation *k)
     if (!handle || store_email_get(jmap_view(c), &c->arena, jmap_user(c), handle, &k->email) != 0)
         return jmap_refuse_property(k->change, "emailId", "there is no such email");
     if (!request_may_send(jmap_request_of(c)))
-        return jmap_refuse(k->change, "forbiddenToSend", "submission is turned off for this user or this app password");
+        return jmap_refuse(k->change, "forbiddenToSend", jmap_send_refusal(c));
     if (k->email.size > jmap_limits(c)->message_max)
         return size_refuse(k);
     return header_load(k) && jmap_envelope_read(c, k->change, buf_slice(&k->header), identity, &k->envelope);

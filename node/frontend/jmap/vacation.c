@@ -6,6 +6,7 @@
 #include "node/frontend/jmap/method.h"
 #include "node/frontend/jmap/methods.h"
 #include "node/frontend/jmap/states.h"
+#include "node/frontend/jmap/submission.h"
 #include "protocol/mime/html.h"
 #include "store/attributes.h"
 #include "store/sieve.h"
@@ -143,7 +144,7 @@ static bool reply_make(struct jmap_call *c, struct jmap_change *change, const js
     if (!json_get_bool(record, "isEnabled"))
         return true;
     if (!request_may_send(jmap_request_of(c)))
-        return jmap_refuse(change, "forbidden", "submission is turned off for this user or this app password");
+        return jmap_refuse(change, "forbidden", jmap_send_refusal(c));
     op->subject = arena_str(&c->arena, subject);
     op->text = text_of(c, record);
     op->from_ms = date_ms(record, "fromDate");
