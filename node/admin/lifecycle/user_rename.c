@@ -10,6 +10,7 @@
 #include "node/identity/references/referrers.h"
 #include "node/admin/common/rename.h"
 #include "node/admin/directory/directory_sync.h"
+#include "node/admin/logins/networks.h"
 #include "node/admin/logins/session.h"
 #include "node/admin/roles/roles.h"
 #include "node/admin/steps.h"
@@ -286,6 +287,8 @@ static bool rename_prepare(struct admin_call *c, struct old_login *login)
                    "%s is managed by its domain's directory, and cannot move to another domain", arg(c, "old"));
         return false;
     }
+    if (leaves && !networks_move_check(c, v, &account, address_domain(to)))
+        return false;
     login->since_s = address_tenure_start(v, &account);
     Merlion__AttributesSet *set = attributes_command(admin_arena(c), &command);
     address_tenure_restart(admin_arena(c), set, account.id, replication_trusted_ms(c->host->services->replication));

@@ -75,7 +75,7 @@ static bool hash_read(struct slice text, struct body_hash *hash_r)
            hex_decode(slice_from(text, prefix.n), hash_r->b, sizeof hash_r->b) == 0;
 }
 
-static const char *password_add(struct app_passwords *list, json_t *given)
+static const char *password_add(struct app_passwords *list, json_t *given, struct buf *error)
 {
     struct app_password p = {0};
     const char *name = NULL, *hash = NULL;
@@ -92,7 +92,7 @@ static const char *password_add(struct app_passwords *list, json_t *given)
     if (!p.protocols)
         return "protocols as a list of imap, pop3, jmap, dav, submission or managesieve";
     if (!app_password_networks_read(networks, &p))
-        return "networks as " APP_PASSWORD_NETWORKS_EXPECTED;
+        return networks_expected("networks as " APP_PASSWORD_NETWORKS_EXPECTED, networks, error);
     if (!time_read(created, &p.created) || !time_read(expires, &p.expires))
         return "times in milliseconds since 1970, or null";
     memcpy(p.name, name, strlen(name) + 1);
@@ -106,7 +106,7 @@ const char *app_passwords_field_read(const json_t *given, struct buf *out)
     if (!json_is_array(given) || json_array_size(given) > APP_PASSWORDS_MAX)
         return "a list of up to 20 app passwords from mailctl export --hashes";
     for (size_t i = 0; i < json_array_size(given); i++) {
-        const char *expected = password_add(&list, json_array_get(given, i));
+        const char *expected = password_add(&list, json_array_get(given, i), out);
         if (expected)
             return expected;
     }

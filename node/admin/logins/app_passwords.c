@@ -121,9 +121,13 @@ static bool protocols_arg(struct admin_call *c, struct app_password *p)
 
 static bool networks_arg(struct admin_call *c, struct app_password *p)
 {
-    if (app_password_networks_read(json_object_get(c->request.args, "networks"), p))
+    struct buf text = {0};
+    const json_t *given = json_object_get(c->request.args, "networks");
+    if (app_password_networks_read(given, p))
         return !p->networks[0] || admin_format_available(c, STORE_FORMAT_NETWORKS);
-    admin_fail(c, ERR_INVALID, ADD_HINT, "--networks: expected " APP_PASSWORD_NETWORKS_EXPECTED);
+    admin_fail(c, ERR_INVALID, ADD_HINT, "--networks: expected %s",
+               networks_expected(APP_PASSWORD_NETWORKS_EXPECTED, given, &text));
+    buf_close(&text);
     return false;
 }
 

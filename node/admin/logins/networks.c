@@ -1,6 +1,7 @@
 /* mailctl user networks and domain networks, on the main loop, and the field `networks` of apply and export. */
 #include "node/admin/logins/networks.h"
 
+#include "base/split.h"
 #include "node/admin/common/attributes.h"
 #include "node/admin/common/mail.h"
 #include "node/admin/logins/session.h"
@@ -22,6 +23,23 @@ bool networks_json_read(const json_t *given, struct buf *out)
     valid = valid && networks_parse(buf_slice(&text), out);
     buf_close(&text);
     return valid;
+}
+
+const char *networks_expected(const char *rule, const json_t *given, struct buf *out)
+{
+    enum { SHOWN_MAX = 64 };
+    struct slice bad = {0};
+    for (size_t i = 0; bad.n == 0 && i <= json_array_size(given); i++)
+        for (struct slice text = slice_str(json_string_value(i ? json_array_get(given, i - 1) : given));
+             bad.n == 0 && text.n > 0;)
+            for (struct slice word, words = split_next(&text, ','); bad.n == 0 && (word = slice_word(&words)).n > 0;)
+                if (!networks_parse(word, out))
+                    bad = slice_first(word, SHOWN_MAX);
+    buf_clear(out);
+    buf_printf(out, "%s%s", rule, bad.n ? "; invalid entry: " : "");
+    admin_text_append(out, bad);
+    buf_append_byte(out, 0);
+    return (const char *)buf_slice(out).p;
 }
 
 const char *network_limits_change(struct slice before, const json_t *changes, struct buf *out)
@@ -50,7 +68,8 @@ const char *networks_field_read(const json_t *given, struct buf *out)
         known += json_object_get(given, *scope) != NULL;
     if (!json_is_object(given) || known != json_object_size(given))
         return "an object with lists for all, imap, pop3, submission, managesieve, jmap, dav or web";
-    return network_limits_change(SLICE_LITERAL(""), given, out) ? NETWORKS_EXPECTED : NULL;
+    const char *invalid = network_limits_change(SLICE_LITERAL(""), given, out);
+    return invalid ? networks_expected(NETWORKS_EXPECTED, json_object_get(given, invalid), out) : NULL;
 }
 
 json_t *networks_field_write(struct slice stored)
@@ -122,13 +141,40 @@ static bool widening_check(struct admin_call *c, struct store_view *v, struct at
     return true;
 }
 
+/* The user's own lists do not excuse a wider domain: a domain administrator could remove them after the move. */
+bool networks_move_check(struct admin_call *c, struct store_view *v, const struct store_account *a, struct slice domain)
+{
+    const struct network_limits before = network_limits_of_user(v, a);
+    const struct network_limits target = network_limits_of_owner(v, owner_domain(domain));
+    const char *why = NULL;
+    for (const char *const *scope = network_scopes + 1; !why && *scope; scope++) {
+        const struct slice from = network_limits_find((struct network_limits){.domain = before.domain}, *scope, NULL);
+        const struct slice to = network_limits_find(target, *scope, NULL);
+        const struct slice after =
+            network_limits_find((struct network_limits){.user = before.user, .domain = target.domain}, *scope, NULL);
+        if (!networks_cover(from, to))
+            why = "ends the old domain's limit on login networks";
+        else if (!networks_cover(to, from) && !networks_cover(to, after))
+            why = "keeps the user's own login networks, which exceed the new domain's limit";
+    }
+    if (why && c->principal.role != ROLE_ADMINISTRATOR) {
+        admin_fail(c, ERR_DENIED, NULL, "only an administrator can rename this user, because the rename %s", why);
+        return false;
+    }
+    if (why)
+        admin_note(admin_result(c), json_sprintf("The rename %s. See: mailctl user networks %s", why, arg(c, "new")));
+    return true;
+}
+
 static void limits_replace(struct admin_call *c, struct store_view *v, struct attribute_owner owner)
 {
     struct buf after = {0};
     const struct slice before = attribute_value(v, owner, NETWORKS_ATTRIBUTE);
     const char *invalid = network_limits_change(before, c->request.args, &after);
     if (invalid) {
-        admin_fail(c, ERR_INVALID, NULL, "--%s: expected " NETWORKS_EXPECTED ", or `default`", invalid);
+        admin_fail(
+            c, ERR_INVALID, NULL, "--%s: expected %s", invalid,
+            networks_expected(NETWORKS_EXPECTED ", or `default`", json_object_get(c->request.args, invalid), &after));
     } else if (admin_format_available(c, STORE_FORMAT_NETWORKS) && widening_check(c, v, owner, buf_slice(&after))) {
         const struct admin_attribute_replacement r = {.owner = owner,
                                                       .name = SLICE_LITERAL(NETWORKS_ATTRIBUTE),

@@ -30,6 +30,7 @@ void preview_expiry_rule(struct preview *p, const struct attribute_edit *edit);
 /* ---- lockout.c ---- */
 
 void preview_state(struct preview *p, const struct store_account *a, enum account_state state);
+void preview_domain_change(struct preview *p, const struct store_account *a, struct slice domain);
 /* Any attribute. Most have no effects. */
 void preview_attribute(struct preview *p, const struct attribute_edit *edit);
 

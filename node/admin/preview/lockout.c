@@ -132,12 +132,13 @@ static void networks_visit(struct preview *p, const struct store_account *a, con
         preview_add(p, &client_excluded, a->address, 0, 0);
 }
 
-static void networks_preview_add(struct preview *p, const struct attribute_edit *edit)
+static void networks_preview_add(struct preview *p, const struct attribute_edit *edit, struct attribute_owner users)
 {
     struct store_account a;
     struct networks_walk w = {.edit = edit};
     char title[160];
-    if (p->author && store_account_get(p->view, p->author, &a) == 0 &&
+    if (p->author && (users.kind != OWNER_ACCOUNT || users.account == p->author) &&
+        store_account_get(p->view, p->author, &a) == 0 &&
         !networks_cover(network_limits_find(limits_after(p->view, &a, edit), NETWORKS_WEB, NULL),
                         slice_str(p->client))) {
         (void)snprintf(title, sizeof title, "You lock yourself out: your web logins from %s are refused at once",
@@ -150,7 +151,15 @@ static void networks_preview_add(struct preview *p, const struct attribute_edit 
     for (unsigned i = 1; i < NETWORK_SCOPES; i++)
         w.narrows[i] = !networks_cover(network_limits_find(after, network_scopes[i], NULL),
                                        network_limits_find(before, network_scopes[i], NULL));
-    preview_users(p, edit->owner, networks_visit, &w);
+    preview_users(p, users, networks_visit, &w);
+}
+
+/* For this user, it is as if the old domain got the limits of the new one. */
+void preview_domain_change(struct preview *p, const struct store_account *a, struct slice domain)
+{
+    const struct attribute_edit edit = {.owner = owner_domain(address_domain(a->address)),
+                                        .value = attribute_value(p->view, owner_domain(domain), NETWORKS_ATTRIBUTE)};
+    networks_preview_add(p, &edit, owner_account(a->id));
 }
 
 static void app_password_policy_visit(struct preview *p, const struct store_account *a, const void *edit)
@@ -183,7 +192,7 @@ void preview_attribute(struct preview *p, const struct attribute_edit *edit)
     else if (slice_istarts(edit->name, SLICE_LITERAL(PROTOCOL_ATTRIBUTE_PREFIX)))
         preview_users(p, edit->owner, protocol_visit, edit);
     else if (slice_eq(edit->name, SLICE_LITERAL(NETWORKS_ATTRIBUTE)))
-        networks_preview_add(p, edit);
+        networks_preview_add(p, edit, edit->owner);
     else if (slice_eq(edit->name, SLICE_LITERAL(APP_PASSWORD_POLICY_ATTRIBUTE)))
         preview_users(p, edit->owner, app_password_policy_visit, edit);
     else if (slice_eq(edit->name, SLICE_LITERAL(SECOND_FACTOR_ATTRIBUTE)) && edit->value.n)
@@ -227,7 +236,8 @@ static void networks_count(struct preview *p)
     if (preview_scope(p, admin_arg_given(p->request, "name") ? "name" : "address", &scope) &&
         scope.owner.kind != OWNER_CLUSTER &&
         !network_limits_change(attribute_value(p->view, scope.owner, NETWORKS_ATTRIBUTE), p->request->args, &after))
-        networks_preview_add(p, &(struct attribute_edit){.owner = scope.owner, .value = buf_slice(&after)});
+        networks_preview_add(p, &(struct attribute_edit){.owner = scope.owner, .value = buf_slice(&after)},
+                             scope.owner);
     buf_close(&after);
 }
 ADMIN_PREVIEW(networks, networks_count)

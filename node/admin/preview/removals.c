@@ -1,10 +1,11 @@
 /* Previews of operations that remove or change a way to log in, or a name at which mail arrives. Compute threads. */
 #include "node/admin/common/attributes.h"
-#include "node/admin/common/preview.h"
+#include "node/admin/preview/effects.h"
 #include "node/identity/auth/account_role.h"
 #include "node/identity/auth/admission.h"
 #include "node/identity/auth/app_password.h"
 #include "node/identity/auth/session_credential.h"
+#include "store/address.h"
 #include "store/dav.h"
 #include "store/domains.h"
 
@@ -54,6 +55,10 @@ static void rename_visit(struct preview *p, const struct store_account *a, const
 static void rename_count(struct preview *p)
 {
     struct admin_scope scope;
+    struct store_account a;
+    char lower[ADMIN_ADDRESS_MAX];
+    if (preview_account(p, "old", &a) && preview_argument(p, "new").n > 0)
+        preview_domain_change(p, &a, address_domain(admin_lower(admin_arg_string(p->request, "new"), lower)));
     if (!admin_arg_bool(p->request, "no_alias"))
         return;
     users_add(p, "old", &name_removed);

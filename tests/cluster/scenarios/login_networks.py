@@ -111,6 +111,14 @@ def sending(node):
     limit(node, ANN, "--jmap", "any", "--web", "any")
     clients = Jmap(node, ANN, source=HOTEL), Jmap(node, ANN, source=OFFICE), Jmap(node, web=web_login(node, HOTEL), source=HOTEL)
     check([may_send(client) for client in clients] == [False, True, True], "the limit of submission in JMAP and webmail")
+    draft = {"mailboxIds": {clients[0].call("Mailbox/get")["list"][0]["id"]: True}, "from": [{"email": ANN}], "to": [{"email": BOB}]}
+    submission = {"emailId": clients[0].call("Email/set", create={"k": draft})["created"]["k"]["id"],
+                  "identityId": clients[0].call("Identity/get")["list"][0]["id"]}
+    refusal = clients[0].call("EmailSubmission/set", create={"k": submission})["notCreated"]["k"]
+    check("from this network" in refusal["description"], refusal)
+    clients[1].call("EmailSubmission/set", create={"k": submission})
+    for term in ANN, f"Ann Tan <{ANN}>", f'"Tan, Ann" <{ANN}>':
+        wait_for(lambda: BOB in node.ctl("trace", term).stdout, 30, f"the trace of {term}")
 
 
 def app_passwords(node):
@@ -123,12 +131,39 @@ def app_passwords(node):
     check(ann.refused("user networks", address=ANN, all=["any"]).status == 403, "a user changes their own limit")
 
 
+def effects(api, operation, **args):
+    return {e["code"] for e in api.request("POST", f"/api/v1/previews/{operation.replace(' ', '%20')}", args).json()["effects"]}
+
+
+def moves(node, root):
+    """Renames between the limited domain and an open one."""
+    inside, outside, admin = f"dan@{DOMAIN}", "dan@open.test", "admin@open.test"
+    node.ctl("domain", "add", "open.test")
+    for user in outside, admin:
+        node.ctl("user", "add", user, "--password-stdin", text=PASSWORD + "\n")
+    node.ctl("role", "grant", admin, "domain-administrator", "--domain", DOMAIN, "--domain", "open.test")
+    both = web_login(node, HOTEL, admin, "https")
+    check(effects(both, "user rename", old=outside, new=inside.upper()) == {"networks-limited"}, "a rename into a limit")
+    for old, new in (outside, "x@open.test"), (ANN, f"x@{DOMAIN}"), (ANN, "x@open.test"):
+        check(not effects(root, "user rename", old=old, new=new), f"the rename of {old} to {new} asks")
+    both.call("user networks", address=outside, imap=["any"])
+    check("exceed" in both.refused("user rename", old=outside, new=inside).detail, "a rename brings in an exception")
+    both.call("user networks", address=outside, imap=["default"])
+    check("login networks" not in str(both.call("user rename", old=outside, new=inside)), "a false note")
+    for own in "default", OFFICE:
+        both.call("user networks", address=inside, all=[own])
+        check(both.refused("user rename", old=inside, new=outside).status == 403, "a domain administrator ends a limit")
+    check("ends the old domain's limit" in node.ctl("user", "rename", inside, outside).stdout, "the result does not warn")
+    limit(node, "open.test", "--web", HOTEL)
+    warned = ["author-locked-out" in effects(root, "user rename", old=user, new="x@open.test") for user in (ROOT, ANN)]
+    check(warned == [True, False], f"the author's own rename, and another: {warned}")
+
+
 def roles_and_previews(node):
-    def effects(api, operation, **args):
-        return {e["code"] for e in api.request("POST", f"/api/v1/previews/{operation.replace(' ', '%20')}", args).json()["effects"]}
     node.ctl("role", "grant", ROOT, "administrator")
     node.ctl("role", "grant", BOB, "domain-administrator", "--domain", DOMAIN)
     root, bob = (web_login(node, OFFICE, user, "https") for user in (ROOT, BOB))
+    moves(node, root)
     bob.call("user networks", address=ANN, imap=[OFFICE])
     bob.call("user networks", address=ANN, imap=["default"])
     check(bob.refused("user networks", address=ANN, imap=["127.0.8.0/23"]).status == 403, "an exception to the domain's limit")
@@ -173,6 +208,14 @@ def bad_input(node):
         check("networks: expected" in r.stdout + r.stderr, f"{value}: {r.stdout}{r.stderr}")
     r = node.ctl("user", "app-password", "add", ANN, "--networks", ",".join(f"10.0.0.{i}" for i in range(40)), ok=False)
     check("255 characters" in r.stderr, r.stderr)
+    bad = "::1,300.1.1.1,::2"
+    for words, text in ((("user", "networks", ANN, "--imap", bad), None), (("user", "app-password", "add", ANN, "--networks", bad), None),
+                        (("apply", "-"), json.dumps({"user": ANN, "networks": {"web": bad.split(",")}})),
+                        (("user", "import", "-"), f"new@{DOMAIN}:{{PLAIN}}{PASSWORD}::::::allow_nets={bad}\n")):
+        r = node.ctl(*words, text=text, ok=False)
+        check("invalid entry: 300.1.1.1" in r.stdout + r.stderr, f"{words}: {r.stdout}{r.stderr}")
+    r = limit(node, ANN, "--imap", "\x1b[2J%s" + "é" * 99, ok=False)
+    check("[2J%sé" in r.stderr and "\x1b" not in r.stderr, repr(r.stderr))
 
 
 def run(t):
