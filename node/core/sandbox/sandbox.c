@@ -1,33 +1,23 @@
 #include "node/core/sandbox/sandbox.h"
 
+#include "node/core/sandbox/syscall_filter.h"
+
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/audit.h>
-#include <linux/filter.h>
+#include <limits.h>
 #include <linux/landlock.h>
-#include <linux/seccomp.h>
 #include <signal.h>
 #include <spawn.h>
 #include <stdbool.h>
-#include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
-#include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
-
-#if defined(__x86_64__)
-#define ARCHITECTURE AUDIT_ARCH_X86_64
-#elif defined(__aarch64__)
-#define ARCHITECTURE AUDIT_ARCH_AARCH64
-#else
-#define ARCHITECTURE 0 /* there is no sandbox */
-#endif
 
 /* ---- how much ---- */
 
@@ -117,146 +107,27 @@ static int files_limit(const char *program, const char *const *readable, size_t 
     return r;
 }
 
-/* ---- which calls (seccomp) ---- */
+/* ---- entering it ---- */
 
-#define REFUSE BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | EPERM)
-#define ALLOW BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW)
-#define LOAD(member) BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, member))
-#define UNLESS(value) BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, (value), 0, 1)
-#define NO(call) UNLESS(SYS_##call), REFUSE
-#define YES(call) UNLESS(SYS_##call), ALLOW
-#define NATIVE_ONLY                                                                                                    \
-    LOAD(arch), BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, ARCHITECTURE, 1, 0),                                               \
-        BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_KILL_PROCESS)
-
-/* No sockets, but IP for a client; nothing that reaches other processes of the same user, or leaves the group that is ended as a whole. */
-static int calls_limit(bool is_client)
+const char *sandbox_gap(const char *data)
 {
-    struct sock_filter program[] = {
-        NATIVE_ONLY,
-        LOAD(nr),
-#ifdef __x86_64__
-        BPF_JUMP(BPF_JMP | BPF_JGE | BPF_K, 0x40000000 /* x32 */, 0, 1),
-        REFUSE,
-#endif
-        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_socket, 0, 5),
-        LOAD(args[0]),
-        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, AF_INET, 1, 0),
-        UNLESS(AF_INET6),
-        BPF_STMT(BPF_RET | BPF_K, is_client ? SECCOMP_RET_ALLOW : SECCOMP_RET_ERRNO | EPERM),
-        REFUSE,
-        NO(io_uring_setup),
-        NO(truncate), /* Landlock covers it only since Linux 6.2 */
-        NO(setsid),
-        NO(setpgid),
-        NO(kill),
-        NO(tkill),
-        NO(tgkill),
-        NO(rt_sigqueueinfo),
-        NO(rt_tgsigqueueinfo),
-        NO(pidfd_open),
-        NO(pidfd_send_signal),
-        NO(pidfd_getfd),
-        NO(ptrace),
-        NO(process_vm_readv),
-        NO(process_vm_writev),
-        NO(process_madvise),
-        NO(kcmp),
-        NO(setpriority),
-        NO(ioprio_set),
-        NO(sched_setaffinity),
-        NO(sched_setattr),
-        NO(sched_setparam),
-        NO(sched_setscheduler),
-        NO(migrate_pages),
-        NO(move_pages),
-        NO(shmget),
-        NO(shmat),
-        NO(shmctl),
-        NO(semget),
-        NO(semctl),
-        NO(semop),
-        NO(semtimedop),
-        NO(msgget),
-        NO(msgctl),
-        NO(msgsnd),
-        NO(msgrcv),
-        NO(mq_open),
-        NO(mq_unlink),
-        NO(add_key),
-        NO(request_key),
-        NO(keyctl),
-        NO(bpf),
-        NO(perf_event_open),
-        NO(userfaultfd),
-        NO(unshare),
-        NO(setns),
-        NO(mount),
-        NO(umount2),
-        NO(pivot_root),
-        NO(chroot),
-        /* Limits, but its own. */
-        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_prlimit64, 1, 0),
-        ALLOW,
-        LOAD(args[0]),
-        UNLESS(0),
-        ALLOW,
-        REFUSE,
-    };
-    const struct sock_fprog filter = {sizeof program / sizeof program[0], program};
-    return prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &filter, 0, 0);
-}
-
-/* An allowlist: no call opens or names a file, makes a socket or a process, or reaches another process. */
-static int calls_allow_few(void)
-{
-    struct sock_filter program[] = {
-        NATIVE_ONLY,
-        LOAD(nr),
-#ifdef SYS_poll
-        YES(poll),
-#endif
-        YES(ppoll),
-        YES(recvfrom),
-        YES(sendmsg),
-        YES(write),
-        YES(getrusage),
-        YES(brk),
-        YES(mmap),
-        YES(mremap),
-        YES(munmap),
-        YES(mprotect),
-        YES(madvise),
-        YES(futex),
-        YES(sched_yield),
-        YES(getrandom),
-        YES(clock_gettime),
-        YES(getpid),
-        YES(gettid),
-        YES(rt_sigaction),
-        YES(rt_sigprocmask),
-        YES(rt_sigreturn),
-        YES(sigaltstack),
-        YES(restart_syscall),
-        YES(exit_group),
-        /* Signals to itself, for abort. */
-        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_tgkill, 1, 0),
-        REFUSE,
-        LOAD(args[0]),
-        UNLESS((unsigned)getpid()),
-        ALLOW,
-        REFUSE,
-    };
-    const struct sock_fprog filter = {sizeof program / sizeof program[0], program};
-    return prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &filter, 0, 0);
+    char path[PATH_MAX];
+    if (!syscall_filter_is_available())
+        return "attachments are not searched: without seccomp filters, nothing keeps their converter from the network "
+               "and other processes";
+    if (!rights_known())
+        return "attachments are not searched: without Landlock, nothing keeps their converter from the node's files";
+    if (realpath(data, path) && strncmp(path, "/usr/", strlen("/usr/")) == 0)
+        return "the attachment converter can read all mail and keys, because the data directory is below /usr";
+    return NULL;
 }
 
 int sandbox_enter(void)
 {
     closefrom(3);
     memory_last();
-    return ARCHITECTURE == 0 || prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) || prctl(PR_SET_DUMPABLE, 0, 0, 0, 0) ||
-           (!SANDBOX_SANITIZED && limit(RLIMIT_AS, SANDBOX_MEMORY)) || calls_allow_few();
+    return prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) || prctl(PR_SET_DUMPABLE, 0, 0, 0, 0) ||
+           (!SANDBOX_SANITIZED && limit(RLIMIT_AS, SANDBOX_MEMORY)) || syscall_filter_install(SYSCALLS_PARSER);
 }
 
 int sandbox_run(char **argv)
@@ -264,8 +135,8 @@ int sandbox_run(char **argv)
     char path[] = "PATH=/usr/local/bin:/usr/bin:/bin", language[] = "LANG=C.UTF-8", *env[] = {path, language, NULL};
     syscall(SYS_close_range, 3, ~0U, 0);
     prctl(PR_CAP_AMBIENT, PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0);
-    if (ARCHITECTURE == 0 || prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) || limits_set() || files_limit(argv[0], NULL, 0) ||
-        calls_limit(false))
+    if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) || limits_set() || files_limit(argv[0], NULL, 0) ||
+        syscall_filter_install(SYSCALLS_PROGRAM))
         return SANDBOX_NONE;
     execve(argv[0], argv, env);
     return SANDBOX_NO_PROGRAM;
@@ -281,8 +152,9 @@ int sandbox_client_run(char **argv)
     prctl(PR_SET_PDEATHSIG, SIGKILL, 0, 0, 0);
     prctl(PR_CAP_AMBIENT, PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0);
     if (!SANDBOX_SANITIZED && /* sanitizers need /proc and ptrace */
-        (ARCHITECTURE == 0 || prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) || limit(RLIMIT_AS, (rlim_t)4 * SANDBOX_MEMORY) ||
-         files_limit(argv[0], readable, sizeof readable / sizeof readable[0]) || calls_limit(true)))
+        (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) || limit(RLIMIT_AS, (rlim_t)4 * SANDBOX_MEMORY) ||
+         files_limit(argv[0], readable, sizeof readable / sizeof readable[0]) ||
+         syscall_filter_install(SYSCALLS_CLIENT)))
         return SANDBOX_NONE;
     execv(argv[0], argv);
     return 127;

@@ -28,6 +28,8 @@ enum {
 /* The program and its arguments, which end with NULL. It reads standard input and writes standard output. Returns only when it cannot
  * begin: the exit code. */
 int sandbox_run(char **argv);
+/* What protection sandbox_run lacks on this machine for this data directory, as a static text for the operator. NULL: none. */
+const char *sandbox_gap(const char *data);
 /* Confines the calling process, which has one thread, more strictly: it can only compute and use the descriptors that it has. This
  * needs no Landlock, and sets no CPU limit. Returns 0, or nonzero if the system does not allow it. */
 int sandbox_enter(void);

@@ -13,6 +13,7 @@
 #include "node/operations/readiness/shared_address.h"
 #include "node/operations/readiness/sni_test.h"
 #include "node/core/runtime/request_counts.h"
+#include "node/core/sandbox/sandbox.h"
 #include "node/core/settings/settings.h"
 #include "node/transport/inbound/checks/checks.h"
 #include "node/transport/outbound/queue/queue.h"
@@ -90,6 +91,9 @@ static void filter_notices_poll(struct readiness *r)
     r->filter_notices = checks_filter_tests_update(r->host.services->checks);
     if (r->host.services->queue)
         queue_notices(r->host.services->queue, r->filter_notices);
+    const char *gap = r->host.config->attachment_text ? sandbox_gap(r->host.config->data) : NULL;
+    if (gap)
+        json_object_set_new(r->filter_notices, "converter-sandbox", json_string(gap));
     if ((before || json_object_size(r->filter_notices)) && !json_equal(before, r->filter_notices))
         config_publish(r);
     json_decref(before);

@@ -4,6 +4,7 @@ import io
 import os
 import shutil
 import zipfile
+from pathlib import Path
 
 from support.cluster import TOP, check, wait_for
 from support.ledger import make_message
@@ -11,6 +12,8 @@ from support.mail import Imap, Pop3
 from support.sink import Sink
 from support.smtp import send
 from support.submit import Submit, message
+
+UNIT = os.path.join(TOP, "deploy", "maild.service")
 
 
 def pdf(words):
@@ -64,10 +67,26 @@ def attachments(t, cluster, user):
     t.say("searched in attachments")
 
 
-def run(t):
+def confined_cluster(t, unit, **options):
     launcher = os.path.join(TOP, "tests", "cluster", "support", "confined.py")
-    cluster = t.cluster(env={"MERLION_LAUNCHER": f"/usr/bin/python3 {launcher} {os.path.join(TOP, 'deploy', 'maild.service')}"},
-                        settings=["store.attachment_text=" + os.path.join(TOP, "deploy", "attachment-text")])
+    return t.cluster(env={"MERLION_LAUNCHER": f"/usr/bin/python3 {launcher} {unit}"},
+                     settings=["store.attachment_text=" + os.path.join(TOP, "deploy", "attachment-text")], **options)
+
+
+def sandbox_notices(cluster):
+    return [notice["text"] for notice in cluster.status()["notices"] if notice["code"] == "converter-sandbox"]
+
+
+def without_landlock(t):
+    unit = Path(t.folder("unit"), "maild.service")
+    unit.write_text("".join(line for line in Path(UNIT).read_text().splitlines(True) if "landlock" not in line))
+    cluster = confined_cluster(t, unit, nodes=1)
+    wait_for(lambda: any("without Landlock" in text for text in sandbox_notices(cluster)), 30, "status does not name what is missing")
+    cluster.nodes[0].ctl("status")  # a notice leaves the exit status 0
+
+
+def run(t):
+    cluster = confined_cluster(t, UNIT)
     user, other = cluster.add_users(2)
     with open(f"/proc/{cluster.nodes[0].pid()}/status") as f:
         status = f.read()
@@ -80,6 +99,7 @@ def run(t):
     wait_for(lambda: len(sink.by_name) == 3, 30, "mail does not leave")
     t.say("mail in and out")
     attachments(t, cluster, user)
+    check(not sandbox_notices(cluster), f"a notice although the sandbox works: {sandbox_notices(cluster)}")
     for node in cluster.nodes:
         c = Imap(node, other)
         c.select("INBOX")
@@ -92,3 +112,4 @@ def run(t):
         wait_for(node.ready, 60, f"{node.name} is not ready again")
     t.say("read by IMAP and POP3, and each node started again")
     cluster.verify()
+    without_landlock(t)

@@ -6,10 +6,13 @@
 #include "tests/unit/node/support_sandbox.h"
 #include "tests/unit/support_folder.h"
 
+#include <errno.h>
 #include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -31,6 +34,8 @@ static const char script[] =
     "leave) perl -e 'use POSIX; print POSIX::setsid() > 0 ? \"yes\" : \"no\"' ;;\n"
     "files) ls /proc/self/fd >/dev/null 2>&1; for f in 3 4 5 6 7 8 9; do eval \"echo x >&$f\" 2>/dev/null && echo yes; "
     "done; echo no ;;\n"
+    "perl) exec perl -e \"\\$file = '$0.secret'; $1\" ;;\n"
+    "tools) rm -f \"$0.absent\" && mkdir -p /usr && nice sort --parallel=2 | gzip | gzip -d ;;\n"
     "fail) echo half; exit 1 ;;\n"
     "hang) sleep 60 & sleep 60 ;;\n"
     "closed) exec >&-; sleep 60 ;;\n"
@@ -57,16 +62,93 @@ static int teardown(void **state)
     return 0;
 }
 
-static int run(const char *ending, unsigned wait_ms, struct buf *out)
+static int run_typed(const char *type, const char *ending, unsigned wait_ms, struct buf *out)
 {
     struct convert c = {
         .program = path_in(dir, "convert"), .in = convert_open(), .end_ms = clock_steady_ms() + wait_ms};
     assert_true(c.in >= 0);
     assert_int_equal(write(c.in, "abcdef", 6), 6);
-    int r = convert_run(&c, "application/x-test", ending, out);
+    int r = convert_run(&c, type, ending, out);
     close(c.in);
     assert_true(waitpid(-1, NULL, WNOHANG) <= 0); /* nobody is left to be waited for */
     return r;
+}
+
+static int run(const char *ending, unsigned wait_ms, struct buf *out)
+{
+    return run_typed("application/x-test", ending, wait_ms, out);
+}
+
+/* Returns the call's errno, or 0. The arguments are Perl; $file is a file beside the program, which is $self. */
+static int call_try(long number, const char *arguments)
+{
+    char code[512];
+    struct buf out = {0};
+    uint64_t error;
+    snprintf(code, sizeof code,
+             "($self = $file) =~ s/.secret$//; open(SELF, $self); $name = 'user.a'; $zeros = \"\\0\" x 256; "
+             "print syscall(%ld, %s) < 0 ? $! + 0 : 0",
+             number, arguments);
+    assert_int_equal(run_typed(code, "perl", 20000, &out), 0);
+    assert_int_equal(slice_u64(buf_slice(&out), 1000, &error), 0);
+    buf_close(&out);
+    return (int)error;
+}
+
+/* What Landlock does not control, or not in every version. -100 is AT_FDCWD. */
+static void test_calls(void **state)
+{
+    sandbox_require();
+    static const struct {
+        long number;
+        const char *arguments;
+        int error;
+    } rows[] = {
+        {SYS_newfstatat, "-100, $file, $zeros, 0", 0},
+        {SYS_openat, "-100, $file, 0", EACCES},
+        {SYS_openat, "-100, $file, 3", EPERM},
+        {SYS_openat, "-100, $file, 01003", EPERM}, /* O_TRUNC */
+        {SYS_openat, "-100, $self, 01000", EPERM},
+        {SYS_openat2, "-100, $file, $zeros, 24", ENOSYS},
+        {SYS_unlinkat, "-100, $file, 0", EACCES},
+        {SYS_fchmodat, "-100, $file, 0666", EPERM},
+        {452, "-100, $file, 0666, 0", ENOSYS}, /* fchmodat2 */
+        {SYS_fchmod, "fileno(SELF), 0777", EPERM},
+        {SYS_fchownat, "-100, $file, -1, -1, 0", EPERM},
+        {SYS_utimensat, "-100, $file, 0, 0", EPERM},
+        {SYS_setxattr, "$file, $name, $name, 1, 0", EPERM},
+        {SYS_removexattr, "$file, $name", EPERM},
+        {SYS_inotify_init1, "0", EPERM},
+        {SYS_ioctl, "0, 0x541b, $zeros", 0},                    /* FIONREAD */
+        {SYS_ioctl, "fileno(SELF), 0x40086602, $zeros", EPERM}, /* FS_IOC_SETFLAGS */
+        {SYS_fcntl, "1, 3", 0},                                 /* F_GETFL */
+        {SYS_fcntl, "1, 8, getppid", EPERM},                    /* F_SETOWN */
+        {SYS_fcntl, "fileno(SELF), 1024, 0", EPERM},            /* F_SETLEASE */
+        {SYS_tgkill, "getppid, getppid, 0", EPERM},
+        {SYS_prlimit64, "0, 0, 0, $zeros", 0},
+        {SYS_prlimit64, "getppid, 0, 0, $zeros", EPERM},
+        {SYS_socketpair, "1, 1, 0, $zeros", 0},
+        {SYS_socketpair, "1, 2, 0, $zeros", EPERM},   /* SOCK_DGRAM */
+        {SYS_clone, "0x10000011, 0, 0, 0, 0", EPERM}, /* CLONE_NEWUSER */
+    };
+    struct stat before, after;
+    (void)state;
+    assert_int_equal(stat(path_in(dir, "convert.secret"), &before), 0);
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        int error = call_try(rows[i].number, rows[i].arguments);
+        if (error != rows[i].error)
+            fail_msg("call %ld (%s): error %d", rows[i].number, rows[i].arguments, error);
+    }
+    assert_int_equal(stat(path_in(dir, "convert.secret"), &after), 0);
+    assert_memory_equal(&before.st_ctim, &after.st_ctim, sizeof after.st_ctim);
+}
+
+static void test_gap(void **state)
+{
+    sandbox_require();
+    (void)state;
+    assert_null(sandbox_gap(dir));
+    assert_non_null(strstr(sandbox_gap("/usr/share"), "below /usr"));
 }
 
 static void test_can(void **state)
@@ -75,13 +157,14 @@ static void test_can(void **state)
     static const struct {
         const char *ending, *says;
     } rows[] = {
-        {"text", "abcdef"}, {"type", "application/x-test\n"},
-        {"seek", "cdefab"}, {"read", "no\n"},
-        {"list", "no\n"},   {"write", ""},
-        {"net", "no"},      {"kill", "no"},
-        {"memory", "no\n"}, {"leave", "no"},
-        {"files", "no\n"},  {"child", "no\n"},
-        {"other", ""},      {"shorten", "no"},
+        {"text", "abcdef"},    {"type", "application/x-test\n"},
+        {"seek", "cdefab"},    {"read", "no\n"},
+        {"list", "no\n"},      {"write", ""},
+        {"net", "no"},         {"kill", "no"},
+        {"memory", "no\n"},    {"leave", "no"},
+        {"files", "no\n"},     {"child", "no\n"},
+        {"other", ""},         {"shorten", "no"},
+        {"tools", "abcdef\n"},
     };
     (void)state;
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
@@ -133,9 +216,8 @@ int main(int argc, char **argv)
     if (argc > 2 && strcmp(argv[1], SANDBOX_WORD) == 0)
         return sandbox_run(argv + 2);
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_can),
-        cmocka_unit_test(test_stopped),
-        cmocka_unit_test(test_canceled),
+        cmocka_unit_test(test_can),     cmocka_unit_test(test_calls),    cmocka_unit_test(test_gap),
+        cmocka_unit_test(test_stopped), cmocka_unit_test(test_canceled),
     };
     return cmocka_run_group_tests(tests, setup, teardown);
 }
