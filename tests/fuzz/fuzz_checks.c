@@ -1,11 +1,12 @@
 /* The inbound checks, from DNS answers and the header to the verdict. The input is a mode byte, then the HELO name, the sender,
- * a DNS zone and a message, with NULs between them. A line of the zone is a type (T, 4, 6, M, P), the start of a name, a space and
- * a value; the value "?" is a failure. The results are one valid header field, and a rejection is one line. */
+ * a DNS zone (fuzz_zone.h) and a message, with NULs between them.
+ * The results are one valid header field, and a rejection is one line. */
 #include "base/log.h"
 #include "node/transport/inbound/checks/dmarc_tally.h"
 #include "node/transport/inbound/checks/internal.h"
 #include "node/transport/senders/spoofing.h"
 #include "tests/fuzz/fuzz_fields.h"
+#include "tests/fuzz/fuzz_zone.h"
 #include "tests/unit/store/support_state.h"
 
 enum { MODE_IPV6 = 1, MODE_ON_BEHALF = 2, MODE_REJECT_SPOOFING = 4 };
@@ -41,23 +42,6 @@ struct reply {
     struct dns_answer answer;
 };
 
-static void record_add(struct dns_answer *a, uint8_t type, struct slice value)
-{
-    if (type == 'T' && value.n < sizeof a->texts - a->texts_n) {
-        memcpy(a->texts + a->texts_n, value.p, value.n);
-        a->texts_n += value.n + 1;
-    } else if ((type == 'M' || type == 'P') && a->n < DNS_HOSTS_MAX && value.n <= DNS_NAME_MAX) {
-        memcpy(type == 'M' ? a->mx[a->n].host : a->names[a->n], value.p, value.n);
-    } else if ((type == '4' || type == '6') && a->n < DNS_FAMILY_MAX && value.n < DNS_ADDRESS_TEXT_MAX) {
-        memcpy(a->addresses[a->n], value.p, value.n);
-    } else {
-        a->more = true;
-        return;
-    }
-    a->n++;
-    a->result = slice_eq(value, SLICE_LITERAL("?")) ? DNS_TEMPORARY : DNS_FOUND;
-}
-
 static void reply_give(struct task *t)
 {
     struct reply *r = container_of(t, struct reply, task);
@@ -68,13 +52,8 @@ static void reply_give(struct task *t)
 static void zone_ask(uint8_t type, const char *name, struct dns_lookup *l)
 {
     struct reply *r = mem_alloc(sizeof *r);
-    *r = (struct reply){.task.run = reply_give, .lookup = l, .answer = {.result = DNS_NO_NAME, .why = "failed"}};
-    for (struct slice rest = zone; rest.n > 0; rest = slice_from(rest, slice_find(rest, '\n') + 1)) {
-        struct slice line = slice_from(slice_first(rest, slice_find(rest, '\n')), 1);
-        size_t space = slice_find(line, ' ');
-        if (rest.p[0] == type && space + 1 < line.n && slice_istarts(slice_str(name), slice_first(line, space)))
-            record_add(&r->answer, type, slice_from(line, space + 1));
-    }
+    *r = (struct reply){.task.run = reply_give, .lookup = l};
+    fuzz_zone_find(zone, type, name, &r->answer);
     task_post(&services.checks->loop.queue, &r->task);
 }
 

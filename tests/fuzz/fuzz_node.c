@@ -6,6 +6,7 @@
 #include "node/core/runtime/fetch.h"
 #include "node/core/runtime/proposal.h"
 #include "node/core/runtime/waiter.h"
+#include "node/core/sandbox/kinds.h"
 #include "node/core/sandbox/parsers.h"
 #include "node/groupware/calendar/child.h"
 #include "node/groupware/calendar/zone_names.h"
@@ -28,7 +29,12 @@ enum { DAY_MS = 86400000, SILENCE_MAX_MS = 30000, STATE_MAX = 8 << 20, BODIES_MA
 static const int64_t START_MS = 1800000000000; /* 2027-01-15 */
 static const struct blob_options blob_options = {.reserve_bytes = 1, .no_sync = true};
 
+struct fuzz_faults fuzz_faults = {.parser = PARSER_DOWN};
+
 static struct node *node;
+static struct loop *loops[2]; /* that the main thread runs */
+static size_t loop_n = 1;
+static const char *adopted_name;
 static char dir[FUZZ_FOLDER_MAX];
 static struct seal *seal;
 static pthread_mutex_t apply_lock = PTHREAD_MUTEX_INITIALIZER;
@@ -91,7 +97,12 @@ static void on_changed(void *arg, const struct store_change *c)
     services_changed(&node->services, c);
 }
 
-REPLACE(void, replication_propose, struct replication *r, struct propose *p)
+static int fault_take(_Atomic int *fault)
+{
+    return atomic_exchange(fault, 0);
+}
+
+static void command_apply(struct propose *p)
 {
     struct store *s = node->services.store;
     struct buf command = {0}, entry = {0};
@@ -99,7 +110,8 @@ REPLACE(void, replication_propose, struct replication *r, struct propose *p)
     Merlion__Command head = MERLION__COMMAND__INIT;
     uint8_t packed[64];
     pthread_mutex_lock(&apply_lock);
-    id.node = id.boot = p->voters = 1;
+    id.node = id.boot = 1;
+    p->voters = 1 + fuzz_faults.voter_changes;
     id.answered = applied;
     id.seq = p->seq = p->index = ++applied;
     head.id = &id;
@@ -116,21 +128,31 @@ REPLACE(void, replication_propose, struct replication *r, struct propose *p)
     pthread_mutex_unlock(&apply_lock);
     buf_close(&command);
     buf_close(&entry);
+}
+
+REPLACE(void, replication_propose, struct replication *r, struct propose *p)
+{
+    p->status = fault_take(&fuzz_faults.commit);
+    if (p->status == 0)
+        command_apply(p);
+    if (p->status == 0 && (p->status = fault_take(&fuzz_faults.result)))
+        bytes_unref(&p->result);
     task_post(p->home, &p->task);
 }
 
 REPLACE(void, replication_body_put, struct replication *r, struct body_put *p)
 {
     p->until_ms = p->until_ms ? p->until_ms : clock_wall_ms() + DAY_MS;
-    p->voters = 1;
-    p->status = 0;
-    body_store(bytes_slice(p->record), p->draft);
+    p->voters = 1 + fuzz_faults.voter_changes;
+    p->status = fault_take(&fuzz_faults.body);
+    if (p->status == 0)
+        body_store(bytes_slice(p->record), p->draft);
     task_post(p->home, &p->task);
 }
 
 REPLACE(void, replication_read, struct replication *r, struct read_barrier *b)
 {
-    b->status = 0;
+    b->status = fault_take(&fuzz_faults.barrier);
     task_post(b->home, &b->task);
 }
 
@@ -148,6 +170,7 @@ REPLACE(void, replication_now, struct replication *r, struct replication_now *no
     now_r->is_leader = now_r->has_leader = now_r->writable = now_r->clock_known = now_r->level = true;
     now_r->id = now_r->leader = now_r->term = now_r->boot = now_r->voters = now_r->voters_reachable = 1;
     now_r->role = 1;
+    now_r->disk_full = fuzz_faults.disk_full;
 }
 
 // clang-format off
@@ -161,10 +184,8 @@ REPLACE(bool, replication_key_derive, struct replication *r, const char *use, st
 struct push_sender;
 REPLACE(void, crash_handler_install, int directory, const char *name) {}
 REPLACE(void, spin_guard_enable, unsigned tick_ms) {}
-REPLACE(int, loop_start, struct loop *l) { return strcmp(l->name, "queue") == 0 || strcmp(l->name, "push") == 0 ? 0 : real_loop_start(l); }
 REPLACE(void, push_sender_verify, struct push_sender *p, uint64_t account, uint64_t id) {}
 REPLACE(void, fetch_begin, struct fetch *f, struct fetch_client *c) { f->url = ""; real_fetch_begin(f, c); }
-REPLACE(int, parsers_run, struct parsers *p, struct parser_job *job, struct buf *result) { return PARSER_DOWN; }
 
 /* ---- speed and repeatability ---- */
 
@@ -172,6 +193,15 @@ REPLACE(int64_t, clock_wall_ms, void) { return START_MS + (saved.applied ? (int6
 REPLACE(int64_t, clock_steady_ms, void) { return real_clock_steady_ms() + skipped_ms; }
 REPLACE(int, argon2_ctx, argon2_context *c, argon2_type t) { c->m_cost = 8; c->t_cost = c->lanes = c->threads = 1; return real_argon2_ctx(c, t); }
 // clang-format on
+
+REPLACE(int, loop_start, struct loop *l)
+{
+    if (adopted_name && strcmp(l->name, adopted_name) == 0)
+        loops[loop_n++] = l;
+    else if (strcmp(l->name, "queue") != 0 && strcmp(l->name, "push") != 0)
+        return real_loop_start(l);
+    return 0;
+}
 
 REPLACE(struct background *, background_start, struct services *s, struct loop *l, const struct background_row *rows,
         size_t n)
@@ -193,6 +223,34 @@ REPLACE(int, store_open, const char *path, const struct store_options *o, struct
 {
     struct store_options fast = {.map_size = 256 << 20, .no_sync = true};
     return real_store_open(path, &fast, s_r, e);
+}
+
+struct job_input {
+    struct parser_input input;
+    struct parser_job *job;
+    int status;
+};
+
+static struct slice job_read(struct parser_input *input, uint64_t at, uint64_t end)
+{
+    struct job_input *in = container_of(input, struct job_input, input);
+    struct slice bytes = slice_from(in->job->front, at);
+    end = end < input->size ? end : input->size;
+    if (at < end && bytes.n == 0 && in->status == 0)
+        in->status = in->job->read(in->job->arg, at, end - at, &bytes);
+    return at < end && in->status == 0 ? slice_first(bytes, end - at) : slice_make(NULL, 0);
+}
+
+REPLACE(int, parsers_run, struct parsers *p, struct parser_job *job, struct buf *result)
+{
+    const struct parser_kind_row *kind = &parser_kinds[job->kind];
+    struct job_input in = {.input = {job->arguments, job->hash, job->size, job_read}, .job = job};
+    if (fuzz_faults.parser)
+        return fuzz_faults.parser;
+    buf_clear(result);
+    kind->run(&in.input, result);
+    ENSURE(in.status || !kind->is_valid || kind->is_valid(job, buf_slice(result)));
+    return in.status;
 }
 
 REPLACE(int, parsers_run_in, struct parsers *p, struct parser_process *process, struct parser_job *job, bool will_retry,
@@ -239,16 +297,19 @@ static void timer_find(uv_handle_t *h, void *arg)
         *next = t;
 }
 
-/* Runs what is ready, or else skips to the next timer. False: nothing is left to do. */
-static bool step(void)
+bool fuzz_node_step(void)
 {
     uv_timer_t *next = NULL;
-    if (task_queue_run(&node->loop.queue))
-        return true;
-    uv_run(&node->loop.uv, UV_RUN_NOWAIT);
-    if (atomic_load(&node->loop.queue.head))
-        return true;
-    uv_walk(&node->loop.uv, timer_find, &next);
+    for (size_t i = 0; i < loop_n; i++)
+        if (task_queue_run(&loops[i]->queue))
+            return true;
+    for (size_t i = 0; i < loop_n; i++)
+        uv_run(&loops[i]->uv, UV_RUN_NOWAIT);
+    for (size_t i = 0; i < loop_n; i++) {
+        if (atomic_load(&loops[i]->queue.head))
+            return true;
+        uv_walk(&loops[i]->uv, timer_find, &next);
+    }
     if (next) {
         skipped_ms += (int64_t)uv_timer_get_due_in(next) + 1;
         uv_timer_start(next, next->timer_cb, 0, uv_timer_get_repeat(next));
@@ -259,7 +320,7 @@ static bool step(void)
 void fuzz_node_wait(bool *is_woken)
 {
     *is_woken = false;
-    if (!step() && !*is_woken)
+    if (!fuzz_node_step() && !*is_woken)
         ENSURE(poll(&(struct pollfd){uv_backend_fd(&node->loop.uv), POLLIN, 0}, 1, SILENCE_MAX_MS) != 0);
 }
 
@@ -273,7 +334,7 @@ static void handle_stop(uv_handle_t *h, void *arg)
 
 bool fuzz_node_settle(void)
 {
-    while (step())
+    while (fuzz_node_step())
         continue;
     return applied != saved.applied;
 }
@@ -349,7 +410,7 @@ static void folder_remove(void)
     fuzz_folder_remove(dir);
 }
 
-struct node *fuzz_node_start(void)
+struct node *fuzz_node_start(const char *adopted_loop)
 {
     struct config *config;
     struct seal_keys keys = {0};
@@ -367,11 +428,13 @@ struct node *fuzz_node_start(void)
             "[store]\nsearch_index = no\ntrace_mb = 16\n[queue]\nresolvers = 127.0.0.1:9\n[limits]\nworkers = 1\n",
             dir, dir);
     fclose(f);
+    adopted_name = adopted_loop;
     zone_names_load();
     seal_keys_make(&keys);
     seal = seal_new(&keys);
     if (config_load(path_of("maild.conf"), &config, &e) || node_start(config, &node, &e))
         fprintf(stderr, "cannot start the node: %s\n", e.text), abort();
+    loops[0] = &node->loop;
     network_forbid();
     ENSURE(node->admin_host.become_member(node, &e) == 0);
     uv_walk(&node->loop.uv, handle_stop, NULL);
@@ -386,4 +449,16 @@ struct node *fuzz_node_start(void)
     command.format_raise = &raise;
     fuzz_node_commit(&command);
     return node;
+}
+
+static bool has_option(char **argv, const char *option)
+{
+    while (*argv && strcmp(*argv, option) != 0)
+        argv++;
+    return *argv != NULL;
+}
+
+bool fuzz_node_is_needed(char **argv)
+{
+    return !has_option(argv, "-merge=1") || has_option(argv, "-merge_inner=1");
 }

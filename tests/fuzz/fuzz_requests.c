@@ -40,25 +40,11 @@ static struct buf admin_fields, domain_fields, web_fields, response;
 static bool is_set_up, is_verbose, is_woken, may_see_all;
 static uint64_t private_sum;
 
-static bool has(struct slice text, const char *part)
-{
-    return text.n > 0 && memmem(text.p, text.n, part, strlen(part));
-}
-
-/* Removes the text up to and including `end`, and returns it without that. */
-static struct slice take(struct slice *text, const char *end)
-{
-    const uint8_t *at = text->n ? memmem(text->p, text->n, end, strlen(end)) : NULL;
-    struct slice front = at ? slice_first(*text, (size_t)(at - text->p)) : *text;
-    *text = slice_from(*text, front.n + strlen(end));
-    return front;
-}
-
 /* ---- the API's operations, without those that concern nodes, files or other servers ---- */
 
 static bool is_listed(const char *name, const char *prefixes)
 {
-    for (struct slice list = slice_str(prefixes), prefix; (prefix = take(&list, ",")).n > 0;)
+    for (struct slice list = slice_str(prefixes), prefix; (prefix = fuzz_take(&list, ",")).n > 0;)
         if (slice_istarts(slice_str(name), prefix))
             return true;
     return false;
@@ -101,7 +87,7 @@ static const struct session_peer session_peer = {"192.0.2.7", .local_name = "mai
 /* An event stream has no end, so it is left after its head. */
 static void session_run(struct session *s, struct http_session *http, struct slice in)
 {
-    while (!s->closing && !has(slice_first(buf_slice(&response), 512), "text/event-stream")) {
+    while (!s->closing && !fuzz_has(slice_first(buf_slice(&response), 512), "text/event-stream")) {
         size_t used = in.n && !s->blocked ? s->ops->input(s, in) : 0;
         bool goes_on = s->more || buf_len(&s->out) > 0;
         in = slice_from(in, used);
@@ -125,7 +111,7 @@ static void session_run(struct session *s, struct http_session *http, struct sli
 static void lines_append(struct buf *out, struct slice text)
 {
     while (text.n > 0) {
-        buf_append_slice(out, take(&text, "\n"));
+        buf_append_slice(out, fuzz_take(&text, "\n"));
         buf_append_str(out, "\r\n");
     }
 }
@@ -133,7 +119,7 @@ static void lines_append(struct buf *out, struct slice text)
 static void http_run(struct slice line, struct slice rest, struct slice credential, unsigned surfaces)
 {
     struct buf in = {0};
-    struct slice fields = rest.n && rest.p[0] == '\n' ? take(&rest, "\n") : take(&rest, "\n\n");
+    struct slice fields = rest.n && rest.p[0] == '\n' ? fuzz_take(&rest, "\n") : fuzz_take(&rest, "\n\n");
     buf_append_slice(&in, line);
     buf_printf(&in, " HTTP/1.1\r\nHost: mail.a.test\r\nConnection: close\r\nContent-Length: %zu\r\n", rest.n);
     buf_append_slice(&in, credential);
@@ -170,7 +156,7 @@ static void lmtp_run(struct slice line, struct slice message)
                sender.p, (int)line.n, line.p, buf_len(&text));
     buf_append_slice(&in, buf_slice(&text));
     buf_append_str(&in, "QUIT\r\n");
-    if (!has(sender, "\r") && !has(line, "\r"))
+    if (!fuzz_has(sender, "\r") && !fuzz_has(line, "\r"))
         session_run(smtp_session_new(&session_host, backend, &session_peer, &node->limits, SMTP_LMTP), NULL,
                     buf_slice(&in));
     buf_close(&in);
@@ -204,7 +190,7 @@ static void call_run(const struct pair_key *key, struct slice method, struct sli
 
 static void request_run(struct slice request)
 {
-    struct slice line = take(&request, "\n"), actor = take(&line, " ");
+    struct slice line = fuzz_take(&request, "\n"), actor = fuzz_take(&line, " ");
 #define IS(name) slice_eq(actor, SLICE_LITERAL(name))
     buf_clear(&response);
     may_see_all |= IS("admin");
@@ -224,14 +210,14 @@ static void request_run(struct slice request)
         fflush(stdout);
     }
     fuzz_node_settle();
-    ENSURE(may_see_all || !has(buf_slice(&response), MARKER));
+    ENSURE(may_see_all || !fuzz_has(buf_slice(&response), MARKER));
 }
 
 /* ---- the state ---- */
 
 static int record_sum(void *arg, struct stream_record record)
 {
-    *(uint64_t *)arg += has(record.value, MARKER) ? checksum64(record.value) : 0;
+    *(uint64_t *)arg += fuzz_has(record.value, MARKER) ? checksum64(record.value) : 0;
     return 0;
 }
 
@@ -257,8 +243,8 @@ static void on_token(struct admin_client *client, json_t *data)
 static void field_capture(struct buf *fields, const char *name, const char *before, const char *after)
 {
     struct slice rest = buf_slice(&response);
-    take(&rest, before);
-    struct slice value = take(&rest, after);
+    fuzz_take(&rest, before);
+    struct slice value = fuzz_take(&rest, after);
     if (value.n > 0)
         buf_printf(fields, "%s%.*s\r\n", name, (int)value.n, value.p);
 }
@@ -275,8 +261,8 @@ static void setup_run(void)
     admin_run(&node->admin_host, &client, &root, &request);
     fuzz_node_settle();
     struct slice rest = slice_str(script);
-    for (take(&rest, SEPARATOR); rest.n > 0;) {
-        request_run(take(&rest, SEPARATOR));
+    for (fuzz_take(&rest, SEPARATOR); rest.n > 0;) {
+        request_run(fuzz_take(&rest, SEPARATOR));
         struct slice text = buf_slice(&response);
         ENSURE(!slice_istarts(text, SLICE_LITERAL("HTTP/1.1 4")) && !slice_istarts(text, SLICE_LITERAL("HTTP/1.1 5")));
         field_capture(&domain_fields, "Authorization: Bearer ", "\"token\":\"", "\"");
@@ -300,21 +286,13 @@ static void pairings_add(void)
     arena_close(&a);
 }
 
-static bool has_option(char **argv, const char *option)
-{
-    while (*argv && strcmp(*argv, option) != 0)
-        argv++;
-    return *argv != NULL;
-}
-
 int LLVMFuzzerInitialize(int *argc, char ***argv);
 int LLVMFuzzerInitialize(int *argc, char ***argv)
 {
-    /* A merge runs the inputs in a child, which could not start its node under the seccomp filter of this one. */
-    if (has_option(*argv, "-merge=1") && !has_option(*argv, "-merge_inner=1"))
+    if (!fuzz_node_is_needed(*argv))
         return 0;
     is_verbose = getenv("FUZZ_VERBOSE") != NULL;
-    node = fuzz_node_start();
+    node = fuzz_node_start(NULL);
     backend = backend_new(&node->services, &node->loop);
     pairings_add();
     setup_run();
@@ -329,11 +307,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 {
     struct slice in = slice_from(slice_make(data, n), strlen(SEPARATOR) - 1);
     struct err_detail e;
-    if (has(in, MARKER)) /* a response may repeat it */
+    if (fuzz_has(in, MARKER)) /* a response may repeat it */
         return -1;
     may_see_all = false;
     for (unsigned i = 0; i < REQUESTS_MAX && in.n > 0; i++)
-        request_run(take(&in, SEPARATOR));
+        request_run(fuzz_take(&in, SEPARATOR));
     if (fuzz_node_settle()) {
         ENSURE(store_check(node->services.store, NULL, &e) == 0);
         ENSURE(may_see_all || private_data_sum() == private_sum);
