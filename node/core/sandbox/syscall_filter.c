@@ -45,7 +45,8 @@ static void allow(struct filter *f, const unsigned *calls, size_t n)
 }
 
 /* Allows the call if these bits of an argument have one of the values. The kernel ignores the upper half of all such arguments. */
-static void allow_if(struct filter *f, unsigned call, unsigned argument, uint32_t mask, const unsigned *values, size_t n)
+static void allow_if(struct filter *f, unsigned call, unsigned argument, uint32_t mask, const unsigned *values,
+                     size_t n)
 {
     emit(f, BPF_JMP | BPF_JEQ, call, (uint8_t)(2 * n + 3));
     emit(f, BPF_LD | BPF_ABS, (uint32_t)(offsetof(struct seccomp_data, args) + argument * sizeof(uint64_t)), 0);
