@@ -48,9 +48,10 @@ static void write_done(struct backend_op *op)
     struct delivery *d = delivery_find(w->session);
     ENSURE(d && d->write == w); /* it ends once */
     d->write = NULL;
-    d->is_answered = !op->client->gone && op->status != ERR_TIMEOUT;
+    const struct session *s = op->client->gone ? NULL : container_of(op->client, struct session, client);
     memcpy(d->receipt, w->receipt, WRITE_RECEIPT);
     d->done(op);
+    d->is_answered = s && !fuzz_has(buf_slice(&s->out), "delivery status unknown");
 }
 
 static void write_begin(struct backend *b, struct write *w)
