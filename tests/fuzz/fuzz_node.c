@@ -256,6 +256,8 @@ REPLACE(int, parsers_run, struct parsers *p, struct parser_job *job, struct buf 
 REPLACE(int, parsers_run_in, struct parsers *p, struct parser_process *process, struct parser_job *job, bool will_retry,
         struct buf *result)
 {
+    if (job->kind != PARSE_CALENDAR)
+        return PARSER_DOWN;
     calendar_job_run(job->arguments, result);
     return 0;
 }
