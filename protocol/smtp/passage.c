@@ -130,11 +130,11 @@ static void checked_begin(struct smtp *m)
     if (buf_len(&p->header) == 0) /* else its authors were looked at */
         buf_append_slice(&p->header, header);
     buf_consume(&m->content.body, header.n);
-    /* A user's own mail needs no signature. */
+    /* A user's own mail needs no signature. An empty message has no buffer, and NULL would mean that it is not checked. */
+    bool is_unsigned = (smtp_is_submission(m) && !m->behalf.local) || buf_len(&p->header) == 0;
     struct body_in_config c = {.client = &m->session.client,
                                .delivery = true,
-                               .checked_header = smtp_is_submission(m) && !m->behalf.local ? SLICE_LITERAL("\r\n")
-                                                                                           : buf_slice(&p->header),
+                               .checked_header = is_unsigned ? SLICE_LITERAL("\r\n") : buf_slice(&p->header),
                                .room = room,
                                .arg = m};
     p->in = ops->body_begin(m->session.backend, &c);

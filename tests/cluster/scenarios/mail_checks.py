@@ -19,6 +19,16 @@ def message(name, author, size=1000, head=""):
     return body + b"Some words,  and a line's end. \r\n" * max(1, (size - len(body)) // 33) + b"\r\n\r\n"
 
 
+def empty_messages(node, user):
+    """Without a single byte, by DATA and by BDAT."""
+    s = Smtp(node)
+    for content, replies in (b"DATA\r\n.", [354, 250]), (b"BDAT 0 LAST", [250]):
+        s.command(b"MAIL FROM:<a@other.example>\r\nRCPT TO:<%s>\r\n" % user.encode(), content)
+        for code in [250, 250, *replies]:
+            s.expect(code)
+    s.quit()
+
+
 def run(t):
     dns = Dns({"good.example": [("TXT", HERE)], "_dmarc.good.example": [("TXT", "v=DMARC1; p=reject")],
                "strict.example": [("TXT", ELSEWHERE)], "_dmarc.strict.example": [("TXT", "v=DMARC1; p=reject")],
@@ -202,6 +212,7 @@ def run(t):
     first.ctl("settings", "set", "network.connections", "0")
     t.say("a network has its share of the hour")
 
+    empty_messages(first, users[0])
     dns.end()
     for i in range(5):
         check(deliver("a@dead.example", message(f"dead-{i}", "a@dead.example")) is None, "refused as DNS is dead")
