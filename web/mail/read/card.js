@@ -55,7 +55,7 @@ function menuItems(message, body, recheck) {
     { label: t("Print"), icon: "print", action: async () => (await import("./print.js")).printMessage(message) },
     { label: t("Show source"), icon: "drafts", action: async () => (await import("./preview.js")).showSource(message) },
     { label: t("Download"), icon: "download", action: () => downloadLink(accountId, messageFile(message), "").click() },
-    known && { label: t("Stop trusting {sender}", { sender: known }), icon: "warning", action: () => setKnown(known, false).then(recheck) },
+    known !== undefined && { label: t("Stop trusting {sender}", { sender: known }), icon: "warning", action: () => setKnown(known, false).then(recheck) },
     isSenderAllowed(message) && { label: t("Block remote images from this sender"), icon: "image", action() {
       setSenderAllowed(message, false);
       return body.redraw();
