@@ -449,7 +449,8 @@ def domain_administrator(c):
     c.sign_in_as(DORA)
     check(not {"Settings", "Backups"} & c.offered("link"), f"links: {c.offered('link')}")
     c.go("Domains", DOMAIN)
-    check(c.offered("button") == {"Change postmaster", "Change the action for forged mail"}, f"buttons: {c.offered('button')}")
+    check(c.offered("button") == {"Change postmaster", "Change the action for forged mail", "Change the action for impostors"},
+          f"buttons: {c.offered('button')}")
     c.go("Users")
     c.see(ANN)
     check(OTHER not in c.text() and STAFF not in c.text(), "another domain is shown")

@@ -160,12 +160,13 @@ def header(w):
 
 
 def imported(w):
-    """An import finds the bug. A restore avoids it, and no cached order outlasts the block."""
+    """An import decodes nothing, so a search finds the bug. A restore avoids it, and no cached order outlasts the block."""
     user, node, source = w.users[7], w.other, Path(w.t.folder("import"), "inbox")
     mail = message("=?koi8-u?q?=D0?=", subject="a", author="=?koi8-u?q?=D0?= <a@b.example>")
     source.write_bytes(b"From bob Thu Jan  1 00:00:00 2026\n" + mail)
-    row = w.crash(lambda n: n.ctl("import", str(source), "--user", user, ok=False))
-    check((row["command"], row["user"], row["blocks"]) == ("import", user, ["message"]), row)
+    node.ctl("import", str(source), "--user", user)
+    row = w.crash(lambda n: imap(n, user, "SEARCH", "FROM", "x"))
+    check((row["user"], row["blocks"]) == (user, ["message"]), row)
     for owner in user, w.users[6]:
         node.ctl("import", str(source), "--user", owner)
     for subject in "b", "Re: a":
