@@ -93,7 +93,7 @@ static uint64_t domain_hash(struct slice domain)
     char look[CONFUSABLE_CHARACTER_MAX];
     uint64_t hash = 1;
     int32_t c;
-    if (memmem(domain.p, domain.n, "xn--", 4) && idn_respell(domain, &unicode))
+    if (slice_find(domain, '-') < domain.n && idn_respell(domain, &unicode))
         domain = buf_slice(&unicode);
     while (domain.n > 0) {
         size_t n = 0;

@@ -1,5 +1,6 @@
 #include "node/transport/senders/impostor.h"
 
+#include "base/arena_take.h"
 #include "base/domain_part.h"
 #include "node/core/settings/settings.h"
 #include "node/transport/senders/confusable.h"
@@ -17,7 +18,7 @@
 #include <jansson.h>
 #include <utf8proc.h>
 
-enum { SHOWN_MAX = 1000 /* bytes of a name that are searched for addresses */, RECIPIENTS_MAX = 100 };
+enum { SHOWN_MAX = 1000 /* bytes of a name that are searched for addresses */ };
 
 const char *const impostor_reason_names[] = {
     [IMPOSTOR_NAME] = "name", [IMPOSTOR_DOMAIN] = "domain", [IMPOSTOR_REPLY_TO] = "reply-to"};
@@ -38,9 +39,8 @@ static bool address_add(void *arg, const struct mime_address *a)
     if (a->kind == MIME_ADDRESS_GROUP_END)
         return true;
     struct impostor *added = &c->addresses[c->address_n++];
-    text_decode_words(a->name.n || a->host.n ? a->name : a->mailbox, &text);
-    *added = (struct impostor){.name = arena_copy(&c->arena, buf_slice(&text)), .is_reply_to = r->is_reply_to};
-    buf_clear(&text);
+    *added = (struct impostor){.name = arena_copy(&c->arena, a->name.n || a->host.n ? a->name : a->mailbox),
+                               .is_reply_to = r->is_reply_to};
     buf_append_slice(&text, a->mailbox);
     buf_append_byte(&text, '@');
     buf_append_slice(&text, a->host);
@@ -49,27 +49,26 @@ static bool address_add(void *arg, const struct mime_address *a)
     return ++r->n < IMPOSTOR_ADDRESSES_MAX;
 }
 
-static void addresses_each(struct slice value, bool (*each)(void *arg, const struct mime_address *a), void *arg)
-{
-    struct buf line = {0};
-    header_unfold(value, &line);
-    mime_address_each_repaired(buf_slice(&line), each, arg);
-    buf_close(&line);
-}
-
 static void header_parse(struct impostor_check *c)
 {
     struct field_reader from = {.check = c}, reply_to = {.check = c, .is_reply_to = true};
     struct header_field f;
+    struct buf line = {0};
     for (size_t at = 0; header_next(c->header, &at, &f);) {
         struct field_reader *r = slice_ieq(f.name, SLICE_LITERAL("From"))       ? &from
                                  : slice_ieq(f.name, SLICE_LITERAL("Reply-To")) ? &reply_to
                                                                                 : NULL;
-        if (r && r->n < IMPOSTOR_ADDRESSES_MAX)
-            addresses_each(f.value, address_add, r);
+        if (r && r->n < IMPOSTOR_ADDRESSES_MAX) {
+            buf_clear(&line);
+            header_unfold(f.value, &line);
+            mime_address_each_repaired(buf_slice(&line), address_add, r);
+        }
+        if (slice_ieq(f.name, SLICE_LITERAL("To")) && !c->to.p)
+            c->to = f.value;
         c->is_list |= slice_ieq(f.name, SLICE_LITERAL("List-Id"));
         c->has_field |= slice_ieq(f.name, SLICE_LITERAL(IMPOSTOR_FIELD));
     }
+    buf_close(&line);
     c->is_parsed = true;
 }
 
@@ -96,28 +95,20 @@ static bool is_own(const struct impostor_check *c, struct slice domain)
     return own_domain_find(c, domain, is_below).n > 0;
 }
 
-struct recipient_search {
-    const struct impostor_check *check;
-    unsigned n;
-    bool found;
-};
-
-static bool recipient_look(void *arg, const struct mime_address *a)
+static bool is_mentioned(struct slice text, struct slice domain)
 {
-    struct recipient_search *s = arg;
-    s->found = is_own(s->check, a->host);
-    return !s->found && ++s->n < RECIPIENTS_MAX;
+    for (size_t at; (at = slice_find(text, '@')) < text.n;) {
+        text = slice_from(text, at + 1);
+        if (slice_istarts(text, domain))
+            return true;
+    }
+    return false;
 }
 
 /* Anybody can add List-Id, but the mail of a list is addressed to the list. */
 static bool is_from_list(const struct impostor_check *c)
 {
-    struct recipient_search s = {.check = c};
-    struct header_field f;
-    for (size_t at = 0; c->is_list && !s.found && s.n < RECIPIENTS_MAX && header_next(c->header, &at, &f);)
-        if (slice_ieq(f.name, SLICE_LITERAL("To")))
-            addresses_each(f.value, recipient_look, &s);
-    return s.n > 0 && !s.found;
+    return c->is_list && slice_find(c->to, '@') < c->to.n && own_domain_find(c, c->to, is_mentioned).n == 0;
 }
 
 static bool is_address_byte(uint8_t c)
@@ -164,6 +155,11 @@ static int name_judge(struct impostor_check *c, struct slice name, struct impost
     uint64_t account = 0;
     if (name.n == 0 || a->imitated.n > 0)
         return 0;
+    if (slice_find(name, '=') < name.n) {
+        struct buf decoded = {0};
+        text_decode_words(name, &decoded);
+        name = arena_take(&c->arena, &decoded);
+    }
     a->imitated = own_address_find(c, name);
     int rc = a->imitated.n > 0 ? 0 : colleague_names_find(c->names, c->view, c->domain, name, &account);
     if (account && setting_equals(c->view, SETTING_JMAP_PRINCIPALS, "yes") &&

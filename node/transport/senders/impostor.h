@@ -24,7 +24,8 @@ const char *impostor_action_name(struct store_view *v, struct slice domain);
 
 /* An address in From or Reply-To. The slices are valid until the check is closed. */
 struct impostor {
-    struct slice name, address;
+    struct slice name; /* with encoded words */
+    struct slice address;
     bool is_reply_to;
     enum impostor_reason reason;
     struct slice imitated; /* the colleague's address, or the domain */
@@ -39,6 +40,7 @@ struct impostor_check {
 
     struct arena arena;
     bool is_parsed, is_list, has_field;
+    struct slice to;
     struct impostor addresses[2 * IMPOSTOR_ADDRESSES_MAX];
     unsigned address_n;
     struct slice domain, aliases; /* for which their reasons hold */
