@@ -7,7 +7,7 @@
 #include "node/core/runtime/proposal.h"
 #include "node/core/runtime/waiter.h"
 #include "node/core/sandbox/kinds.h"
-#include "node/core/sandbox/parsers.h"
+#include "node/core/sandbox/session.h"
 #include "node/groupware/calendar/child.h"
 #include "node/groupware/calendar/zone_names.h"
 #include "node/mailbox/mailstore/mailstore.h"
@@ -436,6 +436,7 @@ struct node *fuzz_node_start(const char *adopted_loop)
     seal = seal_new(&keys);
     if (config_load(path_of("maild.conf"), &config, &e) || node_start(config, &node, &e))
         fprintf(stderr, "cannot start the node: %s\n", e.text), abort();
+    parser_sessions_stop(); /* they would start this program again; without them, the node decodes by itself */
     loops[0] = &node->loop;
     network_forbid();
     ENSURE(node->admin_host.become_member(node, &e) == 0);
