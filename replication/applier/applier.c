@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/wait.h"
+#include "store/repack.h"
 
 #include <errno.h>
 
@@ -75,6 +76,18 @@ static void housekeeping(struct applier *a)
     pthread_mutex_lock(&a->lock);
 }
 
+static void repack_serve(struct applier *a)
+{
+    struct err_detail e = {""};
+    if (a->failed || !store_repack_waits(a->c.store))
+        return;
+    pthread_mutex_unlock(&a->lock);
+    int rc = store_repack_serve(a->c.store, &e);
+    if (rc != 0)
+        applier_fail(a, rc, e.text);
+    pthread_mutex_lock(&a->lock);
+}
+
 static void *run(void *arg)
 {
     struct applier *a = arg;
@@ -82,6 +95,7 @@ static void *run(void *arg)
     pthread_mutex_lock(&a->lock);
     while (!a->stop) {
         housekeeping(a);
+        repack_serve(a);
         if (a->going && (applier_level_step(a) || applier_nowhere_step(a) || applier_batch_step(a)))
             continue;
         if ((a->going && applier_gap_apply(a)) || a->stop)

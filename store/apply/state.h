@@ -91,6 +91,7 @@ struct store {
     struct store_position committed; /* lock */
     struct checkpoints *checkpoints; /* applier thread; NULL: no_sync */
     struct tracker *tracker;
+    struct repack *_Atomic repack; /* waits for the applier thread (store/copy/repack.c) */
 
     struct store_command_id skips[STORE_SKIPS_MAX];
     unsigned skip_n;

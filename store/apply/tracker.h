@@ -1,4 +1,4 @@
-/* Change tracking for incremental backups and moves: a bounded log in memory of the records that recent batches have written. It is
+/* Change tracking for incremental backups, moves and repacking: a bounded log in memory of the records that recent batches have written. It is
  * off until one of them starts it. It may lack changes or have aborted ones, so its reader checks it against the digest (store/copy/delta.h).
  *
  *   note      the record's checksum before the write (struct sum128; zero if it was absent), u32 length, sort key
@@ -7,6 +7,19 @@
 #define STORE_APPLY_TRACKER_H
 
 #include "store/tables/place.h"
+
+enum { TRACKER_NOTE_HEAD = sizeof(struct sum128) + 4 };
+
+static inline struct slice tracker_note_key(const uint8_t *note)
+{
+    return slice_make(note + TRACKER_NOTE_HEAD, get_le32(note + sizeof(struct sum128)));
+}
+
+/* The notes after the first. */
+static inline struct slice tracker_note_skip(struct slice notes)
+{
+    return slice_from(notes, TRACKER_NOTE_HEAD + tracker_note_key(notes.p).n);
+}
 
 struct tracker;
 struct tracker *tracker_new(void);

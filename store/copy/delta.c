@@ -8,7 +8,7 @@
 
 #include <stdlib.h>
 
-enum { STEP_ROWS = 256, NOTE_HEAD = sizeof(struct sum128) + 4 };
+enum { STEP_ROWS = 256 };
 
 struct store_delta {
     struct store_view *view;
@@ -42,16 +42,11 @@ void store_delta_track(struct store *s, size_t bytes_max)
 
 /* ---- rows ---- */
 
-static struct slice note_key(const uint8_t *note)
-{
-    return slice_make(note + NOTE_HEAD, get_le32(note + sizeof(struct sum128)));
-}
-
 static int by_key_and_age(const void *a, const void *b)
 {
     const uint8_t *x = *(const uint8_t *const *)a;
     const uint8_t *y = *(const uint8_t *const *)b;
-    const int order = slice_cmp(note_key(x), note_key(y));
+    const int order = slice_cmp(tracker_note_key(x), tracker_note_key(y));
     return order ? order : (x > y) - (x < y);
 }
 
@@ -60,12 +55,12 @@ static size_t notes_sort(struct store_delta *d)
 {
     size_t n = 0;
     size_t unique = 0;
-    d->rows = mem_alloc((buf_len(&d->notes) / NOTE_HEAD + 1) * sizeof *d->rows);
-    for (struct slice s = buf_slice(&d->notes); s.n; s = slice_from(s, NOTE_HEAD + note_key(s.p).n))
+    d->rows = mem_alloc((buf_len(&d->notes) / TRACKER_NOTE_HEAD + 1) * sizeof *d->rows);
+    for (struct slice s = buf_slice(&d->notes); s.n; s = tracker_note_skip(s))
         d->rows[n++] = s.p;
     qsort(d->rows, n, sizeof *d->rows, by_key_and_age);
     for (size_t i = 0; i < n; i++)
-        if (unique == 0 || !slice_eq(note_key(d->rows[i]), note_key(d->rows[unique - 1])))
+        if (unique == 0 || !slice_eq(tracker_note_key(d->rows[i]), tracker_note_key(d->rows[unique - 1])))
             d->rows[unique++] = d->rows[i];
     return unique;
 }
@@ -79,7 +74,7 @@ struct record {
 
 static void record_get(struct store_view *v, const uint8_t *note, struct record *r)
 {
-    r->row = (struct delta_row){.key = note_key(note)};
+    r->row = (struct delta_row){.key = tracker_note_key(note)};
     ENSURE(place_read(r->row.key.p[0], slice_from(r->row.key, 1), &r->table, &r->room, &r->key));
     r->row.exists = view_get(v, r->table, r->key, &r->row.value);
 }

@@ -133,7 +133,7 @@ static inline bool key_starts(struct slice key, struct slice prefix)
     return key.n >= prefix.n && (prefix.n == 0 || memcmp(key.p, prefix.p, prefix.n) == 0);
 }
 
-/* ---- folders: DIR/state, DIR/state.incoming, DIR/state.old ---- */
+/* ---- folders: DIR/state, DIR/state.incoming, DIR/state.old, DIR/state.repack, DIR/state.retired ---- */
 
 /* Completes a swap that a crash cut short, drops what is left over. */
 int store_files_recover(const char *dir, struct err_detail *e);
@@ -143,6 +143,10 @@ void store_files_remove(const char *path);
 /* Marks DIR/state.incoming as complete: from here on a crash inside the swap ends with it in place. */
 int store_files_mark(const char *dir, struct err_detail *e);
 int store_files_swap(const char *dir, struct err_detail *e);
+/* Renames DIR/state to state.retired, and the durable DIR/state.repack to state. After an error, *is_unchanged_r says whether
+ * DIR/state is certain to be what it was. */
+int store_files_repacked(const char *dir, bool *is_unchanged_r, struct err_detail *e);
+void store_files_drop(const char *dir, const char *name); /* store_files_remove of DIR/name */
 /* Makes new files in path known to survive a power cut. */
 int store_files_sync(const char *path, struct err_detail *e);
 /* Atomically replaces the small file DIR/name. */

@@ -14,7 +14,13 @@
  *   0  state, state.incoming without mark     the copy is dropped
  *   1  mark written                           the copy is dropped: nothing was swapped
  *   2  state → state.old                      no state: state.incoming with its mark takes the place
- *   3  state.incoming → state                 state.old is dropped */
+ *   3  state.incoming → state                 state.old is dropped
+ *
+ * Repacking has folders of its own, as a peer's copy may be complete at the same time:
+ *
+ *   0  state, state.repack                    the copy is dropped
+ *   1  state → state.retired                  no state: state.retired takes the place again
+ *   2  state.repack → state                   state.retired is dropped */
 static const char mark_name[] = "complete", damaged_name[] = "state.damaged";
 
 char *store_files_path(const char *dir, const char *name)
@@ -83,7 +89,7 @@ static int move(const char *dir, const char *from, const char *to, struct err_de
     return rc;
 }
 
-static void drop(const char *dir, const char *name)
+void store_files_drop(const char *dir, const char *name)
 {
     char *path = store_files_path(dir, name);
     store_files_remove(path);
@@ -107,21 +113,39 @@ static void mark_drop(const char *dir)
 
 int store_files_swap(const char *dir, struct err_detail *e)
 {
-    drop(dir, "state.old");
+    store_files_drop(dir, "state.old");
     int rc = move(dir, "state", "state.old", e);
     if (rc == 0)
         rc = move(dir, "state.incoming", "state", e);
     if (rc)
         return rc;
     mark_drop(dir);
-    drop(dir, "state.old");
+    store_files_drop(dir, "state.old");
     return 0;
+}
+
+int store_files_repacked(const char *dir, bool *is_unchanged_r, struct err_detail *e)
+{
+    char *state = store_files_path(dir, "state"), *copy = store_files_path(dir, "state.repack");
+    char *retired = store_files_path(dir, "state.retired");
+    int rc;
+    *is_unchanged_r = rename(state, retired) != 0;
+    if (*is_unchanged_r || rename(copy, state)) {
+        rc = err_set(e, err_from_errno(errno), "cannot replace %s: %s", state, strerror(errno));
+        *is_unchanged_r = *is_unchanged_r || (rename(retired, state) == 0 && file_sync_directory(dir) == 0);
+    } else {
+        rc = store_files_sync(dir, e);
+    }
+    mem_free(state);
+    mem_free(copy);
+    mem_free(retired);
+    return rc;
 }
 
 /* One rename: a crash before it finds the damage again, one behind it finds no state. */
 int store_set_aside(const char *dir, struct err_detail *e)
 {
-    drop(dir, damaged_name);
+    store_files_drop(dir, damaged_name);
     return move(dir, "state", damaged_name, e);
 }
 
@@ -132,7 +156,7 @@ bool store_is_aside(const char *dir)
 
 void store_aside_remove(const char *dir)
 {
-    drop(dir, damaged_name);
+    store_files_drop(dir, damaged_name);
 }
 
 int store_files_recover(const char *dir, struct err_detail *e)
@@ -141,7 +165,9 @@ int store_files_recover(const char *dir, struct err_detail *e)
         return err_set(e, ERR_IO, "cannot create directory %s: %s", dir, strerror(errno));
     int rc = 0;
     if (!store_files_has(dir, "state")) {
-        if (store_files_has(dir, "state.incoming/complete"))
+        if (store_files_has(dir, "state.retired") && !store_files_has(dir, "state.old"))
+            rc = move(dir, "state.retired", "state", e);
+        else if (store_files_has(dir, "state.incoming/complete"))
             rc = move(dir, "state.incoming", "state", e);
         else if (store_files_has(dir, "state.old"))
             rc = move(dir, "state.old", "state", e);
@@ -149,7 +175,9 @@ int store_files_recover(const char *dir, struct err_detail *e)
     if (rc)
         return rc;
     mark_drop(dir);
-    drop(dir, "state.incoming");
-    drop(dir, "state.old");
+    store_files_drop(dir, "state.incoming");
+    store_files_drop(dir, "state.repack");
+    store_files_drop(dir, "state.retired");
+    store_files_drop(dir, "state.old");
     return 0;
 }

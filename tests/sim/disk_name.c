@@ -22,13 +22,16 @@ struct change {
     enum change_kind kind;
     unsigned host;
     uint64_t step;
-    char *path, *from; /* from: renamed */
-    char *trash;       /* what was there before; may be NULL */
-    bool lonely;       /* syncing the file that was made does not make its name durable */
+    char *path, *from;                            /* from: renamed */
+    char *trash;                                  /* what was there before; may be NULL */
+    bool lonely;                                  /* syncing the file that was made does not make its name durable */
+    const struct change *path_taken, *from_taken; /* by this later rename, whose undoing leaves the name alone */
 };
 
 enum { LONELY_EVERY = 8 };
 static struct change *changes, **changes_last = &changes;
+
+static void names_move(const char *from, const char *to, const struct change *undone);
 
 static void change_add(enum change_kind kind, const char *path, const char *from, char *trash)
 {
@@ -37,6 +40,12 @@ static void change_add(enum change_kind kind, const char *path, const char *from
     c->path = mem_strdup(path);
     c->from = from ? mem_strdup(from) : NULL;
     c->lonely = sim_below(LONELY_EVERY) == 0;
+    for (struct change *old = changes; kind == RENAMED && old; old = old->next) {
+        old->path_taken = disk_path_under(old->path, path) ? c : old->path_taken;
+        old->from_taken = old->from && disk_path_under(old->from, path) ? c : old->from_taken;
+    }
+    if (kind == RENAMED)
+        names_move(from, path, NULL);
     *changes_last = c;
     changes_last = &c->next;
     disk_point(c->host);
@@ -79,12 +88,14 @@ static void changes_end(bool (*gone)(const struct change *c, const void *arg), c
     changes_rebuild(kept);
 }
 
-static void names_move(const char *from, const char *to)
+/* undone: the rename that this takes back, or NULL. */
+static void names_move(const char *from, const char *to, const struct change *undone)
 {
     disk_nodes_move(from, to);
     for (struct change *c = changes; c; c = c->next) {
-        disk_path_move(&c->path, from, to);
-        if (c->from)
+        if (!undone || c->path_taken != undone)
+            disk_path_move(&c->path, from, to);
+        if (c->from && (!undone || c->from_taken != undone))
             disk_path_move(&c->from, from, to);
     }
 }
@@ -164,7 +175,7 @@ static void undo(const struct change *c)
         break;
     case RENAMED:
         ENSURE(__real_rename(c->path, c->from) == 0);
-        names_move(c->path, c->from);
+        names_move(c->path, c->from, c);
         break;
     case FOLDER_REMOVED:
         ENSURE(__real_mkdir(c->path, 0700) == 0);
@@ -365,7 +376,6 @@ static int rename_path(const char *from, const char *to)
         mem_free(trash);
         return rc;
     }
-    names_move(from, to);
     change_add(RENAMED, to, from, trash);
     return 0;
 }

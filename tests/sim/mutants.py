@@ -16,9 +16,14 @@ sys.dont_write_bytecode = True
 import mutation  # noqa: E402
 
 WITNESSES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "witnesses")
-PLAN_PERIOD, PLAN_BLOCK, PLANNED = 100000, 25, range(125, 1000)
+PLAN_PERIOD, PLAN_BLOCK, PLANNED = 100000, 25, range(100, 1000)
 CLOCK = "extern int64_t clock_wall_ms(void);"
 MUTANTS = {
+    "repack-misses-changes": [("store/copy/repack.c", "slice_cmp(key, buf_slice(&r->next)) < 0", "key.p[0] < buf_slice(&r->next).p[0]")],
+    "repack-keeps-deleted-records": [("store/copy/repack.c", "return mdb_del(txn, r->to->dbi[tree], &key, NULL);", "return 0;")],
+    "repack-renames-unsynced": [("store/tables/files.c", "    } else {\n        rc = store_files_sync(dir, e);", "    } else {\n        rc = 0;")],
+    "repack-without-checkpoints": [("store/copy/repack.c", "rc == 0 && !s->options.no_sync)", "false)")],
+    "repack-loses-retired-store": [("store/tables/files.c", 'store_files_has(dir, "state.retired") &&', "false &&")],
     "candidacy-deferred-in-every-term": [("replication/core/raft.c", "    if (leader || r->leader_since_ms == 0)\n", "")],
     "candidacy-deferred-among-full-disks": [("replication/core/raft.c", "!atomic_load(&r->others_full) ||", "true ||")],
     "special-use-kept-in-trash": [("store/apply/op_rename.c", "m->r.use && loses_use", "m->r.use && loses_use && false")],

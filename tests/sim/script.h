@@ -38,6 +38,7 @@ struct sim_node {
     int64_t down_until_us;
     uint32_t format_max; /* of an older build; 0: this one's */
     uint64_t id, boot;   /* of its last start */
+    uint64_t repacked;   /* an index that the last repacking has made durable */
 };
 extern struct sim_node nodes[NODES];
 
@@ -85,6 +86,7 @@ struct plan {
     bool hosted;      /* limits and suspension of domains */
     bool tiering;     /* bodies move to a faulty bucket, and back */
     bool compact;     /* as on nearly full disks: short promises of bodies, hard compaction, and sweeps */
+    bool repack;      /* nodes repack their stores again and again */
     bool claims;      /* tiering, with another cluster on the bucket and an operator who claims its packs */
     bool low_disks;   /* in the end, elections while all disks are below their reserve */
     bool clock_jumps; /* of days to years, which the cluster must ignore */
@@ -118,6 +120,10 @@ struct plan {
 };
 extern struct plan plan;
 void plan_draw(void);
+
+/* ---- script_repack.c ---- */
+void repack_run(void *node);
+void repack_start_check(const struct sim_node *n, struct store *s);
 
 /* ---- script_node.c ---- */
 void nodes_init(void);

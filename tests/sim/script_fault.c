@@ -261,6 +261,8 @@ static void fault_flip(void)
     enum sim_disk_part part = (enum sim_disk_part)sim_below(SIM_DISK_BODIES + 1);
     if (!n || !cluster_whole())
         return;
+    if (plan.repack && part == SIM_DISK_LOG) /* its many power cuts would tear a second log, which needs a recovery */
+        part = SIM_DISK_STATE;
     if (part != SIM_DISK_BODIES || sim_chance(500000))
         node_crash(n, sim_chance(500000), ms(100, 1000));
     unsigned bits = part == SIM_DISK_STATE || part == SIM_DISK_INDEX ? 1 + (unsigned)sim_below(64) : 1;
@@ -421,6 +423,7 @@ void plan_draw(void)
         (sim_seed % 100000 >= 900 && sim_seed % 100000 < 950) || (sim_seed % 100000 >= 375 && sim_seed % 100000 < 400);
     plan.sieve = sim_seed % 100000 >= 850 && sim_seed % 100000 < 900;
     plan.compact = sim_seed % 100000 >= 125 && sim_seed % 100000 < 150;
+    plan.repack = sim_seed % 100000 >= 100 && sim_seed % 100000 < 125;
     plan.dav = sim_seed % 100000 >= 150 && sim_seed % 100000 < 175;
     plan.fence = sim_seed % 100000 >= 175 && sim_seed % 100000 < 200;
     plan.attributes = plan.fence || (sim_seed % 100000 >= 825 && sim_seed % 100000 < 850);
@@ -463,6 +466,10 @@ void plan_draw(void)
             plan.weight[i] = (unsigned)sim_between(1, faults[i].weight);
     /* That fault is aimed at leases. */
     plan.read_lease = sim_chance(plan.weight[FAULT_DEPOSE] ? 800000 : 300000);
+    if (plan.repack) {
+        plan.weight[FAULT_POWER] += 10;
+        plan.weight[FAULT_CRASH] += 4;
+    }
     if (plan.fence)
         plan.weight[FAULT_DEPOSE] += 8;
     if (plan.reads) {

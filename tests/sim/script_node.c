@@ -106,6 +106,7 @@ static int state_check(struct sim_node *n, const char *dir, struct err_detail *e
     if (!n->flipped)
         sim_fail(&sim_counts.other, "a state that nothing happened to is damaged: %s", found.text);
     n->flipped = false;
+    n->repacked = 0;
     sim_counts.healed++;
     return store_set_aside(dir, e);
 }
@@ -178,6 +179,8 @@ static int parts_open(struct sim_node *n, struct store **s_r, struct blob_log **
         status = poison_skip(dir, &so, e);
     if (status == 0)
         status = store_open(dir, &so, s_r, e);
+    if (status == 0 && !n->flipped)
+        repack_start_check(n, *s_r);
     if (status == 0)
         status = bodies_open(n, dir, b_r, e);
     return status ? status : replication_start(&rc, *s_r, *b_r, r_r, e);
@@ -200,6 +203,10 @@ void node_sessions(struct sim_node *n)
         client_spawn(n);
     n->clients++;
     sim_spawn(n->host, "queue", client_queue_run, n);
+    if (plan.repack) {
+        n->clients++;
+        sim_spawn(n->host, "repack", repack_run, n);
+    }
     if (!plan.collect)
         return;
     n->clients++;
@@ -299,6 +306,7 @@ void node_wipe(struct sim_node *n)
     down(n, 0);
     n->state = NODE_ASIDE; /* until it has joined again */
     n->damaged = n->rotten = n->flipped = false;
+    n->repacked = 0;
     sim_host_crash(n->host, true);
     sim_disk_wipe(n->host);
 }
