@@ -47,6 +47,7 @@
 #include "node/operations/balancers/ways.h"
 #include "node/operations/maintenance/check.h"
 #include "node/operations/maintenance/janitor.h"
+#include "node/operations/maintenance/repack.h"
 #include "node/operations/maintenance/suspect.h"
 #include "node/operations/maintenance/watchdog.h"
 #include "node/operations/monitor/alerts.h"
@@ -165,6 +166,9 @@ static void told(void *arg, uint64_t member, struct slice bytes)
         break;
     case TELL_READ_ONLY:
         read_only_told(n->services.read_only.control, member, rest);
+        break;
+    case TELL_REPACK:
+        repacker_told(n->repacker, member, rest);
         break;
     case TELL_QUESTION:
     case TELL_HEARD:
@@ -845,6 +849,7 @@ int node_start(struct config *c, struct node **n_r, struct err_detail *e)
     n->indexer = indexer_open(&n->services, n->index_peers, c->disk_reserve, n->metrics);
     n->checker = c->check_interval_s || n->check_deferred ? checker_new(fatal, n) : NULL;
     n->janitor = janitor_new(&n->services, n->checker, c->data, c->disk_reserve);
+    n->repacker = repacker_new(c, n->checker);
     n->restarter = restarter_new(&n->services, c);
     n->jobs = jobs_new(&n->loop);
     n->imports = imports_new(&n->loop, &n->services, c->message_size_max);
@@ -892,6 +897,7 @@ void node_free(struct node **np)
     *np = NULL;
     loop_close(&n->loop);
     background_free(&n->background);
+    repacker_free(&n->repacker);
     questions_free(&n->questions);
     crash_sync_free(&n->crash_sync);
     disk_usage_free(&n->disk_usage);

@@ -37,6 +37,7 @@
 #include "node/operations/maintenance/janitor.h"
 #include "node/operations/maintenance/peer_names.h"
 #include "node/operations/maintenance/refresh.h"
+#include "node/operations/maintenance/repack.h"
 #include "node/operations/maintenance/replicas.h"
 #include "node/operations/maintenance/watchdog.h"
 #include "node/operations/monitor/alerts.h"
@@ -170,6 +171,8 @@ void node_jobs_start(struct node *n)
         {"checker", c->check_interval_s * SECOND, ON_LOW_PRIORITY_THREAD, 0, checker_job, n->checker,
          .is_off = !n->checker, .starts_soon = n->check_deferred},
         {"janitor", SECOND, ON_OWN_THREAD, 0, janitor_job, n->janitor, .patience_s = LONG_STEPS},
+        {"repack", SECOND, ON_OWN_THREAD, NEEDS_WRITABLE | NEEDS_LEVEL, repack_job, n->repacker,
+         .format = STORE_FORMAT_REPACK, .is_off = !c->repack_interval_s, .patience_s = LONG_STEPS},
         {"disk-usage", 12 * HOUR, ON_MAIN_LOOP, NEEDS_LEVEL, disk_usage_job, .state = n->disk_usage},
 
         /* The cluster */

@@ -46,6 +46,7 @@ struct node {
     struct http_server *http_server;
     struct http *http;
     struct janitor *janitor;
+    struct repacker *repacker;
     struct indexer *indexer;
     struct index_peers *index_peers;
     struct cold_index_sync *cold_index_sync;

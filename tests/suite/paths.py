@@ -120,7 +120,7 @@ STEPS_OF = {
     "node/frontend/listener/capacity": "dependencies",
     "node/frontend/listener/liveness": "stalls",
     "node/mailbox/mailstore/": "attachments neighbours rights shared",
-    "node/operations/maintenance/": "crash-check deferred-check expiry scrub",
+    "node/operations/maintenance/": "crash-check deferred-check expiry repack scrub",
     "node/operations/maintenance/janitor": "cold-mail compaction object-storage",
     "node/operations/maintenance/sweep": "compaction",
     "node/operations/maintenance/peer_names": "peer-names",

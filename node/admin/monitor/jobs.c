@@ -59,7 +59,7 @@ ADMIN_OPERATION(node_jobs, 1606, node_jobs,
              "  off      maild.conf does not enable it\n"
              "  failing  it has failed at least three times in a row, for at least a minute\n"
              "  overdue  a run has made no progress for five minutes, or for an hour if its steps can be long\n\n"
-             "mailctl status reports the last two; this command exits with 0 in any state. RESULT is ok, the last error of the job or of the work that it has started, or a problem that the job has found. "
+             "mailctl status reports the last two; this command exits with 0 in any state. RESULT is ok, the progress of a long run, the last error of the job or of the work that it has started, or a problem that the job has found. "
              "In JSON, ok is false for the last two of these, and every_ms is the rest between runs, or 0 for five runs a second. "
              "Results are lost when a node restarts. The command works without a quorum.",
     .manual = "guide/monitoring.md#background-jobs",

@@ -49,6 +49,9 @@ void background_progress(struct background_job *job);
 bool background_is_stopping(struct background_job *job);
 bool background_may_continue(struct background_job *job); /* the node is not stopping, and the row's conditions hold */
 
+/* Shown as the job's result until the run ends. Any thread. */
+void background_report(struct background_job *job, const char *format, ...) __attribute__((format(printf, 2, 3)));
+
 /* Makes a job on a thread due at once. Any thread. */
 void background_wake(struct background_job *job);
 

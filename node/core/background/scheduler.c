@@ -3,6 +3,9 @@
 #include "base/clock.h"
 #include "replication/health.h"
 
+#include <stdarg.h>
+#include <stdio.h>
+
 enum { SECOND_MS = 1000, POLL_MS = 200 };
 
 static struct entry *entry_of(struct background_job *job)
@@ -51,6 +54,17 @@ static const char *obstacle_of(const struct entry *e, const struct replication_n
 void background_progress(struct background_job *job)
 {
     entry_of(job)->progress_ms = clock_steady_ms();
+}
+
+void background_report(struct background_job *job, const char *format, ...)
+{
+    struct entry *e = entry_of(job);
+    va_list args;
+    va_start(args, format);
+    pthread_mutex_lock(&e->all->lock);
+    (void)vsnprintf(e->status.report, sizeof e->status.report, format, args);
+    pthread_mutex_unlock(&e->all->lock);
+    va_end(args);
 }
 
 bool background_is_stopping(struct background_job *job)
@@ -126,6 +140,7 @@ void background_finish(struct background_job *job, int status)
     e->status.work_error = job->work_error;
     e->status.waits_for = job->waits_for;
     e->status.problems = job->problems;
+    e->status.report[0] = 0;
     e->status.is_running = false;
     e->due_ms = e->is_woken ? clock_steady_ms() : due_after(e, job->rest_ms);
     e->is_woken = false;

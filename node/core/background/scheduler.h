@@ -79,6 +79,7 @@ struct background_status {
     struct background_totals *totals; /* valid until background_free */
     struct member_problems problems;
     struct err_detail work_error;
+    char report[80]; /* background_report */
 };
 /* Any thread. False: there is no row with that index. */
 bool background_status_get(struct background *b, size_t index, struct background_status *status_r);

@@ -16,6 +16,7 @@ enum tell_kind {
     TELL_READINESS, /* node/operations/readiness/peers.h: a node's configuration and test results */
     TELL_WAYS,      /* node/operations/balancers/report.h: what a node sees of the load balancers */
     TELL_READ_ONLY, /* node/operations/readiness/read_only.h: the applied index of a survivor that could serve */
+    TELL_REPACK,    /* node/operations/maintenance/repack.h: a node has or wants the turn to repack */
 };
 /* Gives it to a member; 0: to all others. At most REPLICATION_TELL_MAX long. */
 typedef void tell_function(void *arg, uint64_t member, struct slice bytes);

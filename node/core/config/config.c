@@ -59,6 +59,7 @@ const struct config_key config_keys[] = {
     KEY("store", "snapshot_threshold", USUAL, NUMBER, snapshot_threshold, 16, 1 << 20),
     KEY("store", "snapshot_trailing", USUAL, NUMBER, snapshot_trailing, 16, 1 << 20),
     KEY("store", "check_interval_s", USUAL, NUMBER, check_interval_s, 0, 31536000),
+    KEY("store", "repack_interval_s", USUAL, NUMBER, repack_interval_s, 0, 31536000),
     KEY("store", "start_check_mb", USUAL, BYTES_MB, start_check, 0, 1 << 30),
     KEY("store", "scrub_interval_s", USUAL, NUMBER, scrub_interval_s, 0, 31536000),
     KEY("store", "scrub_rate_mb", USUAL, BYTES_MB, scrub_rate, 1, 1 << 16),
@@ -410,6 +411,7 @@ static void defaults(struct config *c)
     c->search_index = true;
     c->maintenance = true;
     c->check_interval_s = 24 * 3600;
+    c->repack_interval_s = 60;
     c->start_check = (uint64_t)256 << 20;
     c->scrub_interval_s = 7 * 24 * 3600;
     c->scrub_rate = (uint64_t)16 << 20;

@@ -55,6 +55,7 @@ struct config {
     char *attachment_text;                          /* a program; NULL: attachments are not searched */
     unsigned snapshot_threshold, snapshot_trailing; /* 0: default */
     unsigned check_interval_s;                      /* between readings for damage; 0: none */
+    unsigned repack_interval_s;                     /* at least; 0: never */
     uint64_t start_check;                           /* bytes of a file that is still checked before the start */
     unsigned scrub_interval_s;                      /* between scrub passes; 0: no scrub */
     uint64_t scrub_rate;                            /* bytes per second */

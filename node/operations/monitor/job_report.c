@@ -80,6 +80,8 @@ static json_t *text_or_null(const char *text)
 
 static const char *result_of(const struct background_status *st)
 {
+    if (st->report[0])
+        return st->report;
     if (st->problems.texts[0])
         return st->problems.texts;
     if (st->error)

@@ -5,6 +5,7 @@ import threading
 
 from faults.control import CHANGES
 from support.cluster import Failure, check, wait_for
+from support.mail import Imap
 
 # (calls, part of the path): so that rare points are met as often as frequent ones.
 KINDS = [(CHANGES, ""), (["submit"], "raft/"), (["write"], "raft/metadata"), (["sync"], "raft/"),
@@ -250,6 +251,43 @@ def transfer(run):
         check(deaths > 0, "no transfer was interrupted: this shows nothing")
 
 
+def waste_make(rig, node):
+    """Quick writes leave more free pages than repacking tolerates."""
+    imap, file = Imap(node, rig.clients[0].user), pathlib.Path(node.data, "state/data.mdb")
+    for _ in range(4):
+        if file.stat().st_size < 4 << 20:
+            for verb in "CREATE", "DELETE":
+                for i in range(100):
+                    imap.do(f"{verb} waste{i}")
+    imap.close()
+
+
+def repack(run):
+    """A node dies, or a call fails, at each call of repacking its metadata store in turn: nothing is lost, and no copy is left."""
+    for action in ("before", "power", "fail"):
+        rig = run.rig(1, record=action == "power", settings=["store.repack_interval_s=1"]).up().make_clients()
+        node, control = rig.nodes[0], rig.control["node1"]
+        points = [("state.re", at) for at in range(1, 30)] if run.full else [("state.re", run.rnd.randint(1, 14))]
+        for path, at in points:
+            have = len(node.log_text())
+            load(rig, rig.nodes, 5)
+            control.arm(at, action, path=path, seed=run.rnd.getrandbits(32))
+            waste_make(rig, node)
+            wait_for(lambda: control.hits or "metadata store repacked" in node.log_text()[have:], 60, "the store is not repacked")
+            if not control.hits:
+                check(at > 14, f"repacking has fewer than {at} calls")
+                break
+            code = rig.death(node, 1 if action == "fail" else 10)
+            check(code in ((None, 70) if action == "fail" else (-9,)), f"exit status {code} after {control.last}: {node.log_tail()}")
+            run.died(f"{action}: {control.last}")
+            if code is None:
+                run.checked(rig.settle, run.trail[-1])
+                rig.end_all()
+            rig.start(node)
+            check(not os.path.exists(os.path.join(node.data, "state.retired")), "state.retired is kept")
+            run.checked(rig.settle, run.trail[-1])
+
+
 def damage(node):
     """The beginning of each page of the state and of the index of bodies, but for LMDB's own two."""
     for folder in ("state", "local"):
@@ -287,4 +325,4 @@ def heal(run):
             check(not os.path.exists(os.path.join(victim.data, "state.damaged")), "state.damaged is kept")
 
 
-ALL = [single, every, start_up, cluster, power_single, power_cluster, power_torn, torn_middle, transfer, heal]
+ALL = [single, every, start_up, cluster, power_single, power_cluster, power_torn, torn_middle, transfer, repack, heal]

@@ -1,0 +1,236 @@
+/* repack.h. Nodes take turns by telling each other, so the turn is advisory: two that repack at once only add to the load. */
+#include "node/operations/maintenance/repack.h"
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "node/core/cluster/tell.h"
+#include "node/core/config/config.h"
+#include "node/core/runtime/disk_space.h"
+#include "node/operations/maintenance/check.h"
+#include "store/repack.h"
+
+#include <limits.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+enum {
+    /* The store is repacked when its file is larger than it would be by this share, and by so many bytes. Under load, that many
+     * free pages would be back at once. */
+    WASTE_SHARE = 5,
+    WASTE_QUIET = 1 << 20,
+    WASTE_BUSY = 64 << 20,
+    QUIET_COMMANDS = 5, /* a second */
+    QUIET_MS = 10 * 1000,
+    PACKED_PERMILLE = 900,    /* how full repacking makes the leaves, until it has been measured */
+    SURVEY_BYTES = 256 << 10, /* of change, and a hundredth of the file, before it is sampled again */
+    STEP_BYTES = 1 << 20,
+    STEP_REST_MAX_US = 200 * 1000,
+    REST_FACTOR = 20, /* times as long as a run took */
+    RETRY_FACTOR = 30,
+    CLAIM_MS = 1500, /* a claim is heard and answered by then */
+    TELL_MS = 500,
+    HEARD_MS = 4000, /* after so long, a silent node has lost its turn */
+};
+
+struct repacker {
+    const struct config *config;
+    const struct checker *checker;
+    struct background_job *job;
+    struct err_detail failure; /* of the last run */
+
+    uint64_t applied;
+    struct store_stats surveyed; /* when `space` was taken */
+    struct store_space space;
+    uint64_t packed_permille;
+
+    /* Steady clock. */
+    int64_t busy_ms, next_ms;
+    int64_t claimed_ms, told_ms; /* claimed_ms 0: it does not want the turn */
+    int64_t stepped_us;
+    _Atomic int64_t outranked_ms; /* another node had the turn, or wanted it and has a lower id */
+    _Atomic uint64_t id;
+};
+
+/* ---- the turn ---- */
+
+void repacker_told(struct repacker *r, uint64_t member, struct slice bytes)
+{
+    const bool has_turn = bytes.n > 0 && bytes.p[0];
+    if (has_turn || member < r->id)
+        r->outranked_ms = clock_steady_ms();
+}
+
+static void turn_tell(struct repacker *r, bool has_turn)
+{
+    const uint8_t bytes[] = {TELL_REPACK, has_turn};
+    if (clock_steady_ms() - r->told_ms < TELL_MS)
+        return;
+    r->told_ms = clock_steady_ms();
+    replication_tell(r->job->services->replication, 0, slice_make(bytes, sizeof bytes));
+}
+
+static bool turn_take(struct repacker *r, int64_t claimed_ms)
+{
+    const int64_t now_ms = clock_steady_ms(), outranked_ms = r->outranked_ms;
+    r->claimed_ms = claimed_ms ? claimed_ms : now_ms;
+    const bool has_turn = now_ms - r->claimed_ms >= CLAIM_MS && (!outranked_ms || now_ms - outranked_ms >= HEARD_MS);
+    turn_tell(r, has_turn);
+    return has_turn;
+}
+
+/* ---- the metadata store ---- */
+
+static uint64_t distance(uint64_t a, uint64_t b)
+{
+    return a > b ? a - b : b - a;
+}
+
+static void survey(struct repacker *r, bool is_new)
+{
+    struct store *store = r->job->services->store;
+    struct store_stats now;
+    store_stats(store, &now);
+    const uint64_t change = distance(now.allocated, r->surveyed.allocated) + distance(now.used, r->surveyed.used);
+    if ((is_new || change > SURVEY_BYTES + now.allocated / 100) && store_space_get(store, &r->space) == 0)
+        r->surveyed = now;
+}
+
+static uint64_t packed_bytes(const struct repacker *r)
+{
+    const uint64_t leaves = r->space.records * 1000 / r->packed_permille;
+    return r->space.others + (leaves < r->space.leaves ? leaves : r->space.leaves);
+}
+
+static bool wastes(const struct repacker *r, uint64_t least)
+{
+    const uint64_t packed = packed_bytes(r);
+    return r->space.file > packed + packed / WASTE_SHARE && r->space.file > packed + least;
+}
+
+/* Enough is left that mail is accepted and indexed. */
+static bool has_room(const struct repacker *r, uint64_t bytes)
+{
+    return disk_space_without_bodies(r->config->data, 0).free > bytes + disk_free_minimum(r->config->disk_reserve);
+}
+
+/* A mount point cannot be renamed, and a symbolic link would be replaced. */
+static bool state_is_plain(const struct repacker *r)
+{
+    char path[PATH_MAX];
+    struct stat data, state;
+    (void)snprintf(path, sizeof path, "%s/state", r->config->data);
+    return stat(r->config->data, &data) == 0 && lstat(path, &state) == 0 && S_ISDIR(state.st_mode) &&
+           state.st_dev == data.st_dev;
+}
+
+static const char *state_obstacle(const struct repacker *r)
+{
+    const int64_t interval_ms = r->config->repack_interval_s * 1000LL;
+    if (!wastes(r, WASTE_BUSY) && clock_steady_ms() - r->busy_ms < (interval_ms < QUIET_MS ? interval_ms : QUIET_MS))
+        return "fewer writes";
+    if (!state_is_plain(r))
+        return "DATA/state to be a plain directory";
+    return has_room(r, packed_bytes(r)) ? NULL : "disk space";
+}
+
+/* Works half of the time. */
+static bool state_step(void *arg, uint64_t records, uint64_t total)
+{
+    struct repacker *r = arg;
+    const int64_t worked_us = clock_steady_us() - r->stepped_us;
+    turn_tell(r, true);
+    background_report(r->job, "metadata store: %u %%",
+                      records < total ? (unsigned)(records * 100 / total) : 100 * !!total);
+    usleep((useconds_t)(worked_us < STEP_REST_MAX_US ? worked_us : STEP_REST_MAX_US));
+    r->stepped_us = clock_steady_us();
+    if (!has_room(r, 0))
+        err_set(&r->failure, ERR_NOSPACE, "the disk has no room for the copy of the metadata store");
+    return !r->failure.text[0] && !background_is_stopping(r->job);
+}
+
+static void state_repack(struct repacker *r)
+{
+    const struct store_repack_order order = {.step_bytes = STEP_BYTES, .watch = {r, state_step}};
+    const uint64_t before = r->space.file;
+    const int64_t begun_ms = clock_steady_ms();
+    struct err_detail e = {""};
+    r->stepped_us = clock_steady_us();
+    log_event(LOG_INFO, "metadata store repacking", LOG_U("bytes", before), LOG_U("expected", packed_bytes(r)));
+    const int rc = store_repack(r->job->services->store, &order, &e);
+    if (rc && rc != ERR_CANCELED)
+        r->failure = e;
+    if (rc)
+        return;
+    r->failure.text[0] = 0;
+    survey(r, true);
+    if (r->space.records > WASTE_QUIET) /* so that a store that cannot be packed better is left alone */
+        r->packed_permille = r->space.records * 1000 / r->space.leaves;
+    log_event(LOG_INFO, "metadata store repacked", LOG_U("before", before), LOG_U("bytes", r->space.file),
+              LOG_I("ms", clock_steady_ms() - begun_ms));
+}
+
+/* ---- the job ---- */
+
+static void work(struct repacker *r)
+{
+    const int64_t begun_ms = clock_steady_ms(), interval_ms = r->config->repack_interval_s * 1000LL;
+    r->failure.text[0] = 0;
+    state_repack(r);
+    if (r->failure.text[0])
+        log_event(LOG_WARN, "repacking failed", LOG_S("why", r->failure.text));
+    const int64_t now_ms = clock_steady_ms(), earned_ms = REST_FACTOR * (now_ms - begun_ms);
+    const int64_t least_ms = r->failure.text[0] ? RETRY_FACTOR * interval_ms : interval_ms;
+    r->next_ms = now_ms + (earned_ms > least_ms ? earned_ms : least_ms);
+    r->claimed_ms = 0;
+}
+
+static int repack_run(struct background_job *job)
+{
+    struct repacker *r = job->state;
+    const int64_t now_ms = clock_steady_ms(), claimed_ms = r->claimed_ms;
+    r->job = job;
+    r->id = job->now.id;
+    r->claimed_ms = 0;
+    if (job->now.applied != r->applied)
+        survey(r, false);
+    if (job->now.applied - r->applied > QUIET_COMMANDS)
+        r->busy_ms = now_ms;
+    r->applied = job->now.applied;
+
+    if (!wastes(r, WASTE_QUIET))
+        r->failure.text[0] = 0;
+    else if (checker_is_owed(r->checker)) /* a corrupt page could crash LMDB */
+        job->waits_for = "the integrity check";
+    else if (now_ms < r->next_ms)
+        job->waits_for = "the end of its rest";
+    else if (!(job->waits_for = state_obstacle(r)) && turn_take(r, claimed_ms))
+        work(r);
+    else if (!job->waits_for)
+        job->waits_for = "its turn";
+    job->work_error = r->failure; /* the node works without it, so this is no problem of mailctl status */
+    return 0;
+}
+
+static void repack_pause(struct background_job *job)
+{
+    ((struct repacker *)job->state)->claimed_ms = 0;
+}
+
+struct repacker *repacker_new(const struct config *config, const struct checker *checker)
+{
+    struct repacker *r = mem_zalloc(sizeof *r);
+    r->config = config;
+    r->checker = checker;
+    r->packed_permille = PACKED_PERMILLE;
+    return r;
+}
+
+void repacker_free(struct repacker **r)
+{
+    mem_free(*r);
+    *r = NULL;
+}
+
+const struct background_calls repack_job = {.run = repack_run, .pause = repack_pause};

@@ -1,0 +1,21 @@
+/* The background job that returns wasted disk space: it repacks the metadata store (store/repack.h) and converts old indexes, on one
+ * node at a time. A thread of its own. */
+#ifndef NODE_MAINTENANCE_REPACK_H
+#define NODE_MAINTENANCE_REPACK_H
+
+#include "node/core/background/job.h"
+
+enum { STORE_FORMAT_REPACK = 7 }; /* an upgrade that can still be rolled back changes no file */
+
+struct checker;
+struct config;
+struct repacker;
+
+/* The arguments must outlive it. */
+struct repacker *repacker_new(const struct config *config, const struct checker *checker);
+void repacker_free(struct repacker **r);
+extern const struct background_calls repack_job;
+/* TELL_REPACK, without its first byte. Any thread. */
+void repacker_told(struct repacker *r, uint64_t member, struct slice bytes);
+
+#endif

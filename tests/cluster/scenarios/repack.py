@@ -1,0 +1,81 @@
+"""Nodes repack their metadata stores one at a time, under load and without a client noticing, but not without room, or if it is off."""
+import datetime
+import json
+import pathlib
+import re
+import shutil
+
+from support.cluster import check, wait_for
+from support.health import holds_for
+from support.ledger import Ledger
+from support.load import Load
+from support.mail import Imap
+
+DONE = "metadata store repacked"
+
+
+def job(node):
+    return next(row for row in json.loads(node.ctl("node", "jobs", node.name, "--json").stdout)["jobs"] if row["name"] == "repack")
+
+
+def size(node):
+    return pathlib.Path(node.data, "state/data.mdb").stat().st_size
+
+
+def waste_make(cluster):
+    imap = Imap(cluster.nodes[0], cluster.users[0])
+    for verb in ("CREATE", "DELETE") * 2:
+        for i in range(150):
+            imap.do(f"{verb} waste{i}")
+    imap.logout()
+    check(all(size(node) > 2 << 20 for node in cluster.nodes), "the stores have too few free pages: this shows nothing")
+
+
+def times(node, event):
+    return [datetime.datetime.fromisoformat(t) for t in re.findall(rf'time=(\S+)Z .*event="{event}"', node.log_text())]
+
+
+def one_at_a_time_under_load(t, cluster):
+    ledger, idler = Ledger(), Imap(cluster.nodes[1], cluster.users[1])
+    idler.select("INBOX")
+    waste_make(cluster)
+    before = [size(node) for node in cluster.nodes]
+    with Load(cluster, ledger, smtp=1, append=1, pause=1) as load:
+        wait_for(lambda: all(DONE in node.log_text() for node in cluster.nodes), 90, lambda: f"{[job(n) for n in cluster.nodes]}", 0.5)
+        load.end()
+        load.check()
+    spans = sorted((times(node, "metadata store repacking")[0], times(node, DONE)[0]) for node in cluster.nodes)
+    check(all(earlier[1] < later[0] for earlier, later in zip(spans, spans[1:])), f"two nodes have repacked at once: {spans}")
+    check(all(size(node) < bytes_ / 2 for node, bytes_ in zip(cluster.nodes, before)), f"{before} to {[size(n) for n in cluster.nodes]}")
+    idler.do("NOOP")
+    wait_for(lambda: all(job(node)["state"] == "idle" for node in cluster.nodes), 20, "a packed store is still due", 0.5)
+    return ledger
+
+
+def restarted(cluster, node, **values):
+    node.stop()
+    node.configure("store", **values)
+    node.start()
+    wait_for(node.read_ready, 60, f"{node.name} does not serve")
+
+
+def guards(cluster):
+    off, full, usual = cluster.nodes
+    restarted(cluster, off, repack_interval_s=0)
+    free = shutil.disk_usage(full.data).free >> 20
+    restarted(cluster, full, disk_reserve_mb=free * 2 // 3)  # it accepts mail, but twice the reserve is not free
+    counts = {node: node.log_text().count(DONE) for node in cluster.nodes}
+    waste_make(cluster)
+    wait_for(lambda: usual.log_text().count(DONE) > counts[usual], 60, "nodes that cannot repack keep the turn from one that can")
+    wait_for(lambda: job(full)["waits_for"] == "disk space", 20, lambda: f"{job(full)}", 0.5)
+    check(job(off)["state"] == "off", f"{job(off)}")
+    holds_for(lambda: all(node.log_text().count(DONE) == counts[node] for node in (off, full)), 3, "a node repacks that must not")
+
+
+def run(t):
+    cluster = t.cluster(settings=["store.repack_interval_s=1"])
+    cluster.add_users(2)
+    ledger = one_at_a_time_under_load(t, cluster)
+    cluster.verify()
+    guards(cluster)
+    ledger.check_all(cluster.nodes, t.say)
