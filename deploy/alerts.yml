@@ -75,14 +75,14 @@ groups:
         labels: { severity: page }
         annotations:
           summary: "The cluster reports the problem {{ $labels.code }}"
-          description: "mailctl status shows the nodes, the cause and the runbook. guide/monitoring.md lists the codes."
+          description: "mailctl status shows the nodes, the cause and the runbook. reference/problems.md lists the codes."
       - alert: MerlionProblem
         expr: max by (job, code) (merlion_problems{grave="no",code!~"no-leader|unreachable|clock-(skew|jump)|log-dropping|disk-(corrupt|filling)|body-link-stalled|backup-(drill-failed|directory-damaged|stale)|outbound-rate-limited|(filter|milter)-unreachable|parser-unavailable|(message|request)-blocked|sending-suspended|storage-(failing|packs-shared|recall-blocked)|directory-sync-(stale|held)|oidc-provider-failing"}) > 0
         for: 10m
         labels: { severity: ticket }
         annotations:
           summary: "The cluster reports the problem {{ $labels.code }}"
-          description: "mailctl status shows the nodes, the cause and the runbook. guide/monitoring.md lists the codes."
+          description: "mailctl status shows the nodes, the cause and the runbook. reference/problems.md lists the codes."
 
       # ---- slow nodes and links ----
       - alert: MerlionDiskStalled

@@ -8,11 +8,12 @@ TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))
 
 
 def chapter(title):
-    """Its text: of a chapter with all its parts, or of a part. The title must be unique among the guides and runbooks."""
+    """Its text: of a chapter with all its parts, or of a part. The title must be unique among the guides and runbooks,
+    apart from a heading that only points to the chapter's new place."""
     found = []
     for page in glob.glob(os.path.join(TOP, "docs", "guide", "*.md")) + glob.glob(os.path.join(TOP, "docs", "runbooks", "*.md")):
         with open(page) as f:
-            found += re.findall(rf"(?ms)^(##+) {re.escape(title)}\n(.*)", f.read())
+            found += re.findall(rf"(?ms)^(##+) {re.escape(title)}\n(?!\nSee \[)(.*)", f.read())
     assert len(found) == 1, f"the manual has {len(found)} chapters named {title}"
     level, text = found[0]
     return re.split(rf"(?m)^#{{2,{len(level)}}} ", text)[0]

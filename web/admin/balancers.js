@@ -12,7 +12,7 @@ import { stateBadge } from "./shared.js";
 
 const POLL_MS = 2000;
 const NOTICES_MS = 10000;
-const GUIDE = "/manual/guide/failover.md#add-a-load-balancer-later";
+const GUIDE = "/manual/guide/load-balancers.md#add-a-load-balancer-later";
 
 /** @type {Record<string, [string, import("../lib/components.js").Tone]>} */
 const STATES = { "works": ["✓ Works", "good"], "fails": ["✕ Fails", "danger"], "not-tested": ["? Not tested", "warning"] };

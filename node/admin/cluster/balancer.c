@@ -96,7 +96,7 @@ static void balancer_status(struct admin_call *c)
         return;
     survey_init(c, &s);
     if (!s.model) {
-        admin_fail(c, ERR_NOTFOUND, "see /usr/share/doc/merlion/guide/failover.md#add-a-load-balancer-later",
+        admin_fail(c, ERR_NOTFOUND, "see /usr/share/doc/merlion/guide/load-balancers.md#add-a-load-balancer-later",
                    "the nodes expect no load balancer: no listener has proxy_protocol");
         return;
     }
@@ -142,7 +142,7 @@ ADMIN_OPERATION(balancer_status, 135, balancer_status,
              "node, the WITNESS, has just reached it. Otherwise it `fails` or is `not-tested`, and the cause and the fix follow. "
              "The exit status does not depend on them. `mailctl cluster drill` proves what these tests cannot.\n\n"
              "With --json, the result also has each node's ports, for configuring another kind of load balancer.",
-    .manual = "guide/failover.md",
+    .manual = "guide/load-balancers.md",
     .examples = "mailctl balancer status\n",
     .rows = "nodes",
     .columns = {{"name", "NODE", ADMIN_TEXT}, {"zone", "ZONE", ADMIN_TEXT}, {"address", "ADDRESS", ADMIN_TEXT},
@@ -165,7 +165,7 @@ ADMIN_OPERATION(balancer_config, 136, balancer_status,
              "keepalived gives two or more load balancers in one network a shared address. It needs --shared-address, "
              "--interface and --balancers, and each machine gets a file of its own.\n\n"
              "To run both on the nodes, use `merlion-setup --shared-address` instead, which keeps the files up to date.",
-    .manual = "guide/failover.md",
+    .manual = "guide/load-balancers.md",
     .examples = "mailctl balancer config haproxy >haproxy.cfg\nmailctl balancer config haproxy --zone sg1\n"
                 "mailctl balancer config keepalived --shared-address 192.0.2.10 --interface eth0 --balancers 192.0.2.8 192.0.2.9\n",
     .args = {{"program", ADMIN_STRING, REQUIRED, .choices = "haproxy keepalived", .help = "whose configuration to print"},

@@ -1,4 +1,4 @@
-/* Every problem code and its advice. docs/guide/monitoring.md lists the codes, and tests/links checks the runbooks.
+/* Every problem code and its advice. docs/reference/problems.md lists the codes, and tests/links checks the runbooks.
  *
  * Releases before 0.4.0 send no codes and choose their advice by old_prefix. The texts that contain addresses or are
  * grave therefore still start with that prefix: the status page of such a release would otherwise show the address,
@@ -9,7 +9,7 @@
 #include "node/core/crash/report.h"
 
 const struct problem_kind problem_kinds[] = {
-    {.code = "unknown", .runbook = "guide/monitoring.md#problem-codes"},
+    {.code = "unknown", .runbook = "reference/problems.md#problem-codes"},
     {.code = "unreachable",
      .says = "is unreachable",
      .advice = "The other nodes continue without it. Start it, or check its network and disk if it runs, and it "
@@ -134,9 +134,9 @@ const struct problem_kind problem_kinds[] = {
                "clear` once the bug is fixed.",
      .command = "mailctl crash list",
      .runbook = "runbooks/crashes.md#what-to-do"},
-    {.code = "limits-differ", .runbook = "guide/monitoring.md#problem-codes"},
+    {.code = "limits-differ", .runbook = "reference/problems.md#problem-codes"},
     {.code = PROBLEM_CONFIG_DIFFERS, .runbook = "guide/failover.md#differences-in-maildconf"},
-    {.code = PROBLEM_SHARED_ADDRESS, .runbook = "guide/failover.md#load-balancers-on-the-nodes"},
+    {.code = PROBLEM_SHARED_ADDRESS, .runbook = "guide/load-balancers.md#load-balancers-on-the-nodes"},
     {.code = PROBLEM_FAILOVER_DRILL,
      .says = "reports that a scheduled failover drill has failed or keeps being refused",
      .advice = "A real failure may stop the service. `mailctl status` shows the cause. Remove it, and run `mailctl "
@@ -409,7 +409,7 @@ const struct problem_kind problem_kinds[] = {
                "`[queue] resolvers` of maild.conf and restart the node. The default is /etc/resolv.conf.",
      .command = "grep -E '^(resolvers|nameserver)' /etc/merlion/maild.conf /etc/resolv.conf",
      .grave = true,
-     .runbook = "guide/monitoring.md#dependencies"},
+     .runbook = "reference/problems.md#dependencies"},
     {.code = PROBLEM_SMARTHOST_LOGIN,
      .says = "cannot log in to a smarthost",
      .advice = "Mail for that route waits. `mailctl status` shows the host and its reply. Correct the user and "
@@ -436,13 +436,13 @@ const struct problem_kind problem_kinds[] = {
                "smarthost in `queue.routes`.",
      .command = "mailctl queue list",
      .grave = true,
-     .runbook = "guide/monitoring.md#dependencies"},
+     .runbook = "reference/problems.md#dependencies"},
     {.code = PROBLEM_OUTBOUND_DEFERRED,
      .says = "has all its new outbound mail deferred",
      .advice = "The queue does not drain. Read the replies: the node's address may be on a blocklist or lack reverse "
                "DNS, or a smarthost's quota may be used up.",
      .command = "mailctl queue list",
-     .runbook = "guide/monitoring.md#dependencies"},
+     .runbook = "reference/problems.md#dependencies"},
     {.code = PROBLEM_PROVIDER_BLOCKS,
      .says = "is blocked by a mail provider",
      .advice = "One provider rejects all mail from this node, for many domains. `mailctl status` shows its reply. Ask "

@@ -10,7 +10,7 @@ from support.cluster import check, wait_for
 from support.health import problems, wait_job_result, wait_no_problem, wait_problem
 from support.mail import Smtp
 
-MANUAL = pathlib.Path(__file__).parents[3] / "docs/guide/monitoring.md"
+MANUAL = pathlib.Path(__file__).parents[3] / "docs/reference/jobs.md"
 OF_THE_LEADER = {"replicas", "upkeep", "acme", "directory-sync", "domain-quotas", "leavers", "expiry", "scheduling", "waiting-mail",
                  "dkim-rotation", "bucket-backup", "domain-moves", "mail-reports", "domain-owners"}
 OF_ALL = {"watchdog", "janitor", "gossip", "peer-names", "receipts", "audit", "activity", "uptime", "alerts", "disk-usage", "cold-index",
@@ -37,8 +37,7 @@ def placed(cluster, nodes):
 def listed(cluster):
     node = cluster.follower()
     found = jobs(node, node)
-    section = MANUAL.read_text().split("## Background jobs")[1].split("\n## ")[0]
-    documented = set(re.findall(r"`([a-z-]+)`", "".join(re.findall(r"^\| `[^|]*", section, re.M))))
+    documented = set(re.findall(r"`([a-z-]+)`", "".join(re.findall(r"^\| `[^|]*", MANUAL.read_text(), re.M))))
     check(documented == set(found), f"the manual and the table differ: {documented ^ set(found)}")
     check(found["converter"]["state"] == "off", f"without attachment_text: {found['converter']}")
     check(node.metric('merlion_job_runs_total{name="gossip"}') > 0, "runs are not counted")
