@@ -1,4 +1,4 @@
-"""docs/guide/installation.md after the first cluster: certificates, alerts, backups, mail from Dovecot, and the switch-over."""
+"""docs/guide/installation.md after the first cluster: certificates, alerts, backups, a drill, mail from Dovecot, and the switch-over."""
 import contextlib
 import imaplib
 import os
@@ -14,6 +14,7 @@ import time
 import types
 from pathlib import Path
 
+import shared_address
 from machine import Failure, check
 from manual import TOP, chapter, recipe
 from spam_filter import PROSE, message
@@ -29,7 +30,7 @@ from support.sink import Sink  # noqa: E402
 USER, ACME_PORT, WAIT_S = "olga@example.org", 14000, 120
 # These depend on DNS caches or on background work of the nodes, so the operator may have to repeat them.
 REPEATED = ("mailctl checklist", "mailctl alert test", "mailctl backup run")
-LINES_MAX = 25
+LINES_MAX = 26
 
 
 def inbox(client):
@@ -156,20 +157,24 @@ class GoingLive:
         _, messages = inbox(imaplib.IMAP4_SSL(self.balancer, timeout=WAIT_S))
         check(len(messages) == 3, f"after mail to the alias, the inbox has {messages}")
 
-    def page_was_typed(self):
+    def page_was_typed(self, with_drill):
         lines = re.findall(r"(?m)^    (?!#|user,|olga@)(.+)$", Path(TOP, "docs/guide/installation.md").read_text())
         typed = iter(re.sub(r"directory=\S+ ", "", f"{name}# {command}") for name, command in self.operator.typed)
-        check(all(line in typed for line in lines), f"not every line of the page was typed, in its order: {lines}")
+        expected = [line for line in lines if with_drill or "cluster drill" not in line]
+        check(all(line in typed for line in expected), f"not every line of the page was typed, in its order: {lines}")
         check(len(lines) <= LINES_MAX, f"the page has {len(lines)} command lines")
         return len(lines)
 
-    def follow(self):
+    def follow(self, with_drill=True):
         self.certificates()
         self.alerts()
         self.backups()
+        if with_drill:
+            shared_address.drill(self.operator)
         self.migration()
         self.wait_status(lambda said: said.endswith("exit 0\n"))
-        self.operator.say(f"{self.page_was_typed()} command lines: trusted certificates, alerts, a backup and Dovecot's mail; no problem")
+        lines = self.page_was_typed(with_drill)
+        self.operator.say(f"{lines} command lines: trusted certificates, alerts, a backup and Dovecot's mail; no problem")
 
     def undo(self):
         """Later steps use machines that do not trust the CA, and backup directories instead of a bucket."""

@@ -39,7 +39,7 @@ class Operator:
         """{a part of the question: answer}"""
         return {"first node": "y" if machine.name == "mail1" else "n", "Join token: ": self.token or "",
                 "Password: ": self.password, "Retype password: ": self.password, "ontinue? [Y/n]": "y",
-                "Continue? [y/N]": "y"}
+                "Continue? [y/N]": "y", "failover drill? [y/N]": "y"}
 
     def follow(self, steps):
         for name, command in steps:

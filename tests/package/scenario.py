@@ -464,11 +464,9 @@ def main(below, folder, much, *debs):
         going_live.dovecot.stop()
         return
     first_cluster(operator, zone)
-    going_live.follow()
+    going_live.follow(with_drill=much == "all")
     for title in "Current disk usage", "Bulk provisioning", "Create a shared mailbox":
         operator.follow(recipe(title))
-    if much == "all":
-        shared_address.drill(operator)
     probe(operator.machines["mail1"])
     going_live.undo()
     twice(operator.machines, operator.token)

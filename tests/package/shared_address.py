@@ -117,9 +117,10 @@ def cut_off(operator):
 
 def drill(operator):
     """Under the sandbox of maild.service, and systemd's watchdog."""
-    first = holder(operator)
+    first = operator.machines["mail1"]
     eventually(lambda: "refused" not in first.feed("mailctl cluster drill --preview", ""), "a drill stays unsafe", 60)
-    record = json.loads("".join(first.output("mailctl cluster drill --yes --json")))
+    operator.follow(recipe("Rehearse a failover"))
+    record = json.loads("".join(first.output("mailctl cluster drill status --json")))
     waits = [step["wait_ms"] for step in record["steps"] if step["kind"] == "away"]
     check(record["state"] == "passed" and len(waits) == 3, f"the drill: {record}")
     operator.say(f"a failover drill passes, with waits of {waits} ms")

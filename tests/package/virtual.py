@@ -207,7 +207,6 @@ def main(folder):
     settle(operator)
     going_live.follow()
     filters_work(operator, virtual)
-    shared_address.drill(operator)
     patching(operator)
     unattended_reboot(operator)
     with measured("a power cut"):
