@@ -1,4 +1,11 @@
 // Webmail: the login, and then mail, the calendar, contacts or the settings. docs/internals/webmail.md describes the parts.
+//
+// Routes after "#/":
+//   folder/ACCOUNT/MAILBOX[/EMAIL], search/ACCOUNT/TEXT[/EMAIL]  a list, and mail from it
+//   message/ACCOUNT/EMAIL                                        mail, beside the inbox
+//   compose/MAILTO                                               a new message
+//   contacts/PLACE[/BOOK/CARD]                                   an address book or a group, and a contact
+//   settings, or the id of another screen                        the settings; "connect" is an older name of "setup"
 
 import { hooks, request, session, setSession } from "../lib/api.js";
 import { button, errorNotice, row, showError, spinner } from "../lib/components.js";

@@ -7,7 +7,7 @@
 
 #include <jansson.h>
 
-/* Sets "notices" in `status` to a list of {code, nodes, aliases?, text}, and "notes" to a line for each. docs/guide/monitoring.md lists the
+/* Sets "notices" in `status` to a list of {code, nodes, aliases?, text}, and "notes" to a line for each. docs/reference/problems.md lists the
  * codes, which never change. Takes the reference to `other`: an array of the notices of other modules. */
 void notices_add(const struct replication_status *s, struct store *store, json_t *other, json_t *status);
 

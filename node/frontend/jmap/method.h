@@ -1,4 +1,4 @@
-/* What a JMAP method may use. docs/internals/jmap.md, "Adding a method", is the guide; protocol/jmap/call.h has arguments, results
+/* What a JMAP method may use. CONTRIBUTING.md, "Adding a JMAP method", is the guide; protocol/jmap/call.h has arguments, results
  * and errors, and protocol/jmap/type.h the standard methods.
  *
  * A request is a coroutine on its connection's worker. A method is therefore ordinary sequential code: a function that "waits"

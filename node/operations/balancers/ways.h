@@ -1,4 +1,4 @@
-/* The ways in to the cluster: each load balancer, address and port, as other machines see it (docs/guide/failover.md). The
+/* The ways in to the cluster: each load balancer, address and port, as other machines see it (docs/guide/load-balancers.md). The
  * state is in memory only. Main thread, unless noted.
  *
  *   knock ─────────┐                                     ┌──► mailctl balancer status, notices, problems

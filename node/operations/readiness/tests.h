@@ -1,4 +1,4 @@
-/* What a node tests about itself, as input for serving_decide (docs/guide/failover.md). Pure. */
+/* What a node tests about itself, as input for serving_decide (docs/reference/self-tests.md). Pure. */
 #ifndef NODE_READINESS_TESTS_H
 #define NODE_READINESS_TESTS_H
 

@@ -1,5 +1,14 @@
 /* The replicated state of a domain's migration (docs/internals/migration.md): the job, and each user's progress. Both are JSON in
- * attributes of the domain. Any thread. */
+ * attributes of the domain. Any thread.
+ *
+ *   migration.job              JSON: the source and its options, the encrypted credentials, and whether a cluster administrator gave them
+ *   migration.user/ID          where the account's mail goes, its address at the source, and JSON with its phase, schedule and last results
+ *   migration.report/ID/0      JSON: up to 200 entries of what the user's passes leave behind
+ *   migration.report/ID/1..8   the user's last protocol log. These and the list are skipped if the domain has no room for more attributes
+ *   migration.enroll           while it is set, UserAdd enrolls the new user in the same command, so the account never takes over delivery
+ *   migration.left/LOCAL-PART  the user at this address joins only when named. "canceled": by `migration cancel`. "vacated": by UserRemove
+ *                              or UserRename, so that the next owner does not get the previous one's mail
+ *   migration.changed          of the cluster: random bytes that make the leader scan at once. A cluster without it never scans */
 #ifndef NODE_MIGRATION_STATE_H
 #define NODE_MIGRATION_STATE_H
 

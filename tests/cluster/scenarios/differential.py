@@ -1,7 +1,12 @@
 """Sloppy input gives the same results as with Postfix and Dovecot, except for the differences that the manual lists.
 
-Each row of support/sloppy.py goes to both. The observations have names such as "bare-cr/smtp/bytes". The manual cites the
-names of those that differ, and the scenario fails if it cites too few or too many.
+Each row of support/sloppy.py goes to both. The manual cites the observations that differ, and the scenario, which needs root,
+fails if it cites too few or too many. A name such as "bare-cr/smtp/bytes" has three parts:
+
+1. The input's name in support/sloppy.py.
+2. The way in: smtp, lmtp (straight to Dovecot), append or imap.
+3. What differs: the verdict, the sender in Return-Path, the stored bytes after the trace fields, the envelope, the structure
+   (ignoring case), a search result, or an IMAP response.
 """
 import os
 import re
