@@ -1,4 +1,4 @@
-/* The table of a node's background jobs, and those of them that need the whole node. docs/guide/monitoring.md says what each does. */
+/* The table of a node's background jobs, and those of them that need the whole node. docs/reference/jobs.md says what each does. */
 #include "node/node_state.h"
 
 #include "base/clock.h"
