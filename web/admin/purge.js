@@ -1,6 +1,6 @@
 // Search in many accounts, and purge what was found. #/search/TIME searches for the phishing report of that time.
 
-import { call, can } from "../lib/api.js";
+import { Problem, call, can } from "../lib/api.js";
 import { button, card, empty, loaded, notesOf, notice, page, stack, table } from "../lib/components.js";
 import { confirmAction } from "../lib/dialogs.js";
 import { fill, h } from "../lib/dom.js";
@@ -26,9 +26,15 @@ function warningsOf(result) {
  * @param {Api.Args<"mail purge">} criteria
  * @param {HTMLElement} results
  * @param {AbortSignal} signal
+ * @returns {Promise<void>}
  */
 async function purge(criteria, results, signal) {
-  const preview = await call("mail purge", { ...criteria, dry_run: true }, { onProgress() {}, signal });
+  const preview = await call("mail purge", { ...criteria, dry_run: true }, { onProgress() {}, signal }).catch(error => {
+    if (!(criteria.events && error instanceof Problem && error.code === "version"))
+      throw error;
+  });
+  if (!preview) // the upgrade is not finalized; the notes will say that events stay
+    return purge({ ...criteria, events: false }, results, signal);
   const progress = h("p", { class: "help", role: "status" });
   /** @type {Api.Result<"mail purge"> | undefined} */
   const result = await confirmAction({

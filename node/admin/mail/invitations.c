@@ -1,7 +1,6 @@
 #include "node/admin/mail/invitations.h"
 
 #include "base/crash.h"
-#include "node/admin/mail/mail_tools.h"
 #include "node/groupware/scheduling/withdrawal.h"
 #include "node/transport/delivery/imip/imip.h"
 
@@ -58,4 +57,32 @@ void invitations_close(struct invitations *v)
 {
     body_range_close(&v->range);
     buf_close(&v->part);
+}
+
+bool invitations_available(struct admin_call *c)
+{
+    if (admin_format(c) >= STORE_FORMAT_WITHDRAWAL)
+        return true;
+    admin_fail(c, ERR_VERSION, "omit --events, or upgrade all nodes and run: mailctl upgrade finalize",
+               "nothing was changed: --events needs a finalized upgrade to data format %d", STORE_FORMAT_WITHDRAWAL);
+    return false;
+}
+
+void invitations_report(const struct invitations *v, const struct admin_call *c, const char *outcome, json_t *data)
+{
+    const unsigned long long messages = v->messages - v->unreadable, events = v->events, unreadable = v->unreadable;
+    const char *fate =
+        admin_arg_bool(&c->request, "events")       ? "are removed from the calendars, without an answer to the sender"
+        : admin_format(c) < STORE_FORMAT_WITHDRAWAL ? "stay in the calendars, because the upgrade is not finalized"
+                                                    : "stay in the calendars unless the purge has --events";
+    json_object_set_new(data, "events", json_integer((json_int_t)events));
+    json_object_set_new(data, "unreadable_invitations", json_integer((json_int_t)unreadable));
+    if (v->messages > unreadable)
+        admin_note(data, json_sprintf("Invitations and other calendar mail: %llu. Their events %s.", messages, fate));
+    if (events)
+        admin_note(data, json_sprintf("Calendar events %s: %llu.", outcome, events));
+    if (unreadable)
+        admin_note(data, json_sprintf("Error: invitations that were %s WITHOUT THEIR EVENTS, because no reachable node "
+                                      "has their body: %llu.",
+                                      outcome, unreadable));
 }

@@ -2,12 +2,13 @@
 #ifndef NODE_ADMIN_MAIL_INVITATIONS_H
 #define NODE_ADMIN_MAIL_INVITATIONS_H
 
-#include "node/admin/mail/mail_scan.h"
+#include "node/admin/mail/mail_tools.h"
 
 /* The caller sets the first two members of a zeroed struct. */
 struct invitations {
     struct services *services;
     bool is_undo;
+    uint64_t messages;   /* with a calendar part; the caller counts them */
     uint64_t events;     /* that were removed or restored */
     uint64_t unreadable; /* messages whose body no reachable node has */
     struct body_range range;
@@ -24,5 +25,9 @@ static inline bool invitations_are_waiting(const struct invitations *v)
     return v->range.state == BODY_RANGE_WANTED;
 }
 void invitations_close(struct invitations *v);
+/* Main loop. Whether the active format allows --events. False: the call has failed. */
+bool invitations_available(struct admin_call *c);
+/* Main loop. Adds the counts and their notes to the call's result. outcome: "purged" or "restored". */
+void invitations_report(const struct invitations *v, const struct admin_call *c, const char *outcome, json_t *data);
 
 #endif

@@ -16,7 +16,6 @@
 #include "node/admin/refusal.h"
 #include "node/core/runtime/proposal.h"
 #include "node/core/trace/trace.h"
-#include "node/groupware/scheduling/withdrawal.h"
 #include "store/modseq.h"
 
 enum {
@@ -57,7 +56,7 @@ struct purge {
     bool is_uncertain;                /* a command timed out, and may still be applied */
     struct mail_position previous;    /* hit */
     uint64_t retained_weight;         /* of that hit's account, with its hits so far */
-    uint64_t matched, bytes, mailboxes, users, changed, invitation_n;
+    uint64_t matched, bytes, mailboxes, users, changed;
     struct user_group held, unretained, over_bound, full;
 };
 
@@ -226,7 +225,7 @@ static void step_run(struct compute_job *job)
         p->scan_status = mail_scan_step(&p->scan);
         p->hits_left = p->with_events && !p->dry_run ? p->scan.hit_n : 0;
         for (unsigned i = 0; i < p->scan.hit_n && p->kind == PURGE_MATCHING; i++)
-            p->invitation_n += invitation_is(p->scan.hit[i].summary);
+            p->invitations.messages += invitation_is(p->scan.hit[i].summary);
     }
     while (p->hits_left > 0 && p->scan_status == 0 && clock_steady_ms() < deadline_ms) {
         p->scan_status = invitations_apply(&p->invitations, &p->scan.hit[p->scan.hit_n - p->hits_left]);
@@ -333,33 +332,12 @@ static void purge_report(const struct purge *p, json_t *data)
     group_report(data, "over_retention_limit", &p->over_bound,
                  "Warning: the purge MAY BE FINAL for these users. Their deleted mail exceeds their quota with it, so "
                  "the oldest is removed permanently, which may include this mail: ");
-    if (p->changed)
-        undo_write(p, &undo);
+    undo_write(p, &undo);
     json_object_set_new(data, "purge", p->changed ? range_json(p) : json_null());
-    json_t *command = p->changed ? admin_text(buf_slice(&undo)) : json_null();
+    json_object_set_new(data, "undo", p->changed ? admin_text(buf_slice(&undo)) : json_null());
     if (p->changed)
-        json_array_append_new(json_object_get(data, "notes"), json_sprintf("To undo: %s", json_string_value(command)));
-    json_object_set_new(data, "undo", command);
+        admin_note(data, json_sprintf("To undo: %s", json_string_value(json_object_get(data, "undo"))));
     buf_close(&undo);
-}
-
-static void events_report(const struct purge *p, json_t *data)
-{
-    const char *fate = p->with_events ? "Their events are removed from the calendars, without an answer to the sender."
-                       : admin_arg_bool(&p->call->request, "events")
-                           ? "Their events stay in the calendars, because the upgrade is not finalized."
-                           : "Their events stay in the calendars unless the purge has --events.";
-    json_object_set_new(data, "events", json_integer((json_int_t)p->invitations.events));
-    if (p->invitation_n)
-        admin_note(data, json_sprintf("Invitations and other calendar mail: %llu. %s",
-                                      (unsigned long long)p->invitation_n, fate));
-    if (p->invitations.events)
-        admin_note(data, json_sprintf("Calendar events %s: %llu.", outcomes[p->kind],
-                                      (unsigned long long)p->invitations.events));
-    if (p->invitations.unreadable)
-        admin_note(data, json_sprintf("Warning: invitations whose events were left as they are, because no reachable "
-                                      "node has their body: %llu.",
-                                      (unsigned long long)p->invitations.unreadable));
 }
 
 static void succeed(const struct purge *p)
@@ -373,8 +351,8 @@ static void succeed(const struct purge *p)
         json_array_append_new(notes, json_string("Mail that was deleted before its domain moved here was skipped. If "
                                                  "the purge included such a domain, name it with --domain."));
     if (p->matched == 0)
-        json_array_append_new(
-            notes, json_string(p->scan.retained ? "No matching deleted mail is retained." : "No message matches."));
+        admin_note(data,
+                   json_string(p->scan.retained ? "No matching deleted mail is retained." : "No message matches."));
     if (p->dry_run && p->kind == PURGE_MATCHING && p->scan.query.text && !p->scan.query.is_broad)
         json_array_append_new(
             notes, json_string("To match link targets and other spellings too, as mail search does, add --broad."));
@@ -382,7 +360,7 @@ static void succeed(const struct purge *p)
         json_array_append_new(notes, json_string("Some messages were moved or deleted during the purge. Run it again "
                                                  "to find those that were moved."));
     if (p->kind != PURGE_EXPIRED)
-        events_report(p, data);
+        invitations_report(&p->invitations, p->call, outcomes[p->kind], data);
     if (p->kind == PURGE_MATCHING)
         purge_report(p, data);
     admin_ok(p->call, data);
@@ -509,8 +487,7 @@ static void begin(struct admin_call *c, enum purge_kind kind)
     p->scan.retained = kind == PURGE_UNDO;
     p->scan.expiry_ms = kind == PURGE_EXPIRED ? replication_trusted_ms(c->host->services->replication) : 0;
     p->dry_run = admin_arg_bool(&c->request, "dry_run");
-    p->with_events =
-        kind != PURGE_EXPIRED && admin_arg_bool(&c->request, "events") && admin_format(c) >= STORE_FORMAT_WITHDRAWAL;
+    p->with_events = kind != PURGE_EXPIRED && admin_arg_bool(&c->request, "events");
     p->invitations = (struct invitations){.services = c->host->services, .is_undo = kind == PURGE_UNDO};
     p->reported_ms = clock_steady_ms();
     p->held.named = json_array();
@@ -519,7 +496,7 @@ static void begin(struct admin_call *c, enum purge_kind kind)
     p->full.named = json_array();
     p->job = (struct compute_job){.task.run = step_done, .home = &c->host->loop->queue, .work = step_run};
     if (mail_scan_from_call(c, &p->scan) && (kind == PURGE_EXPIRED || criterion_check(p)) &&
-        (kind != PURGE_UNDO || range_take(p)))
+        (kind != PURGE_UNDO || range_take(p)) && (!p->with_events || invitations_available(c)))
         purge_continue(p);
     else
         purge_free(p);
@@ -567,13 +544,14 @@ ADMIN_OPERATION(mail_purge, 1530, mail_purge,
                 "mailctl mail purge --text payroll-update.example --broad --events --since 2d\n"
                 "mailctl mail purge --message-id '<20261218.4711@example.net>' --yes\n",
     .args = {MAIL_CRITERIA, BROAD, ALL_LINKS,
-             {"events", ADMIN_BOOL, .help = "also remove the events of matching invitations from the calendars, without answering the sender"},
+             {"events", ADMIN_BOOL, .help = "also remove the events of matching invitations from the calendars, without answering the sender; fails before the upgrade is finalized, or if an invitation cannot be read"},
              {"dry_run", ADMIN_BOOL, .help = "show the count and the warnings, and change nothing"}},
     .columns = {MAIL_TOTALS, {"mailboxes", "MAILBOXES", ADMIN_NUMBER}, {"purged", "PURGED", ADMIN_NUMBER}},
     .confirm = "Purge the matching messages?",
     .unasked = "dry_run",
+    .fails_if = "unreadable_invitations",
     .route = {"POST", "/mail/purge",
-              "{" MATCHED_FIELDS ", purged:int, events:int, held:" USER_GROUP_RESULT ", unretained:" USER_GROUP_RESULT ", over_retention_limit:" USER_GROUP_RESULT ", "
+              "{" MATCHED_FIELDS ", purged:int, events:int, unreadable_invitations:int, held:" USER_GROUP_RESULT ", unretained:" USER_GROUP_RESULT ", over_retention_limit:" USER_GROUP_RESULT ", "
               "waiting_copies:int, purge:string|null, undo:string|null}"},
     .access = {.roles = DOMAIN_ADMIN, .flags = RULE_FILTERED | RULE_SENSITIVE, BY_USER_OR_DOMAIN,
                .free = MAIL_CRITERIA_NAMES " broad all_links events dry_run"})
@@ -616,6 +594,7 @@ ADMIN_OPERATION(undelete_matching, 1600, undelete_matching,
              {"events", ADMIN_BOOL, .help = "also restore the events that the purge removed with these messages"},
              {"dry_run", ADMIN_BOOL, .help = "show how much would be restored, and change nothing"}},
     .columns = {MAIL_TOTALS, {"restored", "RESTORED", ADMIN_NUMBER}},
-    .route = {"POST", "/mail/undelete", "{" MATCHED_FIELDS ", restored:int, events:int}"},
+    .fails_if = "unreadable_invitations",
+    .route = {"POST", "/mail/undelete", "{" MATCHED_FIELDS ", restored:int, events:int, unreadable_invitations:int}"},
     .access = {.roles = DOMAIN_ADMIN, .flags = RULE_FILTERED, BY_USER_OR_DOMAIN,
                .free = MAIL_CRITERIA_NAMES " broad all_links events purge deleted_since dry_run"})

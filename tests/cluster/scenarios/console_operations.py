@@ -5,18 +5,27 @@ import email
 import json
 import os
 import re
+import shutil
 import zipfile
 
-from support.cluster import PASSWORD, check, wait_for
+from support.cluster import PASSWORD, TOP, check, wait_for
 from support.jmap import Jmap
 from support.mail import Imap, Smtp
 from support.mailctl import ask
+from support.meetings import meeting
 from support.sink import Behaviour, Sink
 from support.submit import Submit
 from support.web import Page, origin
 
 MARKUP = '<img src=x onerror="alert(1)"><b>invoice</b>'
 PHISHER = "billing@phish.example"
+
+
+def sign_in(page, node, user):
+    page.open(f"{origin(node)}/admin/")
+    page.fill("Email address", user)
+    page.fill("Password", PASSWORD)
+    page.click("button", "Sign in")
 
 
 def open_screen(page, title):
@@ -298,16 +307,41 @@ def phishing_report(page, node, administrator, user):
     page.find("button", "Purge all matches")
 
 
+def purge_before_finalize(t):
+    folder, user = t.folder("0.7.0"), "ann@early.example"
+    shutil.unpack_archive(os.path.join(TOP, "tests", "cluster", "releases", "0.7.0.tar.xz"), folder)
+    cluster = t.woken(folder)
+    cluster.wait_well()
+    node = cluster.nodes[0]
+    node.ctl("domain", "add", "early.example")
+    node.ctl("user", "add", user, "--password-stdin", text=PASSWORD + "\n")
+    node.ctl("role", "grant", user, "administrator")
+    imap = Imap(node, user)
+    imap.append("INBOX", f"From: {PHISHER}\r\nContent-Type: text/calendar; method=REQUEST\r\n\r\n{meeting('a', PHISHER, [user])}".encode())
+    imap.logout()
+    page = Page(t, cluster)
+    sign_in(page, node, user)
+    open_screen(page, "Search and purge")
+    page.fill("From", PHISHER)
+    page.click("button", "Search")
+    page.click("button", "Purge all matches")
+    page.see("Their events stay in the calendars")
+    page.click("button", "Purge")
+    page.see("Purged 1 message")
+    page.see("Their events stay in the calendars")
+    page.click("button", "Undo")
+    page.see("Restored 1 message")
+    page.end()
+
+
 def run(t):
+    purge_before_finalize(t)
     cluster = t.cluster()
     node = cluster.nodes[0]
     users = cluster.add_users(2)
     node.ctl("role", "grant", users[0], "administrator")
     page = Page(t, cluster)
-    page.open(f"{origin(node)}/admin/")
-    page.fill("Email address", users[0])
-    page.fill("Password", PASSWORD)
-    page.click("button", "Sign in")
+    sign_in(page, node, users[0])
     health(page, cluster)
     queue(t, page, node, users[0])
     purge_and_restore(page, node, users)

@@ -2,18 +2,23 @@
 import concurrent.futures
 import email
 import email.policy
+import glob
+import json
+import os
 import re
 import shlex
+import shutil
 
 from support.api import Api
 from support.checks import same
-from support.cluster import PASSWORD, check, wait_for
+from support.cluster import PASSWORD, TOP, check, wait_for
 from support.jmap import Jmap
 from support.mail import Imap, Smtp
-from support.mailctl import ask
+from support.mailctl import ask, fails
 from support.meetings import ANN, BOB, CAT, EVE, FAR, TEAM, Office, becomes, meeting, params, send_imip
 
 OTHER, SHARED = "other@sink.example", "accounts@example.org"
+SPF = {"sink.example": [("TXT", "v=spf1 ip4:127.0.0.0/8 -all")]}
 
 
 def invite(o, uid, to=(TEAM,), author=FAR, organizer=FAR, subject=None, summary="Meeting", **more):
@@ -148,10 +153,50 @@ def interrupted(o):
     victim.start()
 
 
+def unreadable(t):
+    o = Office(t, 1, SPF)
+    o.ctl("settings", "set", "check.trusted", "none")
+    invite(o, "lost", summary=os.urandom(50_000).hex())  # too large for the Raft log, which would have a copy
+    same(holders(o, "lost"), [True] * 3, "the events")
+    o.node.stop()
+    for path in glob.glob(os.path.join(o.node.data, "bodies", "*.seg")):
+        os.unlink(path)
+    o.node.start()
+    wait_for(o.node.ready, 60, "the node does not serve without its bodies")
+    words = "mail", "purge", "--subject", "lost", "--yes"
+    for outcome in "purged", "restored":
+        r = o.ctl("--json", *words, "--events", ok=False)
+        check(r.returncode == 1 and f"{outcome} WITHOUT THEIR EVENTS" in r.stdout and "are removed" not in r.stdout, r)
+        done = json.loads(r.stdout)
+        same((done[outcome], done["events"], done["unreadable_invitations"]), (3, 0, 3), f"invitations {outcome} without a body")
+        words = "undelete", "matching", "--subject", "lost", "--deleted-since", "1h"
+    same(holders(o, "lost"), [True] * 3, "their events")
+
+
+def before_finalize(t):
+    folder = t.folder("0.7.0")
+    shutil.unpack_archive(os.path.join(TOP, "tests", "cluster", "releases", "0.7.0.tar.xz"), folder)
+    cluster = t.woken(folder)
+    cluster.wait_well()
+    node, user = cluster.nodes[0], "ann@early.example"
+    node.ctl("domain", "add", "early.example")
+    node.ctl("user", "add", user, "--password-stdin", text=PASSWORD + "\n")
+    imap = Imap(node, user)
+    imap.append("INBOX", f"Subject: early\r\nContent-Type: text/calendar; method=REQUEST\r\n\r\n{meeting('early', FAR, [user])}".encode())
+    imap.logout()
+    words = "mail", "purge", "--subject", "early"
+    for more in "--preview", "--yes":
+        fails(node, "--events needs a finalized upgrade", *words, "--events", more)
+    done = ask(node, *words, "--yes")
+    check(done["purged"] == 1 and "stay in the calendars, because the upgrade is not finalized" in "".join(done["notes"]), done)
+
+
 def run(t):
-    office = Office(t, 3, {"sink.example": [("TXT", "v=spf1 ip4:127.0.0.0/8 -all")]})
+    office = Office(t, 3, SPF)
     office.ctl("settings", "set", "check.trusted", "none")
     for part in purges, forgeries, reports, interrupted:
         part(office)
         t.say(part.__name__)
     office.cluster.verify()
+    unreadable(t)
+    before_finalize(t)
