@@ -1,5 +1,7 @@
 #include "base/inside.h"
 
+#include "base/bit_prefix.h"
+
 #include <arpa/inet.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -16,10 +18,7 @@ struct net {
 
 static bool in_net(const uint8_t b[16], const struct net *n)
 {
-    unsigned whole = n->bits / 8, rest = n->bits % 8;
-    if (memcmp(b, n->b, whole) != 0)
-        return false;
-    return rest == 0 || (b[whole] ^ n->b[whole]) >> (8 - rest) == 0;
+    return bit_prefix_eq(b, n->b, n->bits);
 }
 
 /* Where IPv4 addresses are in IPv6 ones, and at which octet. */

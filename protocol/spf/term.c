@@ -1,5 +1,7 @@
 #include "protocol/spf/internal.h"
 
+#include "base/bit_prefix.h"
+
 #include <arpa/inet.h>
 #include <ctype.h>
 
@@ -47,10 +49,7 @@ bool spf_address_read(const char *text, struct spf_address *a_r)
 
 bool spf_address_within(const struct spf_address *a, const struct spf_address *network, unsigned bits)
 {
-    unsigned whole = bits / 8, rest = bits % 8;
-    if (a->n != network->n || memcmp(a->b, network->b, whole) != 0)
-        return false;
-    return rest == 0 || (a->b[whole] ^ network->b[whole]) >> (8 - rest) == 0;
+    return a->n == network->n && bit_prefix_eq(a->b, network->b, bits);
 }
 
 /* ---- terms ---- */

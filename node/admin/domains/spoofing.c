@@ -52,7 +52,7 @@ uint32_t spoofing_field_format(struct slice stored)
 const char *impostors_field_read(const json_t *given, struct buf *out)
 {
     const char *name = json_is_string(given) ? json_string_value(given) : "";
-    if (!strcmp(name, "warn") || !strcmp(name, "subject") || !strcmp(name, "junk") || !strcmp(name, "off"))
+    if (impostor_action_parse(slice_str(name)))
         buf_append_str(out, name);
     else if (strcmp(name, "default") != 0)
         return "\"warn\", \"subject\", \"junk\", \"off\" or \"default\"";
@@ -77,12 +77,11 @@ uint32_t impostors_field_format(struct slice stored)
 /* ---- the commands ---- */
 
 struct policy {
-    const char *action_attribute, *except_attribute;
+    const char *action_attribute, *except_attribute, *hint;
     const char *(*action_read)(const json_t *given, struct buf *out);
     const char *(*except_read)(const json_t *given, struct buf *out);
     const char *(*effective)(struct store_view *v, struct slice domain);
     uint32_t format;
-    const char *subject, *hint;
 };
 
 static const char *spoofing_action_name(struct store_view *v, struct slice domain)
@@ -90,15 +89,24 @@ static const char *spoofing_action_name(struct store_view *v, struct slice domai
     return spoofing_action_names[spoofing_action_find(v, domain)];
 }
 
+static admin_handler policy_change;
+
+static void domain_impostors(struct admin_call *c)
+{
+    policy_change(c);
+}
+
 static const struct policy *policy_of(const struct admin_call *c)
 {
     static const struct policy spoofing = {
-        SPOOFING_ATTRIBUTE,   SPOOFING_EXCEPT_ATTRIBUTE, spoofing_field_read, spoofing_except_field_read,
-        spoofing_action_name, STORE_FORMAT_SPOOFING,     "spoofing",          "see: mailctl domain spoofing --help"};
+        SPOOFING_ATTRIBUTE,   SPOOFING_EXCEPT_ATTRIBUTE,  "see: mailctl domain spoofing --help",
+        spoofing_field_read,  spoofing_except_field_read, spoofing_action_name,
+        STORE_FORMAT_SPOOFING};
     static const struct policy impostors = {
-        IMPOSTORS_ATTRIBUTE,  IMPOSTORS_EXCEPT_ATTRIBUTE, impostors_field_read, impostors_except_field_read,
-        impostor_action_name, STORE_FORMAT_IMPOSTORS,     "impostor",           "see: mailctl domain impostors --help"};
-    return strstr(c->request.verb->name, "impostors") ? &impostors : &spoofing;
+        IMPOSTORS_ATTRIBUTE,   IMPOSTORS_EXCEPT_ATTRIBUTE,  "see: mailctl domain impostors --help",
+        impostors_field_read,  impostors_except_field_read, impostor_action_name,
+        STORE_FORMAT_IMPOSTORS};
+    return admin_handler_of(c->request.verb) == domain_impostors ? &impostors : &spoofing;
 }
 
 static void state_show(struct admin_call *c, json_t *data)
@@ -189,8 +197,6 @@ static bool edit_add(struct admin_call *c, struct arena *a, Merlion__AttributesS
     return valid && !expected;
 }
 
-static void policy_change(struct admin_call *c);
-
 static void changes_propose(struct admin_call *c, struct attribute_owner owner)
 {
     struct arena *arena = admin_arena(c);
@@ -215,11 +221,7 @@ static void policy_change(struct admin_call *c)
     } else if (admin_arg_given(&c->request, "except") && edits_exceptions(c)) {
         admin_fail(c, ERR_INVALID, NULL,
                    "--except replaces the exceptions: do not combine it with --add-except or --remove-except");
-    } else if (admin_format(c) < policy_of(c)->format) {
-        admin_fail(c, ERR_VERSION, "upgrade all nodes, then run: mailctl upgrade finalize",
-                   "%s protection needs a finalized upgrade to data format %u", policy_of(c)->subject,
-                   policy_of(c)->format);
-    } else {
+    } else if (admin_format_available(c, policy_of(c)->format)) {
         changes_propose(c, scope.owner);
     }
 }
@@ -256,7 +258,7 @@ ADMIN_OPERATION(domain_spoofing, 185, policy_change,
     .access = {.roles = DOMAIN_ADMIN, .lookers = AUDITOR, ARGS(ARG("scope", SCOPE)), 
                .free = "action except add_except remove_except"})
 
-ADMIN_OPERATION(domain_impostors, 186, policy_change,
+ADMIN_OPERATION(domain_impostors, 186, domain_impostors,
     .name = "domain impostors",
     .barrier = BARRIER_REQUIRED,
     .looks_without_options = true,

@@ -1,5 +1,6 @@
 #include "node/core/runtime/proxy.h"
 
+#include "base/bit_prefix.h"
 #include "base/split.h"
 
 #include <arpa/inet.h>
@@ -167,10 +168,5 @@ int network_parse(struct slice text, struct network *n_r)
 bool network_has(const struct network *n, const char *address)
 {
     uint8_t raw[16];
-    if (!address_raw(address, raw))
-        return false;
-    for (unsigned i = 0; i < n->bits; i++)
-        if (bit_set(raw, i) != bit_set(n->address, i))
-            return false;
-    return true;
+    return address_raw(address, raw) && bit_prefix_eq(raw, n->address, n->bits);
 }

@@ -1,6 +1,7 @@
 /* Login limits by client network. Any thread. */
 #include "node/identity/auth/networks.h"
 
+#include "base/bit_prefix.h"
 #include "base/split.h"
 #include "node/core/runtime/proxy.h"
 #include "node/identity/auth/protocols.h"
@@ -65,12 +66,9 @@ bool networks_parse(struct slice text, struct buf *out)
 static bool network_covers(const struct network *outer, const struct network *inner)
 {
     static const uint8_t mapped[IPV4_PREFIX / 8] = {[10] = 0xff, [11] = 0xff};
-    const unsigned whole = outer->bits / 8;
-    const unsigned rest = outer->bits % 8;
     if (outer->bits < IPV4_PREFIX && inner->bits >= IPV4_PREFIX && memcmp(inner->address, mapped, sizeof mapped) == 0)
         return false;
-    return outer->bits <= inner->bits && memcmp(outer->address, inner->address, whole) == 0 &&
-           (rest == 0 || (outer->address[whole] ^ inner->address[whole]) >> (8 - rest) == 0);
+    return outer->bits <= inner->bits && bit_prefix_eq(outer->address, inner->address, outer->bits);
 }
 
 bool networks_cover(struct slice outer, struct slice inner)

@@ -1,5 +1,6 @@
 #include "node/transport/relay/networks.h"
 
+#include "base/bit_prefix.h"
 #include "base/domain_part.h"
 #include "node/core/runtime/address.h"
 #include "protocol/mime/idn.h"
@@ -94,9 +95,7 @@ bool relay_senders_name(struct slice senders, struct slice sender)
 
 static bool contains(const struct network *outer, const struct network *inner)
 {
-    unsigned whole = outer->bits / 8, rest = outer->bits % 8;
-    return outer->bits <= inner->bits && memcmp(outer->address, inner->address, whole) == 0 &&
-           (rest == 0 || (outer->address[whole] ^ inner->address[whole]) >> (8 - rest) == 0);
+    return outer->bits <= inner->bits && bit_prefix_eq(outer->address, inner->address, outer->bits);
 }
 
 static struct network network_of(const char *text)

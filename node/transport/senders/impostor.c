@@ -5,6 +5,7 @@
 #include "node/core/settings/settings.h"
 #include "node/transport/senders/confusable.h"
 #include "node/transport/senders/match.h"
+#include "protocol/dmarc/dmarc.h"
 #include "protocol/mime/address.h"
 #include "protocol/mime/idn.h"
 #include "protocol/mime/text.h"
@@ -74,12 +75,6 @@ static void header_parse(struct impostor_check *c)
 
 /* ---- for all users of a domain ---- */
 
-static bool is_below(struct slice name, struct slice domain)
-{
-    return slice_ieq(name, domain) || (name.n > domain.n && name.p[name.n - domain.n - 1] == '.' &&
-                                       slice_ieq(slice_from(name, name.n - domain.n), domain));
-}
-
 /* The first of the domain and its aliases that `matches` accepts for that name; else empty. */
 static struct slice own_domain_find(const struct impostor_check *c, struct slice name,
                                     bool (*matches)(struct slice name, struct slice own))
@@ -92,7 +87,7 @@ static struct slice own_domain_find(const struct impostor_check *c, struct slice
 
 static bool is_own(const struct impostor_check *c, struct slice domain)
 {
-    return own_domain_find(c, domain, is_below).n > 0;
+    return own_domain_find(c, domain, dmarc_is_below).n > 0;
 }
 
 static bool is_mentioned(struct slice text, struct slice domain)
@@ -177,7 +172,7 @@ static bool can_be_excepted(const struct impostor_check *c, const struct imposto
 static bool patterns_match(struct slice patterns, struct slice address)
 {
     for (struct slice pattern = slice_word(&patterns); pattern.n > 0; pattern = slice_word(&patterns))
-        if (slice_eq(address, pattern) || is_below(domain_part(address), pattern))
+        if (slice_eq(address, pattern) || dmarc_is_below(domain_part(address), pattern))
             return true;
     return false;
 }
@@ -233,16 +228,21 @@ static int domain_judge(struct impostor_check *c)
 
 /* ---- for one user ---- */
 
+const char *impostor_action_parse(struct slice name)
+{
+    static const char *const names[] = {"off", "warn", "subject", "junk", NULL};
+    const char *const *action = names;
+    while (*action && !slice_eq(name, slice_str(*action)))
+        action++;
+    return *action;
+}
+
 const char *impostor_action_name(struct store_view *v, struct slice domain)
 {
-    static const char *const names[] = {"off", "subject", "junk"};
-    struct slice value = domain.n > 0 ? attribute_value(v, owner_domain(domain), IMPOSTORS_ATTRIBUTE) : domain;
-    if (value.n == 0)
-        value = attribute_value(v, owner_cluster(), IMPOSTORS_ATTRIBUTE);
-    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
-        if (slice_eq(value, slice_str(names[i])))
-            return names[i];
-    return "warn";
+    const struct slice own = domain.n > 0 ? attribute_value(v, owner_domain(domain), IMPOSTORS_ATTRIBUTE) : domain;
+    const char *action =
+        impostor_action_parse(own.n > 0 ? own : attribute_value(v, owner_cluster(), IMPOSTORS_ATTRIBUTE));
+    return action ? action : "warn";
 }
 
 static bool is_known_to(struct impostor_check *c, uint64_t account, const struct impostor *a)

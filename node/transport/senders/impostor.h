@@ -19,6 +19,7 @@
 enum { STORE_FORMAT_IMPOSTORS = 7, IMPOSTOR_EXCEPTIONS_MAX = 1000, IMPOSTOR_ADDRESSES_MAX = 4 /* of each field */ };
 
 extern const char *const impostor_reason_names[];
+const char *impostor_action_parse(struct slice name); /* the static name; NULL if there is no such action */
 /* The action of a domain, or else the cluster's. Empty domain: the cluster's. */
 const char *impostor_action_name(struct store_view *v, struct slice domain);
 

@@ -1,5 +1,6 @@
 #include "node/transport/inbound/checks/internal.h"
 
+#include "base/bit_prefix.h"
 #include "base/inside.h"
 
 #include <stdio.h>
@@ -41,14 +42,6 @@ static bool network_read(struct slice word, struct network *n_r)
     return true;
 }
 
-static bool within(const struct inside_address *a, const struct network *n)
-{
-    unsigned whole = (unsigned)n->bits / 8, rest = n->bits % 8;
-    if (memcmp(a->b, n->address.b, whole) != 0)
-        return false;
-    return rest == 0 || (a->b[whole] ^ n->address.b[whole]) >> (8 - rest) == 0;
-}
-
 static bool networks_have(struct slice list, const char *client, bool with_private)
 {
     struct slice word;
@@ -56,8 +49,9 @@ static bool networks_have(struct slice list, const char *client, bool with_priva
     struct inside_address a;
     bool known = inside_parse(client, &a);
     while (setting_word_next(&list, &word))
-        if (slice_eq(word, SLICE_LITERAL("private")) ? with_private && inside_private(client)
-                                                     : known && network_read(word, &n) && within(&a, &n))
+        if (slice_eq(word, SLICE_LITERAL("private"))
+                ? with_private && inside_private(client)
+                : known && network_read(word, &n) && bit_prefix_eq(a.b, n.address.b, n.bits))
             return true;
     return false;
 }
