@@ -18,10 +18,10 @@ enum { SCHEDULE_METHODS = 3 };
 struct schedule_mail {
     uint8_t method; /* enum itip_method */
     bool is_forced, is_outside;
-    bool is_from_copy; /* the meeting's addresses do not reach this colleague, so the mail repeats their own copy */
-    bool
-        is_notice; /* `to` is a whole message for the job's owner and actor; with is_forced, an address (bytes) and its message */
-    uint64_t group; /* recipients in one group are invited to the same occurrences */
+    bool is_from_copy;  /* the meeting's addresses do not reach this colleague, so the mail repeats their own copy */
+    bool is_notice;     /* `to` is a whole message for the job's owner and actor */
+    bool has_recipient; /* of a notice: it is for the address (bytes) that precedes the message in `to` instead */
+    uint64_t group;     /* recipients in one group are invited to the same occurrences */
     struct slice to;
     uint64_t mark; /* its store_address_mark when the job was created */
 };

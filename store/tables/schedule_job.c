@@ -41,9 +41,9 @@ bool schedule_job_unpack(struct slice value, struct schedule_job *job_r)
 void schedule_mail_write(const struct schedule_mail *mail, struct buf *out)
 {
     buf_put_u8(out, mail->method);
-    buf_put_u8(out, (uint8_t)((mail->is_forced ? MAIL_FORCED : 0) | (mail->is_outside ? MAIL_OUTSIDE : 0) |
-                              (mail->mark ? MAIL_MARKED : 0) | (mail->is_from_copy ? MAIL_FROM_COPY : 0) |
-                              (mail->is_notice ? MAIL_NOTICE : 0)));
+    buf_put_u8(out, (uint8_t)(((mail->is_notice ? mail->has_recipient : mail->is_forced) ? MAIL_FORCED : 0) |
+                              (mail->is_outside ? MAIL_OUTSIDE : 0) | (mail->mark ? MAIL_MARKED : 0) |
+                              (mail->is_from_copy ? MAIL_FROM_COPY : 0) | (mail->is_notice ? MAIL_NOTICE : 0)));
     buf_put_u64(out, mail->group);
     buf_put_bytes(out, mail->to);
     if (mail->mark)
@@ -55,10 +55,11 @@ bool schedule_mail_next(struct slice *list, struct schedule_mail *mail_r)
     struct reader r = {.in = *list};
     mail_r->method = read_u8(&r);
     uint8_t flags = read_u8(&r);
-    mail_r->is_forced = flags & MAIL_FORCED;
     mail_r->is_outside = flags & MAIL_OUTSIDE;
     mail_r->is_from_copy = flags & MAIL_FROM_COPY;
     mail_r->is_notice = flags & MAIL_NOTICE;
+    mail_r->is_forced = !mail_r->is_notice && flags & MAIL_FORCED;
+    mail_r->has_recipient = mail_r->is_notice && flags & MAIL_FORCED; /* one stored bit serves both */
     mail_r->group = read_u64(&r);
     mail_r->to = read_bytes(&r, list->n);
     mail_r->mark = flags & MAIL_MARKED ? read_u64(&r) : 0;

@@ -110,7 +110,7 @@ static void request_add(struct scheduler *s, const struct copy *c, const struct 
     mime_text_field_write(SLICE_LITERAL("X-Merlion-Request-For"), c->account.address, &n.header);
     buf_put_bytes(&to, delegate->address);
     buf_append_slice(&to, message_make(s, delegate, &n));
-    schedule_mail_write(&(struct schedule_mail){.is_notice = true, .is_forced = true, .to = buf_slice(&to)},
+    schedule_mail_write(&(struct schedule_mail){.is_notice = true, .has_recipient = true, .to = buf_slice(&to)},
                         &s->requests);
     s->requests_job = (struct schedule_job){.owner = c->account.id, .uid = arena_copy(&s->arena, c->item.uid)};
     s->bytes += buf_len(&to);

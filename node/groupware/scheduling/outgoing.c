@@ -340,7 +340,7 @@ static int notice_send(struct sending *g)
     struct store_account a;
     struct reader text = {.in = g->first.to};
     unsigned n = 0;
-    if (g->first.is_forced) /* by address, because the job may have moved to another cluster */
+    if (g->first.has_recipient) /* by address, because the job may have moved to another cluster */
         accounts[0] = accounts[1] = store_account_find(s->view, read_bytes(&text, text.in.n), &a) == 0 ? a.id : 0;
     for (size_t i = 0; i < 2; i++) {
         if ((i == 0 || accounts[1] != accounts[0]) && store_account_get(s->view, accounts[i], &a) == 0) {

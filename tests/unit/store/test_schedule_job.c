@@ -32,8 +32,23 @@ static void version_1_is_read_and_written(void **state)
     arena_close(&a);
 }
 
+static void a_notice_with_a_recipient_is_read_and_written(void **state)
+{
+    const struct slice golden = SLICE_LITERAL("\0\21\0\0\0\0\0\0\0\0\1\0\0\0t");
+    struct slice list = golden;
+    struct schedule_mail mail;
+    struct buf written = {0};
+    (void)state;
+    assert_true(schedule_mail_next(&list, &mail));
+    assert_true(mail.is_notice && mail.has_recipient && !mail.is_forced);
+    schedule_mail_write(&mail, &written);
+    assert_true(slice_eq(buf_slice(&written), golden));
+    buf_close(&written);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(version_1_is_read_and_written)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(version_1_is_read_and_written),
+                                       cmocka_unit_test(a_notice_with_a_recipient_is_read_and_written)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
