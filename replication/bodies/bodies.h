@@ -46,6 +46,11 @@ bool bulk_is_stalled(struct bulk *b, uint64_t id);
 /* Requests of replication.h; any thread. */
 void bulk_body_put(struct bulk *b, struct body_put *p);
 void bulk_refuse_clients(struct bulk *b, bool refuses); /* ends puts that are `for_client` early */
+/* Whether a proposal, read or put fails before its deadline. refuses: see replication.refuses_clients. */
+static inline bool client_is_refused(bool refuses, bool for_client, int64_t waited_ms)
+{
+    return refuses && for_client && waited_ms >= REPLICATION_CLIENT_WAIT_MS;
+}
 struct body_sending *bulk_body_ahead(struct bulk *b, struct blob_draft *d);
 void bulk_body_get(struct bulk *b, struct body_get *g);
 /* Apply found a reference to a body that is not here: fetch it in the background. Any thread. */

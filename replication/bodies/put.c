@@ -421,7 +421,7 @@ void put_tick(struct bulk *b, int64_t now)
     LIST_EACH(it, next, &b->puts) {
         struct body_sending *u = container_of(it, struct body_sending, item);
         if (u->deadline_ms <= now ||
-            (u->p->for_client && atomic_load(&b->refuses_clients) && now - u->asked_ms >= REPLICATION_CLIENT_WAIT_MS))
+            client_is_refused(atomic_load(&b->refuses_clients), u->p->for_client, now - u->asked_ms))
             put_complete(u, refusal(u));
         else if (u->p->two_zones)
             put_check(u);

@@ -558,8 +558,9 @@ void proposals_tick(struct replication *r, int64_t now)
     for (int i = 0; i < 5; i++) {
         LIST_EACH(it2, tmp2, own[i]) {
             struct proposal *x = container_of(it2, struct proposal, item);
-            if (!x->forwarded && (x->deadline_ms <= now || (r->refuses_clients && x->p && x->p->for_client &&
-                                                            now - x->asked_us / 1000 >= REPLICATION_CLIENT_WAIT_MS)))
+            if (!x->forwarded &&
+                (x->deadline_ms <= now ||
+                 client_is_refused(r->refuses_clients, x->p && x->p->for_client, now - x->asked_us / 1000)))
                 proposal_done(r, x, status_without_result(x, ERR_UNAVAILABLE), NULL, 0);
         }
     }

@@ -423,7 +423,7 @@ void reads_tick(struct replication *r, int64_t now)
         LIST_EACH(it, tmp, all[i]) {
             struct read_wait *w = container_of(it, struct read_wait, item);
             if (w->deadline_ms <= now ||
-                (r->refuses_clients && w->b && w->b->for_client && now - w->asked_ms >= REPLICATION_CLIENT_WAIT_MS))
+                client_is_refused(r->refuses_clients, w->b && w->b->for_client, now - w->asked_ms))
                 read_done(r, w, ERR_UNAVAILABLE);
         }
     }
