@@ -1,7 +1,7 @@
 // A user's page: password, second factor, app passwords, protocols, and securing a stolen account.
 
 import { call, can } from "../lib/api.js";
-import { badge, button, card, columns, copyable, empty, facts, loaded, notice, row, stack, table } from "../lib/components.js";
+import { badge, button, card, columns, copyable, empty, facts, loaded, notesOf, notice, row, stack, table } from "../lib/components.js";
 import { bullets, credentialNames } from "../lib/credentials.js";
 import { confirmAction, formDialog, inform } from "../lib/dialogs.js";
 import { h } from "../lib/dom.js";
@@ -152,7 +152,7 @@ async function addAppPassword(address, reload) {
   });
   if (!result)
     return;
-  await inform(`App password for ${result.name}`, h("p", {}, "Copy the password now. It is not shown again."), copyable(result.password, "password"));
+  await inform(`App password for ${result.name}`, notesOf(result), h("p", {}, "Copy the password now. It is not shown again."), copyable(result.password, "password"));
   await reload();
 }
 

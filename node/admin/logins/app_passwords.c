@@ -21,6 +21,7 @@ struct user {
     uint64_t account;
     struct app_passwords list;
     struct activity activity;
+    struct network_limits limits; /* valid as long as the call's view */
 };
 
 static uint32_t now_s(const struct admin_call *c)
@@ -38,6 +39,7 @@ static bool user_read(struct admin_call *c, struct user *u)
     u->account = a.id;
     app_passwords_get(v, a.id, &u->list);
     activity_get(v, a.id, &u->activity);
+    u->limits = network_limits_of_user(v, &a);
     return true;
 }
 
@@ -147,6 +149,15 @@ static bool expires_arg(struct admin_call *c, struct app_password *p)
     return true;
 }
 
+static bool networks_allow_login(const struct user *u, const struct app_password *p)
+{
+    for (const struct login_protocol *l = login_protocols; l->name; l++)
+        if (p->protocols & login_protocol_scopes(l->session) &&
+            networks_overlap(slice_str(p->networks), network_limits_find(u->limits, l->name, NULL)))
+            return true;
+    return false;
+}
+
 static void user_app_password_add(struct admin_call *c)
 {
     struct user u;
@@ -165,6 +176,9 @@ static void user_app_password_add(struct admin_call *c)
     list.all[list.n++] = p;
     json_object_update_new(admin_result(c), row_make(&p, 0, p.created));
     json_object_set_new(admin_result(c), "password", json_string(c->password));
+    if (p.networks[0] && !networks_allow_login(&u, &p))
+        admin_note(admin_result(c), json_string("Warning: this password cannot log in, because its networks are "
+                                                "outside the user's or the domain's limit."));
     list_propose(c, &u, &list, false);
 }
 

@@ -92,6 +92,17 @@ bool networks_cover(struct slice outer, struct slice inner)
     return true;
 }
 
+bool networks_overlap(struct slice a, struct slice b)
+{
+    if (slice_eq(b, ANY))
+        return !slice_eq(a, NONE);
+    for (struct network x, y; network_read(slice_word(&a), &x);)
+        for (struct slice rest = b; network_read(slice_word(&rest), &y);)
+            if (network_covers(&x, &y) || network_covers(&y, &x))
+                return true;
+    return false;
+}
+
 struct slice network_limits_line(struct slice limits, const char *scope)
 {
     while (limits.n > 0) {

@@ -21,6 +21,8 @@ const char *network_scope_of(const char *session);
 bool networks_parse(struct slice text, struct buf *out);
 /* Is each address of `inner` in a network of `outer`? For one client, `inner` is its address. */
 bool networks_cover(struct slice outer, struct slice inner);
+/* Is any address in both lists? `a` is not "any". */
+bool networks_overlap(struct slice a, struct slice b);
 /* The list on a scope's own line; empty if there is none. */
 struct slice network_limits_line(struct slice limits, const char *scope);
 

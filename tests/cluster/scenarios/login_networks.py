@@ -128,6 +128,10 @@ def app_passwords(node):
     check([accepted(node, source, password=wide) for source in (HOTEL, OFFICE)] == [False, True], "an app password widens the limit")
     check(not accepted(node, OFFICE, password=narrow) and accepted(node, "127.0.8.6", password=narrow), "an app password's own limit")
     wait_for(lambda: "the app password app-2" in problems(node), 30, lambda: problems(node))
+    for networks, protocols, warns in (("192.0.2.0/24", "imap,pop3", False), ("192.0.2.0/24", "pop3", True), ("none", "imap", True),
+                                       ("192.0.2.1,127.0.0.0/8", "pop3", False), ("127.0.8.6", "pop3", False)):
+        output = node.ctl("user", "app-password", "add", ANN, "--networks", networks, "--protocols", protocols).stdout
+        check(("cannot log in" in output) == warns, f"{networks} for {protocols}: {output}")
     check(ann.refused("user networks", address=ANN, all=["any"]).status == 403, "a user changes their own limit")
 
 
