@@ -283,7 +283,7 @@ static bool objection_show(struct field_plan *p, struct store_view *v)
 
 static uint32_t format_needed(const struct field_plan *p)
 {
-    uint32_t needed = STORE_FORMAT_ATTRIBUTES;
+    uint32_t needed = p->field->needs && json_object_size(p->wanted) ? p->field->needs : STORE_FORMAT_ATTRIBUTES;
     for (void *it = json_object_iter(p->wanted); p->field->format && it; it = json_object_iter_next(p->wanted, it)) {
         uint32_t format = p->field->format(stored_slice(json_object_iter_value(it)));
         needed = format > needed ? format : needed;

@@ -31,7 +31,8 @@ struct attribute_field {
     /* Optional: the data format that a value needs. */
     uint32_t (*format)(struct slice stored);
     uint32_t (*entry_format)(const char *attribute); /* likewise for an entry, by its full name */
-    uint32_t entries_max;                            /* of one owner; 0: only the store's limit */
+    uint16_t needs;                                  /* likewise for every value */
+    uint16_t entries_max;                            /* of one owner; 0: only the store's limit */
     bool notify;                                     /* AttributesSet.notify */
     bool before_users;                               /* apply_change.before_users */
     bool secret;   /* exported only with --hashes, and its value is in no plan or audit record */

@@ -23,11 +23,7 @@ void rename_begin(struct admin_call *c, admin_handler *then)
 
 bool rename_allowed(struct admin_call *c, const char *new_name)
 {
-    if (admin_format(c) >= STORE_FORMAT_RENAME)
-        return !new_name || text_check_argument(c, new_name);
-    admin_fail(c, ERR_VERSION, "upgrade all nodes, then run: mailctl upgrade finalize",
-               "this command requires data format %d", STORE_FORMAT_RENAME);
-    return false;
+    return admin_format_available(c, STORE_FORMAT_RENAME) && (!new_name || text_check_argument(c, new_name));
 }
 
 struct scan {

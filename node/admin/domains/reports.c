@@ -317,11 +317,8 @@ void admin_dmarc_totals_get(struct admin_call *c, admin_dmarc_totals_done *done,
 
 static void domain_reports(struct admin_call *c)
 {
-    if (admin_format(c) < STORE_FORMAT_DURABLE) {
-        admin_fail(c, ERR_VERSION, "upgrade all nodes, then run: mailctl upgrade finalize",
-                   "this command needs data format %d", STORE_FORMAT_DURABLE);
+    if (!admin_format_available(c, STORE_FORMAT_DURABLE))
         return;
-    }
     struct reports_call *r = call_new(c);
     if (!query_read(r) || !accounts_find(r)) {
         call_free(r);

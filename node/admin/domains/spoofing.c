@@ -43,12 +43,6 @@ const char *spoofing_except_field_read(const json_t *given, struct buf *out)
     return exceptions_read(given, SPOOFING_EXCEPTIONS_MAX, out);
 }
 
-uint32_t spoofing_field_format(struct slice stored)
-{
-    (void)stored;
-    return STORE_FORMAT_SPOOFING;
-}
-
 const char *impostors_field_read(const json_t *given, struct buf *out)
 {
     const char *name = json_is_string(given) ? json_string_value(given) : "";
@@ -66,12 +60,6 @@ const char *impostors_except_field_read(const json_t *given, struct buf *out)
         slice_find(slice_from(buf_slice(out), before), '/') < buf_len(out) - before)
         return "a list of at most 1000 addresses and domains, such as ann@mail.example or tickets.example";
     return NULL;
-}
-
-uint32_t impostors_field_format(struct slice stored)
-{
-    (void)stored;
-    return STORE_FORMAT_IMPOSTORS;
 }
 
 /* ---- the commands ---- */

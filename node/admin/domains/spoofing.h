@@ -8,9 +8,7 @@
 
 const char *spoofing_field_read(const json_t *given, struct buf *out);
 const char *spoofing_except_field_read(const json_t *given, struct buf *out);
-uint32_t spoofing_field_format(struct slice stored);
 const char *impostors_field_read(const json_t *given, struct buf *out);
 const char *impostors_except_field_read(const json_t *given, struct buf *out);
-uint32_t impostors_field_format(struct slice stored);
 
 #endif

@@ -113,12 +113,7 @@ static bool protocols_arg(struct admin_call *c, struct app_password *p)
     p->protocols = app_password_protocols_read(json_object_get(c->request.args, "protocols"));
     if (!p->protocols)
         admin_fail(c, ERR_INVALID, ADD_HINT, "--protocols: expected imap, pop3, jmap, dav, submission or managesieve");
-    else if (admin_format(c) < login_protocols_format(p->protocols))
-        admin_fail(c, ERR_VERSION, "upgrade all nodes, then run: mailctl upgrade finalize",
-                   "these protocols need a finalized upgrade to data format %u", login_protocols_format(p->protocols));
-    else
-        return true;
-    return false;
+    return p->protocols && admin_format_available(c, login_protocols_format(p->protocols));
 }
 
 static bool networks_arg(struct admin_call *c, struct app_password *p)

@@ -81,12 +81,6 @@ json_t *networks_field_write(struct slice stored)
     return lists;
 }
 
-uint32_t networks_field_format(struct slice stored)
-{
-    (void)stored;
-    return STORE_FORMAT_NETWORKS;
-}
-
 /* ---- the commands ---- */
 
 static bool is_for_domain(struct admin_call *c)

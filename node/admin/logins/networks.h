@@ -22,6 +22,5 @@ bool networks_move_check(struct admin_call *c, struct store_view *v, const struc
 /* For attribute_fields.h. */
 const char *networks_field_read(const json_t *given, struct buf *out);
 json_t *networks_field_write(struct slice stored);
-uint32_t networks_field_format(struct slice stored);
 
 #endif

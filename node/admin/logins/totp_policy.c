@@ -32,12 +32,6 @@ const char *totp_policy_field_read(const json_t *given, struct buf *out)
     return NULL;
 }
 
-uint32_t totp_policy_field_format(struct slice stored)
-{
-    (void)stored;
-    return STORE_FORMAT_SECOND_FACTOR;
-}
-
 static json_t *roles_write(unsigned roles)
 {
     struct buf words = {0};
@@ -92,10 +86,7 @@ static void user_totp_policy(struct admin_call *c)
         admin_ok(c, data);
     } else if (!roles_read(names, &roles)) {
         admin_fail(c, ERR_INVALID, "see: mailctl user totp policy --help", "roles: expected " EXPECTED);
-    } else if (admin_format(c) < STORE_FORMAT_SECOND_FACTOR) {
-        admin_fail(c, ERR_VERSION, "upgrade all nodes, then run: mailctl upgrade finalize",
-                   "requiring a second factor needs a finalized upgrade to data format %d", STORE_FORMAT_SECOND_FACTOR);
-    } else {
+    } else if (admin_format_available(c, STORE_FORMAT_SECOND_FACTOR)) {
         policy_set(c, scope.owner, roles);
     }
 }

@@ -7,6 +7,5 @@
 #include <jansson.h>
 
 const char *totp_policy_field_read(const json_t *given, struct buf *out);
-uint32_t totp_policy_field_format(struct slice stored);
 
 #endif

@@ -76,8 +76,8 @@ static void list(struct admin_call *c)
     struct admin_scope scope;
     struct listing l;
     bool has_scope = admin_arg_given(&c->request, "scope");
-    if (!mail_tools_available(c) || (has_scope && !admin_scope_find(c, "scope", SCOPE_ANY, &scope)) ||
-        !listing_begin(c, &l))
+    if (!admin_format_available(c, STORE_FORMAT_SIEVE) ||
+        (has_scope && !admin_scope_find(c, "scope", SCOPE_ANY, &scope)) || !listing_begin(c, &l))
         return;
     if (has_scope)
         scope_list(&l, &scope);

@@ -9,15 +9,6 @@
 
 enum { PROGRESS_MS = 1000, CRITERION_MAX = 1000 /* bytes */ };
 
-bool mail_tools_available(struct admin_call *c)
-{
-    if (admin_format(c) >= STORE_FORMAT_SIEVE)
-        return true;
-    admin_fail(c, ERR_VERSION, "upgrade all nodes, then run mailctl upgrade finalize", "this command needs format %d",
-               STORE_FORMAT_SIEVE);
-    return false;
-}
-
 static struct slice canonical(json_t *value, char out[ADMIN_ADDRESS_MAX])
 {
     json_t *ascii = admin_ascii(value);
@@ -79,7 +70,7 @@ bool mail_scan_from_call(struct admin_call *c, struct mail_scan *s)
     s->principal = &c->principal;
     s->query.since_ms = INT64_MIN;
     s->query.until_ms = INT64_MAX;
-    if (!mail_tools_available(c) || !admin_times(c, &s->query.since_ms, &s->query.until_ms))
+    if (!admin_format_available(c, STORE_FORMAT_SIEVE) || !admin_times(c, &s->query.since_ms, &s->query.until_ms))
         return false;
     int rc = criteria_take(&c->request, &s->query, &e);
     if (rc == 0)

@@ -7,7 +7,6 @@
 
 /* Functions that return bool have ended the call with an error if they return false. */
 
-bool mail_tools_available(struct admin_call *c);
 /* Fills a zeroed scan from the call's arguments. The caller closes it either way. */
 bool mail_scan_from_call(struct admin_call *c, struct mail_scan *s);
 /* The last address in From: unlike the first one, it cannot be part of a display name. "" if there is none. Any thread. */
