@@ -33,9 +33,9 @@ int invitations_apply(struct invitations *v, const struct mail_hit *h)
     struct mime_record part;
     struct arena arena = {0};
     CRASH_MESSAGE(.hash = h->hash);
-    if (crash_message_is_blocked() || mime_summary_check(h->summary) != 0 || !imip_part_find(h->summary, &part))
+    if (mime_summary_check(h->summary) != 0 || !imip_part_find(h->summary, &part))
         return 0;
-    int rc = part_read(v, &h->hash, &part);
+    int rc = crash_message_is_blocked() ? ERR_NOTFOUND : part_read(v, &h->hash, &part);
     v->unreadable += rc == ERR_NOTFOUND;
     if (rc)
         return rc == ERR_NOTFOUND || invitations_are_waiting(v) ? 0 : rc;
@@ -83,6 +83,6 @@ void invitations_report(const struct invitations *v, const struct admin_call *c,
         admin_note(data, json_sprintf("Calendar events %s: %llu.", outcome, events));
     if (unreadable)
         admin_note(data, json_sprintf("Error: invitations that were %s WITHOUT THEIR EVENTS, because no reachable node "
-                                      "has their body: %llu.",
+                                      "has their body, or they are blocked after a crash: %llu.",
                                       outcome, unreadable));
 }

@@ -10,7 +10,7 @@ struct invitations {
     bool is_undo;
     uint64_t messages;   /* with a calendar part; the caller counts them */
     uint64_t events;     /* that were removed or restored */
-    uint64_t unreadable; /* messages whose body no reachable node has */
+    uint64_t unreadable; /* messages whose body no reachable node has, or that are blocked after a crash */
     struct body_range range;
     struct body_hash hash;
     struct buf part; /* of that body, as far as it is read */
