@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measures full-text search in one large account on one node, beside another build and plain SQLite FTS5 with positions.
+"""Measures full-text search in one large account on one node, beside another build, Dovecot, and plain SQLite FTS5 with positions.
 
 The mail is generated (office_mail.py), or with --real the SpamAssassin public corpus of 6,046 messages:
 
@@ -17,12 +17,14 @@ import importlib
 import os
 import random
 import re
+import socket
 import sqlite3
 import sys
 import tempfile
 import time
 from email.message import EmailMessage
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any, Callable, Iterator
 
 sys.dont_write_bytecode = True
@@ -111,6 +113,38 @@ def least_ms(action: Callable[[], object], clock_ms: Callable[[], float]) -> flo
 
 def scattered(count: int) -> list[int]:
     return [count * (2 * i + 1) // (2 * REMOVED) for i in range(REMOVED)]
+
+
+def imap_search(session: Any, queries: dict[str, str], cpu_ms: Callable[[], float]) -> tuple[Rows, dict[str, list[bytes]]]:
+    """The rows, and the messages found for each text. IMAP has no search for whole words."""
+    rows, found = {}, {}
+    for kind, text in {kind: text.strip('"') for kind, text in queries.items() if "in quotes" not in kind}.items():
+        def search() -> None:
+            found[text] = session.do("SEARCH CHARSET UTF-8 TEXT {}", text.encode())[-1][0].split()[2:]
+        rows[f"IMAP SEARCH, {kind} (`{text}`), {CPU}"] = least_ms(search, cpu_ms)
+        rows[f"IMAP SEARCH, {kind} (`{text}`), hits"] = len(found[text])
+    return rows, found
+
+
+def dovecot_rows(kind: Any, trial: Any) -> Rows:
+    """A new server of this class gets a copy of the trial's inbox, and its searches."""
+    messages, user = [response[1] for response in trial.imap().do("FETCH 1:* BODY.PEEK[]")], f"u1@{servers.DOMAIN}"
+    trial.dir.parent.chmod(0o755)  # Dovecot's processes are not root
+    with contextlib.closing(kind(str(trial.dir.parent), rig.free_base(100) + 1, os.path.dirname(trial.cluster.ca))) as server:
+        server.users("u", 1)
+        time.sleep(1.5)  # Dovecot looks at its file of users once a second
+        node = SimpleNamespace(cluster=trial.cluster, connect=lambda port, _: socket.create_connection(("127.0.0.1", server.port[port])))
+        session = mail.Imap(node, user, servers.PASSWORD)
+        for first in range(0, len(messages), 100):
+            session.do("APPEND INBOX" + " {}" * len(messages[first:first + 100]), *messages[first:first + 100])
+        if kind is servers.IndexedDovecot:
+            server.wait_indexed()
+            server.optimize()
+        session.select("INBOX")
+        rows, found = imap_search(session, trial.queries, lambda: float(server.cpu()[0] * 1000))
+        for text in found if kind is servers.IndexedDovecot else ():
+            rig.check(server.index_hits(user, text) == len(found[text]), f"Dovecot's results for {text} are not those of its index")
+        return rows
 
 
 class Searches:
@@ -227,7 +261,8 @@ class Trial(Searches, years.Trial):  # type: ignore[name-defined,misc]
         self.deliver([note_make(number, report) for number, report in enumerate(reports() + [""] * NOTES)])
 
     def row_size(self) -> None:
-        sizes = {path.name: years.disk_use(path) / self.total for path in self.data.iterdir() if path.name not in years.NOT_METADATA}
+        years.background.rest_wait(self.cluster.dir)
+        sizes = self.sizes()
         self.note(SIZE, sum(sizes.values()))
         self.note("Index alone, bytes a message", sizes["texts"])
 
@@ -237,6 +272,12 @@ class Trial(Searches, years.Trial):  # type: ignore[name-defined,misc]
         for kind in "name in quotes", "frequent address":
             cost = least_ms(lambda: self.page(self.jmap, self.queries[kind]), self.cpu_ms)
             self.note(f"Webmail's first page with snippets, {kind}, {CPU}", cost)
+
+    def row_imap(self) -> None:
+        self.warm()
+        rows, found = imap_search(self.imap(), self.queries, self.cpu_ms)
+        self.rows.update(rows)
+        self.answers.update({f"TEXT {text}": numbers for text, numbers in found.items()})
 
     def row_removal(self) -> None:
         """Merlion erases the text. It erases the words up to a week later, which is not measured."""
@@ -273,7 +314,7 @@ class Trial(Searches, years.Trial):  # type: ignore[name-defined,misc]
             self.deliver(messages)
 
 
-ROWS = ["size", "pages", "removal", "bucket", "reports", "delivery", "list", "backlog"]
+ROWS = ["size", "pages", "imap", "removal", "bucket", "reports", "delivery", "list", "backlog"]
 
 
 def progress(text: str) -> None:
@@ -308,9 +349,11 @@ def compare(directory: Path, args: argparse.Namespace) -> None:
         writer = Office(years.USER)
         total, texts, queries = args.messages, writer.write(directory / "mbox", args.messages), writer.queries()
     progress(f"writing {total:,} messages, and FTS5")
-    fts5, trials = Fts5(directory, texts, total, queries), []
+    fts5 = Fts5(directory, texts, total, queries)
+    trials: list[Trial] = []
     rows_run(fts5, args.rows)
     fts5.db.close()
+    peers: dict[str, Rows] = {"Dovecot": {}, "Dovecot with an index": {}} if args.dovecot else {}
     for build in [build for build in (args.build, args.baseline) if build]:
         progress(f"{time.strftime('%X')} {build}")
         with contextlib.ExitStack() as stack:
@@ -318,12 +361,16 @@ def compare(directory: Path, args: argparse.Namespace) -> None:
             trial.queries = queries
             if any(hasattr(trial, f"row_{name}") for name in args.rows):
                 trial.load(directory / "mbox")
+            if args.dovecot and not trials:
+                peers |= {name: dovecot_rows(kind, trial) for name, kind in zip(peers, servers.dovecots())}
             rows_run(trial, args.rows)
         indexing_run(trial, build, directory, args.rows)
         trials.append(trial)
-    years.table_print(total, trials, FTS5=fts5.rows)
+    years.table_print(total, trials, FTS5=fts5.rows, **peers)
     # Older builds match quoted words inside other words, and compare the punctuation of real mail literally.
     differing = [text for text, dates in trials[0].answers.items() if dates != trials[-1].answers[text] and '"' not in text]
+    if args.baseline:
+        progress(f"searches for which the builds find different mail: {differing or 'none'}")
     rig.check(args.real or not differing, f"the builds find different mail for {differing}")
 
 
@@ -334,8 +381,11 @@ def main() -> None:
     parser.add_argument("--build", type=Path, default=years.TOP / "build/release", help="the directory with maild and mailctl")
     parser.add_argument("--baseline", type=Path, help="that of the build to compare with")
     parser.add_argument("--rows", nargs="+", choices=ROWS, default=ROWS, help="default: all")
+    parser.add_argument("--dovecot", action="store_true", help="the row imap also on Dovecot, without and with fts-xapian, which is slow")
     parser.add_argument("--dir", default="/var/tmp", help="where the data is kept meanwhile (default: %(default)s)")
     args = parser.parse_args()
+    if args.dovecot and "imap" not in args.rows:
+        parser.error("--dovecot needs the row imap")
     with tempfile.TemporaryDirectory(prefix="search.", dir=args.dir) as directory:
         compare(Path(directory), args)
 

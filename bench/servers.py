@@ -2,8 +2,10 @@
 import glob
 import imaplib
 import json
+import math
 import os
 import re
+import shutil
 import socket
 import subprocess
 import tempfile
@@ -73,6 +75,7 @@ def reaped_cpu(pid):
 
 class Server:
     """Targets are lists of HOST:PORT; expect counts what every user was sent, for mload verify."""
+    most_users = math.inf  # in a round of deliveries
 
     def __init__(self):
         self.expect = {}
@@ -343,11 +346,11 @@ service anvil {{
 
 
 class Dovecot(Daemon):
-    name = "dovecot"
+    name, settings = "dovecot", ""
 
     def __init__(self, directory, base_port, tls, extra=""):
         super().__init__()
-        self.dir = os.path.join(directory, "dovecot")
+        self.dir = os.path.join(directory, self.name)
         self.port = {"lmtp": base_port, "imap": base_port + 1, "imaps": base_port + 2, "pop3": base_port + 3,
                      "pop3s": base_port + 4}
         for part in ("run", "state", "mail"):
@@ -357,7 +360,7 @@ class Dovecot(Daemon):
         run(["chown", "mail:mail", os.path.join(self.dir, "mail")])
         self.conf = os.path.join(self.dir, "dovecot.conf")
         with open(self.conf, "w") as f:
-            f.write(DOVECOT.format(dir=self.dir, tls=tls, domain=DOMAIN, extra=extra, **self.port))
+            f.write(DOVECOT.format(dir=self.dir, tls=tls, domain=DOMAIN, extra=extra + self.settings, **self.port))
         open(os.path.join(self.dir, "users"), "w").close()
         self.start(["dovecot", "-F", "-c", self.conf])
 
@@ -368,6 +371,53 @@ class Dovecot(Daemon):
     @staticmethod
     def version():
         return "dovecot " + run(["dovecot", "--version"]).strip()
+
+
+class IndexedDovecot(Dovecot):
+    """With fts-xapian, configured as its README recommends, but without a decoder for attachments: Merlion has none by default.
+    With fts_enforced, a search fails instead of reading the mail. The users have only an INBOX."""
+    name, most_users = "dovecot_fts", 16
+    settings = ("mail_plugins = $mail_plugins fts fts_xapian\nplugin {\n  fts = xapian\n  fts_xapian = partial=3 full=20\n"
+                "  fts_autoindex = yes\n  fts_enforced = yes\n}\n")
+
+    def databases(self) -> list[str]:
+        return glob.glob(f"{self.dir}/mail/*/sdbox/xapian-indexes/db_*/")
+
+    def indexed(self) -> int:
+        return sum(int(re.findall(r"number of documents = (\d+)", run(["xapian-delve", path]))[0]) for path in self.databases())
+
+    def wait_indexed(self) -> None:
+        """Until the server is idle, and Xapian has a document for each stored message."""
+        idle_s = 0
+        while not idle_s or self.indexed() != len(glob.glob(f"{self.dir}/mail/**/u.*", recursive=True)):
+            if idle_s > 30:
+                raise SystemExit(f"bench: {self.name}: indexing has stopped after {self.indexed()} messages")
+            before = self.cpu()[0]
+            time.sleep(1)
+            idle_s = idle_s + 1 if self.cpu()[0] - before < 0.005 else 0
+
+    def optimize(self) -> None:
+        """The plugin's own optimization only removes expunged mail, so the databases are compacted as well."""
+        for user in os.listdir(f"{self.dir}/mail"):
+            run(["doveadm", "-c", self.conf, "fts", "optimize", "-u", user])
+        for path in self.databases():
+            run(["xapian-compact", path, f"{self.dir}/compacted"])
+            run(["chown", "-R", "mail:mail", f"{self.dir}/compacted"])
+            shutil.rmtree(path)
+            os.rename(f"{self.dir}/compacted", path)
+
+    def index_hits(self, user: str, text: str) -> int:
+        """The number of messages that the index alone finds for SEARCH TEXT."""
+        uids = run(["doveadm", "-c", self.conf, "fts", "lookup", "-u", user, "mailbox", "INBOX", "text", text])
+        return sum(int(last or first) - int(first) + 1 for first, last in re.findall(r"(\d+)(?::(\d+))?", uids))
+
+
+def dovecots() -> list[type[Dovecot]]:
+    """Without an index, and with one if that is installed."""
+    if os.path.exists("/usr/lib/dovecot/modules/lib21_fts_xapian_plugin.so") and shutil.which("xapian-delve"):
+        return [Dovecot, IndexedDovecot]
+    print("# Dovecot with an index is not measured: install dovecot-fts-xapian and xapian-tools", flush=True)
+    return [Dovecot]
 
 
 # Any password is accepted, so that logins cost Cyrus nothing. It listens on loopback only. The files that it writes for each

@@ -1,6 +1,7 @@
 """The `space` part of bench/run: the disk space that the same messages take on one Merlion node and in Dovecot with zstd."""
 import collections
 import contextlib
+import hashlib
 import imaplib
 import importlib
 import os
@@ -9,6 +10,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any, Callable
 
+import background
 import corpus
 from tables import number, ratio
 
@@ -19,6 +21,8 @@ ZSTD = "mail_plugins = zlib\nplugin {\n  zlib_save = zstd\n}\n"
 DIRECTORIES = {"bodies": "bodies", "texts": "index", "raft": "logs", "trace": "logs"}  # all others are metadata
 ROWS = {"bodies": "Message bodies", "metadata": "Metadata", "index": "Full-text index", "total": "Total",
         "logs": "Not in the total: Raft log and trace records"}
+SEARCHES = ["TEXT mail", "TEXT zimbabwe", "TEXT Tan", 'BODY "click here"', "BODY tion", "TEXT fork@xent.com", "SUBJECT the"]
+Sizes = dict[str, float]  # MB by kind of data
 
 
 def allocated(directory: str, wanted: Callable[[str], bool] = lambda name: True) -> float:
@@ -37,19 +41,19 @@ def address(user: int) -> str:
     return f"u{user + 1}@{servers.DOMAIN}"
 
 
-def deliver(both: list[Any], user: int, messages: list[bytes]) -> None:
-    for server in both:
-        host, port = server.target("lmtp", [0]).split(":")
-        with smtplib.LMTP(host, int(port), "bench.example", timeout=120) as client:
-            for message in messages:
-                client.sendmail("sender@example.org", [address(user)], message)
-        verify(server, user, messages)
-
-
-def verify(server: Any, user: int, messages: list[bytes]) -> None:
+def login(server: Any, user: int) -> imaplib.IMAP4:
     host, port = server.target("imaps", [0]).split(":")
-    with imaplib.IMAP4_SSL(host, int(port)) as imap:
-        imap.login(address(user), servers.PASSWORD)
+    imap = imaplib.IMAP4_SSL(host, int(port))
+    imap.login(address(user), servers.PASSWORD)
+    return imap
+
+
+def deliver(server: Any, user: int, messages: list[bytes]) -> None:
+    host, port = server.target("lmtp", [0]).split(":")
+    with smtplib.LMTP(host, int(port), "bench.example", timeout=120) as client:
+        for message in messages:
+            client.sendmail("sender@example.org", [address(user)], message)
+    with login(server, user) as imap:
         if imap.select("INBOX", readonly=True)[1] != [b"%d" % len(messages)]:
             raise SystemExit(f"bench: {server.name}: {address(user)} does not have {len(messages)} messages")
         for position in range(0, len(messages), len(messages) // SAMPLES):
@@ -59,36 +63,87 @@ def verify(server: Any, user: int, messages: list[bytes]) -> None:
                 raise SystemExit(f"bench: {server.name}: message {position + 1} of {address(user)} differs from what was sent")
 
 
-def measure(bench: Any, messages: list[bytes]) -> tuple[dict[str, float], dict[str, float]]:
-    """MB by kind of data, of Merlion and of Dovecot. Both are new, and hold nothing else."""
-    ours: dict[str, float] = collections.defaultdict(float)
-    theirs = {}
-    with bench.new_servers(dovecot_settings=ZSTD), ThreadPoolExecutor(USERS) as pool:
-        list(pool.map(lambda user: deliver(bench.both, user, messages[user::USERS]), range(USERS)))
-        bench.ours.count("u", [len(messages) // USERS] * USERS)
-        bench.ours.finish_background_work(time.monotonic())
-        print(f"#   {bench.ours.indexed()} are indexed; fewer than {servers.INDEX_LEAST} of each user may wait for their batch")
-        for entry in os.scandir(bench.ours.nodes[0]["data"]):
-            ours[DIRECTORIES.get(entry.name, "metadata")] += allocated(entry.path)
-        ours["total"] = sum(ours.values()) - ours["logs"]
-        if not bench.a.no_peer:
-            mail = os.path.join(bench.both[1].dir, "mail")
-            theirs = {"bodies": allocated(mail, lambda name: name.startswith("u.")), "total": allocated(mail)}
-            theirs["metadata"] = theirs["total"] - theirs["bodies"]
-    return ours, theirs
+def answers(server: Any, user: int) -> dict[str, object]:
+    """A digest of all the user's mail, and the results of the searches."""
+    with login(server, user) as imap:
+        imap.select("INBOX", readonly=True)
+        digest = hashlib.sha256(repr(imap.fetch("1:*", "(UID INTERNALDATE BODY.PEEK[])")).encode()).digest()
+        return {"FETCH": digest, **{search: imap.uid("SEARCH", search) for search in SEARCHES}}
+
+
+def node_sizes(cluster: Any, when: str) -> Sizes:
+    found = {entry.name: allocated(entry.path) for entry in os.scandir(cluster.nodes[0]["data"]) if entry.is_dir()}
+    sizes: Sizes = collections.defaultdict(float)
+    for name, size in found.items():
+        sizes[DIRECTORIES.get(name, "metadata")] += size
+    sizes["total"] = sum(sizes.values()) - sizes["logs"]
+    print(f"#   {when}: {sizes['total']:.1f} MB;", ", ".join(f"{name} {size:.1f}" for name, size in sorted(found.items())), flush=True)
+    return sizes
+
+
+def merlion_sizes(cluster: Any, label: str) -> Sizes:
+    node_sizes(cluster, f"{label}, before waiting")
+    background.rest_wait(cluster.dir)
+    background.rig.check(cluster.metric(0, "merlion_texts_backlog") == 0, "the index is incomplete")
+    return node_sizes(cluster, f"{label}, at rest")
+
+
+def upgraded_sizes(cluster: Any) -> Sizes:
+    before = [answers(cluster, user) for user in range(USERS)]
+    background.upgrade(cluster.dir, servers.BUILD)
+    cluster.build = servers.BUILD
+    cluster.read_endpoints()
+    sizes = merlion_sizes(cluster, "upgraded")
+    cluster.ctl(0, "verify")
+    differing = {name for user, old in enumerate(before) for name, new in answers(cluster, user).items() if new != old[name]}
+    background.rig.check(not differing, f"the upgrade has changed the results of {differing}")
+    return sizes
+
+
+def dovecot_sizes(server: Any) -> Sizes:
+    mail, sizes = os.path.join(server.dir, "mail"), {}
+    if isinstance(server, servers.IndexedDovecot):
+        server.wait_indexed()
+        print(f"#   {server.name}: {server.indexed()} are indexed; {allocated(mail):.1f} MB before optimizing")
+        server.optimize()
+        sizes["index"] = sum(map(allocated, server.databases()))
+    sizes["bodies"] = allocated(mail, lambda name: name.startswith("u."))
+    return {**sizes, "metadata": allocated(mail) - sum(sizes.values()), "total": allocated(mail)}
+
+
+def measure(bench: Any, messages: list[bytes]) -> dict[str, Sizes]:
+    """By the name of the server, and "upgraded" for the baseline after its upgrade. The servers are new, and hold nothing else."""
+    sizes, old = {}, [bench.a.upgrade_from] if bench.a.upgrade_from else []
+    with bench.new_servers(dovecot_settings=ZSTD, baselines=old, with_fts=True), ThreadPoolExecutor(USERS) as pool:
+        for server in bench.both:
+            list(pool.map(lambda user: deliver(server, user, messages[user::USERS]), range(USERS)))
+            if isinstance(server, servers.Dovecot):
+                sizes[server.name] = dovecot_sizes(server)
+                continue
+            server.count("u", [len(messages) // USERS] * USERS)
+            server.finish_background_work(time.monotonic())
+            print(f"#   {server.indexed()} are indexed; fewer than {servers.INDEX_LEAST} of each user may wait for their batch")
+            sizes[server.name] = merlion_sizes(server, server.name)
+        if old:
+            sizes["upgraded"] = upgraded_sizes(bench.both[-1])
+    return sizes
 
 
 def run(bench: Any, report: Callable[..., None]) -> None:
     """bench and report are those of bench/run."""
     count = USERS * servers.INDEX_LEAST if bench.a.quick else None
-    generated = [corpus.message(number, address(number % USERS)) for number in range(count or MESSAGES)]
+    generated = [corpus.message(number, address(number % USERS)) for number in range(count or MESSAGES) if bench.a.size != ["real"]]
     for kind, messages in ("generated", generated), ("real", bench.real[:count]):
         if not messages:
             continue
         title = f"{len(messages):,} {kind} messages of {sum(map(len, messages)) / 1e6:.1f} MB"
         print(f"# space: {title} for {USERS} users; allocated disk blocks; one round")
-        ours, theirs = measure(bench, messages)
+        sizes = measure(bench, messages)
+        upgrade = {"baseline": "Before the upgrade", "upgraded": "Upgraded"} if "upgraded" in sizes else {}
+        columns = {"merlion": "One Merlion node", **upgrade, "dovecot": "Dovecot with zstd", "dovecot_fts": "With zstd and an index"}
         for name, label in ROWS.items():
-            report(f"space_{kind}_{name}", ours[name], theirs.get(name), better="less", unit="MB")
-            bench.tables.add(f"Disk use: {title}", ["Allocated blocks", "One Merlion node, MB", "Dovecot with zstd, MB", "Ratio"],
-                             [label, number(ours[name], 1), number(theirs.get(name), 1), ratio(theirs.get(name), ours[name])])
+            row = {column: sizes.get(column, {}).get(name) for column in columns}
+            report(f"space_{kind}_{name}", row["merlion"], row["dovecot"], better="less", unit="MB")
+            bench.tables.add(f"Disk use: {title}", ["Allocated blocks, MB", *columns.values(), "Ratio", "Ratio with an index"],
+                             [label, *(number(size, 1) for size in row.values()),
+                              *(ratio(row[peer], row["merlion"]) for peer in ("dovecot", "dovecot_fts"))])

@@ -26,7 +26,7 @@ TOP = Path(__file__).resolve().parent.parent
 sys.path.insert(0, str(TOP / "tests/cluster"))
 sys.dont_write_bytecode = True
 rig, mail, jmap, dns, s3_memory = (importlib.import_module(f"support.{name}") for name in ("cluster", "mail", "jmap", "dns", "s3_memory"))
-servers, office = importlib.import_module("servers"), importlib.import_module("office_mail")
+servers, office, background = map(importlib.import_module, ("servers", "office_mail", "background"))
 
 USER, OTHERS, DELIVERIES, COLD_FETCHES, BUCKET_DELAY_S = "user1@example.sg", 20, 4000, 200, 0.03
 LISTED = ["threadId", "mailboxIds", "keywords", "from", "to", "subject", "receivedAt", "preview", "hasAttachment"]
@@ -226,11 +226,51 @@ class Trial:
         self.settle()
         self.node.ctl("settings", "set", "storage.after_days", "30", "--yes")
 
+    def sizes(self) -> Rows:
+        """Bytes a message, by directory."""
+        return {path.name: disk_use(path) / self.total for path in sorted(self.data.iterdir()) if path.name not in NOT_METADATA}
+
+    def sizes_note(self) -> None:
+        self.note("Bytes a message with a bucket, before the node is at rest", sum(self.sizes().values()))
+        background.rest_wait(self.cluster.dir)
+        rig.check(self.node.metric("merlion_texts_backlog") == 0, "the index is incomplete")
+        sizes = self.sizes()
+        self.note("Bytes a message with a bucket", sum(sizes.values()))
+        for name, size in sizes.items():
+            if (self.data / name).is_dir():
+                self.note(f"Of which `{name}`", size)
+
+    def contents(self) -> dict[str, Any]:
+        """A sample of the mail, and the results of searches. The node checks the rest."""
+        self.program("mailctl", "--socket", self.node.admin, "verify")
+        session, client = self.imap(), self.client()
+        sample = ",".join(map(str, range(1, self.total // 2, max(1, self.total // 2 // COLD_FETCHES))))
+        found = {"FETCH": session.do(f"FETCH {sample} (UID INTERNALDATE ENVELOPE BODYSTRUCTURE BODY.PEEK[])")}
+        for word in office.RARE, office.SHORT, office.COMMON, "visa":
+            results = session.do(f"ESEARCH IN (personal) RETURN (ALL) BODY {word}")
+            found[f"IMAP {word}"] = sorted(re.sub(rb'TAG "\w+"', b"", result[0]) for result in results)
+            found[f"JMAP {word}"] = self.page(client, word)
+        rig.check(found[f"IMAP {office.COMMON}"] and found[f"JMAP {office.COMMON}"], "a common word is not found")
+        return found
+
+    def upgrade(self, build: Path) -> dict[str, Rows]:
+        """Moves the mail to the bucket, and returns the sizes before and after an upgrade to the build."""
+        self.bucket_fill()
+        self.sizes_note()
+        old, self.rows, before = self.rows, {}, self.contents()
+        with self.measure("Upgrade, until at rest", ELAPSED):
+            background.upgrade(self.cluster.dir, str(build))
+            self.cluster.build = str(build)
+            self.client()
+            self.sizes_note()
+        self.rows[f"Upgrade, until at rest, {ELAPSED}"] -= background.REST_S * 1000
+        differing = [name for name, answer in self.contents().items() if answer != before[name]]
+        rig.check(not differing, f"the upgrade has changed the results of {differing}")
+        return {"Before the upgrade": old, "Upgraded": self.rows}
+
     def part_bucket(self) -> None:
         self.bucket_fill()
-        sizes = {path.name: disk_use(path) / self.total for path in self.data.iterdir() if path.name not in NOT_METADATA}
-        print("#", {name: round(size) for name, size in sizes.items() if size >= 10}, file=sys.stderr)
-        self.note("Bytes a message with a bucket", sum(sizes.values()))
+        self.sizes_note()
         session = self.imap()
         Bucket.delay_s = BUCKET_DELAY_S
         with self.measure(f"FETCH of {COLD_FETCHES} cold messages at 30 ms a request", ELAPSED, GETS):
@@ -302,21 +342,26 @@ def cell(value: float | None) -> str:
 
 
 def table_print(total: int, trials: list[Any], **others: Rows) -> None:
-    columns = {"Merlion": trials[0].rows}
+    columns = {"Merlion": trials[0].rows} if trials else {}
     if trials[1:]:
         old = trials[1].rows
-        columns |= {"Baseline": old, "Ratio": {name: value / old[name] for name, value in trials[0].rows.items() if old[name]}}
+        columns |= {"Baseline": old, "Ratio": {name: value / old[name] for name, value in trials[0].rows.items() if old.get(name)}}
     columns |= others
     print(f"\n| {total:,} messages | {' | '.join(columns)} |\n| --- |" + " ---: |" * len(columns))
-    for name in trials[0].rows:
+    for name in dict.fromkeys(name for rows in columns.values() for name in rows):
         print(f"| {name} | " + " | ".join(cell(rows.get(name)) for rows in columns.values()) + " |", flush=True)
 
 
-def compare(directory: Path, total: int, builds: list[Path], parts: list[str]) -> None:
-    trials = []
+def compare(directory: Path, total: int, builds: list[Path], parts: list[str], upgrade_from: Path | None) -> None:
+    trials, upgraded = [], {}
     for _ in office.Office(USER).write(directory / "mbox", total):
         pass
-    for build in builds:
+    if upgrade_from:
+        with contextlib.ExitStack() as stack:
+            trial = Trial(stack, Path(stack.enter_context(tempfile.TemporaryDirectory(dir=directory))), upgrade_from.resolve(), total)
+            trial.load(directory / "mbox")
+            upgraded = trial.upgrade(builds[0].resolve())
+    for build in builds if parts or not upgrade_from else ():
         with contextlib.ExitStack() as stack:
             home = Path(stack.enter_context(tempfile.TemporaryDirectory(dir=directory)))
             trial = Trial(stack, home, build.resolve(), total, is_large="restart" in parts or "join" in parts)
@@ -324,8 +369,8 @@ def compare(directory: Path, total: int, builds: list[Path], parts: list[str]) -
             for part in parts:
                 getattr(trial, f"part_{part}")()
             trials.append(trial)
-    table_print(total, trials)
-    differing = [name for name, answer in trials[0].answers.items() if answer != trials[-1].answers.get(name, answer)]
+    table_print(total, trials, **upgraded)
+    differing = [name for trial in trials[:1] for name, answer in trial.answers.items() if answer != trials[-1].answers.get(name, answer)]
     rig.check(not differing, f"the builds find different mail: {differing}")
 
 
@@ -335,12 +380,15 @@ def main() -> None:
     parser.add_argument("sizes", nargs="*", type=int, default=[10000, 100000], help="messages, at least 1000 (default: %(default)s)")
     parser.add_argument("--build", type=Path, default=TOP / "build/release", help="the directory with maild and mailctl")
     parser.add_argument("--baseline", type=Path, help="that of the release to compare with")
+    parser.add_argument("--upgrade-from", type=Path, metavar="DIR", help="also the disk use of a node that gets its mail with this "
+                        "release and is then upgraded; with an empty --parts, nothing else")
     parser.add_argument("--parts", nargs="*", choices=parts, default=parts, help="default: all")
     parser.add_argument("--dir", default="/var/tmp", help="where the data is kept meanwhile (default: %(default)s)")
     args = parser.parse_args()
     for total in args.sizes:
         with tempfile.TemporaryDirectory(prefix="ten-years.", dir=args.dir) as directory:
-            compare(Path(directory), total, [b for b in (args.build, args.baseline) if b], [p for p in parts if p in args.parts])
+            builds = [build for build in (args.build, args.baseline) if build]
+            compare(Path(directory), total, builds, [part for part in parts if part in args.parts], args.upgrade_from)
 
 
 if __name__ == "__main__":
