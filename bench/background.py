@@ -3,6 +3,7 @@ import importlib
 import json
 import subprocess
 from pathlib import Path
+from typing import Any
 
 rig, servers = map(importlib.import_module, ("support.cluster", "servers"))
 
@@ -25,12 +26,19 @@ def upgrade(directory: str, build: str) -> None:
     rig.check(formats["format"] == formats["newest"], f"the upgrade is not finalized: {formats}")
 
 
+def repacks(node: Any) -> bool:
+    """Or is about to."""
+    jobs = json.loads(node.ctl("node", "jobs", node.name, "--json").stdout)["jobs"]
+    return any(job["name"] == "repack" and job["state"] != "idle" for job in jobs)
+
+
 def rest_wait(directory: str) -> None:
     """Until, for REST_S, all nodes have been idle and their data has kept its size. Logs grow on an idle node too."""
     def at_rest() -> bool:
         sizes.append(subprocess.run([*DU, *(n.data for n in nodes)], capture_output=True).stdout)
         cpu.append(sum(servers.process_cpu(n.pid()) + servers.processor(servers.children(n.pid())) for n in nodes) / len(nodes))
-        return len(cpu) > REST_S and len(set(sizes[-1 - REST_S:])) == 1 and cpu[-1] - cpu[-1 - REST_S] < REST_CPU * REST_S
+        is_idle = len(cpu) > REST_S and len(set(sizes[-1 - REST_S:])) == 1 and cpu[-1] - cpu[-1 - REST_S] < REST_CPU * REST_S
+        return is_idle and not any(map(repacks, nodes))
     nodes = [node for node in rig.devcluster.Cluster(directory).load().nodes if node.pid()]
     sizes: list[bytes] = []
     cpu: list[float] = []
