@@ -151,6 +151,7 @@ target_link_libraries(mailctl PRIVATE ctl)
 
 enable_testing()
 include(store/account/attributes.cmake)
+include(base/log_messages.cmake)
 # mold links the hundreds of test programs several times faster. maild and mailctl keep the system's linker.
 find_program(MOLD mold)
 add_library(test_program INTERFACE)

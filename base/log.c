@@ -21,6 +21,25 @@ static bool to_journal;    /* set once, by journal_detect */
 
 static const char *const level_names[] = {"debug", "info", "warn", "error"};
 
+static const struct {
+    const char *event, *text;
+} messages[] = {
+#define EVENT(name, message, advice) {name, message},
+#define INFO(name, message, advice)
+#define TOPIC(title)
+#include "base/log_messages.def"
+};
+
+/* The field `message` of a warning or an error; NULL for an event that only tests log. It precedes `event`, because scripts
+ * match an event's name together with its first field, and its last field at the end of the line. */
+static const char *message_find(const char *event)
+{
+    for (size_t i = 0; i < sizeof messages / sizeof messages[0]; i++)
+        if (strcmp(messages[i].event, event) == 0)
+            return messages[i].text;
+    return NULL;
+}
+
 void log_set_level(enum log_level level)
 {
     atomic_store(&level_now, (int)level);
@@ -136,6 +155,9 @@ void log_write(enum log_level level, const char *event, const struct log_field *
     put_field(&b, as_json, "level", slice_str(level_names[level]), false);
     if (node_name[0])
         put_field(&b, as_json, "node", slice_str(node_name), false);
+    const char *message = level >= LOG_WARN ? message_find(event) : NULL;
+    if (message)
+        put_field(&b, as_json, "message", slice_str(message), false);
     put_field(&b, as_json, "event", slice_str(event), false);
     for (; fields->type != LOG_END; fields++) {
         if (fields->type == LOG_TYPE_STR)
@@ -157,9 +179,11 @@ void log_without_memory(const char *event, const char *key, uint64_t value)
     char stamp[48], line[512];
     stamp_write(stamp, sizeof stamp);
     const char *format = atomic_load_explicit(&json, memory_order_relaxed)
-                             ? "%s{\"time\":\"%s\",\"level\":\"error\",\"node\":\"%s\",\"event\":\"%s\",\"%s\":%llu}\n"
-                             : "%stime=%s level=error node=%s event=\"%s\" %s=%llu\n";
-    int n = snprintf(line, sizeof line, format, log_priority_prefix(LOG_ERROR), stamp, node_name, event, key,
-                     (unsigned long long)value);
+                             ? "%s{\"time\":\"%s\",\"level\":\"error\",\"node\":\"%s\",\"message\":\"%s\",\"event\":\"%"
+                               "s\",\"%s\":%llu}\n"
+                             : "%stime=%s level=error node=%s message=\"%s\" event=\"%s\" %s=%llu\n";
+    const char *message = message_find(event);
+    int n = snprintf(line, sizeof line, format, log_priority_prefix(LOG_ERROR), stamp, node_name,
+                     message ? message : "", event, key, (unsigned long long)value);
     log_output_write(slice_make(line, n < 0 ? 0 : (size_t)n < sizeof line ? (size_t)n : sizeof line - 1), true);
 }

@@ -396,7 +396,7 @@ class Cluster:
             bad = [i for i, line in enumerate(lines) if not re.search(r" level=(info|debug) ", line)][-most:]
             kept = sorted(set(bad + list(range(max(0, len(lines) - 3), len(lines)))))[-most:]
             out.append(f"{n.name} ({'runs' if n.pid() else 'does not run'}):")
-            out += ["  " + lines[i][:width] for i in kept]
+            out += ["  " + re.sub(r' message="[^"]*"(?= event=)', "", lines[i])[:width] for i in kept]
         return out
 
     @staticmethod

@@ -1,4 +1,4 @@
-/* Log lines: escaping in both formats, and priority prefixes for the journal. */
+/* Log lines: escaping in both formats, priority prefixes for the journal, and the messages of warnings and errors. */
 #include "base/log.h"
 
 #include <setjmp.h>
@@ -102,11 +102,47 @@ static void values_are_escaped_in_both_formats(void **state)
                         "\"c1\":\"\\u009b\",\"separator\":\"\\u2028\",\"bytes\":\"\\u000a\\u0000\\\\xff\",\"n\":1}\n");
 }
 
+static void write_events_with_messages(void)
+{
+    log_set_node("n");
+    log_event(LOG_INFO, "disk stalled");
+    log_event(LOG_WARN, "disk stalled", LOG_U("n", 1));
+    log_event(LOG_ERROR, "disk");
+    log_without_memory("out of memory", "octets", 2);
+}
+
+static void warnings_and_errors_have_a_message_before_the_event(void **state)
+{
+#define STALLED "\"This node's disk has completed no write for several seconds\""
+#define NO_MEMORY "\"A memory allocation failed, and the process exits\""
+    static const char *const endings[2][4] = {
+        {" level=info node=n event=\"disk stalled\"",
+         " level=warn node=n message=" STALLED " event=\"disk stalled\" n=1", " level=error node=n event=disk",
+         " level=error node=n message=" NO_MEMORY " event=\"out of memory\" octets=2"},
+        {",\"level\":\"info\",\"node\":\"n\",\"event\":\"disk stalled\"}",
+         ",\"level\":\"warn\",\"node\":\"n\",\"message\":" STALLED ",\"event\":\"disk stalled\",\"n\":1}",
+         ",\"level\":\"error\",\"node\":\"n\",\"event\":\"disk\"}",
+         ",\"level\":\"error\",\"node\":\"n\",\"message\":" NO_MEMORY ",\"event\":\"out of memory\",\"octets\":2}"}};
+    char output[OUTPUT_MAX];
+
+    (void)state;
+    for (int json = 0; json <= 1; json++) {
+        capture(write_events_with_messages, json, STREAM_UNSET, output);
+        char *rest = output;
+        for (size_t i = 0; i < 4; i++) {
+            const char *line = strsep(&rest, "\n");
+            assert_non_null(rest);
+            assert_string_equal(line + strcspn(line, json ? "," : " "), endings[json][i]);
+        }
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(priority_prefix_only_for_the_journal),
         cmocka_unit_test(values_are_escaped_in_both_formats),
+        cmocka_unit_test(warnings_and_errors_have_a_message_before_the_event),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
