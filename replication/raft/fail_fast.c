@@ -4,19 +4,37 @@
 #include "base/log.h"
 #include "base/log_output.h"
 #include "base/mem.h"
+#include "replication/raft_memory.h"
 
 #include <dlfcn.h>
+#include <malloc.h>
 #include <raft.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sysexits.h>
 #include <unistd.h>
 #include <uv.h>
 
+static _Atomic int64_t heap_bytes; /* below zero if libraft frees what it allocated before raft_fail_fast */
+
+/* sign: 1 for a block that was allocated, -1 for one that is about to be freed. p may be NULL. */
+static void *counted(void *p, int sign)
+{
+    atomic_fetch_add_explicit(&heap_bytes, sign * (int64_t)malloc_usable_size(p), memory_order_relaxed);
+    return p;
+}
+
+uint64_t replication_raft_memory(void)
+{
+    int64_t bytes = atomic_load_explicit(&heap_bytes, memory_order_relaxed);
+    return bytes > 0 ? (uint64_t)bytes : 0;
+}
+
 static void *heap_malloc(void *data, size_t size)
 {
     (void)data;
-    return mem_alloc(size);
+    return counted(mem_alloc(size), 1);
 }
 
 static void *heap_calloc(void *data, size_t count, size_t size)
@@ -25,13 +43,13 @@ static void *heap_calloc(void *data, size_t count, size_t size)
     (void)data;
     if (__builtin_mul_overflow(count, size, &total))
         mem_lacking(0);
-    return mem_zalloc(total);
+    return counted(mem_zalloc(total), 1);
 }
 
 static void *heap_realloc(void *data, void *p, size_t size)
 {
     (void)data;
-    return mem_realloc(p, size);
+    return counted(mem_realloc(counted(p, -1), size), 1);
 }
 
 static void *heap_aligned_alloc(void *data, size_t alignment, size_t size)
@@ -40,19 +58,19 @@ static void *heap_aligned_alloc(void *data, size_t alignment, size_t size)
     void *p = aligned_alloc(alignment, size);
     if (!p)
         mem_lacking(size);
-    return p;
+    return counted(p, 1);
 }
 
 static void heap_free(void *data, void *p)
 {
     (void)data;
-    mem_free(p);
+    mem_free(counted(p, -1));
 }
 
 static void heap_aligned_free(void *data, size_t alignment, void *p)
 {
     (void)data, (void)alignment;
-    free(p);
+    free(counted(p, -1));
 }
 
 void raft_fail_fast(void)

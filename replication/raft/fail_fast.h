@@ -4,8 +4,8 @@
 #ifndef REPLICATION_RAFT_FAIL_FAST_H
 #define REPLICATION_RAFT_FAIL_FAST_H
 
-/* Makes libraft allocate through base/mem.h, which never returns NULL. Call it before raft_uv_init. It affects the whole
- * process and may be repeated. Memory that libraft allocated earlier stays valid.
+/* Makes libraft allocate through base/mem.h, which never returns NULL, and counts that memory (replication/raft_memory.h).
+ * Call it before raft_uv_init. It affects the whole process and may be repeated. Memory that libraft allocated earlier stays valid.
  *
  * A program that calls it also gets a uv_fs_scandir that replaces libuv's, and exits with status 70 instead of failing. Only
  * libraft uses that function. */

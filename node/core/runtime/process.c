@@ -3,8 +3,10 @@
 #include "base/clock.h"
 #include "base/log_output.h"
 #include "node/core/runtime/metrics.h"
+#include "replication/raft_memory.h"
 
 #include <dirent.h>
+#include <malloc.h>
 #include <stdio.h>
 #include <sys/resource.h>
 #include <time.h>
@@ -28,6 +30,35 @@ static double resident(void *arg)
     if (f)
         fclose(f);
     return (double)pages * (double)sysconf(_SC_PAGESIZE);
+}
+
+static int64_t thread_cpu_us(void)
+{
+    struct timespec t = {0};
+    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &t);
+    return (int64_t)t.tv_sec * 1000000 + t.tv_nsec / 1000;
+}
+
+/* mallinfo2 walks the free blocks of each arena while it holds that arena's lock, which takes long if the heap is fragmented.
+ * A value is therefore reused for a thousand times as long as it took, however often the node is scraped. */
+static double heap_used(void *arg)
+{
+    static _Thread_local int64_t next_ms;
+    static _Thread_local size_t bytes;
+    (void)arg;
+    if (clock_steady_ms() >= next_ms) {
+        int64_t began_us = thread_cpu_us();
+        struct mallinfo2 heap = mallinfo2();
+        bytes = heap.uordblks + heap.hblkhd;
+        next_ms = clock_steady_ms() + (thread_cpu_us() - began_us); /* a millisecond for each microsecond */
+    }
+    return (double)bytes;
+}
+
+static double raft_memory(void *arg)
+{
+    (void)arg;
+    return (double)replication_raft_memory();
 }
 
 static double files(void *arg)
@@ -74,6 +105,14 @@ void process_metrics(struct metrics *m)
     metrics_counter_read(m, "process_cpu_seconds_total", "CPU time used, in seconds", NULL, cpu_s, NULL);
     metrics_gauge(m, "process_resident_memory_bytes", "Resident memory, including mapped file pages", NULL, resident,
                   NULL);
+    metrics_gauge(m, "merlion_heap_bytes",
+                  "Heap in use, including the Raft log and the caches, but not memory that is free for reuse", NULL,
+                  heap_used, NULL);
+    metrics_gauge(
+        m, "merlion_raft_memory_bytes",
+        "The part of the heap that holds the Raft log's recent entries and write buffers. It grows after a start, "
+        "until old entries are dropped",
+        NULL, raft_memory, NULL);
     metrics_gauge(m, "process_open_fds", "Open file descriptors (files and connections)", NULL, files, NULL);
     metrics_gauge(m, "process_max_fds", "Maximum number of open file descriptors", NULL, files_max, NULL);
     metrics_gauge(m, "process_start_time_seconds", "Start time of the process (Unix time)", NULL, started_s, &started);
