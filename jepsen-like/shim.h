@@ -1,6 +1,6 @@
 /* What a node is made to believe, in a file that the library preloaded into it (shim/preload.c) maps: its wall clock
  * (the monotonic one is left alone, as when an operator or NTP moves the time), a disk that fails to sync, one that
- * lies about it, and one that is slow. */
+ * lies about it, and one that is slow; and a memory leak. */
 #ifndef MERLION_JEPSEN_SHIM_H
 #define MERLION_JEPSEN_SHIM_H
 
@@ -17,6 +17,7 @@ struct shim {
     _Atomic uint64_t sync_fails;    /* not 0: fsync and fdatasync give EIO */
     _Atomic uint64_t sync_lies;     /* not 0: they and writes that should be durable are not, and say they are */
     _Atomic uint64_t sync_delay_ms; /* they wait so long first; a lower value also shortens waits that have begun */
+    _Atomic uint64_t leak_bytes;    /* fsync and fdatasync leak heap until the process has lost so much */
 };
 
 #endif

@@ -77,8 +77,19 @@ static void sync_delay(void)
         usleep(STEP_MS * 1000);
 }
 
+static void leak(void)
+{
+    enum { BLOCK_BYTES = 1024 };
+    static _Atomic uint64_t leaked;
+    static void *volatile lost; /* or the compiler would drop the allocation */
+    for (; shim && leaked < shim->leak_bytes; leaked += BLOCK_BYTES)
+        lost = malloc(BLOCK_BYTES);
+    (void)lost;
+}
+
 static int sync_file(long number, int fd)
 {
+    leak();
     sync_delay();
     if (shim && shim->sync_fails) {
         errno = EIO;

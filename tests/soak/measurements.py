@@ -4,14 +4,20 @@ import glob
 import os
 import re
 import statistics
+import urllib.request
 from typing import NamedTuple
 
-from support.cluster import Node
+from support.cluster import Node, check
 
 COLORS = ["#c0392b", "#2471a3", "#229954"]
 # Logs that consist of files. One has wrapped when a file that existed is gone. The segments of single large bodies do not count.
 FILE_LOGS = {"Raft log": r"raft/\d+-\d+", "body segments": r"bodies/0\d+\.seg",
              **{f"trace of {stream}": rf"trace/{stream}\.\d+" for stream in ("mail", "changes", "refused", "admin")}}
+
+# The parts of the heap that have a bound and a metric of their own.
+CACHES = ["merlion_cache_bytes", "merlion_sieve_cache_bytes", "merlion_storage_cache_bytes"]
+RAFT_LOG, OTHER_HEAP = "heap of the Raft log, KiB", "other heap, KiB"
+LEAK_PERIODS, NOISE_KIB, TOLERATED_KIB_PER_MINUTE = 6, 256, 32
 
 
 class Point(NamedTuple):
@@ -33,6 +39,17 @@ def process_usage(pid: int) -> dict[str, float]:
         with contextlib.suppress(OSError), open(path) as f:
             children += sum(map(memory, f.read().split()))
     return {"memory of maild, KiB": memory(pid), "memory of children, KiB": children, "descriptors": len(os.listdir(f"/proc/{pid}/fd"))}
+
+
+def heap_usage(node: Node) -> dict[str, float]:
+    """The heap in use, divided into the Raft log, the caches and the rest. Raises OSError if the node does not answer at once."""
+    with urllib.request.urlopen(f"http://127.0.0.1:{node.port['http']}/metrics", timeout=1) as response:
+        samples = re.findall(r"(?m)^(\w+)(?:{.*})? (\S+)$", response.read().decode())
+
+    def total(*names: str) -> float:
+        return sum(float(value) for name, value in samples if name in names) / 1024
+    heap, raft, caches = total("merlion_heap_bytes"), total("merlion_raft_memory_bytes"), total(*CACHES)
+    return {RAFT_LOG: raft, "heap of caches, KiB": caches, OTHER_HEAP: heap - raft - caches}
 
 
 def file_sizes(node: Node) -> dict[str, float]:
@@ -63,6 +80,18 @@ def trend(points: list[Point], minutes: float) -> dict[str, float | None]:
     settling = min(2, minutes / 10)
     return {"per_minute": slope(points, minutes / 3, settling), "per_minute_last_third": slope(points, minutes * 2 / 3, settling),
             "last": points[-1].value, "max": max(p.value for p in points)}
+
+
+def growth_check(points: list[Point], minutes: float) -> None:
+    """Fails if the series keeps growing after warm-up. That time is divided into periods, and the median must rise from each to the
+    next, with one exception: pools grow and shrink in single steps, as when a node becomes the leader."""
+    length = minutes * 2 / 3 / LEAK_PERIODS
+    periods = [[p.value for p in points if (p.minute - minutes / 3) // length == i] for i in range(LEAK_PERIODS)]
+    check(all(periods) and min(map(min, periods)) > 0, "the heap was not measured throughout the run")
+    medians = [round(statistics.median(period)) for period in periods]
+    growth = sorted(after - before for before, after in zip(medians, medians[1:]))[1]
+    check(growth <= NOISE_KIB + TOLERATED_KIB_PER_MINUTE * length,
+          f"the heap without the Raft log and the caches grows by {growth / length:.0f} KiB a minute: {medians}")
 
 
 def plot(series: Series, nodes: list[str], faults: list[float], minutes: float) -> str:

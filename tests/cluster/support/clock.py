@@ -6,6 +6,7 @@ import struct
 from support.cluster import TOP, check
 
 LAYOUT = "<QqqqQQ"  # version, offset ns, base ns, drift ppm, sync faults (jepsen-like/shim.h)
+LEAK_BYTES_AT = 56  # the offset of that member
 HOUR = 3600
 DAY = 24 * 3600
 
@@ -30,6 +31,10 @@ class Clock:
         struct.pack_into("<Q", self.map, 0, self.version - 1)
         struct.pack_into("<q", self.map, 8, self.offset)
         struct.pack_into("<Q", self.map, 0, self.version)
+
+    def leak(self, total_bytes):
+        """The same library allocates and loses heap in each node, until it has lost so much."""
+        struct.pack_into("<Q", self.map, LEAK_BYTES_AT, total_bytes)
 
 
 def clocks_give(t, cluster):
