@@ -41,6 +41,12 @@ uint64_t cold_index_collect(struct cold_index *x);
  * Returns the bytes freed. Cheap when there is space. The thread of cold_index_collect. */
 uint64_t cold_index_trim(struct cold_index *x);
 
+/* Shrinking converts the entries of earlier formats, whose space cold_index_collect then frees, or else rewrites the log's index
+ * (store/index_rewrite.h, which has the results). It stops with ERR_NOSPACE before the disk has less than its minimum free, and
+ * the next call resumes. watch may be NULL. One thread at a time, which need not be that of cold_index_collect. */
+bool cold_index_shrink_is_due(struct cold_index *x);
+int cold_index_shrink(struct cold_index *x, const struct store_watch *watch, struct err_detail *e);
+
 /* The email id up to which the index was completed while that format was active. One thread at a time. */
 uint64_t cold_index_synced(struct cold_index *x, uint32_t format);
 void cold_index_synced_set(struct cold_index *x, uint32_t format, uint64_t email_id);
