@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <sys/file.h>
 #include <unistd.h>
 
 /* On a running node a missing body is usually in transit, and the index on disk shows a repair a second late. */
@@ -61,11 +62,14 @@ int blob_audit(const char *dir, bool live, struct blob_audit *result_r, struct e
     int err = references_read(dir, live, &hashes, e);
     struct slice all = buf_slice(&hashes);
     if (!err && all.p && all.n) {
+        const int lock = index_lock(path, LOCK_SH);
         err = index_open_read_only(&a.index, path, e);
         a.index_complete = !live && !atomic_load(&a.index.recheck);
         if (!err)
             err = bodies_audit(&a, dir, all, e);
         index_close(&a.index);
+        if (lock >= 0)
+            close(lock);
     }
     buf_close(&hashes);
     return err;

@@ -43,6 +43,7 @@ static int disk_get(struct blob_index *x, const struct body_hash *hash, struct b
     MDB_txn *txn;
     MDB_val key = key_of(hash), value;
     *row_r = (struct blob_row){0};
+    pthread_rwlock_rdlock(&x->env_lock);
     int rc = mdb_txn_begin(x->env, NULL, MDB_RDONLY, &txn);
     if (rc == 0) {
         rc = mdb_get(txn, x->bodies, &key, &value);
@@ -55,6 +56,7 @@ static int disk_get(struct blob_index *x, const struct body_hash *hash, struct b
         }
         mdb_txn_abort(txn);
     }
+    pthread_rwlock_unlock(&x->env_lock);
     note(x, rc);
     return index_error(rc);
 }
@@ -168,12 +170,11 @@ static int cursor_after(MDB_cursor *c, const struct body_hash *after, MDB_val *k
 static void disk_each(struct blob_index *x, MDB_dbi dbi, const struct body_hash *after,
                       bool (*each)(void *arg, const struct body_hash *hash, MDB_val value), void *arg)
 {
-    MDB_txn *txn;
+    MDB_txn *txn = NULL;
     MDB_cursor *c;
     int rc;
-    if (mdb_txn_begin(x->env, NULL, MDB_RDONLY, &txn))
-        return;
-    if (mdb_cursor_open(txn, dbi, &c) == 0) {
+    pthread_rwlock_rdlock(&x->env_lock);
+    if (mdb_txn_begin(x->env, NULL, MDB_RDONLY, &txn) == 0 && mdb_cursor_open(txn, dbi, &c) == 0) {
         MDB_val key, value;
         rc = cursor_after(c, after, &key, &value);
         for (; rc == 0; rc = mdb_cursor_get(c, &key, &value, MDB_NEXT)) {
@@ -190,6 +191,7 @@ static void disk_each(struct blob_index *x, MDB_dbi dbi, const struct body_hash 
         note(x, rc);
     }
     mdb_txn_abort(txn);
+    pthread_rwlock_unlock(&x->env_lock);
 }
 
 struct places {

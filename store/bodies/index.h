@@ -19,6 +19,8 @@
 #include <pthread.h>
 
 enum { INDEX_STEP_MS = 1000, INDEX_STEP_ROWS = 1000 };
+enum { INDEX_BACKLOG_MAX = 1 << 18 }; /* rows in memory while LMDB is not written; then appends are refused */
+#define INDEX_COPY "new"              /* the subdirectory of a rewrite (index_rewrite.c) */
 
 struct blob_position {
     uint32_t segment; /* 0: nothing is indexed */
@@ -27,6 +29,8 @@ struct blob_position {
 };
 
 struct blob_index {
+    char *dir;
+    pthread_rwlock_t env_lock; /* held while reading LMDB, unless step_lock or index_lock is */
     MDB_env *env;
     MDB_dbi bodies, missing, local;
     pthread_rwlock_t lock; /* the next five; held over no I/O */
@@ -38,7 +42,10 @@ struct blob_index {
     _Atomic uint64_t bodies_n, missing_n;
     _Atomic bool failed; /* LMDB could not write, sync or read */
 
-    pthread_mutex_t step_lock; /* one step at a time */
+    _Atomic int64_t changed_ms; /* steady; of the last step that wrote rows */
+
+    pthread_mutex_t step_lock; /* one step at a time; the next one */
+    bool is_name_unsynced;     /* a power cut may bring back the file from before a rewrite, so steps fail */
     pthread_mutex_t wait_lock; /* the next two */
     pthread_cond_t wait;
     bool kicked, stop;
@@ -78,8 +85,17 @@ size_t index_places(struct blob_index *x, const struct body_hash *after, struct 
 /* Is the index in that folder what was written, as blob_check_files. */
 int index_check_files(const char *path, bool live, bool partial, const struct store_watch *watch, struct err_detail *e);
 
-/* For the two files of this module. */
+/* flock(2) on the index's directory: LOCK_EX for a rewrite, and LOCK_SH for a check, which may be in another process. Returns a
+ * descriptor to close, or -1 with errno. */
+int index_lock(const char *dir, int operation);
+
+/* For the files of this module. */
 int index_error(int mdb);
+int index_env_open(MDB_env **env_r, const char *dir, unsigned flags); /* close it even after a failure */
+int index_tables_open(struct blob_index *x, MDB_txn *txn, unsigned flags);
 int index_row_write(struct blob_index *x, MDB_txn *txn, const struct blob_table_slot *s);
+/* Removes what a rewrite has left, after syncing any rename of it. 0 or ERR_IO. */
+int index_copy_remove(struct blob_index *x, struct err_detail *e);
+uint64_t index_free_bytes(const struct blob_index *x); /* of its file system; UINT64_MAX: unknown */
 
 #endif

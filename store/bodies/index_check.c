@@ -4,8 +4,12 @@
 #include "store/bodies/row.h"
 #include "store/check/pages.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
+#include <sys/file.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 enum table { BODIES, MISSING, LOCAL, TABLES };
 static const char *const names[TABLES] = {"bodies", "missing", "local"};
@@ -46,11 +50,28 @@ static struct pages_check check_of(const struct store_watch *watch)
     return (struct pages_check){.table = table_of, .record = row_seen, .watch = watch};
 }
 
+int index_lock(const char *dir, int operation)
+{
+    int rc = 0, fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    while (fd >= 0 && (rc = flock(fd, operation)) != 0 && errno == EINTR)
+        continue;
+    if (rc == 0)
+        return fd;
+    const int error = errno;
+    close(fd);
+    errno = error;
+    return -1;
+}
+
 int blob_check(struct blob_log *b, const struct store_watch *watch, struct err_detail *e)
 {
     struct pages_check c = check_of(watch);
+    const int lock = index_lock(b->index.dir, LOCK_SH);
+    if (lock < 0)
+        return err_set(e, ERR_IO, "cannot lock %s: %s", b->index.dir, strerror(errno));
     c.arg = atomic_load(&b->unreconciled) ? b : NULL;
     int rc = pages_check_env(b->index.env, &c, e);
+    close(lock);
     return rc == 0 && c.arg ? blob_reconcile_finish(b, e) : rc;
 }
 
@@ -71,5 +92,9 @@ int blob_check_files(const char *dir, bool live, const struct store_watch *watch
 {
     char path[4096];
     snprintf(path, sizeof path, "%s/local", dir);
-    return index_check_files(path, live, false, watch, e);
+    const int lock = index_lock(path, LOCK_SH);
+    const int rc = index_check_files(path, live, false, watch, e);
+    if (lock >= 0)
+        close(lock);
+    return rc;
 }

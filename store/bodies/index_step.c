@@ -53,6 +53,14 @@ static int state_get(struct blob_index *x, MDB_txn *txn)
     return 0;
 }
 
+int index_tables_open(struct blob_index *x, MDB_txn *txn, unsigned flags)
+{
+    int rc = mdb_dbi_open(txn, "bodies", flags, &x->bodies);
+    if (rc == 0)
+        rc = mdb_dbi_open(txn, "missing", flags, &x->missing);
+    return rc ? rc : mdb_dbi_open(txn, "local", flags, &x->local);
+}
+
 static int databases_open(struct blob_index *x)
 {
     MDB_txn *txn;
@@ -60,9 +68,7 @@ static int databases_open(struct blob_index *x)
     int rc = mdb_txn_begin(x->env, NULL, 0, &txn);
     if (rc)
         return rc;
-    if ((rc = mdb_dbi_open(txn, "bodies", MDB_CREATE, &x->bodies)) != 0 ||
-        (rc = mdb_dbi_open(txn, "missing", MDB_CREATE, &x->missing)) != 0 ||
-        (rc = mdb_dbi_open(txn, "local", MDB_CREATE, &x->local)) != 0 || (rc = state_get(x, txn)) != 0)
+    if ((rc = index_tables_open(x, txn, MDB_CREATE)) != 0 || (rc = state_get(x, txn)) != 0)
         goto abort;
     if ((rc = mdb_stat(txn, x->bodies, &st)) != 0)
         goto abort;
@@ -79,17 +85,17 @@ abort:
     return rc;
 }
 
-static int env_open(struct blob_index *x, const char *dir, unsigned flags)
+int index_env_open(MDB_env **env_r, const char *dir, unsigned flags)
 {
-    int rc = mdb_env_create(&x->env);
+    int rc = mdb_env_create(env_r);
     if (rc == 0)
-        rc = mdb_env_set_mapsize(x->env, store_map_size(dir));
+        rc = mdb_env_set_mapsize(*env_r, store_map_size(dir));
     if (rc == 0)
-        rc = mdb_env_set_maxdbs(x->env, 3);
+        rc = mdb_env_set_maxdbs(*env_r, 3);
     if (rc == 0)
-        rc = mdb_env_set_maxreaders(x->env, READERS_MAX);
+        rc = mdb_env_set_maxreaders(*env_r, READERS_MAX);
     if (rc == 0)
-        rc = mdb_env_open(x->env, dir, MDB_NOTLS | MDB_NORDAHEAD | flags, 0600);
+        rc = mdb_env_open(*env_r, dir, MDB_NOTLS | MDB_NORDAHEAD | flags, 0600);
     return rc;
 }
 
@@ -117,8 +123,19 @@ static int damage_clear(const char *dir, bool partial, struct err_detail *e)
     return rc ? err_set(e, rc, "%s: %s", dir, found.text) : 0;
 }
 
+int index_copy_remove(struct blob_index *x, struct err_detail *e)
+{
+    char *copy = store_files_path(x->dir, INDEX_COPY);
+    int rc = store_files_has(x->dir, INDEX_COPY) ? store_files_sync(x->dir, e) : 0;
+    if (rc == 0)
+        store_files_remove(copy);
+    mem_free(copy);
+    return rc;
+}
+
 static void locks_init(struct blob_index *x)
 {
+    pthread_rwlock_init(&x->env_lock, NULL);
     pthread_rwlock_init(&x->lock, NULL);
     pthread_mutex_init(&x->step_lock, NULL);
     pthread_mutex_init(&x->wait_lock, NULL);
@@ -130,11 +147,9 @@ int index_open_read_only(struct blob_index *x, const char *dir, struct err_detai
     MDB_txn *txn;
     locks_init(x);
     atomic_store(&x->missing_n, 1); /* unknown, so every look-up consults that table */
-    int rc = env_open(x, dir, MDB_RDONLY);
+    int rc = index_env_open(&x->env, dir, MDB_RDONLY);
     if (rc == 0 && (rc = mdb_txn_begin(x->env, NULL, MDB_RDONLY, &txn)) == 0) {
-        if ((rc = mdb_dbi_open(txn, "bodies", 0, &x->bodies)) == 0 &&
-            (rc = mdb_dbi_open(txn, "missing", 0, &x->missing)) == 0 &&
-            (rc = mdb_dbi_open(txn, "local", 0, &x->local)) == 0 && (rc = state_get(x, txn)) == 0)
+        if ((rc = index_tables_open(x, txn, 0)) == 0 && (rc = state_get(x, txn)) == 0)
             rc = mdb_txn_commit(txn);
         else
             mdb_txn_abort(txn);
@@ -145,10 +160,11 @@ int index_open_read_only(struct blob_index *x, const char *dir, struct err_detai
 int index_open(struct blob_index *x, const char *dir, bool no_sync, bool partial, struct err_detail *e)
 {
     locks_init(x);
-    int rc = damage_clear(dir, partial, e);
-    if (rc)
+    x->dir = mem_strdup(dir);
+    int rc = index_copy_remove(x, e);
+    if (rc || (rc = damage_clear(dir, partial, e)) != 0)
         return rc;
-    rc = env_open(x, dir, no_sync ? MDB_NOSYNC : 0);
+    rc = index_env_open(&x->env, dir, no_sync ? MDB_NOSYNC : 0);
     if (rc == 0)
         rc = databases_open(x);
     if (rc)
@@ -178,13 +194,16 @@ static int table_write(struct blob_index *x)
     return rc;
 }
 
+uint64_t index_free_bytes(const struct blob_index *x)
+{
+    struct statvfs fs;
+    return statvfs(x->dir, &fs) == 0 ? (uint64_t)fs.f_bavail * fs.f_frsize : UINT64_MAX;
+}
+
 /* LMDB also says EIO for a write that a full disk cut short. */
 static bool is_short_write(struct blob_index *x, int rc)
 {
-    int fd;
-    struct statvfs fs;
-    return rc == EIO && mdb_env_get_fd(x->env, &fd) == 0 && fstatvfs(fd, &fs) == 0 &&
-           (uint64_t)fs.f_bavail * fs.f_frsize < SPACE_LOW;
+    return rc == EIO && index_free_bytes(x) < SPACE_LOW;
 }
 
 /* Under step_lock. The table that is being written is only read meanwhile, so readers share it without the lock. */
@@ -198,7 +217,7 @@ static int step(struct blob_index *x)
         x->writing_position = x->position;
     }
     pthread_rwlock_unlock(&x->lock);
-    int rc = table_write(x);
+    int rc = x->is_name_unsynced ? MDB_PANIC : table_write(x);
     int err = is_short_write(x, rc) ? ERR_NOSPACE : index_error(rc);
     if (err) {
         if (err == ERR_IO)
@@ -206,6 +225,8 @@ static int step(struct blob_index *x)
         log_event(LOG_ERROR, "index of bodies not written", LOG_S("why", mdb_strerror(rc)));
         return err;
     }
+    if (x->writing.n)
+        atomic_store(&x->changed_ms, clock_steady_ms());
     pthread_rwlock_wrlock(&x->lock);
     struct blob_table done = x->writing;
     x->writing = (struct blob_table){0};
@@ -269,6 +290,8 @@ void index_close(struct blob_index *x)
         mdb_env_close(x->env);
     blob_table_clear(&x->now);
     blob_table_clear(&x->writing);
+    mem_free(x->dir);
+    pthread_rwlock_destroy(&x->env_lock);
     pthread_rwlock_destroy(&x->lock);
     pthread_mutex_destroy(&x->step_lock);
     pthread_mutex_destroy(&x->wait_lock);

@@ -15,7 +15,6 @@ enum {
     GROUP_BYTES = 32 << 20,
     PREALLOCATE_FROM = 4,   /* segments that must fit on the disk */
     DIRECT_FROM = 32 << 10, /* bytes of a group's average record: it goes around the page cache */
-    BACKLOG_MAX = 1 << 18,  /* rows in memory while LMDB cannot be written; then appends are refused */
 };
 
 enum verdict { WRITE, THERE, TWICE, REFUSED };
@@ -116,7 +115,7 @@ int blob_space_check(struct blob_log *b, uint64_t bytes, bool reserve_too)
 
 static int space_check(struct blob_log *b, const struct group *g)
 {
-    if (index_backlog(&b->index) > BACKLOG_MAX)
+    if (index_backlog(&b->index) > INDEX_BACKLOG_MAX)
         return ERR_NOSPACE;
     return blob_space_check(b, g->bytes, g->moves);
 }

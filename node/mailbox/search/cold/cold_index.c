@@ -7,6 +7,7 @@
 #include "node/core/runtime/disk_space.h"
 #include "node/core/sandbox/parsers.h"
 #include "protocol/mime/summary.h"
+#include "store/index_rewrite.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -348,6 +349,16 @@ uint64_t cold_index_trim(struct cold_index *x)
         log_event(LOG_WARN, "cold index entries evicted for lack of disk space", LOG_S("kind", "headers"),
                   LOG_U("bytes", freed));
     return freed;
+}
+
+bool cold_index_shrink_is_due(struct cold_index *x)
+{
+    return log_of(x) && blob_index_rewrite_is_due(log_of(x));
+}
+
+int cold_index_shrink(struct cold_index *x, const struct store_watch *watch, struct err_detail *e)
+{
+    return log_of(x) && blob_index_rewrite_is_due(log_of(x)) ? blob_index_rewrite(log_of(x), watch, e) : 0;
 }
 
 static int synced_open(const struct cold_index *x, int flags)

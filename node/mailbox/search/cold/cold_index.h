@@ -41,9 +41,7 @@ uint64_t cold_index_collect(struct cold_index *x);
  * Returns the bytes freed. Cheap when there is space. The thread of cold_index_collect. */
 uint64_t cold_index_trim(struct cold_index *x);
 
-/* Shrinking converts the entries of earlier formats, whose space cold_index_collect then frees, or else rewrites the log's index
- * (store/index_rewrite.h, which has the results). It stops with ERR_NOSPACE before the disk has less than its minimum free, and
- * the next call resumes. watch may be NULL. One thread at a time, which need not be that of cold_index_collect. */
+/* Rewrites the log's index, as in store/index_rewrite.h. One thread at a time, which need not be that of cold_index_collect. */
 bool cold_index_shrink_is_due(struct cold_index *x);
 int cold_index_shrink(struct cold_index *x, const struct store_watch *watch, struct err_detail *e);
 
