@@ -8,6 +8,7 @@
 enum { BODIES = 20, NOISE_FIRST = 100, NOISE_ENTRIES = 160 /* two full segments, and a part of a third */ };
 
 static const struct slice preview = SLICE_LITERAL("Dear Ann");
+static const struct slice no_summary;
 static struct cold_bucket bucket;
 static struct cold_node node;
 static struct services services;
@@ -69,8 +70,8 @@ static void a_field_is_exact_or_refused(void **state)
         struct buf encoded = {0};
         struct cold_entry e;
         random_header(&header, &seed);
-        cold_entry_encode(buf_slice(&header), preview, &encoded);
-        assert_true(cold_entry_decode(buf_slice(&encoded), &e));
+        cold_entry_encode(buf_slice(&header), preview, no_summary, &encoded);
+        assert_true(cold_entry_decode(buf_slice(&encoded), no_summary, &e));
         assert_int_equal(e.header->n, buf_len(&header));
         assert_false(cold_header_suffices(bytes_slice(e.header), NULL));
         for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
@@ -92,17 +93,72 @@ static void version_1_is_read(void **state)
                         0x05, 0x56, 0x7b, 0x40, 0xc9, 0x3a, 0xb1, 0x48, 0xc1, 0x31, 0x2f, 0x0f, 0x00};
     struct cold_entry e;
     (void)state;
-    assert_true(cold_entry_decode(slice_make(golden, sizeof golden), &e));
+    assert_true(cold_entry_decode(slice_make(golden, sizeof golden), no_summary, &e));
     assert_true(
         slice_eq(bytes_slice(e.header), SLICE_LITERAL("List-Unsubscribe-Post: x\r\nMIME-Version: 1.0\r\n\r\n")));
     assert_true(slice_eq(bytes_slice(e.preview), preview));
     cold_entry_close(&e);
     for (size_t n = 0; n < sizeof golden; n++)
-        assert_false(cold_entry_decode(slice_make(golden, n), &e));
+        assert_false(cold_entry_decode(slice_make(golden, n), no_summary, &e));
     for (size_t i = 0; i < 7; i++) { /* the version and the lengths */
         golden[i]++;
-        assert_false(cold_entry_decode(slice_make(golden, sizeof golden), &e));
+        assert_false(cold_entry_decode(slice_make(golden, sizeof golden), no_summary, &e));
         golden[i]--;
+    }
+}
+
+static void version_2_is_read(void **state)
+{
+    uint8_t golden[] = {0x02, 0x62, 0x00, 0x00, 0x00, 0x08, 0x00, 0x3c, 0xb2, 0x80, 0xed, 0x14, 0x06, 0x25, 0x01,
+                        0xd4, 0x31, 0xee, 0x4f, 0xbd, 0xfd, 0xa6, 0xdc, 0x75, 0xe7, 0xe0, 0x86, 0x28, 0xe4, 0x96,
+                        0x69, 0xe8, 0x83, 0xa7, 0x81, 0x7a, 0xb4, 0x80, 0xc1, 0xa1, 0x1e, 0x3d, 0x13, 0xd5, 0x17,
+                        0x14, 0xda, 0xda, 0x82, 0x6c, 0x70, 0x49, 0x4d, 0x2c, 0x52, 0x70, 0xcc, 0xcb, 0x03, 0x00};
+    const struct slice summary = SLICE_LITERAL("\x02<1234567890@example.org>");
+    const struct slice header = SLICE_LITERAL("Received:\x7f\x7f\x7f\r\nMessage-ID: <1234567890@example.org>\r\n"
+                                              "Thread-Index: AdQx7k+9/abcdefghijklmnopq==\r\n\r\n");
+    struct cold_entry e;
+    (void)state;
+    assert_true(cold_entry_decode(slice_make(golden, sizeof golden), summary, &e));
+    assert_true(slice_eq(bytes_slice(e.header), header));
+    assert_true(slice_eq(bytes_slice(e.preview), preview));
+    cold_entry_close(&e);
+    assert_false(cold_entry_decode(slice_make(golden, sizeof golden), no_summary, &e));
+    assert_false(
+        cold_entry_decode(slice_make(golden, sizeof golden), SLICE_LITERAL("\x02<1234567891@example.org>"), &e));
+    for (size_t n = 0; n < sizeof golden; n++)
+        assert_false(cold_entry_decode(slice_make(golden, n), summary, &e));
+    for (size_t i = 0; i < 14; i++) { /* up to the length of the second run */
+        golden[i] += 2;
+        assert_false(cold_entry_decode(slice_make(golden, sizeof golden), summary, &e));
+        golden[i] -= 2;
+    }
+}
+
+static void both_versions_give_the_same_entry(void **state)
+{
+    static const char *const pieces[] = {"\x7f",           "=",        "\r\n ", "a", "AdQx7k+9/abcdefghijklmn",
+                                         "\r\nReceived: ", "\r\nTo: ", "@"};
+    (void)state;
+    for (unsigned round = 0, seed = 1; round < 500; round++) {
+        struct buf text = {0};
+        struct cold_entry e[2];
+        while (buf_len(&text) < 2 + round * round / 20) {
+            seed = seed * 1664525U + 1013904223U;
+            buf_append_str(&text, pieces[(seed >> 16) % (sizeof pieces / sizeof *pieces)]);
+        }
+        const struct slice header = buf_slice(&text), shown = slice_first(slice_from(header, 1), round % 60);
+        for (unsigned i = 0; i < 2; i++) {
+            struct buf encoded = {0};
+            const struct slice summary = i ? slice_from(header, header.n / 4) : no_summary;
+            cold_entry_encode(header, shown, summary, &encoded);
+            assert_true(cold_entry_decode(buf_slice(&encoded), summary, &e[i]));
+            buf_close(&encoded);
+        }
+        assert_true(slice_eq(bytes_slice(e[0].header), bytes_slice(e[1].header)));
+        assert_true(slice_eq(bytes_slice(e[1].preview), shown));
+        cold_entry_close(&e[0]);
+        cold_entry_close(&e[1]);
+        buf_close(&text);
     }
 }
 
@@ -145,13 +201,18 @@ static int teardown(void **state)
     return 0;
 }
 
-static void finalize(void)
+static void format_raise(uint32_t format)
 {
     Merlion__FormatRaise m = MERLION__FORMAT_RAISE__INIT;
-    m.format = STORE_FORMAT_COLD_ENTRY;
+    m.format = format;
     fx_format(&node.f, m.format);
     COMMAND(c, format_raise, FORMAT_RAISE, m);
     assert_int_equal(fx_run(&node.f, &c), 0);
+}
+
+static void finalize(void)
+{
+    format_raise(STORE_FORMAT_COLD_ENTRY);
 }
 
 static void put(unsigned i, struct slice header)
@@ -227,6 +288,82 @@ static void old_entries_are_converted_after_finalizing(void **state)
     assert_int_equal(form_of(1), WHOLE);
 }
 
+/* Looks where release 0.7.0 does. */
+static bool has_version_1(unsigned i)
+{
+    struct body_hash key = cold_hash(i);
+    struct blob_log *log;
+    key.b[0] ^= 1;
+    index_stop();
+    assert_int_equal(blob_open(path_in(node.f.dir, "cold-index/headers"),
+                               &(struct blob_options){.segment_bytes = 1 << 22}, &log, &node.e),
+                     0);
+    bool has = blob_has(log, &key);
+    blob_close(&log);
+    reopen(0);
+    return has;
+}
+
+/* Stores a body with that summary, and moves it to the bucket. */
+static void message_add(unsigned i, const char *summary)
+{
+    node.summary = slice_str(summary);
+    node.policy.pack_min = 1;
+    cold_append(&node, i, i + 1, true);
+    assert_int_equal(cold_run(&node), 0);
+}
+
+static bool cancel(void *arg, uint64_t done, uint64_t total)
+{
+    (void)arg;
+    (void)done;
+    (void)total;
+    return false;
+}
+
+static void version_2_waits_for_finalizing_and_room(void **state)
+{
+    (void)state;
+    finalize();
+    message_add(BODIES, "first");
+    message_add(BODIES + 1, "second");
+    put(BODIES, buf_slice(&bulky));
+    assert_true(has_version_1(BODIES));
+    assert_false(cold_index_shrink_is_due(x));
+    format_raise(STORE_FORMAT_COLD_SUMMARY);
+    put(BODIES + 1, buf_slice(&bulky));
+    assert_false(has_version_1(BODIES + 1));
+    reopen((uint64_t)1 << 55);
+    assert_false(cold_index_shrink_is_due(x));
+    reopen(0);
+    assert_int_equal(cold_index_shrink(x, &(struct store_watch){NULL, cancel}, &node.e), ERR_CANCELED);
+    assert_true(cold_index_shrink_is_due(x));
+    assert_int_equal(cold_index_shrink(x, NULL, &node.e), 0);
+    reopen(0);
+    assert_false(cold_index_shrink_is_due(x));
+    collect();
+    assert_false(has_version_1(BODIES));
+    assert_int_equal(form_of(BODIES), ABRIDGED);
+    assert_int_equal(form_of(BODIES + 1), ABRIDGED);
+}
+
+static void a_message_can_return_with_another_summary(void **state)
+{
+    const struct body_hash hash = cold_hash(BODIES);
+    (void)state;
+    format_raise(STORE_FORMAT_COLD_SUMMARY);
+    message_add(BODIES, "first");
+    put(BODIES, buf_slice(&bulky));
+    assert_true(cold_index_has(x, &hash));
+    cold_expunge(&node, "21");
+    message_add(BODIES, "other");
+    assert_false(cold_index_has(x, &hash));
+    assert_int_equal(form_of(BODIES), MISSING);
+    put(BODIES, buf_slice(&bulky));
+    collect();
+    assert_int_equal(form_of(BODIES), ABRIDGED);
+}
+
 static void purged_mail_is_collected(void **state)
 {
     (void)state;
@@ -277,6 +414,10 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_field_is_exact_or_refused),
         cmocka_unit_test(version_1_is_read),
+        cmocka_unit_test(version_2_is_read),
+        cmocka_unit_test(both_versions_give_the_same_entry),
+        cmocka_unit_test_setup_teardown(version_2_waits_for_finalizing_and_room, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_message_can_return_with_another_summary, setup, teardown),
         cmocka_unit_test_setup_teardown(old_entries_are_converted_after_finalizing, setup, teardown),
         cmocka_unit_test_setup_teardown(purged_mail_is_collected, setup, teardown),
         cmocka_unit_test_setup_teardown(the_oldest_are_evicted_when_space_is_short, setup, teardown),

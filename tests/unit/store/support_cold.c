@@ -238,6 +238,7 @@ static void one_append(struct cold_node *n, unsigned i, bool stored)
     Merlion__Append m = MERLION__APPEND__INIT;
     body.hash = (ProtobufCBinaryData){BODY_HASH_SIZE, hash.b};
     body.size = octets->n;
+    body.summary = (ProtobufCBinaryData){n->summary.n, (uint8_t *)(uintptr_t)n->summary.p};
     body.until_ms = n->f.time_ms + COLD_HOUR_MS;
     blob_record_keep(record, body.until_ms);
     if (stored)

@@ -35,6 +35,7 @@ struct cold_node {
     uint64_t inbox;
     uint32_t newest_key;
     struct err_detail e;
+    struct slice summary; /* of the messages that are appended next */
 };
 /* With one user and tiering on; or, with `from`, a copy of that node's state. */
 void cold_node_open(struct cold_node *n, struct cold_bucket *b, struct cold_node *from);

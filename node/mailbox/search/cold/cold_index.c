@@ -2,6 +2,7 @@
 #include "node/mailbox/search/cold/cold_index.h"
 
 #include "base/crash.h"
+#include "base/file.h"
 #include "base/log.h"
 #include "base/tree.h"
 #include "node/core/runtime/disk_space.h"
@@ -22,12 +23,14 @@ enum {
     QUEUED_THROTTLE = 4 << 20, /* bytes that are not written yet */
     QUEUED_MAX = 16 << 20,
     HOT_SEGMENTS_MIN = 2, /* tiering cannot free the segment that is being written, nor one that is half hot */
+    CONVERT_ROWS = 256,   /* in one view */
     PIECE = 256 * 1024,
     SYNCED_SIZE = 16, /* u64 format, u64 email id */
 };
 
-/* Before STORE_FORMAT_COLD_ENTRY, header and preview are plain records of their own. */
-enum record_kind { ENTRY, OLD_HEADER, OLD_PREVIEW, KINDS };
+/* Before STORE_FORMAT_COLD_ENTRY, header and preview are plain records of their own. SMALL_ENTRY has version 2. A message that is
+ * purged and stored again can have another summary, which does not decode its SMALL_ENTRY, and then gets an ENTRY. */
+enum record_kind { SMALL_ENTRY, ENTRY, OLD_HEADER, OLD_PREVIEW, KINDS };
 
 struct cold_index {
     struct services *services;
@@ -42,6 +45,8 @@ struct cold_index {
     pthread_mutex_t lock;           /* queued, and running `written` */
     pthread_cond_t drained;
     size_t queued;
+    uint64_t converted;            /* email id */
+    char converted_mark[PATH_MAX]; /* a file that exists once all entries are converted */
 };
 
 struct pending {
@@ -97,7 +102,7 @@ static struct blob_log *log_for_writing(struct cold_index *x)
 /* Its own inverse. */
 static struct body_hash key_of(const struct body_hash *hash, enum record_kind kind)
 {
-    static const uint64_t masks[KINDS] = {[ENTRY] = 1, [OLD_HEADER] = 0, [OLD_PREVIEW] = UINT64_MAX};
+    static const uint64_t masks[KINDS] = {[SMALL_ENTRY] = 2, [ENTRY] = 1, [OLD_HEADER] = 0, [OLD_PREVIEW] = UINT64_MAX};
     struct body_hash key = *hash;
     put_le64(key.b, get_le64(key.b) ^ masks[kind]);
     return key;
@@ -121,20 +126,44 @@ static bool may_roll_back(const struct cold_index *x)
     return store_format(x->services->store) < STORE_FORMAT_COLD_ENTRY;
 }
 
+/* NULL: the state has no such message. */
+static struct bytes *summary_read(struct cold_index *x, const struct body_hash *hash, struct store_content *content_r)
+{
+    struct store_view *v;
+    struct slice summary;
+    if (store_view_open(x->services->store, &v))
+        return NULL;
+    bool found = store_content_get(v, hash, content_r) == 0 && store_summary(v, content_r->email_id, &summary) == 0;
+    struct bytes *copy = found ? bytes_copy(summary) : NULL;
+    store_view_close(&v);
+    return copy;
+}
+
+/* e_r may be NULL. */
+static bool entry_read(struct cold_index *x, const struct body_hash *hash, enum record_kind kind,
+                       struct cold_entry *e_r)
+{
+    struct bytes *value = record_read(x, hash, kind);
+    struct bytes *summary = value && kind == SMALL_ENTRY ? summary_read(x, hash, &(struct store_content){0}) : NULL;
+    bool found = cold_entry_decode(bytes_slice(value), bytes_slice(summary), e_r);
+    bytes_unref(&summary);
+    bytes_unref(&value);
+    return found;
+}
+
 bool cold_index_get(struct cold_index *x, const struct body_hash *hash, struct cold_entry *e_r)
 {
-    struct bytes *value = record_read(x, hash, ENTRY);
-    if (!value || !cold_entry_decode(bytes_slice(value), e_r)) {
-        e_r->header = record_read(x, hash, OLD_HEADER);
-        e_r->preview = e_r->header ? record_read(x, hash, OLD_PREVIEW) : NULL;
-    }
-    bytes_unref(&value);
+    if (entry_read(x, hash, SMALL_ENTRY, e_r) || entry_read(x, hash, ENTRY, e_r))
+        return true;
+    e_r->header = record_read(x, hash, OLD_HEADER);
+    e_r->preview = e_r->header ? record_read(x, hash, OLD_PREVIEW) : NULL;
     return e_r->header != NULL;
 }
 
 bool cold_index_has(struct cold_index *x, const struct body_hash *hash)
 {
-    return !x || record_exists(x, hash, ENTRY) || (may_roll_back(x) && record_exists(x, hash, OLD_HEADER));
+    return !x || entry_read(x, hash, SMALL_ENTRY, NULL) || record_exists(x, hash, ENTRY) ||
+           (may_roll_back(x) && record_exists(x, hash, OLD_HEADER));
 }
 
 /* ---- writing ---- */
@@ -184,9 +213,20 @@ static void record_write(struct cold_index *x, const struct body_hash *hash, enu
     blob_append(log_of(x), &p->append);
 }
 
-void cold_index_put(struct cold_index *x, const struct body_hash *hash, struct slice header, struct slice preview)
+static void entry_write(struct cold_index *x, const struct body_hash *hash, struct slice header, struct slice preview)
 {
     struct buf entry = {0};
+    bool is_small =
+        store_format(x->services->store) >= STORE_FORMAT_COLD_SUMMARY && !record_exists(x, hash, SMALL_ENTRY);
+    struct bytes *summary = is_small ? summary_read(x, hash, &(struct store_content){0}) : NULL;
+    cold_entry_encode(header, preview, bytes_slice(summary), &entry);
+    record_write(x, hash, bytes_slice(summary).n > 0 ? SMALL_ENTRY : ENTRY, buf_slice(&entry));
+    bytes_unref(&summary);
+    buf_close(&entry);
+}
+
+void cold_index_put(struct cold_index *x, const struct body_hash *hash, struct slice header, struct slice preview)
+{
     if (header.n == 0 || header.n > COLD_HEADER_MAX || preview.n > COLD_PREVIEW_MAX || cold_index_has(x, hash))
         return;
     if (may_roll_back(x) && cold_header_suffices(header, NULL)) {
@@ -194,19 +234,21 @@ void cold_index_put(struct cold_index *x, const struct body_hash *hash, struct s
         record_write(x, hash, OLD_HEADER, header);
         return;
     }
-    cold_entry_encode(header, preview, &entry);
-    record_write(x, hash, ENTRY, buf_slice(&entry));
-    buf_close(&entry);
+    entry_write(x, hash, header, preview);
+}
+
+static void queue_wait(struct cold_index *x, size_t queued_max)
+{
+    pthread_mutex_lock(&x->lock);
+    while (x->queued > queued_max)
+        pthread_cond_wait(&x->drained, &x->lock);
+    pthread_mutex_unlock(&x->lock);
 }
 
 void cold_index_throttle(struct cold_index *x)
 {
-    if (!x)
-        return;
-    pthread_mutex_lock(&x->lock);
-    while (x->queued > QUEUED_THROTTLE)
-        pthread_cond_wait(&x->drained, &x->lock);
-    pthread_mutex_unlock(&x->lock);
+    if (x)
+        queue_wait(x, QUEUED_THROTTLE);
 }
 
 int cold_index_failure_take(struct cold_index *x)
@@ -223,19 +265,6 @@ struct message {
     struct slice front;
     struct blob_range piece;
 };
-
-static bool message_find(struct message *m, const struct body_hash *hash)
-{
-    struct store_view *v;
-    struct slice summary;
-    if (store_view_open(m->index->services->store, &v))
-        return false;
-    if (store_content_get(v, hash, &m->content) == 0 && m->content.pack &&
-        store_summary(v, m->content.email_id, &summary) == 0)
-        m->summary = bytes_copy(summary);
-    store_view_close(&v);
-    return m->summary != NULL;
-}
 
 /* Bytes from `at` on, valid until the next call. Empty: this node does not have them. */
 static struct slice message_read(struct message *m, uint64_t at, uint64_t end)
@@ -287,10 +316,10 @@ static struct bytes *preview_compute(struct message *m)
 void cold_index_add(struct cold_index *x, const struct body_hash *hash, struct slice front)
 {
     struct message m = {.index = x, .front = front};
-    struct cold_entry e;
-    if (cold_index_has(x, hash) || !message_find(&m, hash))
+    struct cold_entry e = {0};
+    if (cold_index_has(x, hash) || !(m.summary = summary_read(x, hash, &m.content)))
         return;
-    if (!cold_index_get(x, hash, &e)) {
+    if (m.content.pack && !cold_index_get(x, hash, &e)) {
         e.header = header_read(&m);
         e.preview = e.header ? preview_compute(&m) : NULL;
     }
@@ -302,6 +331,14 @@ void cold_index_add(struct cold_index *x, const struct body_hash *hash, struct s
 
 /* ---- upkeep ---- */
 
+/* A record that is still queued could be lost in a crash, and so replaces nothing. */
+static bool is_replaced(struct cold_index *x, const struct body_hash *hash, enum record_kind kind)
+{
+    const struct body_hash small = key_of(hash, SMALL_ENTRY);
+    return kind != SMALL_ENTRY && ((blob_has(log_of(x), &small) && entry_read(x, hash, SMALL_ENTRY, NULL)) ||
+                                   (kind != ENTRY && record_exists(x, hash, ENTRY)));
+}
+
 static bool is_live(void *arg, const struct body_hash *key)
 {
     struct cold_index *x = arg;
@@ -312,7 +349,7 @@ static bool is_live(void *arg, const struct body_hash *key)
         return true;
     for (enum record_kind kind = 0; kind < KINDS && !live; kind++) {
         struct body_hash hash = key_of(key, kind);
-        live = store_content_get(v, &hash, &c) == 0 && c.pack && (kind == ENTRY || !record_exists(x, &hash, ENTRY));
+        live = store_content_get(v, &hash, &c) == 0 && c.pack && !is_replaced(x, &hash, kind);
     }
     store_view_close(&v);
     return live;
@@ -351,15 +388,68 @@ uint64_t cold_index_trim(struct cold_index *x)
     return freed;
 }
 
+/* ---- shrinking ---- */
+
+struct batch {
+    struct body_hash hash[CONVERT_ROWS];
+    unsigned n;
+    uint64_t last; /* email id */
+};
+
+static bool batch_add(void *arg, const struct store_content *c)
+{
+    struct batch *b = arg;
+    b->hash[b->n++] = c->hash;
+    b->last = c->email_id;
+    return b->n < CONVERT_ROWS;
+}
+
+static bool conversion_is_due(struct cold_index *x)
+{
+    return store_format(x->services->store) >= STORE_FORMAT_COLD_SUMMARY && access(x->converted_mark, F_OK) != 0 &&
+           disk_space_without_bodies(x->data, 0).free >= disk_free_minimum(x->reserve) + QUEUED_MAX;
+}
+
+static int batch_convert(struct cold_index *x)
+{
+    struct batch b = {.last = x->converted};
+    struct store_view *v;
+    int rc = store_view_open(x->services->store, &v);
+    if (rc)
+        return rc;
+    store_content_each(v, x->converted, batch_add, &b);
+    store_view_close(&v);
+    for (const struct body_hash *hash = b.hash; hash < b.hash + b.n; hash++) {
+        struct cold_entry e = {0};
+        cold_index_throttle(x);
+        if (!record_exists(x, hash, SMALL_ENTRY) && entry_read(x, hash, ENTRY, &e))
+            entry_write(x, hash, bytes_slice(e.header), bytes_slice(e.preview));
+        cold_entry_close(&e);
+    }
+    queue_wait(x, 0);
+    if ((rc = x->failure) != 0)
+        return rc;
+    x->converted = b.last;
+    const int error = b.n < CONVERT_ROWS ? file_replace(x->converted_mark, slice_make("", 0), FILE_DURABLE) : 0;
+    return error ? err_from_errno(error) : 0;
+}
+
 bool cold_index_shrink_is_due(struct cold_index *x)
 {
-    return log_of(x) && blob_index_rewrite_is_due(log_of(x));
+    return log_of(x) && (conversion_is_due(x) || blob_index_rewrite_is_due(log_of(x)));
 }
 
 int cold_index_shrink(struct cold_index *x, const struct store_watch *watch, struct err_detail *e)
 {
+    int rc = 0;
+    while (rc == 0 && log_of(x) && conversion_is_due(x))
+        rc = !watch || watch->step(watch->arg, 0, 0) ? batch_convert(x) : ERR_CANCELED;
+    if (rc)
+        return err_set(e, rc, "cannot convert the cold index: %s", err_text(rc));
     return log_of(x) && blob_index_rewrite_is_due(log_of(x)) ? blob_index_rewrite(log_of(x), watch, e) : 0;
 }
+
+/* ---- progress of cold_index_sync.c ---- */
 
 static int synced_open(const struct cold_index *x, int flags)
 {
@@ -407,6 +497,7 @@ struct cold_index *cold_index_open(struct services *s, const char *data, uint64_
     snprintf(x->data, sizeof x->data, "%s", data);
     snprintf(x->dir, sizeof x->dir, "%s/cold-index", data);
     snprintf(x->log_dir, sizeof x->log_dir, "%s/cold-index/headers", data);
+    snprintf(x->converted_mark, sizeof x->converted_mark, "%s/converted", x->dir);
     pthread_mutex_init(&x->open_lock, NULL);
     pthread_mutex_init(&x->lock, NULL);
     pthread_cond_init(&x->drained, NULL);
@@ -426,10 +517,7 @@ void cold_index_close(struct cold_index **xp)
     *xp = NULL;
     if (!x)
         return;
-    pthread_mutex_lock(&x->lock);
-    while (x->queued > 0)
-        pthread_cond_wait(&x->drained, &x->lock);
-    pthread_mutex_unlock(&x->lock);
+    queue_wait(x, 0);
     struct blob_log *log = log_of(x);
     blob_close(&log);
     pthread_mutex_destroy(&x->open_lock);

@@ -14,6 +14,8 @@
 
 /* Until this format is active, headers are stored whole, as release 0.5.0 reads them. */
 enum { STORE_FORMAT_COLD_ENTRY = 5 };
+/* From this one on, entries have version 2. They are lost if store_summary ever returns other bytes for a stored message. */
+enum { STORE_FORMAT_COLD_SUMMARY = 7 };
 
 struct cold_index;
 /* reserve: bytes that the disk must keep free for mail. */
@@ -41,7 +43,10 @@ uint64_t cold_index_collect(struct cold_index *x);
  * Returns the bytes freed. Cheap when there is space. The thread of cold_index_collect. */
 uint64_t cold_index_trim(struct cold_index *x);
 
-/* Rewrites the log's index, as in store/index_rewrite.h. One thread at a time, which need not be that of cold_index_collect. */
+/* Shrinking converts entries to version 2, and rewrites the log's index if that is due (store/index_rewrite.h has the results).
+ * cold_index_collect frees the old entries, after which it is due again. Conversion returns 0 early, and is not due, while the disk is
+ * near its minimum of free space. watch may be NULL, and gets no totals during conversion. After ERR_CANCELED the next call resumes.
+ * One thread at a time, which need not be that of cold_index_collect. */
 bool cold_index_shrink_is_due(struct cold_index *x);
 int cold_index_shrink(struct cold_index *x, const struct store_watch *watch, struct err_detail *e);
 
