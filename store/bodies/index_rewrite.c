@@ -18,6 +18,7 @@ enum {
     CHUNK_ROWS = 4096,     /* in one commit, behind which a sync of the Raft log may have to wait */
     ROW_BYTES = 76,        /* in a full page */
     BASE_BYTES = 64 << 10, /* an empty index that is in use */
+    QUIET_WASTE = 512 << 10,
     BUSY_WASTE = 64 << 20, /* more than the free pages that steps leave behind */
     QUIET_MS = 3 * INDEX_STEP_MS,
 };
@@ -45,7 +46,7 @@ bool blob_index_rewrite_is_due(struct blob_log *b)
     struct blob_index *x = &b->index;
     const uint64_t rows = row_count(x), packed = BASE_BYTES + rows * ROW_BYTES, size = paging_file_bytes(x->dir);
     const bool is_quiet = !index_backlog(x) && clock_steady_ms() - atomic_load(&x->changed_ms) >= QUIET_MS;
-    return size > 2 * packed && (is_quiet || size - packed > BUSY_WASTE) && !atomic_load(&b->unreconciled) &&
+    return size > 2 * packed && size - packed > (is_quiet ? QUIET_WASTE : BUSY_WASTE) && !atomic_load(&b->unreconciled) &&
            has_room(b, rows);
 }
 

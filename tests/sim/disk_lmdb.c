@@ -53,8 +53,16 @@ static char *file_path(const struct env *e, const char *name)
 /* Folders are renamed while they are open, and after. */
 void disk_lmdb_move(const char *from, const char *to)
 {
-    for (struct env *e = envs; e; e = e->next)
-        disk_path_move(&e->path, from, to);
+    for (struct env *e = envs; e; e = e->next) {
+        const size_t n = strlen(e->path);
+        if (n && strncmp(from, e->path, n) == 0 && strcmp(from + n, "/data.mdb") == 0 && strstr(to, "/local/")) {
+            mem_free(e->path); /* a rewritten index follows its file */
+            e->path = mem_strdup(to);
+            *strrchr(e->path, '/') = 0;
+        } else {
+            disk_path_move(&e->path, from, to);
+        }
+    }
 }
 
 void disk_lmdb_drop(const char *folder)

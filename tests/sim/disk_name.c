@@ -369,6 +369,8 @@ static int rename_path(const char *from, const char *to)
     struct stat st;
     if (disk_error(disk_host_of(from)))
         return fail(EIO);
+    if (strcmp(strrchr(to, '/'), "/lock.mdb") == 0) /* LMDB's lock files are not modeled */
+        return __real_rename(from, to);
     bool over = stat(to, &st) == 0 && !S_ISDIR(st.st_mode);
     char *trash = over && access(from, F_OK) == 0 ? to_trash(to) : NULL;
     int rc = __real_rename(from, to);

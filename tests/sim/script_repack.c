@@ -1,5 +1,6 @@
-/* Nodes repack their stores again and again, in small steps, while commands are applied and faults strike. The checks of
+/* Nodes repack their stores and the indexes of their bodies again and again, in small steps, while commands are applied and faults strike. The checks of
  * check_hook.c and of each start then see the new file. */
+#include "store/index_rewrite.h"
 #include "store/repack.h"
 #include "tests/sim/script.h"
 
@@ -47,6 +48,8 @@ void repack_run(void *node)
     while (is_wanted(n)) {
         sim_sleep((int64_t)sim_below(300) * SIM_MS);
         repack(n);
+        if (is_wanted(n) && sim_chance(500000))
+            sim_trace("index rewrite: %s", err_name(blob_index_rewrite(n->blobs, NULL, NULL)));
     }
     n->clients--;
 }

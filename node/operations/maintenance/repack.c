@@ -6,7 +6,10 @@
 #include "node/core/cluster/tell.h"
 #include "node/core/config/config.h"
 #include "node/core/runtime/disk_space.h"
+#include "node/mailbox/search/cold/cold_index.h"
+#include "node/mailbox/search/indexer.h"
 #include "node/operations/maintenance/check.h"
+#include "store/index_rewrite.h"
 #include "store/repack.h"
 
 #include <limits.h>
@@ -27,8 +30,9 @@ enum {
     SURVEY_BYTES = 256 << 10, /* of change, and a hundredth of the file, before it is sampled again */
     STEP_BYTES = 1 << 20,
     STEP_REST_MAX_US = 200 * 1000,
-    REST_FACTOR = 20, /* times as long as a run took */
+    REST_FACTOR = 20, /* times as long as the metadata store took */
     RETRY_FACTOR = 30,
+    CONVERSION_MS = 10 * 60 * 1000,
     CLAIM_MS = 1500, /* a claim is heard and answered by then */
     TELL_MS = 500,
     HEARD_MS = 4000, /* after so long, a silent node has lost its turn */
@@ -37,16 +41,19 @@ enum {
 struct repacker {
     const struct config *config;
     const struct checker *checker;
+    struct indexer *indexer;
     struct background_job *job;
+    const char *part;          /* that is being repacked */
     struct err_detail failure; /* of the last run */
 
     uint64_t applied;
     struct store_stats surveyed; /* when `space` was taken */
     struct store_space space;
     uint64_t packed_permille;
+    bool lacks_room;
 
     /* Steady clock. */
-    int64_t busy_ms, next_ms;
+    int64_t busy_ms, next_ms, state_next_ms;
     int64_t claimed_ms, told_ms; /* claimed_ms 0: it does not want the turn */
     int64_t stepped_us;
     _Atomic int64_t outranked_ms; /* another node had the turn, or wanted it and has a lower id */
@@ -78,6 +85,18 @@ static bool turn_take(struct repacker *r, int64_t claimed_ms)
     const bool has_turn = now_ms - r->claimed_ms >= CLAIM_MS && (!outranked_ms || now_ms - outranked_ms >= HEARD_MS);
     turn_tell(r, has_turn);
     return has_turn;
+}
+
+/* A store_watch. */
+static bool part_step(void *arg, uint64_t done, uint64_t total)
+{
+    struct repacker *r = arg;
+    turn_tell(r, true);
+    if (total)
+        background_report(r->job, "%s: %u %%", r->part, done < total ? (unsigned)(done * 100 / total) : 100);
+    else
+        background_report(r->job, "%s", r->part);
+    return !background_is_stopping(r->job);
 }
 
 /* ---- the metadata store ---- */
@@ -130,6 +149,8 @@ static const char *state_obstacle(const struct repacker *r)
     const int64_t interval_ms = r->config->repack_interval_s * 1000LL;
     if (!wastes(r, WASTE_BUSY) && clock_steady_ms() - r->busy_ms < (interval_ms < QUIET_MS ? interval_ms : QUIET_MS))
         return "fewer writes";
+    if (clock_steady_ms() < r->state_next_ms)
+        return "the end of its rest";
     if (!state_is_plain(r))
         return "DATA/state to be a plain directory";
     return has_room(r, packed_bytes(r)) ? NULL : "disk space";
@@ -140,50 +161,119 @@ static bool state_step(void *arg, uint64_t records, uint64_t total)
 {
     struct repacker *r = arg;
     const int64_t worked_us = clock_steady_us() - r->stepped_us;
-    turn_tell(r, true);
-    background_report(r->job, "metadata store: %u %%",
-                      records < total ? (unsigned)(records * 100 / total) : 100 * !!total);
     usleep((useconds_t)(worked_us < STEP_REST_MAX_US ? worked_us : STEP_REST_MAX_US));
     r->stepped_us = clock_steady_us();
-    if (!has_room(r, 0))
-        err_set(&r->failure, ERR_NOSPACE, "the disk has no room for the copy of the metadata store");
-    return !r->failure.text[0] && !background_is_stopping(r->job);
+    r->lacks_room = !has_room(r, 0);
+    return part_step(r, records, total) && !r->lacks_room;
 }
 
-static void state_repack(struct repacker *r)
+static bool state_is_due(struct repacker *r)
+{
+    return wastes(r, WASTE_QUIET) && !state_obstacle(r);
+}
+
+static int state_repack(struct repacker *r, struct err_detail *e)
 {
     const struct store_repack_order order = {.step_bytes = STEP_BYTES, .watch = {r, state_step}};
     const uint64_t before = r->space.file;
     const int64_t begun_ms = clock_steady_ms();
-    struct err_detail e = {""};
     r->stepped_us = clock_steady_us();
     log_event(LOG_INFO, "metadata store repacking", LOG_U("bytes", before), LOG_U("expected", packed_bytes(r)));
-    const int rc = store_repack(r->job->services->store, &order, &e);
-    if (rc && rc != ERR_CANCELED)
-        r->failure = e;
+    const int rc = store_repack(r->job->services->store, &order, e);
+    const int64_t took_ms = clock_steady_ms() - begun_ms;
+    r->state_next_ms = clock_steady_ms() + REST_FACTOR * took_ms;
+    if (rc == ERR_CANCELED && r->lacks_room)
+        return err_set(e, ERR_NOSPACE, "the disk has no room for the copy of the metadata store");
     if (rc)
-        return;
-    r->failure.text[0] = 0;
+        return rc;
     survey(r, true);
     if (r->space.records > WASTE_QUIET) /* so that a store that cannot be packed better is left alone */
         r->packed_permille = r->space.records * 1000 / r->space.leaves;
     log_event(LOG_INFO, "metadata store repacked", LOG_U("before", before), LOG_U("bytes", r->space.file),
-              LOG_I("ms", clock_steady_ms() - begun_ms));
+              LOG_I("ms", took_ms));
+    return 0;
+}
+
+/* ---- the indexes ---- */
+
+static bool bodies_are_due(struct repacker *r)
+{
+    return blob_index_rewrite_is_due(r->job->services->blobs);
+}
+
+static int bodies_repack(struct repacker *r, struct err_detail *e)
+{
+    return blob_index_rewrite(r->job->services->blobs, &(struct store_watch){r, part_step}, e);
+}
+
+static bool cold_is_due(struct repacker *r)
+{
+    return cold_index_shrink_is_due(r->job->services->cold_index);
+}
+
+static int cold_repack(struct repacker *r, struct err_detail *e)
+{
+    return cold_index_shrink(r->job->services->cold_index, &(struct store_watch){r, part_step}, e);
+}
+
+static bool texts_are_due(struct repacker *r)
+{
+    return indexer_unconverted(r->indexer) > 0;
+}
+
+/* The indexer does the work and reports its errors. It may take long, so other nodes get their turns in between. */
+static int texts_repack(struct repacker *r, struct err_detail *e)
+{
+    const int64_t until_ms = clock_steady_ms() + CONVERSION_MS;
+    (void)e;
+    indexer_allow_conversion(r->indexer, true);
+    for (uint64_t left; (left = indexer_unconverted(r->indexer)) > 0 && clock_steady_ms() < until_ms &&
+                        !background_is_stopping(r->job);) {
+        turn_tell(r, true);
+        background_report(r->job, "%s: %llu messages left", r->part, (unsigned long long)left);
+        usleep(STEP_REST_MAX_US);
+    }
+    indexer_allow_conversion(r->indexer, false);
+    return 0;
 }
 
 /* ---- the job ---- */
 
+/* The metadata store comes last, as it needs the most free space. */
+static const struct {
+    const char *name;
+    bool (*is_due)(struct repacker *r);
+    int (*run)(struct repacker *r, struct err_detail *e);
+} parts[] = {
+    {"body index", bodies_are_due, bodies_repack},
+    {"search index", texts_are_due, texts_repack},
+    {"cold index", cold_is_due, cold_repack},
+    {"metadata store", state_is_due, state_repack},
+};
+enum { PARTS = sizeof parts / sizeof *parts };
+
 static void work(struct repacker *r)
 {
-    const int64_t begun_ms = clock_steady_ms(), interval_ms = r->config->repack_interval_s * 1000LL;
     r->failure.text[0] = 0;
-    state_repack(r);
-    if (r->failure.text[0])
-        log_event(LOG_WARN, "repacking failed", LOG_S("why", r->failure.text));
-    const int64_t now_ms = clock_steady_ms(), earned_ms = REST_FACTOR * (now_ms - begun_ms);
-    const int64_t least_ms = r->failure.text[0] ? RETRY_FACTOR * interval_ms : interval_ms;
-    r->next_ms = now_ms + (earned_ms > least_ms ? earned_ms : least_ms);
+    for (size_t i = 0; i < PARTS && !background_is_stopping(r->job); i++) {
+        struct err_detail e = {""};
+        r->part = parts[i].name;
+        const int rc = parts[i].is_due(r) ? parts[i].run(r, &e) : 0;
+        if (rc == 0 || rc == ERR_CANCELED || rc == ERR_BUSY)
+            continue;
+        r->failure = e;
+        log_event(LOG_WARN, "repacking failed", LOG_S("part", r->part), LOG_S("why", e.text));
+    }
+    r->next_ms = clock_steady_ms() + r->config->repack_interval_s * 1000LL * (r->failure.text[0] ? RETRY_FACTOR : 1);
     r->claimed_ms = 0;
+}
+
+static bool any_is_due(struct repacker *r)
+{
+    for (size_t i = 0; i < PARTS; i++)
+        if (parts[i].is_due(r))
+            return true;
+    return false;
 }
 
 static int repack_run(struct background_job *job)
@@ -199,16 +289,18 @@ static int repack_run(struct background_job *job)
         r->busy_ms = now_ms;
     r->applied = job->now.applied;
 
-    if (!wastes(r, WASTE_QUIET))
-        r->failure.text[0] = 0;
+    if (!any_is_due(r))
+        job->waits_for = wastes(r, WASTE_QUIET) ? state_obstacle(r) : NULL;
     else if (checker_is_owed(r->checker)) /* a corrupt page could crash LMDB */
         job->waits_for = "the integrity check";
     else if (now_ms < r->next_ms)
         job->waits_for = "the end of its rest";
-    else if (!(job->waits_for = state_obstacle(r)) && turn_take(r, claimed_ms))
+    else if (turn_take(r, claimed_ms))
         work(r);
-    else if (!job->waits_for)
+    else
         job->waits_for = "its turn";
+    if (!job->waits_for && now_ms >= r->next_ms) /* nothing is left to try */
+        r->failure.text[0] = 0;
     job->work_error = r->failure; /* the node works without it, so this is no problem of mailctl status */
     return 0;
 }
@@ -218,11 +310,12 @@ static void repack_pause(struct background_job *job)
     ((struct repacker *)job->state)->claimed_ms = 0;
 }
 
-struct repacker *repacker_new(const struct config *config, const struct checker *checker)
+struct repacker *repacker_new(const struct config *config, const struct checker *checker, struct indexer *indexer)
 {
     struct repacker *r = mem_zalloc(sizeof *r);
     r->config = config;
     r->checker = checker;
+    r->indexer = indexer;
     r->packed_permille = PACKED_PERMILLE;
     return r;
 }

@@ -9,10 +9,11 @@ enum { STORE_FORMAT_REPACK = 7 }; /* an upgrade that can still be rolled back ch
 
 struct checker;
 struct config;
+struct indexer;
 struct repacker;
 
-/* The arguments must outlive it. */
-struct repacker *repacker_new(const struct config *config, const struct checker *checker);
+/* The arguments must outlive its job; checker and indexer may be NULL. */
+struct repacker *repacker_new(const struct config *config, const struct checker *checker, struct indexer *indexer);
 void repacker_free(struct repacker **r);
 extern const struct background_calls repack_job;
 /* TELL_REPACK, without its first byte. Any thread. */
