@@ -17,6 +17,7 @@
 
 enum {
     TURN_MS = 6000, /* the parser idles during the last commit of each turn */
+    CONVERSION_MS = 500,
     COMMIT_BYTES = 4 << 20,
     MAP_SHARE = 2048, /* each batch rewrites the map, so it grows by one for this many messages */
     LISTED = 256,
@@ -87,11 +88,21 @@ static bool is_over(const struct update *u)
 
 /* ---- the file ---- */
 
+bool index_is_compact(const struct index_context *c)
+{
+    return store_format(c->services->store) >= STORE_FORMAT_COMPACT_INDEX;
+}
+
 static int file_open(struct update *u)
 {
     char path[PATH_MAX];
     texts_path(u->services->texts, u->turn->account, path);
-    return fts_open(path, FTS_WRITE, &u->fts);
+    int rc = fts_open(path, FTS_WRITE, &u->fts);
+    if (rc == 0 && index_is_compact(u->context))
+        fts_allow_compact(u->fts);
+    if (rc == 0 && u->turn->is_searched)
+        fts_expect_searches(u->fts);
+    return rc;
 }
 
 static int map_load(struct update *u)
@@ -325,6 +336,22 @@ static int purge(struct update *u)
     }
     u->status->needs_purge = rc > 0;
     return rc < 0 ? rc : 0;
+}
+
+/* Finishes what a crash has interrupted or a search has asked for, and converts shards of the earlier form for one turn's time. */
+static int shards_update(struct update *u)
+{
+    bool may_write = !u->turn->only_removes && index_is_compact(u->context);
+    int64_t left = 0;
+    int rc = may_write ? maintain(u, FTS_INVERT) : 0;
+
+    u->end_ms = clock_steady_ms() + CONVERSION_MS;
+    while (rc == 0 && (left = fts_unconverted(u->fts)) > 0 && may_write && u->context->may_convert && !is_over(u)) {
+        rc = fts_convert(u->fts);
+        rc = rc ? rc : maintain(u, FTS_INVERT);
+    }
+    u->status->unconverted = left > 0 ? (uint32_t)left : 0;
+    return left < 0 ? (int)left : rc;
 }
 
 /* The text of attachments is another one now, or there is none. */
@@ -589,7 +616,10 @@ static int update_run(struct update *u)
         u->status->backlog = u->status->in_bucket = 0;
     u->status->swept = u->map.head.swept;
     u->status->has_copied &= u->is_replaced || u->status->in_bucket > 0 || u->turn->next == INDEX_MORE;
-    return rc == 0 && u->fts ? purge(u) : rc;
+    u->status->unconverted = 0;
+    if (rc || !u->fts || (rc = purge(u)))
+        return rc;
+    return shards_update(u);
 }
 
 int index_turn_run(struct index_context *c, struct index_status *status, struct index_turn *turn)

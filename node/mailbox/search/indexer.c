@@ -34,6 +34,7 @@ struct indexed_account {
     bool has_added;   /* in its last round */
     bool is_in_burst; /* mail went on arriving after a batch, so the rest is indexed when it stops */
     bool is_failing;
+    bool is_searched, wants_postings; /* a search has asked for them: ever, and since its last turn */
 };
 
 struct indexer {
@@ -43,13 +44,13 @@ struct indexer {
     struct behind behind;
     uint64_t reserve;
     struct counter *corrupt;
-    atomic_bool is_ready, needs_survey;
-    _Atomic uint64_t backlog, failing;
+    atomic_bool is_ready, needs_survey, has_conversion;
+    _Atomic uint64_t backlog, failing, unconverted;
     struct indexed_account *accounts;
     struct number_map places; /* in `accounts`, by id */
     uint64_t preferred;       /* an account whose user is waiting; it gets every second turn */
     int64_t offset_ms, survey_ms, bucket_retry_ms;
-    bool is_tiering;
+    bool is_tiering, is_compact;
     bool is_paused;  /* nothing is added */
     bool is_blocked; /* nor removed, which needs space for a journal */
 };
@@ -72,6 +73,7 @@ static void record_reset(struct indexed_account *a)
     a->next = INDEX_MORE;
     a->status.oldest = 1;
     a->status.cursor = 0;
+    a->status.unconverted = 0;
     a->status.has_copied = false;
 }
 
@@ -120,6 +122,8 @@ static void event_handle(void *arg, uint64_t account, enum texts_event event)
     if (event == TEXTS_CORRUPT)
         corruption_handle(arg, a);
     a->is_forced |= event == TEXTS_WANTED && a->next == INDEX_IDLE;
+    a->wants_postings |= event == TEXTS_SEARCHED;
+    a->is_searched |= a->wants_postings;
 }
 
 /* Returns whether mail has arrived. */
@@ -250,6 +254,11 @@ static bool is_removal_due(const struct indexed_account *a, int64_t now_ms)
            ((s->swept != s->totals.departures && now_ms >= a->sweep_ms) || (s->needs_purge && now_ms >= a->purge_ms));
 }
 
+static bool is_conversion_due(const struct indexer *i, const struct indexed_account *a)
+{
+    return a->status.unconverted > 0 && i->is_compact && atomic_load(&i->context.may_convert);
+}
+
 static bool is_due(const struct indexer *i, const struct indexed_account *a, int64_t now_ms)
 {
     const struct index_status *s = &a->status;
@@ -257,7 +266,8 @@ static bool is_due(const struct indexer *i, const struct indexed_account *a, int
         return !i->is_blocked && now_ms >= a->retry_ms && is_removal_due(a, now_ms);
     if (a->next == INDEX_MORE)
         return now_ms >= a->retry_ms;
-    return a->is_forced || (a->next == INDEX_BUCKET && i->context.may_read_bucket) ||
+    return a->is_forced || a->wants_postings || is_conversion_due(i, a) ||
+           (a->next == INDEX_BUCKET && i->context.may_read_bucket) ||
            (a->next == INDEX_RETRY && now_ms >= a->retry_ms) ||
            s->unmapped >= s->shared + index_batch_size(s->totals.messages) ||
            (s->oldest && s->oldest <= i->context.horizon) || is_removal_due(a, now_ms);
@@ -299,7 +309,7 @@ static void turn_end(struct indexer *i, struct indexed_account *a, const struct 
     }
     a->next = t->next;
     a->has_added = t->has_added && !t->is_forced;
-    a->is_forced = false;
+    a->is_forced = a->wants_postings = false;
     a->is_failing &= t->next == INDEX_MORE || a->status.in_bucket > 0;
     if (t->sweep_us)
         a->sweep_ms = repeat_ms(i, t->sweep_us);
@@ -318,7 +328,8 @@ static bool turn_run(struct indexer *i, struct indexed_account *a, int64_t now_m
                            .is_urgent = a->id == i->preferred,
                            .sweeps = now_ms >= a->sweep_ms,
                            .purges = now_ms >= a->purge_ms || i->is_paused,
-                           .only_removes = i->is_paused};
+                           .only_removes = i->is_paused,
+                           .is_searched = a->is_searched};
     int rc = index_turn_run(&i->context, &a->status, &t);
     texts_write_end(i->services->texts);
     size_update(i, a);
@@ -353,6 +364,7 @@ static bool horizon_read(struct indexer *i)
     store_tiering_get(v, &t);
     store_view_close(&v);
     i->is_tiering = t.enabled;
+    i->is_compact = index_is_compact(&i->context);
     i->context.horizon = t.horizon > awaited ? t.horizon : awaited;
     return true;
 }
@@ -362,7 +374,9 @@ static void progress_publish(struct indexer *i)
     uint64_t indexed = i->context.horizon;
     uint64_t backlog = 0;
     uint64_t failing = 0;
+    uint64_t unconverted = 0;
     bool covers_bucket = true;
+    bool has_conversion = false;
     if (!is_running(i) || atomic_load(&i->needs_survey))
         return;
     for (size_t n = 0; n < i->places.n; n++) {
@@ -371,11 +385,15 @@ static void progress_publish(struct indexer *i)
             indexed = a->status.oldest - 1;
         backlog += a->next == INDEX_MORE && a->bytes == 0 ? a->status.totals.messages : a->status.backlog;
         failing += a->is_failing;
+        unconverted += i->is_compact ? a->status.unconverted : 0;
+        has_conversion |= a->status.unconverted > 0 && !a->is_failing;
         covers_bucket &= a->next != INDEX_MORE && a->status.in_bucket == 0;
     }
     atomic_store(&i->services->texts->indexed, indexed);
     atomic_store(&i->backlog, backlog);
     atomic_store(&i->failing, failing);
+    atomic_store(&i->unconverted, unconverted);
+    atomic_store(&i->has_conversion, has_conversion && i->is_compact && !i->is_paused);
     if (covers_bucket && indexed == i->context.horizon && store_format(i->services->store) > OLD_INDEX_FORMAT &&
         old_index_remove(i->services->texts->old))
         log_event(LOG_INFO, "search index upgraded");
@@ -394,7 +412,8 @@ static bool turns_run(struct indexer *i)
     for (size_t n = 0; n < i->places.n; n++) {
         if (!turn_run(i, &i->accounts[n], now_ms))
             continue;
-        has_more |= i->accounts[n].next == INDEX_MORE && i->accounts[n].retry_ms == 0;
+        const struct indexed_account *a = &i->accounts[n];
+        has_more |= a->next == INDEX_MORE ? a->retry_ms == 0 : is_conversion_due(i, a);
         preferred_run(i);
         now_ms = time_ms(i);
         if (now_ms > published_ms + 1000) {
@@ -465,6 +484,9 @@ struct indexer *indexer_new(struct services *s, uint64_t reserve, struct metrics
     metrics_gauge(m, "merlion_texts_backlog",
                   "Messages that the full-text search index lacks, without new ones that wait for a batch", NULL,
                   gauge_read, &i->backlog);
+    metrics_gauge(m, "merlion_texts_unconverted",
+                  "Messages whose full-text search index is still to be converted to the compact form of format 7",
+                  NULL, gauge_read, &i->unconverted);
     return i;
 }
 
@@ -521,4 +543,16 @@ void indexer_set_ready(struct indexer *i, bool is_ready)
 uint64_t indexer_failing(const struct indexer *i)
 {
     return i ? atomic_load(&i->failing) : 0;
+}
+
+bool indexer_has_conversion(const struct indexer *i)
+{
+    return i && atomic_load(&i->is_ready) && atomic_load(&i->has_conversion) &&
+           !parsers_are_down(i->services->parsers, NULL);
+}
+
+void indexer_allow_conversion(struct indexer *i, bool is_allowed)
+{
+    if (i)
+        atomic_store(&i->context.may_convert, is_allowed);
 }

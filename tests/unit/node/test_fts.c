@@ -26,6 +26,14 @@ static int setup(void **state)
     return fts_open(path, FTS_WRITE, &f);
 }
 
+static int compact_setup(void **state)
+{
+    int rc = setup(state);
+    fts_allow_compact(f);
+    fts_expect_searches(f);
+    return rc;
+}
+
 static int teardown(void **state)
 {
     (void)state;
@@ -83,15 +91,23 @@ static bool file_has(struct slice bytes)
     return memmem(file.p, file.n, bytes.p, bytes.n);
 }
 
-/* Looks into all compressed rows. */
+/* Looks into all compressed rows, and into the text. */
 static bool compressed_has(const char *word)
 {
-    sqlite3_stmt *row = fts_sql(
-        f, "SELECT texts FROM blocks UNION ALL SELECT data FROM blobs WHERE substr(data, 1, 4) = x'28b52ffd'", 0, NULL);
+    sqlite3_stmt *row = fts_sql(f,
+                                "SELECT * FROM (SELECT texts AS data FROM blocks UNION ALL SELECT data FROM blobs) "
+                                "WHERE substr(data, 1, 4) = x'28b52ffd'",
+                                0, NULL);
+    struct slice fields[FTS_FIELDS];
 
     buf_clear(&text);
     while (fts_row(f, row))
         fts_decompress(f, fts_column(row, 0), &text);
+    for (row = fts_sql(f, "SELECT place FROM blocks", 0, NULL); fts_row(f, row);) {
+        block_text(f, sqlite3_column_int64(row, 0), fields);
+        buf_append_slice(&text, buf_slice(&f->block.texts));
+    }
+    assert_int_equal(f->error, 0);
     return memmem(text.base, buf_len(&text), word, strlen(word));
 }
 
@@ -249,6 +265,34 @@ static void a_purge_erases_words(void **state)
         assert_int_equal(fts_remove(f, i, FTS_MESSAGE), 0);
     index_settle(f, FTS_PURGE);
     assert_in_range(file_read().n / FTS_PAGE_BYTES, 1, 12);
+}
+
+static bool has_version(int version)
+{
+    return fts_number(f, fts_sql(f, "PRAGMA user_version", 0, NULL)) == (int)(fts_mark_of(version) % INT_MAX) + 1;
+}
+
+/* Closing the file after each step is as good as a crash, because a step is one transaction. */
+static void a_file_is_converted_in_steps(void **state)
+{
+    const unsigned n = SHARD_SLOTS + 600;
+
+    (void)state;
+    fill(1, n);
+    size_t before = file_read().n;
+    assert_true(has_version(FTS_VERSION) && fts_unconverted(f) == n);
+    fts_allow_compact(f);
+    for (int64_t left = 600; left >= 0; left -= 600) {
+        assert_true(fts_convert(f) == 0 && fts_unconverted(f) == left);
+        do {
+            reopen(FTS_WRITE);
+            assert_true(count(FTS_BODY, "even q3") == n / 2 && count(FTS_BODY, "rd77x") == 1 &&
+                        count(FTS_BODY, "合") == n / 2);
+            assert_in_range(file_read().n, 1, before);
+        } while (fts_maintain(f, FTS_INVERT) == 1);
+    }
+    assert_true(has_version(FTS_VERSION_COMPACT) && fts_unconverted(f) == 0);
+    assert_in_range(file_read().n, 1, before * 3 / 4);
 }
 
 /* Rows that grow and shrink move between pages. */
@@ -432,6 +476,10 @@ static void hostile_mail_is_bounded_and_found(void **state)
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+#define COMPACT(name)                                                                                                  \
+    {                                                                                                                  \
+#name ", compact", name, compact_setup, teardown, NULL                                                         \
+    }
 
 int main(void)
 {
@@ -451,6 +499,15 @@ int main(void)
         TEST(a_full_disk_keeps_the_last_commit),
         TEST(attachment_text_is_a_document_of_its_own),
         TEST(hostile_mail_is_bounded_and_found),
+        TEST(a_file_is_converted_in_steps),
+        COMPACT(one_word_is_decided_without_any_text),
+        COMPACT(a_phrase_scans_only_what_a_page_needs),
+        COMPACT(tables_of_numbers_are_not_scanned_in_vain),
+        COMPACT(a_purge_erases_words),
+        COMPACT(a_search_survives_changes_between_steps),
+        COMPACT(damage_is_never_a_wrong_answer),
+        COMPACT(a_reader_recovers_from_a_crash),
+        COMPACT(hostile_mail_is_bounded_and_found),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -19,6 +19,7 @@
 #include "tests/unit/store/support_state.h"
 
 #include <signal.h>
+#include <stdlib.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -330,6 +331,53 @@ static void test_words_leave_within_a_week(void **state)
         index_run(b);
         assert_true(indexed(b) == 599 && needs_purge(b) == (day < 7));
     }
+}
+
+static uint64_t unconverted(struct bench *b)
+{
+    static const char name[] = "\nmerlion_texts_unconverted ";
+    struct buf page = {0};
+    metrics_write(b->metrics, &page);
+    buf_append_byte(&page, 0);
+    uint64_t n = strtoull(strstr((char *)page.base, name) + strlen(name), NULL, 10);
+    buf_close(&page);
+    return n;
+}
+
+static bool wants_postings(struct bench *b)
+{
+    struct account_search *s = search(b, "little");
+    bool wants = fts_search_wants_postings(account_search_result(s));
+    account_search_free(&s);
+    return wants;
+}
+
+static void test_conversion_waits_for_the_format_and_its_turn(void **state)
+{
+    struct bench *b = *state;
+    indexer_allow_conversion(b->indexer, true);
+    fill(b, 0, 600);
+    uint64_t before = texts_size(b->services.texts, b->account);
+    assert_true(!indexer_has_conversion(b->indexer) && unconverted(b) == 0 && !wants_postings(b));
+    indexer_allow_conversion(b->indexer, false);
+    fx_format(&b->fx, STORE_FORMAT_COMPACT_INDEX);
+    Merlion__FormatRaise raise = MERLION__FORMAT_RAISE__INIT;
+    raise.format = STORE_FORMAT_COMPACT_INDEX;
+    COMMAND(c, format_raise, FORMAT_RAISE, raise);
+    assert_int_equal(fx_run(&b->fx, &c), 0);
+    index_run(b);
+    assert_true(indexer_has_conversion(b->indexer) && unconverted(b) == 600);
+    assert_int_equal(texts_size(b->services.texts, b->account), before);
+
+    indexer_allow_conversion(b->indexer, true);
+    index_run(b);
+    assert_true(!indexer_has_conversion(b->indexer) && unconverted(b) == 0);
+    assert_in_range(b->services.texts_bytes, 1, before / 2);
+    assert_true(wants_postings(b) && indexed(b) == 600);
+    index_run(b);
+    assert_true(!wants_postings(b) && indexed(b) == 600 && hits(b, "word77word", FTS_MESSAGE) == 1 &&
+                unconverted(b) == 0);
+    assert_int_equal(metrics_sum(b->metrics, "merlion_texts_indexed_total", ""), 600); /* no message was read again */
 }
 
 static void test_recovery_keeps_documents(void **state)
@@ -702,6 +750,7 @@ int main(int argc, char **argv)
         ROUNDS(test_purged_mail_leaves),
         ROUNDS(test_words_leave_within_a_week),
         ROUNDS(test_an_old_index_is_upgraded_without_the_bucket),
+        ROUNDS(test_conversion_waits_for_the_format_and_its_turn),
         ROUNDS(test_recovery_keeps_documents),
         ROUNDS(test_gives_way),
         ROUNDS(test_shrinks_while_paused),

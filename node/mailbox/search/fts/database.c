@@ -178,14 +178,22 @@ bool fts_is_old(const struct fts *f)
     return f->is_old;
 }
 
+void fts_allow_compact(struct fts *f)
+{
+    ENSURE(!f->is_writing);
+    f->is_compact = true;
+}
+
 void fts_write_begin(struct fts *f)
 {
     if (f->is_writing)
         return;
     identity_check(f);
     fts_exec(f, "BEGIN IMMEDIATE");
-    if (f->is_old)
-        fts_exec(f, "PRAGMA user_version = %d", user_version(FTS_VERSION));
+    int version = user_version(f->is_compact ? FTS_VERSION_COMPACT : FTS_VERSION);
+    if (f->found_version != version)
+        fts_exec(f, "PRAGMA user_version = %d", version);
+    f->found_version = version;
     f->is_writing = true;
 }
 
@@ -248,9 +256,11 @@ static void connection_prepare(struct fts *f, enum fts_mode mode)
     sqlite3_busy_timeout(f->db, BUSY_MS);
     int64_t found = fts_number(f, fts_sql(f, "PRAGMA user_version", 0, NULL));
     f->is_old = found != version && found == user_version(FTS_VERSION_OLD);
+    f->is_compact = found != version && found == user_version(FTS_VERSION_COMPACT);
+    f->found_version = found ? (int)found : version;
     if (found == 0 && mode == FTS_WRITE)
         schema_create(f, version);
-    else if (found != version && !f->is_old)
+    else if (found != version && !f->is_old && !f->is_compact)
         fts_fail(f, found ? ERR_VERSION : ERR_NOTFOUND);
     if (mode == FTS_WRITE) /* a spill would lock readers out before the commit */
         fts_exec(f, "PRAGMA secure_delete = ON; PRAGMA cache_spill = OFF; PRAGMA temp_store = MEMORY");

@@ -13,21 +13,24 @@ enum {
     FTS_CHUNK_BYTES = FTS_PAGE_BYTES - 64, /* a blob that fills a page */
     FTS_CHECKSUM_BYTES = 8,
     FTS_STATEMENTS_MAX = 32,
+    FTS_VERSION_COMPACT = 1000 + FTS_VERSION, /* of a file after fts_allow_compact */
+    INVERT_BATCH = 512,
     SHARD_SLOTS = 8192,
     SHARD_BYTES = 64 << 20, /* of documents, before compression */
 };
 
 enum {
-    SHARD_FINISHED = 1,  /* full, inverted and merged */
-    SHARD_HAS_LINKS = 2, /* its documents are not of FTS_VERSION_OLD, whose shards precede all others */
-    SHARD_HAS_GRAMS = 4, /* nor are its postings, which then lack grams and pairs */
+    SHARD_FINISHED = 1,   /* full, inverted and merged */
+    SHARD_HAS_LINKS = 2,  /* its documents are not of FTS_VERSION_OLD, whose shards precede all others */
+    SHARD_HAS_GRAMS = 4,  /* nor are its postings, which then lack grams and pairs */
+    SHARD_IS_COMPACT = 8, /* it was inverted after fts_allow_compact */
 };
 
-/* A shard is a run of documents with its own FTS5 table, vocabularies and noise matrix. Neither a shard's id nor a slot is reused. */
+/* A shard is a run of documents with its own postings, vocabularies and noise matrix. Neither a shard's id nor a slot is reused. */
 struct shard {
     int64_t id;
     uint32_t count;    /* slots that have been used */
-    uint32_t inverted; /* slots below this are in the FTS5 table, which exists unless this is 0 */
+    uint32_t inverted; /* slots below this have postings; with 0, there is no FTS5 table either */
     uint32_t sliced;   /* slots below this are in the noise matrix */
     uint32_t removed;  /* documents since the last purge */
     uint32_t bytes;
@@ -106,6 +109,8 @@ struct fts {
     sqlite3 *db;
     int error;
     bool is_writing, is_old;
+    bool is_compact, is_searched;
+    int found_version; /* the file's user_version */
     struct {
         const char *sql;
         sqlite3_stmt *prepared;
@@ -159,7 +164,7 @@ void block_append(struct fts *f, int64_t place, struct slice text);
 void block_erase(struct fts *f, int64_t place);
 void block_save(struct fts *f);
 
-/* postings.c. A token in FTS5 is a letter for the field, followed by a token of its text or by one of these marks. */
+/* postings.c. A token is a letter for the field, followed by a token of its text or by one of these marks. */
 #define MARK_NOISE "!"    /* the field has words that are only in the noise filter */
 #define MARK_UNLISTED "?" /* it has tokens that exceeded a limit */
 #define MARK_DIGITS "#"   /* before a gram of a number that is written in groups */

@@ -1,15 +1,20 @@
 /* Decides what a shard needs next. New documents wait for a batch, because inverting a few costs more than scanning them. */
 #include "node/mailbox/search/fts/internal.h"
 
-enum { INVERT_BATCH = 512, SLICE_BATCH = 2048 };
+enum { FIRST_BATCH = 2048, SLICE_BATCH = 2048 };
 
 enum step { STEP_NONE, STEP_INVERT, STEP_SLICE, STEP_MERGE };
 
-static enum step step_due(const struct shard *s)
+void fts_expect_searches(struct fts *f)
 {
-    bool is_full = shard_is_full(s);
+    f->is_searched = true;
+}
 
-    if (s->count - s->inverted >= (is_full ? 1 : INVERT_BATCH))
+static enum step step_due(const struct fts *f, const struct shard *s)
+{
+    bool is_full = shard_is_full(s), waits = f->is_compact && !f->is_searched && s->id == 1 && s->inverted == 0;
+
+    if (s->count - s->inverted >= (is_full ? 1 : waits ? FIRST_BATCH : INVERT_BATCH))
         return STEP_INVERT;
     if (s->count - s->sliced >= (is_full ? 1 : SLICE_BATCH))
         return STEP_SLICE;
@@ -20,7 +25,7 @@ static bool shard_advance(struct fts *f)
 {
     int64_t id = fts_number(f, FTS_SQL(f, "SELECT min(id) FROM shards WHERE NOT finished & ?", SHARD_FINISHED));
     struct shard peek = {0};
-    enum step step = shard_load(f, id, &peek) ? step_due(&peek) : STEP_NONE;
+    enum step step = shard_load(f, id, &peek) ? step_due(f, &peek) : STEP_NONE;
 
     buf_close(&peek.entries);
     if (step == STEP_NONE)
@@ -61,22 +66,40 @@ static bool shard_purge(struct fts *f, enum fts_work work)
     struct shard *s = shard_change(f, id);
     postings_drop(f, s);
     s->removed = 0;
-    s->flags &= ~(unsigned)SHARD_FINISHED;
     if (!shard_is_needed(f, s)) {
         fts_blobs_delete(f, shard_blob(s, 0), shard_blob(s, SHARD_BLOBS));
         fts_row(f, FTS_SQL(f, "DELETE FROM shards WHERE id = ?", id));
         fts_row(f, FTS_SQL(f, "DELETE FROM blocks WHERE place >= ? AND place < ?", shard_place(s, 0),
                            shard_place(s, SHARD_SLOTS)));
         s->id = 0;
-    } else if (s->sliced) {
-        matrix_rewrite(f, s);
+        return true;
     }
+    if (s->sliced)
+        matrix_rewrite(f, s);
     return true;
 }
 
 int fts_needs_purge(struct fts *f)
 {
     return shard_to_purge(f, FTS_PURGE) ? 1 : f->error;
+}
+
+int64_t fts_unconverted(struct fts *f)
+{
+    shard_save(f);
+    int64_t n = fts_number(f, FTS_SQL(f, "SELECT sum(inverted) FROM shards WHERE NOT finished & ?", SHARD_IS_COMPACT));
+    return f->error ? f->error : n;
+}
+
+int fts_convert(struct fts *f)
+{
+    ENSURE(f->is_compact);
+    shard_save(f);
+    int64_t id =
+        fts_number(f, FTS_SQL(f, "SELECT min(id) FROM shards WHERE inverted AND NOT finished & ?", SHARD_IS_COMPACT));
+    if (id)
+        postings_drop(f, shard_change(f, id));
+    return fts_commit(f);
 }
 
 int fts_maintain(struct fts *f, enum fts_work work)

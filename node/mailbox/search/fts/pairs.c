@@ -1,5 +1,8 @@
 /* The pairs and triples of adjacent words (fts_pair) in a shard, so that a phrase of common words is not sought in all the text. Each
- * group of 32 slots has a Bloom filter. The 16 filters of a unit are stored by bit, and the bits of a pair lie in one page. */
+ * group of 32 slots has a Bloom filter. The 16 filters of a unit are stored by bit, and the bits of a pair lie in one page.
+ *
+ * With SHARD_IS_COMPACT, a sparse unit is smaller: a complete one is folded into the first half of its chunks, and the chunks of an
+ * incomplete one are compressed. */
 #include "node/mailbox/search/fts/internal.h"
 
 enum {
@@ -8,6 +11,7 @@ enum {
     UNIT_CHUNKS = 32,
     UNIT_BYTES = UNIT_CHUNKS * FTS_CHUNK_BYTES,
     PAIR_BITS = 2,
+    FOLD_PERCENT = 22, /* of the bits are set; a folded unit is then a little fuller than one of ordinary mail */
 };
 
 /* Where in its chunk the 16 filters have the i-th bit of a pair. */
@@ -21,11 +25,51 @@ static int64_t chunk_blob(const struct shard *s, size_t unit, size_t chunk)
     return shard_blob(s, BLOB_PAIRS + unit * UNIT_CHUNKS + chunk);
 }
 
+/* Appends it, if it exists. */
+static void chunk_get(struct fts *f, int64_t id, struct buf *out)
+{
+    size_t at = buf_len(out);
+
+    fts_blob_get(f, id, out);
+    if (buf_len(out) == at || buf_len(out) == at + FTS_CHUNK_BYTES)
+        return;
+    buf_truncate(out, at);
+    fts_compressed_get(f, id, out);
+}
+
+static void unit_fold(struct buf *unit)
+{
+    size_t bits = 0;
+
+    for (size_t at = 0; at < UNIT_BYTES; at += 8)
+        bits += (size_t)__builtin_popcountll(get_le64(unit->base + at));
+    if (100 * bits > (size_t)FOLD_PERCENT * 8 * UNIT_BYTES)
+        return;
+    for (size_t at = 0; at < UNIT_BYTES / 2; at++)
+        unit->base[at] |= unit->base[UNIT_BYTES / 2 + at];
+    buf_truncate(unit, UNIT_BYTES / 2);
+}
+
 void pairs_save(struct fts *f, const struct shard *s, struct pairs *p)
 {
-    for (size_t i = 0; i < UNIT_CHUNKS && buf_len(&p->unit) > 0; i++)
-        fts_blob_put(f, chunk_blob(s, p->slot / UNIT_SLOTS, i),
-                     slice_make(p->unit.base + i * FTS_CHUNK_BYTES, FTS_CHUNK_BYTES));
+    size_t unit = p->slot / UNIT_SLOTS;
+    bool is_complete = s->inverted / UNIT_SLOTS > unit, is_compact = s->flags & SHARD_IS_COMPACT;
+    struct buf compressed = {0};
+
+    if (buf_len(&p->unit) == 0)
+        return;
+    if (is_compact && is_complete)
+        unit_fold(&p->unit);
+    fts_blobs_delete(f, chunk_blob(s, unit, 0), chunk_blob(s, unit + 1, 0));
+    for (size_t i = 0; i < buf_len(&p->unit) / FTS_CHUNK_BYTES; i++) {
+        struct slice chunk = slice_make(p->unit.base + i * FTS_CHUNK_BYTES, FTS_CHUNK_BYTES);
+        buf_truncate(&compressed, 0);
+        if (is_compact && !is_complete)
+            fts_compress(f, chunk, 1, &compressed);
+        bool shares_page = buf_len(&compressed) > 0 && buf_len(&compressed) < FTS_CHUNK_BYTES / 2;
+        fts_blob_put(f, chunk_blob(s, unit, i), shares_page ? buf_slice(&compressed) : chunk);
+    }
+    buf_close(&compressed);
     buf_close(&p->unit);
 }
 
@@ -37,7 +81,7 @@ void pairs_enter(struct fts *f, const struct shard *s, struct pairs *p, uint32_t
     if (buf_len(&p->unit) > 0)
         return;
     for (size_t i = 0; i < UNIT_CHUNKS; i++)
-        fts_blob_get(f, chunk_blob(s, slot / UNIT_SLOTS, i), &p->unit);
+        chunk_get(f, chunk_blob(s, slot / UNIT_SLOTS, i), &p->unit);
     if (buf_len(&p->unit) == UNIT_BYTES)
         return;
     if (buf_len(&p->unit) > 0)
@@ -62,7 +106,9 @@ static unsigned groups_with(struct fts *f, const struct shard *s, size_t unit, u
     unsigned groups = UINT16_MAX;
 
     buf_truncate(chunk, 0);
-    fts_blob_get(f, chunk_blob(s, unit, pair % UNIT_CHUNKS), chunk);
+    chunk_get(f, chunk_blob(s, unit, pair % UNIT_CHUNKS), chunk);
+    if (buf_len(chunk) == 0 && s->flags & SHARD_IS_COMPACT)
+        chunk_get(f, chunk_blob(s, unit, pair % (UNIT_CHUNKS / 2)), chunk);
     for (unsigned i = 0; i < PAIR_BITS && buf_len(chunk) == FTS_CHUNK_BYTES; i++)
         groups &= chunk->base[row_of(pair, i)] | (unsigned)chunk->base[row_of(pair, i) + 1] << 8;
     return groups;

@@ -226,7 +226,7 @@ void postings_extend(struct fts *f, struct shard *s)
 
     if (s->inverted == 0) {
         table_create(f, s);
-        s->flags |= SHARD_HAS_GRAMS;
+        s->flags |= SHARD_HAS_GRAMS | (f->is_compact ? SHARD_IS_COMPACT : 0);
     }
     vocabularies_load(f, s, &inversion);
     f->inversion = &inversion;
@@ -267,4 +267,5 @@ void postings_drop(struct fts *f, struct shard *s)
     fts_blobs_delete(f, shard_blob(s, BLOB_VOCABULARY), shard_blob(s, BLOB_OWNERS));
     fts_blobs_delete(f, shard_blob(s, BLOB_LINKS_VOCABULARY), shard_blob(s, SHARD_BLOBS));
     s->inverted = 0;
+    s->flags &= ~(unsigned)(SHARD_FINISHED | SHARD_IS_COMPACT);
 }
