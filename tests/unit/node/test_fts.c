@@ -91,7 +91,7 @@ static bool file_has(struct slice bytes)
     return memmem(file.p, file.n, bytes.p, bytes.n);
 }
 
-/* Looks into all compressed rows, and into the text. */
+/* Looks into all compressed rows, with dictionaries, and into the text that needs those. */
 static bool compressed_has(const char *word)
 {
     sqlite3_stmt *row = fts_sql(f,
@@ -267,6 +267,44 @@ static void a_purge_erases_words(void **state)
     assert_in_range(file_read().n / FTS_PAGE_BYTES, 1, 12);
 }
 
+static bool dictionary_has(const char *word)
+{
+    buf_clear(&text);
+    fts_compressed_get(f, -1, &text);
+    return buf_len(&text) > 0 && memmem(text.base, buf_len(&text), word, strlen(word));
+}
+
+static void the_first_step_of_a_purge_replaces_the_dictionary(void **state)
+{
+    struct fts *reader;
+    struct fts_term term = {FTS_BODY, TEXT_EXACT, SLICE_LITERAL("odd w")};
+
+    (void)state;
+    fill(1, SHARD_SLOTS);
+    assert_true(dictionary_has("even"));
+    assert_int_equal(fts_open(path, FTS_READ, &reader), 0);
+    struct fts_search *before = index_search(reader, &term, 1);
+    for (unsigned i = 2; i <= SHARD_SLOTS; i += 2)
+        assert_int_equal(fts_remove(f, i, FTS_MESSAGE), 0);
+    assert_int_equal(fts_maintain(f, FTS_PURGE), 1);
+    assert_true(dictionary_has("odd") && !dictionary_has("even"));
+    struct fts_search *after = index_search(reader, &term, 1); /* it has kept the old one */
+    for (unsigned i = 1; i <= SHARD_SLOTS; i += 2)
+        assert_true(fts_search_verdict(before, 0, i, FTS_MESSAGE) == FTS_YES &&
+                    fts_search_verdict(after, 0, i, FTS_MESSAGE) == FTS_YES);
+    fts_search_free(&before);
+    fts_search_free(&after);
+    fts_close(&reader);
+
+    fts_write_begin(f);
+    fts_compressed_put(f, -1, SLICE_LITERAL("another dictionary"));
+    assert_int_equal(fts_commit(f), 0);
+    reopen(FTS_READ);
+    after = fts_search_new(&term, 1);
+    assert_int_equal(fts_search_step(after, f), ERR_CORRUPT);
+    fts_search_free(&after);
+}
+
 static bool has_version(int version)
 {
     return fts_number(f, fts_sql(f, "PRAGMA user_version", 0, NULL)) == (int)(fts_mark_of(version) % INT_MAX) + 1;
@@ -280,7 +318,7 @@ static void a_file_is_converted_in_steps(void **state)
     (void)state;
     fill(1, n);
     size_t before = file_read().n;
-    assert_true(has_version(FTS_VERSION) && fts_unconverted(f) == n);
+    assert_true(has_version(FTS_VERSION) && fts_unconverted(f) == n && !dictionary_has("even"));
     fts_allow_compact(f);
     for (int64_t left = 600; left >= 0; left -= 600) {
         assert_true(fts_convert(f) == 0 && fts_unconverted(f) == left);
@@ -291,8 +329,8 @@ static void a_file_is_converted_in_steps(void **state)
             assert_in_range(file_read().n, 1, before);
         } while (fts_maintain(f, FTS_INVERT) == 1);
     }
-    assert_true(has_version(FTS_VERSION_COMPACT) && fts_unconverted(f) == 0);
-    assert_in_range(file_read().n, 1, before * 3 / 4);
+    assert_true(has_version(FTS_VERSION_COMPACT) && fts_unconverted(f) == 0 && dictionary_has("even"));
+    assert_in_range(file_read().n, 1, before * 2 / 3);
 }
 
 /* Rows that grow and shrink move between pages. */
@@ -500,6 +538,7 @@ int main(void)
         TEST(attachment_text_is_a_document_of_its_own),
         TEST(hostile_mail_is_bounded_and_found),
         TEST(a_file_is_converted_in_steps),
+        COMPACT(the_first_step_of_a_purge_replaces_the_dictionary),
         COMPACT(one_word_is_decided_without_any_text),
         COMPACT(a_phrase_scans_only_what_a_page_needs),
         COMPACT(tables_of_numbers_are_not_scanned_in_vain),

@@ -304,6 +304,8 @@ void fts_close(struct fts **p)
     ENSURE(sqlite3_close(f->db) == SQLITE_OK);
     buf_close(&f->changed.entries);
     buf_close(&f->block.texts);
+    for (unsigned i = 0; i < FTS_DICTIONARIES_MAX; i++)
+        buf_close(&f->dictionaries[i].text);
     ZSTD_freeCCtx(f->compressor);
     ZSTD_freeDCtx(f->decompressor);
     mem_free(f);

@@ -14,6 +14,7 @@ enum {
     FTS_CHECKSUM_BYTES = 8,
     FTS_STATEMENTS_MAX = 32,
     FTS_VERSION_COMPACT = 1000 + FTS_VERSION, /* of a file after fts_allow_compact */
+    FTS_DICTIONARIES_MAX = 4,                 /* that a handle keeps */
     INVERT_BATCH = 512,
     SHARD_SLOTS = 8192,
     SHARD_BYTES = 64 << 20, /* of documents, before compression */
@@ -24,6 +25,7 @@ enum {
     SHARD_HAS_LINKS = 2,  /* its documents are not of FTS_VERSION_OLD, whose shards precede all others */
     SHARD_HAS_GRAMS = 4,  /* nor are its postings, which then lack grams and pairs */
     SHARD_IS_COMPACT = 8, /* it was inverted after fts_allow_compact */
+    SHARD_HAS_DICTIONARY = 16,
 };
 
 /* A shard is a run of documents with its own postings, vocabularies and noise matrix. Neither a shard's id nor a slot is reused. */
@@ -61,7 +63,8 @@ static inline bool shard_is_full(const struct shard *s)
     return s->count == SHARD_SLOTS || s->bytes >= SHARD_BYTES || !(s->flags & SHARD_HAS_LINKS);
 }
 
-/* A shard's rows in the table `blobs`; entries and vocabularies are compressed. Row 0 is the caller's state. */
+/* A shard's rows in the table `blobs`; entries and vocabularies are compressed. Row 0 is the caller's state, and row -id
+ * the dictionary of a shard. */
 enum {
     BLOB_ENTRIES,
     BLOB_VOCABULARY,
@@ -117,6 +120,10 @@ struct fts {
     } statements[FTS_STATEMENTS_MAX];
     struct shard changed; /* saved at the commit, or when another is changed; id 0: none */
     struct block block;
+    struct dictionary {
+        uint64_t checksum;
+        struct buf text;
+    } dictionaries[FTS_DICTIONARIES_MAX]; /* by shard id */
     ZSTD_CCtx *compressor;
     ZSTD_DCtx *decompressor;
     struct inversion *inversion; /* for the tokenizer */
@@ -147,8 +154,13 @@ void fts_read_begin(struct fts *f);
 int fts_read_end(struct fts *f);
 
 /* compress.c */
-void fts_compress(struct fts *f, struct slice in, int level, struct buf *out);
+void fts_compress(struct fts *f, struct slice in, struct buf *out);
+/* A slower and better compressor. The caller frees it with ZSTD_freeCCtx. */
+ZSTD_CCtx *fts_compressor_new(struct slice dictionary);
+void fts_compress_with(ZSTD_CCtx *compressor, struct slice in, struct buf *out);
 void fts_decompress(struct fts *f, struct slice in, struct buf *out);
+/* The same with the bytes that `out` has as the dictionary. */
+void fts_decompress_after(struct fts *f, struct slice in, struct buf *out);
 void fts_compressed_get(struct fts *f, int64_t id, struct buf *out); /* as fts_blob_get */
 void fts_compressed_put(struct fts *f, int64_t id, struct slice data);
 
@@ -163,6 +175,9 @@ struct slice block_text(struct fts *f, int64_t place, struct slice fields_r[FTS_
 void block_append(struct fts *f, int64_t place, struct slice text);
 void block_erase(struct fts *f, int64_t place);
 void block_save(struct fts *f);
+void blocks_delete(struct fts *f, const struct shard *s); /* with their dictionary */
+/* Makes a new dictionary of a full shard's text, and compresses its blocks with it. */
+void blocks_recompress(struct fts *f, struct shard *s);
 
 /* postings.c. A token is a letter for the field, followed by a token of its text or by one of these marks. */
 #define MARK_NOISE "!"    /* the field has words that are only in the noise filter */

@@ -3,7 +3,7 @@
 
 enum { FIRST_BATCH = 2048, SLICE_BATCH = 2048 };
 
-enum step { STEP_NONE, STEP_INVERT, STEP_SLICE, STEP_MERGE };
+enum step { STEP_NONE, STEP_INVERT, STEP_SLICE, STEP_RECOMPRESS, STEP_MERGE };
 
 void fts_expect_searches(struct fts *f)
 {
@@ -18,6 +18,8 @@ static enum step step_due(const struct fts *f, const struct shard *s)
         return STEP_INVERT;
     if (s->count - s->sliced >= (is_full ? 1 : SLICE_BATCH))
         return STEP_SLICE;
+    if (is_full && s->flags & SHARD_IS_COMPACT && !(s->flags & SHARD_HAS_DICTIONARY))
+        return STEP_RECOMPRESS;
     return is_full ? STEP_MERGE : STEP_NONE;
 }
 
@@ -35,6 +37,8 @@ static bool shard_advance(struct fts *f)
         postings_extend(f, s);
     else if (step == STEP_SLICE)
         matrix_rewrite(f, s);
+    else if (step == STEP_RECOMPRESS)
+        blocks_recompress(f, s);
     else if (!postings_merge(f, s))
         s->flags |= SHARD_FINISHED;
     return true;
@@ -69,13 +73,14 @@ static bool shard_purge(struct fts *f, enum fts_work work)
     if (!shard_is_needed(f, s)) {
         fts_blobs_delete(f, shard_blob(s, 0), shard_blob(s, SHARD_BLOBS));
         fts_row(f, FTS_SQL(f, "DELETE FROM shards WHERE id = ?", id));
-        fts_row(f, FTS_SQL(f, "DELETE FROM blocks WHERE place >= ? AND place < ?", shard_place(s, 0),
-                           shard_place(s, SHARD_SLOTS)));
+        blocks_delete(f, s);
         s->id = 0;
         return true;
     }
     if (s->sliced)
         matrix_rewrite(f, s);
+    if (s->flags & SHARD_HAS_DICTIONARY) /* in this transaction, after which nothing says that a purge is due */
+        blocks_recompress(f, s);
     return true;
 }
 

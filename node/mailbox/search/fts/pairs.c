@@ -65,7 +65,7 @@ void pairs_save(struct fts *f, const struct shard *s, struct pairs *p)
         struct slice chunk = slice_make(p->unit.base + i * FTS_CHUNK_BYTES, FTS_CHUNK_BYTES);
         buf_truncate(&compressed, 0);
         if (is_compact && !is_complete)
-            fts_compress(f, chunk, 1, &compressed);
+            fts_compress(f, chunk, &compressed);
         bool shares_page = buf_len(&compressed) > 0 && buf_len(&compressed) < FTS_CHUNK_BYTES / 2;
         fts_blob_put(f, chunk_blob(s, unit, i), shares_page ? buf_slice(&compressed) : chunk);
     }
