@@ -8,7 +8,7 @@ enum { PROBES_MAX = 32, CAPACITY_MIN = 256 };
 
 struct fts_word {
     uint64_t key;
-    uint32_t at; /* in `packed`; 0: the slot is free */
+    uint32_t place; /* from 1; 0: the slot is free */
     uint16_t n, document;
 };
 
@@ -29,9 +29,10 @@ static inline struct fts_word *slot_find(const struct fts_vocabulary *v, uint64_
 
     for (uint32_t i = 0;; i++) {
         struct fts_word *w = &v->slots[(hash + i) & (v->capacity - 1)];
-        *found_r = w->at && w->key == key && w->n == word.n &&
-                   (word.n <= 8 || memcmp(v->packed.base + w->at, word.p, word.n) == 0);
-        if (*found_r || w->at == 0 || i == PROBES_MAX)
+        *found_r =
+            w->place && w->key == key && w->n == word.n &&
+            (word.n <= 8 || memcmp(v->packed.base + ((uint32_t *)v->starts.base)[w->place - 1], word.p, word.n) == 0);
+        if (*found_r || w->place == 0 || i == PROBES_MAX)
             return w;
     }
 }
@@ -45,12 +46,12 @@ static void grow(struct fts_vocabulary *v)
     v->capacity = n ? 2 * n : CAPACITY_MIN;
     v->slots = mem_zalloc(v->capacity * sizeof *v->slots);
     for (uint32_t i = 0; i < n; i++)
-        if (old[i].at)
+        if (old[i].place)
             *slot_find(v, old[i].key, SLICE_LITERAL(""), &found) = old[i];
     mem_free(old);
 }
 
-bool fts_vocabulary_add(struct fts_vocabulary *v, struct slice word, uint16_t document)
+bool fts_vocabulary_number(struct fts_vocabulary *v, struct slice word, uint16_t document, uint32_t *number_r)
 {
     uint64_t key = key_of(word);
     bool found;
@@ -58,6 +59,7 @@ bool fts_vocabulary_add(struct fts_vocabulary *v, struct slice word, uint16_t do
     if (v->n >= v->capacity / 2)
         grow(v);
     struct fts_word *w = slot_find(v, key, word, &found);
+    *number_r = found ? w->place - 1 : v->n;
     if (found) {
         bool is_first = w->document != document;
         w->document = document;
@@ -65,17 +67,35 @@ bool fts_vocabulary_add(struct fts_vocabulary *v, struct slice word, uint16_t do
     }
     if (v->n++ == 0)
         buf_append_byte(&v->packed, TEXT_BREAK);
-    *w = (struct fts_word){key, (uint32_t)buf_len(&v->packed), word.n <= UINT16_MAX ? (uint16_t)word.n : 0, document};
+    *w = (struct fts_word){key, v->n, word.n <= UINT16_MAX ? (uint16_t)word.n : 0, document};
+    buf_append(&v->starts, &(uint32_t){(uint32_t)buf_len(&v->packed)}, sizeof(uint32_t));
     buf_append_slice(&v->packed, word);
     buf_append_byte(&v->packed, TEXT_BREAK);
     return true;
 }
 
+bool fts_vocabulary_add(struct fts_vocabulary *v, struct slice word, uint16_t document)
+{
+    uint32_t number;
+    return fts_vocabulary_number(v, word, document, &number);
+}
+
 void fts_vocabulary_close(struct fts_vocabulary *v)
 {
     buf_close(&v->packed);
+    buf_close(&v->starts);
     mem_free(v->slots);
     *v = (struct fts_vocabulary){0};
+}
+
+bool fts_vocabulary_next(struct slice *packed, struct slice *word_r)
+{
+    if (packed->n <= 1)
+        return false;
+    struct slice rest = slice_from(*packed, 1);
+    *word_r = slice_first(rest, slice_find(rest, TEXT_BREAK));
+    *packed = slice_from(rest, word_r->n);
+    return true;
 }
 
 bool fts_vocabulary_find(struct slice *packed, struct slice pattern, struct slice *word_r)
@@ -85,8 +105,6 @@ bool fts_vocabulary_find(struct slice *packed, struct slice pattern, struct slic
         return false;
     while (hit > packed->p && *hit != TEXT_BREAK)
         hit--;
-    struct slice rest = slice_from(*packed, (size_t)(hit - packed->p) + 1);
-    *word_r = slice_first(rest, slice_find(rest, TEXT_BREAK));
-    *packed = slice_from(rest, word_r->n);
-    return true;
+    *packed = slice_from(*packed, (size_t)(hit - packed->p));
+    return fts_vocabulary_next(packed, word_r);
 }

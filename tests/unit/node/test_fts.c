@@ -305,6 +305,33 @@ static void the_first_step_of_a_purge_replaces_the_dictionary(void **state)
     fts_search_free(&after);
 }
 
+static void a_posting_list_has_fixed_bytes(void **state)
+{
+    const struct fts_slot_range all = {0, SHARD_SLOTS};
+    static uint16_t slots[SHARD_SLOTS], decoded[SHARD_SLOTS];
+    uint64_t seed = 1;
+
+    (void)state;
+    fts_slot_list_encode((uint16_t[]){515}, 1, (struct fts_slot_range){512, 1024}, &text);
+    fts_slot_list_encode((uint16_t[]){1, 4, 5}, 3, (struct fts_slot_range){0, 8}, &text);
+    assert_true(slice_eq(buf_slice(&text), SLICE_LITERAL("\7\4\xd1\1")));
+    for (unsigned sparseness = 1; sparseness < SHARD_SLOTS; sparseness *= 2) {
+        size_t n = 0;
+        for (unsigned slot = 0; slot < SHARD_SLOTS; slot++)
+            if (dice(&seed, sparseness) == 0 || slot == SHARD_SLOTS - 1)
+                slots[n++] = (uint16_t)slot;
+        buf_clear(&text);
+        fts_slot_list_encode(slots, n, all, &text);
+        assert_int_equal(fts_slot_list_decode(buf_slice(&text), all, decoded), n);
+        assert_memory_equal(slots, decoded, n * sizeof *slots);
+        for (size_t cut = 0; cut < buf_len(&text); cut += 1 + cut / 4) /* any bytes give slots within the range */
+            for (size_t i =
+                     fts_slot_list_decode(slice_from(buf_slice(&text), cut), (struct fts_slot_range){8, 600}, decoded);
+                 i > 0; i--)
+                assert_in_range(decoded[i - 1], 8, 599);
+    }
+}
+
 static bool has_version(int version)
 {
     return fts_number(f, fts_sql(f, "PRAGMA user_version", 0, NULL)) == (int)(fts_mark_of(version) % INT_MAX) + 1;
@@ -537,6 +564,7 @@ int main(void)
         TEST(a_full_disk_keeps_the_last_commit),
         TEST(attachment_text_is_a_document_of_its_own),
         TEST(hostile_mail_is_bounded_and_found),
+        TEST(a_posting_list_has_fixed_bytes),
         TEST(a_file_is_converted_in_steps),
         COMPACT(the_first_step_of_a_purge_replaces_the_dictionary),
         COMPACT(one_word_is_decided_without_any_text),

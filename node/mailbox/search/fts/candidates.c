@@ -1,6 +1,5 @@
-/* Finds the documents of a shard that can match a term, by expanding its pieces over the vocabularies and looking them up in FTS5. */
+/* Finds the documents of a shard that can match a term, by expanding its pieces over the vocabularies and looking up their postings. */
 #include "node/mailbox/search/fts/internal.h"
-#include "protocol/fts/vocabulary.h"
 
 enum { LOOKUP_COST = 8 };  /* in documents that can be scanned in the same time */
 enum { LOOKUPS_MIN = 16 }; /* scattered documents cost a block each */
@@ -12,7 +11,8 @@ struct finder {
     const struct fts_pattern *pattern;
     const struct fts_pieces *pieces; /* being looked up */
     struct candidates *result;
-    sqlite3_stmt *match;
+    struct lists lists;
+    sqlite3_stmt *match; /* without SHARD_IS_COMPACT */
     struct buf query, vocabulary;
     bool is_probed;
 };
@@ -47,6 +47,12 @@ static void set_add_range(struct slot_set *s, uint32_t from, uint32_t end)
 static void token_find(struct finder *x, unsigned field, struct slice token, bool is_prefix, struct slot_set *out)
 {
     buf_truncate(&x->query, 0);
+    if (x->shard->flags & SHARD_IS_COMPACT) {
+        buf_append_byte(&x->query, field_letter(field));
+        buf_append_slice(&x->query, token);
+        lists_find(&x->lists, buf_slice(&x->query), is_prefix, out);
+        return;
+    }
     buf_printf(&x->query, "\"%c%.*s\"%s", field_letter(field), (int)token.n, token.p, is_prefix ? "*" : "");
     fts_check(x->f,
               sqlite3_bind_text(x->match, 1, (const char *)x->query.base, (int)buf_len(&x->query), SQLITE_STATIC));
@@ -160,7 +166,11 @@ void candidates_find(struct fts *f, const struct shard *s, const struct fts_patt
 
     memset(c_r, 0, sizeof *c_r);
     set_add_range(&c_r->possible, s->inverted, s->count);
-    if (s->inverted > 0 && (x.match = fts_prepare(f, "SELECT rowid FROM " POSTINGS "(?)", (long long)s->id)))
+    if (s->flags & SHARD_IS_COMPACT)
+        lists_open(f, s, &x.lists);
+    else if (s->inverted > 0)
+        x.match = fts_prepare(f, "SELECT rowid FROM " POSTINGS "(?)", (long long)s->id);
+    if (!f->error)
         set_add_range(&inverted, 0, s->inverted);
     if (p->deciding) {
         struct slot_set left = inverted;
@@ -182,6 +192,7 @@ void candidates_find(struct fts *f, const struct shard *s, const struct fts_patt
         fields_search(&x, p->hinting, &inverted);
     }
     sqlite3_finalize(x.match);
+    lists_close(&x.lists);
     buf_close(&x.query);
     buf_close(&x.vocabulary);
 }

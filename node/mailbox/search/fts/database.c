@@ -156,6 +156,22 @@ void fts_blobs_delete(struct fts *f, int64_t from, int64_t end)
     fts_row(f, FTS_SQL(f, "DELETE FROM blobs WHERE id >= ? AND id < ?", from, end));
 }
 
+struct slice fts_chunks_get(struct fts *f, int64_t first, size_t at, size_t n, struct buf *chunks)
+{
+    buf_truncate(chunks, 0);
+    for (size_t i = at / FTS_CHUNK_BYTES; i * FTS_CHUNK_BYTES < at + n; i++)
+        fts_blob_get(f, first + (int64_t)i, chunks);
+    if (buf_len(chunks) < at % FTS_CHUNK_BYTES + n)
+        fts_fail(f, ERR_CORRUPT);
+    return f->error ? slice_make(NULL, 0) : slice_make(chunks->base + at % FTS_CHUNK_BYTES, n);
+}
+
+void fts_chunks_put(struct fts *f, int64_t first, struct slice data)
+{
+    for (size_t at = 0; at < data.n; at += FTS_CHUNK_BYTES)
+        fts_blob_put(f, first++, slice_first(slice_from(data, at), FTS_CHUNK_BYTES));
+}
+
 /* ---- transactions ---- */
 
 /* A handle on a deleted file would take the journal of the file's successor for its own. */

@@ -4,6 +4,8 @@
 
 #include "node/mailbox/search/fts/fts.h"
 #include "protocol/fts/pattern.h"
+#include "protocol/fts/slot_list.h"
+#include "protocol/fts/vocabulary.h"
 
 #include <sqlite3.h>
 #include <zstd.h>
@@ -16,7 +18,8 @@ enum {
     FTS_VERSION_COMPACT = 1000 + FTS_VERSION, /* of a file after fts_allow_compact */
     FTS_DICTIONARIES_MAX = 4,                 /* that a handle keeps */
     INVERT_BATCH = 512,
-    SHARD_SLOTS = 8192,
+    WORD_MAX = 128, /* bytes */
+    SHARD_SLOTS = FTS_SLOTS_MAX,
     SHARD_BYTES = 64 << 20, /* of documents, before compression */
 };
 
@@ -24,7 +27,7 @@ enum {
     SHARD_FINISHED = 1,   /* full, inverted and merged */
     SHARD_HAS_LINKS = 2,  /* its documents are not of FTS_VERSION_OLD, whose shards precede all others */
     SHARD_HAS_GRAMS = 4,  /* nor are its postings, which then lack grams and pairs */
-    SHARD_IS_COMPACT = 8, /* it was inverted after fts_allow_compact */
+    SHARD_IS_COMPACT = 8, /* its postings are those of lists.c, and not an FTS5 table */
     SHARD_HAS_DICTIONARY = 16,
 };
 
@@ -72,6 +75,8 @@ enum {
     BLOB_MATRIX,
     BLOB_LINKS_VOCABULARY = 1 << 15,
     BLOB_PAIRS,
+    BLOB_LIST_DIRECTORY = BLOB_PAIRS + 1024,
+    BLOB_LISTS,
     SHARD_BLOBS = 1 << 16,
 };
 
@@ -149,6 +154,9 @@ struct slice fts_column(sqlite3_stmt *s, int column);
 void fts_blob_get(struct fts *f, int64_t id, struct buf *out); /* appends it, if it exists */
 void fts_blob_put(struct fts *f, int64_t id, struct slice data);
 void fts_blobs_delete(struct fts *f, int64_t from, int64_t end);
+/* Bytes that are stored in chunks, from the blob `first` on. Returns n of them, in `chunks`; empty after an error. */
+struct slice fts_chunks_get(struct fts *f, int64_t first, size_t at, size_t n, struct buf *chunks);
+void fts_chunks_put(struct fts *f, int64_t first, struct slice data);
 void fts_write_begin(struct fts *f);
 void fts_read_begin(struct fts *f);
 int fts_read_end(struct fts *f);
@@ -194,6 +202,29 @@ void postings_tokenizer_register(struct fts *f);
 void postings_extend(struct fts *f, struct shard *s);      /* inverts some more documents */
 bool postings_merge(struct fts *f, const struct shard *s); /* false: nothing was left to merge */
 void postings_drop(struct fts *f, struct shard *s);
+
+/* lists.c */
+struct lists {
+    struct fts *f;
+    const struct shard *shard;
+    struct run *runs;
+    size_t n;
+    struct buf directory, chunks;
+    uint16_t slots[SHARD_SLOTS];
+};
+void lists_open(struct fts *f, const struct shard *s, struct lists *l_r); /* for one transaction */
+void lists_close(struct lists *l);                                        /* all zero is fine */
+void lists_find(struct lists *l, struct slice token, bool is_prefix, struct slot_set *out);
+struct lists_draft { /* of one field; all zero at first */
+    struct fts_vocabulary tokens;
+    struct buf postings;
+};
+/* By ascending slot, without the letter of the field. False: the slot has it already. */
+bool lists_draft_add(struct lists_draft *d, struct slice token, uint32_t slot);
+/* Stores them as the segment from first_slot to s->inverted, and frees them. */
+void lists_drafts_save(struct fts *f, const struct shard *s, struct lists_draft drafts[FTS_FIELDS],
+                       uint32_t first_slot);
+void lists_merge(struct fts *f, const struct shard *s);
 
 /* pairs.c */
 struct pairs { /* all zero at first */

@@ -3,7 +3,7 @@
  * multiples of 8 columns. The filters of new documents wait in the table `filters`. */
 #include "node/mailbox/search/fts/internal.h"
 
-enum { CHUNK = FTS_CHUNK_BYTES, NO_OWNER = 0xffff, GROUP_OWNER_BYTES = 16 };
+enum { NO_OWNER = 0xffff, GROUP_OWNER_BYTES = 16 };
 
 static uint32_t owner_of(const struct buf *owners, size_t column)
 {
@@ -14,17 +14,6 @@ static sqlite3_stmt *waiting_filters(struct fts *f, const struct shard *s)
 {
     return FTS_SQL(f, "SELECT place - ?1, bits FROM filters WHERE place >= ?1 AND place < ?2", shard_place(s, 0),
                    shard_place(s, SHARD_SLOTS));
-}
-
-/* Returns n bytes of the matrix, in `chunks`; NULL after an error. */
-static const uint8_t *range_read(struct fts *f, const struct shard *s, size_t at, size_t n, struct buf *chunks)
-{
-    buf_truncate(chunks, 0);
-    for (size_t i = at / CHUNK; i * CHUNK < at + n; i++)
-        fts_blob_get(f, shard_blob(s, BLOB_MATRIX + i), chunks);
-    if (buf_len(chunks) < at % CHUNK + n)
-        fts_fail(f, ERR_CORRUPT);
-    return f->error ? NULL : chunks->base + at % CHUNK;
 }
 
 /* ---- writing ---- */
@@ -74,7 +63,8 @@ static void columns_load(struct fts *f, const struct shard *s, struct columns *c
 
     fts_blob_get(f, shard_blob(s, BLOB_OWNERS), &owners);
     size_t width = buf_len(&owners) / GROUP_OWNER_BYTES;
-    const uint8_t *rows = width ? range_read(f, s, 0, width * FTS_FILTER_BITS, &chunks) : NULL;
+    const uint8_t *rows =
+        width ? fts_chunks_get(f, shard_blob(s, BLOB_MATRIX), 0, width * FTS_FILTER_BITS, &chunks).p : NULL;
     for (size_t x = 0; rows && x < width; x++) {
         for (size_t i = 0; i < FTS_FILTER_BYTES; i++)
             block_transpose(rows + 8 * i * width + x, width, group + i, FTS_FILTER_BYTES);
@@ -101,8 +91,7 @@ static void columns_save(struct fts *f, const struct shard *s, struct columns *c
                             width);
     fts_blobs_delete(f, shard_blob(s, BLOB_OWNERS), shard_blob(s, BLOB_LINKS_VOCABULARY));
     fts_blob_put(f, shard_blob(s, BLOB_OWNERS), buf_slice(&c->owners));
-    for (size_t at = 0; at < n; at += CHUNK)
-        fts_blob_put(f, shard_blob(s, BLOB_MATRIX + at / CHUNK), slice_first(slice_make(rows + at, n - at), CHUNK));
+    fts_chunks_put(f, shard_blob(s, BLOB_MATRIX), slice_make(rows, n));
     mem_free(rows);
 }
 
@@ -131,7 +120,7 @@ static void rows_probe(struct fts *f, const struct shard *s, const struct buf *o
     struct buf chunks = {0};
 
     for (unsigned i = 0; i < p->n && any; i++) {
-        const uint8_t *row = range_read(f, s, p->bits[i] * width, width, &chunks);
+        const uint8_t *row = fts_chunks_get(f, shard_blob(s, BLOB_MATRIX), p->bits[i] * width, width, &chunks).p;
         any = 0;
         for (size_t x = 0; row && x < width; x++)
             any |= columns[x] &= row[x];

@@ -1,7 +1,6 @@
-/* Writes a shard's FTS5 table and vocabularies. The table has no content and no positions, and its row ids are slots. */
+/* Writes a shard's postings and vocabularies. In a compact file the postings are those of lists.c. Otherwise they are an FTS5 table
+ * without content or positions, whose row ids are slots. */
 #include "node/mailbox/search/fts/internal.h"
-#include "protocol/fts/vocabulary.h"
-#include "protocol/mime/match.h"
 
 #include <ctype.h>
 
@@ -9,7 +8,6 @@ enum {
     STEP_DOCUMENTS = 1024,
     STEP_BYTES = 4 << 20,
     MERGE_PAGES = 512,
-    WORD_MAX = 128,           /* bytes */
     FIELD_TOKENS_MAX = 32768, /* of one document */
     FIELD_CODES_MAX = 128,    /* words with digits; a table of numbers would swamp the vocabulary */
     VOCABULARY_MAX = 4 << 20, /* bytes for a field of a shard */
@@ -20,6 +18,7 @@ struct inversion {
     size_t stored[FTS_FIELDS];   /* their bytes in the database */
     struct fts_vocabulary grams; /* only to emit each once for a document */
     struct pairs pairs;
+    struct lists_draft drafts[FTS_FIELDS];
     uint16_t document;
 };
 
@@ -28,19 +27,39 @@ struct inversion {
 typedef int token_callback(void *context, int flags, const char *token, int n, int start, int end);
 
 struct sink {
-    token_callback *callback;
+    token_callback *callback; /* FTS5's; NULL: the context is the inversion */
     void *context;
     int code;
 };
 
 static void emit(struct sink *sink, unsigned field, struct slice text)
 {
-    uint8_t token[1 + WORD_MAX];
+    struct inversion *inversion = sink->context;
 
+    if (!sink->callback) {
+        lists_draft_add(&inversion->drafts[field], text, inversion->pairs.slot);
+        return;
+    }
+    uint8_t token[1 + WORD_MAX];
     token[0] = field_letter(field);
     memcpy(token + 1, text.p, text.n);
     if (sink->code == SQLITE_OK)
         sink->code = sink->callback(sink->context, 0, (const char *)token, (int)text.n + 1, 0, 0);
+}
+
+/* Also adds it to the vocabulary. False: the field has had it before. */
+static bool word_emit(struct inversion *inversion, unsigned field, struct slice word, struct sink *sink)
+{
+    struct lists_draft *d = &inversion->drafts[field];
+    uint32_t known = d->tokens.n;
+    bool is_first = sink->callback ? fts_vocabulary_add(&inversion->vocabularies[field], word, inversion->document)
+                                   : lists_draft_add(d, word, inversion->pairs.slot);
+
+    if (is_first && sink->callback)
+        emit(sink, field, word);
+    if (d->tokens.n > known)
+        fts_vocabulary_add(&inversion->vocabularies[field], word, 0);
+    return is_first;
 }
 
 static void gram_emit(struct inversion *inversion, unsigned field, const char *mark, struct slice gram,
@@ -49,7 +68,7 @@ static void gram_emit(struct inversion *inversion, unsigned field, const char *m
     uint8_t token[2 + DIGITS_GRAM] = {field_letter(field), (uint8_t)mark[0]};
 
     memcpy(token + 2, gram.p, gram.n);
-    if (fts_vocabulary_add(&inversion->grams, slice_make(token, 2 + gram.n), inversion->document))
+    if (!sink->callback || fts_vocabulary_add(&inversion->grams, slice_make(token, 2 + gram.n), inversion->document))
         emit(sink, field, slice_make(token + 1, 1 + gram.n));
 }
 
@@ -79,8 +98,10 @@ static bool token_list(struct inversion *inversion, unsigned field, const struct
     } else if (t->text.n > WORD_MAX || n->tokens == FIELD_TOKENS_MAX || buf_len(&v->packed) > VOCABULARY_MAX) {
         emit(sink, field, SLICE_LITERAL(MARK_UNLISTED));
         return false;
-    } else if (t->kind == FTS_BIGRAM || t->kind == FTS_SIGN || fts_vocabulary_add(v, t->text, inversion->document)) {
+    } else if (t->kind == FTS_BIGRAM || t->kind == FTS_SIGN) {
         emit(sink, field, t->text);
+        n->tokens++;
+    } else if (word_emit(inversion, field, t->text, sink)) {
         n->tokens++;
         n->codes += is_code(t);
     }
@@ -127,6 +148,16 @@ static void numbers_tokenize(struct inversion *inversion, unsigned field, struct
     }
 }
 
+static void document_tokenize(struct inversion *inversion, const struct slice fields[FTS_FIELDS], struct sink *sink)
+{
+    inversion->document++;
+    for (unsigned i = 0; i < FTS_FIELDS; i++) {
+        field_tokenize(inversion, i, fields[i], sink);
+        if (i != FTS_FIELD_HIDDEN)
+            numbers_tokenize(inversion, i, fields[i], sink);
+    }
+}
+
 /* A query is one token. A row is the text of a document. */
 static int tokenize(Fts5Tokenizer *tokenizer, void *context, int flags, const char *text, int n,
                     token_callback *callback)
@@ -139,12 +170,7 @@ static int tokenize(Fts5Tokenizer *tokenizer, void *context, int flags, const ch
         return callback(context, 0, text, n, 0, n);
     if (!f->inversion || !fts_fields_read(slice_make(text, (size_t)n), fields))
         return SQLITE_CORRUPT;
-    f->inversion->document++;
-    for (unsigned i = 0; i < FTS_FIELDS; i++) {
-        field_tokenize(f->inversion, i, fields[i], &sink);
-        if (i != FTS_FIELD_HIDDEN)
-            numbers_tokenize(f->inversion, i, fields[i], &sink);
-    }
+    document_tokenize(f->inversion, fields, &sink);
     return sink.code;
 }
 
@@ -196,13 +222,12 @@ static void table_create(struct fts *f, const struct shard *s)
 
 static void vocabularies_load(struct fts *f, const struct shard *s, struct inversion *inversion)
 {
-    static const uint8_t any = TEXT_BREAK;
     struct slice word;
 
     for (unsigned i = 0; i < FTS_FIELDS; i++) {
         struct buf packed = {0};
         fts_compressed_get(f, shard_vocabulary(s, i), &packed);
-        for (struct slice rest = buf_slice(&packed); fts_vocabulary_find(&rest, slice_make(&any, 1), &word);)
+        for (struct slice rest = buf_slice(&packed); fts_vocabulary_next(&rest, &word);)
             fts_vocabulary_add(&inversion->vocabularies[i], word, 0);
         inversion->stored[i] = buf_len(&inversion->vocabularies[i].packed);
         buf_close(&packed);
@@ -224,13 +249,16 @@ void postings_extend(struct fts *f, struct shard *s)
     struct inversion inversion = {0};
     struct slice fields[FTS_FIELDS];
 
-    if (s->inverted == 0) {
-        table_create(f, s);
+    uint32_t first = s->inverted;
+    if (first == 0)
         s->flags |= SHARD_HAS_GRAMS | (f->is_compact ? SHARD_IS_COMPACT : 0);
-    }
+    bool has_lists = s->flags & SHARD_IS_COMPACT;
+    if (first == 0 && !has_lists)
+        table_create(f, s);
     vocabularies_load(f, s, &inversion);
     f->inversion = &inversion;
-    sqlite3_stmt *insert = fts_prepare(f, "INSERT INTO " POSTINGS "(rowid, text) VALUES(?, ?)", (long long)s->id);
+    sqlite3_stmt *insert =
+        has_lists ? NULL : fts_prepare(f, "INSERT INTO " POSTINGS "(rowid, text) VALUES(?, ?)", (long long)s->id);
     for (size_t bytes = 0; s->inverted < s->count && inversion.document < STEP_DOCUMENTS && bytes < STEP_BYTES;
          s->inverted++) {
         if (!shard_entry(s, s->inverted))
@@ -241,12 +269,18 @@ void postings_extend(struct fts *f, struct shard *s)
             break;
         }
         pairs_enter(f, s, &inversion.pairs, s->inverted);
-        sqlite3_bind_int64(insert, 1, s->inverted);
-        fts_run_with(f, insert, text);
+        if (has_lists) {
+            document_tokenize(&inversion, fields, &(struct sink){.context = &inversion});
+        } else {
+            sqlite3_bind_int64(insert, 1, s->inverted);
+            fts_run_with(f, insert, text);
+        }
         bytes += text.n;
     }
     sqlite3_finalize(insert);
     f->inversion = NULL;
+    if (has_lists)
+        lists_drafts_save(f, s, inversion.drafts, first);
     vocabularies_save(f, s, &inversion);
     pairs_save(f, s, &inversion.pairs);
     fts_vocabulary_close(&inversion.grams);
@@ -256,13 +290,17 @@ bool postings_merge(struct fts *f, const struct shard *s)
 {
     sqlite3_int64 before = sqlite3_total_changes64(f->db);
 
+    if (s->flags & SHARD_IS_COMPACT) {
+        lists_merge(f, s);
+        return false;
+    }
     command(f, s, "merge", -MERGE_PAGES); /* negative: all segments into one */
     return sqlite3_total_changes64(f->db) - before > 1;
 }
 
 void postings_drop(struct fts *f, struct shard *s)
 {
-    if (s->inverted)
+    if (s->inverted && !(s->flags & SHARD_IS_COMPACT))
         fts_exec(f, "DROP TABLE " POSTINGS, (long long)s->id);
     fts_blobs_delete(f, shard_blob(s, BLOB_VOCABULARY), shard_blob(s, BLOB_OWNERS));
     fts_blobs_delete(f, shard_blob(s, BLOB_LINKS_VOCABULARY), shard_blob(s, SHARD_BLOBS));
