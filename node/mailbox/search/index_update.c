@@ -100,8 +100,6 @@ static int file_open(struct update *u)
     int rc = fts_open(path, FTS_WRITE, &u->fts);
     if (rc == 0 && index_is_compact(u->context))
         fts_allow_compact(u->fts);
-    if (rc == 0 && u->turn->is_searched)
-        fts_expect_searches(u->fts);
     return rc;
 }
 
@@ -338,7 +336,7 @@ static int purge(struct update *u)
     return rc < 0 ? rc : 0;
 }
 
-/* Finishes what a crash has interrupted or a search has asked for, and converts shards of the earlier form for one turn's time. */
+/* Finishes what a crash has interrupted, and converts shards of the earlier form for one turn's time. */
 static int shards_update(struct update *u)
 {
     bool may_write = !u->turn->only_removes && index_is_compact(u->context);

@@ -64,7 +64,6 @@ struct index_turn {
     bool sweeps;       /* remove the documents of purged mail */
     bool purges;       /* erase their words too, however few they are */
     bool only_removes; /* the disk is short of space */
-    bool is_searched;  /* see fts_expect_searches */
     /* Results: */
     enum index_next next;
     bool has_added;

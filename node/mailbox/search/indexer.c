@@ -34,7 +34,6 @@ struct indexed_account {
     bool has_added;   /* in its last round */
     bool is_in_burst; /* mail went on arriving after a batch, so the rest is indexed when it stops */
     bool is_failing;
-    bool is_searched, wants_postings; /* a search has asked for them: ever, and since its last turn */
 };
 
 struct indexer {
@@ -122,8 +121,6 @@ static void event_handle(void *arg, uint64_t account, enum texts_event event)
     if (event == TEXTS_CORRUPT)
         corruption_handle(arg, a);
     a->is_forced |= event == TEXTS_WANTED && a->next == INDEX_IDLE;
-    a->wants_postings |= event == TEXTS_SEARCHED;
-    a->is_searched |= a->wants_postings;
 }
 
 /* Returns whether mail has arrived. */
@@ -266,8 +263,7 @@ static bool is_due(const struct indexer *i, const struct indexed_account *a, int
         return !i->is_blocked && now_ms >= a->retry_ms && is_removal_due(a, now_ms);
     if (a->next == INDEX_MORE)
         return now_ms >= a->retry_ms;
-    return a->is_forced || a->wants_postings || is_conversion_due(i, a) ||
-           (a->next == INDEX_BUCKET && i->context.may_read_bucket) ||
+    return a->is_forced || is_conversion_due(i, a) || (a->next == INDEX_BUCKET && i->context.may_read_bucket) ||
            (a->next == INDEX_RETRY && now_ms >= a->retry_ms) ||
            s->unmapped >= s->shared + index_batch_size(s->totals.messages) ||
            (s->oldest && s->oldest <= i->context.horizon) || is_removal_due(a, now_ms);
@@ -309,7 +305,7 @@ static void turn_end(struct indexer *i, struct indexed_account *a, const struct 
     }
     a->next = t->next;
     a->has_added = t->has_added && !t->is_forced;
-    a->is_forced = a->wants_postings = false;
+    a->is_forced = false;
     a->is_failing &= t->next == INDEX_MORE || a->status.in_bucket > 0;
     if (t->sweep_us)
         a->sweep_ms = repeat_ms(i, t->sweep_us);
@@ -328,8 +324,7 @@ static bool turn_run(struct indexer *i, struct indexed_account *a, int64_t now_m
                            .is_urgent = a->id == i->preferred,
                            .sweeps = now_ms >= a->sweep_ms,
                            .purges = now_ms >= a->purge_ms || i->is_paused,
-                           .only_removes = i->is_paused,
-                           .is_searched = a->is_searched};
+                           .only_removes = i->is_paused};
     int rc = index_turn_run(&i->context, &a->status, &t);
     texts_write_end(i->services->texts);
     size_update(i, a);
@@ -545,10 +540,11 @@ uint64_t indexer_failing(const struct indexer *i)
     return i ? atomic_load(&i->failing) : 0;
 }
 
-bool indexer_has_conversion(const struct indexer *i)
+uint64_t indexer_unconverted(const struct indexer *i)
 {
-    return i && atomic_load(&i->is_ready) && atomic_load(&i->has_conversion) &&
-           !parsers_are_down(i->services->parsers, NULL);
+    const bool can_convert = i && atomic_load(&i->is_ready) && atomic_load(&i->has_conversion) &&
+                             !parsers_are_down(i->services->parsers, NULL);
+    return can_convert ? atomic_load(&i->unconverted) : 0;
 }
 
 void indexer_allow_conversion(struct indexer *i, bool is_allowed)

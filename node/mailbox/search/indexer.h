@@ -18,8 +18,8 @@ extern const struct background_calls indexer_job;
 void indexer_set_ready(struct indexer *i, bool is_ready);
 /* The accounts whose index cannot be written, or was corrupt and is not complete again. */
 uint64_t indexer_failing(const struct indexer *i);
-/* Any thread. Are there files of an earlier release that it could convert to the compact form now? Never before that format is active. */
-bool indexer_has_conversion(const struct indexer *i);
+/* Any thread. The messages in files of an earlier release, if it could convert some to the compact form now; else 0. */
+uint64_t indexer_unconverted(const struct indexer *i);
 /* Any thread. At first, conversion is not allowed. After `false`, it finishes the shard that it has begun, which takes about a second. */
 void indexer_allow_conversion(struct indexer *i, bool is_allowed);
 

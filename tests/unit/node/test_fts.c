@@ -30,7 +30,7 @@ static int compact_setup(void **state)
 {
     int rc = setup(state);
     fts_allow_compact(f);
-    fts_expect_searches(f);
+    f->inverts_early = true;
     return rc;
 }
 

@@ -344,21 +344,13 @@ static uint64_t unconverted(struct bench *b)
     return n;
 }
 
-static bool wants_postings(struct bench *b)
-{
-    struct account_search *s = search(b, "little");
-    bool wants = fts_search_wants_postings(account_search_result(s));
-    account_search_free(&s);
-    return wants;
-}
-
 static void test_conversion_waits_for_the_format_and_its_turn(void **state)
 {
     struct bench *b = *state;
     indexer_allow_conversion(b->indexer, true);
     fill(b, 0, 600);
     uint64_t before = texts_size(b->services.texts, b->account);
-    assert_true(!indexer_has_conversion(b->indexer) && unconverted(b) == 0 && !wants_postings(b));
+    assert_true(!indexer_unconverted(b->indexer) && unconverted(b) == 0);
     indexer_allow_conversion(b->indexer, false);
     fx_format(&b->fx, STORE_FORMAT_COMPACT_INDEX);
     Merlion__FormatRaise raise = MERLION__FORMAT_RAISE__INIT;
@@ -366,17 +358,14 @@ static void test_conversion_waits_for_the_format_and_its_turn(void **state)
     COMMAND(c, format_raise, FORMAT_RAISE, raise);
     assert_int_equal(fx_run(&b->fx, &c), 0);
     index_run(b);
-    assert_true(indexer_has_conversion(b->indexer) && unconverted(b) == 600);
+    assert_true(indexer_unconverted(b->indexer) && unconverted(b) == 600);
     assert_int_equal(texts_size(b->services.texts, b->account), before);
 
     indexer_allow_conversion(b->indexer, true);
     index_run(b);
-    assert_true(!indexer_has_conversion(b->indexer) && unconverted(b) == 0);
+    assert_true(!indexer_unconverted(b->indexer) && unconverted(b) == 0);
     assert_in_range(b->services.texts_bytes, 1, before / 2);
-    assert_true(wants_postings(b) && indexed(b) == 600);
-    index_run(b);
-    assert_true(!wants_postings(b) && indexed(b) == 600 && hits(b, "word77word", FTS_MESSAGE) == 1 &&
-                unconverted(b) == 0);
+    assert_true(indexed(b) == 600 && hits(b, "word77word", FTS_MESSAGE) == 1 && unconverted(b) == 0);
     assert_int_equal(metrics_sum(b->metrics, "merlion_texts_indexed_total", ""), 600); /* no message was read again */
 }
 

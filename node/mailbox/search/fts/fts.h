@@ -38,8 +38,6 @@ int fts_state(struct fts *f, struct buf *out);
 /* Lets the handle write the compact form, which 0.7.0 cannot read. The next transaction marks the file for good. */
 enum { STORE_FORMAT_COMPACT_INDEX = 7 };
 void fts_allow_compact(struct fts *f);
-/* A small compact index gets its first postings late, unless this is called before fts_maintain. */
-void fts_expect_searches(struct fts *f);
 
 /* document: of protocol/fts/document.h, or ERR_INVALID. It replaces an earlier one. Ascending contents make searches cheaper. */
 int fts_add(struct fts *f, uint64_t content, enum fts_part part, struct slice document);
@@ -85,7 +83,6 @@ int fts_search_verify(struct fts_search *s, struct fts *f, uint64_t content);
 enum fts_verdict fts_search_verdict(const struct fts_search *s, unsigned term, uint64_t content, enum fts_part part);
 bool fts_search_is_deferred(const struct fts_search *s, uint64_t content); /* fts_search_verify can tell more */
 bool fts_search_lacks_links(const struct fts_search *s, uint64_t content); /* its verdicts disregard links */
-bool fts_search_wants_postings(const struct fts_search *s); /* it scanned what fts_expect_searches would invert */
 /* fts_state at the first step. The search covers all documents of that moment that have not been removed since. */
 struct slice fts_search_state(const struct fts_search *s);
 

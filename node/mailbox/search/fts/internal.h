@@ -17,8 +17,7 @@ enum {
     FTS_STATEMENTS_MAX = 32,
     FTS_VERSION_COMPACT = 1000 + FTS_VERSION, /* of a file after fts_allow_compact */
     FTS_DICTIONARIES_MAX = 4,                 /* that a handle keeps */
-    INVERT_BATCH = 512,
-    WORD_MAX = 128, /* bytes */
+    WORD_MAX = 128,                           /* bytes */
     SHARD_SLOTS = FTS_SLOTS_MAX,
     SHARD_BYTES = 64 << 20, /* of documents, before compression */
 };
@@ -117,8 +116,9 @@ struct fts {
     sqlite3 *db;
     int error;
     bool is_writing, is_old;
-    bool is_compact, is_searched;
-    int found_version; /* the file's user_version */
+    bool is_compact;
+    bool inverts_early; /* for tests: the first batch is as small as the others */
+    int found_version;  /* the file's user_version */
     struct {
         const char *sql;
         sqlite3_stmt *prepared;

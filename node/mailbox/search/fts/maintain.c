@@ -1,18 +1,14 @@
 /* Decides what a shard needs next. New documents wait for a batch, because inverting a few costs more than scanning them. */
 #include "node/mailbox/search/fts/internal.h"
 
-enum { FIRST_BATCH = 2048, SLICE_BATCH = 2048 };
+/* Small postings and vocabularies are as large as their text, so an account's first ones wait longer. */
+enum { INVERT_BATCH = 512, FIRST_BATCH = 1024, SLICE_BATCH = 2048 };
 
 enum step { STEP_NONE, STEP_INVERT, STEP_SLICE, STEP_RECOMPRESS, STEP_MERGE };
 
-void fts_expect_searches(struct fts *f)
-{
-    f->is_searched = true;
-}
-
 static enum step step_due(const struct fts *f, const struct shard *s)
 {
-    bool is_full = shard_is_full(s), waits = f->is_compact && !f->is_searched && s->id == 1 && s->inverted == 0;
+    bool is_full = shard_is_full(s), waits = f->is_compact && !f->inverts_early && s->id == 1 && s->inverted == 0;
 
     if (s->count - s->inverted >= (is_full ? 1 : waits ? FIRST_BATCH : INVERT_BATCH))
         return STEP_INVERT;

@@ -29,7 +29,7 @@ struct fts_search {
     struct buf starts;   /* size_t: the first result in each range of entries, and then their number */
     unsigned range_bits;
     size_t old_end; /* the verdicts before it are of shards without SHARD_HAS_LINKS */
-    bool defers, wants_postings;
+    bool defers;
     enum { NEXT_SHARD, NEXT_TERM, SCAN, DONE } phase;
 
     struct shard shard;
@@ -134,7 +134,6 @@ static void shard_next(struct fts_search *s, struct fts *f)
         return;
     }
     s->count = s->shard.count;
-    s->wants_postings |= s->shard.inverted == 0 && s->count >= INVERT_BATCH;
     s->verdicts_at = buf_len(&s->verdicts);
     size_t bytes = (size_t)s->count * s->n, n = 0;
     memset(buf_reserve(&s->verdicts, bytes), FTS_UNKNOWN, bytes);
@@ -278,11 +277,6 @@ bool fts_search_lacks_links(const struct fts_search *s, uint64_t content)
 {
     size_t i = s->old_end ? result_find(s, fts_key(content, FTS_MESSAGE)) : result_count(s);
     return key_at(s, i) == fts_key(content, FTS_MESSAGE) && result_at(s, i)->verdicts_at < s->old_end;
-}
-
-bool fts_search_wants_postings(const struct fts_search *s)
-{
-    return s->wants_postings;
 }
 
 /* ---- deferred scans ---- */

@@ -59,8 +59,6 @@ static void finish(struct account_search *s, int status)
         return;
     s->is_usable = status == 0 && message_map_head(fts_search_state(s->search), &head) == 0 &&
                    head.created_ms == account.created_ms;
-    if (s->is_usable && fts_search_wants_postings(s->search))
-        texts_notify(s->services->texts, account.id, TEXTS_SEARCHED);
     if ((!s->is_usable || head.is_building) && account.messages >= LARGE_MESSAGES)
         atomic_store(&s->services->texts->searched, account.id);
 }

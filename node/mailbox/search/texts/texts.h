@@ -32,7 +32,7 @@ bool texts_release(struct texts *t, uint64_t content);
 
 /* ---- events for the indexer ---- */
 
-enum texts_event { TEXTS_CHANGED, TEXTS_CORRUPT, TEXTS_WANTED, TEXTS_SEARCHED, TEXTS_EVENTS };
+enum texts_event { TEXTS_CHANGED, TEXTS_CORRUPT, TEXTS_WANTED, TEXTS_EVENTS };
 /* Never waits for the disk. `t` may be NULL. */
 void texts_notify(struct texts *t, uint64_t account, enum texts_event event);
 /* Each distinct one since the last call. */
