@@ -7,7 +7,7 @@
 
 #include "store/bodies.h"
 
-/* Is more than half of the file waste, and is there room for the copy? A busy index would soon grow again, so a small gain
+/* Is more than a third of the file waste, and is there room for the copy? A busy index would soon grow again, so a small gain
  * is due only after some seconds without a change. Cheap. */
 bool blob_index_rewrite_is_due(struct blob_log *b);
 

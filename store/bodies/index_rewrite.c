@@ -46,7 +46,7 @@ bool blob_index_rewrite_is_due(struct blob_log *b)
     struct blob_index *x = &b->index;
     const uint64_t rows = row_count(x), packed = BASE_BYTES + rows * ROW_BYTES, size = paging_file_bytes(x->dir);
     const bool is_quiet = !index_backlog(x) && clock_steady_ms() - atomic_load(&x->changed_ms) >= QUIET_MS;
-    return size > 2 * packed && size - packed > (is_quiet ? QUIET_WASTE : BUSY_WASTE) &&
+    return size > packed + packed / 2 && size - packed > (is_quiet ? QUIET_WASTE : BUSY_WASTE) &&
            !atomic_load(&b->unreconciled) && has_room(b, rows);
 }
 

@@ -62,6 +62,7 @@ void background_report(struct background_job *job, const char *format, ...)
     va_list args;
     va_start(args, format);
     pthread_mutex_lock(&e->all->lock);
+    e->status.waits_for = NULL;
     (void)vsnprintf(e->status.report, sizeof e->status.report, format, args);
     pthread_mutex_unlock(&e->all->lock);
     va_end(args);
