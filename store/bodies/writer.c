@@ -13,8 +13,9 @@ enum {
     GROUP_MAX = 1024,
     UNHURRIED_MS = 30,
     GROUP_BYTES = 32 << 20,
-    PREALLOCATE_FROM = 4,   /* segments that must fit on the disk */
-    DIRECT_FROM = 32 << 10, /* bytes of a group's average record: it goes around the page cache */
+    PREALLOCATE_FROM = 4,      /* segments that must fit on the disk */
+    PREALLOCATE_MIN = 8 << 20, /* bytes of a segment; smaller ones are not worth it */
+    DIRECT_FROM = 32 << 10,    /* bytes of a group's average record: it goes around the page cache */
 };
 
 enum verdict { WRITE, THERE, TWICE, REFUSED };
@@ -88,7 +89,8 @@ static int roll(struct blob_log *b)
     uint32_t number = segments_last(&b->segments, SEGMENT_LONE) + 1;
     struct segment *next;
     /* Preallocated blocks count as used. On a nearly full disk they would take the space that compaction needs. */
-    bool is_roomy = blob_space_check(b, PREALLOCATE_FROM * b->o.segment_bytes, true) == 0;
+    bool is_roomy =
+        b->o.segment_bytes >= PREALLOCATE_MIN && blob_space_check(b, PREALLOCATE_FROM * b->o.segment_bytes, true) == 0;
     int err = segment_create(&b->segments, number, is_roomy ? b->o.segment_bytes : SEGMENT_HEADER_SIZE, &next);
     if (err) {
         log_event(err == ERR_NOSPACE ? LOG_WARN : LOG_ERROR, "segment not made", LOG_U("segment", number),

@@ -380,7 +380,7 @@ static void progress_publish(struct indexer *i)
             indexed = a->status.oldest - 1;
         backlog += a->next == INDEX_MORE && a->bytes == 0 ? a->status.totals.messages : a->status.backlog;
         failing += a->is_failing;
-        unconverted += i->is_compact ? a->status.unconverted : 0;
+        unconverted += a->status.unconverted;
         has_conversion |= a->status.unconverted > 0 && !a->is_failing;
         covers_bucket &= a->next != INDEX_MORE && a->status.in_bucket == 0;
     }
@@ -480,7 +480,8 @@ struct indexer *indexer_new(struct services *s, uint64_t reserve, struct metrics
                   "Messages that the full-text search index lacks, without new ones that wait for a batch", NULL,
                   gauge_read, &i->backlog);
     metrics_gauge(m, "merlion_texts_unconverted",
-                  "Messages whose full-text search index is still to be converted to the compact form of format 7",
+                  "Messages whose full-text search index is still to be converted to the compact form, which waits for "
+                  "upgrade finalize",
                   NULL, gauge_read, &i->unconverted);
     return i;
 }

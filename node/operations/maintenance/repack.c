@@ -175,13 +175,10 @@ static bool state_is_due(struct repacker *r)
 static int state_repack(struct repacker *r, struct err_detail *e)
 {
     const struct store_repack_order order = {.step_bytes = STEP_BYTES, .watch = {r, state_step}};
-    const uint64_t before = r->space.file;
     const int64_t begun_ms = clock_steady_ms();
     r->stepped_us = clock_steady_us();
-    log_event(LOG_INFO, "metadata store repacking", LOG_U("bytes", before), LOG_U("expected", packed_bytes(r)));
     const int rc = store_repack(r->job->services->store, &order, e);
-    const int64_t took_ms = clock_steady_ms() - begun_ms;
-    r->state_next_ms = clock_steady_ms() + REST_FACTOR * took_ms;
+    r->state_next_ms = clock_steady_ms() + REST_FACTOR * (clock_steady_ms() - begun_ms);
     if (rc == ERR_CANCELED && r->lacks_room)
         return err_set(e, ERR_NOSPACE, "the disk has no room for the copy of the metadata store");
     if (rc)
@@ -189,8 +186,6 @@ static int state_repack(struct repacker *r, struct err_detail *e)
     survey(r, true);
     if (r->space.records > WASTE_QUIET) /* so that a store that cannot be packed better is left alone */
         r->packed_permille = r->space.records * 1000 / r->space.leaves;
-    log_event(LOG_INFO, "metadata store repacked", LOG_U("before", before), LOG_U("bytes", r->space.file),
-              LOG_I("ms", took_ms));
     return 0;
 }
 
@@ -258,7 +253,13 @@ static void work(struct repacker *r)
     for (size_t i = 0; i < PARTS && !background_is_stopping(r->job); i++) {
         struct err_detail e = {""};
         r->part = parts[i].name;
-        const int rc = parts[i].is_due(r) ? parts[i].run(r, &e) : 0;
+        if (!parts[i].is_due(r))
+            continue;
+        const int64_t begun_ms = clock_steady_ms();
+        log_event(LOG_INFO, "repacking", LOG_S("part", r->part));
+        const int rc = parts[i].run(r, &e);
+        if (rc == 0)
+            log_event(LOG_INFO, "repacked", LOG_S("part", r->part), LOG_I("ms", clock_steady_ms() - begun_ms));
         if (rc == 0 || rc == ERR_CANCELED || rc == ERR_BUSY)
             continue;
         r->failure = e;

@@ -67,7 +67,8 @@ static void notice_update(struct config_file *f, const struct config *fresh)
     }
     f->code = "config-invalid";
     (void)snprintf(f->text, sizeof f->text, "%s there, and then systemctl reload maild",
-                   fresh ? "the last reload failed, so an earlier certificate is still in use. Correct the file that "
+                   fresh ? "the last reload failed, so an earlier certificate or configuration is still in use. "
+                           "Correct the file that "
                            "journalctl -u maild -g 'not reloaded' names"
                          : "maild.conf is unreadable or has an error, so it is not in effect and a restart would fail. "
                            "Run maild --check-config");

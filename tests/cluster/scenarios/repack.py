@@ -11,7 +11,7 @@ from support.ledger import Ledger
 from support.load import Load
 from support.mail import Imap
 
-DONE = "metadata store repacked"
+BEGUN, DONE = (f'event={event} part="metadata store"' for event in ("repacking", "repacked"))
 
 
 def job(node):
@@ -32,7 +32,7 @@ def waste_make(cluster):
 
 
 def times(node, event):
-    return [datetime.datetime.fromisoformat(t) for t in re.findall(rf'time=(\S+)Z .*event="{event}"', node.log_text())]
+    return [datetime.datetime.fromisoformat(t) for t in re.findall(rf'time=(\S+)Z .*{event}', node.log_text())]
 
 
 def one_at_a_time_under_load(t, cluster):
@@ -44,7 +44,7 @@ def one_at_a_time_under_load(t, cluster):
         wait_for(lambda: all(DONE in node.log_text() for node in cluster.nodes), 90, lambda: f"{[job(n) for n in cluster.nodes]}", 0.5)
         load.end()
         load.check()
-    spans = sorted((times(node, "metadata store repacking")[0], times(node, DONE)[0]) for node in cluster.nodes)
+    spans = sorted((times(node, BEGUN)[0], times(node, DONE)[0]) for node in cluster.nodes)
     check(all(earlier[1] < later[0] for earlier, later in zip(spans, spans[1:])), f"two nodes have repacked at once: {spans}")
     check(all(size(node) < bytes_ / 2 for node, bytes_ in zip(cluster.nodes, before)), f"{before} to {[size(n) for n in cluster.nodes]}")
     idler.do("NOOP")

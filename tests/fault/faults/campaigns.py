@@ -273,7 +273,7 @@ def repack(run):
             load(rig, rig.nodes, 5)
             control.arm(at, action, path=path, seed=run.rnd.getrandbits(32))
             waste_make(rig, node)
-            wait_for(lambda: control.hits or "metadata store repacked" in node.log_text()[have:], 60, "the store is not repacked")
+            wait_for(lambda: control.hits or 'repacked part="metadata store"' in node.log_text()[have:], 60, "the store is not repacked")
             if not control.hits:
                 check(at > 14, f"repacking has fewer than {at} calls")
                 break

@@ -350,7 +350,7 @@ static void test_conversion_waits_for_the_format_and_its_turn(void **state)
     indexer_allow_conversion(b->indexer, true);
     fill(b, 0, 600);
     uint64_t before = texts_size(b->services.texts, b->account);
-    assert_true(!indexer_unconverted(b->indexer) && unconverted(b) == 0);
+    assert_true(!indexer_unconverted(b->indexer) && unconverted(b) == 600);
     indexer_allow_conversion(b->indexer, false);
     fx_format(&b->fx, STORE_FORMAT_COMPACT_INDEX);
     Merlion__FormatRaise raise = MERLION__FORMAT_RAISE__INIT;

@@ -11,8 +11,8 @@ enum {
     BLOCK_SLOTS = 256,       /* divides SHARD_SLOTS, so a block is in one shard */
     WITH_DICTIONARY = 'D',
     SAMPLE_BYTES = 2048, /* a dictionary consists of evenly spaced samples, which is nearly as good as training it */
-    SAMPLES_MAX = 256,
-    SAMPLE_DISTANCE_MIN = 64 * SAMPLE_BYTES,
+    SAMPLES_MAX = 384,
+    SAMPLE_DISTANCE_MIN = 48 * SAMPLE_BYTES,
 };
 
 static void block_put(struct fts *f, int64_t place, struct slice compressed)

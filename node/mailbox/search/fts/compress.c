@@ -1,7 +1,7 @@
 /* Zstandard, for blocks of text and for the blobs that every search reads. */
 #include "node/mailbox/search/fts/internal.h"
 
-enum { PLAIN_MAX = 8 << 20, FAST_LEVEL = 1, DICTIONARY_LEVEL = 3 };
+enum { PLAIN_MAX = 8 << 20, FAST_LEVEL = 1, DICTIONARY_LEVEL = 3, DICTIONARY_HASH_LOG = 18 };
 
 static size_t checked(size_t result)
 {
@@ -24,6 +24,7 @@ ZSTD_CCtx *fts_compressor_new(struct slice dictionary)
 {
     ZSTD_CCtx *c = compressor_new(DICTIONARY_LEVEL);
 
+    checked(ZSTD_CCtx_setParameter(c, ZSTD_c_hashLog, DICTIONARY_HASH_LOG));
     checked(ZSTD_CCtx_loadDictionary(c, dictionary.p, dictionary.n));
     return c;
 }
