@@ -23,7 +23,8 @@ struct repack {
     char *path;
     struct store_env *from, *to;
     uint64_t index;       /* the copied records are as they were at this index */
-    struct buf next;      /* the sort key (tracker.h) at which copying continues; its tree is TREE_N at the end */
+    struct buf next;      /* the sort key (tracker.h) at which copying continues */
+    enum tree tree;       /* of that key; TREE_N at the end */
     struct sum128 digest; /* of the copy */
     uint64_t copied, total;
     struct buf notes, scratch;
@@ -36,11 +37,12 @@ struct repack {
 
 static bool is_at_end(const struct repack *r)
 {
-    return buf_slice(&r->next).p[0] == TREE_N;
+    return r->tree == TREE_N;
 }
 
 static void next_set(struct repack *r, unsigned tree, struct slice placed)
 {
+    r->tree = tree;
     buf_clear(&r->next);
     buf_put_u8(&r->next, (uint8_t)tree);
     buf_append_slice(&r->next, placed);
@@ -108,7 +110,7 @@ static int record_append(struct repack *r, MDB_txn *txn, enum tree tree, MDB_val
 /* Appends records of one tree. */
 static int more_copy(struct repack *r, struct store_view *v, MDB_txn *txn)
 {
-    const enum tree tree = buf_slice(&r->next).p[0];
+    const enum tree tree = r->tree;
     MDB_val key = val_of(slice_from(buf_slice(&r->next), 1)), value;
     MDB_cursor *cursor;
     int rc = mdb_cursor_open(v->txn, v->env->dbi[tree], &cursor);

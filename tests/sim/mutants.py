@@ -19,7 +19,7 @@ WITNESSES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "witnesses"
 PLAN_PERIOD, PLAN_BLOCK, PLANNED = 100000, 25, range(100, 1000)
 CLOCK = "extern int64_t clock_wall_ms(void);"
 MUTANTS = {
-    "repack-misses-changes": [("store/copy/repack.c", "slice_cmp(key, buf_slice(&r->next)) < 0", "key.p[0] < buf_slice(&r->next).p[0]")],
+    "repack-misses-changes": [("store/copy/repack.c", "slice_cmp(key, buf_slice(&r->next)) < 0", "key.p[0] < r->tree")],
     "repack-keeps-deleted-records": [("store/copy/repack.c", "return mdb_del(txn, r->to->dbi[tree], &key, NULL);", "return 0;")],
     "repack-renames-unsynced": [("store/tables/files.c", "    } else {\n        rc = store_files_sync(dir, e);", "    } else {\n        rc = 0;")],
     "repack-without-checkpoints": [("store/copy/repack.c", "rc == 0 && !s->options.no_sync)", "false)")],

@@ -12,7 +12,7 @@ static bool is_wanted(const struct sim_node *n)
 static bool step(void *arg, uint64_t records, uint64_t total)
 {
     (void)records, (void)total;
-    sim_sleep((int64_t)sim_below(10 * SIM_MS));
+    sim_sleep((int64_t)sim_below(10 * (uint64_t)SIM_MS));
     return is_wanted(arg) && !sim_chance(2000);
 }
 

@@ -62,7 +62,7 @@ static void fill(struct blob_bench *t)
 
 static bool exists(struct blob_bench *t, const char *name)
 {
-    return access(path_in(t->dir, name), F_OK) == 0;
+    return access(path_in(t->dir, "%s", name), F_OK) == 0;
 }
 
 /* An index that was rebuilt from the segments would lack the notes. */
@@ -213,7 +213,7 @@ static void files_keep(const char *name, int fd)
         is_renamed = is_name_synced = false;
     snprintf(command, sizeof command, "cp -r local step%u && cp -r local step%u && cp %s step%u/data.mdb", calls,
              calls + 1, is_name_synced ? "local/data.mdb" : "mark/data.mdb", calls + 1);
-    shell_in(bench->dir, command);
+    shell_in(bench->dir, "%s", command);
     calls += 2;
     is_name_synced |= is_renamed && strcmp(name, "fsync") == 0;
     is_renamed |= strcmp(name, "data.mdb") == 0;
@@ -250,7 +250,7 @@ static void crash_at_each_step(void **state)
     assert_int_equal(blob_bench_append(t, BODIES, BODIES + 10), 0);
     for (unsigned i = 0; i < calls; i++) {
         snprintf(command, sizeof command, "rm -r mark && mv step%u mark", i);
-        shell_in(t->dir, command);
+        shell_in(t->dir, "%s", command);
         blob_bench_crash(t);
         blob_bench_open(t);
         assert_complete(t, BODIES + 10);

@@ -35,7 +35,7 @@ static void change(struct run *r)
     char uid[16];
     snprintf(uid, sizeof uid, "%u", 1 + (unsigned)dice(&r->seed, BODIES));
     fx_flags(&r->f, r->inbox, uid, 1, 0, "changed", UINT64_MAX);
-    fx_append(&r->f, r->inbox, (unsigned)dice(&r->seed, 2 * BODIES), 1, 0, NULL);
+    fx_append(&r->f, r->inbox, (unsigned)dice(&r->seed, 2ULL * BODIES), 1, 0, NULL);
     snprintf(uid, sizeof uid, "%u", 1 + (unsigned)dice(&r->seed, BODIES));
     fx_expunge(&r->f, r->inbox, uid, true);
 }
