@@ -23,12 +23,13 @@ def size(node):
 
 
 def waste_make(cluster):
-    imap = Imap(cluster.nodes[0], cluster.users[0])
-    for verb in ("CREATE", "DELETE") * 2:
-        for i in range(150):
-            imap.do(f"{verb} waste{i}")
+    imap, names = Imap(cluster.nodes[0], cluster.users[0]), []
+    while min(map(size, cluster.nodes)) < 3 << 20:
+        names.append(f"{len(names):0200}")
+        imap.do(f"CREATE {names[-1]}")
+    for name in names:
+        imap.do(f"DELETE {name}")
     imap.logout()
-    check(all(size(node) > 2 << 20 for node in cluster.nodes), "the stores have too few free pages: this shows nothing")
 
 
 def times(node, event):
