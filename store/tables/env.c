@@ -173,6 +173,8 @@ int store_env_view(struct store_env *env, struct store_view **v_r)
         if (v->txn)
             mdb_txn_abort(v->txn);
         mem_free(v);
+        if (rc == MDB_PANIC) /* a meta page could not be written, and LMDB refuses everything since */
+            store_env_damaged(env, mdb_strerror(rc));
         return store_env_error(rc);
     }
     v->env = store_env_ref(env);
