@@ -215,6 +215,11 @@ def torn_middle(run):
     run.checked(rig.settle, "the refused start")
 
 
+def snapshot_index(node):
+    """A snapshot waits for a checkpoint, so it can be a second behind a quick load."""
+    return max((int(path.name.split("-")[2]) for path in pathlib.Path(node.data, "raft").glob("snapshot-*-*-*")), default=0)
+
+
 def transfer(run):
     """A node that was away for longer than the log is killed at calls of taking over a peer's state."""
     for power in (False, True):
@@ -226,8 +231,10 @@ def transfer(run):
             rig.death(away, 10)
             have = len(away.log_text())
             run.checked(lambda: wait_for(lambda: rig.leader(asked=rest[0]) is not away, 20, "no leader"), "a node is away")
+            cut = max(n.metric("merlion_raft_commit_index") for n in rest) + 48  # twice snapshot_trailing
             for _ in range(4):
                 load(rig, rest, 30)
+            wait_for(lambda: min(map(snapshot_index, rest)) > cut or load(rig, rest, 5), 60, "the logs are not truncated")
             control = rig.control[away.name]
             control.arm(1, "power" if power else "before", calls=["unlink"], path="raft/0")
             rig.begin(away)
