@@ -9,7 +9,7 @@
 #include "base/buf.h"
 #include "store/store.h"
 
-enum { STORE_FORMAT_ADDRESS_RELEASE = 4 };
+enum { STORE_FORMAT_ADDRESS_RELEASE = 4, STORE_FORMAT_RENAMED_RELEASE = 7 };
 
 /* Seconds since the epoch, never earlier than the truth; 0: it never was. The activation of the format, a restore and a recovery
  * count for every address, because what preceded them is not known. INT64_MAX below that format. address: canonical. */

@@ -28,6 +28,9 @@ void address_release(struct store *s, struct slice name)
         return;
     snprintf(time, sizeof time, "%" PRId64, s->st.time_ms / 1000 + 1);
     batch_setting_put(s, key_of(name, key), slice_str(time));
+    /* A domain rename may not have reached the address yet, and its next owner will have the new spelling. */
+    if (s->st.format >= STORE_FORMAT_RENAMED_RELEASE && slice_find(name, '@') < name.n)
+        batch_setting_put(s, key_of(address_renamed(s, name), key), slice_str(time));
 }
 
 static int64_t later_of(int64_t time, struct store_view *v, struct slice key)

@@ -506,7 +506,9 @@ static void releases_note(const struct run *run)
             struct holder *h = &holders[d][l];
             const struct entry *e = entry_at((struct place){d, l});
             bool is_alias = is_used(e) && !e->account;
-            if ((h->account && h->account != e->account) || (h->is_alias && !is_alias))
+            bool is_recorded =
+                !running.from || domains[d].primary != running.to || check_format() >= STORE_FORMAT_RENAMED_RELEASE;
+            if (is_recorded && ((h->account && h->account != e->account) || (h->is_alias && !is_alias)))
                 h->released = run->c->time_ms / 1000;
             if (h->account && h->account != e->account && check_format() >= STORE_FORMAT_NAME_HISTORY) {
                 h->former = h->account;

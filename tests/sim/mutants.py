@@ -40,6 +40,7 @@ MUTANTS = {
     "probe-inbox-grows": [("store/apply/probe.c", "    batch_messages_expunge(s, inbox, &list, false);\n", "")],
     "delayed-mail-outlasts-account": [("store/account/scheduled.c", "queue_item_cancel(s, &item);", "continue;")],
     "delayed-mail-of-others-canceled": [("store/account/scheduled.c", " && item.account == account", "")],
+    "release-misses-new-name": [("store/apply/address_release.c", "s->st.format >= STORE_FORMAT_RENAMED_RELEASE", "false")],
     "freed-domain-not-swept": [("store/apply/op_domain_rename.c", "removal_begin(st->s, st->rename.from);", "return;")],
     "freed-domain-loses-relay-senders": [("store/apply/op_domain_rename.c", "retarget_relay_senders(st->s, &st->retarget);", "(void)0;")],
     "aliased-domain-swept": [("store/apply/op_domain_rename.c", "st->rename.no_alias && st->s", "st->s")],
