@@ -237,6 +237,8 @@ static void recipient_try(void *arg, const struct store_queue_leg *l, unsigned p
     r->n_recipients = 1;
     r->text = "a reply";
     uint64_t kind = o->is_local ? sim_between(7, 9) : sim_below(10);
+    if (kind >= 7 && l->attempts >= 8) /* or chance alone could keep the queue from emptying in time */
+        kind = 9;
     r->kind = kind < 7   ? MERLION__QUEUE_REPLY__KIND__DELIVERED
               : kind < 9 ? MERLION__QUEUE_REPLY__KIND__DEFERRED
                          : MERLION__QUEUE_REPLY__KIND__FAILED;
