@@ -188,6 +188,8 @@ def templates(t, w, page):
     page.open(f"{w.origin}/mail/#/search/{w.jmap(TEAM).account}/Figures")
     page.until("!document.querySelector('.is-reading')", "the shared mailbox is not shown")
     begin(page, BOB, "", "Bob:")
+    # The editor notes the caret at this event. The browser's own may come after the next click.
+    page.run(f"{EDITOR}.ownerDocument.dispatchEvent(new Event('selectionchange'))")
     option(page, "Insert template")
     page.find("button", re.compile("^Price list"))
     page.audit("write-templates")
