@@ -3,6 +3,7 @@
 
 #include "base/clock.h"
 #include "base/json.h"
+#include "node/core/cluster/sealed.h"
 #include "node/mailbox/objectstore/probe.h"
 #include "node/mailbox/objectstore/relocation.h"
 
@@ -126,6 +127,9 @@ int storage_command_config(struct storage_command *c, struct slice stored, struc
                            bool *moved_r, struct err_detail *e)
 {
     struct storage_config before = {0};
+    /* Without the newest key, the stored secret would seem to be missing. */
+    if (stored.n && !json_object_get(c->args, "password") && secret_key_await(c->services->replication, e))
+        return ERR_UNAVAILABLE;
     /* A cluster that was restored without its keys cannot decrypt the secret, and must be given it again. */
     if (stored.n && storage_config_decode(stored, c->services->replication, &before, NULL))
         storage_config_decode(stored, NULL, &before, NULL);

@@ -17,6 +17,9 @@ int secret_open_with(struct slice keys, struct slice setting, struct slice seale
 
 /* Is it encrypted with the key that is in use now? `mailctl cluster renew` replaces that key. */
 bool secret_has_current_key(struct replication *r, struct slice sealed);
+/* Waits until this node has that key. A node that was away during the renewal gets it a second or two after its return.
+ * ERR_UNAVAILABLE. Not on a loop's thread. */
+int secret_key_await(struct replication *r, struct err_detail *e);
 
 /* A setting's text with the value of every word "KEY=value" sealed; key with its "=". */
 void secret_seal_words(struct replication *r, const char *setting, const char *key, struct slice text, struct buf *out);

@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "node/transfer/backup/place.h"
 #include "node/transfer/backup/records.h"
+#include "node/core/cluster/sealed.h"
 #include "node/core/runtime/body_source.h"
 #include "node/core/runtime/waiter.h"
 #include "node/core/settings/settings.h"
@@ -11,7 +12,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-enum { FETCH_MS = 10000, LARGE_FETCH_MS = 120 * 1000, POLL_US = 50 * 1000, KEYS_REST_US = 200 * 1000 };
+enum { FETCH_MS = 10000, LARGE_FETCH_MS = 120 * 1000, POLL_US = 50 * 1000 };
 
 static void hold(void *arg, bool on)
 {
@@ -69,15 +70,11 @@ static int cold(void *arg, const struct body_hash *hash, struct bytes **record_r
     return err_set(e, ERR_UNAVAILABLE, "cannot read cold mail from the bucket: %s", why.text);
 }
 
-/* A key that was made a moment ago comes within a second or two. */
 static int keys(void *arg, struct buf *out, struct err_detail *e)
 {
     struct services *s = arg;
-    int rc = 0;
-    for (int64_t until = clock_steady_ms() + FETCH_MS;
-         (rc = replication_keys(s->replication, out)) == ERR_UNAVAILABLE && clock_steady_ms() < until;)
-        usleep(KEYS_REST_US);
-    return rc ? err_set(e, rc, "this node does not yet have the newest encryption key for the cluster's secrets") : 0;
+    const int rc = secret_key_await(s->replication, e);
+    return rc ? rc : replication_keys(s->replication, out);
 }
 
 static bool may_prune(void *s)

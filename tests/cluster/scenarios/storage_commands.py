@@ -175,6 +175,19 @@ def renewal(w):
     check(w.ask("test")["passed"], "the renewal changed the secret key")
 
 
+def missed_renewal(w):
+    """The node is well before the leader has told it the new key."""
+    w.node.stop()
+    other = next(node for node in w.cluster.nodes if node is not w.node)
+    sealed = sum(node.log_text().count("storage secrets encrypted") for node in w.cluster.nodes)
+    wait_for(lambda: other.ctl("cluster", "renew"), 60, "no renewal")
+    wait_for(lambda: sum(node.log_text().count("storage secrets encrypted") for node in w.cluster.nodes) > sealed, 60,
+             "the secrets are not sealed again", every=0.3)
+    w.node.start()
+    wait_for(lambda: w.ask("set", "--region", w.other.region), 60, "the options cannot be changed", every=0.01)
+    w.cluster.wait_well()
+
+
 def stop_during_a_request(w):
     with w.other.proxy.fault("hang", "PUT", "test-") as fault:
         command = subprocess.Popen([os.path.join(w.cluster.build, "mailctl"), "--socket", w.node.admin, "storage", "test"],
@@ -210,8 +223,8 @@ def secrecy(w):
 
 def run(t):
     w = World(t)
-    for part in (unconfigured, bad_input, faulty_bucket, configuration, tls, keys, cold_mail, move, renewal, stop_during_a_request,
-                 turning_off, secrecy):
+    for part in (unconfigured, bad_input, faulty_bucket, configuration, tls, keys, cold_mail, move, renewal, missed_renewal,
+                 stop_during_a_request, turning_off, secrecy):
         part(w)
         t.say(part.__name__.replace("_", " "))
     w.cluster.verify()
