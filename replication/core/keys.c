@@ -128,10 +128,21 @@ static void make(struct replication *r, int64_t renewed_ms)
     r->keys.too_many = r->keys.number == 0;
 }
 
+static bool has(const struct seal_keys *keys, uint32_t number)
+{
+    for (unsigned i = 0; i < keys->n; i++)
+        if (keys->keys[i].number == number)
+            return true;
+    return number == 0;
+}
+
 static void lead(struct replication *r, const struct key_state *w)
 {
     struct seal_keys keys;
-    bool wanted = w->renewed_ms > w->made_ms;
+    seal_get(r->identity.seal, &keys);
+    /* After a restore without keys, the state names a key that no member can tell. */
+    const bool is_lost = r->raft.configuration.n == 1 && !has(&keys, w->number);
+    bool wanted = is_lost || w->renewed_ms > w->made_ms;
     if (wanted && (r->keys.number == 0 || r->keys.made_ms <= w->renewed_ms))
         make(r, w->renewed_ms);
     seal_get(r->identity.seal, &keys);
@@ -139,14 +150,6 @@ static void lead(struct replication *r, const struct key_state *w)
     if (wanted && r->keys.number != 0 && !r->keys.proposing && majority_has(r, &keys))
         name(r);
     mem_wipe(&keys, sizeof keys);
-}
-
-static bool has(const struct seal_keys *keys, uint32_t number)
-{
-    for (unsigned i = 0; i < keys->n; i++)
-        if (keys->keys[i].number == number)
-            return true;
-    return number == 0;
 }
 
 int replication_keys(struct replication *r, struct buf *out)

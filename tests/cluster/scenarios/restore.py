@@ -12,6 +12,7 @@ from support.api import Api
 from support.cluster import PASSWORD, check, wait_for
 from support.mail import Imap
 from support.mailboxes import counts, expunge, message
+from support.restore import restored_node
 
 REFUSED = 5  # mailctl's exit code
 
@@ -228,6 +229,15 @@ def other_cluster(t, folder, user):
     check(r.returncode == REFUSED, f"an account of another cluster is taken for the same: {r}")
 
 
+def without_keys(t):
+    """The backup names the key of the renewal, which the restored node will never have."""
+    cluster, folder = t.cluster(nodes=1), os.path.join(t.dir, "keyless")
+    cluster.nodes[0].ctl("cluster", "renew")
+    cluster.nodes[0].ctl("backup", folder, "--no-keys")
+    point = json.loads(restored_node(cluster, folder).ctl("backup", folder + "-next", "--json").stdout)["point"]
+    check("keys" in os.listdir(os.path.join(folder + "-next", "points", point)), "the next backup lacks the keys")
+
+
 def run(t):
     cluster = t.cluster()
     users, node, folder = cluster.add_users(5), cluster.nodes[0], os.path.join(t.dir, "backup")
@@ -241,3 +251,4 @@ def run(t):
     cluster.verify()
     other_cluster(t, folder, users[0])
     backup_commands.run(t, cluster)
+    without_keys(t)
