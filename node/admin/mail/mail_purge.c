@@ -335,7 +335,7 @@ static void purge_report(const struct purge *p, json_t *data)
     undo_write(p, &undo);
     json_object_set_new(data, "purge", p->changed ? range_json(p) : json_null());
     json_object_set_new(data, "undo", p->changed ? admin_text(buf_slice(&undo)) : json_null());
-    if (p->changed)
+    if (p->changed && p->unretained.count < p->users)
         admin_note(data, json_sprintf("To undo: %s", json_string_value(json_object_get(data, "undo"))));
     buf_close(&undo);
 }

@@ -253,6 +253,9 @@ ADMIN_COROUTINE(phishing_report)
     }
     if (r.status)
         admin_fail(c, r.status, "try again", "the report is incomplete: %s", err_text(r.status));
+    else if (r.invitations.unreadable)
+        admin_fail(c, ERR_UNAVAILABLE, "try again, or change the event in the calendar",
+                   "the report is incomplete: the invitation cannot be read, so its event is unchanged");
     else
         admin_ok(c, json_pack("{s:b, s:I}", "listed", rc != ERR_QUOTA, "events", (json_int_t)r.invitations.events));
     invitations_close(&r.invitations);

@@ -229,7 +229,7 @@ static int texts_repack(struct repacker *r, struct err_detail *e)
         usleep(STEP_REST_MAX_US);
     }
     indexer_allow_conversion(r->indexer, false);
-    return 0;
+    return texts_are_due(r) ? ERR_CANCELED : 0;
 }
 
 /* ---- the job ---- */

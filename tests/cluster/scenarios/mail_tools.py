@@ -197,6 +197,9 @@ def phishing(t, cluster, users):
     check(ask(node, "undelete", "matching", "--deleted-since", "2h", "--text", "immediately")["restored"] == 1, "--deleted-since")
     wait_for(lambda: any(s["step"] == "deleted" and " by " in s["what"] for s in ask(node, "trace", "<phish@example.net>")["steps"]),
              30, "mailctl trace does not show the purge")
+    Smtp(node, "lmtp").send("billing@example.net", [unretained], PHISH)
+    final = ask(node, "mail", "purge", *criteria, "--user", unretained, "--yes")
+    check(final["purged"] == 1 and "To undo" not in "".join(final["notes"]) and "To undo" in "".join(result["notes"]), final)
     t.say("phishing is found, purged and restored")
 
 

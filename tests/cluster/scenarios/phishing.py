@@ -170,6 +170,7 @@ def unreadable(t):
         done = json.loads(r.stdout)
         same((done[outcome], done["events"], done["unreadable_invitations"]), (3, 0, 3), f"invitations {outcome} without a body")
         words = "undelete", "matching", "--subject", "lost", "--deleted-since", "1h"
+    fails(o.node, "its event is unchanged", "phishing", "report", ANN, id_of(o, ANN, "lost"))
     same(holders(o, "lost"), [True] * 3, "their events")
 
 
