@@ -1,8 +1,6 @@
 /* Edits of list-valued options. Main loop. */
 #include "node/admin/common/list_edit.h"
 
-#include "store/conditions.h"
-
 static size_t position(const json_t *list, const char *entry)
 {
     size_t at = 0;
@@ -25,13 +23,4 @@ bool list_edit(struct admin_call *c, json_t *list, const json_t *given, bool add
         }
     }
     return true;
-}
-
-bool list_edit_available(struct admin_call *c)
-{
-    if (admin_format(c) >= STORE_FORMAT_CONDITIONS)
-        return true;
-    admin_fail(c, ERR_VERSION, "upgrade all nodes, then run: mailctl upgrade finalize",
-               "adding or removing single entries requires data format %d", STORE_FORMAT_CONDITIONS);
-    return false;
 }

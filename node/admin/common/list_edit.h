@@ -10,7 +10,5 @@
 /* Changes an array of strings, ignoring letter case. Adding an entry that is there changes nothing. False: the call has failed,
  * because one to be removed is not there. `what` names the list in that error. */
 bool list_edit(struct admin_call *c, json_t *list, const json_t *given, bool add, const char *what);
-/* False: the call has failed, because the cluster cannot check conditions on settings and forwards yet. */
-bool list_edit_available(struct admin_call *c);
 
 #endif

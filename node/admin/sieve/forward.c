@@ -13,6 +13,7 @@
 #include "protocol/admin/invisible.h"
 #include "protocol/sieve/compose_address.h"
 #include "protocol/sieve/sieve.h"
+#include "store/conditions.h"
 
 /* The target becomes the argument of a `redirect`, so the compiler must accept it as well as the store. */
 static int target_check(struct arena *a, const char *user, const char *target, struct err_detail *e)
@@ -194,7 +195,7 @@ static void forward_now(struct admin_call *c)
     struct err_detail e;
     struct arena *arena = admin_arena(c);
 
-    if (edits_targets(c) && !list_edit_available(c))
+    if (edits_targets(c) && !admin_format_available(c, STORE_FORMAT_CONDITIONS))
         return;
     struct store_view *v = script_owner_view(c, "address", &owner);
     if (!v)

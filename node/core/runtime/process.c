@@ -32,13 +32,6 @@ static double resident(void *arg)
     return (double)pages * (double)sysconf(_SC_PAGESIZE);
 }
 
-static int64_t thread_cpu_us(void)
-{
-    struct timespec t = {0};
-    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &t);
-    return (int64_t)t.tv_sec * 1000000 + t.tv_nsec / 1000;
-}
-
 /* mallinfo2 walks the free blocks of each arena while it holds that arena's lock, which takes long if the heap is fragmented.
  * A value is therefore reused for a thousand times as long as it took, however often the node is scraped. */
 static double heap_used(void *arg)
@@ -47,10 +40,10 @@ static double heap_used(void *arg)
     static _Thread_local size_t bytes;
     (void)arg;
     if (clock_steady_ms() >= next_ms) {
-        int64_t began_us = thread_cpu_us();
+        int64_t began_us = clock_thread_us();
         struct mallinfo2 heap = mallinfo2();
         bytes = heap.uordblks + heap.hblkhd;
-        next_ms = clock_steady_ms() + (thread_cpu_us() - began_us); /* a millisecond for each microsecond */
+        next_ms = clock_steady_ms() + (clock_thread_us() - began_us); /* a millisecond for each microsecond */
     }
     return (double)bytes;
 }
