@@ -19,7 +19,10 @@ static bool is_buggy;
 static bool is_set(const char *name)
 {
     char path[PATH_MAX];
-    snprintf(path, sizeof path, "%s.%s", getenv("LD_PRELOAD"), name);
+    const char *preloaded = getenv("LD_PRELOAD"); /* this library is the first */
+    if (!preloaded)
+        return false;
+    snprintf(path, sizeof path, "%.*s.%s", (int)strcspn(preloaded, " "), preloaded, name);
     return strcmp(program_invocation_name, "merlion-parser") == 0 && access(path, F_OK) == 0;
 }
 
