@@ -54,7 +54,8 @@ static enum ctl_exit key_save(const struct options *o, const char *path, bool is
     for (size_t i = 0; i < json_array_size(notes); i++)
         if (strstr(json_string_value(json_array_get(notes, i)), "storage key export"))
             json_array_set_new(notes, i, json_sprintf("A restore needs %s. Keep a copy outside the cluster.", path));
-    const char *hint = is_trial ? "give --key-to a new file" : "the bucket is set, but the keys are NOT saved";
+    const char *hint = is_trial ? "give --key-to a new file, or omit it if the keys are saved"
+                                : "the bucket is set, but the keys are NOT saved";
     err_set(&e, 0, "%s: %s", path, strerror(error));
     return error ? ctl_fail(o, error == EEXIST ? ERR_EXISTS : ERR_IO, e.text, hint) : code;
 }

@@ -19,7 +19,7 @@ static int connect_failed(const char *path, int error, struct err_detail *detail
     if (error == EACCES || error == EPERM)
         return err_set(detail, ERR_DENIED, "%s: %s: run mailctl as root or as maild's user", path, strerror(error));
     if (error == ENOENT || error == ECONNREFUSED)
-        advice = ": is maild running? Start it, or specify its socket with --socket";
+        advice = ": is maild running? Start it (on a new machine: merlion-setup), or specify its socket with --socket";
     return err_set(detail, ERR_UNAVAILABLE, "%s: %s%s", path, strerror(error), advice);
 }
 

@@ -368,8 +368,8 @@ bool admin_needs_member(struct admin_call *c)
         admin_fail(c, ERR_UNAVAILABLE, ADMIN_GIVEN_UP_HINT, REPLICATION_FENCED);
     else
         admin_fail(c, ERR_UNAVAILABLE,
-                   "run mailctl cluster init on this node; or run mailctl node add on a member, then mailctl cluster "
-                   "join on this node",
+                   "to join one, run mailctl node add on a member, then the command that it prints here; "
+                   "only for a new cluster, run mailctl cluster init on this node",
                    "this node is not a member of a cluster yet");
     return false;
 }

@@ -146,6 +146,7 @@ class GoingLive:
         wait_for(self.is_in_step, WAIT_S, lambda: self.mail1.output("mailctl migration status example.org"), every=0.5)
         sign, records, cutover, *rest = recipe("Switch over")
         self.type([sign, records])
+        check("migration is unfinished" in self.mail1.feed("mailctl checklist || true", ""), "the checklist omits the migration")
         check("._domainkey." in self.zone.publish(self.mail1), "the printed records have no DKIM key")
         self.import_new_message(r"\Seen", [cutover])
         check(self.is_in_step(), "the two sides differ after the cutover")

@@ -206,6 +206,7 @@ def twice(machines, token):
     said = machines["mail1"].feed("merlion-setup", "")
     check("is left unchanged" in said and "serves mail" in said, f"merlion-setup a second time:\n{said}")
     said = machines["mail1"].feed(f"merlion-setup --new && {policy} --json", "")
+    check("none was created" in said, f"merlion-setup --new on a member:\n{said}")
     check('"administrator"' not in said, f"merlion-setup has changed the policy of an existing cluster:\n{said}")
     said = machines["mail1"].feed(f"{spoofing} --json", "")
     check(json.loads(said)["action"] == "reject", f"merlion-setup has changed the spoofing protection of an existing cluster:\n{said}")

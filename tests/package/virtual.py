@@ -16,7 +16,7 @@ import shared_address
 from going_live import GoingLive
 from load import Load, eventually
 from machine import Machine, check
-from manual import TOP, recipe
+from manual import TOP, chapter, recipe
 from releases import network_leave
 from scenario import OWN, Owner, network_make, say
 from shared_address import SHARED
@@ -44,16 +44,11 @@ cat >/etc/nftables.conf <<END
 flush ruleset
 table inet filter {
     chain input {
-        type filter hook input priority 0; policy drop
-        iif lo accept
-        ct state established,related accept
-        meta l4proto { icmp, ipv6-icmp } accept
-        tcp dport 22 accept
-        include "/etc/merlion/firewall.nft"
+CHAIN
     }
 }
 END
-touch /installed"""
+touch /installed""".replace("CHAIN", chapter("Ports and firewall").split("```")[1])
 
 
 def stock_system(debs):

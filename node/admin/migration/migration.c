@@ -129,6 +129,10 @@ static void status_answer(struct admin_call *c, enum migration_pass awaited)
     }
     if (!c->request.verb->looks && json_get_int(status, "total") > (int64_t)json_array_size(rows))
         admin_note(status, json_string("Failures are listed first. For all users, see: mailctl migration status"));
+    if (strcmp(c->request.verb->name, "migration start") == 0)
+        admin_note(
+            status,
+            json_string("The job runs in the background. mailctl migration status shows whether the logins work."));
     if (json_get_int(status, "unaccepted") > 0 && !admin_arg_given(&c->request, "after"))
         admin_note(status, json_string("Some items cannot be copied. Review them with: mailctl migration left-behind"));
     if (json_get_int(status, "outside") > 0 && !admin_arg_given(&c->request, "after"))

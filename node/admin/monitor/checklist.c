@@ -12,6 +12,7 @@
 #include "node/operations/drill/record.h"
 #include "node/operations/monitor/alerts.h"
 #include "node/transfer/backup/records.h"
+#include "node/transfer/migration/state.h"
 #include "node/transport/domain/access.h"
 #include "node/transport/domain/tlsa.h"
 
@@ -343,6 +344,31 @@ static void drill_suggest(struct admin_call *c, const json_t *status, json_t *re
                                 latest ? " again, as the last drill has not passed," : " before users depend on it,"));
 }
 
+struct migration_search {
+    struct store_view *view;
+    json_t *result;
+};
+
+static bool migration_note(void *arg, const struct store_domain *d)
+{
+    struct migration_search *s = arg;
+    json_t *job = migration_job_read(s->view, d->name);
+    if (!job)
+        return true;
+    admin_note(s->result, json_sprintf("Not checked: a migration is unfinished. See mailctl migration status %.*s",
+                                       (int)d->name.n, (const char *)d->name.p));
+    json_decref(job);
+    return false;
+}
+
+/* A live cluster can have migrations, so they are no item. */
+static void migration_mention(struct admin_call *c, json_t *result)
+{
+    struct migration_search s = {admin_view_if_possible(c), result};
+    if (s.view)
+        store_domain_each(s.view, SLICE_LITERAL(""), migration_note, &s);
+}
+
 /* UTC works, so the time zone is no item either. */
 static void time_zone_suggest(struct admin_call *c, json_t *result)
 {
@@ -385,6 +411,7 @@ ADMIN_COROUTINE(checklist)
     admin_note(result,
                json_string(left ? "If an item does not apply to this cluster: mailctl settings add checklist.skip ITEM"
                                 : "Nothing is left to do before going live."));
+    migration_mention(c, result);
     time_zone_suggest(c, result);
     drill_suggest(c, status, result);
     json_object_update_new(

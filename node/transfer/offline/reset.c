@@ -59,7 +59,8 @@ int reset_command(const struct config *c, bool yes)
     texts_remove(c->data); /* another cluster has other mailboxes of the same numbers */
     if (parts_move(c->data, to))
         return RECOVER_REFUSED;
-    printf("%s is ready to rejoin: run mailctl node add on a member, then maild join here. Its old data is in\n"
+    printf("%s is ready to rejoin: run mailctl node add on a member, then the command that it prints\n"
+           "here (without merlion-setup: maild join). Its old data is in\n"
            "%s\n"
            "and can be removed once the cluster is healthy.\n",
            c->name, to);
