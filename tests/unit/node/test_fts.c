@@ -305,6 +305,28 @@ static void the_first_step_of_a_purge_replaces_the_dictionary(void **state)
     fts_search_free(&after);
 }
 
+static void text_that_hardly_compresses_gets_no_dictionary(void **state)
+{
+    enum { LENGTH = 1 << 20 };
+    struct buf document = {0};
+    uint64_t seed = 1;
+
+    (void)state;
+    buf_clear(&text);
+    buf_append_str(&text, "even ");
+    while (buf_len(&text) < LENGTH)
+        buf_append_byte(&text, (uint8_t)('a' + dice(&seed, 26)));
+    fts_document_of_text(buf_slice(&text), &document);
+    for (unsigned i = 1; i <= SHARD_BYTES / LENGTH + 1; i++)
+        assert_int_equal(fts_add(f, i, FTS_MESSAGE, buf_slice(&document)), 0);
+    buf_close(&document);
+    index_settle(f, FTS_INVERT);
+    assert_int_equal(fts_number(f, FTS_SQL(f, "SELECT count(*) FROM shards WHERE finished & ?", SHARD_FINISHED)), 1);
+    assert_int_equal(fts_number(f, FTS_SQL(f, "SELECT count(*) FROM shards WHERE finished & ?", SHARD_HAS_DICTIONARY)),
+                     0);
+    assert_int_equal(count(FTS_BODY, "even"), SHARD_BYTES / LENGTH + 1);
+}
+
 static void a_posting_list_has_fixed_bytes(void **state)
 {
     const struct fts_slot_range all = {0, SHARD_SLOTS};
@@ -567,6 +589,7 @@ int main(void)
         TEST(a_posting_list_has_fixed_bytes),
         TEST(a_file_is_converted_in_steps),
         COMPACT(the_first_step_of_a_purge_replaces_the_dictionary),
+        COMPACT(text_that_hardly_compresses_gets_no_dictionary),
         COMPACT(one_word_is_decided_without_any_text),
         COMPACT(a_phrase_scans_only_what_a_page_needs),
         COMPACT(tables_of_numbers_are_not_scanned_in_vain),

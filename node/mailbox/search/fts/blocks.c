@@ -13,6 +13,7 @@ enum {
     SAMPLE_BYTES = 2048, /* a dictionary consists of evenly spaced samples, which is nearly as good as training it */
     SAMPLES_MAX = 384,
     SAMPLE_DISTANCE_MIN = 48 * SAMPLE_BYTES,
+    RECOMPRESS_BYTES_MAX = 24 << 20, /* compressed; recompression has them in memory twice */
 };
 
 static void block_put(struct fts *f, int64_t place, struct slice compressed)
@@ -165,6 +166,12 @@ static void dictionary_sample(struct fts *f, const struct shard *s, struct buf *
     for (int64_t place = shard_place(s, 0); block_next(f, s, &place); at -= buf_len(&f->block.texts))
         for (; at < buf_len(&f->block.texts); at += distance)
             buf_append_slice(out, slice_first(slice_from(buf_slice(&f->block.texts), at), SAMPLE_BYTES));
+}
+
+bool blocks_suit_dictionary(struct fts *f, const struct shard *s)
+{
+    return fts_number(f, FTS_SQL(f, "SELECT sum(length(texts)) FROM blocks WHERE place >= ? AND place < ?",
+                                 shard_place(s, 0), shard_place(s, SHARD_SLOTS))) <= RECOMPRESS_BYTES_MAX;
 }
 
 void blocks_recompress(struct fts *f, struct shard *s)

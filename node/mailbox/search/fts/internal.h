@@ -184,6 +184,8 @@ void block_append(struct fts *f, int64_t place, struct slice text);
 void block_erase(struct fts *f, int64_t place);
 void block_save(struct fts *f);
 void blocks_delete(struct fts *f, const struct shard *s); /* with their dictionary */
+/* False for a shard whose text hardly compresses, such as base64. */
+bool blocks_suit_dictionary(struct fts *f, const struct shard *s);
 /* Makes a new dictionary of a full shard's text, and compresses its blocks with it. */
 void blocks_recompress(struct fts *f, struct shard *s);
 

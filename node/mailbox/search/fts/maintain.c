@@ -6,7 +6,7 @@ enum { INVERT_BATCH = 512, FIRST_BATCH = 1024, SLICE_BATCH = 2048 };
 
 enum step { STEP_NONE, STEP_INVERT, STEP_SLICE, STEP_RECOMPRESS, STEP_MERGE };
 
-static enum step step_due(const struct fts *f, const struct shard *s)
+static enum step step_due(struct fts *f, const struct shard *s)
 {
     bool is_full = shard_is_full(s), waits = f->is_compact && !f->inverts_early && s->id == 1 && s->inverted == 0;
 
@@ -14,7 +14,7 @@ static enum step step_due(const struct fts *f, const struct shard *s)
         return STEP_INVERT;
     if (s->count - s->sliced >= (is_full ? 1 : SLICE_BATCH))
         return STEP_SLICE;
-    if (is_full && s->flags & SHARD_IS_COMPACT && !(s->flags & SHARD_HAS_DICTIONARY))
+    if (is_full && s->flags & SHARD_IS_COMPACT && !(s->flags & SHARD_HAS_DICTIONARY) && blocks_suit_dictionary(f, s))
         return STEP_RECOMPRESS;
     return is_full ? STEP_MERGE : STEP_NONE;
 }
