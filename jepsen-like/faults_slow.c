@@ -61,7 +61,7 @@ static unsigned follower(struct nemesis *n)
 /* A node that loses packets can be unready for want of a leader, and ready again, before it finds that it is slow. */
 static bool is_out_of_service(unsigned victim, const struct reaction *r)
 {
-    return strcmp(r->codes, "slow-link") == 0 ? node_reports_slowness(victim) : node_readyz(victim) == 503;
+    return strstr(r->codes, "slow-link") ? node_reports_slowness(victim) : node_readyz(victim) == 503;
 }
 
 static bool has_reacted(unsigned victim, const struct reaction *r)

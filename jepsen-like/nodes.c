@@ -105,7 +105,9 @@ unsigned node_readyz(unsigned node)
 bool node_reports_slowness(unsigned node)
 {
     struct text reason = {0};
-    bool is_slow = readyz_ask(node, &reason) == 503 && reason.n && strstr(reason.p, "slow:");
+    /* A slow node that has fallen behind gives its transfer as the reason. */
+    bool is_slow =
+        readyz_ask(node, &reason) == 503 && reason.n && (strstr(reason.p, "slow:") || strstr(reason.p, "syncing"));
     text_free(&reason);
     return is_slow;
 }
