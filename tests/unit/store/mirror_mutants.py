@@ -31,7 +31,8 @@ MODEL_MUTANTS = {
 }
 HISTORY_MUTANTS = {
     "history-stays": ("account/mirror_domain.c", "p->domain), history_convert);", "SLICE_LITERAL(\"-\")), history_convert);"),
-    "earlier-holder-forgotten": ("apply/address_history.c", "h.other = h.last;", "h.other = 0;"),
+    "earlier-holder-forgotten": ("apply/address_history.c", "h.last = mark_advance(s, address);",
+                                 "h.other = 0, h.last = mark_advance(s, address);"),
     "mark-follows-clock": ("apply/address_history.c", "if (mark < (uint64_t)s->st.time_ms)", ""),
 }
 
