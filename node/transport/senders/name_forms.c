@@ -45,7 +45,8 @@ struct words {
 static const char *list_find(const char *list, struct slice word)
 {
     char needle[WORD_BYTES + 3] = " ";
-    memcpy(needle + 1, word.p, word.n);
+    if (word.n > 0)
+        memcpy(needle + 1, word.p, word.n);
     memcpy(needle + 1 + word.n, " ", 2);
     return strstr(list, needle);
 }
