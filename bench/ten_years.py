@@ -41,8 +41,7 @@ AS_LARGE_STORE = ("store.start_check_mb=1", "store.snapshot_threshold=256", "sto
 Rows = dict[str, float]
 
 
-class Bucket(s3_memory.Handler):  # type: ignore[name-defined,misc]
-    protocol_version, disable_nagle_algorithm = "HTTP/1.1", True
+class Bucket(s3_memory.KeepAliveHandler):  # type: ignore[name-defined,misc]
     delay_s, ranged_reads, bytes_read = 0.0, 0, 0
 
     def answer(self, status: int, body: bytes = b"", **headers: object) -> None:

@@ -58,7 +58,7 @@ class GoingLive:
         self.dovecot.start()
         self.serve({"ca.example.net": (443, f"127.0.0.1:{ACME_PORT} ssl verify none"),
                     "heartbeat.example.net": (443, self.hooks.url),
-                    "s3.example.net": (443, self.stack.enter_context(s3_memory.endpoint())),
+                    "s3.example.net": (443, self.stack.enter_context(s3_memory.endpoint(s3_memory.KeepAliveHandler))),
                     "old.example.org": (993, f"127.0.0.1:{self.dovecot.port['imap']}")})
         for m in operator.machines.values():
             self.trust(m)

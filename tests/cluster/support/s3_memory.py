@@ -44,10 +44,15 @@ class Handler(http.server.BaseHTTPRequestHandler):
         pass
 
 
+class KeepAliveHandler(Handler):
+    """Keeps connections open, as S3 does. Behind TLS, a new one takes an emulated machine seconds."""
+    protocol_version, disable_nagle_algorithm = "HTTP/1.1", True
+
+
 @contextlib.contextmanager
-def endpoint():
+def endpoint(handler=Handler):
     """Yields the URL."""
-    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), handler) as server:
         server.objects = {}
         threading.Thread(target=server.serve_forever, daemon=True).start()
         try:
