@@ -110,8 +110,11 @@ def on_nodes(t):
         reload_keeps_failover(lan, lan.three_nodes(), lambda m: m.write(LOCAL, "defaults\n timeout client 36m\n"))
         first = until(lan.holder, "not exactly one machine has the address")
         until(lambda: "keepalived MASTER" in state(first), lambda: f"the holder's state: {state(first)}")
+        main_loop = first.must("systemctl show -P MainPID merlion-balancer").strip()
+        first.must(f"kill -STOP {main_loop}")  # as if it were waiting for maild
         first.must("touch /run/merlion/drill-crash")
         until(lambda: lan.holder() not in (first, None), "the address stays in a rehearsed crash")
+        first.must(f"kill -CONT {main_loop}")
         lan.wait_login()
         until(lambda: "keepalived BACKUP" in state(first), lambda: f"after a rehearsed crash: {state(first)}")
         fails_over(lan)
