@@ -45,7 +45,7 @@ struct words {
 static const char *list_find(const char *list, struct slice word)
 {
     char needle[WORD_BYTES + 3] = " ";
-    if (word.n > 0)
+    if (word.p) /* an empty slice may have none */
         memcpy(needle + 1, word.p, word.n);
     memcpy(needle + 1 + word.n, " ", 2);
     return strstr(list, needle);
