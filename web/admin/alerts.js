@@ -26,15 +26,27 @@ function stateBadge({ state, severity }) {
   return badge(STATES[state] ?? state, state === "resolved" ? "good" : "neutral");
 }
 
+/** @typedef {Api.Row<"alert list", "channels"> | Api.Row<"alert test", "channels">} Channel */
+
 /**
- * @param {Api.Row<"alert list", "channels">[]} channels
+ * @param {Channel} channel
+ * @returns {import("../lib/dom.js").Content}
+ */
+function channelState(channel) {
+  if (channel.error) return twoLines(badge("Failing", "danger"), channel.error);
+  if ("result" in channel) return badge("Accepted", "good");
+  return channel.test_error ? twoLines(badge("Test failed", "warning"), channel.test_error) : "No failures";
+}
+
+/**
+ * @param {Channel[]} channels
  * @returns {import("../lib/dom.js").Content}
  */
 function channelTable(channels) {
   return table("Channels", [
     { title: "Channel", cell: item => item.name },
     { title: "Kind", cell: item => KINDS[item.kind] ?? item.kind },
-    { title: "State", cell: item => item.error ? twoLines(badge("Failing", "danger"), item.error) : "result" in item ? badge("Accepted", "good") : "No failures" },
+    { title: "State", cell: channelState },
   ], channels, empty("Nobody gets alerts"));
 }
 

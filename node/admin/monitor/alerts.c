@@ -31,9 +31,10 @@ ADMIN_COROUTINE(alert_list)
     json_t *data = alerts_report(c->host->alerts), *channels = json_object_get(data, "channels");
     for (size_t i = 0; i < json_array_size(channels); i++) {
         const json_t *channel = json_array_get(channels, i);
-        const char *error = json_get_text(channel, "error");
+        const char *error = json_get_string(channel, "error"), *test_error = json_get_text(channel, "test_error");
+        const char *state = error ? " is failing: " : test_error[0] ? " failed its last test: " : "";
         admin_note(data, json_sprintf("Channel: %s (%s)%s%s", json_get_text(channel, "name"),
-                                      json_get_text(channel, "kind"), error[0] ? " is failing: " : "", error));
+                                      json_get_text(channel, "kind"), state, error ? error : test_error));
     }
     admin_ok(c, data);
 }
@@ -68,10 +69,11 @@ static void trial_done(void *arg, const char *error)
     struct test *t = trial->test;
     json_object_update_new(trial->row, json_pack("{s:s, s:o?}", "result", error ? "failed" : "accepted", "error",
                                                  error ? alert_line(error) : NULL));
-    if (error)
-        t->failed++;
-    else
+    t->failed += error != NULL;
+    if (!error)
         alert_outbox_proven(t->outbox, trial->channel);
+    else if (trial->channel[0] && !t->outbox->closed) /* the heartbeat is no channel, and counts its own failures */
+        alert_outbox_test_failed(t->outbox, trial->channel, error);
     if (--t->pending == 0)
         admin_wake(t->call);
 }
@@ -132,7 +134,7 @@ ADMIN_OPERATION(alert_list, 56, alert_list,
                 {"since_ms", "SINCE", ADMIN_TIME}, {"unsent", "UNSENT", ADMIN_JOINED}, {"title", "PROBLEM", ADMIN_TEXT}},
     .route = {"GET", "/alerts",
               "{alerts:[{id:string|null, state, severity, title, since_ms:int, ended_ms:int|null, unsent:[string]}], "
-              "channels:[{name, kind, error:string|null}], silenced_until_ms:int|null, silenced_all:bool}"},
+              "channels:[{name, kind, error:string|null, test_error:string|null}], silenced_until_ms:int|null, silenced_all:bool}"},
     .access = {.roles = AUDITOR})
 
 ADMIN_OPERATION(alert_test, 57, alert_test,

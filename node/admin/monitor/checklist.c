@@ -233,6 +233,9 @@ static json_t *alerts_check(struct admin_call *c, struct store_view *v, const js
         if (json_get_string(channel, "error"))
             return TODO("mailctl alert test", "alerts to %s fail: %s", json_get_text(channel, "name"),
                         json_get_text(channel, "error"));
+        if (json_get_string(channel, "test_error"))
+            return TODO("mailctl alert test", "the test alert to %s failed: %s", json_get_text(channel, "name"),
+                        json_get_text(channel, "test_error"));
         if (!outside && !field_is(channel, "kind", "mailbox"))
             outside = channel;
     }

@@ -41,8 +41,20 @@ const char *alert_outbox_error(const struct alert_outbox *o, const struct alert_
     return json_get_text(alert_ledger_get(o->ledger, "channel", c->id), "error");
 }
 
+const char *alert_outbox_test_error(const struct alert_outbox *o, const char *channel)
+{
+    return json_get_string(alert_ledger_get(o->ledger, "test", channel), "error");
+}
+
+void alert_outbox_test_failed(struct alert_outbox *o, const char *channel, const char *error)
+{
+    alert_ledger_put(o->ledger, "test", channel, json_pack("{s:o}", "error", alert_line(error)));
+}
+
 void alert_outbox_proven(struct alert_outbox *o, const char *channel)
 {
+    if (alert_outbox_test_error(o, channel))
+        alert_ledger_put(o->ledger, "test", channel, json_object());
     if (failures_of(o, channel) > 0)
         alert_ledger_put(o->ledger, "channel", channel, json_pack("{s:s}", "node", own_name(o)));
 }

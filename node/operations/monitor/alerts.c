@@ -462,8 +462,9 @@ json_t *alerts_report(struct alerts *a)
     for (unsigned i = 0; i < a->outbox.channels.n; i++) {
         const struct alert_channel *c = &a->outbox.channels.list[i];
         json_array_append_new(channels,
-                              json_pack("{s:o, s:s, s:s?}", "name", alert_line(c->name), "kind",
-                                        alert_channel_kind_name(c->kind), "error", alert_outbox_error(&a->outbox, c)));
+                              json_pack("{s:o, s:s, s:s?, s:s?}", "name", alert_line(c->name), "kind",
+                                        alert_channel_kind_name(c->kind), "error", alert_outbox_error(&a->outbox, c),
+                                        "test_error", alert_outbox_test_error(&a->outbox, c->id)));
     }
     json_decref(incidents);
     return json_pack("{s:o, s:o, s:O?, s:b}", "alerts", rows, "channels", channels, "silenced_until_ms",

@@ -109,6 +109,24 @@ def alerts(t, node):
     expect(node, "alerts", "done")
 
 
+def failed_alert_test(t, cluster):
+    """Every node knows of the failure, also after a restart, and the cluster stays healthy."""
+    first, second, _ = cluster.nodes
+    hooks = Hooks(t)
+    hooks.refuses = lambda request: 404
+    first.ctl("settings", "set", "alert.webhooks", f"json {hooks.url}/json")
+    check(first.ctl("alert", "test", ok=False).returncode == 1, "a refused test alert passes")
+    expect(second, "alerts", "todo", "mailctl alert test", "404")
+    first.stop()
+    first.start()
+    cluster.wait_well()
+    expect(first, "alerts", "todo", "mailctl alert test", "404")
+    check("failed its last test" in first.ctl("alert", "list").stdout, "alert list leaves out the failed test")
+    hooks.refuses = lambda request: None
+    second.ctl("alert", "test")
+    expect(first, "alerts", "done")
+
+
 def heartbeat(t, node):
     hooks = Hooks(t)
     node.ctl("settings", "set", "probe=yes", "probe.via=local", "probe.interval_s=1", "heartbeat.url=-",
@@ -195,6 +213,7 @@ def run(t):
     page.open(origin(node) + "/admin/")
     page.until("'admin/checklist-complete' in localStorage", "the console does not find the checklist complete")
     page.see_no("Before going live")
+    failed_alert_test(t, cluster)
     heartbeat(t, node)
 
     check("app password" not in node.ctl("role", "grant", ANN, "auditor").stdout, "a needless warning about the password")
