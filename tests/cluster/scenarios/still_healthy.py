@@ -33,7 +33,8 @@ UNUSED_LISTENERS = ("imap", "pop3", "submission", "lmtp", "web", "webplain", "we
 SETTINGS = {"clients.server": "mail.example", "probe.via": "127.0.0.1", "probe.interval_s": "1", "probe": "yes"}
 HOLD_S = 3  # longer than two failures of the probe, or of a self-test
 PATIENCE_S, LONG_PATIENCE_S = 8, 45  # until the cluster must be well: at first, and before a case fails
-SERVICES = ("smtp", "submissions", "imaps", "pop3s", "sieve")
+# Each service's client has its own address: a node may accept a connection before it sees that the previous one has closed.
+SOURCES = {name: f"127.0.9.{n}" for n, name in enumerate(("smtp", "submissions", "imaps", "pop3s", "sieve"), 1)}
 COMMANDS = ("cluster health", "verify")  # in addition to status, probe and maild --check-config
 # A busy machine causes the first, and prolongs the second.
 INCIDENTAL = ["slow*"]
@@ -158,7 +159,7 @@ class Lab:
             if not (node.ready() and node.read_ready()):
                 found.add("not-ready")
             for service, operations in self.operations.by_service().items():
-                if service in SERVICES and not found and attempt(operations[0], self.server(node), service).error:
+                if service in SOURCES and not found and attempt(operations[0], self.server(node), service, source=SOURCES[service]).error:
                     found.add(f"{service}-client-fails")
         return found
 
