@@ -77,8 +77,17 @@ static void own_write_check(struct client *c, uint64_t index)
     store_view_close(&v);
 }
 
+static int64_t upkeep_from_us;
+
+void client_upkeep_delay(int64_t us)
+{
+    upkeep_from_us = sim_now_us() + us;
+}
+
 int client_propose(struct client *c, const Merlion__Command *command, Merlion__Result **result_r)
 {
+    if (command->op_case == MERLION__COMMAND__OP_UPKEEP && sim_now_us() < upkeep_from_us)
+        sim_sleep(upkeep_from_us - sim_now_us());
     if (c->node->state != NODE_UP)
         return ERR_CANCELED;
     uint64_t tag = check_op_begin();

@@ -22,6 +22,8 @@ void client_signal(void *arg);
 void client_done(struct task *t);
 /* Until the one task that was given away comes home. */
 void client_wait(struct client *c);
+/* No session proposes Upkeep for this long. */
+void client_upkeep_delay(int64_t us);
 
 /* ---- client_op.c ---- */
 struct client_body;

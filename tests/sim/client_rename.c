@@ -179,6 +179,32 @@ static void upkeep(struct client *c)
     client_propose(c, &command, NULL);
 }
 
+static bool domain_replace(struct client *c, char *from, char *to)
+{
+    COMMAND(DomainRename, domain_rename, DOMAIN_RENAME);
+    op.from = from;
+    op.to = to;
+    op.no_alias = true;
+    return client_propose(c, &command, NULL) == 0;
+}
+
+/* Two cases that chance hardly ever produces. A user is removed before a rename has reached the address, and later than the second
+ * in which it began. Then the domain returns to the name that it has freed. */
+static void rename_and_return(struct client *c)
+{
+    const uint64_t n = sizeof addresses / sizeof *addresses, i = sim_below(n);
+    char *from = domains[i / RENAME_LOCALS], *to = domains[RENAME_DOMAINS - 1];
+    if (!model_rename_account(addresses[i]) || !domain_replace(c, from, to))
+        return;
+    client_upkeep_delay(3LL * SIM_S);
+    sim_sleep(2LL * SIM_S);
+    COMMAND(UserRemove, user_remove, USER_REMOVE);
+    op.address = addresses[n - RENAME_LOCALS + i % RENAME_LOCALS];
+    client_propose(c, &command, NULL);
+    for (unsigned tries = 0; tries < 30 && !domain_replace(c, to, from); tries++)
+        upkeep(c);
+}
+
 void client_rename(struct client *c)
 {
     static void (*const acts[])(struct client *) = {
@@ -195,5 +221,7 @@ void client_rename(struct client *c)
         (i == 0 && sim_chance(300000) ? domain_add : i == 2 ? alias_remove : alias_add)(c);
     if (plan.removal && sim_seed % 25 >= 22 && check_format() >= STORE_FORMAT_ADDRESS_CHANGE)
         paired_remove(c);
+    if (plan.removal && sim_seed % 25 >= 5 && sim_seed % 25 < 10)
+        rename_and_return(c);
     acts[sim_below(sizeof acts / sizeof *acts)](c);
 }
