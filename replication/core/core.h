@@ -297,6 +297,7 @@ struct gone {
 struct slow {
     struct latency_window disk, cpu;
     int64_t sampled_ms, waited_ms, stalled_ms;
+    int64_t woke_ms; /* when this thread last resumed after it was blocked */
     int64_t leader_link_ms,
         better_ms; /* since when the link to the leader is bad; since when a peer is better connected */
     unsigned good_links;

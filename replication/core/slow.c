@@ -16,7 +16,9 @@ enum {
     BODY_LINK_GRACE_MS = 8000, /* after the control link came up */
     LEADER_LINK_MS = 15000,    /* gives a badly connected leader time to hand over */
     BETTER_LEADER_MS = 5000,
-    NEEDED_BEATS = 3, /* after an election, the others need a moment to open their listeners and report it */
+    BLOCKED_MS = 1000,  /* a beat this late may find the others' reports and offers expired */
+    CATCH_UP_MS = 3000, /* until they have all arrived again */
+    NEEDED_BEATS = 3,   /* after an election, the others need a moment to open their listeners and report it */
 };
 
 static const char *const cause_names[SLOW_CAUSES] = {"none", "disk", "cpu", "link", "reserve"};
@@ -250,6 +252,10 @@ void slow_beat(struct replication *r, int64_t now, int64_t late_ms)
     stall_log(s);
     doubts_update(r, now);
     enum slow_cause found = cause_find(r, now);
+    if (late_ms >= BLOCKED_MS)
+        s->woke_ms = now;
+    if (s->unfit && s->cause != SLOW_RESERVE && now - s->woke_ms < CATCH_UP_MS)
+        return; /* it would find no better node only because it has not been listening */
     if (!hysteresis_update(&s->hold, found != SLOW_NONE, now) || found != SLOW_NONE)
         s->cause = found;
     verdict_update(r, now);

@@ -375,6 +375,7 @@ MUTANTS = {
     "degraded-ends-early": [("replication/core/zone_rule.c", "? !has_caught_up(r, now)", "? z->away")],
     # Slow nodes (plan.slow).
     "slow-leader-stays": [("replication/serving.c", "own->declines_lead || s.is_outpaced ||", "own->declines_lead ||")],
+    "slow-node-returns-on-waking": [("replication/core/slow.c", "late_ms >= BLOCKED_MS", "false")],
     "slow-disks-not-compared": [("replication/core/slow.c", "theirs * TIMES_SLOWER <= own", "theirs >= 0")],
     "slow-links-ignored": [("replication/core/slow.c", "return links ? SLOW_LINK : SLOW_NONE;", "return SLOW_NONE;")],
     "elections-outrun-slow-disks": [("replication/core/core.c", "    elections_turn(r);\n", "")],

@@ -7,12 +7,14 @@ enum {
     VERDICT_S = 30, /* until a slow node has left service */
     RETURN_S = 70,
     WATCH_S = 15,
+    WAKING_S = 2,
     FAILOVER_S = 10,
     SLOW_ELECTION_S = 40,
     FAST_WRITE_US = 400 * SIM_MS,
     PAUSE_US = 250 * SIM_MS,
     SPLIT_PAUSE_US = 1200 * SIM_MS,
     STARVED_RUN_US = 15 * SIM_MS,
+    GLANCE_US = 20 * SIM_MS,
     SMALL_FRAME = 1400,
     VOTER = 1,
 };
@@ -103,10 +105,32 @@ static void disks_set(const struct sim_disk_faults *f)
         sim_disk_faults(nodes[i].host, f);
 }
 
+static void links_cut(const struct sim_node *victim, bool inward, bool cut)
+{
+    unsigned host = sim_host_index(victim->host);
+    for (unsigned other = 1; other <= NODES; other++)
+        if (other != host)
+            sim_net_cut(inward ? other : host, inward ? host : other, cut);
+}
+
+/* As when its thread writes a new term: the next beat runs before it has read anything from the others. */
+static void waking_check(struct sim_node *victim)
+{
+    const int64_t blocked_us = (int64_t)sim_between(6, 14) * SIM_S;
+    links_cut(victim, true, true);
+    sim_host_pause(victim->host, blocked_us);
+    sim_sleep(blocked_us + GLANCE_US);
+    links_cut(victim, true, false);
+    for (const int64_t until = in_seconds(WAKING_S); sim_now_us() < until; sim_sleep(GLANCE_US))
+        if (!node_health(victim).unfit)
+            sim_fail(&sim_counts.other, "a slow node returns to service because it was blocked");
+}
+
 static void disk_slow(struct sim_node *victim)
 {
     sim_disk_faults(victim->host, &(struct sim_disk_faults){.sync_min_us = (unsigned)sim_between(400, 1500) * SIM_MS});
     leaving_check(victim, SLOW_DISK, "a slow disk");
+    waking_check(victim);
 }
 
 /* By the node's own clock. */
@@ -200,11 +224,7 @@ static void body_links_stalled(struct sim_node *victim)
 
 static void cut_one_way(struct sim_node *victim)
 {
-    unsigned host = sim_host_index(victim->host);
-    bool deaf = sim_chance(500000);
-    for (unsigned other = 1; other <= NODES; other++)
-        if (other != host)
-            sim_net_cut(deaf ? other : host, deaf ? host : other, true);
+    links_cut(victim, sim_chance(500000), true);
     for (const int64_t until = in_seconds(FAILOVER_S); sim_now_us() < until;)
         step(victim, "a one-way partition");
     speed_check(victim, "a one-way partition", false);
