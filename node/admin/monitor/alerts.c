@@ -54,10 +54,11 @@ struct trial {
     char channel[ALERT_CHANNEL_ID_SIZE];
 };
 
-static struct trial *trial_new(struct test *t, const char *name, const char *kind)
+static struct trial *trial_new(struct test *t, const char *id, const char *name, const char *kind)
 {
     struct trial *trial = arena_alloc(admin_arena(t->call), sizeof *trial);
     *trial = (struct trial){.test = t, .row = json_pack("{s:o, s:s}", "name", alert_line(name), "kind", kind)};
+    memcpy(trial->channel, id, sizeof trial->channel);
     json_array_append_new(t->rows, trial->row);
     t->pending++;
     return trial;
@@ -72,7 +73,7 @@ static void trial_done(void *arg, const char *error)
     t->failed += error != NULL;
     if (!error)
         alert_outbox_proven(t->outbox, trial->channel);
-    else if (trial->channel[0] && !t->outbox->closed) /* the heartbeat is no channel, and counts its own failures */
+    else if (!t->outbox->closed)
         alert_outbox_test_failed(t->outbox, trial->channel, error);
     if (--t->pending == 0)
         admin_wake(t->call);
@@ -88,14 +89,12 @@ ADMIN_COROUTINE(alert_test)
     json_t *n = admin_own(c, alert_test_notification(config->name, admin_now_ms(c), o->cluster, config->hostname));
     for (unsigned i = 0; i < o->channels.n; i++) {
         const struct alert_channel *channel = &o->channels.list[i];
-        struct trial *trial = trial_new(&t, channel->name, alert_channel_kind_name(channel->kind));
-        memcpy(trial->channel, channel->id, sizeof trial->channel);
+        struct trial *trial = trial_new(&t, channel->id, channel->name, alert_channel_kind_name(channel->kind));
         alert_send(&o->sender, channel, n, false, trial_done, trial);
     }
-    if (!probe_heartbeat_test(c->host->probe, trial_done, trial_new(&t, "heartbeat.url", "heartbeat"))) {
-        json_array_remove(t.rows, json_array_size(t.rows) - 1);
-        t.pending--;
-    }
+    char id[ALERT_CHANNEL_ID_SIZE];
+    if (probe_heartbeat_id(c->host->probe, id, sizeof id))
+        probe_heartbeat_test(c->host->probe, trial_done, trial_new(&t, id, "heartbeat.url", "heartbeat"));
     if (--t.pending > 0)
         admin_wait(c);
     if (json_array_size(t.rows) == 0)

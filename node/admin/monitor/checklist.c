@@ -11,6 +11,7 @@
 #include "node/frontend/tls/certificates.h"
 #include "node/operations/drill/record.h"
 #include "node/operations/monitor/alerts.h"
+#include "node/operations/monitor/probe.h"
 #include "node/transfer/backup/records.h"
 #include "node/transfer/migration/state.h"
 #include "node/transport/domain/access.h"
@@ -224,6 +225,14 @@ static json_t *filter_check(struct admin_call *c, struct store_view *v, const js
     return row ? row : DONE("every node that accepts mail has a filter");
 }
 
+/* NULL unless the last test of the present heartbeat URL has failed. */
+static const char *heartbeat_test_error(struct admin_call *c)
+{
+    char id[ALERT_CHANNEL_ID_SIZE];
+    const struct alert_outbox *o = alerts_outbox(c->host->alerts);
+    return o && probe_heartbeat_id(c->host->probe, id, sizeof id) ? alert_outbox_test_error(o, id) : NULL;
+}
+
 static json_t *alerts_check(struct admin_call *c, struct store_view *v, const json_t *status)
 {
     const json_t *channel, *outside = NULL;
@@ -239,6 +248,9 @@ static json_t *alerts_check(struct admin_call *c, struct store_view *v, const js
         if (!outside && !field_is(channel, "kind", "mailbox"))
             outside = channel;
     }
+    const char *heartbeat_error = heartbeat_test_error(c);
+    if (heartbeat_error)
+        return TODO("mailctl alert test", "the test of the heartbeat failed: %s", heartbeat_error);
     if (!outside)
         return is_off
                    ? SKIPPED("alert.to is none")

@@ -432,11 +432,16 @@ void probe_observe(struct probe *p, probe_observer *observer, void *arg)
     p->observer_arg = arg;
 }
 
-bool probe_heartbeat_test(struct probe *p, probe_heartbeat_done *done, void *arg)
+bool probe_heartbeat_id(struct probe *p, char *id, size_t size)
+{
+    const bool is_set = heartbeat_refresh(&p->heartbeat);
+    (void)snprintf(id, size, "%016" PRIx64, p->heartbeat.url_checksum);
+    return is_set;
+}
+
+void probe_heartbeat_test(struct probe *p, probe_heartbeat_done *done, void *arg)
 {
     struct err_detail e;
-    if (!heartbeat_refresh(&p->heartbeat))
-        return false;
     if (p->plan.obstacle) {
         done(arg, p->plan.obstacle);
     } else if (p->is_good) {
@@ -445,7 +450,6 @@ bool probe_heartbeat_test(struct probe *p, probe_heartbeat_done *done, void *arg
         failure_describe(&p->counted, &e);
         done(arg, e.text);
     }
-    return true;
 }
 
 struct probe *probe_new(struct services *s, const struct config *c, struct tls *tls, struct loop *loop,

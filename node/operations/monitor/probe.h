@@ -90,9 +90,11 @@ const struct probe_report *probe_report(const struct probe *p, uint64_t round);
 typedef void probe_observer(void *arg, const struct probe_sample *sample);
 void probe_observe(struct probe *p, probe_observer *observer, void *arg); /* one observer; NULL: none */
 
-/* Calls the heartbeat URL now, unless the probe is off or failing, which is an error. Returns false, and does not call `done`,
- * if no URL is set. error: NULL on success; it never contains the URL. `done` may be called before this returns. */
+/* Is a heartbeat URL set? Its ID is the same on every node, and changes with the setting. */
+bool probe_heartbeat_id(struct probe *p, char *id, size_t size);
+/* Calls the heartbeat URL, which must be set, unless the probe is off or failing, which is an error. error: NULL on success; it
+ * never contains the URL. `done` may be called before this returns. */
 typedef void probe_heartbeat_done(void *arg, const char *error);
-bool probe_heartbeat_test(struct probe *p, probe_heartbeat_done *done, void *arg);
+void probe_heartbeat_test(struct probe *p, probe_heartbeat_done *done, void *arg);
 
 #endif

@@ -137,6 +137,23 @@ def heartbeat(t, node):
     check("swordfish" not in node.log_text() + "".join(shown), "the heartbeat's password is shown")
 
 
+def failed_heartbeat_test(t, cluster):
+    """With the probe off no call is made, so only the test shows that the heartbeat is silent."""
+    first, second, _ = cluster.nodes
+    hooks = Hooks(t)
+
+    def test_fails(url):
+        first.ctl("settings", "set", "probe=no", "heartbeat.url=-", text=url)
+        expect(second, "alerts", "done")
+        check(first.ctl("alert", "test", ok=False).returncode == 1, "the test passes without a call to the heartbeat URL")
+        expect(second, "alerts", "todo", "mailctl alert test", "heartbeat")
+    test_fails(hooks.url + "/one")
+    test_fails(hooks.url + "/another")
+    first.ctl("settings", "set", "probe=yes")
+    wait_for(lambda: second.ctl("alert", "test", ok=False).returncode == 0, 60, "the test keeps failing", every=0.5)
+    expect(first, "alerts", "done")
+
+
 def directory_backups(t):
     clock = Clock(t.folder("clock"), t.preset)
     node = t.cluster(nodes=1, env=clock.env).nodes[0]
@@ -215,6 +232,7 @@ def run(t):
     page.see_no("Before going live")
     failed_alert_test(t, cluster)
     heartbeat(t, node)
+    failed_heartbeat_test(t, cluster)
 
     check("app password" not in node.ctl("role", "grant", ANN, "auditor").stdout, "a needless warning about the password")
     node.ctl("user", "totp", "policy", "cluster", "administrator", "--yes")
