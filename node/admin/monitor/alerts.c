@@ -52,6 +52,7 @@ struct trial {
     struct test *test;
     json_t *row;
     char channel[ALERT_CHANNEL_ID_SIZE];
+    bool is_unused; /* this node never calls it, so a failure is not recorded */
 };
 
 static struct trial *trial_new(struct test *t, const char *id, const char *name, const char *kind)
@@ -71,7 +72,7 @@ static void trial_done(void *arg, const char *error)
     json_object_update_new(trial->row, json_pack("{s:s, s:o?}", "result", error ? "failed" : "accepted", "error",
                                                  error ? alert_line(error) : NULL));
     t->failed += error != NULL;
-    if (!error)
+    if (!error || trial->is_unused)
         alert_outbox_proven(t->outbox, trial->channel);
     else if (!t->outbox->closed)
         alert_outbox_test_failed(t->outbox, trial->channel, error);
@@ -93,8 +94,11 @@ ADMIN_COROUTINE(alert_test)
         alert_send(&o->sender, channel, n, false, trial_done, trial);
     }
     char id[ALERT_CHANNEL_ID_SIZE];
-    if (probe_heartbeat_id(c->host->probe, id, sizeof id))
-        probe_heartbeat_test(c->host->probe, trial_done, trial_new(&t, id, "heartbeat.url", "heartbeat"));
+    if (probe_heartbeat_id(c->host->probe, id, sizeof id)) {
+        struct trial *trial = trial_new(&t, id, "heartbeat.url", "heartbeat");
+        trial->is_unused = probe_is_exempt(c->host->probe);
+        probe_heartbeat_test(c->host->probe, trial_done, trial);
+    }
     if (--t.pending > 0)
         admin_wait(c);
     if (json_array_size(t.rows) == 0)

@@ -248,6 +248,8 @@ static json_t *alerts_check(struct admin_call *c, struct store_view *v, const js
         if (!outside && !field_is(channel, "kind", "mailbox"))
             outside = channel;
     }
+    if (setting_value(v, SETTING_HEARTBEAT_URL).n > 0 && !setting_equals(v, SETTING_PROBE, "yes"))
+        return TODO("mailctl settings set probe yes", "the heartbeat URL is not called while the probe is off");
     const char *heartbeat_error = heartbeat_test_error(c);
     if (heartbeat_error)
         return TODO("mailctl alert test", "the test of the heartbeat failed: %s", heartbeat_error);

@@ -4,7 +4,7 @@
  *   incident/GROUP       the group's last incident (alert_incidents.h)
  *   sent/GROUP/CHANNEL   rev is that of the last notification that the channel has accepted
  *   channel/CHANNEL      {failures, error, node}: failures in a row, and the node that sends next
- *   test/CHANNEL         {error}: why `alert test` failed; no error once the channel has worked again. The heartbeat has one too
+ *   test/CHANNEL/NODE    {error}: why `alert test` failed there; no error once it has worked again. The heartbeat has one too
  *   drain/NODE           {on}: the operator has drained the node
  *   silence              {from_ms, until_ms, all}
  *

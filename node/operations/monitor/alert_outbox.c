@@ -6,6 +6,7 @@
 #include "node/operations/monitor/alert_format.h"
 #include "node/operations/monitor/alert_problems.h"
 #include "node/core/runtime/address.h"
+#include "replication/health.h"
 
 #include <stdio.h>
 
@@ -24,6 +25,8 @@ struct dispatch {
     char channel[ALERT_CHANNEL_ID_SIZE], name[ADDRESS_TEXT_MAX], next_node[64];
 };
 
+enum { TEST_NAME_SIZE = ALERT_CHANNEL_ID_SIZE + 64 };
+
 static const char *own_name(const struct alert_outbox *o)
 {
     return o->sender.config->name;
@@ -41,20 +44,42 @@ const char *alert_outbox_error(const struct alert_outbox *o, const struct alert_
     return json_get_text(alert_ledger_get(o->ledger, "channel", c->id), "error");
 }
 
+static const char *test_name(const char *channel, const char *node, char name_r[TEST_NAME_SIZE])
+{
+    (void)snprintf(name_r, TEST_NAME_SIZE, "%s/%s", channel, node);
+    return name_r;
+}
+
+static const char *test_error_of(const struct alert_outbox *o, const char *channel, const char *node)
+{
+    char name[TEST_NAME_SIZE];
+    return json_get_string(alert_ledger_get(o->ledger, "test", test_name(channel, node, name)), "error");
+}
+
 const char *alert_outbox_test_error(const struct alert_outbox *o, const char *channel)
 {
-    return json_get_string(alert_ledger_get(o->ledger, "test", channel), "error");
+    struct replication_health h;
+    replication_health(o->sender.services->replication, &h);
+    const char *error = test_error_of(o, channel, own_name(o));
+    for (unsigned i = 0; !error && i < h.peer_n; i++)
+        error = test_error_of(o, channel, h.peers[i].name);
+    return error;
 }
 
 void alert_outbox_test_failed(struct alert_outbox *o, const char *channel, const char *error)
 {
-    alert_ledger_put(o->ledger, "test", channel, json_pack("{s:o}", "error", alert_line(error)));
+    char name[TEST_NAME_SIZE];
+    struct err_detail e;
+    err_set(&e, 0, "on %s, %s", own_name(o), error);
+    alert_ledger_put(o->ledger, "test", test_name(channel, own_name(o), name),
+                     json_pack("{s:o}", "error", alert_line(e.text)));
 }
 
 void alert_outbox_proven(struct alert_outbox *o, const char *channel)
 {
-    if (alert_outbox_test_error(o, channel))
-        alert_ledger_put(o->ledger, "test", channel, json_object());
+    char name[TEST_NAME_SIZE];
+    if (test_error_of(o, channel, own_name(o)))
+        alert_ledger_put(o->ledger, "test", test_name(channel, own_name(o), name), json_object());
     if (failures_of(o, channel) > 0)
         alert_ledger_put(o->ledger, "channel", channel, json_pack("{s:s}", "node", own_name(o)));
 }

@@ -33,7 +33,7 @@ void alert_outbox_close(struct alert_outbox *o);
 void alert_outbox_run(struct alert_outbox *o, const struct alert_turn *turn);
 /* Why the channel keeps failing; NULL if it does not. Valid until the ledger or the channels change. */
 const char *alert_outbox_error(const struct alert_outbox *o, const struct alert_channel *c);
-/* Why the channel failed its last test; NULL if it did not, or has worked since. Valid until the ledger changes. */
+/* Why the channel failed its last test on a present member, and has not worked there since; or NULL. Valid until the ledger changes. */
 const char *alert_outbox_test_error(const struct alert_outbox *o, const char *channel);
 /* A failed test is not counted as an attempt, so it raises no alert and delays none. */
 void alert_outbox_test_failed(struct alert_outbox *o, const char *channel, const char *error);

@@ -434,9 +434,15 @@ void probe_observe(struct probe *p, probe_observer *observer, void *arg)
 
 bool probe_heartbeat_id(struct probe *p, char *id, size_t size)
 {
-    const bool is_set = heartbeat_refresh(&p->heartbeat);
-    (void)snprintf(id, size, "%016" PRIx64, p->heartbeat.url_checksum);
-    return is_set;
+    if (!heartbeat_refresh(&p->heartbeat))
+        return false;
+    (void)snprintf(id, size, "%016" PRIx64, heartbeat_url_hash(&p->heartbeat));
+    return true;
+}
+
+bool probe_is_exempt(const struct probe *p)
+{
+    return p->plan.is_exempt;
 }
 
 void probe_heartbeat_test(struct probe *p, probe_heartbeat_done *done, void *arg)

@@ -90,8 +90,10 @@ const struct probe_report *probe_report(const struct probe *p, uint64_t round);
 typedef void probe_observer(void *arg, const struct probe_sample *sample);
 void probe_observe(struct probe *p, probe_observer *observer, void *arg); /* one observer; NULL: none */
 
-/* Is a heartbeat URL set? Its ID is the same on every node, and changes with the setting. */
+/* Is a heartbeat URL set? Its ID is the same on every node, and changes with the URL. */
 bool probe_heartbeat_id(struct probe *p, char *id, size_t size);
+/* Is this node configured to leave the probe, and so the heartbeat, to the others? */
+bool probe_is_exempt(const struct probe *p);
 /* Calls the heartbeat URL, which must be set, unless the probe is off or failing, which is an error. error: NULL on success; it
  * never contains the URL. `done` may be called before this returns. */
 typedef void probe_heartbeat_done(void *arg, const char *error);

@@ -78,6 +78,14 @@ void heartbeat_call(struct heartbeat *h, SSL_CTX *trust, probe_heartbeat_done *d
     buf_wipe(&url);
 }
 
+uint64_t heartbeat_url_hash(const struct heartbeat *h)
+{
+    struct buf url = {0};
+    const uint64_t hash = url_read(h->services, &url) ? h->url_checksum : get_le64(body_hash_of(buf_slice(&url)).b);
+    buf_wipe(&url);
+    return hash;
+}
+
 bool heartbeat_refresh(struct heartbeat *h)
 {
     struct store_view *v;

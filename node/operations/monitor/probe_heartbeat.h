@@ -24,6 +24,8 @@ void heartbeat_init(struct heartbeat *h, struct services *s, uv_loop_t *loop);
 void heartbeat_close(struct heartbeat *h);
 /* Is a URL set? A new one is due at once, and has no failures. */
 bool heartbeat_refresh(struct heartbeat *h);
+/* Unlike url_checksum, it stays when the same URL is encrypted again. */
+uint64_t heartbeat_url_hash(const struct heartbeat *h);
 /* `done` may be NULL. */
 void heartbeat_call(struct heartbeat *h, SSL_CTX *trust, probe_heartbeat_done *done, void *arg);
 

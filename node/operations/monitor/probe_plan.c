@@ -179,8 +179,10 @@ void probe_plan_read(const struct services *s, const struct config *c, struct st
         plan_r->obstacle = "the probe is off; turn it on with mailctl settings set probe yes";
     } else if (!c->clients) {
         plan_r->obstacle = "this node does not probe, because it serves no clients";
+        plan_r->is_exempt = true;
     } else if (probe_is_excepted(v, c->name, c->zone)) {
         plan_r->obstacle = "this node does not probe, because of the setting probe.except";
+        plan_r->is_exempt = true;
     } else {
         plan_r->enabled = true;
         plan_r->obstacle = targets_read(s, c, v, plan_r);

@@ -16,6 +16,7 @@ struct probe_target {
 
 struct probe_plan {
     bool enabled;
+    bool is_exempt;       /* the probe is on, but this node is configured not to run it */
     const char *obstacle; /* static text: why nothing can be measured, or NULL. Always set unless `enabled` */
     int64_t interval_ms;
     bool public_address, is_local;

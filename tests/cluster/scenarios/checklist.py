@@ -124,7 +124,9 @@ def failed_alert_test(t, cluster):
     check("failed its last test" in first.ctl("alert", "list").stdout, "alert list leaves out the failed test")
     hooks.refuses = lambda request: None
     second.ctl("alert", "test")
-    expect(first, "alerts", "done")
+    expect(second, "alerts", "todo", "mailctl alert test", f"on {first.name}")
+    first.ctl("alert", "test")
+    expect(second, "alerts", "done")
 
 
 def heartbeat(t, node):
@@ -138,20 +140,28 @@ def heartbeat(t, node):
 
 
 def failed_heartbeat_test(t, cluster):
-    """With the probe off no call is made, so only the test shows that the heartbeat is silent."""
     first, second, _ = cluster.nodes
     hooks = Hooks(t)
 
-    def test_fails(url):
-        first.ctl("settings", "set", "probe=no", "heartbeat.url=-", text=url)
-        expect(second, "alerts", "done")
-        check(first.ctl("alert", "test", ok=False).returncode == 1, "the test passes without a call to the heartbeat URL")
-        expect(second, "alerts", "todo", "mailctl alert test", "heartbeat")
-    test_fails(hooks.url + "/one")
-    test_fails(hooks.url + "/another")
-    first.ctl("settings", "set", "probe=yes")
-    wait_for(lambda: second.ctl("alert", "test", ok=False).returncode == 0, 60, "the test keeps failing", every=0.5)
-    expect(first, "alerts", "done")
+    def test_on(node, status, text):
+        def matches():
+            r = node.ctl("alert", "test", ok=False)
+            return r.returncode == status and text in r.stdout
+        wait_for(matches, 60, f"alert test does not end with {status} and {text!r}", every=0.5)
+    first.ctl("settings", "set", "probe=no", "heartbeat.url=-", text=hooks.url + "/one")
+    expect(second, "alerts", "todo", "mailctl settings set probe yes")
+    test_on(first, 1, "the probe is off")
+    first.ctl("settings", "set", "probe=yes", "heartbeat.url=-", text=hooks.url + "/one")
+    expect(second, "alerts", "todo", "mailctl alert test", f"heartbeat failed: on {first.name}")
+    first.ctl("settings", "set", "heartbeat.url=-", text=hooks.url + "/another")
+    expect(second, "alerts", "done")
+    first.ctl("settings", "set", "heartbeat.url=-", text=hooks.url + "/one")
+    expect(second, "alerts", "todo", "mailctl alert test", "heartbeat failed")
+    test_on(first, 0, "heartbeat")
+    expect(second, "alerts", "done")
+    first.ctl("settings", "set", "probe.except", second.name)
+    test_on(second, 1, "probe.except")
+    expect(second, "alerts", "done")
 
 
 def directory_backups(t):
