@@ -307,6 +307,11 @@ double metrics_read_u64(void *arg)
     return (double)*(const uint64_t *)arg;
 }
 
+double metrics_read_atomic_u64(void *arg)
+{
+    return (double)atomic_load((_Atomic uint64_t *)arg);
+}
+
 double metrics_read_bool(void *arg)
 {
     return *(const bool *)arg;

@@ -32,6 +32,7 @@ void metrics_counter_read(struct metrics *m, const char *name, const char *help,
                           double (*value)(void *arg), void *arg);
 /* Values for either, with a pointer to the variable as the argument. */
 double metrics_read_u64(void *arg);
+double metrics_read_atomic_u64(void *arg); /* for one that other threads write */
 double metrics_read_bool(void *arg);
 /* `bounds`: ascending upper bounds, at most 32; NULL: latencies in seconds from 0.5 ms to 10 s. */
 struct histogram *metrics_histogram(struct metrics *m, const char *name, const char *help, const char *labels,

@@ -453,11 +453,6 @@ void indexer_run(struct indexer *i, int64_t now_ms)
         log_event(LOG_INFO, "texts indexed", LOG_U("messages", added), LOG_I("ms", time_ms(i) - now_ms));
 }
 
-static double gauge_read(void *arg)
-{
-    return (double)atomic_load((_Atomic uint64_t *)arg);
-}
-
 struct indexer *indexer_new(struct services *s, uint64_t reserve, struct metrics *m)
 {
     struct indexer *i = mem_zalloc(sizeof *i);
@@ -474,15 +469,15 @@ struct indexer *indexer_new(struct services *s, uint64_t reserve, struct metrics
                                 "Full-text search indexes of accounts that were copied from another node", NULL);
     i->corrupt = metrics_counter(m, "merlion_texts_corrupt_total",
                                  "Full-text search indexes of accounts that were found corrupt and deleted", NULL);
-    metrics_gauge(m, "merlion_texts_bytes", "Disk space used by the full-text search index", NULL, gauge_read,
-                  &s->texts_bytes);
+    metrics_gauge(m, "merlion_texts_bytes", "Disk space used by the full-text search index", NULL,
+                  metrics_read_atomic_u64, &s->texts_bytes);
     metrics_gauge(m, "merlion_texts_backlog",
                   "Messages that the full-text search index lacks, without new ones that wait for a batch", NULL,
-                  gauge_read, &i->backlog);
+                  metrics_read_atomic_u64, &i->backlog);
     metrics_gauge(m, "merlion_texts_unconverted",
                   "Messages whose full-text search index is still to be converted to the compact form, which waits for "
                   "upgrade finalize",
-                  NULL, gauge_read, &i->unconverted);
+                  NULL, metrics_read_atomic_u64, &i->unconverted);
     return i;
 }
 

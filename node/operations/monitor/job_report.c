@@ -126,7 +126,7 @@ void job_report_answer(void *background, struct asked *a)
 
 static double seconds_read(void *microseconds)
 {
-    return metrics_read_u64(microseconds) / 1e6;
+    return metrics_read_atomic_u64(microseconds) / 1e6;
 }
 
 void job_report_metrics(struct background *b, struct metrics *m)
@@ -135,10 +135,10 @@ void job_report_metrics(struct background *b, struct metrics *m)
     for (size_t i = 0; background_status_get(b, i, &st); i++) {
         char label[64];
         (void)snprintf(label, sizeof label, "name=\"%s\"", st.row->name);
-        metrics_counter_read(m, "merlion_job_runs_total", "Runs of a background job", label, metrics_read_u64,
+        metrics_counter_read(m, "merlion_job_runs_total", "Runs of a background job", label, metrics_read_atomic_u64,
                              &st.totals->runs);
         metrics_counter_read(m, "merlion_job_failures_total", "Runs of a background job that failed", label,
-                             metrics_read_u64, &st.totals->failures);
+                             metrics_read_atomic_u64, &st.totals->failures);
         metrics_counter_read(m, "merlion_job_seconds_total", "Time that the runs of a background job have taken", label,
                              seconds_read, &st.totals->us);
     }

@@ -23,11 +23,6 @@ struct queue_metrics {
 
 static const char *const outcomes[] = {"delivered", "deferred", "failed"};
 
-static double gauge_read(void *arg)
-{
-    return (double)atomic_load((_Atomic uint64_t *)arg);
-}
-
 static double gauge_read_signed(void *arg)
 {
     return (double)atomic_load((_Atomic int64_t *)arg);
@@ -60,7 +55,7 @@ struct queue_metrics *queue_metrics_new(struct metrics *m, const struct queue_bo
     };
     x->m = m;
     for (size_t i = 0; i < sizeof gauges / sizeof gauges[0]; i++)
-        metrics_gauge(m, gauges[i].name, gauges[i].help, NULL, gauge_read, gauges[i].value);
+        metrics_gauge(m, gauges[i].name, gauges[i].help, NULL, metrics_read_atomic_u64, gauges[i].value);
     metrics_gauge(m, "merlion_queue_body_bytes", "Bytes of messages that this node holds while it delivers them", NULL,
                   gauge_read_bodies, (void *)(uintptr_t)bodies);
     metrics_gauge(m, "merlion_queue_oldest_seconds", "Age of the oldest message in the queue", NULL, gauge_read_signed,
