@@ -90,8 +90,7 @@ static void state_waits_for_a_peer(void **state)
     /* One at a time; stopping ends it. */
     struct state_fetch g;
     fetch_begin(c, 2, 1000, &f);
-    g = f;
-    bulk_state_fetch(c->n[2].bulk, &g);
+    fetch_begin(c, 2, 1000, &g);
     assert_true(wait_done(1, 30000));
     assert_int_equal(g.status, ERR_BUSY);
     bulk_stop(&c->n[2].bulk);
