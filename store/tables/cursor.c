@@ -1,6 +1,8 @@
 #include "base/log.h"
 #include "store/tables/env.h"
 
+#include <errno.h>
+
 /* Cursors over tables, and over all of them. */
 
 int table_cursor_open(struct table_cursor *c, MDB_txn *txn, const struct store_env *env, enum table t)
@@ -26,6 +28,8 @@ struct table_cursor *view_cursor(struct store_view *v, enum table t)
     int rc = table_cursor_open(c, v->txn, v->env, t);
     if (rc)
         log_event(LOG_ERROR, "store cursor failed", LOG_S("table", table_name(t)), LOG_S("why", mdb_strerror(rc)));
+    if (rc == ENOMEM) /* callers would take the table for empty */
+        mem_lacking(0);
     return c;
 }
 
