@@ -172,9 +172,9 @@ static void disk_each(struct blob_index *x, MDB_dbi dbi, const struct body_hash 
 {
     MDB_txn *txn = NULL;
     MDB_cursor *c;
-    int rc;
     pthread_rwlock_rdlock(&x->env_lock);
-    if (mdb_txn_begin(x->env, NULL, MDB_RDONLY, &txn) == 0 && mdb_cursor_open(txn, dbi, &c) == 0) {
+    int rc = mdb_txn_begin(x->env, NULL, MDB_RDONLY, &txn);
+    if (rc == 0 && (rc = mdb_cursor_open(txn, dbi, &c)) == 0) {
         MDB_val key, value;
         rc = cursor_after(c, after, &key, &value);
         for (; rc == 0; rc = mdb_cursor_get(c, &key, &value, MDB_NEXT)) {
@@ -188,8 +188,12 @@ static void disk_each(struct blob_index *x, MDB_dbi dbi, const struct body_hash 
                 break;
         }
         mdb_cursor_close(c);
-        note(x, rc);
     }
+    /* Callers take a short list for the end of the table. */
+    if (rc == ENOMEM)
+        mem_lacking(0);
+    if (rc && rc != MDB_NOTFOUND)
+        atomic_store(&x->failed, true);
     mdb_txn_abort(txn);
     pthread_rwlock_unlock(&x->env_lock);
 }

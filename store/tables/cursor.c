@@ -1,8 +1,6 @@
 #include "base/log.h"
 #include "store/tables/env.h"
 
-#include <errno.h>
-
 /* Cursors over tables, and over all of them. */
 
 int table_cursor_open(struct table_cursor *c, MDB_txn *txn, const struct store_env *env, enum table t)
@@ -26,10 +24,10 @@ struct table_cursor *view_cursor(struct store_view *v, enum table t)
 {
     struct table_cursor *c = mem_alloc(sizeof *c);
     int rc = table_cursor_open(c, v->txn, v->env, t);
-    if (rc)
+    if (rc) {
         log_event(LOG_ERROR, "store cursor failed", LOG_S("table", table_name(t)), LOG_S("why", mdb_strerror(rc)));
-    if (rc == ENOMEM) /* callers would take the table for empty */
-        mem_lacking(0);
+        store_env_read_failed(v->env, rc);
+    }
     return c;
 }
 
@@ -39,14 +37,22 @@ void view_cursor_close(struct table_cursor *c)
     mem_free(c);
 }
 
+static int cursor_move(struct table_cursor *c, MDB_val *k, MDB_val *value, MDB_cursor_op op)
+{
+    if (!c->mdb)
+        return MDB_NOTFOUND;
+    int rc = mdb_cursor_get(c->mdb, k, value, op);
+    if (rc)
+        store_env_read_failed(mdb_env_get_userctx(mdb_txn_env(mdb_cursor_txn(c->mdb))), rc);
+    return rc;
+}
+
 /* Where the table ends another one begins. */
 static bool cursor_get(struct table_cursor *c, MDB_val *k, struct slice *key_r, struct slice *value_r, MDB_cursor_op op)
 {
     MDB_val value;
     enum table t;
-    int rc = c->mdb ? mdb_cursor_get(c->mdb, k, &value, op) : MDB_NOTFOUND;
-    if (store_env_error(rc) == ERR_CORRUPT)
-        store_env_damaged(mdb_env_get_userctx(mdb_txn_env(mdb_cursor_txn(c->mdb))), mdb_strerror(rc));
+    int rc = cursor_move(c, k, &value, op);
     if (rc || !place_read(c->tree, slice_of(*k), &t, &c->key, key_r) || t != c->table)
         return false;
     *value_r = slice_of(value);
@@ -70,9 +76,9 @@ bool cursor_before(struct table_cursor *c, struct slice key, struct slice *key_r
 {
     struct placed p;
     MDB_val k = val_of(place_key(&p, c->table, key)), value;
-    if (!c->mdb || k.mv_size == 0)
+    int rc = cursor_move(c, &k, &value, MDB_SET_RANGE);
+    if (rc && rc != MDB_NOTFOUND)
         return false;
-    int rc = mdb_cursor_get(c->mdb, &k, &value, MDB_SET_RANGE);
     return cursor_get(c, &k, key_r, value_r, rc == MDB_NOTFOUND ? MDB_LAST : MDB_PREV);
 }
 

@@ -42,6 +42,15 @@ void store_env_damaged(struct store_env *env, const char *what)
         env->damaged(env->damaged_arg, what);
 }
 
+void store_env_read_failed(struct store_env *env, int rc)
+{
+    if (rc == ENOMEM)
+        mem_lacking(0);
+    /* KEY_IMPOSSIBLE gives MDB_BAD_VALSIZE. MDB_BAD_TXN only follows another failure in the same transaction. */
+    if (rc != MDB_NOTFOUND && rc != MDB_BAD_VALSIZE && rc != MDB_BAD_TXN)
+        store_env_damaged(env, mdb_strerror(rc));
+}
+
 /* LMDB's default order. Keys are short, so a call of memcmp costs more than the comparison. */
 static int key_order(const MDB_val *a, const MDB_val *b)
 {
@@ -233,10 +242,10 @@ bool view_get(struct store_view *v, enum table t, struct slice key, struct slice
                            : mdb_get(v->txn, v->env->dbi[tree], &k, &value);
     if (++v->gets[tree] == NEAR_FROM)
         (void)mdb_cursor_open(v->txn, v->env->dbi[tree], &v->near[tree]);
-    if (store_env_error(rc) == ERR_CORRUPT)
-        store_env_damaged(v->env, mdb_strerror(rc));
-    if (rc)
+    if (rc) {
+        store_env_read_failed(v->env, rc);
         return false;
+    }
     *value_r = slice_of(value);
     return true;
 }

@@ -33,6 +33,9 @@ void store_env_unref(struct store_env **env);
 int store_env_error(int rc);
 /* Met by a read: store_options.damaged. */
 void store_env_damaged(struct store_env *env, const char *what);
+/* Takes the result of an LMDB read whose caller treats every failure as "no such record". Exits if memory is exhausted, and
+ * reports any other failure as damage. */
+void store_env_read_failed(struct store_env *env, int rc);
 
 static inline MDB_val val_of(struct slice s)
 {
