@@ -193,6 +193,8 @@ def main(folder):
     for number in 1, 2, 3:
         operator.buy(f"mail{number}", VirtualMachine if number <= count else Container)
     virtual = list(operator.machines.values())[:count]
+    for m in virtual:
+        m.curl_wrap()
     say(f"three machines run, {count} with a kernel of its own")
     going_live = GoingLive(operator, zone, SHARED, OWN)
     for m in operator.machines.values():

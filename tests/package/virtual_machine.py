@@ -7,6 +7,11 @@ import time
 from machine import Machine, check
 
 NETWORK = "[Match]\nName=eth0\n[Network]\nAddress={address}/24\n"
+# Under emulation curl takes about a second to start, which is the limit of keepalived's check of HAProxy. This sends the same request.
+CURL = r"""#!/bin/bash
+[[ ${!#} == http://127.0.0.1:9181/alive ]] || exec /usr/bin/curl.distrib "$@"
+exec 3<>/dev/tcp/127.0.0.1/9181 && printf 'GET /alive HTTP/1.0\r\n\r\n' >&3 && read -r -u 3 _ status _ && [[ $status == 200 ]]
+"""
 
 
 class VirtualMachine(Machine):
@@ -35,6 +40,9 @@ class VirtualMachine(Machine):
         while not self.is_up():
             check(self.is_running() and time.monotonic() < deadline, f"{self.name} does not boot:\n{self.console()}")
             time.sleep(2)
+
+    def curl_wrap(self):
+        self.feed("dpkg-divert --rename --local /usr/bin/curl && install /dev/stdin /usr/bin/curl", CURL)
 
     def is_up(self):
         return self.output("systemctl is-system-running")[0] in ("running", "degraded")
