@@ -54,11 +54,22 @@ static void hosts_replace(struct probe_plan *plan, const json_t *balancer)
         memcpy(plan->targets[p].hosts, hosts, sizeof hosts);
 }
 
-struct drill_client *drill_client_new(struct background_job *job, const struct config *config, const json_t *balancer,
-                                      bool accepts_self_signed, struct err_detail *e)
+SSL_CTX *drill_trust_load(const struct config *config)
+{
+    SSL_CTX *trust;
+    if (fetch_trust(&trust, NULL) == ERR_NOMEM)
+        mem_lacking(0);
+    if (config->queue_ca_file && SSL_CTX_load_verify_file(trust, config->queue_ca_file) != 1)
+        ERR_clear_error(); /* certificates then fail to verify, which is reported */
+    return trust;
+}
+
+struct drill_client *drill_client_new(struct background_job *job, const struct config *config, SSL_CTX *trust,
+                                      const json_t *balancer, bool accepts_self_signed, struct err_detail *e)
 {
     struct services *s = job->services;
     struct probe_client model = {.timeout_ms = TIMEOUT_MS,
+                                 .trust = trust,
                                  .accepts_self_signed = accepts_self_signed,
                                  .names_inbound = true,
                                  .plan.obstacle = "cannot read the store"};
@@ -73,10 +84,6 @@ struct drill_client *drill_client_new(struct background_job *job, const struct c
         err_set(e, 0, "%s", model.plan.obstacle);
         return NULL;
     }
-    if (fetch_trust(&model.trust, NULL) == ERR_NOMEM)
-        mem_lacking(0);
-    if (config->queue_ca_file && SSL_CTX_load_verify_file(model.trust, config->queue_ca_file) != 1)
-        ERR_clear_error(); /* certificates then fail to verify, which is reported */
     hosts_replace(&model.plan, balancer);
     struct drill_client *c = mem_zalloc(sizeof *c);
     c->job = job;
@@ -185,7 +192,6 @@ void drill_client_free(struct drill_client **client, json_t *step)
                                            json_get_int(step, "sent") + c->n - messages_count(c, UNSENT), "lost",
                                            json_get_int(step, "lost") + messages_count(c, LOST), "unchecked",
                                            json_get_int(step, "unchecked") + messages_count(c, ACKNOWLEDGED)));
-    SSL_CTX_free(c->model.trust);
     mem_wipe(c, sizeof *c);
     mem_free(c);
 }

@@ -188,6 +188,8 @@ static int work(struct background_job *job)
         background_progress(job);
         usleep(POLL_US);
     }
+    SSL_CTX_free(d->trust);
+    d->trust = NULL;
     if (d->now.is_leader && !background_is_stopping(job))
         leader_work(d);
     job->work_error = d->failure;

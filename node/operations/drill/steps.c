@@ -207,7 +207,7 @@ static void moving_witness(struct drill *d, json_t *run, json_t *step)
 static int protocols_use(struct drill *d, json_t *run, json_t *step, const json_t *balancer, struct err_detail *e)
 {
     struct drill_client *c =
-        drill_client_new(d->job, d->config, balancer, drill_machine_is_self_signed(&d->machine), e);
+        drill_client_new(d->job, d->config, d->trust, balancer, drill_machine_is_self_signed(&d->machine), e);
     if (!c)
         return ERR_UNAVAILABLE;
     json_t *used = json_array(), *omitted = json_array();
@@ -311,8 +311,9 @@ static void away_witness(struct drill *d, json_t *run, json_t *step)
     struct err_detail e, unread;
     int64_t wait_ms;
     json_t *balancers = drill_machine_balancers(&d->machine);
-    struct drill_client *c = drill_client_new(d->job, d->config, drill_balancer_find(balancers, d->config->name),
-                                              drill_machine_is_self_signed(&d->machine), &e);
+    struct drill_client *c =
+        drill_client_new(d->job, d->config, d->trust, drill_balancer_find(balancers, d->config->name),
+                         drill_machine_is_self_signed(&d->machine), &e);
     json_decref(balancers);
     sleep_until(d, json_get_int(step, "away_ms") - BEFORE_MS);
     const int64_t in_ms = json_get_int(step, "away_ms") - now_ms(d), away_ms = clock_steady_ms() + in_ms;
@@ -456,12 +457,15 @@ void drill_advance(struct drill *d, json_t *run)
     }
     const bool is_overdue = llabs(now_ms(d) - d->phase.began_ms) > 1000 * p->limit_s; /* also if clocks are set back */
     const bool is_moving = !is_overdue && drill_text_is(step, "state", "moving");
+    const bool is_witness = drill_text_is(step, "witness", d->config->name);
     drill_machine_give(&d->machine, is_moving ? json_get_text(step, "balancer") : "");
+    if (is_witness && !d->trust) /* before the address moves or a stop is ordered */
+        d->trust = drill_trust_load(d->config);
     if (is_overdue)
         run_fail(d, run, "%s %s%s%s", subject_of(run), p->overdue, *detail ? ": " : "", detail);
     else if (is_witness_lost(d, step))
         run_fail(d, run, "the witness %s has failed", json_get_text(step, "witness"));
-    else if (drill_text_is(step, "witness", d->config->name))
+    else if (is_witness)
         p->witness(d, run, step);
     else if (p->subject && drill_step_has(step, d->config->name))
         p->subject(d, run, step);

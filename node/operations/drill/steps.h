@@ -11,6 +11,8 @@
 #include "node/operations/drill/machine.h"
 #include "node/operations/drill/plan.h"
 
+#include <openssl/ssl.h>
+
 struct drill {
     struct services *services;
     const struct config *config;
@@ -22,6 +24,7 @@ struct drill {
     struct replication_now now; /* of this round */
     struct replication_status status;
     struct member_request transfer;
+    SSL_CTX *trust;            /* from this node's first step as witness until the end of the run */
     json_int_t followed;       /* the number of the run that was last seen running */
     struct err_detail failure; /* of that run, once it has failed */
     int64_t planned_ms;        /* the schedule's last attempt; steady clock, as are the next */
