@@ -180,7 +180,8 @@ void blob_missing_add(struct blob_log *b, const struct body_hash *hash);
 /* The state no longer refers to it (or never did: damage may name a body of which nobody ever heard). */
 void blob_missing_drop(struct blob_log *b, const struct body_hash *hash);
 uint64_t blob_missing_count(struct blob_log *b);
-/* Up to max hashes, in order from after `after` (NULL: start). Returns how many. An append removes its hash. */
+/* Up to max hashes, in order from after `after` (NULL: start). Returns how many. An append removes its hash. The list is
+ * complete only if blob_failed is false afterwards. */
 size_t blob_missing_list(struct blob_log *b, const struct body_hash *after, struct body_hash *out, size_t max);
 
 /* True when notes of missing bodies may lack some: the node crashed, or damage was found that names no body. The node

@@ -355,7 +355,7 @@ static uint64_t collect_one(struct collector *c, uint32_t number)
         places_each(c, lost_one, number);
     /* Only now nothing durable points into it. */
     if (!err)
-        err = index_flush(&b->index);
+        err = blob_failed(b) ? ERR_IO : index_flush(&b->index);
     if (err == ERR_BUSY)
         return 0;
     if (err) {

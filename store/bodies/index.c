@@ -1,6 +1,8 @@
 #include "store/bodies/index.h"
 #include "store/bodies/row.h"
 
+#include "base/log.h"
+
 #include <errno.h>
 #include <stdlib.h>
 
@@ -31,11 +33,17 @@ static struct blob_row *overlay(struct blob_index *x, const struct body_hash *ha
     return row ? row : blob_table_get(&x->writing, hash);
 }
 
+static void read_failed(struct blob_index *x, int rc)
+{
+    if (!atomic_exchange(&x->failed, true))
+        log_event(LOG_ERROR, "cannot read the body index", LOG_S("why", mdb_strerror(rc)));
+}
+
 /* Damage, or a meta page that could not be written: it answers nobody any more, and the next start finds out. */
 static void note(struct blob_index *x, int rc)
 {
     if (rc == MDB_PANIC || rc == MDB_CORRUPTED || rc == MDB_PAGE_NOTFOUND || rc == MDB_CURSOR_FULL)
-        atomic_store(&x->failed, true);
+        read_failed(x, rc);
 }
 
 static int disk_get(struct blob_index *x, const struct body_hash *hash, struct blob_row *row_r)
@@ -189,11 +197,10 @@ static void disk_each(struct blob_index *x, MDB_dbi dbi, const struct body_hash 
         }
         mdb_cursor_close(c);
     }
-    /* Callers take a short list for the end of the table. */
     if (rc == ENOMEM)
         mem_lacking(0);
     if (rc && rc != MDB_NOTFOUND)
-        atomic_store(&x->failed, true);
+        read_failed(x, rc);
     mdb_txn_abort(txn);
     pthread_rwlock_unlock(&x->env_lock);
 }

@@ -77,6 +77,7 @@ size_t index_backlog(struct blob_index *x);
 /* Writes all that is known now. 0, ERR_NOSPACE (is tried again), ERR_IO. Any thread. */
 int index_flush(struct blob_index *x);
 
+/* Both lists are incomplete if LMDB cannot be read. They then set `failed` before they return. */
 size_t index_missing_list(struct blob_index *x, const struct body_hash *after, struct body_hash *out, size_t max);
 /* Up to max rows of LMDB alone, from the first one after `after` (NULL: the start). Returns how many. */
 size_t index_places(struct blob_index *x, const struct body_hash *after, struct body_hash *hash,

@@ -77,7 +77,7 @@ static int rows_compare(struct blob_log *b, struct segment_files *files)
     }
     mem_free(hash);
     mem_free(place);
-    return err;
+    return !err && blob_failed(b) ? ERR_IO : err;
 }
 
 static bool row_find(void *arg, struct blob_row *row)

@@ -1,6 +1,8 @@
 #include "base/log.h"
 #include "store/tables/env.h"
 
+#include <errno.h>
+
 /* Cursors over tables, and over all of them. */
 
 int table_cursor_open(struct table_cursor *c, MDB_txn *txn, const struct store_env *env, enum table t)
@@ -111,6 +113,8 @@ static bool walk_step(struct record_walk *w, MDB_val *k, MDB_val *value)
         int rc = w->mdb ? 0 : mdb_cursor_open(w->v->txn, w->v->env->dbi[w->tree], &w->mdb);
         if (rc == 0 && (rc = mdb_cursor_get(w->mdb, k, value, op)) == 0)
             return true;
+        if (rc == ENOMEM)
+            mem_lacking(0);
         if (rc != MDB_NOTFOUND)
             store_env_damaged(w->v->env, mdb_strerror(rc));
         record_walk_end(w);

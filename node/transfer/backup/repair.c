@@ -103,7 +103,8 @@ static int missing_repair(struct repair *r)
         }
         after = list[n - 1];
     }
-    return 0;
+    return blob_failed(r->services->blobs) ? err_set(r->e, ERR_IO, "this node's storage of message bodies has failed")
+                                           : 0;
 }
 
 struct damaged_scan {
