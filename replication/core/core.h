@@ -483,6 +483,7 @@ struct replication {
     /* ---- keys.c ---- */
     struct {
         int64_t next_ms, made_ms; /* steady clock; the state's time */
+        int64_t wait_until_ms;    /* steady clock: from then on a majority that has the new key is enough */
         uint32_t number;          /* as leader: made, and not used yet; 0: none */
         bool proposing, too_many;
     } keys;

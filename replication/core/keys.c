@@ -4,6 +4,9 @@
  *   the leader's node makes a key ─► tells the members ─► a majority has it on disk ─► the setting "seal.key" names it, and
  *   what is sealed from then on needs it
  *
+ * The leader also waits, up to WRITE_WAIT_MS, for the other members that it reaches: `maild recover` may rebuild the cluster
+ * from any of them, and the storage keys are encrypted again as soon as the new key is named.
+ *
  * Only a leader tells keys, and one whose state has every change of members: who was removed before hears of none. What it
  * lacks itself (it may have been away) comes with the answers. The old ones stay, as they open what was sealed. */
 #include "replication/core/core.h"
@@ -14,6 +17,7 @@
 #include <inttypes.h>
 
 enum { LOOK_MS = 1000, ANSWER_MS = 900 };
+enum { WRITE_WAIT_MS = 15 * 1000 }; /* the job that writes keys runs every 5 s, and may be renewing a certificate */
 
 /* ---- members ---- */
 
@@ -94,6 +98,25 @@ static bool majority_has(struct replication *r, const struct seal_keys *keys)
     return have > core_voters(r) / 2;
 }
 
+static bool reachable_members_have(struct replication *r, const struct seal_keys *keys)
+{
+    for (unsigned i = 0; i < r->n_peers; i++) {
+        const struct peer *p = r->peers[i];
+        if (p->in_config && p->is_member && p->keys < keys->n && core_link(r, p->id))
+            return false;
+    }
+    return seal_kept(r->identity.seal, keys);
+}
+
+/* Then the leader has every key that any member has. */
+static bool all_members_answered(const struct replication *r)
+{
+    unsigned answered = 1;
+    for (unsigned i = 0; i < r->n_peers; i++)
+        answered += r->peers[i]->in_config && r->peers[i]->keys > 0;
+    return answered >= r->raft.configuration.n;
+}
+
 static void named(struct replication *r, void *arg, int status, struct slice result)
 {
     (void)arg, (void)status, (void)result;
@@ -136,18 +159,21 @@ static bool has(const struct seal_keys *keys, uint32_t number)
     return number == 0;
 }
 
-static void lead(struct replication *r, const struct key_state *w)
+static void lead(struct replication *r, const struct key_state *w, int64_t now)
 {
     struct seal_keys keys;
     seal_get(r->identity.seal, &keys);
-    /* After a restore without keys, the state names a key that no member can tell. */
-    const bool is_lost = r->raft.configuration.n == 1 && !has(&keys, w->number);
+    /* After a restore without keys or a recovery, the state may name a key that no member has. */
+    const bool is_lost = all_members_answered(r) && !has(&keys, w->number);
     bool wanted = is_lost || w->renewed_ms > w->made_ms;
-    if (wanted && (r->keys.number == 0 || r->keys.made_ms <= w->renewed_ms))
+    if (wanted && (r->keys.number == 0 || r->keys.made_ms <= w->renewed_ms)) {
         make(r, w->renewed_ms);
+        r->keys.wait_until_ms = now + WRITE_WAIT_MS;
+    }
     seal_get(r->identity.seal, &keys);
     members_tell(r, &keys);
-    if (wanted && r->keys.number != 0 && !r->keys.proposing && majority_has(r, &keys))
+    if (wanted && r->keys.number != 0 && !r->keys.proposing && majority_has(r, &keys) &&
+        (now >= r->keys.wait_until_ms || reachable_members_have(r, &keys)))
         name(r);
     mem_wipe(&keys, sizeof keys);
 }
@@ -187,7 +213,7 @@ void keys_tick(struct replication *r, int64_t now)
         return;
     r->keys.next_ms = now + LOOK_MS;
     if (membership_known(r)) {
-        lead(r, &w);
+        lead(r, &w, now);
         return;
     }
     r->keys.number = 0;

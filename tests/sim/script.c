@@ -104,6 +104,10 @@ void script_main(void *arg)
         round_trips_check();
         settle();
     }
+    if (plan.audit) {
+        keys_check();
+        settle();
+    }
     if (plan.compact)
         garbage_check();
     last_look();

@@ -209,6 +209,9 @@ void fault_clone(void); /* while no other fault is under way */
 /* ---- script_clocks.c ---- */
 void clock_jumps_run(void *arg); /* for plan.trouble_us */
 
+/* ---- script_keys.c ---- */
+void keys_check(void); /* while no fault is under way */
+
 /* ---- script_low_disks.c ---- */
 void fault_low_disks(void); /* while no other fault is under way */
 
