@@ -1,7 +1,12 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(merlion VERSION 0.8.0 LANGUAGES C)
 
-set(CMAKE_C_STANDARD 17)
+if(NOT (CMAKE_C_COMPILER_ID STREQUAL "GNU" AND CMAKE_C_COMPILER_VERSION VERSION_GREATER_EQUAL 16) AND
+   NOT (CMAKE_C_COMPILER_ID STREQUAL "Clang" AND CMAKE_C_COMPILER_VERSION VERSION_GREATER_EQUAL 22))
+  message(FATAL_ERROR "Merlion needs GCC 16 or clang 22, but ${CMAKE_C_COMPILER} is version ${CMAKE_C_COMPILER_VERSION}. "
+                      "Put a newer one on the PATH or name it in CC, and configure again with --fresh.")
+endif()
+set(CMAKE_C_STANDARD 23)
 set(CMAKE_C_STANDARD_REQUIRED ON)
 set(CMAKE_C_EXTENSIONS ON)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
@@ -57,20 +62,19 @@ target_include_directories(options INTERFACE ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_
 target_compile_definitions(options INTERFACE _GNU_SOURCE MERLION_VERSION="${PROJECT_VERSION}")
 target_compile_options(options INTERFACE -Wall -Wextra -Wshadow -Wconversion -Wstrict-prototypes -Werror
                        -fno-strict-aliasing)
+# Since version 15, GCC's `= {0}` clears only the first member of a union. Code here relies on all bytes being zero.
+target_compile_options(options INTERFACE $<$<C_COMPILER_ID:GNU>:-fzero-init-padding-bits=all>)
 target_link_libraries(options INTERFACE Threads::Threads)
 if(CMAKE_BUILD_TYPE MATCHES "Rel")
   target_compile_options(options INTERFACE -O2 -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=3)
-  # Not in the sanitizer builds, where zeros would hide a read before the first write. clang has the option from version 16.
-  if(CMAKE_C_COMPILER_ID STREQUAL "GNU" OR CMAKE_C_COMPILER_VERSION VERSION_GREATER_EQUAL 16)
-    target_compile_options(options INTERFACE -ftrivial-auto-var-init=zero)
-  endif()
+  # Not in the sanitizer builds, where zeros would hide a read before the first write.
+  target_compile_options(options INTERFACE -ftrivial-auto-var-init=zero)
 endif()
 if(MERLION_ASAN)
   if(NOT CMAKE_C_COMPILER_ID STREQUAL "Clang")
     message(FATAL_ERROR "MERLION_ASAN needs clang: delete ${CMAKE_BINARY_DIR}, then run cmake --preset asan")
   endif()
   target_compile_options(options INTERFACE -fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer)
-  target_compile_definitions(options INTERFACE __SANITIZE_ADDRESS__) # GCC's name, which clang does not define
   # The shared runtime links faster, and the simulation's --wrap options do not reach into it.
   execute_process(COMMAND ${CMAKE_C_COMPILER} -print-runtime-dir OUTPUT_VARIABLE runtime OUTPUT_STRIP_TRAILING_WHITESPACE)
   target_link_options(options INTERFACE -fsanitize=address,undefined -shared-libasan LINKER:-rpath,${runtime})

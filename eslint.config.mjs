@@ -2,7 +2,7 @@
 import { realpathSync } from "node:fs";
 import { createRequire } from "node:module";
 
-// ESLint is installed globally, so its own packages are resolved from its executable and not from this file.
+// ESLint is installed globally, so the packages beside it are resolved from its executable and not from this file.
 const { configs } = createRequire(realpathSync(process.argv[1]))("@eslint/js");
 
 const HTML_SINKS = ["innerHTML", "outerHTML", "insertAdjacentHTML", "setHTMLUnsafe", "parseHTMLUnsafe", "createContextualFragment",

@@ -42,7 +42,7 @@ static void make_text(uint64_t *state)
         for (size_t i = 0; i < WIDTH; i++) {
             if (word[have] == '\0') {
                 double r = (double)(load_random(state) >> 11) / 9007199254740992.0;
-                word = words[(size_t)(r * r * r * WORDS)];
+                word = words[(size_t)(r * r * r * (double)WORDS)];
                 have = 0;
                 out[i] = ' ';
             } else {

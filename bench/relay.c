@@ -11,7 +11,7 @@
 #include "bench/smtp.h"
 #include "bench/stats.h"
 
-enum { ARRIVE_S = 120 }; /* of what was taken */
+constexpr int ARRIVE_S = 120; /* of what was taken */
 
 struct relayed {
     struct stats stats;

@@ -14,6 +14,12 @@ IN_LAYER = """mkdir -p /run/systemd/nspawn "$2/upper" "$2/work" "$2/root" && mou
 mount -t overlay overlay -o "lowerdir=$1,upperdir=$2/upper,workdir=$2/work" "$2/root" &&
 exec systemd-nspawn --quiet --register=no --keep-unit --pipe --machine=merlion --directory="$2/root" --bind="$3:/merlion" \\
     --chdir=/merlion sh -ec "$4" </dev/null"""
+# Debian 12 and 13 have neither GCC 16 nor CMake 4.4. conda-forge's GCC is pointed at the system's headers and libraries.
+TOOLCHAIN = "build/toolchain"
+COMPILER = """#!/bin/sh
+exec /merlion/{toolchain}/bin/{machine}-conda-linux-gnu-gcc --sysroot=/ -B/usr/lib/{machine}-linux-gnu \\
+    -idirafter /usr/include/{machine}-linux-gnu "$@"
+"""
 
 
 def run(*words: str | Path, cwd: Path = TOP) -> str:
@@ -55,6 +61,26 @@ def base(release: str) -> Path:
     return root
 
 
+def toolchain_install(source: Path) -> None:
+    """GCC and CMake for the builder with that source tree. Their commands are in TOOLCHAIN/commands."""
+    prefix, machine = source / TOOLCHAIN, platform.machine()
+    commands = prefix / "commands"
+    if (commands / "cc").exists():
+        return
+    if not shutil.which("micromamba"):
+        sys.exit("micromamba is not on the PATH; it installs GCC and CMake for the clean systems")
+    shutil.rmtree(prefix, ignore_errors=True)
+    run("micromamba", "create", "--yes", "--quiet", "--prefix", prefix, "--override-channels", "--channel", "conda-forge",
+        f"gcc_impl_linux-{machine.removeprefix('x86_')}=16", "cmake=4.4")
+    for specs in prefix.glob("lib/gcc/*/*/specs"):  # it would give every program a run path into this directory
+        specs.unlink()
+    commands.mkdir()
+    for name in "cmake", "ctest":
+        (commands / name).symlink_to(f"../bin/{name}")
+    (commands / "cc").write_text(COMPILER.format(toolchain=TOOLCHAIN, machine=machine))
+    (commands / "cc").chmod(0o755)
+
+
 @dataclasses.dataclass(frozen=True)
 class Builder:
     """A system that builds one commit for one target. A foreign architecture is cross-compiled."""
@@ -70,13 +96,14 @@ class Builder:
         return self.layer / "source"
 
     def run(self, command: str) -> str:
-        return in_layer(base(self.release), self.layer, self.source, command)
+        return in_layer(base(self.release), self.layer, self.source, f"PATH=/merlion/{TOOLCHAIN}/commands:$PATH; {command}")
 
     def packages(self, commit: str = "HEAD") -> list[Path]:
         """Merlion's package, and those that its release of Debian lacks. Only what has changed since the last call is compiled."""
         run("git", "init", "--quiet", self.source)
         run("git", "fetch", "--quiet", "--depth=1", TOP, run("git", "rev-parse", f"{commit}^{{commit}}").strip(), cwd=self.source)
         run("git", "checkout", "--quiet", "--force", "FETCH_HEAD", cwd=self.source)
+        toolchain_install(self.source)
         # This machine fetches the npm archives, so that the builder needs no Node.js. The build checks their hashes.
         run("cmake", "--preset", "release", "-B", KEPT / "host")
         shutil.copytree(KEPT / "host" / "npm", self.source / "build" / "npm", dirs_exist_ok=True)

@@ -95,7 +95,7 @@ static const char *start_check(const struct validation *v)
 {
     const json_t *value = claim_get(v, "nbf");
     double start;
-    bool started = !value || (time_read(v, value, &start) && start <= (double)v->now_s + CLAIMS_CLOCK_SKEW_S);
+    bool started = !value || (time_read(v, value, &start) && start <= (double)(v->now_s + CLAIMS_CLOCK_SKEW_S));
     return started ? NULL : "the token is not valid yet";
 }
 

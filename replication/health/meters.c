@@ -3,12 +3,12 @@
 #include <string.h>
 
 enum {
-    LATE_FLOOR_MS = 190, /* just below TCP's shortest retransmission timeout */
-    LATE_SLOW = 6,       /* of 32 probes */
+    LATE_SLOW = 6, /* of 32 probes */
     LATE_HEALTHY = 1,
     NEW_LINK_PROBES = 32,
     LOST_MS = 10000, /* stands for the round trip of a lost probe */
 };
+constexpr int LATE_FLOOR_MS = 190; /* just below TCP's shortest retransmission timeout */
 static const double usual_loss_max = 0.1;
 
 static uint32_t least(uint32_t a, uint32_t b)

@@ -6,7 +6,7 @@
 #include "store/apply/tracker.h"
 #include "store/tables/email_schema.h"
 
-enum { PLACE_ACCOUNT_ORDER = TABLE_N + ROW_ROLE + 1, PAGE_BYTES = 4096 };
+enum { PLACE_ACCOUNT_ORDER = (int)TABLE_N + ROW_ROLE + 1, PAGE_BYTES = 4096 };
 _Static_assert(PLACE_ACCOUNT_ORDER + 1 == ROW_PLACES, "each kind of row has a cursor");
 
 static unsigned place_of(enum table t, struct slice key)

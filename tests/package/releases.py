@@ -23,7 +23,7 @@ def previous_packages():
     if not list(source.glob("build/package/merlion_*.deb")):
         source.mkdir(parents=True, exist_ok=True)
         run("sh", "-c", f'git archive {PREVIOUS_COMMIT} | tar -x -C "$0"', source)
-        run("dev/package", cwd=source)
+        run("env", "CC=/usr/bin/gcc", "dev/package", cwd=source)  # that release was written for Debian's compiler
     return list(source.glob("build/package/*.deb"))
 
 

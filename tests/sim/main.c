@@ -22,7 +22,8 @@ enum { SEEDS_EACH = 1 };
 #else
 enum { SEEDS_EACH = 500 };
 #endif
-enum { JOBS_MAX = 64, CPU_MAX_S = 20, TWICE_EVERY = 50, PROGRESS_S = 10, SEED_S = 400, FAILED_SHOWN = 20 };
+enum { JOBS_MAX = 64, CPU_MAX_S = 20, TWICE_EVERY = 50, SEED_S = 400, FAILED_SHOWN = 20 };
+constexpr int PROGRESS_S = 10;
 
 struct outcome {
     struct sim_counts counts;

@@ -21,7 +21,7 @@ const ROLE_HELP = {
 
 /** @type {import("../lib/components.js").Column<{role: string, domains: string[] | null}>[]} */
 const ROLE_COLUMNS = [
-  { title: "Role", cell: item => ROLES[/** @type {keyof ROLES} */ (item.role)] },
+  { title: "Role", cell: item => ROLES[/** @type {keyof typeof ROLES} */ (item.role)] },
   { title: "Domains", cell: item => item.domains ? item.domains.join(", ") || muted("None (removed)") : muted("All") },
 ];
 
@@ -30,7 +30,7 @@ const ROLE_COLUMNS = [
  * @returns {import("../lib/forms.js").Field[]}
  */
 function roleFields({ role = "auditor", domains = session().domains }) {
-  const options = Object.entries(ROLES).filter(([key]) => canAs("role grant", /** @type {keyof ROLES} */ (key)));
+  const options = Object.entries(ROLES).filter(([key]) => canAs("role grant", /** @type {keyof typeof ROLES} */ (key)));
   const confined = session().domains !== null;
   return [
     { name: "role", label: "Role", type: "select", options, value: role,

@@ -48,7 +48,7 @@ const EMPTIED = {
  * @returns {string}
  */
 function nameOf({ kind, name }) {
-  return kind === "role" ? ROLES[/** @type {keyof ROLES} */ (name)] ?? name : name;
+  return kind === "role" ? ROLES[/** @type {keyof typeof ROLES} */ (name)] ?? name : name;
 }
 
 /**

@@ -23,7 +23,7 @@ const SWITCHES = { ...PROTOCOLS, webmail: "Webmail" };
 /**
  * Like `can`, for an operation that lower roles may run only to look, or only on their own account.
  * @param {Api.Operation} operation
- * @param {keyof ROLES} lowestRole
+ * @param {keyof typeof ROLES} lowestRole
  * @returns {boolean}
  */
 export function canAs(operation, lowestRole) {

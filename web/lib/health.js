@@ -22,7 +22,10 @@ const STATES = {
   "out-of-service": "Failed its self-test: out of service",
 };
 
-/** @type {(member: Api.Member) => member is Required<Api.Member>} */
+/**
+ * @param {Api.Member} member
+ * @returns {member is Required<Api.Member>}
+ */
 const isAnswering = member => member.answers;
 
 /**

@@ -165,7 +165,7 @@ static void row_add(struct inquiry *q, json_t *json, struct mail_position at, st
     struct slice message_id = json_get_slice(json, "message_id");
     int64_t received_ms = json_get_int(json, "received_ms");
     struct junk_row *row = &q->rows[q->row_n++];
-    *row = (struct junk_row){json, at, message_id.n ? note_key_text(NOTE_MESSAGE_ID, message_id) : 0, 0, false, false};
+    *row = (struct junk_row){json, at, message_id.n ? note_key_text(NOTE_MESSAGE_ID, message_id) : 0, 0, NULL, false};
     json_object_update_new(json, json_pack("{s:[], s:n}", "reasons", "checks"));
     keys_add(&query->terms[0], row->message_id ? row->message_id : note_key_number(NOTE_ACCOUNT, at.account));
     if (received_ms - MARGIN_MS < query->since_ms)

@@ -13,7 +13,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-static const uint8_t mark[SLOT_MARK_N] = "MTRACE01";
+[[gnu::nonstring]] static const uint8_t mark[SLOT_MARK_N] = "MTRACE01";
 enum { PATH_N = 4200, DAY_S = 24 * 60 * 60 };
 
 struct files {

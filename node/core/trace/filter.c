@@ -4,7 +4,7 @@
 #include "base/hash.h"
 #include "node/core/trace/note.h"
 
-static const uint8_t mark[8] = "MTRFILT2", mark_without_domains[8] = "MTRFILT1";
+[[gnu::nonstring]] static const uint8_t mark[8] = "MTRFILT2", mark_without_domains[8] = "MTRFILT1";
 /* 13 bits a key, in a slot of short notes: six of them are wrong for one slot in some hundreds. */
 enum { HASHES = 6, AT_SUM = 8, AT_FIRST = 16, AT_LAST = 24 };
 

@@ -7,22 +7,16 @@
 #include <pthread.h>
 #include <stdio.h>
 
-/* CMake writes assets.def, with a line ASSET(symbol, "DIR/FILE", "PATH") for each file. */
-#define ASSET(symbol, name, path)                                                                                      \
-    __asm__(".pushsection .rodata\n" #symbol ":\n.incbin \"" path "\"\n" #symbol "_end:\n.byte 0\n.popsection");       \
-    extern const uint8_t symbol[] __attribute__((visibility("hidden")));                                               \
-    extern const uint8_t symbol##_end[] __attribute__((visibility("hidden")));
-#include <assets.def>
-#undef ASSET
-
-static const struct file {
+struct file {
     const char *name;
-    const uint8_t *start, *end;
-} files[] = {
-#define ASSET(symbol, name, path) {name, symbol, symbol##_end},
+    const uint8_t *content;
+    size_t size;
+};
+
+/* CMake writes assets.def, which has a `struct file` for each file, with #embed for its content. */
+static const struct file files[] = {
 #include <assets.def>
-#undef ASSET
-    {0},
+    {},
 };
 
 enum { MANUAL_SURFACES = HTTP_SURFACE_ADMIN | HTTP_SURFACE_OPERATOR };
@@ -79,7 +73,7 @@ struct assets_handler {
 
 static struct slice content_of(const struct file *f)
 {
-    return slice_make(f->start, (size_t)(f->end - f->start));
+    return slice_make(f->content, f->size);
 }
 
 static const char *type_of(const struct file *f)

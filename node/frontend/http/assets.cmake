@@ -30,12 +30,12 @@ function(npm_asset name content)
 endfunction()
 
 # Debian 12 has DOMPurify 2, and no Squire or FullCalendar 7. deploy/debian/copyright has their licenses.
-npm_package(dompurify 3.5.2 a246b080ef20370b5700c0c6aa49290c31b16ac71fe4a5d4eac84db691d363a0)
+npm_package(dompurify 3.5.3 0e2409ab9f386aadde84a32cab6508663e2f3c384df5f8387d7da6404f53a002)
 npm_package(squire-rte 2.4.11 c00cb528654ba13225137f2bc211fc75531cfecd77c5da5b809104e4e34dde19)
-npm_package(fullcalendar 7.1.5 c8e8540d275b9740b7a283966463ceedf35a2d74db32a0e3fb7bc601ba967837)
-npm_package(@fullcalendar/core 7.1.5 b9b9d29a6fd3f59d783d2a83718b60977ed0426420a49fcfa48a31bddab6abf0) # only its types
+npm_package(fullcalendar 7.2.0 73877c47582a51eea720602802d39d1bdf39c318ad41a5c569062c109891ee1c)
+npm_package(@fullcalendar/core 7.2.0 b2c52f9a40a836619791141f229e06548af4320b474c82306913ec65cd6e4eae) # only its types
 npm_package(ical.js 2.2.1 36482280d62cc50f0adddb0587612cff32b96df18eb9e2071ec9929c2e7b3107)
-npm_package(marked 18.4.5 7db5d969e99905b55ca9e87144889738676cfc248e83b59423978bcb0713c0ee)
+npm_package(marked 18.4.6 9cda4c6a6510190c223aeb994d66070513327cab7883c56abb4080487f562074)
 
 # Only the UMD build is minified. It exports to `module` if that exists.
 file(READ ${npm_folder}/dompurify/package/dist/purify.min.js source)
@@ -88,12 +88,11 @@ foreach(asset ${assets})
   string(REPLACE ${assets_folder}/ "" name ${asset})
   string(REPLACE ${npm_folder}/ npm/ name ${name})
   string(REPLACE ${CMAKE_SOURCE_DIR}/docs/ docs/ name ${name})
-  string(MD5 symbol ${name})
-  string(APPEND assets_def "ASSET(asset_${symbol}, \"${name}\", \"${asset}\")\n")
+  set(content "(const uint8_t[]){\n#embed \"${asset}\" suffix(,)\n0}") # an array cannot be empty
+  string(APPEND assets_def "{\"${name}\", ${content}, sizeof ${content} - 1},\n")
 endforeach()
 file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/generated/assets.def CONTENT "${assets_def}" @ONLY)
-set_source_files_properties(node/frontend/http/assets.c PROPERTIES OBJECT_DEPENDS "${assets}")
-# The compiler cache would not notice a change in a file that the assembler includes.
+# Debian 12's ccache does not know #embed.
 add_library(assets OBJECT node/frontend/http/assets.c)
 set_target_properties(assets PROPERTIES C_COMPILER_LAUNCHER "")
 target_link_libraries(assets PRIVATE options)

@@ -3,7 +3,7 @@
 #include <stdbool.h>
 
 enum { HOUR_MS = 3600 * 1000, SAMPLES_MIN = 6, DAYS_AHEAD = 3 };
-static const double HORIZON_MS = 100.0 * 365 * 24 * HOUR_MS;
+constexpr double HORIZON_MS = 100LL * 365 * 24 * HOUR_MS;
 
 static void trend_add(struct disk_trend *t, int64_t now_ms, uint64_t free)
 {

@@ -12,8 +12,10 @@ from support.cluster import TOP, Skipped, check
 
 RELEASES = runpy.run_path(os.path.join(TOP, "tests/compatibility/selection.py"))["RELEASES"]
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "merlion/releases")
-# Without optimization, which would take three times as long, and without warnings, which a later compiler may add.
-COMPILE = """git archive "$0" | tar -x -C "$1" && cd "$1" && cmake -B build -G Ninja -D CMAKE_BUILD_TYPE=None -D CMAKE_C_FLAGS=-w &&
+# With Debian's compiler, for which these releases were written. Without optimization, which would take three times as long, and
+# without warnings, which a later compiler may add.
+COMPILE = """git archive "$0" | tar -x -C "$1" && cd "$1" &&
+             CC=/usr/bin/gcc cmake -B build -G Ninja -D CMAKE_BUILD_TYPE=None -D CMAKE_C_FLAGS=-w &&
              cmake --build build -j "$(nproc)" --target maild mailctl"""
 
 

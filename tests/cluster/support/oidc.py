@@ -25,7 +25,7 @@ def package_folder():
     for root in filter(None, roots):
         if os.path.isdir(f"{root}/oidc-provider"):
             return f"{root}/oidc-provider"
-    raise Skipped("the npm package oidc-provider is not installed; dev/setup installs it on Node.js 20 or later")
+    raise Skipped("the npm package oidc-provider is not installed; run dev/setup")
 
 
 class Provider:

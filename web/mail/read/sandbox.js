@@ -19,7 +19,8 @@ const SPARE_DELAY_MS = 200; // loading a frame would delay the painting of the m
  * @typedef {(view: FrameWindow | null, frame: HTMLIFrameElement) => void} OnLoad
  */
 
-/** @type {{frame: HTMLIFrameElement, isLoaded: boolean, onLoad?: OnLoad} | undefined} a frame that has shown nothing yet */
+/** @typedef {{frame: HTMLIFrameElement, isLoaded: boolean, onLoad?: OnLoad}} Spare a frame that has shown nothing yet */
+/** @type {Spare | undefined} */
 let spare;
 /** @type {boolean | undefined} */
 let isMuted;
@@ -59,7 +60,7 @@ export function sandboxedFrame({ title, allowRemote, needsEvents }, onLoad) {
 export function prepareFrame() {
   if (spare || !("moveBefore" in Element.prototype))
     return;
-  /** @type {NonNullable<typeof spare>} */
+  /** @type {Spare} */
   const made = spare = { isLoaded: false, frame: sandboxedFrame({ title: "", needsEvents: true }, (view, frame) => {
     if (made.onLoad)
       return made.onLoad(view, frame);
