@@ -41,6 +41,7 @@ void mime_line_write(struct slice text, size_t max, struct buf *out)
         int32_t code = 0;
         int step = utf8_step(text.p + i, text.n - i, &code);
         if (step > 0 && (code <= ' ' || code == 0x7f)) {
+            // NOLINTNEXTLINE(clang-analyzer-core.NullDereference): a slice without a pointer is empty
             broken |= !is_blank(text.p[i++]);
             gap++;
             continue;

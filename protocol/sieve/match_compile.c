@@ -44,7 +44,7 @@ static bool relation_compile(struct sieve_compiler *c, const struct sieve_arg *a
         [RELATION_GREATER] = "gt", [RELATION_GREATER | RELATION_EQUAL] = "ge",
         [RELATION_EQUAL] = "eq",   [RELATION_LESS | RELATION_GREATER] = "ne",
     };
-    for (m->relation = 1; m->relation < COUNT_OF(names); m->relation++)
+    for (m->relation = 1; m->relation < (uint8_t)COUNT_OF(names); m->relation++)
         if (slice_ieq(arg->items[0], slice_str(names[m->relation])))
             return true;
     return sieve_compile_fail(c, arg->positions[0], "the relation must be gt, ge, lt, le, eq or ne, not \"%.*s\"",

@@ -112,6 +112,7 @@ static bool charsets_load(void)
 {
     char pattern[PATH_MAX];
     glob_t modules;
+    // NOLINTNEXTLINE(bugprone-unused-return-value): only the module that it loads is needed
     (void)iconv_open("UTF-8", "CP1252");
     if (!dl_iterate_phdr(module_pattern_find, pattern) || glob(pattern, GLOB_ERR, NULL, &modules))
         return false;

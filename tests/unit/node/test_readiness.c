@@ -129,6 +129,7 @@ static struct config *config_of(struct fixture *f, unsigned node, const char *te
     struct err_detail e;
     FILE *out = fopen(f->path, "w");
     assert_non_null(out);
+    // NOLINTNEXTLINE(clang-analyzer-nullability.NullPassedToNonnull): a failed assertion does not return
     assert_true(fprintf(out, "[node]\nname = n%u\ndata = /d\n[peer]\nlisten = 192.0.2.1%u:7450\n%s", node, node, text) >
                 0);
     assert_int_equal(fclose(out), 0);
