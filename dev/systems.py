@@ -43,11 +43,11 @@ def own_architecture() -> str:
     return run("dpkg", "--print-architecture").strip()
 
 
-def mirror() -> str:
+def mirror(suffix: str = "") -> str:
     for line in run("apt-get", "indextargets", "--format", "$(RELEASE) $(SITE)").splitlines():
-        if line.split()[0] == own_release():
+        if line.split()[0] == own_release() + suffix:
             return line.split()[1]
-    sys.exit(f"apt has no source for {own_release()}: run apt-get update")
+    sys.exit(f"apt has no source for {own_release()}{suffix}: run apt-get update")
 
 
 def base(release: str) -> Path:
@@ -104,6 +104,8 @@ class Builder:
         run("git", "fetch", "--quiet", "--depth=1", TOP, run("git", "rev-parse", f"{commit}^{{commit}}").strip(), cwd=self.source)
         run("git", "checkout", "--quiet", "--force", "FETCH_HEAD", cwd=self.source)
         toolchain_install(self.source)
+        if self.architecture != own_architecture():  # Debian 12 has clang 22 only in this suite
+            self.run(f"echo deb {mirror('-security')} {self.release}-security main >/etc/apt/sources.list.d/security.list")
         # This machine fetches the npm archives, so that the builder needs no Node.js. The build checks their hashes.
         run("cmake", "--preset", "release", "-B", KEPT / "host")
         shutil.copytree(KEPT / "host" / "npm", self.source / "build" / "npm", dirs_exist_ok=True)
