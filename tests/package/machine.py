@@ -23,6 +23,14 @@ def check(condition, text):
         raise Failure(text)
 
 
+def own_libraries_forget(root):
+    """A copy of this machine loads Debian's libraries, not those of a compiler elsewhere: Redis's unit forbids code outside /usr/lib."""
+    for name in os.listdir(f"{root}/etc/ld.so.conf.d"):
+        if subprocess.run(["dpkg-query", "--search", f"/etc/ld.so.conf.d/{name}"], capture_output=True).returncode:
+            os.remove(f"{root}/etc/ld.so.conf.d/{name}")
+    subprocess.run(["ldconfig", "-r", root], check=True)
+
+
 class Machine:
     patience_s = 120  # for a command with input
 
@@ -33,6 +41,8 @@ class Machine:
             os.makedirs(os.path.join(self.folder, part))
         layers = f"lowerdir={below},upperdir={self.folder}/upper,workdir={self.folder}/work"
         subprocess.run(["mount", "-t", "overlay", "overlay", "-o", layers, self.root], check=True)
+        if below == "/":
+            own_libraries_forget(self.root)
 
     def boot(self):
         # A copy of a machine has its services: none of those that it runs for itself.
