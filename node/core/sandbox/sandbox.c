@@ -58,8 +58,7 @@ static int limits_set(void)
 {
     memory_last();
     return limit(RLIMIT_NPROC, tasks_of_user() + SANDBOX_PROCESSES) || limit(RLIMIT_CPU, SANDBOX_CPU_S) ||
-           limit(RLIMIT_FSIZE, SANDBOX_FILE_MAX) || limit(RLIMIT_CORE, 0) || limit(RLIMIT_NOFILE, 64) ||
-           limit(RLIMIT_AS, SANDBOX_MEMORY);
+           limit(RLIMIT_FSIZE, SANDBOX_FILE_MAX) || limit(RLIMIT_CORE, 0) || limit(RLIMIT_NOFILE, 64);
 }
 
 /* ---- which files (Landlock) ---- */
@@ -135,8 +134,9 @@ int sandbox_run(char **argv)
     char path[] = "PATH=/usr/local/bin:/usr/bin:/bin", language[] = "LANG=C.UTF-8", *env[] = {path, language, NULL};
     syscall(SYS_close_range, 3, ~0U, 0);
     prctl(PR_CAP_AMBIENT, PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0);
+    /* The address space is limited last, because a sanitizer cannot allocate after that. */
     if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) || limits_set() || files_limit(argv[0], NULL, 0) ||
-        syscall_filter_install(SYSCALLS_PROGRAM))
+        syscall_filter_install(SYSCALLS_PROGRAM) || limit(RLIMIT_AS, SANDBOX_MEMORY))
         return SANDBOX_NONE;
     execve(argv[0], argv, env);
     return SANDBOX_NO_PROGRAM;
