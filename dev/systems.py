@@ -64,14 +64,14 @@ def base(release: str) -> Path:
 def toolchain_install(source: Path) -> None:
     """GCC and CMake for the builder with that source tree. Their commands are in TOOLCHAIN/commands."""
     prefix, machine = source / TOOLCHAIN, platform.machine()
-    commands = prefix / "commands"
-    if (commands / "cc").exists():
+    commands, record = prefix / "commands", prefix / "versions"
+    versions = [f"gcc_impl_linux-{machine.removeprefix('x86_')}=16", "cmake=4.4"]
+    if record.exists() and record.read_text().split() == versions:
         return
     if not shutil.which("micromamba"):
         sys.exit("micromamba is not on the PATH; it installs GCC and CMake for the clean systems")
     shutil.rmtree(prefix, ignore_errors=True)
-    run("micromamba", "create", "--yes", "--quiet", "--prefix", prefix, "--override-channels", "--channel", "conda-forge",
-        f"gcc_impl_linux-{machine.removeprefix('x86_')}=16", "cmake=4.4")
+    run("micromamba", "create", "--yes", "--quiet", "--prefix", prefix, "--override-channels", "--channel", "conda-forge", *versions)
     for specs in prefix.glob("lib/gcc/*/*/specs"):  # it would give every program a run path into this directory
         specs.unlink()
     commands.mkdir()
@@ -79,6 +79,7 @@ def toolchain_install(source: Path) -> None:
         (commands / name).symlink_to(f"../bin/{name}")
     (commands / "cc").write_text(COMPILER.format(toolchain=TOOLCHAIN, machine=machine))
     (commands / "cc").chmod(0o755)
+    record.write_text(" ".join(versions))
 
 
 @dataclasses.dataclass(frozen=True)
