@@ -389,7 +389,7 @@ static void totals_print(void)
            "collected=%llu checks=%llu "
            "power_cuts=%llu cuts=%llu pauses=%llu skews=%llu disk_errors=%llu full=%llu flips=%llu healed=%llu "
            "membership=%llu "
-           "handovers=%llu repacks=%llu other=%llu cpu_ms=%.1f\n",
+           "handovers=%llu repacks=%llu need_recovery=%llu other=%llu cpu_ms=%.1f\n",
            (unsigned long long)total.commands, (unsigned long long)total.acknowledged,
            (unsigned long long)total.unknown, (unsigned long long)total.refused, (unsigned long long)total.retried,
            (unsigned long long)total.reads, (unsigned long long)total.bodies, (unsigned long long)total.collected,
@@ -397,7 +397,8 @@ static void totals_print(void)
            (unsigned long long)total.pauses, (unsigned long long)total.skews, (unsigned long long)total.disk_errors,
            (unsigned long long)total.full, (unsigned long long)total.flips, (unsigned long long)total.healed,
            (unsigned long long)total.membership, (unsigned long long)total.handovers, (unsigned long long)total.repacks,
-           (unsigned long long)total.other, (double)cpu_us / 1000 / (double)(done ? done : 1));
+           (unsigned long long)total.need_recovery, (unsigned long long)total.other,
+           (double)cpu_us / 1000 / (double)(done ? done : 1));
     printf("SIM seeds=%llu failed=%llu diverged=%llu lost=%llu dup=%llu uid_reuse=%llu stale=%llu crashes=%llu "
            "restarts=%llu transfers=%llu %s\n",
            (unsigned long long)done, (unsigned long long)failed, (unsigned long long)total.diverged,

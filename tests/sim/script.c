@@ -18,6 +18,12 @@ static void clients_begin(void)
             node_sessions(&nodes[i]);
 }
 
+static void finish(void)
+{
+    script_finished = true;
+    sim_end();
+}
+
 /* All is healed: what is down starts, what was set aside comes back, sessions go on; then they end. */
 static void settle(void)
 {
@@ -36,11 +42,15 @@ static void settle(void)
         why = cluster_unsettled();
         if (!why && sim_now_us() > quiet && sessions_ended(true))
             return;
-        if (sim_now_us() > until)
+        if (sim_now_us() > until && torn_log_needs_recovery()) {
+            sim_counts.need_recovery++;
+            finish(); /* the sleep below never ends */
+        } else if (sim_now_us() > until) {
             sim_fail(&sim_counts.other, "no convergence %d s after all was healed: %s", SETTLE_S,
                      why            ? why
                      : script_queue ? model_queue_left()
                                     : "sessions go on");
+        }
         sim_sleep(LOOK_MS * SIM_MS);
     }
 }
@@ -112,6 +122,5 @@ void script_main(void *arg)
         garbage_check();
     last_look();
     check_restore();
-    script_finished = true;
-    sim_end();
+    finish();
 }

@@ -224,7 +224,9 @@ struct replication_health node_health(const struct sim_node *n);
 /* ---- script_slow.c ---- */
 void fault_torn_log(void);
 void fault_torn_site(void); /* of three nodes, with the two-zone rule in force */
-void fault_slow(void);      /* while no other fault is under way */
+/* A voter is lost for good, and every majority of the others needs one that reports `torn-log`. No election is safe then. */
+bool torn_log_needs_recovery(void);
+void fault_slow(void); /* while no other fault is under way */
 
 /* ---- script_zones.c ---- */
 void zones_rule_set(void *arg); /* a coroutine */

@@ -2,6 +2,7 @@
  * corrupted on its disk, while the leader is down. The other follower must not be elected with its vote.
  *
  * With the two-zone rule the same must hold, although a write that was merely torn no longer restricts the vote. */
+#include "replication/core/core.h"
 #include "tests/sim/client.h"
 #include "tests/sim/log.h"
 #include "tests/sim/script.h"
@@ -76,4 +77,29 @@ void fault_torn_site(void)
     node_start(&nodes[0]);
     sim_sleep((int64_t)LEADER_DOWN_MS * SIM_MS);
     fault_torn_log();
+}
+
+static bool reports_torn_log(const struct sim_node *n)
+{
+    struct member_problems problems = {0};
+    torn_log_problems(n->r, &problems);
+    return strcmp(problems.codes, PROBLEM_TORN_LOG) == 0;
+}
+
+bool torn_log_needs_recovery(void)
+{
+    const struct sim_node *torn = NULL;
+    for (unsigned i = 0; i < NODES; i++)
+        if (nodes[i].state == NODE_UP && reports_torn_log(&nodes[i]))
+            torn = &nodes[i];
+    if (!torn || node_leader())
+        return false;
+    unsigned lost = 0, intact = 0;
+    for (unsigned i = 0; i < NODES; i++) {
+        if (!core_is_voter(torn->r, nodes[i].id))
+            continue;
+        lost += nodes[i].state == NODE_ASIDE;
+        intact += nodes[i].state != NODE_ASIDE && (nodes[i].state != NODE_UP || !reports_torn_log(&nodes[i]));
+    }
+    return lost > 0 && intact <= core_voters(torn->r) / 2;
 }
