@@ -17,5 +17,7 @@ struct key_state {
 int replication_key_update(struct replication *r, struct key_state *w);
 /* Whether this node uses a key that was made after the last `cluster renew`. Any thread of a member. */
 bool replication_key_is_renewed(struct replication *r);
+/* Whether every member has the key in use on its disk. Only the leader finds that out. Any thread of a member. */
+bool replication_key_is_everywhere(struct replication *r);
 
 #endif

@@ -486,6 +486,8 @@ struct replication {
         int64_t wait_until_ms;    /* steady clock: from then on a majority that has the new key is enough */
         uint32_t number;          /* as leader: made, and not used yet; 0: none */
         bool proposing, too_many;
+
+        _Atomic uint32_t everywhere; /* any thread: the last key in use that all members had on disk; 0: the first */
     } keys;
 
     /* ---- refresh.c, on the thread that calls replication_refresh ---- */

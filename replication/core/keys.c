@@ -5,7 +5,8 @@
  *   what is sealed from then on needs it
  *
  * The leader also waits, up to WRITE_WAIT_MS, for the other members that it reaches: `maild recover` may rebuild the cluster
- * from any of them, and the storage keys are encrypted again as soon as the new key is named.
+ * from any of them. One that was away gets the log before it gets the key, so the storage keys, without which cold mail is
+ * lost, stay under the old key until every member has the new one.
  *
  * Only a leader tells keys, and one whose state has every change of members: who was removed before hears of none. What it
  * lacks itself (it may have been away) comes with the answers. The old ones stay, as they open what was sealed. */
@@ -108,12 +109,12 @@ static bool reachable_members_have(struct replication *r, const struct seal_keys
     return seal_kept(r->identity.seal, keys);
 }
 
-/* Then the leader has every key that any member has. */
-static bool all_members_answered(const struct replication *r)
+/* Whether every other member has confirmed the leader's first n keys. Then the leader also has every key that they have. */
+static bool all_members_confirmed(const struct replication *r, unsigned n)
 {
     unsigned answered = 1;
     for (unsigned i = 0; i < r->n_peers; i++)
-        answered += r->peers[i]->in_config && r->peers[i]->keys > 0;
+        answered += r->peers[i]->in_config && r->peers[i]->keys >= n;
     return answered >= r->raft.configuration.n;
 }
 
@@ -164,7 +165,7 @@ static void lead(struct replication *r, const struct key_state *w, int64_t now)
     struct seal_keys keys;
     seal_get(r->identity.seal, &keys);
     /* After a restore without keys or a recovery, the state may name a key that no member has. */
-    const bool is_lost = all_members_answered(r) && !has(&keys, w->number);
+    const bool is_lost = all_members_confirmed(r, 1) && !has(&keys, w->number);
     bool wanted = is_lost || w->renewed_ms > w->made_ms;
     if (wanted && (r->keys.number == 0 || r->keys.made_ms <= w->renewed_ms)) {
         make(r, w->renewed_ms);
@@ -175,6 +176,8 @@ static void lead(struct replication *r, const struct key_state *w, int64_t now)
     if (wanted && r->keys.number != 0 && !r->keys.proposing && majority_has(r, &keys) &&
         (now >= r->keys.wait_until_ms || reachable_members_have(r, &keys)))
         name(r);
+    if (has(&keys, w->number) && seal_kept(r->identity.seal, &keys) && all_members_confirmed(r, keys.n))
+        r->keys.everywhere = w->number;
     mem_wipe(&keys, sizeof keys);
 }
 
@@ -204,6 +207,12 @@ bool replication_key_is_renewed(struct replication *r)
     const bool is_here = has(&keys, w.number);
     mem_wipe(&keys, sizeof keys);
     return is_here;
+}
+
+bool replication_key_is_everywhere(struct replication *r)
+{
+    struct key_state w = {0};
+    return replication_key_update(r, &w) == 0 && r->keys.everywhere == w.number;
 }
 
 void keys_tick(struct replication *r, int64_t now)

@@ -37,6 +37,13 @@ static int replaced_run(struct sim_node *n, void *arg)
     return replication_key_is_renewed(n->r) ? 0 : ERR_UNAVAILABLE;
 }
 
+static int everywhere_run(struct sim_node *n, void *arg)
+{
+    const struct sim_node *leader = node_leader(); /* the role may have moved to the preferred zone */
+    (void)n, (void)arg;
+    return leader && replication_key_is_everywhere(leader->r) ? 0 : ERR_UNAVAILABLE;
+}
+
 static void setting_set(struct sim_node *n, char *name)
 {
     const int rc = node_call(n, setting_run, name, CALL_US);
@@ -44,14 +51,15 @@ static void setting_set(struct sim_node *n, char *name)
         sim_fail(&sim_counts.other, "cannot set %s in a healthy cluster: %s", name, err_name(rc));
 }
 
-/* Whether `at` uses a new key within that time, while all nodes except `late` write their keys. */
-static bool is_replaced(struct sim_node *at, const struct sim_node *late, int seconds)
+/* Whether `question` succeeds on `at` within that time, while all nodes except `late` write their keys. */
+static bool comes_true(int (*question)(struct sim_node *, void *), struct sim_node *at, const struct sim_node *late,
+                       int seconds)
 {
     for (const int64_t until = sim_now_us() + (int64_t)seconds * SIM_S; sim_now_us() < until;) {
         for (unsigned i = 0; i < NODES; i++)
             if (nodes[i].state == NODE_UP && &nodes[i] != late)
                 node_call(&nodes[i], keys_write_run, NULL, CALL_US);
-        if (node_call(at, replaced_run, NULL, CALL_US) == 0)
+        if (node_call(at, question, NULL, CALL_US) == 0)
             return true;
         sim_sleep((int64_t)LOOK_MS * SIM_MS);
     }
@@ -64,14 +72,18 @@ void keys_check(void)
     if (!leader)
         sim_fail(&sim_counts.other, "a healthy cluster has no leader");
     setting_set(leader, (char[]){"seal.key"});
-    if (!is_replaced(leader, NULL, REPLACED_S))
+    if (!comes_true(replaced_run, leader, NULL, REPLACED_S))
         sim_fail(&sim_counts.other, "a key that no member has is not replaced");
 
     sim_sleep(SIM_S);
     setting_set(leader, (char[]){"member.renew"});
-    if (is_replaced(leader, late, LATE_S))
+    if (comes_true(replaced_run, leader, late, LATE_S))
         sim_fail(&sim_counts.other, "a new key is used before host %u has it on disk", sim_host_index(late->host));
     const bool stays_late = core_voters(leader->r) >= 3 && sim_chance(500000);
-    if (!is_replaced(leader, stays_late ? late : NULL, stays_late ? GIVEN_UP_S : REPLACED_S / 2))
+    if (!comes_true(replaced_run, leader, stays_late ? late : NULL, stays_late ? GIVEN_UP_S : REPLACED_S / 2))
         sim_fail(&sim_counts.other, "the key is not replaced%s", stays_late ? " while one node cannot write it" : "");
+    if (stays_late && comes_true(everywhere_run, leader, late, LATE_S / 2))
+        sim_fail(&sim_counts.other, "a key that host %u lacks counts as everywhere", sim_host_index(late->host));
+    if (!comes_true(everywhere_run, leader, NULL, REPLACED_S / 2))
+        sim_fail(&sim_counts.other, "a key that all members have does not count as everywhere");
 }

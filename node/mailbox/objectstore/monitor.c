@@ -5,6 +5,7 @@
 #include "node/core/cluster/problems.h"
 #include "node/mailbox/objectstore/storage.h"
 #include "node/mailbox/objectstore/tiering.h"
+#include "replication/keys.h"
 
 enum {
     FAILING_MS = 5000,    /* shorter failures are no problem */
@@ -256,10 +257,11 @@ void storage_monitor_free(struct storage_monitor **m)
 
 /* ---- sealing again ---- */
 
-static bool has_old_seal(struct replication *r, const struct store_tiering *t)
+/* `maild recover` on a member that lacks the new key would lose the storage keys. */
+static bool is_reseal_due(struct replication *r, const struct store_tiering *t)
 {
     struct buf probe = {0};
-    if (t->bucket.n == 0 && t->keys.n == 0)
+    if ((t->bucket.n == 0 && t->keys.n == 0) || !replication_key_is_everywhere(r))
         return false;
     replication_seal(r, SLICE_LITERAL("probe"), SLICE_LITERAL("probe"), &probe);
     const struct slice present = slice_first(buf_slice(&probe), SEAL_KEY_ID_SIZE);
@@ -276,7 +278,7 @@ static int reseal_edit(void *arg, struct storage_change *change, struct err_deta
     const struct store_tiering *t = &change->present;
     struct storage_config config = {0};
     struct storage_keys keys;
-    if (!has_old_seal(r, t))
+    if (!is_reseal_due(r, t))
         return 0;
     int rc = storage_keys_open(t->keys, r, &keys, e);
     if (rc == 0 && t->bucket.n)
@@ -301,7 +303,7 @@ static int reseal_run(struct background_job *job)
     if (rc)
         return rc;
     store_tiering_get(v, &t);
-    const bool due = has_old_seal(s->replication, &t);
+    const bool due = is_reseal_due(s->replication, &t);
     store_view_close(&v);
     if (due && (rc = storage_change(s->storage, reseal_edit, s->replication, &job->error)) == 0)
         log_event(LOG_INFO, "storage secrets encrypted with the renewed key");

@@ -5,6 +5,7 @@ import json
 import os
 import random
 import subprocess
+import time
 
 from support import s3
 from support.cluster import TOP, check, wait_for
@@ -176,15 +177,20 @@ def renewal(w):
 
 
 def missed_renewal(w):
-    """The node is well before the leader has told it the new key."""
+    """The node has the log, and is well, before the leader has told it the new key. A recovery from it needs the storage keys."""
+    def reseals():
+        return sum(node.log_text().count("storage secrets encrypted") for node in w.cluster.nodes)
+
     w.node.stop()
     other = next(node for node in w.cluster.nodes if node is not w.node)
-    sealed = sum(node.log_text().count("storage secrets encrypted") for node in w.cluster.nodes)
+    before = reseals()
     wait_for(lambda: other.ctl("cluster", "renew"), 60, "no renewal")
-    wait_for(lambda: sum(node.log_text().count("storage secrets encrypted") for node in w.cluster.nodes) > sealed, 60,
-             "the secrets are not sealed again", every=0.3)
+    other.ctl("storage", "set", "--region", w.other.region)  # encrypts the bucket's secret with the new key
+    time.sleep(7)  # the job runs every 5 s
+    check(reseals() == before, "the storage keys were encrypted with a key that a member lacks")
     w.node.start()
     wait_for(lambda: w.ask("set", "--region", w.other.region), 60, "the options cannot be changed", every=0.01)
+    wait_for(lambda: reseals() > before, 60, "the secrets are not sealed again", every=0.3)
     w.cluster.wait_well()
 
 
