@@ -50,7 +50,7 @@ ADMIN_OPERATION(storage_usage, 1310, storage_usage,
     .about = "  LIVE         bodies of mail in mailboxes and in the queue, as stored\n"
              "  RETAINED     bodies of deleted mail that can still be restored\n"
              "  RECLAIMABLE  space in the body files that compaction can free\n"
-             "  METADATA     the metadata store, whose file never shrinks\n"
+             "  METADATA     the metadata store, whose file shrinks only when it is repacked\n"
              "  INDEXES      the full-text index, the cold index, and the index of the bodies\n"
              "  LOGS         the Raft log and trace records\n"
              "  OTHER        all else on the file system, such as backups and unrelated files\n"
