@@ -74,7 +74,8 @@ def stopped_keepalived(t, lan, machines, which):
     broken.must(f"kill -STOP {child}")
     finds(t, lan, machines[0], broken, f"a keepalived that never {('takes over', 'makes way')[which]}", "shared address")
     broken.must(f"kill -CONT {child}; systemctl restart merlion-balancer")
-    wait_for(lambda: broken.run("pgrep -c -x keepalived").stdout.strip() == "2", PATIENCE_S, "keepalived does not start", 0.2)
+    wait_for(lambda: broken.works("grep -qx 'keepalived BACKUP' /run/merlion-balancer/state"), PATIENCE_S,
+             "keepalived does not start", 0.2)
 
 
 def passes(t, lan, machines):
